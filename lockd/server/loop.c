@@ -195,6 +195,14 @@ static void execute(struct loop *loop, const struct node_effects *effects) {
 	for (size_t i = 0; i < effects->n_peer_frames; i++)
 		peers_send(&loop->peers, &effects->peer_frames[i]);
 	peers_flush(&loop->peers);
+
+	/* Before the answers: a node that is killed in between must not have confirmed what its audit trail lacks. */
+	for (size_t i = 0; i < effects->n_traces; i++) {
+		if (effects->traces[i].group <= NODE_GROUP_MEMBERS)
+			log_info("%s", effects->traces[i].text);
+		else
+			log_info("%s group=%u", effects->traces[i].text, effects->traces[i].group);
+	}
 	for (size_t i = 0; i < effects->n_client_frames; i++)
 		send_to_client(loop, &effects->client_frames[i]);
 	client_connections_flush(&loop->clients);
@@ -206,12 +214,6 @@ static void execute(struct loop *loop, const struct node_effects *effects) {
 		backup_files_execute(&loop->backups, &effects->backups[i]);
 	if (effects->staged_done)
 		peers_staged_done(&loop->peers);
-	for (size_t i = 0; i < effects->n_traces; i++) {
-		if (effects->traces[i].group <= NODE_GROUP_MEMBERS)
-			log_info("%s", effects->traces[i].text);
-		else
-			log_info("%s group=%u", effects->traces[i].text, effects->traces[i].group);
-	}
 	loop->node_stopped = loop->node_stopped || effects->stopped;
 }
 
