@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
+#include <poll.h>
 #include <spawn.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -14,7 +15,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { WORDS_MAX = 32 };
+enum {
+	WORDS_MAX = 32,
+	SILENCE_MS_MAX = 40000, /* less than the minute for which a command that was not ended holds the output open */
+};
 
 static char folder[sizeof "/tmp/lockctl-test-XXXXXX"];
 
@@ -108,6 +112,9 @@ static char *read_all(int fd) {
 	ssize_t got;
 
 	do {
+		int ready = poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, SILENCE_MS_MAX);
+
+		assert(ready == 1);
 		text = realloc(text, n + 4096 + 1);
 		got = read(fd, text + n, 4096);
 		assert(got >= 0);

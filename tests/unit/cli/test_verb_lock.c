@@ -234,8 +234,9 @@ static void test_verb_lock__signals_reach_what_the_command_started(void **state)
 	char *ready;
 
 	(void)state;
-	/* The inner shell would hold the output open if it survived. */
-	process_start(&process, "lock deploy -- sh -c 'sh -c \"echo ready; sleep 60\"; true'");
+	/* The inner shell would hold the output open if it survived. It does not fork: a child that is born just after
+	 * the signal would never get it. */
+	process_start(&process, "lock deploy -- sh -c 'sh -c \"echo ready; exec sleep 60\"; true'");
 	ready = process_read_line(&process);
 	assert_string_equal(ready, "ready");
 	free(ready);
