@@ -3,6 +3,7 @@
 
 import asyncio
 import os
+import pathlib
 import pickle
 import signal
 import threading
@@ -16,6 +17,13 @@ def eventually(holds):
     """Until it holds; whoever runs the tests ends those that wait for ever."""
     while not holds():
         threading.Event().wait(0.01)
+
+
+def freeze(pid):
+    """kill() returns before the threads have stopped, and one that still runs would answer."""
+    os.kill(pid, signal.SIGSTOP)
+    threads = pathlib.Path(f"/proc/{pid}/task")
+    eventually(lambda: all("State:\tT" in status.read_text() for status in threads.glob("*/status")))
 
 
 class Cluster(unittest.TestCase):
@@ -213,7 +221,7 @@ class Sessions(Cluster):
         self.assertEqual(session.state, lockd.SessionState.SAFE)
         self.assertTrue(0 < session.remaining <= 3)
         lock = session.acquire(self.name)
-        os.kill(node, signal.SIGSTOP)
+        freeze(node)
         try:
             with self.assertRaises(lockd.SessionExpired), lock:
                 with self.assertRaises(lockd.SessionExpired):
