@@ -33,6 +33,8 @@ expect_text "$folder/out" 'WAITING TO BE ADDED'
 
 expect_exit 0 $lockctl cluster add 4 --learner
 members_are "1:voter 2:voter 3:voter 4:learner" || fail "after add --learner: $($lockctl cluster members)"
+cat "$folder"/node?.log >"$folder/logs"
+expect_text "$folder/logs" 'event=audit who=anybody from=127.0.0.1:[0-9]+ did=change-members members=4:learner revision=[0-9]+'
 expect_exit 0 $lockctl cluster promote 4
 members_are "1:voter 2:voter 3:voter 4:voter" || fail "after promote: $($lockctl cluster members)"
 expect_exit 0 $lockctl cluster demote 4

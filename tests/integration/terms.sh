@@ -50,7 +50,14 @@ expect_exit 0 "$lockctl" lock nightly --try -- true
 "$lockctl" lock nightly --once-per 1h --ttl 3s -- sleep 60 &
 eventually 10 is_held nightly || fail "nightly is not held"
 kill -9 $!
+# A delay is the other way round: it follows a host that is lost, and no release.
+expect_exit 0 "$lockctl" lock delayed --delay 1h -- true
+"$lockctl" lock delayed --delay 1h --ttl 3s -- sleep 60 &
+eventually 10 is_held delayed || fail "delayed is not held"
+kill -9 $!
 expect_exit 0 "$lockctl" lock nightly --wait 20s -- true
+eventually 20 sh -c "'$lockctl' why delayed | grep -q 'rests for'" || fail "no delay: $("$lockctl" why delayed)"
+expect_exit 75 "$lockctl" lock delayed --try -- true
 
 # Candidates say their value before they lead.
 "$lockctl" campaign service 10.0.0.1:5432 &
