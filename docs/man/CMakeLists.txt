@@ -29,7 +29,10 @@ foreach(page ${pages})
     install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${name}.${section} DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
   endforeach()
 endforeach()
-install(FILES ${PROJECT_SOURCE_DIR}/docs/GUARANTEES.md ${PROJECT_SOURCE_DIR}/docs/HTTP.md DESTINATION ${CMAKE_INSTALL_DOCDIR}) # lockd(8) and lockd-web(1) send their readers there
+foreach(guide ACCESS GUARANTEES HTTP INSTALL OPERATIONS PYTHON SECURITY)
+  install(FILES ${PROJECT_SOURCE_DIR}/docs/${guide}.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
+endforeach()
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/recipes DESTINATION ${CMAKE_INSTALL_DOCDIR}) # lockctl(1) sends its readers there
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples/fencing DESTINATION ${CMAKE_INSTALL_DOCDIR} USE_SOURCE_PERMISSIONS) # so does lockd(3)
 install(FILES ${PROJECT_SOURCE_DIR}/docs/lockctl.schema.json DESTINATION ${CMAKE_INSTALL_DOCDIR}) # and lockctl(1)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples/monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR}) # and lockd(8)

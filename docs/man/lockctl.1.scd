@@ -717,3 +717,5 @@ lockctl cluster replace 2 4
 # SEE ALSO
 
 *lockd*(8), *lockd.conf*(5), *lockd*(3)
+
+_share/doc/lockd/recipes_ has whole examples: one job per night, one active service, N workers, a rolling restart.

@@ -336,7 +336,7 @@ event=audit who="user:ann" from=pid:4711 did=break lock="deploy" token=265983 re
 event=audit who=anybody from=10.0.0.7:50112 did=change-members members=4:voter,1:absent revision=7536639
 ```
 
-*outcome=unknown* stands behind one whose leader was replaced before it could tell.
+The line is written before the answer is sent. *outcome=unknown* stands behind one whose leader was replaced before it could tell.
 
 # METRICS
 
@@ -568,3 +568,5 @@ lockd --config /etc/lockd/lockd.conf --node 2
 # SEE ALSO
 
 *lockd.conf*(5), *lockctl*(1), *lockd*(3)
+
+_OPERATIONS.md_, _SECURITY.md_ and _ACCESS.md_ in _share/doc/lockd_ show step by step how to run a cluster, turn TLS on and set rules.

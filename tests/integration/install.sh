@@ -15,7 +15,9 @@ expect_text "$(find "$root/usr" -name lockd.service)" '^ExecStart=/usr/sbin/lock
 for page in lockctl.1 lockd-web.1 lockd.8 lockd.conf.5 lockd.3; do
 	[ -n "$(find "$root/usr/share/man" -name "$page*")" ] || fail "no man page $page"
 done
-[ -s "$root/usr/share/doc/lockd/GUARANTEES.md" ] || fail "no promises, where lockd(8) looks for them"
+for page in GUARANTEES OPERATIONS SECURITY ACCESS HTTP recipes/nightly; do
+	[ -s "$root/usr/share/doc/lockd/$page.md" ] || fail "no $page.md, where the manual looks for it"
+done
 
 # Anywhere, twice, with an edit in between. Nothing tells the loader where the library is.
 prefix=$folder/prefix
