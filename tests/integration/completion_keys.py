@@ -91,7 +91,9 @@ def main() -> int:
         good = terminal.await_text(wanted, 15)
         print("ok  " if good else "FAILED", keys.replace("\t", "<Tab>"), "" if good else terminal.said)
         failed |= not good
-        terminal.type("\x03")
+        # Only to clear a broken line: when it comes while zsh returns to its prompt, it swallows the next key.
+        if not good:
+            terminal.type("\x03")
         terminal.settle()
     os.close(terminal.fd)
     os.waitpid(terminal.pid, 0)
