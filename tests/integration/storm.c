@@ -20,7 +20,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { EVENTS_MAX = 256, BYTES_MAX = 16 << 10, PAUSE_MS_MAX = 1000 };
+enum { EVENTS_MAX = 256, BEGINNINGS_MAX = 32, BYTES_MAX = 16 << 10, PAUSE_MS_MAX = 1000 };
 
 struct caller {
 	int fd; /* -1: waits for `again` */
@@ -33,7 +33,7 @@ struct caller {
 
 static struct sockaddr_in address;
 static struct tls_identity *identity; /* NULL: strangers */
-static int epoll_fd;
+static int dialling_fd, talking_fd;   /* epoll */
 static long in, dials;
 
 static double now(void) {
@@ -67,7 +67,7 @@ static void dial(struct caller *caller) {
 	}
 	setsockopt(caller->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
 	if ((connect(caller->fd, (struct sockaddr *)&address, sizeof address) < 0 && errno != EINPROGRESS) ||
-	    epoll_ctl(epoll_fd, EPOLL_CTL_ADD, caller->fd, &event) < 0)
+	    epoll_ctl(dialling_fd, EPOLL_CTL_ADD, caller->fd, &event) < 0)
 		hang_up(caller);
 }
 
@@ -100,7 +100,8 @@ static bool connected(struct caller *caller) {
 	struct epoll_event event = {.events = EPOLLIN, .data.ptr = caller};
 	char host[32];
 
-	epoll_ctl(epoll_fd, EPOLL_CTL_MOD, caller->fd, &event);
+	epoll_ctl(dialling_fd, EPOLL_CTL_DEL, caller->fd, NULL);
+	epoll_ctl(talking_fd, EPOLL_CTL_ADD, caller->fd, &event);
 	if (!identity)
 		return send(caller->fd, "\x16\x03\x01\x02", 4, MSG_NOSIGNAL) == 4;
 	snprintf(host, sizeof host, "127.0.0.1:%d", ntohs(address.sin_port));
@@ -125,10 +126,14 @@ static bool hear(struct caller *caller) {
 	return speak(caller);
 }
 
+/* Handshakes that the node has answered go first. Behind the beginnings of thousands of others they would be silent for
+ * seconds on a busy machine, as no program of its own is, and the node would be right to close them. */
 static void serve(struct caller *callers, long n) {
 	struct epoll_event events[EVENTS_MAX];
-	int ready = epoll_wait(epoll_fd, events, EVENTS_MAX, 5);
+	int ready = epoll_wait(talking_fd, events, EVENTS_MAX, 0);
 
+	if (ready == 0)
+		ready = epoll_wait(dialling_fd, events, BEGINNINGS_MAX, 5);
 	for (int i = 0; i < ready; i++) {
 		struct caller *caller = events[i].data.ptr;
 		bool fine = events[i].events & EPOLLOUT
@@ -169,7 +174,8 @@ int main(int argc, char **argv) {
 				       .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	n = strtol(argv[2], NULL, 10);
 	callers = calloc((size_t)n, sizeof *callers);
-	epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+	dialling_fd = epoll_create1(EPOLL_CLOEXEC);
+	talking_fd = epoll_create1(EPOLL_CLOEXEC);
 	for (long i = 0; i < n; i++)
 		callers[i].fd = -1;
 	begun = now();
