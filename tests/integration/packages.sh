@@ -42,7 +42,9 @@ cat >"$root/story" <<'END'
 #!/bin/bash
 set -ex
 pid() { systemctl show --property=MainPID --value lockd; }
-! systemctl is-active lockd
+# `set -e` overlooks a line that begins with "!", but not a function that fails.
+not() { ! "$@"; }
+not systemctl is-active lockd
 systemctl enable --now lockd
 systemctl reload lockd
 lockctl lock jobs/nightly --wait 20s -- echo "my turn"
@@ -65,7 +67,7 @@ knows() {
 web.urlopen(web.Request("http://127.0.0.1:7680/v1/visitor", headers={"Authorization": "Bearer " + sys.argv[1]}), timeout=5)' "$1"
 }
 soon() { for _ in {1..50}; do "$@" 2>/dev/null && return; sleep 0.1; done; "$@"; }
-! systemctl is-active lockd-web
+not systemctl is-active lockd-web
 visitor 0123456789abcdef
 echo 'OPTIONS="--visitors /etc/lockd/visitors"' >/etc/default/lockd-web
 systemctl enable --now lockd-web
@@ -73,7 +75,7 @@ soon knows 0123456789abcdef
 visitor fedcba9876543210
 systemctl reload lockd-web
 soon knows fedcba9876543210
-! knows 0123456789abcdef
+not knows 0123456789abcdef
 rm /etc/lockd/visitors
 
 # The next version restarts the node, and leaves it with the edited configuration and all that it knows.
@@ -92,11 +94,11 @@ lockctl lock kept --once-per 10h --wait 20s -- false || status=$?
 [ "$status" -eq 75 ]
 
 dpkg --purge lockd 2>&1 | grep 'data stays in /var/lib/lockd'
-[ -z "$(pgrep -x lockd)" ]
+not grep -qsx lockd /proc/[0-9]*/comm
 [ ! -e /etc/lockd ]
 [ -n "$(ls /var/lib/lockd/)" ]
 dpkg --purge lockctl lockd-web python3-lockd liblockd-dev liblockd0
-[ -z "$(pgrep -x lockd-web)" ]
+not grep -qsx lockd-web /proc/[0-9]*/comm
 left=$(find / -xdev \( -path /debs -o -path /proc -o -path /sys -o -path '/var/lib/*lockd' -o -path /var/log \) -prune -o \( -name '*lockctl*' -o -name 'lockd*' -o -name 'liblockd*' \) -print)
 [ -z "$left" ]
 END
