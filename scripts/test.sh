@@ -22,7 +22,34 @@ build() {
 build dev
 build release
 
+# Tests that only compute run beside those that mostly wait, for a lease to end or a node to be missed. A test belongs into the second
+# list if it takes a fifth of a core at most, and passes on a busy machine.
+computing='^(sim|fault|model|lint)\.'
+waiting='^integration\.(access|away|backup|clone|cluster|commands|completion_.*|damage|damage_found|damage_refused|divided|given_up|holds'
+waiting+='|moved|names|numbers|old_copy|one_node_.*|partition|python|recover|slow_reader|snapshot_resume|terms|top|vanished_client|waiting)$'
+waiting+='|^(docs\.recipes|docs\.secure|released\.folders|web\.api)$'
+
+# Two runs of ctest need a folder each for their records. Through the pipe, what the first one says comes whole and last.
+side_by_side() {
+	nice -n 5 ctest --test-dir build/dev/tests --output-on-failure -j "$(nproc)" -R "$computing" 2>&1 | {
+		local status=0
+		ctest --test-dir build/dev --output-on-failure -j 3 -R "$waiting" </dev/null || status=$?
+		cat
+		return $status
+	}
+}
+
 printf '\n== tests\n'
-ctest --test-dir build/dev --output-on-failure -j "$(nproc)" "$@"
+failed=0
+if [ $# -gt 0 ]; then
+	ctest --test-dir build/dev --output-on-failure -j "$(nproc)" "$@"
+else
+	side_by_side || failed=1
+	ctest --test-dir build/dev --output-on-failure -j "$(nproc)" -E "$computing|$waiting" || failed=1
+fi
+if [ $failed -ne 0 ]; then
+	echo "$0: tests have failed: see \"The following tests FAILED\" above" >&2
+	exit 1
+fi
 printf '\n== tests of the release build: symbols and unit tests\n'
 ctest --test-dir build/release --output-on-failure -j "$(nproc)" --progress -R '^(lint.symbols|unit\.)'
