@@ -27,6 +27,11 @@ enum {
 	/* Placement. A lock name hashes to one of LIMIT_SLOTS slots; a group owns a set of slots. */
 	LIMIT_SLOTS = 1024,
 	LIMIT_GROUPS_MAX = 64,
+	/* A slot leaves its group and enters the next one by one command each, in a time that grows with its rows: one with
+	 * more, or more bytes, stays. Between the two it travels in parcels. */
+	LIMIT_MOVE_ROWS_MAX = 1 << 15,
+	LIMIT_MOVE_BYTES_MAX = 16 << 20,
+	LIMIT_PARCEL_BYTES = 8 << 10,
 	LIMIT_NODES_MAX = 9,
 	/* Nodes that called and are no members; beyond it the one that called longest ago is forgotten. */
 	LIMIT_CANDIDATES_MAX = 16,

@@ -21,3 +21,13 @@ uint32_t slot_of_name(const void *name, size_t bytes) {
 	}
 	return (uint32_t)(XXH3_64bits_withSeed(tag, tag_bytes, 0) % LIMIT_SLOTS);
 }
+
+static const uint8_t slot_mark[] = {'f', 'o', 'l', 'l', 'o', 'w'};
+
+void slot_mark_nonce(uint8_t *nonce) {
+	memcpy(nonce, slot_mark, sizeof slot_mark);
+}
+
+bool slot_nonce_is_marked(const uint8_t *nonce) {
+	return memcmp(nonce, slot_mark, sizeof slot_mark) == 0;
+}

@@ -43,6 +43,7 @@ enum lockd_outcome { LOCKD_OUTCOME_DONE, LOCKD_OUTCOME_NOT_DONE, LOCKD_OUTCOME_U
 	X(TOO_OLD, 25, NOT_DONE, "a member of the cluster runs a version that does not know this request")             \
 	X(DENIED, 26, NOT_DONE, "the rules of the cluster do not allow it")                                            \
 	X(LOCKED_OUT, 27, NOT_DONE, "whoever asks for this change of the rules could not undo it")                     \
+	X(MOVED, 28, UNKNOWN, "the lock has moved to another group of the cluster")                            \
 	/* Below: given by the client library, never on the wire. */                                                   \
 	X(DEADLINE, 64, UNKNOWN, "the deadline passed before an answer came")                                          \
 	X(UNREACHABLE, 65, NOT_DONE, "no node of the cluster could be reached")                                        \
