@@ -6,7 +6,8 @@
  * follow.
  *
  * Sessions stay after a recovery: their clients may still run, and must have stopped before another gets their locks.
- * In a backup they are as old as the backup is. They end by the state machine's own EXPIRE, as if a leader had waited.
+ * In a backup they are as old as the backup is. They end by the state machine's own EXPIRE, as if a leader had waited,
+ * and those that would then wait for an heir by its LINGER.
  *
  * The checkpoint stands one index and one term behind the log, so that it is no prefix of any log of the old cluster.
  */
@@ -58,8 +59,9 @@ static int recover_apply(struct replica *replica) {
 /* ---- Sessions of a backup -----------------------------------------------------------------------------------------
  */
 
-static size_t recover_gather(const struct state *state, uint64_t ret_opened[LIMIT_SESSIONS_PER_COMMAND]) {
-	struct state_session session = {0};
+static size_t recover_gather(const struct state *state, state_session_id after,
+			     uint64_t ret_opened[LIMIT_SESSIONS_PER_COMMAND]) {
+	struct state_session session = {.id = after};
 	size_t n = 0;
 
 	while (n < LIMIT_SESSIONS_PER_COMMAND && state_next_session(state, session.id, &session))
@@ -67,21 +69,15 @@ static size_t recover_gather(const struct state *state, uint64_t ret_opened[LIMI
 	return n;
 }
 
-static int recover_expire(struct replica *replica, uint64_t *opened, size_t n, raft_term term) {
-	Command__Expire expire = COMMAND__EXPIRE__INIT;
-	Command__Command command = COMMAND__COMMAND__INIT, *commands[1] = {&command};
+/* As an entry of its own. */
+static int recover_command(struct replica *replica, Command__Command *command, raft_term term) {
 	Command__Batch batch = COMMAND__BATCH__INIT;
 	const struct state_outcome *outcomes;
 	size_t n_outcomes, bytes;
 	uint8_t *packed;
 	int r;
 
-	expire.term = term;
-	expire.opened = opened;
-	expire.n_opened = n;
-	command.body_case = COMMAND__COMMAND__BODY_EXPIRE;
-	command.expire = &expire;
-	batch.commands = commands;
+	batch.commands = &command;
 	batch.n_commands = 1;
 	bytes = command__batch__get_packed_size(&batch);
 	packed = memory_new(bytes);
@@ -91,16 +87,50 @@ static int recover_expire(struct replica *replica, uint64_t *opened, size_t n, r
 	return r;
 }
 
-/* Each command is an entry of its own, of the new term. */
+static int recover_expire(struct replica *replica, uint64_t *opened, size_t n, raft_term term) {
+	Command__Expire expire = COMMAND__EXPIRE__INIT;
+	Command__Command command = COMMAND__COMMAND__INIT;
+
+	expire.term = term;
+	expire.opened = opened;
+	expire.n_opened = n;
+	command.body_case = COMMAND__COMMAND__BODY_EXPIRE;
+	command.expire = &expire;
+	return recover_command(replica, &command, term);
+}
+
+static int recover_disinherit(struct replica *replica, uint64_t opened, raft_term term) {
+	Command__Linger linger = COMMAND__LINGER__INIT;
+	Command__Command command = COMMAND__COMMAND__INIT;
+	uint32_t quarters = 4; /* of the time that the heir had */
+
+	linger.term = term;
+	linger.opened = &opened;
+	linger.quarters = &quarters;
+	linger.n_opened = linger.n_quarters = 1;
+	command.body_case = COMMAND__COMMAND__BODY_LINGER;
+	command.linger = &linger;
+	return recover_command(replica, &command, term);
+}
+
 static int recover_end_sessions(struct replica *replica) {
 	uint64_t *opened = memory_new(LIMIT_SESSIONS_PER_COMMAND * sizeof *opened);
+	raft_term term = replica->status.term + 1;
+	struct state_session left = {0};
+	state_session_id after = 0;
 	int r = 0;
 	size_t n;
 
-	while (r == 0 && (n = recover_gather(replica->state, opened)) > 0)
-		r = recover_expire(replica, opened, n, replica->status.term + 1);
+	while (r == 0 && (n = recover_gather(replica->state, after, opened)) > 0) {
+		after = opened[n - 1];
+		r = recover_expire(replica, opened, n, term);
+	}
 	free(opened);
-	return r == 0 ? 0 : RECOVER_FAIL(replica->node, -EBADMSG, "the sessions of the backup cannot be ended");
+	while (r == 0 && state_next_session(replica->state, left.id, &left))
+		r = recover_disinherit(replica, left.id, term);
+	if (r != 0 || state_get_counts(replica->state).sessions > 0)
+		return RECOVER_FAIL(replica->node, -EBADMSG, "the sessions of the backup cannot be ended");
+	return 0;
 }
 
 /* ---- The new incarnation ------------------------------------------------------------------------------------------

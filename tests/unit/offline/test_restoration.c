@@ -137,21 +137,27 @@ static void finish_backup(const struct archive_lead *lead) {
 }
 
 /* Two sessions; the first holds `lock`, the second waits for it. */
-static void make_backup(void) {
+static struct state *make_state(void) {
 	struct state_config state_config = {.group = NODE_GROUP_MEMBERS, .epoch = EPOCH};
 	struct state *state = state_new(&state_config);
-	struct archive_lead lead = {.made_ms = clock_wall() / 1000};
-	const struct state_row *rows;
-	struct state_cut cut;
 	struct state_lock lock;
-	uint8_t *at;
-	size_t n;
 
 	state_skip(state, 1, 1);
 	acquire(state, open_session(state, "nonce number one"));
 	acquire(state, open_session(state, "nonce number two"));
 	assert_true(state_get_lock(state, "lock", 4, &lock));
 	last_token = lock.token;
+	return state;
+}
+
+/* Frees the state. */
+static void make_backup_of(struct state *state) {
+	struct archive_lead lead = {.made_ms = clock_wall() / 1000};
+	const struct state_row *rows;
+	struct state_cut cut;
+	uint8_t *at;
+	size_t n;
+
 	state_cut(state, &cut);
 	while (!state_copy(state, SIZE_MAX))
 		;
@@ -159,6 +165,8 @@ static void make_backup(void) {
 	lead.header_bytes = (uint32_t)pack_header(&cut, backup + ARCHIVE_LEAD_BYTES);
 	at = backup + ARCHIVE_LEAD_BYTES + lead.header_bytes;
 	for (size_t i = 0; i < n; i++) {
+		if (!rows[i].record)
+			continue;
 		bytes_put_u32(at, (uint32_t)rows[i].n);
 		memcpy(at + 4, rows[i].record, rows[i].n);
 		at += 4 + rows[i].n;
@@ -167,6 +175,10 @@ static void make_backup(void) {
 	lead.bytes = (uint64_t)(at - backup) - ARCHIVE_LEAD_BYTES - lead.header_bytes;
 	finish_backup(&lead);
 	state_free(state);
+}
+
+static void make_backup(void) {
+	make_backup_of(make_state());
 }
 
 static void write_file(const void *bytes, size_t n) {
@@ -503,6 +515,50 @@ static void test_restoration__interrupted_is_refused_and_run_again(void **unused
 	(void)check_folder(last_token);
 }
 
+/* The holder is entrusted, and so is the waiter, which has detached itself. */
+static void test_restoration__waits_for_no_heir(void **unused) {
+	Command__Command command = COMMAND__COMMAND__INIT;
+	Command__SessionId id = COMMAND__SESSION_ID__INIT;
+	Command__Version version = COMMAND__VERSION__INIT;
+	Command__Entrust entrust = COMMAND__ENTRUST__INIT;
+	Command__Detach detach = COMMAND__DETACH__INIT;
+	struct state *state = make_state();
+	struct state_session session = {0};
+	uint8_t digest[32] = {1};
+
+	(void)unused;
+	version.term = state_applied_term(state) + 1;
+	version.version = STATE_MACHINE_VERSION_TERMS;
+	command.body_case = COMMAND__COMMAND__BODY_VERSION;
+	command.version = &version;
+	apply(state, &command);
+
+	id.epoch = EPOCH;
+	id.group = NODE_GROUP_MEMBERS;
+	entrust.digest = (ProtobufCBinaryData){.len = sizeof digest, .data = digest};
+	entrust.linger_ms = 60000;
+	command.session = &id;
+	command.floor = 1;
+	command.sequence = 2;
+	command.body_case = COMMAND__COMMAND__BODY_ENTRUST;
+	command.entrust = &entrust;
+	while (state_next_session(state, id.opened, &session)) {
+		id.opened = session.id;
+		apply(state, &command);
+	}
+	command.sequence = 3;
+	command.body_case = COMMAND__COMMAND__BODY_DETACH;
+	command.detach = &detach;
+	apply(state, &command);
+	assert_true(state_next_session(state, 0, &session) && session.entrusted && !session.detached);
+	assert_true(state_next_session(state, session.id, &session) && session.detached);
+
+	make_backup_of(state);
+	write_file(backup, backup_bytes);
+	assert_int_equal(run(), 0);
+	(void)check_folder(last_token);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_restoration__refuses_every_flipped_byte, set_up, tear_down),
@@ -514,6 +570,7 @@ int main(void) {
 						tear_down),
 		cmocka_unit_test_setup_teardown(test_restoration__touches_no_folder_that_holds_something, set_up,
 						tear_down),
+		cmocka_unit_test_setup_teardown(test_restoration__waits_for_no_heir, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_restoration__tokens_grow_with_time, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_restoration__twice_gives_no_token_again, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_restoration__interrupted_is_refused_and_run_again, set_up,
