@@ -100,10 +100,12 @@ int access_check_read(const struct replica *replica, node_connection connection,
 	case CLIENT__REQUEST__BODY_HISTORY:
 		allowed = access_may_see(replica, connection, request->history->name);
 		break;
+	case CLIENT__REQUEST__BODY_GROUPS:
 	case CLIENT__REQUEST__BODY_SESSIONS:
 		allowed = access_may_see(replica, connection, (ProtobufCBinaryData){0});
 		break;
 	case CLIENT__REQUEST__BODY_ATTEND: allowed = access_owns(replica, connection, request->session->opened); break;
+	case CLIENT__REQUEST__BODY_ARRANGE:
 	case CLIENT__REQUEST__BODY_BACKUP:
 	case CLIENT__REQUEST__BODY_CHANGE_MEMBERS:
 	case CLIENT__REQUEST__BODY_TRANSFER_LEADER: allowed = access_may_administer(replica, connection); break;

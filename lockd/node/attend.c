@@ -96,6 +96,14 @@ void attend_tell(struct replica *replica, const struct state_outcome *outcome) {
 		       &grant);
 }
 
+void attend_split(struct replica *replica, state_session_id session) {
+	const struct attention *attention = attention_find(&replica->attentions, session);
+
+	if (attention)
+		client_reply_status(replica->node, attention->connection, attention->id, LOCKD_MOVED, NULL);
+	attend_end_session(replica, session);
+}
+
 void attend_end_session(struct replica *replica, state_session_id session) {
 	struct attention *attention = attention_find(&replica->attentions, session);
 

@@ -30,6 +30,8 @@ struct attentions {
 void attend_begin(struct replica *replica, const struct asker *asker, const Client__SessionId *id);
 /* WANTED or TAKEN. */
 void attend_tell(struct replica *replica, const struct state_outcome *outcome);
+/* Some of what it holds has left with a slot: who attends hears MOVED, and so where to ask for that. */
+void attend_split(struct replica *replica, state_session_id session);
 void attend_end_session(struct replica *replica, state_session_id session);
 void attentions_forget_connection(struct replica *replica, node_connection connection);
 /* Leadership has ended: everybody hears NOT_LEADER and asks the next leader. */

@@ -311,6 +311,7 @@ int node_start(struct node *node, const struct raft_clocks *clocks) {
 		r = boot_start(node->replicas[i]);
 		node->incomplete = node->incomplete ||
 				   (r == 0 && node->identified && replica_is_blank(node->replicas[i]));
+		map_learn(node->replicas[i]);
 	}
 	return r;
 }

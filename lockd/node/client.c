@@ -121,23 +121,30 @@ static struct node_client_frame *client_frame(struct node *node, node_connection
 	return frame;
 }
 
-static bool client_listens(struct node *node, node_connection connection) {
+/* Before any reply or event: it hears where slots have gone. NULL: it listens no more. */
+static struct client *client_address(struct node *node, node_connection connection) {
 	struct client *client = client_find(node, connection);
 
-	return client && !client->closing;
+	if (!client || client->closing)
+		return NULL;
+	if (client->edition != node->map.edition && client->follows)
+		hello_again(node, client);
+	return client;
 }
 
 /* A program that is older than a refusal could only guess whether its request was done. INVALID says that it was not. */
 static uint32_t client_known_status(const struct client *client, uint32_t status) {
+	if (status == LOCKD_MOVED)
+		return client->follows ? LOCKD_MOVED : LOCKD_BUSY;
 	return status > LOCKD_TOO_OLD && status > client->status_max ? LOCKD_INVALID : status;
 }
 
 void client_reply(struct node *node, node_connection connection, uint64_t id, const Client__Reply *reply) {
-	struct client *client = client_find(node, connection);
+	struct client *client = client_address(node, connection);
 	struct node_client_frame *frame;
 	Client__Reply known;
 
-	if (!client || client->closing)
+	if (!client)
 		return;
 	if (reply->status > LOCKD_TOO_OLD) {
 		known = *reply;
@@ -151,12 +158,12 @@ void client_reply(struct node *node, node_connection connection, uint64_t id, co
 
 /* A client.Reply with the fields 1, 4 and 5 of its schema. */
 void client_reply_outcome(struct node *node, const struct asker *asker, const struct state_outcome *outcome) {
-	struct client *client = client_find(node, asker->connection);
+	struct client *client = client_address(node, asker->connection);
 	uint8_t body[3 * (1 + VARINT_BYTES_MAX)], *end = body;
 	struct node_client_frame *frame;
 	uint32_t status;
 
-	if (!client || client->closing)
+	if (!client)
 		return;
 	status = client_known_status(client, (uint32_t)outcome->status);
 	tally_reply(node, status);
@@ -190,7 +197,7 @@ void client_redirect(struct replica *replica, node_connection connection, uint64
 void client_event(struct node *node, node_connection connection, uint64_t id, const struct node_bytes *body) {
 	struct node_client_frame *frame;
 
-	if (!client_listens(node, connection))
+	if (!client_address(node, connection))
 		return;
 	frame = turn_client_frame(&node->turn);
 	frame->connection = connection;
@@ -210,6 +217,7 @@ void client_greet(struct node *node, struct client *client, uint64_t id, const C
 	client->greeted = !frame->close;
 	client->protocol = reply->protocol;
 	client->news = node->news.number;
+	client->edition = node->map.edition;
 	client->closing = frame->close;
 }
 

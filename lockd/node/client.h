@@ -23,6 +23,8 @@ struct client {
 	char *principal, *address; /* as the driver says; NULL: anybody, from anywhere */
 	bool plain; /* it comes without TLS */
 	bool greeted;
+	bool follows;                        /* it knows of groups, and of slots that move */
+	uint32_t edition;                    /* of the map, that it was told */
 	uint32_t protocol;                   /* spoken since it was greeted */
 	uint32_t status_max;                 /* the highest that it knows */
 	uint64_t news;                       /* the latest that it was told (node.news) */

@@ -119,6 +119,15 @@ uint32_t configuration_count_groups(struct node *node, struct node_bytes foundin
 	return in->groups > 0 ? in->groups : 1;
 }
 
+uint32_t configuration_count_dealt(struct node *node, struct node_bytes founding) {
+	const Command__Configuration *in;
+	struct raft_configuration ignored;
+
+	if (configuration_decode(node, founding.bytes, founding.n, &ignored, &in) < 0 || in->groups == 0)
+		return 1;
+	return in->dealt > 0 && in->dealt < in->groups ? in->dealt : in->groups;
+}
+
 const char *configuration_text(struct node *node, ProtobufCBinaryData bytes) {
 	char *text;
 
@@ -137,7 +146,7 @@ int configuration_read(struct node *node, struct node_bytes bytes, struct config
 	if (r < 0)
 		return r;
 	ret->follows = in->follows;
-	ret->groups = 0; /* it stands in the founding entry alone */
+	ret->groups = ret->dealt = 0; /* they stand in the founding entry alone */
 	for (size_t i = 0; i < in->n_members; i++)
 		ret->addresses[i] = (struct node_address){
 			.node = in->members[i]->node,
@@ -184,6 +193,7 @@ struct node_bytes configuration_pack(struct node *node, const struct configurati
 	out.members = list;
 	out.follows = configuration->follows;
 	out.groups = configuration->groups;
+	out.dealt = configuration->dealt;
 
 	bytes.n = command__configuration__get_packed_size(&out);
 	bytes.bytes = memory = turn_alloc(&node->turn, bytes.n);

@@ -14,7 +14,7 @@ struct configuration {
 	struct raft_configuration core;
 	struct node_address addresses[RAFT_MEMBERS_MAX]; /* of core.members, by position; NULL: it gives none */
 	raft_index follows; /* in further groups: the entry of the first group whose members these are */
-	uint32_t groups;    /* of a founding entry that is being made, as in command.Configuration */
+	uint32_t groups, dealt; /* of a founding entry that is being made, as in command.Configuration */
 };
 
 /* 0; -EBADMSG when the bytes are no valid configuration, -ENOTSUP when they are one of a later machine version than this
@@ -22,6 +22,8 @@ struct configuration {
 int configuration_unpack(struct node *node, const void *bytes, size_t n, struct raft_configuration *ret);
 /* How many groups the cluster has, if that is its founding entry; 0: it is no valid configuration. */
 uint32_t configuration_count_groups(struct node *node, struct node_bytes founding);
+/* Among how many of them it divides the slots; 1 at least. */
+uint32_t configuration_count_dealt(struct node *node, struct node_bytes founding);
 /* With addresses, which stand in memory of the turn. */
 int configuration_read(struct node *node, struct node_bytes bytes, struct configuration *ret);
 

@@ -89,13 +89,23 @@ static void deed_add_members(struct deed *deed, const Client__ChangeMembers *cha
 	}
 }
 
+static void deed_add_arrangement(struct deed *deed, const Client__Arrange *arrange) {
+	if (arrange->kind == CLIENT__ARRANGE__KIND__MOVE)
+		deed_add(deed, " did=move slots=%zu to=%u", arrange->n_slots, arrange->group);
+	else if (arrange->kind == CLIENT__ARRANGE__KIND__GROW)
+		deed_add(deed, " did=grow groups=%u", arrange->group);
+	else
+		deed_add(deed, " did=balance");
+}
+
 void deed_write(const struct replica *replica, const struct client *client, const Client__Request *request,
 		struct deed *ret) {
 	struct node_bytes who = client_principal(client);
 
 	ret->n = 0;
 	if (request->body_case != CLIENT__REQUEST__BODY_ORDER && request->body_case != CLIENT__REQUEST__BODY_SET_RULE &&
-	    request->body_case != CLIENT__REQUEST__BODY_CHANGE_MEMBERS)
+	    request->body_case != CLIENT__REQUEST__BODY_CHANGE_MEMBERS &&
+	    request->body_case != CLIENT__REQUEST__BODY_ARRANGE)
 		return;
 	deed_add(ret, "event=audit");
 	if (who.n > 0)
@@ -107,6 +117,8 @@ void deed_write(const struct replica *replica, const struct client *client, cons
 		deed_add_order(replica, ret, request->order);
 	else if (request->body_case == CLIENT__REQUEST__BODY_SET_RULE)
 		deed_add_rule(ret, request->set_rule);
+	else if (request->body_case == CLIENT__REQUEST__BODY_ARRANGE)
+		deed_add_arrangement(ret, request->arrange);
 	else
 		deed_add_members(ret, request->change_members);
 }

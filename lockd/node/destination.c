@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "destination.h"
 
+#include "access.h"
+#include "groups.h"
 #include "replica.h"
+
+#include "api/slot.h"
+
+#include <lockd/status.h>
 
 static uint32_t destination_group(const Client__Request *request) {
 	if (request->session)
@@ -28,33 +34,103 @@ static const ProtobufCBinaryData *destination_name(const Client__Request *reques
 	}
 }
 
-#define DESTINATION_FAULT(fault, ...) ((void)snprintf((fault)->text, sizeof(fault)->text, __VA_ARGS__), NULL)
+#define DESTINATION_FAULT(fault, status, ...)                                                                          \
+	((void)snprintf((fault)->text, sizeof(fault)->text, __VA_ARGS__), (status))
 
-struct replica *destination_find(const struct node *node, const Client__Request *request,
-				 struct field_fault *ret_fault) {
-	struct replica *first = node_find_replica(node, NODE_GROUP_MEMBERS), *replica;
-	const ProtobufCBinaryData *name;
-	uint32_t group;
+static bool destination_is_first(const Client__Request *request) {
+	return request->body_case == CLIENT__REQUEST__BODY_CHANGE_MEMBERS ||
+	       request->body_case == CLIENT__REQUEST__BODY_ARRANGE ||
+	       request->body_case == CLIENT__REQUEST__BODY_GROUPS;
+}
 
+int destination_find(const struct node *node, const struct client *client, const Client__Request *request,
+		     struct replica **ret, struct field_fault *ret_fault) {
+	uint32_t group = destination_group(request);
+	struct replica *replica = group > NODE_GROUP_MEMBERS ? node_find_replica(node, group) : node->replicas[0];
+
+	if (!replica && client->follows && group <= LIMIT_GROUPS_MAX)
+		return DESTINATION_FAULT(ret_fault, LOCKD_NOT_LEADER, "the node has not heard of group %u", group);
 	/* A session of another group never was here, and is answered like any unknown one. */
-	if (node->n_replicas == 1 && (request->group <= NODE_GROUP_MEMBERS || node_is_blank(node)))
-		return first;
-	group = destination_group(request);
-	replica = group > 0 ? node_find_replica(node, group) : first;
+	if (!replica && node->n_replicas == 1 && (request->group <= NODE_GROUP_MEMBERS || node_is_blank(node)))
+		replica = node->replicas[0];
 	if (!replica)
-		return DESTINATION_FAULT(ret_fault, "group: %u, must be 1 to %zu", group, node->n_replicas);
-	if (replica != first && request->body_case == CLIENT__REQUEST__BODY_CHANGE_MEMBERS)
-		return DESTINATION_FAULT(ret_fault, "group: %u, must be 1: the others follow its members", group);
-	/* A file holds one group, and a cluster that was restored from it would have lost the others. */
-	if (request->body_case == CLIENT__REQUEST__BODY_BACKUP)
-		return DESTINATION_FAULT(ret_fault, "backup: a cluster of %zu groups cannot be copied",
+		return DESTINATION_FAULT(ret_fault, LOCKD_INVALID, "group: %u, must be 1 to %zu", group,
 					 node->n_replicas);
-	for (size_t i = 0; (name = destination_name(request, i)); i++) {
-		uint32_t home = node_group_of(node, name->data, name->len);
+	if (replica->group != NODE_GROUP_MEMBERS && destination_is_first(request))
+		return DESTINATION_FAULT(ret_fault, LOCKD_INVALID,
+					 "group: %u, must be 1: the others follow its members", group);
+	/* It would take one group for all, and a cluster that was restored from its file would have lost the others. */
+	if (request->body_case == CLIENT__REQUEST__BODY_BACKUP && node->n_replicas > 1 && !client->follows)
+		return DESTINATION_FAULT(ret_fault, LOCKD_INVALID,
+					 "backup: this program is too old to copy a cluster of %zu groups",
+					 node->n_replicas);
+	*ret = replica;
+	return LOCKD_OK;
+}
 
-		if (home != replica->group)
-			return DESTINATION_FAULT(ret_fault, "group: %u, must be %u for a lock of this name",
-						 replica->group, home);
+bool destination_is_everywhere(const struct node *node, const struct client *client, const Client__Request *request) {
+	return node->n_replicas > 1 && !client->follows && request->group == 0 &&
+	       (request->body_case == CLIENT__REQUEST__BODY_LIST || request->body_case == CLIENT__REQUEST__BODY_SHOW);
+}
+
+/* A group without its rules has nothing to show, and must not be taken for one in which everything is allowed. */
+static bool destination_needs_rules(const Client__Request *request) {
+	return request->body_case != CLIENT__REQUEST__BODY_LIST &&
+	       request->body_case != CLIENT__REQUEST__BODY_SESSIONS &&
+	       request->body_case != CLIENT__REQUEST__BODY_WATCH;
+}
+
+/* Of names in several slots the state refuses those that have moved, and remembers that. */
+static int destination_check_wide(const struct replica *replica, const Client__Request *request) {
+	const ProtobufCBinaryData *name;
+
+	for (size_t i = 0; (name = destination_name(request, i)); i++) {
+		uint32_t slot = slot_of_name(name->data, name->len);
+
+		if (state_get_place(replica->state, slot)->stay == 0 && map_find_in(replica, slot) != replica->group)
+			return LOCKD_MOVED;
 	}
-	return replica;
+	return LOCKD_OK;
+}
+
+/* Who may do nothing with the lock shall not move it. */
+static int destination_draw(struct replica *replica, const struct client *client, const ProtobufCBinaryData *name) {
+	struct state_access access;
+
+	state_get_access(replica->state, access_principal(replica, client->connection),
+			 (struct state_text){.bytes = name->data, .n = (uint32_t)name->len}, &access);
+	if (access.rights == 0)
+		return LOCKD_DENIED;
+	controller_draw(replica, slot_of_name(name->data, name->len));
+	return LOCKD_MOVED;
+}
+
+int destination_check(struct replica *replica, const struct client *client, const Client__Request *request,
+		      uint32_t *ret_stay) {
+	const Command__Guest *guest = request->body_case == CLIENT__REQUEST__BODY_OPEN ? request->open->guest : NULL;
+	const ProtobufCBinaryData *name, *further;
+	uint32_t slot, stay;
+
+	if (replica->node->n_replicas == 1 && request->stay == 0 && !guest)
+		return LOCKD_OK;
+	if (!groups_serves(replica) && destination_needs_rules(request))
+		return LOCKD_BUSY;
+	name = destination_name(request, 0);
+	if (!name && !guest)
+		return request->stay > state_get_moves(replica->state)->done ? LOCKD_MOVED : LOCKD_OK;
+
+	slot = guest ? guest->slot : slot_of_name(name->data, name->len);
+	for (size_t i = 1; (further = destination_name(request, i)); i++)
+		if (slot_of_name(further->data, further->len) != slot)
+			return destination_check_wide(replica, request);
+	if (map_find_in(replica, slot) != replica->group)
+		return name && !client->follows && replica->group == NODE_GROUP_MEMBERS
+			       ? destination_draw(replica, client, name)
+			       : LOCKD_MOVED;
+	/* The results of an older library stay in the first group, so its late copies are known in every stay. */
+	stay = state_get_place(replica->state, slot)->stay;
+	if ((client->follows || guest) && request->stay != stay)
+		return LOCKD_MOVED;
+	*ret_stay = stay;
+	return LOCKD_OK;
 }

@@ -4,13 +4,19 @@
 #ifndef LOCKD_NODE_DESTINATION_H
 #define LOCKD_NODE_DESTINATION_H
 
+#include "client.h"
 #include "field.h"
 
-struct node;
-struct replica;
+/* OK and *ret, or a refusal of which *ret_fault says more. */
+int destination_find(const struct node *node, const struct client *client, const Client__Request *request,
+		     struct replica **ret, struct field_fault *ret_fault);
 
-/* NULL: *ret_fault says what is wrong. */
-struct replica *destination_find(const struct node *node, const Client__Request *request,
-				 struct field_fault *ret_fault);
+/* Whether the group has what the request is about, by its state: OK, MOVED or BUSY. For an older library it sends for the slot.
+ * *ret_stay is what the command has to say. */
+int destination_check(struct replica *replica, const struct client *client, const Client__Request *request,
+		      uint32_t *ret_stay);
+
+/* A read of an older library, which takes the first group for all there is. */
+bool destination_is_everywhere(const struct node *node, const struct client *client, const Client__Request *request);
 
 #endif

@@ -66,6 +66,27 @@ static bool field_persona(const ProtobufCBinaryData *nonce, const ProtobufCBinar
 	       field_text("label", label, 0, LIMIT_LABEL_BYTES_MAX, ret);
 }
 
+static bool field_slot(uint32_t slot, struct field_fault *ret) {
+	return slot >= LIMIT_SLOTS && FIELD_FAULT(ret, "slot: %u, must be 0 to %d", slot, LIMIT_SLOTS - 1);
+}
+
+static bool field_guest(const Command__Guest *guest, uint32_t stay, struct field_fault *ret) {
+	if ((unsigned)guest->wish > COMMAND__GUEST__WISH__DETACH || guest->base.n_unknown_fields > 0)
+		return FIELD_FAULT(ret, "guest: asks for what is unknown to this version");
+	return field_slot(guest->slot, ret) ||
+	       (guest->stay >= stay && FIELD_FAULT(ret, "guest: of stay %u, must be of one before %u", guest->stay, stay));
+}
+
+static bool field_arrange(const Client__Arrange *arrange, struct field_fault *ret) {
+	if ((unsigned)arrange->kind > CLIENT__ARRANGE__KIND__BALANCE)
+		return FIELD_FAULT(ret, "kind: %d is unknown to this version", (int)arrange->kind);
+	for (size_t i = 0; i < arrange->n_slots; i++)
+		if (field_slot(arrange->slots[i], ret))
+			return true;
+	return arrange->kind != CLIENT__ARRANGE__KIND__BALANCE && (arrange->group == 0 || arrange->group > LIMIT_GROUPS_MAX) &&
+	       FIELD_FAULT(ret, "group: %u, must be 1 to %d", arrange->group, LIMIT_GROUPS_MAX);
+}
+
 static bool field_open(const Client__Open *open, const struct raft_timing *timing, struct field_fault *ret) {
 	return field_ttl(open->ttl_ms, timing, ret) ||
 	       field_persona(&open->nonce, &open->owner, &open->host, &open->label, ret);
@@ -173,6 +194,8 @@ static bool field_inherit(const Command__Inherit *inherit, const struct raft_tim
 
 	if (!open)
 		return FIELD_FAULT(ret, "open: missing");
+	if (open->guest)
+		return FIELD_FAULT(ret, "guest: an heir is none");
 	return field_ttl(open->ttl_ms, timing, ret) ||
 	       field_persona(&open->nonce, &open->owner, &open->host, &open->label, ret) ||
 	       field_positive("from", inherit->from, ret) ||
@@ -306,7 +329,9 @@ bool field_find_fault(const Client__Request *request, const struct raft_timing *
 	if (field_read_level(request, ret))
 		return true;
 	switch (request->body_case) {
-	case CLIENT__REQUEST__BODY_OPEN: return field_open(request->open, timing, ret);
+	case CLIENT__REQUEST__BODY_OPEN:
+		return field_open(request->open, timing, ret) ||
+		       (request->open->guest && field_guest(request->open->guest, request->stay, ret));
 	case CLIENT__REQUEST__BODY_KEEP_ALIVE: return field_keep_alive(request->keep_alive, ret);
 	case CLIENT__REQUEST__BODY_CLOSE: return field_session(request, ret);
 	case CLIENT__REQUEST__BODY_ACQUIRE: return field_acquire(request, ret);
@@ -337,6 +362,7 @@ bool field_find_fault(const Client__Request *request, const struct raft_timing *
 		return request->rules->after && request->rules->after->principal.len == 0 &&
 		       FIELD_FAULT(ret, "after: must name a rule");
 	case CLIENT__REQUEST__BODY_ACCESS: return field_access(request->access, ret);
+	case CLIENT__REQUEST__BODY_ARRANGE: return field_arrange(request->arrange, ret);
 	default: return false;
 	}
 }

@@ -88,7 +88,8 @@ static raft_index following_find_settled(const struct replica *replica) {
 }
 
 raft_index following_find(const struct node *node) {
-	raft_index followed = node->n_replicas > 1 ? UINT64_MAX : 0;
+	/* Behind what it has applied of the first group there may be groups that this node has not heard of. */
+	raft_index followed = node->n_replicas > 1 ? state_applied(node->replicas[0]->state) : 0;
 
 	for (size_t i = 1; i < node->n_replicas; i++) {
 		raft_index settled = following_find_settled(node->replicas[i]);

@@ -62,6 +62,7 @@ static const char *found_take(struct node *node, const struct node_uuid *incarna
 		return "the consensus core is not blank";
 	}
 	groups = configuration_count_groups(node, (struct node_bytes){.bytes = incoming->data, .n = incoming->n});
+	node->map.dealt = configuration_count_dealt(node, (struct node_bytes){.bytes = incoming->data, .n = incoming->n});
 	for (uint32_t group = 2; group <= groups; group++) {
 		int r = found_group(groups_begin(node, group), &configuration, incoming);
 
@@ -78,12 +79,37 @@ void found_complete(struct node *node) {
 	int r = configuration_unpack(node, founding.bytes, founding.n, &configuration);
 
 	assert(r == 0);
-	for (size_t i = 0; i < node->n_replicas; i++) {
+	for (size_t i = 0, n = configuration_count_groups(node, founding); i < n; i++) {
 		if (!replica_is_blank(node->replicas[i]))
 			continue;
 		r = found_group(node->replicas[i], &configuration, &incoming);
 		assert(r == 0);
 		TURN_TRACE(&node->turn, node->replicas[i]->group, "event=founding-completed node=%u", node->id);
+	}
+	found_added(node);
+}
+
+void found_added(struct node *node) {
+	const struct replica *first = node->replicas[0];
+
+	for (uint32_t group = 2; group <= node->n_replicas + 1; group++) {
+		struct state_text founding = state_get_added(first->state, group);
+		struct node_entry incoming = {
+			.index = 1, .term = 1, .type = RAFT_ENTRY_CONFIGURATION, .data = founding.bytes, .n = founding.n};
+		struct replica *replica = node_find_replica(node, group);
+		struct raft_configuration configuration;
+
+		if (founding.n == 0 || (replica && !replica_is_blank(replica)))
+			continue;
+		if (!replica)
+			replica = groups_begin(node, group);
+		if (configuration_unpack(node, founding.bytes, founding.n, &configuration) < 0 ||
+		    found_group(replica, &configuration, &incoming) != 0) {
+			node_fail(node, "a group was added with members that this version cannot read: upgrade this node");
+			return;
+		}
+		node->map.edition++;
+		TURN_TRACE(&node->turn, group, "event=group-added node=%u", node->id);
 	}
 }
 

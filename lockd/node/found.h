@@ -20,5 +20,7 @@ void found_recv(struct node *node, uint32_t peer, const uint8_t *body, size_t n)
 void found_saved(struct replica *replica);
 /* Founds the groups that are missing: a crash has come between them and the first one. */
 void found_complete(struct node *node);
+/* Founds those that the controller has added, each with the entry that it has written down. */
+void found_added(struct node *node);
 
 #endif

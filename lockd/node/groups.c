@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "groups.h"
 
-#include "api/slot.h"
 #include "boot.h"
 #include "configuration.h"
 #include "replica.h"
@@ -50,19 +49,20 @@ int groups_check(struct node *node) {
 			       last);
 		return -EBADMSG;
 	}
-	if (last > groups) {
+	/* That a group was added may stand in the part of the log that is not applied yet. */
+	if (last > groups && node->config.machine_version_max < STATE_MACHINE_VERSION_MOVES) {
 		(void)snprintf(node->error, sizeof node->error,
 			       "the store holds group %u, which this version does not know", last);
 		return -ENOTSUP;
 	}
-	for (uint32_t group = 1; group <= groups; group++)
+	for (uint32_t group = 1;
+	     group <= groups || group <= last || state_get_added(node->replicas[0]->state, group).n > 0; group++)
 		(void)groups_make(node, group);
+	if (founding.n > 0)
+		node->map.dealt = configuration_count_dealt(node, founding);
 	return 0;
 }
 
-/* The slots lie in the groups in turn. */
-uint32_t node_group_of(const struct node *node, const void *name, size_t n) {
-	if (node->n_replicas == 1)
-		return NODE_GROUP_MEMBERS;
-	return node->replicas[slot_of_name(name, n) % node->n_replicas]->group;
+bool groups_serves(const struct replica *replica) {
+	return replica->group <= replica->node->map.dealt || state_get_moves(replica->state)->done > 0;
 }

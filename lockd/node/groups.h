@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The groups of a node. How many a cluster has stands in its founding entry, with which the log of each of them begins;
+/* The groups of a node. The founding entry says how many a cluster begins with, and the controller adds more;
  * every node hosts all of them. Each has a leader, a log and members of its own; the first one alone is asked for another
  * set of members, and the others follow it (membership.h). */
 #ifndef LOCKD_NODE_GROUPS_H
@@ -18,5 +18,7 @@ void groups_forget(struct node *node);
 /* Everything is restored: makes the groups that the store lacks. 0; -EBADMSG or -ENOTSUP with a sentence in node->error
  * when it holds what its cluster does not have. */
 int groups_check(struct node *node);
+/* One that was added does not until its copy of the rules has come. */
+bool groups_serves(const struct replica *replica);
 
 #endif

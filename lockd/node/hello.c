@@ -61,6 +61,7 @@ static void hello_fill(struct node *node, Client__HelloReply *reply) {
 	reply->leader = replica->status.leader;
 	reply->disk_full = node->blocked;
 	reply->passes = true;
+	reply->dealt = node->map.dealt > 1 ? node->map.dealt : 0;
 	if (members)
 		reply->drift_ppm = members->drift_ppm;
 	if (!node_is_blank(node))
@@ -101,6 +102,20 @@ static void hello_take_news(struct node *node) {
 	news->number++;
 }
 
+static void hello_send(struct node *node, struct client *client, uint64_t id, Client__HelloReply *reply) {
+	map_fill(node, client->follows ? client->edition : node->map.edition, reply);
+	client_greet(node, client, id, reply);
+}
+
+void hello_again(struct node *node, struct client *client) {
+	Client__HelloReply reply = CLIENT__HELLO_REPLY__INIT;
+
+	hello_take_news(node);
+	hello_fill(node, &reply);
+	reply.protocol = client->protocol;
+	hello_send(node, client, 0, &reply);
+}
+
 void hello_repeat(struct node *node) {
 	Client__HelloReply reply = CLIENT__HELLO_REPLY__INIT;
 	uint64_t told = node->news.told;
@@ -115,7 +130,7 @@ void hello_repeat(struct node *node) {
 		if (!client->greeted || client->closing || client->news == node->news.number)
 			continue;
 		reply.protocol = client->protocol;
-		client_greet(node, client, 0, &reply);
+		hello_send(node, client, 0, &reply);
 	}
 }
 
@@ -141,6 +156,7 @@ static void hello_answer(struct node *node, struct client *client, uint64_t id, 
 	char text[HELLO_TEXT_BYTES_MAX];
 
 	client->status_max = hello->status_max;
+	client->follows = hello->follows;
 	hello_take_news(node);
 	hello_fill(node, &reply);
 	reply.protocol = hello_choose_protocol(hello);
@@ -156,7 +172,7 @@ static void hello_answer(struct node *node, struct client *client, uint64_t id, 
 				? "the node belongs to no cluster yet"
 				: "the node belongs to another cluster; one that was restored or recovered is another");
 	}
-	client_greet(node, client, id, &reply);
+	hello_send(node, client, id, &reply);
 }
 
 void hello_recv(struct node *node, struct client *client, const struct node_event *event) {

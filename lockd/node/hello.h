@@ -17,6 +17,8 @@ struct hello_news {
 
 /* The first frame of a connection. Anything but a HELLO closes it without a word. */
 void hello_recv(struct node *node, struct client *client, const struct node_event *event);
+/* At once, for one who has to hear of the map before what comes next. */
+void hello_again(struct node *node, struct client *client);
 /* Ends a turn: repeats the HELLO_REPLY for everybody whose latest one is out of date. */
 void hello_repeat(struct node *node);
 

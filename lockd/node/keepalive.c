@@ -146,7 +146,7 @@ static void keepalive_reply_opened(struct replica *replica, const struct asker *
 	reply.ttl_ms = session.ttl_ms;
 	reply.revision = id;
 	/* An heir begins with what it has taken over. */
-	if (session.floor > 1) {
+	if (session.floor > 1 && !session.guest) {
 		reply.next_sequence = session.floor;
 		held_fill(replica, id, 0, &reply);
 	}

@@ -223,6 +223,8 @@ bool members_have_us(const struct replica *replica) {
 bool members_are_settled(const struct replica *replica) {
 	raft_index index = 0;
 
+	if (replica->group == NODE_GROUP_MEMBERS && replica->node->controller.growing)
+		return false;
 	return replica->ready && raft_members(replica->raft, &index) && index <= replica->status.commit;
 }
 

@@ -52,7 +52,7 @@ bool members_name_us(const struct node *node, const struct raft_configuration *c
 /* Whether the latest committed one does, as far as one is known: a node that was removed answers no clients. */
 bool members_have_us(const struct replica *replica);
 /* Leader: the latest configuration is committed, and so is an entry of its own term: the next one may follow
- * (dissertation §4.1, with the correction of 2015). */
+ * (dissertation §4.1, with the correction of 2015). Not while a group is being added with these members. */
 bool members_are_settled(const struct replica *replica);
 
 /* Gathers node->addresses: what the latest configuration says, filled up by the node's own configuration file. */

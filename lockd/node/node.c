@@ -8,6 +8,7 @@
  *   time                consensus core, lease (silent sessions), seat (waits), leadership (handing over)
  *   versions, hashes    peer → upgrade (raising the machine version), audit (replicas that differ)
  *   members             request → membership (steps of a change); candidate (who waits to be added) → replacement
+ *   slots               controller (which one moves next) → mover (steps of a move) → map (what clients are told)
  *   applied entries     pending, seat, watch → client (replies, events) */
 #include "found.h"
 #include "memory.h"
@@ -77,6 +78,7 @@ int node_new(const struct node_config *config, struct node **ret) {
 	node->config.version = node_copy_text(config->version);
 	node->config.damage = node_copy_text(config->damage);
 	node_fill_limits(&node->config);
+	node->map.dealt = 1;
 	node->process = checksum_chain(config->seed, 0) | 1;
 	node_copy_addresses(node, config);
 	arena_init(&node->arena);
@@ -281,6 +283,8 @@ static void node_fill_effects(struct node *node, struct node_effects *effects) {
 		replica_get_deadline(replica, &effects->deadline);
 	}
 	backups_get_deadline(node, &effects->deadline);
+	if (node->stirred)
+		effects->deadline = node->clocks.mono;
 	node->deadline = effects->deadline;
 }
 
@@ -291,7 +295,7 @@ void node_step(struct node *node, const struct raft_clocks *clocks, const struct
 	assert(clocks->mono >= before.mono);
 
 	turn_begin(&node->turn);
-	node->staged_done = node->members_changed = false;
+	node->staged_done = node->members_changed = node->stirred = false;
 	node->clocks = *clocks;
 	node_notice_pause(node, &before);
 	for (size_t i = 0; i < node->n_replicas; i++)
@@ -304,6 +308,8 @@ void node_step(struct node *node, const struct raft_clocks *clocks, const struct
 	for (size_t i = 0; i < node->n_replicas; i++)
 		replica_flush(node->replicas[i]);
 	hello_repeat(node);
+	if (node->clocks.mono >= node->controller.weigh_at)
+		controller_weigh(node);
 	node_fill_effects(node, effects);
 }
 

@@ -4,7 +4,9 @@
 #include "access.h"
 #include "api/bytes.h"
 #include "api/limits.h"
+#include "api/slot.h"
 #include "cover.h"
+#include "destination.h"
 #include "field.h"
 #include "memory.h"
 #include "replica.h"
@@ -152,26 +154,54 @@ static bool read_first_lock(const struct state *state, struct state_text reader,
 	       state_next_seen_lock(state, reader, list->prefix.data, list->prefix.len, ret);
 }
 
-/* Programs that know nothing of rests see no lock that has no holder. */
-static bool read_skip_resting(const struct state *state, struct state_text reader, bool resting,
-			      struct state_lock *lock, bool found) {
-	while (found && lock->holder == 0 && !resting)
-		found = state_next_seen_lock(state, reader, lock->name.bytes, lock->name.n, lock);
-	return found;
+/* The locks of one group, or of all on this node, in order of name. */
+struct read_walk {
+	const Client__List *list;
+	struct state_text reader;
+	struct replica *const *replicas;
+	size_t n;
+	struct read_head {
+		bool found;
+		struct state_lock lock;
+	} heads[LIMIT_GROUPS_MAX];
+};
+
+/* The group that has the next one; NULL: there is none. */
+static struct replica *read_walk_on(struct read_walk *walk, struct state_lock *ret) {
+	for (;;) {
+		struct read_head *least = NULL;
+		struct replica *replica;
+
+		for (struct read_head *head = walk->heads; head < walk->heads + walk->n; head++)
+			if (head->found && (!least || read_is_before(read_text(head->lock.name), read_text(least->lock.name))))
+				least = head;
+		if (!least || !read_has_prefix(&least->lock, walk->list))
+			return NULL;
+		replica = walk->replicas[least - walk->heads];
+		*ret = least->lock;
+		least->found = state_next_seen_lock(replica->state, walk->reader, ret->name.bytes, ret->name.n, &least->lock);
+		/* Programs that know nothing of rests see no lock that has no holder. A group that lags has what has left it. */
+		if ((ret->holder > 0 || walk->list->resting) &&
+		    (walk->n == 1 || node_group_of(replica->node, ret->name.bytes, ret->name.n) == replica->group))
+			return replica;
+	}
 }
 
-static void read_list(struct replica *replica, const struct query *query, const Client__List *list) {
-	Client__Reply reply = read_begin_reply(replica, query->level);
-	struct turn *turn = &replica->node->turn;
+/* The answer has the revision of the first of the groups. */
+static void read_list(struct replica *const *replicas, size_t n, const struct query *query, const Client__List *list) {
+	Client__Reply reply = read_begin_reply(replicas[0], query->level);
+	struct node *node = replicas[0]->node;
 	size_t max = read_limit(list->limit), bytes = 0;
-	struct read_lock *rows = turn_scratch(turn, max * (sizeof *rows + sizeof *reply.locks));
+	struct read_lock *rows = turn_scratch(&node->turn, max * (sizeof *rows + sizeof *reply.locks));
+	struct read_walk walk = {
+		.list = list, .reader = access_principal(replicas[0], query->asker.connection), .replicas = replicas, .n = n};
+	struct replica *replica;
 	struct state_lock lock;
-	struct state_text reader = access_principal(replica, query->asker.connection);
-	bool found = read_first_lock(replica->state, reader, list, &lock);
 
-	found = read_skip_resting(replica->state, reader, list->resting, &lock, found);
+	for (size_t i = 0; i < n; i++)
+		walk.heads[i].found = read_first_lock(replicas[i]->state, walk.reader, list, &walk.heads[i].lock);
 	reply.locks = (Client__Lock **)(rows + max);
-	while (found && read_has_prefix(&lock, list)) {
+	while ((replica = read_walk_on(&walk, &lock))) {
 		struct read_lock *row = &rows[reply.n_locks];
 
 		if (reply.n_locks == max || bytes > READ_PAGE_BYTES_MAX) {
@@ -183,10 +213,8 @@ static void read_list(struct replica *replica, const struct query *query, const 
 			row->lock.holder->lease_ms = lease_left_ms(replica, lock.holder);
 		bytes += client__lock__get_packed_size(&row->lock);
 		reply.locks[reply.n_locks++] = &row->lock;
-		found = state_next_seen_lock(replica->state, reader, lock.name.bytes, lock.name.n, &lock);
-		found = read_skip_resting(replica->state, reader, list->resting, &lock, found);
 	}
-	client_reply(replica->node, query->asker.connection, query->asker.id, &reply);
+	client_reply(node, query->asker.connection, query->asker.id, &reply);
 }
 
 static void read_fill_waiters(struct replica *replica, const Client__Show *show, Client__Lock *lock) {
@@ -240,8 +268,10 @@ static void read_fill_waits_for(struct replica *replica, state_session_id id, st
 			holder->waits_for[holder->n_waits_for++] = read_text(seat.name);
 }
 
-static void read_show(struct replica *replica, const struct query *query, const Client__Show *show) {
-	Client__Reply reply = read_begin_reply(replica, query->level);
+/* The answer has the revision of the group that was asked. */
+static void read_show(const struct replica *asked, struct replica *replica, const struct query *query,
+		      const Client__Show *show) {
+	Client__Reply reply = read_begin_reply(asked, query->level);
 	Client__Lock *locks[1];
 	struct read_lock row;
 	struct state_lock lock;
@@ -352,23 +382,65 @@ static void read_sessions(struct replica *replica, const struct query *query, co
 	client_reply(replica->node, query->asker.connection, query->asker.id, &reply);
 }
 
+/* An older library asks the first group for the locks of all. Its read goes from group to group for their proofs, and is
+ * answered behind the last one, unless a slot that it is about is between two of them. */
+static void read_everywhere(struct replica *replica, struct client *client, const struct query *query,
+			    const Client__Request *request) {
+	struct node *node = replica->node;
+	struct replica *next = node_find_replica(node, replica->group + 1);
+	bool shows = request->body_case == CLIENT__REQUEST__BODY_SHOW;
+	uint32_t first = shows ? slot_of_name(request->show->name.data, request->show->name.len) : 0;
+
+	if (next && query->level != CLIENT__READ_LEVEL__STALE) {
+		struct asker asker = asker_admit(node, client, query->asker.id, query->n);
+		Client__Request proved = *request;
+
+		proved.read_level = CLIENT__READ_LEVEL__LINEARIZABLE;
+		query_push_read(next, &asker, &proved, (struct node_bytes){.bytes = query->body, .n = query->n});
+		return;
+	}
+	for (uint32_t slot = first; slot < (shows ? first + 1 : LIMIT_SLOTS); slot++) {
+		if (!map_has_arrived(node, slot)) {
+			client_reply_status(node, client->connection, query->asker.id, LOCKD_BUSY, NULL);
+			return;
+		}
+	}
+	if (shows)
+		read_show(node->replicas[0], node_find_replica(node, map_find(node, first)), query, request->show);
+	else
+		read_list(node->replicas, node->n_replicas, query, request->list);
+}
+
 void read_serve(struct replica *replica, const struct query *query) {
+	struct client *client = client_find(replica->node, query->asker.connection);
 	const Client__Request *request = node_unpack_request(replica->node, query->body, query->n);
+	uint32_t stay;
+	int status;
 
 	assert(request);
 	if (access_check_read(replica, query->asker.connection, request) != LOCKD_OK) {
 		access_refuse(replica, query->asker.connection, query->asker.id);
 		return;
 	}
+	if (destination_is_everywhere(replica->node, client, request)) {
+		read_everywhere(replica, client, query, request);
+		return;
+	}
+	status = destination_check(replica, client, request, &stay);
+	if (status != LOCKD_OK) {
+		client_reply_status(replica->node, client->connection, query->asker.id, status, NULL);
+		return;
+	}
 	switch (request->body_case) {
-	case CLIENT__REQUEST__BODY_LIST: read_list(replica, query, request->list); break;
-	case CLIENT__REQUEST__BODY_SHOW: read_show(replica, query, request->show); break;
+	case CLIENT__REQUEST__BODY_LIST: read_list(&replica, 1, query, request->list); break;
+	case CLIENT__REQUEST__BODY_SHOW: read_show(replica, replica, query, request->show); break;
 	case CLIENT__REQUEST__BODY_SESSIONS: read_sessions(replica, query, request->sessions); break;
 	case CLIENT__REQUEST__BODY_OBSERVE: watch_observe(replica, &query->asker, request->observe); break;
 	case CLIENT__REQUEST__BODY_ATTEND: attend_begin(replica, &query->asker, request->session); break;
 	case CLIENT__REQUEST__BODY_WATCH: stream_begin(replica, &query->asker, request->watch); break;
 	case CLIENT__REQUEST__BODY_HISTORY: read_history(replica, query, request->history); break;
 	case CLIENT__REQUEST__BODY_BACKUP: backup_begin(replica, query); break;
+	case CLIENT__REQUEST__BODY_GROUPS: controller_tell(replica, query); break;
 	case CLIENT__REQUEST__BODY_RULES: access_list_rules(replica, query, request->rules); break;
 	case CLIENT__REQUEST__BODY_ACCESS: access_decide(replica, query, request->access); break;
 	default: assert(!"a request that is no read waits to be served");

@@ -153,8 +153,10 @@ static struct node_bytes recover_pack_configuration(struct replica *replica, con
 	alone->addresses[0].peer_address = recovery->peer_address;
 	alone->addresses[0].client_address = recovery->client_address;
 	alone->follows = follows;
-	if (follows == 0 && replica->node->n_replicas > 1)
+	if (follows == 0 && replica->node->n_replicas > 1) {
 		alone->groups = (uint32_t)replica->node->n_replicas;
+		alone->dealt = replica->node->map.dealt;
+	}
 	return configuration_pack(replica->node, alone);
 }
 
@@ -223,6 +225,7 @@ static void recover_save(struct replica *replica) {
 
 int node_recover(struct node *node, const struct node_recovery *recovery, const struct node_save **ret,
 		 size_t *ret_n) {
+	struct state *states[LIMIT_GROUPS_MAX];
 	struct raft_clocks epoch = {0};
 	int r = node_start(node, &epoch);
 
@@ -230,9 +233,12 @@ int node_recover(struct node *node, const struct node_recovery *recovery, const 
 		r = recover_check(node, recovery);
 	for (size_t i = 0; r == 0 && i < node->n_replicas; i++) {
 		r = recover_apply(node->replicas[i]);
-		if (r == 0 && recovery->end_sessions)
-			r = recover_end_sessions(node->replicas[i]);
+		states[i] = node->replicas[i]->state;
 	}
+	if (r == 0)
+		state_reconcile(states, (uint32_t)node->n_replicas, node->map.dealt);
+	for (size_t i = 0; r == 0 && recovery->end_sessions && i < node->n_replicas; i++)
+		r = recover_end_sessions(node->replicas[i]);
 	if (r < 0)
 		return r;
 	node->incarnation = recovery->incarnation;

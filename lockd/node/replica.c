@@ -185,6 +185,8 @@ static void replica_save(struct replica *replica, const struct raft_event *event
 static void replica_resign(struct replica *replica) {
 	replica->leading = false;
 	replica->ready = false;
+	if (replica->group == NODE_GROUP_MEMBERS)
+		replica->node->controller.growing = false;
 	membership_resign(replica);
 	leadership_resign(replica);
 	pendings_resign(replica);
@@ -350,6 +352,9 @@ static void replica_route(struct replica *replica, const struct node_entry *entr
 		break;
 	case STATE_BARRED: lease_bar(replica, outcome->session); break;
 	case STATE_RULED: watches_judge(replica); break;
+	case STATE_SPLIT: attend_split(replica, outcome->session); break;
+	case STATE_SEATED: seat_arrive(replica, outcome); break;
+	case STATE_STEPPED: mover_stepped(replica, outcome); break;
 	}
 }
 
@@ -369,6 +374,8 @@ static int replica_apply_commands(struct replica *replica, const struct node_ent
 
 	if (r < 0)
 		return r;
+	if (state_get_moves(replica->state)->steps != replica->mover.steps)
+		mover_notice(replica);
 	for (size_t i = 0; i < n; i++)
 		replica_route(replica, entry, &outcomes[i]);
 	if (replica->leading)
@@ -509,9 +516,11 @@ void replica_flush(struct replica *replica) {
 	membership_advance(replica);
 	/* Whoever leads no more after this proposes nothing below. */
 	leadership_advance(replica);
-	/* These two add commands, in either order. */
+	/* These three add commands, in any order. */
 	upgrade_advance(replica);
 	audit_advance(replica);
+	if (replica->ready && replica->node->n_replicas > 1)
+		mover_advance(replica);
 	/* All commands of the turn go into one entry, … */
 	pendings_propose(replica);
 	/* … which the followers get with what else they lack. */

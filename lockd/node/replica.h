@@ -12,15 +12,19 @@
 #include "candidate.h"
 #include "checkpoint.h"
 #include "client.h"
+#include "controller.h"
 #include "deed.h"
 #include "following.h"
 #include "hello.h"
 #include "leadership.h"
 #include "lease.h"
 #include "lockd/node/node.h"
+#include "lockd/state/move.h"
 #include "lockd/state/state.h"
+#include "map.h"
 #include "members.h"
 #include "membership.h"
+#include "mover.h"
 #include "outbox.h"
 #include "pending.h"
 #include "query.h"
@@ -75,6 +79,7 @@ struct replica {
 	struct testimony_words heard[RAFT_MEMBERS_MAX]; /* by position in node.testimonies */
 	struct membership membership;
 	struct following following;
+	struct mover mover;
 	struct replacement replacement;
 	struct leadership leadership;
 	struct outbox outbox;
@@ -112,6 +117,7 @@ struct node {
 	struct replica *replicas[LIMIT_GROUPS_MAX];
 	size_t n_replicas;
 	bool incomplete; /* some of them are blank although the node is not: the first step founds them */
+	bool stirred;    /* one of them has made a step of a move in this turn, for which the others need another */
 
 	struct client *clients; /* hash by connection */
 	struct hello_news news;
@@ -136,6 +142,9 @@ struct node {
 	struct testimonies testimonies;
 	struct node_tally tally; /* its counters */
 	uint8_t *found_body;     /* of node_found_body() */
+
+	struct map map;
+	struct controller controller;
 };
 
 /* ---- Node ---------------------------------------------------------------------------------------------------------

@@ -8,6 +8,7 @@
 #include "backup.h"
 #include "destination.h"
 #include "field.h"
+#include "groups.h"
 #include "hello.h"
 #include "memory.h"
 #include "read.h"
@@ -58,6 +59,7 @@ static void request_fill_open(const Client__Open *from, struct request_command *
 	ret->body.open.host = from->host;
 	ret->body.open.pid = from->pid;
 	ret->body.open.label = from->label;
+	ret->body.open.guest = from->guest;
 	ret->command.body_case = COMMAND__COMMAND__BODY_OPEN;
 	ret->command.open = &ret->body.open;
 }
@@ -165,22 +167,30 @@ static struct node_bytes request_waits_for(const struct request *request) {
 	return (struct node_bytes){.bytes = acquire->name.data, .n = acquire->name.len};
 }
 
+/* Whether its answer is a session. */
+static bool request_opens(const Client__Request *body) {
+	if (body->body_case != CLIENT__REQUEST__BODY_OPEN)
+		return body->body_case == CLIENT__REQUEST__BODY_INHERIT;
+	return !body->open->guest || body->open->guest->wish <= COMMAND__GUEST__WISH__HAVE;
+}
+
 static void request_propose(const struct request *request) {
-	bool open = request->body->body_case == CLIENT__REQUEST__BODY_OPEN ||
-		    request->body->body_case == CLIENT__REQUEST__BODY_INHERIT;
-	enum pending_kind kind = open ? PENDING_OPEN : PENDING_REQUEST;
+	enum pending_kind kind = request_opens(request->body) ? PENDING_OPEN : PENDING_REQUEST;
 	struct request_command command;
 	uint8_t batch[PENDING_REQUEST_BYTES_MAX];
 	struct node_bytes note;
 	struct asker asker;
 	struct deed deed;
 	size_t bytes;
-	int status;
+	int status = LOCKD_OK;
 
 	request_fill(request->body, &command);
 	request_sign(request, &command);
+	if (request->replica->leading)
+		status = destination_check(request->replica, request->client, request->body, &command.command.stay);
 	bytes = pending_pack(&command.command, batch);
-	status = admission_check_command(request->replica, request->client, bytes);
+	if (status == LOCKD_OK)
+		status = admission_check_command(request->replica, request->client, bytes);
 	if (status == LOCKD_OK)
 		status = access_check_command(request->replica, request->client, &command.command);
 	if (status == LOCKD_DENIED) {
@@ -267,7 +277,7 @@ static bool request_is_admitted(const struct request *request, bool busy) {
 		access_refuse(request->replica, request->client->connection, request->id);
 		return false;
 	}
-	if (status == LOCKD_OK && busy)
+	if (status == LOCKD_OK && (busy || !groups_serves(request->replica)))
 		status = LOCKD_UNSETTLED;
 	if (status != LOCKD_OK)
 		request_reply(request, status, NULL);
@@ -286,6 +296,30 @@ static void request_change_members(const struct request *request) {
 			 (struct node_bytes){.bytes = (const uint8_t *)deed.text, .n = deed.n});
 }
 
+static void request_arrange(const struct request *request) {
+	Command__Command command = COMMAND__COMMAND__INIT;
+	Command__Move move = COMMAND__MOVE__INIT;
+	uint8_t batch[PENDING_REQUEST_BYTES_MAX];
+	struct field_fault fault;
+	struct asker asker;
+	struct deed deed;
+	int status;
+
+	if (!request_is_admitted(request, false))
+		return;
+	status = controller_arrange(request->replica, request->body->arrange, &move, &fault);
+	if (status != LOCKD_OK) {
+		request_reply(request, status, fault.text);
+		return;
+	}
+	command.body_case = COMMAND__COMMAND__BODY_MOVE;
+	command.move = &move;
+	asker = asker_admit(request->replica->node, request->client, request->id, pending_pack(&command, batch));
+	deed_write(request->replica, request->client, request->body, &deed);
+	pending_push_request(request->replica, PENDING_DEED, &asker, (struct node_bytes){.bytes = batch, .n = asker.bytes},
+			     (struct node_bytes){.bytes = (const uint8_t *)deed.text, .n = deed.n});
+}
+
 static void request_transfer_leader(const struct request *request) {
 	struct asker asker;
 
@@ -298,7 +332,7 @@ static void request_transfer_leader(const struct request *request) {
 /* ---- Frames -------------------------------------------------------------------------------------------------------
  */
 
-/* What came with machine version 4 or 5 must wait until every member knows it. A message may hold more than this version knows,
+/* What came with a later machine version must wait until every member knows it. A message may hold more than this version knows,
  * and to leave that out would do something else than was asked for. */
 static bool request_is_ahead(const struct request *request) {
 	uint32_t version = request->body->body_case < CLIENT__REQUEST__BODY_SET_RULE ? STATE_MACHINE_VERSION_TERMS
@@ -306,6 +340,8 @@ static bool request_is_ahead(const struct request *request) {
 
 	if (request->body->body_case < CLIENT__REQUEST__BODY_TAKE)
 		return false;
+	if (request->body->body_case >= CLIENT__REQUEST__BODY_ARRANGE)
+		version = STATE_MACHINE_VERSION_MOVES;
 	return state_get_version(request->replica->state).current < version ||
 	       field_is_unknown(&request->body->take->base);
 }
@@ -340,6 +376,7 @@ static void request_dispatch(const struct request *request) {
 	case CLIENT__REQUEST__BODY_ATTEND:
 	case CLIENT__REQUEST__BODY_WATCH:
 	case CLIENT__REQUEST__BODY_HISTORY:
+	case CLIENT__REQUEST__BODY_GROUPS:
 	case CLIENT__REQUEST__BODY_RULES:
 	case CLIENT__REQUEST__BODY_ACCESS: request_query(request); break;
 	case CLIENT__REQUEST__BODY_UNOBSERVE: request_unobserve(request); break;
@@ -348,6 +385,7 @@ static void request_dispatch(const struct request *request) {
 		read_status(request->replica, request->client->connection, request->id);
 		break;
 	case CLIENT__REQUEST__BODY_CHANGE_MEMBERS: request_change_members(request); break;
+	case CLIENT__REQUEST__BODY_ARRANGE: request_arrange(request); break;
 	case CLIENT__REQUEST__BODY_TRANSFER_LEADER: request_transfer_leader(request); break;
 	default: request_reply(request, LOCKD_INVALID, "body: missing, or unknown to this version"); break;
 	}
@@ -357,7 +395,7 @@ static void request_dispatch(const struct request *request) {
 static int request_status_ahead(const struct replica *replica) {
 	if (!replica->leading)
 		return LOCKD_NOT_LEADER;
-	return replica->ready ? LOCKD_TOO_OLD : LOCKD_BUSY;
+	return replica->ready && groups_serves(replica) ? LOCKD_TOO_OLD : LOCKD_BUSY;
 }
 
 static void request_handle(struct node *node, struct client *client, const struct node_event *event) {
@@ -368,6 +406,7 @@ static void request_handle(struct node *node, struct client *client, const struc
 		.n = event->body_bytes,
 	};
 	struct field_fault fault;
+	int status = LOCKD_INVALID;
 
 	request.body = node_unpack_request(node, event->body, event->body_bytes);
 	if (!request.body) {
@@ -376,9 +415,9 @@ static void request_handle(struct node *node, struct client *client, const struc
 	}
 	tally_request(node, request.body->body_case);
 	if (!field_find_fault(request.body, &node->config.timing, &fault))
-		request.replica = destination_find(node, request.body, &fault);
-	if (!request.replica) {
-		client_reply_status(node, client->connection, event->id, LOCKD_INVALID, fault.text);
+		status = destination_find(node, client, request.body, &request.replica, &fault);
+	if (status != LOCKD_OK) {
+		client_reply_status(node, client->connection, event->id, status, fault.text);
 		return;
 	}
 	if (!request_is_for_us(&request))

@@ -80,6 +80,11 @@ void seats_take_over(struct replica *replica) {
 		(void)seat_have(replica, seat.session, seat.sequence, seat.wait_ms);
 }
 
+void seat_arrive(struct replica *replica, const struct state_outcome *outcome) {
+	if (replica->ready)
+		(void)seat_have(replica, outcome->session, outcome->sequence, outcome->wait_ms);
+}
+
 void seats_clear(struct seats *seats) {
 	while (!RB_EMPTY(&seats->by_key))
 		seat_free(seats, RB_ROOT(&seats->by_key));

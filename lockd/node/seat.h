@@ -49,6 +49,8 @@ void seats_clear(struct seats *seats);
 
 /* A request was answered QUEUED: it takes the place of an earlier requester of the same seat. */
 void seat_wait(struct replica *replica, const struct asker *asker, const struct state_outcome *outcome);
+/* It has come with its slot, and begins its wait again. */
+void seat_arrive(struct replica *replica, const struct state_outcome *outcome);
 /* The seat has its result. */
 void seat_resolve(struct replica *replica, const struct state_outcome *outcome);
 /* The session has ended, and its seats with it. */

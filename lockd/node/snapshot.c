@@ -254,6 +254,7 @@ void snapshot_install(struct replica *replica) {
 	replica->trim_to = 0;
 	TURN_TRACE(&replica->node->turn, replica->group, "event=snapshot-installed index=%llu",
 		   (unsigned long long)index);
+	mover_notice(replica);
 	replica->snapshot.staged = staged_free(staged);
 	replica->node->staged_done = true;
 }

@@ -153,7 +153,10 @@ void spans_clear(struct spans *spans) {
 }
 
 void span_begin_rest(struct replica *replica, const struct state_outcome *outcome) {
-	const struct state_rest rest = {.name = outcome->name, .began = outcome->revision, .rest_ms = outcome->wait_ms};
+	const struct state_rest rest = {.name = outcome->name,
+					.began = outcome->revision,
+					.rest_ms = outcome->wait_ms,
+					.sixteenths = outcome->sixteenths};
 
 	if (replica->ready)
 		rest_start(replica, &rest);

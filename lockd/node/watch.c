@@ -3,6 +3,7 @@
 
 #include "access.h"
 #include "api/limits.h"
+#include "api/slot.h"
 #include "memory.h"
 #include "read.h"
 #include "replica.h"
@@ -95,6 +96,17 @@ void watches_judge(struct replica *replica) {
 			continue;
 		access_refuse(replica, watch->connection, watch->id);
 		watch_free(watches, watch);
+	}
+}
+
+void watches_depart(struct replica *replica, uint32_t slot) {
+	struct watch *watch, *next;
+
+	RB_FOREACH_SAFE (watch, watches_by_id, &replica->watches.by_id, next) {
+		if (slot_of_name(watch->name, watch->n) != slot)
+			continue;
+		client_reply_status(replica->node, watch->connection, watch->id, LOCKD_MOVED, NULL);
+		watch_free(&replica->watches, watch);
 	}
 }
 
@@ -216,6 +228,8 @@ void watch_observe(struct replica *replica, const struct asker *asker, const Cli
 		struct state_change affairs = watch_affairs(replica, observe);
 
 		watch_tell(replica, asker, &affairs);
+	} else if (observe->after < state_get_place(replica->state, slot_of_name(observe->name.data, observe->name.len))->arrived) {
+		watch_gap(replica, asker, observe);
 	} else {
 		watch_replay(replica, asker, observe);
 	}

@@ -40,6 +40,8 @@ bool watch_unobserve(struct replica *replica, node_connection connection, uint64
 void watches_forget_connection(struct replica *replica, node_connection connection);
 /* Other rules hold: who may not see the lock any more hears DENIED. */
 void watches_judge(struct replica *replica);
+/* The slot has left: its observers hear MOVED. */
+void watches_depart(struct replica *replica, uint32_t slot);
 /* Leadership has ended: every observer hears NOT_LEADER and resumes at the next leader. */
 void watches_resign(struct replica *replica);
 void watches_clear(struct watches *watches);

@@ -135,7 +135,7 @@ static bool batch_read_request(struct span in, struct batch_request *request) {
 	command__command__init(&request->command);
 	return span_enter(&in, 1, &session) && session.at && batch_read_session(session, &request->session) &&
 	       span_number(&in, 2, &request->command.sequence) && span_number(&in, 3, &request->command.floor) &&
-	       batch_read_body(in, request);
+	       span_number32(&in, 4, &request->command.stay) && batch_read_body(in, request);
 }
 
 static Command__Command *batch_read(ProtobufCAllocator *arena, struct span in) {

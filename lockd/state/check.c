@@ -30,7 +30,7 @@ static void check_session(const struct state *state, const struct session *sessi
 
 	assert(!session->ending);
 	assert(session_find(state, session->id) == session);
-	assert(state_find_nonce(state, session->nonce) == session->id);
+	assert(session->guest || state_find_nonce(state, session->nonce) == session->id);
 	assert(!session->detached || session->heir);
 	RB_FOREACH (grant, grant_tree, (struct grant_tree *)&session->held) {
 		assert(grant->holder == session);
@@ -84,6 +84,8 @@ static void check_grant(const struct state *state, const struct lock *lock, cons
 	assert(grant_lock(grant) == lock);
 	assert(session_find(state, grant->holder->id) == grant->holder);
 	assert(grant_find(grant->holder, grant->sequence));
+	assert(row_cell(state, grant->row.id)->slot == lock_slot(lock));
+	assert(!grant->holder->guest || grant->holder->guest == 1 + lock_slot(lock));
 	assert(grant->token > 0);
 	assert(grant->token <= state->counters[slot_of_name(lock->name, lock->name_n)].last);
 }
@@ -126,6 +128,9 @@ static void check_locks(const struct state *state) {
 	assert(state->n_touched == 0);
 	assert(state->n_restless == 0);
 	RB_FOREACH (lock, lock_names, (struct lock_names *)&state->locks) {
+		uint32_t group = state->counters[lock_slot(lock)].place.group;
+
+		assert(group == 0 || group == state->config.group);
 		assert(!lock->touched);
 		if (lock->crowded) {
 			check_crowd(state, lock);
@@ -251,6 +256,7 @@ void state_check(const struct state *state) {
 	assert(n_sessions == state->roster.n);
 	check_locks(state);
 	check_rules(state);
+	assert(parcels_are_whole(state));
 	for (uint32_t slot = 0; slot < LIMIT_SLOTS; slot++)
 		n_counters += state->counters[slot].last > 0;
 	assert(n_counters == state->tables[STATE_SLOT].n_rows);

@@ -26,10 +26,14 @@ static bool command_message_is_known(const ProtobufCMessage *message) {
 
 /* The machine version that brought the command. */
 static uint32_t command_version(const Command__Command *command) {
-	if (command->body_case > COMMAND__COMMAND__BODY_VERDICT)
-		return command->body_case == COMMAND__COMMAND__BODY_AS ? STATE_MACHINE_VERSION_RULES
-								       : STATE_MACHINE_VERSION_TERMS;
-	return command->body_case == COMMAND__COMMAND__BODY_VERDICT ? STATE_MACHINE_VERSION_VERDICT : 1;
+	if (command->body_case < COMMAND__COMMAND__BODY_VERDICT)
+		return 1;
+	switch (command->body_case) {
+	case COMMAND__COMMAND__BODY_VERDICT: return STATE_MACHINE_VERSION_VERDICT;
+	case COMMAND__COMMAND__BODY_AS: return STATE_MACHINE_VERSION_RULES;
+	case COMMAND__COMMAND__BODY_MOVE: return STATE_MACHINE_VERSION_MOVES;
+	default: return STATE_MACHINE_VERSION_TERMS;
+	}
 }
 
 /* What somebody asks for stands one level deeper. */
@@ -264,11 +268,18 @@ static void command_request(struct state *state, const Command__Command *command
 		outcome_answer(state, session->id, command->sequence, LOCKD_INVALID, state->revision);
 		return;
 	}
+	if (state->moves.row.id && place_is_left(state, session, command)) {
+		outcome_answer(state, session->id, command->sequence, LOCKD_MOVED, state->revision);
+		return;
+	}
+
 	session_raise_floor(state, session, floor);
 	digest = command_digest(command);
 	if (!result_admit(state, session, command->sequence, floor, digest))
 		return;
 	status = state_is_ruled(state) ? judge_command(state, principal_name(session->principal), command) : LOCKD_OK;
+	if (state->moves.row.id && place_is_scattered(state, command))
+		status = LOCKD_MOVED;
 	if (status == LOCKD_OK)
 		command_run(state, session, command, digest);
 	else
@@ -276,14 +287,17 @@ static void command_request(struct state *state, const Command__Command *command
 }
 
 static void command_open(struct state *state, struct state_text principal, const Command__Open *open) {
-	if (command_open_is_valid(open))
-		session_open(state, principal, open);
-	else
+	if (!command_open_is_valid(open))
 		outcome_answer(state, 0, 0, LOCKD_INVALID, state->revision);
+	else if (open->guest)
+		guest_open(state, principal, open);
+	else
+		session_open(state, principal, open);
 }
 
 static void command_inherit(struct state *state, struct state_text principal, const Command__Inherit *inherit) {
-	if (inherit->open && command_open_is_valid(inherit->open) && inherit->secret.len <= LIMIT_SECRET_BYTES_MAX)
+	if (inherit->open && command_open_is_valid(inherit->open) && !inherit->open->guest &&
+	    inherit->secret.len <= LIMIT_SECRET_BYTES_MAX)
 		heir_inherit(state, principal, inherit);
 	else
 		outcome_answer(state, 0, 0, LOCKD_INVALID, state->revision);
@@ -305,7 +319,7 @@ static void command_as(struct state *state, const Command__As *as) {
 /* Without a session: of anybody, if it does not say of whom. */
 static void command_outside(struct state *state, const Command__Command *command) {
 	const struct state_text anybody = {0};
-	int status = judge_command(state, anybody, command);
+	int status = place_is_left(state, NULL, command) ? LOCKD_MOVED : judge_command(state, anybody, command);
 
 	if (status != LOCKD_OK) {
 		outcome_answer(state, 0, 0, status, state->revision);
@@ -366,6 +380,7 @@ void command_apply(struct state *state, uint64_t term, const Command__Command *c
 	case COMMAND__COMMAND__BODY_USE:
 	case COMMAND__COMMAND__BODY_ENTRUST:
 	case COMMAND__COMMAND__BODY_DETACH: command_request(state, command); break;
+	case COMMAND__COMMAND__BODY_MOVE: move_apply(state, command->move); break;
 	case COMMAND__COMMAND__BODY_EXPIRE:
 		if (command->expire->term == term)
 			session_expire(state, command->expire);

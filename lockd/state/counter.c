@@ -16,6 +16,16 @@ static void counter_touch(struct state *state, struct counter *counter) {
 		row_add(state, STATE_SLOT, &counter->row);
 }
 
+/* Before anything of it is changed. A slot that has never granted gives up one token for its row. */
+struct state_place *counter_change_place(struct state *state, uint32_t slot) {
+	struct counter *counter = &state->counters[slot];
+
+	counter_touch(state, counter);
+	if (counter->last == 0)
+		counter->last = 1;
+	return &counter->place;
+}
+
 void state_raise_tokens(struct state *state, uint64_t token) {
 	assert(!state->cutting);
 	assert(token < INT64_MAX);
@@ -43,6 +53,7 @@ uint64_t counter_draw(struct state *state, uint32_t slot, uint32_t n) {
 	if (counter->last < epoch_first)
 		counter->last = epoch_first;
 	counter->last += n;
+	counter->place.draws++;
 	/* Tokens have 63 bits, for SQL's and Java's integers. */
 	assert(counter->last <= INT64_MAX);
 	return counter->last - n + 1;

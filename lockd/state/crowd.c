@@ -206,6 +206,7 @@ struct share *lock_bind(struct state *state, struct grant *grant) {
 	inserted = crowd_insert(state, lock, share);
 	assert(inserted);
 	row_add(state, STATE_SHARE, &share->grant.row);
+	row_place(state, &share->grant.row, lock_slot(lock));
 	return share;
 }
 
@@ -261,6 +262,7 @@ struct grant *lock_grant_to(struct state *state, struct lock *lock, struct sessi
 		lock_close(state, lock);
 		lock_hold(state, lock, session, sequence, value);
 		row_add(state, STATE_LOCK, &lock->sole.row);
+		row_place(state, &lock->sole.row, lock_slot(lock));
 		history_note(state, STATE_GRANTED, lock, &lock->sole);
 		return &lock->sole;
 	}
@@ -276,10 +278,23 @@ struct grant *lock_grant_to(struct state *state, struct lock *lock, struct sessi
 	inserted = crowd_insert(state, lock, share);
 	assert(inserted);
 	row_add(state, STATE_SHARE, &share->grant.row);
+	row_place(state, &share->grant.row, lock_slot(lock));
 	history_note(state, STATE_GRANTED, lock, &share->grant);
 	if (terms->hold_ms > 0)
 		outcome_grant(state, STATE_BOUNDED, &share->grant, terms->hold_ms);
 	return &share->grant;
+}
+
+static void lock_drop(struct state *state, struct lock *lock, struct grant *grant) {
+	row_remove(state, &grant->row);
+	free(grant->value);
+	if (lock->crowded) {
+		crowd_take_out(state, (struct share *)grant);
+		free(grant);
+	} else {
+		grant_part(grant->holder, grant);
+		crowd_begin(lock);
+	}
 }
 
 /* The session holds it no more. Somebody must see to the lock: lock_settle(). */
@@ -291,15 +306,18 @@ void lock_end(struct state *state, struct grant *grant) {
 	history_note(state, state->ending, lock, grant);
 	if (state->ending == STATE_BROKEN)
 		outcome_grant(state, STATE_TAKEN, grant, 0);
-	row_remove(state, &grant->row);
-	free(grant->value);
-	if (lock->crowded) {
-		crowd_take_out(state, (struct share *)grant);
-		free(grant);
-	} else {
-		grant_part(grant->holder, grant);
-		crowd_begin(lock);
-	}
+	lock_drop(state, lock, grant);
+}
+
+/* It goes on in another group, so nothing has happened to it that anybody should hear of. Its queue is empty. */
+void lock_vanish(struct state *state, struct lock *lock) {
+	assert(lock->n_waiting == 0);
+	for (uint32_t n = lock->crowded ? lock->crowd.n : 1; n > 0; n--)
+		lock_drop(state, lock, lock_leader(lock));
+	if (lock->crowd.rest)
+		rest_remove(state, lock);
+	lock_close(state, lock);
+	lock_remove(state, lock);
 }
 
 /* ---- The next waiters ---- */
@@ -323,6 +341,13 @@ static void lock_mark_unsettled(struct state *state, struct lock *lock, bool uns
 		TAILQ_REMOVE(&state->unsettled_locks, lock, crowd.in_unsettled);
 }
 
+/* If its first waiter fits, the leader has to go on. */
+void lock_note_room(struct state *state, struct lock *lock) {
+	lock_mark_unsettled(state, lock, lock_is_open_to_first(lock));
+	if (lock->crowded && lock->crowd.unsettled)
+		outcome_lock(state, STATE_CROWDED, lock, 0);
+}
+
 /* Who has lost the right to the lock since he asked leaves when his turn comes. */
 static void lock_turn_away(struct state *state, struct lock *lock) {
 	while (state_is_ruled(state) && lock_is_open_to_first(lock) && rule_bars(state, seat_first(lock)))
@@ -341,9 +366,7 @@ static void lock_let_in(struct state *state, struct lock *lock) {
 		take_serve(state, seat_first(lock));
 		further = true;
 	}
-	lock_mark_unsettled(state, lock, lock_is_open_to_first(lock));
-	if (lock->crowded && lock->crowd.unsettled)
-		outcome_lock(state, STATE_CROWDED, lock, 0);
+	lock_note_room(state, lock);
 }
 
 /* Somebody must call lock_settle_rest() within the command. */

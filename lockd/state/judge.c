@@ -5,12 +5,18 @@
 
 #include <lockd/status.h>
 
+static bool judge_makes_session(const struct state *state, const Command__Open *open) {
+	if (!open->guest)
+		return !session_find_nonce(state, open->nonce.data);
+	return open->guest->wish == COMMAND__GUEST__WISH__HAVE && !guest_find(state, open->nonce.data, open->guest);
+}
+
 /* Who may lock nothing has no use for a session. One that is there already is the answer to a repeated request. */
 static int judge_open(const struct state *state, struct state_text principal, const Command__Open *open) {
 	const struct principal *known = principal_find(state, principal);
 	struct state_rule limits;
 
-	if (open->nonce.len == LIMIT_NONCE_BYTES && session_find_nonce(state, open->nonce.data))
+	if (open->nonce.len == LIMIT_NONCE_BYTES && !judge_makes_session(state, open))
 		return LOCKD_OK;
 	if (!rule_gives_anywhere(state, principal, STATE_MAY_LOCK))
 		return LOCKD_DENIED;

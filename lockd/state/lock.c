@@ -261,6 +261,7 @@ static void lock_grant(struct state *state, struct session *session, uint64_t se
 	lock_hold(state, lock, session, sequence, value_new(text_of(acquire->value)));
 	lock_enter_at(state, lock, place);
 	row_add(state, STATE_LOCK, &lock->sole.row);
+	row_place(state, &lock->sole.row, slot);
 	outcome_answer_result(state, result_add(state, session, sequence, digest, LOCKD_OK, lock->sole.token, slot));
 	lock_announce(state, lock, 0, 0);
 }

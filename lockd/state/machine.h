@@ -8,6 +8,7 @@
 #define LOCKD_STATE_MACHINE_H
 
 #include "chunk.h"
+#include "move.h"
 #include "pool.h"
 #include "roster.h"
 #include "state.h"
@@ -16,6 +17,7 @@
 #include "api/arena.h"
 #include "api/command.pb-c.h"
 #include "api/limits.h"
+#include "api/slot.h"
 #include "api/record.pb-c.h"
 
 #include <bsd/sys/tree.h>
@@ -23,13 +25,14 @@
 #include <sys/queue.h>
 
 enum {
-	STATE_ROW_KINDS = STATE_RULE + 1,
+	STATE_ROW_KINDS = STATE_ADDED + 1,
 	ROW_KIND_SHIFT = 40,
 	/* Locks with names of up to so many bytes are pooled, each length by itself. */
 	STATE_POOLED_NAME_BYTES_MAX = 64,
 	/* Digest of a result that answers any request: left by a CANCEL that came before its target. */
 	RESULT_DIGEST_ANY = 0,
 	HEIR_DIGEST_BYTES = 32,
+	PARCELS_MAX = LIMIT_MOVE_BYTES_MAX / LIMIT_PARCEL_BYTES,
 };
 
 /* ---- Rows ---- */
@@ -48,6 +51,7 @@ struct row_cell {
 	uint32_t mark[2];
 	uint32_t free_next; /* 1 + next free id */
 	bool unsettled;     /* the id stands in state.unsettled, and its row, if any, has no part in the hash */
+	uint16_t slot;      /* of a grant, rest or result: those of one slot are found without a look at the others */
 };
 
 struct row_table {
@@ -69,9 +73,26 @@ struct row_queue {
 };
 
 struct counter {
-	struct row row; /* exists once the slot has granted */
+	struct row row; /* exists once `last` is above 0 */
 	uint32_t slot;
 	uint64_t last; /* token of the last grant; 0: none */
+	struct state_place place;
+};
+
+struct moves {
+	struct row row; /* id 0: it does not exist */
+	struct state_moves moves;
+};
+
+struct parcel {
+	struct row row;
+	struct state_parcel parcel; /* its data stand behind the struct */
+};
+
+struct added {
+	struct row row;
+	uint32_t group, n;
+	uint8_t founding[];
 };
 
 struct result {
@@ -220,6 +241,7 @@ struct session {
 	state_session_id id;
 	uint32_t epoch, group;
 	uint8_t nonce[LIMIT_NONCE_BYTES];
+	uint32_t guest, stay; /* as in record.Session; with the nonce they are its name */
 	uint32_t ttl_ms, pid;
 	struct state_text owner, host, label; /* stand behind the struct */
 	uint64_t floor;                       /* > 0; never above the sequence of a waiting seat */
@@ -309,6 +331,10 @@ struct state {
 	struct chunk_list cut_records;
 
 	struct counter counters[LIMIT_SLOTS];
+	struct moves moves;
+	struct parcel **parcels;                    /* PARCELS_MAX, by number; NULL while there are none */
+	struct added *added[LIMIT_GROUPS_MAX + 1]; /* by group */
+	bool arriving;                              /* rows that are restored are those of a slot, and new here */
 	struct session_ids sessions;
 	struct roster roster; /* the same */
 	struct roster past;   /* ended ones that held locks: names for the history */
@@ -360,6 +386,7 @@ struct state_hash hash_add(struct state_hash a, struct state_hash b);
 void checkpoint_copy(struct state *state, size_t position);
 
 /* counter.c */
+struct state_place *counter_change_place(struct state *state, uint32_t slot);
 uint64_t counter_next(struct state *state, uint32_t slot);
 uint64_t counter_draw(struct state *state, uint32_t slot, uint32_t n);
 
@@ -423,6 +450,7 @@ struct share *lock_bind(struct state *state, struct grant *grant);
 struct grant *lock_grant_to(struct state *state, struct lock *lock, struct session *session, uint64_t sequence,
 			    const struct state_terms *terms, struct value *value);
 void lock_end(struct state *state, struct grant *grant);
+void lock_vanish(struct state *state, struct lock *lock);
 void grant_move(struct state *state, struct grant *grant, struct session *to);
 void lock_want(struct state *state, const struct lock *lock);
 /* … and what follows within the command. */
@@ -431,6 +459,7 @@ void lock_settle_rest(struct state *state);
 void lock_settle(struct state *state, struct lock *lock);
 void lock_settle_all(struct state *state, const Command__Settle *settle);
 void lock_find_unsettled(struct state *state);
+void lock_note_room(struct state *state, struct lock *lock);
 void lock_touch(struct state *state, struct lock *lock);
 void lock_review(struct state *state);
 
@@ -456,6 +485,7 @@ bool circle_closes(struct state *state, const struct lock *lock, const struct se
 /* rest.c */
 void rest_begin(struct state *state, struct lock *lock, uint32_t rest_ms);
 void rest_end(struct state *state, struct lock *lock);
+void rest_remove(struct state *state, struct lock *lock);
 void rest_pass(struct state *state, const Command__Rested *rested);
 void rest_insert(struct state *state, struct lock *lock, struct rest *rest);
 void rest_describe(const struct rest *rest, struct state_rest *ret);
@@ -530,9 +560,43 @@ void outcome_grant(struct state *state, enum state_outcome_kind kind, const stru
 void outcome_lock(struct state *state, enum state_outcome_kind kind, const struct lock *lock, uint32_t ms);
 /* A grant is over. */
 void outcome_end(struct state *state, const struct grant *grant);
+void outcome_seat(struct state *state, const struct seat *seat);
+void outcome_step(struct state *state, Command__Move__Step step, uint32_t move, uint32_t slot);
 void outcome_raise(struct state *state);
 void outcome_rule(struct state *state);
 void outcome_judge(struct state *state, uint64_t index, struct state_hash hash);
+
+/* restore.c */
+int restore_record(struct state *state, state_row_id id, const Record__Record *record, struct row **ret_row);
+bool restore_is_whole(const struct state *state);
+
+/* guest.c */
+struct session *guest_find(const struct state *state, const uint8_t *nonce, const Command__Guest *guest);
+struct session *guest_next(const struct state *state, uint32_t slot, struct session *guest);
+void guest_open(struct state *state, struct state_text principal, const Command__Open *open);
+
+/* place.c */
+bool place_is_empty(const struct state *state, uint32_t slot);
+bool place_is_left(const struct state *state, const struct session *session, const Command__Command *command);
+bool place_is_scattered(const struct state *state, const Command__Command *command);
+
+/* move.c */
+struct state_moves *moves_change(struct state *state);
+struct added *added_insert(struct state *state, uint32_t group, struct state_text founding);
+void move_apply(struct state *state, const Command__Move *move);
+
+/* parcel.c */
+struct state_parcel parcel_of(const Record__Parcel *record);
+struct parcel *parcel_insert(struct state *state, const struct state_parcel *from);
+void parcels_wrap(struct state *state, const Command__Move *move, struct state_text cargo);
+uint8_t *parcels_join(const struct state *state, size_t *ret_n);
+bool parcels_are_whole(const struct state *state);
+void parcels_remove(struct state *state);
+void parcels_free(struct state *state);
+
+/* departure.c, arrival.c */
+enum state_hindrance departure_run(struct state *state, const Command__Move *move);
+bool arrival_run(struct state *state, const struct state *carrier);
 
 /* history.c */
 void history_lead(struct state *state, const struct lock *lock, uint64_t ended_token, state_session_id ended_holder);
@@ -555,6 +619,15 @@ static inline bool state_is_ruled(const struct state *state) {
 
 static inline struct state_text lock_name(const struct lock *lock) {
 	return (struct state_text){.bytes = lock->name, .n = lock->name_n};
+}
+
+static inline uint32_t lock_slot(const struct lock *lock) {
+	return slot_of_name(lock->name, lock->name_n);
+}
+
+/* Behind row_add() or row_restore() of a grant, a rest or a result. */
+static inline void row_place(struct state *state, const struct row *row, uint32_t slot) {
+	state->tables[row->id >> ROW_KIND_SHIFT].cells[(uint32_t)row->id].slot = (uint16_t)slot;
 }
 
 /* In byte order, a shorter one before what it begins. */

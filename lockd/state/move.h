@@ -32,6 +32,7 @@ struct state_place {
 struct state_moves {
 	uint32_t done, hindrance;
 	uint32_t number, slot, from, to;
+	uint32_t steps; /* this replica's own: counts those that did something */
 };
 
 /* See record.Parcel. */

@@ -108,6 +108,22 @@ const state_revision *state_get_ended(const struct state *state, size_t *ret_n) 
 	return state->outcomes.ended;
 }
 
+void outcome_seat(struct state *state, const struct seat *seat) {
+	struct state_outcome *outcome = outcome_append(state, STATE_SEATED);
+
+	outcome->session = seat->session->id;
+	outcome->sequence = seat->sequence;
+	outcome->wait_ms = seat->wait_ms;
+}
+
+void outcome_step(struct state *state, Command__Move__Step step, uint32_t move, uint32_t slot) {
+	struct state_outcome *outcome = outcome_append(state, STATE_STEPPED);
+
+	outcome->status = (int)step;
+	outcome->index = move;
+	outcome->slot = (uint16_t)slot;
+}
+
 void outcome_raise(struct state *state) {
 	(void)outcome_append(state, STATE_RAISED);
 }
@@ -155,4 +171,6 @@ void outcome_lock(struct state *state, enum state_outcome_kind kind, const struc
 
 	outcome->name = outcome_text(state, lock_name(lock));
 	outcome->wait_ms = ms;
+	if (kind == STATE_RESTS)
+		outcome->sixteenths = (uint8_t)lock->crowd.rest->sixteenths;
 }

@@ -27,6 +27,10 @@ static_assert((int)STATE_RESULT == RECORD__RECORD__ROW_RESULT, "results");
 static_assert((int)STATE_SHARE == RECORD__RECORD__ROW_SHARE, "shares");
 static_assert((int)STATE_REST == RECORD__RECORD__ROW_REST, "rests");
 static_assert((int)STATE_RULE == RECORD__RECORD__ROW_RULE, "rules");
+static_assert((int)STATE_MOVES == RECORD__RECORD__ROW_MOVES, "moves");
+static_assert((int)STATE_PARCEL == RECORD__RECORD__ROW_PARCEL, "parcels");
+static_assert((int)STATE_ADDED == RECORD__RECORD__ROW_ADDED, "added groups");
+static_assert(LIMIT_PARCEL_BYTES + 64 <= RECORD_BYTES_MAX, "a parcel is a row");
 
 /* Tags take one byte here as well. */
 static uint8_t *record_text(uint8_t *out, unsigned field, struct state_text text) {
@@ -48,9 +52,41 @@ static uint8_t *record_principal(uint8_t *out, struct state_text principal) {
 	return out + principal.n;
 }
 
+/* A number behind it. */
+static uint8_t *record_late_number(uint8_t *out, unsigned field, uint32_t number) {
+	return number == 0 ? out : varint_put(varint_put(out, field << VARINT_KIND_BITS | VARINT_KIND_NUMBER), number);
+}
+
 static uint8_t *record_of_counter(const struct counter *counter, uint8_t *out) {
 	out = varint_put_field(out, 1, counter->slot);
-	return varint_put_field(out, 2, counter->last);
+	out = varint_put_field(out, 2, counter->last);
+	out = varint_put_field(out, 3, counter->place.group);
+	out = varint_put_field(out, 4, counter->place.stay);
+	out = varint_put_field(out, 5, counter->place.aim);
+	return varint_put_field(out, 6, counter->place.hindrance);
+}
+
+static uint8_t *record_of_moves(const struct state_moves *moves, uint8_t *out) {
+	out = varint_put_field(out, 1, moves->done);
+	out = varint_put_field(out, 2, moves->hindrance);
+	out = varint_put_field(out, 3, moves->number);
+	out = varint_put_field(out, 4, moves->slot);
+	out = varint_put_field(out, 5, moves->from);
+	return varint_put_field(out, 6, moves->to);
+}
+
+static uint8_t *record_of_parcel(const struct state_parcel *parcel, uint8_t *out) {
+	out = varint_put_field(out, 1, parcel->move);
+	out = varint_put_field(out, 2, parcel->slot);
+	out = varint_put_field(out, 3, parcel->to);
+	out = varint_put_field(out, 4, parcel->number);
+	out = varint_put_field(out, 5, parcel->of);
+	return record_text(out, 6, parcel->data);
+}
+
+static uint8_t *record_of_added(const struct added *added, uint8_t *out) {
+	out = varint_put_field(out, 1, added->group);
+	return record_text(out, 2, (struct state_text){added->founding, added->n});
 }
 
 static uint8_t *record_of_session(const struct session *session, uint8_t *out) {
@@ -71,7 +107,9 @@ static uint8_t *record_of_session(const struct session *session, uint8_t *out) {
 	}
 	out = varint_put_field(out, 14, session->detached);
 	out = varint_put_field(out, 15, session->evicted);
-	return record_principal(out, principal_name(session->principal));
+	out = record_principal(out, principal_name(session->principal));
+	out = record_late_number(out, 17, session->guest);
+	return record_late_number(out, 18, session->stay);
 }
 
 static uint8_t *record_of_rule(const struct state_rule *rule, uint8_t *out) {
@@ -174,6 +212,9 @@ static uint8_t *record_of_row(const struct row *row, uint8_t *out) {
 	case STATE_SHARE: return record_of_share((const struct share *)row, out);
 	case STATE_REST: return record_of_rest((const struct rest *)row, out);
 	case STATE_RULE: return record_of_rule(&((const struct rule *)row)->rule, out);
+	case STATE_MOVES: return record_of_moves(&((const struct moves *)row)->moves, out);
+	case STATE_PARCEL: return record_of_parcel(&((const struct parcel *)row)->parcel, out);
+	case STATE_ADDED: return record_of_added((const struct added *)row, out);
 	}
 	assert(!"a row of no kind");
 	return out;

@@ -13,7 +13,7 @@ void rest_insert(struct state *state, struct lock *lock, struct rest *rest) {
 	TAILQ_INSERT_TAIL(&state->rests, rest, in_state);
 }
 
-static void rest_remove(struct state *state, struct lock *lock) {
+void rest_remove(struct state *state, struct lock *lock) {
 	struct rest *rest = lock->crowd.rest;
 
 	TAILQ_REMOVE(&state->rests, rest, in_state);
@@ -51,6 +51,7 @@ void rest_begin(struct state *state, struct lock *lock, uint32_t rest_ms) {
 	rest->rest_ms = rest_ms;
 	rest_insert(state, lock, rest);
 	row_add(state, STATE_REST, &rest->row);
+	row_place(state, &rest->row, lock_slot(lock));
 	history_note(state, STATE_RESTING, lock, NULL);
 	outcome_lock(state, STATE_RESTS, lock, rest_ms);
 	rest_send_away(state, lock);

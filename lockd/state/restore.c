@@ -14,21 +14,68 @@
 static int restore_counter(struct state *state, state_row_id id, const Record__Slot *r, struct row **ret_row) {
 	struct counter *counter;
 
-	if (r->slot >= LIMIT_SLOTS || r->counter == 0 || r->counter > INT64_MAX)
+	if (r->slot >= LIMIT_SLOTS || r->counter == 0 || r->counter > INT64_MAX || r->group > LIMIT_GROUPS_MAX ||
+	    r->aim > LIMIT_GROUPS_MAX || (r->group > 0) != (r->stay > 0))
 		return -EBADMSG;
 	counter = &state->counters[r->slot];
 	if (counter->last)
 		return -EBADMSG;
 	counter->last = r->counter;
+	counter->place = (struct state_place){.group = r->group, .stay = r->stay, .aim = r->aim, .hindrance = r->hindrance};
 	*ret_row = &counter->row;
 	return row_restore(state, STATE_SLOT, id, &counter->row);
+}
+
+static int restore_moves(struct state *state, state_row_id id, const Record__Moves *r, struct row **ret_row) {
+	if (state->moves.row.id || r->slot > STATE_SLOT_OF_RULES || r->from > LIMIT_GROUPS_MAX || r->to > LIMIT_GROUPS_MAX)
+		return -EBADMSG;
+	state->moves.moves = (struct state_moves){
+		.done = r->done, .hindrance = r->hindrance, .number = r->number, .slot = r->slot, .from = r->from, .to = r->to};
+	*ret_row = &state->moves.row;
+	return row_restore(state, STATE_MOVES, id, *ret_row);
+}
+
+static int restore_parcel(struct state *state, state_row_id id, const Record__Parcel *r, struct row **ret_row) {
+	struct state_parcel from = parcel_of(r);
+	struct parcel *parcel = parcel_insert(state, &from);
+
+	if (!parcel)
+		return -EBADMSG;
+	*ret_row = &parcel->row;
+	return row_restore(state, STATE_PARCEL, id, *ret_row);
+}
+
+static int restore_added(struct state *state, state_row_id id, const Record__Added *r, struct row **ret_row) {
+	struct added *added = added_insert(state, r->group, text_of(r->founding));
+
+	if (!added)
+		return -EBADMSG;
+	*ret_row = &added->row;
+	return row_restore(state, STATE_ADDED, id, *ret_row);
+}
+
+/* A grant, a rest or a result. */
+static int restore_placed(struct state *state, enum state_row_kind kind, state_row_id id, struct row *row, uint32_t slot) {
+	int r = row_restore(state, kind, id, row);
+
+	if (r == 0)
+		row_place(state, row, slot);
+	return r;
+}
+
+/* A guest has nothing outside of its slot, and nobody has anything in a slot that has left. */
+static bool restore_may_have(const struct state *state, const struct session *session, ProtobufCBinaryData name) {
+	uint32_t slot = slot_of_name(name.data, name.len), group = state->counters[slot].place.group;
+
+	return (group == 0 || group == state->config.group) && (!session || !session->guest || session->guest == 1 + slot);
 }
 
 static bool restore_session_is_valid(const Record__Session *r) {
 	return r->opened > 0 && r->nonce.len == LIMIT_NONCE_BYTES && r->owner.len <= LIMIT_OWNER_BYTES_MAX &&
 	       r->host.len <= LIMIT_HOST_BYTES_MAX && r->label.len <= LIMIT_LABEL_BYTES_MAX && r->floor > 0 &&
 	       r->late_quarters <= 3 && r->principal.len <= LIMIT_PRINCIPAL_BYTES_MAX && (r->heir.len == HEIR_DIGEST_BYTES || r->heir.len == 0) &&
-	       (r->heir.len > 0 || (!r->detached && r->linger_ms == 0));
+	       (r->heir.len > 0 || (!r->detached && r->linger_ms == 0)) && r->guest <= LIMIT_SLOTS &&
+	       (r->guest > 0 || r->stay == 0);
 }
 
 static int restore_session(struct state *state, state_row_id id, const Record__Session *r, struct row **ret_row) {
@@ -47,6 +94,8 @@ static int restore_session(struct state *state, state_row_id id, const Record__S
 	session->heir = r->heir.len > 0 ? heir_new(text_of(r->heir), r->linger_ms) : NULL;
 	session->detached = r->detached;
 	session->evicted = r->evicted;
+	session->guest = r->guest;
+	session->stay = r->stay;
 	if (!session_insert(state, session)) {
 		free(session->heir);
 		free(session);
@@ -70,7 +119,8 @@ static int restore_rule(struct state *state, state_row_id id, const Record__Rule
 static bool restore_grant_is_valid(const struct state *state, const Record__Lock *r) {
 	return session_find(state, r->holder) && r->sequence > 0 && r->name.len > 0 &&
 	       r->name.len <= LIMIT_NAME_BYTES_MAX && r->value.len <= LIMIT_VALUE_BYTES_MAX && r->token > 0 &&
-	       r->token <= state->counters[slot_of_name(r->name.data, r->name.len)].last;
+	       r->token <= state->counters[slot_of_name(r->name.data, r->name.len)].last &&
+	       restore_may_have(state, session_find(state, r->holder), r->name);
 }
 
 static void restore_grant(const struct state *state, const Record__Lock *r, struct grant *grant) {
@@ -94,7 +144,7 @@ static int restore_lock(struct state *state, state_row_id id, const Record__Lock
 	if (!grant_join(lock->sole.holder, &lock->sole))
 		return -EBADMSG;
 	*ret_row = &lock->sole.row;
-	return row_restore(state, STATE_LOCK, id, &lock->sole.row);
+	return restore_placed(state, STATE_LOCK, id, &lock->sole.row, lock_slot(lock));
 }
 
 static struct state_terms restore_terms(const Record__Terms *r) {
@@ -137,7 +187,7 @@ static int restore_share(struct state *state, state_row_id id, const Record__Sha
 		return -EBADMSG;
 	}
 	*ret_row = &share->grant.row;
-	return row_restore(state, STATE_SHARE, id, &share->grant.row);
+	return restore_placed(state, STATE_SHARE, id, &share->grant.row, lock_slot(lock));
 }
 
 static int restore_rest(struct state *state, state_row_id id, const Record__Rest *r, struct row **ret_row) {
@@ -145,7 +195,7 @@ static int restore_rest(struct state *state, state_row_id id, const Record__Rest
 	struct rest *rest;
 
 	if (r->name.len == 0 || r->name.len > LIMIT_NAME_BYTES_MAX || r->rest_ms == 0 ||
-	    r->sixteenths >= STATE_REST_PARTS)
+	    r->sixteenths >= STATE_REST_PARTS || !restore_may_have(state, NULL, r->name))
 		return -EBADMSG;
 	lock = lock_have(state, text_of(r->name));
 	if (!lock->crowded || lock->crowd.rest)
@@ -156,7 +206,7 @@ static int restore_rest(struct state *state, state_row_id id, const Record__Rest
 	rest->sixteenths = r->sixteenths;
 	rest_insert(state, lock, rest);
 	*ret_row = &rest->row;
-	return row_restore(state, STATE_REST, id, &rest->row);
+	return restore_placed(state, STATE_REST, id, &rest->row, lock_slot(lock));
 }
 
 /* NULL with true: a plain seat has none. */
@@ -196,7 +246,7 @@ static int restore_seat(struct state *state, state_row_id id, const Record__Seat
 
 	if (!session || r->name.len == 0 || r->name.len > LIMIT_NAME_BYTES_MAX || r->sequence < session->floor ||
 	    r->value.len > LIMIT_VALUE_BYTES_MAX || (!r->terms && grant_find(session, r->sequence)) ||
-	    !restore_claim(r, &claim))
+	    !restore_may_have(state, session, r->name) || !restore_claim(r, &claim))
 		return -EBADMSG;
 	seat = memory_new(sizeof(*seat));
 	seat->lock = lock_have(state, text_of(r->name));
@@ -225,6 +275,7 @@ static bool restore_status_is_stored(uint32_t status) {
 	case LOCKD_LIMIT:
 	case LOCKD_RESTING:
 	case LOCKD_DEADLOCK:
+	case LOCKD_MOVED:
 	case LOCKD_DENIED: return true;
 	default: return false;
 	}
@@ -235,7 +286,7 @@ static int restore_result(struct state *state, state_row_id id, const Record__Re
 	struct result *result;
 
 	if (!session || r->sequence < session->floor || r->sequence - session->floor >= LIMIT_SEQUENCE_WINDOW ||
-	    !restore_status_is_stored(r->status))
+	    !restore_status_is_stored(r->status) || r->slot >= LIMIT_SLOTS)
 		return -EBADMSG;
 	if ((r->status == LOCKD_QUEUED) != (seat_find(session, r->sequence) != NULL))
 		return -EBADMSG;
@@ -253,10 +304,10 @@ static int restore_result(struct state *state, state_row_id id, const Record__Re
 		return -EBADMSG;
 	}
 	*ret_row = &result->row;
-	return row_restore(state, STATE_RESULT, id, &result->row);
+	return restore_placed(state, STATE_RESULT, id, &result->row, result->slot);
 }
 
-static int restore_record(struct state *state, state_row_id id, const Record__Record *record, struct row **ret_row) {
+int restore_record(struct state *state, state_row_id id, const Record__Record *record, struct row **ret_row) {
 	const ProtobufCMessage *body = (const ProtobufCMessage *)record->slot;
 
 	if (record->row_case == RECORD__RECORD__ROW__NOT_SET)
@@ -272,6 +323,9 @@ static int restore_record(struct state *state, state_row_id id, const Record__Re
 	case RECORD__RECORD__ROW_SHARE: return restore_share(state, id, record->share, ret_row);
 	case RECORD__RECORD__ROW_REST: return restore_rest(state, id, record->rest, ret_row);
 	case RECORD__RECORD__ROW_RULE: return restore_rule(state, id, record->rule, ret_row);
+	case RECORD__RECORD__ROW_MOVES: return restore_moves(state, id, record->moves, ret_row);
+	case RECORD__RECORD__ROW_PARCEL: return restore_parcel(state, id, record->parcel, ret_row);
+	case RECORD__RECORD__ROW_ADDED: return restore_added(state, id, record->added, ret_row);
 	default: return -EBADMSG;
 	}
 }
@@ -308,7 +362,7 @@ static bool restore_is_ahead(const struct seat *seat) {
 
 /* Its rows contradict each other where nobody holds a lock that somebody waits for, where a request for a lock has a
  * seat and the lock, and where nobody may change the rules. */
-static bool restore_is_whole(const struct state *state) {
+bool restore_is_whole(const struct state *state) {
 	struct seat *seat;
 	struct lock *lock;
 
@@ -319,7 +373,7 @@ static bool restore_is_whole(const struct state *state) {
 	RB_FOREACH (lock, lock_names, (struct lock_names *)&state->locks)
 		if (lock->crowded && lock->crowd.n == 0 && !lock->crowd.rest)
 			return false;
-	return rules_have_administrator(state);
+	return rules_have_administrator(state) && parcels_are_whole(state);
 }
 
 int state_restored(struct state *state, const struct state_cut *cut) {

@@ -46,6 +46,7 @@ struct result *result_add(struct state *state, struct session *session, uint64_t
 	inserted = result_insert(result);
 	assert(inserted);
 	row_add(state, STATE_RESULT, &result->row);
+	row_place(state, &result->row, slot);
 	return result;
 }
 

@@ -23,16 +23,20 @@ enum {
 	ROW_QUEUE_KEPT = 64 << 10,
 };
 
-/* More rows of a kind than this cannot exist at once, and a free id is taken before a fresh one. */
+/* More rows of a kind than this cannot exist at once, and a free id is taken before a fresh one. A slot may arrive in a
+ * group that is at its limits, and none in one that is beyond them. */
 static const uint32_t row_max[STATE_ROW_KINDS] = {
 	[STATE_SLOT] = LIMIT_SLOTS,
-	[STATE_SESSION] = LIMIT_SESSIONS_MAX,
-	[STATE_LOCK] = LIMIT_LOCKS_MAX,
-	[STATE_SEAT] = LIMIT_SEATS_MAX,
-	[STATE_RESULT] = (uint32_t)LIMIT_SESSIONS_MAX * LIMIT_SEQUENCE_WINDOW,
-	[STATE_SHARE] = LIMIT_LOCKS_MAX,
-	[STATE_REST] = LIMIT_LOCKS_MAX,
+	[STATE_SESSION] = LIMIT_SESSIONS_MAX + LIMIT_MOVE_ROWS_MAX,
+	[STATE_LOCK] = LIMIT_LOCKS_MAX + LIMIT_MOVE_ROWS_MAX,
+	[STATE_SEAT] = LIMIT_SEATS_MAX + LIMIT_MOVE_ROWS_MAX,
+	[STATE_RESULT] = (uint32_t)(LIMIT_SESSIONS_MAX + LIMIT_MOVE_ROWS_MAX) * LIMIT_SEQUENCE_WINDOW,
+	[STATE_SHARE] = LIMIT_LOCKS_MAX + LIMIT_MOVE_ROWS_MAX,
+	[STATE_REST] = LIMIT_LOCKS_MAX + LIMIT_MOVE_ROWS_MAX,
 	[STATE_RULE] = LIMIT_RULES_MAX,
+	[STATE_MOVES] = 1,
+	[STATE_PARCEL] = PARCELS_MAX,
+	[STATE_ADDED] = LIMIT_GROUPS_MAX,
 };
 
 enum state_row_kind row_kind(state_row_id id) {
@@ -201,6 +205,10 @@ int row_restore(struct state *state, enum state_row_kind kind, state_row_id id, 
 	struct row_table *table = &state->tables[kind];
 	uint64_t local = id ? row_local(id) : table->n_cells;
 
+	if (state->arriving) {
+		row_add(state, kind, row);
+		return 0;
+	}
 	if (id && row_kind(id) != kind)
 		return -EBADMSG;
 	if (local >= row_max[kind])

@@ -10,7 +10,12 @@ static int session_compare_id(const struct session *a, const struct session *b) 
 	return (a->id > b->id) - (a->id < b->id);
 }
 
+/* The guests of a slot stand together. */
 static int session_compare_nonce(const struct session *a, const struct session *b) {
+	if (a->guest != b->guest)
+		return a->guest < b->guest ? -1 : 1;
+	if (a->stay != b->stay)
+		return a->stay < b->stay ? -1 : 1;
 	return memcmp(a->nonce, b->nonce, sizeof(a->nonce));
 }
 
@@ -24,6 +29,7 @@ struct session *session_find(const struct state *state, state_session_id id) {
 struct session *session_find_nonce(const struct state *state, const uint8_t *nonce) {
 	struct session key;
 
+	key.guest = key.stay = 0;
 	memcpy(key.nonce, nonce, sizeof(key.nonce));
 	return RB_FIND(session_nonces, (struct session_nonces *)&state->nonces, &key);
 }
@@ -80,6 +86,10 @@ struct session *session_open_new(struct state *state, struct state_text principa
 	session->ttl_ms = open->ttl_ms;
 	session->pid = open->pid;
 	session->floor = 1;
+	if (open->guest) {
+		session->guest = 1 + open->guest->slot;
+		session->stay = open->guest->stay;
+	}
 	inserted = session_insert(state, session);
 	assert(inserted);
 	principal_join(principal_have(state, principal), session);
@@ -88,7 +98,8 @@ struct session *session_open_new(struct state *state, struct state_text principa
 }
 
 void session_open(struct state *state, struct state_text principal, const Command__Open *open) {
-	struct session *session = session_find_nonce(state, open->nonce.data);
+	struct session *session = open->guest ? guest_find(state, open->nonce.data, open->guest)
+					      : session_find_nonce(state, open->nonce.data);
 
 	if (session) {
 		outcome_answer(state, session->id, 0, LOCKD_OK, session->id);
@@ -294,6 +305,7 @@ static void session_describe(const struct session *session, struct state_session
 		.held = session->n_held,
 		.waiting = session->n_waiting,
 		.linger_ms = session->heir ? session->heir->linger_ms : 0,
+		.guest = session->guest > 0,
 		.entrusted = session->heir != NULL,
 		.detached = session->detached,
 		.renewable = !session->evicted && !session->detached && session->n_seized == 0,

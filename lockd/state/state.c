@@ -55,6 +55,9 @@ struct state *state_free(struct state *state) {
 	session_free_all(state);
 	principals_deinit(state);
 	rules_free_all(state);
+	parcels_free(state);
+	for (uint32_t group = 0; group <= LIMIT_GROUPS_MAX; group++)
+		free(state->added[group]);
 	history_deinit(&state->history);
 	outcome_deinit(&state->outcomes);
 	chunk_deinit(&state->cut_records);

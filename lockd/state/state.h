@@ -37,20 +37,24 @@ enum state_row_kind {
 	STATE_SHARE,
 	STATE_REST,
 	STATE_RULE,
+	STATE_MOVES,
+	STATE_PARCEL,
+	STATE_ADDED,
 };
 
 enum {
 	STATE_WAIT_FOREVER = 0xffffffffu,
 	/* What this build can apply: 1 sessions and locks, 2 verdicts on state hashes, 3 members whose store is lost
 	 * (in configurations), 4 grants with terms, rests, orders and heirs, 5 principals and rules, 6 rules that are asked
-	 * again when a waiter's turn comes. A state has one of these versions, raised by a Version command only; it stands in
-	 * every checkpoint header. */
-	STATE_MACHINE_VERSION_MAX = 6,
+	 * again when a waiter's turn comes, 7 slots that move. A state has one of these versions, raised by a Version command
+	 * only; it stands in every checkpoint header. */
+	STATE_MACHINE_VERSION_MAX = 7,
 	STATE_MACHINE_VERSION_VERDICT = 2,
 	STATE_MACHINE_VERSION_REPLACEMENT = 3,
 	STATE_MACHINE_VERSION_TERMS = 4,
 	STATE_MACHINE_VERSION_RULES = 5,
 	STATE_MACHINE_VERSION_TURNS = 6,
+	STATE_MACHINE_VERSION_MOVES = 7,
 	/* In the terms of a grant: as many as anybody wants may stand beside it. */
 	STATE_OF_MANY = 0xffffffffu,
 	/* In so many parts the leader writes down how much of a rest is over. */
@@ -96,11 +100,14 @@ enum state_outcome_kind {
 	STATE_WANTED,   /* what `session` holds by `sequence` is asked back */
 	STATE_TAKEN,    /* an operator took from `session` what it held by `sequence` */
 	STATE_BOUNDED,  /* what `session` holds by `sequence` is to be asked back after `wait_ms` */
-	STATE_RESTS,    /* the lock `name` rests for `wait_ms`, since `revision` */
+	STATE_RESTS,    /* the lock `name` rests for `wait_ms`, since `revision`, less `sixteenths` */
 	STATE_CROWDED,  /* the lock `name` has room for its next waiters: a SETTLE lets them in */
 	STATE_DETACHED, /* `session` is over, and what it held waits for its heir, for `wait_ms` */
 	STATE_BARRED,   /* whether `session` may be renewed has changed */
 	STATE_RULED,    /* other rules hold from here on */
+	STATE_SPLIT,    /* what `session` had in a slot has left with it */
+	STATE_SEATED,   /* the seat of `session` and `sequence` has come with a slot, and wants to wait for `wait_ms` */
+	STATE_STEPPED,  /* move `index` of `slot` has made the step `status` (command.Move.Step) */
 };
 
 struct state_outcome {
@@ -114,6 +121,8 @@ struct state_outcome {
 	uint32_t wait_ms;              /* ANSWERED with QUEUED: how long the seat wants to wait; also as above */
 	uint32_t quarters;             /* MARKED */
 	bool detailed;                 /* ANSWERED, RESOLVED with OK: state_next_held() may say more than the token */
+	uint8_t sixteenths;            /* RESTS */
+	uint16_t slot;                 /* STEPPED */
 	struct state_text name, value; /* CHANGED, RESTS, CROWDED; borrowed until the next apply */
 	uint64_t index;                /* JUDGED */
 	struct state_hash hash;        /* JUDGED */
@@ -165,6 +174,7 @@ struct state_session {
 	uint64_t floor;
 	uint32_t held, waiting;
 	uint32_t linger_ms;
+	bool guest;     /* it came with a slot */
 	bool entrusted; /* somebody may go on with what it holds */
 	bool detached;  /* it is over, and that is what is awaited */
 	bool renewable; /* false: an operator wants it to end, or something that it has not given back */

@@ -233,8 +233,11 @@ static struct grant *take_find(const struct session *session, uint64_t target) {
 static void take_answer(struct state *state, struct session *session, uint64_t sequence, uint64_t digest,
 			const struct grant *grant) {
 	int status = grant ? LOCKD_OK : LOCKD_NOT_HOLDER;
+	/* The result goes where the lock goes. */
+	uint32_t slot = grant && state->version >= STATE_MACHINE_VERSION_MOVES ? lock_slot(grant_lock(grant)) : 0;
 
-	outcome_answer_result(state, result_add(state, session, sequence, digest, status, grant ? grant->token : 0, 0));
+	outcome_answer_result(state,
+			      result_add(state, session, sequence, digest, status, grant ? grant->token : 0, slot));
 }
 
 void take_give(struct state *state, struct session *session, uint64_t sequence, uint64_t digest,

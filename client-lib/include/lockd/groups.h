@@ -20,8 +20,8 @@ enum lockd_hindrance {
 	LOCKD_UNHINDERED,
 	LOCKD_HINDERED_BY_PROGRAM, /* one whose library knows of one group only holds or waits there */
 	LOCKD_HINDERED_BY_REQUEST, /* one that was made while there was one group holds or waits there and in another slot */
-	LOCKD_HINDERED_BY_SIZE,    /* it has more than 32,768 rows, or 16 MiB */
-	LOCKD_HINDERED_BY_TARGET,  /* that group has no room for it */
+	LOCKD_HINDERED_BY_SIZE,   /* it has more than 32,768 rows, or 16 MiB */
+	LOCKD_HINDERED_BY_TARGET, /* that group has no room for it */
 };
 
 /* This struct and the next are the library's, and may grow at their end. */
@@ -47,7 +47,7 @@ LOCKD_PUBLIC void lockd_layout_free(struct lockd_layout *layout);
 
 /* The three below block until the controller has written down what shall be, and may be repeated. The cluster does the rest by
  * itself: lockd_layout() says when it has settled, and what hindered a slot. They take the right to administer. TOO_OLD: a member
- * does not know them; INVALID: lockd_error() has the reason. */
+ * does not know them; INVALID: lockd_last_error() has the reason. */
 
 /* There shall be so many groups; new ones have no slots, and none is ever removed. UNSETTLED while members change. */
 LOCKD_PUBLIC enum lockd_status lockd_grow(struct lockd_client *client, uint32_t groups, int timeout_ms);
