@@ -30,7 +30,9 @@ static int found_group(struct replica *replica, const struct raft_configuration 
 	struct raft_entry entry = {.term = 1, .type = RAFT_ENTRY_CONFIGURATION, .configuration = configuration};
 	struct raft_event event = {.kind = RAFT_FOUND, .entries = &entry, .n = 1};
 
-	if (!members_name_us(replica->node, configuration))
+	/* The members that a group is added with may have learners among them. */
+	if (!members_name_us(replica->node, configuration) ||
+	    (configuration_find(configuration, replica->node->id)->roles & RAFT_ROLE_LEARNER))
 		event.kind = RAFT_JOIN;
 	replica->founding_seq = replica->last_seq + 1;
 	replica_found_state(replica);
