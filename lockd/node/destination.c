@@ -80,19 +80,6 @@ static bool destination_needs_rules(const Client__Request *request) {
 	       request->body_case != CLIENT__REQUEST__BODY_WATCH;
 }
 
-/* Of names in several slots the state refuses those that have moved, and remembers that. */
-static int destination_check_wide(const struct replica *replica, const Client__Request *request) {
-	const ProtobufCBinaryData *name;
-
-	for (size_t i = 0; (name = destination_name(request, i)); i++) {
-		uint32_t slot = slot_of_name(name->data, name->len);
-
-		if (state_get_place(replica->state, slot)->stay == 0 && map_find_in(replica, slot) != replica->group)
-			return LOCKD_MOVED;
-	}
-	return LOCKD_OK;
-}
-
 /* Who may do nothing with the lock shall not move it. */
 static int destination_draw(struct replica *replica, const struct client *client, const ProtobufCBinaryData *name) {
 	struct state_access access;
@@ -103,6 +90,24 @@ static int destination_draw(struct replica *replica, const struct client *client
 		return LOCKD_DENIED;
 	controller_draw(replica, slot_of_name(name->data, name->len));
 	return LOCKD_MOVED;
+}
+
+/* Of names in several slots the state refuses those that have moved, and remembers that. */
+static int destination_check_wide(struct replica *replica, const struct client *client,
+				  const Client__Request *request) {
+	const ProtobufCBinaryData *name;
+
+	for (size_t i = 0; (name = destination_name(request, i)); i++) {
+		uint32_t slot = slot_of_name(name->data, name->len);
+
+		if (map_find_in(replica, slot) == replica->group)
+			continue;
+		if (!client->follows && replica->group == NODE_GROUP_MEMBERS)
+			return destination_draw(replica, client, name);
+		if (state_get_place(replica->state, slot)->stay == 0)
+			return LOCKD_MOVED;
+	}
+	return LOCKD_OK;
 }
 
 int destination_check(struct replica *replica, const struct client *client, const Client__Request *request,
@@ -122,7 +127,7 @@ int destination_check(struct replica *replica, const struct client *client, cons
 	slot = guest ? guest->slot : slot_of_name(name->data, name->len);
 	for (size_t i = 1; (further = destination_name(request, i)); i++)
 		if (slot_of_name(further->data, further->len) != slot)
-			return destination_check_wide(replica, request);
+			return destination_check_wide(replica, client, request);
 	if (map_find_in(replica, slot) != replica->group)
 		return name && !client->follows && replica->group == NODE_GROUP_MEMBERS
 			       ? destination_draw(replica, client, name)

@@ -278,7 +278,7 @@ static void command_request(struct state *state, const Command__Command *command
 	if (!result_admit(state, session, command->sequence, floor, digest))
 		return;
 	status = state_is_ruled(state) ? judge_command(state, principal_name(session->principal), command) : LOCKD_OK;
-	if (state->moves.row.id && place_is_scattered(state, command))
+	if (state->moves.row.id && place_is_scattered(state, command) && slot_nonce_is_marked(session->nonce))
 		status = LOCKD_MOVED;
 	if (status == LOCKD_OK)
 		command_run(state, session, command, digest);

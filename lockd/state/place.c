@@ -49,6 +49,17 @@ static bool place_serves(const struct state *state, const struct session *sessio
 	return place->stay == stay && (place->group == 0 || place->group == state->config.group);
 }
 
+/* An older library cannot ask slot by slot: it repeats its request until all of them are here. */
+static bool place_serves_wide(const struct state *state, const struct session *session, const Command__Take *take) {
+	for (size_t i = 0; i < take->n_parts && !slot_nonce_is_marked(session->nonce); i++) {
+		uint32_t group = state_get_place(state, place_slot_of(take->parts[i]->name))->group;
+
+		if (group > 0 && group != state->config.group)
+			return false;
+	}
+	return !session->guest;
+}
+
 static bool place_serves_open(const struct state *state, const Command__Open *open, uint32_t stay) {
 	return !open->guest || (open->guest->slot < LIMIT_SLOTS && place_serves(state, NULL, open->guest->slot, stay));
 }
@@ -69,7 +80,7 @@ bool place_is_left(const struct state *state, const struct session *session, con
 		return !place_serves(state, session, place_slot_of(command->release->name), stay);
 	case COMMAND__COMMAND__BODY_TAKE:
 		if (place_is_wide(command->take))
-			return session->guest > 0;
+			return !place_serves_wide(state, session, command->take);
 		return !place_serves(state, session, place_slot_of(command->take->parts[0]->name), stay);
 	case COMMAND__COMMAND__BODY_OPEN: return !place_serves_open(state, command->open, stay);
 	case COMMAND__COMMAND__BODY_ORDER: return !place_serves_order(state, command->order, stay);
