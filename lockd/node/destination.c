@@ -80,15 +80,20 @@ static bool destination_needs_rules(const Client__Request *request) {
 	       request->body_case != CLIENT__REQUEST__BODY_WATCH;
 }
 
-/* Who may do nothing with the lock shall not move it. */
-static int destination_draw(struct replica *replica, const struct client *client, const ProtobufCBinaryData *name) {
+/* Who may do nothing with the lock shall not move it, unless he has a session: its requests are refused by the log alone, since
+ * another copy may have run, or may run under later rules. */
+static int destination_draw(struct replica *replica, const struct client *client, const Client__Request *request,
+			    const ProtobufCBinaryData *name) {
+	struct state_session session;
 	struct state_access access;
 
 	state_get_access(replica->state, access_principal(replica, client->connection),
 			 (struct state_text){.bytes = name->data, .n = (uint32_t)name->len}, &access);
-	if (access.rights == 0)
+	if (access.rights == 0 && !request->session)
 		return LOCKD_DENIED;
-	controller_draw(replica, slot_of_name(name->data, name->len));
+	if (access.rights > 0 || (state_get_session(replica->state, request->session->opened, &session) &&
+				  access_owns(replica, client->connection, session.id)))
+		controller_draw(replica, slot_of_name(name->data, name->len));
 	return LOCKD_MOVED;
 }
 
@@ -103,7 +108,7 @@ static int destination_check_wide(struct replica *replica, const struct client *
 		if (map_find_in(replica, slot) == replica->group)
 			continue;
 		if (!client->follows && replica->group == NODE_GROUP_MEMBERS)
-			return destination_draw(replica, client, name);
+			return destination_draw(replica, client, request, name);
 		if (state_get_place(replica->state, slot)->stay == 0)
 			return LOCKD_MOVED;
 	}
@@ -130,7 +135,7 @@ int destination_check(struct replica *replica, const struct client *client, cons
 			return destination_check_wide(replica, client, request);
 	if (map_find_in(replica, slot) != replica->group)
 		return name && !client->follows && replica->group == NODE_GROUP_MEMBERS
-			       ? destination_draw(replica, client, name)
+			       ? destination_draw(replica, client, request, name)
 			       : LOCKD_MOVED;
 	/* The results of an older library stay in the first group, so its late copies are known in every stay. */
 	stay = state_get_place(replica->state, slot)->stay;
