@@ -90,7 +90,7 @@ bool lockd__attend_answered(struct lockd_client *client, struct lockd__connectio
 	if (reply->status == LOCKD_NOT_LEADER || reply->status == LOCKD_LEADER_CHANGED) {
 		session->attention.retry_us = 0;
 		lockd__leader_refused(lockd__session_group(session), connection, reply);
-	} else {
+	} else if (reply->status != LOCKD_MOVED) {
 		int64_t range_us = reply->status == LOCKD_BUSY ? RETRY_US : REFUSED_US;
 
 		session->attention.retry_us = lockd__clock_us() + range_us + lockd__client_jitter_us(client, range_us);

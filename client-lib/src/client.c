@@ -75,6 +75,7 @@ static int64_t tick(struct lockd_client *client) {
 	int64_t now_us = lockd__clock_us(), next_us;
 
 	next_us = lockd__session_tick(client, now_us);
+	next_us = earlier(next_us, lockd__guests_tick(client, now_us));
 	next_us = earlier(next_us, lockd__endpoint_tick(client, now_us));
 	next_us = earlier(next_us, lockd__keepalive_tick(client, now_us));
 	next_us = earlier(next_us, lockd__request_tick(client, now_us));
@@ -483,6 +484,7 @@ static void init_queues(struct lockd_client *client) {
 	RB_INIT(&client->sessions);
 	TAILQ_INIT(&client->changed);
 	TAILQ_INIT(&client->rolls);
+	TAILQ_INIT(&client->guests);
 	TAILQ_INIT(&client->keepalives);
 	TAILQ_INIT(&client->observations);
 	TAILQ_INIT(&client->eventful);

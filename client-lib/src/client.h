@@ -14,6 +14,7 @@
 #include "credentials.h"
 #include "endpoint.h"
 #include "group.h"
+#include "guest.h"
 #include "keepalive.h"
 #include "observe.h"
 #include "part.h"
@@ -67,6 +68,7 @@ struct lockd_client {
 
 	struct lockd__group groups[LIMIT_GROUPS_MAX];
 	size_t n_groups; /* of them, that the cluster has; 1 until a node has said */
+	struct lockd__map map;
 	struct lockd__sent sent;
 	unsigned requests;               /* waiting, sent and blocked ones */
 	unsigned leaderless;             /* of them, that need no leader: for one endpoint, or for any */
@@ -76,6 +78,8 @@ struct lockd_client {
 	struct lockd__changed changed; /* their callbacks are due */
 	int64_t session_check_us;      /* no session needs a look before */
 	struct lockd__rolls rolls;     /* the same sessions */
+	struct lockd__parts guests;    /* of all sessions, open or not */
+	int64_t guest_check_us;        /* none needs a look before */
 	struct lockd__keepalives keepalives;
 	int64_t keepalive_us; /* no roll is due before */
 

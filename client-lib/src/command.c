@@ -243,3 +243,26 @@ struct lockd__command lockd__command_access(const char *principal, const char *n
 	body->name = text_of(put_text(&at, name));
 	return command_of(CLIENT__REQUEST__BODY_ACCESS, body);
 }
+
+struct lockd__command lockd__command_arrange(Client__Arrange__Kind kind, uint32_t group, const uint32_t *slots,
+					     size_t n) {
+	Client__Arrange *body = malloc(sizeof *body + n * sizeof *slots);
+
+	if (!body)
+		return (struct lockd__command){0};
+	client__arrange__init(body);
+	body->kind = kind;
+	body->group = group;
+	body->n_slots = n;
+	if (n > 0)
+		body->slots = memcpy(body + 1, slots, n * sizeof *slots);
+	return command_of(CLIENT__REQUEST__BODY_ARRANGE, body);
+}
+
+struct lockd__command lockd__command_groups(void) {
+	Client__Groups *body = malloc(sizeof *body);
+
+	if (body)
+		client__groups__init(body);
+	return command_of(CLIENT__REQUEST__BODY_GROUPS, body);
+}

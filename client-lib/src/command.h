@@ -35,6 +35,10 @@ struct lockd__command lockd__command_history(const char *name, uint32_t limit);
 struct lockd__command lockd__command_set_rule(const struct lockd_rule *rule, bool remove);
 struct lockd__command lockd__command_rules(const struct lockd_rule *after);
 struct lockd__command lockd__command_access(const char *principal, const char *name);
+/* For the controller: a change, and a read. */
+struct lockd__command lockd__command_arrange(Client__Arrange__Kind kind, uint32_t group, const uint32_t *slots,
+					     size_t n);
+struct lockd__command lockd__command_groups(void);
 /* Its `open` is filled in when it is sent. */
 struct lockd__command lockd__command_inherit(uint64_t from, const char *secret);
 

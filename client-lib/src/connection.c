@@ -268,7 +268,8 @@ static void say_hello(struct lockd__connection *connection) {
 
 	hello.protocol_min = PROTOCOL_VERSION_MIN;
 	hello.protocol_max = PROTOCOL_VERSION_MAX;
-	hello.status_max = LOCKD_LOCKED_OUT;
+	hello.status_max = LOCKD_MOVED;
+	hello.follows = true;
 	if (connection->endpoint->through[0])
 		hello.toward = connection->endpoint->node;
 	if (client->settled)

@@ -404,6 +404,7 @@ static void choose_cluster(struct lockd_client *client, const Client__HelloReply
 	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
 		if (e->used && e->greeted && e->founded)
 			lockd__connection_fail(e->connection, lockd_status_text(LOCKD_WRONG_CLUSTER));
+	lockd__groups_forget(client);
 }
 
 /* A sentence why we cannot speak with this node; false: we can. */

@@ -7,13 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Whose session it is, packed: with the texts by which two sessions of one program are alike. */
-struct testator {
-	uint64_t opened; /* of the one that is looked for … */
-	uint8_t *packed; /* … and how it shows, once it is found */
-	size_t bytes;
-};
-
 /* A session as it shows, without what tells two of one program apart. */
 static uint8_t *pack(const Client__Session *session, size_t *ret_bytes) {
 	Client__Session alike = CLIENT__SESSION__INIT;
@@ -31,101 +24,93 @@ static uint8_t *pack(const Client__Session *session, size_t *ret_bytes) {
 	return packed;
 }
 
-static enum lockd_status add(struct lockd__estate *estate, const Client__SessionId *id) {
-	struct lockd__bequest *bequests = realloc(estate->bequests, (estate->n + 1) * sizeof *bequests);
+static enum lockd_status fetch(struct lockd_client *client, uint32_t group, uint64_t after, int64_t deadline_us,
+			       struct lockd__page *page) {
+	struct lockd__request *request = lockd__request_new(client, NULL, LOCKD__SESSIONS, NULL, NULL);
 
-	if (!bequests)
+	*page = (struct lockd__page){0};
+	if (!request)
 		return LOCKD_NO_MEMORY;
-	estate->bequests = bequests;
-	bequests[estate->n++] = (struct lockd__bequest){.group = id->group, .opened = id->opened};
-	return LOCKD_OK;
-}
-
-static enum lockd_status look_at(struct testator *testator, uint32_t group, const Client__Session *session,
-				 struct lockd__estate *estate) {
-	enum lockd_status status = LOCKD_OK;
-	uint8_t *packed;
-	size_t bytes;
-
-	if (!session->id || !session->entrusted)
-		return LOCKD_OK;
-	if (group == LOCKD__GROUP_MEMBERS && session->id->opened != testator->opened)
-		return LOCKD_OK;
-	packed = pack(session, &bytes);
-	if (!packed)
-		return LOCKD_NO_MEMORY;
-	if (group == LOCKD__GROUP_MEMBERS) {
-		testator->packed = packed;
-		testator->bytes = bytes;
-		return LOCKD_OK;
-	}
-	if (bytes == testator->bytes && memcmp(packed, testator->packed, bytes) == 0)
-		status = add(estate, session->id);
-	free(packed);
-	return status;
-}
-
-static enum lockd_status search(struct lockd_client *client, struct testator *testator, uint32_t group,
-				int64_t deadline_us, struct lockd__estate *estate) {
-	/* The first group has one that is wanted, and its place is known. */
-	uint64_t after = group == LOCKD__GROUP_MEMBERS ? testator->opened - 1 : 0;
-	struct lockd__request *request;
-	struct lockd__page page;
-	enum lockd_status status;
-	bool more;
-
-	do {
-		request = lockd__request_new(client, NULL, LOCKD__SESSIONS, NULL, NULL);
-		if (!request)
-			return LOCKD_NO_MEMORY;
-		request->group = group;
-		request->after_opened = after;
-		status = lockd__page_fetch(client, request, deadline_us, &page);
-		for (size_t i = 0; status == LOCKD_OK && i < page.reply->n_sessions; i++) {
-			const Client__Session *session = page.reply->sessions[i];
-
-			status = look_at(testator, group, session, estate);
-			after = session->id ? session->id->opened : after;
-		}
-		more = status == LOCKD_OK && page.reply->more && page.reply->n_sessions > 0 &&
-		       group != LOCKD__GROUP_MEMBERS;
-		lockd__page_deinit(&page);
-	} while (more);
-	return status;
+	request->group = group;
+	request->after_opened = after;
+	return lockd__page_fetch(client, request, deadline_us, page);
 }
 
 enum lockd_status lockd__estate_find(struct lockd_client *client, uint64_t opened, int64_t deadline_us,
 				     struct lockd__estate *ret) {
-	struct testator testator = {.opened = opened};
-	enum lockd_status status = LOCKD_OK;
+	const Client__Session *session;
+	struct lockd__page page;
+	enum lockd_status status;
 
 	*ret = (struct lockd__estate){0};
 	lockd__groups_await(client, deadline_us);
 	if (client->n_groups == 1)
 		return LOCKD_OK;
-	status = search(client, &testator, LOCKD__GROUP_MEMBERS, deadline_us, ret);
-	for (uint32_t group = LOCKD__GROUP_MEMBERS + 1;
-	     status == LOCKD_OK && testator.packed && group <= client->n_groups; group++)
-		status = search(client, &testator, group, deadline_us, ret);
-	free(testator.packed);
+	status = fetch(client, LOCKD__GROUP_MEMBERS, opened - 1, deadline_us, &page);
+	session = status == LOCKD_OK && page.reply->n_sessions > 0 ? page.reply->sessions[0] : NULL;
+	if (session && session->id && session->id->opened == opened && !(ret->testator = pack(session, &ret->bytes)))
+		status = LOCKD_NO_MEMORY;
+	lockd__page_deinit(&page);
+	/* Who may not see the sessions gets the one that it can name. */
+	return status == LOCKD_DENIED ? LOCKD_OK : status;
+}
+
+/* If it is a part of the testator's. Those in the first group are guests. */
+static enum lockd_status take_one(const struct lockd__estate *estate, const Client__Session *session,
+				  struct lockd_session *heir, const char *secret, int64_t deadline_us) {
+	enum lockd_status status = LOCKD_OK;
+	uint8_t *packed;
+	size_t bytes;
+
+	if (!session->entrusted || (session->id->group == LOCKD__GROUP_MEMBERS && !session->guest))
+		return LOCKD_OK;
+	packed = pack(session, &bytes);
+	if (!packed)
+		return LOCKD_NO_MEMORY;
+	if (bytes == estate->bytes && memcmp(packed, estate->testator, bytes) == 0)
+		status = lockd__part_inherit(heir, session->id->group, session->id->opened, secret, deadline_us);
+	free(packed);
+	/* Another session of the same program, or one that has ended or moved meanwhile. */
+	return status == LOCKD_NOT_HOLDER || status == LOCKD_SESSION_EXPIRED ? LOCKD_OK : status;
+}
+
+static enum lockd_status take_group(const struct lockd__estate *estate, uint32_t group, struct lockd_session *heir,
+				    const char *secret, int64_t deadline_us) {
+	struct lockd__page page;
+	enum lockd_status status;
+	uint64_t after = 0;
+	bool more;
+
+	do {
+		status = fetch(heir->client, group, after, deadline_us, &page);
+		for (size_t i = 0; status == LOCKD_OK && i < page.reply->n_sessions; i++) {
+			const Client__Session *session = page.reply->sessions[i];
+
+			status = session->id ? take_one(estate, session, heir, secret, deadline_us) : LOCKD_PROTOCOL;
+			after = session->id ? session->id->opened : after;
+		}
+		more = status == LOCKD_OK && page.reply->more && page.reply->n_sessions > 0;
+		lockd__page_deinit(&page);
+	} while (more);
 	return status;
 }
 
+/* A slot that moves meanwhile may take something to a group that has been searched. */
 enum lockd_status lockd__estate_take(const struct lockd__estate *estate, struct lockd_session *heir, const char *secret,
 				     int64_t deadline_us) {
-	enum lockd_status status;
+	const struct lockd_client *client = heir->client;
+	enum lockd_status status = LOCKD_OK;
+	uint64_t changes;
 
-	for (size_t i = 0; i < estate->n; i++) {
-		status = lockd__part_inherit(heir, estate->bequests[i].group, estate->bequests[i].opened, secret,
-					     deadline_us);
-		/* Another session of the same program, or one that has ended meanwhile. */
-		if (status != LOCKD_OK && status != LOCKD_NOT_HOLDER && status != LOCKD_SESSION_EXPIRED)
-			return status;
-	}
-	return LOCKD_OK;
+	do {
+		changes = client->map.changes;
+		for (uint32_t group = 1; status == LOCKD_OK && group <= client->n_groups; group++)
+			status = take_group(estate, group, heir, secret, deadline_us);
+	} while (status == LOCKD_OK && changes != client->map.changes);
+	return status;
 }
 
 void lockd__estate_deinit(struct lockd__estate *estate) {
-	free(estate->bequests);
+	free(estate->testator);
 	*estate = (struct lockd__estate){0};
 }

@@ -10,20 +10,17 @@
 #include <stdint.h>
 
 struct lockd__estate {
-	struct lockd__bequest {
-		uint32_t group;
-		uint64_t opened;
-	} * bequests;
-	size_t n;
+	uint8_t *testator; /* whose session it is, packed; NULL: there are no parts to look for */
+	size_t bytes;
 };
 
 /* All with the client's mutex held. */
 
-/* Looks for the parts of the session, which has to be there still. OK: there may be none. */
+/* Looks at the session, which has to be there still. */
 enum lockd_status lockd__estate_find(struct lockd_client *client, uint64_t opened, int64_t deadline_us,
 				     struct lockd__estate *ret);
 
-/* The heir goes on with what they held. */
+/* The heir goes on with what its parts held. */
 enum lockd_status lockd__estate_take(const struct lockd__estate *estate, struct lockd_session *heir, const char *secret,
 				     int64_t deadline_us);
 

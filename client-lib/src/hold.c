@@ -39,7 +39,9 @@ static struct lockd_hold *hold_new(struct lockd_session *session, const char *co
 	hold = calloc(1, sizeof *hold + n * sizeof hold->locks[0] + bytes);
 	if (!hold)
 		return NULL;
+	hold->client = session->client;
 	hold->session = session;
+	hold->slot = lockd__stages_slot(names, n);
 	hold->first = hold;
 	hold->ahead = 1;
 	hold->n = n;
@@ -48,6 +50,15 @@ static struct lockd_hold *hold_new(struct lockd_session *session, const char *co
 	for (size_t i = 0; i < n; i++)
 		hold->locks[i].name = copy_text(&at, names[i]);
 	return hold;
+}
+
+static void enter_idle(struct lockd_hold *hold) {
+	struct lockd_session *session = hold->session;
+
+	TAILQ_INSERT_TAIL(&session->kept, hold, link);
+	RB_INSERT(lockd__kept, &session->kept_names, hold);
+	session->n_kept++;
+	hold->idle = true;
 }
 
 static void leave_idle(struct lockd_hold *hold) {
@@ -61,7 +72,7 @@ static void leave_idle(struct lockd_hold *hold) {
 
 static void leave_due(struct lockd_hold *hold) {
 	if (hold->recalls)
-		TAILQ_REMOVE(&hold->session->client->recalled, hold, due);
+		TAILQ_REMOVE(&hold->client->recalled, hold, due);
 	hold->recalls = 0;
 }
 
@@ -168,9 +179,10 @@ bool lockd__holds_inherit(struct lockd_session *session, const Client__Reply *re
 static void give_back(struct lockd_hold *hold) {
 	struct lockd_session *session = hold->session;
 	uint64_t sequence = hold->sequence;
+	uint32_t slot = hold->slot;
 
 	lockd__hold_free(hold);
-	(void)lockd__request_submit_own(session, lockd__command_give(sequence, 0));
+	(void)lockd__request_submit_own(session, slot, lockd__command_give(sequence, 0));
 }
 
 static struct lockd_hold *find(struct lockd_session *session, uint64_t sequence) {
@@ -186,7 +198,7 @@ static struct lockd_hold *find(struct lockd_session *session, uint64_t sequence)
 }
 
 static void call_back(struct lockd_hold *hold, enum lockd_recall recall) {
-	struct lockd_client *client = hold->session->client;
+	struct lockd_client *client = hold->client;
 
 	hold = hold->first;
 	if (!hold || !hold->on_recall)
@@ -214,7 +226,7 @@ static void recall(struct lockd_hold *hold, enum lockd_recall recall) {
 	/* Whoever only tries the lock waits for this word. */
 	if (hold->keep && !hold->told_used && !hold->taken) {
 		hold->told_used = true;
-		(void)lockd__request_submit_own(hold->session, lockd__command_use(hold->sequence));
+		(void)lockd__request_submit_own(hold->session, hold->slot, lockd__command_use(hold->sequence));
 	}
 	if (!known)
 		call_back(hold, recall);
@@ -276,10 +288,70 @@ struct lockd_hold *lockd__hold_join(struct lockd_hold *first) {
 void lockd__hold_give_up(struct lockd_hold *first) {
 	for (struct lockd_hold *hold = first, *next; hold; hold = next) {
 		next = hold->further;
-		if (hold->session->ended || hold->session->closing || hold->session->client->closing)
+		if (hold->session->ended || hold->session->closing || hold->client->closing)
 			lockd__hold_free(hold);
 		else
 			give_back(hold);
+	}
+}
+
+struct lockd_hold *lockd__hold_find(struct lockd_session *session, const char *name, uint64_t token) {
+	struct lockd_hold *hold;
+
+	TAILQ_FOREACH (hold, &session->holds, link)
+		for (size_t i = 0; i < hold->n && !hold->released; i++)
+			if (hold->locks[i].token == token && strcmp(hold->locks[i].name, name) == 0)
+				return hold;
+	return NULL;
+}
+
+/* One that is kept goes by other tokens at the cluster. */
+void lockd__hold_released(struct lockd_session *session, const char *name, uint64_t token) {
+	struct lockd_hold *hold = lockd__hold_find(session, name, token);
+
+	if (hold && hold->n == 1 && hold->last == 0)
+		hold->released = true;
+}
+
+bool lockd__holds_any(const struct lockd_session *session) {
+	const struct lockd_hold *hold;
+
+	TAILQ_FOREACH (hold, &session->holds, link)
+		if (!hold->taken && !hold->released)
+			return true;
+	return session->n_kept > 0;
+}
+
+void lockd__holds_hand_over(struct lockd_session *from, struct lockd_session *guest) {
+	struct lockd_hold *hold, *next;
+
+	TAILQ_FOREACH_SAFE (hold, &from->holds, link, next) {
+		if (hold->slot != guest->slot)
+			continue;
+		TAILQ_REMOVE(&from->holds, hold, link);
+		hold->session = guest;
+		TAILQ_INSERT_TAIL(&guest->holds, hold, link);
+	}
+	TAILQ_FOREACH_SAFE (hold, &from->kept, link, next) {
+		if (hold->slot != guest->slot)
+			continue;
+		leave_idle(hold);
+		hold->session = guest;
+		enter_idle(hold);
+	}
+}
+
+void lockd__holds_tear(struct lockd_session *session, const uint32_t *stays) {
+	struct lockd_hold *hold;
+
+	TAILQ_FOREACH (hold, &session->holds, link) {
+		for (size_t i = 0; i < hold->n && hold->slot == LOCKD__NO_SLOT && !hold->taken; i++) {
+			uint32_t slot = lockd_slot_of(hold->locks[i].name);
+
+			hold->taken = session->client->map.stays[slot] != stays[slot];
+			if (hold->taken)
+				call_back(hold, LOCKD_TAKEN);
+		}
 	}
 }
 
@@ -327,11 +399,9 @@ static void keep(struct lockd_hold *hold, int64_t now_us) {
 
 	leave_due(hold);
 	TAILQ_REMOVE(&session->holds, hold, link);
-	hold->idle = true;
 	hold->idle_us = now_us;
-	TAILQ_INSERT_TAIL(&session->kept, hold, link);
-	RB_INSERT(lockd__kept, &session->kept_names, hold);
-	if (++session->n_kept > LOCKD__KEPT_MAX)
+	enter_idle(hold);
+	if (session->n_kept > LOCKD__KEPT_MAX)
 		give_back(TAILQ_FIRST(&session->kept));
 	else if (session->n_kept == 1 && session->client->session_check_us > now_us + LOCKD__KEPT_US_MAX)
 		session->client->session_check_us = now_us + LOCKD__KEPT_US_MAX;
@@ -361,7 +431,7 @@ static bool advance(struct lockd_hold *hold) {
 	}
 	while (hold->last - lock->token < LIMIT_TOKENS_PER_KEEP - USED_BEFORE_DRAW &&
 	       hold->n_spans + hold->drawing < hold->ahead &&
-	       lockd__request_submit_own(hold->session, lockd__command_draw(hold->sequence)))
+	       lockd__request_submit_own(hold->session, hold->slot, lockd__command_draw(hold->sequence)))
 		hold->drawing++;
 	return true;
 }
@@ -468,6 +538,7 @@ bool lockd__hold_ask(struct lockd__request *request, struct lockd_session *part,
 	if (!request->command.body || !hold)
 		return false;
 	request->wait_ms = with->wait_ms == LOCKD_FOREVER ? UINT32_MAX : (uint32_t)with->wait_ms;
+	request->slot = request->spare->slot = hold->slot;
 	hold->keep = (with->flags & LOCKD_KEEP) != 0;
 	hold->alone = !(with->flags & LOCKD_SHARED) && with->of <= 1;
 	hold->on_recall = with->on_recall;
@@ -478,17 +549,18 @@ bool lockd__hold_ask(struct lockd__request *request, struct lockd_session *part,
 	return true;
 }
 
-/* `n`: of the names, that lie in the part's group. */
-static struct lockd__request *acquire_new(struct lockd_session *part, const struct lockd_with *with, size_t n) {
+/* `part`: that of the first name. */
+static struct lockd__request *acquire_new(struct lockd_session *part, const struct lockd_with *with) {
+	bool wide = lockd__stages_slot(with->names, with->n_names) == LOCKD__NO_SLOT;
 	struct lockd__request *request = lockd__request_new_numbered(part, LOCKD__ACQUIRE, with->names[0], NULL);
 	struct lockd_with stage = *with;
 
-	stage.n_names = n;
+	stage.n_names = lockd__stages_count(part->client, with->names, with->n_names);
 	if (!request)
 		return NULL;
-	if (n < with->n_names)
-		request->stages = lockd__stages_new(with, n);
-	if ((n < with->n_names && !request->stages) || !lockd__hold_ask(request, part, &stage)) {
+	if (wide)
+		request->stages = lockd__stages_new(with, stage.n_names);
+	if ((wide && !request->stages) || !lockd__hold_ask(request, part, &stage)) {
 		lockd__request_free(request);
 		return NULL;
 	}
@@ -503,22 +575,23 @@ enum lockd_status lockd_acquire_with(struct lockd_session *session, const struct
 	struct lockd_with asked;
 	enum lockd_status status;
 	struct lockd_hold *hold;
-	size_t n;
 
 	if (!session || !read_with(with, &asked, names) || timeout_ms < LOCKD_FOREVER || !ret)
 		return LOCKD_MISUSE;
 	status = lockd__client_enter_blocking(session->client);
 	if (status != LOCKD_OK)
 		return status;
-	n = lockd__stages_sort(session->client, names, asked.n_names);
 	status = lockd__session_status(session);
 	if (status == LOCKD_OK && !(part = lockd__part_find(session, names[0])))
 		status = LOCKD_NO_MEMORY;
 	if (status == LOCKD_OK)
 		status = await_tokens(part, &asked, &timeout_ms);
+	/* Its slot may have moved meanwhile. */
+	if (status == LOCKD_OK && !(part = lockd__part_find(session, names[0])))
+		status = LOCKD_NO_MEMORY;
 	hold = status == LOCKD_OK ? hand_out(part, &asked) : NULL;
 	if (status == LOCKD_OK && !hold) {
-		request = acquire_new(part, &asked, n);
+		request = acquire_new(part, &asked);
 		status = request ? lockd__request_run(part, request, timeout_ms, NULL, &hold) : LOCKD_NO_MEMORY;
 	}
 	if (status == LOCKD_OK)
@@ -534,14 +607,12 @@ enum lockd_status lockd_acquire_with_async(struct lockd_session *session, const 
 	struct lockd_session *part = NULL;
 	struct lockd_with asked;
 	enum lockd_status status;
-	size_t n;
 
 	if (!session || !read_with(with, &asked, names) || !done)
 		return LOCKD_MISUSE;
 	status = lockd__client_enter(session->client);
 	if (status != LOCKD_OK)
 		return status;
-	n = lockd__stages_sort(session->client, names, asked.n_names);
 	status = lockd__session_status(session);
 	if (status == LOCKD_OK && !(part = lockd__part_find(session, names[0])))
 		status = LOCKD_NO_MEMORY;
@@ -551,7 +622,7 @@ enum lockd_status lockd_acquire_with_async(struct lockd_session *session, const 
 
 		if (kept)
 			give_back(kept);
-		request = acquire_new(part, &asked, n);
+		request = acquire_new(part, &asked);
 		status = request ? LOCKD_OK : LOCKD_NO_MEMORY;
 	}
 	if (request) {
@@ -571,25 +642,11 @@ uint64_t lockd_hold_revision(struct lockd_hold *hold) {
 	return hold ? hold->revision : 0;
 }
 
-/* How many names of the hold come before that one. */
-static size_t rank(const struct lockd_hold *hold, const char *name) {
-	size_t n = 0;
-
-	for (; hold; hold = hold->further)
-		for (size_t i = 0; i < hold->n; i++)
-			n += strcmp(hold->locks[i].name, name) < 0;
-	return n;
-}
-
-/* Those of each group stand in their order; NULL: there are no more. */
+/* NULL: there are no more. */
 static const struct lockd__held *lock_at(const struct lockd_hold *hold, size_t i) {
-	if (!hold || !hold->further)
-		return hold && i < hold->n ? &hold->locks[i] : NULL;
-	for (const struct lockd_hold *h = hold; h; h = h->further)
-		for (size_t j = 0; j < h->n; j++)
-			if (rank(hold, h->locks[j].name) == i)
-				return &h->locks[j];
-	return NULL;
+	for (; hold && i >= hold->n; hold = hold->further)
+		i -= hold->n;
+	return hold ? &hold->locks[i] : NULL;
 }
 
 const char *lockd_hold_name(struct lockd_hold *hold, size_t i) {
@@ -601,7 +658,7 @@ const char *lockd_hold_name(struct lockd_hold *hold, size_t i) {
 uint64_t lockd_hold_token(struct lockd_hold *hold, const char *name) {
 	uint64_t token = 0;
 
-	if (!hold || lockd__client_enter(hold->session->client) != LOCKD_OK)
+	if (!hold || lockd__client_enter(hold->client) != LOCKD_OK)
 		return 0;
 	if (!name)
 		token = lock_at(hold, 0)->token;
@@ -609,12 +666,12 @@ uint64_t lockd_hold_token(struct lockd_hold *hold, const char *name) {
 		for (size_t i = 0; i < h->n && token == 0; i++)
 			if (strcmp(h->locks[i].name, name) == 0)
 				token = h->locks[i].token;
-	lockd__client_leave(hold->session->client);
+	lockd__client_leave(hold->client);
 	return token;
 }
 
 uint64_t lockd_hold_age_ms(struct lockd_hold *hold) {
-	/* All of it is held since the last group has answered. */
+	/* All of it is held since the last stage was answered. */
 	while (hold && hold->further)
 		hold = hold->further;
 	return hold ? (uint64_t)(lockd__clock_us() - hold->granted_us) / 1000 : 0;
@@ -623,11 +680,11 @@ uint64_t lockd_hold_age_ms(struct lockd_hold *hold) {
 int lockd_hold_recall(struct lockd_hold *hold) {
 	int recall = 0;
 
-	if (!hold || lockd__client_enter(hold->session->client) != LOCKD_OK)
+	if (!hold || lockd__client_enter(hold->client) != LOCKD_OK)
 		return LOCKD_TAKEN;
 	for (const struct lockd_hold *h = hold; h && recall != LOCKD_TAKEN; h = h->further)
 		recall = h->taken ? LOCKD_TAKEN : h->wanted ? LOCKD_WANTED : recall;
-	lockd__client_leave(hold->session->client);
+	lockd__client_leave(hold->client);
 	return recall;
 }
 
@@ -639,13 +696,14 @@ enum lockd_status lockd_hold_share(struct lockd_hold *hold, int timeout_ms) {
 
 	if (!hold || hold->n > 1 || hold->further || timeout_ms < LOCKD_FOREVER)
 		return LOCKD_MISUSE;
-	client = hold->session->client;
+	client = hold->client;
 	status = lockd__client_enter_blocking(client);
 	if (status != LOCKD_OK)
 		return status;
 	status = lockd__session_status(hold->session);
 	if (status == LOCKD_OK) {
-		request = lockd__request_new_command(hold->session, lockd__command_downgrade(hold->sequence));
+		request =
+			lockd__request_new_command(hold->session, hold->slot, lockd__command_downgrade(hold->sequence));
 		status = request ? lockd__request_run(hold->session, request, timeout_ms, &grant, NULL)
 				 : LOCKD_NO_MEMORY;
 	}
@@ -676,11 +734,12 @@ static struct lockd__request *release_new(struct lockd_hold *hold, uint32_t rest
 	if (*ret != LOCKD_OK && *ret != LOCKD_LIMIT) {
 		/* Nobody else need wait until the cluster's clock says the same. */
 		if (*ret == LOCKD_SESSION_EXPIRED && !session->ended)
-			(void)lockd__request_submit_own(session, lockd__command_give(hold->sequence, rest_ms));
+			(void)lockd__request_submit_own(session, hold->slot,
+							lockd__command_give(hold->sequence, rest_ms));
 		lockd__hold_free(hold);
 		return NULL;
 	}
-	request = lockd__request_new_command(session, lockd__command_give(hold->sequence, rest_ms));
+	request = lockd__request_new_command(session, hold->slot, lockd__command_give(hold->sequence, rest_ms));
 	if (request)
 		lockd__hold_free(hold);
 	else
@@ -688,7 +747,7 @@ static struct lockd__request *release_new(struct lockd_hold *hold, uint32_t rest
 	return request;
 }
 
-/* Those of further groups go back behind the first one; nobody hears of their recalls any more. */
+/* Those of further stages go back behind the first one; nobody hears of their recalls any more. */
 static struct lockd_hold *cut_off_further(struct lockd_hold *hold) {
 	struct lockd_hold *further = hold->further;
 
@@ -710,7 +769,7 @@ enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t rest_ms, 
 		return LOCKD_OK;
 	if (timeout_ms < LOCKD_FOREVER)
 		return LOCKD_MISUSE;
-	client = hold->session->client;
+	client = hold->client;
 	status = lockd__client_enter_blocking(client);
 	if (status != LOCKD_OK)
 		return status;
@@ -741,7 +800,7 @@ enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t res
 
 	if (!hold)
 		return LOCKD_OK;
-	client = hold->session->client;
+	client = hold->client;
 	status = lockd__client_enter(client);
 	if (status != LOCKD_OK)
 		return status;
@@ -760,7 +819,7 @@ enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t res
 	return first;
 }
 
-/* Of locks in several groups the program sees the first hold alone. */
+/* Of locks taken in stages the program sees the first hold alone. */
 static struct lockd_hold *skip_hidden(struct lockd_hold *hold) {
 	while (hold && hold->first != hold)
 		hold = TAILQ_NEXT(hold, link);

@@ -26,9 +26,11 @@ struct lockd__held {
 struct lockd_hold {
 	TAILQ_ENTRY(lockd_hold)
 	link; /* session->holds, in order of sequence; once it is idle session->kept, in order of use */
-	RB_ENTRY(lockd_hold) by_name;  /* session->kept_names, while it is idle */
-	struct lockd_session *session; /* the part that has it */
-	/* Of locks in several groups each has a hold. The program gets the first one, which leads to the others. */
+	RB_ENTRY(lockd_hold) by_name; /* session->kept_names, while it is idle */
+	struct lockd_client *client;
+	struct lockd_session *session; /* the part that has it: another one when its slot moves */
+	uint32_t slot;                 /* of all its locks, or LOCKD__NO_SLOT */
+	/* Of locks taken in stages each stage has a hold. The program gets the first one, which leads to the others. */
 	struct lockd_hold *first, *further; /* first: what the program has; NULL: none of them yet */
 	uint64_t sequence;                  /* of the request, on the wire; 0: not granted yet */
 	uint64_t revision;                  /* of the grant */
@@ -37,6 +39,7 @@ struct lockd_hold {
 	bool keep, alone;
 	bool idle;
 	bool wanted, taken;
+	bool released;                    /* by lockd_release(), while the program keeps the handle */
 	bool told_used;                   /* the cluster knows that it is in use although it is kept */
 	uint64_t last;                    /* of a kept one: last token of the span in use */
 	uint64_t spans[LOCKD__SPANS_MAX]; /* first tokens of the next ones, in order: … */
@@ -64,13 +67,23 @@ void lockd__hold_free(struct lockd_hold *hold);
 
 /* What the request asks for in that part of its session. false: out of memory. */
 bool lockd__hold_ask(struct lockd__request *request, struct lockd_session *part, const struct lockd_with *with);
-/* Holds of several groups, which lead from one to the next, become one for the program. Returns the first one. */
+/* Holds of several stages, which lead from one to the next, become one for the program. Returns the first one. */
 struct lockd_hold *lockd__hold_join(struct lockd_hold *first);
 /* They go back to the cluster: the program has not got all that it asked for. */
 void lockd__hold_give_up(struct lockd_hold *first);
 
 /* Somebody wants what the request with that sequence holds, or it was taken. */
 void lockd__hold_event(struct lockd_session *session, const Client__Event *event);
+/* The one in the program's hands with that lock and token; NULL: none. */
+struct lockd_hold *lockd__hold_find(struct lockd_session *session, const char *name, uint64_t token);
+/* The program has given that lock back by its name. */
+void lockd__hold_released(struct lockd_session *session, const char *name, uint64_t token);
+/* Whether the cluster should know of any. */
+bool lockd__holds_any(const struct lockd_session *session);
+/* Those of the guest's slot. */
+void lockd__holds_hand_over(struct lockd_session *from, struct lockd_session *guest);
+/* Slots have other stays than those. None leaves under a whole hold of several slots, so such a hold was broken, and is taken. */
+void lockd__holds_tear(struct lockd_session *session, const uint32_t *stays);
 /* The cluster gets back all that is kept; the program has released it. */
 void lockd__holds_give_back(struct lockd_session *session);
 /* The session ends, or has ended at the cluster: nothing is kept any more. */

@@ -86,8 +86,14 @@ enum lockd_status lockd_acquire_async(struct lockd_session *session, const char 
 
 /* ---- Release ---------------------------------------------------------------------------------------------------- */
 
+static struct lockd_session *find_holder(struct lockd_session *session, const char *name, uint64_t token) {
+	struct lockd_session *part = TAILQ_EMPTY(&session->parts) ? NULL : lockd__part_holding(session, name, token);
+
+	return part ? part : lockd__part_find(session, name);
+}
+
 static struct lockd__request *release_new(struct lockd_session *session, const char *name, uint64_t token) {
-	struct lockd_session *part = lockd__part_find(session, name);
+	struct lockd_session *part = find_holder(session, name, token);
 	struct lockd__request *request = part ? lockd__request_new_numbered(part, LOCKD__RELEASE, name, NULL) : NULL;
 
 	if (request)
@@ -99,7 +105,7 @@ static struct lockd__request *release_new(struct lockd_session *session, const c
  * need wait until its clock says so, too. */
 static enum lockd_status release_status(struct lockd_session *session, const char *name, uint64_t token) {
 	enum lockd_status status = lockd__session_status(session);
-	struct lockd_session *part = status == LOCKD_SESSION_EXPIRED ? lockd__part_find(session, name) : NULL;
+	struct lockd_session *part = status == LOCKD_SESSION_EXPIRED ? find_holder(session, name, token) : NULL;
 	struct lockd__request *request;
 
 	if (!part || part->ended || part->opened == 0)

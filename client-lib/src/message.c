@@ -19,6 +19,7 @@ static ProtobufCBinaryData text_of(const char *text) {
 static void send_open(struct lockd_client *client, const struct lockd__request *request, Client__Request *message) {
 	Client__Open open = CLIENT__OPEN__INIT;
 	Command__Open heir = COMMAND__OPEN__INIT;
+	Command__Guest guest = COMMAND__GUEST__INIT;
 	Command__Inherit inherit;
 
 	open.nonce = (ProtobufCBinaryData){.len = sizeof request->nonce, .data = (uint8_t *)request->nonce};
@@ -30,6 +31,12 @@ static void send_open(struct lockd_client *client, const struct lockd__request *
 	message->group = lockd__group_on_wire(request->home);
 	message->body_case = CLIENT__REQUEST__BODY_OPEN;
 	message->open = &open;
+	if (request->slot != LOCKD__NO_SLOT) {
+		guest.slot = request->slot;
+		guest.stay = request->session->stay;
+		guest.wish = request->session->granted ? COMMAND__GUEST__WISH__FIND : COMMAND__GUEST__WISH__HAVE;
+		open.guest = &guest;
+	}
 	if (request->command.body) {
 		inherit = *(Command__Inherit *)request->command.body;
 		heir.nonce = open.nonce;
@@ -67,6 +74,24 @@ static void send_close(const struct lockd__request *request, Client__Request *me
 	}
 	message->body_case = CLIENT__REQUEST__BODY_CLOSE;
 	message->close = &close;
+	lockd__connection_send(request->connection, FRAME_REQUEST, request->frame_id, &message->base);
+}
+
+/* By its name: its id may be another one by now, or never have been told. */
+static void send_close_of_guest(const struct lockd__request *request, Client__Request *message) {
+	struct lockd__leavings *leavings = request->leavings;
+	Command__Guest guest = COMMAND__GUEST__INIT;
+	Client__Open open = CLIENT__OPEN__INIT;
+
+	guest.slot = request->slot;
+	guest.stay = leavings->slots[leavings->n].stay;
+	guest.wish = request->command.body ? COMMAND__GUEST__WISH__DETACH : COMMAND__GUEST__WISH__CLOSE;
+	open.nonce = (ProtobufCBinaryData){.len = sizeof leavings->nonce, .data = leavings->nonce};
+	open.ttl_ms = leavings->ttl_ms;
+	open.guest = &guest;
+	message->group = lockd__group_on_wire(request->home);
+	message->body_case = CLIENT__REQUEST__BODY_OPEN;
+	message->open = &open;
 	lockd__connection_send(request->connection, FRAME_REQUEST, request->frame_id, &message->base);
 }
 
@@ -216,8 +241,15 @@ static void send_outside_session(const struct lockd__request *request, Client__R
 void lockd__message_send(struct lockd_client *client, const struct lockd__request *request) {
 	Client__Request message = CLIENT__REQUEST__INIT;
 
+	if (request->slot != LOCKD__NO_SLOT)
+		message.stay = client->map.stays[request->slot];
+	else if (request->kind == LOCKD__LIST || request->kind == LOCKD__SESSIONS || request->kind == LOCKD__BACKUP)
+		message.stay = lockd__group_stay(request->home);
+
 	if (request->kind == LOCKD__OPEN)
 		send_open(client, request, &message);
+	else if (request->kind == LOCKD__CLOSE && request->slot != LOCKD__NO_SLOT)
+		send_close_of_guest(request, &message);
 	else if (request->kind == LOCKD__CLOSE)
 		send_close(request, &message);
 	else if (request->session)

@@ -32,6 +32,7 @@ static void subscribe(struct lockd_client *client, struct lockd_observation *obs
 	request.group = lockd__group_on_wire(observation->group);
 	request.body_case = CLIENT__REQUEST__BODY_OBSERVE;
 	request.observe = &observe;
+	request.stay = observation->stay;
 	observation->connection = leader;
 	observation->frame_id = client->next_frame_id++;
 	lockd__connection_send(leader, FRAME_REQUEST, observation->frame_id, &request.base);
@@ -91,16 +92,26 @@ bool lockd__observe_any(const struct lockd__group *group) {
 	return false;
 }
 
+/* Of a revision that the program brings nobody knows the stay, so it counts only for a lock that has never moved. */
+static void place(struct lockd_client *client, struct lockd_observation *observation) {
+	uint32_t slot = lockd_slot_of(observation->name), stay = client->map.stays[slot];
+	struct lockd__group *group = lockd__group_of_slot(client, slot);
+
+	if (group != observation->group || stay != observation->stay)
+		unsubscribe(client, observation);
+	observation->group = group;
+	if (stay == observation->stay)
+		return;
+	observation->stay = stay;
+	observation->after = 0;
+	observation->moved = observation->begun;
+}
+
 void lockd__observe_place(struct lockd_client *client) {
 	struct lockd_observation *observation;
 
-	TAILQ_FOREACH (observation, &client->observations, link) {
-		struct lockd__group *group = lockd__group_of_name(client, observation->name);
-
-		if (group != observation->group)
-			unsubscribe(client, observation);
-		observation->group = group;
-	}
+	TAILQ_FOREACH (observation, &client->observations, link)
+		place(client, observation);
 }
 
 static void push(struct lockd_client *client, struct lockd_observation *observation, struct lockd__event *event) {
@@ -188,23 +199,43 @@ static bool is_repeated(const struct lockd_observation *observation, const Clien
 	return observation->begun && !observation->after_gap && event->revision <= observation->after;
 }
 
-void lockd__observe_event(struct lockd_client *client, uint64_t frame_id, const Client__Event *event) {
-	struct lockd_observation *observation = find(client, frame_id);
+/* false: there is no room for it, and the subscription has ended. */
+static bool keep(struct lockd_client *client, struct lockd_observation *observation, const Client__Event *event) {
 	struct lockd__event *copy;
 
-	if (!observation || is_repeated(observation, event))
-		return;
 	copy = observation->n_events < LOCKD__EVENTS_MAX ? event_new(event) : NULL;
 	if (!copy) {
 		observation->retry_us = lockd__clock_us() + RETRY_US;
 		unsubscribe(client, observation);
-		return;
+		return false;
 	}
 	observation->begun = true;
 	observation->after_gap = event->kind == CLIENT__EVENT__KIND__GAP;
+	observation->token = event->token;
+	push(client, observation, copy);
+	return true;
+}
+
+void lockd__observe_event(struct lockd_client *client, uint64_t frame_id, const Client__Event *event) {
+	struct lockd_observation *observation = find(client, frame_id);
+	Client__Event gap = CLIENT__EVENT__INIT;
+	bool kept;
+
+	if (!observation || is_repeated(observation, event))
+		return;
+	gap.kind = CLIENT__EVENT__KIND__GAP;
+	gap.revision = event->revision;
+	if (!observation->moved)
+		kept = keep(client, observation, event);
+	else if (event->token > 0 && event->token == observation->token)
+		kept = true; /* who led it before the move still does */
+	else
+		kept = keep(client, observation, &gap) && keep(client, observation, event);
+	if (!kept)
+		return;
+	observation->moved = false;
 	if (event->revision > observation->after)
 		observation->after = event->revision;
-	push(client, observation, copy);
 }
 
 struct lockd__event *lockd__observe_take(struct lockd_client *client, struct lockd_observation **ret_observation) {
@@ -269,12 +300,12 @@ enum lockd_status lockd_observe_with(struct lockd_client *client, const struct l
 		return status;
 	observation = observation_new(client, election);
 	if (observation) {
-		observation->group = lockd__group_of_name(client, observation->name);
 		observation->on_event = observer->on_event;
 		observation->on_refused = observer->on_refused;
 		observation->user = observer->user;
 		observation->after = observer->after_revision;
 		observation->begun = observer->after_revision > 0;
+		place(client, observation);
 		TAILQ_INSERT_TAIL(&client->observations, observation, link);
 		*ret = observation;
 		lockd__client_kick(client);

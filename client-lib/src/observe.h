@@ -40,6 +40,9 @@ struct lockd_observation {
 	uint64_t frame_id;                    /* of that subscription */
 	int64_t retry_us;
 	uint64_t after; /* revision of the last event taken */
+	uint64_t token; /* of that event */
+	uint32_t stay;  /* of its slot, to which the revisions belong */
+	bool moved;     /* since then: the state of affairs is asked for, and follows a gap if it is news */
 	bool refused;   /* for good */
 	bool begun;     /* some event was taken */
 	bool after_gap; /* the next event is the state of affairs, whatever its revision */
@@ -62,7 +65,7 @@ void lockd__observe_put_back(struct lockd_client *client, const struct lockd__gr
 /* Whether there are any in the group. */
 bool lockd__observe_any(const struct lockd__group *group);
 
-/* There are other groups: each observation finds its own. */
+/* There are other groups, or slots have moved: each observation finds its own. */
 void lockd__observe_place(struct lockd_client *client);
 
 void lockd__observe_event(struct lockd_client *client, uint64_t frame_id, const Client__Event *event);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "page.h"
 
+#include "api/slot.h"
 #include "client.h"
 
 #include <stdio.h>
@@ -104,8 +105,18 @@ static enum lockd_status ask_locks(struct lockd_client *client, const struct loc
 	return status;
 }
 
-static enum lockd_status fetch_group(struct lockd_client *client, const struct lockd__page_locks *asked,
-				     uint32_t group) {
+/* The last row of the page stays where it is. */
+static enum lockd_status add_unlisted(const struct lockd__page_locks *asked, const Client__Reply *page, const bool *listed) {
+	Client__Reply reply = *page;
+
+	reply.n_locks = 0;
+	for (size_t i = 0; i < page->n_locks; i++)
+		if (page->locks[i]->name.len == 0 || !listed[slot_of_name(page->locks[i]->name.data, page->locks[i]->name.len)])
+			reply.locks[reply.n_locks++] = page->locks[i];
+	return asked->add(asked->list, &reply);
+}
+
+static enum lockd_status fetch_group(struct lockd_client *client, const struct lockd__page_locks *asked, uint32_t group, const bool *listed) {
 	struct lockd__request *request;
 	char *after = NULL;
 	struct lockd__page page;
@@ -118,7 +129,7 @@ static enum lockd_status fetch_group(struct lockd_client *client, const struct l
 		after = NULL;
 		status = lockd__page_fetch(client, request, asked->deadline_us, &page);
 		if (status == LOCKD_OK)
-			status = asked->add(asked->list, page.reply);
+			status = add_unlisted(asked, page.reply, listed);
 		if (status == LOCKD_OK && page.reply->more && page.reply->n_locks > 0) {
 			const ProtobufCBinaryData *last = &page.reply->locks[page.reply->n_locks - 1]->name;
 
@@ -133,15 +144,37 @@ static enum lockd_status fetch_group(struct lockd_client *client, const struct l
 	return status;
 }
 
+/* A slot is listed once it has stayed in a group while all pages of that were read. */
 enum lockd_status lockd__page_fetch_locks(struct lockd_client *client, const struct lockd__page_locks *asked) {
-	enum lockd_status status = fetch_group(client, asked, LOCKD__GROUP_MEMBERS);
+	enum lockd_status status = LOCKD_OK;
+	bool listed[LIMIT_SLOTS] = {false};
+	uint32_t stays[LIMIT_SLOTS];
 
 	if (asked->kind != LOCKD__LIST)
-		return status;
-	/* Whoever has answered has said before how many groups there are. */
-	for (uint32_t group = LOCKD__GROUP_MEMBERS + 1; status == LOCKD_OK && group <= client->n_groups; group++)
-		status = fetch_group(client, asked, group);
+		return fetch_group(client, asked, LOCKD__GROUP_MEMBERS, listed);
+	for (uint32_t next = 0; status == LOCKD_OK && next < LIMIT_SLOTS; next += listed[next]) {
+		const struct lockd__group *group = lockd__group_of_slot(client, next);
+
+		if (listed[next])
+			continue;
+		memcpy(stays, client->map.stays, sizeof stays);
+		status = fetch_group(client, asked, group->number, listed);
+		for (uint32_t slot = next; slot < LIMIT_SLOTS; slot++)
+			if (lockd__group_of_slot(client, slot) == group && client->map.stays[slot] == stays[slot])
+				listed[slot] = true;
+	}
 	if (client->n_groups > 1)
 		asked->answer->revision = 0;
 	return status;
+}
+
+size_t lockd__page_sort(void *rows, size_t n, size_t row_bytes, int (*compare)(const void *, const void *)) {
+	uint8_t *bytes = rows;
+	size_t left = 0;
+
+	qsort(rows, n, row_bytes, compare);
+	for (size_t i = 0; i < n; i++)
+		if (left == 0 || compare(bytes + (left - 1) * row_bytes, bytes + i * row_bytes) != 0)
+			memmove(bytes + left++ * row_bytes, bytes + i * row_bytes, row_bytes);
+	return left;
 }

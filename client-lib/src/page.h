@@ -39,9 +39,12 @@ struct lockd__page_locks {
 	enum lockd_status (*add)(void *list, const Client__Reply *reply);
 	void *list;
 };
-/* Of a list: from one group after the other, so that their names begin anew with each. */
+/* Of a list: from one group after the other, so that their names begin anew with each. A lock that moves
+ * meanwhile may come twice. */
 enum lockd_status lockd__page_fetch_locks(struct lockd_client *client, const struct lockd__page_locks *asked);
 
+/* Sorts what has come so, and drops what is there twice. Returns how many rows are left. */
+size_t lockd__page_sort(void *rows, size_t n, size_t row_bytes, int (*compare)(const void *, const void *));
 /* What the answer is worth; of several pages the oldest counts. */
 void lockd__page_note(struct lockd_answer *answer, const Client__Reply *reply);
 

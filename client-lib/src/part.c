@@ -24,34 +24,45 @@ static void free_old_parts(struct lockd_session *whole) {
 			lockd__session_free(part);
 }
 
-/* It is opened by that command, or by none, and whoever waits for that hears of it. */
-static struct lockd_session *part_new(struct lockd_session *whole, uint32_t group, struct lockd__command command,
-				      struct lockd__waiter *waiter, struct lockd__request **ret_open) {
+struct lockd_session *lockd__part_new(struct lockd_session *whole, uint32_t group) {
 	const struct lockd_session_options options = {.ttl_ms = whole->ttl_ms, .label = whole->label};
-	struct lockd_client *client = whole->client;
-	struct lockd_session *part = lockd__session_new(client, &options);
-	struct lockd__request *request;
+	struct lockd_session *part = lockd__session_new(whole->client, &options);
 
-	if (!part) {
-		free(command.body);
+	if (!part)
 		return NULL;
-	}
 	part->whole = whole;
 	part->group = group;
 	TAILQ_INSERT_TAIL(&whole->parts, part, part);
 	part->farewell = calloc(1, sizeof *part->farewell);
-	request = part->farewell ? lockd__request_new(client, part, LOCKD__OPEN, NULL, NULL) : NULL;
+	if (part->farewell)
+		return part;
+	lockd__session_free(part);
+	return NULL;
+}
+
+void lockd__part_open(struct lockd_session *part, struct lockd__request *open) {
+	lockd__request_submit(part->client, open);
+	if (part->whole->entrust.body)
+		(void)lockd__request_submit_own(part, LOCKD__NO_SLOT,
+						lockd__command_entrust_copy(&part->whole->entrust));
+}
+
+/* It is opened by that command, or by none, and whoever waits for that hears of it. */
+static struct lockd_session *part_new(struct lockd_session *whole, uint32_t group, struct lockd__command command,
+				      struct lockd__waiter *waiter, struct lockd__request **ret_open) {
+	struct lockd_session *part = lockd__part_new(whole, group);
+	struct lockd__request *request = part ? lockd__request_new(whole->client, part, LOCKD__OPEN, NULL, NULL) : NULL;
+
 	if (!request) {
 		free(command.body);
-		lockd__session_free(part);
+		if (part)
+			lockd__session_free(part);
 		return NULL;
 	}
 	request->command = command;
 	request->waiter = waiter;
 	*ret_open = request;
-	lockd__request_submit(client, request);
-	if (whole->entrust.body)
-		(void)lockd__request_submit_own(part, lockd__command_entrust_copy(&whole->entrust));
+	lockd__part_open(part, request);
 	return part;
 }
 
@@ -71,20 +82,42 @@ enum lockd_status lockd__part_inherit(struct lockd_session *whole, uint32_t grou
 	return LOCKD_NO_MEMORY;
 }
 
+/* A guest of the slot comes first: it has what is kept there. */
 struct lockd_session *lockd__part_find(struct lockd_session *whole, const char *name) {
-	const struct lockd__group *group = lockd__group_of_name(whole->client, name);
+	struct lockd_session *part, *found = NULL;
 	struct lockd__request *request;
-	struct lockd_session *part;
+	uint32_t slot, group;
 
-	if (group->number == LOCKD__GROUP_MEMBERS)
+	if (whole->client->n_groups == 1)
 		return whole;
-	TAILQ_FOREACH_REVERSE(part, &whole->parts, lockd__parts, part)
-	if (part->group == group->number && (part->state != LOCKD_EXPIRED || whole->state == LOCKD_EXPIRED))
-		return part;
-	if (whole->state == LOCKD_EXPIRED)
-		return NULL;
+	slot = lockd_slot_of(name);
+	group = lockd__group_of_slot(whole->client, slot)->number;
+	TAILQ_FOREACH (part, &whole->parts, part) {
+		if (part->group != group || (part->state == LOCKD_EXPIRED && whole->state != LOCKD_EXPIRED))
+			continue;
+		if (part->slot == slot)
+			return part;
+		if (part->slot == LOCKD__NO_SLOT)
+			found = part;
+	}
+	if (group == LOCKD__GROUP_MEMBERS)
+		return whole;
+	if (found || whole->state == LOCKD_EXPIRED)
+		return found;
 	free_old_parts(whole);
-	return part_new(whole, group->number, (struct lockd__command){0}, NULL, &request);
+	return part_new(whole, group, (struct lockd__command){0}, NULL, &request);
+}
+
+struct lockd_session *lockd__part_holding(struct lockd_session *whole, const char *name, uint64_t token) {
+	uint32_t slot = lockd_slot_of(name);
+
+	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part))
+		if (lockd__grants_have(&part->grants, slot, token))
+			return part;
+	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part))
+		if (lockd__hold_find(part, name, token))
+			return part;
+	return NULL;
 }
 
 void lockd__part_refused(struct lockd_session *part, enum lockd_status status) {
@@ -93,6 +126,11 @@ void lockd__part_refused(struct lockd_session *part, enum lockd_status status) {
 	/* Otherwise somebody is at it who ends its requests. */
 	if (part->client->closing || part->closing || part->state == LOCKD_EXPIRED)
 		return;
+	/* A guest whose locks have not come along. */
+	if (part->granted) {
+		lockd__session_expire(part);
+		return;
+	}
 	part->state = LOCKD_EXPIRED;
 	part->ended = true;
 	while ((request = TAILQ_FIRST(&part->requests)))

@@ -11,6 +11,12 @@
  * the session is over and had none. */
 struct lockd_session *lockd__part_find(struct lockd_session *whole, const char *name);
 
+/* The one that holds the lock under that token; NULL: none, as far as the library knows. */
+struct lockd_session *lockd__part_holding(struct lockd_session *whole, const char *name, uint64_t token);
+/* One that is not open. NULL: out of memory. */
+struct lockd_session *lockd__part_new(struct lockd_session *whole, uint32_t group);
+/* Submits its OPEN, and behind it whom the session is entrusted to. */
+void lockd__part_open(struct lockd_session *part, struct lockd__request *open);
 /* Opens a part that goes on with what a session of that group held. Waits. */
 enum lockd_status lockd__part_inherit(struct lockd_session *whole, uint32_t group, uint64_t from, const char *secret,
 				      int64_t deadline_us);

@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 enum {
@@ -22,6 +21,9 @@ enum {
 	READ_DOUBLINGS_MAX = 3,
 	/* How many more requests may be under way once all that are have been answered. */
 	ROOM_PER_ROUND = 16,
+	/* A slot that is on its way arrives within a commit, as a rule. */
+	MOVED_US = 1000,
+	MOVED_DOUBLINGS_MAX = 6,
 };
 
 int lockd__request_compare(const struct lockd__request *a, const struct lockd__request *b);
@@ -55,6 +57,8 @@ struct lockd__request *lockd__request_new(struct lockd_client *client, struct lo
 		.kind = kind,
 		.session = session,
 		.order = client->next_order++,
+		.slot = name && *name && kind != LOCKD__LIST ? lockd_slot_of(name) : LOCKD__NO_SLOT,
+		.one_group = client->n_groups == 1,
 		.name = request->texts,
 		.value = request->texts + name_bytes,
 	};
@@ -66,6 +70,7 @@ struct lockd__request *lockd__request_new(struct lockd_client *client, struct lo
 			lockd__request_free(request);
 			return NULL;
 		}
+		request->spare->slot = request->slot;
 	}
 	return request;
 }
@@ -84,15 +89,17 @@ struct lockd__request *lockd__request_new_numbered(struct lockd_session *session
 	return request;
 }
 
-struct lockd__request *lockd__request_new_command(struct lockd_session *session, struct lockd__command command) {
+struct lockd__request *lockd__request_new_command(struct lockd_session *session, uint32_t slot, struct lockd__command command) {
 	struct lockd__request *request = NULL;
 
 	if (command.body)
 		request = lockd__request_new_numbered(session, LOCKD__RELEASE, NULL, NULL);
-	if (request)
-		request->command = command;
-	else
+	if (!request) {
 		free(command.body);
+		return NULL;
+	}
+	request->command = command;
+	request->slot = slot;
 	return request;
 }
 
@@ -103,18 +110,15 @@ void lockd__request_free(struct lockd__request *request) {
 	lockd__stages_free(request->stages);
 	if (request->hold && !request->hold_done && request->state != LOCKD__FINISHED)
 		lockd__hold_free(request->hold);
+	free(request->leavings);
 	free(request->after);
 	free(request);
 }
 
 /* Of a session all requests go to its group. */
-static bool names_lock(const struct lockd__request *request) {
-	return !request->session && *request->name && (request->kind == LOCKD__SHOW || request->kind == LOCKD__ORDER);
-}
-
 static struct lockd__group *find_home(struct lockd_client *client, const struct lockd__request *request) {
-	if (names_lock(request))
-		return lockd__group_of_name(client, request->name);
+	if (!request->session && request->slot != LOCKD__NO_SLOT)
+		return lockd__group_of_slot(client, request->slot);
 	return lockd__group_find(client, request->session ? request->session->group : request->group);
 }
 
@@ -202,7 +206,7 @@ void lockd__request_submit(struct lockd_client *client, struct lockd__request *r
 	(void)lockd__request_flush(client, lockd__clock_us());
 }
 
-bool lockd__request_submit_own(struct lockd_session *session, struct lockd__command command) {
+bool lockd__request_submit_own(struct lockd_session *session, uint32_t slot, struct lockd__command command) {
 	struct lockd__request *request = NULL;
 
 	if (command.body)
@@ -212,6 +216,7 @@ bool lockd__request_submit_own(struct lockd_session *session, struct lockd__comm
 		return false;
 	}
 	request->command = command;
+	request->slot = slot;
 	lockd__request_submit(session->client, request);
 	return true;
 }
@@ -224,8 +229,10 @@ static struct lockd__requests *blocked_queue(struct lockd__request *request) {
 }
 
 static bool is_admitted(const struct lockd__request *request) {
-	if (!request->session || request->kind == LOCKD__OPEN || request->sequence)
+	if (!request->session || request->kind == LOCKD__OPEN)
 		return true;
+	if (request->sequence)
+		return request->session->opened > 0;
 	return lockd__session_admits(request->session, request);
 }
 
@@ -279,9 +286,15 @@ static bool unblock(struct lockd_client *client, struct lockd_session *session) 
 /* A retry of OPEN finds the session that an earlier transmission opened, whose lease began as early as that one. When
  * too much of it may be gone, a session under another nonce is better; the first one expires, holding nothing. */
 static void choose_nonce(struct lockd__request *request, int64_t now_us) {
-	ssize_t n;
-
-	if (request->nonce_us && now_us - request->nonce_us < (int64_t)request->session->ttl_ms * 1000 / 4)
+	request->map_changes = request->session->client->map.changes;
+	/* A guest has its name, and every answer renews it. */
+	if (request->slot != LOCKD__NO_SLOT) {
+		memcpy(request->nonce, request->session->nonce, sizeof request->nonce);
+		request->nonce_us = now_us;
+		return;
+	}
+	if (request->nonce_us && !request->command.body &&
+	    now_us - request->nonce_us < (int64_t)request->session->ttl_ms * 1000 / 4)
 		return;
 	/* What was taken over once is found under that nonce only, and every answer to it renews the session. */
 	if (request->nonce_us && request->command.body) {
@@ -289,10 +302,7 @@ static void choose_nonce(struct lockd__request *request, int64_t now_us) {
 		return;
 	}
 	request->nonce_us = now_us;
-	do
-		n = getrandom(request->nonce, sizeof request->nonce, 0);
-	while (n < 0 && errno == EINTR);
-	assert(n == sizeof request->nonce);
+	lockd__session_draw_nonce(request->nonce);
 }
 
 static void transmit(struct lockd_client *client, struct lockd__request *request, struct lockd__connection *connection,
@@ -385,7 +395,7 @@ static int64_t flush(struct lockd__group *group, int64_t now_us) {
 	struct lockd__connection *leader = lockd__leader_connection(group);
 	int64_t next_us;
 
-	if (!leader && group->client->leaderless == 0)
+	if ((!leader && group->client->leaderless == 0) || group->client->map.changing)
 		return LOCKD__NEVER;
 	next_us = take_due(group, now_us);
 	while (flush_once(group, leader, now_us))
@@ -414,6 +424,8 @@ static void take_back(struct lockd_client *client, struct lockd__request *reques
 
 static void send_again(struct lockd_client *client, struct lockd__request *request, int64_t delay_us) {
 	take_back(client, request);
+	if (!request->session && request->slot != LOCKD__NO_SLOT)
+		request->home = find_home(client, request);
 	wait_again(request, delay_us ? lockd__clock_us() + delay_us : 0);
 	lockd__client_kick(client);
 }
@@ -503,13 +515,54 @@ void lockd__note_error(struct lockd_client *client, const Client__Reply *reply) 
 
 static void answer_open(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply,
 			uint32_t drift_ppm) {
+	struct lockd_session *session = request->session;
+	struct lockd__request *blocked;
+
+	/* What an heir is told that it holds may have moved, by the word of another node. */
+	if (request->command.body && request->map_changes != client->map.changes) {
+		send_again(client, request, 0);
+		return;
+	}
 	/* Of a retried OPEN it is not known which transmission opened the session: the first one is the safe guess. */
 	if (reply->session && lockd__session_begin(request->session, reply, request->nonce_us, drift_ppm)) {
+		memcpy(session->nonce, request->nonce, sizeof session->nonce);
+		/* Those of a guest may have their sequences, wherever they stand. */
+		while ((blocked = TAILQ_FIRST(&session->blocked[0])) || (blocked = TAILQ_FIRST(&session->blocked[1]))) {
+			stop_waiting(blocked);
+			blocked->blocked = false;
+			wait_again(blocked, 0);
+		}
 		lockd__request_finish(client, request, LOCKD_OK, 0, reply->revision);
 		return;
 	}
 	request->nonce_us = 0;
 	send_again(client, request, 0);
+}
+
+/* By now the node has told of every slot that has left with something of the session. */
+static void answer_close(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
+	struct lockd__leavings *leavings = request->leavings;
+
+	if (leavings && leavings->status == LOCKD_OK)
+		leavings->status = (enum lockd_status)reply->status;
+	if (lockd__leavings_next(client, request))
+		send_again(client, request, 0);
+	else
+		lockd__request_finish(client, request, leavings ? leavings->status : (enum lockd_status)reply->status, 0,
+				      reply->revision);
+}
+
+/* A request of a session has followed its slot before this answer comes, and does not hear it. So the slot has not arrived yet, or
+ * the request names several; the refusal of that is final if it comes from the log. */
+static void answer_moved(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
+	unsigned doublings = request->retries < MOVED_DOUBLINGS_MAX ? request->retries : MOVED_DOUBLINGS_MAX;
+
+	if (request->stages && request->slot == LOCKD__NO_SLOT && !request->cancel && reply->revision > 0) {
+		lockd__stages_restart(request);
+		return;
+	}
+	request->retries++;
+	send_again(client, request, (int64_t)MOVED_US << doublings);
 }
 
 static void answer_cancel(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
@@ -601,6 +654,7 @@ static void answer(struct lockd_client *client, struct lockd__request *request, 
 			return;
 		}
 		break;
+	case LOCKD__CLOSE: answer_close(client, request, reply); return;
 	case LOCKD__CANCEL: answer_cancel(client, request, reply); return;
 	case LOCKD__ACQUIRE: answer_acquire(client, request, reply); return;
 	case LOCKD__LIST:
@@ -628,7 +682,7 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 
 	if (!request || request->connection != connection)
 		return false;
-	if (request->session && request->kind != LOCKD__OPEN) {
+	if (request->session && (request->kind != LOCKD__OPEN || request->session->granted)) {
 		/* No grant is handed out whose lease is over already: that ends all requests of the session but
 		 * cancellations. */
 		const struct lockd_session *session = request->session;
@@ -645,6 +699,7 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 		send_again(client, request, needs_leader(request) ? 0 : retry_delay_us(client, request));
 		lockd__leader_refused(request->home, connection, reply);
 		break;
+	case LOCKD_MOVED: answer_moved(client, request, reply); break;
 	case LOCKD_UNSETTLED:
 	case LOCKD_NOT_READY:
 		if (!may_be_own(request, reply)) {
@@ -668,7 +723,9 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 		break;
 	case LOCKD_HELD:
 		/* The lease of the session that is to be taken over still runs. */
-		if (request->kind == LOCKD__OPEN)
+		if (request->kind == LOCKD__OPEN && request->command.body && request->one_group && client->n_groups > 1)
+			lockd__request_finish(client, request, LOCKD_MOVED, 0, 0);
+		else if (request->kind == LOCKD__OPEN)
 			send_again(client, request, retry_delay_us(client, request));
 		else
 			answer(client, request, reply, body, body_bytes);
@@ -699,6 +756,41 @@ void lockd__request_move(struct lockd__request *request, struct lockd_session *p
 	request->in_doubt = request->recalled = request->taken = false;
 	(void)unblock(client, before);
 	lockd__request_submit(client, request);
+}
+
+void lockd__requests_hand_over(struct lockd_session *from, struct lockd_session *guest) {
+	struct lockd_client *client = from->client;
+	struct lockd__request *request, *next;
+
+	TAILQ_FOREACH_SAFE (request, &from->open, open, next) {
+		if (from == guest || request->slot != guest->slot)
+			continue;
+		TAILQ_REMOVE(&from->open, request, open);
+		TAILQ_INSERT_TAIL(&guest->open, request, open);
+	}
+	TAILQ_FOREACH_SAFE (request, &from->requests, member, next) {
+		if (from == guest || request->slot != guest->slot)
+			continue;
+		TAILQ_REMOVE(&from->requests, request, member);
+		TAILQ_INSERT_TAIL(&guest->requests, request, member);
+	}
+	TAILQ_FOREACH (request, &guest->requests, member) {
+		request->in_doubt = request->in_doubt || request->state == LOCKD__SENT;
+		if (request->state == LOCKD__SENT)
+			take_back(client, request);
+		else
+			stop_waiting(request);
+		request->session = guest;
+		if (request->spare)
+			request->spare->session = guest;
+		if (request->hold)
+			request->hold->session = guest;
+		request->home = find_home(client, request);
+		request->blocked = false;
+		request->retries = 0;
+		wait_again(request, 0);
+	}
+	(void)unblock(client, from);
 }
 
 /* ---- Ending ----------------------------------------------------------------------------------------------------- */
@@ -830,6 +922,7 @@ static struct lockd__request *release_again(struct lockd_client *client, struct 
 	if (!again)
 		return NULL;
 	again->token = request->token;
+	again->slot = request->slot;
 	again->command = request->command;
 	request->command = (struct lockd__command){0};
 	return again;

@@ -29,6 +29,7 @@
 struct lockd__connection;
 struct lockd__endpoint;
 struct lockd__group;
+struct lockd__leavings;
 struct lockd__stages;
 struct lockd_member_change;
 
@@ -92,12 +93,14 @@ struct lockd__request {
 
 	const char *name, *value; /* of the lock; prefix of a list. In `texts` */
 	char *after;              /* LIST: the last name seen; NULL: none */
+	uint32_t slot;            /* that it is about, and follows; or LOCKD__NO_SLOT */
 	uint32_t wait_ms;
 	uint64_t token;
 	uint64_t target_sequence;         /* CANCEL: of the acquire, which may be gone */
 	uint32_t epoch, group;            /* CLOSE: which session; of others that name no lock: whom it is for */
 	uint64_t opened;
 	int64_t lease_us;                 /* CLOSE: of that session */
+	struct lockd__leavings *leavings; /* CLOSE: owned; with a slot it is at one of these */
 	uint64_t after_opened;            /* SESSIONS */
 	enum lockd_read_level level;      /* LIST, SHOW, SESSIONS */
 	bool resting;                     /* LIST, SHOW: also locks that only rest */
@@ -106,6 +109,8 @@ struct lockd__request {
 	uint32_t rather;                  /* anywhere: by this one while it is connected; 0: by none in particular */
 	uint8_t nonce[LIMIT_NONCE_BYTES]; /* OPEN */
 	int64_t nonce_us;                 /* OPEN: first transmission under this nonce; 0: none yet */
+	uint64_t map_changes;             /* OPEN: at the last transmission */
+	bool one_group;                   /* there was no other when it was made */
 	const struct lockd_member_change *changes; /* CHANGE_MEMBERS: the caller's, who waits for the end */
 	size_t n_changes;
 	uint64_t backup, offset; /* BACKUP: 0 begins one, otherwise the part of it that is asked for */
@@ -119,7 +124,7 @@ struct lockd__request {
 	/* What goes over the wire in the place of its kind's own body; ACQUIRE and RELEASE say how it is treated. */
 	struct lockd__command command;
 	struct lockd_hold *hold; /* ACQUIRE: what it will hold, until it is finished */
-	struct lockd__stages *stages; /* ACQUIRE: of locks in several groups; NULL: all lie in one */
+	struct lockd__stages *stages; /* ACQUIRE: of locks in several slots; NULL: all lie in one */
 	bool recalled, taken;    /* ACQUIRE: that was said before its answer came */
 
 	/* Who wants to know: a waiting thread, or a callback, or nobody (any more). */
@@ -147,18 +152,20 @@ void lockd__request_free(struct lockd__request *request);
 struct lockd__request *lockd__request_new_numbered(struct lockd_session *session, enum lockd__request_kind kind,
 						   const char *name, const char *value);
 /* One that is treated like a release, with another body; frees that if it fails. */
-struct lockd__request *lockd__request_new_command(struct lockd_session *session, struct lockd__command command);
+struct lockd__request *lockd__request_new_command(struct lockd_session *session, uint32_t slot, struct lockd__command command);
 
 /* Hands it to the client: it is sent as soon as the leader, its connection and the window allow. */
 void lockd__request_submit(struct lockd_client *client, struct lockd__request *request);
 
 /* A request of the library's own: nobody waits for it. false, out of memory: it is not made, and the cluster asks again. */
-bool lockd__request_submit_own(struct lockd_session *session, struct lockd__command command);
+bool lockd__request_submit_own(struct lockd_session *session, uint32_t slot, struct lockd__command command);
 
 /* The acquire was granted and asks for more, in another part of its session: it leaves the one where it is. `name`: the first
  * lock there; lives as long as the request. */
 void lockd__request_move(struct lockd__request *request, struct lockd_session *part, const char *name);
 
+/* Those of the guest's slot go on there as they are, and all of its own in its new group. Answers on their way are not heard. */
+void lockd__requests_hand_over(struct lockd_session *from, struct lockd_session *guest);
 /* Sends all that may be sent. Returns when the next one that is backing off is due. */
 int64_t lockd__request_flush(struct lockd_client *client, int64_t now_us);
 

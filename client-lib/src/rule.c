@@ -46,6 +46,7 @@ static enum lockd_status change_in(struct lockd_client *client, uint32_t group, 
 static enum lockd_status change(struct lockd_client *client, const struct lockd_rule *rule, bool remove,
 				int timeout_ms) {
 	int64_t deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms);
+	uint32_t n;
 	enum lockd_status status;
 
 	if (!client || timeout_ms < LOCKD_FOREVER || !is_rule(rule))
@@ -56,10 +57,17 @@ static enum lockd_status change(struct lockd_client *client, const struct lockd_
 	lockd__groups_await(client, deadline_us);
 	/* Each group has the rules. Lists show those of the first one: it comes last, so that a change which breaks off shows as not
 	 * made, and is made again. */
-	for (uint32_t group = (uint32_t)client->n_groups; group > 0; group--) {
+	n = (uint32_t)client->n_groups;
+	for (uint32_t group = n; group > 0; group--) {
 		status = change_in(client, group, rule, remove, deadline_us);
 		if (status != LOCKD_OK && (status != LOCKD_NOT_FOUND || group == LOCKD__GROUP_MEMBERS))
 			break;
+	}
+	/* One that was added meanwhile may have got its copy before. */
+	while (status == LOCKD_OK && n < client->n_groups) {
+		status = change_in(client, ++n, rule, remove, deadline_us);
+		if (status == LOCKD_NOT_FOUND)
+			status = LOCKD_OK;
 	}
 	lockd__client_leave_blocking(client);
 	return status;

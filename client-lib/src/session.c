@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client.h"
+#include "api/slot.h"
 #include "clock.h"
 #include "estate.h"
 
 #include "api/text.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <xxhash.h>
 
 enum { AHEAD = 8 }; /* sessions whose memory is being fetched while those before them are seen to */
@@ -78,11 +81,20 @@ void lockd__session_note(struct lockd_session *session, const struct lockd__requ
 		.name = request->kind == LOCKD__RELEASE ? ~hash : hash,
 		.grant = request->grant,
 	};
+	if (request->command.body)
+		return;
+	if (request->kind == LOCKD__ACQUIRE && request->status == LOCKD_OK)
+		lockd__grants_add(&session->grants, request->slot, request->grant.token);
+	else if (request->kind == LOCKD__RELEASE && (request->status == LOCKD_OK || request->status == LOCKD_NOT_HOLDER) &&
+		 !lockd__grants_remove(&session->grants, request->slot, request->token))
+		lockd__hold_released(session, request->name, request->token);
 }
 
-/* The latest change decides. A release and the grant to another request of the same session have one revision. */
+/* The latest change decides. A release and the grant to another request of the same session have one revision. Those of a
+ * lock that has moved are of several logs, and say nothing. */
 struct lockd_grant lockd__session_grant(const struct lockd_session *session, const char *name) {
 	uint32_t hash = hash_of(name);
+	bool moved = session->client->map.stays[lockd_slot_of(name)] > 0;
 	struct lockd_grant last = {0};
 
 	session = session->whole;
@@ -90,7 +102,10 @@ struct lockd_grant lockd__session_grant(const struct lockd_session *session, con
 		const struct lockd__outcome *outcome = &session->outcomes[i];
 		uint64_t revision = outcome->grant.revision;
 
-		if (outcome->status != LOCKD_OK || revision < last.revision)
+		if (moved && outcome->status == LOCKD_OK && outcome->name == hash &&
+		    lockd__part_holding(session->whole, name, outcome->grant.token))
+			return outcome->grant;
+		if (moved || outcome->status != LOCKD_OK || revision < last.revision)
 			continue;
 		if (outcome->name == hash)
 			last = outcome->grant;
@@ -221,10 +236,16 @@ static void lapse(struct lockd_session *session) {
 	lockd__holds_give_back(session);
 }
 
+void lockd__session_give_up(struct lockd_session *session) {
+	if (session->state != LOCKD_EXPIRED)
+		lapse(session);
+}
+
 int64_t lockd__session_update(struct lockd_session *session, int64_t now_us) {
 	int64_t safe_to_us;
 
-	if (session->state == LOCKD_EXPIRED || session->opened == 0)
+	/* A guest holds its locks before it has an id. */
+	if (session->state == LOCKD_EXPIRED || (session->opened == 0 && !session->granted))
 		return LOCKD__NEVER;
 	if (now_us >= session->lease_us) {
 		lapse(session);
@@ -318,6 +339,24 @@ static bool enrol(struct lockd_client *client, struct lockd_session *session) {
 	return false;
 }
 
+void lockd__session_withdraw(struct lockd_session *session) {
+	if (session->opened)
+		RB_REMOVE(lockd__sessions, &session->client->sessions, session);
+	if (session->roll)
+		lockd__roll_leave(session->client, session);
+	session->opened = 0;
+}
+
+void lockd__session_draw_nonce(uint8_t nonce[LIMIT_NONCE_BYTES]) {
+	ssize_t n;
+
+	do
+		n = getrandom(nonce, LIMIT_NONCE_BYTES, 0);
+	while (n < 0 && errno == EINTR);
+	assert(n == LIMIT_NONCE_BYTES);
+	slot_mark_nonce(nonce);
+}
+
 bool lockd__session_begin(struct lockd_session *session, const Client__Reply *reply, int64_t sent_us,
 			  uint32_t drift_ppm) {
 	struct lockd_client *client = session->client;
@@ -343,6 +382,8 @@ bool lockd__session_begin(struct lockd_session *session, const Client__Reply *re
 		session->next_sequence = reply->next_sequence;
 	/* Out of memory some of its holds have no handle; they end with the session. */
 	(void)lockd__holds_inherit(session, reply);
+	if (session->state == LOCKD_JEOPARDY)
+		change_state(session, LOCKD_SAFE);
 	look_again(session);
 	if (session->roll->due_us > due_us)
 		lockd__keepalive_due(client, session->roll, due_us);
@@ -382,6 +423,7 @@ struct lockd_session *lockd__session_new(struct lockd_client *client, const stru
 		return NULL;
 	session->client = client;
 	session->whole = session;
+	session->slot = LOCKD__NO_SLOT;
 	TAILQ_INIT(&session->parts);
 	session->ttl_ms = options->ttl_ms ? options->ttl_ms : LOCKD__TTL_MS_DEFAULT;
 	session->on_state = options->on_state;
@@ -413,18 +455,26 @@ void lockd__session_free(struct lockd_session *session) {
 	assert(session->resolving == 0 && session->callbacks == 0);
 	lockd__holds_free(session);
 	lockd__attend_end(session);
-	if (session->opened)
-		RB_REMOVE(lockd__sessions, &client->sessions, session);
-	if (session->roll)
-		lockd__roll_leave(client, session);
+	lockd__session_withdraw(session);
+	if (session->slot != LOCKD__NO_SLOT)
+		TAILQ_REMOVE(&client->guests, session, among_guests);
 	if (session->n_changes > 0)
 		TAILQ_REMOVE(&client->changed, session, changed);
 	(void)pthread_cond_destroy(&session->resolved);
+	lockd__grants_deinit(&session->grants);
+	free(session->leavings);
 	free(session->farewell);
 	free(session->entrust.body);
 	free(session->label);
 	free(session->outcomes);
 	free(session);
+}
+
+void lockd__session_forget_part(struct lockd_session *part) {
+	struct lockd_session *whole = part->whole;
+
+	lockd__session_free(part);
+	tell(whole);
 }
 
 void lockd__session_handed_over(struct lockd_session *session, enum lockd_status status) {
@@ -542,18 +592,26 @@ uint32_t lockd__session_read_group(const char *id) {
 	return dot ? (uint32_t)strtoul(dot + 1, NULL, 10) : 0;
 }
 
-/* The heir has the part of the first group. */
-static enum lockd_status take_estate(struct lockd_client *client, const struct lockd__estate *estate, const char *secret,
-				     int64_t deadline_us, struct lockd_session **session) {
-	enum lockd_status status;
+/* The part of the first group, then the others. *ret may be set although it fails. */
+static enum lockd_status inherit(struct lockd_client *client, const struct lockd_session_options *options, uint64_t opened,
+				 const char *secret, int64_t deadline_us, struct lockd_session **ret) {
+	enum lockd_status status = lockd__client_enter_blocking(client);
+	struct lockd__command command;
+	struct lockd__estate estate;
 
-	if (estate->n == 0)
-		return LOCKD_OK;
-	status = lockd__client_enter_blocking(client);
 	if (status != LOCKD_OK)
 		return status;
-	status = lockd__estate_take(estate, *session, secret, deadline_us);
+	status = lockd__estate_find(client, opened, deadline_us, &estate);
 	lockd__client_leave_blocking(client);
+	if (status == LOCKD_OK) {
+		command = lockd__command_inherit(opened, secret);
+		status = command.body ? open_with(client, options, command, deadline_us, ret) : LOCKD_NO_MEMORY;
+	}
+	if (status == LOCKD_OK && estate.testator && (status = lockd__client_enter_blocking(client)) == LOCKD_OK) {
+		status = lockd__estate_take(&estate, *ret, secret, deadline_us);
+		lockd__client_leave_blocking(client);
+	}
+	lockd__estate_deinit(&estate);
 	return status;
 }
 
@@ -563,24 +621,16 @@ enum lockd_status lockd_session_inherit(struct lockd_client *client, const struc
 	int64_t deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms);
 	uint64_t opened = lockd__session_read_id(id);
 	struct lockd_session *session = NULL;
-	struct lockd__command command;
-	struct lockd__estate estate;
 	enum lockd_status status;
 
 	if (!client || !ret || timeout_ms < LOCKD_FOREVER || (options && !is_label(options->label)) || opened == 0 ||
 	    !secret || !*secret || strlen(secret) > LIMIT_SECRET_BYTES_MAX)
 		return LOCKD_MISUSE;
-	status = lockd__client_enter_blocking(client);
-	if (status != LOCKD_OK)
-		return status;
-	status = lockd__estate_find(client, opened, deadline_us, &estate);
-	lockd__client_leave_blocking(client);
-	command = status == LOCKD_OK ? lockd__command_inherit(opened, secret) : (struct lockd__command){0};
-	if (status == LOCKD_OK)
-		status = command.body ? open_with(client, options, command, deadline_us, &session) : LOCKD_NO_MEMORY;
-	if (status == LOCKD_OK)
-		status = take_estate(client, &estate, secret, deadline_us, &session);
-	lockd__estate_deinit(&estate);
+
+	/* MOVED: the cluster has got further groups while the heir waited. */
+	do
+		status = inherit(client, options, opened, secret, deadline_us, &session);
+	while (status == LOCKD_MOVED);
 	if (status == LOCKD_OK)
 		*ret = session;
 	else if (session)
@@ -593,6 +643,7 @@ static void stop(struct lockd_session *session) {
 	struct lockd__request *request;
 
 	session->closing = true;
+	session->leavings = lockd__leavings_new(session);
 	lockd__roll_strike(session);
 	while ((request = TAILQ_FIRST(&session->requests)))
 		lockd__request_finish(session->client, request, LOCKD_CLOSED, 0, 0);
@@ -608,7 +659,7 @@ static void begin_farewell(struct lockd_session *session, struct lockd__command 
 
 	*farewell = (struct lockd__farewell){0};
 	(void)lockd__session_update(session, lockd__clock_us());
-	if (session->ended || session->opened == 0) {
+	if (session->ended || (session->slot == LOCKD__NO_SLOT ? session->opened == 0 : !session->leavings)) {
 		free(command.body);
 		farewell->status = session->ended ? LOCKD_SESSION_EXPIRED : LOCKD_OK;
 		return;
@@ -628,6 +679,10 @@ static void begin_farewell(struct lockd_session *session, struct lockd__command 
 	request->sequence = session->next_sequence;
 	request->command = command;
 	request->waiter = &farewell->waiter;
+	request->leavings = session->leavings;
+	session->leavings = NULL;
+	if (session->slot != LOCKD__NO_SLOT)
+		(void)lockd__leavings_next(client, request);
 	farewell->request = request;
 	lockd__request_submit(client, request);
 }
@@ -736,7 +791,9 @@ static enum lockd_status entrust_parts(struct lockd_session *whole, const struct
 		if (whole->closing || part->state == LOCKD_EXPIRED)
 			continue;
 		left_us = deadline_us - lockd__clock_us();
-		request = lockd__request_new_command(part, lockd__command_entrust_copy(command));
+		if (left_us > (int64_t)INT32_MAX * 1000)
+			left_us = (int64_t)INT32_MAX * 1000;
+		request = lockd__request_new_command(part, LOCKD__NO_SLOT, lockd__command_entrust_copy(command));
 		status = request ? lockd__request_run(part, request, left_us > 0 ? (int)(left_us / 1000) : 0, NULL, NULL)
 				 : LOCKD_NO_MEMORY;
 	}
@@ -763,10 +820,10 @@ enum lockd_status lockd_session_entrust(struct lockd_session *session, const cha
 	if (status == LOCKD_OK && !command.body)
 		status = LOCKD_NO_MEMORY;
 	if (status == LOCKD_OK) {
-		request = lockd__request_new_command(session, lockd__command_entrust_copy(&command));
+		request = lockd__request_new_command(session, LOCKD__NO_SLOT, lockd__command_entrust_copy(&command));
 		status = request ? lockd__request_run(session, request, timeout_ms, NULL, NULL) : LOCKD_NO_MEMORY;
 	}
-	if (status == LOCKD_OK && session->client->n_groups > 1)
+	if (status == LOCKD_OK)
 		status = entrust_parts(session, &command, deadline_us);
 	free(command.body);
 	lockd__client_leave_blocking(session->client);

@@ -10,6 +10,7 @@
 #define CLIENT_SESSION_H
 
 #include "attend.h"
+#include "grants.h"
 #include "hold.h"
 #include "request.h"
 
@@ -58,6 +59,12 @@ struct lockd_session {
 	struct lockd__farewell *farewell; /* of a part: memory to close it with */
 	struct lockd__command entrust;    /* of the whole: what each part that comes later says, too; or none */
 	bool granted;                     /* the program may hold something there */
+	struct lockd__grants grants;
+
+	uint8_t nonce[LIMIT_NONCE_BYTES];        /* once it is open; of a guest that of the part it came from */
+	uint32_t slot, stay;                     /* of a guest, the rest of its name (guest.h); others have LOCKD__NO_SLOT */
+	TAILQ_ENTRY(lockd_session) among_guests; /* client->guests */
+	struct lockd__leavings *leavings;        /* from its stop until its CLOSE is made */
 
 	RB_ENTRY(lockd_session) node;       /* client->sessions, by `group` and `opened`, from OPEN's answer on */
 	TAILQ_ENTRY(lockd_session) changed; /* client->changed, while n_changes > 0 */
@@ -103,6 +110,9 @@ struct lockd_session *lockd__session_new(struct lockd_client *client, const stru
 
 struct lockd__group *lockd__session_group(const struct lockd_session *session);
 
+void lockd__session_draw_nonce(uint8_t nonce[LIMIT_NONCE_BYTES]);
+/* Its id means nothing any more: it is as if it were not open yet. */
+void lockd__session_withdraw(struct lockd_session *session);
 /* Whether any session lies in the group. */
 bool lockd__session_any(const struct lockd__group *group);
 
@@ -148,6 +158,10 @@ void lockd__session_renew(struct lockd_session *session, int64_t sent_us, int64_
 /* The cluster has ended the session: outstanding requests end with SESSION_EXPIRED. */
 void lockd__session_expire(struct lockd_session *session);
 
+/* As if its lease had run out. */
+void lockd__session_give_up(struct lockd_session *session);
+/* Frees a part that has nothing; the program hears if the others are safe. */
+void lockd__session_forget_part(struct lockd_session *part);
 /* The callback of its OPEN has returned. Frees the session if that has failed. */
 void lockd__session_handed_over(struct lockd_session *session, enum lockd_status status);
 

@@ -15,29 +15,20 @@ struct lockd__stages {
 	const char *names[]; /* their texts stand behind them */
 };
 
-/* How many names from the first one on lie in one group. */
-static size_t count_stage(struct lockd_client *client, const char *const *names, size_t n) {
+static size_t count_in_slot(const char *const *names, size_t n) {
 	size_t i = 1;
 
-	while (i < n && lockd__group_of_name(client, names[i]) == lockd__group_of_name(client, names[0]))
+	while (i < n && lockd_slot_of(names[i]) == lockd_slot_of(names[0]))
 		i++;
 	return i;
 }
 
-size_t lockd__stages_sort(struct lockd_client *client, const char **names, size_t n) {
-	if (client->n_groups == 1)
-		return n;
-	/* They stand in order already, and names of a group stay in theirs. */
-	for (size_t i = 1; i < n; i++) {
-		const struct lockd__group *group = lockd__group_of_name(client, names[i]);
-		const char *name = names[i];
-		size_t at = i;
+uint32_t lockd__stages_slot(const char *const *names, size_t n) {
+	return count_in_slot(names, n) == n ? lockd_slot_of(names[0]) : LOCKD__NO_SLOT;
+}
 
-		for (; at > 0 && lockd__group_of_name(client, names[at - 1]) > group; at--)
-			names[at] = names[at - 1];
-		names[at] = name;
-	}
-	return count_stage(client, names, n);
+size_t lockd__stages_count(const struct lockd_client *client, const char *const *names, size_t n) {
+	return client->n_groups == 1 ? n : count_in_slot(names, n);
 }
 
 static const char *put_text(char **at, const char *text) {
@@ -90,33 +81,43 @@ static int wait_left_ms(const struct lockd__stages *stages) {
 	return left_us > 1000 ? (int)(left_us / 1000) : 1;
 }
 
+static void ask_next(struct lockd__request *request) {
+	struct lockd_session *whole = request->session->whole, *part;
+	struct lockd__stages *stages = request->stages;
+	struct lockd_with with = stages->with;
+
+	with.names += stages->taken;
+	with.n_names = count_in_slot(with.names, with.n_names - stages->taken);
+	with.wait_ms = wait_left_ms(stages);
+	stages->taken += with.n_names;
+	part = lockd__part_find(whole, with.names[0]);
+	if (part && lockd__hold_ask(request, part, &with))
+		lockd__request_move(request, part, with.names[0]);
+	else
+		lockd__request_finish(whole->client, request, LOCKD_NO_MEMORY, 0, 0);
+}
+
 bool lockd__stages_advance(struct lockd__request *request, bool given_up) {
 	struct lockd__stages *stages = request->stages;
-	struct lockd_session *whole = request->session->whole, *part;
-	struct lockd_with with;
 
 	if (!stages)
 		return false;
 	add(stages, request->hold);
 	request->hold = NULL;
-	if (given_up) {
-		lockd__request_finish(whole->client, request, LOCKD_CANCELLED, 0, 0);
-		return true;
-	}
 	if (stages->taken == stages->with.n_names)
 		return false;
-	with = stages->with;
-	with.names += stages->taken;
-	with.n_names = count_stage(whole->client, with.names, with.n_names - stages->taken);
-	with.wait_ms = wait_left_ms(stages);
-	stages->taken += with.n_names;
-	part = lockd__part_find(whole, with.names[0]);
-	if (!part || !lockd__hold_ask(request, part, &with)) {
-		lockd__request_finish(whole->client, request, LOCKD_NO_MEMORY, 0, 0);
-		return true;
-	}
-	lockd__request_move(request, part, with.names[0]);
+	if (given_up)
+		lockd__request_finish(request->session->client, request, LOCKD_CANCELLED, 0, 0);
+	else
+		ask_next(request);
 	return true;
+}
+
+void lockd__stages_restart(struct lockd__request *request) {
+	lockd__hold_free(request->hold);
+	request->hold = NULL;
+	request->stages->taken = 0;
+	ask_next(request);
 }
 
 void lockd__stages_end(struct lockd__request *request, enum lockd_status status) {

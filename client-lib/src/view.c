@@ -148,7 +148,7 @@ static enum lockd_status look(struct lockd_client *client, enum lockd__request_k
 	asked.answer = list ? &list->list.answer : NULL;
 	status = list ? lockd__page_fetch_locks(client, &asked) : LOCKD_NO_MEMORY;
 	if (status == LOCKD_OK && client->n_groups > 1 && list->list.n > 1)
-		qsort(list->rows, list->list.n, sizeof *list->rows, compare_names);
+		list->list.n = lockd__page_sort(list->rows, list->list.n, sizeof *list->rows, compare_names);
 	lockd__client_leave_blocking(client);
 	if (status == LOCKD_OK)
 		*ret = &list->list;

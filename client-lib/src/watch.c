@@ -101,6 +101,16 @@ void lockd__watch_put_back(struct lockd_client *client, const struct lockd__grou
 				unsubscribe(watch, stream);
 }
 
+/* A watch that has begun is older than the new groups, and wants all that has happened there. */
+void lockd__watch_widen(struct lockd_client *client, size_t n_before) {
+	struct lockd_watcher *watch;
+
+	TAILQ_FOREACH (watch, &client->watches, link)
+		for (size_t i = n_before; i < client->n_groups && watch->streams[0].after > 0; i++)
+			if (watch->streams[i].after == 0 && !watch->streams[i].lost)
+				watch->streams[i].after = 1;
+}
+
 /* Nobody knows what has happened there since the program last heard of it. */
 static void tell_gap(struct lockd_client *client, const struct lockd__stream *stream) {
 	Client__Event gap = CLIENT__EVENT__INIT;

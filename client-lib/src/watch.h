@@ -57,6 +57,8 @@ TAILQ_HEAD(lockd__watches, lockd_watcher);
 int64_t lockd__watch_flush(struct lockd_client *client, int64_t now_us);
 void lockd__watch_put_back(struct lockd_client *client, const struct lockd__group *group,
 			   const struct lockd__connection *connection);
+/* There are more groups than so many. */
+void lockd__watch_widen(struct lockd_client *client, size_t n_before);
 bool lockd__watch_answered(struct lockd_client *client, struct lockd__connection *connection, uint64_t frame_id,
 			   const Client__Reply *reply);
 bool lockd__watch_event(struct lockd_client *client, uint64_t frame_id, const Client__Event *event);

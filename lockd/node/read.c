@@ -37,6 +37,7 @@ static void read_fill(const struct state_session *from, struct read_session *ret
 	ret->session.waiting = from->waiting;
 	ret->session.detached = from->detached;
 	ret->session.entrusted = from->entrusted;
+	ret->session.guest = from->guest;
 	ret->session.principal = read_text(from->principal);
 }
 

@@ -19,6 +19,9 @@ struct fake_manner {
 	uint32_t node, leader;
 	unsigned groups;                   /* that the cluster has; 0: one … */
 	uint32_t leaders[FAKE_GROUPS_MAX]; /* … and who leads the others, from the second one on */
+	struct {
+		uint32_t slot, group, stay;
+	} moved; /* stay 0: none has */
 	uint64_t term;
 	uint32_t hello_status; /* enum lockd_status */
 	uint32_t protocol;     /* 0: 1 */

@@ -19,13 +19,11 @@
 struct scene {
 	struct fake *nodes[2];
 	struct lockd_client *client;
-	char names[2][16]; /* of locks, one in each group */
+	char names[2][16]; /* of locks, one in each group, in order of name */
 };
 
 static void find_names(struct scene *scene) {
-	for (unsigned group = 0; group < 2; group++) {
-		unsigned i = 0;
-
+	for (unsigned group = 0, i = 0; group < 2; group++) {
 		do
 			snprintf(scene->names[group], sizeof scene->names[group], "lock-%u", i++);
 		while (slot_of_name(scene->names[group], strlen(scene->names[group])) % 2 != group);

@@ -126,6 +126,8 @@ struct body {
 	Record__Rule rule;
 	Client__Rules rules;
 	Client__Access access;
+	Client__Arrange arrange;
+	Client__Groups groups;
 };
 
 enum need {
@@ -243,6 +245,8 @@ static enum need fill(const struct scene *scene, unsigned number, uint64_t own, 
 	case CLIENT__REQUEST__BODY_ACCESS:
 		FILL(access, client__access, body->access.name = cluster_bytes(name));
 		return NOTHING;
+	case CLIENT__REQUEST__BODY_ARRANGE: FILL(arrange, client__arrange, body->arrange.group = 1); return ADMINISTER;
+	case CLIENT__REQUEST__BODY_GROUPS: FILL(groups, client__groups, (void)0); return SEE_ALL;
 	default: fail_msg("what does request %u take?", number);
 	}
 	return NOTHING;

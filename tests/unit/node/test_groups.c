@@ -426,7 +426,10 @@ static void test_groups__serve_sessions_and_locks_of_their_own(void **unused) {
 
 	request.sequence = 2;
 	acquire.name = cluster_bytes(name_in(&cluster, 3));
-	assert_invalid(&cluster, leader, &request, "group: 2, must be 3 for a lock of this name");
+	reply = ask(&cluster, leader, &request);
+	assert_int_equal(reply->status, LOCKD_BUSY); /* MOVED, in words that this client knows */
+	client__reply__free_unpacked(reply, NULL);
+	assert_int_equal(state_get_counts(node_state(cluster_node(&cluster, 3)->node, 2)).locks, 1);
 	cluster_deinit(&cluster);
 }
 
@@ -454,7 +457,7 @@ static void test_groups__that_do_not_exist_are_refused(void **unused) {
 	request.group = 0;
 	request.body_case = CLIENT__REQUEST__BODY_BACKUP;
 	request.backup = &backup;
-	assert_invalid(&cluster, 1, &request, "backup: a cluster of 3 groups cannot be copied");
+	assert_invalid(&cluster, 1, &request, "backup: this program is too old to copy a cluster of 3 groups");
 	cluster_deinit(&cluster);
 }
 
