@@ -1,110 +1,102 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The lock and its queue, beside the record of what really happened to them. */
 #include "world.h"
 
-bool lock_is_served(const struct copy *copy) {
-	return copy->state == SERVED || (!rule(RULE_STILL) && copy->state == FROZEN);
-}
+#include <stddef.h>
 
-void lock_answer(struct world *world, unsigned who, unsigned token) {
-	struct program *program = &world->programs[who];
+static unsigned count(const struct rows *rows, unsigned state) {
+	unsigned n = 0;
 
-	if (program->told && program->told != token)
-		world->fault = ANSWERED_ANEW;
-	program->told = token;
-}
-
-/* Seats stand by numbers that the log gives them when they come. Where they kept those of the log before, who asks the next group
- * would have smaller ones: it is the younger. */
-static bool stands_before(const struct copy *copy, const struct stake *a, const struct stake *b) {
-	if (!rule(RULE_ORDER) && a->stay != b->stay)
-		return a->stay > b->stay;
-	if (copy->mixed && (a->came == 0 || b->came == 0))
-		return a->came > 0;
-	return a->came < b->came;
-}
-
-static void leave_queue(struct copy *copy, struct stake *stake) {
 	for (unsigned i = 0; i < PROGRAMS_MAX; i++)
-		if (copy->stakes[i].state == WAITS && copy->stakes[i].came > stake->came)
-			copy->stakes[i].came--;
-	stake->came = 0;
+		n += rows->stakes[i].state == state;
+	return n;
 }
 
-static void grant(struct world *world, struct copy *copy, unsigned who) {
-	struct stake *stake = &copy->stakes[who];
-
-	if (world->programs[who].phase == QUIT)
-		world->fault = ANSWERED_ANEW;
-	if (world->resting)
-		world->fault = REST_CUT_SHORT;
-	if (stake->came > 0)
-		world->fault = OVERTAKEN;
-	leave_queue(copy, stake);
-	stake->state = HOLDS;
-	stake->token = ++copy->token;
-	if (stake->token <= world->last_token && stake->token != world->programs[who].told)
-		world->fault = TOKEN_NOT_GREATER;
-	world->last_token = stake->token;
-	lock_answer(world, who, stake->token);
+static void unseat(struct rows *rows, unsigned who) {
+	for (unsigned i = 0; i < PROGRAMS_MAX; i++)
+		rows->stakes[i].place -= rows->stakes[i].place > rows->stakes[who].place;
+	rows->stakes[who].place = 0;
 }
 
-void lock_settle(struct world *world, struct copy *copy) {
-	unsigned first = PROGRAMS_MAX;
+static void grant_if_free(struct truth *truth, struct rows *rows) {
+	for (unsigned i = 0; i < PROGRAMS_MAX && count(rows, HOLDS) == 0; i++) {
+		if (rows->stakes[i].state != WAITS || rows->stakes[i].place > 0)
+			continue;
+		unseat(rows, i);
+		rows->stakes[i].state = HOLDS;
+		if (++rows->counter <= truth->token)
+			truth->fault = TOKEN_NOT_GREATER;
+		if (truth->line[i] != 1)
+			truth->fault = OVERTAKEN;
+		/* Only whether there has been a token matters: states that differ in how many are one. */
+		truth->token = rows->counter = 1;
+	}
+}
 
-	if (copy->rest)
+void lock_acquire(struct world *world, struct group *group, unsigned who) {
+	struct stake *stake = &group->rows.stakes[who];
+	struct truth *truth = &world->truth;
+	uint8_t last = 1;
+
+	if (stake->state >= RELEASED)
 		return;
-	for (unsigned i = 0; i < PROGRAMS_MAX; i++) {
-		const struct stake *stake = &copy->stakes[i];
-
-		if (stake->state == HOLDS)
-			return;
-		if (stake->state == WAITS &&
-		    (first == PROGRAMS_MAX || stands_before(copy, stake, &copy->stakes[first])))
-			first = i;
+	if (truth->done & 1U << who) {
+		truth->fault = DONE_TWICE;
+		return;
 	}
-	if (first < PROGRAMS_MAX)
-		grant(world, copy, first);
-}
-
-void lock_enqueue(struct world *world, struct copy *copy, unsigned who) {
-	struct stake *stake = &copy->stakes[who];
-	unsigned waiting = 0;
-
 	for (unsigned i = 0; i < PROGRAMS_MAX; i++)
-		waiting += copy->stakes[i].state == WAITS;
+		last += truth->line[i] > 0;
+	truth->line[who] = last;
+	truth->done |= 1U << who;
+
+	stake->place = count(&group->rows, WAITS);
 	stake->state = WAITS;
-	stake->stay = world->programs[who].stay;
-	stake->came = waiting;
-	world->programs[who].seated = 1;
-	lock_settle(world, copy);
+	grant_if_free(truth, &group->rows);
 }
 
-void lock_release(struct world *world, struct copy *copy, unsigned who) {
-	copy->stakes[who].state = DONE;
-	if (search_for.bounds.rest) {
-		copy->rest = search_for.bounds.rest + 1;
-		world->resting = search_for.bounds.rest;
+/* `state`: RELEASED or ENDED. */
+void lock_leave(struct world *world, struct group *group, unsigned who, unsigned state) {
+	struct stake *stake = &group->rows.stakes[who];
+	struct truth *truth = &world->truth;
+
+	for (unsigned i = 0; truth->line[who] && i < PROGRAMS_MAX; i++)
+		truth->line[i] -= truth->line[i] > truth->line[who];
+	truth->line[who] = 0;
+
+	if (stake->state == WAITS)
+		unseat(&group->rows, who);
+	stake->state = state;
+	if (state == ENDED) {
+		struct program *program = &world->programs[who];
+
+		*stake = (struct stake){.state = ENDED};
+		truth->done &= ~(1U << who);
+		program->stale |= program->stay == group->stay;
 	}
-	lock_settle(world, copy);
+	grant_if_free(truth, &group->rows);
 }
 
-/* Whatever has come of the request. One that has not come leaves a result, too: it may still be on its way. */
-void lock_cancel(struct world *world, struct copy *copy, unsigned who) {
-	struct stake *stake = &copy->stakes[who];
+struct group *lock_server(struct world *world) {
+	struct group *group = &world->groups[group_of(world->departed)];
 
-	if (stake->state == WAITS)
-		leave_queue(copy, stake);
-	stake->state = DONE;
-	stake->token = 0;
-	lock_settle(world, copy);
+	return group->serves ? group : NULL;
 }
 
-void lock_end_stake(struct world *world, struct copy *copy, unsigned who) {
-	struct stake *stake = &copy->stakes[who];
+bool lock_end_wait(struct world *world, unsigned who) {
+	struct group *group = lock_server(world);
 
-	if (stake->state == WAITS)
-		leave_queue(copy, stake);
-	*stake = (struct stake){0};
-	world->programs[who].seated = 0;
-	lock_settle(world, copy);
+	if (!search_for.bounds.waits_end || !group || group->rows.stakes[who].state != WAITS)
+		return false;
+	lock_leave(world, group, who, RELEASED);
+	return true;
+}
+
+/* A leader need not do it when the time has come. That covers a new leader, who begins every lease anew. */
+bool lock_expire(struct world *world, unsigned who) {
+	struct group *group = lock_server(world);
+
+	if (!search_for.bounds.ttl || !group || group->rows.stakes[who].state < EMPTY || group->rows.stakes[who].left)
+		return false;
+	lock_leave(world, group, who, ENDED);
+	return true;
 }

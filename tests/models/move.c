@@ -1,210 +1,143 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The commands of a move. Each can be applied at any time after a leader could have seen the reason for it: that covers a
+ * node whose view of the other groups is old, and a leader that proposes what the one before it has proposed. */
 #include "world.h"
 
-enum { UNDECIDED_DISTANCE = 100 };
+enum { FIRST_PARCEL = 1, LAST_PARCEL = 2 };
 
-static unsigned all_parts(void) {
-	return (1U << count_parts()) - 1;
+static struct group *source_of(struct world *world, unsigned number) {
+	return &world->groups[group_of(number - 1)];
 }
 
-static unsigned source_of(const struct world *world, unsigned number) {
-	return world->groups[number - 1];
+static struct group *target_of(struct world *world, unsigned number) {
+	return &world->groups[group_of(number)];
 }
 
-static bool knows_end(const struct world *world, unsigned group) {
-	return world->copies[group].ended == world->number;
+static bool is_late(const struct group *group, unsigned number) {
+	return rule(RULE_NUMBER) && number <= group->done;
 }
 
-bool move_has_ended(const struct world *world) {
-	return world->number == 0 || (world->decision != UNDECIDED && knows_end(world, world->groups[world->number]));
+bool move_begin(struct world *world, unsigned number) {
+	if (world->begun != number - 1 || world->ended != number - 1)
+		return false;
+	world->begun = number;
+	return true;
+}
+
+static struct stake pack(struct stake stake, unsigned stay) {
+	if (stake.state < EMPTY || (stake.state == EMPTY && rule(RULE_EMPTY)) ||
+	    (stake.state == RELEASED && !rule(RULE_RESULTS)))
+		return (struct stake){0};
+	if (!rule(RULE_NAME))
+		stake.born = stay;
+	stake.left = 0;
+	return stake;
+}
+
+bool move_depart(struct world *world, unsigned number) {
+	struct group *source = source_of(world, number);
+	struct rows *parcels = &world->parcels[number - 1];
+
+	if (number > world->begun || is_late(source, number) || !source->serves)
+		return false;
+	for (unsigned i = 0; i < PROGRAMS_MAX; i++)
+		parcels->stakes[i] = pack(source->rows.stakes[i], source->stay);
+	parcels->counter = rule(RULE_COUNTER) ? source->rows.counter : 0;
+	if (rule(RULE_AT_ONCE))
+		*source = (struct group){.stay = number, .behind = !rule(RULE_APPLIED)};
+	source->done = source->outgoing = world->departed = number;
+	return true;
+}
+
+bool move_decline(struct world *world, unsigned number) {
+	struct group *source = source_of(world, number);
+
+	if (!search_for.bounds.declines || number != search_for.bounds.moves || number > world->begun ||
+	    is_late(source, number))
+		return false;
+	if (rule(RULE_DECLINED))
+		source->done = number;
+	world->declined = 1;
+	return true;
+}
+
+/* Seats are in the last parcel, all else is in the first. */
+static void unpack(struct group *target, const struct rows *parcels, unsigned number) {
+	struct rows rows = {.counter = target->incoming & FIRST_PARCEL ? parcels->counter : 0};
+	unsigned seats = 0;
+
+	for (unsigned i = 0; i < PROGRAMS_MAX; i++) {
+		struct stake stake = parcels->stakes[i];
+
+		if (stake.state == NOTHING || !(target->incoming & (stake.state == WAITS ? LAST_PARCEL : FIRST_PARCEL)))
+			continue;
+		if (stake.state == WAITS && !rule(RULE_ORDER))
+			stake.place = seats++;
+		stake.left = rule(RULE_FULL_TTL) ? search_for.bounds.ttl : 0;
+		rows.stakes[i] = stake;
+	}
+	*target = (struct group){.rows = rows, .serves = 1, .stay = number, .done = number};
+}
+
+static bool take_parcel(struct world *world, unsigned number, unsigned parcel) {
+	struct group *target = target_of(world, number);
+	/* Whatever has not arrived may have been lost, and must be read from the source again. */
+	bool exists = source_of(world, number)->outgoing == number || target->done >= number;
+
+	/* A group has one table of parcels, for those that go and those that come. */
+	if (!exists || is_late(target, number) || target->outgoing)
+		return false;
+	if (rule(RULE_SEQUENCE) && target->incoming != parcel - 1)
+		return false;
+	target->incoming |= parcel;
+	if (parcel != LAST_PARCEL && rule(RULE_WHOLE))
+		return true;
+	unpack(target, &world->parcels[number - 1], number);
+	/* Nobody reads them again: states that differ only in them are one. */
+	if (rule(RULE_NUMBER))
+		world->parcels[number - 1] = (struct rows){0};
+	return true;
+}
+
+bool move_first_parcel(struct world *world, unsigned number) {
+	return take_parcel(world, number, FIRST_PARCEL);
+}
+
+bool move_last_parcel(struct world *world, unsigned number) {
+	return take_parcel(world, number, LAST_PARCEL);
+}
+
+bool move_discard(struct world *world, unsigned number) {
+	struct group *source = source_of(world, number);
+
+	/* A leader proposes it only for the move that is under way. */
+	if (source->outgoing != number || world->ended >= number ||
+	    (rule(RULE_KEPT) && target_of(world, number)->done < number))
+		return false;
+	*source = (struct group){.stay = number, .done = number, .behind = source->behind};
+	return true;
+}
+
+bool move_end(struct world *world, unsigned number) {
+	bool arrived = target_of(world, number)->done >= number;
+	bool clean = !source_of(world, number)->outgoing || !rule(RULE_CLEAN);
+
+	if (world->begun != number || world->ended == number || !(world->declined || (arrived && clean)))
+		return false;
+	world->ended = number;
+	return true;
 }
 
 unsigned move_distance(const struct world *world) {
-	unsigned distance = 0;
+	const struct group *target = &world->groups[group_of(world->begun)];
 
-	if (world->number == 0)
+	if (world->ended == world->begun)
 		return 0;
-	if (world->decision == UNDECIDED)
-		return UNDECIDED_DISTANCE;
-	/* Whoever hears that the slot is gone has all parts of it to delete. */
-	distance += knows_end(world, source_of(world, world->number)) ? 0 : count_parts() + 1;
-	distance += knows_end(world, world->target) ? 0 : count_parts() + 1;
-	for (unsigned i = 0; i < GROUPS_MAX; i++)
-		if (world->copies[i].state == ABSENT)
-			distance += (unsigned)__builtin_popcount(world->copies[i].parts);
-	return distance;
-}
-
-/* ---- The controller ---- */
-
-bool move_begin(struct world *world, unsigned target) {
-	bool is_clean = knows_end(world, target) && world->copies[target].parts == 0;
-
-	if (world->number == search_for.bounds.moves || target == world->groups[world->number])
-		return false;
-	if (!move_has_ended(world) || (rule(RULE_CLEAN) && !is_clean))
-		return false;
-	world->number++;
-	world->groups[world->number] = world->groups[world->number - 1];
-	world->target = target;
-	world->decision = UNDECIDED;
-	return true;
-}
-
-bool move_decide_go(struct world *world) {
-	unsigned parts = world->copies[world->target].parts;
-
-	if (world->number == 0 || world->decision != UNDECIDED ||
-	    (rule(RULE_PARTS) ? parts != all_parts() : parts == 0))
-		return false;
-	world->decision = GOES;
-	world->groups[world->number] = world->target;
-	return true;
-}
-
-bool move_decide_stay(struct world *world) {
-	if (world->number == 0 || world->decision != UNDECIDED)
-		return false;
-	world->decision = STAYS;
-	return true;
-}
-
-/* ---- The group that has the slot ---- */
-
-bool move_freeze(struct world *world, unsigned number) {
-	struct copy *copy;
-
-	if (number > world->number)
-		return false;
-	copy = &world->copies[source_of(world, number)];
-	if (copy->state != SERVED || (rule(RULE_NUMBER) && number <= copy->ended))
-		return false;
-	copy->state = FROZEN;
-	copy->behind = 1;
-	return true;
-}
-
-bool move_apply_freeze(struct world *world, unsigned group) {
-	if (!world->copies[group].behind)
-		return false;
-	world->copies[group].behind = 0;
-	return true;
-}
-
-/* A session without anything in the slot does not move. */
-static bool is_in_part(const struct stake *stake, unsigned part) {
-	if (part == 0)
-		return stake->state >= HOLDS;
-	return stake->state == WAITS && (stake->came > 0) == (part == 2);
-}
-
-bool move_hand_over(struct world *world, unsigned part) {
-	const struct copy *from;
-	struct copy *to = &world->copies[world->target];
-
-	if (world->number == 0)
-		return false;
-	from = &world->copies[source_of(world, world->number)];
-	if (from->state != FROZEN || (rule(RULE_LEADER) && from->behind) || to->state != ABSENT ||
-	    to->ended == world->number || to->parts & 1U << part)
-		return false;
-	if (part > 0 && !(to->parts & 1U << (part - 1))) {
-		if (rule(RULE_SEQUENCE))
-			return false;
-		to->mixed = 1;
-	}
-	for (unsigned i = 0; i < PROGRAMS_MAX; i++)
-		if (is_in_part(&from->stakes[i], part))
-			to->stakes[i] = from->stakes[i];
-	if (part == 0) {
-		to->token = from->token;
-		to->rest = from->rest;
-	}
-	to->parts |= 1U << part;
-	return true;
-}
-
-/* ---- The end ---- */
-
-/* Sessions that have ended meanwhile let go. */
-static void serve_again(struct world *world, unsigned group) {
-	struct copy *copy = &world->copies[group];
-
-	copy->state = SERVED;
-	lease_begin(copy, search_for.bounds.ttl);
-	for (unsigned i = 0; i < PROGRAMS_MAX; i++)
-		if (copy->stakes[i].state != NOTHING && copy->stakes[i].stay == copy->stay &&
-		    !(world->programs[i].sessions & 1U << group))
-			lock_end_stake(world, copy, i);
-}
-
-static void take_over(struct world *world, struct copy *copy, unsigned number) {
-	copy->state = SERVED;
-	copy->stay = number;
-	copy->parts = 0;
-	if (!rule(RULE_COUNTER))
-		copy->token = 0;
-	if (!rule(RULE_REST))
-		copy->rest = 0;
-	for (unsigned i = 0; i < PROGRAMS_MAX && !rule(RULE_RESULTS); i++)
-		if (copy->stakes[i].state == DONE)
-			copy->stakes[i].state = OPENED;
-	lease_begin(copy, rule(RULE_FULL_TTL) ? search_for.bounds.ttl : 0);
-	lock_settle(world, copy);
-}
-
-static void let_go(struct copy *copy) {
-	if (copy->state != ABSENT)
-		copy->parts = all_parts();
-	copy->state = ABSENT;
-	copy->stay = copy->mixed = 0;
-	for (unsigned i = 0; i < PROGRAMS_MAX; i++)
-		if (copy->stakes[i].state == OPENED)
-			copy->stakes[i] = (struct stake){0};
-}
-
-/* A group hears who has the slot since that move. */
-bool move_end(struct world *world, unsigned number, unsigned group) {
-	struct copy *copy = &world->copies[group];
-
-	if (number > world->number || (number == world->number && world->decision == UNDECIDED) ||
-	    (rule(RULE_NUMBER) && number <= copy->ended))
-		return false;
-	copy->ended = number;
-	copy->behind = 0;
-	if (world->groups[number] != group)
-		let_go(copy);
-	else if (copy->state == FROZEN)
-		serve_again(world, group);
-	else if (copy->state == ABSENT)
-		take_over(world, copy, number);
-	return true;
-}
-
-/* Deletes the last part that is left of what the group has no longer. */
-bool move_clean_up(struct world *world, unsigned group) {
-	struct copy *copy = &world->copies[group];
-	bool is_awaited = group == world->target && !knows_end(world, group);
-	unsigned parts = copy->state == ABSENT && !is_awaited ? copy->parts : 0, last;
-
-	if (!rule(RULE_KEPT) && copy->state == FROZEN)
-		parts = world->copies[world->target].parts;
-	if (parts == 0)
-		return false;
-	last = 31 - (unsigned)__builtin_clz(parts);
-	for (unsigned i = 0; i < PROGRAMS_MAX; i++)
-		if (is_in_part(&copy->stakes[i], last))
-			copy->stakes[i] = (struct stake){0};
-	if (last == 0)
-		copy->token = copy->rest = 0;
-	copy->parts &= ~(1U << last);
-	return true;
-}
-
-/* Another controller, which has waited for long, lets the old group go on by itself. */
-bool move_lose_patience(struct world *world, unsigned group) {
-	if (rule(RULE_DECISION) || world->copies[group].state != FROZEN)
-		return false;
-	serve_again(world, group);
-	return true;
+	if (world->declined)
+		return 1;
+	if (world->departed < world->begun)
+		return 5;
+	if (target->done < world->begun)
+		return target->incoming ? 3 : 4;
+	return world->groups[group_of(world->begun - 1)].outgoing ? 2 : 1;
 }

@@ -1,194 +1,155 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One slot with one lock that moves between groups while programs hold and await it. README.md states the protocol.
+/* One slot with one lock, the groups that it moves through, and programs that each ask for the lock once.
  *
- * What a group does is one entry of its log, so a group is one state that changes at once. What is sent may be lost, late or
- * doubled: a step that receives something asks only whether it was ever sent, and can come again and again.
+ * Move m ends stay m - 1 and begins stay m, in group m modulo their number. What has been sent once can come at any later time,
+ * again and again, or never: so there are no queues of messages, only marks that say what was sent. Time is counted in ticks.
  *
- * Time is real time. A program's lease is as long as its clock can make it, a group's as short as its leader's can: that is
- * TTL/(1+ρ) for both, the same number of ticks. */
+ * A step returns false, and changes nothing, where it is not possible. */
 #ifndef TESTS_MODELS_WORLD_H
 #define TESTS_MODELS_WORLD_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { PROGRAMS_MAX = 3, GROUPS_MAX = 3, MOVES_MAX = 3, TTL_MAX = 3 };
+enum { PROGRAMS_MAX = 3, GROUPS_MAX = 3, MOVES_MAX = 3 };
 
-/* In the order of README.md. */
+/* README.md says what each of them is. */
 enum rule {
-	RULE_STILL,
-	RULE_PUT_OFF,
-	RULE_LEADER,
-	RULE_PARTS,
+	RULE_AT_ONCE,
 	RULE_SEQUENCE,
-	RULE_DECISION,
+	RULE_WHOLE,
 	RULE_KEPT,
-	RULE_NUMBER,
 	RULE_CLEAN,
-	RULE_OWN_LEASE,
-	RULE_HOME,
-	RULE_FULL_TTL,
-	RULE_ORIGIN,
-	RULE_STAY,
-	RULE_SLOT,
-	RULE_FINAL,
-	RULE_RESULTS,
+	RULE_NUMBER,
+	RULE_DECLINED,
 	RULE_COUNTER,
+	RULE_RESULTS,
 	RULE_ORDER,
-	RULE_REST,
+	RULE_FULL_TTL,
+	RULE_NAME,
+	RULE_EMPTY,
+	RULE_APPLIED,
+	RULE_TELL,
+	RULE_FORGET,
+	RULE_SAME_LEASE,
+	RULE_FIND,
+	RULE_ARRIVED,
+	RULE_STAY,
+	RULE_CLOSE,
 	RULES,
 };
 
 struct bounds {
-	unsigned programs; /* each with one request for the lock */
-	unsigned groups;   /* 2 or 3; the first one has the slot */
-	unsigned moves;
-	unsigned ttl;  /* of a session, in ticks; 0: no time passes */
-	unsigned rest; /* of the lock after each release, in ticks: 0 or 1 */
-	bool quits;    /* programs may cancel their requests */
+	unsigned programs, groups, moves;
+	unsigned ttl;   /* 0: time stands still, and leases last */
+	bool closes;    /* programs close their sessions at any time */
+	bool waits_end; /* by their deadline, at any time */
+	bool declines;  /* the source may decline the last move */
 };
 
-/* What is searched: the same for all states. */
 extern struct search_for {
 	struct bounds bounds;
-	enum rule without; /* the protocol lacks this rule; RULES: none */
+	enum rule without; /* RULES: all hold */
 } search_for;
 
-/* In which the slot moves: what is held, the results, the counter and the rest; the first who waits; the others. */
-static inline unsigned count_parts(void) {
-	return search_for.bounds.programs > 2 ? 3 : 2;
+static inline bool rule(enum rule which) {
+	return search_for.without != which;
 }
 
-static inline bool rule(enum rule rule) {
-	return search_for.without != rule;
+static inline unsigned group_of(unsigned stay) {
+	return stay % search_for.bounds.groups;
 }
 
-/* The bits of each struct fill it: worlds are compared byte by byte. */
-
-/* What a session has in the slot. */
-enum stake_state {
-	NOTHING,
-	OPENED, /* nothing yet: it was opened in this group since the slot came, and may ask */
-	WAITS,
-	HOLDS,
-	DONE, /* neither any more, but the result of its request is there */
-};
-
+/* What one program's session, or its guest, has in the slot. RELEASED: only the result of its request. */
+enum { NOTHING, ENDED, EMPTY, RELEASED, WAITS, HOLDS };
 struct stake {
-	uint16_t state : 3, /* enum stake_state */
-		stay : 3,   /* of the request: with the program's number it says whose session is meant */
-		came : 3,   /* WAITS: so many wait before it */
-		token : 4,  /* HOLDS, DONE; 0: cancelled */
-		left : 3;   /* ticks until the leader may end it */
+	uint8_t state : 3;
+	uint8_t born : 2;  /* the stay in a guest's name; the present one: it is no guest */
+	uint8_t place : 2; /* in the queue, from 0 on */
+	uint8_t left : 2;  /* ticks until the leader may end it */
 };
 
-enum copy_state { ABSENT, SERVED, FROZEN };
-
-/* The slot as one group has it. */
-struct copy {
+struct rows {
 	struct stake stakes[PROGRAMS_MAX];
-	uint16_t state : 2, /* enum copy_state */
-		parts : 3,  /* ABSENT: what has come for a move, or is still to be deleted */
-		stay : 2,   /* the move that brought the slot; it stands in every request */
-		ended : 2,  /* the latest move whose end is known here */
-		token : 3,  /* the last one given */
-		rest : 2,   /* 0: none; 1: over by the leader's clock */
-		behind : 1, /* the leader has not applied the freeze yet */
-		mixed : 1;  /* the first who waits has come behind the others */
+	uint8_t counter;
 };
 
-enum program_phase {
-	IDLE,
-	ASKS,
-	HAS, /* believes that it holds the lock: its lease is not over */
-	GAVE,
-	LAPSED,
-	QUITS, /* cancels its request */
-	QUIT,  /* … and knows that it is cancelled */
+struct group {
+	struct rows rows;
+	uint8_t serves : 1;
+	uint8_t stay : 2;     /* the greatest that it knows */
+	uint8_t done : 2;     /* the last move in which it has sent, declined or taken the slot */
+	uint8_t behind : 1;   /* DEPART is committed, and its leader has not applied it */
+	uint8_t outgoing : 2; /* the move whose parcels it keeps; 0: none */
+	uint8_t incoming : 2; /* bit per parcel that it has taken */
 };
 
+enum { IDLE, ASKS, HAS, RELEASES, CLOSES, OVER };
+enum { SILENCE, ALIVE, FOUND, GRANTED, FINISHED, GONE, MOVED };
 struct program {
-	uint16_t phase : 3,    /* enum program_phase */
-		stay : 3,      /* for which its request is meant */
-		lease : 3,     /* ticks for which it may believe what it was told about the slot */
-		call : 3,      /* 1 + age in ticks of the keep-alive that is under way */
-		answered : 1,  /* … and has been answered */
-		told : 3;      /* the token that a group has answered */
-	uint16_t sessions : 4, /* groups in which it has a session of their own, as flags */
-		given_up : 8,  /* stays for which it was told that its request will never be done, as flags */
-		seated : 4;    /* its request was done, and no end of a session has undone it */
+	uint8_t phase : 3;
+	uint8_t stay : 2;  /* the greatest that it has heard of */
+	uint8_t born : 2;  /* the one in which it asked first */
+	uint8_t seeks : 1; /* it does not know the id of its guest */
+	uint8_t lease : 2; /* ticks for which it still believes what it was told */
+	/* Its latest message. */
+	uint8_t calls : 1;
+	uint8_t worth : 2; /* of the lease that an answer gives */
+	uint8_t answer : 3;
+	uint8_t told : 2; /* the stay that the answering node knew */
+	/* Older ones, of `stay`. */
+	uint8_t sent_have : 1, sent_request : 1;
+	uint8_t stale : 1; /* the id that it was given is that of a guest that has ended */
 };
 
-enum decision { UNDECIDED, GOES, STAYS };
-
-enum fault { SOUND, TOKEN_NOT_GREATER, OVERTAKEN, ANSWERED_ANEW, REST_CUT_SHORT };
+/* What has really happened. Only the checks read it. */
+enum { SOUND, TOKEN_NOT_GREATER, OVERTAKEN, DONE_TWICE, DISOWNED, LEFT_BEHIND };
+struct truth {
+	uint8_t line[PROGRAMS_MAX]; /* 1: holds; 2, 3: waits; 0: neither */
+	uint8_t done;               /* bit per program whose request was done, in a session that lasts */
+	uint8_t token;
+	uint8_t fault;
+};
 
 struct world {
-	struct copy copies[GROUPS_MAX];
+	uint8_t begun : 2, ended : 2; /* the controller's */
+	uint8_t departed : 2, declined : 1;
+	struct group groups[GROUPS_MAX];
+	struct rows parcels[MOVES_MAX]; /* of move 1, 2, … */
 	struct program programs[PROGRAMS_MAX];
-	uint8_t groups[MOVES_MAX + 1]; /* that had the slot after each move, by what the controller has decided */
-	uint8_t number : 2,            /* of the latest move */
-		target : 2, decision : 4;
-	uint8_t last_token : 3, /* of all that were given, by whomever */
-		resting : 2,    /* ticks for which nobody may be granted the lock */
-		fault : 3;      /* enum fault */
+	struct truth truth;
 };
 
-/* Steps take the world where they lead, or return false and leave it as it is: not possible here. */
+/* lock.c: what a group does with the rows of a slot that it serves. */
+void lock_acquire(struct world *world, struct group *group, unsigned who);
+void lock_leave(struct world *world, struct group *group, unsigned who, unsigned state);
+bool lock_end_wait(struct world *world, unsigned who);
+bool lock_expire(struct world *world, unsigned who);
+/* NULL: the slot is between two groups. */
+struct group *lock_server(struct world *world);
 
-/* ---- lock.c: what a group does with the lock ---- */
-
-bool lock_is_served(const struct copy *copy);
-void lock_enqueue(struct world *world, struct copy *copy, unsigned who);
-void lock_release(struct world *world, struct copy *copy, unsigned who);
-void lock_cancel(struct world *world, struct copy *copy, unsigned who);
-/* All that the session has in the slot. */
-void lock_end_stake(struct world *world, struct copy *copy, unsigned who);
-/* Grants it to whom it is due, if it is free. */
-void lock_settle(struct world *world, struct copy *copy);
-/* A group has answered that the request was granted. */
-void lock_answer(struct world *world, unsigned who, unsigned token);
-
-/* ---- program.c: who wants the lock, and what groups answer ---- */
-
-bool program_ask(struct world *world, unsigned who, unsigned group);
-bool program_ask_again(struct world *world, unsigned who, unsigned group);
-bool program_hear_grant(struct world *world, unsigned who);
-bool program_release(struct world *world, unsigned who);
-bool program_quit(struct world *world, unsigned who);
-bool group_hear_request(struct world *world, unsigned who, unsigned group);
-bool group_hear_late_request(struct world *world, unsigned who, unsigned group);
-bool group_hear_release(struct world *world, unsigned who, unsigned group);
-bool group_hear_cancel(struct world *world, unsigned who, unsigned group);
-
-/* ---- lease.c: keep-alives, leaders, ends of sessions ---- */
-
-bool lease_tick(struct world *world);
-bool lease_call(struct world *world, unsigned who);
-bool lease_hear_call(struct world *world, unsigned who, unsigned group);
-bool lease_hear_call_from_afar(struct world *world, unsigned who, unsigned group);
-bool lease_renew(struct world *world, unsigned who);
-bool lease_expire(struct world *world, unsigned who, unsigned group);
-bool lease_end_session(struct world *world, unsigned who, unsigned group);
-bool lease_change_leader(struct world *world, unsigned group);
-bool lease_end_rest(struct world *world, unsigned group);
-/* A leader begins to serve the slot, and knows of `ttl` ticks without silence. */
-void lease_begin(struct copy *copy, unsigned ttl);
-
-/* ---- move.c: the slot's way from group to group ---- */
-
-/* Whoever the slot belongs to knows it. */
-bool move_has_ended(const struct world *world);
-/* So many steps at most until nothing is left to do. */
+/* move.c: the steps of move `number`. */
+bool move_begin(struct world *world, unsigned number);
+bool move_depart(struct world *world, unsigned number);
+bool move_decline(struct world *world, unsigned number);
+bool move_first_parcel(struct world *world, unsigned number);
+bool move_last_parcel(struct world *world, unsigned number);
+bool move_discard(struct world *world, unsigned number);
+bool move_end(struct world *world, unsigned number);
+/* Steps that the move under way still needs. */
 unsigned move_distance(const struct world *world);
-bool move_begin(struct world *world, unsigned target);
-bool move_freeze(struct world *world, unsigned number);
-bool move_apply_freeze(struct world *world, unsigned group);
-bool move_hand_over(struct world *world, unsigned part);
-bool move_decide_go(struct world *world);
-bool move_decide_stay(struct world *world);
-bool move_end(struct world *world, unsigned number, unsigned group);
-bool move_clean_up(struct world *world, unsigned group);
-bool move_lose_patience(struct world *world, unsigned group);
+
+/* node.c: a message of program `who` reaches a leader. */
+bool node_answer(struct world *world, unsigned who);
+bool node_late_first_request(struct world *world, unsigned who);
+bool node_late_request(struct world *world, unsigned who);
+bool node_late_have(struct world *world, unsigned who);
+
+/* program.c: the library. */
+bool program_call(struct world *world, unsigned who);
+bool program_hear_answer(struct world *world, unsigned who);
+bool program_hear_of_move(struct world *world, unsigned who);
+bool program_release(struct world *world, unsigned who);
+bool program_close(struct world *world, unsigned who);
 
 #endif

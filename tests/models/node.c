@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the leader of a group does with a program's messages. */
+#include "world.h"
+
+static bool serves(const struct group *group, unsigned stay) {
+	return group->serves && group->stay == stay;
+}
+
+static unsigned open_guest(struct group *group, const struct program *program, unsigned who, bool have) {
+	struct stake *stake = &group->rows.stakes[who];
+
+	if (stake->state < EMPTY && have)
+		*stake = (struct stake){.state = EMPTY, .born = program->born};
+	if (stake->state < EMPTY || stake->born != program->born)
+		return GONE;
+	stake->left = search_for.bounds.ttl;
+	return FOUND;
+}
+
+static unsigned request(struct world *world, struct group *group, unsigned who) {
+	struct stake *stake = &group->rows.stakes[who];
+
+	if (stake->state == ENDED)
+		return GONE;
+	stake->born = world->programs[who].born;
+	stake->left = search_for.bounds.ttl;
+	lock_acquire(world, group, who);
+	if (stake->state == RELEASED)
+		return FINISHED;
+	return stake->state == HOLDS ? GRANTED : ALIVE;
+}
+
+static unsigned answer_with_slot(struct world *world, struct group *group, unsigned who) {
+	struct program *program = &world->programs[who];
+
+	if (program->phase == CLOSES) {
+		lock_leave(world, group, who, ENDED);
+		return FINISHED;
+	}
+	if (program->seeks) {
+		program->stale = 0;
+		return open_guest(group, program, who, program->phase != HAS || !rule(RULE_FIND));
+	}
+	if (program->stale)
+		return GONE;
+	if (program->phase == ASKS)
+		return request(world, group, who);
+	group->rows.stakes[who].left = search_for.bounds.ttl;
+	if (program->phase == HAS)
+		return ALIVE;
+	lock_leave(world, group, who, RELEASED);
+	return FINISHED;
+}
+
+/* A keep-alive and a CLOSE name no lock, and so no stay. A session lives on where it was opened; a guest has gone along. */
+static unsigned answer_without_slot(const struct group *group, const struct program *program) {
+	if (program->seeks && group->stay < program->stay)
+		return rule(RULE_ARRIVED) ? SILENCE : GONE;
+	if (program->seeks || program->phase == ASKS || program->phase == RELEASES)
+		return MOVED;
+	if (program->phase == CLOSES)
+		return FINISHED;
+	return program->stay == program->born && !program->stale ? ALIVE : GONE;
+}
+
+bool node_answer(struct world *world, unsigned who) {
+	struct program *program = &world->programs[who];
+	struct group *group = &world->groups[group_of(program->stay)];
+
+	/* A session that is closed before the slot has come to its group has nothing to do with the slot. */
+	if (!program->calls || program->answer || (group->stay < program->stay && !program->seeks))
+		return false;
+	program->answer = serves(group, program->stay) ? answer_with_slot(world, group, who)
+						       : answer_without_slot(group, program);
+	if (!program->answer)
+		return false;
+	program->told = group->stay - group->behind;
+	return true;
+}
+
+/* In the name of the session that the program opened itself. */
+bool node_late_first_request(struct world *world, unsigned who) {
+	const struct program *program = &world->programs[who];
+	struct group *group = &world->groups[group_of(program->born)];
+
+	if (program->phase == IDLE || !group->serves)
+		return false;
+	if (group->stay == program->born)
+		return request(world, group, who) != GONE;
+	if (rule(RULE_STAY) || !(world->truth.done & 1U << who))
+		return false;
+	/* The slot has come back. The result is the guest's, and the session has none. */
+	world->truth.fault = DONE_TWICE;
+	return true;
+}
+
+/* In the name of its guest. Those of earlier stays name an id that nobody has any more. */
+bool node_late_request(struct world *world, unsigned who) {
+	const struct program *program = &world->programs[who];
+	struct group *group = &world->groups[group_of(program->stay)];
+
+	return program->sent_request && !program->stale && serves(group, program->stay) &&
+	       request(world, group, who) != GONE;
+}
+
+bool node_late_have(struct world *world, unsigned who) {
+	const struct program *program = &world->programs[who];
+	struct group *group = &world->groups[group_of(program->stay)];
+
+	return program->sent_have && serves(group, program->stay) && open_guest(group, program, who, true) == FOUND;
+}
