@@ -3,9 +3,9 @@
 # with a library of their own.
 add_library(cli OBJECT
   ${PROJECT_SOURCE_DIR}/api/settings.c
-  answer.c arguments.c child.c command.c connection.c cover.c disk.c document.c duration.c endpoints.c groups.c guard.c hold.c ladder.c lease.c lines.c machine.c news.c notice.c option.c report.c sheet.c show.c
-  signals.c suggestion.c table.c terminal.c text_file.c verb.c visible.c
-  verb_backup.c verb_cluster.c verb_companion.c verb_complete.c verb_election.c verb_list.c verb_lock.c verb_observe.c verb_order.c verb_resign.c verb_rule.c verb_session.c verb_singleton.c
+  answer.c arguments.c child.c command.c connection.c cover.c disk.c document.c duration.c endpoints.c groups.c guard.c hold.c ladder.c layout.c lease.c lines.c machine.c news.c notice.c option.c report.c sheet.c show.c
+  signals.c slots.c suggestion.c table.c terminal.c text_file.c verb.c visible.c
+  verb_backup.c verb_cluster.c verb_companion.c verb_complete.c verb_election.c verb_groups.c verb_list.c verb_lock.c verb_observe.c verb_order.c verb_resign.c verb_rule.c verb_session.c verb_singleton.c
   verb_status.c verb_watch.c verb_why.c)
 # From the folder of lockctl to the programs that it runs for some verbs, in the build tree as where they are installed.
 file(RELATIVE_PATH bin_to_libexec ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBEXECDIR}/lockd)

@@ -241,7 +241,7 @@ static bool list_verbs(const char *first, char *text, size_t n) {
 
 static int find_verb(struct parse *parse) {
 	const struct verb *verb;
-	char allowed[256];
+	char allowed[512];
 	size_t used;
 
 	if (parse->n_words == 0)
@@ -303,7 +303,7 @@ static int take_changes(struct parse *parse) {
 	return 0;
 }
 
-/* Ids of nodes, and priorities. */
+/* Ids of nodes, priorities, and the number of groups. */
 static int take_number_operand(struct parse *parse, size_t i) {
 	const char *operand = parse->arguments.verb->operands[i];
 	bool priority = !strcmp(operand, "PRIORITY");
@@ -314,7 +314,9 @@ static int take_number_operand(struct parse *parse, size_t i) {
 			return usage(parse->arguments.verb, "TOKEN '%s': not a token", parse->words[i]);
 		return 0;
 	}
-	if (!priority && strcmp(operand, "ID") && strcmp(operand, "OLD") && strcmp(operand, "NEW"))
+	if (!strcmp(operand, "GROUPS"))
+		max = LOCKD_GROUPS_MAX;
+	else if (!priority && strcmp(operand, "ID") && strcmp(operand, "OLD") && strcmp(operand, "NEW"))
 		return 0;
 	if (!parse_number(parse->words[i], min, max, &number))
 		return usage(parse->arguments.verb, "%s '%s': not a number from %llu to %llu", operand, parse->words[i],
@@ -531,6 +533,26 @@ static int take_member(struct parse *parse) {
 	return 0;
 }
 
+static int take_move(struct parse *parse) {
+	struct arguments *arguments = &parse->arguments;
+	const char *slots = parse->texts[OPTION_SLOTS];
+	uint64_t to = 0;
+	int r;
+
+	if (!(arguments->verb->options & OPTION_BIT(OPTION_TO)))
+		return 0;
+	if (slots && !slots_parse(slots, &arguments->slots))
+		return usage(arguments->verb, "--slots '%.200s': allowed are numbers and ranges from 0 to %d, as in 0-99,512",
+			     slots, LOCKD_SLOTS - 1);
+	if (!slots && arguments->n_names == 0)
+		return usage(arguments->verb, "NAME or --slots is missing");
+	if (!parse->texts[OPTION_TO])
+		return usage(arguments->verb, "--to GROUP is missing");
+	r = take_number(parse, OPTION_TO, 1, LOCKD_GROUPS_MAX, &to);
+	arguments->to = (uint32_t)to;
+	return r;
+}
+
 /* "2/5" */
 static int take_permits(struct parse *parse) {
 	struct arguments *arguments = &parse->arguments;
@@ -620,7 +642,7 @@ static int take_values(struct parse *parse) {
 	if ((r = take_duration(parse, OPTION_TTL, ARGUMENT_TTL_MS_MIN, ARGUMENT_TTL_MS_MAX, &arguments->ttl_ms)) ||
 	    (r = take_duration(parse, OPTION_TIMEOUT, 1, INT_MAX, &arguments->timeout_ms)) || (r = take_read(parse)) ||
 	    (r = take_member(parse)) || (r = take_kill_after(parse)) || (r = take_waiting(parse)) ||
-	    (r = take_terms(parse)) || (r = take_output(parse)) ||
+	    (r = take_terms(parse)) || (r = take_output(parse)) || (r = take_move(parse)) ||
 	    (r = take_number(parse, OPTION_CONFLICT_EXIT_CODE, 0, 255, &conflict)) ||
 	    (r = take_number(parse, OPTION_SINCE, 0, UINT64_MAX, &arguments->since)) ||
 	    (r = take_number(parse, OPTION_COUNT, 1, UINT64_MAX, &arguments->count)) ||

@@ -4,6 +4,7 @@
 #define CLI_ARGUMENTS_H
 
 #include "cli/option.h"
+#include "cli/slots.h"
 #include "cli/verb.h"
 
 #include <lockd/admin.h>
@@ -68,6 +69,8 @@ struct arguments {
 	uint64_t days;                             /* 0: not given */
 	const char *peer_address, *client_address; /* NULL: none */
 	uint32_t priority;
+	struct slots slots;
+	uint32_t to; /* a group; 0: not given */
 };
 
 /* Parses the command line. 0, or EXIT_USAGE after a message that names the offending argument; `ret` is untouched then.

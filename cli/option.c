@@ -35,6 +35,8 @@ const struct option_row option_rows[N_OPTIONS] = {
 				 "where the other nodes reach it (default: the address that it reports)"},
 	[OPTION_CLIENT_ADDRESS] = {"client-address", 0, "HOST:PORT",
 				   "where clients reach it (default: the address that it reports)"},
+	[OPTION_SLOTS] = {"slots", 0, "LIST", "these slots, of 0 to 1023, as in 0-99,512"},
+	[OPTION_TO] = {"to", 0, "GROUP", "the group that shall have them"},
 	[OPTION_READ] = {"read", 0, "LEVEL",
 			 "linearizable: sees all that was answered before (default); session: at least what\n"
 			 "--at-least says; stale: what a node has applied, however old"},
@@ -53,7 +55,7 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_TLS_KEY] = {"tls-key", 0, "FILE", "its key"},
 	[OPTION_TIMEOUT] =
 		{"timeout", 0, "DURATION",
-		 "give up on the cluster after this long\n(default: 5s, where members or the leader change 60s,\nfor a backup 10m)"},
+		 "give up on the cluster after this long\n(default: 5s, where the cluster is changed 60s,\nfor a backup 10m)"},
 	[OPTION_HELP] = {"help", 'h', NULL, "this text"},
 	[OPTION_VERSION] = {"version", 'V', NULL, "print the version"},
 };

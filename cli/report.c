@@ -35,6 +35,7 @@ int exit_status_of(enum lockd_status status) {
 	case LOCKD_BUSY:
 	case LOCKD_NOT_LEADER:
 	case LOCKD_LEADER_CHANGED:
+	case LOCKD_MOVED:
 	case LOCKD_DISK_FULL:
 	/* A session that is kept alive ends only when the cluster could not be reached for a whole lease. */
 	case LOCKD_SESSION_EXPIRED: return EXIT_UNREACHABLE;
@@ -65,6 +66,40 @@ int report_status(struct lockd_client *client, const char *what, enum lockd_stat
 	else
 		report("%s: %s", what, lockd_status_text(status));
 	return exit_status_of(status);
+}
+
+/* What was asked for cannot be, and the leader says what: no node of that number, for one. That the request is
+ * malformed, as the status has it, would be misleading, since only the command line is. */
+static int report_impossible(struct lockd_client *client, const char *what, const char *see) {
+	const char *status = lockd_status_text(LOCKD_INVALID);
+	size_t n = strlen(status);
+	char reason[512];
+
+	lockd_last_error(client, reason, sizeof reason);
+	if (!strncmp(reason, status, n) && !strncmp(reason + n, ": ", 2))
+		report("%s: %s; see 'lockctl %s'", what, reason + n + 2, see);
+	else
+		report("%s: %s", what, *reason ? reason : status);
+	return EXIT_USAGE;
+}
+
+int report_refusal(struct lockd_client *client, const char *what, const char *see, enum lockd_status status) {
+	char reason[512];
+
+	switch (status) {
+	case LOCKD_INVALID: return report_impossible(client, what, see);
+	case LOCKD_UNSETTLED:
+	case LOCKD_NOT_READY:
+	case LOCKD_LIMIT:
+		lockd_last_error(client, reason, sizeof reason);
+		report("%s: %s", what, *reason ? reason : lockd_status_text(status));
+		return exit_status_of(status);
+	case LOCKD_DEADLINE:
+		(void)report_status(client, what, status);
+		report("%s: the change may still have been made: see 'lockctl %s', or give the command again", what, see);
+		return exit_status_of(status);
+	default: return report_status(client, what, status);
+	}
 }
 
 int report_stdout(void) {

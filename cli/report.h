@@ -26,6 +26,9 @@ void report(const char *format, ...) __attribute__((format(printf, 1, 2)));
  * exit status for it. `client` may be NULL. */
 int report_status(struct lockd_client *client, const char *what, enum lockd_status status);
 
+/* The same for a change of the cluster, in the leader's own words where it refused. `see`: the verb that shows how things are. */
+int report_refusal(struct lockd_client *client, const char *what, const char *see, enum lockd_status status);
+
 /* The exit status that stands for a status of the library. */
 int exit_status_of(enum lockd_status status);
 

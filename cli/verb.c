@@ -497,6 +497,69 @@ const struct verb verbs[] = {
 		.run = verb_cluster_transfer,
 	},
 	{
+		.name = "cluster groups",
+		.operands = {"NAME"},
+		.options = OPTIONS_TABLE,
+		.sheet = &group_sheet,
+		.summary = "show the Raft groups, or in which of them a lock lies",
+		.description =
+			"Names fall into 1024 slots, and each slot lies in one group. A row per group: the node that\n"
+			"leads it, its slots, locks and load (grants of late), and how many slots shall come and go.\n"
+			"Slots that could not move are named, with the reason.\n"
+			"\n"
+			"Examples:\n"
+			"  lockctl cluster groups\n"
+			"  lockctl cluster groups jobs/import\n",
+		.run = verb_cluster_groups,
+	},
+	{
+		.name = "cluster grow",
+		.operands = {"GROUPS"},
+		.operands_min = 1,
+		.options = OPTIONS_TABLE,
+		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
+		.sheet = &group_sheet,
+		.summary = "add Raft groups, so that more nodes can lead",
+		.description =
+			"GROUPS is how many there shall be, at most 64; none is ever removed. New groups have no\n"
+			"slots until 'lockctl cluster balance' or 'lockctl cluster move' gives them some.\n"
+			"\n"
+			"Example:\n"
+			"  lockctl cluster grow 3 && lockctl cluster balance\n",
+		.run = verb_cluster_grow,
+	},
+	{
+		.name = "cluster move",
+		.operands = {"NAME"},
+		.takes_names = true,
+		.options = OPTIONS_TABLE | OPTION_BIT(OPTION_SLOTS) | OPTION_BIT(OPTION_TO),
+		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
+		.sheet = &group_sheet,
+		.summary = "move slots to another group, with holders and waiters",
+		.description =
+			"Moves the slots of these locks, and those of --slots, to the group of --to. Waits for as long\n"
+			"as slots move; the time-out counts from the last one. Exits 75 when some stayed, and says why.\n"
+			"\n"
+			"Examples:\n"
+			"  lockctl cluster move jobs/import --to 2\n"
+			"  lockctl cluster move --slots 0-99,512 --to 3\n",
+		.run = verb_cluster_move,
+	},
+	{
+		.name = "cluster balance",
+		.options = OPTIONS_TABLE,
+		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
+		.sheet = &group_sheet,
+		.summary = "move slots until all groups have about the same load",
+		.description =
+			"Spreads the busy slots by their locks and load, and evens out the number of slots with the\n"
+			"idle ones. Waits and exits like 'lockctl cluster move'.\n"
+			"\n"
+			"Example:\n"
+			"  lockctl cluster balance\n",
+		.run = verb_cluster_balance,
+	},
+	{
 		.name = "cert nodes",
 		.operands = {"FILE"},
 		.operands_min = 1,

@@ -42,7 +42,7 @@ void verb_print_help(const struct verb *verb);
 void verb_print_overview(void);
 
 /* Of the verbs that print a table. */
-extern const struct sheet lock_sheet, session_sheet, node_sheet, leader_sheet, history_sheet, member_sheet, rule_sheet;
+extern const struct sheet lock_sheet, session_sheet, node_sheet, leader_sheet, history_sheet, member_sheet, group_sheet, rule_sheet;
 
 int verb_complete(const struct arguments *arguments);
 int verb_lock(const struct arguments *arguments);
@@ -77,6 +77,10 @@ int verb_cluster_replace(const struct arguments *arguments);
 int verb_cluster_change(const struct arguments *arguments);
 int verb_cluster_prefer(const struct arguments *arguments);
 int verb_cluster_transfer(const struct arguments *arguments);
+int verb_cluster_groups(const struct arguments *arguments);
+int verb_cluster_grow(const struct arguments *arguments);
+int verb_cluster_move(const struct arguments *arguments);
+int verb_cluster_balance(const struct arguments *arguments);
 /* Runs lockctl-WORD instead, for the first word of the verb. */
 int verb_companion(const struct arguments *arguments);
 

@@ -10,7 +10,6 @@
 #include <inttypes.h>
 #include <lockd/admin.h>
 #include <stdio.h>
-#include <string.h>
 
 /* ---- Looking ---------------------------------------------------------------------------------------------------- */
 
@@ -232,43 +231,6 @@ int verb_cluster_members(const struct arguments *arguments) {
 
 /* ---- Changing --------------------------------------------------------------------------------------------------- */
 
-/* What was asked for cannot be, and the leader says what: no node of that number, for one. That the request is
- * malformed, as the status has it, would be misleading, since only the command line is. */
-static int report_impossible(struct lockd_client *client, const struct arguments *arguments) {
-	const char *status = lockd_status_text(LOCKD_INVALID);
-	size_t n = strlen(status);
-	char reason[512];
-
-	lockd_last_error(client, reason, sizeof reason);
-	if (!strncmp(reason, status, n) && !strncmp(reason + n, ": ", 2))
-		report("%s: %s; see 'lockctl cluster members'", arguments->verb->name, reason + n + 2);
-	else
-		report("%s: %s", arguments->verb->name, *reason ? reason : status);
-	return EXIT_USAGE;
-}
-
-/* The leader's own words, where it refused. */
-static int report_refusal(struct lockd_client *client, const struct arguments *arguments, enum lockd_status status) {
-	char reason[512];
-
-	switch (status) {
-	case LOCKD_INVALID: return report_impossible(client, arguments);
-	case LOCKD_UNSETTLED:
-	case LOCKD_NOT_READY:
-	case LOCKD_LIMIT:
-		lockd_last_error(client, reason, sizeof reason);
-		report("%s: %s", arguments->verb->name, *reason ? reason : lockd_status_text(status));
-		return exit_status_of(status);
-	case LOCKD_DEADLINE:
-		(void)report_status(client, arguments->verb->name, status);
-		report("%s: the change may still have been made: see 'lockctl cluster members', or give the command "
-		       "again",
-		       arguments->verb->name);
-		return exit_status_of(status);
-	default: return report_status(client, arguments->verb->name, status);
-	}
-}
-
 static int change(const struct arguments *arguments, const struct lockd_member_change *changes, size_t n) {
 	struct lockd_client *client;
 	enum lockd_status status;
@@ -279,7 +241,7 @@ static int change(const struct arguments *arguments, const struct lockd_member_c
 		return r;
 	status = lockd_change_members(client, changes, n, arguments->timeout_ms);
 	if (status)
-		r = report_refusal(client, arguments, status);
+		r = report_refusal(client, arguments->verb->name, "cluster members", status);
 	lockd_close(client);
 	return r;
 }
@@ -352,7 +314,7 @@ int verb_cluster_transfer(const struct arguments *arguments) {
 		return r;
 	status = lockd_transfer_leader(client, arguments->numbers[0], arguments->timeout_ms);
 	if (status)
-		r = report_refusal(client, arguments, status);
+		r = report_refusal(client, arguments->verb->name, "cluster members", status);
 	lockd_close(client);
 	return r;
 }

@@ -193,6 +193,20 @@ static void offer_nodes(const struct typed *typed, struct lockd_client *client, 
 	lockd_node_list_free(list);
 }
 
+static void offer_groups(const struct typed *typed, struct lockd_client *client, int timeout_ms) {
+	struct lockd_layout *layout;
+
+	if (lockd_layout(client, timeout_ms, &layout) != LOCKD_OK)
+		return;
+	for (uint32_t group = 1; group <= layout->groups; group++) {
+		char word[16];
+
+		(void)snprintf(word, sizeof word, "%" PRIu32, group);
+		offer(typed, word, NULL);
+	}
+	lockd_layout_free(layout);
+}
+
 /* `operand` as the tables call it. */
 static int offer_from_cluster(const struct typed *typed, const struct arguments *arguments, const char *operand) {
 	struct arguments as_typed = *arguments;
@@ -208,6 +222,8 @@ static int offer_from_cluster(const struct typed *typed, const struct arguments 
 		offer_names(typed, client, arguments->timeout_ms);
 	else if (!strcmp(operand, "SESSION"))
 		offer_sessions(typed, client, arguments->timeout_ms);
+	else if (!strcmp(operand, "GROUP"))
+		offer_groups(typed, client, arguments->timeout_ms);
 	else
 		offer_nodes(typed, client, arguments->timeout_ms, operand);
 	lockd_close(client);
@@ -245,6 +261,8 @@ int verb_complete(const struct arguments *arguments) {
 		offer_columns(&typed);
 	} else if (typed.value_of == OPTION_NODE && typed.verb) {
 		return offer_from_cluster(&typed, arguments, "ID");
+	} else if (typed.value_of == OPTION_TO) {
+		return offer_from_cluster(&typed, arguments, "GROUP");
 	} else if (typed.value_of < 0 && *typed.last == '-' && !(typed.verb && typed.verb->operand_repeats)) {
 		offer_options(&typed);
 	} else if (typed.value_of < 0 && typed.verb) {

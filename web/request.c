@@ -109,6 +109,7 @@ static unsigned http_status_of(enum lockd_status status) {
 	case LOCKD_UNREACHABLE:
 	case LOCKD_NOT_LEADER:
 	case LOCKD_LEADER_CHANGED:
+	case LOCKD_MOVED:
 	case LOCKD_DISK_FULL:
 	case LOCKD_CLOSED:
 	case LOCKD_TOO_OLD: return MHD_HTTP_SERVICE_UNAVAILABLE;

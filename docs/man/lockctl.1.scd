@@ -39,6 +39,10 @@ lockctl - locks, sessions, elections and members of a lockd cluster
 *lockctl* *cluster change* _CHANGE_... [_OPTION_...]++
 *lockctl* *cluster prefer* _ID_ _PRIORITY_ [_OPTION_...]++
 *lockctl* *cluster transfer* [_ID_] [_OPTION_...]++
+*lockctl* *cluster groups* [_NAME_] [_OPTION_...]++
+*lockctl* *cluster grow* _GROUPS_ [_OPTION_...]++
+*lockctl* *cluster move* [_NAME_...] [_OPTION_...]++
+*lockctl* *cluster balance* [_OPTION_...]++
 *lockctl* *cert nodes* _FILE_ [_OPTION_...]++
 *lockctl* *cert user* _NAME_... [_OPTION_...]++
 *lockctl* *cert renew* [_HOLDER_...] [_OPTION_...]++
@@ -284,6 +288,29 @@ locale cannot show. JSON has the text itself, as UTF-8 in every locale.
 	node has not called or did not catch up (it stays a learner). After status 69 with a time-out the change may have been made or not:
 	*cluster members* shows it.
 
+*cluster groups* [_NAME_]
+	Names fall into 1,024 slots, and each slot lies in one Raft group. A row per group: the node that leads it, how many slots it
+	has, their _LOCKS_ (grants and rests) and _LOAD_ (grants, each counting half as much every ten seconds). While moves are due,
+	_COMING_ and _GOING_ count their slots. *--output* _group,ranges_ lists the slots. Those whose last move was declined are
+	named on standard error, with the reason.
+
+	With _NAME_: the slot of this lock, held or not, and the row of its group.
+
+*cluster grow* _GROUPS_
+	Adds groups until there are so many, at most 64. They have the members and the rules of the cluster, and no slots. None is ever removed.
+	Status 75 says that a member does not respond, or that members are changing.
+
+*cluster move* [_NAME_...]
+	Moves the slots of these locks, and those of *--slots*, to the group of *--to*. All locks of a slot go along, with their holders,
+	tokens, rests, and waiters in their order.
+
+*cluster balance*
+	Spreads the busy slots over the groups by their locks and load, and evens out the number of slots with the idle ones.
+
+	These three wait until the cluster has settled, and then print what *cluster groups* does. The time-out counts from the
+	last move that began; after it the status is 69. The cluster goes on then, as it does when *lockctl* is interrupted. Status 75 says that slots
+	stayed where they were; the message says which, why and what to do (*lockd_layout*(3) lists the reasons).
+
 *cert nodes* _FILE_
 	Makes certificates for the nodes of a *lockd.conf*(5), see *CERTIFICATES*.
 
@@ -325,7 +352,7 @@ Of every verb but *cert*:
 	Its key.
 
 *--timeout* _DURATION_
-	Give up on the cluster after this long. Default: 5s; where members or the leader change 60s, for a backup 10m.
+	Give up on the cluster after this long. Default: 5s; where members, leader or groups change 60s, for a backup 10m.
 
 Of every verb:
 
@@ -335,7 +362,7 @@ Of every verb:
 *-V*, *--version*
 	The version of lockctl; no verb is needed.
 
-Of *ls*, *show*, *why*, *history*, *watch*, *session ls*, *status*, *leader*, *observe*, *backup*, *cluster members*, *cert ls*, and of *lock* and *campaign*
+Of *ls*, *show*, *why*, *history*, *watch*, *session ls*, *status*, *leader*, *observe*, *backup*, *cluster members*, *groups*, *grow*, *move* and *balance*, *cert ls*, and of *lock* and *campaign*
 without a command:
 
 *--json*
@@ -345,7 +372,7 @@ without a command:
 	of them all. Programs ignore words that they do not know.
 	*observe* and *watch* print one object per line.
 
-Of *ls*, *history*, *session ls*, *status*, *leader* and *cluster members*:
+Of *ls*, *history*, *session ls*, *status*, *leader*, and *cluster members*, *groups*, *grow*, *move* and *balance*:
 
 *-o*, *--output* _COLUMNS_
 	Print these columns, in this order, as in _name,holder,token_; _all_: every one. *--help* of the verb names them, and
@@ -389,6 +416,14 @@ Of *cluster add*:
 
 *--client-address* _HOST:PORT_
 	Where clients reach it. Default: the address that it reports.
+
+Of *cluster move*:
+
+*--slots* _LIST_
+	Numbers and ranges from 0 to 1023, as in _0-99,512_.
+
+*--to* _GROUP_
+	The group that shall have the slots. Must be given.
 
 Of *cert*:
 
@@ -610,7 +645,7 @@ A watchdog of the service is switched off, and its *ExecStartPre=* and *ExecStar
 |  *70*
 :  Any other failure.
 |  *75*
-:  The lock was not acquired (*--try*, *--wait*, *--once-per*); *-E* chooses another number. *cluster*: the change cannot be made now.
+:  The lock was not acquired (*--try*, *--wait*, *--once-per*); *-E* chooses another number. *cluster*: the change cannot be made now, or slots stayed where they were.
 |  *77*
 :  The rules of the cluster do not allow it. The message says whom the node takes you for.
 |  *79*

@@ -8,7 +8,8 @@ lockd - locks, leases and elections from a lockd cluster
 
 *#include <lockd/lockd.h>*++
 *#include <lockd/fence.h>*++
-*#include <lockd/admin.h>*
+*#include <lockd/admin.h>*++
+*#include <lockd/groups.h>*
 
 _cc ... $(pkg-config --cflags --libs lockd)_
 
@@ -31,6 +32,8 @@ it is kept alive, which happens in the background, what it holds stays held. A
 :  looking: locks, sessions, nodes
 |  *lockd_change_members*(3)
 :  the cluster: members and leader
+|  *lockd_layout*(3)
+:  the cluster: Raft groups, and which locks lie in which
 |  *lockd_backup*(3)
 :  the cluster: copies of all that it knows
 
@@ -181,8 +184,11 @@ constants begin with _LOCKD\__.
 |  *LOCKED_OUT*
 :  not done
 :  whoever asks for this change of the rules could not undo it
+|  *MOVED*
+:  unknown
+:  the lock has moved to another group of the cluster
 
-A status outside the table comes from a newer cluster and counts as unknown.
+No call returns *MOVED*: the library follows the lock. A status outside the table comes from a newer cluster and counts as unknown.
 
 # OWNERSHIP
 

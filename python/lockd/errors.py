@@ -144,6 +144,12 @@ class LockedOut(Error):
     number = 27
 
 
+class Moved(Error):
+    """Never raised: the library follows the lock."""
+
+    number = 28
+
+
 class Deadline(Error):
     number = 64
 

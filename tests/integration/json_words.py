@@ -29,6 +29,10 @@ LINES: dict[str, list[list[str]]] = {
     "observe": [["observe", "service", "--count", "1"]],
     "backup": [["backup", FOLDER + "/copy"], ["backup", "--verify", FOLDER + "/copy"]],
     "cluster members": [["cluster", "members"]],
+    "cluster groups": [["cluster", "groups"], ["cluster", "groups", "jobs/held"]],
+    "cluster grow": [["cluster", "grow", "2"]],
+    "cluster move": [["cluster", "move", "jobs/held", "--to", "2"]],
+    "cluster balance": [["cluster", "balance"]],
     "cert ls": [["cert", "ls", "--dir", FOLDER + "/certs"]],
 }
 # These print a line and go on until they are told to end.

@@ -16,6 +16,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <lockd/admin.h>
+#include <lockd/groups.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdarg.h>
@@ -823,6 +824,56 @@ enum lockd_status lockd_transfer_leader(struct lockd_client *client, uint32_t no
 	assert(client);
 	note("transfer %" PRIu32 " timeout %d", node, timeout_ms);
 	return answer("FAKE_TRANSFER");
+}
+
+/* Two groups; all slots lie in the first. FAKE_UNSETTLED: for so many looks slot 0 shall move, and with FAKE_PROGRESS a move begins
+ * at each. FAKE_HINDRANCE: of slots 1 and 2. */
+enum lockd_status lockd_layout(struct lockd_client *client, int timeout_ms, struct lockd_layout **ret) {
+	static const uint32_t leaders[] = {3, 0};
+	static struct lockd_slot slots[LOCKD_SLOTS];
+	static const struct lockd_slot *pointers[LOCKD_SLOTS];
+	static struct lockd_layout layout = {.groups = 2, .leaders = leaders, .slots = pointers};
+	static int looks;
+	const char *unsettled = getenv("FAKE_UNSETTLED"), *hindrance = getenv("FAKE_HINDRANCE");
+
+	assert(client);
+	assert(timeout_ms > 0);
+	for (size_t i = 0; i < LOCKD_SLOTS; i++) {
+		slots[i] = (struct lockd_slot){.group = 1, .locks = 2, .load = 3};
+		pointers[i] = &slots[i];
+	}
+	layout.settled = !unsettled || looks++ >= strtol(unsettled, NULL, 10);
+	layout.moves += getenv("FAKE_PROGRESS") != NULL;
+	slots[0].aim = layout.settled ? 0 : 2;
+	slots[1].hindrance = slots[2].hindrance = (enum lockd_hindrance)(hindrance ? strtol(hindrance, NULL, 10) : 0);
+	*ret = &layout;
+	return answer("FAKE_LAYOUT");
+}
+
+void lockd_layout_free(struct lockd_layout *layout) {
+	(void)layout;
+}
+
+uint32_t lockd_slot_of(const char *name) {
+	return (uint32_t)strlen(name);
+}
+
+enum lockd_status lockd_grow(struct lockd_client *client, uint32_t groups, int timeout_ms) {
+	assert(client);
+	note("grow %" PRIu32 " timeout %d", groups, timeout_ms);
+	return answer("FAKE_ARRANGE");
+}
+
+enum lockd_status lockd_move(struct lockd_client *client, const uint32_t *slots, size_t n, uint32_t group, int timeout_ms) {
+	assert(client);
+	note("move %zu slots, %" PRIu32 " to %" PRIu32 ", to %" PRIu32 " timeout %d", n, slots[0], slots[n - 1], group, timeout_ms);
+	return answer("FAKE_ARRANGE");
+}
+
+enum lockd_status lockd_balance(struct lockd_client *client, int timeout_ms) {
+	assert(client);
+	note("balance timeout %d", timeout_ms);
+	return answer("FAKE_ARRANGE");
 }
 
 /* ---- Backups -------------------------------------------------------------------------------------------------------

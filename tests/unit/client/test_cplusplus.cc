@@ -2,6 +2,7 @@
 /* Every public function is declared for C++ and exported by the shared library: their addresses are taken. */
 #include <lockd/admin.h>
 #include <lockd/fence.h>
+#include <lockd/groups.h>
 #include <lockd/lockd.h>
 
 #include <cstddef>

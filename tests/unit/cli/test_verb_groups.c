@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* cluster groups, grow, move and balance: what is refused, what is asked for, how long they wait and what they say then. */
+#include "process.h"
+
+#include "cli/report.h"
+#include "cli/slots.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+/* `out` and `err` are parts of what it prints. */
+static void expect(const char *line, int status, const char *out, const char *err) {
+	struct process process;
+
+	process_run(&process, line);
+	if (process.status != status || !strstr(process.out, out) || !strstr(process.err, err) ||
+	    (!*err && *process.err))
+		fail_msg("%s: status %d\n%s%s", line, process.status, process.out, process.err);
+	process_free(&process);
+}
+
+static void test_verb_groups__bad_arguments_are_named(void **state) {
+	static const char *const lists[] = {"",   "1024",  "5-4", "1,", ",1", "1-",
+					    "-1", "1-2-3", "x",   "1x", "+1", "18446744073709551617"};
+	char line[128];
+
+	(void)state;
+	for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
+		(void)snprintf(line, sizeof line, "cluster move --to 1 --slots=%s", lists[i]);
+		expect(line, EXIT_USAGE, "", "allowed are numbers and ranges from 0 to 1023");
+	}
+	expect("cluster move --to 1", EXIT_USAGE, "", "NAME or --slots is missing");
+	expect("cluster move job 2", EXIT_USAGE, "", "--to GROUP is missing");
+	expect("cluster move job --to 0", EXIT_USAGE, "", "--to '0': not a number from 1 to 64");
+	expect("cluster grow 65", EXIT_USAGE, "", "GROUPS '65': not a number from 1 to 64");
+	expect("cluster balance 2", EXIT_USAGE, "", "unexpected argument '2'");
+}
+
+static void test_verb_groups__a_long_list_of_slots_is_cut(void **state) {
+	struct slots slots;
+	char text[24];
+
+	(void)state;
+	assert_true(slots_parse("1023,7,0-2,2-3,100-200,300", &slots));
+	assert_int_equal(slots_format(&slots, text, sizeof text), 108);
+	assert_string_equal(text, "0-3,7,100-200,…");
+}
+
+static void test_verb_groups__each_group_has_a_row(void **state) {
+	(void)state;
+	expect("cluster groups", 0,
+	       "GROUP LEADER SLOTS LOCKS LOAD\n"
+	       "    1      3  1024  2048 3072\n"
+	       "    2      -     0     0    0\n",
+	       "");
+	expect("cluster groups --output ranges", 0, "0-1023\n", "");
+	expect("cluster groups job", 0, "slot 3 (locks 2, load 3) lies in group 1\n", "");
+	expect("complete -- cluster move job --to 2", 0, "2\n", "");
+}
+
+static void test_verb_groups__slots_that_stayed_are_named(void **state) {
+	(void)state;
+	setenv("FAKE_HINDRANCE", "3", 1);
+	expect("cluster move job --slots 1-3,9 --to 1", 0, "GROUP", "");
+	process_await_log("move 4 slots, 1 to 9, to 1 timeout 60000");
+	expect("cluster move --slots 2 --to 2", EXIT_NOT_ACQUIRED, "GROUP", "slot 2 stayed: more than 32,768 rows");
+	expect("cluster move job --to 2", EXIT_NOT_ACQUIRED, "GROUP", "slot 3 went elsewhere");
+	expect("cluster balance --json", EXIT_NOT_ACQUIRED, "\"size\"", "slots 1-2 stayed");
+	expect("cluster grow 2", 0, "GROUP", "");
+	setenv("FAKE_HINDRANCE", "99", 1);
+	expect("cluster groups", 0, "GROUP", "only a newer lockctl knows");
+	unsetenv("FAKE_HINDRANCE");
+}
+
+static void test_verb_groups__waits_as_long_as_slots_move(void **state) {
+	(void)state;
+	setenv("FAKE_UNSETTLED", "8", 1);
+	expect("cluster balance --timeout 300ms", EXIT_UNREACHABLE, "COMING GOING",
+	       "no progress within the time-out (moves due: 1)");
+	setenv("FAKE_PROGRESS", "", 1);
+	expect("cluster balance --timeout 300ms", 0, "LOAD\n", "");
+	setenv("FAKE_LAYOUT", "UNREACHABLE", 1);
+	expect("cluster balance", EXIT_UNREACHABLE, "", "the cluster goes on with it");
+	setenv("FAKE_ARRANGE", "DEADLINE", 1);
+	expect("cluster grow 3", EXIT_UNREACHABLE, "", "may still have been made: see 'lockctl cluster groups'");
+	unsetenv("FAKE_UNSETTLED");
+	unsetenv("FAKE_PROGRESS");
+	unsetenv("FAKE_LAYOUT");
+	unsetenv("FAKE_ARRANGE");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(test_verb_groups__##name, process_setup, process_teardown)
+
+int main(void) {
+	const struct CMUnitTest tests[] = {
+		TEST(bad_arguments_are_named),     TEST(a_long_list_of_slots_is_cut), TEST(each_group_has_a_row),
+		TEST(slots_that_stayed_are_named), TEST(waits_as_long_as_slots_move),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
