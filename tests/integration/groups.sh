@@ -6,11 +6,8 @@
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
 
-founders=()
-for i in 1 2 3; do founders+=("$folder/node$i" "127.0.0.1:${peer_port[i]}" "127.0.0.1:${client_port[i]}"); done
-"$bin/tests/integration/several" 3 "${founders[@]}" || fail "the folders were not made"
-node_start 1 --listen-metrics 127.0.0.1:0
-for i in 2 3; do node_start $i; done
+node_start 1 --groups 3 --listen-metrics 127.0.0.1:0
+for i in 2 3; do node_start $i --groups 3; done
 
 # leads GROUP: who does, as all who answer say
 leads() {
