@@ -166,7 +166,7 @@ static void say_hello_reply(struct fake *fake, struct connection *connection, ui
 								.data = (uint8_t *)manner->addresses[i]};
 		pointers[reply.n_nodes++] = &nodes[i];
 	}
-	reply.dealt = manner->groups;
+	reply.dealt = manner->grown ? 0 : manner->groups;
 	reply.n_slots = reply.n_slot_groups = reply.n_slot_stays = manner->moved.stay > 0;
 	reply.slots = (uint32_t *)&manner->moved.slot;
 	reply.slot_groups = (uint32_t *)&manner->moved.group;

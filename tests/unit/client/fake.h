@@ -19,6 +19,7 @@ struct fake_manner {
 	uint32_t node, leader;
 	unsigned groups;                   /* that the cluster has; 0: one … */
 	uint32_t leaders[FAKE_GROUPS_MAX]; /* … and who leads the others, from the second one on */
+	bool grown;                        /* the founding has given all slots to the first one */
 	struct {
 		uint32_t slot, group, stay;
 	} moved; /* stay 0: none has */

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(noun batch checkpoint circle command counter heir history lock order record rest restore result row rule seat session
+foreach(noun batch checkpoint circle command counter heir history lock move order record rest restore result row rule seat session
              state take)
   unit_test(state-${noun} test_${noun}.c replica.c LIBS state)
 endforeach()
