@@ -53,9 +53,9 @@ Durations are in milliseconds.
 
 *groups* (1 to 64, default 1)
 	Raft groups among which the locks are divided by their names. Each has a leader of its own, so that several nodes share the
-	work of leading; all have the members of the cluster. Fixed when the cluster is founded: give it on every node that is
-	listed then. What programs notice stands under SEVERAL GROUPS in *lockd_session_open*(3); those with a library that knows
-	of one group reach a part of the locks only. *lockctl backup* is refused where there are several.
+	work of leading; all have the members of the cluster. Counts when the cluster is founded: give it on every node that is
+	listed then. *lockctl cluster grow* adds more later. What programs notice stands under SEVERAL GROUPS in
+	*lockd_session_open*(3).
 
 # TLS
 

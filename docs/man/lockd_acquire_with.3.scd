@@ -56,8 +56,8 @@ _wait_ms_ are as for *lockd_acquire*(3), with up to 64 names.
 *Several names*
 	They are taken one after the other in order of name, so that two programs that want the
 	same ones never wait for each other. The call returns when all are held; any other end
-	gives back what was reached. Where a cluster has several groups, the locks of one group are taken
-	before those of the next.
+	gives back what was reached. Where a cluster has several groups, each name takes a request of its own, unless
+	they share a tag: _{order-7}/a_ and _{order-7}/b_.
 
 *LOCKD_SHARED*
 	Any number of sessions hold the lock at the same time, and nobody alone. All of them have
@@ -87,7 +87,7 @@ _hold_ms_
 *LOCKD_UNLESS_CIRCLE*
 	Returns *DEADLOCK* where the wait could never end, because the holder waits for this
 	session, itself or through others. Threads that share a session can make circles that are
-	none. A circle through several groups of the cluster is not seen.
+	none. A circle through several groups of the cluster, or through a lock that has moved while it was held, is not seen.
 
 *lockd_hold_share*() lets others in that share the lock. Whoever held it alone until then has an older
 token.
@@ -111,7 +111,8 @@ over, its locks wait for _linger_ms_, and are granted to nobody else.
 *lockd_session_detach*() ends the session at once, and leaves its locks to the heir.
 *lockd_session_inherit*() opens a session with them. While the other session's lease runs, it waits: two
 programs never hold the locks at the same time. *lockd_session_next_hold*() lists what came with it. Where the cluster has several
-groups and its rules hide the other program's sessions from the heir, only the locks of the first group do.
+groups and its rules hide the other program's sessions from the heir, only those that were taken in the first group and have not moved do. A lock
+that moves between the take-over and its answer is not listed, and is free a TTL later.
 
 # RETURN VALUE
 

@@ -53,7 +53,8 @@ present leader.
 
 *LOCKD_EVENT_GAP*
 	Changes up to _revision_ were lost, because the cluster keeps a bounded
-	history. The present leader follows as the next event.
+	history. The present leader follows as the next event. Where the election has moved to
+	another Raft group, revisions begin anew, and a gap comes unless the leader is still the same.
 
 *lockd_observe_with*() does the same, and calls _on_refused_ when the rules of the cluster
 hide the election, from the beginning or by now. The status is *DENIED* whether there is

@@ -75,7 +75,7 @@ cluster's drift. 0: stop. The answer ages: ask again after every wait.
 
 # SEVERAL GROUPS
 
-A cluster that was founded with several Raft groups divides the locks among them by their names. A session has a
+A cluster with several Raft groups divides the locks among them by their names. A session has a
 part in the first group, and in each other one as soon as it asks for a lock there. *lockctl session ls* lists the parts one by
 one; *lockd_session_id*() is the first.
 
@@ -86,6 +86,14 @@ Each part has a lease of its own, and a lock is held for as long as the lease of
 - When one of these ends, or one in which the program waits for a lock, the session is *LOCKD_EXPIRED*: stop using all that it held.
   At the cluster the locks of the other parts stay locked until they are released, the session is closed, or their leases end.
 - Any other part that ends is opened anew when it is needed, and nobody hears of it.
+
+A lock may move to another group while it is held or waited for. It keeps holder, token and queue, and goes on in a further part of
+the session, which the library closes when it is empty; rules count it as a session. Waits and longest holds begin anew, as with a
+new leader. Revisions from before and after a move cannot be compared; tokens can. A session ends if it finds nothing of what it
+held there: so a program learns late of a lock from *lockd_acquire*(3) that an operator has broken.
+
+A program whose library knows nothing of groups works as well. The locks that it asks for or observes move to the first group, which
+delays its first request for each, and stay there while it holds or waits.
 
 # RETURN VALUE
 
