@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks for programs that use a real cluster. The first one that fails ends the process with 1, from any thread. */
+#ifndef TESTS_INTEGRATION_EXPECT_H
+#define TESTS_INTEGRATION_EXPECT_H
+
+#include <lockd/lockd.h>
+
+#include <stdio.h>
+#include <time.h>
+#include <unistd.h>
+
+/* Only what hangs takes so long. */
+enum { PATIENCE_MS = 40000 };
+
+#define EXPECT(call, wanted) expect(call, wanted, #call, __FILE__, __LINE__)
+#define OK(call) expect(call, LOCKD_OK, #call, __FILE__, __LINE__)
+#define CHECK(condition) ((condition) ? (void)0 : expect_failed(#condition, "is not so", __FILE__, __LINE__))
+#define AWAIT(condition)                                                                                               \
+	for (int64_t end_us = now_us() + (int64_t)PATIENCE_MS * 1000; !(condition); usleep(1000))                      \
+	(now_us() < end_us ? (void)0 : expect_failed(#condition, "does not come true", __FILE__, __LINE__))
+
+static inline _Noreturn void expect_failed(const char *what, const char *how, const char *file, int line) {
+	(void)fprintf(stderr, "%s:%d: %s: %s\n", file, line, what, how);
+	_exit(1);
+}
+
+static inline void expect(enum lockd_status got, enum lockd_status wanted, const char *what, const char *file,
+			  int line) {
+	if (got != wanted)
+		expect_failed(what, lockd_status_name(got), file, line);
+}
+
+static inline int64_t now_us(void) {
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_MONOTONIC, &now);
+	return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
+}
+
+#endif
