@@ -22,6 +22,7 @@ static struct checker_place *place_at(struct sim *sim, raft_index index) {
 }
 
 void checker_raft_init(struct sim *sim) {
+	sim->checker_raft.nodes = memory_new(SIM_NODES_MAX * sizeof(struct checker_node));
 	arena_init(&sim->checker_raft.arena);
 }
 
@@ -41,6 +42,7 @@ void checker_raft_deinit(struct sim *sim) {
 		disk_deinit(&checker->lost[i].disk);
 	}
 	free(checker->lost);
+	free(checker->nodes);
 	arena_deinit(&checker->arena);
 }
 

@@ -63,7 +63,7 @@ struct checker_raft {
 	size_t leaders_size;
 	bool *transferred; /* by term: its leader's votes were asked for by the leader before */
 	size_t transferred_size;
-	struct checker_node nodes[SIM_NODES_MAX];
+	struct checker_node *nodes; /* SIM_NODES_MAX of them */
 	struct checker_lost *lost;
 	size_t n_lost, lost_size;
 	struct raft_configuration members; /* the latest committed one; n 0: none yet */

@@ -439,6 +439,8 @@ bool client_is_idle(const struct client *client) {
  */
 
 const struct client_frame *client_find_frame(const struct client *client, node_connection connection, uint64_t frame) {
+	if (frame % CLIENT_FRAMES_MAX >= client->frames_size)
+		return NULL;
 	const struct client_frame *found = &client->frames[frame % CLIENT_FRAMES_MAX];
 	return found->id == frame && found->connection == connection ? found : NULL;
 }

@@ -119,7 +119,8 @@ struct client {
 		bool inside;    /* with a leader that is cut off */
 	} wall;
 	uint64_t next_frame;
-	struct client_frame frames[CLIENT_FRAMES_MAX];
+	struct client_frame *frames; /* by id, modulo CLIENT_FRAMES_MAX; they move when one is sent */
+	size_t frames_size;
 
 	uint64_t session; /* 0: none */
 	bool opening;

@@ -5,6 +5,7 @@
 #include "api/frame.h"
 #include "tests/sim/client_request.h"
 #include "tests/sim/client_terms.h"
+#include "tests/sim/memory.h"
 #include "tests/sim/model.h"
 #include "tests/sim/sim.h"
 
@@ -262,6 +263,8 @@ const char *client_kind_name(enum client_kind kind) {
 
 static uint64_t remember(struct sim *sim, struct client *client, const struct client_request *request) {
 	uint64_t id = ++client->next_frame;
+	client->frames =
+		memory_fit(client->frames, &client->frames_size, id % CLIENT_FRAMES_MAX + 1, sizeof(*client->frames));
 	client->frames[id % CLIENT_FRAMES_MAX] = (struct client_frame){
 		.id = id, .connection = client->connection, .sent = sim->now, .request = *request};
 	return id;

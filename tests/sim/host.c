@@ -225,11 +225,13 @@ static void check_step(struct sim *sim, uint32_t id) {
 static void step(struct sim *sim, struct host *host) {
 	size_t n = host->n_inbox < sim->plan.batch_max ? host->n_inbox : sim->plan.batch_max;
 	struct node_effects effects = {0};
+	bool of_clients = false;
 	struct raft_clocks clocks = host_clocks(host, sim->now);
 
 	host->events = memory_fit(host->events, &host->events_size, n, sizeof(*host->events));
 	for (size_t i = 0; i < n; i++) {
 		host->events[i] = host->inbox[i].event;
+		of_clients = of_clients || host->events[i].kind == NODE_CLIENT_FRAME;
 		if (host->inbox[i].of_leader || host_leads(host))
 			host->heard_leader_at = sim->now;
 	}
@@ -242,7 +244,8 @@ static void step(struct sim *sim, struct host *host) {
 		host->heard_leader_at = sim->now;
 	/* It may have become leader by a vote that came in front of them. */
 	host->n_events = n;
-	groups_each(sim, check_events, host->id);
+	if (of_clients)
+		groups_each(sim, check_events, host->id);
 	for (size_t i = 0; i < n; i++)
 		free(host->inbox[i].body);
 	host->n_inbox -= n;

@@ -17,7 +17,8 @@
 #include <string.h>
 
 void model_init(struct model *model, uint32_t epoch) {
-	*model = (struct model){.epoch = epoch};
+	*model = (struct model){.epoch = epoch, .counters = memory_new(LIMIT_SLOTS * sizeof(*model->counters))};
+	model->locks = memory_new(SIM_LOCKS_MAX * sizeof(*model->locks));
 	for (size_t i = 0; i < LIMIT_SLOTS; i++)
 		model->counters[i] = (uint64_t)epoch << 40;
 }
@@ -29,11 +30,14 @@ void model_deinit(struct model *model) {
 	}
 	free(model->sessions);
 	free(model->rules);
+	free(model->counters);
+	free(model->disturbed);
 	for (size_t i = 0; i < SIM_LOCKS_MAX; i++) {
 		free(model->locks[i].grants);
 		free(model->locks[i].queue);
 		free(model->locks[i].changes);
 	}
+	free(model->locks);
 }
 
 size_t model_name_of(uint32_t lock, char *ret, size_t size) {

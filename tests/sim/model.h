@@ -122,13 +122,14 @@ struct model {
 	uint32_t epoch;
 	struct model_session **sessions; /* in order of id */
 	size_t n_sessions, sessions_size;
-	struct model_lock locks[SIM_LOCKS_MAX];
+	struct model_lock *locks; /* SIM_LOCKS_MAX of them */
 	struct model_rules *rules; /* in order of revision; the last ones hold */
 	size_t n_rules, rules_size;
-	uint64_t counters[LIMIT_SLOTS];
+	uint64_t *counters; /* by slot */
 	uint64_t revision; /* of the command being applied */
-	uint32_t disturbed[4096]; /* locks whose next waiters may fit, in the order in which that came about … */
+	uint32_t *disturbed;      /* locks whose next waiters may fit, in the order in which that came about … */
 	size_t n_disturbed;       /* … within this command */
+	size_t disturbed_size;
 	bool settling;
 };
 

@@ -83,7 +83,8 @@ static void grant(struct sim *sim, const struct model_seat *seat) {
 /* ---- Who comes next ------------------------------------------------------------------------------------------------ */
 
 static void disturb(struct model *model, uint32_t lock) {
-	assert(model->n_disturbed < sizeof(model->disturbed) / sizeof(*model->disturbed));
+	model->disturbed =
+		memory_fit(model->disturbed, &model->disturbed_size, model->n_disturbed + 1, sizeof(*model->disturbed));
 	model->disturbed[model->n_disturbed++] = lock;
 }
 

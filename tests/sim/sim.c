@@ -66,6 +66,8 @@ void sim_free(struct sim *sim) {
 		disk_deinit(sim_disk(sim, node));
 		backup_files_crash(&sim->backup_files[node - 1]);
 	}
+	for (uint32_t client = 0; client < SIM_CLIENTS_MAX; client++)
+		free(sim->clients[client].frames);
 	old_copy_deinit(&sim->old_copy);
 	archivist_deinit(&sim->archivist);
 	queue_deinit(&sim->queue);
