@@ -21,6 +21,7 @@ tests/integration/crowd.sh "$PWD/build/release" 3000
 build/release/tests/models/model-moves --long
 build/release/tests/sim/lockd-sim --seeds "$seeds" --jobs "$(nproc)" --progress
 build/release/tests/sim/lockd-sim --seeds 1000000..1001999 --jobs "$(nproc)" --progress # of several groups
+build/release/tests/sim/lockd-sim --seeds 2000000..2009999 --jobs "$(nproc)" --progress # whose slots move
 build/release/tests/fault/lockd-fault --all
 build/release/tests/fault/lockd-sim-store --seeds "$seeds" --points 100 --jobs "$(nproc)" --progress
 build/release/tests/fault/lockd-sim-store --seeds 1000000..1000999 --points 100 --jobs "$(nproc)" --progress

@@ -13,7 +13,8 @@ static void hello(struct sim *sim, struct caller *caller) {
 
 	hello.protocol_min = PROTOCOL_VERSION_MIN;
 	hello.protocol_max = PROTOCOL_VERSION_MAX;
-	hello.status_max = LOCKD_LOCKED_OUT;
+	hello.follows = plan_groups(&sim->plan) > 1;
+	hello.status_max = hello.follows ? LOCKD_MOVED : LOCKD_LOCKED_OUT;
 	network_client_to_node(sim, caller->connection, FRAME_HELLO, ++caller->frame, packed,
 			       client__hello__pack(&hello, packed));
 }
@@ -58,6 +59,7 @@ static struct caller *caller_of(struct sim *sim, uint32_t owner) {
 	case CALLER_ADMIN: return &sim->admin.caller;
 	case CALLER_ARCHIVIST: return &sim->archivist.caller;
 	case CALLER_RULER: return &sim->ruler.caller;
+	case CALLER_MOVER: return &sim->mover.caller;
 	default: return &sim->readers[owner - CALLER_READER].caller;
 	}
 }
@@ -84,6 +86,8 @@ void caller_received(struct sim *sim, uint32_t owner, node_connection connection
 		archivist_answered(sim, reply);
 	else if (owner == CALLER_RULER)
 		ruler_answered(sim, reply);
+	else if (owner == CALLER_MOVER)
+		mover_answered(sim, reply);
 	else
 		reader_answered(sim, &sim->readers[owner - CALLER_READER], reply);
 }

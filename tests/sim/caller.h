@@ -12,10 +12,11 @@ struct sim;
 
 enum {
 	/* Owners of connections behind the clients. */
-	CALLER_READER = SIM_CLIENTS_MAX + 1,
+	CALLER_READER = SIM_PARTS_MAX + 1,
 	CALLER_ADMIN = CALLER_READER + SIM_READERS_MAX,
 	CALLER_ARCHIVIST,
 	CALLER_RULER,
+	CALLER_MOVER,
 	CALLER_PATIENCE_US = 1500000, /* without an answer it goes elsewhere */
 };
 

@@ -3,6 +3,7 @@
 
 #include "api/frame.h"
 #include "lockd/state/state.h"
+#include "tests/sim/client_move.h"
 #include "tests/sim/client_terms.h"
 #include "tests/sim/model_rule.h"
 #include "tests/sim/sim.h"
@@ -120,6 +121,11 @@ static void compare_sessions(const struct sim *sim, uint32_t node, const struct 
 		if (!state_next_session(state, session.id, &session) || session.id != model->id)
 			verdict_fail(VERDICT_SAFETY, "P8 sessions-differ", "node %u lacks session %" PRIx64, node,
 				     model->id);
+		if (model->guest.is && (session.quarters != model->marks || session.detached != model->detached ||
+					session.linger_ms != model->linger_ms))
+			verdict_fail(VERDICT_SAFETY, "P5 guest-differs",
+				     "node %u, guest %" PRIx64 ": %u marks, an heir for %u ms; should be %u and %u", node,
+				     model->id, session.quarters, session.linger_ms, model->marks, model->linger_ms);
 		if (session.floor != model->floor)
 			verdict_fail(VERDICT_SAFETY, "P8 floor-differs",
 				     "node %u, session %" PRIx64 ": %" PRIu64 ", should be %" PRIu64, node, model->id,
@@ -154,6 +160,8 @@ static void compare_results(const struct sim *sim, uint32_t node, const struct s
 }
 
 static void compare(const struct sim *sim, uint32_t node, const struct state *state) {
+	if (sim->plan.moves)
+		checker_move_compare(sim, node, state);
 	for (uint32_t l = 0; l < SIM_LOCKS_MAX; l++)
 		compare_lock(node, state, l, &sim->model.locks[l]);
 	compare_results(sim, node, state);
@@ -294,7 +302,7 @@ static void check_open(struct sim *sim, const struct client *client, const struc
 	    memcmp(session->nonce, client->nonce, LIMIT_NONCE_BYTES) != 0)
 		verdict_fail(VERDICT_SAFETY, "P8 other-session",
 			     "an OPEN is answered with session %" PRIx64 " of another nonce", session->id);
-	promise(sim, session->id, frame->request.begun);
+	promise(sim, session->id, session->guest.is ? frame->sent : frame->request.begun);
 }
 
 /* ---- Reads ---------------------------------------------------------------------------------------------------------
@@ -323,6 +331,12 @@ void checker_lock_read(struct sim *sim, const char *principal, uint32_t lock, co
 	const Client__Lock *seen[SIM_LOCKS_MAX] = {0};
 
 	sim->totals.reads++;
+	if (lock < SIM_LOCKS_MAX) {
+		const struct model_change *change = model_change_at(&sim->model, lock, reply->revision | 0xffff);
+		if (change ? change->away : groups_of_lock(sim, lock) != sim->group)
+			verdict_fail(VERDICT_SAFETY, "I14 read-in-absence", "group %u shows lock-%u, which it does not have",
+				     sim->group, lock);
+	}
 	for (size_t i = 0; i < reply->n_locks; i++)
 		seen[model_lock_of(reply->locks[i]->name.data, reply->locks[i]->name.len)] = reply->locks[i];
 	for (uint32_t l = 0; l < SIM_LOCKS_MAX; l++) {
@@ -340,6 +354,22 @@ static void check_read(struct sim *sim, const char *principal, const struct clie
 			     frame->request.read_floor);
 	checker_lock_read(sim, principal, frame->request.kind == CLIENT_LIST ? SIM_LOCKS_MAX : frame->request.lock,
 			  reply);
+}
+
+/* An older client is answered from all groups, and their revisions cannot be compared. */
+static void check_read_of_all(struct sim *sim, const struct client_request *request, const Client__Reply *reply) {
+	uint64_t tokens[SIM_LOCKS_MAX] = {0};
+
+	sim->totals.reads_of_all++;
+	for (size_t i = 0; i < reply->n_locks; i++) {
+		const Client__Lock *read = reply->locks[i];
+		tokens[model_lock_of(read->name.data, read->name.len)] = read->holder ? read->token : 0;
+	}
+	for (uint32_t l = 0; l < SIM_LOCKS_MAX; l++) {
+		bool hidden = tokens[l] == 0 && sim->plan.rules_every;
+		if ((request->kind == CLIENT_LIST || l == request->lock) && !hidden)
+			checker_move_read(sim, l, request->begun, tokens[l]);
+	}
 }
 
 /* ---- Frames --------------------------------------------------------------------------------------------------------
@@ -368,6 +398,10 @@ static void check_reply(struct sim *sim, const struct client *client, const char
 	const struct client_request *request = &frame->request;
 
 	sim->totals.busy += reply->status == LOCKD_BUSY;
+	if (reply->status == LOCKD_MOVED && sim->plan.moves && client->follows)
+		return;
+	if (request->kind == CLIENT_OPEN && request->wish >= COMMAND__GUEST__WISH__CLOSE && reply->status == LOCKD_OK)
+		return;
 	if (reply->status == LOCKD_SESSION_EXPIRED)
 		check_expired(sim, principal, request->session);
 	else if (is_refusal(sim, reply->status) && request->sequence)
@@ -380,6 +414,8 @@ static void check_reply(struct sim *sim, const struct client *client, const char
 		check_open(sim, client, frame, reply);
 	else if (request->kind == CLIENT_KEEP_ALIVE)
 		check_keep_alive(sim, client, principal, frame, reply);
+	else if ((request->kind == CLIENT_SHOW || request->kind == CLIENT_LIST) && client_move_is_older(sim, client))
+		check_read_of_all(sim, request, reply);
 	else if (request->kind == CLIENT_SHOW || request->kind == CLIENT_LIST)
 		check_read(sim, principal, frame, reply);
 	else if (request->sequence)
@@ -394,7 +430,7 @@ void checker_lock_frame(struct sim *sim, uint32_t node, const struct node_client
 		return;
 	if (!connection || connection->node != node || frame->type != FRAME_REPLY || frame->body_bytes == 0)
 		return;
-	bool reads = connection->client > SIM_CLIENTS_MAX;
+	bool reads = connection->client > SIM_PARTS_MAX;
 	const struct client *client = reads ? NULL : &sim->clients[connection->client - 1];
 	const struct client_frame *asked = reads ? NULL : client_find_frame(client, frame->connection, frame->id);
 	if ((!asked && !reads) || connection->client >= CALLER_ADMIN || arena_reset(arena, frame->body_bytes) < 0)
@@ -403,7 +439,7 @@ void checker_lock_frame(struct sim *sim, uint32_t node, const struct node_client
 	if (!reply)
 		verdict_fail(VERDICT_SAFETY, "P8 no-reply", "node %u sends %zu bytes that are no Reply", node,
 			     frame->body_bytes);
-	uint32_t before = groups_turn_to(sim, reads ? SIM_GROUP : client->group);
+	uint32_t before = groups_turn_to(sim, reads ? SIM_GROUP : asked->group);
 	if (reads)
 		reader_frame(sim, node, reply);
 	else
@@ -429,22 +465,29 @@ void checker_lock_abandoned(struct sim *sim, uint64_t id, uint64_t sequence) {
 	result->abandoned = true;
 }
 
-/* An operator took it: what its program believes is its own risk. */
-static bool was_taken(const struct sim *sim, uint64_t id, uint64_t sequence) {
-	struct model_session *session = model_find(&sim->model, id);
-	return session && (session->ended_by_order || model_result(session, sequence)->taken);
+bool checker_lock_was_taken(const struct sim *sim, const struct client *client, uint64_t sequence) {
+	for (uint32_t group = 1; group <= plan_groups(&sim->plan); group++) {
+		const struct model *model = groups_model(sim, group);
+		for (size_t i = 0; i < model->n_sessions; i++) {
+			struct model_session *session = model->sessions[i];
+			if (memcmp(session->nonce, client->nonce, LIMIT_NONCE_BYTES) == 0 &&
+			    (session->ended_by_order || model_result(session, sequence)->taken))
+				return true;
+		}
+	}
+	return false;
 }
 
 static void check_beside(struct sim *sim, uint32_t id, const struct client_hold *granted, uint32_t lock) {
 	uint64_t permits = granted->terms.permits;
-	for (uint32_t other = 1; other <= sim->plan.clients; other++) {
+	for (uint32_t other = 1; other <= sim_parts(sim); other++) {
 		const struct client *client = &sim->clients[other - 1];
 		if (other == id || client_deadline(sim, client) <= sim->now)
 			continue;
 		for (size_t i = 0; i < CLIENT_HOLDS_MAX; i++) {
 			const struct client_hold *hold = &client->holds[i];
 			if (!hold->held || !hold->believed || !client_terms_name(&hold->terms, hold->lock, lock) ||
-			    was_taken(sim, client->session, hold->sequence))
+			    checker_lock_was_taken(sim, client, hold->sequence))
 				continue;
 			permits += hold->terms.permits;
 			if (hold->terms.of == 0 || hold->terms.of != granted->terms.of || permits > hold->terms.of)
@@ -456,7 +499,7 @@ static void check_beside(struct sim *sim, uint32_t id, const struct client_hold 
 
 void checker_lock_granted(struct sim *sim, uint32_t id, const struct client_hold *hold) {
 	const struct client *client = &sim->clients[id - 1];
-	if (client_deadline(sim, client) <= sim->now || was_taken(sim, client->session, hold->sequence))
+	if (client_deadline(sim, client) <= sim->now || checker_lock_was_taken(sim, client, hold->sequence))
 		return;
 	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++) {
 		if (client_terms_name(&hold->terms, hold->lock, lock))

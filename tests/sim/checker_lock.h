@@ -8,6 +8,7 @@
 #include "api/client.pb-c.h"
 #include "lockd/node/node.h"
 
+struct client;
 struct client_hold;
 struct sim;
 
@@ -22,6 +23,8 @@ void checker_lock_told(struct sim *sim, const Client__Reply *reply);
 void checker_lock_read(struct sim *sim, const char *principal, uint32_t lock, const Client__Reply *reply);
 /* A client has received a grant and believes in it. */
 void checker_lock_granted(struct sim *sim, uint32_t client, const struct client_hold *hold);
+/* An operator took what it held by that request: what its program believes is its own risk. */
+bool checker_lock_was_taken(const struct sim *sim, const struct client *client, uint64_t sequence);
 /* A client relies on NOT_DONE: that request must never take effect. */
 void checker_lock_abandoned(struct sim *sim, uint64_t session, uint64_t sequence);
 void checker_lock_event(struct sim *sim, uint32_t client, uint64_t frame, const Client__Event *event);

@@ -223,3 +223,8 @@ void checker_session_detached(struct sim *sim, struct model_session *session) {
 void checker_session_opened(struct sim *sim, raft_term term, uint64_t id) {
 	begin_anew(sim, term, model_find(&sim->model, id));
 }
+
+void checker_session_arrived(struct sim *sim, struct model_session *guest) {
+	begin_anew(sim, 0, guest);
+	guest->silent_marks = guest->marks;
+}

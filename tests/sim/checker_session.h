@@ -37,6 +37,8 @@ void checker_session_start(struct sim *sim);
 void checker_session_closed(struct sim *sim, uint64_t session);
 /* A leader takes this event: a keep-alive restarts the measurement of its session. */
 void checker_session_event(struct sim *sim, uint32_t leader, const struct node_event *event);
+/* A guest has come: the leader knows its marks and nothing else. */
+void checker_session_arrived(struct sim *sim, struct model_session *guest);
 /* An OPEN, a first one or another with the same nonce, has been applied. */
 /* The time of its heir begins. */
 void checker_session_detached(struct sim *sim, struct model_session *session);

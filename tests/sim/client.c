@@ -3,6 +3,8 @@
 
 #include "api/client.pb-c.h"
 #include "api/frame.h"
+#include "api/slot.h"
+#include "tests/sim/client_move.h"
 #include "tests/sim/client_request.h"
 #include "tests/sim/client_terms.h"
 #include "tests/sim/client_wire.h"
@@ -37,7 +39,7 @@ static void send(struct sim *sim, struct client *client, struct client_request *
 static void send_waiting(struct sim *sim, struct client *client) {
 	for (size_t i = 0; i < CLIENT_REQUESTS_MAX; i++) {
 		struct client_request *request = &client->requests[i];
-		if (!request->kind)
+		if (!request->kind || (request->sequence && !request->session))
 			continue;
 		bool impatient = sim->now - request->sent > ANSWER_US && client_chance(client, 100000);
 		if (request->connection != client->connection || impatient)
@@ -126,7 +128,10 @@ static void give_up(struct sim *sim, struct client *client) {
 	uint64_t session = client->session, sequence = client->next_sequence;
 	struct client_request *request;
 
-	if (!sim->plan.gives_up || !session || sim->now < client_deadline(sim, client))
+	if (client_is_guest(client) && sim->plan.gives_up && !client->leaving &&
+	    sim->now >= client_deadline(sim, client))
+		client_move_leave(sim, client, COMMAND__GUEST__WISH__CLOSE);
+	if (!sim->plan.gives_up || !session || client_is_guest(client) || sim->now < client_deadline(sim, client))
 		return;
 	TRACE("c%u gives up session %" PRIx64, client->id, session);
 	sim->totals.sessions_given_up++;
@@ -144,6 +149,8 @@ static void open_session(struct sim *sim, struct client *client) {
 		return;
 	for (size_t i = 0; i < sizeof(client->nonce); i++)
 		client->nonce[i] = (uint8_t)prng_next(&client->prng);
+	if (client->follows)
+		slot_mark_nonce(client->nonce);
 	client->opening = true;
 	client->ttl_ms = sim->plan.ttl_ms + (uint32_t)prng_range(&client->prng, 0, sim->plan.ttl_spread_ms);
 	/* From careful to hardly in time, so that marks of silence and their renewals are common. */
@@ -222,6 +229,8 @@ static uint32_t draw_wait(struct client *client) {
 
 static void acquire(struct sim *sim, struct client *client) {
 	uint32_t lock = client_draw_lock(sim, client);
+	if (client->places[lock].group != client->group)
+		return;
 	if (client_has_lock(client, lock) || client_count(client, CLIENT_ACQUIRE) >= 3)
 		return;
 	struct client_request *request = client_request_new_in_session(sim, client, CLIENT_ACQUIRE);
@@ -300,9 +309,12 @@ static bool holds_or_asks(const struct client *client) {
 }
 
 static void close_session(struct sim *sim, struct client *client) {
-	if (holds_or_asks(client) || !client_request_new_in_session(sim, client, CLIENT_CLOSE))
+	if (holds_or_asks(client))
 		return;
-	client->leaving = true;
+	if (client_is_guest(client) && client_chance(client, 500000))
+		client_move_leave(sim, client, COMMAND__GUEST__WISH__CLOSE);
+	else if (client_request_new_in_session(sim, client, CLIENT_CLOSE))
+		client->leaving = true;
 }
 
 /* Gives back a grant that it never had: refused, and what it holds stays held. */
@@ -322,7 +334,7 @@ static void release_wrongly(struct sim *sim, struct client *client) {
 
 static void work(struct sim *sim, struct client *client) {
 	release_due(sim, client);
-	if (sim->healed || client_chance(client, 2000)) {
+	if (sim->healed || client_move_is_astray(client) || client_chance(client, client_is_guest(client) ? 500000 : 2000)) {
 		if (!client->leaving)
 			close_session(sim, client);
 		return;
@@ -365,11 +377,12 @@ static void rewind_observation(const struct sim *sim, struct client *client) {
 /* The first half of the clients observes one lock each, through every change of leader. */
 static void observe(struct sim *sim, struct client *client) {
 	struct client_observation *observation = &client->observation;
-	if (client->id * 2 > sim->plan.clients + 1)
+	if (client->id * 2 > sim->plan.clients + 1 || client_move_is_astray(client) || client_move_is_older(sim, client))
 		return;
 	if (observation->active && observation->connection == client->connection)
 		return;
-	observation->lock = groups_find_lock(sim, client->group, client->id % sim->plan.locks);
+	if (!observation->begun)
+		observation->lock = groups_find_lock(client->places, client->group, client->id % sim->plan.locks);
 	if (observation->begun)
 		rewind_observation(sim, client);
 	struct client_request request = {.kind = CLIENT_OBSERVE,
@@ -395,17 +408,24 @@ static void live(struct sim *sim, struct client *client) {
 	give_up(sim, client);
 	if (client->connection && is_unanswered(sim, client))
 		disconnect(sim, client);
+	if (client_move_is_astray(client) && client_is_idle(client)) {
+		disconnect(sim, client);
+		client_move_go_on(client);
+		return;
+	}
 	if (!client->connection)
 		connect_somewhere(sim, client);
 	if (!client->connection || !client->greeted)
 		return;
-	if (!client->session && !client->opening && !sim->healed)
+	if (!client->session && !client->opening && !sim->healed && !client_is_guest(client) &&
+	    !client_move_is_astray(client))
 		open_session(sim, client);
 	observe(sim, client);
 	if (client->session) {
+		client_move_send_late(sim, client);
 		keep_alive(sim, client);
 		work(sim, client);
-		if (sim->plan.terms)
+		if (sim->plan.terms && client->session)
 			client_terms_work(sim, client);
 	}
 	send_waiting(sim, client);
@@ -416,6 +436,11 @@ static void tick(struct sim *sim, void *item) {
 	struct client *client = &sim->clients[id - 1];
 	sim_usec next = prng_range(&client->prng, sim->plan.client_tick / 2, sim->plan.client_tick * 3 / 2);
 
+	if (client_is_guest(client) && client_is_idle(client)) {
+		disconnect(sim, client);
+		client->gone = true;
+		return;
+	}
 	(void)groups_turn_to(sim, client->group);
 	leave_wall(sim, client);
 	if (client->dead_until <= sim->now)
@@ -429,6 +454,10 @@ void client_start(struct sim *sim, uint32_t id, struct prng prng) {
 	client->id = id;
 	client->prng = prng;
 	queue_push(&sim->queue, sim->now + prng_range(&client->prng, 0, 500000), tick, memory_copy(&id, sizeof(id)));
+}
+
+void client_wake(struct sim *sim, uint32_t id) {
+	queue_push(&sim->queue, sim->now + 1, tick, memory_copy(&id, sizeof(id)));
 }
 
 bool client_is_idle(const struct client *client) {
@@ -513,6 +542,10 @@ static void renumbered(struct client *client, uint64_t sequence, const Client__R
 
 static void opened(struct sim *sim, struct client *client, const struct client_frame *frame,
 		   const Client__Reply *reply) {
+	if (client_is_guest(client)) {
+		client_move_found(sim, client, frame, reply->session->opened);
+		return;
+	}
 	client->session = reply->session->opened;
 	client->opening = false;
 	client->acked_at = frame->request.begun;
@@ -531,7 +564,7 @@ static void finish(struct sim *sim, struct client *client, struct client_request
 	switch (kind) {
 	case CLIENT_INHERIT:
 	case CLIENT_OPEN:
-		if (reply->status == LOCKD_OK)
+		if (reply->status == LOCKD_OK && request->wish < COMMAND__GUEST__WISH__CLOSE)
 			opened(sim, client, frame, reply);
 		else
 			forget_session(client);
@@ -646,7 +679,7 @@ static void answered(struct sim *sim, struct client *client, const struct client
 	} else if (reply->status == LOCKD_SESSION_EXPIRED) {
 		request->kind = 0;
 		closed(sim, client, request);
-	} else if (is_final(reply->status)) {
+	} else if (is_final(reply->status) || (reply->status == LOCKD_MOVED && client_move_is_refused(request))) {
 		finish(sim, client, request, frame, reply);
 	} else if (reply->status == LOCKD_TOO_OLD) {
 		too_early(sim, client, request);
@@ -656,14 +689,13 @@ static void answered(struct sim *sim, struct client *client, const struct client
 }
 
 static void greeted(struct sim *sim, struct client *client, const Client__HelloReply *reply) {
-	uint32_t leader = client->group == SIM_GROUP ? reply->leader : 0;
-	for (size_t i = 0; i < reply->n_groups; i++) {
-		if (reply->groups[i]->group == client->group)
-			leader = reply->groups[i]->leader;
-	}
+	client_move_hear(sim, client, reply);
+	uint32_t leader = client_move_leader(reply, client->group);
 	client->greeted = true;
 	if (leader && leader != client->node && client_chance(client, 800000))
 		redirected(sim, client, leader);
+	else if (client_is_guest(client) && client->dead_until <= sim->now)
+		send_waiting(sim, client);
 }
 
 static void received(struct sim *sim, uint32_t id, node_connection connection, uint8_t type, uint64_t frame_id,
@@ -678,6 +710,8 @@ static void received(struct sim *sim, uint32_t id, node_connection connection, u
 		client->script->received(sim, client, type, frame_id, body, n);
 		return;
 	}
+	if (type != FRAME_HELLO_REPLY && frame && frame->group != client->group)
+		return; /* a guest has moved on */
 	if (type == FRAME_EVENT) {
 		const Client__Event *event = client__event__unpack(&arena->allocator, n, body);
 		assert(event);
@@ -685,7 +719,7 @@ static void received(struct sim *sim, uint32_t id, node_connection connection, u
 			client_terms_event(client, event);
 		else
 			checker_lock_event(sim, id, frame_id, event);
-	} else if (frame && type == FRAME_HELLO_REPLY) {
+	} else if ((frame || (client->follows && sim->plan.moves)) && type == FRAME_HELLO_REPLY) {
 		const Client__HelloReply *reply = client__hello_reply__unpack(&arena->allocator, n, body);
 		assert(reply);
 		greeted(sim, client, reply);
@@ -695,7 +729,8 @@ static void received(struct sim *sim, uint32_t id, node_connection connection, u
 		TRACE("c%u < n%u %s id=%" PRIu64 " %s seq=%" PRIu64 " token=%" PRIu64 " revision=%" PRIx64, id,
 		      client->node, client_kind_name(frame->request.kind), frame_id,
 		      lockd_status_name((int)reply->status), frame->request.sequence, reply->token, reply->revision);
-		checker_lock_told(sim, reply);
+		if (frame->request.sequence || !client_move_is_older(sim, client))
+			checker_lock_told(sim, reply);
 		answered(sim, client, frame, reply);
 	}
 }

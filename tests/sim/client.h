@@ -7,6 +7,7 @@
 
 #include "api/limits.h"
 #include "lockd/node/node.h"
+#include "tests/sim/model.h"
 #include "tests/sim/plan.h"
 
 struct sim;
@@ -48,6 +49,8 @@ struct client_request {
 	uint32_t slot;              /* where it stands in client.requests */
 	uint64_t session, sequence; /* 0 for those without */
 	uint32_t lock, wait_ms;
+	uint32_t stay;        /* of the lock, at the first sending */
+	uint32_t wish;        /* the OPEN of a guest: command.Guest.Wish */
 	uint64_t argument;    /* token, or target of a CANCEL, or where an OBSERVE resumes, or a session to inherit */
 	uint64_t secret;      /* of heirs */
 	struct client_terms terms;
@@ -63,6 +66,7 @@ struct client_frame {
 	uint64_t id;
 	node_connection connection;
 	sim_usec sent;
+	uint32_t group;
 	struct client_request request; /* as of the sending */
 };
 
@@ -105,6 +109,15 @@ struct client_script {
 struct client {
 	uint32_t id;
 	uint32_t group; /* whose locks it takes */
+	/* Slots that move (client_move.h). */
+	uint32_t program; /* the client that it is, or was split from */
+	bool follows;
+	bool knows_groups;                        /* it has heard that there are several */
+	struct model_place places[SIM_LOCKS_MAX]; /* as it has heard; a guest knows of its slot only */
+	struct model_guest guest;
+	bool gone;                  /* a guest with nothing left: its place is free */
+	struct client_request late; /* was split off, and a copy may still turn up here */
+
 	const struct client_script *script; /* NULL: none */
 	struct prng prng;
 	node_connection connection;
@@ -140,6 +153,8 @@ struct client {
 };
 
 void client_start(struct sim *sim, uint32_t id, struct prng prng);
+/* Begins to act for a guest. */
+void client_wake(struct sim *sim, uint32_t id);
 void client_received(struct sim *sim, uint32_t id, node_connection connection, uint8_t type, uint64_t frame,
 		     const uint8_t *body, size_t n);
 void client_closed(struct sim *sim, uint32_t id, node_connection connection);

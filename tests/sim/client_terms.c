@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/client_terms.h"
 
+#include "tests/sim/client_move.h"
 #include "tests/sim/client_request.h"
 #include "tests/sim/client_wire.h"
 #include "tests/sim/model_lock.h"
@@ -35,7 +36,7 @@ void client_terms_draw(struct sim *sim, struct client *client, struct client_req
 	}
 	for (uint32_t l = request->lock + 1; l < sim->plan.locks; l++) {
 		if (client_chance(client, 250000) && !client_has_lock(client, l) &&
-		    groups_of_lock(sim, l) == client->group)
+		    client_move_may_join(sim, client, request->lock, l))
 			terms->more |= 1u << l;
 	}
 }
@@ -46,6 +47,9 @@ bool client_terms_are_over(const struct sim *sim, const struct client *client, c
 	const struct model_lock *lock = &sim->model.locks[hold->lock];
 	bool held = model_grant_of(lock, model_find(&sim->model, client->session), hold->sequence) != NULL;
 
+	/* It is told that a lock has moved; it does not guess. */
+	if (client->follows && lock->place.stay != client->places[hold->lock].stay)
+		held = true;
 	if (!held || hold->recalled)
 		return true;
 	if (hold->terms.keep)

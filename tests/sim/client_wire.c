@@ -3,6 +3,7 @@
 
 #include "api/client.pb-c.h"
 #include "api/frame.h"
+#include "tests/sim/client_move.h"
 #include "tests/sim/client_request.h"
 #include "tests/sim/client_terms.h"
 #include "tests/sim/memory.h"
@@ -21,6 +22,7 @@ struct wire {
 	Client__Request request;
 	Client__SessionId session;
 	Client__Open open;
+	Command__Guest guest;
 	Client__KeepAlive keep_alive;
 	Client__Close close;
 	Client__Acquire acquire;
@@ -43,7 +45,7 @@ struct wire {
 	Command__Inherit inherit;
 	Command__Open heir;
 	Command__Order order;
-	char name[16], value[32];
+	char name[16], value[LIMIT_VALUE_BYTES_MAX];
 	ProtobufCBinaryData name_bytes, value_bytes;
 };
 
@@ -54,20 +56,32 @@ static void wire_init(const struct sim *sim, const struct client *client, const 
 	wire->session.epoch = sim->epoch;
 	wire->session.group = client->group;
 	wire->request.group = client->group == SIM_GROUP ? 0 : client->group;
+	wire->request.stay = request->stay;
 	wire->session.opened = request->session;
 	wire->name_bytes = (ProtobufCBinaryData){model_name_of(request->lock, wire->name, sizeof(wire->name)),
 						 (uint8_t *)wire->name};
-	size_t n = (size_t)snprintf(wire->value, sizeof(wire->value), "c%u-%" PRIu64, client->id, request->sequence);
+	size_t n = (size_t)snprintf(wire->value, sizeof(wire->value), "c%u-%" PRIu64, client->program, request->sequence);
+	if (request->kind == CLIENT_ACQUIRE && n < sim->plan.value_bytes) {
+		memset(wire->value + n, '.', sim->plan.value_bytes - n);
+		n = sim->plan.value_bytes;
+	}
 	wire->value_bytes = (ProtobufCBinaryData){n, (uint8_t *)wire->value};
 }
 
-static void wire_open(struct client *client, struct wire *wire) {
+static void wire_open(struct client *client, const struct client_request *request, struct wire *wire) {
 	client__open__init(&wire->open);
 	wire->open.nonce = (ProtobufCBinaryData){LIMIT_NONCE_BYTES, client->nonce};
 	wire->open.ttl_ms = client->ttl_ms;
 	wire->open.owner = wire->value_bytes;
 	wire->request.body_case = CLIENT__REQUEST__BODY_OPEN;
 	wire->request.open = &wire->open;
+	if (!client_is_guest(client))
+		return;
+	command__guest__init(&wire->guest);
+	wire->guest.slot = client->guest.slot;
+	wire->guest.stay = client->guest.stay;
+	wire->guest.wish = (Command__Guest__Wish)request->wish;
+	wire->open.guest = &wire->guest;
 }
 
 static void wire_take(const struct client_request *request, struct wire *wire) {
@@ -147,7 +161,7 @@ static void wire_order(const struct client_request *request, struct wire *wire) 
 static void wire_session_request(const struct client *client, const struct client_request *request, struct wire *wire) {
 	wire->request.session = &wire->session;
 	wire->request.sequence = request->sequence;
-	wire->request.floor = client_floor(client, request);
+	wire->request.floor = request == &client->late ? 1 : client_floor(client, request);
 	switch (request->kind) {
 	case CLIENT_ACQUIRE:
 		if (request->terms.take) {
@@ -266,15 +280,16 @@ static uint64_t remember(struct sim *sim, struct client *client, const struct cl
 	client->frames =
 		memory_fit(client->frames, &client->frames_size, id % CLIENT_FRAMES_MAX + 1, sizeof(*client->frames));
 	client->frames[id % CLIENT_FRAMES_MAX] = (struct client_frame){
-		.id = id, .connection = client->connection, .sent = sim->now, .request = *request};
+		.id = id, .connection = client->connection, .sent = sim->now, .group = client->group, .request = *request};
 	return id;
 }
 
 void client_wire_send(struct sim *sim, struct client *client, struct client_request *request) {
 	struct wire wire;
-	uint8_t packed[512];
+	uint8_t packed[512 + LIMIT_VALUE_BYTES_MAX];
 
-	request->sends++;
+	if (request->sends++ == 0)
+		request->stay = client_move_stay(client, request);
 	request->sent = sim->now;
 	request->connection = client->connection;
 	sim->totals.requests++;
@@ -282,7 +297,7 @@ void client_wire_send(struct sim *sim, struct client *client, struct client_requ
 
 	wire_init(sim, client, request, &wire);
 	if (request->kind == CLIENT_OPEN)
-		wire_open(client, &wire);
+		wire_open(client, request, &wire);
 	else if (request->kind == CLIENT_INHERIT)
 		wire_inherit(client, request, &wire);
 	else if (request->sequence)
@@ -306,7 +321,8 @@ void client_wire_hello(struct sim *sim, struct client *client, uint32_t toward) 
 
 	hello.protocol_min = PROTOCOL_VERSION_MIN;
 	hello.protocol_max = PROTOCOL_VERSION_MAX;
-	hello.status_max = LOCKD_LOCKED_OUT;
+	hello.follows = client->follows;
+	hello.status_max = client->follows ? LOCKD_MOVED : LOCKD_LOCKED_OUT;
 	hello.toward = toward;
 	size_t n = client__hello__pack(&hello, packed);
 	uint64_t id = remember(sim, client, &(struct client_request){.kind = CLIENT_HELLO});

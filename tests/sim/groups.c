@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/groups.h"
 
-#include "api/slot.h"
 #include "tests/sim/sim.h"
 
 #include <inttypes.h>
@@ -50,18 +49,19 @@ void groups_each(struct sim *sim, void (*call)(struct sim *sim, uint32_t node), 
 	(void)groups_turn_to(sim, before);
 }
 
+const struct model *groups_model(const struct sim *sim, uint32_t group) {
+	return group == sim->group ? &sim->model : &sim->parts[group - 1].model;
+}
+
 /* ---- Locks ---------------------------------------------------------------------------------------------------------
  */
 
 uint32_t groups_of_lock(const struct sim *sim, uint32_t lock) {
-	char name[16];
-	size_t n = model_name_of(lock, name, sizeof(name));
-
-	return 1 + slot_of_name(name, n) % plan_groups(&sim->plan);
+	return 1 + model_slot_of(lock) % plan_founded_groups(&sim->plan);
 }
 
-uint32_t groups_find_lock(const struct sim *sim, uint32_t group, uint32_t lock) {
-	while (groups_of_lock(sim, lock) != group)
+uint32_t groups_find_lock(const struct model_place *places, uint32_t group, uint32_t lock) {
+	for (uint32_t i = 0; i < SIM_LOCKS_MAX && places[lock].group != group; i++)
 		lock = (lock + 1) % SIM_LOCKS_MAX;
 	return lock;
 }

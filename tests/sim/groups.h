@@ -27,10 +27,12 @@ uint32_t groups_turn_to(struct sim *sim, uint32_t group);
 /* Calls it once for each group, having turned there. */
 void groups_each(struct sim *sim, void (*call)(struct sim *sim, uint32_t node), uint32_t node);
 
-/* The group that has the lock: slots lie in the groups in turn. */
+const struct model *groups_model(const struct sim *sim, uint32_t group);
+
+/* The group that has the lock at the founding: slots lie in the groups in turn. */
 uint32_t groups_of_lock(const struct sim *sim, uint32_t lock);
-/* That lock, or the next one that lies in the group. */
-uint32_t groups_find_lock(const struct sim *sim, uint32_t group, uint32_t lock);
+/* That lock, or the next one that lies in the group, if any does. */
+uint32_t groups_find_lock(const struct model_place *places, uint32_t group, uint32_t lock);
 
 /* Whoever votes in a further group must be a member of the first: all others reach it, and it hears what comes next. */
 void groups_check_voters(struct sim *sim);

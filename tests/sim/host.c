@@ -178,6 +178,7 @@ static void execute(struct sim *sim, struct host *host, const struct node_effect
 	for (size_t i = 0; i < effects->n_saves; i++) {
 		uint32_t before = groups_turn_to(sim, effects->saves[i].group);
 		checker_raft_save(sim, host->id, &effects->saves[i]);
+		mover_see_save(sim, host->id, &effects->saves[i]);
 		(void)groups_turn_to(sim, before);
 		disk_submit(sim, host->id, &effects->saves[i]);
 	}
@@ -217,9 +218,31 @@ static void check_events(struct sim *sim, uint32_t id) {
 		checker_session_event(sim, id, &host->events[i]);
 }
 
-static void check_step(struct sim *sim, uint32_t id) {
-	checker_raft_step(sim, id);
-	checker_lock_step(sim, id);
+/* Most steps are about one group. */
+static bool has_changed(struct host *host, uint32_t group) {
+	const struct raft *raft = node_raft(host->node, group);
+	const struct state *state = node_state(host->node, group);
+	struct raft_status status;
+
+	if (!raft || !state)
+		return false;
+	raft_get_status(raft, &status);
+	struct host_progress now = {host->boot,  status.role,   status.term,          status.first,
+				    status.last, status.commit, state_applied(state), status.lease_until};
+	bool changed = memcmp(&now, &host->checked[group - 1], sizeof(now)) != 0;
+	host->checked[group - 1] = now;
+	return changed;
+}
+
+static void check_step(struct sim *sim, struct host *host) {
+	for (uint32_t group = 1; group <= plan_groups(&sim->plan); group++) {
+		if (sim->plan.moves && !has_changed(host, group))
+			continue;
+		(void)groups_turn_to(sim, group);
+		checker_raft_step(sim, host->id);
+		checker_lock_step(sim, host->id);
+	}
+	(void)groups_turn_to(sim, SIM_GROUP);
 }
 
 static void step(struct sim *sim, struct host *host) {
@@ -252,7 +275,7 @@ static void step(struct sim *sim, struct host *host) {
 	if (host->n_inbox > 0)
 		memmove(host->inbox, host->inbox + n, host->n_inbox * sizeof(*host->inbox));
 
-	groups_each(sim, check_step, host->id);
+	check_step(sim, host);
 	execute(sim, host, &effects);
 	if (effects.stopped && host->stopping) {
 		backing_stop(sim, host->id);
@@ -562,7 +585,7 @@ void host_found(struct sim *sim, uint32_t id) {
 	}
 	configuration.promise_ms = sim->plan.promise_ms;
 	configuration.drift_ppm = sim->plan.drift_ppm;
-	configuration.groups = sim->plan.groups;
+	configuration.groups = plan_founded_groups(&sim->plan) > 1 ? plan_founded_groups(&sim->plan) : 0;
 	configuration.n_members = plan_founders(&sim->plan);
 	configuration.members = list;
 

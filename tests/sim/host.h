@@ -31,6 +31,11 @@ struct host_snapshot {
 	size_t n_rows;
 };
 
+/* Of one replica. */
+struct host_progress {
+	uint64_t boot, role, term, first, last, commit, applied, lease_until;
+};
+
 struct host {
 	uint32_t id;
 	uint32_t group; /* that the world has turned to (groups.h) */
@@ -61,6 +66,7 @@ struct host {
 	struct node_event *events; /* scratch */
 	size_t n_events; /* of the latest step */
 	size_t events_size;
+	struct host_progress checked[SIM_GROUPS_MAX];
 };
 
 void host_init(struct sim *sim, uint32_t id, struct prng prng);

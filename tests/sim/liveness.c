@@ -51,7 +51,7 @@ static const char *look_at_nodes(struct sim *sim) {
 }
 
 static const char *look_at_clients(const struct sim *sim) {
-	for (uint32_t client = 0; client < sim->plan.clients; client++) {
+	for (uint32_t client = 0; client < sim_parts(sim); client++) {
 		if (!client_is_idle(&sim->clients[client]))
 			return "a client waits for an answer";
 	}
@@ -92,7 +92,7 @@ static void trace_nodes(struct sim *sim, uint32_t unused) {
 		      node, (int)status.role, status.term, status.leader, status.first, status.last, status.commit,
 		      state_applied(state));
 	}
-	for (uint32_t i = 0; i < sim->plan.clients; i++) {
+	for (uint32_t i = 0; i < sim_parts(sim); i++) {
 		const struct client *client = &sim->clients[i];
 		if (!client_is_idle(client))
 			TRACE("c%u session=%" PRIx64 " opening=%d connection=%" PRIu64 " node=%u", client->id,
@@ -102,6 +102,8 @@ static void trace_nodes(struct sim *sim, uint32_t unused) {
 
 static void look(struct sim *sim, const char **ret_missing) {
 	*ret_missing = groups_look(sim);
+	if (!*ret_missing)
+		*ret_missing = checker_move_look(sim);
 	for (uint32_t group = 1; group <= plan_groups(&sim->plan) && !*ret_missing; group++) {
 		uint32_t before = groups_turn_to(sim, group);
 		*ret_missing = look_at_nodes(sim);

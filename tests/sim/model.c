@@ -40,16 +40,41 @@ void model_deinit(struct model *model) {
 	free(model->locks);
 }
 
+/* A process runs one simulation at a time. */
+static size_t name_bytes;
+static uint32_t slots[SIM_LOCKS_MAX];
+
+void model_name_by(const struct plan *plan) {
+	char name[16];
+
+	name_bytes = strlen(plan->moves ? "lock-0{a}" : "lock-0");
+	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++) {
+		slots[lock] = slot_of_name(name, model_name_of(lock, name, sizeof(name)));
+		assert(slots[lock] > 0);
+	}
+}
+
+uint32_t model_slot_of(uint32_t lock) {
+	return slots[lock];
+}
+
+uint32_t model_locks_in(uint32_t slot) {
+	uint32_t locks = 0;
+	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++)
+		locks |= (uint32_t)(slots[lock] == slot) << lock;
+	return locks;
+}
+
 size_t model_name_of(uint32_t lock, char *ret, size_t size) {
-	const char name[] = {'l', 'o', 'c', 'k', '-', (char)('0' + lock)};
+	const char name[] = {'l', 'o', 'c', 'k', '-', (char)('0' + lock), '{', "aabbcdefgh"[lock], '}'};
 	assert(lock < 10 && size >= sizeof(name));
-	memcpy(ret, name, sizeof(name));
-	return sizeof(name);
+	memcpy(ret, name, name_bytes);
+	return name_bytes;
 }
 
 uint32_t model_lock_of(const void *name, size_t n) {
 	const char *text = name;
-	assert(n == 6 && memcmp(text, "lock-", 5) == 0);
+	assert(n == name_bytes && memcmp(text, "lock-", 5) == 0);
 	return (uint32_t)(text[5] - '0');
 }
 
@@ -84,12 +109,25 @@ const struct model_change *model_change_at(const struct model *model, uint32_t l
 /* ---- Requests ------------------------------------------------------------------------------------------------------
  */
 
-static struct model_session *find_nonce(const struct model *model, const uint8_t *nonce) {
+static struct model_session *find_nonce(const struct model *model, const Command__Open *open) {
 	for (size_t i = 0; i < model->n_sessions; i++) {
-		if (model->sessions[i]->live && memcmp(model->sessions[i]->nonce, nonce, LIMIT_NONCE_BYTES) == 0)
-			return model->sessions[i];
+		struct model_session *session = model->sessions[i];
+		const struct model_guest *guest = &session->guest;
+		if (session->live && memcmp(session->nonce, open->nonce.data, LIMIT_NONCE_BYTES) == 0 &&
+		    (open->guest ? guest->slot == open->guest->slot && guest->stay == open->guest->stay : !guest->is))
+			return session;
 	}
 	return NULL;
+}
+
+void model_add_session(struct model *model, struct model_session *session) {
+	size_t at = model->n_sessions++;
+
+	model->sessions =
+		memory_fit(model->sessions, &model->sessions_size, model->n_sessions, sizeof(struct model_session *));
+	for (; at > 0 && model->sessions[at - 1]->id > session->id; at--)
+		model->sessions[at] = model->sessions[at - 1];
+	model->sessions[at] = session;
 }
 
 static struct model_session *new_session(struct model *model, const char *principal, const Command__Open *open) {
@@ -100,14 +138,23 @@ static struct model_session *new_session(struct model *model, const char *princi
 	memcpy(session->principal, principal, strlen(principal));
 	session->floor = 1;
 	memcpy(session->nonce, open->nonce.data, LIMIT_NONCE_BYTES);
-	model->sessions = memory_fit(model->sessions, &model->sessions_size, model->n_sessions + 1,
-				     sizeof(struct model_session *));
-	model->sessions[model->n_sessions++] = session;
+	if (open->guest)
+		session->guest = (struct model_guest){true, open->guest->slot, open->guest->stay};
+	model_add_session(model, session);
 	return session;
 }
 
+static void leave(struct sim *sim, struct model_session *session, bool detaches);
+
 static void apply_open(struct sim *sim, uint64_t term, const char *principal, const Command__Open *open) {
-	struct model_session *session = find_nonce(&sim->model, open->nonce.data);
+	struct model_session *session = find_nonce(&sim->model, open);
+	Command__Guest__Wish wish = open->guest ? open->guest->wish : COMMAND__GUEST__WISH__HAVE;
+
+	if (wish >= COMMAND__GUEST__WISH__CLOSE && session && !session->detached)
+		leave(sim, session, wish == COMMAND__GUEST__WISH__DETACH);
+	if (wish >= COMMAND__GUEST__WISH__CLOSE || (wish == COMMAND__GUEST__WISH__FIND && !session))
+		return;
+	sim->totals.guests_made += open->guest && !session;
 	if (!session && model_judge_open(&sim->model, principal) != LOCKD_OK) {
 		sim->totals.denied++;
 		return;
@@ -134,6 +181,14 @@ static void await_heir(struct sim *sim, struct model_session *session) {
 	session->keep_until =
 		sim->now + (sim_usec)session->linger_ms * 1000 * 1000000 / (1000000 + sim->plan.drift_ppm_real);
 	checker_session_detached(sim, session);
+}
+
+static void leave(struct sim *sim, struct model_session *session, bool detaches) {
+	model_leave_queues(sim, session);
+	if (detaches && has_heir(session))
+		await_heir(sim, session);
+	else
+		end_session(sim, session);
 }
 
 static struct model_request request_of(const Command__Command *command) {
@@ -196,6 +251,11 @@ static void apply_request(struct sim *sim, const Command__Command *command) {
 	if (!may_run(sim, session, command->sequence))
 		return;
 	model_result(session, command->sequence)->request = request;
+	if (model_move_is_scattered(sim, command)) {
+		model_answer(&sim->model, model_result(session, command->sequence), LOCKD_MOVED, 0);
+		return;
+	}
+	model_result(session, command->sequence)->slot = model_move_slot_of(sim, session, command);
 	switch (command->body_case) {
 	case COMMAND__COMMAND__BODY_ACQUIRE: model_acquire(sim, session, command->sequence, &request); break;
 	case COMMAND__COMMAND__BODY_RELEASE: model_release(sim, session, command->sequence, &request); break;
@@ -216,14 +276,13 @@ static void apply_request(struct sim *sim, const Command__Command *command) {
 	case COMMAND__COMMAND__BODY_CLOSE:
 	case COMMAND__COMMAND__BODY_DETACH:
 		model_answer(&sim->model, model_result(session, command->sequence), LOCKD_OK, 0);
-		model_leave_queues(sim, session);
-		if (command->body_case == COMMAND__COMMAND__BODY_DETACH && has_heir(session))
-			await_heir(sim, session);
-		else
-			end_session(sim, session);
+		leave(sim, session, command->body_case == COMMAND__COMMAND__BODY_DETACH);
 		break;
 	default: break;
 	}
+	struct model_result *result = model_result(session, command->sequence);
+	if (result->answers[0].status == LOCKD_NOT_HOLDER && command->body_case != COMMAND__COMMAND__BODY_RELEASE)
+		result->slot = 0;
 }
 
 /* ---- Heirs ---------------------------------------------------------------------------------------------------------
@@ -241,7 +300,7 @@ static bool knows_secret(const struct model_session *from, ProtobufCBinaryData s
 
 static void apply_inherit(struct sim *sim, uint64_t term, const char *principal, const Command__Inherit *inherit) {
 	struct model_session *from = model_find(&sim->model, inherit->from);
-	struct model_session *heir = find_nonce(&sim->model, inherit->open->nonce.data);
+	struct model_session *heir = find_nonce(&sim->model, inherit->open);
 
 	if (!heir && model_judge_open(&sim->model, principal) != LOCKD_OK)
 		return;
@@ -265,6 +324,7 @@ static void check_promise(struct sim *sim, const struct model_session *session) 
 		verdict_fail(VERDICT_SAFETY, "P4 expired-early",
 			     "session %" PRIx64 " of %u ms ends %.3f s before the end of what was promised",
 			     session->id, session->ttl_ms, (double)(session->keep_until - sim->now) / 1e6);
+	checker_move_expiry(sim, session);
 }
 
 static void apply_expire(struct sim *sim, uint64_t term, const Command__Expire *expire) {
@@ -282,6 +342,8 @@ static void apply_expire(struct sim *sim, uint64_t term, const Command__Expire *
 		check_promise(sim, session);
 		session->expired = true;
 		sim->totals.expiries++;
+		sim->totals.guests_expired += session->guest.is;
+		sim->totals.split_expired += session->split;
 		sim->totals.expiries_inherited += checker_raft_committed_in(sim, sim->model.revision >> 16) > term;
 		if (has_heir(session))
 			await_heir(sim, session);
@@ -371,7 +433,12 @@ static void apply_as(struct sim *sim, uint64_t term, const Command__As *as) {
 }
 
 static void apply_command(struct sim *sim, uint64_t term, const Command__Command *command) {
+	if (model_move_has_left(sim, command)) {
+		sim->totals.moved_when_applied++;
+		return;
+	}
 	switch (command->body_case) {
+	case COMMAND__COMMAND__BODY_MOVE: model_move_apply(sim, command->move); break;
 	case COMMAND__COMMAND__BODY_OPEN: apply_open(sim, term, "", command->open); break;
 	case COMMAND__COMMAND__BODY_EXPIRE: apply_expire(sim, term, command->expire); break;
 	case COMMAND__COMMAND__BODY_TIMER: apply_timer(sim, term, command->timer); break;
@@ -410,6 +477,7 @@ void model_apply(struct sim *sim, uint64_t index, uint64_t term, const void *byt
 		apply_command(sim, term, batch->commands[i]);
 		model_settle_disturbed(sim);
 		model_note_changes(&sim->model);
+		checker_move_note(sim);
 	}
 	sim->model.applied = index;
 }

@@ -14,6 +14,17 @@
 
 struct sim;
 
+/* Where a slot lies, and by which move. */
+struct model_place {
+	uint32_t group, stay;
+};
+
+/* With the nonce, the name of a guest. */
+struct model_guest {
+	bool is;
+	uint32_t slot, stay;
+};
+
 /* What stood in a request. Two with the same sequence must be equal. */
 struct model_request {
 	int kind; /* command.Command's body case; 0: any, left by a CANCEL that came first */
@@ -32,6 +43,7 @@ enum { MODEL_ANSWERS_MAX = 3 }; /* QUEUED, then granted, then cancelled */
 struct model_result {
 	bool known, abandoned; /* abandoned: a client was told that it never takes effect */
 	bool taken;            /* by an operator, from who held it */
+	uint32_t slot;         /* that it goes along with; no lock here lies in slot 0 */
 	struct model_request request;
 	struct model_answer answers[MODEL_ANSWERS_MAX]; /* in order; the last one stands */
 	uint32_t n;
@@ -55,6 +67,8 @@ struct model_session {
 	uint64_t id;
 	char principal[MODEL_PRINCIPAL_BYTES];
 	uint8_t nonce[LIMIT_NONCE_BYTES];
+	struct model_guest guest;
+	bool split; /* a guest was made of it */
 	uint32_t ttl_ms;
 	bool live, expired;
 	uint64_t floor;
@@ -101,9 +115,11 @@ struct model_seat {
 struct model_change {
 	uint64_t revision, token; /* token 0: vacant from here on */
 	uint64_t session;
+	bool away; /* the lock is in another group from here on */
 };
 
 struct model_lock {
+	struct model_place place; /* as of its last departure from this group, or arrival */
 	struct model_grant *grants;
 	size_t n_grants, grants_size;
 	struct model_session *holder; /* who leads the lock: of several the one that was opened first; NULL: nobody … */
@@ -140,6 +156,8 @@ void model_apply(struct sim *sim, uint64_t index, uint64_t term, const void *byt
 /* An entry without commands. */
 void model_skip(struct sim *sim, uint64_t index);
 
+/* Takes it over, at its place by id. */
+void model_add_session(struct model *model, struct model_session *session);
 /* NULL: never existed. */
 struct model_session *model_find(const struct model *model, uint64_t id);
 /* Room for that sequence. */
@@ -147,6 +165,11 @@ struct model_result *model_result(struct model_session *session, uint64_t sequen
 /* The last change of a lock not later than `revision`; NULL: none. */
 const struct model_change *model_change_at(const struct model *model, uint32_t lock, uint64_t revision);
 
+/* Where slots move, names have tags ("lock-3{b}"), so that some lie in one slot. Holds until the next call. */
+void model_name_by(const struct plan *plan);
+uint32_t model_slot_of(uint32_t lock);
+/* As a mask. */
+uint32_t model_locks_in(uint32_t slot);
 /* The lock behind a name of the simulation ("lock-3"); asserts on any other. */
 uint32_t model_lock_of(const void *name, size_t n);
 size_t model_name_of(uint32_t lock, char *ret, size_t size);

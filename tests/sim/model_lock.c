@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/model_lock.h"
 
-#include "api/slot.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/model_rule.h"
 #include "tests/sim/sim.h"
@@ -52,9 +51,7 @@ bool model_lock_waits(const struct model_lock *lock, const struct model_want *wa
 }
 
 static uint64_t draw(struct model *model, uint32_t at, uint32_t n) {
-	char name[16];
-	size_t bytes = model_name_of(at, name, sizeof(name));
-	uint64_t *counter = &model->counters[slot_of_name(name, bytes)];
+	uint64_t *counter = &model->counters[model_slot_of(at)];
 	*counter += n;
 	return *counter - n + 1;
 }
@@ -142,7 +139,7 @@ static void fail(struct sim *sim, uint32_t at, size_t i, int status) {
 
 /* Whether the session would wait for itself at that lock: through who holds it, and what they wait for. */
 static bool closes_circle(const struct model *model, uint32_t at, const struct model_session *session) {
-	const struct model_session *reached[64];
+	const struct model_session *reached[256];
 	size_t n = 0;
 	uint32_t locks = 1u << at, seen = 0;
 
@@ -291,6 +288,7 @@ void model_acquire(struct sim *sim, struct model_session *session, uint64_t sequ
 
 	if (judged != LOCKD_OK) {
 		sim->totals.denied++;
+		result->slot = 0;
 		model_answer(&sim->model, result, judged, 0);
 		return;
 	}
@@ -340,6 +338,8 @@ void model_take(struct sim *sim, struct model_session *session, uint64_t sequenc
 		seat.terms.hold_ms = hold_ms;
 	status = model_judge_names(&sim->model, session, seat.wants, seat.n_wants, take->wait_ms);
 	sim->totals.denied += status != LOCKD_OK;
+	if (status != LOCKD_OK)
+		result->slot = 0;
 	if (status == LOCKD_OK && take->wait_ms == 0)
 		status = try_all(&sim->model, &seat);
 	if (status != LOCKD_OK && status != LOCKD_QUEUED) {
@@ -483,8 +483,8 @@ void model_use(struct sim *sim, struct model_session *session, uint64_t sequence
 void model_leave_queues(struct sim *sim, struct model_session *session) {
 	for (;;) {
 		uint64_t first = UINT64_MAX;
-		uint32_t lock;
-		size_t at;
+		uint32_t lock = 0;
+		size_t at = 0;
 		for (uint32_t l = 0; l < SIM_LOCKS_MAX; l++) {
 			for (size_t i = 0; i < sim->model.locks[l].n_queue; i++) {
 				const struct model_seat *seat = &sim->model.locks[l].queue[i];
@@ -638,6 +638,6 @@ void model_note_changes(struct model *model) {
 		lock->changes =
 			memory_fit(lock->changes, &lock->changes_size, lock->n_changes + 1, sizeof(*lock->changes));
 		lock->changes[lock->n_changes++] =
-			(struct model_change){model->revision, lock->token, leader ? leader->session->id : 0};
+			(struct model_change){model->revision, lock->token, leader ? leader->session->id : 0, false};
 	}
 }

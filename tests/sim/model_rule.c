@@ -15,8 +15,9 @@ const char *model_principal_of(const struct sim *sim, uint32_t owner) {
 
 	if (!sim->plan.rules_every)
 		return "";
-	if (owner > SIM_CLIENTS_MAX)
+	if (owner > SIM_PARTS_MAX)
 		return "root";
+	owner = sim->clients[owner - 1].program;
 	return owner % 4 == 1 && sim->now < sim->plan.chaos / 3 ? "" : names[owner % 4];
 }
 

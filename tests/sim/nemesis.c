@@ -57,33 +57,43 @@ static void crash(struct sim *sim) {
 struct temptation {
 	uint32_t node, client; /* client 0: none */
 	uint64_t boot;
+	uint64_t *total;
 };
 
 static void give_in(struct sim *sim, void *item) {
 	const struct temptation *temptation = item;
 	if (sim->healed || nemesis_is_resting(sim) || sim_host(sim, temptation->node)->boot != temptation->boot)
 		return;
-	sim->totals.crashes_in_saves += !temptation->client;
-	sim->totals.crashes_on_ack += temptation->client > 0;
+	*temptation->total += sim_host(sim, temptation->node)->up;
 	crash_one(sim, temptation->node);
 	if (temptation->client)
 		client_stop(sim, temptation->client, sim->now + 2 * (sim_usec)sim->plan.ttl_ms * 1000);
 }
 
-static void tempt(struct sim *sim, uint32_t node, uint32_t client, uint32_t ppm, sim_usec delay) {
+static void tempt(struct sim *sim, uint32_t node, uint32_t client, uint32_t ppm, sim_usec delay, uint64_t *total) {
 	if (sim->healed || !sim->nemesis.begun || !prng_chance(prng_of(sim), ppm))
 		return;
 	struct temptation *temptation = memory_new(sizeof(*temptation));
-	*temptation = (struct temptation){.node = node, .client = client, .boot = sim_host(sim, node)->boot};
+	*temptation = (struct temptation){.node = node, .client = client, .boot = sim_host(sim, node)->boot, .total = total};
 	queue_push(&sim->queue, sim->now + delay, give_in, temptation);
 }
 
 void nemesis_tempt(struct sim *sim, uint32_t node, sim_usec delay) {
-	tempt(sim, node, 0, sim->plan.crash_on_save_ppm, delay / 2);
+	tempt(sim, node, 0, sim->plan.crash_on_save_ppm, delay / 2, &sim->totals.crashes_in_saves);
 }
 
 void nemesis_tempt_ack(struct sim *sim, uint32_t node, uint32_t client, bool late) {
-	tempt(sim, node, client, late ? 10 * sim->plan.crash_on_ack_ppm : sim->plan.crash_on_ack_ppm, 1);
+	tempt(sim, node, client, late ? 10 * sim->plan.crash_on_ack_ppm : sim->plan.crash_on_ack_ppm, 1,
+	      &sim->totals.crashes_on_ack);
+}
+
+void nemesis_tempt_move(struct sim *sim, uint32_t node, uint64_t *total) {
+	const struct plan *plan = &sim->plan;
+	/* A seed has one GROW, or two. */
+	uint32_t ppm = plan->crash_on_move_ppm * (total == &sim->totals.deaths_at_grow ? 5 : 1);
+	sim_usec commit = plan->save_min + plan->save_mean + 2 * (plan->latency_min + plan->latency_mean);
+
+	tempt(sim, node, 0, ppm, prng_range(prng_of(sim), 1, commit * 3 / 2), total);
 }
 
 static void stopped_by_force(struct sim *sim, void *item) {
@@ -195,7 +205,7 @@ static void strand(struct sim *sim) {
 		if (node != lost)
 			network_sever(sim, lost, node, until);
 	}
-	for (uint32_t client = 1; client <= sim->plan.clients; client++) {
+	for (uint32_t client = 1; client <= sim_parts(sim); client++) {
 		bool inside = sim->clients[client - 1].node == lost && prng_chance(prng_of(sim), 500000);
 		client_wall(sim, client, inside ? 1u << lost : ~(1u << lost), inside, until);
 	}
@@ -252,7 +262,7 @@ static void suspend(struct sim *sim) {
 static void desert(struct sim *sim) {
 	uint32_t lost = prng_chance(prng_of(sim), 500000) ? leader(sim) : 0;
 
-	for (uint32_t client = 1; client <= sim->plan.clients; client++) {
+	for (uint32_t client = 1; client <= sim_parts(sim); client++) {
 		if (prng_chance(prng_of(sim), 500000)) {
 			sim->totals.deserters++;
 			client_crash(sim, client);
@@ -271,13 +281,13 @@ static void confine_to(struct sim *sim, uint32_t client, uint32_t node, sim_usec
 }
 
 static void confine(struct sim *sim) {
-	uint32_t client = (uint32_t)prng_range(prng_of(sim), 1, sim->plan.clients);
+	uint32_t client = (uint32_t)prng_range(prng_of(sim), 1, sim_parts(sim));
 
 	confine_to(sim, client, any_node(sim), sim->now + prng_range(prng_of(sim), 200000, 5000000));
 }
 
 static void break_connection(struct sim *sim) {
-	const struct client *client = &sim->clients[prng_range(prng_of(sim), 0, sim->plan.clients - 1)];
+	const struct client *client = &sim->clients[prng_range(prng_of(sim), 0, sim_parts(sim) - 1)];
 	if (!client->connection)
 		return;
 	sim->totals.breaks++;
@@ -369,7 +379,7 @@ void nemesis_heal(struct sim *sim) {
 			host_boot(sim, node);
 		host_wake(sim, node);
 	}
-	for (uint32_t client = 1; client <= sim->plan.clients; client++) {
+	for (uint32_t client = 1; client <= sim_parts(sim); client++) {
 		sim->clients[client - 1].wall.until = 0;
 		/* One node has to be enough. */
 		if (sim->plan.confine_every)

@@ -22,6 +22,8 @@ void nemesis_start(struct sim *sim, struct prng prng);
 void nemesis_tempt(struct sim *sim, uint32_t node, sim_usec delay);
 /* A keep-alive of that client has been acknowledged, which binds every later leader: another one. */
 void nemesis_tempt_ack(struct sim *sim, uint32_t node, uint32_t client, bool late);
+/* The leader has proposed a step of a move: it may die before that is sent, written, committed or acted upon. */
+void nemesis_tempt_move(struct sim *sim, uint32_t node, uint64_t *total);
 /* A write has failed: the process stops with a reason, and is started again later. */
 void nemesis_disk_failed(struct sim *sim, uint32_t node);
 /* The node is down, and starts again later. */

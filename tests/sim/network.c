@@ -486,14 +486,14 @@ static void close_at_client(struct sim *sim, struct connection *connection) {
 	if (!connection->open_at_client)
 		return;
 	connection->open_at_client = false;
-	if (connection->client > SIM_CLIENTS_MAX)
+	if (connection->client > SIM_PARTS_MAX)
 		caller_closed(sim, connection->client, connection->id);
 	else
 		client_closed(sim, connection->client, connection->id);
 }
 
 static void received(struct sim *sim, const struct connection *connection, const struct message *message) {
-	if (connection->client > SIM_CLIENTS_MAX)
+	if (connection->client > SIM_PARTS_MAX)
 		caller_received(sim, connection->client, connection->id, message->type, message->id, message->body,
 				message->n);
 	else

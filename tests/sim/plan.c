@@ -166,3 +166,22 @@ void plan_split(struct plan *plan, uint64_t seed) {
 	plan->backup_every = 0;
 	memset(plan->old_boots, 0, sizeof(plan->old_boots));
 }
+
+/* Short times, so that sessions expire and leaders follow each other within the few seconds that these seeds have. */
+void plan_draw_moves(struct plan *plan, struct prng *prng) {
+	plan->moves = true;
+	plan->added = coin(prng) ? 0 : (uint32_t)prng_range(prng, 1, plan->groups - 1);
+	plan->move_every = prng_range(prng, 50 * MS, 400 * MS);
+	plan->crash_on_move_ppm = coin(prng) ? 0 : (uint32_t)prng_range(prng, 10000, 100000);
+	plan->clients = (uint32_t)prng_range(prng, 3, 6);
+	plan->older_clients = prng_chance(prng, 250000) ? (uint32_t)prng_range(prng, 1, 2) : 0;
+	plan->value_bytes = prng_chance(prng, 150000) ? LIMIT_VALUE_BYTES_MAX : 0;
+	plan->chaos = prng_range(prng, 4, 7) * SECOND;
+	if (plan_founders(plan) == 5 && coin(prng))
+		plan->nodes -= 2;
+	plan->timing.heartbeat = 100 * MS;
+	plan->crash_for /= 3;
+	plan->timing.election_min = plan->timing.check_quorum = 400 * MS;
+	plan->timing.election_max = 800 * MS;
+	plan->ttl_ms = ttl_ms_min(&plan->timing);
+}

@@ -13,6 +13,7 @@
 enum {
 	SIM_NODES_MAX = 8,
 	SIM_CLIENTS_MAX = 12,
+	SIM_PARTS_MAX = 48, /* clients, and the guests that were split from them (client_move.h) */
 	SIM_READERS_MAX = 2,
 	SIM_LOCKS_MAX = 6,
 	SIM_GROUPS_MAX = 3,
@@ -21,11 +22,14 @@ enum {
 
 /* Seeds from here on have two or three groups, and are otherwise as they would be with one. */
 static const uint64_t SIM_SEEDS_OF_GROUPS = 1000000;
+/* From here on groups are added and slots move between them, in a shorter time with faults. */
+static const uint64_t SIM_SEEDS_OF_MOVES = 2000000;
 
 struct plan {
 	uint32_t nodes;    /* machines, spares included: they have the highest ids */
 	uint32_t spares;   /* blank ones that do not found the cluster */
 	uint32_t groups;   /* 0: one */
+	uint32_t added;    /* of them, after the founding */
 	sim_usec chaos;    /* length of the phase with faults */
 	sim_usec liveness; /* budget of the phase without */
 	struct raft_timing timing;
@@ -82,6 +86,13 @@ struct plan {
 	sim_usec transfer_every; /* of leadership, on request */
 	sim_usec backup_every;
 
+	/* Slots that move. */
+	bool moves;
+	sim_usec move_every;
+	uint32_t crash_on_move_ppm; /* of the steps of moves that are proposed: their leader dies */
+	uint32_t older_clients;     /* the last so many know of one group only */
+	uint32_t value_bytes;       /* of grants, at least: a few large ones fill several parcels */
+
 	/* Clients. */
 	uint32_t readers;
 	uint32_t clients, locks;
@@ -104,8 +115,14 @@ static inline uint32_t plan_groups(const struct plan *plan) {
 	return plan->groups > 0 ? plan->groups : 1;
 }
 
+static inline uint32_t plan_founded_groups(const struct plan *plan) {
+	return plan_groups(plan) - plan->added;
+}
+
 void plan_draw(struct plan *plan, struct prng *prng);
 /* For a seed from SIM_SEEDS_OF_GROUPS on. */
 void plan_split(struct plan *plan, uint64_t seed);
+/* After that, for one from SIM_SEEDS_OF_MOVES on. */
+void plan_draw_moves(struct plan *plan, struct prng *prng);
 
 #endif

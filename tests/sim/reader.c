@@ -25,7 +25,8 @@ static void ask(struct sim *sim, struct reader *reader) {
 	reader->level = (Client__ReadLevel)prng_range(&reader->caller.prng, 0, 2);
 	reader->list = prng_chance(&reader->caller.prng, 300000);
 	reader->lock =
-		groups_find_lock(sim, SIM_GROUP, (uint32_t)prng_range(&reader->caller.prng, 0, sim->plan.locks - 1));
+		groups_find_lock(sim->moves.places, SIM_GROUP, (uint32_t)prng_range(&reader->caller.prng, 0, sim->plan.locks - 1));
+	request.stay = reader->list ? 0 : sim->moves.places[reader->lock].stay;
 	request.read_level = reader->level;
 	request.at_least = reader->level == CLIENT__READ_LEVEL__SESSION ? reader->seen : 0;
 	show.name = (ProtobufCBinaryData){model_name_of(reader->lock, name, sizeof(name)), (uint8_t *)name};

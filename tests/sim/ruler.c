@@ -18,6 +18,7 @@ static void ask(struct sim *sim, Record__Rule *rule, bool remove) {
 	Client__Request request = CLIENT__REQUEST__INIT;
 	Command__SetRule set = COMMAND__SET_RULE__INIT;
 
+	request.group = sim->group == SIM_GROUP ? 0 : sim->group;
 	set.rule = rule;
 	set.remove = remove;
 	request.body_case = CLIENT__REQUEST__BODY_SET_RULE;
@@ -78,9 +79,12 @@ static void clear(struct sim *sim) {
 
 static void tick(struct sim *sim, void *item) {
 	struct ruler *ruler = &sim->ruler;
-	bool due = sim->healed ? model_rules(&sim->model)->n > 0 : sim->now >= ruler->next;
 
 	(void)item;
+	/* Groups that were added have a copy. */
+	while (sim->healed && model_rules(&sim->model)->n == 0 && sim->group < plan_groups(&sim->plan))
+		(void)groups_turn_to(sim, sim->group + 1);
+	bool due = sim->healed ? model_rules(&sim->model)->n > 0 : sim->now >= ruler->next;
 	if (due && sim->checker_raft.members.n > 0 && caller_is_ready(sim, &ruler->caller, CALLER_PATIENCE_US)) {
 		if (sim->healed)
 			clear(sim);
@@ -88,6 +92,7 @@ static void tick(struct sim *sim, void *item) {
 			draw(sim);
 		ruler->next = sim->now + prng_exponential(&ruler->caller.prng, sim->plan.rules_every);
 	}
+	(void)groups_turn_to(sim, SIM_GROUP);
 	queue_push(&sim->queue, sim->now + TICK_US, tick, NULL);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/sim.h"
 
+#include "tests/sim/client_move.h"
 #include "tests/sim/memory.h"
 
 #include <inttypes.h>
@@ -25,6 +26,7 @@ static void trace_plan(const struct sim *sim) {
 static void begin_group(struct sim *sim, uint32_t unused) {
 	(void)unused;
 	model_init(&sim->model, sim->epoch);
+	model_move_begin(sim);
 	checker_raft_init(sim);
 }
 
@@ -46,9 +48,12 @@ struct sim *sim_new(uint64_t seed, const struct plan *plan) {
 		plan_draw(&sim->plan, &drawn);
 	if (!plan && seed >= SIM_SEEDS_OF_GROUPS)
 		plan_split(&sim->plan, seed);
+	if (!plan && seed >= SIM_SEEDS_OF_MOVES)
+		plan_draw_moves(&sim->plan, &drawn);
+	model_name_by(&sim->plan);
 	sim->group = SIM_GROUP;
 	for (uint32_t client = 0; client < SIM_CLIENTS_MAX; client++)
-		sim->clients[client].group = 1 + client % plan_groups(&sim->plan);
+		client_move_init(sim, client + 1);
 	queue_init(&sim->queue);
 	sim->epoch = (uint32_t)prng_range(&sim->prng, 1, 1000);
 	for (size_t i = 0; i < sizeof(sim->incarnation.bytes); i++)
@@ -66,8 +71,10 @@ void sim_free(struct sim *sim) {
 		disk_deinit(sim_disk(sim, node));
 		backup_files_crash(&sim->backup_files[node - 1]);
 	}
-	for (uint32_t client = 0; client < SIM_CLIENTS_MAX; client++)
+	for (uint32_t client = 0; client < SIM_PARTS_MAX; client++)
 		free(sim->clients[client].frames);
+	checker_move_deinit(&sim->checker_move);
+	model_move_deinit(&sim->moves);
 	old_copy_deinit(&sim->old_copy);
 	archivist_deinit(&sim->archivist);
 	queue_deinit(&sim->queue);
@@ -131,9 +138,12 @@ void sim_run(uint64_t seed, uint32_t seconds, char *const *replay, struct totals
 	archivist_start(sim, prng_fork(&sim->prng));
 	clone_start(sim, prng_fork(&sim->prng));
 	ruler_start(sim, prng_fork(&sim->prng));
+	mover_start(sim, prng_fork(&sim->prng));
 	while (!liveness_is_reached(sim))
 		sim_step(sim);
 	sim->totals.seeds = 1;
+	sim->totals.seeds_of_groups = sim->plan.groups > 0;
+	sim->totals.seeds_of_moves = sim->plan.moves;
 	sim->totals.virtual_us = sim->now;
 	totals_add(totals, &sim->totals);
 	verdict_begin(NULL, replay);

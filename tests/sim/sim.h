@@ -9,6 +9,7 @@
 #include "tests/sim/backup_files.h"
 #include "tests/sim/checker_lease.h"
 #include "tests/sim/checker_lock.h"
+#include "tests/sim/checker_move.h"
 #include "tests/sim/checker_raft.h"
 #include "tests/sim/checker_session.h"
 #include "tests/sim/client.h"
@@ -19,6 +20,8 @@
 #include "tests/sim/host.h"
 #include "tests/sim/liveness.h"
 #include "tests/sim/model.h"
+#include "tests/sim/model_move.h"
+#include "tests/sim/mover.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/network.h"
 #include "tests/sim/old_copy.h"
@@ -48,18 +51,22 @@ struct sim {
 	struct liveness liveness;
 	struct host hosts[SIM_NODES_MAX];
 	struct disk disks[SIM_NODES_MAX];
-	struct client clients[SIM_CLIENTS_MAX];
+	struct client clients[SIM_PARTS_MAX];
+	uint32_t guests; /* places behind plan.clients that have been used */
 	struct reader readers[SIM_READERS_MAX];
 	struct admin admin;
 	struct archivist archivist;
 	struct ruler ruler;
+	struct mover mover;
 	struct backup_files backup_files[SIM_NODES_MAX];
 	struct model model;
+	struct model_moves moves; /* of all groups */
 	struct arena model_arena, client_arena;
 	uint64_t compared[SIM_NODES_MAX]; /* applied index of the last comparison */
 	uint32_t at_once;                 /* events since virtual time moved last */
 	uint64_t acknowledged;            /* highest log index that any client has been told of */
 	struct checker_lease checker_lease;
+	struct checker_move checker_move;
 	struct checker_raft checker_raft;
 	struct checker_session checker_session;
 	struct totals totals;
@@ -77,6 +84,10 @@ void sim_step(struct sim *sim);
 
 /* Runs the seed to its end and adds up what happened. Violations do not return (verdict.h). */
 void sim_run(uint64_t seed, uint32_t seconds, char *const *replay, struct totals *totals);
+
+static inline uint32_t sim_parts(const struct sim *sim) {
+	return sim->plan.clients + sim->guests;
+}
 
 static inline struct host *sim_host(struct sim *sim, uint32_t node) {
 	return &sim->hosts[node - 1];

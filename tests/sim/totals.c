@@ -7,15 +7,22 @@
 void totals_add(struct totals *sum, const struct totals *more) {
 #define TOTALS_ADD(name, text) sum->name += more->name;
 	TOTALS_MAP(TOTALS_ADD)
+	TOTALS_MOVE_MAP(TOTALS_ADD)
 	TOTALS_STORE_MAP(TOTALS_ADD)
 #undef TOTALS_ADD
 	sum->seeds += more->seeds;
+	sum->seeds_of_groups += more->seeds_of_groups;
+	sum->seeds_of_moves += more->seeds_of_moves;
 	sum->virtual_us += more->virtual_us;
 }
 
 void totals_print(const struct totals *totals) {
 #define TOTALS_PRINT(name, text) printf("  %12" PRIu64 "  %s\n", totals->name, text);
 	TOTALS_MAP(TOTALS_PRINT)
+	if (totals->seeds_of_moves) {
+		printf("  of slots that move:\n");
+		TOTALS_MOVE_MAP(TOTALS_PRINT)
+	}
 	if (totals->store_boots) {
 		printf("  on the store:\n");
 		TOTALS_STORE_MAP(TOTALS_PRINT)
@@ -27,7 +34,13 @@ const char *totals_find_zero(const struct totals *totals) {
 #define TOTALS_ZERO(name, text)                                                                                        \
 	if (totals->name == 0)                                                                                         \
 		return text;
-	TOTALS_MAP(TOTALS_ZERO)
+	/* Clusters of several groups leave some faults out. */
+	if (totals->seeds_of_groups < totals->seeds) {
+		TOTALS_MAP(TOTALS_ZERO)
+	}
+	if (totals->seeds_of_moves == totals->seeds) {
+		TOTALS_MOVE_MAP(TOTALS_ZERO)
+	}
 #undef TOTALS_ZERO
 	return NULL;
 }

@@ -103,6 +103,39 @@
 	X(verdicts, "verdicts on state hashes")                                                                        \
 	X(steps, "node steps")
 
+/* Of seeds in which slots move. X(name, text) */
+#define TOTALS_MOVE_MAP(X)                                                                                             \
+	X(groups_added, "groups added")                                                                                \
+	X(moves, "slots moved")                                                                                        \
+	X(moves_back, "of them to where they had been")                                                                \
+	X(moves_in_parcels, "of them in several parcels")                                                              \
+	X(declined_by_program, "moves declined for an older library")                                                  \
+	X(declined_by_request, "moves declined for a request of several slots")                                        \
+	X(moved_grants, "grants moved")                                                                                \
+	X(moved_shared, "of them shared")                                                                              \
+	X(moved_kept, "of them kept")                                                                                  \
+	X(moved_seats, "seats moved")                                                                                  \
+	X(moved_rests, "rests moved")                                                                                  \
+	X(moved_results, "results moved")                                                                              \
+	X(guests, "guests split off")                                                                                  \
+	X(guests_moved_on, "guests that moved on")                                                                     \
+	X(guests_marked, "guests that came with marks of silence")                                                     \
+	X(guests_found, "guests found by their clients")                                                               \
+	X(guests_made, "empty guests made")                                                                            \
+	X(guests_expired, "guests expired")                                                                            \
+	X(split_expired, "sessions expired after a split")                                                             \
+	X(moved_when_applied, "requests that their slot had left in the log")                                          \
+	X(reads_of_all, "reads of older libraries checked")                                                            \
+	X(late_copies, "late copies for a slot that had come back")                                                    \
+	X(snapshots_with_parcels, "snapshots installed with parcels in them")                                          \
+	X(deaths_at_aim, "leaders killed at AIM")                                                                      \
+	X(deaths_at_grow, "leaders killed at GROW")                                                                    \
+	X(deaths_at_begin, "leaders killed at BEGIN")                                                                  \
+	X(deaths_at_depart, "leaders killed at DEPART")                                                                \
+	X(deaths_at_parcel, "leaders killed at PARCEL")                                                                \
+	X(deaths_at_discard, "leaders killed at DISCARD")                                                              \
+	X(deaths_at_end, "leaders killed at END")
+
 /* Of lockd-sim-store alone. X(name, text) */
 #define TOTALS_STORE_MAP(X)                                                                                            \
 	X(store_boots, "boots compared")                                                                               \
@@ -138,9 +171,10 @@
 struct totals {
 #define TOTALS_FIELD(name, text) uint64_t name;
 	TOTALS_MAP(TOTALS_FIELD)
+	TOTALS_MOVE_MAP(TOTALS_FIELD)
 	TOTALS_STORE_MAP(TOTALS_FIELD)
 #undef TOTALS_FIELD
-	uint64_t seeds;
+	uint64_t seeds, seeds_of_groups, seeds_of_moves;
 	uint64_t virtual_us;
 };
 

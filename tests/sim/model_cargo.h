@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the slot of the latest move has in the reference model, on its way from the group that the world has turned to, or into it. */
+#ifndef TESTS_SIM_MODEL_CARGO_H
+#define TESTS_SIM_MODEL_CARGO_H
+
+#include "tests/sim/model.h"
+
+/* Whether something holds or waits there that could not follow. */
+bool model_cargo_is_bound(struct sim *sim);
+void model_cargo_load(struct sim *sim);
+void model_cargo_unload(struct sim *sim);
+
+#endif

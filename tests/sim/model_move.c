@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/model_move.h"
+
+#include "api/slot.h"
+#include "tests/sim/model_cargo.h"
+#include "tests/sim/model_lock.h"
+#include "tests/sim/sim.h"
+
+void model_move_begin(struct sim *sim) {
+	sim->moves.groups = plan_founded_groups(&sim->plan);
+	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++)
+		sim->model.locks[lock].place.group = sim->moves.places[lock].group = groups_of_lock(sim, lock);
+}
+
+void model_move_deinit(struct model_moves *moves) {
+	if (moves->stage == MODEL_DEPARTED)
+		model_deinit(&moves->cargo);
+}
+
+static void expect(const struct sim *sim, bool in_turn, const char *step) {
+	const struct model_moves *moves = &sim->moves;
+
+	if (!in_turn)
+		verdict_fail(VERDICT_SAFETY, "I14 step-out-of-turn",
+			     "group %u applies %s; move %u of slot %u from group %u to %u is at stage %u", sim->group,
+			     step, moves->number, moves->slot, moves->from, moves->to, moves->stage);
+	TRACE("g%u %s: move %u, slot %u, g%u to g%u", sim->group, step, moves->number, moves->slot, moves->from,
+	      moves->to);
+}
+
+static void begin(struct sim *sim, const Command__Move *move) {
+	struct model_moves *moves = &sim->moves;
+	uint32_t locks = model_locks_in(move->slot);
+
+	if (moves->stage != MODEL_ENDED || move->number != moves->number + 1 ||
+	    (move->slot < LIMIT_SLOTS && moves->aims[move->slot] != move->to))
+		return;
+	moves->slot = move->slot;
+	moves->from = move->from;
+	moves->to = move->to;
+	moves->parcels = 0;
+	if (move->from == move->to) {
+		moves->aims[move->slot] = 0;
+	} else {
+		moves->number++;
+		moves->stage = MODEL_BEGUN;
+	}
+	expect(sim, !locks || moves->places[__builtin_ctz(locks)].group == move->from, "BEGIN");
+}
+
+static void depart(struct sim *sim, const Command__Move *move) {
+	struct model_moves *moves = &sim->moves;
+
+	expect(sim, sim->group == moves->from && move->slot == moves->slot && move->to == moves->to, "DEPART");
+	if (move->hindrance || model_cargo_is_bound(sim)) {
+		moves->stage = MODEL_DECLINED;
+		return;
+	}
+	model_cargo_load(sim);
+	moves->stage = MODEL_DEPARTED;
+}
+
+static void take_parcel(struct sim *sim, const Record__Parcel *parcel) {
+	struct model_moves *moves = &sim->moves;
+
+	if (moves->stage > MODEL_DEPARTED || parcel->number != moves->parcels)
+		return;
+	expect(sim, sim->group == moves->to && moves->stage == MODEL_DEPARTED, "PARCEL");
+	if (++moves->parcels < parcel->of)
+		return;
+	sim->totals.moves += moves->slot < LIMIT_SLOTS;
+	sim->totals.moves_in_parcels += parcel->of > 1;
+	model_cargo_unload(sim);
+	moves->stage = MODEL_ARRIVED;
+}
+
+static void go_on(struct sim *sim, const Command__Move *move) {
+	struct model_moves *moves = &sim->moves;
+	uint32_t number = move->parcel ? move->parcel->move : move->number;
+
+	if (number > moves->number)
+		expect(sim, false, "a step of a later move");
+	if (number < moves->number || moves->stage == MODEL_ENDED)
+		return;
+	if (move->step == COMMAND__MOVE__STEP__DEPART && moves->stage == MODEL_BEGUN) {
+		depart(sim, move);
+	} else if (move->parcel) {
+		take_parcel(sim, move->parcel);
+	} else if (move->step == COMMAND__MOVE__STEP__DISCARD) {
+		expect(sim, sim->group == moves->from && moves->stage >= MODEL_ARRIVED, "DISCARD");
+		moves->stage = MODEL_DISCARDED;
+	} else if (move->step == COMMAND__MOVE__STEP__END) {
+		expect(sim, moves->stage == (move->hindrance ? MODEL_DECLINED : MODEL_DISCARDED), "END");
+		moves->stage = MODEL_ENDED;
+		if (moves->slot < LIMIT_SLOTS && moves->aims[moves->slot] == moves->to)
+			moves->aims[moves->slot] = 0;
+	}
+}
+
+void model_move_apply(struct sim *sim, const Command__Move *move) {
+	switch (move->step) {
+	case COMMAND__MOVE__STEP__AIM:
+		for (size_t i = 0; i < move->n_slots; i++)
+			sim->moves.aims[move->slots[i]] = (uint8_t)move->groups[i];
+		break;
+	case COMMAND__MOVE__STEP__GROW:
+		for (; sim->moves.groups < move->to; sim->moves.groups++)
+			sim->totals.groups_added++;
+		break;
+	case COMMAND__MOVE__STEP__BEGIN: begin(sim, move); break;
+	default: go_on(sim, move); break;
+	}
+}
+
+static uint32_t mask_of(ProtobufCBinaryData name) {
+	return name.len > 0 ? 1U << model_lock_of(name.data, name.len) : 0;
+}
+
+static uint32_t mask_of_open(const Command__Open *open) {
+	return open->guest ? model_locks_in(open->guest->slot) : 0;
+}
+
+/* The locks that it names, or those of the guest that it does. */
+static uint32_t named_by(const Command__Command *command) {
+	uint32_t locks = 0;
+
+	switch (command->body_case) {
+	case COMMAND__COMMAND__BODY_ACQUIRE: return mask_of(command->acquire->name);
+	case COMMAND__COMMAND__BODY_RELEASE: return mask_of(command->release->name);
+	case COMMAND__COMMAND__BODY_ORDER: return mask_of(command->order->name);
+	case COMMAND__COMMAND__BODY_OPEN: return mask_of_open(command->open);
+	case COMMAND__COMMAND__BODY_AS:
+		if (command->as->body_case == COMMAND__AS__BODY_OPEN)
+			return mask_of_open(command->as->open);
+		return command->as->body_case == COMMAND__AS__BODY_ORDER ? mask_of(command->as->order->name) : 0;
+	case COMMAND__COMMAND__BODY_TAKE:
+		for (size_t i = 0; i < command->take->n_parts; i++)
+			locks |= mask_of(command->take->parts[i]->name);
+		return locks;
+	default: return 0;
+	}
+}
+
+static uint32_t first_slot(uint32_t locks) {
+	return locks ? model_slot_of((uint32_t)__builtin_ctz(locks)) : 0;
+}
+
+static bool is_wide(uint32_t locks) {
+	return (locks & ~model_locks_in(first_slot(locks))) != 0;
+}
+
+static bool follows(const struct sim *sim, const Command__Command *command) {
+	const struct model_session *session = model_find(&sim->model, command->session->opened);
+
+	return session && slot_nonce_is_marked(session->nonce);
+}
+
+bool model_move_has_left(const struct sim *sim, const Command__Command *command) {
+	uint32_t locks = named_by(command);
+
+	if (is_wide(locks) && follows(sim, command))
+		return false;
+	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++) {
+		const struct model_place *place = &sim->model.locks[lock].place;
+
+		if ((locks >> lock & 1) &&
+		    (place->group != sim->group || (!is_wide(locks) && place->stay != command->stay)))
+			return true;
+	}
+	return false;
+}
+
+bool model_move_is_scattered(const struct sim *sim, const Command__Command *command) {
+	uint32_t locks = named_by(command);
+
+	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX && is_wide(locks) && follows(sim, command); lock++) {
+		const struct model_place *place = &sim->model.locks[lock].place;
+
+		if ((locks >> lock & 1) && (place->stay > 0 || place->group != sim->group))
+			return true;
+	}
+	return false;
+}
+
+uint32_t model_move_slot_of(const struct sim *sim, const struct model_session *session,
+			    const Command__Command *command) {
+	uint64_t target = session->results[command->sequence].request.argument;
+
+	if (named_by(command) || command->body_case == COMMAND__COMMAND__BODY_CANCEL)
+		return first_slot(named_by(command));
+	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++) {
+		if (model_grant_of(&sim->model.locks[lock], session, target))
+			return model_slot_of(lock);
+	}
+	return 0;
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Moves in the reference model. It sees all logs at once, and never looks into a parcel: what leaves the model of one group is put into that of another, and the nodes' tables are compared with both. A step that comes before its turn is a violation. */
+#ifndef TESTS_SIM_MODEL_MOVE_H
+#define TESTS_SIM_MODEL_MOVE_H
+
+#include "api/command.pb-c.h"
+#include "tests/sim/model.h"
+
+enum model_stage { MODEL_ENDED, MODEL_BEGUN, MODEL_DECLINED, MODEL_DEPARTED, MODEL_ARRIVED, MODEL_DISCARDED };
+
+struct model_moves {
+	uint32_t groups;
+	struct model_place places[SIM_LOCKS_MAX]; /* from the departure on */
+	uint32_t visited[SIM_LOCKS_MAX];          /* mask of groups */
+	uint8_t aims[LIMIT_SLOTS];
+
+	/* The latest move. */
+	enum model_stage stage;
+	uint32_t number, slot, from, to;
+	uint32_t parcels;   /* that have come */
+	struct model cargo; /* while it is DEPARTED */
+};
+
+/* For each group, at the founding. */
+void model_move_begin(struct sim *sim);
+void model_move_deinit(struct model_moves *moves);
+
+void model_move_apply(struct sim *sim, const Command__Move *move);
+/* It is for another stay, or another group: it does nothing. */
+bool model_move_has_left(const struct sim *sim, const Command__Command *command);
+/* It names several slots, and one of them has moved. */
+bool model_move_is_scattered(const struct sim *sim, const Command__Command *command);
+/* The slot that the result of a request goes along with, before it runs; 0: none. */
+uint32_t model_move_slot_of(const struct sim *sim, const struct model_session *session,
+			    const Command__Command *command);
+
+#endif
