@@ -15,13 +15,16 @@ target_sources(sim PRIVATE
   ${CMAKE_CURRENT_SOURCE_DIR}/restart.c
   ${CMAKE_CURRENT_SOURCE_DIR}/scenario.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/compaction.c
+  ${CMAKE_CURRENT_SOURCE_DIR}/service/controller.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/crash.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/distance.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/leaders.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/load.c
+  ${CMAKE_CURRENT_SOURCE_DIR}/service/moves.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/program.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/reads.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/repair.c
+  ${CMAKE_CURRENT_SOURCE_DIR}/service/slots.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/terms.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/world.c
   ${CMAKE_CURRENT_SOURCE_DIR}/stage.c

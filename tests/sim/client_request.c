@@ -51,7 +51,8 @@ struct client_request *client_request_new_in_session(struct sim *sim, struct cli
 }
 
 uint32_t client_draw_lock(const struct sim *sim, struct client *client) {
-	return groups_find_lock(client->places, client->group, (uint32_t)prng_range(&client->prng, 0, sim->plan.locks - 1));
+	return groups_find_lock(client->places, client->group,
+				(uint32_t)prng_range(&client->prng, 0, sim->plan.locks - 1));
 }
 
 size_t client_count(const struct client *client, enum client_kind kind) {

@@ -2,6 +2,7 @@
 #include "tests/sim/network.h"
 
 #include "api/frame.h"
+#include "api/peer.pb-c.h"
 #include "tests/sim/backing.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/model_rule.h"
@@ -88,11 +89,20 @@ static void send_packet(struct sim *sim, uint32_t from, const struct node_peer_f
 	queue_push(&sim->queue, sim->now + delay, packet_arrives, packet);
 }
 
+static bool is_silenced(struct sim *sim, const struct node_peer_frame *frame) {
+	struct arena *arena = &sim->model_arena;
+
+	if (!sim->network.silenced || frame->type != FRAME_PEER_MESSAGE || arena_reset(arena, frame->body_bytes) < 0)
+		return false;
+	return peer__message__unpack(&arena->allocator, frame->body_bytes, frame->body)->group == sim->network.silenced;
+}
+
 void network_send_peer(struct sim *sim, uint32_t from, const struct node_peer_frame *frame, bool of_leader) {
 	uint32_t to = frame->peer;
 
 	sim->totals.frames++;
-	if (!link_of(sim, from, to)->connected || is_cut(sim, from, to) || chance(sim, sim->plan.loss_ppm)) {
+	if (!link_of(sim, from, to)->connected || is_cut(sim, from, to) || chance(sim, sim->plan.loss_ppm) ||
+	    is_silenced(sim, frame)) {
 		if (frame->append)
 			link_of(sim, from, to)->append_lost_at = sim->now;
 		sim->totals.drops++;

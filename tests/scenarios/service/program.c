@@ -2,6 +2,7 @@
 #include "tests/scenarios/service/program.h"
 
 #include "api/frame.h"
+#include "api/slot.h"
 #include "tests/scenarios/service/world.h"
 #include "tests/sim/client_wire.h"
 
@@ -14,7 +15,8 @@
 static const char *const VERBS[] = {
 	[CLIENT_OPEN] = "OPEN",       [CLIENT_KEEP_ALIVE] = "KEEP_ALIVE",
 	[CLIENT_ACQUIRE] = "ACQUIRE", [CLIENT_RELEASE] = "RELEASE",
-	[CLIENT_SHOW] = "SHOW",
+	[CLIENT_SHOW] = "SHOW",       [CLIENT_OBSERVE] = "OBSERVE",
+	[CLIENT_ATTEND] = "ATTEND",
 };
 
 static struct program *program_of(const struct client *client) {
@@ -183,6 +185,8 @@ void program_init(struct program *program, struct world *world, uint32_t id) {
 	client->next_sequence = 1;
 	client->script = &program->script;
 	memset(client->nonce, (int)id, sizeof(client->nonce));
+	if (client->follows)
+		slot_mark_nonce(client->nonce);
 }
 
 /* ---- Asking --------------------------------------------------------------------------------------------------------
@@ -303,6 +307,10 @@ uint64_t program_show(struct program *program, uint32_t lock) {
 	return send(program, request);
 }
 
+uint64_t program_listen(struct program *program, enum client_kind kind) {
+	return send(program, begin(program, kind));
+}
+
 static uint64_t send_by_hand(struct program *program, const Client__Request *request, Client__ReadLevel level) {
 	struct client *client = program->client;
 	struct sim *sim = program->world->sim;
@@ -340,6 +348,19 @@ uint64_t program_transfer(struct program *program, uint32_t to) {
 	transfer.node = to;
 	request.body_case = CLIENT__REQUEST__BODY_TRANSFER_LEADER;
 	request.transfer_leader = &transfer;
+	return send_by_hand(program, &request, CLIENT__READ_LEVEL__LINEARIZABLE);
+}
+
+uint64_t program_arrange(struct program *program, Client__Arrange__Kind kind, uint32_t group, uint32_t slot) {
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Client__Arrange arrange = CLIENT__ARRANGE__INIT;
+
+	arrange.kind = kind;
+	arrange.group = group;
+	arrange.slots = &slot;
+	arrange.n_slots = kind == CLIENT__ARRANGE__KIND__MOVE;
+	request.body_case = CLIENT__REQUEST__BODY_ARRANGE;
+	request.arrange = &arrange;
 	return send_by_hand(program, &request, CLIENT__READ_LEVEL__LINEARIZABLE);
 }
 

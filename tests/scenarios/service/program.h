@@ -53,11 +53,15 @@ uint64_t program_keep_alive(struct program *program);
 uint64_t program_acquire(struct program *program, uint32_t lock, uint32_t wait_ms);
 uint64_t program_release(struct program *program, uint32_t lock, uint64_t token);
 uint64_t program_show(struct program *program, uint32_t lock);
+/* OBSERVE of lock-0, or ATTEND. Events are dropped; a later answer takes the place of the first. */
+uint64_t program_listen(struct program *program, enum client_kind kind);
 /* A SHOW at a level; SESSION: not behind what this program has seen. Unlike that of program_show() its answer is not
  * judged by the simulator's checkers. */
 uint64_t program_read(struct program *program, uint32_t lock, Client__ReadLevel level);
 /* Asks the node to hand leadership over, 0: to whomever it likes. */
 uint64_t program_transfer(struct program *program, uint32_t to);
+/* `slot` counts for MOVE only. */
+uint64_t program_arrange(struct program *program, Client__Arrange__Kind kind, uint32_t group, uint32_t slot);
 /* The last acquire or release once more, under its own sequence. */
 uint64_t program_repeat(struct program *program);
 

@@ -52,6 +52,9 @@ static void plan_of(const struct world_setup *setup, struct plan *ret) {
 
 	*ret = (struct plan){
 		.nodes = setup->nodes,
+		.groups = setup->groups,
+		.added = setup->added,
+		.moves = setup->groups > 0,
 		.clients = setup->programs,
 		.locks = SIM_LOCKS_MAX,
 		.ttl_ms = setup->ttl_ms ? setup->ttl_ms : 3000,

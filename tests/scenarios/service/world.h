@@ -22,6 +22,7 @@ enum world_tell {
 
 struct world_setup {
 	uint32_t nodes, programs;
+	uint32_t groups, added; /* as in the plan */
 	uint64_t seed;
 	enum world_tell tell;
 	uint32_t ttl_ms;                               /* of sessions; 0: 3000 */
