@@ -176,6 +176,8 @@ static void feed(struct sim *sim, uint32_t node, uint64_t applied) {
 			verdict_fail(VERDICT_SAFETY, "I4 applied-unseen",
 				     "node %u applied up to %" PRIu64 ", but entry %" PRIu64 " is in no log", node,
 				     applied, index);
+		if (entry.type == RAFT_ENTRY_CONFIGURATION)
+			sim->model.configured = index;
 		if (entry.type == RAFT_ENTRY_COMMANDS)
 			model_apply(sim, index, entry.term, entry.data, entry.n);
 		else

@@ -28,6 +28,21 @@ static void expect(const struct sim *sim, bool in_turn, const char *step) {
 	      moves->to);
 }
 
+static void grow(struct sim *sim, const Command__Move *move) {
+	Command__Configuration *founding =
+		command__configuration__unpack(NULL, move->founding.len, move->founding.data);
+	bool settled = founding->follows == sim->model.configured;
+
+	for (size_t i = 0; i < founding->n_members; i++)
+		settled = settled && !(founding->members[i]->roles & RAFT_ROLE_VOTER_OUTGOING);
+	command__configuration__free_unpacked(founding, NULL);
+	if (!settled)
+		verdict_fail(VERDICT_SAFETY, "I14 group-of-other-members", "group %u is added while the members change",
+			     move->to);
+	for (; sim->moves.groups < move->to; sim->moves.groups++)
+		sim->totals.groups_added++;
+}
+
 static void begin(struct sim *sim, const Command__Move *move) {
 	struct model_moves *moves = &sim->moves;
 	uint32_t locks = model_locks_in(move->slot);
@@ -103,10 +118,7 @@ void model_move_apply(struct sim *sim, const Command__Move *move) {
 		for (size_t i = 0; i < move->n_slots; i++)
 			sim->moves.aims[move->slots[i]] = (uint8_t)move->groups[i];
 		break;
-	case COMMAND__MOVE__STEP__GROW:
-		for (; sim->moves.groups < move->to; sim->moves.groups++)
-			sim->totals.groups_added++;
-		break;
+	case COMMAND__MOVE__STEP__GROW: grow(sim, move); break;
 	case COMMAND__MOVE__STEP__BEGIN: begin(sim, move); break;
 	default: go_on(sim, move); break;
 	}

@@ -123,6 +123,35 @@ static void q22i_listeners(void) {
 	world_free(world);
 }
 
+static void q22i_lost_holder(void) {
+	struct world *world = prepare();
+	struct program *c1 = &world->programs[0], *c2 = &world->programs[1];
+	uint64_t token = await_token(c1, program_acquire(c1, 0, 0));
+	sim_usec deadline = program_deadline(c1), acked_at = c1->client->acked_at;
+
+	story_act(
+		"c1 holds lock-0 under a TTL of 60 s. The slot moves, and half a TTL later c1 keeps its session alive in the source.");
+	slots_send_on(world, 0);
+	world_run(world, (sim_usec)30 * SECOND);
+	world->tell = WORLD_TELL_REQUESTS;
+	(void)await_token(c1, program_keep_alive(c1));
+	world_expect(c1->stay > c1->client->places[0].stay, "word of the move",
+		     "c1 takes the answer for a renewal of lock-0");
+	story_say("Before that answer it was told of the move: its lock is safe until %" PRIu64 " ms, as before.",
+		  deadline / MS);
+	c1->client->acked_at = acked_at;
+
+	story_act("It never reaches the target. c2 waits there.");
+	slots_begin(c2, 0);
+	const struct program_answer *granted =
+		program_await(c2, program_acquire(c2, 0, WAIT_MS), (sim_usec)40 * SECOND);
+	world_expect(granted && granted->token > token && granted->given > deadline, "a grant in its time",
+		     "c2 has none, or has it too early");
+	story_answer(
+		"it loses the lock a TTL after the arrival, although its session lives on in the source. It knows that beforehand.");
+	world_free(world);
+}
+
 /* c1 holds lock-0, and what waits behind it does not fit into one entry. */
 static uint64_t crowd(struct world *world) {
 	uint64_t token = await_token(&world->programs[0], program_acquire(&world->programs[0], 0, 0));
@@ -343,6 +372,7 @@ const struct scenario move_scenarios[] = {
 	{"q22i_held_lock", "Is a shard moved synchronously or asynchronously?", q22i_held_lock},
 	{"q22i_listeners", "What do those hear who wait for news of a lock that moves?", q22i_listeners},
 	{"q22i_declined", "What if a slot is too large to move?", q22i_declined},
+	{"q22i_lost_holder", "What if a holder cannot follow its lock?", q22i_lost_holder},
 	{"q22i_crashes", "What if a leader dies in the middle of a move?", q22i_crashes},
 	{"q22i_late_steps", "What does a late copy of a step of a move do?", q22i_late_steps},
 	{0},

@@ -157,6 +157,10 @@ static void received(struct sim *sim, struct client *client, uint8_t type, uint6
 		assert(reply);
 		client->greeted = reply->status == LOCKD_OK;
 		program_of(client)->hello = (int)reply->status;
+		for (size_t i = 0; i < reply->n_slots; i++) {
+			if (reply->slots[i] == model_slot_of(0))
+				program_of(client)->stay = reply->slot_stays[i];
+		}
 	} else if (type == FRAME_REPLY) {
 		const Client__Reply *reply = client__reply__unpack(&sim->client_arena.allocator, n, body);
 

@@ -34,6 +34,7 @@ struct program {
 	struct program_answer answers[PROGRAM_ANSWERS_MAX]; /* by frame, the latest ones */
 	uint64_t answered;
 	uint64_t revision; /* highest seen in an answer */
+	uint32_t stay;     /* of lock-0, as it was told last */
 	int hello;         /* status of the last answer to a HELLO; −1: none yet */
 };
 
