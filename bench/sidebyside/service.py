@@ -149,6 +149,10 @@ class Service:
             raise Failure(f"{self.name}: the leader was lost again")
         return leader
 
+    def pid(self, node: int) -> int:
+        """Of a node that runs."""
+        return self._running[node].pid
+
     def cpu_seconds(self, nodes: Sequence[int] | None = None) -> float:
         """Processor time of these nodes, or of all."""
         return sum(cpu_seconds(self._running[node].pid) for node in nodes or self._running)
