@@ -22,7 +22,7 @@ static const uint8_t magic[MAGIC_BYTES] = {'l', 'o', 'c', 'k', 'd', 'b', 'a', 'k
 
 void archive_pack_lead(const struct archive_lead *lead, uint8_t out[ARCHIVE_LEAD_BYTES]) {
 	memcpy(out, magic, sizeof magic);
-	bytes_put_u32(out + 8, ARCHIVE_VERSION);
+	bytes_put_u32(out + 8, lead->groups > 1 ? lead->groups << 16 | ARCHIVE_VERSION_GROUPS : ARCHIVE_VERSION);
 	bytes_put_u32(out + 12, lead->header_bytes);
 	bytes_put_u64(out + 16, lead->rows);
 	bytes_put_u64(out + 24, lead->bytes);
@@ -71,14 +71,18 @@ static bool gather(struct archive *archive, size_t want, const uint8_t **bytes, 
 static int take_lead(struct archive *archive) {
 	const uint8_t *piece = archive->piece;
 	struct archive_lead *lead = &archive->lead;
+	uint32_t layout = bytes_get_u32(piece + 8), groups = layout >> 16;
 
-	if (memcmp(piece, magic, sizeof magic) != 0)
+	if (archive->n_sections == 0 && memcmp(piece, magic, sizeof magic) != 0)
 		return refuse(archive, "it is not a backup of lockd");
 	if (bytes_get_u64(piece + CHECKSUM_AT) != XXH3_64bits(piece, CHECKSUM_AT))
 		return refuse(archive, "it is damaged: the checksum of its beginning is wrong");
-	if (bytes_get_u32(piece + 8) != ARCHIVE_VERSION)
+	if (layout == ARCHIVE_VERSION)
+		groups = 1;
+	else if ((layout & 0xffff) != ARCHIVE_VERSION_GROUPS || groups < 2 || groups > LIMIT_GROUPS_MAX)
 		return refuse(archive, "it has a layout that this version does not know");
-	*lead = (struct archive_lead){.header_bytes = bytes_get_u32(piece + 12),
+	*lead = (struct archive_lead){.groups = groups,
+				      .header_bytes = bytes_get_u32(piece + 12),
 				      .rows = bytes_get_u64(piece + 16),
 				      .bytes = bytes_get_u64(piece + 24),
 				      .made_ms = bytes_get_u64(piece + 32)};
@@ -107,6 +111,17 @@ static bool fill_info(const Record__Header *header, struct archive_info *ret) {
 	return true;
 }
 
+static bool is_in_place(const struct archive *archive) {
+	const struct archive_section *first = &archive->sections[0];
+	const struct archive_info *info = &archive->info;
+
+	if (archive->n_sections == 0)
+		return archive->lead.groups == 1 || info->group == 1;
+	return info->group == archive->n_sections + 1 && archive->lead.groups == first->lead.groups &&
+	       info->epoch == first->info.epoch &&
+	       memcmp(info->incarnation, first->info.incarnation, sizeof info->incarnation) == 0;
+}
+
 static int take_header(struct archive *archive) {
 	const Record__Header *header;
 	struct arena arena;
@@ -120,6 +135,8 @@ static int take_header(struct archive *archive) {
 	arena_deinit(&arena);
 	if (!good)
 		return refuse(archive, "its header is not one of a checkpoint");
+	if (!is_in_place(archive))
+		return refuse(archive, "its groups are out of order, or not those of one cluster");
 	archive->stage = archive->lead.bytes > 0 ? ARCHIVE_RUN : ARCHIVE_DIGEST;
 	return 0;
 }
@@ -181,9 +198,14 @@ static int read_run(struct archive *archive, const uint8_t **bytes, size_t *n) {
 
 void archive_get_digest(const struct archive *archive, uint8_t out[ARCHIVE_DIGEST_BYTES]) {
 	XXH128_canonical_t canonical;
+	XXH128_hash_t hash;
 
 	assert(archive->stage >= ARCHIVE_DIGEST);
-	XXH128_canonicalFromHash(&canonical, XXH3_128bits_digest(archive->hash));
+	if (archive->stage > ARCHIVE_DIGEST && archive->n_sections > 1)
+		hash = XXH3_128bits(archive->digests, archive->n_sections * sizeof *archive->digests);
+	else
+		hash = XXH3_128bits_digest(archive->hash);
+	XXH128_canonicalFromHash(&canonical, hash);
 	memcpy(out, canonical.digest, ARCHIVE_DIGEST_BYTES);
 }
 
@@ -193,6 +215,30 @@ static int take_digest(struct archive *archive) {
 	archive_get_digest(archive, digest);
 	if (memcmp(archive->piece, digest, sizeof digest) != 0)
 		return refuse(archive, "it is damaged: header and rows do not match the digest at its end");
+	memcpy(archive->digests[archive->n_sections], digest, sizeof digest);
+	archive->sections[archive->n_sections++] =
+		(struct archive_section){.lead = archive->lead, .info = archive->info, .offset = archive->bytes};
+	archive->bytes += ARCHIVE_LEAD_BYTES + archive->lead.header_bytes + archive->lead.bytes + ARCHIVE_DIGEST_BYTES;
+	if (archive->n_sections == archive->lead.groups) {
+		archive->stage = archive->n_sections > 1 ? ARCHIVE_SEAL : ARCHIVE_END;
+		return 0;
+	}
+	free(archive->header);
+	archive->header = NULL;
+	archive->n_header = 0;
+	archive->n_run = archive->n_rows = 0;
+	(void)XXH3_128bits_reset(archive->hash);
+	archive->stage = ARCHIVE_LEAD;
+	return 0;
+}
+
+static int take_seal(struct archive *archive) {
+	uint8_t digest[ARCHIVE_DIGEST_BYTES];
+
+	archive_get_digest(archive, digest);
+	if (memcmp(archive->piece, digest, sizeof digest) != 0)
+		return refuse(archive, "it is damaged: its groups do not match the digest at its end");
+	archive->bytes += sizeof digest;
 	archive->stage = ARCHIVE_END;
 	return 0;
 }
@@ -206,6 +252,7 @@ static int read_some(struct archive *archive, const uint8_t **bytes, size_t *n) 
 	case ARCHIVE_HEADER: return read_header(archive, bytes, n);
 	case ARCHIVE_RUN: return read_run(archive, bytes, n);
 	case ARCHIVE_DIGEST: return gather(archive, ARCHIVE_DIGEST_BYTES, bytes, n) ? take_digest(archive) : 0;
+	case ARCHIVE_SEAL: return gather(archive, ARCHIVE_DIGEST_BYTES, bytes, n) ? take_seal(archive) : 0;
 	default: return refuse(archive, "there is more data after its end");
 	}
 }
@@ -222,7 +269,7 @@ int archive_read(struct archive *archive, const void *bytes, size_t n) {
 int archive_end(struct archive *archive) {
 	if (archive->fault)
 		return -EBADMSG;
-	if (archive->stage == ARCHIVE_LEAD && archive->n_piece < MAGIC_BYTES)
+	if (archive->n_sections == 0 && archive->stage == ARCHIVE_LEAD && archive->n_piece < MAGIC_BYTES)
 		return refuse(archive, "it is not a backup of lockd");
 	return archive->stage == ARCHIVE_END ? 0 : refuse(archive, "it ends too early");
 }

@@ -195,13 +195,14 @@ static const char *time_text(uint64_t ms, char out[32]) {
 
 static json_t *info_document(const char *file, const struct lockd_backup_info *info) {
 	char made[32];
+	json_t *groups = info->groups > 1 ? json_integer(info->groups) : NULL;
 
-	return json_pack("{s:s, s:I, s:o, s:I, s:I, s:s, s:s, s:I, s:I, s:s, s:o}", "file", file, "index",
+	return json_pack("{s:s, s:I, s:o, s:I, s:I, s:s, s:s, s:I, s:I, s:s, s:o, s:o*}", "file", file, "index",
 			 (json_int_t)info->index, "revision", document_id(info->revision), "rows",
 			 (json_int_t)info->rows, "bytes", (json_int_t)info->bytes, "digest", info->digest, "cluster",
 			 info->incarnation, "epoch", (json_int_t)info->epoch, "machine_version",
 			 (json_int_t)info->machine_version, "made", time_text(info->made_ms, made), "node",
-			 info->node ? json_integer(info->node) : json_null());
+			 info->node ? json_integer(info->node) : json_null(), "groups", groups);
 }
 
 static int print_info(const struct arguments *arguments, const struct lockd_backup_info *info) {
@@ -215,6 +216,8 @@ static int print_info(const struct arguments *arguments, const struct lockd_back
 	       "\ndigest    %s\ncluster   %s\nepoch     %" PRIu32 "\nmade      %s\n",
 	       info->index, info->revision, info->rows, info->bytes, info->digest, info->incarnation, info->epoch,
 	       time_text(info->made_ms, made));
+	if (info->groups > 1)
+		printf("groups    %d\n", info->groups);
 	if (info->node)
 		printf("node      %" PRIu32 "\n", info->node);
 	return 0;

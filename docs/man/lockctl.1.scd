@@ -237,6 +237,9 @@ locale cannot show. JSON has the text itself, as UTF-8 in every locale.
 	asked: the file is read, and status 65 says that it is damaged or no backup. *lockd restore* makes a new
 	cluster of it, see *lockd*(8).
 
+	Several Raft groups go into the one file, each as it was after an entry of its own; the index is that of the first.
+	*lockctl* then needs as much memory as the file has bytes. While slots move the backup begins again, until *--timeout*.
+
 *cluster members*
 	Shows the members as the leader sees them: role (_leader_, _voter_, _learner_;
 	_joining_ and _leaving_ while a change is under way, _returning_ while a node whose data folder was damaged is

@@ -115,6 +115,8 @@ them with *lockctl cluster add*.
   that is smaller is refused. Give one, above the largest that was ever shown, if one was given before, if a clock was ahead
   then, or if the cluster was recovered or restored several times within minutes: the backup does not know of that.
 - What was done after the backup is lost.
+- The cluster has the Raft groups of the backup, whatever *groups* says. A version that knows of one group only refuses a
+  backup of several.
 - *The old members must never be started again with their old folders*, not even one: those that can reach each other
   are the old cluster still, with the same locks, and hand out tokens of their own.
 

@@ -33,11 +33,15 @@ file is good once the call has returned *OK*: write it under another name until 
 Where node or connection are lost on the way the backup begins again, with a piece at offset 0: what came before it is
 void. A _write_ that does not return 0 ends the call.
 
+Several Raft groups are copied one after the other, each by its leader or all by _node_, and each as it was after an entry of
+its own. The library gathers the whole file in memory before _write_ gets the first piece. If a slot moves or a group is added
+meanwhile, it begins again.
+
 *lockd_backup_check*() reads such a file to its end and needs no cluster. *OK* says that every byte is what it was.
 
 _struct lockd_backup_info_ says what the backup holds: the index of its last log entry, a revision that no effect in it
 exceeds, records, bytes of the file, when it was made by the clock of whoever asked for it, epoch, version of the state machine,
-the node that made it, cluster and digest in hexadecimal.
+the node that made it, cluster and digest in hexadecimal, and the number of groups. Of several groups the index is that of the first.
 
 # RETURN VALUE
 
@@ -56,13 +60,13 @@ The status; _\*ret_ is filled in when it is *OK*.
 	_write_ said stop.
 
 *LIMIT*
-	The state is larger than what a node takes back, 1 GiB.
+	The state of a group is larger than what a node takes back, 1 GiB.
 
 *INVALID*
-	The node is of a version that makes no backups, or the cluster has several Raft groups: a backup holds what one of them knows.
+	The node is of a version that makes no backups.
 
 *DEADLINE*, *UNREACHABLE*
-	No whole backup in _timeout_ms_; no node was reached.
+	No whole backup in _timeout_ms_; no node was reached. *lockd_last_error*(3) says so if slots kept moving.
 
 *MISUSE*
 	An argument is missing, or the call was made from a callback.

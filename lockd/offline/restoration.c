@@ -155,37 +155,35 @@ static int choose_epoch(struct restoration *restoration) {
 /* ---- The node -----------------------------------------------------------------------------------------------------
  */
 
-static int restore_rows(const struct restoration *restoration, struct node *node) {
-	const struct archive *archive = &restoration->archive;
-	const uint8_t *at = restoration->file + ARCHIVE_LEAD_BYTES + archive->lead.header_bytes;
-	int r = 0;
+/* As if the store had held it: a checkpoint, and a log that ends there. */
+static int feed_group(const struct restoration *restoration, const struct archive_section *section, struct node *node) {
+	const struct archive_info *info = &section->info;
+	const uint8_t *at = restoration->file + section->offset + ARCHIVE_LEAD_BYTES;
+	struct node_hard hard = {.group = info->group, .term = info->term};
+	int r = node_restore_hard(node, &hard);
 
-	for (uint64_t i = 0; r == 0 && i < archive->lead.rows; i++) {
+	if (r == 0)
+		r = node_restore_header(node, info->group, at, section->lead.header_bytes);
+	at += section->lead.header_bytes;
+	for (uint64_t i = 0; r == 0 && i < section->lead.rows; i++) {
 		size_t n = bytes_get_u32(at);
 
-		r = node_restore_row(node, archive->info.group, 0, at + 4, n);
+		r = node_restore_row(node, info->group, 0, at + 4, n);
 		at += 4 + n;
 	}
-	return r;
+	return r == 0 ? node_restore_base(node, info->group, info->index, info->term) : r;
 }
 
-/* As if the store had held it: a checkpoint, and a log that ends there. */
 static int feed_node(const struct restoration *restoration, struct node *node) {
-	const struct archive_info *info = &restoration->archive.info;
-	struct node_hard hard = {.group = info->group, .term = info->term};
+	const struct archive *archive = &restoration->archive;
 	struct node_uuid incarnation;
 	int r;
 
-	memcpy(incarnation.bytes, info->incarnation, sizeof incarnation.bytes);
-	r = node_restore_identity(node, &incarnation, info->epoch);
-	if (r == 0)
-		r = node_restore_hard(node, &hard);
-	if (r == 0)
-		r = node_restore_header(node, info->group, restoration->archive.header,
-					restoration->archive.lead.header_bytes);
-	if (r == 0)
-		r = restore_rows(restoration, node);
-	return r == 0 ? node_restore_base(node, info->group, info->index, info->term) : r;
+	memcpy(incarnation.bytes, archive->info.incarnation, sizeof incarnation.bytes);
+	r = node_restore_identity(node, &incarnation, archive->info.epoch);
+	for (uint32_t i = 0; r == 0 && i < archive->n_sections; i++)
+		r = feed_group(restoration, &archive->sections[i], node);
+	return r;
 }
 
 static int recover_node(struct restoration *restoration, struct node *node, const struct node_save **ret,
@@ -211,17 +209,25 @@ static int recover_node(struct restoration *restoration, struct node *node, cons
 /* ---- What there is, and what becomes of it ------------------------------------------------------------------------
  */
 
-static void describe_backup(const struct restoration *restoration, const struct state_counts *counts) {
+static void describe_backup(const struct restoration *restoration, const struct node *node) {
 	const struct archive *archive = &restoration->archive;
+	const struct archive_info *first = &archive->sections[0].info;
+	unsigned long long sessions = 0, locks = 0;
 
+	for (uint32_t group = 1; group <= archive->n_sections; group++) {
+		struct state_counts counts = state_get_counts(node_state(node, group));
+
+		sessions += counts.sessions;
+		locks += counts.locks;
+	}
 	fprintf(restoration->out,
 		"backup         %s\nlast entry     %llu\nterm           %llu\nepoch          %u\ncluster        ",
-		restoration->backup, (unsigned long long)archive->info.index, (unsigned long long)archive->info.term,
-		archive->info.epoch);
+		restoration->backup, (unsigned long long)first->index, (unsigned long long)first->term, first->epoch);
 	for (size_t i = 0; i < sizeof archive->info.incarnation; i++)
 		fprintf(restoration->out, "%02x", archive->info.incarnation[i]);
-	fprintf(restoration->out, "\nsessions       %llu\nlocks          %llu\n", (unsigned long long)counts->sessions,
-		(unsigned long long)counts->locks);
+	fprintf(restoration->out, "\nsessions       %llu\nlocks          %llu\n", sessions, locks);
+	if (archive->n_sections > 1)
+		fprintf(restoration->out, "groups         %u\n", archive->n_sections);
 }
 
 static void describe_plan(const struct restoration *restoration) {
@@ -244,7 +250,6 @@ static int rehearse(struct restoration *restoration) {
 	const struct recovery_config *config = restoration->config;
 	struct node_config node_config = {.node = config->node, .timing = config->timing};
 	struct raft_clocks clocks = {0};
-	struct state_counts counts;
 	struct node *node;
 	int r = 0;
 
@@ -254,8 +259,7 @@ static int rehearse(struct restoration *restoration) {
 		r = recovery_fail(restoration->error, EX_DATAERR, "%s must not be used: %s", restoration->backup,
 				  node_error(node));
 	if (r == 0) {
-		counts = state_get_counts(node_state(node, NODE_GROUP_MEMBERS));
-		describe_backup(restoration, &counts);
+		describe_backup(restoration, node);
 		describe_plan(restoration);
 	}
 	node_free(node);

@@ -58,9 +58,9 @@ void target_run(const uint8_t *bytes, size_t n) {
 	r = read_in(&whole, copy, n, n + 1);
 	REQUIRE(read_in(&parts, copy, n, 7) == r);
 	REQUIRE(r == 0 || strcmp(whole.fault, parts.fault) == 0);
-	if (r == 0) {
-		header = ARCHIVE_LEAD_BYTES + whole.lead.header_bytes;
-		rows_take(copy + header, whole.lead.bytes);
+	for (uint32_t i = 0; r == 0 && i < whole.n_sections; i++) {
+		header = whole.sections[i].offset + ARCHIVE_LEAD_BYTES + whole.sections[i].lead.header_bytes;
+		rows_take(copy + header, whole.sections[i].lead.bytes);
 	}
 	archive_deinit(&whole);
 	archive_deinit(&parts);

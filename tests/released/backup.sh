@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A backup of the first release becomes a cluster: tokens are greater than those that the old one gave, and locks are free.
+# The first release takes a present backup of one group, and neither makes nor restores a part of several.
 . "$(dirname "$0")/released.bash"
 cluster_begin "$1" 1
 lockctl=$bin/cli/lockctl
-unpack ./backup ./three/facts ./three/last-token
+unpack ./old ./backup ./three/facts ./three/last-token
 expect_exit 0 $lockctl backup --verify "$folder/backup"
 expect_exit 0 "$bin/lockd/lockd" restore "$folder/backup" --data "$folder/node1" --node 1 \
 	--listen-peer "127.0.0.1:${peer_port[1]}" --listen-client "127.0.0.1:${client_port[1]}" --yes
@@ -21,4 +22,16 @@ while read -r name before; do
 	[ "$after" -gt "$before" ] || fail "$name: token $after after $before"
 done <"$folder/locks"
 [ "$(wc -l <"$folder/locks")" -eq 5 ] || fail "not the locks that there were: $(cat "$folder/locks")"
+
+expect_exit 0 $lockctl backup "$folder/one"
+expect_exit 0 old_lockctl backup --verify "$folder/one"
+node_kill 1
+rm -r "$folder/node1"
+node_start 1 --groups 2
+cluster_wait_leader 20 >/dev/null || fail "no leader"
+expect_exit 0 $lockctl backup "$folder/two"
+expect_exit 65 old_lockctl backup --verify "$folder/two"
+expect_exit 65 "$old/lockd/lockd" restore "$folder/two" --data "$folder/part" --yes
+expect_text "$folder/err" 'a layout that this version does not know'
+if old_lockctl backup "$folder/half"; then fail "the first release has copied one group of two"; fi
 echo ok

@@ -171,7 +171,7 @@ LOCKD_PUBLIC void lockd_decision_free(struct lockd_decision *access);
 
 /* What a backup holds. */
 struct lockd_backup_info {
-	uint64_t index;       /* the last log entry that is in it */
+	uint64_t index;       /* the last log entry that is in it, of the first group */
 	uint64_t revision;    /* no effect in it has a greater one */
 	uint64_t rows, bytes; /* records; bytes of the file */
 	uint64_t made_ms;     /* since 1970, UTC, by the clock of whoever asked for it */
@@ -180,6 +180,7 @@ struct lockd_backup_info {
 	uint32_t node;        /* who made it; 0 from lockd_backup_check() */
 	char incarnation[33]; /* of its cluster, in hexadecimal, like … */
 	char digest[33];      /* … the digest that the file ends with */
+	uint16_t groups;      /* of its cluster; all are in it */
 };
 
 /* A piece of the file. */
@@ -196,6 +197,9 @@ typedef int lockd_backup_fn(void *user, const struct lockd_backup_part *part);
 /* Makes a backup while the cluster serves: all that was answered to anybody before the call is in it, tokens, locks,
  * sessions and results, as the state was behind one log entry. `node` makes it, 0: the leader. What arrives is checked;
  * the file is good once the call returns OK. `lockd restore` makes a new cluster of it.
+ *
+ * Several groups are copied one after the other, each behind an entry of its own, into the memory of the caller; `write`
+ * gets the file when all are there. If a slot moves meanwhile, the backup begins again.
  *
  * Where node or connection are lost on the way it begins again, until `timeout_ms`. DISK_FULL: of the node, which needs
  * room for a copy of its state. DAMAGED: what the node sends is not what it announced; lockd_last_error() says more.

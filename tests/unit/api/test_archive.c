@@ -178,7 +178,7 @@ static void test_archive__refuses_a_layout_of_the_future(void **state) {
 
 	(void)state;
 	make(&backup);
-	bytes_put_u32(backup.file + 8, ARCHIVE_VERSION + 1);
+	bytes_put_u32(backup.file + 8, ARCHIVE_VERSION_GROUPS + 1);
 	bytes_put_u64(backup.file + 40, XXH3_64bits(backup.file, 40));
 	expect_refusal(&backup, "a layout that this version does not know");
 }
@@ -328,6 +328,71 @@ static void test_archive__takes_a_state_without_rows(void **state) {
 	assert_int_equal(judge_bytes(backup.file, backup.n, 3, &fault), 0);
 }
 
+/* A file with a section for each of these, and the digest of their digests. */
+static void join(struct backup *whole, const Record__Header *headers, size_t n, uint32_t groups) {
+	uint8_t digests[3][ARCHIVE_DIGEST_BYTES];
+	XXH128_canonical_t canonical;
+	struct backup section;
+
+	whole->n = 0;
+	for (size_t i = 0; i < n; i++) {
+		make(&section);
+		section.lead.groups = groups;
+		put_header(&section, &headers[i]);
+		seal(&section);
+		digest(&section, digests[i]);
+		memcpy(whole->file + whole->n, section.file, section.n);
+		whole->n += section.n;
+	}
+	XXH128_canonicalFromHash(&canonical, XXH3_128bits(digests, n * sizeof *digests));
+	memcpy(whole->file + whole->n, canonical.digest, ARCHIVE_DIGEST_BYTES);
+	whole->n += ARCHIVE_DIGEST_BYTES;
+}
+
+static void test_archive__takes_several_groups_whole_or_not_at_all(void **state) {
+	Record__Header headers[] = {sound_header(), sound_header(), sound_header()};
+	struct backup backup = {0};
+	const char *fault;
+
+	(void)state;
+	headers[1].group = 2;
+	headers[2].group = 3;
+	join(&backup, headers, 3, 3);
+	for (size_t n = 0; n <= backup.n + 1; n++) {
+		assert_int_equal(judge_bytes(backup.file, backup.n, n + 1, &fault), 0);
+		assert_int_equal(judge_bytes(backup.file, n, 7, &fault), n == backup.n ? 0 : -EBADMSG);
+	}
+	for (size_t bit = 0; bit < 8 * backup.n; bit++) {
+		backup.file[bit / 8] ^= (uint8_t)(1u << bit % 8);
+		assert_int_equal(judge_bytes(backup.file, backup.n, FILE_BYTES_MAX, &fault), -EBADMSG);
+		backup.file[bit / 8] ^= (uint8_t)(1u << bit % 8);
+	}
+}
+
+static void test_archive__refuses_groups_that_do_not_belong_together(void **state) {
+	Record__Header headers[] = {sound_header(), sound_header()};
+	struct backup backup, later;
+
+	(void)state;
+	join(&backup, headers, 2, 2);
+	expect_refusal(&backup, "out of order");
+	headers[1].group = 2;
+	join(&backup, headers, 2, 3);
+	expect_refusal(&backup, "ends too early");
+	join(&backup, headers, 2, LIMIT_GROUPS_MAX + 1);
+	expect_refusal(&backup, "a layout that this version does not know");
+
+	join(&backup, headers, 2, 2);
+	headers[0].index++;
+	join(&later, headers, 2, 2);
+	memcpy(backup.file, later.file, (later.n - ARCHIVE_DIGEST_BYTES) / 2);
+	expect_refusal(&backup, "its groups do not match");
+
+	headers[1].incarnation = headers[1].hash;
+	join(&backup, headers, 2, 2);
+	expect_refusal(&backup, "not those of one cluster");
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_archive__refuses_every_flipped_bit),
@@ -338,6 +403,8 @@ int main(void) {
 		cmocka_unit_test(test_archive__refuses_headers_that_lack_or_contradict_something),
 		cmocka_unit_test(test_archive__refuses_headers_that_do_not_decode),
 		cmocka_unit_test(test_archive__refuses_rows_that_do_not_add_up),
+		cmocka_unit_test(test_archive__refuses_groups_that_do_not_belong_together),
+		cmocka_unit_test(test_archive__takes_several_groups_whole_or_not_at_all),
 		cmocka_unit_test(test_archive__stays_refused),
 		cmocka_unit_test(test_archive__takes_a_backup_in_pieces_of_any_size),
 		cmocka_unit_test(test_archive__takes_a_state_without_rows),

@@ -21,7 +21,7 @@ struct call {
 	enum lockd_status status;
 	struct lockd_backup_info info;
 	uint8_t file[1024];
-	size_t n;
+	size_t n, total;
 	unsigned begun;
 	bool refuses;
 	pthread_t thread;
@@ -30,6 +30,7 @@ struct call {
 static struct fake *node;
 static uint8_t header[256], digest[16];
 static size_t header_bytes;
+static uint32_t group; /* whose they are */
 static const uint8_t run[] = "\3\0\0\0abc\4\0\0\0defg";
 enum { RUN_BYTES = sizeof run - 1, FIRST_BYTES = 9 };
 
@@ -40,10 +41,11 @@ static int write_part(void *user, const struct lockd_backup_part *part) {
 		return -1;
 	if (part->offset == 0) {
 		call->n = 0;
+		call->total = part->total;
 		call->begun++;
 	}
 	assert_int_equal(part->offset, call->n);
-	assert_int_equal(part->total, ARCHIVE_LEAD_BYTES + header_bytes + RUN_BYTES + ARCHIVE_DIGEST_BYTES);
+	assert_int_equal(part->total, call->total);
 	memcpy(call->file + call->n, part->bytes, part->n);
 	call->n += part->n;
 	return 0;
@@ -56,7 +58,7 @@ static void *make(void *arg) {
 	return NULL;
 }
 
-static void begin(struct call *call) {
+static void cut(uint32_t of_group) {
 	Record__Header record = RECORD__HEADER__INIT;
 	XXH128_canonical_t canonical;
 	uint8_t all[512];
@@ -64,10 +66,10 @@ static void begin(struct call *call) {
 	record.format = 1;
 	record.incarnation = (ProtobufCBinaryData){.len = 16, .data = (uint8_t *)"an incarnation!!"};
 	record.hash = record.incarnation;
-	record.index = 9;
+	record.index = 8 + of_group;
 	record.term = 2;
 	record.epoch = 5;
-	record.group = 1;
+	record.group = group = of_group;
 	record.machine_version = 1;
 	record.rows = 2;
 	header_bytes = record__header__pack(&record, header);
@@ -75,6 +77,10 @@ static void begin(struct call *call) {
 	memcpy(all + header_bytes, run, RUN_BYTES);
 	XXH128_canonicalFromHash(&canonical, XXH3_128bits(all, header_bytes + RUN_BYTES));
 	memcpy(digest, canonical.digest, sizeof digest);
+}
+
+static void begin(struct call *call) {
+	cut(1);
 	node = fake_new(&fake_leader);
 	*call = (struct call){.client = fake_client(fake_address(node))};
 	pthread_create(&call->thread, NULL, make, call);
@@ -83,16 +89,25 @@ static void begin(struct call *call) {
 static void end(struct call *call, enum lockd_status status) {
 	pthread_join(call->thread, NULL);
 	assert_int_equal(call->status, status);
+	if (status == LOCKD_OK)
+		assert_int_equal(call->n, call->total);
 	lockd_close(call->client);
 	fake_free(node);
 }
 
-static void describe(uint64_t number) {
+/* With `news` the node greets anew before it answers. Returns the stay that was asked for. */
+static uint32_t describe_after(uint64_t number, const struct fake_manner *news) {
 	struct fake_request request = fake_take_kind(node, CLIENT__REQUEST__BODY_BACKUP);
+	uint32_t stay = request.message->stay;
 	Client__BackupPart part = CLIENT__BACKUP_PART__INIT;
 	Client__Reply reply = CLIENT__REPLY__INIT;
 
 	assert_int_equal(request.message->backup->backup, 0);
+	assert_int_equal(request.message->group, group > 1 ? group : 0);
+	if (news) {
+		fake_set(node, news);
+		fake_greet_again(node, 0);
+	}
 	part.backup = number;
 	part.index = 9;
 	part.rows = 2;
@@ -103,6 +118,11 @@ static void describe(uint64_t number) {
 	reply.backup = &part;
 	fake_reply(node, &request, &reply);
 	fake_request_free(&request);
+	return stay;
+}
+
+static void describe(uint64_t number) {
+	(void)describe_after(number, NULL);
 }
 
 static void give_part(uint64_t number, uint64_t offset, size_t n) {
@@ -214,6 +234,38 @@ static void test_backup__that_breaks_off_begins_again(void **unused) {
 	assert_int_equal(call.info.bytes, call.n);
 }
 
+static void test_backup__begins_again_when_a_slot_moves_between_its_cuts(void **unused) {
+	struct fake_manner manner = fake_leader;
+	struct call call;
+
+	(void)unused;
+	begin(&call);
+	manner.groups = 2;
+	manner.leaders[0] = 1;
+	(void)describe_after(1, &manner);
+
+	describe(2);
+	give_part(2, 0, RUN_BYTES);
+	cut(2);
+	manner.moved.slot = manner.moved.group = 1;
+	manner.moved.stay = 7;
+	(void)describe_after(3, &manner);
+
+	cut(1);
+	assert_int_equal(describe_after(4, NULL), 7);
+	give_part(4, 0, RUN_BYTES);
+	cut(2);
+	describe(5);
+	give_part(5, 0, RUN_BYTES);
+	end(&call, LOCKD_OK);
+	assert_int_equal(call.begun, 1);
+	assert_int_equal(call.info.groups, 2);
+	assert_int_equal(call.info.rows, 4);
+	assert_int_equal(call.info.index, 9);
+	assert_int_equal(call.info.revision, 10 << 16 | 0xffff);
+	assert_int_equal(call.info.bytes, call.n);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_backup__refuses_what_is_not_what_was_announced),
@@ -221,6 +273,7 @@ int main(void) {
 		cmocka_unit_test(test_backup__ends_when_it_cannot_be_written),
 		cmocka_unit_test(test_backup__arrives_part_by_part_as_a_file),
 		cmocka_unit_test(test_backup__that_breaks_off_begins_again),
+		cmocka_unit_test(test_backup__begins_again_when_a_slot_moves_between_its_cuts),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
