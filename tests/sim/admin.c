@@ -361,6 +361,10 @@ static void tick(struct sim *sim, void *item) {
 		if (sim->plan.change_every)
 			wipe_some(sim);
 	}
+	/* A group that was added takes no slots until it has heard all of its members, or the lost one is removed. */
+	if (sim->healed && sim->plan.added > 0 && admin->lost && roles_of(sim, admin->lost) &&
+	    admin->wish == ADMIN_NOTHING)
+		draw(sim);
 	if (admin->wish != ADMIN_NOTHING && sim->now >= admin->again_at &&
 	    caller_is_ready(sim, &admin->caller, admin->patience))
 		ask(sim);

@@ -72,7 +72,7 @@ static const char *find_forgotten(const struct old_copy *old_copy, uint32_t host
 
 	if (hard->term < heard->term)
 		return "a term";
-	if (hard->term == heard->vote_term && hard->vote != host)
+	if (heard->vote_term > 0 && hard->term == heard->vote_term && hard->vote != host)
 		return "a vote";
 	if (hard->term == heard->match_term && disk_last(&old_copy->disk) < heard->match)
 		return "entries";
