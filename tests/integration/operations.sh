@@ -22,9 +22,12 @@ done
 
 typed_commands "$source/docs/OPERATIONS.md" >typed
 [ "$(grep -c . typed)" -ge 8 ] || fail "OPERATIONS.md shows no commands"
+# Who leads is looked at before groups are added, whose leaders the cluster spreads by itself.
+sed -i '/^lockctl cluster grow/i lockctl cluster members --json >members' typed
 timeout 100 bash -e -o pipefail -x typed >out 2>&1 </dev/null || fail "a command of OPERATIONS.md ends with $?"
 [ "$(lockctl cluster members --json | jq -c '[.members[].node] | sort')" = '[1,3,4]' ] || fail "node 2 was not replaced"
-[ "$(lockctl cluster members --json | jq '.members[] | select(.role == "leader") | .node')" = 4 ] || fail "node 4 does not lead"
+[ "$(jq '.members[] | select(.role == "leader") | .node' members)" = 4 ] || fail "node 4 does not lead"
+[ "$(lockctl cluster groups jobs/import --json | jq .place.group)" = 2 ] || fail "jobs/import has not moved"
 [ -s "lockd-$(date +%F)" ] || fail "no backup"
 
 # What is watched exists.
