@@ -262,6 +262,11 @@ static void stop(struct sim *sim, void *item) {
 		host_boot(sim, old_copy->node);
 	else
 		nemesis_restart(sim, old_copy->node);
+	/* Nobody stays confined to a node that serves no more. */
+	for (uint32_t i = 0; i < sim_parts(sim) && sim->healed; i++) {
+		if (sim->clients[i].wall.nodes == 1u << old_copy->node)
+			sim->clients[i].wall.until = 0;
+	}
 	sim->admin.lost = old_copy->node;
 	drop(sim);
 }
