@@ -282,7 +282,8 @@ locale cannot show. JSON has the text itself, as UTF-8 in every locale.
 	lead, the one with the highest priority does.
 
 *cluster transfer* [_ID_]
-	Hands leadership to that voter, or to the one that is closest to taking over.
+	Hands leadership to that voter, or to the one that is closest to taking over. Of several Raft groups it is the
+	first one's, and the cluster spreads their leaders again; a node that is stopped hands over all that it leads.
 
 	All of these wait until the change is made, and go on with the next leader where one
 	fails meanwhile. The same command may be given again: it does nothing where the
