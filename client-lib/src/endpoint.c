@@ -269,8 +269,25 @@ static bool rests_for_socket(const struct lockd_client *client, const struct loc
 
 /* ---- Time ------------------------------------------------------------------------------------------------------- */
 
+/* A program that was given nothing but sockets is known by its user, and would be somebody else at any port. So it reaches other
+ * nodes through a socket alone, at best one that answers. NULL: it was given other addresses, too. */
+static const struct lockd__endpoint *find_socket(const struct lockd_client *client) {
+	const struct lockd__endpoint *found = NULL;
+
+	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
+		if (!e->used || e->learned)
+			continue;
+		if (e->address[0] != '/')
+			return NULL;
+		if (!found || e->greeted)
+			found = e;
+	}
+	return found;
+}
+
 static void dial(struct lockd_client *client, struct lockd__endpoint *endpoint, int64_t now_us) {
-	const struct lockd__endpoint *way = find_next_way(client, endpoint, now_us);
+	const struct lockd__endpoint *socket = endpoint->learned ? find_socket(client) : NULL;
+	const struct lockd__endpoint *way = socket ? socket : find_next_way(client, endpoint, now_us);
 
 	(void)snprintf(endpoint->through, sizeof endpoint->through, "%s", way ? way->address : "");
 	endpoint->refused = false;

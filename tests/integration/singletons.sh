@@ -120,7 +120,6 @@ done
 # A program on the host reaches its node without a network, also a node that was killed, and the node knows who it is.
 here 1 systemctl kill --signal=KILL lockd
 eventually 20 here 1 setpriv --reuid daemon --clear-groups env LOCKD_ENDPOINTS=/run/lockd/socket lockctl lock local -- true || give_up "the socket: $(here 1 setpriv --reuid daemon --clear-groups env LOCKD_ENDPOINTS=/run/lockd/socket lockctl lock local -- true 2>&1; here 1 ls -la /run/lockd)"
-eventually 20 here 1 lockctl cluster transfer 1 || give_up "node 1 does not come to lead"
 for user in daemon bin; do
 	here 1 setpriv --reuid $user --clear-groups lockctl --endpoints /run/lockd/socket --timeout 20s rule test me lock local >"$work/log" 2>&1
 	grep -qw "user:$user" "$work/log" || give_up "the node does not know $user: $(cat "$work/log")"
