@@ -196,7 +196,7 @@ static void offer_nodes(const struct typed *typed, struct lockd_client *client, 
 static void offer_groups(const struct typed *typed, struct lockd_client *client, int timeout_ms) {
 	struct lockd_layout *layout;
 
-	if (lockd_layout(client, timeout_ms, &layout) != LOCKD_OK)
+	if (lockd_get_layout(client, timeout_ms, &layout) != LOCKD_OK)
 		return;
 	for (uint32_t group = 1; group <= layout->groups; group++) {
 		char word[16];

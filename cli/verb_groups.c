@@ -29,7 +29,7 @@ int verb_cluster_groups(const struct arguments *arguments) {
 	r = connection_open(arguments, &client);
 	if (r)
 		return r;
-	status = lockd_layout(client, arguments->timeout_ms, &layout);
+	status = lockd_get_layout(client, arguments->timeout_ms, &layout);
 	if (status) {
 		r = report_status(client, arguments->verb->name, status);
 	} else {
@@ -52,7 +52,7 @@ static enum lockd_status await_layout(struct lockd_client *client, int timeout_m
 
 	for (;;) {
 		struct lockd_layout *layout;
-		enum lockd_status status = lockd_layout(client, timeout_ms, &layout);
+		enum lockd_status status = lockd_get_layout(client, timeout_ms, &layout);
 
 		if (status)
 			return status;

@@ -83,7 +83,7 @@ static enum lockd_status copy(const Client__Layout *from, struct lockd_layout **
 	return LOCKD_OK;
 }
 
-enum lockd_status lockd_layout(struct lockd_client *client, int timeout_ms, struct lockd_layout **ret) {
+enum lockd_status lockd_get_layout(struct lockd_client *client, int timeout_ms, struct lockd_layout **ret) {
 	struct lockd__page page;
 	enum lockd_status status;
 

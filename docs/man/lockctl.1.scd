@@ -313,7 +313,7 @@ locale cannot show. JSON has the text itself, as UTF-8 in every locale.
 
 	These three wait until the cluster has settled, and then print what *cluster groups* does. The time-out counts from the
 	last move that began; after it the status is 69. The cluster goes on then, as it does when *lockctl* is interrupted. Status 75 says that slots
-	stayed where they were; the message says which, why and what to do (*lockd_layout*(3) lists the reasons).
+	stayed where they were; the message says which, why and what to do (*lockd_get_layout*(3) lists the reasons).
 
 *cert nodes* _FILE_
 	Makes certificates for the nodes of a *lockd.conf*(5), see *CERTIFICATES*.

@@ -32,7 +32,7 @@ it is kept alive, which happens in the background, what it holds stays held. A
 :  looking: locks, sessions, nodes
 |  *lockd_change_members*(3)
 :  the cluster: members and leader
-|  *lockd_layout*(3)
+|  *lockd_get_layout*(3)
 :  the cluster: Raft groups, and which locks lie in which
 |  *lockd_backup*(3)
 :  the cluster: copies of all that it knows

@@ -155,7 +155,7 @@ static int count_elsewhere(const uint32_t slots[TAGS], uint32_t group) {
 	struct lockd_layout *layout;
 	int n = 0;
 
-	OK(lockd_layout(client, PATIENCE_MS, &layout));
+	OK(lockd_get_layout(client, PATIENCE_MS, &layout));
 	for (int i = 0; i < TAGS; i++)
 		n += layout->slots[slots[i]]->group != group;
 	lockd_layout_free(layout);
@@ -167,7 +167,7 @@ static bool has_departed(uint32_t slot, uint32_t group, int *ret_on_its_way) {
 	struct lockd_layout *layout;
 	bool arrived;
 
-	OK(lockd_layout(client, PATIENCE_MS, &layout));
+	OK(lockd_get_layout(client, PATIENCE_MS, &layout));
 	arrived = layout->slots[slot]->group == group;
 	*ret_on_its_way = layout->slots[slot]->locks == 0;
 	lockd_layout_free(layout);

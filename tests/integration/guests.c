@@ -18,7 +18,7 @@ static bool lies_in(uint32_t slot, uint32_t group) {
 	struct lockd_layout *layout;
 	bool there;
 
-	OK(lockd_layout(mover, PATIENCE_MS, &layout));
+	OK(lockd_get_layout(mover, PATIENCE_MS, &layout));
 	CHECK(!layout->slots[slot]->hindrance);
 	there = layout->slots[slot]->group == group;
 	lockd_layout_free(layout);
@@ -30,7 +30,7 @@ static void move(const char *name) {
 	uint32_t slot = lockd_slot_of(name), group;
 	struct lockd_layout *layout;
 
-	OK(lockd_layout(mover, PATIENCE_MS, &layout));
+	OK(lockd_get_layout(mover, PATIENCE_MS, &layout));
 	group = layout->slots[slot]->group % layout->groups + 1;
 	lockd_layout_free(layout);
 	OK(lockd_move(mover, &slot, 1, group, PATIENCE_MS));

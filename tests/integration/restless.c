@@ -111,7 +111,7 @@ static void stir(struct lockd_client *client, uint32_t moves) {
 		succeed(lockd_list(client, "{a}", NULL, PATIENCE_MS, &list), "list");
 		demand(list->n == 1, "list", "a held lock does not show once");
 		lockd_lock_list_free(list);
-		succeed(lockd_layout(client, PATIENCE_MS, &layout), "layout");
+		succeed(lockd_get_layout(client, PATIENCE_MS, &layout), "layout");
 		made = layout->moves;
 	}
 }

@@ -42,11 +42,11 @@ struct lockd_layout {
 };
 
 /* Asks the controller. Blocks; *ret is freed by lockd_layout_free(), which takes NULL, too. */
-LOCKD_PUBLIC enum lockd_status lockd_layout(struct lockd_client *client, int timeout_ms, struct lockd_layout **ret);
+LOCKD_PUBLIC enum lockd_status lockd_get_layout(struct lockd_client *client, int timeout_ms, struct lockd_layout **ret);
 LOCKD_PUBLIC void lockd_layout_free(struct lockd_layout *layout);
 
 /* The three below block until the controller has written down what shall be, and may be repeated. The cluster does the rest by
- * itself: lockd_layout() says when it has settled, and what hindered a slot. They take the right to administer. TOO_OLD: a member
+ * itself: lockd_get_layout() says when it has settled, and what hindered a slot. They take the right to administer. TOO_OLD: a member
  * does not know them; INVALID: lockd_last_error() has the reason. */
 
 /* There shall be so many groups; new ones have no slots, and none is ever removed. UNSETTLED while members change. */

@@ -828,7 +828,7 @@ enum lockd_status lockd_transfer_leader(struct lockd_client *client, uint32_t no
 
 /* Two groups; all slots lie in the first. FAKE_UNSETTLED: for so many looks slot 0 shall move, and with FAKE_PROGRESS a move begins
  * at each. FAKE_HINDRANCE: of slots 1 and 2. */
-enum lockd_status lockd_layout(struct lockd_client *client, int timeout_ms, struct lockd_layout **ret) {
+enum lockd_status lockd_get_layout(struct lockd_client *client, int timeout_ms, struct lockd_layout **ret) {
 	static const uint32_t leaders[] = {3, 0};
 	static struct lockd_slot slots[LOCKD_SLOTS];
 	static const struct lockd_slot *pointers[LOCKD_SLOTS];

@@ -1,8 +1,8 @@
-lockd_layout(3)
+lockd_get_layout(3)
 
 # NAME
 
-lockd_layout, lockd_layout_free, lockd_slot_of, lockd_grow, lockd_move, lockd_balance - see and choose which Raft group has which locks
+lockd_get_layout, lockd_layout_free, lockd_slot_of, lockd_grow, lockd_move, lockd_balance - see and choose which Raft group has which locks
 
 # SYNOPSIS
 
@@ -11,7 +11,7 @@ lockd_layout, lockd_layout_free, lockd_slot_of, lockd_grow, lockd_move, lockd_ba
 ```
 uint32_t lockd_slot_of(const char *name);
 
-enum lockd_status lockd_layout(struct lockd_client *client, int timeout_ms, struct lockd_layout **ret);
+enum lockd_status lockd_get_layout(struct lockd_client *client, int timeout_ms, struct lockd_layout **ret);
 void lockd_layout_free(struct lockd_layout *layout);
 
 enum lockd_status lockd_grow(struct lockd_client *client, uint32_t groups, int timeout_ms);
@@ -28,7 +28,7 @@ held and waited for. Programs that take locks need none of these calls.
 *lockd_slot_of*() returns the slot of a name, and asks nobody. Of a name with a non-empty text between its first _{_ and the next _}_ only that
 text counts.
 
-*lockd_layout*() asks the leader of the first group. The result has the number of _groups_, their _leaders_ from group 1 on (0: none is known),
+*lockd_get_layout*() asks the leader of the first group. The result has the number of _groups_, their _leaders_ from group 1 on (0: none is known),
 how many _moves_ have ever begun, whether the cluster has _settled_ (no move is under way or due), and for each of the _slots_:
 
 |[ _group_
@@ -49,7 +49,7 @@ how many _moves_ have ever begun, whether the cluster has _settled_ (no move is 
 *lockd_balance*() spreads the busy slots by their locks and load, and evens out the number of slots with the idle ones.
 
 These three return when the cluster has written down what shall be, and may be repeated. The cluster then moves one slot after the other;
-call *lockd_layout*() until it has _settled_. A slot that cannot move stays where it is, and is not tried again until somebody asks:
+call *lockd_get_layout*() until it has _settled_. A slot that cannot move stays where it is, and is not tried again until somebody asks:
 
 *LOCKD_HINDERED_BY_PROGRAM*
 	A program whose library knows of one group only holds or waits there.
