@@ -127,10 +127,11 @@ for i in 1 2 3; do
 done
 leader=$(cluster_wait_leader 20) || fail "no leader"
 "$bin/tests/integration/ledger" 9 60000 5000 >"$folder/ledger" || fail "the ledger was not written"
+# Before the load: ballast that is still being written would take the reserve as soon as the node gives it up.
+fill "$leader"
 touch "$folder/go-on"
 "$pairs" 0 4 --while "$folder/go-on" --value-bytes 512 --timeout-ms 20000 >"$folder/out" 2>"$folder/err" &
 load=$!
-fill "$leader"
 eventually 20 says "$leader" 'the disk is full' || fail "node $leader does not notice: $(ls -l "$folder/node$leader") $(df "$folder/node$leader")"
 applied() { $lockctl status --json | jq --argjson n "$leader" '.nodes[] | select(.node == $n) | .applied'; }
 other_leads() { local now; now=$(cluster_leader); [ -n "$now" ] && [ "$now" != "$leader" ]; }

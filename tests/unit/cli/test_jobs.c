@@ -55,16 +55,16 @@ static void expect_state(struct console *console, const char *said) {
 /* `line` runs $FOLDER/job under a lock, and `foreground`, if any, brings it to the foreground. */
 static void stop_and_continue(const char *line, const char *foreground) {
 	/* Ready once the terminal is with lockctl or with the command: fields 5 and 8 of /proc/PID/stat. Starts nothing
-	 * behind that: a key that hits sh between vfork() and exec() gets lost. */
+	 * behind that: a key that hits sh between vfork() and exec() gets lost. Nor does it sleep: the trap of a signal that
+	 * comes just before would wait for the end of that. */
 	static const char job[] = "echo $$ >$FOLDER/pid\n"
 				  "trap 'echo going >/dev/tty' CONT\n"
-				  "mkfifo $FOLDER/never; exec 5<>$FOLDER/never\n"
 				  "group=0\n"
 				  "until [ $group = \"$front\" ] || [ $$ = \"$front\" ]; do\n"
 				  "	read pid name state parent group session tty front rest </proc/$PPID/stat\n"
 				  "done\n"
 				  "echo ready >/dev/tty\n"
-				  "while :; do read line <&5; done\n";
+				  "while :; do :; done\n";
 	struct console console;
 	char path[256];
 	FILE *stream;
