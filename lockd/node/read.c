@@ -337,12 +337,16 @@ static void read_history(struct replica *replica, const struct query *query, con
 	Client__Reply reply = read_begin_reply(replica, query->level);
 	struct turn *turn = &replica->node->turn;
 	size_t max = read_limit(history->limit), n, bytes = 0;
+	state_revision arrived = state_get_place(replica->state, slot_of_name(history->name.data, history->name.len))->arrived;
 	struct state_event *events = turn_alloc(turn, max * sizeof *events);
 	struct read_session *holders = turn_alloc(turn, max * sizeof *holders);
 	Client__Event *rows = turn_alloc(turn, max * (sizeof *rows + sizeof *reply.events));
 	raft_usec now = replica->node->clocks.mono;
 
 	(void)state_find_event(replica->state, 0, &reply.revision);
+	/* What happened to the lock in other groups is remembered there. */
+	if (reply.revision < arrived)
+		reply.revision = arrived;
 	reply.events = (Client__Event **)(rows + max);
 	n = read_find_events(replica->state, history, events, max);
 	for (size_t back = 1; back <= n && back <= max && bytes <= READ_PAGE_BYTES_MAX; back++) {
