@@ -81,8 +81,9 @@ judge() {
 check_of() {
 	check=$(header "$1" unit)
 	check=${check%%-*}
+	[ -z "$(header "$1" counts)" ] || check=counts
 	[ -n "$check" ] || check=$(header "$1" expect | sed 's/[|( ].*//')
-	printf '%s' "${check:-counts}"
+	printf '%s' "$check"
 }
 
 violation() {
