@@ -5,25 +5,16 @@
 #include "stages.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 enum {
-	RETRY_US_MIN = 10 * 1000,
-	RETRY_US_MAX = 1000 * 1000,
 	/* A node that has not answered a read for so long, which any other can answer too, hangs or lags. Since all
 	   of them may be slow, or the way to them is, the next one has twice as long, up to so many times. */
 	READ_US = 1000 * 1000,
 	READ_DOUBLINGS_MAX = 3,
-	/* How many more requests may be under way once all that are have been answered. */
-	ROOM_PER_ROUND = 16,
-	/* A slot that is on its way arrives within a commit, as a rule. */
-	MOVED_US = 1000,
-	MOVED_DOUBLINGS_MAX = 6,
 };
 
 int lockd__request_compare(const struct lockd__request *a, const struct lockd__request *b);
@@ -162,7 +153,7 @@ void lockd__requests_place(struct lockd_client *client) {
 		}
 }
 
-static bool needs_leader(const struct lockd__request *request) {
+bool lockd__request_needs_leader(const struct lockd__request *request) {
 	return !request->endpoint && !request->anywhere;
 }
 
@@ -171,16 +162,15 @@ bool lockd__request_is_patient(const struct lockd__request *request) {
 	       request->kind == LOCKD__BACKUP;
 }
 
-/* Whether a leader that is well answers without waiting for anybody else. */
-static bool is_prompt(const struct lockd__request *request) {
-	return needs_leader(request) && !lockd__request_is_patient(request) &&
+bool lockd__request_is_prompt(const struct lockd__request *request) {
+	return lockd__request_needs_leader(request) && !lockd__request_is_patient(request) &&
 	       (request->kind != LOCKD__ACQUIRE || request->wait_ms == 0);
 }
 
 /* It becomes one more, or one fewer, of what the client counts. */
 static void count(struct lockd_client *client, const struct lockd__request *request, unsigned one) {
 	client->requests += one;
-	if (!needs_leader(request))
+	if (!lockd__request_needs_leader(request))
 		client->leaderless += one;
 	if (lockd__request_is_patient(request))
 		request->home->patient += one;
@@ -201,7 +191,7 @@ void lockd__request_submit(struct lockd_client *client, struct lockd__request *r
 	}
 	if (request->home->leader.node == 0)
 		lockd__endpoint_want(client);
-	if (request->home->leader.node == 0 || !needs_leader(request))
+	if (request->home->leader.node == 0 || !lockd__request_needs_leader(request))
 		lockd__client_kick(client);
 	(void)lockd__request_flush(client, lockd__clock_us());
 }
@@ -281,6 +271,17 @@ static bool unblock(struct lockd_client *client, struct lockd_session *session) 
 	return moved;
 }
 
+/* Not the first ones alone: those of a guest may have their sequences, wherever they stand. */
+void lockd__requests_resume(struct lockd_session *session) {
+	struct lockd__request *request;
+
+	while ((request = TAILQ_FIRST(&session->blocked[0])) || (request = TAILQ_FIRST(&session->blocked[1]))) {
+		stop_waiting(request);
+		request->blocked = false;
+		wait_again(request, 0);
+	}
+}
+
 /* ---- Sending ---------------------------------------------------------------------------------------------------- */
 
 /* A retry of OPEN finds the session that an earlier transmission opened, whose lease began as early as that one. When
@@ -316,7 +317,7 @@ static void transmit(struct lockd_client *client, struct lockd__request *request
 	request->sent_us = now_us;
 	RB_INSERT(lockd__sent, &client->sent, request);
 	request->home->sent++;
-	request->home->prompt += is_prompt(request);
+	request->home->prompt += lockd__request_is_prompt(request);
 
 	if (request->kind == LOCKD__OPEN) {
 		choose_nonce(request, now_us);
@@ -340,14 +341,14 @@ static bool may_go(const struct lockd__request *request, const struct lockd__con
 		return false;
 	if (!connection)
 		return false;
-	return is_prompt(request) ? has_room(request->home, connection) : lockd__connection_has_room(connection);
+	return lockd__request_is_prompt(request) ? has_room(request->home, connection) : lockd__connection_has_room(connection);
 }
 
 /* Where it can go, as things are; NULL: nowhere. */
 static struct lockd__connection *destination(const struct lockd__request *request, struct lockd__connection *leader) {
 	const struct lockd__endpoint *endpoint = request->endpoint;
 
-	if (needs_leader(request))
+	if (lockd__request_needs_leader(request))
 		return leader;
 	if (request->anywhere)
 		endpoint = lockd__endpoint_for_read(request->home, request->rather);
@@ -374,7 +375,7 @@ static bool flush_once(struct lockd__group *group, struct lockd__connection *lea
 	RB_FOREACH_SAFE (request, lockd__waiting, &group->waiting, next) {
 		/* None of the others can be sent either, however many one looks at. */
 		if (request->retry_us > 0 ||
-		    (client->leaderless == 0 && is_prompt(request) && !has_room(group, leader)))
+		    (client->leaderless == 0 && lockd__request_is_prompt(request) && !has_room(group, leader)))
 			break;
 		if (is_transferred(request)) {
 			lockd__request_finish(client, request, LOCKD_OK, 0, 0);
@@ -414,15 +415,15 @@ int64_t lockd__request_flush(struct lockd_client *client, int64_t now_us) {
 	return next_us;
 }
 
-/* ---- Answers ---------------------------------------------------------------------------------------------------- */
+/* ---- Sending again ---------------------------------------------------------------------------------------------- */
 
 static void take_back(struct lockd_client *client, struct lockd__request *request) {
 	RB_REMOVE(lockd__sent, &client->sent, request);
 	request->home->sent--;
-	request->home->prompt -= is_prompt(request);
+	request->home->prompt -= lockd__request_is_prompt(request);
 }
 
-static void send_again(struct lockd_client *client, struct lockd__request *request, int64_t delay_us) {
+void lockd__request_send_again(struct lockd_client *client, struct lockd__request *request, int64_t delay_us) {
 	take_back(client, request);
 	if (!request->session && request->slot != LOCKD__NO_SLOT)
 		request->home = find_home(client, request);
@@ -441,7 +442,7 @@ void lockd__request_put_back(struct lockd_client *client, const struct lockd__gr
 		if (connection ? request->connection != connection : request->connection == leader)
 			continue;
 		request->in_doubt = true;
-		send_again(client, request, 0);
+		lockd__request_send_again(client, request, 0);
 	}
 }
 
@@ -466,279 +467,9 @@ int64_t lockd__request_tick(struct lockd_client *client, int64_t now_us) {
 		}
 		request->retries++;
 		request->rather = 0;
-		send_again(client, request, 0);
+		lockd__request_send_again(client, request, 0);
 	}
 	return next_us;
-}
-
-static int64_t retry_delay_us(struct lockd_client *client, struct lockd__request *request) {
-	unsigned doublings = request->retries < 7 ? request->retries : 7;
-	int64_t range_us = (int64_t)RETRY_US_MIN << doublings;
-
-	request->retries++;
-	if (range_us > RETRY_US_MAX)
-		range_us = RETRY_US_MAX;
-	return RETRY_US_MIN + lockd__client_jitter_us(client, range_us);
-}
-
-/* The leader has no room for as many as are under way. From here on no more of them are than were not refused, and one
- * more with every few answers (congestion avoidance; Jacobson 1988): a program that asks for more than it can have
- * would otherwise spend its time, and the leader's, on refusals. The answer to one of them makes room for this one. */
-static void yield(struct lockd_client *client, struct lockd__request *request) {
-	send_again(client, request, 0);
-	if (request->home->prompt < request->home->prompt_max)
-		request->home->prompt_max = request->home->prompt;
-	request->home->answers = 0;
-}
-
-static void note_room(struct lockd__group *group) {
-	if (group->prompt_max == UINT_MAX || ++group->answers < group->prompt_max / ROOM_PER_ROUND)
-		return;
-	group->prompt_max++;
-	group->answers = 0;
-}
-
-void lockd__note_error(struct lockd_client *client, const Client__Reply *reply) {
-	switch (reply->status) {
-	case LOCKD_OK:
-	case LOCKD_HELD:
-	case LOCKD_WAIT_EXPIRED:
-	case LOCKD_CANCELLED:
-	case LOCKD_NOT_HOLDER:
-	case LOCKD_NOT_FOUND:
-	case LOCKD_SESSION_EXPIRED: return;
-	default: break;
-	}
-	(void)snprintf(client->error, sizeof client->error, "%s%s%.*s", lockd_status_text((int)reply->status),
-		       reply->text.len ? ": " : "", (int)reply->text.len, (const char *)reply->text.data);
-}
-
-static void answer_open(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply,
-			uint32_t drift_ppm) {
-	struct lockd_session *session = request->session;
-	struct lockd__request *blocked;
-
-	/* What an heir is told that it holds may have moved, by the word of another node. */
-	if (request->command.body && request->map_changes != client->map.changes) {
-		send_again(client, request, 0);
-		return;
-	}
-	/* Of a retried OPEN it is not known which transmission opened the session: the first one is the safe guess. */
-	if (reply->session && lockd__session_begin(request->session, reply, request->nonce_us, drift_ppm)) {
-		memcpy(session->nonce, request->nonce, sizeof session->nonce);
-		/* Those of a guest may have their sequences, wherever they stand. */
-		while ((blocked = TAILQ_FIRST(&session->blocked[0])) || (blocked = TAILQ_FIRST(&session->blocked[1]))) {
-			stop_waiting(blocked);
-			blocked->blocked = false;
-			wait_again(blocked, 0);
-		}
-		lockd__request_finish(client, request, LOCKD_OK, 0, reply->revision);
-		return;
-	}
-	request->nonce_us = 0;
-	send_again(client, request, 0);
-}
-
-/* By now the node has told of every slot that has left with something of the session. */
-static void answer_close(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
-	struct lockd__leavings *leavings = request->leavings;
-
-	if (leavings && leavings->status == LOCKD_OK)
-		leavings->status = (enum lockd_status)reply->status;
-	if (lockd__leavings_next(client, request))
-		send_again(client, request, 0);
-	else
-		lockd__request_finish(client, request, leavings ? leavings->status : (enum lockd_status)reply->status, 0,
-				      reply->revision);
-}
-
-/* A request of a session has followed its slot before this answer comes, and does not hear it. So the slot has not arrived yet, or
- * the request names several; the refusal of that is final if it comes from the log. */
-static void answer_moved(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
-	unsigned doublings = request->retries < MOVED_DOUBLINGS_MAX ? request->retries : MOVED_DOUBLINGS_MAX;
-
-	if (request->stages && request->slot == LOCKD__NO_SLOT && !request->cancel && reply->revision > 0) {
-		lockd__stages_restart(request);
-		return;
-	}
-	request->retries++;
-	send_again(client, request, (int64_t)MOVED_US << doublings);
-}
-
-static void answer_cancel(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
-	struct lockd__request *acquire = request->target;
-
-	/* Whatever the status, it is the same for a retry; only OK says that the acquire is undone. */
-	if (acquire)
-		lockd__request_finish(client, acquire,
-				      reply->status == LOCKD_OK ? LOCKD_CANCELLED : (enum lockd_status)reply->status, 0,
-				      reply->revision);
-	lockd__request_finish(client, request, (enum lockd_status)reply->status, 0, reply->revision);
-}
-
-static void answer_acquire(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
-	struct lockd__request *cancel = request->cancel;
-
-	if (cancel && reply->status == LOCKD_OK && (cancel->sequence || !(request->done || request->hold_done))) {
-		/* Granted, but the cancellation gives it back. Its answer ends the acquire, whose sequence stays open
-		 * until then, since the cluster forgets results below the floor. */
-		request->in_doubt = true;
-		send_again(client, request, 0);
-		return;
-	}
-	if (cancel)
-		lockd__request_finish(client, cancel, LOCKD_CANCELLED, 0, 0);
-	if (request->hold && reply->status == LOCKD_OK) {
-		lockd__hold_begin(request->hold, request, reply);
-		if (lockd__stages_advance(request, cancel != NULL))
-			return;
-	}
-	lockd__request_finish(client, request, (enum lockd_status)reply->status, reply->token, reply->revision);
-}
-
-static void answer_read(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply,
-			const uint8_t *body, size_t body_bytes) {
-	struct lockd__waiter *waiter = request->waiter;
-	enum lockd_status status = (enum lockd_status)reply->status;
-
-	if (waiter) {
-		waiter->body = malloc(body_bytes ? body_bytes : 1);
-		if (waiter->body) {
-			memcpy(waiter->body, body, body_bytes);
-			waiter->body_bytes = body_bytes;
-		} else {
-			status = LOCKD_NO_MEMORY;
-		}
-	}
-	lockd__request_finish(client, request, status, 0, reply->revision);
-}
-
-/* A node that was built before the request existed says INVALID. */
-static bool is_unknown_there(const struct lockd__request *request, const Client__Reply *reply) {
-	static const char unknown[] = "unknown to this version";
-	size_t n = sizeof unknown - 1;
-
-	return request->command.body && reply->status == LOCKD_INVALID && reply->text.len >= n &&
-	       memcmp(reply->text.data + reply->text.len - n, unknown, n) == 0;
-}
-
-/* The rule that is to go is gone: another copy of the request may have come first. */
-static bool is_removed_already(const struct lockd__request *request, const Client__Reply *reply) {
-	return request->command.body_case == CLIENT__REQUEST__BODY_SET_RULE && request->in_doubt &&
-	       reply->status == LOCKD_NOT_FOUND;
-}
-
-/* The session that is to end has ended, and not for want of a sign of life: another copy of the request has come first. */
-static bool is_closed_already(const struct lockd__request *request, const Client__Reply *reply) {
-	return request->kind == LOCKD__CLOSE && request->in_doubt && reply->status == LOCKD_SESSION_EXPIRED &&
-	       lockd__clock_us() < request->lease_us;
-}
-
-static void answer(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply,
-		   const uint8_t *body, size_t body_bytes) {
-	uint32_t drift_ppm = request->connection->endpoint->drift_ppm;
-	Client__Reply refusal = CLIENT__REPLY__INIT;
-
-	lockd__note_error(client, reply);
-	note_room(request->home);
-	if (is_unknown_there(request, reply)) {
-		refusal.status = LOCKD_TOO_OLD;
-		reply = &refusal;
-	} else if (is_removed_already(request, reply) || is_closed_already(request, reply)) {
-		reply = &refusal;
-	}
-	switch (request->kind) {
-	case LOCKD__OPEN:
-		if (reply->status == LOCKD_OK) {
-			answer_open(client, request, reply, drift_ppm);
-			return;
-		}
-		break;
-	case LOCKD__CLOSE: answer_close(client, request, reply); return;
-	case LOCKD__CANCEL: answer_cancel(client, request, reply); return;
-	case LOCKD__ACQUIRE: answer_acquire(client, request, reply); return;
-	case LOCKD__LIST:
-	case LOCKD__SHOW:
-	case LOCKD__SESSIONS:
-	case LOCKD__STATUS:
-	case LOCKD__BACKUP: answer_read(client, request, reply, body, body_bytes); return;
-	default: break;
-	}
-	lockd__request_finish(client, request, (enum lockd_status)reply->status, reply->token, reply->revision);
-}
-
-/* Whether what stands in the way may be what the request itself has begun at an earlier leader; or that the next leader
- * has not met the nodes yet. */
-static bool may_be_own(const struct lockd__request *request, const Client__Reply *reply) {
-	if (!request->in_doubt)
-		return false;
-	return request->kind == LOCKD__CHANGE_MEMBERS || reply->status == LOCKD_UNSETTLED;
-}
-
-bool lockd__request_answered(struct lockd_client *client, struct lockd__connection *connection, uint64_t frame_id,
-			     const Client__Reply *reply, const uint8_t *body, size_t body_bytes) {
-	struct lockd__request key = {.frame_id = frame_id};
-	struct lockd__request *request = RB_FIND(lockd__sent, &client->sent, &key);
-
-	if (!request || request->connection != connection)
-		return false;
-	if (request->session && (request->kind != LOCKD__OPEN || request->session->granted)) {
-		/* No grant is handed out whose lease is over already: that ends all requests of the session but
-		 * cancellations. */
-		const struct lockd_session *session = request->session;
-
-		(void)lockd__session_update(request->session, lockd__clock_us());
-		if (session->state == LOCKD_EXPIRED && !RB_FIND(lockd__sent, &client->sent, &key))
-			return true;
-	}
-	switch (reply->status) {
-	case LOCKD_QUEUED: break;                            /* the seat is taken; the grant is what is waited for */
-	case LOCKD_LEADER_CHANGED: request->in_doubt = true; /* fall through */
-	case LOCKD_NOT_LEADER:
-		/* A follower without a leader cannot read for others: it, or another one, may be able to soon. */
-		send_again(client, request, needs_leader(request) ? 0 : retry_delay_us(client, request));
-		lockd__leader_refused(request->home, connection, reply);
-		break;
-	case LOCKD_MOVED: answer_moved(client, request, reply); break;
-	case LOCKD_UNSETTLED:
-	case LOCKD_NOT_READY:
-		if (!may_be_own(request, reply)) {
-			answer(client, request, reply, body, body_bytes);
-			break;
-		}
-		/* fall through */
-	case LOCKD_DISK_FULL:
-		/* Whoever makes a backup is better told than kept waiting. */
-		if (request->kind == LOCKD__BACKUP) {
-			answer(client, request, reply, body, body_bytes);
-			break;
-		}
-		/* fall through */
-	case LOCKD_BUSY:
-		lockd__note_error(client, reply);
-		if (reply->status == LOCKD_BUSY && is_prompt(request) && request->home->prompt > 1)
-			yield(client, request);
-		else
-			send_again(client, request, retry_delay_us(client, request));
-		break;
-	case LOCKD_HELD:
-		/* The lease of the session that is to be taken over still runs. */
-		if (request->kind == LOCKD__OPEN && request->command.body && request->one_group && client->n_groups > 1)
-			lockd__request_finish(client, request, LOCKD_MOVED, 0, 0);
-		else if (request->kind == LOCKD__OPEN)
-			send_again(client, request, retry_delay_us(client, request));
-		else
-			answer(client, request, reply, body, body_bytes);
-		break;
-	case LOCKD_SESSION_EXPIRED:
-		if (request->session && request->kind != LOCKD__OPEN) {
-			lockd__session_expire(request->session);
-			break;
-		}
-		/* fall through */
-	default: answer(client, request, reply, body, body_bytes); break;
-	}
-	return true;
 }
 
 void lockd__request_move(struct lockd__request *request, struct lockd_session *part, const char *name) {

@@ -172,10 +172,14 @@ int64_t lockd__request_flush(struct lockd_client *client, int64_t now_us);
 /* Sends elsewhere what a node keeps waiting that any other can answer as well. Returns when to come again. */
 int64_t lockd__request_tick(struct lockd_client *client, int64_t now_us);
 
-/* The answer to the transmission `frame_id`, from that connection. false: no request waits for it. */
+/* The answer to the transmission `frame_id`, from that connection. false: no request waits for it. In answer.c. */
 bool lockd__request_answered(struct lockd_client *client, struct lockd__connection *connection, uint64_t frame_id,
 			     const Client__Reply *reply, const uint8_t *body, size_t body_bytes);
 
+/* One that is SENT waits again, for so long at least. */
+void lockd__request_send_again(struct lockd_client *client, struct lockd__request *request, int64_t delay_us);
+/* The session is open: what has waited for that may go. */
+void lockd__requests_resume(struct lockd_session *session);
 /* Puts back what is outstanding: on that connection, or in that group on any but its leader's. The other one is NULL. */
 void lockd__request_put_back(struct lockd_client *client, const struct lockd__group *group,
 			     const struct lockd__connection *connection);
@@ -196,6 +200,9 @@ void lockd__request_finish(struct lockd_client *client, struct lockd__request *r
 /* Ends all those that ask just that node; NULL: all that are left, when those of open sessions are over. */
 void lockd__requests_end(struct lockd_client *client, const struct lockd__endpoint *endpoint, enum lockd_status status);
 
+bool lockd__request_needs_leader(const struct lockd__request *request);
+/* Whether a leader that is well answers without waiting for anybody else. */
+bool lockd__request_is_prompt(const struct lockd__request *request);
 /* Whether the answer may take minutes, so that waiting for it says nothing about the leader. */
 bool lockd__request_is_patient(const struct lockd__request *request);
 
