@@ -128,6 +128,7 @@ bool liveness_is_reached(struct sim *sim) {
 	if (sim->now < liveness->looked_at + LOOK_US)
 		return false;
 	liveness->looked_at = sim->now;
+	nemesis_release(sim);
 	look(sim, &missing);
 	if (!missing)
 		return true;

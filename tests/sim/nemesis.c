@@ -386,3 +386,12 @@ void nemesis_heal(struct sim *sim) {
 			confine_to(sim, client, client % sim->plan.nodes + 1, UINT64_MAX);
 	}
 }
+
+void nemesis_release(struct sim *sim) {
+	for (uint32_t node = 1; node <= sim->plan.nodes; node++) {
+		for (uint32_t i = 0; i < sim_parts(sim) && !checker_raft_member(sim, node); i++) {
+			if (sim->clients[i].wall.nodes == 1u << node)
+				sim->clients[i].wall.until = 0;
+		}
+	}
+}

@@ -33,5 +33,7 @@ void nemesis_rest(struct sim *sim, sim_usec until);
 bool nemesis_is_resting(const struct sim *sim);
 /* Mends everything; nothing breaks from then on. */
 void nemesis_heal(struct sim *sim);
+/* Afterwards: nobody stays confined to a node that a late change of members has removed. */
+void nemesis_release(struct sim *sim);
 
 #endif
