@@ -34,7 +34,8 @@ void membership_begin(struct replica *replica, const struct asker *asker, struct
 	replica->membership = (struct membership){.body = memory_copy(body.bytes, body.n),
 						  .n = body.n,
 						  .deed = {.bytes = memory_copy(deed.bytes, deed.n), .n = deed.n},
-						  .asker = *asker};
+						  .asker = *asker,
+						  .last = replica->status.last};
 }
 
 bool membership_is_busy(const struct replica *replica) {
@@ -369,6 +370,24 @@ static bool membership_find_step(struct replica *replica, const struct configura
 	return true;
 }
 
+/* Whether this node has led since the request came. One that asks for what is the case commits nothing, and a deposed leader would
+ * answer it by members that are long gone. */
+static bool membership_is_proved(const struct replica *replica) {
+	const struct membership *membership = &replica->membership;
+
+	return replica->status.commit > membership->last || queries_lease_left(replica) > 0 ||
+	       (membership->round > 0 && replica->effects.proved_round >= membership->round);
+}
+
+static void membership_confirm(struct replica *replica) {
+	struct raft_event event = {.kind = RAFT_PROVE};
+
+	if (!membership_is_proved(replica) && replica->membership.round == 0 && replica_raft(replica, &event, NULL) == 0)
+		replica->membership.round = replica->effects.round;
+	if (membership_is_busy(replica) && membership_is_proved(replica))
+		membership_end(replica, LOCKD_OK, NULL);
+}
+
 static void membership_step(struct replica *replica, const struct configuration *from) {
 	struct configuration *to = turn_alloc(&replica->node->turn, 2 * sizeof *to), *next = to + 1;
 	struct membership_fault fault = {0};
@@ -377,7 +396,7 @@ static void membership_step(struct replica *replica, const struct configuration 
 		replica->membership.began = replica->node->clocks.mono;
 	if (membership_aim(replica, from, to, &fault)) {
 		if (membership_is_there(replica, from, to)) {
-			membership_end(replica, LOCKD_OK, NULL);
+			membership_confirm(replica);
 			return;
 		}
 		if (membership_find_step(replica, from, to, next, &fault) &&
@@ -436,7 +455,8 @@ static bool membership_is_done(struct replica *replica) {
 	struct membership_fault fault;
 	raft_index index;
 
-	if (raft_configuration_is_joint(raft_members(replica->raft, &index)) || index > replica->status.commit)
+	if (raft_configuration_is_joint(raft_members(replica->raft, &index)) || index > replica->status.commit ||
+	    index <= replica->membership.last)
 		return false;
 	latest = turn_alloc(&replica->node->turn, 2 * sizeof *latest);
 	to = latest + 1;

@@ -33,6 +33,8 @@ struct membership {
 	struct node_bytes deed; /* owned: what the log says of it */
 	struct asker asker;
 	raft_usec began; /* mono, when its first step was looked at; 0: not yet */
+	raft_index last; /* of the log, when it came */
+	uint64_t round;  /* that proves the leadership, where there is nothing to change; 0: none */
 	/* Where the learners stood when they were first waited for. */
 	struct membership_wait {
 		uint32_t node, rounds;
