@@ -118,7 +118,7 @@ struct claim {
 	struct state_terms terms; /* for the lock that the seat waits for */
 	bool decline_rest, decline_circle;
 	bool tries; /* waits only to hear whether a lock that is kept is in use */
-	uint32_t next, n;
+	uint32_t next, n; /* parts before `next` are gone after a restore: nothing may depend on them */
 	struct part parts[];
 };
 

@@ -32,7 +32,9 @@ static void reconcile_end_outdated(struct state *state, const struct state_place
 		struct seat *seat = seat_find(session_find(state, found.session), found.sequence);
 		bool outdated = reconcile_is_outdated(state, latest, found.name);
 
-		for (uint32_t i = 0; seat->claim && i < seat->claim->n; i++)
+		for (struct grant *grant = grant_find(seat->session, seat->sequence); grant; grant = grant_next(grant))
+			outdated = outdated || reconcile_is_outdated(state, latest, lock_name(grant_lock(grant)));
+		for (uint32_t i = seat->claim ? seat->claim->next : 0; seat->claim && i < seat->claim->n; i++)
 			outdated = outdated || reconcile_is_outdated(state, latest, seat->claim->parts[i].name);
 		if (outdated)
 			take_fail(state, seat, LOCKD_CANCELLED);

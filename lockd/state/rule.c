@@ -158,7 +158,11 @@ bool rule_bars(const struct state *state, const struct seat *seat) {
 
 	if (state->version < STATE_MACHINE_VERSION_TURNS)
 		return false;
-	for (uint32_t i = 0; claim && i < claim->n; i++)
+	/* The names that it has passed stand in no row of the seat, so a replica that was restored knows them by its grants alone. */
+	for (struct grant *grant = grant_find(seat->session, seat->sequence); grant; grant = grant_next(grant))
+		if (!state_may(state, principal, STATE_MAY_LOCK, lock_name(grant_lock(grant))))
+			return true;
+	for (uint32_t i = claim ? claim->next : 0; claim && i < claim->n; i++)
 		if (!state_may(state, principal, STATE_MAY_LOCK, claim->parts[i].name))
 			return true;
 	return !state_may(state, principal, STATE_MAY_LOCK, lock_name(seat->lock));
