@@ -139,7 +139,7 @@ static bool inherit_one(struct lockd_session *session, Client__Held *const *held
 	struct lockd_hold *hold = NULL;
 	size_t copied = 0;
 
-	while (copied < n && copied < LIMIT_NAMES_MAX &&
+	while (copied < n && copied < LIMIT_NAMES_MAX && held[copied]->name.len > 0 &&
 	       (names[copied] = strndup((const char *)held[copied]->name.data, held[copied]->name.len)))
 		copied++;
 	if (copied == n)
