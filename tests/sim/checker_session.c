@@ -52,7 +52,8 @@ static bool has_majority(struct sim *sim, uint32_t leader, raft_index commit, ui
 		if (!(members->members[i].roles & role))
 			continue;
 		voters++;
-		following += is_following(sim, leader, commit, members->members[i].node);
+		following += checker_raft_speaks(sim, &members->members[i], role) &&
+			     is_following(sim, leader, commit, members->members[i].node);
 	}
 	return voters == 0 || following > voters / 2;
 }
