@@ -33,6 +33,8 @@ enum {
 	LIMIT_MOVE_BYTES_MAX = 16 << 20,
 	LIMIT_PARCEL_BYTES = 8 << 10,
 	LIMIT_NODES_MAX = 9,
+	/* Voters of a group that does not have all: with fewer, any one node would stop it. */
+	LIMIT_COPIES_MIN = 3,
 	/* Nodes that called and are no members; beyond it the one that called longest ago is forgotten. */
 	LIMIT_CANDIDATES_MAX = 16,
 	/* Stores in whose place a blank node may stand, each found damaged in its turn. */

@@ -303,7 +303,7 @@ static int take_changes(struct parse *parse) {
 	return 0;
 }
 
-/* Ids of nodes, priorities, and the number of groups. */
+/* Ids of nodes, priorities, and the numbers of groups and copies. */
 static int take_number_operand(struct parse *parse, size_t i) {
 	const char *operand = parse->arguments.verb->operands[i];
 	bool priority = !strcmp(operand, "PRIORITY");
@@ -312,6 +312,15 @@ static int take_number_operand(struct parse *parse, size_t i) {
 	if (!strcmp(operand, "TOKEN")) {
 		if (!parse_number(parse->words[i], 1, UINT64_MAX, &parse->arguments.token))
 			return usage(parse->arguments.verb, "TOKEN '%s': not a token", parse->words[i]);
+		return 0;
+	}
+	if (!strcmp(operand, "COPIES")) {
+		number = 0;
+		if (strcasecmp(parse->words[i], "all") &&
+		    !parse_number(parse->words[i], LOCKD_COPIES_MIN, LOCKD_COPIES_MAX, &number))
+			return usage(parse->arguments.verb, "COPIES '%s': neither 'all' nor a number from %d to %d",
+				     parse->words[i], LOCKD_COPIES_MIN, LOCKD_COPIES_MAX);
+		parse->arguments.numbers[i] = (uint32_t)number;
 		return 0;
 	}
 	if (!strcmp(operand, "GROUPS"))

@@ -17,6 +17,8 @@ static const struct column group_columns[] = {
 	{"GOING", "going", COLUMN_COUNT, 0},
 	/* Only where they ask for it: too much for a line. */
 	{"RANGES", "ranges", COLUMN_TEXT, 0},
+	/* For people only where they differ. */
+	{"VOTERS", "voters", COLUMN_TEXT, 0},
 };
 
 const struct sheet group_sheet = {"groups", group_columns, sizeof group_columns / sizeof *group_columns};
@@ -42,6 +44,14 @@ static const struct {
 
 static unsigned hindrance_of(const struct lockd_slot *slot) {
 	return slot->hindrance > LOCKD_HINDERED_BY_TARGET ? HINDERED_OTHERWISE : (unsigned)slot->hindrance;
+}
+
+static void put_voters(struct table *table, const uint32_t *voters) {
+	char text[LOCKD_COPIES_MAX * sizeof "4294967295"] = "";
+
+	for (size_t n = 0; *voters && n < sizeof text; voters++)
+		n += (size_t)snprintf(text + n, sizeof text - n, "%s%" PRIu32, n > 0 ? "," : "", *voters);
+	table_put_text(table, text);
 }
 
 static void put_group(struct table *table, const struct lockd_layout *layout, uint32_t group) {
@@ -73,6 +83,7 @@ static void put_group(struct table *table, const struct lockd_layout *layout, ui
 	table_put_number(table, coming);
 	table_put_number(table, going);
 	table_put_text(table, ranges);
+	put_voters(table, layout->voters[group - 1]);
 }
 
 static json_t *slot_document(const struct lockd_layout *layout, uint32_t number) {
@@ -90,9 +101,10 @@ static json_t *rest_document(const struct lockd_layout *layout, const char *name
 	for (uint32_t i = 0; i < LOCKD_SLOTS; i++)
 		if (layout->slots[i]->hindrance)
 			(void)json_array_append_new(hindered, slot_document(layout, i));
-	return json_pack("{s:b, s:I, s:I, s:o, s:s*, s:o*}", "settled", layout->settled, "moves",
-			 (json_int_t)layout->moves, "due", (json_int_t)layout_count_due(layout), "hindered", hindered,
-			 "name", name, "place", name ? slot_document(layout, lockd_slot_of(name)) : NULL);
+	return json_pack("{s:b, s:I, s:I, s:I, s:o, s:s*, s:o*}", "settled", layout->settled, "copies",
+			 (json_int_t)layout->copies, "moves", (json_int_t)layout->moves, "due",
+			 (json_int_t)layout_count_due(layout), "hindered", hindered, "name", name, "place",
+			 name ? slot_document(layout, lockd_slot_of(name)) : NULL);
 }
 
 int layout_print(const struct lockd_layout *layout, const char *name, const struct arguments *arguments) {
@@ -112,6 +124,8 @@ int layout_print(const struct lockd_layout *layout, const char *name, const stru
 		if (!slot || slot->group == group)
 			put_group(&table, layout, group);
 	table_hide(&table, "ranges");
+	if (layout->copies == 0)
+		table_hide(&table, "voters");
 	if (layout_count_due(layout) == 0) {
 		table_hide(&table, "coming");
 		table_hide(&table, "going");

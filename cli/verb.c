@@ -560,6 +560,24 @@ const struct verb verbs[] = {
 		.run = verb_cluster_balance,
 	},
 	{
+		.name = "cluster copies",
+		.operands = {"COPIES"},
+		.operands_min = 1,
+		.options = OPTIONS_TABLE,
+		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
+		.sheet = &group_sheet,
+		.summary = "keep each group on some nodes, so that more nodes do more",
+		.description =
+			"COPIES is on how many voters each group but the first shall live: 3 to 9, or 'all', as at\n"
+			"the founding. The other nodes are spared its work. A group with 3 copies stops when 2 of\n"
+			"its own nodes are lost, however many the cluster has.\n"
+			"\n"
+			"Examples:\n"
+			"  lockctl cluster copies 3\n"
+			"  lockctl cluster copies all\n",
+		.run = verb_cluster_copies,
+	},
+	{
 		.name = "cert nodes",
 		.operands = {"FILE"},
 		.operands_min = 1,

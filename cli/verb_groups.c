@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cluster groups, grow, move and balance. The controller only writes down what shall be; these wait until it is so. */
+/* cluster groups, grow, move, balance and copies. The controller only writes down what shall be; these wait until it is so. */
 #include "cli/clock.h"
 #include "cli/connection.h"
 #include "cli/layout.h"
@@ -162,4 +162,18 @@ static int judge_balance(const struct lockd_layout *layout, const struct argumen
 
 int verb_cluster_balance(const struct arguments *arguments) {
 	return arrange(arguments, ask_balance, judge_balance);
+}
+
+static enum lockd_status ask_copies(struct lockd_client *client, const struct arguments *arguments) {
+	return lockd_set_copies(client, arguments->numbers[0], arguments->timeout_ms);
+}
+
+static int judge_copies(const struct lockd_layout *layout, const struct arguments *arguments) {
+	if (layout->groups == 1 && arguments->numbers[0] > 0)
+		report("cluster copies: the first group stays on all nodes, and there is no other yet: see 'lockctl cluster grow'");
+	return 0;
+}
+
+int verb_cluster_copies(const struct arguments *arguments) {
+	return arrange(arguments, ask_copies, judge_copies);
 }

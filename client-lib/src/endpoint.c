@@ -151,18 +151,25 @@ bool lockd__endpoint_is_covered(const struct lockd_client *client, const struct 
 	return false;
 }
 
+static bool stands_by(const struct lockd__endpoint *endpoint, const struct lockd__group *group) {
+	return endpoint->bystander >> (group->number - 1) & 1;
+}
+
 struct lockd__endpoint *lockd__endpoint_for_read(const struct lockd__group *group, uint32_t rather) {
 	struct lockd_client *client = group->client;
-	struct lockd__endpoint *endpoint = rather ? lockd__endpoint_of_node(client, rather) : NULL;
+	struct lockd__endpoint *endpoint = rather ? lockd__endpoint_of_node(client, rather) : NULL, *bystander = NULL;
 
-	if (endpoint && endpoint->greeted && !endpoint->left)
+	if (endpoint && endpoint->greeted && !endpoint->left && !stands_by(endpoint, group))
 		return endpoint;
 	for (unsigned i = 0; i < LOCKD__ENDPOINTS_MAX; i++) {
 		endpoint = &client->endpoints[client->read_turn++ % LOCKD__ENDPOINTS_MAX];
-		if (endpoint->used && endpoint->greeted && !endpoint->left && endpoint->node != group->leader.node)
+		if (!endpoint->used || !endpoint->greeted || endpoint->left || endpoint->node == group->leader.node)
+			continue;
+		if (!stands_by(endpoint, group))
 			return endpoint;
+		bystander = endpoint;
 	}
-	return group->leader.node ? lockd__endpoint_of_node(client, group->leader.node) : NULL;
+	return group->leader.node ? lockd__endpoint_of_node(client, group->leader.node) : bystander;
 }
 
 /* ---- Through another node --------------------------------------------------------------------------------------- */
@@ -549,6 +556,9 @@ static void take_cluster(struct lockd_client *client, struct lockd__endpoint *en
 	endpoint->led = reply->leader != 0;
 	endpoint->drift_ppm = reply->drift_ppm ? reply->drift_ppm : DRIFT_PPM_UNSAID;
 	endpoint->disk_full = reply->disk_full;
+	endpoint->bystander = 0;
+	for (size_t i = 0; i < reply->n_groups && i + 1 < LIMIT_GROUPS_MAX; i++)
+		endpoint->bystander |= (uint64_t)reply->groups[i]->bystander << (i + 1);
 }
 
 /* 0: the node knows none. */

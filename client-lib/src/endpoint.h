@@ -40,6 +40,7 @@ struct lockd__endpoint {
 	bool left;                              /* its node is no member any more: a last resort, if configured */
 	bool tried;                             /* an attempt has ended, well or not */
 	bool disk_full;                         /* its node said so, and leads nothing until there is space */
+	uint64_t bystander;                     /* bit g - 1: its node would have to catch up to read in group g */
 	bool passes;                            /* its node passes connections on */
 	bool reached;                           /* its node has answered at this address */
 	bool refused;                           /* so it has in the last attempt, and does not want us */

@@ -9,10 +9,14 @@
 
 _Static_assert((int)LOCKD_SLOTS == (int)LIMIT_SLOTS, "slots are those of the cluster");
 _Static_assert((int)LOCKD_GROUPS_MAX == (int)LIMIT_GROUPS_MAX, "groups are those of the cluster");
+_Static_assert((int)LOCKD_COPIES_MIN == (int)LIMIT_COPIES_MIN, "copies are those of the cluster");
+_Static_assert((int)LOCKD_COPIES_MAX == (int)LIMIT_NODES_MAX, "a node has one copy");
 
 struct layout {
 	struct lockd_layout seen; /* first: what the user sees */
 	uint32_t leaders[LIMIT_GROUPS_MAX];
+	const uint32_t *voters[LIMIT_GROUPS_MAX];
+	uint32_t nodes[LIMIT_GROUPS_MAX][LIMIT_NODES_MAX + 1];
 	const struct lockd_slot *pointers[LIMIT_SLOTS];
 	struct lockd_slot slots[LIMIT_SLOTS];
 };
@@ -56,7 +60,7 @@ static bool is_whole(const Client__Layout *from) {
 }
 
 static enum lockd_status copy(const Client__Layout *from, struct lockd_layout **ret) {
-	struct layout *layout = malloc(sizeof *layout);
+	struct layout *layout = calloc(1, sizeof *layout);
 
 	if (!layout)
 		return LOCKD_NO_MEMORY;
@@ -66,9 +70,15 @@ static enum lockd_status copy(const Client__Layout *from, struct lockd_layout **
 		.slots = layout->pointers,
 		.moves = from->moves,
 		.settled = from->settled,
+		.copies = from->copies,
+		.voters = layout->voters,
 	};
-	for (size_t i = 0; i < from->n_leaders; i++)
+	for (size_t i = 0; i < from->n_leaders; i++) {
 		layout->leaders[i] = from->leaders[i];
+		layout->voters[i] = layout->nodes[i];
+		for (size_t k = 0; i < from->n_voters && k < from->voters[i]->n_nodes && k < LIMIT_NODES_MAX; k++)
+			layout->nodes[i][k] = from->voters[i]->nodes[k];
+	}
 	for (uint32_t slot = 0; slot < LIMIT_SLOTS; slot++) {
 		layout->pointers[slot] = &layout->slots[slot];
 		layout->slots[slot] = (struct lockd_slot){
@@ -121,4 +131,8 @@ enum lockd_status lockd_move(struct lockd_client *client, const uint32_t *slots,
 
 enum lockd_status lockd_balance(struct lockd_client *client, int timeout_ms) {
 	return arrange(client, lockd__command_arrange(CLIENT__ARRANGE__KIND__BALANCE, 0, NULL, 0), timeout_ms);
+}
+
+enum lockd_status lockd_set_copies(struct lockd_client *client, uint32_t copies, int timeout_ms) {
+	return arrange(client, lockd__command_arrange(CLIENT__ARRANGE__KIND__COPIES, copies, NULL, 0), timeout_ms);
 }

@@ -41,6 +41,7 @@ lockctl - locks, sessions, elections and members of a lockd cluster
 *lockctl* *cluster transfer* [_ID_] [_OPTION_...]++
 *lockctl* *cluster groups* [_NAME_] [_OPTION_...]++
 *lockctl* *cluster grow* _GROUPS_ [_OPTION_...]++
+*lockctl* *cluster copies* _COPIES_ [_OPTION_...]++
 *lockctl* *cluster move* [_NAME_...] [_OPTION_...]++
 *lockctl* *cluster balance* [_OPTION_...]++
 *lockctl* *cert nodes* _FILE_ [_OPTION_...]++
@@ -311,7 +312,12 @@ locale cannot show. JSON has the text itself, as UTF-8 in every locale.
 *cluster balance*
 	Spreads the busy slots over the groups by their locks and load, and evens out the number of slots with the idle ones.
 
-	These three wait until the cluster has settled, and then print what *cluster groups* does. The time-out counts from the
+*cluster copies* _COPIES_
+	Lets each group but the first live on so many of the voters: 3 to 9, or _all_, as at the founding. The other nodes are spared its
+	work, and *status --json* calls them its _bystander_. *A group stops when a majority of its own voters is down*; *cluster groups* names them
+	under _VOTERS_. They are chosen anew whenever the cluster's voters change. Status 75 says that too few of them respond, or that members are changing.
+
+	These four wait until the cluster has settled, and then print what *cluster groups* does. The time-out counts from the
 	last move that began; after it the status is 69. The cluster goes on then, as it does when *lockctl* is interrupted. Status 75 says that slots
 	stayed where they were; the message says which, why and what to do (*lockd_get_layout*(3) lists the reasons).
 
@@ -366,7 +372,7 @@ Of every verb:
 *-V*, *--version*
 	The version of lockctl; no verb is needed.
 
-Of *ls*, *show*, *why*, *history*, *watch*, *session ls*, *status*, *leader*, *observe*, *backup*, *cluster members*, *groups*, *grow*, *move* and *balance*, *cert ls*, and of *lock* and *campaign*
+Of *ls*, *show*, *why*, *history*, *watch*, *session ls*, *status*, *leader*, *observe*, *backup*, *cluster members*, *groups*, *grow*, *move*, *balance* and *copies*, *cert ls*, and of *lock* and *campaign*
 without a command:
 
 *--json*
@@ -376,7 +382,7 @@ without a command:
 	of them all. Programs ignore words that they do not know.
 	*observe* and *watch* print one object per line.
 
-Of *ls*, *history*, *session ls*, *status*, *leader*, and *cluster members*, *groups*, *grow*, *move* and *balance*:
+Of *ls*, *history*, *session ls*, *status*, *leader*, and *cluster members*, *groups*, *grow*, *move*, *balance* and *copies*:
 
 *-o*, *--output* _COLUMNS_
 	Print these columns, in this order, as in _name,holder,token_; _all_: every one. *--help* of the verb names them, and

@@ -82,6 +82,9 @@ reached; with a *peer* list, its own entry.
 
 - Every entry in the folder counts as committed. What only the others had is
   lost: a lock that they had granted last may be granted again.
+- After *lockctl cluster copies* a voter does not know the holders in groups that lived
+  on other nodes; the command names them. Take a learner's folder, or stop all nodes and wait for
+  the longest TTL and rest before you start this one. Afterwards groups live on all voters.
 - The cluster begins a new incarnation. Nodes and clients of the old one are
   refused. Sessions end after their TTL.
 - Tokens go on above _E_ × 2^40. The default for _E_ is the next epoch, at least the
@@ -115,7 +118,7 @@ them with *lockctl cluster add*.
   that is smaller is refused. Give one, above the largest that was ever shown, if one was given before, if a clock was ahead
   then, or if the cluster was recovered or restored several times within minutes: the backup does not know of that.
 - What was done after the backup is lost.
-- The cluster has the Raft groups of the backup, whatever *groups* says. A version that knows of one group only refuses a
+- The cluster has the Raft groups of the backup, each on all voters, whatever *groups* says. A version that knows of one group only refuses a
   backup of several.
 - *The old members must never be started again with their old folders*, not even one: those that can reach each other
   are the old cluster still, with the same locks, and hand out tokens of their own.
@@ -368,7 +371,7 @@ Counters begin at 0 with the process, unless said otherwise. Those of requests, 
 the nodes; sessions, locks and waiters are the same on all of them.
 
 In a cluster of several Raft groups the figures of log, leader, sessions and locks are those of the first group; those of the
-others stand beside them with a label _group_.
+others stand beside them with a label _group_. Of a group that does not live on it (*lockctl cluster copies*) a node has only term and leader.
 
 *lockd_build_info* (gauge)
 	Always 1; the label _version_ says which program runs.

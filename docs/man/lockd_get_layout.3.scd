@@ -2,7 +2,7 @@ lockd_get_layout(3)
 
 # NAME
 
-lockd_get_layout, lockd_layout_free, lockd_slot_of, lockd_grow, lockd_move, lockd_balance - see and choose which Raft group has which locks
+lockd_get_layout, lockd_layout_free, lockd_slot_of, lockd_grow, lockd_move, lockd_balance, lockd_set_copies - see and choose which Raft group has which locks
 
 # SYNOPSIS
 
@@ -18,6 +18,7 @@ enum lockd_status lockd_grow(struct lockd_client *client, uint32_t groups, int t
 enum lockd_status lockd_move(struct lockd_client *client, const uint32_t *slots, size_t n, uint32_t group,
                              int timeout_ms);
 enum lockd_status lockd_balance(struct lockd_client *client, int timeout_ms);
+enum lockd_status lockd_set_copies(struct lockd_client *client, uint32_t copies, int timeout_ms);
 ```
 
 # DESCRIPTION
@@ -29,7 +30,8 @@ held and waited for. Programs that take locks need none of these calls.
 text counts.
 
 *lockd_get_layout*() asks the leader of the first group. The result has the number of _groups_, their _leaders_ from group 1 on (0: none is known),
-how many _moves_ have ever begun, whether the cluster has _settled_ (no move is under way or due), and for each of the _slots_:
+the _voters_ of each (ids, ended by 0), the _copies_ that were set,
+how many _moves_ have ever begun, whether the cluster has _settled_ (no move or change of copies is under way or due), and for each of the _slots_:
 
 |[ _group_
 :< where it lies
@@ -48,7 +50,10 @@ how many _moves_ have ever begun, whether the cluster has _settled_ (no move is 
 
 *lockd_balance*() spreads the busy slots by their locks and load, and evens out the number of slots with the idle ones.
 
-These three return when the cluster has written down what shall be, and may be repeated. The cluster then moves one slot after the other;
+*lockd_set_copies*() lets each group but the first live on so many of the voters, 3 to 9, or with 0 on all. The other nodes are spared its work;
+it stops when a majority of its own is down.
+
+These four return when the cluster has written down what shall be, and may be repeated. The cluster then moves one slot after the other;
 call *lockd_get_layout*() until it has _settled_. A slot that cannot move stays where it is, and is not tried again until somebody asks:
 
 *LOCKD_HINDERED_BY_PROGRAM*
@@ -70,19 +75,19 @@ call *lockd_get_layout*() until it has _settled_. A slot that cannot move stays 
 # ERRORS
 
 *INVALID*
-	There is no such group, or there are more groups already. *lockd_last_error*(3) has the reason.
+	There is no such group, there are more groups already, or _copies_ is out of range. *lockd_last_error*(3) has the reason.
 
 *UNSETTLED*
-	No group is added while members change.
+	No group is added, and no copies are set, while members change.
 
 *NOT_READY*
-	Nor while a member does not respond.
+	No group is added while a member does not respond, and none is given voters of which no majority does.
 
 *DENIED*
 	A change takes the right to administer (*lockd_set_rule*(3)).
 
 *TOO_OLD*
-	A member of the cluster runs a version that moves no slots.
+	A member of the cluster runs a version that does not know the call.
 
 *DEADLINE*
 	It may have been written down or not.

@@ -66,7 +66,9 @@ _node_ asks one node, at any level; 0 asks the leader, or for the two weaker lev
 connected member, rather a follower. The _answer_ of each list says at which level, by
 which node and at which revision it was read, and for stale ones how many milliseconds
 ago the node last heard of its leader (0: it leads; -1: it never has). Where the cluster has several groups, revisions are those of
-one group: a list that comes from all of them has none (0) and takes no _at_least_ (*INVALID*).
+one group: a list that comes from all of them has none (0) and takes no _at_least_ (*INVALID*). A node on which a group does not live
+(*lockd_set_copies*(3)) catches up before it answers, at any level. While that group has no leader it answers a stale read from
+what it had last, with the age of that.
 
 *lockd_nodes*() asks every node that it knows of, members and configured endpoints, for its own view, which is not linearizable by
 nature. Each row has the status of asking that node, and, when it is not *OK*, the

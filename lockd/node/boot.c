@@ -312,6 +312,10 @@ int node_start(struct node *node, const struct raft_clocks *clocks) {
 		node->incomplete = node->incomplete ||
 				   (r == 0 && node->identified && replica_is_blank(node->replicas[i]));
 		map_learn(node->replicas[i]);
+		/* A checkpoint does not say where the last news stood. */
+		bystanders_note_news(node->replicas[i], state_applied(node->replicas[i]->state));
+		if (r == 0 && i > 0)
+			bystander_advance(node->replicas[i]);
 	}
 	return r;
 }

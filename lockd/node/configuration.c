@@ -35,7 +35,7 @@ void configuration_add(struct configuration *configuration, const struct raft_me
 }
 
 void configuration_leave(const struct configuration *joint, struct configuration *ret) {
-	*ret = (struct configuration){.follows = joint->follows};
+	*ret = (struct configuration){.follows = joint->follows, .copies = joint->copies};
 	raft_configuration_leave(&joint->core, &ret->core);
 	for (uint16_t i = 0; i < ret->core.n; i++)
 		ret->addresses[i] = joint->addresses[configuration_position(&joint->core, ret->core.members[i].node)];
@@ -146,6 +146,7 @@ int configuration_read(struct node *node, struct node_bytes bytes, struct config
 	if (r < 0)
 		return r;
 	ret->follows = in->follows;
+	ret->copies = in->copies;
 	ret->groups = ret->dealt = 0; /* they stand in the founding entry alone */
 	for (size_t i = 0; i < in->n_members; i++)
 		ret->addresses[i] = (struct node_address){
@@ -192,6 +193,7 @@ struct node_bytes configuration_pack(struct node *node, const struct configurati
 	out.n_members = configuration->core.n;
 	out.members = list;
 	out.follows = configuration->follows;
+	out.copies = configuration->copies;
 	out.groups = configuration->groups;
 	out.dealt = configuration->dealt;
 

@@ -9,47 +9,8 @@
 
 #include <lockd/status.h>
 #include <stdio.h>
-#include <string.h>
-
-enum { CONTROLLER_HALF_LIFE_US = 10 * 1000 * 1000 };
 
 #define CONTROLLER_FAULT(fault, status, ...) ((void)snprintf((fault)->text, sizeof(fault)->text, __VA_ARGS__), (status))
-
-/* A number for each slot, all 0, in memory of the turn. */
-static uint32_t *controller_column(struct node *node) {
-	return memset(turn_alloc(&node->turn, LIMIT_SLOTS * sizeof(uint32_t)), 0, LIMIT_SLOTS * sizeof(uint32_t));
-}
-
-static uint32_t *controller_count_locks(struct node *node) {
-	uint32_t *locks = controller_column(node);
-
-	for (size_t i = 0; i < node->n_replicas; i++)
-		state_count_slots(node->replicas[i]->state, locks);
-	return locks;
-}
-
-static uint32_t controller_count_draws(const struct node *node, uint32_t slot) {
-	uint32_t draws = 0;
-
-	for (size_t i = 0; i < node->n_replicas; i++)
-		draws += state_get_place(node->replicas[i]->state, slot)->draws;
-	return draws;
-}
-
-/* A snapshot sets the count back. */
-static uint32_t controller_load_of(const struct node *node, uint32_t slot) {
-	const struct controller_load *load = &node->controller.loads[slot];
-	uint32_t draws = controller_count_draws(node, slot);
-
-	return load->past + (draws > load->draws ? draws - load->draws : 0);
-}
-
-void controller_weigh(struct node *node) {
-	for (uint32_t slot = 0; slot < LIMIT_SLOTS; slot++)
-		node->controller.loads[slot] = (struct controller_load){.draws = controller_count_draws(node, slot),
-									.past = controller_load_of(node, slot) / 2};
-	node->controller.weigh_at = node->clocks.mono + CONTROLLER_HALF_LIFE_US;
-}
 
 /* Where the slot lies once the move that is under way is done. */
 static uint32_t controller_find(const struct replica *replica, uint32_t slot) {
@@ -61,8 +22,8 @@ static uint32_t controller_find(const struct replica *replica, uint32_t slot) {
 /* `groups`: by slot; 0: as it is. */
 static void controller_aim(struct replica *replica, const uint32_t *groups, Command__Move *ret) {
 	ret->step = COMMAND__MOVE__STEP__AIM;
-	ret->slots = controller_column(replica->node);
-	ret->groups = controller_column(replica->node);
+	ret->slots = census_column(replica->node);
+	ret->groups = census_column(replica->node);
 	for (uint32_t slot = 0; slot < LIMIT_SLOTS; slot++) {
 		const struct state_place *place = state_get_place(replica->state, slot);
 
@@ -98,6 +59,7 @@ static int controller_grow(struct replica *replica, uint32_t groups, Command__Mo
 						members->core.members[i].node);
 
 	(void)raft_members(replica->raft, &members->follows);
+	members->copies = 0; /* it begins on all voters, and its leader narrows it like any other group */
 	founding = configuration_pack(node, members);
 	if (founding.n > LIMIT_PARCEL_BYTES)
 		return CONTROLLER_FAULT(ret_fault, LOCKD_LIMIT,
@@ -113,7 +75,7 @@ static int controller_grow(struct replica *replica, uint32_t groups, Command__Mo
 int controller_arrange(struct replica *replica, const Client__Arrange *arrange, Command__Move *ret,
 		       struct field_fault *ret_fault) {
 	struct node *node = replica->node;
-	uint32_t *groups = controller_column(node), *weights;
+	uint32_t *groups = census_column(node), *weights;
 
 	if (!replica->ready)
 		return CONTROLLER_FAULT(ret_fault, LOCKD_BUSY, "the controller has just been elected");
@@ -127,9 +89,9 @@ int controller_arrange(struct replica *replica, const Client__Arrange *arrange, 
 			groups[arrange->slots[i]] = arrange->group;
 		break;
 	default:
-		weights = controller_count_locks(node);
+		weights = census_count_locks(node);
 		for (uint32_t slot = 0; slot < LIMIT_SLOTS; slot++) {
-			weights[slot] += controller_load_of(node, slot);
+			weights[slot] += census_load_of(node, slot);
 			groups[slot] = controller_find(replica, slot);
 		}
 		balance_plan(weights, (uint32_t)node->n_replicas, groups);
@@ -193,7 +155,7 @@ static bool controller_choose(struct replica *replica, Command__Move *ret) {
 		if (to == 0 || !controller_counts_on(node, from) || !controller_counts_on(node, to))
 			continue;
 		if (!locks)
-			locks = controller_count_locks(node);
+			locks = census_count_locks(node);
 		rank = (uint64_t)locks[slot] << 1 | (to != NODE_GROUP_MEMBERS);
 		if (rank >= least)
 			continue;
@@ -232,29 +194,53 @@ void controller_advance(struct replica *replica) {
 	replica->mover.ticket = mover_propose(replica, &move);
 }
 
+static Client__Voters *controller_list_voters(struct replica *replica) {
+	const struct raft_configuration *members = raft_members(replica->raft, NULL);
+	Client__Voters *voters = turn_alloc(&replica->node->turn, sizeof *voters);
+
+	client__voters__init(voters);
+	voters->nodes = turn_alloc(&replica->node->turn, RAFT_MEMBERS_MAX * sizeof *voters->nodes);
+	for (uint16_t i = 0; members && i < members->n; i++) {
+		size_t at = voters->n_nodes;
+
+		if (!(members->members[i].roles & RAFT_ROLE_VOTER))
+			continue;
+		for (; at > 0 && voters->nodes[at - 1] > members->members[i].node; at--)
+			voters->nodes[at] = voters->nodes[at - 1];
+		voters->nodes[at] = members->members[i].node;
+		voters->n_nodes++;
+	}
+	return voters;
+}
+
 void controller_tell(struct replica *replica, const struct query *query) {
 	Client__Reply reply = read_begin_reply(replica, query->level);
 	Client__Layout layout = CLIENT__LAYOUT__INIT;
 	struct node *node = replica->node;
 	uint32_t leaders[LIMIT_GROUPS_MAX];
+	Client__Voters *voters[LIMIT_GROUPS_MAX];
 
 	layout.leaders = leaders;
-	for (size_t i = 0; i < node->n_replicas; i++)
-		leaders[layout.n_leaders++] = node->replicas[i]->status.leader;
+	layout.voters = voters;
+	for (size_t i = 0; i < node->n_replicas; i++) {
+		leaders[layout.n_leaders++] = bystander_find_leader(node->replicas[i]);
+		voters[layout.n_voters++] = controller_list_voters(node->replicas[i]);
+	}
+	layout.copies = replica->following.copies;
 	layout.n_groups = layout.n_aims = layout.n_hindrances = layout.n_locks = layout.n_loads = LIMIT_SLOTS;
-	layout.groups = controller_column(node);
-	layout.aims = controller_column(node);
-	layout.hindrances = controller_column(node);
-	layout.loads = controller_column(node);
-	layout.locks = controller_count_locks(node);
+	layout.groups = census_column(node);
+	layout.aims = census_column(node);
+	layout.hindrances = census_column(node);
+	layout.loads = census_column(node);
+	layout.locks = census_count_locks(node);
 	for (uint32_t slot = 0; slot < LIMIT_SLOTS; slot++) {
 		layout.groups[slot] = map_find_in(replica, slot);
 		layout.aims[slot] = state_get_place(replica->state, slot)->aim;
 		layout.hindrances[slot] = state_get_place(replica->state, slot)->hindrance;
-		layout.loads[slot] = controller_load_of(node, slot);
+		layout.loads[slot] = census_load_of(node, slot);
 	}
 	layout.moves = state_get_moves(replica->state)->number;
-	layout.settled = controller_is_settled(replica);
+	layout.settled = controller_is_settled(replica) && following_have_copies(node);
 	reply.layout = &layout;
 	client_reply(node, query->asker.connection, query->asker.id, &reply);
 }

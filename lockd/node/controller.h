@@ -1,24 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The shard controller: the leader of the first group. It writes down where slots shall lie and which groups there shall be, and
- * begins and ends one move after the other. All that it decides by stands in that group's rows, but for the load. */
+ * begins and ends one move after the other. All that it decides by stands in that group's rows, but for the census. */
 #ifndef LOCKD_NODE_CONTROLLER_H
 #define LOCKD_NODE_CONTROLLER_H
 
 #include "field.h"
 #include "query.h"
 
-#include "api/limits.h"
-
 struct controller {
 	bool idle;     /* no move is due, and no step was made since that was seen */
 	bool growing;  /* a GROW is on its way through the log: the members that it names must stay */
 	uint64_t draw; /* ticket of the last AIM for an older library */
-	/* Every node counts, since each may be the next to lead. */
-	raft_usec weigh_at;
-	struct controller_load {
-		uint32_t draws; /* of all groups, when they were last weighed */
-		uint32_t past;  /* what those before count for */
-	} loads[LIMIT_SLOTS];
 };
 
 /* Makes the command for an Arrange, in memory of the turn. Any status but OK comes with a sentence. */
@@ -31,7 +23,5 @@ void controller_tell(struct replica *replica, const struct query *query);
 
 /* Ends the move that is over, or begins the next one. */
 void controller_advance(struct replica *replica);
-/* At controller.weigh_at, or later. */
-void controller_weigh(struct node *node);
 
 #endif

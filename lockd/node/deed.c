@@ -94,6 +94,8 @@ static void deed_add_arrangement(struct deed *deed, const Client__Arrange *arran
 		deed_add(deed, " did=move slots=%zu to=%u", arrange->n_slots, arrange->group);
 	else if (arrange->kind == CLIENT__ARRANGE__KIND__GROW)
 		deed_add(deed, " did=grow groups=%u", arrange->group);
+	else if (arrange->kind == CLIENT__ARRANGE__KIND__COPIES)
+		deed_add(deed, " did=set-copies copies=%u", arrange->group);
 	else
 		deed_add(deed, " did=balance");
 }

@@ -78,6 +78,10 @@ static bool field_guest(const Command__Guest *guest, uint32_t stay, struct field
 }
 
 static bool field_arrange(const Client__Arrange *arrange, struct field_fault *ret) {
+	if (arrange->kind == CLIENT__ARRANGE__KIND__COPIES)
+		return arrange->group > 0 && (arrange->group < LIMIT_COPIES_MIN || arrange->group > LIMIT_NODES_MAX) &&
+		       FIELD_FAULT(ret, "copies: %u, must be %d to %d, or 0 for all", arrange->group, LIMIT_COPIES_MIN,
+				   LIMIT_NODES_MAX);
 	if ((unsigned)arrange->kind > CLIENT__ARRANGE__KIND__BALANCE)
 		return FIELD_FAULT(ret, "kind: %d is unknown to this version", (int)arrange->kind);
 	for (size_t i = 0; i < arrange->n_slots; i++)

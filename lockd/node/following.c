@@ -3,6 +3,7 @@
 
 #include "configuration.h"
 #include "membership.h"
+#include "placement.h"
 #include "replica.h"
 
 #include <assert.h>
@@ -14,12 +15,13 @@ void following_refresh(struct replica *replica) {
 	struct configuration *latest;
 	int r;
 
-	if (replica->group == NODE_GROUP_MEMBERS || replica->members.n == 0)
+	if (replica->members.n == 0)
 		return;
 	latest = turn_alloc(&replica->node->turn, sizeof *latest);
 	r = configuration_read(replica->node, members_latest(&replica->members), latest);
 	assert(r == 0);
 	replica->following.follows = latest->follows > 0 ? latest->follows : FOLLOWING_FOUNDING;
+	replica->following.copies = latest->copies;
 }
 
 /* ---- Further groups -----------------------------------------------------------------------------------------------
@@ -30,12 +32,17 @@ static struct configuration *following_aim(struct replica *replica) {
 	const struct replica *first = node_find_replica(replica->node, NODE_GROUP_MEMBERS);
 	const struct members_item *committed;
 	struct configuration *aim, *joint;
+	bool narrows;
 	int r;
 
 	if (first->members.n == 0 || first->members.items[0].index > first->status.commit)
 		return NULL;
 	committed = members_at(&first->members, first->status.commit);
-	if (committed->index <= replica->following.follows)
+	/* One that was added follows an entry without being narrowed by it yet. */
+	narrows = committed->index == replica->following.follows &&
+		  replica->following.copies != first->following.copies &&
+		  committed == members_at(&first->members, UINT64_MAX);
+	if (committed->index <= replica->following.follows && !narrows)
 		return NULL;
 	aim = turn_alloc(&replica->node->turn, 2 * sizeof *aim);
 	joint = aim + 1;
@@ -46,6 +53,7 @@ static struct configuration *following_aim(struct replica *replica) {
 	else
 		*aim = *joint;
 	aim->follows = committed->index;
+	placement_narrow(&aim->core, replica->group, aim->copies);
 	return aim;
 }
 
@@ -67,6 +75,7 @@ void following_advance(struct replica *replica) {
 
 	if (!aim)
 		return;
+	bystanders_wake(replica);
 	swap = following_find_swap(raft_members(replica->raft, NULL), &aim->core);
 	if (swap)
 		replacement_follow(replica, swap, &aim->addresses[configuration_position(&aim->core, swap->node)]);
@@ -98,6 +107,14 @@ raft_index following_find(const struct node *node) {
 			followed = settled;
 	}
 	return followed;
+}
+
+bool following_have_copies(const struct node *node) {
+	for (size_t i = 1; i < node->n_replicas; i++)
+		if (node->replicas[i]->following.copies != node->replicas[0]->following.copies ||
+		    following_find_settled(node->replicas[i]) == 0)
+			return false;
+	return true;
 }
 
 void following_hear(struct replica *replica, raft_index followed) {

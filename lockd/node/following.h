@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Further groups have the members of the first one. Only that one is asked for others; the leaders of the rest look at what
+/* Further groups have the members of the first one, though not all of its voters need vote there (placement.h).
+ * Only that one is asked for others; the leaders of the rest look at what
  * their own node knows to be committed there, and take the same steps: learners first, then both halves together. Each of
  * their configurations names the entry of the first group that it follows, so that a leader which has not heard of the
  * latest one does not go back.
@@ -15,6 +16,7 @@ struct replica;
 
 struct following {
 	raft_index follows; /* further groups: what the latest configuration says */
+	uint32_t copies;    /* likewise, and in the first group, too */
 	raft_index told;    /* first group: somebody has said that all others follow this entry */
 };
 
@@ -25,6 +27,8 @@ void following_advance(struct replica *replica);
 
 /* The latest entry of the first group that all others follow for good; 0: there are none, or this node does not know. */
 raft_index following_find(const struct node *node);
+/* All further groups have as many voters as the first one says. */
+bool following_have_copies(const struct node *node);
 /* Leader of the first group: a member says so of what it knows. */
 void following_hear(struct replica *replica, raft_index followed);
 /* Leader of the first group: nobody needs the old half of its latest configuration, a joint one, any more. */

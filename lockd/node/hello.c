@@ -45,6 +45,7 @@ static void hello_fill_groups(struct node *node, Client__HelloReply *reply) {
 		client__group__init(&rows[i]);
 		rows[i].group = node->replicas[i]->group;
 		rows[i].leader = node->replicas[i]->status.leader;
+		rows[i].bystander = node->replicas[i]->bystander.is;
 		reply->groups[reply->n_groups++] = &rows[i];
 	}
 }

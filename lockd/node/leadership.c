@@ -5,6 +5,7 @@
 #include "members.h"
 #include "membership.h"
 #include "memory.h"
+#include "placement.h"
 #include "replica.h"
 
 #include <assert.h>
@@ -297,6 +298,24 @@ static uint32_t leadership_find_idle(const struct replica *replica) {
 	return idle;
 }
 
+/* Among different voters the busiest node may share no group with the idlest, so each group has a home. The first one stays
+ * where an operator has put it, unless that node is busier. 0: it stays. */
+static uint32_t leadership_find_home(const struct replica *replica) {
+	const struct node *node = replica->node;
+	const struct raft_configuration *members = raft_members(replica->raft, NULL);
+	const struct raft_member *own = configuration_find(members, node->id);
+	uint32_t home = placement_find_home(raft_members(node->replicas[0]->raft, NULL), replica->group);
+	int position = configuration_position(members, home);
+	raft_usec since = position >= 0 ? replica->leadership.health[position].since : 0;
+
+	if (!own || since == 0 || members->members[position].priority != own->priority ||
+	    node->clocks.mono - since < LEADERSHIP_HEALTHY_ELECTIONS * node->config.timing.election_max)
+		return 0;
+	if (replica->group == NODE_GROUP_MEMBERS && leadership_count(node, node->id) <= leadership_count(node, home) + 1)
+		return 0;
+	return home;
+}
+
 static void leadership_prefer(struct replica *replica) {
 	struct leadership *leadership = &replica->leadership;
 	raft_usec now = replica->node->clocks.mono;
@@ -312,7 +331,7 @@ static void leadership_prefer(struct replica *replica) {
 		return;
 	preferred = leadership_find_preferred(replica);
 	if (preferred == 0 && replica->node->n_replicas > 1) {
-		preferred = leadership_find_idle(replica);
+		preferred = replica->following.copies > 0 ? leadership_find_home(replica) : leadership_find_idle(replica);
 		reason = "spread";
 	}
 	if (preferred == 0)

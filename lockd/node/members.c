@@ -197,6 +197,7 @@ void members_refresh(struct replica *replica) {
 		members_collect_addresses(node);
 	}
 	following_refresh(replica);
+	bystanders_forget(replica);
 	if (!latest)
 		return;
 	if (replica->group == NODE_GROUP_MEMBERS)

@@ -6,6 +6,7 @@
 #include "configuration.h"
 #include "members.h"
 #include "memory.h"
+#include "placement.h"
 #include "replica.h"
 
 #include <assert.h>
@@ -189,8 +190,13 @@ static bool membership_aim(struct replica *replica, const struct configuration *
 	const struct membership *membership = &replica->membership;
 	const Client__Request *request = node_unpack_request(replica->node, membership->body, membership->n);
 
-	assert(request && request->body_case == CLIENT__REQUEST__BODY_CHANGE_MEMBERS);
+	assert(request);
 	*to = *from;
+	if (request->body_case == CLIENT__REQUEST__BODY_ARRANGE) {
+		to->copies = request->arrange->group;
+		return true;
+	}
+	assert(request->body_case == CLIENT__REQUEST__BODY_CHANGE_MEMBERS);
 	for (size_t i = 0; i < request->change_members->n_changes; i++) {
 		if (!membership_change(replica, request->change_members->changes[i], to, fault))
 			return false;
@@ -326,12 +332,13 @@ static bool membership_all_follow(struct replica *replica, const struct configur
 
 /* A majority that does not answer could never commit the new configuration, and the old one alone could not undo it.
  * The others get the time of an election to be heard. */
-static bool membership_has_majority(const struct replica *replica, const struct configuration *to,
-				    struct membership_fault *fault) {
-	uint32_t voters = configuration_count(&to->core, RAFT_ROLE_VOTER), heard = 0;
+static bool membership_has_majority_in(const struct replica *replica, uint32_t group, const struct raft_configuration *to,
+				       struct membership_fault *fault) {
+	uint32_t voters = configuration_count(to, RAFT_ROLE_VOTER), heard = 0;
+	char of[sizeof " of group 4294967295"] = "";
 
-	for (uint16_t i = 0; i < to->core.n; i++) {
-		const struct raft_member *member = &to->core.members[i];
+	for (uint16_t i = 0; i < to->n; i++) {
+		const struct raft_member *member = &to->members[i];
 
 		heard += (member->roles & RAFT_ROLE_VOTER) && membership_hears(replica, member->node);
 	}
@@ -339,8 +346,25 @@ static bool membership_has_majority(const struct replica *replica, const struct 
 		return true;
 	if (replica->node->clocks.mono - replica->membership.began < replica->node->config.timing.election_max)
 		return false;
-	return MEMBERSHIP_FAULT(fault, LOCKD_NOT_READY, "only %u of the %u future voters %s", heard, voters,
+	if (group != NODE_GROUP_MEMBERS)
+		(void)snprintf(of, sizeof of, " of group %u", group);
+	return MEMBERSHIP_FAULT(fault, LOCKD_NOT_READY, "only %u of the %u future voters%s %s", heard, voters, of,
 				heard == 1 ? "responds" : "respond");
+}
+
+/* The first group speaks for the others, too: it waits for them, and they have nobody to tell. */
+static bool membership_has_majority(const struct replica *replica, const struct configuration *to,
+				    struct membership_fault *fault) {
+	if (replica->group != NODE_GROUP_MEMBERS)
+		return membership_has_majority_in(replica, replica->group, &to->core, fault);
+	for (uint32_t group = 1; group <= replica->node->n_replicas; group++) {
+		struct raft_configuration placed = to->core;
+
+		placement_narrow(&placed, group, to->copies);
+		if (!membership_has_majority_in(replica, group, &placed, fault))
+			return false;
+	}
+	return true;
 }
 
 /* ---- The way there ------------------------------------------------------------------------------------------------
@@ -359,7 +383,7 @@ static bool membership_find_step(struct replica *replica, const struct configura
 				 struct membership_fault *fault) {
 	if (membership_has_same_voters(from, to)) {
 		*ret = *to;
-		return true;
+		return to->copies == from->copies || membership_has_majority(replica, to, fault);
 	}
 	membership_fill_learners(from, to, ret);
 	if (ret->core.n > from->core.n)

@@ -45,7 +45,7 @@ struct membership {
 
 void membership_deinit(struct replica *replica);
 
-/* ChangeMembers. Body and deed are copied; at most one at a time. */
+/* ChangeMembers, or an Arrange of COPIES. Body and deed are copied; at most one at a time. */
 void membership_begin(struct replica *replica, const struct asker *asker, struct node_bytes body,
 		      struct node_bytes deed);
 bool membership_is_busy(const struct replica *replica);

@@ -11,6 +11,7 @@ enum { MOVER_PARCELS_AT_ONCE = LIMIT_ENTRY_BYTES_MAX / LIMIT_PARCEL_BYTES / 2 };
 void mover_notice(struct replica *replica) {
 	replica->mover.steps = state_get_moves(replica->state)->steps;
 	map_learn(replica);
+	bystanders_note_news(replica, state_applied(replica->state));
 	if (replica->group == NODE_GROUP_MEMBERS)
 		found_added(replica->node);
 	replica->node->controller.idle = false;
@@ -68,6 +69,18 @@ static void mover_announce(struct replica *replica) {
 	mover->reached = reached;
 }
 
+/* Where groups have different voters the target may lack a majority while the source has one, and each leader may stand by in
+ * the other's group. Until both follow, the slot is better served here than kept in parcels. */
+static bool mover_is_expected(const struct replica *source, const struct replica *target) {
+	uint32_t leader = bystander_find_leader(target);
+	struct raft_peer peer;
+
+	if (target->leading || (source->following.copies == 0 && target->following.copies == 0))
+		return true;
+	return !bystander_is_behind(target) && raft_get_peer(source->raft, leader, &peer) && peer.caught_up &&
+	       membership_hears(source, leader);
+}
+
 static void mover_send(struct replica *replica, const struct state_moves *plan) {
 	const struct replica *target = node_find_replica(replica->node, plan->to);
 	Command__Move move = COMMAND__MOVE__INIT;
@@ -78,6 +91,8 @@ static void mover_send(struct replica *replica, const struct state_moves *plan) 
 	move.slot = plan->slot;
 	move.to = plan->to;
 	if (state_get_moves(replica->state)->done < plan->number) {
+		if (!mover_is_expected(replica, target))
+			return;
 		move.step = COMMAND__MOVE__STEP__DEPART;
 		move.hindrance = state_has_room_for_slot(target->state) ? STATE_UNHINDERED : STATE_HINDERED_BY_TARGET;
 	} else if (state_count_parcels(replica->state) > 0 &&
@@ -119,6 +134,8 @@ void mover_advance(struct replica *replica) {
 	const struct node *node = replica->node;
 	const struct state_moves *plan = state_get_moves(node->replicas[0]->state);
 
+	if (plan->to > 0 && (plan->from == replica->group || plan->to == replica->group))
+		bystanders_wake(replica);
 	if (replica->mover.announced > 0)
 		mover_announce(replica);
 	if (!replica->ready || replica->mover.ticket > replica->pendings.applied)

@@ -308,8 +308,8 @@ void node_step(struct node *node, const struct raft_clocks *clocks, const struct
 	for (size_t i = 0; i < node->n_replicas; i++)
 		replica_flush(node->replicas[i]);
 	hello_repeat(node);
-	if (node->clocks.mono >= node->controller.weigh_at)
-		controller_weigh(node);
+	if (node->clocks.mono >= node->census.weigh_at)
+		census_weigh(node);
 	node_fill_effects(node, effects);
 }
 

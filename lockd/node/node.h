@@ -367,6 +367,7 @@ struct node_part {
 	struct raft_status raft;
 	raft_index applied, checkpoint;
 	uint64_t log_bytes, sessions, locks, seats;
+	bool bystander; /* all that may be of long ago */
 };
 bool node_get_part(const struct node *node, uint32_t group, struct node_part *ret);
 /* With the buckets that suit it. */

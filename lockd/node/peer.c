@@ -66,6 +66,8 @@ struct node_bytes peer_pack(struct replica *replica, const struct raft_message *
 	out.hint_term = message->hint_term;
 	out.wait_us = message->wait_us;
 	peer_pack_state(replica, &out, hash);
+	if (replica->group != NODE_GROUP_MEMBERS)
+		bystander_pack(replica, &out);
 	if (message->type == RAFT_APPEND && message->n > 0) {
 		out.n_entries = message->n;
 		out.entries = peer_pack_entries(replica, message);
@@ -195,6 +197,8 @@ static void peer_take_state(struct replica *replica, const struct node_event *fr
 
 	upgrade_hear(replica, in->from, &from->store, in->machine_version);
 	following_hear(replica, in->followed);
+	if (replica->group != NODE_GROUP_MEMBERS)
+		bystander_hear(replica, in);
 	if (in->type == RAFT_HEARTBEAT)
 		audit_hear_question(replica, in->state_index);
 	else if (in->type == RAFT_HEARTBEAT_REPLY && in->state_hash.len == AUDIT_HASH_BYTES)

@@ -123,11 +123,19 @@ void query_push_read(struct replica *replica, const struct asker *asker, const C
 	enum query_kind kind = observes ? QUERY_OBSERVE : QUERY_READ;
 	struct query *query = query_new(replica, kind, asker, body);
 	struct queries *queries = &replica->queries;
+	Client__ReadLevel waits_as = query->level = request->read_level;
 
-	query->level = request->read_level;
-	switch (query->level) {
-	case CLIENT__READ_LEVEL__SESSION:
+	if (waits_as == CLIENT__READ_LEVEL__SESSION)
 		query->at_least = request->at_least;
+	/* Whoever takes a state that lags does not mean one of yesterday, as long as a better one is to be had. */
+	if (waits_as != CLIENT__READ_LEVEL__LINEARIZABLE && bystander_is_behind(replica) &&
+	    bystander_find_leader(replica) > 0) {
+		waits_as = CLIENT__READ_LEVEL__SESSION;
+		if (query->at_least < replica->bystander.latest.applied << 16)
+			query->at_least = replica->bystander.latest.applied << 16;
+	}
+	switch (waits_as) {
+	case CLIENT__READ_LEVEL__SESSION:
 		query->number = ++queries->number;
 		TAILQ_INSERT_TAIL(&queries->behind, query, link);
 		RB_INSERT(queries_by_revision, &queries->by_revision, query);

@@ -85,14 +85,19 @@ static uint32_t read_age_ms(const struct replica *replica) {
 	return age < UINT32_MAX ? (uint32_t)age : UINT32_MAX - 1;
 }
 
+/* An answer from several groups is as old as the oldest. */
+static void read_add_age(const struct replica *replica, Client__Reply *reply) {
+	if (reply->read_level != CLIENT__READ_LEVEL__LINEARIZABLE && read_age_ms(replica) > reply->age_ms)
+		reply->age_ms = read_age_ms(replica);
+}
+
 Client__Reply read_begin_reply(const struct replica *replica, Client__ReadLevel level) {
 	Client__Reply reply = CLIENT__REPLY__INIT;
 
 	reply.revision = replica_revision(replica);
 	reply.read_level = level;
 	reply.node_id = replica->node->id;
-	if (level != CLIENT__READ_LEVEL__LINEARIZABLE)
-		reply.age_ms = read_age_ms(replica);
+	read_add_age(replica, &reply);
 	return reply;
 }
 
@@ -199,8 +204,10 @@ static void read_list(struct replica *const *replicas, size_t n, const struct qu
 	struct replica *replica;
 	struct state_lock lock;
 
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
 		walk.heads[i].found = read_first_lock(replicas[i]->state, walk.reader, list, &walk.heads[i].lock);
+		read_add_age(replicas[i], &reply);
+	}
 	reply.locks = (Client__Lock **)(rows + max);
 	while ((replica = read_walk_on(&walk, &lock))) {
 		struct read_lock *row = &rows[reply.n_locks];
@@ -277,6 +284,7 @@ static void read_show(const struct replica *asked, struct replica *replica, cons
 	struct read_lock row;
 	struct state_lock lock;
 
+	read_add_age(replica, &reply);
 	if (!state_get_lock(replica->state, show->name.data, show->name.len, &lock) ||
 	    (lock.holder == 0 && !show->resting)) {
 		reply.status = LOCKD_NOT_FOUND;
@@ -396,11 +404,12 @@ static void read_everywhere(struct replica *replica, struct client *client, cons
 	bool shows = request->body_case == CLIENT__REQUEST__BODY_SHOW;
 	uint32_t first = shows ? slot_of_name(request->show->name.data, request->show->name.len) : 0;
 
-	if (next && query->level != CLIENT__READ_LEVEL__STALE) {
+	if (next && (query->level != CLIENT__READ_LEVEL__STALE || replica->following.copies > 0)) {
 		struct asker asker = asker_admit(node, client, query->asker.id, query->n);
 		Client__Request proved = *request;
 
-		proved.read_level = CLIENT__READ_LEVEL__LINEARIZABLE;
+		if (query->level != CLIENT__READ_LEVEL__STALE)
+			proved.read_level = CLIENT__READ_LEVEL__LINEARIZABLE;
 		query_push_read(next, &asker, &proved, (struct node_bytes){.bytes = query->body, .n = query->n});
 		return;
 	}
@@ -463,6 +472,8 @@ static const char *read_role(const struct replica *replica) {
 		[RAFT_LEADER] = "leader",
 	};
 
+	if (replica->bystander.is)
+		return "bystander";
 	return replica_is_blank(replica) ? "blank" : names[replica->status.role];
 }
 
@@ -563,7 +574,7 @@ static void read_fill_log(const struct replica *replica, Client__NodeStatus *ret
 	const struct raft_status *status = &replica->status;
 
 	ret->term = status->term;
-	ret->leader = status->leader;
+	ret->leader = bystander_find_leader(replica);
 	ret->commit = status->commit;
 	ret->applied = state_applied(replica->state);
 	ret->log_first = status->first;

@@ -229,6 +229,7 @@ static void replica_change_role(struct replica *replica) {
 		upgrade_begin(replica);
 		replacement_begin(replica);
 		audit_begin(replica);
+		bystanders_forget(replica);
 	}
 	queries_restart(replica);
 	replica_trace_leader(replica);
@@ -243,7 +244,7 @@ static bool replica_heard_leader(const struct replica *replica, const struct raf
 }
 
 static void replica_note_contact(struct replica *replica, const struct raft_event *event) {
-	bool heard = replica_heard_leader(replica, event);
+	bool heard = replica_heard_leader(replica, event) && !replica->bystander.is;
 
 	if (heard || replica->effects.proved_round > replica->contact_round)
 		replica->contact = replica->node->clocks.boot;
@@ -336,6 +337,7 @@ static void replica_route(struct replica *replica, const struct node_entry *entr
 	case STATE_CHANGED: watches_push(replica, outcome); break;
 	case STATE_MARKED: break;
 	case STATE_RAISED:
+		bystanders_note_news(replica, entry->index);
 		TURN_TRACE(&replica->node->turn, replica->group, "event=machine-version version=%u",
 			   state_get_version(replica->state).current);
 		break;
@@ -351,7 +353,10 @@ static void replica_route(struct replica *replica, const struct node_entry *entr
 		attend_end_session(replica, outcome->session);
 		break;
 	case STATE_BARRED: lease_bar(replica, outcome->session); break;
-	case STATE_RULED: watches_judge(replica); break;
+	case STATE_RULED:
+		bystanders_note_news(replica, entry->index);
+		watches_judge(replica);
+		break;
 	case STATE_SPLIT: attend_split(replica, outcome->session); break;
 	case STATE_SEATED: seat_arrive(replica, outcome); break;
 	case STATE_STEPPED: mover_stepped(replica, outcome); break;
@@ -473,7 +478,7 @@ static void replica_replicate(struct replica *replica) {
 	const struct raft_configuration *members = raft_members(replica->raft, NULL);
 
 	for (uint16_t i = 0; replica->leading && i < members->n; i++) {
-		if (members->members[i].node != replica->node->id)
+		if (members->members[i].node != replica->node->id && !bystanders_spare(replica, i))
 			replica_replicate_to(replica, members->members[i].node);
 	}
 }
@@ -493,6 +498,8 @@ void replica_flush(struct replica *replica) {
 	replica_time(replica);
 	/* Answers come from the applied state, and a leader gives none before its first own entry is applied. */
 	replica_apply(replica);
+	if (replica->group != NODE_GROUP_MEMBERS)
+		bystander_advance(replica);
 	/* What the lease proves is answered in the same turn. */
 	queries_prove(replica);
 	/* But for those that a pause has outlived: what they sent meanwhile came too late. */

@@ -8,8 +8,10 @@
 #include "attend.h"
 #include "audit.h"
 #include "backup.h"
+#include "bystander.h"
 #include "cache.h"
 #include "candidate.h"
+#include "census.h"
 #include "checkpoint.h"
 #include "client.h"
 #include "controller.h"
@@ -73,12 +75,15 @@ struct replica {
 	uint32_t known_leader; /* last one traced, with its term */
 	raft_term known_term;
 	uint32_t told_leader; /* of a further group: the last one that clients were told */
-	raft_usec contact; /* boot clock, when the leader was last heard, or by the leader a quorum; 0: never yet */
+	/* Boot clock, when the leader was last heard, or by the leader a quorum, or a bystander was up to date; 0: never yet. */
+	raft_usec contact;
 	uint64_t contact_round; /* leader: the round of that */
 
 	struct testimony_words heard[RAFT_MEMBERS_MAX]; /* by position in node.testimonies */
 	struct membership membership;
 	struct following following;
+	struct bystanders bystanders;
+	struct bystander bystander;
 	struct mover mover;
 	struct replacement replacement;
 	struct leadership leadership;
@@ -145,6 +150,7 @@ struct node {
 
 	struct map map;
 	struct controller controller;
+	struct census census;
 };
 
 /* ---- Node ---------------------------------------------------------------------------------------------------------

@@ -284,6 +284,10 @@ static bool request_is_admitted(const struct request *request, bool busy) {
 	return status == LOCKD_OK;
 }
 
+static bool request_sets_copies(const Client__Request *body) {
+	return body->body_case == CLIENT__REQUEST__BODY_ARRANGE && body->arrange->kind == CLIENT__ARRANGE__KIND__COPIES;
+}
+
 static void request_change_members(const struct request *request) {
 	struct asker asker;
 	struct deed deed;
@@ -341,7 +345,7 @@ static bool request_is_ahead(const struct request *request) {
 	if (request->body->body_case < CLIENT__REQUEST__BODY_TAKE)
 		return false;
 	if (request->body->body_case >= CLIENT__REQUEST__BODY_ARRANGE)
-		version = STATE_MACHINE_VERSION_MOVES;
+		version = request_sets_copies(request->body) ? STATE_MACHINE_VERSION_COPIES : STATE_MACHINE_VERSION_MOVES;
 	return state_get_version(request->replica->state).current < version ||
 	       field_is_unknown(&request->body->take->base);
 }
@@ -385,7 +389,12 @@ static void request_dispatch(const struct request *request) {
 		read_status(request->replica, request->client->connection, request->id);
 		break;
 	case CLIENT__REQUEST__BODY_CHANGE_MEMBERS: request_change_members(request); break;
-	case CLIENT__REQUEST__BODY_ARRANGE: request_arrange(request); break;
+	case CLIENT__REQUEST__BODY_ARRANGE:
+		if (request_sets_copies(request->body))
+			request_change_members(request);
+		else
+			request_arrange(request);
+		break;
 	case CLIENT__REQUEST__BODY_TRANSFER_LEADER: request_transfer_leader(request); break;
 	default: request_reply(request, LOCKD_INVALID, "body: missing, or unknown to this version"); break;
 	}

@@ -2,6 +2,7 @@
 #include "snapshot.h"
 
 #include "api/limits.h"
+#include "configuration.h"
 #include "members.h"
 #include "memory.h"
 #include "replica.h"
@@ -78,7 +79,7 @@ void snapshots_send(struct replica *replica) {
 	if (!replica->leading || replica->effects.need_snapshot == 0)
 		return;
 	for (uint16_t i = 0; i < members->n; i++) {
-		if (replica->effects.need_snapshot & (UINT32_C(1) << i))
+		if ((replica->effects.need_snapshot & (UINT32_C(1) << i)) && !bystanders_spare(replica, i))
 			snapshot_send(replica, members->members[i].node);
 	}
 }
@@ -102,6 +103,14 @@ void snapshots_resign(struct replica *replica) {
 	memset(replica->snapshot.transfers, 0, sizeof replica->snapshot.transfers);
 }
 
+static bool snapshot_is_passed(const struct replica *replica, const struct snapshot_transfer *transfer) {
+	int position = configuration_position(raft_members(replica->raft, NULL), transfer->peer);
+	struct raft_peer peer;
+
+	return !raft_get_peer(replica->raft, transfer->peer, &peer) || peer.match > transfer->index ||
+	       bystanders_spare(replica, (uint16_t)position);
+}
+
 /* A follower that has just installed the snapshot needs the entries behind it, or it would need the next snapshot at
  * once. One that never gets there must not hold the log for ever: beyond half of what may be retained it is given up,
  * and when configurations gather: the change that would remove it must find room. */
@@ -111,12 +120,10 @@ raft_index snapshot_hold(struct replica *replica) {
 
 	for (int i = 0; i < RAFT_MEMBERS_MAX; i++) {
 		struct snapshot_transfer *transfer = &replica->snapshot.transfers[i];
-		struct raft_peer peer;
 
 		if (transfer->peer == 0 || (transfer->retry_at > 0 && !transfer->ended))
 			continue;
-		if (transfer->ended &&
-		    (crowded || !raft_get_peer(replica->raft, transfer->peer, &peer) || peer.match > transfer->index))
+		if (transfer->ended && (crowded || snapshot_is_passed(replica, transfer)))
 			*transfer = (struct snapshot_transfer){0};
 		else if (!crowded && transfer->index < hold)
 			hold = transfer->index;

@@ -52,6 +52,8 @@ bool node_get_part(const struct node *node, uint32_t group, struct node_part *re
 				  .log_bytes = replica->cache.bytes,
 				  .sessions = counts.sessions,
 				  .locks = counts.locks,
-				  .seats = counts.seats};
+				  .seats = counts.seats,
+				  .bystander = replica->bystander.is};
+	ret->raft.leader = bystander_find_leader(replica);
 	return true;
 }

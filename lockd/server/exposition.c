@@ -76,11 +76,12 @@ static uint64_t figure_of(const struct node_part *group, enum figure figure) {
 	return 0;
 }
 
-/* Behind the series of the first group, which has none. */
+/* Behind the series of the first group, which has none. A bystander knows who leads; the rest would be of long ago. */
 static void write_groups(const struct survey *survey, FILE *out, const char *name, enum figure figure) {
 	for (size_t i = 0; i < survey->n_groups; i++)
-		fprintf(out, "%s{group=\"%" PRIu32 "\"} %" PRIu64 "\n", name, survey->groups[i].group,
-			figure_of(&survey->groups[i], figure));
+		if (!survey->groups[i].bystander || figure <= LEADER)
+			fprintf(out, "%s{group=\"%" PRIu32 "\"} %" PRIu64 "\n", name, survey->groups[i].group,
+				figure_of(&survey->groups[i], figure));
 }
 
 /* ---- The node -----------------------------------------------------------------------------------------------------

@@ -46,15 +46,16 @@ enum {
 	STATE_WAIT_FOREVER = 0xffffffffu,
 	/* What this build can apply: 1 sessions and locks, 2 verdicts on state hashes, 3 members whose store is lost
 	 * (in configurations), 4 grants with terms, rests, orders and heirs, 5 principals and rules, 6 rules that are asked
-	 * again when a waiter's turn comes, 7 slots that move. A state has one of these versions, raised by a Version command
-	 * only; it stands in every checkpoint header. */
-	STATE_MACHINE_VERSION_MAX = 7,
+	 * again when a waiter's turn comes, 7 slots that move, 8 groups on some of the voters (in configurations). A state has
+	 * one of these versions, raised by a Version command only; it stands in every checkpoint header. */
+	STATE_MACHINE_VERSION_MAX = 8,
 	STATE_MACHINE_VERSION_VERDICT = 2,
 	STATE_MACHINE_VERSION_REPLACEMENT = 3,
 	STATE_MACHINE_VERSION_TERMS = 4,
 	STATE_MACHINE_VERSION_RULES = 5,
 	STATE_MACHINE_VERSION_TURNS = 6,
 	STATE_MACHINE_VERSION_MOVES = 7,
+	STATE_MACHINE_VERSION_COPIES = 8,
 	/* In the terms of a grant: as many as anybody wants may stand beside it. */
 	STATE_OF_MANY = 0xffffffffu,
 	/* In so many parts the leader writes down how much of a rest is over. */

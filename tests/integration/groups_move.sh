@@ -1,11 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# groups_move.sh BUILD: 1,000 held locks and 1,000 waiters (convoy.c) move between groups under load, while the leaders of source,
+# groups_move.sh BUILD [NODES]: 1,000 held locks and 1,000 waiters (convoy.c) move between groups under load, while the leaders of source,
 # target and controller are killed with -9. Nothing is lost or granted twice, and the order is kept. Prints how long a slot pauses.
+# Of more than three NODES each further group has three.
 . "$(dirname "$0")/test.bash"
-cluster_begin "$1" 3
+nodes=${2:-3}
+cluster_begin "$1" "$nodes"
 lockctl=$bin/cli/lockctl
-for i in 1 2 3; do node_start $i --groups 3; done
+for ((i = 1; i <= nodes; i++)); do node_start $i --groups 3; done
+[ "$nodes" -le 3 ] || eventually 40 $lockctl cluster copies 3 || fail "groups stay on all nodes: $($lockctl cluster groups 2>&1)"
 
 tags=()
 for ((i = 0; i < 50; i++)); do tags+=("{$i}"); done

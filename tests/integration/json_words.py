@@ -33,6 +33,7 @@ LINES: dict[str, list[list[str]]] = {
     "cluster grow": [["cluster", "grow", "2"]],
     "cluster move": [["cluster", "move", "jobs/held", "--to", "2"]],
     "cluster balance": [["cluster", "balance"]],
+    "cluster copies": [["cluster", "copies", "all"]],
     "cert ls": [["cert", "ls", "--dir", FOLDER + "/certs"]],
 }
 # These print a line and go on until they are told to end.

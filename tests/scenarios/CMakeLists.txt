@@ -16,6 +16,7 @@ target_sources(sim PRIVATE
   ${CMAKE_CURRENT_SOURCE_DIR}/scenario.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/compaction.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/controller.c
+  ${CMAKE_CURRENT_SOURCE_DIR}/service/copies.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/crash.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/distance.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/leaders.c

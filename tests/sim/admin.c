@@ -164,6 +164,9 @@ static void draw_transfer(struct sim *sim) {
 static void draw_repair(struct sim *sim) {
 	struct admin *admin = &sim->admin;
 
+	/* The next wish may have been drawn for a time behind the end of the run. */
+	if (sim->healed && admin->change_at > sim->now + REPAIR_US)
+		admin->change_at = sim->now;
 	if (sim->now < admin->change_at)
 		return;
 	admin->change_at = sim->now + REPAIR_US;

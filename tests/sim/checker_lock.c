@@ -3,6 +3,7 @@
 
 #include "api/frame.h"
 #include "lockd/state/state.h"
+#include "tests/sim/checker_copies.h"
 #include "tests/sim/client_move.h"
 #include "tests/sim/client_terms.h"
 #include "tests/sim/model_rule.h"
@@ -177,7 +178,7 @@ static void feed(struct sim *sim, uint32_t node, uint64_t applied) {
 				     "node %u applied up to %" PRIu64 ", but entry %" PRIu64 " is in no log", node,
 				     applied, index);
 		if (entry.type == RAFT_ENTRY_CONFIGURATION)
-			sim->model.configured = index;
+			checker_copies_note(sim, &entry);
 		if (entry.type == RAFT_ENTRY_COMMANDS)
 			model_apply(sim, index, entry.term, entry.data, entry.n);
 		else
@@ -441,7 +442,7 @@ void checker_lock_frame(struct sim *sim, uint32_t node, const struct node_client
 	if (!reply)
 		verdict_fail(VERDICT_SAFETY, "P8 no-reply", "node %u sends %zu bytes that are no Reply", node,
 			     frame->body_bytes);
-	uint32_t before = groups_turn_to(sim, reads ? SIM_GROUP : asked->group);
+	uint32_t before = groups_turn_to(sim, reads ? sim->readers[connection->client - CALLER_READER].group : asked->group);
 	if (reads)
 		reader_frame(sim, node, reply);
 	else

@@ -668,14 +668,14 @@ static void note_transfer(struct checker_raft *checker, const Peer__Message *mes
 	checker->transferred[message->term] = true;
 }
 
-bool checker_raft_frame(struct sim *sim, uint32_t node, const struct node_peer_frame *frame) {
+uint32_t checker_raft_frame(struct sim *sim, uint32_t node, const struct node_peer_frame *frame) {
 	const struct disk *disk = sim_disk(sim, node);
 	struct arena *arena = &sim->checker_raft.arena;
 
 	if (sim->unchecked)
-		return false;
+		return 0;
 	if (frame->type != FRAME_PEER_MESSAGE)
-		return false;
+		return 0;
 	if (arena_reset(arena, frame->body_bytes) < 0)
 		abort();
 	const Peer__Message *message = peer__message__unpack(&arena->allocator, frame->body_bytes, frame->body);
@@ -702,5 +702,5 @@ bool checker_raft_frame(struct sim *sim, uint32_t node, const struct node_peer_f
 	default: break;
 	}
 	(void)groups_turn_to(sim, before);
-	return message->group == SIM_GROUP && (message->type == RAFT_APPEND || message->type == RAFT_HEARTBEAT);
+	return message->type == RAFT_APPEND || message->type == RAFT_HEARTBEAT ? message->group : 0;
 }

@@ -97,7 +97,7 @@ raft_term checker_raft_committed_in(struct sim *sim, raft_index index);
 void checker_raft_vote(struct sim *sim, uint32_t node, raft_term term, uint32_t vote, const char *how);
 /* The disk of the node has just made saves durable. */
 void checker_raft_saved(struct sim *sim, uint32_t node);
-/* True: only a leader says that. */
-bool checker_raft_frame(struct sim *sim, uint32_t node, const struct node_peer_frame *frame);
+/* Returns its group if only a leader says that, else 0. */
+uint32_t checker_raft_frame(struct sim *sim, uint32_t node, const struct node_peer_frame *frame);
 
 #endif

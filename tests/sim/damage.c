@@ -79,6 +79,21 @@ bool damage_is_open(struct sim *sim) {
 	return false;
 }
 
+/* Any two nodes may come to be the majority of a group with three copies. */
+static bool is_another_lost(struct sim *sim, uint32_t node) {
+	bool lost = false;
+
+	for (uint32_t group = plan_groups(&sim->plan); group >= SIM_GROUP; group--) {
+		const struct raft_configuration *members = &sim->checker_raft.members;
+
+		(void)groups_turn_to(sim, group);
+		lost = lost || !can_be_spared(sim, node);
+		for (const struct raft_member *member = members->members; member < members->members + members->n; member++)
+			lost = lost || (member->node != node && !can_vote(sim, member, RAFT_ROLE_VOTER_OUTGOING));
+	}
+	return lost;
+}
+
 static uint32_t any_node(struct sim *sim) {
 	return (uint32_t)prng_range(prng_of(sim), 1, sim->plan.nodes);
 }
@@ -110,7 +125,7 @@ static void strike_at(struct sim *sim, uint32_t node) {
 
 	/* A folder that was not opened since it was set aside holds nothing yet. */
 	if ((!disk->has_identity && host->n_past == 0) || disk->boot_count == 0 || host->repairs == STRIKES_MAX ||
-	    !can_be_spared(sim, node))
+	    !can_be_spared(sim, node) || (sim->plan.copies && is_another_lost(sim, node)))
 		return;
 	sim->totals.damages++;
 	sim->totals.damages_leading += host_leads(host);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/groups.h"
 
+#include "tests/sim/checker_copies.h"
 #include "tests/sim/sim.h"
 
 #include <inttypes.h>
@@ -110,8 +111,10 @@ static bool has_same_members(const struct raft_configuration *a, const struct ra
 
 const char *groups_look(struct sim *sim) {
 	for (uint32_t group = 2; group <= plan_groups(&sim->plan); group++) {
-		if (!has_same_members(&sim->parts[group - 1].checker_raft.members, &sim->checker_raft.members))
-			return "a group has other members than the first one";
+		struct raft_configuration placed = checker_copies_place(sim, group);
+
+		if (!has_same_members(&sim->parts[group - 1].checker_raft.members, &placed))
+			return "a group has other members than the first one gives it";
 	}
 	return NULL;
 }

@@ -104,7 +104,7 @@ void host_post_body(struct sim *sim, uint32_t id, const struct node_event *event
 }
 
 void host_post_peer(struct sim *sim, uint32_t id, const struct node_event *event, const void *body, size_t n,
-		    bool of_leader) {
+		    uint32_t of_leader) {
 	struct host *host = sim_host(sim, id);
 	if (!host->up)
 		return;
@@ -159,7 +159,7 @@ static void trace_effects(const struct host *host, const struct node_effects *ef
 
 static void execute_frames(struct sim *sim, struct host *host, const struct node_effects *effects) {
 	for (size_t i = 0; i < effects->n_peer_frames; i++) {
-		bool of_leader = checker_raft_frame(sim, host->id, &effects->peer_frames[i]);
+		uint32_t of_leader = checker_raft_frame(sim, host->id, &effects->peer_frames[i]);
 		network_send_peer(sim, host->id, &effects->peer_frames[i], of_leader);
 	}
 	for (size_t i = 0; i < effects->n_client_frames; i++) {
@@ -202,14 +202,24 @@ static void plan_next(struct sim *sim, struct host *host, raft_usec deadline) {
 }
 
 /* It may have become leader and have stepped down within one step: its disk was full behind its own vote. */
-static bool has_led(const struct node_effects *effects) {
+static void note_elected(const struct sim *sim, struct host *host, const struct node_effects *effects) {
 	static const char elected[] = "event=role role=leader";
 	for (size_t i = 0; i < effects->n_traces; i++) {
-		if (effects->traces[i].group == SIM_GROUP &&
-		    strncmp(effects->traces[i].text, elected, sizeof(elected) - 1) == 0)
-			return true;
+		if (strncmp(effects->traces[i].text, elected, sizeof(elected) - 1) == 0)
+			host->heard_leader_at[effects->traces[i].group - 1] = sim->now;
 	}
-	return false;
+}
+
+/* Only where somebody reads: it is asked in every step. */
+static void note_leading(const struct sim *sim, struct host *host) {
+	for (uint32_t i = 0; i < sim->plan.readers; i++) {
+		const struct raft *raft = node_raft(host->node, sim->readers[i].group);
+		struct raft_status status = {0};
+		if (raft)
+			raft_get_status(raft, &status);
+		if (status.role == RAFT_LEADER)
+			host->heard_leader_at[sim->readers[i].group - 1] = sim->now;
+	}
 }
 
 static void check_events(struct sim *sim, uint32_t id) {
@@ -255,16 +265,17 @@ static void step(struct sim *sim, struct host *host) {
 	for (size_t i = 0; i < n; i++) {
 		host->events[i] = host->inbox[i].event;
 		of_clients = of_clients || host->events[i].kind == NODE_CLIENT_FRAME;
-		if (host->inbox[i].of_leader || host_leads(host))
-			host->heard_leader_at = sim->now;
+		if (host->inbox[i].of_leader)
+			host->heard_leader_at[host->inbox[i].of_leader - 1] = sim->now;
 	}
+	if (n > 0)
+		note_leading(sim, host);
 	host->step_at = NEVER;
 	sim->totals.steps++;
 	for (size_t i = 0; i < n; i++)
 		old_copy_hear(sim, host->id, &host->events[i]);
 	node_step(host->node, &clocks, host->events, n, &effects);
-	if (has_led(&effects))
-		host->heard_leader_at = sim->now;
+	note_elected(sim, host, &effects);
 	/* It may have become leader by a vote that came in front of them. */
 	host->n_events = n;
 	if (of_clients)

@@ -18,7 +18,7 @@ struct disk;
 struct host_mail {
 	struct node_event event;
 	void *body;     /* owned; event.body points into it */
-	bool of_leader; /* a frame that a leader sent */
+	uint32_t of_leader; /* a frame that the leader of this group sent; 0: anything else */
 };
 
 /* A snapshot as it came over the wire: rows are a run of (size_t length, record). */
@@ -57,7 +57,7 @@ struct host {
 	raft_usec asleep;     /* what the monotonic clock has lost since then, and will have at suspended_until */
 	struct host_mail *inbox;
 	size_t n_inbox, inbox_size;
-	sim_usec heard_leader_at; /* the last step that took a frame of a leader, or was a leader's own */
+	sim_usec heard_leader_at[SIM_GROUPS_MAX]; /* the last step that took a frame of a leader, or was a leader's own */
 	sim_usec step_at;         /* planned; ~0: not */
 	struct {
 		uint8_t *bytes; /* NULL: nothing is staged */
@@ -89,7 +89,7 @@ raft_term host_term(const struct host *host);
 void host_post(struct sim *sim, uint32_t id, const struct node_event *event);
 void host_post_body(struct sim *sim, uint32_t id, const struct node_event *event, const void *body, size_t n);
 void host_post_peer(struct sim *sim, uint32_t id, const struct node_event *event, const void *body, size_t n,
-		    bool of_leader);
+		    uint32_t of_leader);
 /* Who is behind a client connection. The principal is static. */
 void host_post_visitor(struct sim *sim, uint32_t id, node_connection connection, const char *principal);
 /* What the peer has sent and the host has not taken is lost. */

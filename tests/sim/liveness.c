@@ -2,6 +2,7 @@
 #include "tests/sim/liveness.h"
 
 #include "lockd/state/state.h"
+#include "tests/sim/checker_copies.h"
 #include "tests/sim/sim.h"
 
 #include <inttypes.h>
@@ -38,6 +39,12 @@ static const char *look_at_nodes(struct sim *sim) {
 			continue;
 		if (!raft || !state)
 			return "a node is still blank";
+		if (checker_copies_stands_by(sim, node)) {
+			const char *lacks = checker_copies_look(sim, node);
+			if (lacks)
+				return lacks;
+			continue;
+		}
 		raft_get_status(raft, &status);
 		leaders += status.role == RAFT_LEADER;
 		if (!first)

@@ -136,6 +136,7 @@ struct model_lock {
 struct model {
 	uint64_t applied;
 	uint64_t configured; /* the latest entry that names members */
+	uint32_t copies;     /* as that says */
 	uint32_t epoch;
 	struct model_session **sessions; /* in order of id */
 	size_t n_sessions, sessions_size;

@@ -2,6 +2,7 @@
 #include "tests/sim/mover.h"
 
 #include "api/record.pb-c.h"
+#include "tests/sim/checker_copies.h"
 #include "tests/sim/sim.h"
 
 #include <lockd/status.h>
@@ -14,7 +15,12 @@ static void ask(struct sim *sim) {
 	Client__Arrange arrange = CLIENT__ARRANGE__INIT;
 	uint32_t slots[SLOTS_MAX], groups = sim->moves.groups;
 
-	if (groups < plan_groups(&sim->plan) && (sim->healed || prng_chance(prng, 500000))) {
+	if (sim->plan.copies && !sim->healed && prng_chance(prng, sim->model.copies == 0 ? 800000 : 100000)) {
+		static const uint32_t copies[] = {3, 3, 3, 4, 0};
+
+		arrange.kind = CLIENT__ARRANGE__KIND__COPIES;
+		arrange.group = copies[prng_range(prng, 0, sizeof(copies) / sizeof(*copies) - 1)];
+	} else if (groups < plan_groups(&sim->plan) && (sim->healed || prng_chance(prng, 500000))) {
 		arrange.kind = CLIENT__ARRANGE__KIND__GROW;
 		arrange.group = (uint32_t)prng_range(prng, groups + 1, plan_groups(&sim->plan));
 	} else {
@@ -26,7 +32,8 @@ static void ask(struct sim *sim) {
 	}
 	request.body_case = CLIENT__REQUEST__BODY_ARRANGE;
 	request.arrange = &arrange;
-	TRACE("mover > n%u: group %u, %zu slots", sim->mover.caller.node, arrange.group, arrange.n_slots);
+	TRACE("mover > n%u: %s %u, %zu slots", sim->mover.caller.node,
+	      arrange.kind == CLIENT__ARRANGE__KIND__COPIES ? "copies" : "group", arrange.group, arrange.n_slots);
 	caller_ask(sim, &sim->mover.caller, &request);
 }
 
@@ -77,6 +84,7 @@ void mover_see_save(struct sim *sim, uint32_t node, const struct node_save *save
 
 	if (sim->plan.moves && save->install)
 		totals->snapshots_with_parcels += has_parcel(arena, save);
+	totals->snapshots_of_bystanders += save->install && checker_copies_stands_by(sim, node);
 	if (!sim->plan.crash_on_move_ppm || !host_leads(sim_host(sim, node)))
 		return;
 	for (size_t i = 0; i < save->n_entries; i++) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who adds groups and sends the slots of the locks back and forth, through the same wire as everybody; and shows the nemesis the leaders that are in the middle of a step. */
+/* Who adds groups, sets their copies and sends the slots of the locks back and forth, through the same wire as everybody; and shows the nemesis the leaders that are in the middle of a step. */
 #ifndef TESTS_SIM_MOVER_H
 #define TESTS_SIM_MOVER_H
 

@@ -36,7 +36,7 @@ struct packet {
 	uint64_t from_boot, to_boot;
 	struct node_uuid store; /* of the sender */
 	uint8_t type;
-	bool of_leader;
+	uint32_t of_leader;
 	size_t n;
 	uint8_t body[];
 };
@@ -66,7 +66,7 @@ static sim_usec queueing(struct sim *sim, struct link *link, size_t n) {
 	return link->busy_until - sim->now;
 }
 
-static void send_packet(struct sim *sim, uint32_t from, const struct node_peer_frame *frame, bool of_leader) {
+static void send_packet(struct sim *sim, uint32_t from, const struct node_peer_frame *frame, uint32_t of_leader) {
 	uint32_t to = frame->peer;
 	size_t n = frame->body_bytes;
 	struct link *link = link_of(sim, from, to);
@@ -97,7 +97,7 @@ static bool is_silenced(struct sim *sim, const struct node_peer_frame *frame) {
 	return peer__message__unpack(&arena->allocator, frame->body_bytes, frame->body)->group == sim->network.silenced;
 }
 
-void network_send_peer(struct sim *sim, uint32_t from, const struct node_peer_frame *frame, bool of_leader) {
+void network_send_peer(struct sim *sim, uint32_t from, const struct node_peer_frame *frame, uint32_t of_leader) {
 	uint32_t to = frame->peer;
 
 	sim->totals.frames++;

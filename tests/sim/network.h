@@ -56,7 +56,7 @@ void network_start(struct sim *sim, struct prng prng);
 bool network_call_as(struct sim *sim, uint32_t host, uint32_t node, const struct node_uuid *store,
 		     const struct node_memory *memory);
 
-void network_send_peer(struct sim *sim, uint32_t from, const struct node_peer_frame *frame, bool of_leader);
+void network_send_peer(struct sim *sim, uint32_t from, const struct node_peer_frame *frame, uint32_t of_leader);
 /* Moves a checkpoint on a connection of its own; the sender learns the end as NODE_SNAPSHOT_SENT. */
 void network_send_snapshot(struct sim *sim, uint32_t from, const struct node_snapshot *snapshot);
 void network_cut(struct sim *sim, uint32_t from, uint32_t to, sim_usec until);

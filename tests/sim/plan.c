@@ -185,3 +185,12 @@ void plan_draw_moves(struct plan *plan, struct prng *prng) {
 	plan->timing.election_max = 800 * MS;
 	plan->ttl_ms = ttl_ms_min(&plan->timing);
 }
+
+void plan_draw_copies(struct plan *plan, struct prng *prng) {
+	plan->copies = true;
+	plan->nodes = plan->spares + (uint32_t)prng_range(prng, 4, plan->spares > 2 ? 5 : 6);
+	plan->chaos = prng_range(prng, 10, 16) * SECOND;
+	plan->change_every *= 3;
+	if (prng_chance(prng, 700000))
+		plan->move_every = prng_range(prng, 1 * SECOND, 6 * SECOND);
+}

@@ -24,6 +24,8 @@ enum {
 static const uint64_t SIM_SEEDS_OF_GROUPS = 1000000;
 /* From here on groups are added and slots move between them, in a shorter time with faults. */
 static const uint64_t SIM_SEEDS_OF_MOVES = 2000000;
+/* From here on further groups live on some of the voters, and there is time for the others to fall behind. */
+static const uint64_t SIM_SEEDS_OF_COPIES = 3000000;
 
 struct plan {
 	uint32_t nodes;    /* machines, spares included: they have the highest ids */
@@ -88,6 +90,7 @@ struct plan {
 
 	/* Slots that move. */
 	bool moves;
+	bool copies; /* are set, and changed now and then; readers look at further groups */
 	sim_usec move_every;
 	uint32_t crash_on_move_ppm; /* of the steps of moves that are proposed: their leader dies */
 	uint32_t older_clients;     /* the last so many know of one group only */
@@ -124,5 +127,7 @@ void plan_draw(struct plan *plan, struct prng *prng);
 void plan_split(struct plan *plan, uint64_t seed);
 /* After that, for one from SIM_SEEDS_OF_MOVES on. */
 void plan_draw_moves(struct plan *plan, struct prng *prng);
+/* After that, for one from SIM_SEEDS_OF_COPIES on. */
+void plan_draw_copies(struct plan *plan, struct prng *prng);
 
 #endif

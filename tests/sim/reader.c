@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/reader.h"
 
+#include "tests/sim/checker_copies.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/model_rule.h"
 #include "tests/sim/sim.h"
@@ -25,8 +26,9 @@ static void ask(struct sim *sim, struct reader *reader) {
 	reader->level = (Client__ReadLevel)prng_range(&reader->caller.prng, 0, 2);
 	reader->list = prng_chance(&reader->caller.prng, 300000);
 	reader->lock =
-		groups_find_lock(sim->moves.places, SIM_GROUP, (uint32_t)prng_range(&reader->caller.prng, 0, sim->plan.locks - 1));
+		groups_find_lock(sim->moves.places, reader->group, (uint32_t)prng_range(&reader->caller.prng, 0, sim->plan.locks - 1));
 	request.stay = reader->list ? 0 : sim->moves.places[reader->lock].stay;
+	request.group = reader->group == SIM_GROUP ? 0 : reader->group;
 	request.read_level = reader->level;
 	request.at_least = reader->level == CLIENT__READ_LEVEL__SESSION ? reader->seen : 0;
 	show.name = (ProtobufCBinaryData){model_name_of(reader->lock, name, sizeof(name)), (uint8_t *)name};
@@ -37,7 +39,9 @@ static void ask(struct sim *sim, struct reader *reader) {
 		request.show = &show;
 	TRACE("r%u > n%u %s at %s, seen %" PRIx64, reader->caller.id - CALLER_READER + 1, reader->caller.node,
 	      reader->list ? "list" : "show", level_name(reader->level), reader->seen);
+	(void)groups_turn_to(sim, reader->group);
 	caller_ask(sim, &reader->caller, &request);
+	(void)groups_turn_to(sim, SIM_GROUP);
 }
 
 static void tick(struct sim *sim, void *item) {
@@ -56,6 +60,7 @@ static void tick(struct sim *sim, void *item) {
 
 void reader_start(struct sim *sim, uint32_t number, struct prng prng) {
 	sim->readers[number].caller = (struct caller){.id = CALLER_READER + number, .prng = prng};
+	sim->readers[number].group = sim->plan.copies ? plan_groups(&sim->plan) - number : SIM_GROUP;
 	tick(sim, memory_copy(&number, sizeof(number)));
 }
 
@@ -68,6 +73,7 @@ bool reader_is_idle(const struct reader *reader) {
 
 static void count(struct sim *sim, const struct reader *reader) {
 	bool follower = !host_leads(sim_host(sim, reader->caller.node));
+	sim->totals.reads_of_bystanders += checker_copies_stands_by(sim, reader->caller.node);
 	switch (reader->level) {
 	case CLIENT__READ_LEVEL__SESSION: sim->totals.reads_session++; break;
 	case CLIENT__READ_LEVEL__STALE: sim->totals.reads_stale++; break;
@@ -82,8 +88,10 @@ void reader_answered(struct sim *sim, struct reader *reader, const Client__Reply
 		sim->totals.reads_refused++;
 		return;
 	}
+	(void)groups_turn_to(sim, reader->group);
 	count(sim, reader);
 	checker_lock_read(sim, model_principal_of(sim, reader->caller.id), reader->list ? SIM_LOCKS_MAX : reader->lock, reply);
+	(void)groups_turn_to(sim, SIM_GROUP);
 	if (reply->read_level != reader->level || reply->node_id != reader->caller.node)
 		verdict_fail(VERDICT_SAFETY, "P6 read-mislabelled", "asked n%u at level %s, n%u answers at level %s",
 			     reader->caller.node, level_name(reader->level), reply->node_id,
@@ -109,7 +117,7 @@ void reader_frame(struct sim *sim, uint32_t node, const Client__Reply *reply) {
 	if (reply->read_level != CLIENT__READ_LEVEL__STALE || reply->age_ms == UINT32_MAX || host_leads(host) ||
 	    (reply->status != LOCKD_OK && reply->status != LOCKD_NOT_FOUND))
 		return;
-	sim_usec silent = sim->now - host->heard_leader_at;
+	sim_usec silent = sim->now - host->heard_leader_at[sim->group - 1];
 	if (((uint64_t)reply->age_ms + 1) * 1000 * 1000000 / rate + 1000 < silent)
 		verdict_fail(VERDICT_SAFETY, "P6 age-understated",
 			     "n%u says that its state is %u ms old, it has heard of no leader for %.3f s", node,

@@ -7,6 +7,7 @@
 
 struct reader {
 	struct caller caller;
+	uint32_t group;          /* that it looks at */
 	Client__ReadLevel level; /* of what is asked */
 	bool list;
 	uint32_t lock;

@@ -50,6 +50,8 @@ struct sim *sim_new(uint64_t seed, const struct plan *plan) {
 		plan_split(&sim->plan, seed);
 	if (!plan && seed >= SIM_SEEDS_OF_MOVES)
 		plan_draw_moves(&sim->plan, &drawn);
+	if (!plan && seed >= SIM_SEEDS_OF_COPIES)
+		plan_draw_copies(&sim->plan, &drawn);
 	model_name_by(&sim->plan);
 	sim->group = SIM_GROUP;
 	for (uint32_t client = 0; client < SIM_CLIENTS_MAX; client++)
@@ -144,6 +146,7 @@ void sim_run(uint64_t seed, uint32_t seconds, char *const *replay, struct totals
 	sim->totals.seeds = 1;
 	sim->totals.seeds_of_groups = sim->plan.groups > 0;
 	sim->totals.seeds_of_moves = sim->plan.moves;
+	sim->totals.seeds_of_copies = sim->plan.copies;
 	sim->totals.virtual_us = sim->now;
 	totals_add(totals, &sim->totals);
 	verdict_begin(NULL, replay);

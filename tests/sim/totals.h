@@ -136,6 +136,12 @@
 	X(deaths_at_discard, "leaders killed at DISCARD")                                                              \
 	X(deaths_at_end, "leaders killed at END")
 
+/* Of seeds whose groups live on some of the voters. X(name, text) */
+#define TOTALS_COPIES_MAP(X)                                                                                           \
+	X(copies_set, "copies set")                                                                                    \
+	X(reads_of_bystanders, "reads answered by bystanders")                                                         \
+	X(snapshots_of_bystanders, "snapshots installed by bystanders")
+
 /* Of lockd-sim-store alone. X(name, text) */
 #define TOTALS_STORE_MAP(X)                                                                                            \
 	X(store_boots, "boots compared")                                                                               \
@@ -172,9 +178,10 @@ struct totals {
 #define TOTALS_FIELD(name, text) uint64_t name;
 	TOTALS_MAP(TOTALS_FIELD)
 	TOTALS_MOVE_MAP(TOTALS_FIELD)
+	TOTALS_COPIES_MAP(TOTALS_FIELD)
 	TOTALS_STORE_MAP(TOTALS_FIELD)
 #undef TOTALS_FIELD
-	uint64_t seeds, seeds_of_groups, seeds_of_moves;
+	uint64_t seeds, seeds_of_groups, seeds_of_moves, seeds_of_copies;
 	uint64_t virtual_us;
 };
 

@@ -338,6 +338,8 @@ uint64_t program_read(struct program *program, uint32_t lock, Client__ReadLevel 
 	char name[16];
 
 	show.name = (ProtobufCBinaryData){model_name_of(lock, name, sizeof(name)), (uint8_t *)name};
+	request.group = program->client->group == SIM_GROUP ? 0 : program->client->group;
+	request.stay = program->client->places[lock].stay;
 	request.read_level = level;
 	request.at_least = level == CLIENT__READ_LEVEL__SESSION ? program->revision : 0;
 	request.body_case = CLIENT__REQUEST__BODY_SHOW;

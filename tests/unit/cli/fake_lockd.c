@@ -826,18 +826,22 @@ enum lockd_status lockd_transfer_leader(struct lockd_client *client, uint32_t no
 	return answer("FAKE_TRANSFER");
 }
 
+static uint32_t copies_set;
+
 /* Two groups; all slots lie in the first. FAKE_UNSETTLED: for so many looks slot 0 shall move, and with FAKE_PROGRESS a move begins
  * at each. FAKE_HINDRANCE: of slots 1 and 2. */
 enum lockd_status lockd_get_layout(struct lockd_client *client, int timeout_ms, struct lockd_layout **ret) {
-	static const uint32_t leaders[] = {3, 0};
+	static const uint32_t leaders[] = {3, 0}, ids[] = {1, 2, 3, 4, 0};
+	static const uint32_t *const voters[] = {ids, ids + 1};
 	static struct lockd_slot slots[LOCKD_SLOTS];
 	static const struct lockd_slot *pointers[LOCKD_SLOTS];
-	static struct lockd_layout layout = {.groups = 2, .leaders = leaders, .slots = pointers};
+	static struct lockd_layout layout = {.groups = 2, .leaders = leaders, .slots = pointers, .voters = voters};
 	static int looks;
 	const char *unsettled = getenv("FAKE_UNSETTLED"), *hindrance = getenv("FAKE_HINDRANCE");
 
 	assert(client);
 	assert(timeout_ms > 0);
+	layout.copies = copies_set;
 	for (size_t i = 0; i < LOCKD_SLOTS; i++) {
 		slots[i] = (struct lockd_slot){.group = 1, .locks = 2, .load = 3};
 		pointers[i] = &slots[i];
@@ -867,6 +871,13 @@ enum lockd_status lockd_grow(struct lockd_client *client, uint32_t groups, int t
 enum lockd_status lockd_move(struct lockd_client *client, const uint32_t *slots, size_t n, uint32_t group, int timeout_ms) {
 	assert(client);
 	note("move %zu slots, %" PRIu32 " to %" PRIu32 ", to %" PRIu32 " timeout %d", n, slots[0], slots[n - 1], group, timeout_ms);
+	return answer("FAKE_ARRANGE");
+}
+
+enum lockd_status lockd_set_copies(struct lockd_client *client, uint32_t copies, int timeout_ms) {
+	assert(client);
+	assert(timeout_ms > 0);
+	copies_set = copies;
 	return answer("FAKE_ARRANGE");
 }
 

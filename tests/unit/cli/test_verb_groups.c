@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cluster groups, grow, move and balance: what is refused, what is asked for, how long they wait and what they say then. */
+/* cluster groups, grow, move, balance and copies: what is refused, what is asked for, how long they wait and what they say then. */
 #include "process.h"
 
 #include "cli/report.h"
@@ -38,6 +38,8 @@ static void test_verb_groups__bad_arguments_are_named(void **state) {
 	expect("cluster move job 2", EXIT_USAGE, "", "--to GROUP is missing");
 	expect("cluster move job --to 0", EXIT_USAGE, "", "--to '0': not a number from 1 to 64");
 	expect("cluster grow 65", EXIT_USAGE, "", "GROUPS '65': not a number from 1 to 64");
+	expect("cluster copies 2", EXIT_USAGE, "", "COPIES '2': neither 'all' nor a number from 3 to 9");
+	expect("cluster copies", EXIT_USAGE, "", "COPIES is missing");
 	expect("cluster balance 2", EXIT_USAGE, "", "unexpected argument '2'");
 }
 
@@ -58,6 +60,8 @@ static void test_verb_groups__each_group_has_a_row(void **state) {
 	       "    1      3  1024  2048 3072\n"
 	       "    2      -     0     0    0\n",
 	       "");
+	expect("cluster copies 3", 0, "    2      -     0     0    0 2,3,4\n", "");
+	expect("cluster copies ALL", 0, "LOAD\n", "");
 	expect("cluster groups --output ranges", 0, "0-1023\n", "");
 	expect("cluster groups job", 0, "slot 3 (locks 2, load 3) lies in group 1\n", "");
 	expect("complete -- cluster move job --to 2", 0, "2\n", "");

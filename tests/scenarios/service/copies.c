@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Groups on some of the nodes: what the others are spared, and what they can do all the same. Of six nodes group 2 has n2 to n4,
+ * and group 3 has n3 to n5. */
+#include "lockd/state/move.h"
+#include "tests/scenarios/scenario.h"
+#include "tests/scenarios/service/slots.h"
+#include "tests/scenarios/story.h"
+
+#include <inttypes.h>
+#include <lockd/status.h>
+
+static bool is_at_home(struct world *world) {
+	return !groups_look(world->sim) && slots_leader(world, 2) == 2 && slots_leader(world, 3) == 3;
+}
+
+/* Bystanders have fallen asleep, and c1 has a session in group 2, where lock-0 lies. */
+static struct world *narrowed(uint64_t seed) {
+	struct world *world = world_new(&(struct world_setup){.nodes = 6,
+							      .programs = 3,
+							      .groups = 3,
+							      .seed = seed,
+							      .ttl_ms = 60000,
+							      .checkpoint_entries = 32,
+							      .trailing_entries = 8});
+
+	story_act("Six nodes, three groups, and three copies of each but the first.");
+	world_run(world, SECOND);
+	slots_arrange(world, CLIENT__ARRANGE__KIND__MOVE, 2, model_slot_of(0));
+	slots_settle(world);
+	slots_arrange(world, CLIENT__ARRANGE__KIND__COPIES, 3, 0);
+	world_expect(world_run_until(world, is_at_home, 60 * SECOND), "groups at home", "n%u and n%u lead them",
+		     slots_leader(world, 2), slots_leader(world, 3));
+	story_say("Group 2 lives on n2, n3 and n4, group 3 on n3, n4 and n5. The first of each leads.");
+	world_run(world, 5 * SECOND);
+	slots_begin(&world->programs[0], 0);
+	return world;
+}
+
+static uint64_t acquire(struct program *program, uint32_t lock) {
+	const struct program_answer *answer = program_await(program, program_acquire(program, lock, 0), SECOND);
+
+	world_expect(answer && answer->status == LOCKD_OK, "a grant", "c%u has none", program->client->id);
+	return answer ? answer->token : 0;
+}
+
+static void churn(struct program *program, uint32_t lock, uint32_t times) {
+	for (uint32_t i = 0; i < times; i++)
+		(void)program_await(program, program_release(program, lock, acquire(program, lock)), SECOND);
+}
+
+static uint64_t lag(struct world *world, uint32_t node, uint32_t group) {
+	return state_applied(node_state(sim_host(world->sim, slots_leader(world, group))->node, group)) -
+	       state_applied(node_state(sim_host(world->sim, node)->node, group));
+}
+
+/* By c2, of lock-0. */
+static struct program_answer read_at(struct world *world, uint32_t node, Client__ReadLevel level) {
+	struct program *c2 = &world->programs[1];
+	const struct program_answer *answer;
+
+	c2->client->group = 2;
+	c2->client->places[0] = world->sim->moves.places[0];
+	(void)program_connect(c2, node);
+	answer = program_await(c2, program_read(c2, 0, level), SECOND);
+	world_expect(answer != NULL, "an answer", "n%u gives none", node);
+	return answer ? *answer : (struct program_answer){0};
+}
+
+static void q22k_bystanders(void) {
+	struct world *world = narrowed(2212);
+	struct program *c1 = &world->programs[0];
+	struct program_answer answer;
+	uint64_t token;
+
+	story_act(
+		"c1 takes lock-0 and gives it back a hundred times, and keeps it then. The leader of its group dies.");
+	churn(c1, 0, 100);
+	token = acquire(c1, 0);
+	world_run(world, SECOND);
+	story_say("n4 lacks %" PRIu64 " entries, n6 %" PRIu64 ".", lag(world, 4, 2), lag(world, 6, 2));
+	world_expect(lag(world, 4, 2) == 0 && lag(world, 6, 2) > 200, "spared nodes", "n6 has got entries");
+	world_crash(world, 2, WORLD_LOST);
+	world_run(world, 2 * SECOND);
+	world_expect(lag(world, 6, 2) > 200, "spared nodes", "the next leader has sent n6 everything");
+
+	story_act("c2 asks n5 who holds it, and then n6, where any state would do.");
+	for (uint32_t node = 5; node <= 6; node++) {
+		answer = read_at(world, node, node == 5 ? CLIENT__READ_LEVEL__LINEARIZABLE : CLIENT__READ_LEVEL__STALE);
+		world_expect(answer.seen_token == token, "the holder", "n%u does not name it", node);
+		story_say("n%u catches up, and names c1 after %" PRIu64 " ms.", node,
+			  (answer.given - answer.asked) / MS);
+	}
+
+	story_act("n3 dies as well: four nodes of six run, and one of group 2. c2 asks n1 for any state.");
+	world_crash(world, 3, WORLD_LOST);
+	world_run(world, 2 * SECOND);
+	answer = read_at(world, 1, CLIENT__READ_LEVEL__STALE);
+	story_say("n1 knows of no holder, and says that this is %u ms old.", answer.age_ms);
+	world_expect(answer.status == LOCKD_NOT_FOUND && answer.age_ms > 5000, "the true age", "n1 says %u ms",
+		     answer.age_ms);
+	world_expect(slots_leader(world, 2) == 0 && slots_leader(world, 3) != 0, "one group stopped", "another has");
+
+	story_act("Both come back, and the groups go home.");
+	world_restart(world, 2);
+	world_restart(world, 3);
+	world_expect(world_run_until(world, is_at_home, 60 * SECOND), "groups at home", "they stay away");
+	story_answer(
+		"yes, if each group lives on some of them: the others get heartbeats, and entries when they need them. A group then outlives only a minority of its own nodes.");
+	world_free(world);
+}
+
+static void q22i_absent_target(void) {
+	struct world *world = narrowed(2213);
+	struct program *c1 = &world->programs[0], *c3 = &world->programs[2];
+	const struct program_answer *answer;
+	sim_usec departed;
+
+	story_act("n4 and n5 die, the majority of group 3. The slot of lock-0 is sent there.");
+	world_crash(world, 4, WORLD_LOST);
+	world_crash(world, 5, WORLD_LOST);
+	world_run(world, 3 * SECOND);
+	slots_send_on(world, 0);
+	world_run(world, 3 * SECOND);
+	churn(c1, 0, 1);
+	story_say("It has not left, and group 2 grants its lock.");
+
+	story_act("The operator asks for four copies. Group 2 would have n2 to n5.");
+	(void)program_connect(c3, world_leader(world));
+	answer = program_await(c3, program_arrange(c3, CLIENT__ARRANGE__KIND__COPIES, 4, 0), 2 * SECOND);
+	world_expect(answer && answer->status == LOCKD_NOT_READY, "a refusal", "a group shall have no majority");
+	story_say("That is refused: two of them are no majority.");
+
+	story_act(
+		"Both come back, and the slot moves. It is busy in group 3, and then sent back to n2, which has stood by.");
+	world_restart(world, 4);
+	world_restart(world, 5);
+	slots_settle(world);
+	world_run(world, 5 * SECOND);
+	world_expect(world_run_until(world, is_at_home, 60 * SECOND), "groups at home", "they stay away");
+	world_run(world, SECOND);
+	slots_begin(&world->programs[1], 0);
+	churn(&world->programs[1], 0, 100);
+	world_run(world, SECOND);
+	world_expect(lag(world, 2, 3) > 200, "spared nodes", "n2 goes on following after the move");
+	slots_arrange(world, CLIENT__ARRANGE__KIND__MOVE, 2, model_slot_of(0));
+	slots_await_stage(world, MODEL_DEPARTED);
+	departed = world->sim->now;
+	world_expect(lag(world, 2, 3) <= 1, "a target that follows", "n2 has yet to catch up");
+	slots_await_stage(world, MODEL_ARRIVED);
+	story_say("n2 catches up first. The slot pauses for %" PRIu64 " ms.", (world->sim->now - departed) / MS);
+	story_answer(
+		"it stays where it is, and is served there, until the leaders of both groups follow each other's logs.");
+	world_free(world);
+}
+
+static void q22g_census(void) {
+	struct world *world = narrowed(2214);
+	struct program *c1 = &world->programs[0];
+	const struct model_place *places = world->sim->moves.places;
+
+	story_act(
+		"lock-0 and lock-2 are busy in group 2. The controller, which stands by there, is asked for a balance.");
+	slots_arrange(world, CLIENT__ARRANGE__KIND__MOVE, 2, model_slot_of(2));
+	slots_settle(world);
+	world_run(world, 5 * SECOND);
+	c1->client->places[2] = places[2];
+	churn(c1, 0, 50);
+	churn(c1, 2, 50);
+	world_run(world, 2 * SECOND);
+	world_expect(lag(world, world_leader(world), 2) >= 200, "spared nodes", "the controller follows");
+	slots_arrange(world, CLIENT__ARRANGE__KIND__BALANCE, 0, 0);
+	slots_settle(world);
+	story_say("They lie in the groups %u and %u.", places[0].group, places[2].group);
+	world_expect(places[0].group != places[2].group, "a balance", "the busy slots stay together");
+	story_answer("the leader of each group tells it, once a second, how many locks and grants each slot has.");
+	world_free(world);
+}
+
+const struct scenario copies_scenarios[] = {
+	{"q22g_census", "How does the controller know the load of a group that lives elsewhere?", q22g_census},
+	{"q22i_absent_target", "What becomes of a slot whose target is not ready?", q22i_absent_target},
+	{"q22k_bystanders", "Can more nodes do more?", q22k_bystanders},
+	{0},
+};
