@@ -36,10 +36,15 @@ void peer_snapshots_fail(struct peers *peers, struct snapshot_send *send) {
 	end_later(peers, send, PEERS_SNAPSHOT_RETRY_MS);
 }
 
+/* Snapshots of several groups often meet at one node. The next try may cut this one again, which costs by its size. */
 void peer_snapshots_put_off(struct peers *peers, struct snapshot_send *send) {
-	log_info("a snapshot has to wait: peer=%u reason=\"it is busy with another one\" pause_ms=%d", send->peer,
-		 PEERS_SNAPSHOT_BUSY_MS);
-	end_later(peers, send, PEERS_SNAPSHOT_BUSY_MS);
+	enum { PAUSE_MS_MIN = 100, BYTES_PER_MS = 10000 };
+	uint64_t by_size = PAUSE_MS_MIN + (send->cut ? send->cut->snapshot.bytes / BYTES_PER_MS : 0);
+	uint32_t pause_ms = by_size < PEERS_SNAPSHOT_BUSY_MS ? (uint32_t)by_size : PEERS_SNAPSHOT_BUSY_MS;
+
+	log_info("a snapshot has to wait: peer=%u reason=\"it is busy with another one\" pause_ms=%u", send->peer,
+		 pause_ms);
+	end_later(peers, send, pause_ms);
 }
 
 static bool still_leads(const struct peers *peers, const struct snapshot_send *send) {

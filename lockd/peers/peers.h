@@ -36,7 +36,7 @@ enum {
 	PEERS_SNAPSHOT_MS_MAX = 60000,   /* a transfer without progress is given up, what has gathered is forgotten */
 	PEERS_SNAPSHOT_STALL_MS = 10000, /* without progress for so long: another sender may take its place */
 	PEERS_SNAPSHOT_RETRY_MS = 1000,  /* a failed transfer is reported only after this pause … */
-	PEERS_SNAPSHOT_BUSY_MS = 5000,   /* … or after this one, if the receiver is busy with another one … */
+	PEERS_SNAPSHOT_BUSY_MS = 5000,   /* … or after this one at most, if the receiver is busy with another one … */
 	PEERS_SNAPSHOT_LARGE_MS = 60000, /* … or this one, if the snapshot is too large to be sent */
 };
 

@@ -620,8 +620,9 @@ static void test_peer_snapshots__come_later_where_the_receiver_is_busy(void **st
 	peer_snapshots_put_off(&peers, dialled->send);
 	dialled->kind = LINK_REPLACED;
 	gone(dialled);
-	assert_int_equal(peer_snapshots_deadline(&peers), peers.now + PEERS_SNAPSHOT_BUSY_MS * 1000);
-	peers.now += PEERS_SNAPSHOT_BUSY_MS * 1000;
+	/* It is a small one. */
+	assert_in_range(peer_snapshots_deadline(&peers) - peers.now, 100 * 1000, PEERS_SNAPSHOT_RETRY_MS * 1000);
+	peers.now = peer_snapshots_deadline(&peers);
 	peer_snapshots_tick(&peers, &events);
 	expect_end(false);
 	gone(outbound);
