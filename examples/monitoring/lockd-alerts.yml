@@ -4,12 +4,20 @@ groups:
   - name: lockd
     rules:
       - alert: LockdNoLeader
-        expr: sum by (job) (lockd_raft_is_leader) == 0 or (count by (job) (up{job="lockd"}) and sum by (job) (up{job="lockd"}) == 0)
+        expr: sum by (job) (lockd_raft_is_leader{group=""}) == 0 or (count by (job) (up{job="lockd"}) and sum by (job) (up{job="lockd"}) == 0)
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: No node leads, and nobody is granted a lock
           description: Look for nodes that are down or cannot reach each other, with lockctl status.
+
+      - alert: LockdGroupWithoutLeader
+        expr: sum by (job, group) (lockd_raft_is_leader{group!=""}) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "No node leads group {{ $labels.group }}, and none of its locks is granted"
+          description: Bring back a majority of its voters, which lockctl cluster groups names.
 
       - alert: LockdNodeDown
         expr: up{job="lockd"} == 0

@@ -26,6 +26,22 @@ tests:
       - {eval_time: 25m, alertname: LockdSlowCommit}
       - {eval_time: 25m, alertname: LockdLeaderUnsteady}
 
+  - name: one group of three has no leader
+    interval: 30s
+    input_series:
+      - {series: 'lockd_raft_is_leader{job="lockd", instance="a"}', values: 1x20}
+      - {series: 'lockd_raft_is_leader{job="lockd", instance="a", group="2"}', values: 0x20}
+      - {series: 'lockd_raft_is_leader{job="lockd", instance="a", group="3"}', values: 1x20}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: LockdNoLeader}
+      - eval_time: 5m
+        alertname: LockdGroupWithoutLeader
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockd, group: "2"}
+            exp_annotations:
+              summary: No node leads group 2, and none of its locks is granted
+              description: Bring back a majority of its voters, which lockctl cluster groups names.
+
   - name: nobody leads, and one node is down
     interval: 30s
     input_series:
