@@ -112,6 +112,7 @@ static void test_group__follows_a_leader_of_its_own(void **test) {
 }
 
 static void test_group__without_a_leader_holds_up_no_other(void **test) {
+	struct lockd_node_list *nodes;
 	struct lockd_lock_list *list = NULL;
 	struct fake_result result = {0};
 	struct lockd_session *session;
@@ -122,6 +123,9 @@ static void test_group__without_a_leader_holds_up_no_other(void **test) {
 	(void)test;
 	begin(&scene);
 	session = fake_session(scene.client, 0);
+	/* Both have greeted: a late greeting would name the leader again. */
+	assert_int_equal(lockd_nodes(scene.client, FAKE_PATIENCE_MS, &nodes), LOCKD_OK);
+	lockd_node_list_free(nodes);
 	lead(&scene, 1, 0);
 	fake_greet_again(scene.nodes[1], 0);
 	while (!strstr(text, "no node leads group 2"))
