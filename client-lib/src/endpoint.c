@@ -169,7 +169,9 @@ struct lockd__endpoint *lockd__endpoint_for_read(const struct lockd__group *grou
 			return endpoint;
 		bystander = endpoint;
 	}
-	return group->leader.node ? lockd__endpoint_of_node(client, group->leader.node) : bystander;
+	if (group->leader.node)
+		return lockd__endpoint_of_node(client, group->leader.node);
+	return lockd__endpoint_all_tried(client) ? bystander : NULL;
 }
 
 /* ---- Through another node --------------------------------------------------------------------------------------- */

@@ -275,8 +275,11 @@ static int64_t tick(struct lockd__group *group, int64_t now_us) {
 	if (leader->node == 0) {
 		if (!needs_leader(group))
 			return LOCKD__NEVER;
-		if (leader->ask_us <= now_us)
-			ask(group, now_us);
+		if (leader->ask_us > now_us)
+			return leader->ask_us;
+		if (group->number != LOCKD__GROUP_MEMBERS)
+			lockd__parts_give_up(group, now_us);
+		ask(group, now_us);
 		return leader->ask_us;
 	}
 	if (group->sent == 0 && !first_keepalive(group) && !lockd__observe_any(group))

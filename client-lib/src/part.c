@@ -61,6 +61,8 @@ static struct lockd_session *part_new(struct lockd_session *whole, uint32_t grou
 	}
 	request->command = command;
 	request->waiter = waiter;
+	if (!waiter)
+		request->give_up_us = lockd__clock_us() + (int64_t)whole->ttl_ms * 1000;
 	*ret_open = request;
 	lockd__part_open(part, request);
 	return part;
@@ -118,6 +120,23 @@ struct lockd_session *lockd__part_holding(struct lockd_session *whole, const cha
 		if (lockd__hold_find(part, name, token))
 			return part;
 	return NULL;
+}
+
+void lockd__parts_give_up(struct lockd__group *group, int64_t now_us) {
+	struct lockd__request *request = RB_MIN(lockd__waiting, &group->waiting);
+
+	while (request) {
+		struct lockd__request behind;
+
+		if (request->give_up_us == 0 || request->give_up_us > now_us) {
+			request = RB_NEXT(lockd__waiting, &group->waiting, request);
+			continue;
+		}
+		/* The other requests of the part end with it, and the next one may be among them. */
+		behind = (struct lockd__request){.retry_us = request->retry_us, .order = request->order};
+		lockd__request_finish(group->client, request, LOCKD_UNREACHABLE, 0, 0);
+		request = RB_NFIND(lockd__waiting, &group->waiting, &behind);
+	}
 }
 
 void lockd__part_refused(struct lockd_session *part, enum lockd_status status) {

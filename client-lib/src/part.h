@@ -27,4 +27,8 @@ struct lockd_session *lockd__part_next(struct lockd_session *whole, struct lockd
 /* The cluster refuses to open the part. */
 void lockd__part_refused(struct lockd_session *part, enum lockd_status status);
 
+/* The group has no leader. A part that could not be opened for a TTL is refused as UNREACHABLE: it has no lease that would end,
+ * and the session lives on in other groups, so its requests would wait for ever. */
+void lockd__parts_give_up(struct lockd__group *group, int64_t now_us);
+
 #endif

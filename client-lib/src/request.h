@@ -108,6 +108,7 @@ struct lockd__request {
 	bool anywhere;                    /* a read that any node may answer */
 	uint32_t rather;                  /* anywhere: by this one while it is connected; 0: by none in particular */
 	uint8_t nonce[LIMIT_NONCE_BYTES]; /* OPEN */
+	int64_t give_up_us;               /* OPEN of a part that nobody waits for: lockd__parts_give_up(); 0: never */
 	int64_t nonce_us;                 /* OPEN: first transmission under this nonce; 0: none yet */
 	uint64_t map_changes;             /* OPEN: at the last transmission */
 	bool one_group;                   /* there was no other when it was made */

@@ -86,6 +86,7 @@ Each part has a lease of its own, and a lock is held for as long as the lease of
 - When one of these ends, or one in which the program waits for a lock, the session is *LOCKD_EXPIRED*: stop using all that it held.
   At the cluster the locks of the other parts stay locked until they are released, the session is closed, or their leases end.
 - Any other part that ends is opened anew when it is needed, and nobody hears of it.
+- When a part cannot be opened for a TTL, since its group has no leader, the requests for it end as *UNREACHABLE*. The session goes on.
 
 A lock may move to another group while it is held or waited for. It keeps holder, token and queue, and goes on in a further part of
 the session, which the library closes when it is empty; rules count it as a session. Waits and longest holds begin anew, as with a
