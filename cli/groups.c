@@ -2,8 +2,10 @@
 #include "cli/groups.h"
 
 #include "cli/document.h"
+#include "cli/report.h"
 
 #include <inttypes.h>
+#include <lockd/groups.h>
 #include <stdio.h>
 
 static bool group_of(const struct lockd_node_list *list, size_t row, size_t position, struct lockd_group *ret) {
@@ -56,4 +58,24 @@ void groups_add_to(json_t *document, const struct lockd_node_list *list, size_t 
 	for (size_t position = 0; group_of(list, i, position, &group); position++)
 		(void)json_array_append_new(groups, group_document(&group));
 	(void)json_object_set_new(document, "groups", groups);
+}
+
+void groups_report_unled(const struct lockd_node_list *list) {
+	(void)fflush(stdout); /* the table comes first; a failure stays in the stream */
+	for (size_t position = 0; position < LOCKD_GROUPS_MAX; position++) {
+		struct lockd_group group;
+		uint32_t number = 0;
+		bool led = false;
+
+		for (size_t i = 0; i < list->n; i++) {
+			if (!group_of(list, i, position, &group))
+				continue;
+			number = group.group;
+			led = led || group.leader > 0;
+		}
+		if (number > 0 && !led)
+			report("status: group %" PRIu32
+			       " has no leader, and grants nothing: 'lockctl cluster groups' names its nodes",
+			       number);
+	}
 }

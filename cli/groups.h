@@ -18,4 +18,7 @@ void groups_put(struct table *table, const struct lockd_node_list *list, size_t 
 /* Adds them to the document of the row, if there are several. */
 void groups_add_to(json_t *document, const struct lockd_node_list *list, size_t i);
 
+/* Names on standard error those that have no leader, as far as any node that answered knows. */
+void groups_report_unled(const struct lockd_node_list *list);
+
 #endif

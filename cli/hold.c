@@ -189,9 +189,10 @@ static int open_session(struct hold *hold) {
 	return EXIT_SIGNALLED + hold->signal;
 }
 
+enum { SHOW_MS = 1000 };
+
 /* " (held by alice on build1, pid 4242, make, for 3m12s)", or nothing when it is not known. */
 static void describe_holder(struct hold *hold, char *text, size_t n) {
-	enum { SHOW_MS = 1000 };
 	const struct lockd_session_info *holder;
 	struct lockd_lock_list *list;
 	char held[16];
@@ -221,6 +222,23 @@ static int refuse(struct hold *hold, enum lockd_status status) {
 	return hold->arguments->conflict_exit_code;
 }
 
+/* A session lives and closes while the group of its lock has no majority. That must not pass for a lock that was held. */
+static bool is_out_of_reach(struct hold *hold) {
+	const struct arguments *arguments = hold->arguments;
+
+	for (size_t i = 0; i == 0 || i < arguments->n_names; i++) {
+		struct lockd_lock_list *list;
+		enum lockd_status status =
+			lockd_show(hold->client, i > 0 ? arguments->names[i] : hold->name, NULL, SHOW_MS, &list);
+
+		if (status == LOCKD_UNREACHABLE)
+			return true;
+		if (status == LOCKD_OK)
+			lockd_lock_list_free(list);
+	}
+	return false;
+}
+
 /* The wait is over by our clock. The cluster counts it too, but anew after each change of leader. */
 static int give_up(struct hold *hold) {
 	enum lockd_status status = LOCKD_DEADLINE;
@@ -229,6 +247,8 @@ static int give_up(struct hold *hold) {
 		status = lockd_session_close(hold->session, hold->arguments->timeout_ms);
 		hold->session = NULL;
 	}
+	if (status == LOCKD_OK && is_out_of_reach(hold))
+		status = LOCKD_UNREACHABLE;
 	return status ? fail(hold, status) : refuse(hold, LOCKD_WAIT_EXPIRED);
 }
 

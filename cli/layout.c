@@ -107,6 +107,15 @@ static json_t *rest_document(const struct lockd_layout *layout, const char *name
 			 name ? slot_document(layout, lockd_slot_of(name)) : NULL);
 }
 
+/* Those of a further group are among those of the first. */
+static bool has_same_voters(const struct lockd_layout *layout) {
+	for (uint32_t group = 1; group < layout->groups; group++)
+		for (size_t i = 0; layout->voters[0][i]; i++)
+			if (layout->voters[group][i] != layout->voters[0][i])
+				return false;
+	return true;
+}
+
 int layout_print(const struct lockd_layout *layout, const char *name, const struct arguments *arguments) {
 	const struct lockd_slot *slot = name ? layout->slots[lockd_slot_of(name)] : NULL;
 	bool json = arguments_given(arguments, OPTION_JSON);
@@ -124,7 +133,7 @@ int layout_print(const struct lockd_layout *layout, const char *name, const stru
 		if (!slot || slot->group == group)
 			put_group(&table, layout, group);
 	table_hide(&table, "ranges");
-	if (layout->copies == 0)
+	if (has_same_voters(layout))
 		table_hide(&table, "voters");
 	if (layout_count_due(layout) == 0) {
 		table_hide(&table, "coming");

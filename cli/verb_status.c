@@ -235,6 +235,8 @@ int verb_status(const struct arguments *arguments) {
 	} else {
 		r = arguments_given(arguments, OPTION_JSON) ? print_nodes_document(list)
 								: print_nodes(list, arguments->output);
+		if (!arguments_given(arguments, OPTION_JSON))
+			groups_report_unled(list);
 		lockd_node_list_free(list);
 	}
 	lockd_close(client);

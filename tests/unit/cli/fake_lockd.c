@@ -832,7 +832,7 @@ static uint32_t copies_set;
  * at each. FAKE_HINDRANCE: of slots 1 and 2. */
 enum lockd_status lockd_get_layout(struct lockd_client *client, int timeout_ms, struct lockd_layout **ret) {
 	static const uint32_t leaders[] = {3, 0}, ids[] = {1, 2, 3, 4, 0};
-	static const uint32_t *const voters[] = {ids, ids + 1};
+	static const uint32_t *voters[] = {ids, ids};
 	static struct lockd_slot slots[LOCKD_SLOTS];
 	static const struct lockd_slot *pointers[LOCKD_SLOTS];
 	static struct lockd_layout layout = {.groups = 2, .leaders = leaders, .slots = pointers, .voters = voters};
@@ -842,6 +842,7 @@ enum lockd_status lockd_get_layout(struct lockd_client *client, int timeout_ms, 
 	assert(client);
 	assert(timeout_ms > 0);
 	layout.copies = copies_set;
+	voters[1] = ids + (copies_set > 0);
 	for (size_t i = 0; i < LOCKD_SLOTS; i++) {
 		slots[i] = (struct lockd_slot){.group = 1, .locks = 2, .load = 3};
 		pointers[i] = &slots[i];
