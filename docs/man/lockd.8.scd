@@ -83,7 +83,8 @@ reached; with a *peer* list, its own entry.
 - Every entry in the folder counts as committed. What only the others had is
   lost: a lock that they had granted last may be granted again.
 - After *lockctl cluster copies* a voter does not know the holders in groups that lived
-  on other nodes; the command names them. Take a learner's folder, or stop all nodes and wait for
+  on other nodes; the command names them. Take the folder of a learner from before the loss,
+  or stop all nodes and wait for
   the longest TTL and rest before you start this one. Afterwards groups live on all voters.
 - The cluster begins a new incarnation. Nodes and clients of the old one are
   refused. Sessions end after their TTL.

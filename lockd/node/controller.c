@@ -105,7 +105,10 @@ int controller_arrange(struct replica *replica, const Client__Arrange *arrange, 
 static bool controller_counts_on(const struct node *node, uint32_t group) {
 	const struct replica *replica = node_find_replica(node, group);
 
-	return replica && state_get_version(replica->state).current >= STATE_MACHINE_VERSION_MOVES;
+	/* One on nodes of its own may be down for long, and a move that has begun holds up all others. */
+	if (!replica || (replica->following.copies > 0 && bystander_find_leader(replica) == 0))
+		return false;
+	return state_get_version(replica->state).current >= STATE_MACHINE_VERSION_MOVES;
 }
 
 void controller_draw(struct replica *replica, uint32_t slot) {

@@ -44,7 +44,7 @@ static void hello_fill_groups(struct node *node, Client__HelloReply *reply) {
 	for (size_t i = 1; i < node->n_replicas; i++) {
 		client__group__init(&rows[i]);
 		rows[i].group = node->replicas[i]->group;
-		rows[i].leader = node->replicas[i]->status.leader;
+		rows[i].leader = bystander_find_leader(node->replicas[i]);
 		rows[i].bystander = node->replicas[i]->bystander.is;
 		reply->groups[reply->n_groups++] = &rows[i];
 	}
@@ -79,7 +79,7 @@ static void hello_fill(struct node *node, Client__HelloReply *reply) {
 /* Of the further groups. */
 static bool hello_has_new_leaders(const struct node *node) {
 	for (size_t i = 1; i < node->n_replicas; i++) {
-		if (node->replicas[i]->told_leader != node->replicas[i]->status.leader)
+		if (node->replicas[i]->told_leader != bystander_find_leader(node->replicas[i]))
 			return true;
 	}
 	return false;
@@ -95,7 +95,7 @@ static void hello_take_news(struct node *node) {
 	    news->disk_full == node->blocked && !hello_has_new_leaders(node))
 		return;
 	for (size_t i = 1; i < node->n_replicas; i++)
-		node->replicas[i]->told_leader = node->replicas[i]->status.leader;
+		node->replicas[i]->told_leader = bystander_find_leader(node->replicas[i]);
 	news->members = false;
 	news->leader = replica->status.leader;
 	news->blank = blank;

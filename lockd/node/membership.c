@@ -333,7 +333,7 @@ static bool membership_all_follow(struct replica *replica, const struct configur
 /* A majority that does not answer could never commit the new configuration, and the old one alone could not undo it.
  * The others get the time of an election to be heard. */
 static bool membership_has_majority_in(const struct replica *replica, uint32_t group, const struct raft_configuration *to,
-				       struct membership_fault *fault) {
+				       const char *when, struct membership_fault *fault) {
 	uint32_t voters = configuration_count(to, RAFT_ROLE_VOTER), heard = 0;
 	char of[sizeof " of group 4294967295"] = "";
 
@@ -348,7 +348,7 @@ static bool membership_has_majority_in(const struct replica *replica, uint32_t g
 		return false;
 	if (group != NODE_GROUP_MEMBERS)
 		(void)snprintf(of, sizeof of, " of group %u", group);
-	return MEMBERSHIP_FAULT(fault, LOCKD_NOT_READY, "only %u of the %u future voters%s %s", heard, voters, of,
+	return MEMBERSHIP_FAULT(fault, LOCKD_NOT_READY, "only %u of the %u %s voters%s %s", heard, voters, when, of,
 				heard == 1 ? "responds" : "respond");
 }
 
@@ -356,12 +356,16 @@ static bool membership_has_majority_in(const struct replica *replica, uint32_t g
 static bool membership_has_majority(const struct replica *replica, const struct configuration *to,
 				    struct membership_fault *fault) {
 	if (replica->group != NODE_GROUP_MEMBERS)
-		return membership_has_majority_in(replica, replica->group, &to->core, fault);
+		return membership_has_majority_in(replica, replica->group, &to->core, "future", fault);
 	for (uint32_t group = 1; group <= replica->node->n_replicas; group++) {
+		const struct replica *other = replica->node->replicas[group - 1];
 		struct raft_configuration placed = to->core;
 
 		placement_narrow(&placed, group, to->copies);
-		if (!membership_has_majority_in(replica, group, &placed, fault))
+		if (!membership_has_majority_in(replica, group, &placed, "future", fault))
+			return false;
+		if (other != replica && other->following.copies > 0 &&
+		    !membership_has_majority_in(replica, group, raft_members(other->raft, NULL), "present", fault))
 			return false;
 	}
 	return true;

@@ -368,6 +368,7 @@ struct node_part {
 	raft_index applied, checkpoint;
 	uint64_t log_bytes, sessions, locks, seats;
 	bool bystander; /* all that may be of long ago */
+	bool absent;    /* that, or it has no vote there and the group has not taken up what it is in the cluster */
 };
 bool node_get_part(const struct node *node, uint32_t group, struct node_part *ret);
 /* With the buckets that suit it. */

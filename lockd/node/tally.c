@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tally.h"
 
+#include "configuration.h"
 #include "read.h"
 #include "replica.h"
 
@@ -38,6 +39,19 @@ void node_get_tally(const struct node *node, struct node_tally *ret) {
 	ret->repairs = node->config.repairs;
 }
 
+static bool tally_is_absent(const struct replica *replica) {
+	const struct raft_configuration *members = raft_members(replica->raft, NULL);
+	raft_index latest = 0;
+
+	if (replica->group == NODE_GROUP_MEMBERS)
+		return false;
+	if (replica->bystander.is || !members || !members_name_us(replica->node, members))
+		return true;
+	(void)raft_members(replica->node->replicas[0]->raft, &latest);
+	return configuration_find(members, replica->node->id)->roles == RAFT_ROLE_LEARNER &&
+	       replica->following.follows < latest;
+}
+
 bool node_get_part(const struct node *node, uint32_t group, struct node_part *ret) {
 	const struct replica *replica = node_find_replica(node, group);
 	struct state_counts counts;
@@ -53,7 +67,8 @@ bool node_get_part(const struct node *node, uint32_t group, struct node_part *re
 				  .sessions = counts.sessions,
 				  .locks = counts.locks,
 				  .seats = counts.seats,
-				  .bystander = replica->bystander.is};
+				  .bystander = replica->bystander.is,
+				  .absent = tally_is_absent(replica)};
 	ret->raft.leader = bystander_find_leader(replica);
 	return true;
 }

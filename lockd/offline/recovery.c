@@ -123,18 +123,21 @@ static void describe_members(const struct recovery *recovery, const struct node 
 			member.node == recovery->config->node ? ", this node" : "");
 }
 
-/* Their holders may still run, and nothing here would keep their locks from others until they have stopped. */
-static void describe_gaps(const struct recovery *recovery, const struct node *node) {
+/* Where it has no copy, holders may still run, and nothing would keep their locks from others until they have stopped. */
+static void describe_groups(const struct recovery *recovery, const struct node *node) {
 	struct node_part part;
-	unsigned n = 0;
+	bool gaps = false;
 
-	for (uint32_t group = NODE_GROUP_MEMBERS; node_get_part(node, group, &part); group++)
-		if (part.bystander)
-			fprintf(recovery->out, "%s%u", n++ > 0 ? ", " : "no copy of     group ", group);
-	if (n > 0)
+	for (uint32_t group = NODE_GROUP_MEMBERS + 1; node_get_part(node, group, &part); group++) {
+		fprintf(recovery->out, "group %-8u last entry %llu, term %llu%s\n", group,
+			(unsigned long long)part.raft.last, (unsigned long long)part.raft.term,
+			part.absent ? ": NO COPY" : "");
+		gaps = gaps || part.absent;
+	}
+	if (gaps)
 		fprintf(recovery->out,
-			"\n  This folder does not know who holds the locks there. Stop all other nodes, and wait for the\n"
-			"  longest TTL and rest of any lock before you start this one. A learner's folder has all groups.\n");
+			"  This folder does not know who holds the locks of a group of which it has no copy. Stop all\n"
+			"  other nodes, and wait for the longest TTL and rest of any lock before you start this one.\n");
 }
 
 static int inspect(struct recovery *recovery) {
@@ -163,7 +166,7 @@ static int inspect(struct recovery *recovery) {
 			recovery->config->data, (unsigned long long)status.last, (unsigned long long)status.term,
 			recovery->epoch);
 		describe_members(recovery, node);
-		describe_gaps(recovery, node);
+		describe_groups(recovery, node);
 	}
 	node_free(node);
 	return r;

@@ -55,7 +55,19 @@ expect_json "$held" show job
 for i in 4 5; do node_kill $i; done
 await_json '[.groups[].leader > 0] == [true, true, false]' cluster groups
 expect_exit 0 $lockctl lock '{job}busy' -- true
-expect_exit 69 "$bin/cli/lockctl" --timeout 1s show other
+lockctl="old_lockctl --timeout 40s" expect_json "$held" show job
+impatient="$bin/cli/lockctl --timeout 1s"
+status_warns() { $lockctl status 2>&1 | grep 'group 3 has no leader'; }
+eventually 40 status_warns || fail "status is silent: $($lockctl status 2>&1)"
+expect_exit 69 $impatient ls
+expect_text "$folder/err" 'no node leads group 3'
+expect_exit 69 $impatient lock other --wait 1s -- true
+expect_exit 69 $lockctl lock other --ttl 4s -- true
+expect_exit 69 $impatient cluster move --slots 1 --to 3
+expect_exit 0 $lockctl cluster move --slots 1 --to 1
+expect_exit 75 $lockctl cluster remove 5
+expect_text "$folder/err" 'only 1 of the 3 present voters of group 3 responds'
+expect_exit 75 $lockctl cluster copies all
 expect_exit 75 $lockctl cluster copies 4
 expect_text "$folder/err" 'only 2 of the 4 future voters of group 2 respond'
 start 4
@@ -68,7 +80,7 @@ for i in 1 2 3 4; do node_kill $i; done
 expect_exit 0 "$bin/lockd/lockd" check "$folder/node1"
 expect_exit 0 "$bin/lockd/lockd" recover --data "$folder/node1" --node 1 --listen-peer "127.0.0.1:${peer_port[1]}" \
 	--listen-client "127.0.0.1:${client_port[1]}" --yes
-expect_text "$folder/out" 'no copy of +group 2, 3'
+expect_text "$folder/out" 'group 3 .*NO COPY'
 start 1
 endpoints_are 1
 expect_json '.copies == 0 and .place.group == 3' cluster groups job
