@@ -158,7 +158,7 @@ locale cannot show. JSON has the text itself, as UTF-8 in every locale.
 	_plain_clients_.
 
 	In a cluster of several Raft groups all this is of the first one, and a column _LEADS_ says which groups a node leads. With
-	*--json* each node has the others as _groups_.
+	*--json* each node has the others as _groups_; without it, one that has no leader is named on standard error.
 
 *top* [_PREFIX_]
 	Shows the nodes and the locks on the terminal, and what becomes of them: who leads, how far the others are behind, and for each lock

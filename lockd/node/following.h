@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Further groups have the members of the first one, though not all of its voters need vote there (placement.h).
- * Only that one is asked for others; the leaders of the rest look at what
- * their own node knows to be committed there, and take the same steps: learners first, then both halves together. Each of
- * their configurations names the entry of the first group that it follows, so that a leader which has not heard of the
- * latest one does not go back.
+ * Only that one is asked for others; the leaders of the rest look at what their own node knows to be committed there,
+ * and take the same steps: learners first, then both halves together. Each of their configurations names the entry of
+ * the first group that it follows, so that a leader which has not heard of the latest one does not go back.
  *
  * While the first group is between two sets of voters all others catch up with the new one, and only then does it leave the
  * old: whoever is a voter anywhere is a member of the first group, is reached by all, and hears what comes next. */

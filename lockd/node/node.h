@@ -367,8 +367,8 @@ struct node_part {
 	struct raft_status raft;
 	raft_index applied, checkpoint;
 	uint64_t log_bytes, sessions, locks, seats;
-	bool bystander; /* all that may be of long ago */
-	bool absent;    /* that, or it has no vote there and the group has not taken up what it is in the cluster */
+	bool bystander; /* the group lives on other nodes: log and counts may be of any age */
+	bool absent;    /* it may lack holders: a bystander, or a new node or learner that the group does not feed yet */
 };
 bool node_get_part(const struct node *node, uint32_t group, struct node_part *ret);
 /* With the buckets that suit it. */

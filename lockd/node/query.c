@@ -127,7 +127,7 @@ void query_push_read(struct replica *replica, const struct asker *asker, const C
 
 	if (waits_as == CLIENT__READ_LEVEL__SESSION)
 		query->at_least = request->at_least;
-	/* Whoever takes a state that lags does not mean one of yesterday, as long as a better one is to be had. */
+	/* A bystander's state may be hours old. While there is a leader it catches up first, for a stale read, too. */
 	if (waits_as != CLIENT__READ_LEVEL__LINEARIZABLE && bystander_is_behind(replica) &&
 	    bystander_find_leader(replica) > 0) {
 		waits_as = CLIENT__READ_LEVEL__SESSION;

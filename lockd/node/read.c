@@ -404,7 +404,8 @@ static void read_everywhere(struct replica *replica, struct client *client, cons
 	bool shows = request->body_case == CLIENT__REQUEST__BODY_SHOW;
 	uint32_t first = shows ? slot_of_name(request->show->name.data, request->show->name.len) : 0;
 
-	/* One lock needs no group but its own, and others may be down. What the client has seen is of the first one alone. */
+	/* One lock needs no group but its own, and others may be down. A session read is proved even in the first
+	 * group: the client's revision says nothing of what it has seen in others. */
 	if (shows && node->replicas[0]->following.copies > 0) {
 		next = node_find_replica(node, map_find(node, first));
 		if (next == replica && query->level != CLIENT__READ_LEVEL__SESSION)
