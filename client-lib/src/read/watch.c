@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
-#include "client-lib/src/read/view.h"
+#include "client-lib/src/read/convert.h"
 
 #include "api/frame.h"
 #include "api/text.h"

@@ -4,7 +4,7 @@
 #define CLIENT_PAGE_H
 
 #include "client-lib/src/rpc/request.h"
-#include "client-lib/src/rpc/scan.h"
+#include "client-lib/src/rpc/group_scan.h"
 
 #include "api/arena.h"
 

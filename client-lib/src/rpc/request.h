@@ -179,7 +179,7 @@ int64_t lockd__request_flush(struct lockd_client *client, int64_t now_us);
 /* Sends elsewhere what a node keeps waiting that any other can answer as well. Returns when to come again. */
 int64_t lockd__request_tick(struct lockd_client *client, int64_t now_us);
 
-/* The answer to the transmission `frame_id`, from that connection. false: no request waits for it. In reply.c. */
+/* The answer to the transmission `frame_id`, from that connection. false: no request waits for it. In reply_dispatch.c. */
 bool lockd__request_answered(struct lockd_client *client, struct lockd__connection *connection, uint64_t frame_id,
 			     const Client__Reply *reply, const uint8_t *body, size_t body_bytes);
 

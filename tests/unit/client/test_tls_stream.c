@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Who is let through, and what a program hears when nobody is. That all else works the same is shown by the other tests, which run
- * over TLS as well (secured.sh). */
+ * over TLS as well (with_tls.sh). */
 #include "fake.h"
 
 #include "client-lib/src/base/clock.h"

@@ -2,8 +2,8 @@
 /* Reads a list from all groups. A complete scan reads them in order and fails at the first error. A partial scan first
  * requests one row from every group at once and reads the groups as they respond, so that a group without a quorum does
  * not use up the time of the others. */
-#ifndef CLIENT_LIB_RPC_SCAN_H
-#define CLIENT_LIB_RPC_SCAN_H
+#ifndef CLIENT_LIB_RPC_GROUP_SCAN_H
+#define CLIENT_LIB_RPC_GROUP_SCAN_H
 
 #include "client-lib/src/rpc/request.h"
 

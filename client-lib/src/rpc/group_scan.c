@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client-lib/src/rpc/scan.h"
+#include "client-lib/src/rpc/group_scan.h"
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"

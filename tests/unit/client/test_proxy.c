@@ -61,7 +61,7 @@ static void acquire_at(struct scene *scene, struct fake *node) {
 	fake_request_free(&request);
 }
 
-static void test_way__leads_through_a_node_that_passes_connections_on(void **test) {
+static void test_proxy__leads_through_a_node_that_passes_connections_on(void **test) {
 	struct scene scene;
 
 	(void)test;
@@ -72,7 +72,7 @@ static void test_way__leads_through_a_node_that_passes_connections_on(void **tes
 	end(&scene);
 }
 
-static void test_way__is_not_asked_for_where_nobody_knows_of_it(void **test) {
+static void test_proxy__is_not_asked_for_where_nobody_knows_of_it(void **test) {
 	struct lockd_session *session;
 	struct scene scene;
 
@@ -84,7 +84,7 @@ static void test_way__is_not_asked_for_where_nobody_knows_of_it(void **test) {
 }
 
 /* Whoever answers at its own address is asked there again, as soon as the other way breaks off. */
-static void test_way__is_left_for_the_straight_one(void **test) {
+static void test_proxy__is_left_for_the_straight_one(void **test) {
 	struct scene scene;
 
 	(void)test;
@@ -97,7 +97,7 @@ static void test_way__is_left_for_the_straight_one(void **test) {
 	end(&scene);
 }
 
-static void test_way__shows_nodes_that_are_out_of_reach(void **test) {
+static void test_proxy__shows_nodes_that_are_out_of_reach(void **test) {
 	struct lockd_node_list *nodes;
 	struct scene scene;
 
@@ -113,7 +113,7 @@ static void test_way__shows_nodes_that_are_out_of_reach(void **test) {
 }
 
 /* A leader that dies is named by the others until there is a new one: they are not to be asked for it by all its clients. */
-static void test_way__is_not_looked_for_at_once_when_a_node_dies(void **test) {
+static void test_proxy__is_not_looked_for_at_once_when_a_node_dies(void **test) {
 	struct scene scene;
 
 	(void)test;
@@ -130,7 +130,7 @@ static void test_way__is_not_looked_for_at_once_when_a_node_dies(void **test) {
 }
 
 /* Of two machines that go by one number the one that refuses us is there, and is not to be taken for the other one. */
-static void test_way__is_not_looked_for_where_the_node_refuses(void **test) {
+static void test_proxy__is_not_looked_for_where_the_node_refuses(void **test) {
 	struct fake_manner far = fake_leader;
 	struct lockd_node_list *nodes;
 	struct scene scene;
@@ -149,7 +149,7 @@ static void test_way__is_not_looked_for_where_the_node_refuses(void **test) {
 	end(&scene);
 }
 
-static void test_way__that_leads_nowhere_hides_no_reason(void **test) {
+static void test_proxy__that_leads_nowhere_hides_no_reason(void **test) {
 	struct lockd_node_list *nodes;
 	struct scene scene;
 
@@ -166,13 +166,13 @@ static void test_way__that_leads_nowhere_hides_no_reason(void **test) {
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_way__leads_through_a_node_that_passes_connections_on),
-		cmocka_unit_test(test_way__is_not_asked_for_where_nobody_knows_of_it),
-		cmocka_unit_test(test_way__is_left_for_the_straight_one),
-		cmocka_unit_test(test_way__shows_nodes_that_are_out_of_reach),
-		cmocka_unit_test(test_way__is_not_looked_for_at_once_when_a_node_dies),
-		cmocka_unit_test(test_way__is_not_looked_for_where_the_node_refuses),
-		cmocka_unit_test(test_way__that_leads_nowhere_hides_no_reason),
+		cmocka_unit_test(test_proxy__leads_through_a_node_that_passes_connections_on),
+		cmocka_unit_test(test_proxy__is_not_asked_for_where_nobody_knows_of_it),
+		cmocka_unit_test(test_proxy__is_left_for_the_straight_one),
+		cmocka_unit_test(test_proxy__shows_nodes_that_are_out_of_reach),
+		cmocka_unit_test(test_proxy__is_not_looked_for_at_once_when_a_node_dies),
+		cmocka_unit_test(test_proxy__is_not_looked_for_where_the_node_refuses),
+		cmocka_unit_test(test_proxy__that_leads_nowhere_hides_no_reason),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The calls that tell everything about locks: who holds them, who waits, and what happened to them. */
-#include "client-lib/src/read/view.h"
+#include "client-lib/src/read/convert.h"
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/base/pool.h"
 #include "client-lib/src/client.h"

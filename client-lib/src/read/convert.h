@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sessions and events as users see them. Texts belong to the pool. */
-#ifndef CLIENT_LIB_READ_VIEW_H
-#define CLIENT_LIB_READ_VIEW_H
+#ifndef CLIENT_LIB_READ_CONVERT_H
+#define CLIENT_LIB_READ_CONVERT_H
 
 #include "client-lib/src/base/pool.h"
 

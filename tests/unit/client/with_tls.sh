@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# secured.sh BUILD PROGRAM…: runs a test of the client library whose nodes take TLS alone. It says nothing of TLS itself: like any
+# with_tls.sh BUILD PROGRAM…: runs a test of the client library whose nodes take TLS alone. It says nothing of TLS itself: like any
 # older program it takes its certificates from the environment.
 set -eu
 build=$1
