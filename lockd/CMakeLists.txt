@@ -8,7 +8,7 @@ add_subdirectory(peers)
 add_subdirectory(offline)
 add_subdirectory(server)
 
-add_executable(lockd main.c getaddrinfo.c)
+add_executable(lockd main.c getaddrinfo_shim.c)
 target_link_libraries(lockd PRIVATE config server offline ${CMAKE_DL_LIBS})
 target_compile_definitions(lockd PRIVATE _GNU_SOURCE LOCKD_VERSION="${PROJECT_VERSION}")
 install(TARGETS lockd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})

@@ -46,8 +46,8 @@ sample)
 		name=${source##*/test_}
 		units+=("client-${name%.c}")
 	done
-	build asan-quick lockd lockctl lockd-tls holds "${units[@]/#/test-}"
-	check asan-quick -j 4 -R "^unit\.($(IFS='|' && echo "${units[*]}"))$|^integration\.(single|holds|groups)$" "${@:2}"
+	build asan-quick lockd lockctl lockd-tls lock_modes "${units[@]/#/test-}"
+	check asan-quick -j 4 -R "^unit\.($(IFS='|' && echo "${units[*]}"))$|^integration\.(single|lock_modes|groups)$" "${@:2}"
 	;;
 '')
 	check_all asan

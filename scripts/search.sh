@@ -18,10 +18,10 @@ build release all tests
 run_ctest release -j "$(nproc)" -R '^(lint.symbols|unit\.)'
 run_test tests/integration/packages.sh .
 run_test tests/integration/singletons.sh build/release . 20
-tests/integration/crowd.sh "$PWD/build/release" 3000
+tests/integration/tls_connection_storm.sh "$PWD/build/release" 3000
 tests/integration/groups_move.sh "$PWD/build/release" 6
 build release tests
-tests/integration/setups.sh build/release
+tests/integration/topology_matrix.sh build/release
 tests/integration/soak_options.sh "$PWD/build/release" 3 2 10
 run_test tests/released/groups_programs.sh build/release
 build/release/tests/unit/state/test-state-dense_entries 300

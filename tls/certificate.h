@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a certificate says, read strictly. Inside the gate only. */
+/* What a certificate says, read strictly. Inside the exit guard only. */
 #ifndef TLS_CERTIFICATE_H
 #define TLS_CERTIFICATE_H
 

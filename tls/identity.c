@@ -4,7 +4,7 @@
 #include "identity.h"
 
 #include "certificate.h"
-#include "gate.h"
+#include "exit_guard.h"
 
 #include <errno.h>
 #include <openssl/err.h>
@@ -316,7 +316,7 @@ int tls_identity_new(enum tls_role role, const struct tls_files *files, char ret
 
 	if (!identity)
 		return fail(&reading, "out of memory");
-	if (!gate_enter()) {
+	if (!exit_guard_enter()) {
 		free(identity);
 		return fail(&reading, "the process is exiting");
 	}
@@ -331,7 +331,7 @@ int tls_identity_new(enum tls_role role, const struct tls_files *files, char ret
 		*ret = identity;
 	else
 		identity_give(identity);
-	gate_leave();
+	exit_guard_leave();
 	return r;
 }
 
@@ -350,10 +350,10 @@ void identity_give(struct tls_identity *identity) {
 }
 
 void tls_identity_free(struct tls_identity *identity) {
-	if (!identity || !gate_enter())
+	if (!identity || !exit_guard_enter())
 		return;
 	identity_give(identity);
-	gate_leave();
+	exit_guard_leave();
 }
 
 int64_t tls_identity_end(const struct tls_identity *identity) {

@@ -17,7 +17,7 @@ struct tls_identity {
 	int64_t end, crl_end;
 };
 
-/* Both inside the gate. */
+/* Both inside the exit guard. */
 struct tls_identity *identity_take(struct tls_identity *identity);
 void identity_give(struct tls_identity *identity);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tickets that let a later connection to the same address resume. Inside the gate only. */
+/* Tickets that let a later connection to the same address resume. Inside the exit guard only. */
 #ifndef TLS_TICKET_H
 #define TLS_TICKET_H
 

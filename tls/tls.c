@@ -7,9 +7,9 @@
 #include "tls.h"
 
 #include "certificate.h"
-#include "gate.h"
+#include "error_text.h"
+#include "exit_guard.h"
 #include "identity.h"
-#include "reason.h"
 
 #include <assert.h>
 #include <openssl/err.h>
@@ -182,7 +182,8 @@ int connection_judge(int ok, X509_STORE_CTX *chain) {
 		return 1;
 	}
 	if (!ok) {
-		reason_of_certificate(error, X509_STORE_CTX_get_current_cert(chain), tls->reason, sizeof tls->reason);
+		error_text_of_certificate(error, X509_STORE_CTX_get_current_cert(chain), tls->reason,
+					  sizeof tls->reason);
 		return 0;
 	}
 	if (X509_STORE_CTX_get_error_depth(chain) > 0)
@@ -243,7 +244,7 @@ int connection_keep_ticket(SSL *ssl, SSL_SESSION *session) {
 
 /* ---- Life ---- */
 
-/* Inside the gate. */
+/* Inside the exit guard. */
 static void free_all(struct tls *tls) {
 	/* OpenSSL takes back the ticket of a connection that was not shut down, and ours end when the stream does. */
 	if (tls->ssl && !tls->over)
@@ -255,7 +256,7 @@ static void free_all(struct tls *tls) {
 	free(tls);
 }
 
-/* Inside the gate. */
+/* Inside the exit guard. */
 static struct tls *new (struct tls_identity *identity) {
 	struct tls *tls = calloc(1, sizeof *tls);
 	BIO *bio;
@@ -278,21 +279,21 @@ static struct tls *new (struct tls_identity *identity) {
 struct tls *tls_accept(struct tls_identity *identity, enum tls_callers callers) {
 	struct tls *tls;
 
-	if (!gate_enter())
+	if (!exit_guard_enter())
 		return NULL;
 	tls = new (identity);
 	if (tls) {
 		tls->callers = callers;
 		SSL_set_accept_state(tls->ssl);
 	}
-	gate_leave();
+	exit_guard_leave();
 	return tls;
 }
 
 struct tls *tls_dial(struct tls_identity *identity, const char *address) {
 	struct tls *tls;
 
-	if (!gate_enter())
+	if (!exit_guard_enter())
 		return NULL;
 	tls = new (identity);
 	if (tls)
@@ -305,15 +306,15 @@ struct tls *tls_dial(struct tls_identity *identity, const char *address) {
 		free_all(tls);
 		tls = NULL;
 	}
-	gate_leave();
+	exit_guard_leave();
 	return tls;
 }
 
 void tls_free(struct tls *tls) {
-	if (!tls || !gate_enter())
+	if (!tls || !exit_guard_enter())
 		return;
 	free_all(tls);
-	gate_leave();
+	exit_guard_leave();
 }
 
 /* ---- Bytes ---- */
@@ -332,7 +333,7 @@ static int explain(struct tls *tls, int result) {
 	if (error == SSL_ERROR_ZERO_RETURN)
 		snprintf(tls->reason, sizeof tls->reason, "the peer closed the connection");
 	else if (error == SSL_ERROR_SSL)
-		reason_of_error(ERR_peek_error(), tls->reason, sizeof tls->reason);
+		error_text_of_error(ERR_peek_error(), tls->reason, sizeof tls->reason);
 	else
 		snprintf(tls->reason, sizeof tls->reason, "out of memory, or the peer is not reading");
 	return -1;
@@ -382,7 +383,7 @@ int tls_receive(struct tls *tls, const void *bytes, size_t n, struct tls_buffer 
 
 	if (tls->over)
 		return -1;
-	if (!gate_enter())
+	if (!exit_guard_enter())
 		return lock_out(tls);
 	tls->received = bytes;
 	tls->received_n = n;
@@ -391,7 +392,7 @@ int tls_receive(struct tls *tls, const void *bytes, size_t n, struct tls_buffer 
 	if (r == 0 && tls->ready)
 		r = take_plain(tls, plain);
 	assert(r < 0 || tls->received_n == 0);
-	gate_leave();
+	exit_guard_leave();
 	return r;
 }
 
@@ -400,7 +401,7 @@ int tls_send(struct tls *tls, const void *plain, size_t n, struct tls_buffer *ou
 	int r = 0;
 
 	assert(n == 0 || tls->ready);
-	if (!gate_enter())
+	if (!exit_guard_enter())
 		return lock_out(tls);
 	if (tls->owed.n > 0) {
 		r = append(out, tls->owed.bytes, tls->owed.n);
@@ -413,7 +414,7 @@ int tls_send(struct tls *tls, const void *plain, size_t n, struct tls_buffer *ou
 			r = explain(tls, 0) < 0 ? -1 : 0;
 		tls->out = &tls->owed;
 	}
-	gate_leave();
+	exit_guard_leave();
 	return tls->over ? -1 : r;
 }
 
@@ -438,21 +439,21 @@ int64_t tls_peer_end(const struct tls *tls) {
 bool tls_peer_is_at(const struct tls *tls, const char *address) {
 	bool is;
 
-	if (!tls->ready || !gate_enter())
+	if (!tls->ready || !exit_guard_enter())
 		return false;
 	is = certificate_is_at(SSL_get0_peer_certificate(tls->ssl), address);
-	gate_leave();
+	exit_guard_leave();
 	return is;
 }
 
 bool tls_is_revoked(const struct tls *tls, const struct tls_identity *by) {
 	bool is = false;
 
-	if (!tls->ready || !gate_enter())
+	if (!tls->ready || !exit_guard_enter())
 		return false;
 	for (int i = 0; i < sk_X509_CRL_num(by->lists) && !is; i++)
 		is = certificate_is_on(SSL_get0_peer_certificate(tls->ssl), sk_X509_CRL_value(by->lists, i));
-	gate_leave();
+	exit_guard_leave();
 	return is;
 }
 

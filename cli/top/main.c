@@ -27,70 +27,70 @@ static void on_signal(int signal) {
 }
 
 struct top {
-	struct scene scene;
-	struct feed nodes, locks, lock;
+	struct model model;
+	struct poller nodes, locks, lock;
 };
 
 /* Text arrives byte by byte; the last character of it may have several. */
-static void type_search(struct scene *scene, int key) {
-	size_t n = strlen(scene->search);
+static void type_search(struct model *model, int key) {
+	size_t n = strlen(model->search);
 
 	if (key == KEY_BACKSPACE || key == KEY_DELETE || key == '\b') {
-		while (n > 0 && ((unsigned char)scene->search[--n] & 0xc0) == 0x80)
+		while (n > 0 && ((unsigned char)model->search[--n] & 0xc0) == 0x80)
 			;
-		scene->search[n] = '\0';
+		model->search[n] = '\0';
 	} else if (key >= ' ' && key < 256 && n < SEARCH_BYTES_MAX) {
-		scene->search[n] = (char)key;
-		scene->search[n + 1] = '\0';
+		model->search[n] = (char)key;
+		model->search[n + 1] = '\0';
 	} else if (key == KEY_ESCAPE) {
-		*scene->search = '\0';
+		*model->search = '\0';
 	}
 	if (key == KEY_ESCAPE || key == KEY_RETURN || key == '\n' || key == KEY_ENTER)
-		scene->searching = false;
-	scene->place = scene->first = 0;
-	scene_arrange(scene);
+		model->searching = false;
+	model->place = model->first = 0;
+	model_arrange(model);
 }
 
 static void look_into(struct top *top, bool inside) {
-	if (inside && !*top->scene.chosen)
+	if (inside && !*top->model.chosen)
 		return;
-	top->scene.inside = inside;
-	feed_turn_to(&top->lock, inside ? top->scene.chosen : "");
+	top->model.inside = inside;
+	poller_turn_to(&top->lock, inside ? top->model.chosen : "");
 	if (!inside)
-		scene_arrange(&top->scene);
+		model_arrange(&top->model);
 }
 
 /* false: the last key. */
 static bool press(struct top *top, int key) {
-	struct scene *scene = &top->scene;
+	struct model *model = &top->model;
 
-	if (scene->searching) {
-		type_search(scene, key);
+	if (model->searching) {
+		type_search(model, key);
 		return true;
 	}
 	if (key == 'q')
 		return false;
-	if (scene->inside) {
+	if (model->inside) {
 		if (key == KEY_ESCAPE || key == KEY_LEFT || key == KEY_BACKSPACE || key == KEY_DELETE)
 			look_into(top, false);
 		return true;
 	}
 	switch (key) {
 	case KEY_UP:
-	case 'k': scene_move(scene, -1); break;
+	case 'k': model_move(model, -1); break;
 	case KEY_DOWN:
-	case 'j': scene_move(scene, 1); break;
-	case KEY_PPAGE: scene_move(scene, -(long)scene->page); break;
+	case 'j': model_move(model, 1); break;
+	case KEY_PPAGE: model_move(model, -(long)model->page); break;
 	case KEY_NPAGE:
-	case ' ': scene_move(scene, (long)scene->page); break;
-	case KEY_HOME: scene_move(scene, -(long)scene->ranking.n); break;
-	case KEY_END: scene_move(scene, (long)scene->ranking.n); break;
+	case ' ': model_move(model, (long)model->page); break;
+	case KEY_HOME: model_move(model, -(long)model->ranking.n); break;
+	case KEY_END: model_move(model, (long)model->ranking.n); break;
 	case 's':
-		scene->order = (scene->order + 1) % N_RANKING_ORDERS;
-		scene_arrange(scene);
+		model->order = (model->order + 1) % N_RANKING_ORDERS;
+		model_arrange(model);
 		break;
-	case '/': scene->searching = true; break;
-	case KEY_ESCAPE: type_search(scene, key); break;
+	case '/': model->searching = true; break;
+	case KEY_ESCAPE: type_search(model, key); break;
 	case KEY_RIGHT:
 	case KEY_RETURN:
 	case KEY_ENTER:
@@ -103,12 +103,12 @@ static bool press(struct top *top, int key) {
 static void take_answers(struct top *top) {
 	struct answer *answer;
 
-	if ((answer = feed_take(&top->nodes)))
-		scene_take_nodes(&top->scene, answer);
-	if ((answer = feed_take(&top->locks)))
-		scene_take_locks(&top->scene, answer);
-	if ((answer = feed_take(&top->lock)))
-		scene_take_lock(&top->scene, answer);
+	if ((answer = poller_take(&top->nodes)))
+		model_take_nodes(&top->model, answer);
+	if ((answer = poller_take(&top->locks)))
+		model_take_locks(&top->model, answer);
+	if ((answer = poller_take(&top->lock)))
+		model_take_lock(&top->model, answer);
 }
 
 static void watch(struct top *top) {
@@ -119,25 +119,25 @@ static void watch(struct top *top) {
 		/* What was typed ahead is done before anything is drawn. */
 		if (key == ERR) {
 			take_answers(top);
-			screen_draw(&top->scene);
+			screen_draw(&top->model);
 		}
 		key = getch();
 		if (key != ERR && !press(top, key))
 			return;
 		if (key != ERR)
-			screen_draw(&top->scene);
+			screen_draw(&top->model);
 	} while (!ended);
 }
 
-/* The feeds go on until the process ends. */
+/* The pollers go on until the process ends. */
 static int run(struct lockd_client *client, const struct arguments *arguments) {
 	struct top top = {0};
-	int r = feed_begin(&top.nodes, FEED_NODES, client, arguments->timeout_ms, NULL);
+	int r = poller_begin(&top.nodes, POLLER_NODES, client, arguments->timeout_ms, NULL);
 
 	if (r == 0)
-		r = feed_begin(&top.locks, FEED_LOCKS, client, arguments->timeout_ms, arguments->operands[0]);
+		r = poller_begin(&top.locks, POLLER_LOCKS, client, arguments->timeout_ms, arguments->operands[0]);
 	if (r == 0)
-		r = feed_begin(&top.lock, FEED_LOCK, client, arguments->timeout_ms, NULL);
+		r = poller_begin(&top.lock, POLLER_LOCK, client, arguments->timeout_ms, NULL);
 	if (r) {
 		screen_end();
 		report("top: %s", strerror(r));

@@ -6,7 +6,7 @@
 #include "cli/base/duration.h"
 #include "cli/base/report.h"
 #include "cli/output/partial.h"
-#include "cli/top/cells.h"
+#include "cli/top/draw_text.h"
 
 #include <inttypes.h>
 #include <langinfo.h>
@@ -95,29 +95,29 @@ static const char *grouped(uint64_t number, char text[32]) {
 	return text;
 }
 
-static void draw_title(const struct scene *scene) {
-	const struct lockd_node_info *leader = scene_leader(scene);
+static void draw_title(const struct model *model) {
+	const struct lockd_node_info *leader = model_leader(model);
 	char left[128], right[128], a[32], b[32], c[32];
 	attr_t how = A_REVERSE | A_BOLD;
 	int n;
 
-	if (!scene->nodes && scene->nodes_status == LOCKD_OK)
+	if (!model->nodes && model->nodes_status == LOCKD_OK)
 		(void)snprintf(left, sizeof left, " lockd: connecting");
-	else if (scene->nodes_status)
-		(void)snprintf(left, sizeof left, " lockd: %s", lockd_status_text(scene->nodes_status));
+	else if (model->nodes_status)
+		(void)snprintf(left, sizeof left, " lockd: %s", lockd_status_text(model->nodes_status));
 	else if (!leader)
 		(void)snprintf(left, sizeof left, " lockd: NO LEADER");
 	else
 		(void)snprintf(left, sizeof left, " lockd: node %" PRIu32 " leads in term %" PRIu64, leader->node,
 			       leader->term);
-	if (!leader && (scene->nodes || scene->nodes_status))
+	if (!leader && (model->nodes || model->nodes_status))
 		how |= COLOR_PAIR(BAD);
 	put_line(0, how);
 	n = put(0, 0, COLS, how, left);
 	if (!leader)
 		return;
 	(void)snprintf(right, sizeof right, "%s locks  %s sessions  %s commits/s ", grouped(leader->locks, a),
-		       grouped(leader->sessions, b), grouped((uint64_t)scene->commits_per_s, c));
+		       grouped(leader->sessions, b), grouped((uint64_t)model->commits_per_s, c));
 	if (n + 2 + (int)strlen(right) <= COLS)
 		put_right(0, COLS - (int)strlen(right), (int)strlen(right), how, right);
 }
@@ -146,8 +146,8 @@ static const char *health_of(const struct lockd_node_info *node, attr_t *ret_how
 	return "ok";
 }
 
-static void draw_node(int y, const struct scene *scene, const struct lockd_node_info *node) {
-	const struct lockd_node_info *leader = scene_leader(scene);
+static void draw_node(int y, const struct model *model, const struct lockd_node_info *node) {
+	const struct lockd_node_info *leader = model_leader(model);
 	const struct lockd_peer_info *peer = peer_of(leader, node->node);
 	bool leads = leader == node;
 	char text[32];
@@ -179,8 +179,8 @@ static void draw_node(int y, const struct scene *scene, const struct lockd_node_
 }
 
 /* Returns the next free line. */
-static int draw_nodes(int y, const struct scene *scene) {
-	int room = (LINES - y) / 3, n = scene->nodes ? (int)scene->nodes->nodes->n : 0;
+static int draw_nodes(int y, const struct model *model) {
+	int room = (LINES - y) / 3, n = model->nodes ? (int)model->nodes->nodes->n : 0;
 	char text[64];
 
 	if (room < 2 || n == 0)
@@ -200,7 +200,7 @@ static int draw_nodes(int y, const struct scene *scene) {
 			(void)put(y++, 3, COLS, A_NORMAL, text);
 			break;
 		}
-		draw_node(y++, scene, &scene->nodes->nodes->nodes[i]);
+		draw_node(y++, model, &model->nodes->nodes->nodes[i]);
 	}
 	return y + 1;
 }
@@ -277,10 +277,10 @@ static void name_holder(const struct row *row, char text[1024]) {
 		(void)snprintf(text, 1024, "%s@%s:%" PRIu32, first->owner, first->host, first->pid);
 }
 
-static void draw_lock(int y, const struct scene *scene, const struct row *row, bool chosen) {
+static void draw_lock(int y, const struct model *model, const struct row *row, bool chosen) {
 	struct columns columns = columns_for(COLS);
 	const struct lockd_view *view = row->view;
-	int64_t age_ms = clock_ms() - scene->locks->at_ms;
+	int64_t age_ms = clock_ms() - model->locks->at_ms;
 	attr_t how = chosen ? A_REVERSE : view ? A_NORMAL : A_DIM;
 	char text[1024];
 	int x = 1;
@@ -309,63 +309,63 @@ static void draw_lock(int y, const struct scene *scene, const struct row *row, b
 	put_right(y, x, columns.queue - 1, view && view->waiting > 0 ? how | A_BOLD : how, text);
 }
 
-static void draw_locks_header(int y, const struct scene *scene) {
+static void draw_locks_header(int y, const struct model *model) {
 	struct columns columns = columns_for(COLS);
 	attr_t how = COLOR_PAIR(QUIET);
 	char text[64];
 	int x = 1;
 
-	(void)snprintf(text, sizeof text, *scene->search ? "LOCK (%zu of %zu)" : "LOCK", scene->ranking.n_shown,
-		       scene->ranking.n);
-	(void)put(y, x, columns.name, scene->order == BY_NAME ? how | A_BOLD | A_UNDERLINE : how, text);
+	(void)snprintf(text, sizeof text, *model->search ? "LOCK (%zu of %zu)" : "LOCK", model->ranking.n_shown,
+		       model->ranking.n);
+	(void)put(y, x, columns.name, model->order == BY_NAME ? how | A_BOLD | A_UNDERLINE : how, text);
 	x += columns.name + 1;
 	if (columns.holder) {
 		(void)put(y, x, columns.holder, how, "HOLDER");
 		x += columns.holder + 1;
 	}
 	if (columns.held) {
-		put_right(y, x, columns.held, scene->order == BY_HELD ? how | A_BOLD | A_UNDERLINE : how, "HELD");
+		put_right(y, x, columns.held, model->order == BY_HELD ? how | A_BOLD | A_UNDERLINE : how, "HELD");
 		x += columns.held + 1;
 	}
 	if (columns.lease) {
-		(void)put(y, x + 1, columns.lease, scene->order == BY_LEASE ? how | A_BOLD | A_UNDERLINE : how,
+		(void)put(y, x + 1, columns.lease, model->order == BY_LEASE ? how | A_BOLD | A_UNDERLINE : how,
 			  "LEASE");
 		x += columns.lease + 1;
 	}
-	put_right(y, x, columns.queue - 1, scene->order == BY_HEAT ? how | A_BOLD | A_UNDERLINE : how, "QUEUE");
+	put_right(y, x, columns.queue - 1, model->order == BY_HEAT ? how | A_BOLD | A_UNDERLINE : how, "QUEUE");
 }
 
-static void draw_locks(int y, struct scene *scene) {
+static void draw_locks(int y, struct model *model) {
 	int room = LINES - 1 - (y + 1);
 	char text[128], age[32];
 
-	if (!scene->locks) {
+	if (!model->locks) {
 		(void)put(y, 1, COLS, A_NORMAL,
-			  scene->locks_status ? lockd_status_text(scene->locks_status) : "loading locks");
+			  model->locks_status ? lockd_status_text(model->locks_status) : "loading locks");
 		return;
 	}
-	if (scene->locks_status && room > 1) {
-		duration_format((uint64_t)(clock_ms() - scene->locks->at_ms), age, sizeof age);
-		(void)snprintf(text, sizeof text, "as of %s ago: %s", age, lockd_status_text(scene->locks_status));
+	if (model->locks_status && room > 1) {
+		duration_format((uint64_t)(clock_ms() - model->locks->at_ms), age, sizeof age);
+		(void)snprintf(text, sizeof text, "as of %s ago: %s", age, lockd_status_text(model->locks_status));
 		(void)put(y++, 1, COLS - 1, COLOR_PAIR(BAD) | A_BOLD, text);
 		room--;
 	}
-	if (scene->locks->missing) {
+	if (model->locks->missing) {
 		char warning[PARTIAL_TEXT_BYTES];
 
-		(void)put(y++, 1, COLS - 1, COLOR_PAIR(BAD) | A_BOLD, partial_describe(scene->locks->missing, warning));
+		(void)put(y++, 1, COLS - 1, COLOR_PAIR(BAD) | A_BOLD, partial_describe(model->locks->missing, warning));
 		room--;
 	}
-	draw_locks_header(y++, scene);
-	scene->page = room > 0 ? (size_t)room : 1;
-	if (scene->place < scene->first)
-		scene->first = scene->place;
-	if (scene->place >= scene->first + scene->page)
-		scene->first = scene->place - scene->page + 1;
-	for (size_t i = scene->first; i < scene->ranking.n_shown && i < scene->first + scene->page; i++)
-		draw_lock(y++, scene, &scene->ranking.rows[scene->ranking.shown[i]], i == scene->place);
-	if (scene->ranking.n_shown == 0)
-		(void)put(y, 1, COLS, A_NORMAL, *scene->search ? "no matching lock or holder" : "no lock is held");
+	draw_locks_header(y++, model);
+	model->page = room > 0 ? (size_t)room : 1;
+	if (model->place < model->first)
+		model->first = model->place;
+	if (model->place >= model->first + model->page)
+		model->first = model->place - model->page + 1;
+	for (size_t i = model->first; i < model->ranking.n_shown && i < model->first + model->page; i++)
+		draw_lock(y++, model, &model->ranking.rows[model->ranking.shown[i]], i == model->place);
+	if (model->ranking.n_shown == 0)
+		(void)put(y, 1, COLS, A_NORMAL, *model->search ? "no matching lock or holder" : "no lock is held");
 }
 
 /* ---- One lock --------------------------------------------------------------------------------------------------- */
@@ -446,19 +446,19 @@ static void draw_history(int y, const struct lockd_history *history, int64_t age
 	}
 }
 
-static void draw_inside(int y, const struct scene *scene) {
+static void draw_inside(int y, const struct model *model) {
 	const struct lockd_view *view;
 	char text[128], held[32];
 	int64_t age_ms;
 
-	(void)put(y, 1, COLS - 1, A_BOLD, scene->chosen);
+	(void)put(y, 1, COLS - 1, A_BOLD, model->chosen);
 	y++;
-	if (!scene->lock || strcmp(scene->lock->name, scene->chosen) != 0) {
+	if (!model->lock || strcmp(model->lock->name, model->chosen) != 0) {
 		(void)put(y, 1, COLS, A_NORMAL, "loading details");
 		return;
 	}
-	age_ms = clock_ms() - scene->lock->at_ms;
-	view = scene->lock->views && scene->lock->views->n > 0 ? scene->lock->views->views[0] : NULL;
+	age_ms = clock_ms() - model->lock->at_ms;
+	view = model->lock->views && model->lock->views->n > 0 ? model->lock->views->views[0] : NULL;
 	if (view) {
 		duration_format(view->held_ms + (uint64_t)age_ms, held, sizeof held);
 		if (view->n_holders > 0)
@@ -477,30 +477,30 @@ static void draw_inside(int y, const struct scene *scene) {
 		(void)put(y, 1, COLS - 1, A_NORMAL, "free");
 		y += 2;
 	}
-	if (scene->lock->history && y < LINES - 2)
-		draw_history(y, scene->lock->history, age_ms);
+	if (model->lock->history && y < LINES - 2)
+		draw_history(y, model->lock->history, age_ms);
 }
 
 /* ---- The whole -------------------------------------------------------------------------------------------------- */
 
-static void draw_keys(const struct scene *scene) {
+static void draw_keys(const struct model *model) {
 	static const char *const orders[] = {
 		[BY_HEAT] = "hottest", [BY_HELD] = "longest held", [BY_LEASE] = "shortest lease", [BY_NAME] = "name"};
 	char text[256];
 
-	if (scene->searching) {
-		(void)snprintf(text, sizeof text, " search: %s_", scene->search);
-	} else if (scene->inside) {
+	if (model->searching) {
+		(void)snprintf(text, sizeof text, " search: %s_", model->search);
+	} else if (model->inside) {
 		(void)snprintf(text, sizeof text, " Esc back  q quit");
 	} else {
 		(void)snprintf(text, sizeof text, " q quit  Enter details  / search%s%s  s sort: %s",
-			       *scene->search ? ": " : "", scene->search, orders[scene->order]);
+			       *model->search ? ": " : "", model->search, orders[model->order]);
 	}
 	put_line(LINES - 1, A_REVERSE);
 	(void)put(LINES - 1, 0, COLS, A_REVERSE, text);
 }
 
-void screen_draw(struct scene *scene) {
+void screen_draw(struct model *model) {
 	int y = 1;
 
 	(void)erase();
@@ -509,13 +509,13 @@ void screen_draw(struct scene *scene) {
 		(void)refresh();
 		return;
 	}
-	draw_title(scene);
-	if (scene->inside) {
-		draw_inside(y, scene);
+	draw_title(model);
+	if (model->inside) {
+		draw_inside(y, model);
 	} else {
-		y = draw_nodes(y, scene);
-		draw_locks(y, scene);
+		y = draw_nodes(y, model);
+		draw_locks(y, model);
 	}
-	draw_keys(scene);
+	draw_keys(model);
 	(void)refresh();
 }

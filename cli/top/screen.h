@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Draws a scene with ncurses, on a terminal of any size, with colours or without. */
+/* Draws a model with ncurses, on a terminal of any size, with colours or without. */
 #ifndef CLI_TOP_SCREEN_H
 #define CLI_TOP_SCREEN_H
 
-#include "cli/top/scene.h"
+#include "cli/top/model.h"
 
 /* 0, or an exit status after a message: this is no terminal, or one that ncurses does not know. */
 int screen_begin(void);
 void screen_end(void);
 
-/* Notes in the scene how many rows there was room for. */
-void screen_draw(struct scene *scene);
+/* Notes in the model how many rows there was room for. */
+void screen_draw(struct model *model);
 
 #endif

@@ -9,7 +9,7 @@
 #include "lockd/node/log/audit.h"
 #include "lockd/node/log/backup.h"
 #include "lockd/node/members/standby.h"
-#include "lockd/node/members/survivor.h"
+#include "lockd/node/members/recovery_source.h"
 #include "lockd/node/log/cache.h"
 #include "lockd/node/members/candidate.h"
 #include "lockd/node/shard/slot_stats.h"

@@ -2,7 +2,7 @@
 #include "cluster_check.h"
 
 #include "lockd/io/log.h"
-#include "loop_parts.h"
+#include "loop_state.h"
 
 #include <string.h>
 

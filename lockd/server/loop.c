@@ -6,7 +6,7 @@
 #include "lockd/io/notify.h"
 #include "lockd/peers/proxy.h"
 #include "lockd/peers/peer_auth.h"
-#include "loop_parts.h"
+#include "loop_state.h"
 #include "survey.h"
 
 #include <stdlib.h>

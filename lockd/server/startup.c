@@ -6,7 +6,7 @@
 #include "lockd/io/fatal.h"
 #include "lockd/io/log.h"
 #include "lockd/io/notify.h"
-#include "loop_parts.h"
+#include "loop_state.h"
 #include "repair.h"
 #include "tls_setup.h"
 

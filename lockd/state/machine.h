@@ -13,7 +13,7 @@
 #include "recovery.h"
 #include "roster.h"
 #include "state.h"
-#include "termination.h"
+#include "session_termination.h"
 #include "timer.h"
 #include "value.h"
 
@@ -588,7 +588,7 @@ void rules_sync(struct state *state, const Command__SyncRules *sync);
 void rules_count_change(struct state *state);
 void rules_upgrade(struct state *state);
 
-/* termination.c */
+/* session_termination.c */
 void termination_end_session(struct state *state, struct session *session, bool immediate);
 void termination_record(struct state *state, state_session_id session, bool immediate);
 void termination_apply(struct state *state, const Record__Termination *termination);

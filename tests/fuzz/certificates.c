@@ -4,7 +4,7 @@
 
 #include "api/text.h"
 #include "tls/certificate.h"
-#include "tls/gate.h"
+#include "tls/exit_guard.h"
 
 #include <openssl/x509v3.h>
 #include <stdio.h>
@@ -33,7 +33,7 @@ static void read_names(const X509 *certificate) {
 void target_run(const uint8_t *bytes, size_t n) {
 	X509 *certificate;
 
-	REQUIRE(gate_enter());
+	REQUIRE(exit_guard_enter());
 	certificate = d2i_X509(NULL, &bytes, (long)n);
 	if (certificate) {
 		(void)certificate_is_for(certificate, CERTIFICATE_CLIENT);
@@ -41,7 +41,7 @@ void target_run(const uint8_t *bytes, size_t n) {
 		read_names(certificate);
 	}
 	X509_free(certificate);
-	gate_leave();
+	exit_guard_leave();
 }
 
 static void add(X509 *certificate, int kind, const char *value) {
@@ -73,7 +73,7 @@ size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
 	char common[64];
 	size_t n;
 
-	REQUIRE(gate_enter());
+	REQUIRE(exit_guard_enter());
 	certificate = X509_new();
 	(void)X509_set_version(certificate, X509_VERSION_3);
 	(void)ASN1_INTEGER_set(X509_get_serialNumber(certificate), 1);
@@ -90,6 +90,6 @@ size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
 		add(certificate, NID_ext_key_usage, uses[prng_range(prng, 0, sizeof uses / sizeof *uses - 1)]);
 	n = sign(certificate, out, room);
 	X509_free(certificate);
-	gate_leave();
+	exit_guard_leave();
 	return n;
 }

@@ -4,7 +4,7 @@
 
 #include "api/command.pb-c.h"
 #include "lockd/state/state.h"
-#include "tests/fuzz/schema.h"
+#include "tests/fuzz/random_message.h"
 
 #include <errno.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 
 #include "api/peer.pb-c.h"
 #include "lockd/peers/hello.h"
-#include "tests/fuzz/schema.h"
+#include "tests/fuzz/random_message.h"
 
 #include <lockd/status.h>
 #include <string.h>

@@ -8,7 +8,7 @@
 #include "api/frame.h"
 #include "api/peer.pb-c.h"
 #include "lockd/node/node.h"
-#include "tests/fuzz/schema.h"
+#include "tests/fuzz/random_message.h"
 
 #include <string.h>
 

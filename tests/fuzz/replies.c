@@ -6,8 +6,8 @@
 #include "api/client.pb-c.h"
 #include "api/frame.h"
 #include "api/limits.h"
-#include "tests/fuzz/mute_line.h"
-#include "tests/fuzz/schema.h"
+#include "tests/fuzz/fake_socket.h"
+#include "tests/fuzz/random_message.h"
 
 #include <lockd/admin.h>
 #include <lockd/lockd.h>

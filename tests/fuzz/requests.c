@@ -3,7 +3,7 @@
  * Whatever it was, the node goes on serving others. A frame of the type TIME lets so many milliseconds pass. */
 #include "tests/fuzz/target.h"
 
-#include "tests/fuzz/schema.h"
+#include "tests/fuzz/random_message.h"
 #include "tests/unit/node/cluster.h"
 
 #include <string.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* One parser that reads what strangers send, and what must hold whatever that is.
  *
- * Each target is linked twice: with coverage.c and libFuzzer, which search for as long as they are let (run.sh), and with
- * property.c, which makes inputs from seeds, damages them, and takes seconds. */
+ * Each target is linked twice: with libfuzzer_main.c and libFuzzer, which search for as long as they are let (run.sh), and with
+ * property_test_main.c, which makes inputs from seeds, damages them, and takes seconds. */
 #ifndef TESTS_FUZZ_TARGET_H
 #define TESTS_FUZZ_TARGET_H
 

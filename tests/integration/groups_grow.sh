@@ -78,7 +78,7 @@ kill $legacy
 wait $legacy
 expect_exit 0 $lockctl cluster move legacy job --to 3
 
-"$bin/tests/integration/guests" || fail "a hold has not come through a move"
+"$bin/tests/integration/move_lock_modes" || fail "a hold has not come through a move"
 
 expect_json '.hindered == [] and ([.groups[].slots] | max - min <= 1)' cluster balance
 await_json '[.locks[].name] == ["{lease}lives"]' ls '{lease}'

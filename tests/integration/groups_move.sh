@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# groups_move.sh BUILD [NODES]: 1,000 held locks and 1,000 waiters (convoy.c) move between groups under load, while the leaders of source,
+# groups_move.sh BUILD [NODES]: 1,000 held locks and 1,000 waiters (move_under_load.c) move between groups under load, while the leaders of source,
 # target and controller are killed with -9. Nothing is lost or granted twice, and the order is kept. Prints how long a slot pauses.
 # Of more than three NODES each further group has three.
 . "$(dirname "$0")/test.bash"
@@ -16,7 +16,7 @@ source=2 target=3
 eventually 40 "$lockctl" cluster move "${tags[@]}" --to $source || fail "empty slots do not move: $($lockctl cluster groups 2>&1)"
 
 mkfifo "$folder/orders" "$folder/answers"
-"$bin/tests/integration/convoy" <"$folder/orders" >"$folder/answers" &
+"$bin/tests/integration/move_under_load" <"$folder/orders" >"$folder/answers" &
 convoy=$!
 exec {orders}>"$folder/orders" {answers}<"$folder/answers"
 read -r answer <&$answers || fail "the convoy does not line up"

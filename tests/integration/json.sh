@@ -30,6 +30,6 @@ $lockctl rule set anybody all --limit sessions=1000 || fail "rule set"
 echo 'peer = 1 10.0.0.1:7601 10.0.0.1:7600' >"$folder/lockd.conf"
 $lockctl cert nodes "$folder/lockd.conf" --dir "$folder/certs" >/dev/null || fail "cert nodes"
 
-PYTHONDONTWRITEBYTECODE=1 python3 "$(dirname "$0")/json_words.py" "$lockctl" "$2/docs/lockctl.schema.json" "$folder" ||
+PYTHONDONTWRITEBYTECODE=1 python3 "$(dirname "$0")/json_schema.py" "$lockctl" "$2/docs/lockctl.schema.json" "$folder" ||
 	fail "a document is not as the schema says"
 echo ok

@@ -6,7 +6,7 @@
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 1
 step=${2:-1}
-scarce=$(find "$bin/tests/integration" -name 'libscarce.*' | head -n 1)
+scarce=$(find "$bin/tests/integration" -name 'libfailing_malloc.*' | head -n 1)
 ! ldd "$bin/lockd/lockd" | grep -qE 'lib[at]san' || { echo "the sanitizer has its own allocator"; exit 77; }
 lockctl=$bin/cli/lockctl
 

@@ -5,7 +5,7 @@
 #   groups   three groups
 #   moving   three groups; slot_mover.c continuously moves every slot that the test uses
 #
-# setups.sh runs every test that calls setup_begin in each set-up.
+# topology_matrix.sh runs every test that calls setup_begin in each set-up.
 . "$(dirname "${BASH_SOURCE[0]}")/test.bash"
 setup=${TEST_SETUP:-single} mover_pid=''
 

@@ -23,10 +23,10 @@ cluster_wait_leader 20 >/dev/null || fail "no leader"
 
 # What was built for plain connections.
 expect_exit 0 "$programs/pairs" 2000 8
-expect_exit 0 "$programs/holds"
+expect_exit 0 "$programs/lock_modes"
 expect_exit 0 "$programs/other_openssl"
 for i in $(seq 40); do
-	timeout 30 "$programs/leaving" $((i * 211 % 5000)) 2>err || fail "exit $? of program $i that left with live connections: $(cat err)"
+	timeout 30 "$programs/exit_while_connected" $((i * 211 % 5000)) 2>err || fail "exit $? of program $i that left with live connections: $(cat err)"
 done
 
 # From a file, also for a lockctl in the command. What flags say goes before.

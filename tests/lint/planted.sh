@@ -52,7 +52,7 @@ expect includes.sh client-lib/src/rpc/a.c '#include "client-lib/src/session/sess
 expect includes.sh client-lib/src/rpc/a.h '#include "client-lib/src/client.h"'
 expect includes.sh cli/base/a.c '#include "cli/output/table.h"'
 expect includes.sh cli/top/a.c '#include "cli/run/hold.h"'
-expect includes.sh cli/verbs/a.c '#include "cli/top/feed.h"'
+expect includes.sh cli/verbs/a.c '#include "cli/top/poller.h"'
 expect includes.sh web/http/a.h '#include "web/route.h"'
 expect includes.sh web/a.c '#include "cli/args/verb.h"'
 expect scripts.sh tests/a $'! true\necho passed' shellcheck

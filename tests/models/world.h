@@ -145,7 +145,7 @@ bool node_late_first_request(struct world *world, unsigned who);
 bool node_late_request(struct world *world, unsigned who);
 bool node_late_have(struct world *world, unsigned who);
 
-/* program.c: the library. */
+/* client.c: the library. */
 bool program_call(struct world *world, unsigned who);
 bool program_hear_answer(struct world *world, unsigned who);
 bool program_hear_of_move(struct world *world, unsigned who);

@@ -16,7 +16,7 @@ expect_exit 0 client rule remove anybody closed/
 for g in 1 2 3; do expect_exit 0 client lock "closed/{g$g}" -- true; done
 expect_exit 1 client rule remove anybody closed/
 
-expect_exit 0 "$old/tests/integration/holds"
+expect_exit 0 "$old/tests/integration/lock_modes"
 
 # A lock is handed over within each release and between them, and its slot moves under each holder.
 step=0

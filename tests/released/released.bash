@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-# Sourced by make.sh and by the tests of what it made. 0.1.0.tar.xz holds:
+# Sourced by make_fixture.sh and by the tests of what it made. 0.1.0.tar.xz holds:
 #
 #   old/lockd/lockd  old/cli/lockctl  old/client-lib/liblockd.so.0    the first release, in the places of a build folder
 #   old/calls  old/work  old/calls-static  old/work-static            programs of users, linked with its library
-#   log  checkpoint  three                                            data folders, each with facts and asked (see make.sh)
+#   log  checkpoint  three                                            data folders, each with facts and asked (see make_fixture.sh)
 #   backup  backup.facts                                              a file of `lockctl backup`
 . "$(dirname "${BASH_SOURCE[0]}")/../integration/test.bash"
 archive=$(dirname "${BASH_SOURCE[0]}")/0.1.0.tar.xz

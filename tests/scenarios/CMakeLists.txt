@@ -16,7 +16,7 @@ target_sources(sim PRIVATE
   ${CMAKE_CURRENT_SOURCE_DIR}/scenario.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/compaction.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/controller.c
-  ${CMAKE_CURRENT_SOURCE_DIR}/service/copies.c
+  ${CMAKE_CURRENT_SOURCE_DIR}/service/replication_factor.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/crash.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/distance.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/grant_probe.c
@@ -28,7 +28,7 @@ target_sources(sim PRIVATE
   ${CMAKE_CURRENT_SOURCE_DIR}/service/reads.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/repair.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/slots.c
-  ${CMAKE_CURRENT_SOURCE_DIR}/service/terms.c
+  ${CMAKE_CURRENT_SOURCE_DIR}/service/leader_churn.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/world.c
   ${CMAKE_CURRENT_SOURCE_DIR}/stage.c
   ${CMAKE_CURRENT_SOURCE_DIR}/story.c

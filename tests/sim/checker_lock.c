@@ -3,9 +3,9 @@
 
 #include "api/frame.h"
 #include "lockd/state/state.h"
-#include "tests/sim/checker_copies.h"
+#include "tests/sim/checker_replication_factor.h"
 #include "tests/sim/client_move.h"
-#include "tests/sim/client_terms.h"
+#include "tests/sim/client_lock_options.h"
 #include "tests/sim/model_rule.h"
 #include "tests/sim/sim.h"
 

@@ -6,7 +6,7 @@
 #include "api/slot.h"
 #include "tests/sim/client_move.h"
 #include "tests/sim/client_request.h"
-#include "tests/sim/client_terms.h"
+#include "tests/sim/client_lock_options.h"
 #include "tests/sim/client_wire.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/sim.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/client_request.h"
 
-#include "tests/sim/client_terms.h"
+#include "tests/sim/client_lock_options.h"
 #include "tests/sim/sim.h"
 
 enum {

@@ -5,7 +5,7 @@
 #include "api/frame.h"
 #include "tests/sim/client_move.h"
 #include "tests/sim/client_request.h"
-#include "tests/sim/client_terms.h"
+#include "tests/sim/client_lock_options.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/model.h"
 #include "tests/sim/sim.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/groups.h"
 
-#include "tests/sim/checker_copies.h"
+#include "tests/sim/checker_replication_factor.h"
 #include "tests/sim/sim.h"
 
 #include <inttypes.h>

@@ -2,7 +2,7 @@
 #include "tests/sim/liveness.h"
 
 #include "lockd/state/state.h"
-#include "tests/sim/checker_copies.h"
+#include "tests/sim/checker_replication_factor.h"
 #include "tests/sim/sim.h"
 
 #include <inttypes.h>

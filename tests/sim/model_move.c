@@ -3,8 +3,8 @@
 
 #include "api/slot.h"
 #include "lockd/state/move.h"
-#include "tests/sim/model_cargo.h"
 #include "tests/sim/model_lock.h"
+#include "tests/sim/model_slot_contents.h"
 #include "tests/sim/sim.h"
 
 void model_move_begin(struct sim *sim) {
@@ -91,7 +91,7 @@ static void begin(struct sim *sim, const Command__Move *move) {
 static void depart(struct sim *sim, struct model_move *open, const Command__Move *move) {
 	expect(sim, open, sim->group == open->from && move->slot == open->slot && move->to == open->to, "DEPART");
 	sim->totals.declined_by_quorum += move->hindrance == STATE_HINDERED_BY_QUORUM;
-	if (move->hindrance || model_cargo_is_bound(sim, open)) {
+	if (move->hindrance || model_slot_contents_is_bound(sim, open)) {
 		open->stage = MODEL_DECLINED;
 		return;
 	}
@@ -99,7 +99,7 @@ static void depart(struct sim *sim, struct model_move *open, const Command__Move
 		verdict_fail(VERDICT_SAFETY, "I14 export-without-quorum",
 			     "move %u exports slot %u before group %u has committed PREPARE", open->number, open->slot,
 			     open->to);
-	model_cargo_load(sim, open);
+	model_slot_contents_load(sim, open);
 	open->stage = MODEL_DEPARTED;
 }
 
@@ -112,7 +112,7 @@ static void take_parcel(struct sim *sim, struct model_move *open, const Record__
 	sim->totals.moves += open->slot < LIMIT_SLOTS;
 	sim->totals.moves_in_outages += sim->network.silenced > 0;
 	sim->totals.moves_in_parcels += parcel->of > 1;
-	model_cargo_unload(sim, open);
+	model_slot_contents_unload(sim, open);
 	open->stage = MODEL_ARRIVED;
 }
 

@@ -111,7 +111,7 @@ struct plan {
 	bool gives_up;     /* sessions end by their holder's clock, too, as with the library */
 	sim_usec rules_every; /* mean time between changes of rules; 0: there are none, and nobody is known */
 	sim_usec confine_every; /* clients reach one node alone for a while, and in the end for good; 0: none of them ever does */
-	bool terms;        /* they ask for more than one lock alone (client_terms.h) */
+	bool terms;        /* they ask for more than one lock alone (client_lock_options.h) */
 };
 
 static inline uint32_t plan_founders(const struct plan *plan) {

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # lockd-web beside a real cluster: its API held against its own description and its documentation.
-add_executable(crowd crowd.c)
-target_link_libraries(crowd PRIVATE lockd-shared Threads::Threads)
-target_compile_definitions(crowd PRIVATE _GNU_SOURCE)
+add_executable(web-workload workload.c)
+target_link_libraries(web-workload PRIVATE lockd-shared Threads::Threads)
+target_compile_definitions(web-workload PRIVATE _GNU_SOURCE)
 
 add_test(NAME web.api COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/api.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 set_tests_properties(web.api PROPERTIES TIMEOUT 180 LABELS integration SKIP_RETURN_CODE 77)
@@ -10,9 +10,9 @@ add_test(NAME web.examples COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/examples.sh ${PRO
 set_tests_properties(web.examples PROPERTIES TIMEOUT 90 LABELS integration SKIP_RETURN_CODE 77)
 add_test(NAME web.page COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/page.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 set_tests_properties(web.page PROPERTIES TIMEOUT 240 LABELS integration SKIP_RETURN_CODE 77)
-add_test(NAME web.visitors COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/visitors.sh ${PROJECT_BINARY_DIR})
-add_test(NAME web.renewal COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/renewal.sh ${PROJECT_BINARY_DIR})
-set_tests_properties(web.visitors web.renewal PROPERTIES TIMEOUT 90 LABELS integration)
+add_test(NAME web.authentication COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/authentication.sh ${PROJECT_BINARY_DIR})
+add_test(NAME web.reload COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/reload.sh ${PROJECT_BINARY_DIR})
+set_tests_properties(web.authentication web.reload PROPERTIES TIMEOUT 90 LABELS integration)
 foreach(name default_ttl partial_lists)
   add_test(NAME web.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}.sh ${PROJECT_BINARY_DIR})
   set_tests_properties(web.${name} PROPERTIES TIMEOUT 240 LABELS integration)

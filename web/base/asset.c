@@ -30,7 +30,7 @@ static const struct asset assets[] = {
 	{"/locks.js", script, locks_js_begin, locks_js_end},
 	{"/nodes.js", script, nodes_js_begin, nodes_js_end},
 	{"/timeline.js", script, timeline_js_begin, timeline_js_end},
-	{"/visitor.js", script, visitor_js_begin, visitor_js_end},
+	{"/user.js", script, visitor_js_begin, visitor_js_end},
 	{"/icon.svg", "image/svg+xml", icon_svg_begin, icon_svg_end},
 	{"/v1/openapi.json", "application/json", openapi_json_begin, openapi_json_end},
 };

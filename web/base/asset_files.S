@@ -19,7 +19,7 @@
 	embed locks_js, "page/locks.js"
 	embed nodes_js, "page/nodes.js"
 	embed timeline_js, "page/timeline.js"
-	embed visitor_js, "page/visitor.js"
+	embed visitor_js, "page/user.js"
 	embed icon_svg, "page/icon.svg"
 	embed openapi_json, "openapi.json"
 

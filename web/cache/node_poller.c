@@ -2,7 +2,7 @@
 #include "web/cache/node_poller.h"
 #include "web/base/bounds.h"
 #include "web/base/clock.h"
-#include "web/base/json.h"
+#include "web/base/to_json.h"
 
 #include <pthread.h>
 #include <stdbool.h>
@@ -81,14 +81,13 @@ static const struct lockd_node_info no_node = {.version = "", .damage = ""};
 static json_t *node_document(const struct lockd_node_info *leader, const struct lockd_node_info *node) {
 	const struct lockd_peer_info *peer = find_peer(leader, node->node);
 	bool answered = node->status == LOCKD_OK, leads = answered && leader && leader->node == node->node;
-	json_t *document =
-		json_pack("{s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "endpoint", document_text(node->endpoint),
-			  "status", lockd_status_name(node->status), "reason", document_text(node->reason), "node",
-			  node->node ? json_integer(node->node) : json_null(), "role",
-			  document_text(answered ? node->role : NULL), "member", document_text(membership(peer)), "lag",
-			  lag_document(leader, node, peer), "rtt_us",
-			  peer && peer->rtt_us ? json_integer(peer->rtt_us) : json_null(), "lease_ms",
-			  leads && node->lease_ms != UINT32_MAX ? json_integer(node->lease_ms) : json_null());
+	json_t *document = json_pack(
+		"{s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "endpoint", to_json_text(node->endpoint), "status",
+		lockd_status_name(node->status), "reason", to_json_text(node->reason), "node",
+		node->node ? json_integer(node->node) : json_null(), "role", to_json_text(answered ? node->role : NULL),
+		"member", to_json_text(membership(peer)), "lag", lag_document(leader, node, peer), "rtt_us",
+		peer && peer->rtt_us ? json_integer(peer->rtt_us) : json_null(), "lease_ms",
+		leads && node->lease_ms != UINT32_MAX ? json_integer(node->lease_ms) : json_null());
 
 	if (!answered)
 		node = &no_node;
@@ -97,8 +96,8 @@ static json_t *node_document(const struct lockd_node_info *leader, const struct 
 				    (json_int_t)node->term, "commit", (json_int_t)node->commit, "applied",
 				    (json_int_t)node->applied, "log_bytes", (json_int_t)node->log_bytes, "pending",
 				    (json_int_t)node->pending, "uptime_ms", (json_int_t)node->uptime_ms, "version",
-				    document_text(node->version), "fit", node->fit, "disk_full", node->disk_full,
-				    "restoring", node->restoring, "damage", document_text(node->damage)));
+				    to_json_text(node->version), "fit", node->fit, "disk_full", node->disk_full,
+				    "restoring", node->restoring, "damage", to_json_text(node->damage)));
 	return document;
 }
 
@@ -132,7 +131,7 @@ static json_t *failure_document(struct lockd_client *client, enum lockd_status s
 
 	lockd_last_error(client, reason, sizeof reason);
 	return json_pack("{s:s, s:o, s:n, s:i, s:i, s:i, s:i, s:b, s:[]}", "status", lockd_status_name(status),
-			 "reason", document_text(*reason ? reason : lockd_status_text(status)), "leader", "term", 0,
+			 "reason", to_json_text(*reason ? reason : lockd_status_text(status)), "leader", "term", 0,
 			 "sessions", 0, "locks", 0, "waiting", 0, "changing", 0, "nodes");
 }
 

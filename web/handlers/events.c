@@ -3,7 +3,7 @@
 #include "cli/base/event_name.h"
 #include "web/base/bounds.h"
 #include "web/base/clock.h"
-#include "web/base/json.h"
+#include "web/base/to_json.h"
 #include "web/http/request.h"
 
 #include <errno.h>
@@ -64,9 +64,9 @@ static char *event_text(const char *id, const char *kind, json_t *document) {
 }
 
 static void on_lock_event(void *user, const struct lockd_news *news) {
-	json_t *document = document_event(news);
+	json_t *document = to_json_event(news);
 
-	(void)json_object_set_new(document, "resume", document_text(news->resume));
+	(void)json_object_set_new(document, "resume", to_json_text(news->resume));
 	add(user, event_text(news->resume, news_kind_name(news->kind), document));
 }
 
@@ -74,9 +74,9 @@ static void on_election_event(void *user, const struct lockd_event *event) {
 	static const char *const kinds[] = {
 		[LOCKD_EVENT_LEADER] = "leader", [LOCKD_EVENT_VACANT] = "vacant", [LOCKD_EVENT_GAP] = "gap"};
 	json_t *document = json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:I}", "event", kinds[event->kind], "revision",
-				     document_id(event->revision), "token", document_id(event->token), "value",
-				     document_text(event->value), "owner", document_text(event->owner), "host",
-				     document_text(event->host), "pid", (json_int_t)event->pid);
+				     to_json_id(event->revision), "token", to_json_id(event->token), "value",
+				     to_json_text(event->value), "owner", to_json_text(event->owner), "host",
+				     to_json_text(event->host), "pid", (json_int_t)event->pid);
 	char id[24];
 
 	(void)snprintf(id, sizeof id, "%" PRIu64, event->revision);

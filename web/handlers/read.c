@@ -2,8 +2,8 @@
 #include "web/handlers/read.h"
 #include "web/base/bounds.h"
 #include "web/base/clock.h"
-#include "web/base/json.h"
 #include "web/base/options.h"
+#include "web/base/to_json.h"
 #include "web/cache/lock_cache.h"
 #include "web/cache/node_poller.h"
 #include "web/http/request.h"
@@ -29,9 +29,9 @@ void get_terms(struct request *request) {
 void get_user(struct request *request) {
 	const char *why_not = user_write_denial(request);
 
-	request_reply(request, json_pack("{s:o, s:b, s:b, s:o, s:s}", "name", document_text(request->user->name),
+	request_reply(request, json_pack("{s:o, s:b, s:b, s:o, s:s}", "name", to_json_text(request->user->name),
 					 "has_visitors", users_configured(request->web->users), "may_act", !why_not,
-					 "why_not", document_text(why_not), "version", WEB_VERSION));
+					 "why_not", to_json_text(why_not), "version", WEB_VERSION));
 }
 
 /* ---- Locks ------------------------------------------------------------------------------------------------------ */
@@ -53,9 +53,9 @@ static json_t *row_document(const struct request *request, const struct lock_cac
 	if (left_ms > 0 && read.node)
 		status = lockd_look(request->user->client, row->view->name, &read, (int)left_ms, &views);
 	if (status == LOCKD_OK)
-		document = document_view(views->views[0], WAITERS_IN_ROW);
+		document = to_json_view(views->views[0], WAITERS_IN_ROW);
 	else
-		document = document_view(status == LOCKD_NOT_FOUND ? &free_view : row->view, WAITERS_IN_ROW);
+		document = to_json_view(status == LOCKD_NOT_FOUND ? &free_view : row->view, WAITERS_IN_ROW);
 	lockd_views_free(views);
 	(void)json_object_set_new(document, "heat", json_real((int)(row->heat * 100 + 0.5F) / 100.0));
 	return document;
@@ -112,7 +112,7 @@ void get_locks(struct request *request) {
 		request_reply(request, json_pack("{s:I, s:I, s:I, s:I, s:o, s:o, s:o}", "total", (json_int_t)page.total,
 						 "held", (json_int_t)page.locks, "offset", (json_int_t)page.offset,
 						 "age_ms", (json_int_t)page.age_ms, "answer",
-						 document_answer(&page.answer), "locks", rows_document(request, &page),
+						 to_json_answer(&page.answer), "locks", rows_document(request, &page),
 						 "missing_groups", groups_document(page.missing)));
 	lock_cache_release(request->user->cache, &page);
 }
@@ -127,8 +127,8 @@ void get_lock(struct request *request) {
 		request_fail(request, status, status == LOCKD_NOT_FOUND ? "name" : NULL);
 		return;
 	}
-	document = document_view(views->views[0], SIZE_MAX);
-	(void)json_object_set_new(document, "answer", document_answer(&views->answer));
+	document = to_json_view(views->views[0], SIZE_MAX);
+	(void)json_object_set_new(document, "answer", to_json_answer(&views->answer));
 	lockd_views_free(views);
 	request_reply(request, document);
 }
@@ -146,7 +146,7 @@ void get_history(struct request *request) {
 	}
 	events = json_array();
 	for (size_t i = 0; i < history->n; i++) {
-		json_t *event = document_event(history->news[i]);
+		json_t *event = to_json_event(history->news[i]);
 
 		(void)json_object_set_new(event, "age_ms", json_integer((json_int_t)history->news[i]->age_ms));
 		(void)json_array_append_new(events, event);
@@ -157,9 +157,9 @@ void get_history(struct request *request) {
 }
 
 static json_t *candidate_document(const struct lockd_person *candidate) {
-	return json_pack("{s:o, s:o, s:o, s:o, s:I}", "value", document_text(candidate->value), "session",
-			 document_text(candidate->session), "owner", document_text(candidate->owner), "host",
-			 document_text(candidate->host), "pid", (json_int_t)candidate->pid);
+	return json_pack("{s:o, s:o, s:o, s:o, s:I}", "value", to_json_text(candidate->value), "session",
+			 to_json_text(candidate->session), "owner", to_json_text(candidate->owner), "host",
+			 to_json_text(candidate->host), "pid", (json_int_t)candidate->pid);
 }
 
 /* The holder of the lock is the leader. An election without a leader is not an error. */
@@ -177,8 +177,8 @@ void get_election(struct request *request) {
 	}
 	if (views && views->views[0]->n_holders > 0) {
 		leader = candidate_document(views->views[0]->holders[0]);
-		(void)json_object_set_new(leader, "value", document_text(views->views[0]->value));
-		(void)json_object_set_new(leader, "token", document_id(views->views[0]->token));
+		(void)json_object_set_new(leader, "value", to_json_text(views->views[0]->value));
+		(void)json_object_set_new(leader, "token", to_json_id(views->views[0]->token));
 	}
 	for (size_t i = 0; views && i < views->views[0]->n_waiters; i++)
 		(void)json_array_append_new(candidates, candidate_document(views->views[0]->waiters[i]));
@@ -218,11 +218,11 @@ void get_sessions(struct request *request) {
 		if (!session_has(&list->sessions[i], find))
 			continue;
 		if (total >= offset && total - offset < limit)
-			(void)json_array_append_new(sessions, document_session(&list->sessions[i]));
+			(void)json_array_append_new(sessions, to_json_session(&list->sessions[i]));
 		total++;
 	}
 	request_reply(request, json_pack("{s:I, s:I, s:o, s:o, s:o}", "total", (json_int_t)total, "offset",
-					 (json_int_t)offset, "answer", document_answer(&list->answer), "sessions",
+					 (json_int_t)offset, "answer", to_json_answer(&list->answer), "sessions",
 					 sessions, "missing_groups", groups_document(missing)));
 	lockd_session_list_free(list);
 }

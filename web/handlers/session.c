@@ -2,7 +2,7 @@
 #include "web/handlers/session.h"
 #include "web/base/bounds.h"
 #include "web/base/clock.h"
-#include "web/base/json.h"
+#include "web/base/to_json.h"
 #include "web/http/user.h"
 
 #include <assert.h>
@@ -261,10 +261,10 @@ static json_t *hold_document(const struct hold *hold) {
 	int recall = lockd_hold_recall(hold->held);
 
 	for (size_t i = 0; (name = lockd_hold_name(hold->held, i)); i++)
-		(void)json_array_append_new(locks, json_pack("{s:o, s:o}", "name", document_text(name), "token",
-							     document_id(lockd_hold_token(hold->held, name))));
+		(void)json_array_append_new(locks, json_pack("{s:o, s:o}", "name", to_json_text(name), "token",
+							     to_json_id(lockd_hold_token(hold->held, name))));
 	return json_pack("{s:s, s:b, s:o, s:o, s:I, s:o}", "hold", hold->key, "held", 1, "locks", locks, "revision",
-			 document_id(lockd_hold_revision(hold->held)), "age_ms",
+			 to_json_id(lockd_hold_revision(hold->held)), "age_ms",
 			 (json_int_t)lockd_hold_age_ms(hold->held), "recall",
 			 recall ? json_string(recalls[recall]) : json_null());
 }
@@ -283,7 +283,7 @@ json_t *http_session_document(struct http_session *session) {
 			(void)json_array_append_new(holds, hold_document(hold));
 	(void)pthread_mutex_unlock(&session->sessions->mutex);
 	return json_pack("{s:s, s:o, s:I, s:I, s:b, s:o}", "session", session->key, "id",
-			 document_text(lockd_session_id(session->handle)), "ttl_ms", (json_int_t)session->ttl_ms,
+			 to_json_text(lockd_session_id(session->handle)), "ttl_ms", (json_int_t)session->ttl_ms,
 			 "lease_ms", (json_int_t)http_session_lease_ms(session), "jeopardy",
 			 lockd_session_get_state(session->handle) != LOCKD_SAFE, "holds", holds);
 }

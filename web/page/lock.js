@@ -3,7 +3,7 @@
 import { Refusal, act, look, repeat } from "./api.js";
 import { bar, duration, element, explain, fill, find, number, plural, radio, roughly, who, write } from "./dom.js";
 import { Palette, SPANS, draw, holdsOf, spanOf } from "./timeline.js";
-import { visitor } from "./visitor.js";
+import { visitor } from "./user.js";
 
 const LOOK_MS = 500;
 const EVENTS = 300;

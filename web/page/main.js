@@ -4,7 +4,7 @@ import { find, visible } from "./dom.js";
 import { showLock } from "./lock.js";
 import { showLocks } from "./locks.js";
 import { showNodes } from "./nodes.js";
-import { greet } from "./visitor.js";
+import { greet } from "./user.js";
 
 const chosen = () => {
 	const hash = location.hash;

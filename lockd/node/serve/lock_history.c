@@ -2,7 +2,7 @@
 #include "lockd/node/serve/lock_history.h"
 
 #include "api/slot.h"
-#include "lockd/node/base/reply.h"
+#include "lockd/node/base/reply_fields.h"
 #include "lockd/node/replica.h"
 #include "lockd/node/serve/read.h"
 

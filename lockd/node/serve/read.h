@@ -4,7 +4,7 @@
 #define LOCKD_NODE_READ_H
 
 #include "lockd/node/base/client.h"
-#include "lockd/node/base/reply.h"
+#include "lockd/node/base/reply_fields.h"
 #include "lockd/state/state.h"
 #include "lockd/node/serve/query.h"
 

@@ -2,7 +2,7 @@
 #include "lockd/node/serve/recall.h"
 
 #include "lockd/node/base/memory.h"
-#include "lockd/node/base/reply.h"
+#include "lockd/node/base/reply_fields.h"
 #include "lockd/node/replica.h"
 
 #include <lockd/status.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "lockd/node/shard/migration.h"
 
-#include "lockd/node/base/reply.h"
+#include "lockd/node/base/reply_fields.h"
 #include "lockd/node/boot/found.h"
 #include "lockd/node/replica.h"
 

@@ -2,7 +2,7 @@
 #include "lockd/node/write/grant_reply.h"
 
 #include "api/limits.h"
-#include "lockd/node/base/reply.h"
+#include "lockd/node/base/reply_fields.h"
 #include "lockd/node/replica.h"
 
 #include <lockd/status.h>

@@ -2,10 +2,10 @@
 #include "lockd/node/write/group_sync.h"
 
 #include "lockd/node/base/memory.h"
-#include "lockd/node/base/reply.h"
+#include "lockd/node/base/reply_fields.h"
 #include "lockd/node/boot/groups.h"
 #include "lockd/node/replica.h"
-#include "lockd/state/termination.h"
+#include "lockd/state/session_termination.h"
 
 #include <lockd/status.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "lockd/node/write/lock_timers.h"
 
-#include "lockd/node/base/reply.h"
+#include "lockd/node/base/reply_fields.h"
 #include "lockd/node/replica.h"
 
 /* The next batch follows when this one is applied, so client requests are served in between. */

@@ -7,13 +7,13 @@ target_compile_definitions(lockctl-fake PRIVATE _GNU_SOURCE)
 set_target_properties(lockctl-fake PROPERTIES OUTPUT_NAME lockctl)
 
 function(cli_test name)
-  unit_test(cli-${name} test_${name}.c console.c process.c fake_lockd.c LIBS cli api PkgConfig::JANSSON)
+  unit_test(cli-${name} test_${name}.c pseudo_terminal.c process.c fake_lockd.c LIBS cli api PkgConfig::JANSSON)
   target_compile_definitions(test-cli-${name} PRIVATE
     _GNU_SOURCE LOCKCTL_PATH="$<TARGET_FILE:lockctl-fake>" SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   add_dependencies(test-cli-${name} lockctl-fake)
 endfunction()
 
-foreach(name arguments child duration endpoints jobs ladder line_queue manual table visible verb_backup verb_cluster verb_election verb_groups verb_list verb_lock)
+foreach(name arguments child duration endpoints jobs ladder line_queue manual table escape verb_backup verb_cluster verb_election verb_groups verb_list verb_lock)
   cli_test(${name})
 endforeach()
 

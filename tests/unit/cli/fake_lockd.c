@@ -291,7 +291,7 @@ enum lockd_status lockd_acquire_async(struct lockd_session *session, const char 
 	return LOCKD_OK;
 }
 
-/* ---- What only a newer cluster knows: real processes are asked for it in tests/integration/terms.sh ---------------- */
+/* ---- What only a newer cluster knows: real processes are asked for it in tests/integration/lockctl_lock_options.sh ---------------- */
 
 enum lockd_status lockd_acquire_with_async(struct lockd_session *session, const struct lockd_with *with,
 					   lockd_hold_fn *done, void *user, uint64_t *ret_sequence) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The command and the terminal: lockctl runs as the leader of a session on a pseudo-terminal, as under a login shell.
  */
-#include "console.h"
+#include "pseudo_terminal.h"
 #include "process.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lockctl as a job of an interactive shell, on a pseudo-terminal: what a user types, and what the shell then says. */
-#include "console.h"
 #include "process.h"
+#include "pseudo_terminal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tables on a terminal fit it, or say what they left out; --output chooses columns, there and in a pipe. */
-#include "console.h"
 #include "process.h"
+#include "pseudo_terminal.h"
 
 #include "cli/base/report.h"
 

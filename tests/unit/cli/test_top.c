@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* top without a terminal: which locks come first, and what becomes of users' text. */
-#include "cli/top/cells.h"
+#include "cli/top/draw_text.h"
 #include "cli/top/ranking.h"
 
 #include <locale.h>

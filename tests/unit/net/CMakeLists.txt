@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach(unit dial lookup)
-  unit_test(net-${unit} test_${unit}.c names.c LIBS net ${CMAKE_DL_LIBS})
+  unit_test(net-${unit} test_${unit}.c fake_resolver.c LIBS net ${CMAKE_DL_LIBS})
   target_compile_definitions(test-net-${unit} PRIVATE _GNU_SOURCE)
 endforeach()
 set_tests_properties(unit.net-dial PROPERTIES

@@ -2,7 +2,7 @@
 /* Against plain sockets on loopback, some of which take no connection and say nothing. */
 #include "net/dial.h"
 
-#include "names.h"
+#include "fake_resolver.h"
 #include "net/error.h"
 #include "net/url.h"
 

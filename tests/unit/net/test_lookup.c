@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "net/lookup.h"
 
-#include "names.h"
+#include "fake_resolver.h"
 
 #include <netdb.h>
 #include <sched.h>

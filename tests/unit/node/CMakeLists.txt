@@ -3,7 +3,7 @@ foreach(unit access audit backup boot cache candidate checkpoint churn configura
   unit_test(node-${unit} test_${unit}.c cluster.c LIBS node)
 endforeach()
 foreach(unit limits prefix_watch recall)
-  unit_test(node-${unit} test_${unit}.c cluster.c terms.c LIBS node)
+  unit_test(node-${unit} test_${unit}.c cluster.c lock_option_requests.c LIBS node)
 endforeach()
 foreach(unit group_sync timers)
   unit_test(node-${unit} test_${unit}.c cluster.c two_groups.c LIBS node)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "terms.h"
+#include "lock_option_requests.h"
 
 #include "api/slot.h"
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The configuration is tested in a working directory of its own, where it writes files.
 unit_test(server-config test_config.c LIBS config)
-foreach(unit survey watchdog web)
+foreach(unit survey systemd_watchdog web)
   unit_test(server-${unit} test_${unit}.c LIBS server)
 endforeach()
 unit_test(server-exposition test_exposition.c exposition_fault.c LIBS server)

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(noun batch checkpoint command cooldown counter deadlock handover history lock move multi_lock order record
+foreach(noun batch checkpoint command cooldown counter deadlock handover history lock move multi_lock admin_operation record
              recovery restore result row rule seat session state)
   unit_test(state-${noun} test_${noun}.c replica.c LIBS state)
 endforeach()
 foreach(noun pool roster)
   unit_test(state-${noun} test_${noun}.c LIBS state)
 endforeach()
-unit_test(state-dense_entries test_dense_entries.c command_form.c replica.c LIBS node)
+unit_test(state-dense_entries test_dense_entries.c command_generator.c replica.c LIBS node)

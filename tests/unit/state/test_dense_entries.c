@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Property test: an entry that is filled with valid commands applies, and the resulting state can be restored from its
  * checkpoint. The optional argument is the number of seeds. */
-#include "command_form.h"
+#include "command_generator.h"
 #include "replica.h"
 
 #include "api/arena.h"
@@ -15,7 +15,7 @@
 #define OPEN "open{nonce=16 ttl_ms=3000}"
 
 /* Every command needs a row with its densest valid form: the shortest texts, the smallest numbers and the longest lists.
- * command_form.h describes the syntax. */
+ * command_generator.h describes the syntax. */
 static const struct form {
 	uint32_t version; /* the state machine version that introduced the form */
 	const char *text;

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/top/draw_text.h"
+#include "cli/base/escape.h"
+#include "cli/base/terminal.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <wctype.h>
+
+size_t cells_of(const char *text, size_t width, wchar_t ret[2 * CELLS_MAX + 1]) {
+	/* Where a longer text would be cut, so that there is room for the ellipsis. */
+	size_t used = 0, n = 0, cut_used = 0, cut_n = 0, left = strlen(text);
+	mbstate_t state = {0};
+	uint32_t before = 0;
+
+	while (left > 0) {
+		wchar_t character, escape[5];
+		size_t bytes = mbrtowc(&character, text, left, &state), n_new = 1, wide;
+
+		if (bytes == 0 || bytes > left || !iswprint((wint_t)character) ||
+		    !visible_is((uint32_t)character, before)) {
+			/* One byte after the other. */
+			(void)swprintf(escape, 5, L"\\x%02x", (unsigned char)*text);
+			state = (mbstate_t){0};
+			bytes = 1;
+			n_new = wide = 4;
+			before = 0;
+		} else {
+			*escape = character;
+			before = (uint32_t)character;
+			wide = (size_t)wcwidth(character);
+		}
+		if (used + wide > width || n + n_new > 2 * CELLS_MAX) {
+			n = cut_n;
+			used = cut_used;
+			if (width > 0) {
+				ret[n++] = terminal_is_utf8() ? L'…' : L'~';
+				used++;
+			}
+			break;
+		}
+		wmemcpy(ret + n, escape, n_new);
+		n += n_new;
+		used += wide;
+		if (used < width && n < 2 * CELLS_MAX) {
+			cut_n = n;
+			cut_used = used;
+		}
+		text += bytes;
+		left -= bytes;
+	}
+	ret[n] = L'\0';
+	return used;
+}

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/top/model.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* Of two that say so the one of the later term. */
+static const struct lockd_node_info *find_leader(const struct answer *answer) {
+	const struct lockd_node_info *found = NULL;
+
+	for (size_t i = 0; answer && i < answer->nodes->n; i++) {
+		const struct lockd_node_info *node = &answer->nodes->nodes[i];
+
+		if (node->status == LOCKD_OK && node->leader != 0 && node->leader == node->node &&
+		    (!found || node->term > found->term))
+			found = node;
+	}
+	return found;
+}
+
+const struct lockd_node_info *model_leader(const struct model *model) {
+	return model->nodes_status == LOCKD_OK ? find_leader(model->nodes) : NULL;
+}
+
+void model_take_nodes(struct model *model, struct answer *answer) {
+	const struct lockd_node_info *before, *now;
+
+	model->nodes_status = answer->status;
+	if (answer->status != LOCKD_OK) {
+		answer_free(answer);
+		return;
+	}
+	before = find_leader(model->nodes);
+	now = find_leader(answer);
+	model->commits_per_s = 0;
+	if (before && now && now->commit > before->commit && answer->at_ms > model->nodes->at_ms)
+		model->commits_per_s =
+			(double)(now->commit - before->commit) * 1000 / (double)(answer->at_ms - model->nodes->at_ms);
+	answer_free(model->nodes);
+	model->nodes = answer;
+}
+
+void model_take_locks(struct model *model, struct answer *answer) {
+	model->locks_status = answer->status;
+	if (answer->status != LOCKD_OK || !ranking_update(&model->ranking, answer->views)) {
+		answer_free(answer);
+		return;
+	}
+	answer_free(model->locks); /* the rows look at the new views */
+	model->locks = answer;
+	model_arrange(model);
+}
+
+void model_take_lock(struct model *model, struct answer *answer) {
+	bool useful = answer->status == LOCKD_OK || answer->status == LOCKD_NOT_FOUND;
+
+	if (!useful || strcmp(answer->name, model->chosen) != 0) {
+		answer_free(answer);
+		return;
+	}
+	answer_free(model->lock);
+	model->lock = answer;
+}
+
+static const char *name_at(const struct model *model, size_t place) {
+	return model->ranking.rows[model->ranking.shown[place]].name;
+}
+
+static void choose(struct model *model, size_t place) {
+	model->place = place;
+	memset(model->chosen, 0, sizeof model->chosen);
+	if (model->ranking.n_shown > 0)
+		strncpy(model->chosen, name_at(model, place), sizeof model->chosen - 1);
+}
+
+void model_arrange(struct model *model) {
+	size_t n;
+
+	if (!model->ranking.rows)
+		return;
+	ranking_arrange(&model->ranking, model->order, model->search);
+	n = model->ranking.n_shown;
+	if (model->inside)
+		return;
+	/* Who has not moved yet sees what is hottest, whichever that is. */
+	if (model->place > 0)
+		for (size_t i = 0; i < n; i++)
+			if (!strcmp(name_at(model, i), model->chosen)) {
+				model->place = i;
+				return;
+			}
+	choose(model, model->place < n ? model->place : n > 0 ? n - 1 : 0);
+}
+
+void model_move(struct model *model, long by) {
+	long n = (long)model->ranking.n_shown, to = (long)model->place + by;
+
+	if (n > 0)
+		choose(model, (size_t)(to < 0 ? 0 : to >= n ? n - 1 : to));
+}

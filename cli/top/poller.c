@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/top/poller.h"
+#include "cli/base/clock.h"
+
+#include <errno.h>
+#include <lockd/groups.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+enum {
+	INTERVAL_MS = 1000,
+	GROUP_WAIT_MS = 2000,
+	/* Very many locks are listed less often, so that the cluster has at most a tenth of its time to do with it. */
+	REST_PER_WORK = 9,
+};
+
+void answer_free(struct answer *answer) {
+	if (!answer)
+		return;
+	lockd_node_list_free(answer->nodes);
+	lockd_views_free(answer->views);
+	lockd_history_free(answer->history);
+	free(answer);
+}
+
+static void ask(const struct poller *poller, struct answer *answer) {
+	switch (poller->kind) {
+	case POLLER_NODES: answer->status = lockd_nodes(poller->client, poller->timeout_ms, &answer->nodes); return;
+	case POLLER_LOCKS:
+		answer->status = lockd_look_below_partial(poller->client, answer->name, NULL, GROUP_WAIT_MS,
+							  poller->timeout_ms, &answer->views, &answer->missing);
+		return;
+	case POLLER_LOCK:
+		answer->status = lockd_look(poller->client, answer->name, NULL, poller->timeout_ms, &answer->views);
+		if (answer->status == LOCKD_OK || answer->status == LOCKD_NOT_FOUND)
+			(void)lockd_get_history(poller->client, answer->name, 0, poller->timeout_ms, &answer->history);
+		return;
+	}
+}
+
+/* Until it is time, or there is something else to ask. Called with the mutex. */
+static void rest(struct poller *poller, const char *name, int64_t until_ms) {
+	struct timespec at = {.tv_sec = until_ms / 1000, .tv_nsec = until_ms % 1000 * 1000000};
+
+	while (!strcmp(poller->name, name))
+		if (poller->kind == POLLER_LOCK && !*name)
+			(void)pthread_cond_wait(&poller->asked, &poller->mutex);
+		else if (pthread_cond_timedwait(&poller->asked, &poller->mutex, &at) == ETIMEDOUT)
+			return;
+}
+
+static int64_t now_ms(void) {
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_MONOTONIC, &now); /* the clock of the condition */
+	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+static void *run(void *user) {
+	struct poller *poller = user;
+
+	(void)pthread_mutex_lock(&poller->mutex);
+	for (;;) {
+		struct answer *answer = calloc(1, sizeof *answer);
+		int64_t began = now_ms(), took;
+		char name[sizeof poller->name];
+		bool answered = false;
+
+		memcpy(name, poller->name, sizeof name);
+		if (answer && (poller->kind != POLLER_LOCK || *name)) {
+			memcpy(answer->name, name, sizeof name);
+			(void)pthread_mutex_unlock(&poller->mutex);
+			ask(poller, answer);
+			answer->at_ms = clock_ms();
+			answered = answer->status == LOCKD_OK && !answer->missing;
+			(void)pthread_mutex_lock(&poller->mutex);
+			answer_free(poller->latest);
+			poller->latest = answer;
+		} else {
+			free(answer);
+		}
+		/* What was not answered took long for another reason. */
+		took = poller->kind == POLLER_LOCKS && answered ? now_ms() - began : 0;
+		rest(poller, name,
+		     now_ms() + (took * REST_PER_WORK > INTERVAL_MS ? took * REST_PER_WORK : INTERVAL_MS));
+	}
+	return NULL;
+}
+
+int poller_begin(struct poller *poller, enum poller_kind kind, struct lockd_client *client, int timeout_ms,
+		 const char *name) {
+	pthread_condattr_t attributes;
+
+	*poller = (struct poller){.kind = kind, .client = client, .timeout_ms = timeout_ms};
+	if (name)
+		strncpy(poller->name, name, sizeof poller->name - 1);
+	(void)pthread_mutex_init(&poller->mutex, NULL);
+	(void)pthread_condattr_init(&attributes);
+	(void)pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+	(void)pthread_cond_init(&poller->asked, &attributes);
+	(void)pthread_condattr_destroy(&attributes);
+	return pthread_create(&poller->thread, NULL, run, poller);
+}
+
+void poller_turn_to(struct poller *poller, const char *name) {
+	(void)pthread_mutex_lock(&poller->mutex);
+	memset(poller->name, 0, sizeof poller->name);
+	strncpy(poller->name, name, sizeof poller->name - 1);
+	(void)pthread_cond_signal(&poller->asked);
+	(void)pthread_mutex_unlock(&poller->mutex);
+}
+
+struct answer *poller_take(struct poller *poller) {
+	struct answer *answer;
+
+	(void)pthread_mutex_lock(&poller->mutex);
+	answer = poller->latest;
+	poller->latest = NULL;
+	(void)pthread_mutex_unlock(&poller->mutex);
+	return answer;
+}

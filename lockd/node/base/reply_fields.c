@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "lockd/node/base/reply_fields.h"
+
+#include "lockd/node/base/client.h"
+
+#include <lockd/status.h>
+#include <stdio.h>
+
+ProtobufCBinaryData read_text(struct state_text text) {
+	return (ProtobufCBinaryData){.len = text.n, .data = (uint8_t *)text.bytes};
+}
+
+Record__Terms *read_fill_terms(const struct state_terms *terms, Record__Terms *ret) {
+	if (terms->of == 0 && terms->delay_ms == 0 && terms->hold_ms == 0 && !terms->keep && !terms->recalled)
+		return NULL;
+	record__terms__init(ret);
+	ret->permits = terms->permits;
+	ret->of = terms->of;
+	ret->delay_ms = terms->delay_ms;
+	ret->hold_ms = terms->hold_ms;
+	ret->keep = terms->keep;
+	ret->used = terms->used;
+	ret->recalled = terms->recalled;
+	ret->seized = terms->seized;
+	ret->staged = terms->staged;
+	return ret;
+}
+
+Record__Rule *reply_fill_rule(const struct state_rule *from, Record__Rule *ret) {
+	record__rule__init(ret);
+	ret->prefix = read_text(from->prefix);
+	ret->principal = read_text(from->principal);
+	ret->rights = from->rights;
+	ret->sessions = from->sessions;
+	ret->locks = from->locks;
+	ret->waiters = from->waiters;
+	ret->hold_ms = from->hold_ms;
+	return ret;
+}
+
+void reply_denied(struct node *node, node_connection connection, uint64_t id) {
+	const struct client *client = client_find(node, connection);
+	char text[64 + LIMIT_PRINCIPAL_BYTES_MAX];
+
+	(void)snprintf(text, sizeof text, "the client is identified as %s",
+		       client && client->principal ? client->principal : "anybody");
+	client_reply_status(node, connection, id, LOCKD_DENIED, text);
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "lockd/node/members/recovery_source.h"
+
+#include "lockd/node/base/configuration.h"
+#include "lockd/node/replica.h"
+#include "lockd/state/recovery.h"
+
+const struct raft_member *survivor_find_builder(const struct replica *first, uint32_t node) {
+	const struct raft_member *member = configuration_find(raft_members(first->raft, NULL), node);
+	struct raft_peer peer;
+
+	if (!member || !(member->roles & RAFT_ROLE_VOTER) || !membership_hears(first, node))
+		return NULL;
+	return node != first->node->id && raft_get_peer(first->raft, node, &peer) && peer.unfit ? NULL : member;
+}
+
+void survivor_consider(struct replica *lost, uint32_t node, raft_index last) {
+	const struct replica *first = lost->node->replicas[0];
+
+	if (survivor_find_builder(first, node) && (last > lost->survivor.last || node == lost->survivor.node ||
+						   !survivor_find_builder(first, lost->survivor.node)))
+		lost->survivor = (struct group_survivor){node, last};
+}
+
+void survivor_pack(struct node *node, Peer__Message *out) {
+	for (uint32_t group = NODE_GROUP_MEMBERS + 1; group <= node->n_replicas; group++)
+		if (state_get_recovery(node->replicas[0]->state, group)->phase == STATE_RECOVERY_FENCING)
+			out->n_log_ends = group;
+	if (out->n_log_ends > 0)
+		out->log_ends = turn_alloc(&node->turn, out->n_log_ends * sizeof *out->log_ends);
+	for (size_t i = 0; i < out->n_log_ends; i++)
+		out->log_ends[i] = node->replicas[i]->status.last;
+}
+
+void survivor_hear(struct node *node, const Peer__Message *in) {
+	for (size_t i = 1; node->replicas[0]->leading && i < in->n_log_ends && i < node->n_replicas; i++)
+		survivor_consider(node->replicas[i], in->from, in->log_ends[i]);
+}

@@ -1,0 +1,74 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# cmake_consumer.sh BUILD SOURCE: another CMake project gets lockd::lockd from an installation and from the sources, and nothing else of
+# ours: its own targets may have the names of ours. The build needs cmocka for the tests alone, and `install` builds none.
+. "$(dirname "$0")/test.bash"
+build=$1 source=$2
+cluster_begin "$build" 1
+node_start 1
+cluster_wait_leader 20 >/dev/null || fail "no leader"
+expect_exit 0 cmake --install "$build" --prefix "$folder/prefix"
+san=$(grep -oP '^LOCKD_SANITIZE:STRING=\K.+' "$build/CMakeCache.txt" || true)
+
+# project NAME LINES: a project in folder NAME that gets lockd::lockd by LINES
+project() {
+	mkdir "$folder/$1"
+	cat >"$folder/$1/CMakeLists.txt" <<-END
+		cmake_minimum_required(VERSION 3.25)
+		project(theirs LANGUAGES C)
+		enable_testing()
+		$2
+		foreach(name api config lock tests)
+		  add_executable(\${name} $source/examples/lock.c)
+		endforeach()
+		target_link_libraries(api PRIVATE lockd::lockd)
+		target_link_libraries(config PRIVATE lockd::lockd)
+		target_link_libraries(lock PRIVATE lockd::lockd)
+		target_link_libraries(tests PRIVATE lockd::lockd)
+		add_test(NAME lock COMMAND lock)
+		install(TARGETS lock)
+	END
+}
+# serves NAME FLAGS…: it builds, and its one test passes: a program that takes a lock
+serves() {
+	local name=$1
+	shift
+	expect_exit 0 cmake -S "$folder/$name" -B "$folder/$name/build" -G Ninja "-DCMAKE_C_FLAGS=${san:+-fsanitize=$san}" "$@"
+	expect_exit 0 cmake --build "$folder/$name/build"
+	expect_exit 0 ctest --test-dir "$folder/$name/build"
+	expect_text "$folder/out" 'tests passed.* out of 1$'
+}
+
+project installed 'find_package(lockd 0.1 REQUIRED)'
+serves installed "-DCMAKE_PREFIX_PATH=$folder/prefix"
+
+# As after a download: FETCHCONTENT_SOURCE_DIR_… stands for it.
+project fetched 'include(FetchContent)
+	FetchContent_Declare(lockd GIT_REPOSITORY https://example.org/lockd.git)
+	FetchContent_MakeAvailable(lockd)'
+launcher=$(command -v ccache)
+for shared in OFF ON; do
+	serves fetched "-DFETCHCONTENT_SOURCE_DIR_LOCKD=$source" -DBUILD_SHARED_LIBS=$shared ${launcher:+"-DCMAKE_C_COMPILER_LAUNCHER=$launcher"}
+done
+ours=$(cmake --build "$folder/fetched/build" --target help | grep -oP '^[\w.-]+(?=: phony$)' |
+	grep -vxE 'all|api|clean|codegen|config|edit_cache|help|install|list_install_components|lock|lockd|liblockd.*|rebuild_cache|test|tests')
+[ -z "$ours" ] || fail "these targets came along: $ours"
+expect_exit 0 cmake --install "$folder/fetched/build" --prefix "$folder/theirs"
+[ "$(cd "$folder/theirs" && find . -type f)" = ./bin/lock ] || fail "these files came along: $(find "$folder/theirs")"
+
+# Where cmocka is not installed.
+mkdir "$folder/pc"
+for path in $(pkg-config --variable pc_path pkg-config | tr : ' '); do
+	find "$path" -name '*.pc' ! -name cmocka.pc -exec ln -sf -t "$folder/pc" {} + 2>/dev/null
+done
+unset PKG_CONFIG_PATH
+export PKG_CONFIG_LIBDIR=$folder/pc
+expect_exit 1 cmake -S "$source" -B "$folder/with" -G Ninja
+expect_text "$folder/err" 'LOCKD_TESTS=OFF'
+expect_exit 0 cmake -S "$source" -B "$folder/without" -G Ninja -DLOCKD_TESTS=OFF
+unset PKG_CONFIG_LIBDIR
+expect_exit 0 cmake -S "$source" -B "$folder/with" -G Ninja
+expect_exit 0 ninja -C "$folder/with" -t commands install
+expect_text "$folder/out" ' -c .*/lockd/main\.c'
+! grep -E ' -c .*/(tests|bench|examples)/' "$folder/out" || fail "install builds what it does not install"
+echo ok

@@ -1,0 +1,120 @@
+# SPDX-License-Identifier: Apache-2.0
+"""json_schema.py LOCKCTL SCHEMA FOLDER: validates each command's --json output against the schema.
+
+The test fails if a command with --json is not covered here, or prints a name that the schema lacks.
+"""
+
+import json
+import os
+import re
+import subprocess
+import sys
+from typing import Any, Iterator
+
+import jsonschema
+
+LOCKCTL, SCHEMA, FOLDER = sys.argv[1:4]
+
+# What to type for each verb; several where the shape depends on the state of affairs.
+LINES: dict[str, list[list[str]]] = {
+    "lock": [["lock", "free"]],
+    "campaign": [["campaign", "vacant", "10.0.0.2:80"]],
+    "ls": [["ls"], ["ls", "--read", "stale"], ["ls", "none/"]],
+    "show": [["show", "jobs/held"]],
+    "why": [["why", "jobs/held"], ["why", "jobs/nightly"], ["why", "jobs/shared"]],
+    "history": [["history", "jobs/nightly"]],
+    "watch": [["watch", "--count", "1"]],
+    "session ls": [["session", "ls"]],
+    "rule ls": [["rule", "ls"]],
+    "status": [["status"], ["status", "--endpoints", os.environ["LOCKD_ENDPOINTS"] + ",127.0.0.1:1"]],
+    "leader": [["leader", "service"]],
+    "observe": [["observe", "service", "--count", "1"]],
+    "backup": [["backup", FOLDER + "/copy"], ["backup", "--verify", FOLDER + "/copy"]],
+    "cluster members": [["cluster", "members"]],
+    "cluster groups": [["cluster", "groups"], ["cluster", "groups", "jobs/held"]],
+    "cluster grow": [["cluster", "grow", "2"]],
+    "cluster move": [["cluster", "move", "jobs/held", "--to", "2"]],
+    "cluster balance": [["cluster", "balance"]],
+    "cluster copies": [["cluster", "copies", "all"]],
+    "cert ls": [["cert", "ls", "--dir", FOLDER + "/certs"]],
+}
+# These print a line and go on until they are told to end.
+HOLDING = ("lock", "campaign")
+
+
+def verbs_with_json() -> Iterator[str]:
+    overview = subprocess.run([LOCKCTL, "--help"], capture_output=True, text=True, check=True).stdout
+    for verb in re.findall(r"^  (\S+(?: \S+)?)  +\S", overview.split("Common options:")[0], re.M):
+        text = subprocess.run([LOCKCTL, *verb.split(), "--help"], capture_output=True, text=True, check=True).stdout
+        if "--json" in text:
+            yield verb
+
+
+def documents(verb: str, line: list[str]) -> list[Any]:
+    process = subprocess.Popen([LOCKCTL, *line, "--json"], stdout=subprocess.PIPE, text=True)
+    assert process.stdout is not None
+    if verb == "watch":  # something must happen meanwhile
+        while process.poll() is None:
+            subprocess.run([LOCKCTL, "lock", "passing", "--", "true"], check=True)
+    if verb in HOLDING:
+        text = process.stdout.readline()
+        process.terminate()
+    else:
+        text = process.stdout.read()
+    process.wait(20)
+    return [json.loads(text)] if verb not in ("watch", "observe") else [json.loads(part) for part in text.splitlines()]
+
+
+def words_of(schema: dict[str, Any], part: dict[str, Any]) -> dict[str, Any]:
+    """The properties that a part of the schema knows, its references included."""
+    known: dict[str, Any] = {}
+    if "$ref" in part:
+        known |= words_of(schema, schema["$defs"][part["$ref"].split("/")[-1]])
+    return known | part.get("properties", {})
+
+
+def unknown_words(schema: dict[str, Any], part: dict[str, Any], value: Any) -> Iterator[str]:
+    if "$ref" in part and "properties" not in part and "items" not in part:
+        part = {**schema["$defs"][part["$ref"].split("/")[-1]], **{k: v for k, v in part.items() if k != "$ref"}}
+    if isinstance(value, list):
+        for item in value:
+            yield from unknown_words(schema, part.get("items", {}), item)
+    if isinstance(value, dict) and "additionalProperties" not in part:
+        known = words_of(schema, part)
+        for key, inner in value.items():
+            if key not in known:
+                yield key
+            else:
+                yield from unknown_words(schema, known[key], inner)
+
+
+def main() -> int:
+    with open(SCHEMA, encoding="utf-8") as file:
+        schema = json.load(file)
+    jsonschema.Draft202012Validator.check_schema(schema)
+    failed = False
+    for verb in verbs_with_json():
+        if verb not in LINES:
+            print(f"{verb}: has --json and no line in {sys.argv[0]}")
+            failed = True
+        part = {"$ref": "#/$defs/" + ("grant" if verb == "lock" else verb.replace(" ", "%20"))}
+        validator = jsonschema.Draft202012Validator({**schema, **part})
+        for line in LINES.get(verb, []):
+            found = documents(verb, line)
+            if not found:
+                print(f"{' '.join(line)}: printed nothing")
+                failed = True
+            for document in found:
+                for error in validator.iter_errors(document):
+                    print(f"{' '.join(line)}: {error.json_path}: {error.message}")
+                    failed = True
+                name = "grant" if verb == "lock" else verb
+                for word in sorted(set(unknown_words(schema, schema["$defs"][name], document))):
+                    print(f"{' '.join(line)}: the schema lacks the word '{word}'")
+                    failed = True
+        print(f"{verb}: {len(LINES.get(verb, []))} tried")
+    return failed
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# security_manual.sh BUILD SOURCE: types docs/SECURITY.md, which turns TLS on in a cluster that serves. No lock is lost on the way, and nobody gets in
+# without a certificate at the end.
+. "$(dirname "$0")/typed.bash"
+build=$(realpath "$1") source=$(realpath "$2")
+typed_alone "$(realpath "$0")" "$build" "$source"
+typed_install "$build"
+
+typed_commands "$source/docs/SECURITY.md" >typed
+[ "$(grep -c . typed)" -ge 30 ] || fail "SECURITY.md shows no commands"
+timeout 200 bash -ex typed >out 2>&1 </dev/null || fail "a command of SECURITY.md ends with $?"
+for line in 'a program without TLS kept its lock' 'a program with TLS kept its lock' \
+	'a client without a certificate is rejected'; do
+	grep -qx "$line" out || fail "not said: $line"
+done
+[ "$(grep -cE '^ +[123] require$' out)" = 3 ] || fail "not all nodes require TLS, or somebody is in without"
+for i in 1 2 3; do
+	for _ in $(seq 50); do
+		[ "$(grep -c 'TLS: mode=require' "host$i/lockd.log")" = 3 ] && continue 2
+		sleep 0.1
+	done
+	fail "node $i has not read its new files: $(tail -n 3 "host$i/lockd.log")"
+done
+echo ok

@@ -1,0 +1,112 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Made 0.1.0.tar.xz: programs of the first release, commit 0ae62ab, and what they wrote. Whatever comes later must open it and
+# work with it, so the archive stays as it is; this file says what is in it.
+#   make_fixture.sh TREE ARCHIVE      TREE: a checkout of that commit with its release build
+#
+# Folders: `log` has everything in its log and was left by a node that was killed; `checkpoint` has a checkpoint and little
+# log, and was closed. `three` are three nodes that were killed; the third had been gone for so long that it needs a
+# snapshot. In each, sessions of a dead program hold and wait (populate.c). Beside the data: `facts`, what the old lockctl said
+# of it, `asked`, requests with their answers (replay.c), and `last-token`, the latest of the lock work/file, which is free.
+set -eo pipefail
+here=$(cd "$(dirname "$0")" && pwd)
+tree=$(cd "${1:?usage: make_fixture.sh TREE ARCHIVE}" && pwd) target=$(realpath "${2:?usage: make_fixture.sh TREE ARCHIVE}")
+[ "$(git -C "$tree" rev-parse --short=7 HEAD)" = 0ae62ab ] || { echo "$tree is not at commit 0ae62ab" >&2; exit 64; }
+. "$here/released.bash"
+build=$tree/build/release
+cluster_begin "$build" 3
+out=$folder/out old=$folder/out/old
+mkdir -p "$old"/{lockd,cli,client-lib}
+
+DESTDIR=$folder/installed cmake --install "$build" --strip --prefix /usr >/dev/null
+cp "$folder"/installed/usr/sbin/lockd "$old/lockd/"
+cp "$folder"/installed/usr/bin/lockctl "$old/cli/"
+cp "$folder"/installed/usr/lib*/liblockd.so.0 "$old/client-lib/"
+compile() { # OUTPUT SOURCE FLAGS…: nothing of this machine's paths stays in it
+	local output=$1 source=$2
+	shift 2
+	(cd "$here" && cc -O2 -s -I "$tree/client-lib/include" -I "$tree/api/include" "$source" -o "$output" "$@")
+}
+for program in calls work; do
+	compile "$old/$program" $program.c -L "$build/client-lib" -llockd
+	compile "$old/$program-static" $program.c -L "$build/client-lib" -Wl,-Bstatic -llockd -lnng -lmbedtls -lmbedx509 -lmbedcrypto \
+		-lprotobuf-c -lxxhash -Wl,-Bdynamic
+done
+compile "$folder/leave" populate.c -L "$build/client-lib" -llockd
+compile "$folder/replay" replay.c -I "$tree" -I "$build/api" "$build/api/libapi.a" -lprotobuf-c -lxxhash
+
+# A restore refuses a backup of the future, and epochs follow the clock: all of it happened on 2 January 2025.
+cat >"$folder/clock.c" <<'END'
+#define _GNU_SOURCE
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+int clock_gettime(clockid_t id, struct timespec *t) {
+	int r = (int)syscall(SYS_clock_gettime, id == CLOCK_REALTIME ? CLOCK_MONOTONIC : id, t);
+	t->tv_sec = id == CLOCK_REALTIME ? 1735776000 + t->tv_sec % 86400 : t->tv_sec;
+	return r;
+}
+END
+cc -shared -fPIC "$folder/clock.c" -o "$folder/clock.so"
+bin=$old
+export LD_LIBRARY_PATH=$old/client-lib
+node_under=(env "LD_PRELOAD=$folder/clock.so")
+often=(--checkpoint-log-entries 64 --trailing-log-entries 16 --reserve-mib 1)
+
+# Gives the log some length, and the lock work/file a past.
+worked() { # FOLDER
+	touch "$folder/go-on"
+	"$old/work" "$folder/go-on" &
+	sleep 1
+	ln "$folder/go-on" "$folder/fence"
+	rm "$folder/go-on"
+	wait $!
+	od -An -tu8 "$folder/fence" | tr -d ' ' >"$out/$1/last-token"
+	rm "$folder/fence"
+}
+leave() { # FOLDER: what the nodes that run shall remember, and what they say
+	local leader
+	leader=$(cluster_wait_leader 20)
+	worked "$1"
+	"$folder/replay" record 127.0.0.1 "${client_port[leader]}" "$out/$1/asked"
+	"$folder/leave" "$1" >"$folder/left" &
+	left=$!
+	eventually 20 grep -q left "$folder/left"
+	eventually 60 only_the_left
+	facts old_lockctl >"$out/$1/facts"
+}
+# What `work` kept has been given back, and its sessions are closed.
+only_the_left() { [ "$(old_lockctl session ls --json | jq '.sessions | length')" -eq 4 ]; }
+
+# single FOLDER SIGNAL FLAGS…
+single() {
+	local name=$1 signal=$2
+	shift 2
+	mkdir -p "$out/$name"
+	peers_are 1
+	endpoints_are 1
+	node_start 1 "$@"
+	leave "$name"
+	node_kill 1 "$signal" || true
+	kill -KILL $left
+	mv "$folder/node1" "$out/$name/node1"
+}
+single log KILL --reserve-mib 1
+single checkpoint TERM "${often[@]}"
+
+mkdir -p "$out/three"
+take_fixed_ports
+peers_are 1 2 3
+for i in 1 2 3; do node_start $i "${often[@]}"; done
+cluster_wait_leader 20 >/dev/null
+old_lockctl cluster prefer 1 9 >/dev/null
+old_lockctl cluster transfer 1 >/dev/null || true
+node_kill 3 || true
+leave three
+LD_PRELOAD=$folder/clock.so old_lockctl backup "$out/backup" >/dev/null
+for i in 1 2; do node_kill $i || true; done
+kill -KILL $left
+mv "$folder"/node? "$out/three/"
+
+tar -C "$out" --sort=name --owner=0 --group=0 --numeric-owner --mtime=2025-01-02 -c . | xz -9e >"$target"
+ls -l "$target"

@@ -1,0 +1,86 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# authentication.sh BIN: a cluster that wants TLS, and visitors who act in it through lockd-web, each behind a certificate of his own, known
+# by token or by that certificate.
+. "$(dirname "$0")/web.bash"
+cluster_begin "$(realpath "$1")" 1
+cd "$folder" || exit 1
+echo "peer = 1 127.0.0.1:${peer_port[1]} 127.0.0.1:${client_port[1]}" >lockd.conf
+{ "$bin/cli/lockctl" cert nodes lockd.conf && "$bin/cli/lockctl" cert user web maria bob eve; } >out 2>&1 || fail "no certificates: $(cat out)"
+certs=$folder/lockd-certs node=$folder/lockd-certs/nodes/1
+node_start 1 --tls require --tls-ca "$node/ca.crt" --tls-cert "$node/node.crt" --tls-key "$node/node.key" || fail "the node"
+
+# The file of visitors, as it should not be.
+mkdir who
+line() { echo "visitor = $1 0123456789abcdef-$1 $2/$1/user.crt $2/$1/user.key"; }
+{ line maria ../lockd-certs/users && line bob ../lockd-certs/users; } >who/visitors
+chmod 644 who/visitors
+expect_exit 64 "$bin/web/lockd-web" --visitors who/visitors && expect_text err 'is world-readable'
+chmod 600 who/visitors
+refused_line() { # TEXT PATTERN
+	echo "$1" >who/wrong && chmod 600 who/wrong
+	expect_exit 64 "$bin/web/lockd-web" --visitors who/wrong && expect_text err "wrong:1: $2"
+}
+refused_line 'visitor = eve short' 'eve: the token is shorter than 16'
+refused_line 'visitor = eve 0123456789abcdef eve.crt' 'expected visitor = NAME TOKEN CERT KEY'
+refused_line 'visitor = eve 0123456789abcdef eve.crt eve.key' 'who/eve.crt: cannot be read'
+refused_line 'guest = eve' 'guest: unknown key'
+
+# Mallory's certificate is signed by herself: the cluster does not take her, whatever token she has.
+mkdir -p who/mallory
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -keyout who/mallory/user.key -out who/mallory/user.crt \
+	-subj /CN=maria -addext extendedKeyUsage=clientAuth 2>/dev/null || fail "openssl"
+line mallory . >>who/visitors
+
+own=(--tls-ca "$certs/ca.crt" --tls-cert "$certs/users/web/user.crt" --tls-key "$certs/users/web/user.key")
+web_start "${own[@]}" --visitors who/visitors --timeout 2s
+as() { # TOKEN PATH [BODY]
+	curl -s "$url/v1/$2" ${1:+-H "Authorization: Bearer 0123456789abcdef-$1"} ${3:+-H 'Content-Type: application/json' -d "$3"} >out
+}
+serves() { as '' nodes && grep -q '"leader":1' out; }
+eventually 10 serves || fail "no nodes: $(cat out)"
+as '' open '{}' && expect_text out 'authentication required: send a bearer token'
+as eve nodes && expect_text out 'unknown bearer token'
+as mallory open '{}' && expect_text out 'UNREACHABLE|DEADLINE'
+as maria visitor && expect_text out '"name":"maria","has_visitors":true,"may_act":true'
+as maria open '{}' && session=$(jq -r .session out)
+as maria acquire "{\"session\": \"$session\", \"name\": \"hers\"}" && expect_text out '"held":true'
+as bob renew "{\"session\": \"$session\"}" && expect_text out 'SESSION_EXPIRED'
+as bob 'lock?name=hers' && expect_text out '"owner":"maria"'
+
+# The rules of the cluster decide about each: Bob may look and lock, but takes nothing from others and does not see what is hers alone.
+rule() { expect_exit 0 "$bin/cli/lockctl" rule set "$@" "${own[@]}"; }
+rule anybody all && rule user:web all && rule anybody see,lock && rule user:maria all && rule user:maria all payroll/
+as maria acquire "{\"session\": \"$session\", \"name\": \"payroll/december\"}" && expect_text out '"held":true'
+token=$(as maria 'lock?name=hers'; jq .token out)
+for order in recall break; do
+	as bob $order "{\"name\": \"hers\", \"token\": $token}" && expect_text out '"DENIED".*permission denied by the access rules'
+done
+sees() { as "$1" 'locks?order=name' && [ "$(jq -r '[.locks[].name] | join(" ")' out)" = "$2" ]; }
+eventually 10 sees maria 'hers payroll/december' || fail "Maria sees $(cat out)"
+eventually 10 sees bob hers || fail "Bob sees $(cat out)"
+as bob 'observe?name=payroll/december' && expect_text out '"DENIED"'
+curl -sN --max-time 20 -H 'Authorization: Bearer 0123456789abcdef-bob' "$url/v1/observe?name=hers" >observed &
+observed=$!
+eventually 10 grep -q '^event: leader' observed || fail "Bob does not see who holds hers"
+rule user:maria all hers
+wait $observed || fail "Bob still observes what he may not see"
+as bob 'observe?name=hers' && expect_text out '"DENIED"'
+as maria break "{\"name\": \"hers\", \"token\": $token, \"now\": true}" && expect_text out '^\{\}$'
+as maria close "{\"session\": \"$session\"}" && expect_text out '^\{\}$'
+web_stop || fail "exit $? on SIGTERM"
+
+# Over HTTPS the certificate does instead of the token, if it is that of the visitor and the authority vouches for it.
+expect_exit 64 "$bin/web/lockd-web" --https-cert "$node/node.crt" && expect_text err 'must be used together'
+expect_exit 64 "$bin/web/lockd-web" --listen 127.0.0.1:0 --https-cert "$node/node.crt" --https-key who/mallory/user.key &&
+	expect_text err 'check that the key matches the certificate'
+web_start "${own[@]}" --visitors who/visitors --https-cert "$node/node.crt" --https-key "$node/node.key" --https-ca "$certs/ca.crt"
+shows() { # FOLDER NAME
+	curl -s --cacert "$certs/ca.crt" --cert "$1/user.crt" --key "$1/user.key" "$url/v1/visitor" >out
+	expect_text out "\"name\":$2,"
+}
+shows "$certs/users/maria" '"maria"'
+shows "$certs/users/eve" null
+shows who/mallory null
+web_stop || fail "exit $? on SIGTERM"
+echo ok

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "error_text.h"
+
+#include "certificate.h"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <stdio.h>
+
+void error_text_of_certificate(int error, X509 *certificate, char *text, size_t max) {
+	char date[32];
+
+	switch (error) {
+	case X509_V_ERR_CERT_HAS_EXPIRED:
+		certificate_date(X509_get0_notAfter(certificate), date);
+		snprintf(text, max, "the peer's certificate expired at %s", date);
+		break;
+	case X509_V_ERR_CERT_NOT_YET_VALID:
+		certificate_date(X509_get0_notBefore(certificate), date);
+		snprintf(text, max, "the peer's certificate is not valid before %s; check the clocks", date);
+		break;
+	case X509_V_ERR_CERT_REVOKED: snprintf(text, max, "the peer's certificate has been revoked"); break;
+	case X509_V_ERR_INVALID_PURPOSE:
+		snprintf(text, max, "the peer's certificate has the wrong extended key usage");
+		break;
+	/* The last one: another authority of the same name. */
+	case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+	case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+	case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+	case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+	case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+	case X509_V_ERR_CERT_SIGNATURE_FAILURE:
+		snprintf(text, max, "the peer's certificate was not signed by a trusted CA");
+		break;
+	default:
+		snprintf(text, max, "the peer's certificate failed verification: %s",
+			 X509_verify_cert_error_string(error));
+	}
+}
+
+/* What the other end has told us before it closed. */
+static const char *reason_of_alert(int alert) {
+	switch (alert) {
+	case SSL_AD_CERTIFICATE_REQUIRED: return "the peer requires a client certificate";
+	case SSL_AD_CERTIFICATE_EXPIRED: return "the peer rejected our certificate, which has expired";
+	case SSL_AD_CERTIFICATE_REVOKED: return "the peer rejected our certificate, which has been revoked";
+	case SSL_AD_UNSUPPORTED_CERTIFICATE:
+		return "the peer rejected our certificate, which has the wrong extended key usage";
+	case SSL_AD_UNKNOWN_CA:
+	case SSL_AD_DECRYPT_ERROR: return "the peer rejected our certificate because it does not trust the issuing CA";
+	case SSL_AD_BAD_CERTIFICATE:
+	case SSL_AD_CERTIFICATE_UNKNOWN: return "the peer rejected our certificate";
+	case SSL_AD_PROTOCOL_VERSION: return "the peer does not support TLS 1.3";
+	default: return NULL;
+	}
+}
+
+void error_text_of_error(unsigned long code, char *text, size_t max) {
+	int reason = ERR_GET_REASON(code);
+	const char *words = ERR_GET_LIB(code) == ERR_LIB_SSL ? reason_of_alert(reason - SSL_AD_REASON_OFFSET) : NULL;
+
+	if (ERR_GET_LIB(code) == ERR_LIB_SSL && reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
+		words = "the peer sent no certificate";
+	if (ERR_GET_LIB(code) == ERR_LIB_SSL && reason == SSL_R_UNSUPPORTED_PROTOCOL)
+		words = "the peer does not support TLS 1.3";
+	if (!words)
+		words = ERR_reason_error_string(code);
+	snprintf(text, max, "%s", words ? words : "unknown OpenSSL error");
+}

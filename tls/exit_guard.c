@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "exit_guard.h"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <pthread.h>
+#include <stdlib.h>
+
+/* Else those who come and go would keep exit() and fork() waiting for ever. */
+#define GATE_INITIALIZER PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP
+
+static pthread_rwlock_t gate = GATE_INITIALIZER;
+static bool shut; /* under the exit guard's lock */
+
+static void shut_gate(void) {
+	pthread_rwlock_wrlock(&gate);
+	shut = true;
+	pthread_rwlock_unlock(&gate);
+}
+
+static void before_fork(void) {
+	pthread_rwlock_wrlock(&gate);
+}
+
+static void after_fork(void) {
+	pthread_rwlock_unlock(&gate);
+}
+
+static void in_child(void) {
+	gate = (pthread_rwlock_t)GATE_INITIALIZER;
+}
+
+static void build(void) {
+	OPENSSL_init_ssl(0, NULL);
+	shut = atexit(shut_gate) != 0 || pthread_atfork(before_fork, after_fork, in_child) != 0;
+}
+
+bool exit_guard_enter(void) {
+	static pthread_once_t built = PTHREAD_ONCE_INIT;
+
+	pthread_once(&built, build);
+	pthread_rwlock_rdlock(&gate);
+	if (shut) {
+		pthread_rwlock_unlock(&gate);
+		return false;
+	}
+	ERR_clear_error();
+	return true;
+}
+
+void exit_guard_leave(void) {
+	ERR_clear_error();
+	pthread_rwlock_unlock(&gate);
+}
