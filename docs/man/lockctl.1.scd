@@ -136,8 +136,8 @@ regardless of the locale.
 	second for it. Two machines that use the same node ID by mistake get separate rows. Exits with status 69 if no
 	node responds.
 
-	Groups that are being recovered or are in their waiting period are reported on standard error, with the
-	remaining time. With *--json*, they are listed in _recoveries_.
+	Recoveries are reported on standard error. After a recovery, a group grants no locks for a *waiting period*, and
+	the report shows the remaining time. With *--json*, these groups are listed in _recoveries_.
 
 	The following columns appear only when they are relevant. Their JSON fields, except _groups_, are always
 	present.
@@ -221,10 +221,10 @@ applications and are unrelated to the Raft leadership of the cluster.
 	exits with status 77 if you lack or lose permission to see the election.
 
 *resign* _NAME_
-	Sends SIGTERM to the *lockctl* process on this host that leads the election, and waits up to *--timeout* for its
-	leadership to end. That process forwards the signal to its command. If the leader runs on another host or is not
-	*lockctl*, no signal is sent: the error identifies the leader, and the exit status is 70. Exits with status 1 if
-	there is no leader.
+	Makes the election's leader resign. The leader must be a *lockctl* process on this host. It receives SIGTERM and
+	forwards the signal to its command. *resign* waits up to *--timeout* for the leadership to end. If the leader
+	runs on another host or is not *lockctl*, no signal is sent: the error identifies the leader, and the exit
+	status is 70. Exits with status 1 if there is no leader.
 
 ## Lock and session administration
 
@@ -233,9 +233,9 @@ applications and are unrelated to the Raft leadership of the cluster.
 	expiry, and exits with status 79.
 
 *break* _NAME_
-	Revokes the lock. The holder is asked to release it, and cannot renew its lease until it does. The lock is
-	therefore free when the lease expires, if not earlier, and mutual exclusion is preserved.
-	This also applies if the holder has named a successor with *lockd_session_entrust*(3).
+	Revokes the lock. The cluster asks the holder to release the lock, and rejects the holder's lease renewals in
+	the meantime. The lock becomes free when the holder releases it or the lease expires, so mutual exclusion is
+	preserved. This also applies if the holder has named a successor with *lockd_session_entrust*(3).
 
 	With *--now*, the lock is freed immediately. Until the holder learns of this, two clients can use the protected
 	resource at the same time, unless it checks fencing tokens.
@@ -246,11 +246,13 @@ applications and are unrelated to the Raft leadership of the cluster.
 *session end* _SESSION_
 	Blocks renewal of the session, so that it ends when its lease expires. Its locks then pass to the next waiters.
 	With *--now*, the session ends immediately; use that only if its client has stopped.
-	The command applies to all Raft groups. An unavailable group ends the session when it is available again.
+	The command applies to all Raft groups. If a group is down, the command takes effect there when the group
+	returns.
 
 *session ls*
 	Lists the sessions, with the numbers of locks that each holds and waits for.
-	A session of an older liblockd has one row for each Raft group that it uses, and each must be ended separately.
+	A client with an older liblockd appears as a separate session in each Raft group that it uses. To end its
+	session, run *session end* for each of these rows.
 
 ## Cluster administration
 
@@ -267,9 +269,9 @@ applications and are unrelated to the Raft leadership of the cluster.
 	_FILE_ is overwritten only with *--force*, and a second concurrent backup to the same file fails. Only the owner
 	can read the file, because it contains session secrets. If _FILE_ is _-_, the backup goes to standard output.
 
-	With several Raft groups, the file contains a snapshot of each, taken at an entry of that group's log. The
-	printed index belongs to group 1. In this case *lockctl* holds the whole backup in memory. If slots move during
-	the backup, *lockctl* retries until *--timeout*.
+	With several Raft groups, the file contains one snapshot per group, each with its own log index. The printed
+	index belongs to group 1. In this case *lockctl* holds the whole backup in memory. If slots move during the
+	backup, *lockctl* retries until *--timeout*.
 
 	With *--verify*, *lockctl* checks an existing file without contacting a cluster. Status 65 means that the file
 	is corrupt or is not a backup.
@@ -281,8 +283,8 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 	The role is _leader_, _voter_ or _learner_. During a membership change it can be _joining_ or _leaving_. It is
 	_returning_ while a node is readmitted after its data directory was found corrupt. _MACHINE_ and _KNOWN_ are
-	reported by each member, as for *status*. A member whose _KNOWN_ is _-_ or lower than the others delays an
-	upgrade.
+	reported by each member, as for *status*. An upgrade cannot finish while a member shows _-_ or an older version
+	under _KNOWN_.
 
 	A second table lists nodes that have connected and are waiting to be added. A member that lost its data
 	directory appears in both tables; remove it, then add it again. A member that found its directory corrupt and
@@ -291,10 +293,10 @@ applications and are unrelated to the Raft leadership of the cluster.
 	If no leader responds, *lockctl* shows the view of the node with the highest term and exits with status 69.
 
 *cluster add* _ID_
-	Adds a node. First start the node with an empty data directory and a _peer_ line for each member and for itself;
-	see *lockd.conf*(5). Wait until *cluster members* lists it. The node joins as a learner, and becomes a voter
-	when it has caught up, unless *--learner* is given. If the node is already a member, its settings are updated
-	from the options.
+	Adds a node. First start the node with an empty data directory. Its configuration needs a _peer_ line for the
+	node itself and for at least one running member; see *lockd.conf*(5). Wait until *cluster members* lists it. The
+	node joins as a learner, and becomes a voter when it has caught up, unless *--learner* is given. If the node is
+	already a member, its settings are updated from the options.
 
 *cluster remove* _ID_
 	Removes a node. A leader that is being removed steps down when the change is complete. Stop the node afterwards;
@@ -351,11 +353,13 @@ detection apply per Raft group.
 	Moves the slots of the named locks, and any given by *--slots*, to the group given by *--to*. All locks in a
 	slot move together, and keep their holders, fencing tokens, cooldowns and queue order.
 
-	The command exits with status 69 if the source or target group is known to have no quorum, is being recovered or
-	is in its waiting period. If a group loses its quorum after the request, the command names it after *--timeout*
-	and exits with status 69. The move then stays pending; to cancel it, move the slot to its current group. Until
-	an interrupted move finishes, its source and target groups may be unable to move other slots. Moves between
-	other groups continue.
+	The source and target groups must both be available. The command exits with status 69 if either has no quorum,
+	is being recovered, or is in the waiting period that follows a recovery.
+
+	A group can also lose its quorum after the move was accepted. The command then waits for *--timeout*, reports
+	the group and exits with status 69. The move resumes when the quorum returns. To cancel the move instead, repeat
+	the command with *--to* set to the group that now owns the slot. Until an interrupted move finishes, its source
+	and target groups may be unable to move other slots. Moves between other groups continue.
 
 *cluster balance*
 	Distributes busy slots over the groups by lock count and load, then uses idle slots to even out the number of
@@ -363,8 +367,9 @@ detection apply per Raft group.
 
 *cluster copies* _COPIES_
 	Sets the replication factor, which is the number of voters per group: 3 to 9, or _all_ (the initial setting).
-	Group 1 always uses all nodes. A node that is not chosen for a group is a standby replica and does none of that
-	group's work; *status --json* shows its role as _bystander_.
+	Group 1 always uses all nodes. In the other groups, the nodes that are not chosen as voters are standby
+	replicas. A standby proxies client connections, but normally receives no log entries. It catches up on demand,
+	for example to serve a read. *status --json* shows its role as _bystander_.
 
 	*A group is unavailable if a majority of its own voters are down*, however large the cluster is. *cluster
 	groups* lists them under _VOTERS_. Each group's voters are chosen again whenever the cluster's voters change.
@@ -372,17 +377,17 @@ detection apply per Raft group.
 
 *cluster recover* _GROUP_
 	Recovers a group that has permanently lost a majority of its voters, while the other groups keep serving.
-	Requires *--yes* and the admin permission. Exits with status 64 if the group has a quorum. If group 1 has none,
-	see FORCED RECOVERY in *lockd*(8).
+	Requires *--yes* and the admin permission. Exits with status 64 if the group has a quorum. If group 1 has lost
+	its quorum, see FORCED RECOVERY in *lockd*(8).
 
-	All sessions that have held a lock in the group, or wait for one, expire. New fencing tokens exceed all earlier
-	ones. Recent cooldowns may be lost. The command returns when the group has a quorum again and its waiting period
-	has begun; see WAITING PERIOD in *lockd*(8). If it times out (status 69), the recovery continues in the
-	background. Status 75 means that a second group, which the error names, must be recovered before this recovery
-	can finish.
+	The recovery ends every session that uses the group. This includes current holders, former holders and waiters.
+	New fencing tokens exceed all earlier ones. Recent cooldowns may be lost. The command returns when the group has
+	a quorum again and its waiting period has begun; see WAITING PERIOD in *lockd*(8). If it times out (status 69),
+	the recovery continues in the background. Status 75 means that you must recover another group first; the error
+	names that group.
 
-	The group uses all voters of the cluster until the next membership change. A lost node that returns discards its
-	replica of the group.
+	After the recovery, every voter of the cluster votes in the group. The replication factor applies again from the
+	next membership change. If a lost node returns, it discards its old replica of the group.
 
 *cluster resume* [_GROUP_]
 	Ends the waiting period of _GROUP_, or of all groups, early. Requires *--yes* and the admin permission. *A lock
@@ -397,9 +402,9 @@ possible reasons.
 ## Access control
 
 An access rule (ACL entry) gives a *principal*, which is a client identity, permissions on the lock names that begin
-with a prefix. If there are no rules, every client has full access. Otherwise, only the rules with the longest prefix
-that matches a name apply to it. Among these rules, each one that matches the client's principal adds its permissions.
-If none matches, the client can neither use nor see the name.
+with a prefix. If there are no rules, every client has full access. Otherwise, the cluster finds the longest rule prefix
+that matches the lock name, and considers only the rules with that prefix. The client gets the permissions of every such
+rule that matches its principal. If no rule matches, the client can neither use nor see the name.
 
 *rule set* _PRINCIPAL_ _RIGHTS_ [_PREFIX_]
 	Creates a rule, or replaces the rule with the same principal and prefix. Without _PREFIX_, the rule covers all
@@ -497,7 +502,7 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 *--ttl* _DURATION_
 	The TTL of the session's lease, from 3s to 24h. The default is 10s. If the cluster receives no renewal for this
 	long, the lock passes to the next waiter. Long election timeouts, as with *profile = wan*, raise the cluster's
-	minimum TTL. The default is then at least that minimum, and a shorter *--ttl* is an error.
+	minimum TTL. A *--ttl* below the minimum is an error. If the minimum exceeds 10s, it also becomes the default.
 
 *-n*, *--try*
 	Fail immediately if the lock is held or has waiters.
@@ -543,9 +548,10 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	carry tokens, but a resource cannot use them for fencing.
 
 *--once-per* _DURATION_
-	After release, put the lock in cooldown until _DURATION_ has passed since it was granted. During the cooldown
-	the lock is not granted, and waiters that also use *--once-per* exit with status 75. A nightly job scheduled on
-	every host therefore runs once, even if the hosts' clocks differ.
+	Grant the lock at most once per _DURATION_, measured from the grant. If the command finishes sooner, the lock
+	spends the remaining time in *cooldown*. During the cooldown the lock is not granted, and waiters that also use
+	*--once-per* exit with status 75. A nightly job scheduled on every host therefore runs once, even if the hosts'
+	clocks differ.
 
 	The cooldown also applies if the command fails. It does not apply if the command cannot be started or the
 	session expires; another host can then run the job.
@@ -654,7 +660,7 @@ JSON output always includes this information in _answer_.
 	locks.
 
 *--max-hold* _DURATION_
-	Revoke locks that are held for longer than this. The holder cannot renew its lease until it releases the lock.
+	Revoke locks that are held for longer than this, in the same way as *break*.
 
 ## Options for cert
 
@@ -707,8 +713,8 @@ SIGTSTP (^Z)
 	The command stops first, followed by *lockctl* and the rest of the shell job.
 
 SIGCONT (*fg*, *bg*)
-	*lockctl* checks the lease, then resumes the command, or kills it if the lock was lost. A waiting *lockctl*
-	whose session has expired rejoins the queue at the end.
+	*lockctl* checks the lease, then resumes the command, or kills it if the lock was lost. If *lockctl* was waiting
+	for the lock and its session has expired, it goes to the back of the queue.
 
 SIGUSR1, SIGUSR2
 	The signal is forwarded to the command, or ignored if no command is running.
