@@ -3,5 +3,5 @@ add_subdirectory(load)
 add_subdirectory(counts)
 
 # Statistics, table, picture, order of the runner and what disturbs it, on figures that are made up.
-add_test(NAME bench.runner COMMAND python3 -B -m unittest sidebyside/test_sample.py sidebyside/test_company.py
+add_test(NAME bench.runner COMMAND python3 -B -m unittest sidebyside/test_sample.py sidebyside/test_background_load.py
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

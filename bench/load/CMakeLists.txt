@@ -6,7 +6,7 @@ target_include_directories(load-parts PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(load-parts PUBLIC m)
 
 add_executable(load-lockd
-  lockd.c lockd_fleet.c lockd_flood.c lockd_gap.c lockd_handoff.c lockd_hold.c lockd_keepalive.c lockd_kept.c lockd_pairs.c
+  lockd.c lockd_fleet.c lockd_flood.c lockd_gap.c lockd_handoff.c lockd_hold.c lockd_keepalive.c lockd_cached.c lockd_pairs.c
   scrape.c)
 target_link_libraries(load-lockd PRIVATE load-parts lockd-shared Threads::Threads)
 target_compile_definitions(load-lockd PRIVATE _GNU_SOURCE)

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any, NamedTuple, Sequence
 
 from sidebyside import build
-from sidebyside.clients import Clients
-from sidebyside.company import Company, Watch
+from sidebyside.client_processes import Clients
+from sidebyside.background_load import Company, Watch
 from sidebyside.crowd import Crowd
 from sidebyside.etcd import Etcd
 from sidebyside.expiry import Expiry
@@ -21,7 +21,7 @@ from sidebyside.gap import Gap
 from sidebyside.handoff import Handoff
 from sidebyside.hold import Hold, Million
 from sidebyside.keepalive import Keepalive
-from sidebyside.kept import Kept
+from sidebyside.cached_locks import Kept
 from sidebyside.lockd import Lockd, LockdTls
 from sidebyside.overload import Overload
 from sidebyside.pairs import Pairs

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who counts as company, on processes that are made up and on one that is real."""
+"""Tests the measurement of background load, with simulated processes and a real one."""
 
 import os
 import subprocess
@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 from sidebyside import table
-from sidebyside.company import Company, Process, Watch, compare
+from sidebyside.background_load import Company, Process, Watch, compare
 from sidebyside.sample import Key, Sample, Samples
 from sidebyside.target import Target
 
@@ -25,7 +25,7 @@ def runner(seconds: float) -> Process:
 class CompareTest(unittest.TestCase):
     """Time is counted once, and only that of others."""
 
-    def test_runner_and_its_descendants_are_no_company(self) -> None:
+    def test_runner_and_its_descendants_are_excluded(self) -> None:
         node = Process(101, RUNNER, 60, "lockd", 7)
         thread = Process(102, 101, 61, "sh", 7)
         used = compare([INIT, runner(1)], [INIT, runner(3), node, thread], RUNNER)
@@ -95,7 +95,7 @@ class MarkTest(unittest.TestCase):
         self.samples.mark("pairs", "etcd", 1)
         self.assertIn("10.0†", table.targets(self.samples, [ratio]))
 
-    def test_company_is_told_by_name(self) -> None:
+    def test_background_load_is_told_by_name(self) -> None:
         company = Company(0.39, {"lockctl": 0.31, "cc1": 0.08})
         self.assertTrue(company.disturbs())
         self.assertEqual(str(company), "0.39 cores (lockctl 0.31, cc1 0.08)")
