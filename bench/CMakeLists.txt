@@ -5,3 +5,7 @@ add_subdirectory(counts)
 # Statistics, table, picture, order of the runner and what disturbs it, on figures that are made up.
 add_test(NAME bench.runner COMMAND python3 -B -m unittest sidebyside/test_sample.py sidebyside/test_background_load.py
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+
+add_test(NAME bench.delay_relay COMMAND python3 -B -m unittest sidebyside/test_delay_relay.py
+         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+set_tests_properties(bench.delay_relay PROPERTIES ENVIRONMENT DELAY_RELAY=$<TARGET_FILE:delay-relay>)

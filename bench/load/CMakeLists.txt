@@ -1,15 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
 # Load generators. Those for lockd and for the floor are part of every build; those for a peer only where its client
 # library is installed (bench/packages.sh).
-add_library(load-parts STATIC latency.c options.c report.c)
+add_library(load-parts STATIC blocking_client.c latency.c options.c report.c)
 target_include_directories(load-parts PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(load-parts PUBLIC m)
 
 add_executable(load-lockd
-  lockd.c lockd_fleet.c lockd_flood.c lockd_gap.c lockd_handoff.c lockd_hold.c lockd_keepalive.c lockd_cached.c lockd_pairs.c
-  scrape.c)
+  lockd.c lockd_fleet.c lockd_flood.c lockd_gap.c lockd_handoff.c lockd_hold.c lockd_keepalive.c lockd_pairs.c
+  lockd_blocking_client.c lockd_cached.c scrape.c)
 target_link_libraries(load-lockd PRIVATE load-parts lockd-shared Threads::Threads)
+# bench --compare selects another liblockd with LD_LIBRARY_PATH, which overrides DT_RUNPATH but not DT_RPATH.
+target_link_options(load-lockd PRIVATE LINKER:--enable-new-dtags)
 target_compile_definitions(load-lockd PRIVATE _GNU_SOURCE)
+
+add_executable(delay-relay delay_relay.c)
+target_link_libraries(delay-relay PRIVATE load-parts)
+target_compile_definitions(delay-relay PRIVATE _GNU_SOURCE)
 
 add_executable(load-floor floor.c floor_disk.c floor_nng.c)
 target_link_libraries(load-floor PRIVATE load-parts nng::nng Threads::Threads)

@@ -13,6 +13,7 @@ void lockd_hold(const struct options *options);
 void lockd_wait(const struct options *options);
 void lockd_idle(const struct options *options);
 void lockd_flood(const struct options *options);
+void lockd_blocking_client(const struct options *options);
 void lockd_kept(const struct options *options);
 void lockd_recall(const struct options *options);
 

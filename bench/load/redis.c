@@ -13,6 +13,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "bench/load/blocking_client.h"
 #include "bench/load/options.h"
 #include "bench/load/report.h"
 
@@ -277,6 +278,48 @@ static void load_deinit(struct load *load) {
 	(void)close(load->epoll);
 }
 
+/* The workload `client` uses the blocking API of hiredis, as an application does. */
+struct holder {
+	const struct options *options;
+	redisContext *redis;
+	char digest[41];
+	unsigned token;
+};
+
+static void holder_check(const struct holder *holder, redisReply *reply, enum phase phase) {
+	if (!reply)
+		fail("cannot run a command", holder->redis->errstr);
+	check_reply(reply, phase);
+	freeReplyObject(reply);
+}
+
+static void holder_acquire(void *user) {
+	struct holder *holder = user;
+	redisReply *reply = redisCommand(holder->redis, "SET %s %u NX PX %u", holder->options->prefix, ++holder->token,
+					 holder->options->ttl_ms);
+
+	holder_check(holder, reply, ACQUIRING);
+}
+
+static void holder_release(void *user) {
+	struct holder *holder = user;
+	redisReply *reply =
+		redisCommand(holder->redis, "EVALSHA %s 1 %s %u", holder->digest, holder->options->prefix, holder->token);
+
+	holder_check(holder, reply, RELEASING);
+}
+
+static void run_blocking_client(const struct load *load) {
+	struct holder holder = {.options = load->options, .redis = redisConnect(load->host, load->port)};
+	const struct blocking_client client = {.acquire = holder_acquire, .release = holder_release, .user = &holder};
+
+	if (!holder.redis || holder.redis->err)
+		fail("cannot connect", holder.redis ? holder.redis->errstr : strerror(ENOMEM));
+	load_script(load, holder.digest);
+	blocking_client_run(&client, load->options);
+	redisFree(holder.redis);
+}
+
 static const struct {
 	const char *workload, *why;
 } without[] = {
@@ -298,7 +341,8 @@ static void refuse_what_redis_has_not(const char *workload) {
 }
 
 int main(int argc, char **argv) {
-	static const char *const workloads[] = {"pairs", "handoff", "keepalive", "gap", "hold", "wait", "idle", NULL};
+	static const char *const workloads[] = {"pairs", "handoff", "keepalive", "gap", "hold",
+						"wait",  "idle",    "client",    NULL};
 	static const struct options_program program = {
 		.name = "load-redis", .workloads = workloads, .flags = OPTIONS_SERVICE};
 	static struct load load; /* histograms are large for a stack */
@@ -308,6 +352,10 @@ int main(int argc, char **argv) {
 	refuse_what_redis_has_not(options.workload);
 	load.options = &options;
 	split_endpoint(&load);
+	if (strcmp(options.workload, "client") == 0) {
+		run_blocking_client(&load);
+		return 0;
+	}
 	sessions_init(&load);
 	connections_init(&load);
 	pairs(&load);

@@ -38,7 +38,7 @@ def install(log: Path) -> None:
 def build(folder: Path, services: Sequence[str], log: Path) -> None:
     """lockd and the generators of these services."""
     targets = [TARGETS[service] for service in services if service in TARGETS]
-    _build_targets(folder, ["lockd", "lockctl", "slow_reader", *targets], log)
+    _build_targets(folder, ["lockd", "lockctl", "slow_reader", "delay-relay", *targets], log)
     if "lockd-tls" in services:
         _build_targets(folder, ["lockctl-cert", "lockd-tls"], log)
     if "etcd" in services:

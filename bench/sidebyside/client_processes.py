@@ -1,52 +1,75 @@
 # SPDX-License-Identifier: Apache-2.0
 """Lock/unlock throughput with one process per client and blocking calls."""
 
-import os
-import signal
 import statistics
 import time
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
+from typing import Any
 
-from sidebyside.generator import Generator
-from sidebyside.workload import Stage, Workload, count
+from sidebyside.workload import CpuTrace, Stage, Workload, count
 
-CLIENT_COUNTS = (1, 4, 16, 64)
+START_DELAY_NS = 50_000_000  # Enough to send the start time to all processes.
 
 
 class Clients(Workload):
     """Clients share no connection, so the client library cannot batch their requests."""
 
     name = "clients"
-    about = "1 to 64 client processes each acquire and release a separate lock with blocking calls"
-    services = ("lockd", "etcd")
+    about = "1, 16 and 256 client processes each acquire and release a separate lock with blocking calls"
+    services: tuple[str, ...] = ("lockd", "lockd-tls", "etcd", "redis")
+    client_counts: tuple[int, ...] = (1, 16, 256)
 
     def run(self, stage: Stage) -> None:
-        for clients in CLIENT_COUNTS:
-            with ThreadPoolExecutor(clients) as readers, ExitStack() as stack:
-                generators = start_together(stage, clients, stack)
-                results, ends = zip(*readers.map(lambda generator: (generator.line(), time.monotonic()), generators))
-                for generator in generators:
-                    generator.wait()
-
-            case = count(clients, "client")
-            medians = [result["acquire_us"]["p50"] for result in results if result["acquire_us"]]
-            stage.record(case, "pairs", sum(result["per_s"] for result in results), "1/s")
-            stage.record(case, "acquire p50", statistics.median(medians) if medians else None, "µs")
-            # Each process times itself, so the sum of the rates is valid only if the intervals nearly coincide.
-            skew = max(ends) - min(ends)
-            if skew > stage.scale.seconds / 5:
-                stage.note(f"{case}: processes finished {skew:.1f} s apart, which inflates the rate; raise --seconds")
+        for clients in self.client_counts:
+            trace = CpuTrace(stage.service)
+            if stage.service.name == "etcd":
+                # One process with a connection per client favours etcd: 256 Go runtimes would take CPU time from it.
+                results = [stage.measure("pairs", trace.look, sessions=clients, handles=clients)]
+            else:
+                results = run_processes(stage, clients, trace)
+            record(stage, count(clients, "client"), results, trace)
 
 
-def start_together(stage: Stage, clients: int, stack: ExitStack) -> list[Generator]:
-    """Keeps each process stopped until all exist, so that the load of the first does not delay the last."""
-    api = {"api": "blocking"} if stage.service.name == "lockd" else {}  # etcd's Mutex always blocks.
-    generators = []
-    for client in range(clients):
-        generator = stage.load("pairs", sessions=1, seconds=stage.scale.seconds, prefix=f"client{client}", **api)
-        generators.append(stack.enter_context(generator))
-        os.kill(generator.pid, signal.SIGSTOP)
-    for generator in generators:
-        os.kill(generator.pid, signal.SIGCONT)
-    return generators
+class DelayedClients(Clients):
+    """Models nodes in separate availability zones. Connections from clients have no delay."""
+
+    name = "delay"
+    about = "like clients, with 4 and 16 clients and a round trip of 2 ms between the nodes"
+    services = ("lockd", "etcd")
+    client_counts = (4, 16)
+    peer_round_trip_us = 2000
+
+
+def run_processes(stage: Stage, clients: int, trace: CpuTrace) -> list[dict[str, Any]]:
+    """Starts the load after all processes have connected. All measure the same interval."""
+    with ExitStack() as stack:
+        generators = [
+            stack.enter_context(
+                stage.load("client", seconds=stage.scale.seconds, warmup=stage.scale.warmup, prefix=f"client{client}")
+            )
+            for client in range(clients)
+        ]
+        for generator in generators:
+            generator.line()
+        start_ns = time.monotonic_ns() + START_DELAY_NS
+        for generator in generators:
+            generator.go(str(start_ns))
+        results = [generators[0].line(trace.look), *(generator.line() for generator in generators[1:])]
+        for generator in generators:
+            generator.release()
+        for generator in generators:
+            generator.wait()
+    return results
+
+
+def record(stage: Stage, case: str, results: list[dict[str, Any]], trace: CpuTrace) -> None:
+    """Combines the results of all processes."""
+    rate = sum(result["per_s"] for result in results)
+    medians = [result["acquire_us"]["p50"] for result in results if result["acquire_us"]]
+    used, seconds = trace.last(stage.scale.seconds)
+    stage.record(case, "pairs", rate, "1/s")
+    stage.record(case, "acquire p50", statistics.median(medians), "µs")
+    stage.record(case, "CPU of servers", sum(used.values()) / seconds / rate * 1e6, "µs/pair")
+    if "cpu_ms" in results[0]:
+        pairs = sum(result["done"] for result in results)
+        stage.record(case, "CPU of clients", sum(result["cpu_ms"] for result in results) * 1e3 / pairs, "µs/pair")

@@ -24,14 +24,18 @@ class Etcd(Service):
 
     def command(self, node: int) -> list[str]:
         client, peer = f"http://127.0.0.1:{self.client_port[node]}", f"http://127.0.0.1:{self._peer_port[node]}"
-        members = ",".join(f"node{i}=http://127.0.0.1:{self._peer_port[i]}" for i in self.ids())
+        members = ",".join(f"node{i}=http://{self.peer_address(i)}" for i in self.ids())
         command = [self.program, "--name", f"node{node}", "--data-dir", str(self.folder / f"node{node}")]
         command += ["--listen-client-urls", client, "--advertise-client-urls", client]
-        command += ["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer]
+        command += ["--listen-peer-urls", peer, "--initial-advertise-peer-urls", f"http://{self.peer_address(node)}"]
         return command + ["--initial-cluster", members, "--initial-cluster-state", "new"]
 
     def environment(self) -> dict[str, str]:
         return {"ETCDCTL_API": "3"}
+
+    def load_flags(self) -> dict[str, object]:
+        """Clients connect to the leader, as lockd's do. A follower would have to forward each request."""
+        return {"endpoints": f"127.0.0.1:{self.client_port[self.find_leader()]}"}
 
     def _control(self, *arguments: str, timeout: str = "2s") -> str:
         command = ["etcdctl", "--endpoints", self.endpoints(), "--command-timeout", timeout]

@@ -41,7 +41,7 @@ class Gap(Workload):
                 hit.append(time.monotonic())
                 stage.service.signal_node(leader, SIGNALS[case])
 
-        with stage.load("gap", sessions=SESSIONS, seconds=seconds) as generator:
+        with stage.load("gap", sessions=SESSIONS, seconds=seconds, endpoints=stage.service.endpoints()) as generator:
             began = time.monotonic()
             result = generator.line(strike)
             ended = time.monotonic()

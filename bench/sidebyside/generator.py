@@ -61,9 +61,9 @@ class Generator:
             raise Failure(f"exit {self._child.returncode}: {' '.join(self.command)}\n" + "\n".join(words))
         self._buffer += part
 
-    def go(self) -> None:
+    def go(self, word: str = "go") -> None:
         """The word that a generator waits for on its stdin."""
-        self._child.stdin.write(b"go\n")
+        self._child.stdin.write(f"{word}\n".encode())
         self._child.stdin.flush()
 
     def release(self) -> None:

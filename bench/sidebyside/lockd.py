@@ -34,7 +34,7 @@ class Lockd(Service):
         command += ["--listen-client", f"{local}:{self.client_port[node]}"]
         command += ["--listen-metrics", f"{local}:{self._metrics_port[node]}"]
         for peer in self.ids():
-            command += ["--peer", f"{peer} {local}:{self._peer_port[peer]} {local}:{self.client_port[peer]}"]
+            command += ["--peer", f"{peer} {self.peer_address(peer)} {local}:{self.client_port[peer]}"]
         return command
 
     def data(self, node: int) -> Path:

@@ -6,40 +6,48 @@ import shutil
 import sys
 import tempfile
 import time
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, NamedTuple, Sequence
 
 from sidebyside import build
-from sidebyside.client_processes import Clients
+from sidebyside.client_processes import Clients, DelayedClients
 from sidebyside.background_load import Company, Watch
 from sidebyside.crowd import Crowd
 from sidebyside.etcd import Etcd
 from sidebyside.expiry import Expiry
 from sidebyside.floor import Floor, FloorWorkload
 from sidebyside.gap import Gap
+from sidebyside.generator import Generator
 from sidebyside.handoff import Handoff
 from sidebyside.hold import Hold, Million
 from sidebyside.keepalive import Keepalive
 from sidebyside.cached_locks import Kept
 from sidebyside.lockd import Lockd, LockdTls
+from sidebyside.other_build import OtherLockd, OtherLockdTls
 from sidebyside.overload import Overload
 from sidebyside.pairs import Pairs
 from sidebyside.ports import Ports
 from sidebyside.process import Failure
 from sidebyside.redis import Redis
 from sidebyside.sample import Samples
-from sidebyside.service import Service
+from sidebyside.service import START_S, Service
+from sidebyside.tls_overhead import TlsOverhead
 from sidebyside.waiters import Waiters
 from sidebyside.workload import Scale, Stage, Workload
 from sidebyside.zookeeper import ZooKeeper
 
-SERVICES: dict[str, type[Service]] = {service.name: service for service in (Lockd, LockdTls, Etcd, ZooKeeper, Redis, Floor)}
+SERVICES: dict[str, type[Service]] = {
+    service.label(): service for service in (Lockd, OtherLockd, LockdTls, OtherLockdTls, Etcd, ZooKeeper, Redis, Floor)
+}
 WORKLOADS: dict[str, Workload] = {
     workload.name: workload
     for workload in (
-        FloorWorkload(),
         Clients(),
+        DelayedClients(),
+        TlsOverhead(),
+        FloorWorkload(),
         Pairs(),
         Kept(),
         Handoff(),
@@ -98,7 +106,7 @@ class Run:
 
     def order(self, workload: str, number: int) -> list[str]:
         """Services in a round. Each round begins with another one: none always comes after the same neighbour."""
-        taking_part = [service for service in self.services if service in WORKLOADS[workload].services]
+        taking_part = [service for service in self.services if SERVICES[service].name in WORKLOADS[workload].services]
         shift = (number - 1) % max(1, len(taking_part))
         return taking_part[shift:] + taking_part[:shift]
 
@@ -129,11 +137,14 @@ class Run:
         ports = Ports()
         try:
             service = SERVICES[name](folder / name, ports)
-            generator = build.generator(self.build, name)
+            generator = build.generator(self.build, service.name)
             stage = Stage(service, generator, workload.name, number, self.scale, self.samples)
             try:
-                service.start()
-                workload.run(stage)
+                with self._relay(workload, service, ports) as relay:
+                    if relay:
+                        relay.line()
+                    service.start()
+                    workload.run(stage)
             finally:
                 service.stop()
                 self.notes += [note for note in stage.notes if note not in self.notes]
@@ -141,6 +152,15 @@ class Run:
         finally:
             ports.close()
             shutil.rmtree(folder)
+
+    def _relay(self, workload: Workload, service: Service, ports: Ports) -> AbstractContextManager[Generator | None]:
+        """Starts delay-relay if the workload needs it. The relay prints a line when it listens."""
+        if not workload.peer_round_trip_us:
+            return nullcontext()
+        command = [str(self.build / "bench/load/delay-relay"), str(workload.peer_round_trip_us // 2)]
+        command += service.route_through_relay(ports)
+        service.commands.append(command)
+        return Generator(command, service.folder / "relay.log", START_S)
 
     def results(self, **about: Any) -> dict[str, Any]:
         """All of it, for programs."""

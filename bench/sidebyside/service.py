@@ -33,6 +33,7 @@ class Service:
     """
 
     name = ""
+    label_prefix = ""
     size = 3
     # What differs from the service's own defaults, told below the table.
     settings = "defaults"
@@ -45,6 +46,22 @@ class Service:
         self.client_port = {i: ports.take() for i in self.ids()}
         self._running: dict[int, subprocess.Popen] = {}
         self.commands: list[list[str]] = []
+        self._peer_port: dict[int, int] = {}
+        self._relay_port: dict[int, int] = {}
+
+    @classmethod
+    def label(cls) -> str:
+        """The name in --services and in the results. Two builds of a service have one name but different labels."""
+        return cls.label_prefix + cls.name
+
+    def route_through_relay(self, ports: Ports) -> list[str]:
+        """Makes the nodes connect to each other through delay-relay, and returns its port arguments."""
+        self._relay_port = {node: ports.take() for node in self.ids()}
+        return [str(port) for node in self.ids() for port in (self._relay_port[node], self._peer_port[node])]
+
+    def peer_address(self, node: int) -> str:
+        """The address at which the other nodes connect to this node."""
+        return f"127.0.0.1:{(self._relay_port or self._peer_port)[node]}"
 
     def ids(self) -> range:
         """Numbers of the nodes."""

@@ -80,7 +80,33 @@ def _recall(metric: str) -> Key:
 KEPT = Key("kept", "1 session", "pairs")
 
 
+def _client_cpu(case: str) -> Target:
+    key = Key("clients", case, "CPU of clients")
+    return Target(f"{case}: client CPU per pair relative to hiredis", 1.5, False, _over(key, key, "redis"))
+
+
+def _tls(case: str) -> Target:
+    key = Key("tls", case, "pairs")
+    text = f"{case}: pairs/s with TLS relative to plain TCP"
+    return Target(text, 0.85, True, lambda samples: samples.ratio(key, "lockd-tls", "lockd"))
+
+
+SUMMARY_TARGETS = [
+    _times("1 client: pairs/s relative to etcd", 2, Key("clients", "1 client", "pairs"), "etcd"),
+    _times("16 clients: pairs/s relative to etcd", 3.5, Key("clients", "16 clients", "pairs"), "etcd"),
+    _times("256 clients: pairs/s relative to etcd", 4.5, Key("clients", "256 clients", "pairs"), "etcd"),
+    _times("256 clients: pairs/s relative to Redis", 0.8, Key("clients", "256 clients", "pairs"), "redis"),
+    _client_cpu("1 client"),
+    _client_cpu("16 clients"),
+    _client_cpu("256 clients"),
+    _times("4 clients, 2 ms round trip: pairs/s relative to etcd", 1.4, Key("delay", "4 clients", "pairs"), "etcd"),
+    _times("16 clients, 2 ms round trip: pairs/s relative to etcd", 1.8, Key("delay", "16 clients", "pairs"), "etcd"),
+    _tls("16 sessions"),
+    _tls("64 sessions"),
+]
+
 TARGETS = [
+    *SUMMARY_TARGETS,
     _times("pairs at 1 session over etcd", 2.5, _pairs("1 session"), "etcd"),
     _times("pairs at 64 sessions over etcd", 8, _pairs("64 sessions"), "etcd"),
     _times("pairs at 256 sessions over etcd", 20, _pairs("256 sessions"), "etcd"),
@@ -95,12 +121,6 @@ TARGETS = [
         1,
         True,
         _over(_pairs("256 sessions"), _pairs("256 sessions, a handle each"), "redis"),
-    ),
-    Target(
-        "pairs at 64 sessions with TLS over those without",
-        0.85,
-        True,
-        lambda samples: samples.ratio(_pairs("64 sessions"), "lockd-tls", "lockd"),
     ),
     Target("pairs of a kept lock in a second", 2_000_000, True, lambda samples: samples.median(KEPT, "lockd")),
     _times("pairs of a kept lock over plain pairs of etcd", 3000, KEPT, "etcd"),

@@ -80,7 +80,7 @@ class TargetTest(unittest.TestCase):
             ("redis", "256 sessions, a handle each", 200),
         ):
             taken.add(Sample(Key("pairs", case, "pairs"), service, 1, value, "1/s"))
-        wanted = [target for target in TARGETS if "Redis" in target.text]
+        wanted = [target for target in TARGETS if "unreplicated Redis" in target.text]
         verdicts = {target.text.rpartition(", ")[2]: target.verdict(taken) for target in wanted}
         self.assertEqual(
             verdicts,
@@ -180,6 +180,10 @@ class RunTest(unittest.TestCase):
     def test_only_services_that_take_part(self) -> None:
         run = Run(["etcd", "lockd"], [], 1, Scale(), Path(), Path())
         self.assertEqual(run.order("million", 1), ["lockd"])
+
+    def test_second_build_runs_the_workloads_of_lockd(self) -> None:
+        run = Run(["lockd", "other-lockd", "other-lockd-tls"], [], 2, Scale(), Path(), Path())
+        self.assertEqual(run.order("gap", 2), ["other-lockd", "lockd"])
 
     def test_flags_are_spelled_as_generators_take_them(self) -> None:
         self.assertEqual(flags(ttl_ms=3000, sessions=1), ["--ttl-ms", "3000", "--sessions", "1"])

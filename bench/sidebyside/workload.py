@@ -16,6 +16,7 @@ class Scale:
     """How long, and how much of it. What a peer gets less of is told by the case's name."""
 
     seconds: float = 5
+    warmup: float = 1
     sessions: tuple[int, ...] = (1, 16, 64, 256)
     queues: tuple[int, ...] = (4, 16, 64)
     keeping_threads: int = 4
@@ -34,6 +35,9 @@ class Scale:
     # Each has 32 requests under way: twice what a leader admits at once, LIMIT_PENDING_REQUESTS_MAX.
     flooders: int = 8_192
 
+
+# For --summary and --compare.
+SHORT = Scale(seconds=1.5, warmup=0.4, sessions=(1, 16, 256), kills=1, stops=1)
 
 QUICK = Scale(
     seconds=1,
@@ -99,15 +103,15 @@ class Stage:
             self.note(f"{case}: no {metric} was measured")
             return
         key = Key(self._workload, case, metric)
-        self._samples.add(Sample(key, self.service.name, self._round, value, unit))
+        self._samples.add(Sample(key, self.service.label(), self._round, value, unit))
 
     def note(self, text: str) -> None:
         """What a reader of the figures must know."""
-        self.notes.append(f"{self._workload}, {self.service.name}: {text}")
+        self.notes.append(f"{self._workload}, {self.service.label()}: {text}")
 
     def load(self, workload: str, **values: object) -> Generator:
         """Starts the service's generator; the time that it may take is what it measures and plenty for the rest."""
-        command = [str(self._generator), workload, *flags(**self.service.load_flags(), **values)]
+        command = [str(self._generator), workload, *flags(**(self.service.load_flags() | values))]
         self.commands.append(command)
         patience_s = OVERHEAD_S + float(str(values.get("seconds", 0)))
         return Generator(command, self.service.folder / "load.log", patience_s, self.service.load_environment())
@@ -115,6 +119,7 @@ class Stage:
     def measure(self, workload: str, meanwhile: Callable[[], object] | None = None, **values: object) -> dict[str, Any]:
         """The line of a generator that measures for `scale.seconds` and ends."""
         values.setdefault("seconds", self.scale.seconds)
+        values.setdefault("warmup", self.scale.warmup)
         if self.service.warms_up and workload not in self._warm:
             self._warm.add(workload)
             with self.load(workload, **values) as generator:
@@ -132,6 +137,7 @@ class Workload:
     name = ""
     about = ""
     services: tuple[str, ...] = ("lockd", "etcd", "zookeeper")
+    peer_round_trip_us = 0  # The delay that is added between the nodes.
 
     def run(self, stage: Stage) -> None:
         """Does it, and records samples on the stage."""
