@@ -31,8 +31,9 @@ static const struct {
 	[LOCKD_HINDERED_BY_PROGRAM] = {"program",
 				       "a client without multi-group support holds or waits for a lock in the slot; "
 				       "upgrade its liblockd, or retry after it releases the lock"},
-	[LOCKD_HINDERED_BY_REQUEST] = {"request", "the slot is in use by a multi-lock request made when the cluster "
-						  "had one group; retry after its locks are released"},
+	[LOCKD_HINDERED_BY_REQUEST] =
+		{"request", "an active multi-lock request in the slot dates from when the cluster had one group; "
+			    "retry after its locks are released"},
 	[LOCKD_HINDERED_BY_SIZE] =
 		{"size",
 		 "the slot exceeds 32,768 rows or 16 MiB; move other slots, or use the same {tag} in fewer names"},
@@ -40,8 +41,9 @@ static const struct {
 		{"target", "the target group is full; choose another group, or add one with 'lockctl cluster grow'"},
 	[LOCKD_HINDERED_BY_QUORUM] = {"quorum", "the source or target group has no quorum; "
 						"the move continues when both have one"},
-	[LOCKD_HINDERED_BY_MOVE] = {"move", "the source or target group has an unfinished move with a group "
-					    "that has no quorum; this move starts after that one"},
+	[LOCKD_HINDERED_BY_MOVE] =
+		{"move",
+		 "an earlier move must finish first, but one of its groups has no quorum; see 'lockctl status'"},
 	[HINDERED_OTHERWISE] = {"other", "unrecognised reason; upgrade lockctl to see it"},
 };
 

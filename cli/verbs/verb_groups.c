@@ -172,8 +172,9 @@ static int judge_move(const struct lockd_layout *layout, const struct arguments 
 	hindered = layout_report_hindered(layout, &elsewhere, arguments->verb->name);
 	n = slots_format(&unhindered, text, sizeof text);
 	if (n > 0)
-		report("cluster move: slot%s %s ended up in another group, because of a concurrent move or because a "
-		       "client without multi-group support needs group 1; see 'lockctl cluster groups'",
+		report("cluster move: slot%s %s ended up in another group: either another move ran concurrently, "
+		       "or a client without multi-group support forced a move to group 1; "
+		       "see 'lockctl cluster groups'",
 		       n > 1 ? "s" : "", text);
 	return hindered + n > 0 ? EXIT_NOT_ACQUIRED : 0;
 }

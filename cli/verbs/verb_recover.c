@@ -75,10 +75,11 @@ static int run(const struct arguments *arguments, bool resumes, const char *warn
 
 int verb_cluster_recover(const struct arguments *arguments) {
 	return run(arguments, false,
-		   "a recovery ends all sessions that use the group and may lose cooldowns, even if its nodes return");
+		   "a recovery cannot be undone: it ends all sessions that use the group and may lose cooldowns");
 }
 
 int verb_cluster_resume(const struct arguments *arguments) {
 	return run(arguments, true,
-		   "ending the waiting period gives a lock two holders unless all earlier holders have stopped");
+		   "if a holder from before the recovery is still running, ending the waiting period can give its "
+		   "lock two holders");
 }

@@ -29,7 +29,7 @@ struct checkpointer {
 /* It is tried again and again, but told once. */
 static void report_full(struct checkpointer *checkpointer, bool full) {
 	if (full && !checkpointer->full)
-		log_error("the disk is full: snapshots for other nodes wait for space");
+		log_error("the disk is full: no snapshots can be sent to other nodes until there is space");
 	else if (!full && checkpointer->full)
 		log_warning("the disk has space again: snapshots for other nodes resume");
 	checkpointer->full = full;

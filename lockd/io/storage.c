@@ -225,7 +225,7 @@ static bool give_up_reserve(struct storage *storage) {
 	int r = had ? store_give_up_reserve(storage->store, &error) : 0;
 
 	if (r < 0)
-		fatal_stop("reason=\"the reserve could not be released\" error=\"%s\"", error.text);
+		fatal_stop("reason=\"the reserved disk space could not be released\" error=\"%s\"", error.text);
 	return had && !store_has_reserve(storage->store);
 }
 
@@ -259,7 +259,7 @@ static void look_for_space(struct storage *storage) {
 	storage->retry_at = clock_mono() + STORAGE_RETRY_MS * 1000;
 	r = is_state_full(storage) ? STORE_FULL : store_refill_reserve(storage->store, &error);
 	if (r < 0)
-		fatal_stop("reason=\"the reserve could not be allocated\" error=\"%s\"", error.text);
+		fatal_stop("reason=\"the reserved disk space could not be allocated\" error=\"%s\"", error.text);
 	if (r == STORE_FULL)
 		return;
 	storage->blocked = false;

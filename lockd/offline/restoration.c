@@ -121,8 +121,8 @@ static int check_clock(struct restoration *restoration, uint32_t least, uint32_t
 	if (restoration->wall + CLOCK_EPOCH_US < lead->made_ms * 1000)
 		return recovery_fail(
 			restoration->error, EX_USAGE,
-			"the system clock is earlier than the creation time of %s, so it cannot guarantee larger "
-			"fencing tokens: set the clock, or specify --epoch",
+			"the system clock is earlier than the creation time of %s, so new fencing tokens could be "
+			"lower than old ones: set the clock, or specify --epoch",
 			restoration->backup);
 	if (least > now + RESTORATION_AHEAD_MAX)
 		return recovery_fail(
@@ -146,8 +146,8 @@ static int choose_epoch(struct restoration *restoration) {
 	least = old + 1 > now ? old + 1 : now;
 	if (given > 0 && given < least)
 		return recovery_fail(restoration->error, EX_USAGE,
-				     "--epoch %u: must be at least %u: it must exceed the epoch of %s (%u) and "
-				     "must not be below the epoch of the current time (%u)", given,
+				     "--epoch %u: must be at least %u, so that fencing tokens keep increasing (%s has "
+				     "epoch %u, and the system clock gives epoch %u)", given,
 				     least, restoration->backup, old, now);
 	restoration->epoch = given > 0 ? given : least;
 	return given > 0 ? 0 : check_clock(restoration, least, now);

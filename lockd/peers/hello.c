@@ -232,13 +232,13 @@ static int judge_basics(const struct hello *own, const struct hello *theirs, cha
 		snprintf(text, 160, "node %u answers at the address of node %u", own->node, theirs->to);
 	else if (!own->blank && !theirs->blank && !same_cluster(own, theirs))
 		snprintf(text, 160,
-			 "node %u and node %u belong to different clusters: one has the wrong data directory, or one "
-			 "from before a forced recovery",
+			 "node %u and node %u belong to different clusters: one of the data directories is wrong or "
+			 "predates a forced recovery",
 			 own->node, theirs->node);
 	else if (stays_apart(own, theirs))
 		snprintf(
 			text, 160,
-			"node %u can only rejoin the cluster of its corrupt data directory, and node %u is not in "
+			"node %u is being repaired and can only rejoin its original cluster, but node %u is not in "
 			"that cluster",
 			hello_waits_for_its_cluster(theirs) ? theirs->node : own->node,
 			hello_waits_for_its_cluster(theirs) ? own->node : theirs->node);

@@ -288,7 +288,7 @@ static void drop_silent_strangers(struct peers *peers) {
 			continue;
 		link->deadline = UINT64_MAX;
 		link->deaf = true;
-		connection_close(link->connection, "no HELLO yet, and other connections are waiting");
+		connection_close(link->connection, "no handshake received; closed to admit other connections");
 	}
 }
 

@@ -60,8 +60,9 @@ static void warn_of_nonmember_peers(const struct loop *loop, const struct raft_c
 	for (uint32_t i = 0; i < config->n_peers; i++) {
 		if (is_member(members, config->peers[i].node))
 			continue;
-		log_warning("data directory %s contains a single-node cluster that does not include node %u: if it "
-			    "was created by a start without configuration, stop the node, delete the directory and "
+		log_warning("data directory %s contains a single-node cluster that does not include node %u: "
+			    "if lockd was first started without its configuration by mistake, "
+			    "stop the node, delete the directory and "
 			    "start again; otherwise run lockctl cluster add %u",
 			    config->data, config->peers[i].node, config->peers[i].node);
 		return;
@@ -75,8 +76,8 @@ static int refuse_directory(const struct loop *loop, const struct raft_configura
 	if (members->n == 1)
 		return loop_fail(
 			error,
-			"data directory %s contains the single-node cluster of node %u, but this is node %u: if it "
-			"was created by a start without configuration, delete the directory and start again; "
+			"data directory %s contains the single-node cluster of node %u, but this is node %u: if lockd "
+			"was first started without its configuration by mistake, delete the directory and start again; "
 			"otherwise specify another directory",
 			config->data, owner, config->node.node);
 	return loop_fail(error,

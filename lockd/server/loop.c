@@ -228,9 +228,10 @@ static void stop_as_old_copy(const struct loop *loop) {
 	struct store_error error;
 
 	if (store_condemn(loop->store, loop->peers.accusation, &error) != 0)
-		log_error("the data directory could not be marked: reason=\"%s\"", error.text);
+		log_error("the data directory could not be marked as outdated: reason=\"%s\"", error.text);
 	fatal_stop(
-		"reason=\"%s; delete %s. If node %u runs nowhere else, add it again: lockctl cluster remove %u, then add\"",
+		"reason=\"%s; delete %s. Unless node %u is running on another machine, run lockctl cluster remove %u, "
+		"then add the node again\"",
 		loop->peers.accusation, loop->config.data, loop->config.node.node, loop->config.node.node);
 }
 

@@ -263,7 +263,7 @@ static int logdb_refuse_strays(struct logdb *log, sqlite3_stmt *lowest, struct s
 
 		if (r == DATABASE_ROW)
 			return failure(error, -EBADMSG,
-				       "%s is corrupt: it holds entries of group %llu but no row of that group",
+				       "%s is corrupt: it holds entries of group %llu but no metadata for that group",
 				       log->database.path, (unsigned long long)(found >> KEY_INDEX_BITS));
 		if (r != 0)
 			return r;

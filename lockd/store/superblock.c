@@ -152,7 +152,7 @@ static int slots_read(struct superblock *superblock, const uint8_t *file, struct
 			newest = slot;
 	}
 	if (!newest)
-		return failure(error, -EBADMSG, "%s is corrupt: neither of its slots has a valid checksum",
+		return failure(error, -EBADMSG, "%s is corrupt: neither copy of its header has a valid checksum",
 			       superblock->path);
 	slot_unpack(superblock, newest);
 	return 0;

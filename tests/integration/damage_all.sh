@@ -30,7 +30,7 @@ rm -rf "$folder/node1"
 node_start 1
 sees() { grep -q 'not bootstrapping a cluster: reason="a listed node already belongs to a cluster"' "$folder/node1.log"; }
 eventually 10 sees || fail "node 1 does not say why it founds no cluster: $(cat "$folder/node1.log")"
-grep -q 'can only rejoin the cluster of its corrupt data directory' "$folder"/node[23].log || fail "nodes 2 and 3 do not refuse an empty node"
+grep -q 'can only rejoin its original cluster' "$folder"/node[23].log || fail "nodes 2 and 3 do not refuse an empty node"
 
 # A node of its own.
 data=$folder/alone

@@ -65,7 +65,7 @@ kill -KILL $other
 wait $other 2>/dev/null
 : >"$data/state.db"
 node_start 3
-eventually 10 says "$data.log" "node 3 can only rejoin the cluster of its corrupt data directory, and node 1 is not in that cluster" ||
+eventually 10 says "$data.log" "node 3 is being repaired and can only rejoin its original cluster, but node 1 is not in that cluster" ||
 	fail "node 3 does not say that it is in the wrong place: $(cat "$data.log")"
 [ -e "$data/damaged-1/state.db" ] || fail "nothing was set aside: $(ls -R "$data")"
 

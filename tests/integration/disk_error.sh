@@ -92,7 +92,7 @@ breaks follower superblock fdatasync 'error="cannot sync .*/superblock: Input/ou
 breaks leader state.db-wal fdatasync 'reason="a checkpoint could not be written" error="cannot sync .*/state.db: disk I/O error'
 breaks follower state.db-wal pwrite64 'reason="a checkpoint could not be written" error="cannot write .*/state.db: disk I/O error'
 breaks follower state.db pwrite64 'error="cannot write .*/state.db: disk I/O error'
-breaks follower raft.db-wal,reserve pwrite64,ftruncate 'reason="the reserve could not be released" error="cannot release .*/reserve: Input/output error' \
+breaks follower raft.db-wal,reserve pwrite64,ftruncate 'reason="the reserved disk space could not be released" error="cannot release .*/reserve: Input/output error' \
 	-e inject=pwrite64:error=ENOSPC:when=1
 follower=$(leader_or_not follower) || exit 1
 for file in superblock raft.db-wal raft.db state.db; do unreadable "$follower" $file; done

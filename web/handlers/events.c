@@ -248,7 +248,7 @@ void events_observe(struct request *request) {
 	if (since)
 		revision = strtoull(since, &end, 10);
 	if (since && (*since < '0' || *since > '9' || *end || errno)) {
-		request_refuse(request, MHD_HTTP_BAD_REQUEST, "since", "since must be a revision number");
+		request_refuse(request, MHD_HTTP_BAD_REQUEST, "since", "'since' must be a revision number");
 		return;
 	}
 	if (is_hidden(request, name)) {

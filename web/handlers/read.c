@@ -82,7 +82,7 @@ static bool parse_order(struct request *request, enum lock_cache_order *ret) {
 			return true;
 		}
 	if (order)
-		request_refuse(request, MHD_HTTP_BAD_REQUEST, "order", "order must be hot, name or held");
+		request_refuse(request, MHD_HTTP_BAD_REQUEST, "order", "'order' must be 'hot', 'name' or 'held'");
 	return !order;
 }
 

@@ -74,7 +74,7 @@ static size_t read_names(struct request *request, const char *names[WEB_NAMES_MA
 
 	names[0] = request_text(request, "name");
 	if (!names[0] == !list) {
-		request_refuse(request, MHD_HTTP_BAD_REQUEST, "name", "specify either name or names, but not both");
+		request_refuse(request, MHD_HTTP_BAD_REQUEST, "name", "specify either 'name' or 'names', but not both");
 		return 0;
 	}
 	for (size_t i = 0; i < json_array_size(list); i++)

@@ -49,11 +49,11 @@ static const char *found_take(struct node *node, const struct node_uuid *incarna
 	if (node->identified)
 		return "this node already belongs to a cluster";
 	if (found_is_elsewhere(node, incarnation))
-		return "this node can only rejoin the cluster that its corrupt data directory belonged to";
+		return "this node is being repaired and can only rejoin its original cluster";
 	if (configuration_unpack(node, incoming->data, incoming->n, &configuration) < 0)
 		return "the configuration cannot be decoded";
 	if (!added && !members_name_us(node, &configuration))
-		return "the configuration names another store";
+		return "the member list has a different data directory for this node";
 
 	node->identified = true;
 	node->incarnation = *incarnation;
@@ -107,7 +107,7 @@ void found_added(struct node *node) {
 			replica = groups_begin(node, group);
 		if (configuration_unpack(node, founding.bytes, founding.n, &configuration) < 0 ||
 		    found_group(replica, &configuration, &incoming) != 0) {
-			node_fail(node, "a group was added with members that this version cannot read: upgrade this node");
+			node_fail(node, "this version cannot read the member list of a new group: upgrade this node");
 			return;
 		}
 		node->map.edition++;
@@ -139,7 +139,7 @@ static const char *found_find_fault(const struct node *node, const Peer__Found *
 
 	if (found->store.len != sizeof node->config.store.bytes ||
 	    memcmp(found->store.data, node->config.store.bytes, sizeof node->config.store.bytes) != 0)
-		return "the message is addressed to another store";
+		return "the message is addressed to a node with a different data directory";
 	if (found->incarnation.len != LIMIT_UUID_BYTES)
 		return "the cluster ID has the wrong size";
 	if (!entry || entry->term != 1 || entry->type != RAFT_ENTRY_CONFIGURATION)

@@ -191,8 +191,8 @@ static bool audit_decide(struct replica *replica) {
 static void audit_give_up(struct replica *replica) {
 	if (audit_answers_differ(&replica->audit))
 		TURN_TRACE(&replica->node->turn, replica->group,
-			   "event=states-differ index=%llu reason=\"no state hash has a majority: compare the nodes' "
-			   "data before anything else\"",
+			   "event=states-differ index=%llu reason=\"no state hash has a majority: the replicas have "
+			   "diverged; compare the nodes' data before making changes\"",
 			   (unsigned long long)replica->audit.question);
 }
 

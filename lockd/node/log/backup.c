@@ -197,7 +197,7 @@ void backup_read(struct node *node, const struct client *client, uint64_t id, co
 
 	if (!backup || backup->phase == BACKUP_CHECKPOINT || backup->phase == BACKUP_CUTTING) {
 		client_reply_status(node, client->connection, id, LOCKD_NOT_FOUND,
-				    "this connection has no such backup: start a new one");
+				    "the requested backup is not in progress on this connection: start a new one");
 		return;
 	}
 	if (backup->phase == BACKUP_READING) {

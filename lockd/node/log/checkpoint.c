@@ -52,7 +52,7 @@ static const char *checkpoint_find_fault(const Record__Header *header) {
 		return "a header field is missing or has the wrong size";
 	if (header->index == 0 || header->term == 0 || header->configuration_index == 0 ||
 	    header->configuration_index > header->index)
-		return "its indices contradict each other";
+		return "the log indexes in its header are inconsistent";
 	return NULL;
 }
 

@@ -123,7 +123,7 @@ static const char *peer_take_configuration(struct replica *replica, const Peer__
 	case -ENOTSUP:
 		upgrade_explain_configuration(replica, index, text, sizeof text);
 		node_fail(node, text);
-		return "a configuration is of a later version";
+		return "a membership entry has a newer format than this node supports";
 	default: return "a configuration cannot be decoded";
 	}
 }

@@ -155,7 +155,7 @@ static const char *snapshot_build(struct replica *replica, struct staged *staged
 		const struct node_bytes *row = &staged->rows[i];
 
 		if (state_restore(staged->state, 0, row->bytes, row->n, &staged->row_ids[i]) < 0)
-			return "a record contradicts the others";
+			return "the snapshot contains inconsistent records";
 	}
 	if (state_restored(staged->state, &staged->header.cut) < 0)
 		return "rows or hash differ from its header";

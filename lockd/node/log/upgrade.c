@@ -130,8 +130,8 @@ void upgrade_explain(const struct replica *replica, raft_index index, int r, cha
 void upgrade_explain_configuration(const struct replica *replica, raft_index index, char *text, size_t n) {
 	(void)snprintf(
 		text, n,
-		"entry %llu of group %u has a membership format newer than state machine version %u, the latest that "
-		"this node supports: upgrade this node",
+		"entry %llu of group %u has an unknown membership format; this node supports state machine versions "
+		"up to %u: upgrade this node",
 		(unsigned long long)index, replica->group, replica->node->config.machine_version_max);
 }
 

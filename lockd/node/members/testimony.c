@@ -104,7 +104,7 @@ static struct node_memory_group testimony_memory(const struct node_memory *memor
 static const char *testimony_find_loss(const struct node *node, const struct testimony_words *heard,
 				       const struct node_memory_group *memory) {
 	if (memory->term < heard->term)
-		return "peers have seen it in a later term than the stored one";
+		return "its stored term is older than a term that it reported earlier";
 	if (heard->vote_term > 0 && memory->term == heard->vote_term && memory->vote != node->id)
 		return "it has cast a vote that is not stored";
 	if (memory->term == heard->match_term && memory->last < heard->match)
@@ -120,7 +120,7 @@ const char *node_judge_memory(const struct node *node, uint32_t peer, const stru
 	if (!testimony || !testimony_is_of(testimony, store) || testimony_knows(testimony, memory->boot))
 		return NULL;
 	if (memory->boot_count <= testimony->boot_count)
-		return "peers have seen a higher start count than the stored one";
+		return "its stored restart count is lower than one that it reported earlier";
 	for (size_t i = 0; !loss && i < node->n_replicas; i++) {
 		struct node_memory_group of_group = testimony_memory(memory, i);
 

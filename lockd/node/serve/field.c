@@ -190,7 +190,7 @@ static bool field_entrust(const Client__Request *request, struct field_fault *re
 	if (field_session(request, ret))
 		return true;
 	if (entrust->digest.len == 0)
-		return entrust->linger_ms > 0 && FIELD_FAULT(ret, "linger_ms: must be 0 without a digest");
+		return entrust->linger_ms > 0 && FIELD_FAULT(ret, "linger_ms: must be 0 unless the digest field is set");
 	if (entrust->linger_ms < LIMIT_TTL_MS_MIN || entrust->linger_ms > LIMIT_TTL_MS_MAX)
 		return FIELD_FAULT(ret, "linger_ms: %u, must be %d to %d", entrust->linger_ms, LIMIT_TTL_MS_MIN,
 				   LIMIT_TTL_MS_MAX);
@@ -203,7 +203,7 @@ static bool field_inherit(const Command__Inherit *inherit, const struct raft_tim
 	if (!open)
 		return FIELD_FAULT(ret, "open: missing");
 	if (open->guest)
-		return FIELD_FAULT(ret, "guest: not allowed in a session handover");
+		return FIELD_FAULT(ret, "guest: a session handover request must not set this field");
 	return field_ttl(open->ttl_ms, timing, ret) ||
 	       field_persona(&open->nonce, &open->owner, &open->host, &open->label, ret) ||
 	       field_positive("from", inherit->from, ret) ||

@@ -57,9 +57,7 @@ int destination_find(const struct node *node, const struct client *client, const
 		return ROUTING_FAULT(ret_fault, LOCKD_INVALID, "group: %u, must be 1 to %zu", group, node->n_replicas);
 	if (replica->group != NODE_GROUP_MEMBERS && routing_is_first(request))
 		return ROUTING_FAULT(ret_fault, LOCKD_INVALID,
-				     "group: %u, must be 1: the other groups derive their members "
-				     "from it",
-				     group);
+				     "group: %u, must be 1: only group 1 accepts this request", group);
 	/* This client would back up only group 1, and a restore from its file would lose the other groups. */
 	if (request->body_case == CLIENT__REQUEST__BODY_BACKUP && node->n_replicas > 1 && !client->follows)
 		return ROUTING_FAULT(ret_fault, LOCKD_INVALID,

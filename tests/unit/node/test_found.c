@@ -137,8 +137,8 @@ static void test_found__belongs_where_the_store_before_belonged(void **unused) {
 	assert_true(node_is_blank(cluster_node(&cluster, 1)->node));
 	assert_non_null(
 		strstr(cluster_node(&cluster, 1)->traces,
-		       "event=founding-refused peer=1 reason=\"this node can only rejoin the cluster that its "
-		       "corrupt data directory belonged to\""));
+		       "event=founding-refused peer=1 reason=\"this node is being repaired and can only rejoin its "
+		       "original cluster\""));
 	/* Founded without it, the cluster does not get it either; … */
 	cluster_post_found(&cluster, 3);
 	cluster_settle(&cluster);

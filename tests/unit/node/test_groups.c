@@ -220,7 +220,7 @@ static void test_groups__all_tell_an_older_copy(void **unused) {
 			    "it has acknowledged entries that are not stored");
 	second.n_further = 0;
 	assert_string_equal(node_judge_memory(judge, peer, &store, &second),
-			    "peers have seen it in a later term than the stored one");
+			    "its stored term is older than a term that it reported earlier");
 	cluster_deinit(&cluster);
 }
 
@@ -453,7 +453,7 @@ static void test_groups__that_do_not_exist_are_refused(void **unused) {
 	request.body_case = CLIENT__REQUEST__BODY_CHANGE_MEMBERS;
 	request.change_members = &change;
 	request.group = 2;
-	assert_invalid(&cluster, 1, &request, "group: 2, must be 1: the other groups derive their members from it");
+	assert_invalid(&cluster, 1, &request, "group: 2, must be 1: only group 1 accepts this request");
 	request.group = 0;
 	request.body_case = CLIENT__REQUEST__BODY_BACKUP;
 	request.backup = &backup;

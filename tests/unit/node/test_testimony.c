@@ -110,7 +110,7 @@ static void test_testimony__a_disk_that_lost_its_vote_or_term_is_found_out(void 
 	memory.vote = cluster_leader(&cluster);
 	memory.term--;
 	assert_string_equal(judge(&cluster, &memory, follower(&cluster)),
-			    "peers have seen it in a later term than the stored one");
+			    "its stored term is older than a term that it reported earlier");
 	cluster_deinit(&cluster);
 }
 
@@ -123,7 +123,7 @@ static void test_testimony__a_boot_count_that_went_back_is_found_out(void **unus
 	memory = sound(&cluster);
 	memory.boot_count = 1;
 	assert_string_equal(judge(&cluster, &memory, follower(&cluster)),
-			    "peers have seen a higher start count than the stored one");
+			    "its stored restart count is lower than one that it reported earlier");
 	cluster_deinit(&cluster);
 }
 

@@ -211,8 +211,8 @@ static void test_upgrade__stops_a_node_that_a_later_configuration_reaches(void *
 	cluster_advance(&cluster, SECOND);
 	change(&cluster, leader, 1, &learner, 1);
 	cluster_advance(&cluster, SECOND);
-	assert_non_null(strstr(late->fatal, "has a membership format newer than state machine version 2, the latest "
-					    "that this node supports: upgrade this node"));
+	assert_non_null(strstr(late->fatal, "has an unknown membership format; this node supports "
+					    "state machine versions up to 2: upgrade this node"));
 	late->machine_version_max = SWAPPING;
 	cluster_restart(&cluster, 4);
 	cluster_advance(&cluster, 2 * SECOND);

@@ -121,8 +121,8 @@ static void test_hello__refuses_another_incarnation(void **state) {
 		theirs.node = node;
 		snprintf(
 			expected, sizeof expected,
-			"node 1 and node %u belong to different clusters: one has the wrong data directory, or one "
-			"from before a forced recovery",
+			"node 1 and node %u belong to different clusters: one of the data directories is wrong or "
+			"predates a forced recovery",
 			node);
 		assert_refused(true, LOCKD_WRONG_CLUSTER, expected);
 	}
@@ -190,7 +190,7 @@ static void assert_apart(uint32_t waiting, uint32_t other) {
 	char expected[160];
 
 	snprintf(expected, sizeof expected,
-		 "node %u can only rejoin the cluster of its corrupt data directory, and node %u is not in that "
+		 "node %u is being repaired and can only rejoin its original cluster, but node %u is not in that "
 		 "cluster",
 		 waiting, other);
 	assert_refused(true, LOCKD_WRONG_CLUSTER, expected);

@@ -89,9 +89,9 @@ static void test_store__refuses_a_database_of_another_format(void **state) {
 
 	scene_stop(scene);
 	sql(scene, "state.db", "PRAGMA user_version=2");
-	expect_refusal(scene, -EBADMSG, "state.db is corrupt: it has format 2 in a directory of format 1");
+	expect_refusal(scene, -EBADMSG, "state.db is corrupt: it has format 2, but the data directory has format 1");
 	sql(scene, "raft.db", "PRAGMA user_version=3");
-	expect_refusal(scene, -EBADMSG, "raft.db is corrupt: it has format 3 in a directory of format 1");
+	expect_refusal(scene, -EBADMSG, "raft.db is corrupt: it has format 3, but the data directory has format 1");
 }
 
 static void test_store__refuses_databases_that_changed_places(void **state) {
@@ -251,7 +251,7 @@ static void test_store__notices_a_lost_group(void **state) {
 
 	scene_stop(scene);
 	sql(scene, "raft.db", "DELETE FROM member");
-	expect_refusal(scene, -EBADMSG, "holds entries of group 1 but no row of that group");
+	expect_refusal(scene, -EBADMSG, "holds entries of group 1 but no metadata for that group");
 }
 
 static void test_store__notices_a_changed_base(void **state) {
@@ -340,7 +340,7 @@ static void test_store__notices_damage_to_both_slots(void **state) {
 	scene_crash(scene);
 	scene_flip(scene, "superblock", 200, 1);
 	scene_flip(scene, "superblock", 4096 + 200, 1);
-	expect_refusal(scene, -EBADMSG, "neither of its slots has a valid checksum");
+	expect_refusal(scene, -EBADMSG, "neither copy of its header has a valid checksum");
 }
 
 static void test_store__notices_damage_to_both_sectors_of_a_watermark(void **state) {
