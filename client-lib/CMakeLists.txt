@@ -1,12 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
 # liblockd: the shared library for programs, the static one for those who prefer it. Both carry the contract's objects, so
 # that neither needs another library of this project.
-file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} src/*.c)
-add_library(lockd-parts OBJECT ${sources})
-target_compile_definitions(lockd-parts PRIVATE _GNU_SOURCE LOCKD__PLUGIN_FOLDER="${CMAKE_INSTALL_FULL_LIBDIR}")
-target_include_directories(lockd-parts PUBLIC include ${LIBBSD_INCLUDE_DIRS})
-target_link_libraries(lockd-parts PUBLIC api net nng::nng Threads::Threads PkgConfig::LIBMD)
-set(objects $<TARGET_OBJECTS:lockd-parts> $<TARGET_OBJECTS:api> $<TARGET_OBJECTS:net>)
+file(GLOB_RECURSE core CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} src/*.c)
+set(driver ${core})
+list(FILTER core EXCLUDE REGEX ^src/driver/)
+list(FILTER driver INCLUDE REGEX ^src/driver/)
+
+# The deterministic core. The simulator links it with a driver of its own.
+add_library(lockd-core OBJECT ${core})
+target_compile_definitions(lockd-core PRIVATE _GNU_SOURCE)
+target_include_directories(lockd-core PUBLIC include ${LIBBSD_INCLUDE_DIRS})
+target_link_libraries(lockd-core PUBLIC api PkgConfig::LIBMD)
+
+add_library(lockd-driver OBJECT ${driver})
+target_compile_definitions(lockd-driver PRIVATE _GNU_SOURCE LOCKD__PLUGIN_FOLDER="${CMAKE_INSTALL_FULL_LIBDIR}")
+target_link_libraries(lockd-driver PUBLIC lockd-core lookup)
+
+# Both with their internal symbols, for tests.
+add_library(lockd-parts STATIC EXCLUDE_FROM_ALL)
+target_link_libraries(lockd-parts PUBLIC lockd-core lockd-driver)
+
+set(objects $<TARGET_OBJECTS:lockd-core> $<TARGET_OBJECTS:lockd-driver> $<TARGET_OBJECTS:api> $<TARGET_OBJECTS:lookup>)
 
 add_library(lockd-shared SHARED ${objects})
 set_target_properties(lockd-shared PROPERTIES
@@ -21,7 +35,7 @@ add_custom_command(
   OUTPUT lockd.o
   COMMAND ${CMAKE_LINKER} -r -o lockd.o ${objects}
   COMMAND ${CMAKE_OBJCOPY} --localize-hidden lockd.o
-  DEPENDS lockd-parts api net ${objects}
+  DEPENDS lockd-core lockd-driver api lookup ${objects}
   COMMAND_EXPAND_LISTS
   VERBATIM)
 add_library(lockd-static STATIC ${CMAKE_CURRENT_BINARY_DIR}/lockd.o)
@@ -29,7 +43,7 @@ set_target_properties(lockd-static PROPERTIES OUTPUT_NAME lockd LINKER_LANGUAGE 
 
 foreach(library lockd-shared lockd-static)
   target_include_directories(${library} INTERFACE include ${PROJECT_SOURCE_DIR}/api/include)
-  target_link_libraries(${library} PRIVATE nng::nng PkgConfig::PROTOBUF_C PkgConfig::XXHASH PkgConfig::LIBMD Threads::Threads)
+  target_link_libraries(${library} PRIVATE PkgConfig::PROTOBUF_C PkgConfig::XXHASH PkgConfig::LIBMD Threads::Threads)
 endforeach()
 
 # What the library loads when a connection uses TLS. It looks beside itself first.
@@ -53,14 +67,6 @@ install(FILES include/lockd/lockd.h include/lockd/admin.h include/lockd/fence.h 
 file(RELATIVE_PATH pc_to_prefix ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
 file(RELATIVE_PATH config_to_libdir ${CMAKE_INSTALL_FULL_LIBDIR}/cmake/lockd ${CMAKE_INSTALL_FULL_LIBDIR})
 file(RELATIVE_PATH config_to_includedir ${CMAKE_INSTALL_FULL_LIBDIR}/cmake/lockd ${CMAKE_INSTALL_FULL_INCLUDEDIR})
-# A static nng brings the TLS library that it was built with, and has no file that says so.
-set(nng_private)
-foreach(library mbedtls mbedx509 mbedcrypto)
-  find_library(LOCKD_STATIC_${library} lib${library}.a)
-  if(LOCKD_STATIC_${library})
-    string(APPEND nng_private " -l${library}")
-  endif()
-endforeach()
 configure_file(lockd.pc.in lockd.pc @ONLY)
 configure_file(lockd-config.cmake.in lockd-config.cmake @ONLY)
 include(CMakePackageConfigHelpers)

@@ -6,13 +6,11 @@ pkg_check_modules(LOCKD_PROTOBUF_C REQUIRED libprotobuf-c)
 pkg_check_modules(LOCKD_XXHASH REQUIRED libxxhash)
 pkg_check_modules(LOCKD_MD REQUIRED libmd)
 pkg_check_modules(LOCKD_LIBBSD REQUIRED libbsd)
-find_path(LOCKD_NNG_INCLUDE nng/nng.h REQUIRED)
-find_library(LOCKD_NNG nng REQUIRED)
 find_program(LOCKD_PROTOC_C protoc-c REQUIRED)
 
 set(PROTOC_C ${LOCKD_PROTOC_C})
 include(api/schemas.cmake)
-file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/api/*.c ${PROJECT_SOURCE_DIR}/net/*.c ${PROJECT_SOURCE_DIR}/client-lib/src/*.c)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/api/*.c ${PROJECT_SOURCE_DIR}/net/lookup.c ${PROJECT_SOURCE_DIR}/client-lib/src/*.c)
 add_library(lockd ${sources} ${generated})
 add_library(lockd::lockd ALIAS lockd)
 set_target_properties(lockd PROPERTIES
@@ -23,10 +21,10 @@ target_compile_definitions(lockd PRIVATE _GNU_SOURCE)
 target_compile_options(lockd PRIVATE -fno-strict-aliasing -UNDEBUG -w)
 target_include_directories(lockd
   PUBLIC ${PROJECT_SOURCE_DIR}/client-lib/include ${PROJECT_SOURCE_DIR}/api/include
-  PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR} ${LOCKD_NNG_INCLUDE}
+  PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}
           ${LOCKD_PROTOBUF_C_INCLUDE_DIRS} ${LOCKD_XXHASH_INCLUDE_DIRS} ${LOCKD_MD_INCLUDE_DIRS} ${LOCKD_LIBBSD_INCLUDE_DIRS})
 target_link_libraries(lockd
-  PRIVATE ${LOCKD_NNG} ${LOCKD_PROTOBUF_C_LINK_LIBRARIES} ${LOCKD_XXHASH_LINK_LIBRARIES} ${LOCKD_MD_LINK_LIBRARIES} -pthread)
+  PRIVATE ${LOCKD_PROTOBUF_C_LINK_LIBRARIES} ${LOCKD_XXHASH_LINK_LIBRARIES} ${LOCKD_MD_LINK_LIBRARIES} -pthread)
 
 get_target_property(type lockd TYPE)
 if(type STREQUAL SHARED_LIBRARY)

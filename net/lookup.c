@@ -176,7 +176,19 @@ static int add(const char *host, struct name **ret) {
 	return 0;
 }
 
+/* The child of a fork has none of the lookup threads, and may have inherited the mutex locked. */
+static void reset_in_child(void) {
+	lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+	TAILQ_INIT(&names);
+	n_threads = 0;
+}
+
+static void register_fork_handler(void) {
+	(void)pthread_atfork(NULL, NULL, reset_in_child); /* fails only if out of memory */
+}
+
 int lookup_begin(struct lookup *lookup, const char *host, lookup_fn *done, void *arg, struct lookup_answer *ret) {
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	struct name *name;
 	int r = 0;
 
@@ -185,6 +197,7 @@ int lookup_begin(struct lookup *lookup, const char *host, lookup_fn *done, void 
 	if (ret->error == 0)
 		return 1;
 
+	(void)pthread_once(&once, register_fork_handler);
 	pthread_mutex_lock(&lock);
 	name = find(host);
 	if (name && name->state == KEPT) {
@@ -255,4 +268,14 @@ void lookup_wait(const char *host, unsigned s_max, struct lookup_answer *ret) {
 	pthread_mutex_unlock(&patience.lock);
 	pthread_cond_destroy(&patience.wake);
 	pthread_mutex_destroy(&patience.lock);
+}
+
+const char *lookup_error_text(int error) {
+	switch (error) {
+	case EAI_AGAIN: return "the host name cannot be resolved: no DNS server responded";
+	case EAI_FAIL: return "the host name cannot be resolved: the DNS server reported a failure";
+	case EAI_MEMORY: return "the host name cannot be resolved: out of memory or threads";
+	case EAI_SYSTEM: return "the host name cannot be resolved: system error during the lookup";
+	default: return "the host name cannot be resolved: no such host";
+	}
 }

@@ -52,4 +52,7 @@ bool lookup_cancel(struct lookup *lookup);
 /* For callers that can do nothing else meanwhile. EAI_AGAIN if there is no answer in time. */
 void lookup_wait(const char *host, unsigned s_max, struct lookup_answer *ret);
 
+/* Describes lookup_answer.error. The text is static. */
+const char *lookup_error_text(int error);
+
 #endif

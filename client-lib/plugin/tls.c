@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* liblockd-tls: the module tls/ behind the interface of client-lib/src/transport/tls_plugin.h. */
+/* liblockd-tls: the module tls/ behind the interface of client-lib/src/driver/tls_plugin.h. */
 #include "tls/tls.h"
-#include "client-lib/src/transport/tls_plugin.h"
+#include "client-lib/src/driver/tls_plugin.h"
 
 #include <stdlib.h>
 

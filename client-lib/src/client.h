@@ -1,17 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The client handle. One mutex guards all of it, sessions and observations included. Three kinds of threads come by:
- * callers of the library, who make requests and send them; nng's threads, who bring answers, act on them and run the
- * user's callbacks that are due then; and the handle's own thread, which keeps the time (dials, back-offs, keep-alives,
- * leases), runs what callbacks are left, and frees connections. Callbacks run with the mutex released, one at a time: a
- * thread that finds another one at it leaves its own to that one.
- *
- * What a thread sends while it acts on answers or runs callbacks is gathered and written at the end, so that a batch of
- * answers that brings a batch of requests costs one write. */
+/* The client handle. One mutex guards all of it, including its sessions and observations. The core has no threads: it
+ * runs in the program's calls and in the calls of the driver (base/driver.h). */
 #ifndef CLIENT_CLIENT_H
 #define CLIENT_CLIENT_H
 
 #include "client-lib/src/transport/connection.h"
-#include "client-lib/src/transport/credentials.h"
+#include "client-lib/src/base/driver.h"
 #include "client-lib/src/transport/endpoint.h"
 #include "client-lib/src/rpc/group.h"
 #include "client-lib/src/session/migration.h"
@@ -25,31 +19,26 @@
 #include "api/arena.h"
 
 #include <lockd/lockd.h>
-#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
-#include <sys/types.h>
 
 struct lockd_client {
-	pid_t pid;      /* of the process that opened it */
-	unsigned forks; /* that led to that process (lockd__client_enter()) */
-	bool inherited; /* the process was forked from one that has used nng: see transport/socket.h */
-	pthread_t thread;
+	struct lockd__driver *driver;
+	uint32_t pid;
 	char *owner, *host;
-	struct lockd__credentials credentials; /* has a mutex of its own */
 
-	pthread_mutex_t mutex; /* guards everything below */
-	pthread_cond_t wake;   /* the handle's thread sleeps here */
-	bool sleeping, kicked; /* kicked: somebody wants a turn of the thread */
+	/* Requests to the driver. */
+	bool kicked;         /* call lockd__client_tick() */
+	bool output_pending; /* write the output of the connections */
+	bool callbacks_due;  /* call lockd__callbacks_run() or, if `polled`, make the descriptor readable */
+
 	bool closing;
-	pthread_cond_t left; /* a caller has left, a callback has returned */
-	unsigned callers;    /* threads inside blocking calls */
-	bool receiving;      /* an nng thread acts on answers; it will run the callbacks */
-	bool calling;        /* a thread runs callbacks … */
-	pthread_t caller;    /* … this one */
-	const void *running; /* the session or observation whose callback runs */
-	bool polled;         /* callbacks run in lockd_dispatch() alone … */
-	int poll_fd;         /* … which this eventfd calls for */
+	struct lockd__condition left; /* a caller has left, a callback has returned, or an endpoint has changed */
+	unsigned callers;             /* threads inside blocking calls */
+	bool calling;                 /* a thread is running callbacks */
+	const void *caller;           /* that thread */
+	const void *running;          /* the session, hold, observation or watch whose callback is running */
+	bool polled;                  /* callbacks run only in lockd_dispatch() */
 
 	uint64_t seed;          /* of jitter */
 	uint64_t next_frame_id; /* unique in the handle, so that no connection's answer is taken for another's */
@@ -64,7 +53,7 @@ struct lockd_client {
 	struct lockd__endpoint endpoints[LOCKD__ENDPOINTS_MAX];
 	uint32_t members[LOCKD__MEMBERS_MAX]; /* as the leader last named them */
 	size_t n_members;                     /* 0: not known */
-	struct lockd__connections connections, reaped;
+	struct lockd__connections connections;
 
 	struct lockd__group groups[LIMIT_GROUPS_MAX];
 	size_t n_groups; /* of them, that the cluster has; 1 until a node has said */
@@ -90,6 +79,11 @@ struct lockd_client {
 	struct lockd__watches watches, newsful; /* newsful: their callbacks are due */
 };
 
+/* Creates a handle without a driver. Returns MISUSE if `endpoints` is malformed. */
+enum lockd_status lockd__client_new(const char *endpoints, const char *owner, const char *host, uint32_t pid,
+				    struct lockd_client **ret);
+void lockd__client_free(struct lockd_client *client);
+
 /* Begins a call: takes the mutex. FORKED and CLOSED: not taken. */
 enum lockd_status lockd__client_enter(struct lockd_client *client);
 /* The same for calls that wait; MISUSE from a callback. */
@@ -99,7 +93,10 @@ void lockd__client_leave_blocking(struct lockd_client *client);
 
 /* All below: with the mutex held. */
 
-/* Wants a turn of the handle's thread. */
+/* Runs timers and sends pending requests. Returns the time of the next tick, unless it sets `kicked` again. */
+int64_t lockd__client_tick(struct lockd_client *client);
+
+/* Requests a tick. */
 void lockd__client_kick(struct lockd_client *client);
 
 /* Marks outstanding requests and subscriptions for resending, after the leader of `group` has changed or `connection`
@@ -110,19 +107,14 @@ void lockd__client_requeue(struct lockd_client *client, const struct lockd__grou
 /* A callback is due. */
 void lockd__client_due(struct lockd_client *client);
 
-/* Tells how the session's requests have ended (NULL: all requests), on this thread, where nobody may come to dispatch. */
-void lockd__client_call_done(struct lockd_client *client, const struct lockd_session *session);
+/* Runs a batch of callbacks unless another thread is running one. Sets `callbacks_due` if some may remain. */
+void lockd__callbacks_run(struct lockd_client *client);
 
-/* An nng thread begins to act on answers, and ends: runs the callbacks that are due, and sends what was gathered. The
- * mutex is released during callbacks. */
-void lockd__client_receive(struct lockd_client *client);
-void lockd__client_received(struct lockd_client *client);
+/* Runs the completion callbacks of `session` (NULL: of all sessions) of a polled client on this thread. */
+void lockd__callbacks_complete(struct lockd_client *client, const struct lockd_session *session);
 
 /* Whether this thread runs callbacks. */
 bool lockd__client_is_caller(const struct lockd_client *client);
-
-/* Whether what this thread sends is gathered. */
-bool lockd__client_gathers(const struct lockd_client *client);
 
 /* Something from 0 up to below `max_us`, to keep clients from acting in step. */
 int64_t lockd__client_jitter_us(struct lockd_client *client, int64_t max_us);

@@ -5,14 +5,9 @@
 add_library(fuzz-common STATIC target.c random_message.c ${PROJECT_SOURCE_DIR}/tests/sim/prng.c)
 target_link_libraries(fuzz-common PUBLIC api)
 
-# The library without a network. Its socket.c is ours, and it believes that nng cannot be used.
-get_target_property(client_sources lockd-parts SOURCES)
-list(REMOVE_ITEM client_sources src/transport/socket.c)
-list(TRANSFORM client_sources PREPEND ${PROJECT_SOURCE_DIR}/client-lib/)
-add_library(fuzz-client STATIC ${client_sources} fake_socket.c)
-target_include_directories(fuzz-client PUBLIC $<TARGET_PROPERTY:lockd-parts,INTERFACE_INCLUDE_DIRECTORIES>)
-target_compile_definitions(fuzz-client PRIVATE _GNU_SOURCE LOCKD__PLUGIN_FOLDER="/nowhere" getpid=pretended_pid)
-target_link_libraries(fuzz-client PUBLIC fuzz-common api net nng::nng Threads::Threads PkgConfig::LIBMD)
+# The library without a network: fake_socket.c takes precedence over the archive's socket.c.
+add_library(fuzz-client STATIC fake_socket.c)
+target_link_libraries(fuzz-client PUBLIC fuzz-common lockd-parts)
 
 # fuzz_target(name SOURCES sources… LIBS libraries…)
 function(fuzz_target name)

@@ -175,9 +175,9 @@ static void begin_asking(struct asker *asker, struct lockd_client *client, unsig
 	REQUIRE(pthread_create(&asker->thread, NULL, ask, asker) == 0);
 	for (int i = 0; callers == 0 && i < 1000; i++) {
 		(void)usleep(10);
-		pthread_mutex_lock(&client->mutex);
+		lockd__driver_lock(client);
 		callers = client->callers;
-		pthread_mutex_unlock(&client->mutex);
+		lockd__driver_unlock(client);
 	}
 }
 
@@ -189,8 +189,8 @@ static bool deliver(struct lockd_client *client, const uint8_t *bytes, const str
 
 	memcpy(copy, bytes, taken);
 	if (frame->type != FRAME_HELLO_REPLY)
-		frame_seal(FRAME_CLIENT, frame->type, mute_line_request(frame->id), frame->body_bytes, copy);
-	open = mute_line_deliver(client, copy, taken);
+		frame_seal(FRAME_CLIENT, frame->type, fake_socket_request(frame->id), frame->body_bytes, copy);
+	open = fake_socket_deliver(client, copy, taken);
 	free(copy);
 	return open;
 }
@@ -206,14 +206,14 @@ void target_run(const uint8_t *bytes, size_t n) {
 	size_t taken;
 
 	if (!begun)
-		mute_line_begin();
+		fake_socket_begin();
 	begun = true;
 	REQUIRE(lockd_open(&options, &client) == LOCKD_OK);
 	REQUIRE(lockd_session_open_async(client, NULL, on_session, NULL) == LOCKD_OK);
 	REQUIRE(lockd_observe(client, "a", 0, on_event, NULL, &observation) == LOCKD_OK);
 	REQUIRE(lockd_watch(client, "", NULL, on_news, NULL, &watcher) == LOCKD_OK);
 	begin_asking(&asker, client, n > 0 ? bytes[0] : 0);
-	mute_line_connect(client);
+	fake_socket_connect(client);
 	for (size_t at = n > 0;
 	     frame_parse(FRAME_CLIENT, bytes + at, n - at, LIMIT_FRAME_BYTES_MAX, &frame, &taken) == 0; at += taken)
 		if (!deliver(client, bytes + at, &frame, taken))

@@ -21,5 +21,5 @@ add_test(NAME lint.planted COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted.sh ${CMAK
 if(NOT LOCKD_SANITIZE)
   add_test(NAME lint.symbols COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/symbols.sh $<TARGET_FILE:raft> $<TARGET_FILE:state>
                                      $<TARGET_FILE:node> $<TARGET_FILE:api> $<TARGET_OBJECTS:node>
-                                     $<TARGET_OBJECTS:lockd-parts> COMMAND_EXPAND_LISTS)
+                                     $<TARGET_OBJECTS:lockd-core> COMMAND_EXPAND_LISTS)
 endif()

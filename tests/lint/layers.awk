@@ -3,7 +3,7 @@
 # A directory may depend on itself and on the directories before it. An unlisted directory may depend only on itself.
 BEGIN {
 	order("lockd/node", "base members log boot write serve shard .")
-	order("client-lib/src", "base transport rpc session read admin .")
+	order("client-lib/src", "base transport rpc session read admin . driver")
 	order("cli", "base output args format run verbs .")
 	order("cli", "base output args top")
 	order("cli", "base output args cert")

@@ -27,6 +27,14 @@ protobuf='protobuf_c_.*|XXH.*'
 allow "$raft" "memcpy|memmove|memset|memcmp|raft_panic|_GLOBAL_OFFSET_TABLE_"
 allow "$state" "$memory|$heap|$protobuf|SHA256.*" "$api"
 allow "$node" "$memory|$heap|$protobuf|raft_panic" "$api" "$state" "$raft"
+# The core of the client library reaches the system only through its driver.
+mapfile -t core < <(printf '%s\n' "${@:5}" | grep /lockd-core.dir/)
+text='str(n?dup|n?cmp|r?chr|c?spn|toull?)|__isoc23_strtoull?|__ctype_b_loc|__errno_location|bsearch'
+if [ ${#core[@]} -gt 0 ] && comm -23 <(undefined "${core[@]}") <(defined "${core[@]}" "$api") |
+	grep -vxE "$memory|$heap|$protobuf|$text|SHA256.*|lockd__driver_.*|lockd__clock_(us|wall_ms)"; then
+	echo "^ the core of the client library must not use these symbols"
+	failed=1
+fi
 [ -n "$(defined "$raft")" ] || { echo "$raft defines nothing"; failed=1; }
 
 # Prints "USER DEFINER", as source paths, for each pair of object files that share a symbol.
@@ -37,7 +45,7 @@ dependencies() {
 		END { for (use in uses) if (uses[use] in definer) { split(use, part); print part[1], definer[uses[use]] } }'
 }
 # Any module may call the dispatchers of its component.
-upward=$(dependencies "${@:5}" | grep -vE ' (lockd/node/(node|replica)|client-lib/src/client)\.c$' |
+upward=$(dependencies "${@:5}" | grep -vE ' (lockd/node/(node|replica)|client-lib/src/(client|callbacks))\.c$' |
 	awk -f "$here/layers.awk" | sort -u)
 diff <(grep -v '^#' "${UPWARD_CALLS:-$here/upward-calls.txt}" | sort) - <<<"$upward" || {
 	echo "^ '>' is a new dependency on a higher layer: remove it. '<' no longer exists: delete it from upward-calls.txt."

@@ -37,12 +37,8 @@ static bool are_changes(const struct lockd_member_change *changes, size_t n) {
 
 /* Sends it and waits. Takes the request. */
 static enum lockd_status run(struct lockd_client *client, struct lockd__request *request, int64_t deadline_us) {
-	struct lockd__waiter waiter;
+	struct lockd__waiter waiter = {0};
 
-	if (lockd__waiter_init(&waiter) < 0) {
-		lockd__request_free(request);
-		return LOCKD_NO_MEMORY;
-	}
 	client->error[0] = '\0'; /* whatever stands there behind the call is about this request, or a later one */
 	request->waiter = &waiter;
 	lockd__request_submit(client, request);

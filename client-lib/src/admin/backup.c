@@ -99,9 +99,9 @@ static enum lockd_status write_out(struct backup *backup, const void *bytes, siz
 	struct lockd_backup_part part = {.offset = backup->offset, .total = backup->total, .bytes = bytes, .n = n};
 	int r;
 
-	pthread_mutex_unlock(&backup->client->mutex);
+	lockd__driver_unlock(backup->client);
 	r = backup->write(backup->user, &part);
-	pthread_mutex_lock(&backup->client->mutex);
+	lockd__driver_lock(backup->client);
 	if (backup->client->closing)
 		return LOCKD_CLOSED;
 	backup->offset += n;
@@ -298,7 +298,7 @@ static void pause_before_another(struct backup *backup) {
 	int64_t until_us = next_attempt_us(backup);
 
 	while (!backup->client->closing && lockd__clock_us() < until_us)
-		lockd__clock_wait(&backup->client->left, &backup->client->mutex, until_us);
+		lockd__driver_wait(backup->client, &backup->client->left, until_us);
 }
 
 enum lockd_status lockd_backup(struct lockd_client *client, uint32_t node, lockd_backup_fn *write, void *user,

@@ -32,7 +32,7 @@ _Static_assert((int)LOCKD_ORDER_END == (int)COMMAND__ORDER__KIND__END, "kinds ar
 enum lockd_status lockd_give_order(struct lockd_client *client, const struct lockd_order *order, int timeout_ms) {
 	int64_t deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms);
 	struct lockd__request *request;
-	struct lockd__waiter waiter;
+	struct lockd__waiter waiter = {0};
 	enum lockd_status status;
 	bool ends_session;
 
@@ -49,7 +49,7 @@ enum lockd_status lockd_give_order(struct lockd_client *client, const struct loc
 		request->group = lockd__session_read_group(order->session);
 		request->command = lockd__command_order(order, lockd__session_read_id(order->session));
 	}
-	if (request && request->command.body && lockd__waiter_init(&waiter) == 0) {
+	if (request && request->command.body) {
 		request->waiter = &waiter;
 		lockd__request_submit(client, request);
 		status = lockd__waiter_wait(client, &waiter, request, deadline_us);

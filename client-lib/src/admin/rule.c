@@ -27,14 +27,14 @@ static bool is_rule(const struct lockd_rule *rule) {
 static enum lockd_status change_in(struct lockd_client *client, uint32_t group, const struct lockd_rule *rule,
 				   bool remove, int64_t deadline_us, bool *ret_propagated) {
 	struct lockd__request *request = lockd__request_new(client, NULL, LOCKD__ORDER, NULL, NULL);
-	struct lockd__waiter waiter;
+	struct lockd__waiter waiter = {0};
 	enum lockd_status status;
 
 	if (request) {
 		request->group = group;
 		request->command = lockd__command_set_rule(rule, remove);
 	}
-	if (!request || !request->command.body || lockd__waiter_init(&waiter) < 0) {
+	if (!request || !request->command.body) {
 		if (request)
 			lockd__request_free(request);
 		return LOCKD_NO_MEMORY;

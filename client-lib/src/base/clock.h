@@ -5,7 +5,6 @@
 #ifndef CLIENT_CLOCK_H
 #define CLIENT_CLOCK_H
 
-#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -18,12 +17,6 @@ uint64_t lockd__clock_wall_ms(void);
 
 /* The instant `timeout_ms` from `now_us`; a negative time-out is none. */
 int64_t lockd__clock_deadline_us(int64_t now_us, int timeout_ms);
-
-/* 0 or a negative errno. For lockd__clock_wait() only. */
-int lockd__clock_cond_init(pthread_cond_t *cond);
-
-/* Waits for a signal, at most until `deadline_us`; wakes up spuriously. */
-void lockd__clock_wait(pthread_cond_t *cond, pthread_mutex_t *mutex, int64_t deadline_us);
 
 /* Until when a lease of `ttl_ms` runs that was asked for at `sent_us`, when every clock's rate is within 1±ρ: the
  * cluster counts TTL/(1+ρ) of real time at least, of which our clock shows TTL·(1−ρ)/(1+ρ) at least. */

@@ -358,15 +358,11 @@ static bool is_asked(struct lockd_client *client, const struct lockd__endpoint *
 }
 
 static struct lockd__request *ask_node(struct lockd_client *client, struct lockd__endpoint *endpoint,
-				       struct lockd__waiter *waiter, pthread_cond_t *together) {
+				       struct lockd__waiter *waiter, struct lockd__condition *together) {
 	struct lockd__request *request = lockd__request_new(client, NULL, LOCKD__STATUS, NULL, NULL);
 
 	if (!request)
 		return NULL;
-	if (lockd__waiter_init(waiter) < 0) {
-		lockd__request_free(request);
-		return NULL;
-	}
 	waiter->together = together;
 	request->waiter = waiter;
 	request->endpoint = endpoint;
@@ -564,7 +560,7 @@ struct question {
 
 /* All nodes asked at once. */
 struct survey {
-	pthread_cond_t answered;
+	struct lockd__condition answered;
 	struct question questions[LOCKD__ENDPOINTS_MAX];
 	size_t n;
 };
@@ -604,7 +600,7 @@ static void await_nodes(struct lockd_client *client, struct survey *survey, int6
 		answers = ok;
 		if (done == survey->n || now_us >= until_us)
 			return;
-		lockd__clock_wait(&survey->answered, &client->mutex, until_us);
+		lockd__driver_wait(client, &survey->answered, until_us);
 	}
 }
 
@@ -674,16 +670,13 @@ static enum lockd_status fetch_nodes(struct lockd_client *client, int64_t deadli
 	enum lockd_status status;
 
 	while (!knows_nodes(client) && !client->closing && lockd__clock_us() < deadline_us)
-		lockd__clock_wait(&client->left, &client->mutex, deadline_us);
+		lockd__driver_wait(client, &client->left, deadline_us);
 	survey = calloc(1, sizeof *survey);
-	if (!survey || lockd__clock_cond_init(&survey->answered) < 0) {
-		free(survey);
+	if (!survey)
 		return LOCKD_NO_MEMORY;
-	}
 	ask_nodes(client, &list->pool, survey);
 	await_nodes(client, survey, deadline_us);
 	status = collect(client, survey, list);
-	(void)pthread_cond_destroy(&survey->answered);
 	free(survey);
 	return client->closing ? LOCKD_CLOSED : status;
 }

@@ -333,7 +333,7 @@ void lockd_observe_stop(struct lockd_observation *observation) {
 	client->callers++;
 	unsubscribe(client, observation);
 	while (client->running == observation && !lockd__client_is_caller(client))
-		pthread_cond_wait(&client->left, &client->mutex);
+		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
 	lockd__observe_free(observation);
 	lockd__client_leave_blocking(client);
 }

@@ -498,7 +498,7 @@ void lockd_watch_stop(struct lockd_watcher *watch) {
 	for (size_t i = 0; i < client->n_groups; i++)
 		unsubscribe(watch, &watch->streams[i]);
 	while (client->running == watch && !lockd__client_is_caller(client))
-		pthread_cond_wait(&client->left, &client->mutex);
+		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
 	lockd__watch_free(watch);
 	lockd__client_leave_blocking(client);
 }

@@ -13,7 +13,7 @@ struct probe {
 };
 
 struct probes {
-	pthread_cond_t answered;
+	struct lockd__condition answered;
 	int64_t until_us;
 	struct probe groups[LIMIT_GROUPS_MAX];
 };
@@ -31,8 +31,6 @@ static enum lockd_status send_probe(struct lockd_client *client, const struct lo
 	/* Without a leader, a standby replica can be hours behind, and only a stale read reports its age. */
 	request->no_standby = scan->read && scan->read->level == LOCKD_READ_SESSION;
 	status = lockd__page_aim(client, request, scan->read, &(struct lockd_answer){0}, probes->until_us);
-	if (status == LOCKD_OK && lockd__waiter_init(&probe->waiter) < 0)
-		status = LOCKD_NO_MEMORY;
 	if (status != LOCKD_OK) {
 		lockd__request_free(request);
 		return status;
@@ -60,7 +58,7 @@ static enum lockd_status await_group(struct lockd_client *client, const struct l
 			}
 		if (lockd__clock_us() >= probes->until_us)
 			return LOCKD_UNREACHABLE;
-		lockd__clock_wait(&probes->answered, &client->mutex, probes->until_us);
+		lockd__driver_wait(client, &probes->answered, probes->until_us);
 	}
 	return status;
 }
@@ -100,10 +98,8 @@ enum lockd_status lockd__scan_run(struct lockd_client *client, const struct lock
 		return read_groups(client, scan, NULL);
 
 	probes = calloc(1, sizeof *probes);
-	if (!probes || lockd__clock_cond_init(&probes->answered) < 0) {
-		free(probes);
+	if (!probes)
 		return LOCKD_NO_MEMORY;
-	}
 	probes->until_us = scan->partial->wait_until_us < deadline_us ? scan->partial->wait_until_us : deadline_us;
 	status = read_groups(client, scan, probes);
 	for (struct probe *probe = probes->groups; probe < probes->groups + LIMIT_GROUPS_MAX; probe++) {
@@ -111,7 +107,6 @@ enum lockd_status lockd__scan_run(struct lockd_client *client, const struct lock
 			(void)lockd__waiter_wait(client, &probe->waiter, probe->request, 0);
 		free(probe->waiter.body);
 	}
-	(void)pthread_cond_destroy(&probes->answered);
 	free(probes);
 	return status;
 }

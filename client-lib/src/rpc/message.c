@@ -26,7 +26,7 @@ static void send_open(struct lockd_client *client, const struct lockd__request *
 	open.ttl_ms = request->session->ttl_ms;
 	open.owner = text_of(client->owner);
 	open.host = text_of(client->host);
-	open.pid = (uint32_t)client->pid;
+	open.pid = client->pid;
 	open.label = text_of(request->session->label);
 	message->group = lockd__group_on_wire(request->home);
 	message->body_case = CLIENT__REQUEST__BODY_OPEN;

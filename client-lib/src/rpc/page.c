@@ -29,10 +29,6 @@ enum lockd_status lockd__page_decode(struct lockd__page *page) {
 enum lockd_status lockd__page_fetch(struct lockd_client *client, struct lockd__request *request, int64_t deadline_us,
 				    struct lockd__page *page) {
 	*page = (struct lockd__page){0};
-	if (lockd__waiter_init(&page->waiter) < 0) {
-		lockd__request_free(request);
-		return LOCKD_NO_MEMORY;
-	}
 	request->waiter = &page->waiter;
 	lockd__request_submit(client, request);
 	(void)lockd__waiter_wait(client, &page->waiter, request, deadline_us);

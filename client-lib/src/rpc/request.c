@@ -7,7 +7,6 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 enum {
 	/* A node that has not answered a read for so long, which any other can answer too, hangs or lags. Since all
@@ -543,7 +542,7 @@ static void take_out(struct lockd_client *client, struct lockd__request *request
 		lockd__session_note(request->session, request);
 	if (request->kind == LOCKD__ACQUIRE && request->status == LOCKD_OK)
 		lockd__session_granted(request->session);
-	pthread_cond_broadcast(&request->session->whole->resolved);
+	lockd__driver_signal(&request->session->whole->resolved);
 	(void)unblock(client, request->session);
 }
 
@@ -588,9 +587,9 @@ void lockd__request_finish(struct lockd_client *client, struct lockd__request *r
 		waiter->status = status;
 		waiter->grant = request->grant;
 		waiter->done = true;
-		pthread_cond_signal(&waiter->cond);
+		lockd__driver_signal(&waiter->cond);
 		if (waiter->together)
-			pthread_cond_signal(waiter->together);
+			lockd__driver_signal(waiter->together);
 	}
 	if (request->kind == LOCKD__OPEN && request->session->whole != request->session && status != LOCKD_OK)
 		lockd__part_refused(request->session, status);
@@ -708,13 +707,9 @@ enum lockd_status lockd__request_abandon(struct lockd_client *client, struct loc
 
 enum lockd_status lockd__request_run(struct lockd_session *session, struct lockd__request *request, int timeout_ms,
 				     struct lockd_grant *ret_grant, struct lockd_hold **ret_hold) {
-	struct lockd__waiter waiter;
+	struct lockd__waiter waiter = {0};
 	enum lockd_status status;
 
-	if (lockd__waiter_init(&waiter) < 0) {
-		lockd__request_free(request);
-		return LOCKD_NO_MEMORY;
-	}
 	request->waiter = &waiter;
 	lockd__request_submit(session->client, request);
 	status = lockd__waiter_wait(session->client, &waiter, request,
@@ -726,20 +721,14 @@ enum lockd_status lockd__request_run(struct lockd_session *session, struct lockd
 	return status;
 }
 
-int lockd__waiter_init(struct lockd__waiter *waiter) {
-	*waiter = (struct lockd__waiter){0};
-	return lockd__clock_cond_init(&waiter->cond);
-}
-
 enum lockd_status lockd__waiter_wait(struct lockd_client *client, struct lockd__waiter *waiter,
 				     struct lockd__request *request, int64_t deadline_us) {
 	while (!waiter->done && lockd__clock_us() < deadline_us)
-		lockd__clock_wait(&waiter->cond, &client->mutex, deadline_us);
+		lockd__driver_wait(client, &waiter->cond, deadline_us);
 	if (!waiter->done) {
 		waiter->grant.sequence = request->number;
 		keep_grant(request, &waiter->grant);
 		waiter->status = lockd__request_abandon(client, request);
 	}
-	(void)pthread_cond_destroy(&waiter->cond);
 	return waiter->status;
 }

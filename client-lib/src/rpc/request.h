@@ -14,6 +14,7 @@
 #ifndef CLIENT_REQUEST_H
 #define CLIENT_REQUEST_H
 
+#include "client-lib/src/base/driver.h"
 #include "client-lib/src/rpc/command.h"
 
 #include "api/client.pb-c.h"
@@ -22,7 +23,6 @@
 #include <bsd/sys/queue.h>
 #include <bsd/sys/tree.h>
 #include <lockd/lockd.h>
-#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -58,8 +58,8 @@ enum lockd__request_state { LOCKD__WAITING, LOCKD__SENT, LOCKD__FINISHED };
 
 /* A thread that waits for a request, on that thread's stack. */
 struct lockd__waiter {
-	pthread_cond_t cond;
-	pthread_cond_t *together; /* signalled as well: of a thread that waits for several; NULL: none */
+	struct lockd__condition cond;
+	struct lockd__condition *together; /* signalled as well: of a thread that waits for several; NULL: none */
 	bool done;
 	enum lockd_status status;
 	struct lockd_grant grant;
@@ -228,9 +228,7 @@ void lockd__requests_withdraw(struct lockd_client *client, struct lockd_session 
 enum lockd_status lockd__request_run(struct lockd_session *session, struct lockd__request *request, int timeout_ms,
 				     struct lockd_grant *ret_grant, struct lockd_hold **ret_hold);
 
-/* 0 or -ENOMEM. */
-int lockd__waiter_init(struct lockd__waiter *waiter);
-/* Waits for the request that was submitted with this waiter, gives it up at the deadline, deinitialises the waiter. */
+/* Waits for the request that was submitted with this waiter, gives it up at the deadline. */
 enum lockd_status lockd__waiter_wait(struct lockd_client *client, struct lockd__waiter *waiter,
 				     struct lockd__request *request, int64_t deadline_us);
 

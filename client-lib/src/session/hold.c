@@ -460,11 +460,11 @@ static enum lockd_status await_tokens(struct lockd_session *session, const struc
 	hold->ahead = 2 * hold->ahead < LOCKD__SPANS_MAX ? 2 * hold->ahead : LOCKD__SPANS_MAX;
 	session->whole->resolving++;
 	while (status == LOCKD_OK && find_dry(session, with) && lockd__clock_us() < deadline_us) {
-		lockd__clock_wait(&session->whole->resolved, &session->client->mutex, deadline_us);
+		lockd__driver_wait(session->client, &session->whole->resolved, deadline_us);
 		status = lockd__session_status(session);
 	}
 	session->whole->resolving--;
-	pthread_cond_broadcast(&session->client->left);
+	lockd__driver_signal(&session->client->left);
 	if (*timeout_ms != LOCKD_FOREVER) {
 		left_us = deadline_us - lockd__clock_us();
 		*timeout_ms = left_us > 0 ? (int)(left_us / 1000) : 0;
@@ -721,7 +721,7 @@ enum lockd_status lockd_hold_share(struct lockd_hold *hold, int timeout_ms) {
 /* Until its callback has returned, unless this is the callback. */
 static void await_callback(struct lockd_client *client, const struct lockd_hold *hold) {
 	while (client->running == hold && !lockd__client_is_caller(client))
-		pthread_cond_wait(&client->left, &client->mutex);
+		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
 }
 
 /* The request that gives it back; NULL: it is kept, or there is no session any more, and *ret says what became of it. */

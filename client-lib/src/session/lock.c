@@ -206,10 +206,10 @@ static enum lockd_status resolve(struct lockd_session *session, uint64_t number,
 		return LOCKD_MISUSE;
 	session->resolving++;
 	while (find(session, number) && !session->closing && lockd__clock_us() < deadline_us)
-		lockd__clock_wait(&session->resolved, &client->mutex, deadline_us);
+		lockd__driver_wait(client, &session->resolved, deadline_us);
 	status = find(session, number) ? LOCKD_DEADLINE : recall(session, number, ret_grant);
 	session->resolving--;
-	pthread_cond_broadcast(&client->left);
+	lockd__driver_signal(&client->left);
 	return status;
 }
 

@@ -7,11 +7,9 @@
 #include "api/text.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 #include <xxhash.h>
 
 enum { AHEAD = 8 }; /* sessions whose memory is being fetched while those before them are seen to */
@@ -350,12 +348,7 @@ void lockd__session_withdraw(struct lockd_session *session) {
 }
 
 void lockd__session_draw_nonce(uint8_t nonce[LIMIT_NONCE_BYTES]) {
-	ssize_t n;
-
-	do
-		n = getrandom(nonce, LIMIT_NONCE_BYTES, 0);
-	while (n < 0 && errno == EINTR);
-	assert(n == LIMIT_NONCE_BYTES);
+	lockd__driver_random(nonce, LIMIT_NONCE_BYTES);
 	slot_mark_nonce(nonce);
 }
 
@@ -439,8 +432,7 @@ struct lockd_session *lockd__session_new(struct lockd_client *client, const stru
 	TAILQ_INIT(&session->holds);
 	TAILQ_INIT(&session->kept);
 	session->label = strdup(options->label ? options->label : "");
-	if (!session->label || lockd__clock_cond_init(&session->resolved) < 0) {
-		free(session->label);
+	if (!session->label) {
 		free(session);
 		return NULL;
 	}
@@ -463,7 +455,6 @@ void lockd__session_free(struct lockd_session *session) {
 		TAILQ_REMOVE(&client->guests, session, among_guests);
 	if (session->n_changes > 0)
 		TAILQ_REMOVE(&client->changed, session, changed);
-	(void)pthread_cond_destroy(&session->resolved);
 	lockd__grants_deinit(&session->grants);
 	free(session->leavings);
 	free(session->farewell);
@@ -499,17 +490,13 @@ static bool is_label(const char *label) {
 static enum lockd_status session_open(struct lockd_client *client, struct lockd_session *session,
 				      struct lockd__command command, int64_t deadline_us) {
 	struct lockd__request *request = lockd__request_new(client, session, LOCKD__OPEN, NULL, NULL);
-	struct lockd__waiter waiter;
+	struct lockd__waiter waiter = {0};
 
 	if (!request) {
 		free(command.body);
 		return LOCKD_NO_MEMORY;
 	}
 	request->command = command;
-	if (lockd__waiter_init(&waiter) < 0) {
-		lockd__request_free(request);
-		return LOCKD_NO_MEMORY;
-	}
 	request->waiter = &waiter;
 	lockd__request_submit(client, request);
 	return lockd__waiter_wait(client, &waiter, request, deadline_us);
@@ -668,10 +655,8 @@ static void begin_farewell(struct lockd_session *session, struct lockd__command 
 		return;
 	}
 	request = lockd__request_new(client, NULL, LOCKD__CLOSE, NULL, NULL);
-	if (!request || lockd__waiter_init(&farewell->waiter) < 0) {
+	if (!request) {
 		free(command.body);
-		if (request)
-			lockd__request_free(request);
 		farewell->status = LOCKD_NO_MEMORY;
 		return;
 	}
@@ -745,11 +730,11 @@ static enum lockd_status close_with(struct lockd_session *session, struct lockd_
 		stop(part);
 	status = close_all(session, command, lockd__clock_deadline_us(lockd__clock_us(), timeout_ms));
 	while (client->running == session || session->resolving > 0 || has_callbacks(session)) {
-		pthread_cond_broadcast(&session->resolved);
+		lockd__driver_signal(&session->resolved);
 		if (client->polled && !client->calling && has_callbacks(session))
-			lockd__client_call_done(client, session);
+			lockd__callbacks_complete(client, session);
 		else
-			pthread_cond_wait(&client->left, &client->mutex);
+			lockd__driver_wait(client, &client->left, LOCKD__NEVER);
 	}
 	lockd__session_free(session);
 	lockd__client_leave_blocking(client);
@@ -801,7 +786,7 @@ static enum lockd_status entrust_parts(struct lockd_session *whole, const struct
 				 : LOCKD_NO_MEMORY;
 	}
 	whole->resolving--;
-	pthread_cond_broadcast(&whole->client->left);
+	lockd__driver_signal(&whole->client->left);
 	return status;
 }
 

@@ -84,7 +84,7 @@ struct lockd_session {
 					      releases, which need less room */
 	struct lockd__outcome *outcomes;   /* n_outcomes of them, by number modulo that: a power of 2 */
 	uint32_t n_outcomes;
-	pthread_cond_t resolved; /* signalled whenever a request ends */
+	struct lockd__condition resolved; /* signalled whenever a request ends */
 	unsigned resolving;      /* threads that wait there; of the whole, too */
 	unsigned callbacks;      /* of its requests, that are due or run */
 

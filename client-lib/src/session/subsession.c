@@ -73,15 +73,12 @@ enum lockd_status lockd__subsession_inherit(struct lockd_session *whole, uint32_
 					    const char *secret, int64_t deadline_us) {
 	struct lockd__command command = lockd__command_inherit(from, secret);
 	struct lockd__request *request;
-	struct lockd__waiter waiter;
+	struct lockd__waiter waiter = {0};
 
-	if (!command.body || lockd__waiter_init(&waiter) < 0) {
-		free(command.body);
+	if (!command.body)
 		return LOCKD_NO_MEMORY;
-	}
 	if (create_and_open(whole, group, command, &waiter, &request))
 		return lockd__waiter_wait(whole->client, &waiter, request, deadline_us);
-	(void)pthread_cond_destroy(&waiter.cond);
 	return LOCKD_NO_MEMORY;
 }
 

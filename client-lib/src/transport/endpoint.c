@@ -212,7 +212,7 @@ static const struct lockd__endpoint *find_next_way(struct lockd_client *client, 
 static int64_t reach_by_us(struct lockd_client *client, const struct lockd__endpoint *endpoint) {
 	const struct lockd__connection *connection = endpoint->connection;
 
-	if (connection->open || endpoint->reached || endpoint->through[0] || !find_way(client, endpoint))
+	if (connection->phase > LOCKD__CONNECTING || endpoint->reached || endpoint->through[0] || !find_way(client, endpoint))
 		return connection->greet_by_us;
 	return connection->greet_by_us - GREET_US + REACH_US;
 }
@@ -354,7 +354,7 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 	/* Requests that ask just this node end when an attempt to reach it does, and there is no other way. */
 	if (!find_next_way(client, endpoint, now_us))
 		lockd__requests_end(client, endpoint, LOCKD_UNREACHABLE);
-	pthread_cond_broadcast(&client->left);
+	lockd__driver_signal(&client->left);
 	lockd__client_kick(client);
 }
 
@@ -407,7 +407,7 @@ struct lockd__endpoint *lockd__endpoint_await(struct lockd_client *client, uint3
 
 	while ((!(endpoint = lockd__endpoint_of_node(client, node)) || rests_for_socket(client, endpoint)) &&
 	       !lockd__endpoint_all_tried(client) && !client->closing && lockd__clock_us() < deadline_us)
-		lockd__clock_wait(&client->left, &client->mutex, deadline_us);
+		lockd__driver_wait(client, &client->left, deadline_us);
 	if (endpoint)
 		lockd__endpoint_hurry(client, endpoint);
 	else
@@ -593,7 +593,7 @@ static void take_leaders_and_nodes(struct lockd_client *client, const Client__He
 	if (reply->leader == reply->node && client->groups[0].leader.node == reply->node && names(reply, reply->node))
 		take_members(client, reply);
 	mark_nodes_that_left(client);
-	pthread_cond_broadcast(&client->left);
+	lockd__driver_signal(&client->left);
 	lockd__client_kick(client);
 }
 

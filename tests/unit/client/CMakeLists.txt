@@ -1,15 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach(noun admin backup clock credentials endpoint proxy pool client fork session request leader group migration keepalive roll lock observe watch look hold dispatch)
   unit_test(client-${noun} test_${noun}.c fake.c LIBS lockd-parts tls)
-  set_tests_properties(unit.client-${noun} PROPERTIES
-    ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan.supp)
 endforeach()
 set_tests_properties(unit.client-fork PROPERTIES SKIP_RETURN_CODE 77)
 
-# The same in the child of a process that has used nng, where connections are carried without it. ThreadSanitizer ends a
-# child that starts threads.
+# A forked child runs the same code. ThreadSanitizer ends a child that starts threads.
 if(NOT LOCKD_SANITIZE MATCHES thread)
-  foreach(noun client session request lock observe endpoint proxy keepalive hold dispatch)
+  foreach(noun client observe)
     add_test(NAME unit.client-${noun}-inherited COMMAND test-client-${noun})
     set_tests_properties(unit.client-${noun}-inherited PROPERTIES TIMEOUT 120 ENVIRONMENT FAKE_INHERITED=1)
   endforeach()
@@ -19,14 +16,13 @@ endif()
 unit_test(client-tls_stream test_tls_stream.c fake.c ../tls/certificates.c LIBS lockd-parts tls)
 target_compile_definitions(test-client-tls_stream PRIVATE _GNU_SOURCE)
 set_tests_properties(unit.client-tls_stream PROPERTIES
-  ENVIRONMENT "LD_LIBRARY_PATH=$<TARGET_FILE_DIR:lockd-tls>;TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan.supp")
+  ENVIRONMENT "LD_LIBRARY_PATH=$<TARGET_FILE_DIR:lockd-tls>")
 
 # The same as above over TLS.
 foreach(noun client session request lock observe endpoint keepalive hold look backup)
   add_test(NAME unit.client-${noun}-secured
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_tls.sh ${PROJECT_BINARY_DIR} $<TARGET_FILE:test-client-${noun}>)
-  set_tests_properties(unit.client-${noun}-secured PROPERTIES TIMEOUT 120
-    ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan.supp)
+  set_tests_properties(unit.client-${noun}-secured PROPERTIES TIMEOUT 120)
 endforeach()
 
 # The public header serves C++ programs, and all that they need is in the shared library.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fake.h"
 
-#include "client-lib/src/base/clock.h"
+#include "client-lib/src/driver/system_clock.h"
 
 #include "api/frame.h"
 #include "tls/tls.h"
@@ -15,7 +15,6 @@
 #include <cmocka.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <nng/nng.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -567,16 +566,15 @@ unsigned fake_opens(struct fake *fake) {
 	return get(fake, &fake->opens);
 }
 
-/* With FAKE_INHERITED all tests run in the child of a process that has used nng: nng ends whoever uses it again there. */
+/* With FAKE_INHERITED all tests run in the child of a process that has an open client. */
 __attribute__((constructor)) static void inherit(void) {
 	struct lockd_client *client;
-	nng_aio *aio;
 	int status;
 	pid_t pid;
 
 	if (!getenv("FAKE_INHERITED"))
 		return;
-	if (lockd_open(NULL, &client) != LOCKD_OK || nng_aio_alloc(&aio, NULL, NULL) != 0)
+	if (lockd_open(NULL, &client) != LOCKD_OK)
 		abort();
 	pid = fork();
 	if (pid == 0)

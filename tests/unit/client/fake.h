@@ -7,6 +7,7 @@
 #include "api/client.pb-c.h"
 
 #include <lockd/lockd.h>
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 

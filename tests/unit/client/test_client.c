@@ -247,13 +247,13 @@ static void test_client__close_ends_a_call_of_several_requests(void **test) {
 	fake = fake_new(&manner);
 	client = fake_client(fake_address(fake));
 	pthread_create(&thread, NULL, ask_nodes, client);
-	pthread_mutex_lock(&client->mutex);
+	lockd__driver_lock(client);
 	while (client->callers == 0) {
-		pthread_mutex_unlock(&client->mutex);
+		lockd__driver_unlock(client);
 		sched_yield();
-		pthread_mutex_lock(&client->mutex);
+		lockd__driver_lock(client);
 	}
-	pthread_mutex_unlock(&client->mutex);
+	lockd__driver_unlock(client);
 	lockd_close(client);
 	pthread_join(thread, &status);
 	assert_int_equal((intptr_t)status, LOCKD_CLOSED);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client-lib/src/base/clock.h"
+#include "client-lib/src/driver/system_clock.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client-lib/src/transport/credentials.h"
+#include "client-lib/src/driver/credentials.h"
 
 #include <lockd/lockd.h>
 #include <setjmp.h>

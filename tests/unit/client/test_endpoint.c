@@ -272,7 +272,7 @@ static void test_endpoint__is_dialled_less_often_the_longer_it_is_away(void **te
 	const int64_t second = 1000 * 1000;
 
 	(void)test;
-	pthread_mutex_lock(&client->mutex);
+	lockd__driver_lock(client);
 	lose(client, endpoint, 8);
 	assert_in_range(endpoint->backoff_us, second, 2 * second);
 	lose(client, endpoint, 50);
@@ -281,7 +281,7 @@ static void test_endpoint__is_dialled_less_often_the_longer_it_is_away(void **te
 	endpoint->dial_us = lockd__clock_us() + 8 * second;
 	lockd__endpoint_want(client);
 	assert_true(endpoint->dial_us <= lockd__clock_us() + second);
-	pthread_mutex_unlock(&client->mutex);
+	lockd__driver_unlock(client);
 	lockd_close(client);
 }
 
@@ -299,11 +299,11 @@ static void test_endpoint__one_that_is_back_brings_the_others(void **test) {
 	fake_stop(fakes[1]);
 	(void)snprintf(endpoints, sizeof endpoints, "%s,%s", fake_address(fakes[0]), fake_address(fakes[1]));
 	client = fake_client(endpoints);
-	pthread_mutex_lock(&client->mutex);
+	lockd__driver_lock(client);
 	lose(client, &client->endpoints[0], 1);
 	lose(client, &client->endpoints[1], 1);
 	client->endpoints[1].dial_us = client->endpoints[1].wanted_us = LOCKD__NEVER;
-	pthread_mutex_unlock(&client->mutex);
+	lockd__driver_unlock(client);
 	fake_start(fakes[0]);
 	fake_start(fakes[1]);
 	await(fake_hellos, fakes[1], 1);
@@ -510,11 +510,11 @@ static void move_while_asked_for(struct pair *pair) {
 	news.protocol = PROTOCOL_VERSION_MAX;
 	news.nodes = nodes;
 	news.n_nodes = 1;
-	pthread_mutex_lock(&client->mutex);
+	lockd__driver_lock(client);
 	while (!(endpoint = lockd__endpoint_of_node(client, 2)) || endpoint->connection) {
-		pthread_mutex_unlock(&client->mutex);
+		lockd__driver_unlock(client);
 		sched_yield();
-		pthread_mutex_lock(&client->mutex);
+		lockd__driver_lock(client);
 	}
 	request = lockd__request_new(client, NULL, LOCKD__STATUS, NULL, NULL);
 	request->endpoint = endpoint;
@@ -523,7 +523,7 @@ static void move_while_asked_for(struct pair *pair) {
 	assert_ptr_equal(lockd__endpoint_of_node(client, 2), endpoint);
 	assert_string_equal(endpoint->address, fake_address(pair->second));
 	assert_int_equal(endpoint->pinned, 1);
-	pthread_mutex_unlock(&client->mutex);
+	lockd__driver_unlock(client);
 }
 
 /* The count of requests that ask just this node moves along: lost, it would fall below zero, and a node that leaves

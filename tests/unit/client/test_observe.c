@@ -193,11 +193,6 @@ static void test_observe__loses_nothing_when_the_callback_is_slow(void **test) {
 	uint64_t after;
 
 	(void)test;
-	/* There the callback holds up the connection itself, and events wait at the node. */
-	if (getenv("FAKE_INHERITED")) {
-		print_message("skipped: in a forked child, a slow callback blocks the connection\n");
-		skip();
-	}
 	scene = begin(0);
 	pthread_mutex_lock(&heard.mutex);
 	heard.blocked = true;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client-lib/src/transport/credentials.h"
+#include "client-lib/src/driver/credentials.h"
 
 #include "api/settings.h"
 
@@ -160,8 +160,6 @@ int lockd__credentials_init(struct lockd__credentials *credentials, const struct
 		r = take(credentials, &environment);
 	if (r == 0 && !credentials->off && !is_complete(credentials))
 		r = take_files(credentials);
-	if (r == 0)
-		r = -pthread_mutex_init(&credentials->mutex, NULL);
 	if (r < 0) {
 		free(credentials->ca);
 		free(credentials->certificate);
@@ -180,7 +178,6 @@ int lockd__credentials_init(struct lockd__credentials *credentials, const struct
 void lockd__credentials_deinit(struct lockd__credentials *credentials) {
 	if (credentials->identity)
 		credentials->plugin->free_identity(credentials->identity);
-	(void)pthread_mutex_destroy(&credentials->mutex);
 	free(credentials->ca);
 	free(credentials->certificate);
 	free(credentials->key);
@@ -236,7 +233,6 @@ void *lockd__credentials_dial(struct lockd__credentials *credentials, const char
 		memcpy(why, credentials->fault, sizeof credentials->fault);
 		return NULL;
 	}
-	pthread_mutex_lock(&credentials->mutex);
 	if (!credentials->plugin)
 		credentials->plugin = lockd__plugin_load(why);
 	if (credentials->plugin && refresh(credentials, why)) {
@@ -245,6 +241,5 @@ void *lockd__credentials_dial(struct lockd__credentials *credentials, const char
 			(void)snprintf(why, LOCKD__PLUGIN_WHY_BYTES_MAX, "out of memory for TLS");
 	}
 	*ret_plugin = credentials->plugin;
-	pthread_mutex_unlock(&credentials->mutex);
 	return tls;
 }

@@ -4,8 +4,8 @@
  *
  * The library and the plug-in may be of different versions, so members are only ever appended to this interface, and
  * `size` shows which are present. The functions correspond to those in tls/tls.h. */
-#ifndef CLIENT_LIB_TRANSPORT_TLS_PLUGIN_H
-#define CLIENT_LIB_TRANSPORT_TLS_PLUGIN_H
+#ifndef CLIENT_LIB_DRIVER_TLS_PLUGIN_H
+#define CLIENT_LIB_DRIVER_TLS_PLUGIN_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -4,12 +4,11 @@
  * Each is named by the first that does: the program, the environment (LOCKD_TLS_CA, LOCKD_TLS_CERT, LOCKD_TLS_KEY), the user's
  * lockctl.conf, the system's (tls-ca, tls-cert, tls-key). Certificate and key go together. So a program that was written before
  * there was TLS uses it where its environment or its host says so. */
-#ifndef CLIENT_LIB_TRANSPORT_CREDENTIALS_H
-#define CLIENT_LIB_TRANSPORT_CREDENTIALS_H
+#ifndef CLIENT_LIB_DRIVER_CREDENTIALS_H
+#define CLIENT_LIB_DRIVER_CREDENTIALS_H
 
-#include "client-lib/src/transport/tls_plugin.h"
+#include "client-lib/src/driver/tls_plugin.h"
 
-#include <pthread.h>
 #include <stdbool.h>
 #include <sys/types.h>
 #include <time.h>
@@ -29,7 +28,6 @@ struct lockd__credentials {
 	char *ca, *certificate, *key;
 	char fault[LOCKD__PLUGIN_WHY_BYTES_MAX]; /* how they were named: no connection comes about */
 
-	pthread_mutex_t mutex; /* guards what follows; never taken for longer than files take to be read */
 	const struct lockd__plugin *plugin;
 	void *identity; /* the files as they were last read */
 	struct lockd__stamp stamps[3];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client-lib/src/transport/tls_plugin.h"
+#include "client-lib/src/driver/tls_plugin.h"
 
 #include <dlfcn.h>
 #include <stdio.h>

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client-lib/src/driver/connector.h"
+
+#include "client-lib/src/base/clock.h"
+#include "client-lib/src/client.h"
+#include "client-lib/src/driver/threads.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+enum { NEXT_ADDRESS_US = 250 * 1000 };
+
+static void on_resolved(void *arg, const struct lookup_answer *answer) {
+	struct lockd__connector *connector = arg;
+	struct lockd_client *client = connector->connection->client;
+
+	lockd__driver_lock(client);
+	connector->answer = *answer;
+	connector->resolving = false;
+	lockd__client_kick(client);
+	lockd__driver_unlock(client);
+}
+
+static void resolve(struct lockd__connector *connector) {
+	const char *address = connector->address;
+	int bracket = address[0] == '[', r;
+	char host[LOOKUP_HOST_BYTES_MAX];
+
+	connector->next_us = LOCKD__NEVER;
+	lockd__connection_advance(connector->connection, LOCKD__RESOLVING);
+	if (address[0] == '/') {
+		connector->answer.n = 1;
+		return;
+	}
+	(void)snprintf(host, sizeof host, "%.*s", (int)(strrchr(address, ':') - address) - 2 * bracket,
+		       address + bracket);
+	r = lookup_begin(&connector->lookup, host, on_resolved, connector, &connector->answer);
+	connector->resolving = r == 0;
+	if (r < 0)
+		connector->answer = (struct lookup_answer){.error = EAI_MEMORY};
+}
+
+static int start_connect(struct lockd__connector *connector, const struct sockaddr *to, socklen_t bytes) {
+	int fd = socket(to->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), on = 1;
+
+	if (fd >= 0 && to->sa_family != AF_UNIX) {
+		/* A caller waits for each small request, so Nagle's algorithm would delay all of them. */
+		(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+		(void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+	}
+	if (fd >= 0 && (connect(fd, to, bytes) == 0 || errno == EINPROGRESS) &&
+	    lockd__poller_add_connecting(&connector->connection->client->driver->poller, fd))
+		return fd;
+	connector->error = errno;
+	if (fd >= 0)
+		(void)close(fd);
+	return -1;
+}
+
+static int start_attempt(struct lockd__connector *connector, const struct lookup_address *address) {
+	const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
+	struct sockaddr_un path = {.sun_family = AF_UNIX};
+	struct addrinfo *found;
+	int fd;
+
+	if (connector->address[0] == '/') {
+		/* lockd__endpoint_parse() checked the length. */
+		memcpy(path.sun_path, connector->address, strlen(connector->address));
+		return start_connect(connector, (struct sockaddr *)&path, sizeof path);
+	}
+	if (getaddrinfo(address->number, strrchr(connector->address, ':') + 1, &hints, &found) != 0) {
+		connector->error = EADDRNOTAVAIL;
+		return -1;
+	}
+	fd = start_connect(connector, found->ai_addr, found->ai_addrlen);
+	freeaddrinfo(found);
+	return fd;
+}
+
+static void end_attempt(struct lockd__connector *connector, size_t i) {
+	if (connector->fds[i] < 0)
+		return;
+	lockd__poller_remove(&connector->connection->client->driver->poller, connector->fds[i]);
+	(void)close(connector->fds[i]);
+	connector->fds[i] = -1;
+}
+
+/* Returns 0, EINPROGRESS, or the error of a failed connect(). */
+static int connect_result(int fd) {
+	socklen_t bytes = sizeof(int);
+	int error;
+
+	if (poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, 0) <= 0)
+		return EINPROGRESS;
+	return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &bytes) == 0 ? error : errno;
+}
+
+static int take_connected(struct lockd__connector *connector) {
+	for (size_t i = 0; i < connector->n_started; i++) {
+		int fd = connector->fds[i], error = fd < 0 ? EINPROGRESS : connect_result(fd);
+
+		if (error == 0) {
+			connector->fds[i] = -1;
+			(void)lockd__connector_cancel(connector);
+			return fd;
+		}
+		if (error != EINPROGRESS) {
+			connector->error = error;
+			connector->next_us = 0;
+			end_attempt(connector, i);
+		}
+	}
+	return -1;
+}
+
+int lockd__connector_step(struct lockd__connector *connector) {
+	const struct lookup_answer *answer = &connector->answer;
+	char reason[LOCKD__ERROR_BYTES_MAX];
+	int64_t now_us = lockd__clock_us();
+	int fd;
+
+	if (connector->connection->phase == LOCKD__CREATED)
+		resolve(connector);
+	if (connector->resolving)
+		return -1;
+	if (connector->connection->phase == LOCKD__RESOLVING) {
+		lockd__connection_advance(connector->connection, LOCKD__CONNECTING);
+		connector->next_us = 0;
+	}
+	fd = take_connected(connector);
+	if (fd >= 0)
+		return fd;
+
+	while (connector->n_started < answer->n && connector->next_us <= now_us) {
+		fd = start_attempt(connector, &answer->addresses[connector->n_started]);
+		connector->fds[connector->n_started++] = fd;
+		if (fd >= 0)
+			connector->next_us = now_us + NEXT_ADDRESS_US;
+	}
+	if (connector->n_started == answer->n)
+		connector->next_us = LOCKD__NEVER;
+	for (size_t i = 0; i < connector->n_started; i++)
+		if (connector->fds[i] >= 0)
+			return -1;
+
+	(void)snprintf(reason, sizeof reason, "cannot connect: %s",
+		       answer->error ? lookup_error_text(answer->error) : strerror(connector->error));
+	lockd__connection_fail(connector->connection, reason);
+	return -1;
+}
+
+bool lockd__connector_cancel(struct lockd__connector *connector) {
+	for (size_t i = 0; i < connector->n_started; i++)
+		end_attempt(connector, i);
+	connector->next_us = LOCKD__NEVER;
+	if (connector->resolving && lookup_cancel(&connector->lookup))
+		connector->resolving = false;
+	return !connector->resolving;
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Connects to one endpoint without blocking. The addresses of a host are tried in order: the next attempt starts when
+ * one fails or has been silent for 250 ms, and the first to succeed is used (RFC 8305). Only the I/O thread calls these
+ * functions, with the client's mutex held. */
+#ifndef CLIENT_LIB_DRIVER_CONNECTOR_H
+#define CLIENT_LIB_DRIVER_CONNECTOR_H
+
+#include "client-lib/src/transport/connection.h"
+#include "client-lib/src/transport/endpoint.h"
+
+#include "net/lookup.h"
+
+struct lockd__connector {
+	struct lockd__connection *connection;
+	char address[LOCKD__ADDRESS_BYTES_MAX]; /* "host:port", "[v6]:port", or the path of a Unix socket */
+	struct lookup lookup;
+	bool resolving; /* the lookup's callback has not run */
+	struct lookup_answer answer;
+	int fds[LOOKUP_ADDRESSES_MAX]; /* by address; -1 after the attempt has ended */
+	size_t n_started;
+	int64_t next_us; /* when to start the next attempt */
+	int error;       /* errno of the last attempt that failed */
+};
+
+/* Returns the connected socket, or -1 if there is none yet. Fails the connection if all attempts have failed. */
+int lockd__connector_step(struct lockd__connector *connector);
+
+/* Ends all attempts. Returns false if the lookup's callback is about to run; it then requests a tick. */
+bool lockd__connector_cancel(struct lockd__connector *connector);
+
+#endif

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockd_open(): takes the defaults from the environment and starts the driver. */
+#include "client-lib/src/client.h"
+#include "client-lib/src/driver/threads.h"
+
+#include "api/text.h"
+
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static char *user_name(void) {
+	struct passwd pwd, *found = NULL;
+	char buffer[4096], number[16];
+
+	if (getpwuid_r(geteuid(), &pwd, buffer, sizeof buffer, &found) == 0 && found)
+		return strdup(pwd.pw_name);
+	(void)snprintf(number, sizeof number, "%u", (unsigned)geteuid());
+	return strdup(number);
+}
+
+static char *host_name(void) {
+	char name[LIMIT_HOST_BYTES_MAX] = "";
+
+	(void)gethostname(name, sizeof name - 1); /* without a name the host shows as "" */
+	return strdup(name);
+}
+
+static bool is_text(const char *text, size_t bytes_max) {
+	size_t n = text ? strlen(text) : 0;
+
+	return n <= bytes_max && text_is_valid(text, n);
+}
+
+enum lockd_status lockd_open(const struct lockd_options *options, struct lockd_client **ret) {
+	struct lockd_access access = {.size = sizeof access};
+
+	if (options) {
+		access.endpoints = options->endpoints;
+		access.owner = options->owner;
+		access.host = options->host;
+	}
+	return lockd_open_with(&access, ret);
+}
+
+enum lockd_status lockd_open_with(const struct lockd_access *access, struct lockd_client **ret) {
+	const char *endpoints = getenv("LOCKD_ENDPOINTS");
+	enum lockd_status status = LOCKD_NO_MEMORY;
+	struct lockd_client *client;
+	char *owner, *host;
+
+	if (!ret || !access || access->size < offsetof(struct lockd_access, tls_key) + sizeof access->tls_key ||
+	    !is_text(access->owner, LIMIT_OWNER_BYTES_MAX) || !is_text(access->host, LIMIT_HOST_BYTES_MAX))
+		return LOCKD_MISUSE;
+	if (access->endpoints)
+		endpoints = access->endpoints;
+	else if (!endpoints || !*endpoints)
+		endpoints = "127.0.0.1";
+
+	owner = access->owner ? strdup(access->owner) : user_name();
+	host = access->host ? strdup(access->host) : host_name();
+	if (owner && host)
+		status = lockd__client_new(endpoints, owner, host, (uint32_t)getpid(), &client);
+	free(owner);
+	free(host);
+	if (status != LOCKD_OK)
+		return status;
+
+	if (!lockd__driver_start(client, access)) {
+		lockd__client_free(client);
+		return LOCKD_NO_MEMORY;
+	}
+	*ret = client;
+	return LOCKD_OK;
+}

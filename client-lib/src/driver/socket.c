@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client-lib/src/driver/socket.h"
+
+#include "client-lib/src/base/clock.h"
+#include "client-lib/src/client.h"
+#include "client-lib/src/driver/connector.h"
+#include "client-lib/src/driver/threads.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* Reads per event, so that a fast sender cannot delay timers and other threads indefinitely. */
+enum { READS_MAX = 16 };
+
+_Static_assert((int)LOCKD__ENDPOINTS_MAX < (int)LOCKD__POLLER_EVENTS_MAX, "one wait reports all connected sockets");
+
+struct lockd__socket {
+	LIST_ENTRY(lockd__socket) link;
+	struct lockd__connection *connection;
+	int fd;       /* -1 while connecting and after closing */
+	bool blocked; /* the send buffer is full, and the poller reports free space */
+	int error;    /* errno of a failure that the next tick reports to the core */
+
+	const struct lockd__plugin *plugin;
+	void *tls; /* NULL for a plaintext connection */
+	struct lockd__plugin_buffer decrypted, encrypted;
+	size_t encrypted_sent;
+
+	struct lockd__connector connector;
+};
+
+static void fail(struct lockd__socket *sock, const char *what, const char *why) {
+	char reason[LOCKD__ERROR_BYTES_MAX];
+
+	(void)snprintf(reason, sizeof reason, "%s: %s", what, why);
+	lockd__connection_fail(sock->connection, reason);
+}
+
+/* Writes happen while the core releases the mutex, where it does not expect its requests to change. */
+static void fail_later(struct lockd__socket *sock, int error) {
+	sock->error = error;
+	lockd__client_kick(sock->connection->client);
+}
+
+static void register_events(struct lockd__socket *sock) {
+	if (!lockd__poller_set_connected(&sock->connection->client->driver->poller, sock->fd, sock->blocked))
+		fail_later(sock, errno);
+}
+
+/* ---- Writing ---------------------------------------------------------------------------------------------------- */
+
+static size_t send_some(struct lockd__socket *sock, const uint8_t *bytes, size_t n) {
+	ssize_t sent = send(sock->fd, bytes, n, MSG_NOSIGNAL);
+
+	if (sent < 0 && errno != EAGAIN && errno != EINTR)
+		fail_later(sock, errno);
+	return sent < 0 ? 0 : (size_t)sent;
+}
+
+/* Frames are encrypted only when earlier records have been sent, so the backlog stays where the core can see it. */
+static void write_tls(struct lockd__socket *sock) {
+	const struct lockd__buffer *output = &sock->connection->output;
+	struct lockd__plugin_buffer *encrypted = &sock->encrypted;
+
+	for (;;) {
+		if (encrypted->n > 0)
+			sock->encrypted_sent += send_some(sock, encrypted->bytes + sock->encrypted_sent,
+							  encrypted->n - sock->encrypted_sent);
+		if (sock->encrypted_sent < encrypted->n)
+			return;
+		sock->encrypted_sent = encrypted->n = 0;
+		if (sock->error || (output->n == 0 && sock->plugin->owed_bytes(sock->tls) == 0))
+			return;
+		/* A failed stream may still produce an alert, which tells the node the reason. */
+		if (sock->plugin->send(sock->tls, output->bytes, output->n, encrypted) < 0)
+			fail_later(sock, EPROTO);
+		lockd__connection_written(sock->connection, output->n);
+	}
+}
+
+static void write_output(struct lockd__socket *sock) {
+	const struct lockd__buffer *output = &sock->connection->output;
+
+	if (sock->fd < 0 || sock->error)
+		return;
+	if (sock->tls)
+		write_tls(sock);
+	else if (output->n > 0)
+		lockd__connection_written(sock->connection, send_some(sock, output->bytes, output->n));
+	if (sock->blocked != (output->n > 0 || sock->encrypted.n > 0)) {
+		sock->blocked = !sock->blocked;
+		register_events(sock);
+	}
+}
+
+void lockd__sockets_write(struct lockd_client *client) {
+	struct lockd__socket *sock;
+
+	client->output_pending = false;
+	LIST_FOREACH (sock, &client->driver->sockets, link)
+		if (!sock->blocked && sock->connection->output.n > 0)
+			write_output(sock);
+}
+
+/* ---- Reading ---------------------------------------------------------------------------------------------------- */
+
+static void receive_tls(struct lockd__socket *sock, const uint8_t *bytes, size_t n) {
+	struct lockd__connection *connection = sock->connection;
+	int r = sock->plugin->receive(sock->tls, bytes, n, &sock->decrypted);
+
+	if (connection->phase == LOCKD__HANDSHAKING && sock->plugin->is_ready(sock->tls))
+		lockd__connection_advance(connection, LOCKD__CONNECTED);
+	lockd__connection_received(connection, sock->decrypted.bytes, sock->decrypted.n);
+	sock->decrypted.n = 0;
+	if (r < 0)
+		fail(sock, "TLS failed", sock->plugin->reason(sock->tls));
+	else if (sock->plugin->owed_bytes(sock->tls) > 0)
+		write_output(sock);
+}
+
+static void read_input(struct lockd__socket *sock) {
+	struct lockd__driver *driver = sock->connection->client->driver;
+
+	for (int i = 0; i < READS_MAX; i++) {
+		ssize_t n = recv(sock->fd, driver->input, sizeof driver->input, 0);
+
+		if (n < 0 && (errno == EAGAIN || errno == EINTR))
+			return;
+		if (n > 0 && sock->tls)
+			receive_tls(sock, driver->input, (size_t)n);
+		else if (n > 0)
+			lockd__connection_received(sock->connection, driver->input, (size_t)n);
+		else if (sock->connection->phase == LOCKD__HANDSHAKING)
+			fail(sock, "TLS failed",
+			     "the node closed the connection; it may have TLS disabled or be overloaded");
+		else
+			fail(sock, "the connection was lost", n == 0 ? "the node closed it" : strerror(errno));
+		if (sock->fd < 0 || n < (ssize_t)sizeof driver->input)
+			return;
+	}
+	register_events(sock); /* announces the remaining input to both roles */
+}
+
+void lockd__sockets_serve(struct lockd_client *client, const int *fds, int n) {
+	struct lockd__socket *sock;
+
+	for (int i = 0; i < n; i++) {
+		LIST_FOREACH (sock, &client->driver->sockets, link)
+			if (sock->fd == fds[i])
+				break;
+		if (sock)
+			read_input(sock);
+		if (sock && sock->blocked)
+			write_output(sock);
+	}
+}
+
+/* ---- Opening and closing ---------------------------------------------------------------------------------------- */
+
+bool lockd__driver_connect(struct lockd__connection *connection, const char *address) {
+	struct lockd__socket *sock = calloc(1, sizeof *sock);
+
+	if (!sock)
+		return false;
+	sock->connection = sock->connector.connection = connection;
+	sock->fd = -1;
+	(void)snprintf(sock->connector.address, sizeof sock->connector.address, "%s", address);
+	connection->socket = sock;
+	LIST_INSERT_HEAD(&connection->client->driver->sockets, sock, link);
+	return true;
+}
+
+void lockd__driver_disconnect(struct lockd__connection *connection) {
+	struct lockd__socket *sock = connection->socket;
+
+	if (sock->fd < 0)
+		return;
+	write_output(sock);
+	lockd__poller_remove(&connection->client->driver->poller, sock->fd);
+	(void)shutdown(sock->fd, SHUT_RDWR); /* a forked child may have a copy of the descriptor */
+	(void)close(sock->fd);
+	sock->fd = -1;
+}
+
+/* Releases the mutex, because this may load the plug-in and read certificates. */
+static void start_tls(struct lockd__socket *sock) {
+	struct lockd_client *client = sock->connection->client;
+	char why[LOCKD__PLUGIN_WHY_BYTES_MAX];
+	const struct lockd__plugin *plugin = NULL;
+	void *tls;
+
+	lockd__driver_unlock(client);
+	tls = lockd__credentials_dial(&client->driver->credentials, sock->connector.address, &plugin, why);
+	lockd__driver_lock(client);
+	sock->plugin = plugin;
+	sock->tls = tls;
+	if (!tls)
+		fail(sock, "TLS failed", why);
+}
+
+static void continue_connecting(struct lockd__socket *sock) {
+	struct lockd__connection *connection = sock->connection;
+	int fd = lockd__connector_step(&sock->connector);
+
+	if (fd < 0)
+		return;
+	/* A Unix socket needs no TLS: it is private, and the kernel identifies the client. */
+	if (sock->connector.address[0] != '/' && lockd__credentials_wanted(&connection->client->driver->credentials))
+		start_tls(sock);
+	sock->fd = fd;
+	if (connection->dead) {
+		lockd__driver_disconnect(connection);
+		return;
+	}
+	lockd__connection_advance(connection, sock->tls ? LOCKD__HANDSHAKING : LOCKD__CONNECTED);
+	register_events(sock);
+	write_output(sock);
+}
+
+static void free_socket(struct lockd__socket *sock) {
+	LIST_REMOVE(sock, link);
+	if (sock->tls) {
+		sock->plugin->free(sock->tls);
+		sock->plugin->free_buffer(&sock->decrypted);
+		sock->plugin->free_buffer(&sock->encrypted);
+	}
+	lockd__connection_free(sock->connection);
+	free(sock);
+}
+
+int64_t lockd__sockets_tick(struct lockd_client *client) {
+	struct lockd__socket *sock, *next;
+	int64_t next_us = LOCKD__NEVER;
+
+	LIST_FOREACH_SAFE(sock, &client->driver->sockets, link, next) {
+		if (sock->fd >= 0 && sock->error) {
+			read_input(sock); /* the node may have sent a more specific reason */
+			fail(sock, "sending failed", strerror(sock->error));
+		}
+		if (sock->fd < 0 && !sock->connection->dead)
+			continue_connecting(sock);
+		if (sock->connection->dead && lockd__connector_cancel(&sock->connector))
+			free_socket(sock);
+		else if (sock->connector.next_us < next_us)
+			next_us = sock->connector.next_us;
+	}
+	return next_us;
+}

@@ -1,0 +1,285 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client-lib/src/driver/threads.h"
+
+#include "client-lib/src/client.h"
+#include "client-lib/src/driver/socket.h"
+#include "client-lib/src/driver/system_clock.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+/* How long the callback thread reads replies after its callbacks have made requests. The limit returns the role to
+ * blocking callers. */
+enum { CALLBACK_READ_US = 20 * 1000 };
+
+struct lockd__sleeper {
+	struct lockd__sleeper *next, **link; /* link is NULL once the sleeper has left the condition */
+	struct lockd__poller *poller;        /* set for the reader; other threads wait on `cond` */
+	pthread_cond_t cond;
+};
+
+/* Incremented in the child of a fork. Comparing process IDs would add a system call to every library call. */
+static _Atomic unsigned forks;
+static bool counts_forks;
+
+static void count_fork(void) {
+	atomic_fetch_add(&forks, 1);
+}
+
+static void register_fork_handler(void) {
+	counts_forks = pthread_atfork(NULL, NULL, count_fork) == 0;
+}
+
+bool lockd__driver_is_forked(const struct lockd_client *client) {
+	return client->driver->forks != atomic_load_explicit(&forks, memory_order_relaxed);
+}
+
+const void *lockd__driver_thread(void) {
+	return &errno; /* each thread has its own */
+}
+
+void lockd__driver_random(void *bytes, size_t n) {
+	ssize_t r;
+
+	do
+		r = getrandom(bytes, n, 0);
+	while (r < 0 && errno == EINTR);
+	assert(r == (ssize_t)n);
+}
+
+/* The thread blocks all signals, so that they are delivered to the program's threads. */
+static bool start_thread(void *(*run)(void *), struct lockd_client *client, pthread_t *ret) {
+	sigset_t all, before;
+	int r;
+
+	(void)sigfillset(&all);
+	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
+	r = pthread_create(ret, NULL, run, client);
+	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+	return r == 0;
+}
+
+/* ---- Requests of the core --------------------------------------------------------------------------------------- */
+
+static void *run_callbacks(void *arg);
+
+static void schedule_callbacks(struct lockd_client *client) {
+	struct lockd__driver *driver = client->driver;
+
+	client->callbacks_due = false;
+	if (client->polled) {
+		(void)eventfd_write(driver->poll_fd, 1); /* fails only if it is already readable */
+		return;
+	}
+	driver->callbacks_wanted = true;
+	lockd__driver_signal(&driver->callbacks);
+	if (!driver->has_callback_thread && !driver->stopping)
+		driver->has_callback_thread = start_thread(run_callbacks, client, &driver->callback_thread);
+	if (!driver->has_callback_thread)
+		client->kicked = true;
+}
+
+static void serve_requests(struct lockd_client *client) {
+	struct lockd__driver *driver = client->driver;
+
+	if (client->output_pending && !lockd__client_is_caller(client))
+		lockd__sockets_write(client);
+	if (client->callbacks_due)
+		schedule_callbacks(client);
+	if (client->kicked && driver->io_sleeping) {
+		driver->io_sleeping = false;
+		lockd__poller_wake(&driver->poller, LOCKD__IO_THREAD);
+	}
+}
+
+void lockd__driver_lock(struct lockd_client *client) {
+	pthread_mutex_lock(&client->driver->mutex);
+}
+
+void lockd__driver_unlock(struct lockd_client *client) {
+	serve_requests(client);
+	pthread_mutex_unlock(&client->driver->mutex);
+}
+
+int lockd__driver_poll_fd(struct lockd_client *client) {
+	if (client->driver->poll_fd < 0)
+		client->driver->poll_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	return client->driver->poll_fd;
+}
+
+void lockd__driver_poll_reset(struct lockd_client *client) {
+	eventfd_t count;
+
+	(void)eventfd_read(client->driver->poll_fd, &count); /* fails only if it is already unreadable */
+}
+
+/* ---- Waiting ---------------------------------------------------------------------------------------------------- */
+
+static void add_sleeper(struct lockd__condition *condition, struct lockd__sleeper *sleeper) {
+	sleeper->next = condition->first;
+	sleeper->link = &condition->first;
+	if (sleeper->next)
+		sleeper->next->link = &sleeper->next;
+	condition->first = sleeper;
+}
+
+static void remove_sleeper(struct lockd__sleeper *sleeper) {
+	if (!sleeper->link)
+		return;
+	*sleeper->link = sleeper->next;
+	if (sleeper->next)
+		sleeper->next->link = sleeper->link;
+	sleeper->link = NULL;
+}
+
+void lockd__driver_signal(struct lockd__condition *condition) {
+	for (struct lockd__sleeper *sleeper = condition->first; sleeper; sleeper = sleeper->next) {
+		sleeper->link = NULL;
+		if (sleeper->poller)
+			lockd__poller_wake(sleeper->poller, LOCKD__READER);
+		else
+			pthread_cond_signal(&sleeper->cond);
+	}
+	condition->first = NULL;
+}
+
+static void wait_sleeping(struct lockd_client *client, struct lockd__condition *condition, int64_t deadline_us) {
+	struct lockd__sleeper sleeper = {0};
+	int r = lockd__clock_cond_init(&sleeper.cond);
+
+	assert(r == 0); /* it allocates nothing on Linux */
+	add_sleeper(condition, &sleeper);
+	serve_requests(client);
+	if (sleeper.link)
+		lockd__clock_wait(&sleeper.cond, &client->driver->mutex, deadline_us);
+	remove_sleeper(&sleeper);
+	(void)pthread_cond_destroy(&sleeper.cond);
+}
+
+static void wait_reading(struct lockd_client *client, struct lockd__condition *condition, int64_t deadline_us) {
+	struct lockd__driver *driver = client->driver;
+	struct lockd__sleeper sleeper = {.poller = &driver->poller};
+	int fds[LOCKD__POLLER_EVENTS_MAX], n;
+
+	driver->has_reader = true;
+	add_sleeper(condition, &sleeper);
+	lockd__driver_unlock(client);
+	n = lockd__poller_wait(&driver->poller, LOCKD__READER, deadline_us, fds);
+	lockd__driver_lock(client);
+	remove_sleeper(&sleeper);
+	driver->has_reader = false;
+	lockd__sockets_serve(client, fds, n);
+}
+
+void lockd__driver_wait(struct lockd_client *client, struct lockd__condition *condition, int64_t deadline_us) {
+	if (client->driver->has_reader)
+		wait_sleeping(client, condition, deadline_us);
+	else
+		wait_reading(client, condition, deadline_us);
+}
+
+/* ---- Threads ---------------------------------------------------------------------------------------------------- */
+
+static void *run_callbacks(void *arg) {
+	struct lockd_client *client = arg;
+	struct lockd__driver *driver = client->driver;
+	int64_t read_until_us = 0;
+
+	lockd__driver_lock(client);
+	while (!driver->stopping) {
+		if (driver->callbacks_wanted || (client->callbacks_due && !client->polled)) {
+			driver->callbacks_wanted = false;
+			lockd__callbacks_run(client);
+			if (client->output_pending)
+				read_until_us = lockd__clock_us() + CALLBACK_READ_US;
+			serve_requests(client);
+		} else if (lockd__clock_us() < read_until_us) {
+			lockd__driver_wait(client, &driver->callbacks, read_until_us);
+		} else {
+			wait_sleeping(client, &driver->callbacks, LOCKD__NEVER);
+		}
+	}
+	lockd__driver_unlock(client);
+	return NULL;
+}
+
+static void *run_io(void *arg) {
+	struct lockd_client *client = arg;
+	struct lockd__driver *driver = client->driver;
+	int fds[LOCKD__POLLER_EVENTS_MAX], n;
+	int64_t tick_us = 0, wake_us;
+
+	lockd__driver_lock(client);
+	for (;;) {
+		if (client->kicked || lockd__clock_us() >= tick_us)
+			tick_us = lockd__client_tick(client);
+		wake_us = lockd__sockets_tick(client);
+		if (driver->stopping && LIST_EMPTY(&driver->sockets))
+			break;
+		/* The callback thread could not be started, and the program must still learn of an expired lease. */
+		if (driver->callbacks_wanted && !driver->has_callback_thread) {
+			driver->callbacks_wanted = false;
+			lockd__callbacks_run(client);
+		}
+
+		driver->io_sleeping = true;
+		lockd__driver_unlock(client);
+		n = lockd__poller_wait(&driver->poller, LOCKD__IO_THREAD, wake_us < tick_us ? wake_us : tick_us, fds);
+		lockd__driver_lock(client);
+		driver->io_sleeping = false;
+		lockd__sockets_serve(client, fds, n);
+	}
+	lockd__driver_unlock(client);
+	return NULL;
+}
+
+bool lockd__driver_start(struct lockd_client *client, const struct lockd_access *access) {
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	struct lockd__driver *driver;
+
+	(void)pthread_once(&once, register_fork_handler);
+	driver = counts_forks ? calloc(1, sizeof *driver) : NULL;
+	if (!driver)
+		return false;
+	client->driver = driver;
+	driver->forks = forks;
+	driver->poll_fd = -1;
+	driver->mutex = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+	if (lockd__credentials_init(&driver->credentials, access) < 0)
+		goto free_driver;
+	if (!lockd__poller_init(&driver->poller))
+		goto free_credentials;
+	if (start_thread(run_io, client, &driver->io_thread))
+		return true;
+
+	lockd__poller_deinit(&driver->poller);
+free_credentials:
+	lockd__credentials_deinit(&driver->credentials);
+free_driver:
+	free(driver);
+	return false;
+}
+
+void lockd__driver_stop(struct lockd_client *client) {
+	struct lockd__driver *driver = client->driver;
+
+	driver->stopping = client->kicked = true;
+	lockd__driver_signal(&driver->callbacks);
+	lockd__driver_unlock(client);
+	(void)pthread_join(driver->io_thread, NULL);
+	if (driver->has_callback_thread)
+		(void)pthread_join(driver->callback_thread, NULL);
+
+	if (driver->poll_fd >= 0)
+		(void)close(driver->poll_fd);
+	lockd__poller_deinit(&driver->poller);
+	lockd__credentials_deinit(&driver->credentials);
+	(void)pthread_mutex_destroy(&driver->mutex);
+	free(driver);
+}

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The threads of a client (ADR 29).
+ *
+ * The I/O thread runs timers, connects, and reads input that no other thread is waiting for. The first thread that
+ * blocks becomes the reader and processes input itself; further ones sleep on a condition variable. Callbacks run on a
+ * separate thread, which starts when the first one is due, so a slow callback delays only other callbacks. */
+#ifndef CLIENT_LIB_DRIVER_THREADS_H
+#define CLIENT_LIB_DRIVER_THREADS_H
+
+#include "client-lib/src/base/driver.h"
+#include "client-lib/src/driver/credentials.h"
+#include "client-lib/src/driver/poller.h"
+
+#include <bsd/sys/queue.h>
+#include <pthread.h>
+
+struct lockd__driver {
+	unsigned forks; /* the process's fork count when the client was opened */
+	struct lockd__poller poller;
+	struct lockd__credentials credentials; /* used only by the I/O thread */
+
+	pthread_mutex_t mutex; /* guards the client and the members below */
+	pthread_t io_thread, callback_thread;
+	bool io_sleeping, has_reader, has_callback_thread, stopping;
+	bool callbacks_wanted;             /* the callback thread has work */
+	struct lockd__condition callbacks; /* the callback thread waits here */
+	int poll_fd;                       /* eventfd of lockd_poll_fd(), or -1 */
+	LIST_HEAD(, lockd__socket) sockets;
+	uint8_t input[32 << 10];
+};
+
+/* Returns false if out of memory, file descriptors or threads. */
+bool lockd__driver_start(struct lockd_client *client, const struct lockd_access *access);
+
+#endif
