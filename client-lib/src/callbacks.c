@@ -100,7 +100,7 @@ static bool call_on_recall(struct lockd_client *client) {
 		return true;
 	on_recall = hold->on_recall;
 	user = hold->user;
-	session = hold->session->whole;
+	session = hold->whole;
 	session->callers++;
 	client->running = hold;
 	lockd__driver_unlock(client);

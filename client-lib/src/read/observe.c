@@ -331,6 +331,7 @@ void lockd_observe_stop(struct lockd_observation *observation) {
 	if (!observation || lockd__client_enter(client) != LOCKD_OK)
 		return;
 	client->callers++;
+	observation->refused = true; /* prevents a new subscription during the wait */
 	unsubscribe(client, observation);
 	while (client->running == observation && !lockd__client_is_caller(client))
 		lockd__driver_wait(client, &client->left, LOCKD__NEVER);

@@ -155,6 +155,11 @@ bool lockd__request_needs_leader(const struct lockd__request *request) {
 	return !request->endpoint && !request->anywhere;
 }
 
+bool lockd__request_is_release(const struct lockd__request *request) {
+	return request->kind == LOCKD__RELEASE &&
+	       (!request->command.body || request->command.body_case == CLIENT__REQUEST__BODY_GIVE);
+}
+
 bool lockd__request_is_patient(const struct lockd__request *request) {
 	return request->kind == LOCKD__CHANGE_MEMBERS || request->kind == LOCKD__TRANSFER_LEADER ||
 	       request->kind == LOCKD__BACKUP;
@@ -646,10 +651,8 @@ static struct lockd__request *take_spare(struct lockd__request *request) {
 
 /* In the place of a release that ends before it was answered; NULL: it is none, or there is no memory. */
 static struct lockd__request *release_again(struct lockd_client *client, struct lockd__request *request) {
-	bool is_release = request->kind == LOCKD__RELEASE &&
-			  (!request->command.body || request->command.body_case == CLIENT__REQUEST__BODY_GIVE);
 	struct lockd__request *again =
-		is_release ? lockd__request_new(client, request->session, LOCKD__RELEASE, request->name, NULL) : NULL;
+		lockd__request_is_release(request) ? lockd__request_new(client, request->session, LOCKD__RELEASE, request->name, NULL) : NULL;
 
 	if (!again)
 		return NULL;
@@ -694,6 +697,8 @@ enum lockd_status lockd__request_abandon(struct lockd_client *client, struct loc
 	request->waiter = NULL;
 	if (request->kind == LOCKD__CLOSE)
 		return status;
+	if (lockd__request_is_release(request))
+		return LOCKD_DEADLINE;
 	if (!begun)
 		lockd__request_finish(client, request, status, 0, 0);
 	else if (request->kind == LOCKD__ACQUIRE)
@@ -707,6 +712,8 @@ enum lockd_status lockd__request_abandon(struct lockd_client *client, struct loc
 
 enum lockd_status lockd__request_run(struct lockd_session *session, struct lockd__request *request, int timeout_ms,
 				     struct lockd_grant *ret_grant, struct lockd_hold **ret_hold) {
+	struct lockd_session *whole = session->whole; /* a sub-session may be freed during the wait */
+	bool acquires = request->kind == LOCKD__ACQUIRE;
 	struct lockd__waiter waiter = {0};
 	enum lockd_status status;
 
@@ -714,6 +721,9 @@ enum lockd_status lockd__request_run(struct lockd_session *session, struct lockd
 	lockd__request_submit(session->client, request);
 	status = lockd__waiter_wait(session->client, &waiter, request,
 				    lockd__clock_deadline_us(lockd__clock_us(), timeout_ms));
+	/* Another thread closed the session between the grant and this thread's wake-up. */
+	if (status == LOCKD_OK && acquires && (whole->closing || whole->client->closing))
+		return LOCKD_CLOSED;
 	if (ret_grant)
 		*ret_grant = waiter.grant;
 	if (ret_hold)

@@ -208,6 +208,9 @@ void lockd__request_finish(struct lockd_client *client, struct lockd__request *r
 void lockd__requests_end(struct lockd_client *client, const struct lockd__endpoint *endpoint, enum lockd_status status);
 
 bool lockd__request_needs_leader(const struct lockd__request *request);
+/* Whether the request releases a lock. Such a request is retried until the cluster confirms it. */
+bool lockd__request_is_release(const struct lockd__request *request);
+
 /* Whether a leader that is well answers without waiting for anybody else. */
 bool lockd__request_is_prompt(const struct lockd__request *request);
 /* Whether the answer may take minutes, so that waiting for it says nothing about the leader. */

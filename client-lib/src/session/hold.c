@@ -40,6 +40,7 @@ static struct lockd_hold *hold_new(struct lockd_session *session, const char *co
 	if (!hold)
 		return NULL;
 	hold->client = session->client;
+	hold->whole = session->whole;
 	hold->session = session;
 	hold->slot = lockd__multi_lock_slot(names, n);
 	hold->first = hold;
@@ -394,7 +395,7 @@ static bool is_asked_for(const struct lockd_session *session, const char *name) 
 }
 
 static bool may_keep(const struct lockd_hold *hold) {
-	return hold->keep && !hold->wanted && !hold->taken && hold->session->state == LOCKD_SAFE &&
+	return hold->keep && !hold->in_doubt && !hold->wanted && !hold->taken && hold->session->state == LOCKD_SAFE &&
 	       !is_asked_for(hold->session, hold->locks[0].name);
 }
 
@@ -418,6 +419,16 @@ static struct lockd_hold *find_kept(struct lockd_session *session, const char *n
 	while (hold && (order = strcmp(name, hold->locks[0].name)) != 0)
 		hold = order < 0 ? RB_LEFT(hold, by_name) : RB_RIGHT(hold, by_name);
 	return hold;
+}
+
+void lockd__hold_stop_caching(struct lockd_session *session, const char *name) {
+	struct lockd_hold *hold = find_kept(session, name);
+
+	if (hold)
+		give_back(hold);
+	TAILQ_FOREACH (hold, &session->holds, link)
+		if (hold->keep && strcmp(hold->locks[0].name, name) == 0)
+			hold->in_doubt = true;
 }
 
 /* Its next token; false: there is none left. */
@@ -581,7 +592,7 @@ enum lockd_status lockd_acquire_with(struct lockd_session *session, const struct
 
 	if (!session || !read_with(with, &asked, names) || timeout_ms < LOCKD_FOREVER || !ret)
 		return LOCKD_MISUSE;
-	status = lockd__client_enter_blocking(session->client);
+	status = lockd__session_enter(session);
 	if (status != LOCKD_OK)
 		return status;
 	status = lockd__session_status(session);
@@ -599,7 +610,7 @@ enum lockd_status lockd_acquire_with(struct lockd_session *session, const struct
 	}
 	if (status == LOCKD_OK)
 		*ret = hold;
-	lockd__client_leave_blocking(session->client);
+	lockd__session_leave(session);
 	return status;
 }
 
@@ -691,30 +702,39 @@ int lockd_hold_recall(struct lockd_hold *hold) {
 	return recall;
 }
 
+/* The caller may have timed out, and the hold may have been released. */
+static void end_downgrade(struct lockd__request *request, enum lockd_status status) {
+	struct lockd_hold *hold = find(request->session, ((const Command__Downgrade *)request->command.body)->target);
+
+	if (!hold || status != LOCKD_OK)
+		return;
+	hold->locks[0].token = request->grant.token;
+	hold->keep = hold->alone = false;
+}
+
 enum lockd_status lockd_hold_share(struct lockd_hold *hold, int timeout_ms) {
-	struct lockd_grant grant = {0};
-	struct lockd__request *request;
-	struct lockd_client *client;
+	struct lockd__request *request = NULL;
+	struct lockd_session *whole;
 	enum lockd_status status;
 
 	if (!hold || hold->n > 1 || hold->further || timeout_ms < LOCKD_FOREVER)
 		return LOCKD_MISUSE;
-	client = hold->client;
-	status = lockd__client_enter_blocking(client);
+	whole = hold->whole;
+	status = lockd__session_enter(whole);
 	if (status != LOCKD_OK)
 		return status;
 	status = lockd__session_status(hold->session);
 	if (status == LOCKD_OK) {
 		request =
 			lockd__request_new_command(hold->session, hold->slot, lockd__command_downgrade(hold->sequence));
-		status = request ? lockd__request_run(hold->session, request, timeout_ms, &grant, NULL)
-				 : LOCKD_NO_MEMORY;
+		status = LOCKD_NO_MEMORY;
 	}
-	if (status == LOCKD_OK) {
-		hold->locks[0].token = grant.token;
-		hold->keep = hold->alone = false;
+	if (request) {
+		hold->in_doubt = true;
+		request->on_end = end_downgrade;
+		status = lockd__request_run(hold->session, request, timeout_ms, NULL, NULL);
 	}
-	lockd__client_leave_blocking(client);
+	lockd__session_leave(whole);
 	return status;
 }
 
@@ -760,42 +780,54 @@ static struct lockd_hold *cut_off_further(struct lockd_hold *hold) {
 	return further;
 }
 
+/* Submits the releases of all stages before waiting for any, so that an unavailable group delays only its own locks. */
+static enum lockd_status release_stages(struct lockd_hold *hold, uint32_t rest_ms, int timeout_ms) {
+	struct lockd__request *requests[LIMIT_NAMES_MAX];
+	struct lockd__waiter waiters[LIMIT_NAMES_MAX];
+	struct lockd_client *client = hold->client;
+	enum lockd_status first = LOCKD_OK;
+	int64_t deadline_us = 0;
+	size_t n = 0;
+
+	for (struct lockd_hold *further; hold; hold = further, n++) {
+		further = cut_off_further(hold);
+		waiters[n] = (struct lockd__waiter){0};
+		requests[n] = release_new(hold, rest_ms, &waiters[n].status);
+		if (!requests[n])
+			continue;
+		deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms);
+		requests[n]->waiter = &waiters[n];
+		lockd__request_submit(client, requests[n]);
+	}
+	for (size_t i = 0; i < n; i++) {
+		if (requests[i])
+			(void)lockd__waiter_wait(client, &waiters[i], requests[i], deadline_us);
+		if (first == LOCKD_OK)
+			first = waiters[i].status;
+	}
+	return first;
+}
+
 enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t rest_ms, int timeout_ms) {
-	enum lockd_status status, first = LOCKD_OK;
-	struct lockd__request *request;
-	struct lockd_session *session;
-	struct lockd_client *client;
-	struct lockd_hold *further;
-	int64_t deadline_us, left_us;
+	struct lockd_session *whole;
+	enum lockd_status status;
 
 	if (!hold)
 		return LOCKD_OK;
 	if (timeout_ms < LOCKD_FOREVER)
 		return LOCKD_MISUSE;
-	client = hold->client;
-	status = lockd__client_enter_blocking(client);
+	whole = hold->whole;
+	status = lockd__session_enter(whole);
 	if (status != LOCKD_OK)
 		return status;
-	await_callback(client, hold);
-	deadline_us = hold->further ? lockd__clock_deadline_us(lockd__clock_us(), timeout_ms) : 0;
-	for (; hold; hold = further) {
-		further = cut_off_further(hold);
-		session = hold->session;
-		request = release_new(hold, rest_ms, &status);
-		if (request)
-			status = lockd__request_run(session, request, timeout_ms, NULL, NULL);
-		if (first == LOCKD_OK)
-			first = status;
-		if (!further || timeout_ms == LOCKD_FOREVER)
-			continue;
-		left_us = deadline_us - lockd__clock_us();
-		timeout_ms = left_us > 0 ? (int)(left_us / 1000) : 0;
-	}
-	lockd__client_leave_blocking(client);
-	return first;
+	await_callback(whole->client, hold);
+	status = release_stages(hold, rest_ms, timeout_ms);
+	lockd__session_leave(whole);
+	return status;
 }
 
 enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t rest_ms) {
+	struct lockd_session *whole;
 	enum lockd_status status, first = LOCKD_OK;
 	struct lockd__request *request;
 	struct lockd_client *client;
@@ -807,6 +839,10 @@ enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t res
 	status = lockd__client_enter(client);
 	if (status != LOCKD_OK)
 		return status;
+	/* This call is allowed in callbacks, but it may also wait for one. */
+	whole = hold->whole;
+	whole->callers++;
+	client->callers++;
 	await_callback(client, hold);
 	for (; hold; hold = further) {
 		further = cut_off_further(hold);
@@ -818,7 +854,7 @@ enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t res
 		if (first == LOCKD_OK)
 			first = status;
 	}
-	lockd__client_leave(client);
+	lockd__session_leave(whole);
 	return first;
 }
 

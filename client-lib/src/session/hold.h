@@ -28,6 +28,7 @@ struct lockd_hold {
 	link; /* session->holds, in order of sequence; once it is idle session->kept, in order of use */
 	RB_ENTRY(lockd_hold) by_name; /* session->kept_names, while it is idle */
 	struct lockd_client *client;
+	struct lockd_session *whole;   /* the program's session */
 	struct lockd_session *session; /* the part that has it: another one when its slot moves */
 	uint32_t slot;                 /* of all its locks, or LOCKD__NO_SLOT */
 	/* Of locks taken in stages each stage has a hold. The program gets the first one, which leads to the others. */
@@ -38,7 +39,8 @@ struct lockd_hold {
 	const char *value;
 	bool keep, alone;
 	bool idle;
-	bool staged; /* the cluster starts max-hold when it is told that all stages are held */
+	bool in_doubt; /* a request may have changed the grant, so the lock must not be cached again */
+	bool staged;   /* the cluster starts max-hold when it is told that all stages are held */
 	bool wanted, taken;
 	bool released;                    /* by lockd_release(), while the program keeps the handle */
 	bool told_used;                   /* the cluster knows that it is in use although it is kept */
@@ -79,6 +81,9 @@ void lockd__hold_event(struct lockd_session *session, const Client__Event *event
 struct lockd_hold *lockd__hold_find(struct lockd_session *session, const char *name, uint64_t token);
 /* The program has given that lock back by its name. */
 void lockd__hold_released(struct lockd_session *session, const char *name, uint64_t token);
+/* Call before releasing `name` without its hold. The cache must not return that lock again. */
+void lockd__hold_stop_caching(struct lockd_session *session, const char *name);
+
 /* Whether the cluster should know of any. */
 bool lockd__holds_any(const struct lockd_session *session);
 /* Those of the guest's slot. */

@@ -37,15 +37,13 @@ static struct lockd__request *acquire_new(struct lockd_session *session, const c
 
 enum lockd_status lockd_acquire(struct lockd_session *session, const char *name, const char *value, int wait_ms,
 				int timeout_ms, struct lockd_grant *ret_grant) {
-	struct lockd_client *client;
 	struct lockd__request *request;
 	enum lockd_status status;
 
 	if (!may_acquire(session, name, value, wait_ms) || timeout_ms < LOCKD_FOREVER || !ret_grant)
 		return LOCKD_MISUSE;
 	*ret_grant = (struct lockd_grant){0};
-	client = session->client;
-	status = lockd__client_enter_blocking(client);
+	status = lockd__session_enter(session);
 	if (status != LOCKD_OK)
 		return status;
 	status = lockd__session_status(session);
@@ -53,7 +51,7 @@ enum lockd_status lockd_acquire(struct lockd_session *session, const char *name,
 		request = acquire_new(session, name, value, wait_ms);
 		status = request ? lockd__request_run(session, request, timeout_ms, ret_grant, NULL) : LOCKD_NO_MEMORY;
 	}
-	lockd__client_leave_blocking(client);
+	lockd__session_leave(session);
 	return status;
 }
 
@@ -97,8 +95,10 @@ static struct lockd__request *release_new(struct lockd_session *session, const c
 	struct lockd_session *part = find_holder(session, name, token);
 	struct lockd__request *request = part ? lockd__request_new_numbered(part, LOCKD__RELEASE, name, NULL) : NULL;
 
-	if (request)
-		request->token = token;
+	if (!request)
+		return NULL;
+	request->token = token;
+	lockd__hold_stop_caching(part, name);
 	return request;
 }
 
@@ -122,14 +122,12 @@ static enum lockd_status release_status(struct lockd_session *session, const cha
 }
 
 enum lockd_status lockd_release(struct lockd_session *session, const char *name, uint64_t token, int timeout_ms) {
-	struct lockd_client *client;
 	struct lockd__request *request;
 	enum lockd_status status;
 
 	if (!session || !is_name(name) || timeout_ms < LOCKD_FOREVER)
 		return LOCKD_MISUSE;
-	client = session->client;
-	status = lockd__client_enter_blocking(client);
+	status = lockd__session_enter(session);
 	if (status != LOCKD_OK)
 		return status;
 	status = release_status(session, name, token);
@@ -137,7 +135,7 @@ enum lockd_status lockd_release(struct lockd_session *session, const char *name,
 		request = release_new(session, name, token);
 		status = request ? lockd__request_run(session, request, timeout_ms, NULL, NULL) : LOCKD_NO_MEMORY;
 	}
-	lockd__client_leave_blocking(client);
+	lockd__session_leave(session);
 	return status;
 }
 
@@ -215,16 +213,14 @@ static enum lockd_status resolve(struct lockd_session *session, uint64_t number,
 
 enum lockd_status lockd_resolve(struct lockd_session *session, uint64_t sequence, int timeout_ms,
 				struct lockd_grant *ret_grant) {
-	struct lockd_client *client;
 	enum lockd_status status;
 
 	if (!session || timeout_ms < LOCKD_FOREVER)
 		return LOCKD_MISUSE;
-	client = session->client;
-	status = lockd__client_enter_blocking(client);
+	status = lockd__session_enter(session);
 	if (status != LOCKD_OK)
 		return status;
 	status = resolve(session, sequence, lockd__clock_deadline_us(lockd__clock_us(), timeout_ms), ret_grant);
-	lockd__client_leave_blocking(client);
+	lockd__session_leave(session);
 	return status;
 }

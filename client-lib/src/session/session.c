@@ -23,6 +23,21 @@ int lockd__session_compare(const struct lockd_session *a, const struct lockd_ses
 
 RB_GENERATE(lockd__sessions, lockd_session, node, lockd__session_compare)
 
+enum lockd_status lockd__session_enter(struct lockd_session *whole) {
+	enum lockd_status status = lockd__client_enter_blocking(whole->client);
+
+	if (status == LOCKD_OK)
+		whole->callers++;
+	return status;
+}
+
+void lockd__session_leave(struct lockd_session *whole) {
+	whole->callers--;
+	if (whole->closing)
+		lockd__driver_signal(&whole->client->left);
+	lockd__client_leave_blocking(whole->client);
+}
+
 struct lockd__group *lockd__session_group(const struct lockd_session *session) {
 	return lockd__group_find(session->client, session->group);
 }
@@ -729,7 +744,7 @@ static enum lockd_status close_with(struct lockd_session *session, struct lockd_
 	for (struct lockd_session *part = session; part; part = lockd__part_next(session, part))
 		stop(part);
 	status = close_all(session, command, lockd__clock_deadline_us(lockd__clock_us(), timeout_ms));
-	while (client->running == session || session->resolving > 0 || has_callbacks(session)) {
+	while (client->running == session || session->callers > 0 || has_callbacks(session)) {
 		lockd__driver_signal(&session->resolved);
 		if (client->polled && !client->calling && has_callbacks(session))
 			lockd__callbacks_complete(client, session);
@@ -800,7 +815,7 @@ enum lockd_status lockd_session_entrust(struct lockd_session *session, const cha
 	if (!session || timeout_ms < LOCKD_FOREVER ||
 	    (secret && (!*secret || strlen(secret) > LIMIT_SECRET_BYTES_MAX)))
 		return LOCKD_MISUSE;
-	status = lockd__client_enter_blocking(session->client);
+	status = lockd__session_enter(session);
 	if (status != LOCKD_OK)
 		return status;
 	status = lockd__session_status(session);
@@ -814,7 +829,7 @@ enum lockd_status lockd_session_entrust(struct lockd_session *session, const cha
 	if (status == LOCKD_OK)
 		status = entrust_parts(session, &command, deadline_us);
 	free(command.body);
-	lockd__client_leave_blocking(session->client);
+	lockd__session_leave(session);
 	return status;
 }
 

@@ -86,6 +86,7 @@ struct lockd_session {
 	uint32_t n_outcomes;
 	struct lockd__condition resolved; /* signalled whenever a request ends */
 	unsigned resolving;      /* threads that wait there; of the whole, too */
+	unsigned callers;        /* of the whole: blocking calls and recall callbacks that closing must wait for */
 	unsigned callbacks;      /* of its requests, that are due or run */
 
 	struct lockd__holds holds;      /* of lockd_acquire_with(), in the program's hands … */
@@ -103,6 +104,11 @@ struct lockd_session {
 TAILQ_HEAD(lockd__changed, lockd_session);
 RB_HEAD(lockd__sessions, lockd_session);
 RB_PROTOTYPE(lockd__sessions, lockd_session, node, lockd__session_compare)
+
+/* Begins a blocking call in a session, like lockd__client_enter_blocking(). If another thread closes the session, it
+ * and its holds stay allocated until lockd__session_leave(). */
+enum lockd_status lockd__session_enter(struct lockd_session *whole);
+void lockd__session_leave(struct lockd_session *whole);
 
 /* All with the client's mutex held. */
 
