@@ -87,7 +87,8 @@ not retried until it is requested again:
 	A client without multi-group support holds or waits for a lock in the slot.
 
 *LOCKD_HINDERED_BY_REQUEST*
-	A multi-lock request, made while the cluster had only one group, spans this slot and another.
+	A multi-lock request, made while the cluster had only one group, spans this slot and another. The value is also
+	used while *lockd_session_inherit*(3) is taking over a lock in the slot.
 
 *LOCKD_HINDERED_BY_SIZE*
 	The slot exceeds 32,768 rows or 16 MiB.

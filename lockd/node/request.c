@@ -395,6 +395,9 @@ static bool request_is_ahead(const struct request *request) {
 		version = request_sets_copies(request->body) ? STATE_MACHINE_VERSION_COPIES : STATE_MACHINE_VERSION_MOVES;
 	if (request->body->body_case == CLIENT__REQUEST__BODY_RECOVER)
 		version = STATE_MACHINE_VERSION_RECOVERY;
+	if ((request->body->body_case == CLIENT__REQUEST__BODY_INHERIT && request->body->inherit->scope) ||
+	    (request->body->body_case == CLIENT__REQUEST__BODY_ENTRUST && request->body->entrust->confirm))
+		version = STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER;
 	return state_get_version(request->replica->state).current < version ||
 	       field_is_unknown(&request->body->take->base);
 }

@@ -2,6 +2,7 @@
 /* Session handover. A client can reserve its locks for a successor (`struct heir`), such as its own next version or a
  * process that is started after a crash. The successor can take over only after the lease has expired or the client has
  * detached. It opens a new session, so late requests from the previous client find their session ended. */
+#include "handover_index.h"
 #include "machine.h"
 #include "memory.h"
 
@@ -23,9 +24,13 @@ struct heir *heir_new(struct state_text digest, uint32_t linger_ms) {
 
 void heir_entrust(struct state *state, struct session *session, uint64_t sequence, uint64_t digest,
 		  const Command__Entrust *entrust) {
-	row_change(state, &session->row);
-	free(session->heir);
-	session->heir = entrust->digest.len > 0 ? heir_new(text_of(entrust->digest), entrust->linger_ms) : NULL;
+	if (!entrust->confirm || handover_is_provisional(session)) {
+		handover_index_remove(state, session);
+		row_change(state, &session->row);
+		free(session->heir);
+		session->heir = entrust->digest.len > 0 ? heir_new(text_of(entrust->digest), entrust->linger_ms) : NULL;
+		handover_index_add(state, session);
+	}
 	outcome_answer_result(state, result_add(state, session, sequence, digest, LOCKD_OK, 0, 0));
 }
 
@@ -104,11 +109,25 @@ static int handover_may_hold(const struct state *state, const struct session *fr
 	return (known ? known->n_names : 0) + from->n_held > locks_max ? LOCKD_LIMIT : LOCKD_OK;
 }
 
+/* The reply may be lost, so the locks stay reserved until the client confirms that it has them. */
+static void handover_make_provisional(struct state *state, const struct session *from, struct session *successor,
+				      state_session_id predecessor) {
+	row_change(state, &successor->row);
+	successor->heir = heir_new((struct state_text){from->heir->digest, HEIR_DIGEST_BYTES}, from->heir->linger_ms);
+	successor->heir->predecessor = predecessor;
+	successor->heir->client_hash = handover_client_hash(from);
+	handover_index_add(state, successor);
+}
+
 void heir_inherit(struct state *state, struct state_text principal, const Command__Inherit *inherit) {
 	struct session *successor = session_find_nonce(state, inherit->open->nonce.data);
-	struct session *from = session_find(state, inherit->from);
+	bool scoped = inherit->scope != COMMAND__INHERIT__SCOPE__EXACT &&
+		      state->version >= STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER;
+	struct session *from = scoped ? handover_index_find(state, inherit) : session_find(state, inherit->from);
 	int status = successor ? LOCKD_OK : handover_status(from, text_of(inherit->secret));
 
+	if (scoped && status == LOCKD_SESSION_EXPIRED)
+		status = LOCKD_NOT_FOUND;
 	/* A grant that the recovery lost may have given these locks to another holder. */
 	if (status == LOCKD_OK && !successor && state->grants_suspended)
 		status = LOCKD_HELD;
@@ -116,6 +135,8 @@ void heir_inherit(struct state *state, struct state_text principal, const Comman
 		status = handover_may_hold(state, from, principal);
 	if (status == LOCKD_OK && !successor) {
 		successor = session_open_new(state, principal, inherit->open);
+		if (successor && scoped)
+			handover_make_provisional(state, from, successor, inherit->from);
 		if (successor)
 			handover_take_over(state, from, successor);
 		else

@@ -249,7 +249,15 @@ struct touched {
 struct heir {
 	uint32_t linger_ms;
 	uint8_t digest[HEIR_DIGEST_BYTES]; /* SHA-256 of its secret */
+	/* Set while the session is a provisional successor; see record.Session. */
+	state_session_id predecessor;
+	uint64_t client_hash;
+	/* The index of handover_index.c, ordered by key, digest and session ID. */
+	RB_ENTRY(heir) by_key;
+	uint64_t key;
+	struct session *session;
 };
+RB_HEAD(handover_index, heir);
 
 /* Whom sessions belong to, and how much all of them have together. No row: it follows from them. */
 struct principal {
@@ -396,6 +404,7 @@ struct state {
 	struct rules rules;
 	struct rules staged_rules;
 	struct session_parents subsessions;
+	struct handover_index handovers;
 	struct termination *terminations; /* a ring of LIMIT_TERMINATIONS_KEPT; NULL until the first one */
 	struct group_row group;
 	struct timers timers;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Slot export. One command collects the slot's rows, packs them into chunks and removes them. Local row IDs differ
  * between replicas, so the rows are sorted before anything depends on their order. */
+#include "handover_index.h"
 #include "machine.h"
 #include "memory.h"
 #include "record.h"
@@ -162,6 +163,10 @@ static enum state_hindrance export_find_blocker(struct state *state, const struc
 			break;
 		case STATE_LOCK:
 		case STATE_SHARE:
+			/* A successor cannot follow locks that it has not listed yet. */
+			if (handover_is_provisional(((struct grant *)row)->holder) &&
+			    !((struct grant *)row)->holder->detached)
+				return STATE_HINDERED_BY_REQUEST;
 			splits = export_would_split(((struct grant *)row)->holder, ((struct grant *)row)->sequence,
 						    manifest->slot);
 			break;

@@ -158,7 +158,12 @@ static uint8_t *record_of_session(const struct session *session, uint8_t *out) {
 	out = record_late_number(out, 17, session->guest);
 	out = record_late_number(out, 18, session->stay);
 	out = record_late_number(out, 19, session->parent);
-	return record_timer(out, 20, &session->timer);
+	out = record_timer(out, 20, &session->timer);
+	if (session->heir) {
+		out = record_late_number(out, 21, session->heir->predecessor);
+		out = record_late_number(out, 22, session->heir->client_hash);
+	}
+	return out;
 }
 
 static uint8_t *record_of_rule(const struct state_rule *rule, uint8_t *out) {

@@ -97,7 +97,7 @@ static bool restore_session_is_valid(const Record__Session *r) {
 	       r->host.len <= LIMIT_HOST_BYTES_MAX && r->label.len <= LIMIT_LABEL_BYTES_MAX && r->floor > 0 &&
 	       r->late_quarters <= 3 && r->principal.len <= LIMIT_PRINCIPAL_BYTES_MAX && (r->heir.len == HEIR_DIGEST_BYTES || r->heir.len == 0) &&
 	       (r->heir.len > 0 || (!r->detached && r->linger_ms == 0)) && r->guest <= LIMIT_SLOTS &&
-	       (r->guest > 0 || r->stay == 0);
+	       (r->guest > 0 || r->stay == 0) && (r->heir.len > 0 || (r->predecessor == 0 && r->client_hash == 0));
 }
 
 static int restore_session(struct state *state, state_row_id id, const Record__Session *r, struct row **ret_row) {
@@ -114,6 +114,10 @@ static int restore_session(struct state *state, state_row_id id, const Record__S
 	session->floor = r->floor;
 	session->late_quarters = r->late_quarters;
 	session->heir = r->heir.len > 0 ? heir_new(text_of(r->heir), r->linger_ms) : NULL;
+	if (session->heir) {
+		session->heir->predecessor = r->predecessor;
+		session->heir->client_hash = r->client_hash;
+	}
 	session->detached = r->detached;
 	session->evicted = r->evicted;
 	session->guest = r->guest;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sessions: opened once per nonce, ended by CLOSE or EXPIRE with all they hold and wait for. */
+#include "handover_index.h"
 #include "machine.h"
 #include "memory.h"
 
@@ -69,6 +70,7 @@ bool session_insert(struct state *state, struct session *session) {
 	}
 	if (session->parent > 0)
 		RB_INSERT(session_parents, &state->subsessions, session);
+	handover_index_add(state, session);
 	roster_add(&state->roster, session->id, session);
 	return true;
 }
@@ -184,6 +186,7 @@ static void session_end(struct state *state, struct session *session) {
 		RB_REMOVE(session_parents, &state->subsessions, session);
 	timer_stop(state, &session->timer);
 	row_remove(state, &session->row);
+	handover_index_remove(state, session);
 	free(session->heir);
 	session_remember(state, session);
 }
@@ -321,6 +324,7 @@ static void session_describe(const struct session *session, struct state_session
 		.renewable = !session->evicted && !session->detached && session->n_seized == 0,
 		.principal = principal_name(session->principal),
 		.parent = session->parent,
+		.client_hash = session->heir ? session->heir->client_hash : 0,
 		.timer = session->timer.time,
 	};
 }

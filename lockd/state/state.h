@@ -60,6 +60,7 @@ enum {
 	STATE_MACHINE_VERSION_TURNS = 6,
 	STATE_MACHINE_VERSION_MOVES = 7,
 	STATE_MACHINE_VERSION_COPIES = 8,
+	STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER = 10,
 	STATE_MACHINE_VERSION_CLOCK = 9, /* timers run on the group clock, and revocation overrides a handover */
 	STATE_MACHINE_VERSION_SYNC = 9,  /* all groups follow the access rules and session terminations of group 1 */
 	STATE_MACHINE_VERSION_RECOVERY = 9,
@@ -196,6 +197,7 @@ struct state_session {
 	bool renewable; /* false: an operator wants it to end, or something that it has not given back */
 	struct state_text principal; /* whose it is; empty: anybody's */
 	state_session_id parent;     /* of a sub-session: its session in group 1; otherwise 0 */
+	uint64_t client_hash;        /* of a provisional successor: identifies the client of its predecessor */
 	struct state_timer timer;    /* runs while the session is not renewable */
 };
 

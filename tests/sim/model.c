@@ -15,6 +15,7 @@
 #include <sha2.h>
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 void model_init(struct model *model, uint32_t epoch) {
 	*model = (struct model){.epoch = epoch, .counters = memory_new(LIMIT_SLOTS * sizeof(*model->counters))};
@@ -138,6 +139,9 @@ static struct model_session *new_session(struct model *model, const char *princi
 	memcpy(session->principal, principal, strlen(principal));
 	session->floor = 1;
 	session->parent = open->parent;
+	session->client_hash = XXH3_64bits_withSeed(open->owner.data, open->owner.len, open->pid);
+	session->client_hash = XXH3_64bits_withSeed(open->host.data, open->host.len, session->client_hash);
+	session->client_hash = XXH3_64bits_withSeed(open->label.data, open->label.len, session->client_hash) | 1ULL << 63;
 	memcpy(session->nonce, open->nonce.data, LIMIT_NONCE_BYTES);
 	if (open->guest)
 		session->guest = (struct model_guest){true, open->guest->slot, open->guest->stay};
@@ -272,6 +276,9 @@ static void apply_request(struct sim *sim, const Command__Command *command) {
 	case COMMAND__COMMAND__BODY_USE: model_use(sim, session, command->sequence, request.argument); break;
 	case COMMAND__COMMAND__BODY_ENTRUST:
 		model_answer(&sim->model, model_result(session, command->sequence), LOCKD_OK, 0);
+		if (command->entrust->confirm && session->predecessor == 0)
+			break;
+		session->predecessor = 0;
 		session->linger_ms = command->entrust->linger_ms;
 		if (session->linger_ms > 0)
 			memcpy(session->heir, command->entrust->digest.data, sizeof(session->heir));
@@ -301,8 +308,35 @@ static bool knows_secret(const struct model_session *from, ProtobufCBinaryData s
 	return from->linger_ms > 0 && memcmp(digest, from->heir, sizeof(digest)) == 0;
 }
 
+static struct model_session *find_predecessor(struct sim *sim, const Command__Inherit *inherit) {
+	bool wants_subsession = inherit->scope == COMMAND__INHERIT__SCOPE__SUBSESSION;
+	struct model_session *named = model_find(&sim->model, inherit->from), *without_parent = NULL;
+	uint32_t own = 0, others = 0;
+
+	if (!inherit->scope || (!wants_subsession && named && named->live))
+		return named;
+	for (size_t i = 0; i < sim->model.n_sessions; i++) {
+		struct model_session *session = sim->model.sessions[i];
+		uint64_t origin = session->predecessor ? session->predecessor : session->parent;
+
+		if (!session->live || !knows_secret(session, inherit->secret) ||
+		    wants_subsession != (sim->group != SIM_GROUP || session->guest.is || session->parent) ||
+		    (session->guest.is && !model_holds_or_waits(&sim->model, UINT32_MAX, session)))
+			continue;
+		if (origin == inherit->from && session->detached)
+			return session;
+		if (origin == inherit->from && session->predecessor && session->parent == inherit->open->parent)
+			own++;
+		else if (origin == inherit->from)
+			others++;
+		else if (!origin && !without_parent && session->detached && session->client_hash == inherit->client_hash)
+			without_parent = session;
+	}
+	return others == 0 && own <= inherit->inherited ? without_parent : NULL;
+}
+
 static void apply_inherit(struct sim *sim, uint64_t term, const char *principal, const Command__Inherit *inherit) {
-	struct model_session *from = model_find(&sim->model, inherit->from);
+	struct model_session *from = find_predecessor(sim, inherit);
 	struct model_session *heir = find_nonce(&sim->model, inherit->open);
 
 	if (!heir && model_judge_open(&sim->model, principal, inherit->open) != LOCKD_OK)
@@ -311,6 +345,11 @@ static void apply_inherit(struct sim *sim, uint64_t term, const char *principal,
 	    model_judge_heir(&sim->model, principal, from) == LOCKD_OK) {
 		heir = new_session(&sim->model, principal, inherit->open);
 		model_inherit(&sim->model, from, heir);
+		if (inherit->scope) {
+			heir->predecessor = inherit->from;
+			heir->linger_ms = from->linger_ms;
+			memcpy(heir->heir, from->heir, sizeof(heir->heir));
+		}
 		from->live = false;
 		from->ended_at = sim->now;
 		sim->totals.inherited++;

@@ -87,6 +87,8 @@ struct model_session {
 	bool evict_ordered, end_ordered; /* in group 1: for its sub-sessions too */
 	uint8_t heir[32];      /* digest of the secret of whom it is entrusted to … */
 	uint32_t linger_ms;    /* … 0: nobody */
+	uint64_t predecessor;  /* of a provisional successor: Inherit.from */
+	uint64_t client_hash;
 	struct model_result *results; /* by sequence */
 	size_t results_size;
 };
@@ -170,6 +172,8 @@ void model_skip(struct sim *sim, uint64_t index);
 void model_add_session(struct model *model, struct model_session *session);
 /* NULL: never existed. */
 struct model_session *model_find(const struct model *model, uint64_t id);
+/* `locks` is a bit mask. */
+bool model_holds_or_waits(const struct model *model, uint32_t locks, const struct model_session *session);
 /* Room for that sequence. */
 struct model_result *model_result(struct model_session *session, uint64_t sequence);
 /* The last change of a lock not later than `revision`; NULL: none. */

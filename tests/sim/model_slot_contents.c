@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-static bool holds_or_waits(const struct model *model, uint32_t locks, const struct model_session *session) {
+bool model_holds_or_waits(const struct model *model, uint32_t locks, const struct model_session *session) {
 	bool found = false;
 
 	for (uint32_t l = 0; l < SIM_LOCKS_MAX; l++) {
@@ -52,12 +52,18 @@ bool model_slot_contents_is_bound(struct sim *sim, const struct model_move *move
 
 	for (size_t i = 0; i < model->n_sessions; i++) {
 		if (!slot_nonce_is_marked(model->sessions[i]->nonce) &&
-		    holds_or_waits(model, locks, model->sessions[i])) {
+		    model_holds_or_waits(model, locks, model->sessions[i])) {
 			sim->totals.declined_by_program++;
 			return true;
 		}
 	}
 	for (uint32_t l = 0; l < SIM_LOCKS_MAX; l++) {
+		for (size_t i = 0; (locks >> l & 1) && i < model->locks[l].n_grants; i++) {
+			const struct model_session *holder = model->locks[l].grants[i].session;
+
+			if (holder->predecessor > 0 && !holder->detached)
+				return true;
+		}
 		if (would_tear(model, &model->locks[l], locks)) {
 			sim->totals.declined_by_request++;
 			return true;
@@ -81,7 +87,7 @@ static void load_session(struct sim *sim, struct model_move *move, struct model_
 		}
 	}
 	session->live = !guest.guest.is;
-	if (results == 0 && !holds_or_waits(&sim->model, locks, session)) {
+	if (results == 0 && !model_holds_or_waits(&sim->model, locks, session)) {
 		free(guest.results);
 		return;
 	}

@@ -145,6 +145,7 @@ static void keepalive_reply_opened(struct replica *replica, const struct asker *
 	reply.session = &wire;
 	reply.ttl_ms = session.ttl_ms;
 	reply.revision = id;
+	reply.client_hash = session.client_hash;
 	/* Every library computes its lease from this field, and takes 0 for the full TTL. */
 	if (!session.renewable) {
 		raft_usec left_us = (raft_usec)lease_left_ms(replica, id) * 1000;
@@ -165,7 +166,7 @@ static void keepalive_reply_opened(struct replica *replica, const struct asker *
 			return;
 		}
 		reply.next_sequence = session.floor;
-		held_fill(replica, id, 0, &reply);
+		held_fill_page(replica, id, 0, &reply);
 	}
 	client_reply(replica->node, asker->connection, asker->id, &reply);
 }

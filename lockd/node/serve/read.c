@@ -424,7 +424,7 @@ void read_serve(struct replica *replica, const struct query *query) {
 	case CLIENT__REQUEST__BODY_SHOW: read_show(replica, replica, query, request->show); break;
 	case CLIENT__REQUEST__BODY_SESSIONS: read_sessions(replica, query, request->sessions); break;
 	case CLIENT__REQUEST__BODY_OBSERVE: watch_observe(replica, &query->asker, request->observe); break;
-	case CLIENT__REQUEST__BODY_ATTEND: attend_begin(replica, &query->asker, request->session); break;
+	case CLIENT__REQUEST__BODY_ATTEND: attend_begin(replica, &query->asker, request); break;
 	case CLIENT__REQUEST__BODY_WATCH: stream_begin(replica, &query->asker, request->watch); break;
 	case CLIENT__REQUEST__BODY_HISTORY: read_history(replica, query, request->history); break;
 	case CLIENT__REQUEST__BODY_BACKUP: backup_begin(replica, query); break;

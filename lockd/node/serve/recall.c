@@ -4,6 +4,7 @@
 #include "lockd/node/base/memory.h"
 #include "lockd/node/base/reply_fields.h"
 #include "lockd/node/replica.h"
+#include "lockd/node/write/grant_reply.h"
 
 #include <lockd/status.h>
 
@@ -83,7 +84,9 @@ static void subscription_notify(struct replica *replica, const struct asker *ask
 	client_event(replica->node, asker->connection, asker->id, &body);
 }
 
-void attend_begin(struct replica *replica, const struct asker *asker, const Client__SessionId *id) {
+void attend_begin(struct replica *replica, const struct asker *asker, const Client__Request *request) {
+	const Client__SessionId *id = request->session;
+	const Client__HeldPage *page = request->held_page;
 	Client__Reply reply = CLIENT__REPLY__INIT;
 	struct state_session session;
 
@@ -95,8 +98,12 @@ void attend_begin(struct replica *replica, const struct asker *asker, const Clie
 	if (!client_find(replica->node, asker->connection))
 		return;
 	reply.revision = replica_revision(replica);
+	reply.listed = page != NULL;
+	if (page)
+		held_fill_page(replica, session.id, page->after, &reply);
 	client_reply(replica->node, asker->connection, asker->id, &reply);
-	subscription_new(replica, asker, session.id);
+	if (!page || page->after == 0)
+		subscription_new(replica, asker, session.id);
 }
 
 /* Returns false if it stopped because the output of this event loop iteration has reached `bytes_max`. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Recall subscriptions. The leader notifies a session when one of its locks is recalled or revoked. After a leader
- * change the client subscribes again and first receives all outstanding recalls, so it misses none. */
+ * change the client subscribes again and first receives all outstanding recalls, so it misses none.
+ * Revocations are not stored: the client detects them by comparing its locks with the grants in the reply. */
 #ifndef LOCKD_NODE_SERVE_RECALL_H
 #define LOCKD_NODE_SERVE_RECALL_H
 
@@ -29,8 +30,8 @@ struct attentions {
 	LIST_HEAD(, recall_replay) replays;
 };
 
-/* Replies to the request and subscribes the session. */
-void attend_begin(struct replica *replica, const struct asker *asker, const Client__SessionId *id);
+/* Replies to the request, with a page of grants if it asks for one, and subscribes the session. */
+void attend_begin(struct replica *replica, const struct asker *asker, const Client__Request *request);
 /* Sends outstanding recalls to new subscribers. Returns true if more remain for the next event loop iteration. */
 bool attentions_push(struct replica *replica);
 /* Sends the event for a WANTED or TAKEN outcome. */

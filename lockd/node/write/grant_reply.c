@@ -23,23 +23,33 @@ static void grant_reply_fill_row(const struct state_grant *grant, struct grant_r
 	ret->held.terms = read_fill_terms(&grant->terms, &ret->terms);
 }
 
-void held_fill(struct replica *replica, state_session_id session, uint64_t sequence, Client__Reply *reply) {
-	struct turn *turn = &replica->node->turn;
-	size_t max = sequence > 0 ? LIMIT_NAMES_MAX : LIMIT_LIST_ROWS_MAX, bytes = 0;
-	struct grant_reply_row *rows = turn_scratch(turn, max * (sizeof *rows + sizeof *reply->held));
-	struct state_grant grant = {.sequence = sequence};
+/* Adds at most `max` grants of the requests `first` to `last`. */
+static void held_fill(struct replica *replica, state_session_id session, uint64_t first, uint64_t last, size_t max,
+		      Client__Reply *reply) {
+	struct grant_reply_row *rows = turn_scratch(&replica->node->turn, max * (sizeof *rows + sizeof *reply->held));
+	struct state_grant grant = {.sequence = first};
+	size_t bytes = 0;
 
 	reply->held = (Client__Held **)(rows + max);
-	while (reply->n_held < max && bytes <= READ_PAGE_BYTES_MAX &&
-	       state_next_held(replica->state, session, grant.sequence, grant.name, &grant)) {
+	while (state_next_held(replica->state, session, grant.sequence, grant.name, &grant) && grant.sequence <= last) {
 		struct grant_reply_row *row = &rows[reply->n_held];
 
-		if (sequence > 0 && grant.sequence != sequence)
+		if (reply->n_held == max || bytes > READ_PAGE_BYTES_MAX) {
+			/* The grants of one request belong on the same page. */
+			while (reply->n_held > 0 && rows[reply->n_held - 1].held.sequence == grant.sequence)
+				reply->n_held--;
+			reply->more = true;
 			return;
+		}
 		grant_reply_fill_row(&grant, row);
 		bytes += client__held__get_packed_size(&row->held);
 		reply->held[reply->n_held++] = &row->held;
 	}
+}
+
+void held_fill_page(struct replica *replica, state_session_id session, uint64_t after, Client__Reply *reply) {
+	if (after < UINT64_MAX)
+		held_fill(replica, session, after + 1, UINT64_MAX, LIMIT_LIST_ROWS_MAX, reply);
 }
 
 void held_reply(struct replica *replica, const struct asker *asker, const struct state_outcome *outcome) {
@@ -55,6 +65,6 @@ void held_reply(struct replica *replica, const struct asker *asker, const struct
 	}
 	reply.revision = outcome->revision;
 	reply.token = outcome->token;
-	held_fill(replica, outcome->session, outcome->sequence, &reply);
+	held_fill(replica, outcome->session, outcome->sequence, outcome->sequence, LIMIT_NAMES_MAX, &reply);
 	client_reply(replica->node, asker->connection, asker->id, &reply);
 }

@@ -10,7 +10,7 @@ struct replica;
 
 /* Replies to a command with its fencing token, and with all of its grants unless it acquired a single plain lock. */
 void held_reply(struct replica *replica, const struct asker *asker, const struct state_outcome *outcome);
-/* Adds the grants of request `sequence`, or of all requests if it is 0, up to the capacity of a frame. */
-void held_fill(struct replica *replica, state_session_id session, uint64_t sequence, Client__Reply *reply);
+/* Adds a page of the grants of the requests after sequence `after`, and sets `more` if further grants exist. */
+void held_fill_page(struct replica *replica, state_session_id session, uint64_t after, Client__Reply *reply);
 
 #endif

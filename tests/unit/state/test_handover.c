@@ -115,12 +115,97 @@ static void test_handover__gets_nothing_of_an_evicted_session(void **test) {
 	replica_deinit(&t.replica);
 }
 
+/* Each attempt has its own nonce. */
+static void script_attempt(struct two *two, struct script *script, Command__Inherit__Scope scope) {
+	two->nonce[0]++;
+	script_inherit(script, two->nonce, two->a, "secret");
+	script->body.inherit.scope = scope;
+}
+
+static int attempt(struct two *two) {
+	struct script script;
+
+	script_attempt(two, &script, COMMAND__INHERIT__SCOPE__SESSION);
+	return replica_request(&two->replica, &script);
+}
+
+static void confirm(struct two *two, state_session_id session, uint64_t sequence) {
+	struct script script;
+
+	script_entrust(&script, session, sequence, two->digest, 0);
+	script.command.entrust->digest.len = 0;
+	script.command.entrust->confirm = true;
+	assert_int_equal(replica_request(&two->replica, &script), LOCKD_OK);
+}
+
+static void test_handover__can_be_repeated_until_it_is_confirmed(void **test) {
+	state_session_id successor;
+	struct two t;
+
+	(void)test;
+	two_init(&t);
+	confirm(&t, t.a, 7); /* has no effect on a secret that the program has set */
+	for (int i = 0; i < 3; i++) {
+		assert_int_equal(attempt(&t), LOCKD_HELD);
+		replica_expire(&t.replica, replica_holder(&t.replica, "lock"));
+		assert_int_equal(replica_only(&t.replica, STATE_DETACHED)->wait_ms, 8000);
+		assert_int_equal(attempt(&t), LOCKD_OK);
+		successor = replica_only(&t.replica, STATE_OPENED)->session;
+		assert_int_equal(replica_holder(&t.replica, "lock"), successor);
+	}
+	confirm(&t, successor, 6);
+	assert_int_equal(attempt(&t), LOCKD_NOT_FOUND);
+	replica_expire(&t.replica, successor);
+	assert_int_equal(replica_holder(&t.replica, "lock"), t.b);
+	replica_deinit(&t.replica);
+}
+
+static int attempt_subsession(struct two *two, state_session_id parent, uint32_t inherited) {
+	struct script script;
+
+	script_attempt(two, &script, COMMAND__INHERIT__SCOPE__SUBSESSION);
+	script.heir.parent = parent;
+	script.body.inherit.inherited = inherited;
+	return replica_request(&two->replica, &script);
+}
+
+static void test_handover__finds_subsessions(void **test) {
+	state_session_id subsession;
+	struct script script;
+	struct two t;
+
+	(void)test;
+	two_init(&t);
+	assert_int_equal(attempt_subsession(&t, t.b, 0), LOCKD_NOT_FOUND);
+	script_open(&script, t.nonce, 10000);
+	script.body.open.parent = t.a;
+	assert_int_equal(replica_request(&t.replica, &script), LOCKD_OK);
+	subsession = replica_only(&t.replica, STATE_OPENED)->session;
+	assert_int_equal(replica_acquire(&t.replica, subsession, 1, "other", 0), LOCKD_OK);
+	script_entrust(&script, subsession, 2, t.digest, 8000);
+	assert_int_equal(replica_request(&t.replica, &script), LOCKD_OK);
+	assert_int_equal(attempt_subsession(&t, t.b, 0), LOCKD_HELD);
+	replica_expire(&t.replica, subsession);
+	assert_int_equal(attempt_subsession(&t, t.b, 0), LOCKD_OK);
+	assert_int_equal(attempt_subsession(&t, t.b, 1), LOCKD_NOT_FOUND);
+
+	/* A client that missed the reply must wait, and so must another client. */
+	assert_int_equal(attempt_subsession(&t, t.b, 0), LOCKD_HELD);
+	assert_int_equal(attempt_subsession(&t, t.b + 1, 1), LOCKD_HELD);
+	replica_expire(&t.replica, replica_holder(&t.replica, "other"));
+	assert_int_equal(attempt_subsession(&t, t.b + 1, 0), LOCKD_OK);
+	assert_int_equal(replica_holder(&t.replica, "other"), replica_only(&t.replica, STATE_OPENED)->session);
+	replica_deinit(&t.replica);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_handover__takes_over_once_the_lease_is_over),
 		cmocka_unit_test(test_handover__that_does_not_come_leaves_the_lock_to_others),
 		cmocka_unit_test(test_handover__keeps_its_time_whatever_was_said_of_the_lease),
 		cmocka_unit_test(test_handover__gets_nothing_of_an_evicted_session),
+		cmocka_unit_test(test_handover__can_be_repeated_until_it_is_confirmed),
+		cmocka_unit_test(test_handover__finds_subsessions),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
