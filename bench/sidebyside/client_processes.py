@@ -9,6 +9,7 @@ from typing import Any
 from sidebyside.workload import CpuTrace, Stage, Workload, count
 
 START_DELAY_NS = 50_000_000  # Enough to send the start time to all processes.
+CONNECTING_MAX = 16  # Hundreds of simultaneous TLS handshakes can time out on a small machine.
 
 
 class Clients(Workload):
@@ -43,14 +44,13 @@ class DelayedClients(Clients):
 def run_processes(stage: Stage, clients: int, trace: CpuTrace) -> list[dict[str, Any]]:
     """Starts the load after all processes have connected. All measure the same interval."""
     with ExitStack() as stack:
-        generators = [
-            stack.enter_context(
-                stage.load("client", seconds=stage.scale.seconds, warmup=stage.scale.warmup, prefix=f"client{client}")
-            )
-            for client in range(clients)
-        ]
-        for generator in generators:
-            generator.line()
+        times = {"seconds": stage.scale.seconds, "warmup": stage.scale.warmup}
+        generators = []
+        for first in range(0, clients, CONNECTING_MAX):
+            for client in range(first, min(first + CONNECTING_MAX, clients)):
+                generators.append(stack.enter_context(stage.load("client", prefix=f"client{client}", **times)))
+            for generator in generators[first:]:
+                generator.line()
         start_ns = time.monotonic_ns() + START_DELAY_NS
         for generator in generators:
             generator.go(str(start_ns))
