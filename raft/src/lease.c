@@ -40,10 +40,20 @@ static const struct raft__round *round_sent(const struct raft *raft, uint64_t nu
 	return NULL;
 }
 
+/* The minimum falls immediately, and rises only after a whole window of longer round trips. */
+static void track_minimum(struct raft__progress *progress, raft_usec rtt) {
+	if (progress->rtt_samples == 0 || rtt < progress->rtt_window)
+		progress->rtt_window = rtt;
+	progress->rtt_samples = (progress->rtt_samples + 1) % RAFT__RTT_WINDOW;
+	if (progress->rtt_samples == 0 || progress->rtt_min == 0 || rtt < progress->rtt_min)
+		progress->rtt_min = progress->rtt_window;
+}
+
 /* Weight 1/8, as TCP smooths it (RFC 6298). 0 means not known. */
 static void measure(struct raft__progress *progress, raft_usec rtt) {
 	if (rtt == 0)
 		rtt = 1;
+	track_minimum(progress, rtt);
 	progress->rtt = progress->rtt == 0 ? rtt : progress->rtt - progress->rtt / 8 + rtt / 8;
 	if (progress->rtt == 0)
 		progress->rtt = 1;

@@ -30,6 +30,8 @@ struct raft__question {
 	uint64_t round;  /* started after it came */
 };
 
+enum { RAFT__RTT_WINDOW = 32 };
+
 struct raft__progress {
 	uint32_t node; /* 0: unused */
 	struct raft_uuid store;
@@ -41,6 +43,9 @@ struct raft__progress {
 	raft_usec contact;      /* of its last answer in this term; 0: none */
 	raft_usec since;        /* the leader waits for its answers from then on: silence before that says nothing */
 	raft_usec rtt;          /* of heartbeats, smoothed; 0: not known */
+	raft_usec rtt_min;      /* minimum of the current and the previous window of samples; 0: not known */
+	raft_usec rtt_window;   /* minimum of the current window */
+	uint32_t rtt_samples;   /* in the current window; less than RAFT__RTT_WINDOW */
 	raft_usec lease_end;    /* boot clock: bound by its promise until then; 0: not at all */
 	bool unfit;             /* says that it could not lead */
 	raft_index goal;        /* catching up: the round ends when it has this; 0: no round */

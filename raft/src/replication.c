@@ -111,6 +111,24 @@ raft_usec raft__lease_end(const struct raft *raft) {
 	return majority(raft, LEASE, RAFT__NEVER - 1);
 }
 
+/* raft__quorum() finds the highest value that a quorum has reached, so the times are subtracted from UINT64_MAX. */
+raft_usec raft_quorum_rtt(const struct raft *raft) {
+	const struct raft_configuration *members = raft__members(raft);
+	uint64_t values[RAFT_MEMBERS_MAX] = {0};
+
+	if (raft->role != RAFT_LEADER)
+		return UINT64_MAX;
+	for (uint16_t i = 0; i < members->n; i++) {
+		const struct raft__progress *progress = raft__progress_find(raft, members->members[i].node);
+
+		if (members->members[i].node == raft->node)
+			values[i] = UINT64_MAX - 1; /* the shortest time that is ever measured */
+		else if (progress->rtt_min > 0 && raft->now - progress->contact <= raft->timing.election_min)
+			values[i] = UINT64_MAX - progress->rtt_min;
+	}
+	return UINT64_MAX - raft__quorum(members, values);
+}
+
 raft_usec raft__quorum_contact_left(const struct raft *raft) {
 	raft_usec until = raft__later(majority(raft, CONTACT, raft->now), raft->timing.check_quorum);
 

@@ -195,7 +195,7 @@ static bool pendings_must_wait(const struct replica *replica) {
 	if (!replica->leading || replica->last_seq > replica->saved_seq)
 		return true;
 	return pendings->n_proposed > 0 &&
-	       (pendings->took <= PENDING_NEAR_US_MAX || pendings->n_proposed == PENDING_AHEAD_MAX);
+	       (raft_quorum_rtt(replica->raft) <= PENDING_NEAR_US_MAX || pendings->n_proposed == PENDING_AHEAD_MAX);
 }
 
 void pendings_propose(struct replica *replica) {
@@ -234,9 +234,8 @@ static void pending_settle(struct replica *replica, const struct state_outcome *
 	struct pendings *pendings = &replica->pendings;
 	struct pending *pending = STAILQ_FIRST(&pendings->proposed);
 
-	pendings->took = replica->node->clocks.mono - pending->proposed;
 	if (outcome && pending->position == 0)
-		tally_latency(replica->node, NODE_COMMIT, pendings->took);
+		tally_latency(replica->node, NODE_COMMIT, replica->node->clocks.mono - pending->proposed);
 	if (outcome && outcome->status == LOCKD_OK && pending->kind == PENDING_ACQUIRE)
 		tally_latency(replica->node, NODE_ACQUIRE, leases_clock(replica) - pending->arrived);
 	if (pending->kind == PENDING_OWN) {

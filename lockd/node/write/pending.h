@@ -33,8 +33,8 @@ enum {
 	PENDING_PATIENT_MAX = 16, /* more of them are an entry by themselves: they are looked at in every turn */
 	/* A wait that is short against the patience begins at once. */
 	PENDING_PATIENT_WAIT_MS_MIN = 100,
-	/* An entry that took longer than that to be applied went a long way. */
-	PENDING_NEAR_US_MAX = 5 * 1000,
+	/* The leader pipelines entries if the network round trip to a quorum is longer than this (ADR 14). */
+	PENDING_NEAR_US_MAX = 1000,
 	/* Commands that are proposed and not applied: who comes next waits for all of them. */
 	PENDING_AHEAD_MAX = 2048,
 };
@@ -88,7 +88,6 @@ struct pendings {
 	size_t chosen_bytes;
 	struct pending_list proposed;
 	uint32_t n_proposed;
-	raft_usec took;       /* from its proposal until the last entry was applied */
 	raft_usec patient_to; /* when what is chosen is proposed by itself; 0: not a matter of time */
 	uint64_t issued;      /* last ticket given */
 	uint64_t applied;     /* all tickets up to here are applied or void */

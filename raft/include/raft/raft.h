@@ -355,6 +355,11 @@ struct raft_peer {
 /* Leader: progress of a peer. false: not leader, or no such member. */
 bool raft_get_peer(const struct raft *raft, uint32_t peer, struct raft_peer *ret);
 
+/* Leader: the network round-trip time to the nearest quorum. It uses the minimum of each voter's recent heartbeat round
+ * trips, which excludes most scheduling and queueing delay. UINT64_MAX: not leader, or no quorum has answered within
+ * the minimum election timeout. */
+raft_usec raft_quorum_rtt(const struct raft *raft);
+
 /* Aborts through raft_panic() when an internal invariant is broken. Cheap enough for every step of a simulation. */
 void raft_check(const struct raft *raft);
 

@@ -105,28 +105,65 @@ static void test_pending__waits_until_the_entry_before_is_applied(void **unused)
 	cluster_deinit(&cluster);
 }
 
-/* … unless that takes so long that what is saved by waiting is nothing against it. */
+/* The followers answer each of the next `n` heartbeats after `rtt`. */
+static void delay_heartbeats(struct cluster *cluster, uint32_t leader, unsigned n, raft_usec rtt) {
+	struct cluster_node *first = cluster_node(cluster, leader % 3 + 1);
+	struct cluster_node *second = cluster_node(cluster, first->id % 3 + 1);
+
+	for (unsigned i = 0; i < n; i++) {
+		first->paused = second->paused = true;
+		while (first->n_inbox == 0)
+			cluster_advance(cluster, cluster_node(cluster, leader)->deadline - cluster->now);
+		cluster_advance(cluster, rtt);
+		first->paused = second->paused = false;
+		cluster_settle(cluster);
+	}
+}
+
+/* Sends three commands, and returns the number of entries that the leader proposes before the first commits. */
+static raft_index count_entries_in_flight(struct cluster *cluster, uint32_t leader) {
+	raft_index before = last_entry_of(cluster, leader);
+
+	hold_followers(cluster, leader, true);
+	send_opens(cluster, leader, 5, 20, "x");
+	send_opens(cluster, leader, 5, 21, "y");
+	send_opens(cluster, leader, 5, 22, "z");
+	return last_entry_of(cluster, leader) - before;
+}
+
 static void test_pending__does_not_wait_for_a_majority_that_is_far_away(void **unused) {
-	struct cluster cluster;
-	uint32_t leader = begin_three(&cluster);
-	raft_index before;
+	static const struct {
+		raft_usec rtt;
+		raft_index entries;
+	} cases[] = {{PENDING_NEAR_US_MAX, 1}, {PENDING_NEAR_US_MAX + 1, 3}, {2 * CLUSTER_MS, 3}};
 
 	(void)unused;
-	for (unsigned late = 0; late < 2; late++) {
-		hold_followers(&cluster, leader, true);
-		send_opens(&cluster, leader, 5, 10 + late, late ? "a" : "b");
-		cluster_advance(&cluster, PENDING_NEAR_US_MAX + (late ? 1 : 0));
-		hold_followers(&cluster, leader, false);
-		cluster_settle(&cluster);
-		hold_followers(&cluster, leader, true);
-		before = last_entry_of(&cluster, leader);
-		send_opens(&cluster, leader, 5, 20 + 3 * late, late ? "c" : "d");
-		send_opens(&cluster, leader, 5, 21 + 3 * late, late ? "e" : "f");
-		send_opens(&cluster, leader, 5, 22 + 3 * late, late ? "g" : "h");
-		assert_int_equal(last_entry_of(&cluster, leader), before + (late ? 3 : 1));
-		hold_followers(&cluster, leader, false);
-		cluster_settle(&cluster);
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct cluster cluster;
+		uint32_t leader = begin_three(&cluster);
+
+		delay_heartbeats(&cluster, leader, 100, cases[i].rtt);
+		assert_int_equal(count_entries_in_flight(&cluster, leader), cases[i].entries);
+		cluster_deinit(&cluster);
 	}
+}
+
+/* CPU load delays commits and most heartbeats, although the network is fast. */
+static void test_pending__keeps_batching_under_cpu_load(void **unused) {
+	struct cluster cluster;
+	uint32_t leader = begin_three(&cluster);
+
+	(void)unused;
+	for (unsigned i = 0; i < 5; i++) {
+		delay_heartbeats(&cluster, leader, 1, 200);
+		delay_heartbeats(&cluster, leader, 20, 10 * CLUSTER_MS);
+	}
+	hold_followers(&cluster, leader, true);
+	send_opens(&cluster, leader, 5, 1, "a");
+	cluster_advance(&cluster, 20 * CLUSTER_MS);
+	hold_followers(&cluster, leader, false);
+	cluster_settle(&cluster);
+	assert_int_equal(count_entries_in_flight(&cluster, leader), 1);
 	cluster_deinit(&cluster);
 }
 
@@ -408,6 +445,7 @@ int main(void) {
 		cmocka_unit_test(test_pending__packs_what_arrives_while_the_disk_is_busy_into_one_entry),
 		cmocka_unit_test(test_pending__waits_until_the_entry_before_is_applied),
 		cmocka_unit_test(test_pending__does_not_wait_for_a_majority_that_is_far_away),
+		cmocka_unit_test(test_pending__keeps_batching_under_cpu_load),
 		cmocka_unit_test(test_pending__lets_connections_take_turns),
 		cmocka_unit_test(test_pending__keeps_few_ahead_of_whoever_comes_next),
 		cmocka_unit_test(test_pending__answers_in_the_bytes_of_the_schema),

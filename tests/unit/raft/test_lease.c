@@ -294,6 +294,30 @@ static void test_lease__smooths_the_round_trip(void **state) {
 	replica_free(&replica);
 }
 
+static void test_lease__quorum_rtt_uses_the_nearest_responding_voter(void **state) {
+	struct replica replica = replica_new((struct replica_boot){.term = 3});
+
+	(void)state;
+	assert_int_equal(raft_quorum_rtt(replica.raft), UINT64_MAX);
+	replica_lead(&replica);
+	assert_int_equal(raft_quorum_rtt(replica.raft), UINT64_MAX);
+	replica_pass(&replica, 1 * MS);
+	replica_recv(&replica, answer(&replica, 2, 1));
+	replica_pass(&replica, 29 * MS);
+	replica_recv(&replica, answer(&replica, 3, 1));
+	assert_int_equal(raft_quorum_rtt(replica.raft), 1 * MS);
+
+	/* Node 2 stops responding. */
+	for (int i = 0; i < 50; i++) {
+		uint64_t round = prove(&replica);
+
+		replica_pass(&replica, 30 * MS);
+		replica_recv(&replica, answer(&replica, 3, round));
+	}
+	assert_int_equal(raft_quorum_rtt(replica.raft), 30 * MS);
+	replica_free(&replica);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_lease__none_for_a_follower),
@@ -309,6 +333,7 @@ int main(void) {
 		cmocka_unit_test(test_lease__sole_voter_needs_nobody),
 		cmocka_unit_test(test_lease__many_rounds_keep_the_lease),
 		cmocka_unit_test(test_lease__smooths_the_round_trip),
+		cmocka_unit_test(test_lease__quorum_rtt_uses_the_nearest_responding_voter),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
