@@ -35,6 +35,12 @@ static void build(void) {
 	shut = atexit(shut_gate) != 0 || pthread_atfork(before_fork, after_fork, in_child) != 0;
 }
 
+/* ERR_clear_error() resets every slot of the queue, even if the queue is empty. */
+static void clear_errors(void) {
+	if (ERR_peek_error() != 0)
+		ERR_clear_error();
+}
+
 bool exit_guard_enter(void) {
 	static pthread_once_t built = PTHREAD_ONCE_INIT;
 
@@ -44,11 +50,11 @@ bool exit_guard_enter(void) {
 		pthread_rwlock_unlock(&gate);
 		return false;
 	}
-	ERR_clear_error();
+	clear_errors();
 	return true;
 }
 
 void exit_guard_leave(void) {
-	ERR_clear_error();
+	clear_errors();
 	pthread_rwlock_unlock(&gate);
 }

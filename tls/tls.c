@@ -365,10 +365,12 @@ static int take_plain(struct tls *tls, struct tls_buffer *plain) {
 			return -1;
 		}
 		result = SSL_read_ex(tls->ssl, plain->bytes + plain->n, plain->max - plain->n, &taken);
-		if (result == 1)
-			plain->n += taken;
-	} while (result == 1);
-	return explain(tls, result);
+		if (result != 1)
+			return explain(tls, result);
+		plain->n += taken;
+		/* A read without input would allocate a record buffer only to fail. */
+	} while (tls->received_n > 0 || SSL_has_pending(tls->ssl));
+	return 0;
 }
 
 static int lock_out(struct tls *tls) {
@@ -401,6 +403,8 @@ int tls_send(struct tls *tls, const void *plain, size_t n, struct tls_buffer *ou
 	int r = 0;
 
 	assert(n == 0 || tls->ready);
+	if (n == 0 && tls->owed.n == 0)
+		return tls->over ? -1 : 0;
 	if (!exit_guard_enter())
 		return lock_out(tls);
 	if (tls->owed.n > 0) {
