@@ -50,6 +50,12 @@ enum {
 	LIMIT_SESSIONS_MAX = 1 << 20,
 	/* Sequences a session may have open above its floor. Beyond it: WINDOW. */
 	LIMIT_SEQUENCE_WINDOW = 64,
+	/* Waiting requests of one session in one group. Beyond it: LIMIT. */
+	LIMIT_WAITERS_PER_SESSION = 4096,
+	/* Parked results (lockd/state/parking.c), including final ones that the client has not acknowledged. Beyond
+	 * either maximum, a request that would be parked fails with LIMIT. */
+	LIMIT_PARKED_PER_SESSION = 3 * LIMIT_WAITERS_PER_SESSION,
+	LIMIT_PARKED_MAX = 4 << 20,
 	/* Sessions named by one EXPIRE, LATE or RENEWED command; more go into further commands. */
 	LIMIT_SESSIONS_PER_COMMAND = 1024,
 	/* Sessions named by one keep-alive frame; a client with more sends several frames. */

@@ -362,6 +362,7 @@ static void replica_route(struct replica *replica, const struct node_entry *entr
 	case STATE_CHANGED: watches_push(replica, outcome); break;
 	case STATE_MARKED: break;
 	case STATE_RAISED:
+		seats_upgrade(replica);
 		bystanders_note_news(replica, entry->index);
 		TURN_TRACE(&replica->node->turn, replica->group, "event=machine-version version=%u",
 			   state_get_version(replica->state).current);

@@ -161,6 +161,19 @@ static void request_complete(const struct request *request, Command__Command *co
 	}
 }
 
+/* Only a client whose requests were parked sets `window_start`. They came with a slot from a group that was upgraded
+ * first, so this group is about to follow. */
+static int request_fill_parking(const struct request *request, Command__Command *command) {
+	const Client__Request *body = request->body;
+
+	if (state_get_version(request->replica->state).current < STATE_MACHINE_VERSION_PARKING)
+		return body->window_start > 0 && request->replica->leading ? LOCKD_BUSY : LOCKD_OK;
+	command->park = body->park;
+	command->window_start = body->window_start;
+	command->acknowledged = body->acknowledged;
+	return LOCKD_OK;
+}
+
 /* What has no session says itself whose it is. Before every member knows that, and from anybody, it comes bare. */
 static void request_sign(const struct request *request, struct request_command *ret) {
 	struct node_bytes principal = client_principal(request->client);
@@ -191,7 +204,7 @@ static struct node_bytes request_waits_for(const struct request *request) {
 	const Client__Acquire *acquire = request->body->acquire;
 	struct state_lock lock;
 
-	if (request->body->body_case != CLIENT__REQUEST__BODY_ACQUIRE ||
+	if (request->body->body_case != CLIENT__REQUEST__BODY_ACQUIRE || request->body->park ||
 	    acquire->wait_ms < PENDING_PATIENT_WAIT_MS_MIN ||
 	    !state_get_lock(request->replica->state, acquire->name.data, acquire->name.len, &lock) ||
 	    lock.holder == request->body->session->opened || lock.terms.keep)
@@ -221,13 +234,15 @@ static void request_propose(const struct request *request) {
 	request_sign(request, &command);
 	if (request->replica->leading)
 		status = destination_check(request->replica, request->client, request->body, &command.command.stay);
+	if (status == LOCKD_OK && (request->body->park || request->body->window_start || request->body->acknowledged))
+		status = request_fill_parking(request, &command.command);
 	bytes = pending_pack(&command.command, batch);
 	if (bytes == 0) {
 		request_reply(request, LOCKD_INVALID, "the request is too long; omit the fields that it does not use");
 		return;
 	}
 	if (status == LOCKD_OK)
-		status = admission_check_command(request->replica, request->client, bytes);
+		status = admission_check_command(request->replica, request->client, request->body, bytes);
 	if (status == LOCKD_OK)
 		status = access_check_command(request->replica, request->client, &command.command);
 	if (status == LOCKD_DENIED) {
@@ -241,6 +256,7 @@ static void request_propose(const struct request *request) {
 	if (request->body->body_case == CLIENT__REQUEST__BODY_ACQUIRE || request->body->body_case == CLIENT__REQUEST__BODY_TAKE)
 		kind = PENDING_ACQUIRE;
 	asker = asker_admit(request->replica->node, request->client, request->id, bytes);
+	asker.park_ignored = request->body->park && !command.command.park;
 	note = request_waits_for(request);
 	if (request->body->body_case == CLIENT__REQUEST__BODY_ORDER ||
 	    request->body->body_case == CLIENT__REQUEST__BODY_SET_RULE) {
@@ -313,7 +329,7 @@ static void request_keep_alive(const struct request *request) {
  */
 
 static bool request_is_admitted(const struct request *request, bool busy) {
-	int status = admission_check_command(request->replica, request->client, request->n);
+	int status = admission_check_command(request->replica, request->client, request->body, request->n);
 
 	if (status == LOCKD_OK &&
 	    access_check_read(request->replica, request->client->connection, request->body) != LOCKD_OK) {

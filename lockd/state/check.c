@@ -9,18 +9,21 @@
 
 static void check_results(const struct session *session) {
 	struct result *result, *previous = NULL;
-	uint32_t queued = 0;
+	uint32_t queued = 0, parked = 0;
 
 	RB_FOREACH (result, result_tree, (struct result_tree *)&session->results) {
 		assert(result->session == session);
 		assert(!previous || previous->sequence < result->sequence);
-		assert(result->sequence >= session->floor);
-		assert(result->sequence - session->floor < LIMIT_SEQUENCE_WINDOW);
+		assert(result->sequence >= session->floor || result->parked);
+		assert(result->sequence < session->floor || result->sequence - session->floor < LIMIT_SEQUENCE_WINDOW);
 		assert((result->status == LOCKD_QUEUED) == (seat_find(session, result->sequence) != NULL));
 		queued += result->status == LOCKD_QUEUED;
+		parked += result->parked;
 		previous = result;
 	}
 	assert(queued == session->n_waiting);
+	assert(parked == session->n_parked);
+	assert(parked <= LIMIT_PARKED_PER_SESSION);
 }
 
 static void check_session(const struct state *state, const struct session *session) {

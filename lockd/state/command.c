@@ -50,6 +50,8 @@ static bool command_is_known(const struct state *state, const Command__Command *
 	       command_message_is_known((const ProtobufCMessage *)command->session) &&
 	       command_message_is_known((const ProtobufCMessage *)command->open) &&
 	       command_version(command) <= state->version &&
+	       (state->version >= STATE_MACHINE_VERSION_PARKING ||
+		!(command->park || command->window_start || command->acknowledged)) &&
 	       (command->body_case != COMMAND__COMMAND__BODY_AS || command_as_is_known(command->as));
 }
 
@@ -260,10 +262,37 @@ static void command_run(struct state *state, struct session *session, const Comm
 	}
 }
 
+/* Discards the results that the client no longer needs. Returns the start of the client's window, or 0 if unknown. */
+static uint64_t command_advance_window(struct state *state, struct session *session, const Command__Command *command) {
+	uint64_t start = command->window_start > command->floor ? command->window_start : command->floor;
+
+	if (start > command->sequence)
+		start = command->sequence;
+	if (session->n_parked == 0) {
+		session_raise_floor(state, session, start);
+		return start;
+	}
+	parking_raise_floor(state, session, start);
+	parking_acknowledge(state, session, command->floor < start ? command->floor : start, command->acknowledged);
+	return start;
+}
+
+/* A request that ends its session stores no result, so it needs no room in the window. */
+static bool command_bypasses_window(const struct state *state, const struct session *session,
+				    const Command__Command *command) {
+	return command->sequence - session->floor >= LIMIT_SEQUENCE_WINDOW && command->sequence > session->floor &&
+	       state->version >= STATE_MACHINE_VERSION_PARKING &&
+	       (command->body_case == COMMAND__COMMAND__BODY_CLOSE || command->body_case == COMMAND__COMMAND__BODY_DETACH);
+}
+
+static bool command_parks(const Command__Command *command) {
+	return command->park &&
+	       (command->body_case == COMMAND__COMMAND__BODY_ACQUIRE || command->body_case == COMMAND__COMMAND__BODY_TAKE);
+}
+
 static void command_request(struct state *state, const Command__Command *command) {
 	struct session *session = command_session(state, command->session);
-	uint64_t floor = command->floor < command->sequence ? command->floor : command->sequence;
-	uint64_t digest;
+	uint64_t floor, digest;
 	int status;
 
 	if (!session) {
@@ -280,10 +309,14 @@ static void command_request(struct state *state, const Command__Command *command
 		return;
 	}
 
-	session_raise_floor(state, session, floor);
+	floor = command_advance_window(state, session, command);
 	digest = command_digest(command);
-	if (!result_admit(state, session, command->sequence, floor, digest))
+	if (!command_bypasses_window(state, session, command) &&
+	    !result_admit(state, session, command->sequence, floor, digest)) {
+		if (command_parks(command))
+			parking_park(state, session, command->sequence, true);
 		return;
+	}
 	status = state_is_ruled(state) ? judge_command(state, principal_name(session->principal), command) : LOCKD_OK;
 	if (state->moves.row.id && place_is_scattered(state, command) && slot_nonce_is_marked(session->nonce))
 		status = LOCKD_MOVED;
@@ -291,6 +324,8 @@ static void command_request(struct state *state, const Command__Command *command
 		command_run(state, session, command, digest);
 	else
 		outcome_answer_result(state, result_add(state, session, command->sequence, digest, status, 0, 0));
+	if (command_parks(command))
+		parking_park(state, session, command->sequence, false);
 }
 
 static void command_open(struct state *state, struct state_text principal, const Command__Open *open) {

@@ -140,7 +140,8 @@ struct result {
 	uint64_t token;
 	state_revision revision;
 	int status; /* QUEUED exactly while a seat of this session and sequence waits */
-	uint32_t slot;
+	uint16_t slot;
+	bool parked; /* see parking.c */
 };
 RB_HEAD(result_tree, result);
 
@@ -293,7 +294,7 @@ struct session {
 	uint32_t guest, stay; /* as in record.Session; with the nonce they are its name */
 	uint32_t ttl_ms, pid;
 	struct state_text owner, host, label; /* stand behind the struct */
-	uint64_t floor;                       /* > 0; never above the sequence of a waiting seat */
+	uint64_t floor;                       /* > 0; never above a waiter that is not parked */
 	uint32_t late_quarters;
 	bool ending; /* its seats are gone, its locks follow within the same command */
 	bool has_held;
@@ -306,7 +307,7 @@ struct session {
 	struct seat_sequence seats;
 	struct grant_tree held;
 	struct grant *newest; /* of those held, by sequence */
-	uint32_t n_held, n_waiting;
+	uint32_t n_held, n_waiting, n_parked;
 	state_session_id parent;
 	RB_ENTRY(session) by_parent; /* if it has a parent */
 	struct timer timer;
@@ -413,6 +414,7 @@ struct state {
 	struct rest_list rests;
 	struct share_list bounded;
 	struct lock_list unsettled_locks;
+	uint32_t n_parked; /* results of all sessions */
 	uint32_t visits;  /* of deadlock.c */
 	uint32_t n_ahead; /* seats that want further names: what one command frees may come back within it */
 
@@ -642,6 +644,7 @@ void outcome_deinit(struct outcome_list *list);
 void outcome_answer(struct state *state, state_session_id session, uint64_t sequence, int status,
 		    state_revision revision);
 void outcome_answer_result(struct state *state, const struct result *result);
+void outcome_park(struct state *state);
 void outcome_detail(struct state *state);
 void outcome_answer_heir(struct state *state, const struct session *heir, int status);
 void outcome_resolve(struct state *state, const struct result *result);
@@ -666,6 +669,12 @@ bool restore_is_whole(const struct state *state);
 struct session *guest_find(const struct state *state, const uint8_t *nonce, const Command__Guest *migrated);
 struct session *guest_next(const struct state *state, uint32_t slot, struct session *migrated);
 void guest_open(struct state *state, struct state_text principal, const Command__Open *open);
+
+/* parking.c */
+void parking_mark(struct state *state, struct result *result, bool parked);
+void parking_park(struct state *state, struct session *session, uint64_t sequence, bool is_retry);
+void parking_acknowledge(struct state *state, struct session *session, uint64_t below, uint64_t sequence);
+void parking_raise_floor(struct state *state, struct session *session, uint64_t floor);
 
 /* slot_owner.c */
 bool place_is_empty(const struct state *state, uint32_t slot);

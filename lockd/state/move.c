@@ -96,7 +96,7 @@ struct added *added_insert(struct state *state, uint32_t group, struct state_tex
 }
 
 static bool move_has_room(const struct state *state, uint32_t rows) {
-	return lock_has_room_for(state, rows) &&
+	return lock_has_room_for(state, rows) && state->n_parked + rows <= LIMIT_PARKED_MAX &&
 	       state->tables[STATE_SESSION].n_rows + rows <= state->config.sessions_max &&
 	       state->tables[STATE_SEAT].n_rows + rows <= state->config.seats_max;
 }

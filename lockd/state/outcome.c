@@ -71,6 +71,15 @@ void outcome_detail(struct state *state) {
 	state->outcomes.outcomes[state->outcomes.n - 1].detailed = true;
 }
 
+/* Marks the answer to the current command, which other outcomes may have followed. */
+void outcome_park(struct state *state) {
+	struct state_outcome *outcome = &state->outcomes.outcomes[state->outcomes.n - 1];
+
+	while (outcome->kind != STATE_ANSWERED)
+		outcome--;
+	outcome->parked = true;
+}
+
 /* The heir's requests begin behind those whose locks it has taken over: `token` says where. */
 void outcome_answer_heir(struct state *state, const struct session *heir, int status) {
 	struct state_outcome *outcome = outcome_append(state, STATE_ANSWERED);

@@ -35,12 +35,12 @@ static_assert((int)STATE_STAGED_RULE == RECORD__RECORD__ROW_STAGED_RULE, "staged
 static_assert((int)STATE_TERMINATION == RECORD__RECORD__ROW_TERMINATION, "terminations");
 static_assert((int)STATE_RECOVERY == RECORD__RECORD__ROW_RECOVERY, "recoveries");
 static_assert(LIMIT_PARCEL_BYTES + 64 <= RECORD_BYTES_MAX, "a parcel is a row");
-/* A result has seven numbers, which take less than 128 bytes. */
+/* A result has eight numbers, which take less than 128 bytes. */
 static_assert(SIZE_MAX == UINT32_MAX ||
 		      (4ULL + RECORD_BYTES_MAX) * (LIMIT_LOCKS_MAX + LIMIT_SEATS_MAX + LIMIT_SESSIONS_MAX +
 						   LIMIT_MOVE_ROWS_MAX + LIMIT_RULES_MAX + LIMIT_SLOTS + PARCELS_MAX +
 						   LIMIT_GROUPS_MAX + 1) +
-				      128ULL * LIMIT_SESSIONS_MAX * LIMIT_SEQUENCE_WINDOW <=
+				      128ULL * (LIMIT_SESSIONS_MAX * LIMIT_SEQUENCE_WINDOW + LIMIT_PARKED_MAX) <=
 			      LIMIT_SNAPSHOT_BYTES_MAX,
 	      "the largest state fits into a snapshot");
 static_assert(STATE_OPEN_MOVES_MAX * 32 + 128 <= RECORD_BYTES_MAX, "all open moves fit into one row");
@@ -257,7 +257,8 @@ static uint8_t *record_of_result(const struct result *result, uint8_t *out) {
 	out = varint_put_field(out, 4, (uint32_t)result->status);
 	out = varint_put_field(out, 5, result->token);
 	out = varint_put_field(out, 6, result->revision);
-	return varint_put_field(out, 7, result->slot);
+	out = varint_put_field(out, 7, result->slot);
+	return varint_put_field(out, 8, result->parked);
 }
 
 static uint8_t *record_of_recovery(const struct state_recovery *recovery, uint8_t *out) {

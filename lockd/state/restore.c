@@ -275,7 +275,7 @@ static int restore_seat(struct state *state, state_row_id id, const Record__Seat
 	struct claim *claim;
 	struct seat *seat;
 
-	if (!session || r->name.len == 0 || r->name.len > LIMIT_NAME_BYTES_MAX || r->sequence < session->floor ||
+	if (!session || r->name.len == 0 || r->name.len > LIMIT_NAME_BYTES_MAX ||
 	    r->value.len > LIMIT_VALUE_BYTES_MAX || (!r->terms && grant_find(session, r->sequence)) ||
 	    !restore_may_have(state, session, r->name) || !restore_claim(r, &claim))
 		return -EBADMSG;
@@ -316,8 +316,11 @@ static int restore_result(struct state *state, state_row_id id, const Record__Re
 	struct session *session = session_find(state, r->session);
 	struct result *result;
 
-	if (!session || r->sequence < session->floor || r->sequence - session->floor >= LIMIT_SEQUENCE_WINDOW ||
-	    !restore_status_is_stored(r->status) || r->slot >= LIMIT_SLOTS)
+	if (!session || !restore_status_is_stored(r->status) || r->slot >= LIMIT_SLOTS || r->sequence == 0)
+		return -EBADMSG;
+	if (r->sequence < session->floor ? !r->parked : r->sequence - session->floor >= LIMIT_SEQUENCE_WINDOW)
+		return -EBADMSG;
+	if (r->parked && session->n_parked == LIMIT_PARKED_PER_SESSION)
 		return -EBADMSG;
 	if ((r->status == LOCKD_QUEUED) != (seat_find(session, r->sequence) != NULL))
 		return -EBADMSG;
@@ -329,11 +332,12 @@ static int restore_result(struct state *state, state_row_id id, const Record__Re
 	result->status = (int)r->status;
 	result->token = r->token;
 	result->revision = r->revision;
-	result->slot = r->slot;
+	result->slot = (uint16_t)r->slot;
 	if (!result_insert(result)) {
 		free(result);
 		return -EBADMSG;
 	}
+	parking_mark(state, result, r->parked);
 	*ret_row = &result->row;
 	return restore_placed(state, STATE_RESULT, id, &result->row, result->slot);
 }

@@ -41,7 +41,7 @@ struct result *result_add(struct state *state, struct session *session, uint64_t
 		.token = token,
 		.revision = state->revision,
 		.status = status,
-		.slot = slot,
+		.slot = (uint16_t)slot,
 	};
 	inserted = result_insert(result);
 	assert(inserted);
@@ -58,6 +58,8 @@ void result_set(struct state *state, struct result *result, int status, uint64_t
 }
 
 void result_remove(struct state *state, struct result *result) {
+	if (result->parked)
+		parking_mark(state, result, false);
 	RB_REMOVE(result_tree, &result->session->results, result);
 	row_remove(state, &result->row);
 	pool_give(&state->results_pool, result, sizeof(*result));

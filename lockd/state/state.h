@@ -52,7 +52,7 @@ enum {
 	 * (in configurations), 4 grants with terms, rests, orders and heirs, 5 principals and rules, 6 rules that are asked
 	 * again when a waiter's turn comes, 7 slots that move, 8 groups on some of the voters (in configurations). A state has
 	 * one of these versions, raised by a Version command only; it stands in every checkpoint header. */
-	STATE_MACHINE_VERSION_MAX = 9,
+	STATE_MACHINE_VERSION_MAX = 10,
 	STATE_MACHINE_VERSION_VERDICT = 2,
 	STATE_MACHINE_VERSION_REPLACEMENT = 3,
 	STATE_MACHINE_VERSION_TERMS = 4,
@@ -66,6 +66,7 @@ enum {
 	STATE_MACHINE_VERSION_RECOVERY = 9,
 	STATE_MACHINE_VERSION_DENSE_ENTRIES = 9,
 	STATE_MACHINE_VERSION_CONCURRENT_MOVES = 9,
+	STATE_MACHINE_VERSION_PARKING = 10,
 	/* In the terms of a grant: as many as anybody wants may stand beside it. */
 	STATE_OF_MANY = 0xffffffffu,
 	/* In so many parts the leader writes down how much of a rest is over. */
@@ -135,6 +136,7 @@ struct state_outcome {
 	bool detailed;                 /* ANSWERED, RESOLVED with OK: state_next_held() may say more than the token */
 	uint8_t sixteenths;            /* RESTS */
 	uint16_t slot;                 /* STEPPED */
+	bool parked;                   /* ANSWERED with QUEUED: the command asked to be parked, and it is */
 	struct state_text name, value; /* CHANGED, RESTS, CROWDED; borrowed until the next apply */
 	uint64_t index;                /* JUDGED */
 	struct state_hash hash;        /* JUDGED */

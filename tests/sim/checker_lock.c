@@ -138,17 +138,17 @@ static void compare_sessions(const struct sim *sim, uint32_t node, const struct 
 			     node, session.id);
 }
 
-/* What a retry would get, for all sequences at or above the floor. */
+/* What a retry would get, for all sequences that are or were parked, or are at or above the floor. */
 static void compare_results(const struct sim *sim, uint32_t node, const struct state *state) {
 	for (size_t i = 0; i < sim->model.n_sessions; i++) {
 		const struct model_session *session = sim->model.sessions[i];
-		for (uint64_t sequence = session->floor; session->live && sequence < session->results_size;
+		for (uint64_t sequence = model_first_stored(session); session->live && sequence < session->results_size;
 		     sequence++) {
 			const struct model_result *model = &session->results[sequence];
 			const struct model_answer *last = model->known ? &model->answers[model->n - 1] : NULL;
 			struct state_result result;
 			bool known = state_get_result(state, session->id, sequence, &result);
-			bool wanted = model->known && !session->detached; /* nobody asks for it again */
+			bool wanted = model_stores(session, sequence);
 			if (known != wanted ||
 			    (known && (result.status != last->status || result.token != last->token)))
 				verdict_fail(VERDICT_SAFETY, "P8 results-differ",

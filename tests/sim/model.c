@@ -97,6 +97,15 @@ struct model_result *model_result(struct model_session *session, uint64_t sequen
 	return &session->results[sequence];
 }
 
+bool model_stores(const struct model_session *session, uint64_t sequence) {
+	const struct model_result *result = &session->results[sequence];
+	return result->known && !session->detached && (sequence >= session->floor || result->parked);
+}
+
+uint64_t model_first_stored(const struct model_session *session) {
+	return session->parked_from > 0 && session->parked_from < session->floor ? session->parked_from : session->floor;
+}
+
 const struct model_change *model_change_at(const struct model *model, uint32_t lock, uint64_t revision) {
 	const struct model_lock *of = &model->locks[lock];
 	const struct model_change *last = NULL;
@@ -226,7 +235,8 @@ static void raise_floor(struct model *model, struct model_session *session, uint
 	for (uint32_t l = 0; l < SIM_LOCKS_MAX; l++) {
 		const struct model_lock *lock = &model->locks[l];
 		for (size_t i = 0; i < lock->n_queue; i++) {
-			if (lock->queue[i].session == session && lock->queue[i].sequence < floor)
+			if (lock->queue[i].session == session && lock->queue[i].sequence < floor &&
+			    !model_result(session, lock->queue[i].sequence)->parked)
 				floor = lock->queue[i].sequence;
 		}
 	}
@@ -234,10 +244,37 @@ static void raise_floor(struct model *model, struct model_session *session, uint
 		session->floor = floor;
 }
 
+static bool is_waiting(const struct model_result *result) {
+	return result->known && result->answers[result->n - 1].status == LOCKD_QUEUED;
+}
+
+/* No simulated session reaches the limits on parked requests. */
+static void park(struct model_session *session, const Command__Command *command) {
+	if (!command->park || !is_waiting(model_result(session, command->sequence)))
+		return;
+	model_result(session, command->sequence)->parked = true;
+	if (session->parked_from == 0 || session->parked_from > command->sequence)
+		session->parked_from = command->sequence;
+}
+
+static void acknowledge(struct model_session *session, uint64_t below, uint64_t sequence) {
+	if (!is_waiting(model_result(session, sequence)))
+		model_result(session, sequence)->parked = false;
+	for (uint64_t i = model_first_stored(session); i < below && i < session->floor; i++) {
+		if (is_waiting(model_result(session, i)))
+			return;
+		model_result(session, i)->parked = false;
+	}
+}
+
 /* A repeated sequence, one below the floor and one beyond the window change nothing. */
-static bool may_run(struct sim *sim, struct model_session *session, uint64_t sequence) {
+static bool may_run(struct sim *sim, struct model_session *session, const Command__Command *command) {
+	uint64_t sequence = command->sequence;
+	bool ends = command->body_case == COMMAND__COMMAND__BODY_CLOSE || command->body_case == COMMAND__COMMAND__BODY_DETACH;
 	const struct model_result *result = model_result(session, sequence);
-	if (result->known || sequence < session->floor || sequence - session->floor >= LIMIT_SEQUENCE_WINDOW)
+	if (result->known || sequence < session->floor)
+		return false;
+	if (sequence - session->floor >= LIMIT_SEQUENCE_WINDOW && !(ends && sim->model.version >= STATE_MACHINE_VERSION_PARKING))
 		return false;
 	if (result->abandoned)
 		verdict_fail(VERDICT_SAFETY, "P8 not-done-was-done",
@@ -255,7 +292,12 @@ static void apply_request(struct sim *sim, const Command__Command *command) {
 	if (!session || !session->live || session->detached)
 		return;
 	raise_floor(&sim->model, session, floor);
-	if (!may_run(sim, session, command->sequence))
+	if (command->window_start > 0)
+		raise_floor(&sim->model, session,
+			    command->window_start < command->sequence ? command->window_start : command->sequence);
+	acknowledge(session, floor, command->acknowledged);
+	park(session, command);
+	if (!may_run(sim, session, command))
 		return;
 	model_result(session, command->sequence)->request = request;
 	if (model_move_is_scattered(sim, command)) {
@@ -290,6 +332,7 @@ static void apply_request(struct sim *sim, const Command__Command *command) {
 		break;
 	default: break;
 	}
+	park(session, command);
 	struct model_result *result = model_result(session, command->sequence);
 	if (result->answers[0].status == LOCKD_NOT_HOLDER && command->body_case != COMMAND__COMMAND__BODY_RELEASE)
 		result->slot = 0;

@@ -44,6 +44,7 @@ enum { MODEL_ANSWERS_MAX = 3 }; /* QUEUED, then granted, then cancelled */
 struct model_result {
 	bool known, abandoned; /* abandoned: a client was told that it never takes effect */
 	bool taken;            /* by an operator, from who held it */
+	bool parked;           /* stored even below the floor, until the client acknowledges it */
 	uint32_t slot;         /* that it goes along with; no lock here lies in slot 0 */
 	struct model_request request;
 	struct model_answer answers[MODEL_ANSWERS_MAX]; /* in order; the last one stands */
@@ -75,6 +76,7 @@ struct model_session {
 	uint32_t ttl_ms;
 	bool live, expired;
 	uint64_t floor;
+	uint64_t parked_from;  /* no earlier result is parked; 0: none has been */
 	uint32_t marks;        /* quarters of its TTL without a sign of life, as recorded by LATE */
 	uint32_t silent_marks; /* marks when checker_session began to count … */
 	sim_usec silent_since; /* … there, on its own clock */
@@ -176,6 +178,9 @@ struct model_session *model_find(const struct model *model, uint64_t id);
 bool model_holds_or_waits(const struct model *model, uint32_t locks, const struct model_session *session);
 /* Room for that sequence. */
 struct model_result *model_result(struct model_session *session, uint64_t sequence);
+/* Whether a replica must still have the result, and the first sequence for which that can be true. */
+bool model_stores(const struct model_session *session, uint64_t sequence);
+uint64_t model_first_stored(const struct model_session *session);
 /* The last change of a lock not later than `revision`; NULL: none. */
 const struct model_change *model_change_at(const struct model *model, uint32_t lock, uint64_t revision);
 

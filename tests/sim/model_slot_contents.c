@@ -80,8 +80,8 @@ static void load_session(struct sim *sim, struct model_move *move, struct model_
 	if (!session->live || !slot_nonce_is_marked(session->nonce) || (guest.guest.is && guest.guest.slot != slot))
 		return;
 	guest.results = memory_new(guest.results_size * sizeof(*guest.results));
-	for (uint64_t i = session->floor; i < session->results_size && !session->detached; i++) {
-		if (session->results[i].known && (guest.guest.is || session->results[i].slot == slot)) {
+	for (uint64_t i = model_first_stored(session); i < session->results_size; i++) {
+		if (model_stores(session, i) && (guest.guest.is || session->results[i].slot == slot)) {
 			guest.results[i] = session->results[i];
 			results++;
 		}

@@ -53,6 +53,7 @@ struct asker {
 	node_connection connection;
 	uint64_t id;
 	size_t bytes;
+	bool park_ignored; /* the request asked to be parked before the group supported it */
 };
 /* Counts the request as pending until asker_settle(), whether or not the client is still there by then. */
 struct asker asker_admit(struct node *node, struct client *client, uint64_t id, size_t bytes);

@@ -11,7 +11,8 @@ struct client;
 struct replica;
 
 /* OK, NOT_LEADER, DISK_FULL or BUSY. `bytes`: what the request costs while it waits. */
-int admission_check_command(const struct replica *replica, const struct client *client, size_t bytes);
+int admission_check_command(const struct replica *replica, const struct client *client, const Client__Request *request,
+			    size_t bytes);
 /* *ret_text, for people, may stay as it is. */
 int admission_check_read(const struct replica *replica, const struct client *client, const Client__Request *request,
 			 size_t bytes, const char **ret_text);

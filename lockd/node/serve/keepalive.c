@@ -146,6 +146,7 @@ static void keepalive_reply_opened(struct replica *replica, const struct asker *
 	reply.ttl_ms = session.ttl_ms;
 	reply.revision = id;
 	reply.client_hash = session.client_hash;
+	reply.parking = state_get_version(replica->state).current >= STATE_MACHINE_VERSION_PARKING;
 	/* Every library computes its lease from this field, and takes 0 for the full TTL. */
 	if (!session.renewable) {
 		raft_usec left_us = (raft_usec)lease_left_ms(replica, id) * 1000;

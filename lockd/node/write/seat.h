@@ -29,6 +29,7 @@ struct seat {
 	struct client *client; /* the requester; NULL: nobody asks at the moment */
 	LIST_ENTRY(seat) of_client;
 	uint64_t id; /* of the requester's frame */
+	bool park_ignored; /* as in struct asker */
 };
 
 RB_HEAD(seats_by_key, seat);
@@ -49,6 +50,8 @@ void seats_clear(struct seats *seats);
 
 /* A request was answered QUEUED: it takes the place of an earlier requester of the same seat. */
 void seat_wait(struct replica *replica, const struct asker *asker, const struct state_outcome *outcome);
+/* The state machine version was raised. Requests that could not be parked before are retried by their clients. */
+void seats_upgrade(struct replica *replica);
 /* It has come with its slot, and begins its wait again. */
 void seat_arrive(struct replica *replica, const struct state_outcome *outcome);
 /* The seat has its result. */

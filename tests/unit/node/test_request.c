@@ -231,6 +231,33 @@ static void test_request__who_floods_leaves_room_for_others(void **unused) {
 	cluster_deinit(&cluster);
 }
 
+static void test_request__release_passes_a_full_node(void **unused) {
+	struct cluster cluster;
+	struct node_config config = {.pending_requests_max = 128};
+	uint64_t session, token;
+
+	(void)unused;
+	cluster_init_with(&cluster, 1, &config);
+	cluster_found(&cluster);
+	cluster_hello(&cluster, 1, 5);
+	session = cluster_open(&cluster, 1, 5, "holder", 10000);
+	token = cluster_acquire(&cluster, 1, 5, session, 1, "lock");
+	cluster_node(&cluster, 1)->hold_saves = true;
+	for (uint64_t id = 1; id <= 128; id++) {
+		cluster_send_acquire(&cluster, 1, 5, id, session, 2, "other", 0);
+		cluster_settle(&cluster);
+	}
+	assert_int_equal(count_busy(&cluster, 5, 128), 128 / 8);
+	cluster_send_release(&cluster, 1, 5, 200, session, 3, "lock", token);
+	cluster_send_release(&cluster, 1, 5, 201, session, 3, "lock", token);
+	cluster_settle(&cluster);
+	assert_int_equal(cluster_take_status(&cluster, 5, 201), LOCKD_BUSY);
+	cluster_node(&cluster, 1)->hold_saves = false;
+	cluster_settle(&cluster);
+	assert_int_equal(cluster_take_status(&cluster, 5, 200), LOCKD_OK);
+	cluster_deinit(&cluster);
+}
+
 static void test_request__refuses_a_sequence_beyond_the_window(void **unused) {
 	struct cluster cluster;
 	uint64_t opened;
@@ -319,6 +346,7 @@ int main(void) {
 		cmocka_unit_test(test_request__names_the_field_that_is_out_of_range),
 		cmocka_unit_test(test_request__answers_busy_beyond_the_bound_and_recovers),
 		cmocka_unit_test(test_request__who_floods_leaves_room_for_others),
+		cmocka_unit_test(test_request__release_passes_a_full_node),
 		cmocka_unit_test(test_request__refuses_a_sequence_beyond_the_window),
 		cmocka_unit_test(test_request__redirects_to_the_leader),
 		cmocka_unit_test(test_request__answers_disk_full_while_a_save_is_blocked),

@@ -51,6 +51,51 @@ static void test_upgrade__waits_for_the_last_member(void **unused) {
 	cluster_deinit(&cluster);
 }
 
+static void test_upgrade__parks_a_request_that_already_waits(void **unused) {
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Client__SessionId session = CLIENT__SESSION_ID__INIT;
+	Client__Acquire acquire = CLIENT__ACQUIRE__INIT;
+	struct cluster cluster;
+	Client__Reply *reply;
+	uint32_t leader;
+
+	(void)unused;
+	cluster_init(&cluster, 3);
+	cluster_node(&cluster, 2)->machine_version_max = STATE_MACHINE_VERSION_PARKING - 1;
+	cluster_restart(&cluster, 2);
+	cluster_found(&cluster);
+	leader = cluster_await_leader(&cluster, 2);
+	cluster_advance(&cluster, SECOND);
+	cluster_hello(&cluster, leader, 5);
+	session.opened = cluster_open(&cluster, leader, 5, "waiter", 60000);
+	session.epoch = cluster.epoch;
+	session.group = CLUSTER_GROUP;
+	assert_int_not_equal(cluster_acquire(&cluster, leader, 5, session.opened, 1, "lock"), 0);
+	acquire.name = cluster_bytes("lock");
+	acquire.wait_ms = STATE_WAIT_FOREVER;
+	request.session = &session;
+	request.sequence = 2;
+	request.park = true;
+	request.body_case = CLIENT__REQUEST__BODY_ACQUIRE;
+	request.acquire = &acquire;
+	cluster_request(&cluster, leader, 5, 7, &request);
+	cluster_advance(&cluster, SECOND);
+	assert_int_equal(cluster_take_status(&cluster, 5, 7), -1);
+
+	cluster_node(&cluster, 2)->machine_version_max = STATE_MACHINE_VERSION_PARKING;
+	cluster_restart(&cluster, 2);
+	cluster_advance(&cluster, 3 * SECOND);
+	assert_int_equal(cluster_take_status(&cluster, 5, 7), LOCKD_LEADER_CHANGED);
+	cluster_request(&cluster, leader, 5, 8, &request);
+	cluster_settle(&cluster);
+	reply = cluster_take_reply(&cluster, 5, 8);
+	assert_non_null(reply);
+	assert_int_equal(reply->status, LOCKD_QUEUED);
+	assert_true(reply->parking);
+	client__reply__free_unpacked(reply, NULL);
+	cluster_deinit(&cluster);
+}
+
 static void test_upgrade__waits_for_a_member_that_is_silent(void **unused) {
 	struct cluster cluster;
 	uint32_t leader, other;
@@ -277,6 +322,7 @@ static void test_upgrade__shows_in_the_status(void **unused) {
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_upgrade__waits_for_the_last_member),
+		cmocka_unit_test(test_upgrade__parks_a_request_that_already_waits),
 		cmocka_unit_test(test_upgrade__waits_for_a_member_that_is_silent),
 		cmocka_unit_test(test_upgrade__takes_a_member_at_its_latest_word),
 		cmocka_unit_test(test_upgrade__waits_for_a_learner),
