@@ -9,7 +9,7 @@ class Pairs(Workload):
 
     name = "pairs"
     about = "each session acquires and releases a lock of its own, at 1 to 256 sessions"
-    services = ("lockd", "lockd-tls", "etcd", "zookeeper", "redis")
+    services: tuple[str, ...] = ("lockd", "lockd-tls", "etcd", "zookeeper", "redis")
 
     def run(self, stage: Stage) -> None:
         for sessions in stage.scale.sessions:

@@ -59,7 +59,8 @@ expect_line '.sessions == 8 and .handles == 3 and .done > 0 and .per_s > 0 and .
 expect_line '.acquire_us.p50 > 0 and .acquire_us.p50 <= .acquire_us.p99 and .acquire_us.p99 <= .acquire_us.max and .release_us.p50 > 0'
 run pairs --sessions 8 --api blocking
 expect_line '.done > 0 and .acquire_us.p50 > 0 and .release_us.p50 > 0'
-refused 'start time' "$lockd" client --endpoints "$endpoints" <<<soon
+expect_exit 64 "$lockd" client --endpoints "$endpoints" <<<soon
+expect_text "$folder/err" 'start time'
 start_ns=$(python3 -c 'import time; print(time.monotonic_ns())')
 expect_exit 0 "$lockd" client --endpoints "$endpoints" --warmup 0 --seconds 2 <<<"$start_ns"
 expect_line '.done > 0 and .cpu_ms > 0 and .acquire_us.p50 > 0'
