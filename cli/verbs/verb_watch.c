@@ -12,6 +12,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+/* A user cannot see when the watch starts. If that takes longer than this, the output reports a gap. */
+enum { LATE_MS = 2000 };
+
 struct watch {
 	struct line_queue lines;
 	bool json;
@@ -52,6 +55,12 @@ static void on_news(void *user, const struct lockd_news *news) {
 }
 
 static int follow(const struct arguments *arguments, struct watch *watch, struct signals *signals) {
+	const struct lockd_watch_options options = {.size = sizeof options,
+						    .prefix = arguments->operands[0],
+						    .resume = arguments->resume,
+						    .late_ms = LATE_MS,
+						    .on_news = on_news,
+						    .user = watch};
 	struct lockd_client *client;
 	struct lockd_watcher *watcher;
 	struct lockd_views *views;
@@ -65,7 +74,7 @@ static int follow(const struct arguments *arguments, struct watch *watch, struct
 	if (!status)
 		lockd_views_free(views);
 	if (!status || status == LOCKD_NOT_FOUND)
-		status = lockd_watch(client, arguments->operands[0], arguments->resume, on_news, watch, &watcher);
+		status = lockd_watch_with(client, &options, &watcher);
 	if (status == LOCKD_MISUSE && arguments->resume) {
 		report("watch: --resume '%s': invalid cursor; use a cursor that 'lockctl watch' printed",
 		       arguments->resume);

@@ -113,16 +113,21 @@ static bool call_on_recall(struct lockd_client *client) {
 static bool call_on_news(struct lockd_client *client) {
 	struct lockd_watcher *watch;
 	struct lockd__news *news = lockd__watch_take(client, &watch);
+	lockd_start_fn *on_start;
 	lockd_news_fn *on_news;
 	void *user;
 
 	if (!news)
 		return false;
+	on_start = watch->on_start;
 	on_news = watch->on_news;
 	user = watch->user;
 	client->running = watch;
 	lockd__driver_unlock(client);
-	on_news(user, &news->news);
+	if (news->start)
+		on_start(user, news->news.resume);
+	else
+		on_news(user, &news->news);
 	lockd__news_free(news);
 	callback_returned(client);
 	return true;

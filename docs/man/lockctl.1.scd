@@ -182,7 +182,8 @@ regardless of the locale.
 	The events are listed under *history*. A _gap_ means that events before this cursor were missed. To continue
 	after a line, pass its cursor to *--resume*. The watch runs until SIGINT, SIGTERM, SIGHUP or SIGQUIT, or until
 	it has printed *--count* lines. If the reader falls more than 1024 events behind, *lockctl* reports the cursor
-	to resume from and exits with status 70.
+	to resume from and exits with status 70. If a Raft group delays the start of the watch by 2 seconds or more,
+	*lockctl* prints a _gap_ at the start.
 
 *history* _NAME_
 	Shows a lock's recent events, newest first, up to *--count* lines. The events are _granted_, _released_, _lost_

@@ -2,7 +2,7 @@ lockd_watch(3)
 
 # NAME
 
-lockd_watch, lockd_watch_stop, lockd_get_history, lockd_history_free, lockd_look, lockd_look_below, lockd_views_free - lock events, history and detailed state
+lockd_watch, lockd_watch_with, lockd_watch_stop, lockd_get_history, lockd_history_free, lockd_look, lockd_look_below, lockd_views_free - lock events, history and detailed state
 
 # SYNOPSIS
 
@@ -11,6 +11,8 @@ lockd_watch, lockd_watch_stop, lockd_get_history, lockd_history_free, lockd_look
 ```
 enum lockd_status lockd_watch(struct lockd_client *client, const char *prefix, const char *resume,
                               lockd_news_fn *on_news, void *user, struct lockd_watcher **ret);
+enum lockd_status lockd_watch_with(struct lockd_client *client,
+                                   const struct lockd_watch_options *options, struct lockd_watcher **ret);
 void lockd_watch_stop(struct lockd_watcher *watch);
 
 enum lockd_status lockd_get_history(struct lockd_client *client, const char *name, size_t max,
@@ -30,8 +32,8 @@ void lockd_views_free(struct lockd_views *views);
 _prefix_. The watch continues across leader changes. The events of one lock arrive in order, even if the lock moves to
 another Raft group. Events of different locks are ordered only within a group.
 
-If _resume_ is NULL, the watch starts with the next event. To continue an earlier watch, even in another process, pass
-the _resume_ cursor of its last event.
+To continue an earlier watch, even in another process, pass the _resume_ cursor of its last event. If _resume_ is NULL,
+every event that occurs after *lockd_watch*() returns is delivered or reported as a gap; see *Start of a watch*.
 
 *LOCKD_NEWS_GRANTED*
 	A session acquired the lock. A downgrade to a shared lock is reported as *LOCKD_NEWS_RELEASED* with the old
@@ -61,6 +63,29 @@ the _resume_ cursor of its last event.
 
 *lockd_watch_stop*() ends a watch. No callback runs after it returns.
 
+## Start of a watch
+
+A watch starts when every Raft group has confirmed it. Without a cursor, *lockd_watch*() waits up to 2 seconds for the
+start. It does not wait in a callback or after *lockd_poll_fd*(3). If the call returns before the start, the watch
+reports *LOCKD_NEWS_GAP* when it starts.
+
+*lockd_watch_with*() never waits, which suits event loops. Set _size_ to *sizeof(struct lockd_watch_options)*. The
+members _prefix_, _resume_, _on_news_ and _user_ are the arguments of *lockd_watch*(). The others may be 0:
+
+_on_start_
+	A _lockd_start_fn_ that is called once, at the start. Every later event is delivered or reported as a gap.
+	The callback receives a cursor, with which a program can resume even if it has received no event. Events
+	from the groups that confirmed first can arrive earlier.
+
+_late_ms_
+	If a watch without a cursor takes at least this long to start, it reports a gap before _on_start_ is called. A
+	program that waits for the start sets this to its time limit. 0 disables the gap.
+
+A watch that resumes from the cursor *LOCKD_RESUME_UNKNOWN* begins with a gap for each group. Use that cursor to record
+a watch that was stopped before it started.
+
+## History and state
+
 *lockd_get_history*() returns up to _max_ recent events of one lock, newest first; 0 returns all retained events. The
 history comes from the leader, and goes back at most to when that node started. It includes the events from
 before a slot move if that node still has them from the previous group.
@@ -77,7 +102,7 @@ _read_ selects the consistency as in *lockd_list*(3).
 
 # RETURN VALUE
 
-On *OK*, the result is stored in _ret_. On error, _ret_ is unchanged. For *lockd_watch*(), an unreachable cluster is not
+On *OK*, the result is stored in _ret_. On error, _ret_ is unchanged. For a watch, an unreachable cluster is not
 an error: the watch starts when the client connects.
 
 # ERRORS
@@ -98,8 +123,8 @@ its strings, are valid only during the callback.
 
 # THREADS
 
-These functions are thread-safe. Do not call the blocking ones from a callback. _on_news_ runs on a library thread. It
-must not block or stop its own watch.
+These functions are thread-safe. Do not call the blocking ones from a callback. _on_news_ and _on_start_ run on a
+library thread, possibly before the call that creates the watch returns. They must not block or stop their own watch.
 
 # SEE ALSO
 

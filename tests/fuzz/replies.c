@@ -197,6 +197,7 @@ static bool deliver(struct lockd_client *client, const uint8_t *bytes, const str
 
 void target_run(const uint8_t *bytes, size_t n) {
 	static const struct lockd_options options = {.endpoints = "node:1", .owner = "o", .host = "h"};
+	static const struct lockd_watch_options watch = {.size = sizeof watch, .on_news = on_news};
 	static bool begun;
 	struct lockd_observation *observation;
 	struct lockd_watcher *watcher;
@@ -211,7 +212,7 @@ void target_run(const uint8_t *bytes, size_t n) {
 	REQUIRE(lockd_open(&options, &client) == LOCKD_OK);
 	REQUIRE(lockd_session_open_async(client, NULL, on_session, NULL) == LOCKD_OK);
 	REQUIRE(lockd_observe(client, "a", 0, on_event, NULL, &observation) == LOCKD_OK);
-	REQUIRE(lockd_watch(client, "", NULL, on_news, NULL, &watcher) == LOCKD_OK);
+	REQUIRE(lockd_watch_with(client, &watch, &watcher) == LOCKD_OK);
 	begin_asking(&asker, client, n > 0 ? bytes[0] : 0);
 	fake_socket_connect(client);
 	for (size_t at = n > 0;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A lock is acquired, downgraded and released while it moves through three groups. A live watch, and a watch resumed
- * from each of its events, must report exactly that sequence, without a gap. */
+ * from its start or any event, must report exactly that sequence, without a gap. */
 #include "expect.h"
 
 #include <lockd/groups.h>
@@ -15,7 +15,8 @@ static const char *const name = "ordered";
 static struct lockd_client *client;
 
 struct record {
-	atomic_bool subscribed; /* to all groups */
+	atomic_bool started;
+	char start[128];
 	atomic_int n;
 	uint64_t tokens[EVENTS];
 	char resumes[EVENTS][128];
@@ -25,7 +26,6 @@ static void on_event(void *user, const struct lockd_news *event) {
 	struct record *record = user;
 
 	CHECK(event->kind != LOCKD_NEWS_GAP);
-	record->subscribed = event->resume[0] != '0' && !strstr(event->resume, "-0");
 	if (strcmp(event->name, name) != 0)
 		return;
 	CHECK(record->n < EVENTS);
@@ -52,12 +52,11 @@ static void move_by(uint32_t steps) {
 	AWAIT(group_of(slot) == group);
 }
 
-static bool is_subscribed(struct lockd_session *session, const struct record *record) {
-	struct lockd_grant grant;
+static void on_start(void *user, const char *resume) {
+	struct record *record = user;
 
-	OK(lockd_acquire(session, "probe", NULL, LOCKD_TRY, PATIENCE_MS, &grant));
-	OK(lockd_release(session, "probe", grant.token, PATIENCE_MS));
-	return record->subscribed;
+	(void)snprintf(record->start, sizeof record->start, "%s", resume);
+	record->started = true;
 }
 
 int main(void) {
@@ -65,12 +64,14 @@ int main(void) {
 	struct lockd_session *session;
 	struct lockd_watcher *watcher;
 	struct record live = {0};
+	const struct lockd_watch_options options = {
+		.size = sizeof options, .on_news = on_event, .on_start = on_start, .user = &live};
 	uint64_t tokens[EVENTS];
 
 	OK(lockd_open(NULL, &client));
 	OK(lockd_session_open(client, NULL, PATIENCE_MS, &session));
-	OK(lockd_watch(client, "", NULL, on_event, &live, &watcher));
-	AWAIT(is_subscribed(session, &live));
+	OK(lockd_watch_with(client, &options, &watcher));
+	AWAIT(live.started);
 	for (int i = 0; i < EVENTS; i += 4) {
 		struct lockd_hold *hold;
 
@@ -87,10 +88,11 @@ int main(void) {
 	lockd_watch_stop(watcher);
 	CHECK(memcmp(live.tokens, tokens, sizeof tokens) == 0);
 
-	for (int first = 1; first < EVENTS; first++) {
+	for (int first = 0; first < EVENTS; first++) {
 		struct record resumed = {.n = first};
 
-		OK(lockd_watch(client, "", live.resumes[first - 1], on_event, &resumed, &watcher));
+		OK(lockd_watch(client, "", first > 0 ? live.resumes[first - 1] : live.start, on_event, &resumed,
+			       &watcher));
 		AWAIT(resumed.n == EVENTS);
 		lockd_watch_stop(watcher);
 		CHECK(memcmp(resumed.tokens + first, tokens + first, (size_t)(EVENTS - first) * sizeof *tokens) == 0);

@@ -263,6 +263,18 @@ def events(path: str, headers: dict[str, str] | None = None, **fields: str) -> I
     connection.close()
 
 
+def test_stream_resumes_before_its_first_event() -> None:
+    session = ask("/v1/open")["session"]
+    connection = http.client.HTTPConnection(place.hostname or "", place.port, timeout=20)
+    connection.request("GET", "/v1/watch?prefix=quiet/")
+    response = connection.getresponse()
+    ask("/v1/acquire", session=session, name="quiet/job", hold="h")
+    cursor = next(line for line in response if line.startswith(b"id: "))[4:].decode().strip()
+    connection.close()
+    assert next(events("/v1/watch", {"Last-Event-ID": cursor}, prefix="quiet/"))["event"] == "granted"
+    ask("/v1/close", session=session)
+
+
 def test_streams() -> None:
     session = ask("/v1/open")["session"]
     news = events("/v1/watch", prefix="stream/")

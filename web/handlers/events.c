@@ -17,6 +17,7 @@ enum {
 	/* Interval of the comment lines that detect a closed connection. */
 	HEARTBEAT_MS = 5000,
 	RULES_MS = 1000, /* timeout of the access check */
+	START_MS = 2000, /* longest delay of the response while a watch starts */
 	STOP_MS = 200,   /* interval of the check for shutdown */
 };
 
@@ -32,15 +33,15 @@ struct stream {
 	pthread_cond_t changed;
 	char *events[WEB_STREAM_EVENTS_MAX];
 	size_t first, n;
-	size_t sent; /* bytes of the first event already written */
+	size_t sent;  /* bytes of the first event already written */
+	bool started; /* the watch has started, and its cursor has been queued */
 	bool overrun;
 	bool refused; /* access was denied; the client gets the error when it reconnects */
 };
 
 /* Takes ownership of `text`, which is NULL if out of memory. On overflow, the stream ends after the buffered events and
  * the client can resume from there. Browsers do so automatically. */
-static void add(struct stream *stream, char *text) {
-	(void)pthread_mutex_lock(&stream->mutex);
+static void add_locked(struct stream *stream, char *text) {
 	if (text && !stream->overrun && stream->n < WEB_STREAM_EVENTS_MAX) {
 		stream->events[(stream->first + stream->n++) % WEB_STREAM_EVENTS_MAX] = text;
 		text = NULL;
@@ -48,8 +49,13 @@ static void add(struct stream *stream, char *text) {
 		stream->overrun = true;
 	}
 	(void)pthread_cond_signal(&stream->changed);
-	(void)pthread_mutex_unlock(&stream->mutex);
 	free(text);
+}
+
+static void add(struct stream *stream, char *text) {
+	(void)pthread_mutex_lock(&stream->mutex);
+	add_locked(stream, text);
+	(void)pthread_mutex_unlock(&stream->mutex);
 }
 
 /* Compact JSON contains no newline, so it fits on one `data` line. */
@@ -68,6 +74,22 @@ static void on_lock_event(void *user, const struct lockd_news *news) {
 
 	(void)json_object_set_new(document, "resume", to_json_text(news->resume));
 	add(user, event_text(news->resume, news_kind_name(news->kind), document));
+}
+
+/* A block without data is not an event, but it sets the ID with which the client reconnects. */
+static char *cursor_text(const char *resume) {
+	char *text;
+
+	return asprintf(&text, "id: %s\n\n", resume) < 0 ? NULL : text;
+}
+
+static void on_start(void *user, const char *resume) {
+	struct stream *stream = user;
+
+	(void)pthread_mutex_lock(&stream->mutex);
+	add_locked(stream, cursor_text(resume));
+	stream->started = true;
+	(void)pthread_mutex_unlock(&stream->mutex);
 }
 
 static void on_election_event(void *user, const struct lockd_event *event) {
@@ -215,17 +237,38 @@ static const char *last_event(const struct request *request, const char *field) 
 	return last && *last ? last : request_text(request, field);
 }
 
+/* Delays the response, so that the client misses no event after it has received the headers. If the start takes
+ * longer, the library reports a gap, and so does a reconnect before the start. */
+static void await_start(struct stream *stream) {
+	const int64_t until_ms = clock_ms() + START_MS + 1; /* clock_ms() rounds down */
+
+	(void)pthread_mutex_lock(&stream->mutex);
+	while (!stream->started && !ends(stream) && clock_ms() < until_ms)
+		(void)clock_wait(&stream->changed, &stream->mutex, clock_ms() + STOP_MS);
+	if (stream->n == 0 && !stream->overrun)
+		add_locked(stream, cursor_text(LOCKD_RESUME_UNKNOWN));
+	(void)pthread_mutex_unlock(&stream->mutex);
+}
+
 /* Both streams start even if the cluster is unreachable, because a browser does not retry after an error response.
  * Access rules apply as for any other read. */
 void events_watch(struct request *request) {
-	const char *prefix = request_text(request, "prefix"), *resume = last_event(request, "resume");
 	struct stream *stream = stream_new(request);
+	const struct lockd_watch_options options = {.size = sizeof options,
+						    .prefix = request_text(request, "prefix"),
+						    .resume = last_event(request, "resume"),
+						    .late_ms = START_MS,
+						    .on_news = on_lock_event,
+						    .on_start = on_start,
+						    .user = stream};
+	enum lockd_status status;
 
-	if (stream)
-		begin(request, stream,
-		      lockd_watch(request->user->client, prefix ? prefix : "", resume, on_lock_event, stream,
-				  &stream->watcher),
-		      resume ? "resume" : NULL);
+	if (!stream)
+		return;
+	status = lockd_watch_with(request->user->client, &options, &stream->watcher);
+	if (!status && (!options.resume || !*options.resume))
+		await_start(stream);
+	begin(request, stream, status, options.resume ? "resume" : NULL);
 }
 
 static bool is_hidden(struct request *request, const char *name) {

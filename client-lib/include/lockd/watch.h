@@ -38,11 +38,37 @@ struct lockd_news {
 
 typedef void lockd_news_fn(void *user, const struct lockd_news *news);
 
+/* A cursor for a position that is not known. A watch that resumes from it begins with LOCKD_NEWS_GAP. */
+#define LOCKD_RESUME_UNKNOWN "0-0"
+
 /* Calls on_news for every event on locks whose names start with `prefix`. Events of one lock arrive in order, across
- * leader changes, reconnects and slot moves. LOCKD_NEWS_GAP reports missed or reordered events. If `resume` is NULL, the
- * watch starts at the current revision. */
+ * leader changes, reconnects and slot moves. LOCKD_NEWS_GAP reports missed or reordered events.
+ *
+ * If `resume` is NULL, every event after the call returns is delivered or reported as a gap. The call waits up to 2 s
+ * for the watch to start, except in a callback or after lockd_poll_fd(). If it returns earlier than the start, a gap is
+ * reported at the start. */
 LOCKD_PUBLIC enum lockd_status lockd_watch(struct lockd_client *client, const char *prefix, const char *resume,
 					   lockd_news_fn *on_news, void *user, struct lockd_watcher **ret);
+
+/* `resume` is the cursor of the watch's current position. It is valid during the callback. */
+typedef void lockd_start_fn(void *user, const char *resume);
+
+/* Set `size` to sizeof(struct lockd_watch_options), and set on_news. Other members may be 0. */
+struct lockd_watch_options {
+	size_t size;
+	const char *prefix, *resume; /* as for lockd_watch() */
+	uint32_t late_ms;            /* without `resume`: report a gap if the start takes this long; 0: never */
+	lockd_news_fn *on_news;
+	/* Called once, when every Raft group has confirmed the watch. Every later event is delivered or reported as a
+	 * gap. Events of the groups that confirmed first can arrive before this call. */
+	lockd_start_fn *on_start;
+	void *user;
+};
+
+/* Like lockd_watch(), but never waits. */
+LOCKD_PUBLIC enum lockd_status lockd_watch_with(struct lockd_client *client, const struct lockd_watch_options *options,
+						struct lockd_watcher **ret);
+
 /* Stops the watch. No callback runs after this returns. Do not call it from the watch's callback. NULL is ignored. */
 LOCKD_PUBLIC void lockd_watch_stop(struct lockd_watcher *watch);
 

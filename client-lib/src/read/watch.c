@@ -17,6 +17,7 @@ enum {
 	RETRY_US = 50 * 1000,
 	REFUSED_US = 1000 * 1000,
 	PAUSE_US = 5 * 1000 * 1000,    /* longest wait for a source group that makes no progress */
+	START_MS = 2000,               /* longest wait of lockd_watch() for the start */
 	RESUME_BYTES_MAX = 2 * 20 + 2, /* of one stream: two numbers */
 };
 
@@ -88,19 +89,55 @@ void lockd__watch_widen(struct lockd_client *client, size_t n_before) {
 	struct lockd_watcher *watch;
 
 	TAILQ_FOREACH (watch, &client->watches, link)
-		for (size_t i = n_before; i < client->n_groups && watch->streams[0].after > 0; i++)
+		for (size_t i = n_before; i < client->n_groups && watch->started; i++)
 			if (watch->streams[i].after == 0 && !watch->streams[i].lost)
 				watch->streams[i].after = 1;
 }
 
-/* Nobody knows what has happened there since the program last heard of it. */
-static void tell_gap(struct lockd_client *client, const struct lockd__stream *stream) {
+/* Reports that the events before the stream's position are unknown. */
+static void report_gap(struct lockd_client *client, const struct lockd__stream *stream) {
 	Client__Event gap = CLIENT__EVENT__INIT;
 
 	gap.kind = CLIENT__EVENT__KIND__GAP;
 	gap.revision = stream->after;
 	gap.whole = true;
 	(void)lockd__watch_event(client, stream->frame_id, &gap);
+}
+
+static bool all_confirmed(const struct lockd_watcher *watch) {
+	for (size_t i = 0; i < watch->client->n_groups; i++)
+		if (!watch->streams[i].confirmed)
+			return false;
+	return true;
+}
+
+static bool queue_start(struct lockd_watcher *watch);
+static void suspend(struct lockd_watcher *watch, struct lockd__stream *stream);
+
+/* The watch starts with the last confirmation. If its gap or start notice cannot be queued, the stream is suspended,
+ * and the next confirmation tries again. */
+static void confirm(struct lockd_watcher *watch, struct lockd__stream *stream, uint64_t revision) {
+	bool starts;
+
+	if (stream->after == 0)
+		stream->after = revision;
+	stream->confirmed = true;
+	starts = !watch->started && all_confirmed(watch);
+	if (starts && lockd__clock_us() >= watch->late_us) {
+		stream->lost = true;
+		watch->late_us = LOCKD__NEVER;
+	}
+	if (stream->lost)
+		report_gap(watch->client, stream);
+	if (!starts || stream->lost)
+		return;
+
+	if (watch->on_start && !queue_start(watch)) {
+		suspend(watch, stream);
+		return;
+	}
+	watch->started = true;
+	lockd__driver_signal(&watch->client->left);
 }
 
 bool lockd__watch_answered(struct lockd_client *client, struct lockd__connection *connection, uint64_t frame_id,
@@ -111,10 +148,7 @@ bool lockd__watch_answered(struct lockd_client *client, struct lockd__connection
 	if (!stream || stream->connection != connection)
 		return false;
 	if (reply->status == LOCKD_OK) {
-		if (stream->after == 0)
-			stream->after = reply->revision;
-		if (stream->lost)
-			tell_gap(client, stream);
+		confirm(watch, stream, reply->revision);
 		return true;
 	}
 	stream->connection = NULL;
@@ -171,12 +205,33 @@ static void note(struct lockd__stream *stream, const Client__Event *event) {
 	if (event->kind == CLIENT__EVENT__KIND__POSITION)
 		return;
 	stream->lost = false;
-	stream->passed++;
-	stream->taken = event->whole ? 0 : stream->passed;
-	if (!event->whole)
+	if (event->whole) {
+		stream->after = event->revision;
+		stream->passed = stream->taken = 0;
 		return;
-	stream->after = event->revision;
-	stream->passed = 0;
+	}
+	/* After a gap, the history can begin within the gap's revision. A resumed stream does not repeat those events. */
+	if (event->revision > stream->after && ++stream->passed > stream->taken)
+		stream->taken = stream->passed;
+}
+
+static void enqueue(struct lockd_watcher *watch, struct lockd__news *news) {
+	if (watch->n_news++ == 0)
+		TAILQ_INSERT_TAIL(&watch->client->newsful, watch, newsful);
+	STAILQ_INSERT_TAIL(&watch->news, news, link);
+	lockd__client_due(watch->client);
+}
+
+/* The notice shares the queue with the events, so its cursor follows those of all earlier events. */
+static bool queue_start(struct lockd_watcher *watch) {
+	const Client__Event empty = CLIENT__EVENT__INIT;
+	struct lockd__news *news = news_new(watch, &empty);
+
+	if (!news)
+		return false;
+	news->start = true;
+	enqueue(watch, news);
+	return true;
 }
 
 /* Advances the stream past `event` and queues `shown` for the program. Returns false, with no change, if the queue is
@@ -193,10 +248,7 @@ static bool deliver(struct lockd_watcher *watch, struct lockd__stream *stream, c
 		return false;
 	}
 	watch->reported = true;
-	if (watch->n_news++ == 0)
-		TAILQ_INSERT_TAIL(&watch->client->newsful, watch, newsful);
-	STAILQ_INSERT_TAIL(&watch->news, news, link);
-	lockd__client_due(watch->client);
+	enqueue(watch, news);
 	return true;
 }
 
@@ -241,15 +293,22 @@ static bool pass_marker(struct lockd_watcher *watch, struct lockd__stream *strea
 
 /* Returns false if the event could not be queued and must be requested again. */
 static bool pass(struct lockd_watcher *watch, struct lockd__stream *stream, const Client__Event *event) {
+	Client__Event gap = CLIENT__EVENT__INIT;
+
 	stream->overdue = false;
 	if (is_marker(event))
 		return pass_marker(watch, stream, event);
+	if (stream->passed >= stream->taken || event->kind == CLIENT__EVENT__KIND__GAP)
+		return deliver(watch, stream, event, event);
+
 	/* A stream that resumes within a revision receives the first events of that revision again. */
-	if (stream->passed < stream->taken && event->kind != CLIENT__EVENT__KIND__GAP) {
+	if (!event->whole) {
 		stream->passed++;
 		return true;
 	}
-	return deliver(watch, stream, event, event);
+	/* The revision is shorter than before, because the access rules have changed. The skipped events may be new. */
+	gap.kind = CLIENT__EVENT__KIND__GAP;
+	return deliver(watch, stream, event, &gap);
 }
 
 static bool is_paused(const struct lockd__stream *stream) {
@@ -368,7 +427,7 @@ static int64_t flush_stream(struct lockd_watcher *watch, struct lockd__stream *s
 		expire_pause(watch, stream, now_us);
 	if (stream->n_deferred > 0)
 		return stream->pause.until_us;
-	if (stream->connection || watch->n_news > LOCKD__NEWS_MAX / 2)
+	if (stream->connection || watch->stopping || watch->n_news > LOCKD__NEWS_MAX / 2)
 		return LOCKD__NEVER;
 	if (stream->retry_us > now_us)
 		return stream->retry_us;
@@ -454,21 +513,23 @@ void lockd__watch_free(struct lockd_watcher *watch) {
 	free(watch);
 }
 
-enum lockd_status lockd_watch(struct lockd_client *client, const char *prefix, const char *resume,
-			      lockd_news_fn *on_news, void *user, struct lockd_watcher **ret) {
-	size_t n = prefix ? strlen(prefix) : 0;
+/* On OK, the watch is registered and the client's mutex is held. */
+static enum lockd_status begin(struct lockd_client *client, const struct lockd_watch_options *options,
+			       struct lockd_watcher **ret) {
+	const char *prefix = options->prefix ? options->prefix : "";
+	size_t n = strlen(prefix);
 	struct lockd_watcher *watch;
 	enum lockd_status status;
 
-	if (!client || n > LIMIT_NAME_BYTES_MAX || (n > 0 && !text_is_valid(prefix, n)) || !on_news || !ret)
+	if (!client || n > LIMIT_NAME_BYTES_MAX || (n > 0 && !text_is_valid(prefix, n)) || !options->on_news || !ret)
 		return LOCKD_MISUSE;
 	watch = calloc(1, sizeof *watch);
 	if (watch)
-		watch->prefix = strdup(prefix ? prefix : "");
+		watch->prefix = strdup(prefix);
 	if (!watch || !watch->prefix)
 		status = LOCKD_NO_MEMORY;
 	else
-		status = read_resume(resume, watch) ? lockd__client_enter(client) : LOCKD_MISUSE;
+		status = read_resume(options->resume, watch) ? lockd__client_enter(client) : LOCKD_MISUSE;
 	if (status != LOCKD_OK) {
 		if (watch)
 			free(watch->prefix);
@@ -476,16 +537,61 @@ enum lockd_status lockd_watch(struct lockd_client *client, const char *prefix, c
 		return status;
 	}
 	watch->client = client;
-	watch->on_news = on_news;
-	watch->user = user;
-	watch->reported = resume && *resume;
+	watch->on_news = options->on_news;
+	watch->on_start = options->on_start;
+	watch->user = options->user;
+	watch->reported = options->resume && *options->resume;
+	watch->late_us = LOCKD__NEVER;
+	if (options->late_ms > 0 && !watch->reported)
+		watch->late_us = lockd__clock_us() + (int64_t)options->late_ms * 1000;
 	STAILQ_INIT(&watch->news);
 	for (size_t i = 0; i < LIMIT_GROUPS_MAX; i++)
 		STAILQ_INIT(&watch->streams[i].deferred);
 	TAILQ_INSERT_TAIL(&client->watches, watch, link);
 	*ret = watch;
 	lockd__client_kick(client);
-	lockd__client_leave(client);
+	return LOCKD_OK;
+}
+
+enum lockd_status lockd_watch_with(struct lockd_client *client, const struct lockd_watch_options *options,
+				   struct lockd_watcher **ret) {
+	enum lockd_status status;
+
+	if (!options || options->size < offsetof(struct lockd_watch_options, user) + sizeof options->user)
+		return LOCKD_MISUSE;
+	status = begin(client, options, ret);
+	if (status == LOCKD_OK)
+		lockd__client_leave(client);
+	return status;
+}
+
+static void await_start(struct lockd_watcher *watch) {
+	struct lockd_client *client = watch->client;
+	const int64_t deadline_us = watch->late_us;
+
+	watch->awaited = true;
+	while (!watch->started && !watch->stopping && !client->closing && lockd__clock_us() < deadline_us)
+		lockd__driver_wait(client, &client->left, deadline_us);
+	watch->awaited = false;
+	lockd__driver_signal(&client->left);
+}
+
+enum lockd_status lockd_watch(struct lockd_client *client, const char *prefix, const char *resume,
+			      lockd_news_fn *on_news, void *user, struct lockd_watcher **ret) {
+	const struct lockd_watch_options options = {
+		.prefix = prefix, .resume = resume, .late_ms = START_MS, .on_news = on_news, .user = user};
+	enum lockd_status status = begin(client, &options, ret);
+
+	if (status != LOCKD_OK)
+		return status;
+	client->callers++;
+	if (!resume || !*resume) {
+		if (client->polled || lockd__client_is_caller(client))
+			(*ret)->late_us = 0;
+		else
+			await_start(*ret);
+	}
+	lockd__client_leave_blocking(client);
 	return LOCKD_OK;
 }
 
@@ -495,9 +601,11 @@ void lockd_watch_stop(struct lockd_watcher *watch) {
 	if (!watch || lockd__client_enter(client) != LOCKD_OK)
 		return;
 	client->callers++;
+	watch->stopping = true;
+	lockd__driver_signal(&client->left);
 	for (size_t i = 0; i < client->n_groups; i++)
 		unsubscribe(watch, &watch->streams[i]);
-	while (client->running == watch && !lockd__client_is_caller(client))
+	while (watch->awaited || (client->running == watch && !lockd__client_is_caller(client)))
 		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
 	lockd__watch_free(watch);
 	lockd__client_leave_blocking(client);

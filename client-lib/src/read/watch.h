@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Prefix watches. A watch has one ordered stream of events per group, which is resumed after a reconnect.
+ * The watch has started when every group has confirmed its subscription, because each stream then has a position.
  *
  * A lock that moves has events in two streams. To keep them in order, a stream pauses at the IMPORTED marker of a move
  * until the source's stream has passed the EXPORTED marker. Exports precede imports in real time, so streams never wait
@@ -28,6 +29,7 @@ enum {
 
 struct lockd__news {
 	STAILQ_ENTRY(lockd__news) link;
+	bool start; /* a notice for on_start; only news.resume is used */
 	struct lockd_news news;
 	struct lockd__pool pool;
 };
@@ -48,6 +50,7 @@ struct lockd__stream {
 	uint64_t taken;  /* events of the revision behind `after` that were taken before the stream broke off … */
 	uint64_t passed; /* … and how many of them came again */
 	bool lost;       /* it is to go on where nobody knows: a gap */
+	bool confirmed;  /* the group has accepted a subscription of this stream */
 
 	uint32_t move;     /* the stream has passed all moves up to this one; a group's moves have ascending numbers */
 	uint32_t expected; /* first move to this group whose export was passed but not its import; 0: none */
@@ -68,7 +71,12 @@ struct lockd_watcher {
 	struct lockd_client *client;
 	char *prefix;
 	lockd_news_fn *on_news;
+	lockd_start_fn *on_start; /* may be NULL */
 	void *user;
+	bool started;
+	int64_t late_us; /* a start at or after this time is reported as a gap */
+	bool awaited;    /* lockd_watch() is waiting for the start */
+	bool stopping;   /* lockd_watch_stop() is waiting, so no stream may subscribe again */
 	struct lockd__stream streams[LIMIT_GROUPS_MAX]; /* as many as there are groups */
 	STAILQ_HEAD(, lockd__news) news;
 	unsigned n_news;

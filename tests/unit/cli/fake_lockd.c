@@ -406,13 +406,10 @@ void lockd_decision_free(struct lockd_decision *access) {
 	(void)access;
 }
 
-enum lockd_status lockd_watch(struct lockd_client *client, const char *prefix, const char *resume, lockd_news_fn *on_news,
-			      void *user, struct lockd_watcher **ret) {
+enum lockd_status lockd_watch_with(struct lockd_client *client, const struct lockd_watch_options *options,
+				   struct lockd_watcher **ret) {
 	(void)client;
-	(void)prefix;
-	(void)resume;
-	(void)on_news;
-	(void)user;
+	(void)options;
 	(void)ret;
 	return LOCKD_TOO_OLD;
 }

@@ -538,11 +538,12 @@ static void test_group__by_group_a_watch_goes_on(void **test) {
 	struct fake_request watches[2];
 	struct lockd_watcher *watcher;
 	struct news news = {0};
+	const struct lockd_watch_options options = {.size = sizeof options, .on_news = hear, .user = &news};
 	struct scene scene;
 
 	(void)test;
 	begin(&scene);
-	assert_int_equal(lockd_watch(scene.client, "", NULL, hear, &news, &watcher), LOCKD_OK);
+	assert_int_equal(lockd_watch_with(scene.client, &options, &watcher), LOCKD_OK);
 	follow(&scene, 0, 0x20, watches);
 	event.kind = CLIENT__EVENT__KIND__GRANTED;
 	event.revision = 0x21;

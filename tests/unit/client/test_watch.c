@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Merging the event streams of two groups. Both use one connection, so events arrive in the order the test sends them. */
+/* Starting, resuming and merging the event streams of two groups. Both use one connection, so events arrive in the
+ * order in which the test sends them. */
 #include "fake.h"
 
 #include "client-lib/src/read/watch.h"
@@ -13,7 +14,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-enum { GAP = 0, EVENTS_MAX = 2 * LOCKD__NEWS_MAX };
+enum { GAP = 0, START = 1 << 20, EVENTS_MAX = 2 * LOCKD__NEWS_MAX };
 
 static struct fake *node;
 static struct lockd_client *client;
@@ -31,9 +32,12 @@ static void on_event(void *user, const struct lockd_news *event) {
 	n_received++;
 }
 
-static int begin(void **test) {
+static void on_start(void *user, const char *resume) {
+	on_event(user, &(struct lockd_news){.kind = LOCKD_NEWS_GRANTED, .token = START, .resume = resume});
+}
+
+static int connect_only(void **test) {
 	struct fake_manner manner = fake_leader;
-	struct lockd_watcher *watcher;
 
 	(void)test;
 	n_received = n_checked = 0;
@@ -42,13 +46,36 @@ static int begin(void **test) {
 	manner.leaders[0] = 1;
 	node = fake_new(&manner);
 	client = fake_client(fake_address(node));
-	assert_int_equal(lockd_watch(client, "", "10-10", on_event, NULL, &watcher), LOCKD_OK);
+	return 0;
+}
+
+static void take_subscriptions(void) {
 	for (int group = 1; group <= 2; group++) {
 		streams[group] = fake_take_kind(node, CLIENT__REQUEST__BODY_WATCH);
 		assert_true(streams[group].message->watch->moves);
-		fake_reply_status(node, &streams[group], LOCKD_OK);
 		revisions[group] = 0x10;
 	}
+}
+
+static void confirm(int group) {
+	Client__Reply reply = CLIENT__REPLY__INIT;
+
+	reply.revision = revisions[group];
+	fake_reply(node, &streams[group], &reply);
+}
+
+static void resume_from(const char *cursor) {
+	struct lockd_watcher *watcher;
+
+	assert_int_equal(lockd_watch(client, "", cursor, on_event, NULL, &watcher), LOCKD_OK);
+	take_subscriptions();
+	confirm(1);
+	confirm(2);
+}
+
+static int begin(void **test) {
+	connect_only(test);
+	resume_from("10-10");
 	return 0;
 }
 
@@ -75,11 +102,130 @@ static void send_event(uint32_t group, Client__Event__Kind kind, uint32_t number
 
 #define SEND(group, kind, number) send_event(group, CLIENT__EVENT__KIND__##kind, number)
 
+/* Sends an event of group 1 that is not the last of its revision. */
+static void send_partial(Client__Event__Kind kind, uint64_t revision, uint32_t number) {
+	Client__Event event = CLIENT__EVENT__INIT;
+
+	event.kind = kind;
+	event.token = event.move = number;
+	event.group = 2;
+	event.revision = revision;
+	fake_event(node, &streams[1], &event);
+}
+
 static void expect(uint64_t token) {
-	for (int ms = 0; n_received <= n_checked && ms < 4 * FAKE_PATIENCE_MS; ms++)
+	for (int ms = 0; n_received <= n_checked && ms < 4 * FAKE_PATIENCE_MS; ms++) {
+		(void)lockd_dispatch(client); /* fails unless the client is polled */
 		usleep(1000);
+	}
 	assert_true(n_received > n_checked);
 	assert_int_equal(tokens[n_checked++], token);
+}
+
+static void *watch_without_cursor(void *returned) {
+	struct lockd_watcher *watcher;
+
+	assert_int_equal(lockd_watch(client, "", NULL, on_event, NULL, &watcher), LOCKD_OK);
+	*(atomic_bool *)returned = true;
+	return NULL;
+}
+
+static void test_watch__waits_for_all_groups(void **test) {
+	atomic_bool returned = false;
+	pthread_t thread;
+
+	(void)test;
+	assert_int_equal(pthread_create(&thread, NULL, watch_without_cursor, &returned), 0);
+	take_subscriptions();
+	confirm(1);
+	SEND(1, GRANTED, 1);
+	expect(1);
+	assert_false(returned);
+	confirm(2);
+	assert_int_equal(pthread_join(thread, NULL), 0);
+	SEND(2, GRANTED, 2);
+	expect(2);
+}
+
+static void expect_one_gap_at_the_start(void) {
+	atomic_bool returned;
+
+	watch_without_cursor(&returned);
+	take_subscriptions();
+	confirm(1);
+	confirm(2);
+	SEND(1, GRANTED, 1);
+	expect(GAP);
+	expect(1);
+	assert_string_equal(resumes[0], "10-10");
+}
+
+static void test_watch__reports_a_gap_after_waiting_in_vain(void **test) {
+	(void)test;
+	expect_one_gap_at_the_start();
+}
+
+static void test_watch__reports_a_gap_if_it_cannot_wait(void **test) {
+	int fd;
+
+	(void)test;
+	assert_int_equal(lockd_poll_fd(client, &fd), LOCKD_OK);
+	expect_one_gap_at_the_start();
+}
+
+static void test_watch__passes_a_cursor_to_the_start_callback(void **test) {
+	struct lockd_watch_options options = {.on_news = on_event, .on_start = on_start};
+	struct lockd_watcher *watcher;
+
+	(void)test;
+	assert_int_equal(lockd_watch_with(client, &options, &watcher), LOCKD_MISUSE);
+	options.size = sizeof options;
+	assert_int_equal(lockd_watch_with(client, &options, &watcher), LOCKD_OK);
+	take_subscriptions();
+	confirm(2);
+	SEND(2, GRANTED, 1);
+	confirm(1);
+	expect(1);
+	expect(START);
+	assert_string_equal(resumes[0], "0-11");
+	assert_string_equal(resumes[1], "10-11");
+}
+
+static void test_watch__reports_gaps_after_an_unknown_position(void **test) {
+	(void)test;
+	resume_from(LOCKD_RESUME_UNKNOWN);
+	expect(GAP);
+	expect(GAP);
+	assert_string_equal(resumes[1], "10-10");
+}
+
+static void test_watch__resumes_within_a_revision_that_has_a_marker(void **test) {
+	(void)test;
+	resume_from("10+3-10");
+	send_partial(CLIENT__EVENT__KIND__GRANTED, 0x11, 1);
+	send_partial(CLIENT__EVENT__KIND__EXPORTED, 0x11, 1);
+	send_partial(CLIENT__EVENT__KIND__GRANTED, 0x11, 2);
+	SEND(1, GRANTED, 3);
+	expect(3);
+}
+
+static void test_watch__reports_a_gap_if_a_resumed_revision_is_shorter(void **test) {
+	(void)test;
+	resume_from("10+2-10");
+	SEND(1, GRANTED, 1);
+	SEND(1, GRANTED, 2);
+	expect(GAP);
+	expect(2);
+}
+
+/* A cursor that counted these events would skip those of the next revision. */
+static void test_watch__does_not_count_the_rest_of_a_truncated_revision(void **test) {
+	(void)test;
+	SEND(1, GAP, 0);
+	send_partial(CLIENT__EVENT__KIND__GRANTED, 0x11, 1);
+	expect(GAP);
+	expect(1);
+	assert_string_equal(resumes[1], "11-10");
 }
 
 static void test_watch__orders_a_move_and_its_reversal(void **test) {
@@ -155,7 +301,7 @@ static void test_watch__requests_no_markers_from_an_older_node(void **test) {
 	(void)test;
 	node = fake_new(&fake_leader);
 	client = fake_client(fake_address(node));
-	assert_int_equal(lockd_watch(client, "", NULL, on_event, NULL, &watcher), LOCKD_OK);
+	assert_int_equal(lockd_watch(client, "", "10", on_event, NULL, &watcher), LOCKD_OK);
 	request = fake_take_kind(node, CLIENT__REQUEST__BODY_WATCH);
 	assert_false(request.message->watch->moves);
 	lockd_close(client);
@@ -166,6 +312,17 @@ static void test_watch__requests_no_markers_from_an_older_node(void **test) {
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_watch__requests_no_markers_from_an_older_node),
+		cmocka_unit_test_setup_teardown(test_watch__waits_for_all_groups, connect_only, end),
+		cmocka_unit_test_setup_teardown(test_watch__reports_a_gap_after_waiting_in_vain, connect_only, end),
+		cmocka_unit_test_setup_teardown(test_watch__reports_a_gap_if_it_cannot_wait, connect_only, end),
+		cmocka_unit_test_setup_teardown(test_watch__passes_a_cursor_to_the_start_callback, connect_only, end),
+		cmocka_unit_test_setup_teardown(test_watch__reports_gaps_after_an_unknown_position, connect_only, end),
+		cmocka_unit_test_setup_teardown(test_watch__resumes_within_a_revision_that_has_a_marker, connect_only,
+						end),
+		cmocka_unit_test_setup_teardown(test_watch__reports_a_gap_if_a_resumed_revision_is_shorter,
+						connect_only, end),
+		cmocka_unit_test_setup_teardown(test_watch__does_not_count_the_rest_of_a_truncated_revision, begin,
+						end),
 		cmocka_unit_test_setup_teardown(test_watch__orders_a_move_and_its_reversal, begin, end),
 		cmocka_unit_test_setup_teardown(test_watch__resumes_between_export_and_import, begin, end),
 		cmocka_unit_test_setup_teardown(test_watch__reports_a_skipped_import, begin, end),
