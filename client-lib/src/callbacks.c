@@ -110,6 +110,24 @@ static bool call_on_recall(struct lockd_client *client) {
 	return true;
 }
 
+static bool call_on_grant_recall(struct lockd_client *client) {
+	struct lockd__notice *notice = TAILQ_FIRST(&client->notices);
+	struct lockd_session *session;
+
+	if (!notice)
+		return false;
+	TAILQ_REMOVE(&client->notices, notice, link);
+	session = notice->whole;
+	if (!session->closing) {
+		client->running = session;
+		lockd__driver_unlock(client);
+		session->on_recall(session->recall_user, notice->name, notice->token, notice->recall);
+		callback_returned(client);
+	}
+	free(notice);
+	return true;
+}
+
 static bool call_on_news(struct lockd_client *client) {
 	struct lockd_watcher *watch;
 	struct lockd__news *news = lockd__watch_take(client, &watch);
@@ -136,8 +154,8 @@ static bool call_on_news(struct lockd_client *client) {
 /* The order matters: a program learns that a session has ended before it receives a grant in that session, and
  * receives a grant before its recall. */
 static bool call_one(struct lockd_client *client) {
-	return call_on_state(client) || call_done(client, NULL) || call_on_recall(client) || call_on_event(client) ||
-	       call_on_news(client);
+	return call_on_state(client) || call_done(client, NULL) || call_on_recall(client) ||
+	       call_on_grant_recall(client) || call_on_event(client) || call_on_news(client);
 }
 
 static void begin_batch(struct lockd_client *client) {

@@ -193,7 +193,8 @@ static void init_queues(struct lockd_client *client) {
 	TAILQ_INIT(&client->keepalives);
 	TAILQ_INIT(&client->observations);
 	TAILQ_INIT(&client->eventful);
-	TAILQ_INIT(&client->attending);
+	TAILQ_INIT(&client->attending.unsent);
+	TAILQ_INIT(&client->notices);
 	TAILQ_INIT(&client->recalled);
 	TAILQ_INIT(&client->watches);
 	TAILQ_INIT(&client->newsful);
@@ -272,6 +273,7 @@ void lockd_close(struct lockd_client *client) {
 	RB_FOREACH (session, lockd__sessions, &client->sessions) {
 		lockd__requests_withdraw(client, session, LOCKD_CLOSED);
 		lockd__holds_give_back(session);
+		lockd__requests_drain(client, session);
 	}
 	client->closing = true;
 	finish_requests(client);

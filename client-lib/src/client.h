@@ -76,6 +76,7 @@ struct lockd_client {
 
 	struct lockd__attending attending; /* sessions that want to hear what is asked back */
 	struct lockd__holds recalled;      /* their callbacks are due */
+	struct lockd__notices notices;     /* the same for locks without a hold */
 	struct lockd__watches watches, newsful; /* newsful: their callbacks are due */
 };
 

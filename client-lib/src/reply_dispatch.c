@@ -65,8 +65,9 @@ static void handle_open(struct lockd_client *client, struct lockd__request *requ
 			uint32_t drift_ppm) {
 	struct lockd_session *session = request->session;
 
-	/* The slot map has changed, so the locks that this reply lists for a successor may have moved. */
-	if (request->command.body && request->map_changes != client->map.changes) {
+	/* The locks that this reply lists for a successor may have moved, unless the successor is provisional. */
+	if (request->command.body && lockd__request_inherit_scope(request) == COMMAND__INHERIT__SCOPE__EXACT &&
+	    request->map_changes != client->map.changes) {
 		lockd__request_send_again(client, request, 0);
 		return;
 	}
@@ -77,7 +78,8 @@ static void handle_open(struct lockd_client *client, struct lockd__request *requ
 		lockd__request_finish(client, request, LOCKD_OK, 0, reply->revision);
 		return;
 	}
-	request->nonce_us = 0;
+	if (!request->command.body) /* only the same nonce finds the inherited locks */
+		request->nonce_us = 0;
 	lockd__request_send_again(client, request, 0);
 }
 
@@ -134,6 +136,12 @@ static void handle_acquire(struct lockd_client *client, struct lockd__request *r
 		lockd__hold_begin(request->hold, request, reply);
 		if (lockd__multi_lock_advance(request, cancel != NULL))
 			return;
+		if (request->hold && !lockd__hold_has_tokens(request->hold)) {
+			lockd__hold_give_back(request->hold);
+			request->hold = NULL;
+			lockd__request_finish(client, request, LOCKD_CANCELLED, 0, reply->revision);
+			return;
+		}
 	}
 	lockd__request_finish(client, request, (enum lockd_status)reply->status, reply->token, reply->revision);
 }
@@ -237,6 +245,13 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 		if (session->state == LOCKD_EXPIRED && !RB_FIND(lockd__sent, &client->sent, &key))
 			return true;
 	}
+	if (request->sequence && request->session)
+		lockd__request_advance_window(request, reply->status == LOCKD_QUEUED && reply->parking && request->park);
+	/* The request waited in a migrated session that expired before this client looked it up. */
+	if (reply->status == LOCKD_STALE && request->parked && !request->cancel) {
+		lockd__request_renumber(request);
+		return true;
+	}
 	switch (reply->status) {
 	case LOCKD_QUEUED: break;                            /* the grant follows in a second reply */
 	case LOCKD_LEADER_CHANGED: request->in_doubt = true; /* fall through */
@@ -270,7 +285,8 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 		break;
 	case LOCKD_HELD:
 		/* For an OPEN, this means that the predecessor's lease has not yet expired. */
-		if (request->kind == LOCKD__OPEN && request->command.body && request->one_group && client->n_groups > 1)
+		if (request->kind == LOCKD__OPEN && request->command.body && request->one_group && client->n_groups > 1 &&
+		    lockd__request_inherit_scope(request) == COMMAND__INHERIT__SCOPE__EXACT)
 			lockd__request_finish(client, request, LOCKD_MOVED, 0, 0);
 		else if (request->kind == LOCKD__OPEN)
 			lockd__request_send_again(client, request, retry_delay_us(client, request));
@@ -280,6 +296,12 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 	case LOCKD_SESSION_EXPIRED:
 		if (request->session && request->kind != LOCKD__OPEN) {
 			lockd__session_expire(request->session);
+			break;
+		}
+		/* The provisional successor with this nonce has expired, and can itself be inherited. */
+		if (lockd__request_inherit_scope(request) != COMMAND__INHERIT__SCOPE__EXACT) {
+			request->nonce_us = 0;
+			lockd__request_send_again(client, request, retry_delay_us(client, request));
 			break;
 		}
 		/* fall through */

@@ -84,7 +84,8 @@ LOCKD_PUBLIC const char *lockd_hold_name(struct lockd_hold *hold, size_t i);
 /* Returns the time since the client received the grant, which is a lower bound on the time held. */
 LOCKD_PUBLIC uint64_t lockd_hold_age_ms(struct lockd_hold *hold);
 
-/* Returns LOCKD_WANTED or LOCKD_TAKEN, or 0 if the hold has been neither recalled nor revoked. */
+/* Returns LOCKD_WANTED or LOCKD_TAKEN, or 0 if the hold has been neither recalled nor revoked. It also returns
+ * LOCKD_TAKEN once the session has expired. */
 LOCKD_PUBLIC int lockd_hold_recall(struct lockd_hold *hold);
 
 /* Downgrades an exclusive lock to shared mode. The hold gets a new, greater fencing token. To upgrade again, release
@@ -96,6 +97,24 @@ LOCKD_PUBLIC enum lockd_status lockd_hold_share(struct lockd_hold *hold, int tim
  * an operator revoked the lock. A NULL hold is ignored. Closing a session also frees its holds. */
 LOCKD_PUBLIC enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t rest_ms, int timeout_ms);
 LOCKD_PUBLIC enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t rest_ms);
+/* Reports the result to `done`, whose `grant` argument is empty. `done` is called once if this function returns OK. With
+ * any other status, the hold is unchanged. */
+LOCKD_PUBLIC enum lockd_status lockd_hold_release_async_with(struct lockd_hold *hold, uint32_t rest_ms,
+							     lockd_grant_fn *done, void *user);
+
+/* ---- Recalls of locks without a hold ---------------------------------------------------------------------------- */
+
+typedef void lockd_grant_recall_fn(void *user, const char *name, uint64_t token, enum lockd_recall recall);
+
+/* Reports recalls and revocations of the locks from lockd_acquire() and lockd_campaign() to `on_recall`. Call it before
+ * acquiring them. `on_recall` may be NULL if the program polls lockd_grant_recall(). Returns MISUSE if the session already
+ * has such a callback. */
+LOCKD_PUBLIC enum lockd_status lockd_session_on_recall(struct lockd_session *session, lockd_grant_recall_fn *on_recall,
+						       void *user);
+
+/* Like lockd_hold_recall(), for the lock `name` with this fencing token. Returns LOCKD_TAKEN for a lock that the session
+ * does not hold. Without lockd_session_on_recall(), the first call starts the tracking, so it cannot report a recall yet. */
+LOCKD_PUBLIC int lockd_grant_recall(struct lockd_session *session, const char *name, uint64_t token);
 
 /* ---- Session handover -------------------------------------------------------------------------------------------- */
 
@@ -110,7 +129,7 @@ LOCKD_PUBLIC enum lockd_status lockd_session_detach(struct lockd_session *sessio
 
 /* Opens a session that takes over the locks of session `id` (see lockd_session_id()). Waits while that session's lease
  * is valid. Returns NOT_HOLDER if handover is not enabled with this secret, and SESSION_EXPIRED if the session has
- * ended and its locks are no longer reserved. */
+ * ended and its locks are no longer reserved. After a timeout, the locks stay reserved and the call can be repeated. */
 LOCKD_PUBLIC enum lockd_status lockd_session_inherit(struct lockd_client *client,
 						     const struct lockd_session_options *options, const char *id,
 						     const char *secret, int timeout_ms, struct lockd_session **ret);

@@ -165,11 +165,8 @@ typedef void lockd_grant_fn(void *user, enum lockd_status status, const struct l
  * holder's session among them. A session that asks in vain for a lock that it holds is told the token and revision of the
  * grant that it has, as far as its last 1024 requests tell; otherwise the token is 0.
  *
- * A session has at most 32 acquires on their way, and while one of its requests is unanswered, 30 younger acquires with
- * their releases can be answered; further ones wait in the library. A program that uses other locks while it waits long
- * for one does so in another session. A handle that has 65536 requests under way takes no more: LIMIT. What a busy node
- * refuses is asked again, with no more under way than the node took; a program hears nothing of it but that it takes
- * longer. */
+ * A session can have 4096 waiting requests per Raft group, and they delay none of its other requests. Beyond that, or with
+ * 65536 outstanding requests in the handle, an acquire returns LIMIT. The library retries requests that a busy node refuses. */
 LOCKD_PUBLIC enum lockd_status lockd_acquire(struct lockd_session *session, const char *name, const char *value,
 					     int wait_ms, int timeout_ms, struct lockd_grant *ret_grant);
 LOCKD_PUBLIC enum lockd_status lockd_acquire_async(struct lockd_session *session, const char *name, const char *value,
@@ -177,8 +174,8 @@ LOCKD_PUBLIC enum lockd_status lockd_acquire_async(struct lockd_session *session
 						   uint64_t *ret_sequence);
 
 /* Gives the lock back. NOT_HOLDER: it was not held under this token any more. After DEADLINE the library goes on
- * asking; the same release again finds out: OK or NOT_HOLDER, either way it is not held under this token. UNREACHABLE,
- * DISK_FULL: not asked for, the lock is still held. */
+ * asking until the cluster confirms the release; the same release again finds out: OK or NOT_HOLDER, either way it is not
+ * held under this token. */
 LOCKD_PUBLIC enum lockd_status lockd_release(struct lockd_session *session, const char *name, uint64_t token,
 					     int timeout_ms);
 LOCKD_PUBLIC enum lockd_status lockd_release_async(struct lockd_session *session, const char *name, uint64_t token,

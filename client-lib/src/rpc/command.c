@@ -138,6 +138,14 @@ struct lockd__command lockd__command_entrust(const char *secret, uint32_t linger
 	return command_of(CLIENT__REQUEST__BODY_ENTRUST, &entrust->body);
 }
 
+struct lockd__command lockd__command_confirm(void) {
+	struct lockd__command command = lockd__command_entrust(NULL, 0);
+
+	if (command.body)
+		((Command__Entrust *)command.body)->confirm = true;
+	return command;
+}
+
 struct lockd__command lockd__command_detach(void) {
 	Command__Detach *body = malloc(sizeof *body);
 
@@ -146,13 +154,12 @@ struct lockd__command lockd__command_detach(void) {
 	return command_of(CLIENT__REQUEST__BODY_DETACH, body);
 }
 
-struct lockd__command lockd__command_inherit(uint64_t from, const char *secret) {
+struct lockd__command lockd__command_inherit(const Command__Inherit *target, const char *secret) {
 	Command__Inherit *body = malloc(sizeof *body + strlen(secret) + 1);
 
 	if (!body)
 		return (struct lockd__command){0};
-	command__inherit__init(body);
-	body->from = from;
+	*body = *target;
 	body->secret = text_of(memcpy(body + 1, secret, strlen(secret) + 1));
 	return command_of(CLIENT__REQUEST__BODY_INHERIT, body);
 }

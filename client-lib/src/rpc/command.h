@@ -26,6 +26,7 @@ struct lockd__command lockd__command_draw(uint64_t target);
 struct lockd__command lockd__command_use(uint64_t target);
 struct lockd__command lockd__command_entrust(const char *secret, uint32_t linger_ms);
 struct lockd__command lockd__command_entrust_copy(const struct lockd__command *entrust);
+struct lockd__command lockd__command_confirm(void); /* ends the provisional state of a successor */
 struct lockd__command lockd__command_detach(void);
 /* `session`: Order.session. */
 struct lockd__command lockd__command_order(const struct lockd_order *order, uint64_t session);
@@ -41,6 +42,6 @@ struct lockd__command lockd__command_arrange(Client__Arrange__Kind kind, uint32_
 struct lockd__command lockd__command_recover(uint32_t group, bool resume);
 struct lockd__command lockd__command_groups(void);
 /* Its `open` is filled in when it is sent. */
-struct lockd__command lockd__command_inherit(uint64_t from, const char *secret);
+struct lockd__command lockd__command_inherit(const Command__Inherit *target, const char *secret);
 
 #endif

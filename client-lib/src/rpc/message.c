@@ -108,8 +108,7 @@ static void send_in_session(const struct lockd__request *request, Client__Reques
 	id.group = session->group;
 	id.opened = session->opened;
 	message->session = &id;
-	message->sequence = request->sequence;
-	message->floor = lockd__session_floor(session);
+	lockd__window_fill(&session->window, request, message);
 	message->staged = request->staged;
 	if (request->command.body) {
 		send_command(request, message);
@@ -248,7 +247,8 @@ void lockd__message_send(struct lockd_client *client, const struct lockd__reques
 
 	if (request->slot != LOCKD__NO_SLOT)
 		message.stay = client->map.stays[request->slot];
-	else if (request->kind == LOCKD__LIST || request->kind == LOCKD__SESSIONS || request->kind == LOCKD__BACKUP)
+	else if (request->kind == LOCKD__LIST || request->kind == LOCKD__SESSIONS || request->kind == LOCKD__BACKUP ||
+		 lockd__request_inherit_scope(request) == COMMAND__INHERIT__SCOPE__SUBSESSION)
 		message.stay = lockd__group_stay(request->home);
 
 	if (request->kind == LOCKD__OPEN)

@@ -160,6 +160,12 @@ bool lockd__request_is_release(const struct lockd__request *request) {
 	       (!request->command.body || request->command.body_case == CLIENT__REQUEST__BODY_GIVE);
 }
 
+Command__Inherit__Scope lockd__request_inherit_scope(const struct lockd__request *request) {
+	if (request->command.body_case != CLIENT__REQUEST__BODY_INHERIT)
+		return COMMAND__INHERIT__SCOPE__EXACT;
+	return ((const Command__Inherit *)request->command.body)->scope;
+}
+
 bool lockd__request_is_patient(const struct lockd__request *request) {
 	return request->kind == LOCKD__CHANGE_MEMBERS || request->kind == LOCKD__TRANSFER_LEADER ||
 	       request->kind == LOCKD__BACKUP;
@@ -218,15 +224,14 @@ bool lockd__request_submit_own(struct lockd_session *session, uint32_t slot, str
 /* What the window has no room for stands aside, so that sending costs no more with many requests than with few. */
 
 static struct lockd__requests *blocked_queue(struct lockd__request *request) {
-	return &request->session->blocked[request->kind == LOCKD__RELEASE];
+	return &request->session->blocked[request->kind != LOCKD__ACQUIRE];
 }
 
 static bool is_admitted(const struct lockd__request *request) {
 	if (!request->session || request->kind == LOCKD__OPEN)
 		return true;
-	if (request->sequence)
-		return request->session->opened > 0;
-	return lockd__session_admits(request->session, request);
+	return request->session->opened > 0 &&
+	       (request->sequence || lockd__window_admits(&request->session->window, request));
 }
 
 static void stop_waiting(struct lockd__request *request) {
@@ -258,11 +263,11 @@ static bool unblock(struct lockd_client *client, struct lockd_session *session) 
 	struct lockd__request *request;
 	bool moved = false;
 
-	if (session->closing || client->closing || session->state == LOCKD_EXPIRED)
+	if (session->closing || client->closing)
 		return false;
 	for (unsigned i = 0; i < 2; i++) {
 		request = TAILQ_FIRST(&session->blocked[i]);
-		if (!request || !lockd__session_admits(session, request))
+		if (!request || !is_admitted(request))
 			continue;
 		TAILQ_REMOVE(&session->blocked[i], request, link);
 		request->blocked = false;
@@ -329,8 +334,7 @@ static void transmit(struct lockd_client *client, struct lockd__request *request
 	} else if (request->kind == LOCKD__TRANSFER_LEADER && !request->in_doubt) {
 		request->leader_node = request->home->leader.node;
 	} else if (session && request->sequence == 0) {
-		request->sequence = session->next_sequence++;
-		TAILQ_INSERT_TAIL(&session->open, request, open);
+		lockd__window_add(&session->window, request);
 	}
 	lockd__message_send(client, request);
 }
@@ -436,6 +440,29 @@ void lockd__request_send_again(struct lockd_client *client, struct lockd__reques
 	lockd__client_kick(client);
 }
 
+void lockd__request_advance_window(struct lockd__request *request, bool parked) {
+	struct lockd_session *session = request->session;
+	struct lockd__request *blocker;
+
+	if (parked) {
+		lockd__window_park(&session->window, request);
+		(void)unblock(session->client, session);
+	}
+	while ((blocker = lockd__window_take_blocker(&session->window, request->sequence))) {
+		if (blocker->state != LOCKD__SENT)
+			continue;
+		blocker->in_doubt = true;
+		lockd__request_send_again(session->client, blocker, 0);
+	}
+}
+
+void lockd__request_renumber(struct lockd__request *request) {
+	lockd__window_remove(&request->session->window, request, false);
+	request->sequence = 0;
+	request->in_doubt = false;
+	lockd__request_send_again(request->session->client, request, 0);
+}
+
 void lockd__request_put_back(struct lockd_client *client, const struct lockd__group *group,
 			     const struct lockd__connection *connection) {
 	const struct lockd__connection *leader = group ? lockd__leader_connection(group) : NULL;
@@ -484,7 +511,7 @@ void lockd__request_move(struct lockd__request *request, struct lockd_session *p
 	take_back(client, request);
 	count(client, request, -1U);
 	TAILQ_REMOVE(&before->requests, request, member);
-	TAILQ_REMOVE(&before->open, request, open);
+	lockd__window_remove(&before->window, request, true);
 	request->session = request->spare->session = part;
 	request->name = name;
 	request->sequence = 0;
@@ -498,12 +525,8 @@ void lockd__requests_hand_over(struct lockd_session *from, struct lockd_session 
 	struct lockd_client *client = from->client;
 	struct lockd__request *request, *next;
 
-	TAILQ_FOREACH_SAFE (request, &from->open, open, next) {
-		if (from == guest || request->slot != guest->slot)
-			continue;
-		TAILQ_REMOVE(&from->open, request, open);
-		TAILQ_INSERT_TAIL(&guest->open, request, open);
-	}
+	if (from != guest)
+		lockd__window_split(&from->window, &guest->window, guest->slot);
 	TAILQ_FOREACH_SAFE (request, &from->requests, member, next) {
 		if (from == guest || request->slot != guest->slot)
 			continue;
@@ -542,7 +565,7 @@ static void take_out(struct lockd_client *client, struct lockd__request *request
 		return;
 	TAILQ_REMOVE(&request->session->requests, request, member);
 	if (request->sequence)
-		TAILQ_REMOVE(&request->session->open, request, open);
+		lockd__window_remove(&request->session->window, request, request->grant.revision > 0);
 	if (request->number)
 		lockd__session_note(request->session, request);
 	if (request->kind == LOCKD__ACQUIRE && request->status == LOCKD_OK)
@@ -598,13 +621,16 @@ void lockd__request_finish(struct lockd_client *client, struct lockd__request *r
 	}
 	if (request->kind == LOCKD__OPEN && request->session->whole != request->session && status != LOCKD_OK)
 		lockd__part_refused(request->session, status);
-	if (request->done || request->hold_done || request->session_done) {
-		request->session->callbacks++;
-		TAILQ_INSERT_TAIL(&client->finished, request, link);
-		lockd__client_due(client);
-		return;
-	}
-	lockd__request_free(request);
+	if (request->done || request->hold_done || request->session_done)
+		lockd__request_call_back(client, request);
+	else
+		lockd__request_free(request);
+}
+
+void lockd__request_call_back(struct lockd_client *client, struct lockd__request *request) {
+	request->session->callbacks++;
+	TAILQ_INSERT_TAIL(&client->finished, request, link);
+	lockd__client_due(client);
 }
 
 void lockd__requests_end(struct lockd_client *client, const struct lockd__endpoint *endpoint,
@@ -664,7 +690,7 @@ static struct lockd__request *release_again(struct lockd_client *client, struct 
 }
 
 void lockd__requests_withdraw(struct lockd_client *client, struct lockd_session *session, enum lockd_status status) {
-	struct lockd__requests errands = TAILQ_HEAD_INITIALIZER(errands);
+	struct lockd__requests errands = TAILQ_HEAD_INITIALIZER(errands), later = TAILQ_HEAD_INITIALIZER(later);
 	struct lockd__request *request, *next, *errand;
 
 	/* All end before anything is sent: that might be one of them. */
@@ -675,14 +701,34 @@ void lockd__requests_withdraw(struct lockd_client *client, struct lockd_session 
 		/* A handle that is being closed has no time left for another try. */
 		if (!errand && status == LOCKD_SESSION_EXPIRED && session->opened > 0)
 			errand = release_again(client, request);
+		/* A waiter that is not parked holds back the cluster's window, so its cancellation goes first. */
 		if (errand)
-			TAILQ_INSERT_TAIL(&errands, errand, link);
+			TAILQ_INSERT_TAIL(request->parked ? &later : &errands, errand, link);
 		lockd__request_finish(client, request, status, 0, 0);
 	}
+	TAILQ_CONCAT(&errands, &later, link);
 	while ((errand = TAILQ_FIRST(&errands))) {
 		TAILQ_REMOVE(&errands, errand, link);
+		errand->order = client->next_order++;
 		lockd__request_submit(client, errand);
 	}
+}
+
+/* A connection delivers requests in order, so each one can raise the low-water mark past those before it. */
+void lockd__requests_drain(struct lockd_client *client, struct lockd_session *session) {
+	struct lockd__request *request, *next;
+	bool sent;
+
+	do {
+		(void)lockd__request_flush(client, lockd__clock_us());
+		sent = false;
+		TAILQ_FOREACH_SAFE (request, &session->requests, member, next) {
+			if (request->state != LOCKD__SENT || request->kind == LOCKD__OPEN)
+				continue;
+			lockd__request_finish(client, request, LOCKD_CLOSED, 0, 0);
+			sent = true;
+		}
+	} while (sent);
 }
 
 /* Why it has had no effect. Who asks just one node wants to hear of that one. */

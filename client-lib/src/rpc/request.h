@@ -74,7 +74,7 @@ struct lockd__request {
 	link;                               /* session->blocked, or client->finished while its callback is due */
 	RB_ENTRY(lockd__request) node;      /* home->waiting, or client->sent */
 	TAILQ_ENTRY(lockd__request) member; /* session->requests */
-	TAILQ_ENTRY(lockd__request) open;   /* session->open, while it has a sequence */
+	TAILQ_ENTRY(lockd__request) open;   /* session->window, while it has a sequence */
 	enum lockd__request_kind kind;
 	enum lockd__request_state state;
 	uint64_t order; /* of making, in the handle */
@@ -91,6 +91,8 @@ struct lockd__request {
 	unsigned retries;
 	bool blocked;  /* WAITING: for the window, in session->blocked */
 	bool in_doubt; /* a transmission went unanswered: it may have taken effect */
+	bool park, parked;     /* it asks to be parked if it waits; the cluster has parked it (window.h) */
+	uint64_t acknowledges; /* sequence of a parked request whose result has arrived, or 0 */
 
 	const char *name, *value; /* of the lock; prefix of a list. In `texts` */
 	char *after;              /* LIST: the last name seen; NULL: none */
@@ -132,6 +134,8 @@ struct lockd__request {
 	bool staged; /* further stages follow the current one */
 	/* Called when the request ends, before its outcome is reported. May be NULL. */
 	void (*on_end)(struct lockd__request *request, enum lockd_status status);
+	struct lockd__request *completion; /* RELEASE of one stage: the request that carries the callback for all stages */
+	unsigned n_stages;                 /* of that request: stages that have not ended */
 	bool recalled, taken;    /* ACQUIRE: that was said before its answer came */
 
 	/* Who wants to know: a waiting thread, or a callback, or nobody (any more). */
@@ -185,6 +189,10 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 
 /* One that is SENT waits again, for so long at least. */
 void lockd__request_send_again(struct lockd_client *client, struct lockd__request *request, int64_t delay_us);
+/* The request was answered, or with `parked`, it has left the window. Sends the requests that this makes room for. */
+void lockd__request_advance_window(struct lockd__request *request, bool parked);
+/* Sends a request again under a new sequence. The cluster must not have executed it. */
+void lockd__request_renumber(struct lockd__request *request);
 /* The session is open: what has waited for that may go. */
 void lockd__requests_resume(struct lockd_session *session);
 /* Puts back what is outstanding: on that connection, or in that group on any but its leader's. The other one is NULL. */
@@ -204,12 +212,18 @@ void lockd__note_error(struct lockd_client *client, const Client__Reply *reply);
 void lockd__request_finish(struct lockd_client *client, struct lockd__request *request, enum lockd_status status,
 			   uint64_t token, uint64_t revision);
 
+/* Queues the completion callback, after which the request is freed. */
+void lockd__request_call_back(struct lockd_client *client, struct lockd__request *request);
+
 /* Ends all those that ask just that node; NULL: all that are left, when those of open sessions are over. */
 void lockd__requests_end(struct lockd_client *client, const struct lockd__endpoint *endpoint, enum lockd_status status);
 
 bool lockd__request_needs_leader(const struct lockd__request *request);
 /* Whether the request releases a lock. Such a request is retried until the cluster confirms it. */
 bool lockd__request_is_release(const struct lockd__request *request);
+
+/* Returns EXACT for any request that is not an Inherit. */
+Command__Inherit__Scope lockd__request_inherit_scope(const struct lockd__request *request);
 
 /* Whether a leader that is well answers without waiting for anybody else. */
 bool lockd__request_is_prompt(const struct lockd__request *request);
@@ -227,6 +241,8 @@ void lockd__request_cancel(struct lockd_client *client, struct lockd__request *a
  * hold are cancelled, releases are asked for again if the lease is over, and the library goes on with that until the cluster
  * has answered or the session is freed. */
 void lockd__requests_withdraw(struct lockd_client *client, struct lockd_session *session, enum lockd_status status);
+/* Sends all requests of a session without waiting for room in its window, and forgets them. For a handle that closes. */
+void lockd__requests_drain(struct lockd_client *client, struct lockd_session *session);
 /* Submits a request and waits for it; what comes of it goes to whichever of the two is not NULL. */
 enum lockd_status lockd__request_run(struct lockd_session *session, struct lockd__request *request, int timeout_ms,
 				     struct lockd_grant *ret_grant, struct lockd_hold **ret_hold);

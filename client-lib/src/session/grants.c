@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Linear probing, so that an acquire allocates nothing. At least half of the places are free. */
+/* Linear probing with deletion by reinsertion. At least half of the places are free. */
 #include "client-lib/src/session/grants.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 enum { PLACES_FIRST = 2 };
 
@@ -33,28 +34,41 @@ static bool grow(struct lockd__grants *grants) {
 	return true;
 }
 
-void lockd__grants_add(struct lockd__grants *grants, uint32_t slot, uint64_t token) {
+/* Takes ownership of the name. */
+static struct lockd__granted *insert(struct lockd__grants *grants, struct lockd__granted grant) {
 	struct lockd__granted *place;
 
-	if (grants->n >= grants->n_max / 2 && !grow(grants)) {
+	if (!grant.name || (grants->n >= grants->n_max / 2 && !grow(grants))) {
+		free(grant.name);
 		grants->incomplete = true;
-		return;
+		return NULL;
 	}
-	place = seek(grants, slot, token);
-	grants->n += place->token != token;
-	*place = (struct lockd__granted){.token = token, .slot = slot};
+	place = seek(grants, grant.slot, grant.token);
+	if (place->token)
+		free(place->name);
+	else
+		grants->n++;
+	*place = grant;
+	return place;
 }
 
-bool lockd__grants_have(const struct lockd__grants *grants, uint32_t slot, uint64_t token) {
-	return grants->n > 0 && seek(grants, slot, token)->token != 0;
+struct lockd__granted *lockd__grants_add(struct lockd__grants *grants, uint32_t slot, uint64_t token, const char *name) {
+	return token ? insert(grants, (struct lockd__granted){.token = token, .slot = slot, .name = strdup(name)}) : NULL;
 }
 
-/* Those that stand behind the gap seek their places anew. */
-bool lockd__grants_remove(struct lockd__grants *grants, uint32_t slot, uint64_t token) {
+struct lockd__granted *lockd__grants_find(const struct lockd__grants *grants, uint32_t slot, uint64_t token) {
 	struct lockd__granted *place = grants->n > 0 ? seek(grants, slot, token) : NULL;
 
-	if (!place || place->token == 0)
+	return place && place->token ? place : NULL;
+}
+
+/* The entries after the gap are inserted again. */
+bool lockd__grants_remove(struct lockd__grants *grants, uint32_t slot, uint64_t token) {
+	struct lockd__granted *place = lockd__grants_find(grants, slot, token);
+
+	if (!place)
 		return false;
+	free(place->name);
 	place->token = 0;
 	grants->n--;
 	for (;;) {
@@ -72,13 +86,17 @@ bool lockd__grants_remove(struct lockd__grants *grants, uint32_t slot, uint64_t 
 void lockd__grants_hand_over(struct lockd__grants *from, struct lockd__grants *to, uint32_t slot) {
 	for (uint32_t i = 0; i < from->n_max; i++) {
 		while (from->places[i].token && from->places[i].slot == slot) {
-			lockd__grants_add(to, slot, from->places[i].token);
+			(void)insert(to, from->places[i]);
+			from->places[i].name = NULL;
 			(void)lockd__grants_remove(from, slot, from->places[i].token);
 		}
 	}
 }
 
 void lockd__grants_deinit(struct lockd__grants *grants) {
+	for (uint32_t i = 0; i < grants->n_max; i++)
+		if (grants->places[i].token)
+			free(grants->places[i].name);
 	free(grants->places);
 	*grants = (struct lockd__grants){0};
 }

@@ -1,119 +1,261 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client-lib/src/session/handover.h"
-
+/* Session handover. A successor inherits the predecessor's session in group 1 and then its sub-sessions, one at a time.
+ * Each new sub-session is provisional: the cluster keeps its locks reserved under the predecessor's ID until the successor
+ * has all of them and confirms. An attempt that fails at any point can therefore be repeated. */
+#include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
-#include "client-lib/src/rpc/page.h"
+#include "client-lib/src/session/handover_search.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* Serializes the fields that all sub-sessions of a session share. */
-static uint8_t *pack(const Client__Session *session, size_t *ret_bytes) {
-	Client__Session identity = CLIENT__SESSION__INIT;
-	uint8_t *packed;
+/* Delay before asking a group again that has not yet been upgraded like group 1. */
+enum { UPGRADE_RETRY_US = 50 * 1000 };
 
-	identity.owner = session->owner;
-	identity.host = session->host;
-	identity.pid = session->pid;
-	identity.label = session->label;
-	identity.principal = session->principal;
-	*ret_bytes = client__session__get_packed_size(&identity);
-	packed = malloc(*ret_bytes + 1);
-	if (packed)
-		(void)client__session__pack(&identity, packed);
-	return packed;
-}
+/* ---- The predecessor -------------------------------------------------------------------------------------------- */
 
-static enum lockd_status fetch(struct lockd_client *client, uint32_t group, uint64_t after, int64_t deadline_us,
-			       struct lockd__page *page) {
-	struct lockd__request *request = lockd__request_new(client, NULL, LOCKD__SESSIONS, NULL, NULL);
-
-	*page = (struct lockd__page){0};
-	if (!request)
-		return LOCKD_NO_MEMORY;
-	request->group = group;
-	request->after_opened = after;
-	return lockd__page_fetch(client, request, deadline_us, page);
-}
-
-enum lockd_status lockd__estate_find(struct lockd_client *client, uint64_t opened, int64_t deadline_us,
-				     struct lockd__estate *ret) {
-	const Client__Session *session;
-	struct lockd__page page;
-	enum lockd_status status;
-
-	*ret = (struct lockd__estate){.opened = opened};
-	lockd__groups_await(client, deadline_us);
-	if (client->n_groups == 1)
-		return LOCKD_OK;
-	status = fetch(client, LOCKD__GROUP_MEMBERS, opened - 1, deadline_us, &page);
-	session = status == LOCKD_OK && page.reply->n_sessions > 0 ? page.reply->sessions[0] : NULL;
-	if (session && session->id && session->id->opened == opened && !(ret->testator = pack(session, &ret->bytes)))
-		status = LOCKD_NO_MEMORY;
-	lockd__page_deinit(&page);
-	/* A client without permission to list sessions inherits only the session that it named. */
-	return status == LOCKD_DENIED ? LOCKD_OK : status;
-}
-
-/* Inherits `session` if it belongs to the predecessor. In group 1, only sub-sessions qualify. */
-static enum lockd_status inherit_one(const struct lockd__estate *handover, const Client__Session *session,
-				     struct lockd_session *successor, const char *secret, int64_t deadline_us) {
+/* Sub-sessions that are opened later get the same secret. */
+static enum lockd_status entrust_parts(struct lockd_session *whole, const struct lockd__command *command,
+				       int64_t deadline_us) {
 	enum lockd_status status = LOCKD_OK;
-	uint8_t *packed;
-	size_t bytes;
+	struct lockd__request *request;
+	int64_t left_us;
 
-	if (!session->entrusted || (session->id->group == LOCKD__GROUP_MEMBERS && !session->guest && !session->parent))
-		return LOCKD_OK;
-	packed = pack(session, &bytes);
-	if (!packed)
+	free(whole->entrust.body);
+	whole->entrust = lockd__command_entrust_copy(command);
+	if (!whole->entrust.body)
 		return LOCKD_NO_MEMORY;
-	if (session->parent ? session->parent->opened == handover->opened
-			    : bytes == handover->bytes && memcmp(packed, handover->testator, bytes) == 0)
-		status = lockd__subsession_inherit(successor, session->id->group, session->id->opened, secret,
-						   deadline_us);
-	free(packed);
-	/* It is another session of the same client, or it has ended or moved since it was listed. */
-	return status == LOCKD_NOT_HOLDER || status == LOCKD_SESSION_EXPIRED ? LOCKD_OK : status;
-}
-
-static enum lockd_status inherit_group(const struct lockd__estate *handover, uint32_t group,
-				       struct lockd_session *successor, const char *secret, int64_t deadline_us) {
-	struct lockd__page page;
-	enum lockd_status status;
-	uint64_t after = 0;
-	bool more;
-
-	do {
-		status = fetch(successor->client, group, after, deadline_us, &page);
-		for (size_t i = 0; status == LOCKD_OK && i < page.reply->n_sessions; i++) {
-			const Client__Session *session = page.reply->sessions[i];
-
-			status = session->id ? inherit_one(handover, session, successor, secret, deadline_us)
-					     : LOCKD_PROTOCOL;
-			after = session->id ? session->id->opened : after;
-		}
-		more = status == LOCKD_OK && page.reply->more && page.reply->n_sessions > 0;
-		lockd__page_deinit(&page);
-	} while (more);
+	whole->resolving++;
+	for (struct lockd_session *part = TAILQ_FIRST(&whole->parts); part && status == LOCKD_OK;
+	     part = TAILQ_NEXT(part, part)) {
+		if (whole->closing)
+			status = LOCKD_CLOSED;
+		if (whole->closing || part->state == LOCKD_EXPIRED)
+			continue;
+		left_us = deadline_us - lockd__clock_us();
+		if (left_us > (int64_t)INT32_MAX * 1000)
+			left_us = (int64_t)INT32_MAX * 1000;
+		request = lockd__request_new_command(part, LOCKD__NO_SLOT, lockd__command_entrust_copy(command));
+		status = request ? lockd__request_run(part, request, left_us > 0 ? (int)(left_us / 1000) : 0, NULL, NULL)
+				 : LOCKD_NO_MEMORY;
+	}
+	whole->resolving--;
+	lockd__driver_signal(&whole->client->left);
 	return status;
 }
 
+enum lockd_status lockd_session_entrust(struct lockd_session *session, const char *secret, uint32_t linger_ms,
+					int timeout_ms) {
+	int64_t deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms);
+	struct lockd__command command;
+	struct lockd__request *request;
+	enum lockd_status status;
+
+	if (!session || timeout_ms < LOCKD_FOREVER ||
+	    (secret && (!*secret || strlen(secret) > LIMIT_SECRET_BYTES_MAX)))
+		return LOCKD_MISUSE;
+	status = lockd__session_enter(session);
+	if (status != LOCKD_OK)
+		return status;
+	status = lockd__session_status(session);
+	command = lockd__command_entrust(secret, linger_ms);
+	if (status == LOCKD_OK && !command.body)
+		status = LOCKD_NO_MEMORY;
+	if (status == LOCKD_OK) {
+		request = lockd__request_new_command(session, LOCKD__NO_SLOT, lockd__command_entrust_copy(&command));
+		status = request ? lockd__request_run(session, request, timeout_ms, NULL, NULL) : LOCKD_NO_MEMORY;
+	}
+	if (status == LOCKD_OK)
+		status = entrust_parts(session, &command, deadline_us);
+	free(command.body);
+	lockd__session_leave(session);
+	return status;
+}
+
+/* ---- The successor ---------------------------------------------------------------------------------------------- */
+
+struct attempt {
+	struct lockd_client *client;
+	const struct lockd_session_options *options;
+	uint64_t from;
+	const char *secret;
+	int64_t deadline_us;
+	struct lockd_session *session; /* NULL until the session in group 1 has been inherited */
+	bool provisional;
+};
+
+static enum lockd_status open_successor(struct attempt *attempt, Command__Inherit__Scope scope) {
+	Command__Inherit target = COMMAND__INHERIT__INIT;
+	struct lockd__command command;
+
+	target.from = attempt->from;
+	target.scope = scope;
+	command = lockd__command_inherit(&target, attempt->secret);
+	if (!command.body)
+		return LOCKD_NO_MEMORY;
+	return lockd__session_open(attempt->client, attempt->options, command, attempt->deadline_us, &attempt->session);
+}
+
+static enum lockd_status wait_a_moment(const struct attempt *attempt) {
+	int64_t until_us = lockd__clock_us() + UPGRADE_RETRY_US;
+
+	if (until_us >= attempt->deadline_us)
+		return LOCKD_DEADLINE;
+	while (lockd__clock_us() < until_us && !attempt->client->closing)
+		lockd__driver_wait(attempt->client, &attempt->client->left, until_us);
+	return LOCKD_OK;
+}
+
+/* `inherited` counts the sub-sessions that this attempt has inherited in the group. */
+static enum lockd_status inherit_group(const struct attempt *attempt, uint32_t group, uint32_t *inherited) {
+	Command__Inherit target = COMMAND__INHERIT__INIT;
+	enum lockd_status status = LOCKD_OK;
+
+	target.from = attempt->from;
+	target.scope = COMMAND__INHERIT__SCOPE__SUBSESSION;
+	target.client_hash = attempt->session->client_hash;
+	while (status == LOCKD_OK) {
+		if (attempt->session->state == LOCKD_EXPIRED)
+			return LOCKD_SESSION_EXPIRED;
+		target.inherited = *inherited;
+		status = lockd__subsession_inherit(attempt->session, group, lockd__command_inherit(&target, attempt->secret),
+						   attempt->deadline_us);
+		if (status == LOCKD_OK)
+			++*inherited;
+		else if (status == LOCKD_TOO_OLD)
+			status = wait_a_moment(attempt);
+	}
+	return status == LOCKD_NOT_FOUND ? LOCKD_OK : status;
+}
+
 /* The search repeats after a slot move, which may have taken a sub-session to a group that was already searched. */
-enum lockd_status lockd__estate_take(const struct lockd__estate *handover, struct lockd_session *successor,
-				     const char *secret, int64_t deadline_us) {
-	const struct lockd_client *client = successor->client;
+static enum lockd_status inherit_subsessions(const struct attempt *attempt) {
+	const struct lockd_client *client = attempt->client;
+	uint32_t inherited[LIMIT_GROUPS_MAX] = {0};
 	enum lockd_status status = LOCKD_OK;
 	uint64_t changes;
 
+	if (client->n_groups == 1)
+		return LOCKD_OK;
 	do {
 		changes = client->map.changes;
 		for (uint32_t group = 1; status == LOCKD_OK && group <= client->n_groups; group++)
-			status = inherit_group(handover, group, successor, secret, deadline_us);
+			status = inherit_group(attempt, group, &inherited[group - 1]);
 	} while (status == LOCKD_OK && changes != client->map.changes);
 	return status;
 }
 
-void lockd__estate_deinit(struct lockd__estate *handover) {
-	free(handover->testator);
-	*handover = (struct lockd__estate){0};
+static bool is_listing(struct lockd_session *whole) {
+	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part))
+		if (part->attention.inheriting)
+			return true;
+	return false;
+}
+
+/* Waits until every inherited lock has a hold, then confirms the sub-sessions in the background. */
+static enum lockd_status complete(const struct attempt *attempt) {
+	struct lockd_session *whole = attempt->session;
+
+	while (lockd__session_status(whole) != LOCKD_SESSION_EXPIRED && is_listing(whole)) {
+		int64_t until_us = whole->lease_us < attempt->deadline_us ? whole->lease_us : attempt->deadline_us;
+
+		if (attempt->client->closing)
+			return LOCKD_CLOSED;
+		if (lockd__clock_us() >= attempt->deadline_us)
+			return LOCKD_DEADLINE;
+		lockd__driver_wait(attempt->client, &whole->resolved, until_us);
+	}
+	if (attempt->client->closing)
+		return LOCKD_CLOSED;
+	if (whole->state == LOCKD_EXPIRED)
+		return LOCKD_SESSION_EXPIRED;
+	for (struct lockd_session *part = whole; part && attempt->provisional; part = lockd__part_next(whole, part))
+		if (!part->ended && !lockd__request_submit_own(part, LOCKD__NO_SLOT, lockd__command_confirm()))
+			return LOCKD_NO_MEMORY;
+	lockd__session_handed_over(whole, LOCKD_OK);
+	return LOCKD_OK;
+}
+
+static enum lockd_status inherit_provisionally(struct attempt *attempt) {
+	enum lockd_status status = open_successor(attempt, COMMAND__INHERIT__SCOPE__SESSION);
+
+	attempt->provisional = status == LOCKD_OK;
+	if (status == LOCKD_NOT_FOUND)
+		return LOCKD_SESSION_EXPIRED;
+	if (status != LOCKD_OK || (status = lockd__client_enter_blocking(attempt->client)) != LOCKD_OK)
+		return status;
+	status = inherit_subsessions(attempt);
+	if (status == LOCKD_OK)
+		status = complete(attempt);
+	lockd__client_leave_blocking(attempt->client);
+	return status;
+}
+
+/* For clusters before state machine version 10. Returns MOVED if groups were added while the successor waited. */
+static enum lockd_status inherit_by_search(struct attempt *attempt) {
+	enum lockd_status status = lockd__client_enter_blocking(attempt->client);
+	struct lockd__predecessor predecessor;
+
+	if (status != LOCKD_OK)
+		return status;
+	status = lockd__predecessor_find(attempt->client, attempt->from, attempt->deadline_us, &predecessor);
+	lockd__client_leave_blocking(attempt->client);
+	if (status == LOCKD_OK)
+		status = open_successor(attempt, COMMAND__INHERIT__SCOPE__EXACT);
+	if (status == LOCKD_OK && (status = lockd__client_enter_blocking(attempt->client)) == LOCKD_OK) {
+		if (predecessor.identity)
+			status = lockd__predecessor_inherit(&predecessor, attempt->session, attempt->secret,
+							    attempt->deadline_us);
+		if (status == LOCKD_OK)
+			status = complete(attempt);
+		lockd__client_leave_blocking(attempt->client);
+	}
+	lockd__predecessor_deinit(&predecessor);
+	return status;
+}
+
+static enum lockd_status inherit(struct attempt *attempt) {
+	for (;;) {
+		enum lockd_status status = inherit_provisionally(attempt);
+
+		if (status == LOCKD_TOO_OLD)
+			status = inherit_by_search(attempt);
+		if (status == LOCKD_OK)
+			return LOCKD_OK;
+		/* A detached provisional session can be inherited again at once. Any other one just ends. */
+		(void)lockd_session_detach(attempt->session, 0);
+		attempt->session = NULL;
+		if (status != LOCKD_MOVED && !(status == LOCKD_SESSION_EXPIRED && attempt->provisional))
+			return status;
+	}
+}
+
+enum lockd_status lockd_session_inherit(struct lockd_client *client, const struct lockd_session_options *options,
+					const char *id, const char *secret, int timeout_ms,
+					struct lockd_session **ret) {
+	struct attempt attempt = {
+		.client = client,
+		.options = options,
+		.from = lockd__session_read_id(id),
+		.secret = secret,
+		.deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms),
+	};
+	enum lockd_status status;
+
+	if (!client || !ret || timeout_ms < LOCKD_FOREVER || (options && !lockd__session_is_label(options->label)) ||
+	    attempt.from == 0 || !secret || !*secret || strlen(secret) > LIMIT_SECRET_BYTES_MAX)
+		return LOCKD_MISUSE;
+	/* The steps release the mutex in between. lockd_close() must wait for all of them. */
+	status = lockd__client_enter_blocking(client);
+	if (status != LOCKD_OK)
+		return status;
+	lockd__client_leave(client);
+
+	status = inherit(&attempt);
+	if (status == LOCKD_OK)
+		*ret = attempt.session;
+
+	lockd__driver_lock(client);
+	lockd__client_leave_blocking(client);
+	return status;
 }

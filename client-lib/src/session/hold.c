@@ -3,6 +3,7 @@
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
+#include "client-lib/src/session/lock_cache.h"
 #include "client-lib/src/session/multi_lock.h"
 #include "client-lib/src/session/recall.h"
 
@@ -12,11 +13,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-static int compare_name(const struct lockd_hold *a, const struct lockd_hold *b) {
-	return strcmp(a->locks[0].name, b->locks[0].name);
+static int compare_sequences(const struct lockd_hold *a, const struct lockd_hold *b) {
+	return (a->sequence > b->sequence) - (a->sequence < b->sequence);
 }
 
-RB_GENERATE_INTERNAL(lockd__kept, lockd_hold, by_name, compare_name, __attribute__((unused)) static)
+RB_GENERATE_INTERNAL(lockd__holds_by_sequence, lockd_hold, by_sequence, compare_sequences,
+		     __attribute__((unused)) static)
 
 /* ---- Making and ending ------------------------------------------------------------------------------------------ */
 
@@ -53,24 +55,6 @@ static struct lockd_hold *hold_new(struct lockd_session *session, const char *co
 	return hold;
 }
 
-static void enter_idle(struct lockd_hold *hold) {
-	struct lockd_session *session = hold->session;
-
-	TAILQ_INSERT_TAIL(&session->kept, hold, link);
-	RB_INSERT(lockd__kept, &session->kept_names, hold);
-	session->n_kept++;
-	hold->idle = true;
-}
-
-static void leave_idle(struct lockd_hold *hold) {
-	struct lockd_session *session = hold->session;
-
-	TAILQ_REMOVE(&session->kept, hold, link);
-	RB_REMOVE(lockd__kept, &session->kept_names, hold);
-	session->n_kept--;
-	hold->idle = false;
-}
-
 static void leave_due(struct lockd_hold *hold) {
 	if (hold->recalls)
 		TAILQ_REMOVE(&hold->client->recalled, hold, due);
@@ -80,9 +64,11 @@ static void leave_due(struct lockd_hold *hold) {
 void lockd__hold_free(struct lockd_hold *hold) {
 	leave_due(hold);
 	if (hold->idle)
-		leave_idle(hold);
+		lockd__cache_remove(hold);
 	else if (hold->sequence)
 		TAILQ_REMOVE(&hold->session->holds, hold, link);
+	if (hold->sequence)
+		RB_REMOVE(lockd__holds_by_sequence, &hold->session->by_sequence, hold);
 	free(hold);
 }
 
@@ -94,10 +80,14 @@ void lockd__holds_free(struct lockd_session *session) {
 }
 
 static void enter(struct lockd_hold *hold, uint64_t sequence) {
+	struct lockd_session *session = hold->session;
+
 	hold->sequence = sequence;
 	hold->granted_us = lockd__clock_us();
-	lockd__session_granted(hold->session);
-	TAILQ_INSERT_TAIL(&hold->session->holds, hold, link);
+	hold->listing = session->attention.listing;
+	lockd__session_granted(session);
+	TAILQ_INSERT_TAIL(&session->holds, hold, link);
+	RB_INSERT(lockd__holds_by_sequence, &session->by_sequence, hold);
 }
 
 /* Somebody waits for it already. */
@@ -129,10 +119,18 @@ void lockd__hold_begin(struct lockd_hold *hold, const struct lockd__request *req
 		hold->staged = reply->held[i]->terms && reply->held[i]->terms->staged;
 		recalled = recalled || is_recalled(reply->held[i]);
 	}
-	if (request->taken)
+	lockd__recall_check_grant(hold->session, reply->revision);
+	if (request->taken || !lockd__hold_has_tokens(hold))
 		recall(hold, LOCKD_TAKEN);
 	else if (recalled)
 		recall(hold, LOCKD_WANTED);
+}
+
+bool lockd__hold_has_tokens(const struct lockd_hold *hold) {
+	for (size_t i = 0; i < hold->n; i++)
+		if (hold->locks[i].token == 0)
+			return false;
+	return true;
 }
 
 /* What one request of the session before holds; its texts end where they stand. */
@@ -170,7 +168,7 @@ bool lockd__holds_inherit(struct lockd_session *session, const Client__Reply *re
 			n++;
 		if (reply->held[i]->sequence == 0) /* no request holds it: the node is wrong */
 			continue;
-		if (!inherit_one(session, reply->held + i, n))
+		if (!lockd__hold_of(session, reply->held[i]->sequence) && !inherit_one(session, reply->held + i, n))
 			return false;
 	}
 	return true;
@@ -178,7 +176,7 @@ bool lockd__holds_inherit(struct lockd_session *session, const Client__Reply *re
 
 /* ---- Between us and the cluster --------------------------------------------------------------------------------- */
 
-static void give_back(struct lockd_hold *hold) {
+void lockd__hold_give_back(struct lockd_hold *hold) {
 	struct lockd_session *session = hold->session;
 	uint64_t sequence = hold->sequence;
 	uint32_t slot = hold->slot;
@@ -187,16 +185,10 @@ static void give_back(struct lockd_hold *hold) {
 	(void)lockd__request_submit_own(session, slot, lockd__command_give(sequence, 0));
 }
 
-static struct lockd_hold *find(struct lockd_session *session, uint64_t sequence) {
-	struct lockd_hold *hold;
+struct lockd_hold *lockd__hold_of(struct lockd_session *session, uint64_t sequence) {
+	struct lockd_hold key = {.sequence = sequence};
 
-	TAILQ_FOREACH (hold, &session->kept, link)
-		if (hold->sequence == sequence)
-			return hold;
-	TAILQ_FOREACH (hold, &session->holds, link)
-		if (hold->sequence == sequence)
-			return hold;
-	return NULL;
+	return RB_FIND(lockd__holds_by_sequence, &session->by_sequence, &key);
 }
 
 static void call_back(struct lockd_hold *hold, enum lockd_recall recall) {
@@ -222,7 +214,7 @@ static void recall(struct lockd_hold *hold, enum lockd_recall recall) {
 		if (hold->taken)
 			lockd__hold_free(hold);
 		else
-			give_back(hold);
+			lockd__hold_give_back(hold);
 		return;
 	}
 	/* Whoever only tries the lock waits for this word. */
@@ -232,38 +224,58 @@ static void recall(struct lockd_hold *hold, enum lockd_recall recall) {
 	}
 	if (!known)
 		call_back(hold, recall);
+	/* As on the server, a multi-lock request fails if one of its locks is revoked while it waits for another. */
+	if (hold->taken && hold->request)
+		lockd__request_cancel(hold->client, hold->request);
 }
 
-void lockd__hold_event(struct lockd_session *session, const Client__Event *event) {
-	struct lockd_hold *hold = find(session, event->sequence);
-	struct lockd__request *request;
+bool lockd__hold_notify(struct lockd_session *session, uint64_t sequence, enum lockd_recall kind) {
+	struct lockd_hold *hold = lockd__hold_of(session, sequence);
 
-	if (session->closing)
-		return;
-	if (hold) {
-		recall(hold, event->kind == CLIENT__EVENT__KIND__BROKEN ? LOCKD_TAKEN : LOCKD_WANTED);
-		return;
-	}
-	/* The word may come before the answer that it is about. */
-	TAILQ_FOREACH (request, &session->open, open) {
-		if (request->sequence != event->sequence)
-			continue;
-		request->recalled = true;
-		request->taken = event->kind == CLIENT__EVENT__KIND__BROKEN;
+	if (hold)
+		recall(hold, kind);
+	return hold != NULL;
+}
+
+static size_t count_unreleased(const struct lockd_hold *hold) {
+	size_t n = 0;
+
+	for (size_t i = 0; i < hold->n; i++)
+		n += !hold->locks[i].released;
+	return n;
+}
+
+static bool is_unreleased(const struct lockd_hold *hold, ProtobufCBinaryData name) {
+	for (size_t i = 0; i < hold->n; i++)
+		if (strlen(hold->locks[i].name) == name.len && memcmp(hold->locks[i].name, name.data, name.len) == 0)
+			return !hold->locks[i].released;
+	return false;
+}
+
+void lockd__holds_confirm(struct lockd_session *session, const Client__Reply *page) {
+	for (size_t i = 0; i < page->n_held;) {
+		uint64_t sequence = page->held[i]->sequence;
+		struct lockd_hold *hold = lockd__hold_of(session, sequence);
+		size_t n = 0;
+
+		for (; i < page->n_held && page->held[i]->sequence == sequence; i++)
+			n += hold && is_unreleased(hold, page->held[i]->name);
+		if (hold && n == count_unreleased(hold))
+			hold->listing = session->attention.listing;
 	}
 }
 
-void lockd__hold_drawn(const struct lockd__request *request, enum lockd_status status, uint64_t token) {
-	const Command__Draw *draw = (const Command__Draw *)request->command.body;
-	struct lockd_hold *hold = find(request->session, draw->target);
+/* Revoking one hold can free others, so the search starts again from the next sequence each time. */
+void lockd__holds_revoke_unlisted(struct lockd_session *session) {
+	struct lockd_hold key = {0}, *hold;
 
-	if (!hold)
-		return;
-	hold->drawing--;
-	/* Tokens grow: a span that comes behind a later one is given up. */
-	if (status == LOCKD_OK && hold->n_spans < LOCKD__SPANS_MAX &&
-	    token > (hold->n_spans > 0 ? hold->spans[hold->n_spans - 1] : hold->last))
-		hold->spans[hold->n_spans++] = token;
+	while ((hold = RB_NFIND(lockd__holds_by_sequence, &session->by_sequence, &key))) {
+		key.sequence = hold->sequence + 1;
+		if (hold->listing != session->attention.listing && !hold->taken && count_unreleased(hold) > 0)
+			recall(hold, LOCKD_TAKEN);
+		if (key.sequence == 0)
+			return;
+	}
 }
 
 struct lockd_hold *lockd__hold_take_recall(struct lockd_client *client, enum lockd_recall *ret_recall) {
@@ -281,6 +293,7 @@ struct lockd_hold *lockd__hold_take_recall(struct lockd_client *client, enum loc
 struct lockd_hold *lockd__hold_join(struct lockd_hold *first) {
 	for (struct lockd_hold *hold = first; hold; hold = hold->further) {
 		hold->first = first;
+		hold->request = NULL;
 		if (hold->staged)
 			(void)lockd__request_submit_own(hold->session, hold->slot, lockd__command_use(hold->sequence));
 	}
@@ -296,33 +309,44 @@ void lockd__hold_give_up(struct lockd_hold *first) {
 		if (hold->session->ended || hold->session->closing || hold->client->closing)
 			lockd__hold_free(hold);
 		else
-			give_back(hold);
+			lockd__hold_give_back(hold);
 	}
 }
 
-struct lockd_hold *lockd__hold_find(struct lockd_session *session, const char *name, uint64_t token) {
-	struct lockd_hold *hold;
-
-	TAILQ_FOREACH (hold, &session->holds, link)
-		for (size_t i = 0; i < hold->n && !hold->released; i++)
-			if (hold->locks[i].token == token && strcmp(hold->locks[i].name, name) == 0)
-				return hold;
+static struct lockd__held *find_lock(struct lockd_hold *hold, const char *name, uint64_t token) {
+	for (size_t i = 0; i < hold->n; i++)
+		if (hold->locks[i].token == token && !hold->locks[i].released && strcmp(hold->locks[i].name, name) == 0)
+			return &hold->locks[i];
 	return NULL;
 }
 
-/* One that is kept goes by other tokens at the cluster. */
-void lockd__hold_released(struct lockd_session *session, const char *name, uint64_t token) {
-	struct lockd_hold *hold = lockd__hold_find(session, name, token);
+/* Shared holds can have the same token. The cluster also chooses the first of them in order of sequence. */
+struct lockd_hold *lockd__hold_find(struct lockd_session *session, const char *name, uint64_t token) {
+	struct lockd_hold *hold;
 
-	if (hold && hold->n == 1 && hold->last == 0)
-		hold->released = true;
+	RB_FOREACH (hold, lockd__holds_by_sequence, &session->by_sequence)
+		if (!hold->idle && find_lock(hold, name, token))
+			return hold;
+	return NULL;
+}
+
+void lockd__hold_release_by_name(struct lockd__request *release) {
+	struct lockd_hold *hold = lockd__hold_find(release->session, release->name, release->token);
+
+	lockd__cache_stop(release->session, release->name);
+	if (!hold)
+		return;
+	find_lock(hold, release->name, release->token)->released = true;
+	/* The cluster does not know which token a cached lock has reached, or whether a downgrade is still in flight. */
+	if (hold->n == 1)
+		release->command = lockd__command_give(hold->sequence, 0);
 }
 
 bool lockd__holds_any(const struct lockd_session *session) {
 	const struct lockd_hold *hold;
 
 	TAILQ_FOREACH (hold, &session->holds, link)
-		if (!hold->taken && !hold->released)
+		if (!hold->taken && count_unreleased(hold) > 0)
 			return true;
 	return session->n_kept > 0;
 }
@@ -330,19 +354,22 @@ bool lockd__holds_any(const struct lockd_session *session) {
 void lockd__holds_hand_over(struct lockd_session *from, struct lockd_session *guest) {
 	struct lockd_hold *hold, *next;
 
-	TAILQ_FOREACH_SAFE (hold, &from->holds, link, next) {
+	RB_FOREACH_SAFE (hold, lockd__holds_by_sequence, &from->by_sequence, next) {
+		bool idle = hold->idle;
+
 		if (hold->slot != guest->slot)
 			continue;
-		TAILQ_REMOVE(&from->holds, hold, link);
+		RB_REMOVE(lockd__holds_by_sequence, &from->by_sequence, hold);
+		if (idle)
+			lockd__cache_remove(hold);
+		else
+			TAILQ_REMOVE(&from->holds, hold, link);
 		hold->session = guest;
-		TAILQ_INSERT_TAIL(&guest->holds, hold, link);
-	}
-	TAILQ_FOREACH_SAFE (hold, &from->kept, link, next) {
-		if (hold->slot != guest->slot)
-			continue;
-		leave_idle(hold);
-		hold->session = guest;
-		enter_idle(hold);
+		RB_INSERT(lockd__holds_by_sequence, &guest->by_sequence, hold);
+		if (idle)
+			lockd__cache_insert(hold);
+		else
+			TAILQ_INSERT_TAIL(&guest->holds, hold, link);
 	}
 }
 
@@ -358,150 +385,6 @@ void lockd__holds_tear(struct lockd_session *session, const uint32_t *stays) {
 				call_back(hold, LOCKD_TAKEN);
 		}
 	}
-}
-
-/* ---- Kept ones -------------------------------------------------------------------------------------------------- */
-
-/* The next tokens are drawn when so few have been used: one thread uses up all of them in about the time that the cluster
- * takes to answer. */
-enum { USED_BEFORE_DRAW = LIMIT_TOKENS_PER_KEEP / 16 };
-
-void lockd__holds_give_back(struct lockd_session *session) {
-	while (!TAILQ_EMPTY(&session->kept))
-		give_back(TAILQ_FIRST(&session->kept));
-}
-
-void lockd__holds_expire(struct lockd_session *session) {
-	while (!TAILQ_EMPTY(&session->kept))
-		lockd__hold_free(TAILQ_FIRST(&session->kept));
-}
-
-int64_t lockd__holds_tick(struct lockd_session *session, int64_t now_us) {
-	struct lockd_hold *hold;
-
-	while ((hold = TAILQ_FIRST(&session->kept)) && hold->idle_us + LOCKD__KEPT_US_MAX <= now_us)
-		give_back(hold);
-	return hold ? hold->idle_us + LOCKD__KEPT_US_MAX : LOCKD__NEVER;
-}
-
-/* While a request of ours for that name is under way, the cluster must see the release. */
-static bool is_asked_for(const struct lockd_session *session, const char *name) {
-	const struct lockd__request *request;
-
-	TAILQ_FOREACH (request, &session->requests, member)
-		if (request->kind == LOCKD__ACQUIRE && strcmp(request->name, name) == 0)
-			return true;
-	return false;
-}
-
-static bool may_keep(const struct lockd_hold *hold) {
-	return hold->keep && !hold->in_doubt && !hold->wanted && !hold->taken && hold->session->state == LOCKD_SAFE &&
-	       !is_asked_for(hold->session, hold->locks[0].name);
-}
-
-static void keep(struct lockd_hold *hold, int64_t now_us) {
-	struct lockd_session *session = hold->session;
-
-	leave_due(hold);
-	TAILQ_REMOVE(&session->holds, hold, link);
-	hold->idle_us = now_us;
-	enter_idle(hold);
-	if (session->n_kept > LOCKD__KEPT_MAX)
-		give_back(TAILQ_FIRST(&session->kept));
-	else if (session->n_kept == 1 && session->client->session_check_us > now_us + LOCKD__KEPT_US_MAX)
-		session->client->session_check_us = now_us + LOCKD__KEPT_US_MAX;
-}
-
-static struct lockd_hold *find_kept(struct lockd_session *session, const char *name) {
-	struct lockd_hold *hold = RB_ROOT(&session->kept_names);
-	int order;
-
-	while (hold && (order = strcmp(name, hold->locks[0].name)) != 0)
-		hold = order < 0 ? RB_LEFT(hold, by_name) : RB_RIGHT(hold, by_name);
-	return hold;
-}
-
-void lockd__hold_stop_caching(struct lockd_session *session, const char *name) {
-	struct lockd_hold *hold = find_kept(session, name);
-
-	if (hold)
-		give_back(hold);
-	TAILQ_FOREACH (hold, &session->holds, link)
-		if (hold->keep && strcmp(hold->locks[0].name, name) == 0)
-			hold->in_doubt = true;
-}
-
-/* Its next token; false: there is none left. */
-static bool advance(struct lockd_hold *hold) {
-	struct lockd__held *lock = &hold->locks[0];
-
-	if (lock->token < hold->last) {
-		lock->token++;
-	} else {
-		if (hold->n_spans == 0)
-			return false;
-		lock->token = hold->spans[0];
-		hold->last = lock->token + LIMIT_TOKENS_PER_KEEP - 1;
-		memmove(hold->spans, hold->spans + 1, --hold->n_spans * sizeof *hold->spans);
-	}
-	while (hold->last - lock->token < LIMIT_TOKENS_PER_KEEP - USED_BEFORE_DRAW &&
-	       hold->n_spans + hold->drawing < hold->ahead &&
-	       lockd__request_submit_own(hold->session, hold->slot, lockd__command_draw(hold->sequence)))
-		hold->drawing++;
-	return true;
-}
-
-/* The program has used up all tokens of that lock, and more are on their way. */
-static struct lockd_hold *find_dry(struct lockd_session *session, const struct lockd_with *with) {
-	struct lockd_hold *hold = with->n_names == 1 ? find_kept(session, with->names[0]) : NULL;
-
-	return hold && hold->locks[0].token == hold->last && hold->n_spans == 0 && hold->drawing > 0 ? hold : NULL;
-}
-
-/* Waits for them, since giving the lock back and asking for it again takes longer; from here on more are drawn ahead.
- * *timeout_ms becomes what is left of it. */
-static enum lockd_status await_tokens(struct lockd_session *session, const struct lockd_with *with, int *timeout_ms) {
-	struct lockd_hold *hold = find_dry(session, with);
-	enum lockd_status status = LOCKD_OK;
-	int64_t deadline_us, left_us;
-
-	if (!hold)
-		return LOCKD_OK;
-	deadline_us = lockd__clock_deadline_us(lockd__clock_us(), *timeout_ms);
-	hold->ahead = 2 * hold->ahead < LOCKD__SPANS_MAX ? 2 * hold->ahead : LOCKD__SPANS_MAX;
-	session->whole->resolving++;
-	while (status == LOCKD_OK && find_dry(session, with) && lockd__clock_us() < deadline_us) {
-		lockd__driver_wait(session->client, &session->whole->resolved, deadline_us);
-		status = lockd__session_status(session);
-	}
-	session->whole->resolving--;
-	lockd__driver_signal(&session->client->left);
-	if (*timeout_ms != LOCKD_FOREVER) {
-		left_us = deadline_us - lockd__clock_us();
-		*timeout_ms = left_us > 0 ? (int)(left_us / 1000) : 0;
-	}
-	return status;
-}
-
-/* The lock without a message; NULL: it must be asked for. What cannot be handed out goes back first. */
-static struct lockd_hold *hand_out(struct lockd_session *session, const struct lockd_with *with) {
-	struct lockd_hold *hold = with->n_names == 1 ? find_kept(session, with->names[0]) : NULL;
-	const char *value = with->value ? with->value : "";
-
-	if (!hold)
-		return NULL;
-	if (!(with->flags & LOCKD_KEEP) || with->flags & LOCKD_SHARED || with->of > 1 || with->delay_ms > 0 ||
-	    with->hold_ms > 0 || strcmp(hold->value, value) != 0 || session->state != LOCKD_SAFE ||
-	    is_asked_for(session, with->names[0]) || !advance(hold)) {
-		give_back(hold);
-		return NULL;
-	}
-	leave_idle(hold);
-	TAILQ_INSERT_TAIL(&session->holds, hold, link);
-	hold->granted_us = hold->idle_us;
-	hold->on_recall = with->on_recall;
-	hold->user = with->user;
-	return hold;
 }
 
 /* ---- Acquiring -------------------------------------------------------------------------------------------------- */
@@ -599,11 +482,11 @@ enum lockd_status lockd_acquire_with(struct lockd_session *session, const struct
 	if (status == LOCKD_OK && !(part = lockd__part_find(session, names[0])))
 		status = LOCKD_NO_MEMORY;
 	if (status == LOCKD_OK)
-		status = await_tokens(part, &asked, &timeout_ms);
+		status = lockd__cache_await_tokens(part, &asked, &timeout_ms);
 	/* Its slot may have moved meanwhile. */
 	if (status == LOCKD_OK && !(part = lockd__part_find(session, names[0])))
 		status = LOCKD_NO_MEMORY;
-	hold = status == LOCKD_OK ? hand_out(part, &asked) : NULL;
+	hold = status == LOCKD_OK ? lockd__cache_take(part, &asked) : NULL;
 	if (status == LOCKD_OK && !hold) {
 		request = acquire_new(part, &asked);
 		status = request ? lockd__request_run(part, request, timeout_ms, NULL, &hold) : LOCKD_NO_MEMORY;
@@ -632,10 +515,10 @@ enum lockd_status lockd_acquire_with_async(struct lockd_session *session, const 
 		status = LOCKD_NO_MEMORY;
 	if (status == LOCKD_OK) {
 		/* A kept one is asked for as well: its answer comes by a callback all the same. */
-		struct lockd_hold *kept = asked.n_names == 1 ? find_kept(part, names[0]) : NULL;
+		struct lockd_hold *kept = asked.n_names == 1 ? lockd__cache_find(part, names[0]) : NULL;
 
 		if (kept)
-			give_back(kept);
+			lockd__hold_give_back(kept);
 		request = acquire_new(part, &asked);
 		status = request ? LOCKD_OK : LOCKD_NO_MEMORY;
 	}
@@ -691,20 +574,27 @@ uint64_t lockd_hold_age_ms(struct lockd_hold *hold) {
 	return hold ? (uint64_t)(lockd__clock_us() - hold->granted_us) / 1000 : 0;
 }
 
-int lockd_hold_recall(struct lockd_hold *hold) {
+int lockd__hold_get_recall(const struct lockd_hold *hold) {
 	int recall = 0;
+
+	for (hold = hold->first ? hold->first : hold; hold && recall != LOCKD_TAKEN; hold = hold->further)
+		recall = hold->taken ? LOCKD_TAKEN : hold->wanted ? LOCKD_WANTED : recall;
+	return recall;
+}
+
+int lockd_hold_recall(struct lockd_hold *hold) {
+	int recall;
 
 	if (!hold || lockd__client_enter(hold->client) != LOCKD_OK)
 		return LOCKD_TAKEN;
-	for (const struct lockd_hold *h = hold; h && recall != LOCKD_TAKEN; h = h->further)
-		recall = h->taken ? LOCKD_TAKEN : h->wanted ? LOCKD_WANTED : recall;
+	recall = lockd__session_status(hold->whole) == LOCKD_SESSION_EXPIRED ? LOCKD_TAKEN : lockd__hold_get_recall(hold);
 	lockd__client_leave(hold->client);
 	return recall;
 }
 
 /* The caller may have timed out, and the hold may have been released. */
 static void end_downgrade(struct lockd__request *request, enum lockd_status status) {
-	struct lockd_hold *hold = find(request->session, ((const Command__Downgrade *)request->command.body)->target);
+	struct lockd_hold *hold = lockd__hold_of(request->session, ((const Command__Downgrade *)request->command.body)->target);
 
 	if (!hold || status != LOCKD_OK)
 		return;
@@ -724,7 +614,7 @@ enum lockd_status lockd_hold_share(struct lockd_hold *hold, int timeout_ms) {
 	if (status != LOCKD_OK)
 		return status;
 	status = lockd__session_status(hold->session);
-	if (status == LOCKD_OK) {
+	if (status == LOCKD_OK || status == LOCKD_LIMIT) {
 		request =
 			lockd__request_new_command(hold->session, hold->slot, lockd__command_downgrade(hold->sequence));
 		status = LOCKD_NO_MEMORY;
@@ -750,8 +640,9 @@ static struct lockd__request *release_new(struct lockd_hold *hold, uint32_t rest
 	struct lockd__request *request;
 
 	*ret = lockd__session_status(session);
-	if (*ret == LOCKD_OK && rest_ms == 0 && may_keep(hold)) {
-		keep(hold, lockd__clock_us());
+	if (*ret == LOCKD_OK && rest_ms == 0 && lockd__cache_accepts(hold)) {
+		leave_due(hold);
+		lockd__cache_keep(hold, lockd__clock_us());
 		return NULL;
 	}
 	if (*ret != LOCKD_OK && *ret != LOCKD_LIMIT) {
@@ -826,36 +717,68 @@ enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t rest_ms, 
 	return status;
 }
 
-enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t rest_ms) {
-	struct lockd_session *whole;
-	enum lockd_status status, first = LOCKD_OK;
-	struct lockd__request *request;
-	struct lockd_client *client;
-	struct lockd_hold *further;
+static void complete_stage(struct lockd__request *completion, enum lockd_status status) {
+	if (completion->status == LOCKD_OK)
+		completion->status = status;
+	if (--completion->n_stages == 0)
+		lockd__request_call_back(completion->session->client, completion);
+}
 
-	if (!hold)
-		return LOCKD_OK;
-	client = hold->client;
-	status = lockd__client_enter(client);
+static void end_stage_release(struct lockd__request *request, enum lockd_status status) {
+	complete_stage(request->completion, status);
+}
+
+/* `done` may be NULL. Otherwise an unsubmitted request carries the callback until all stages have ended. */
+static enum lockd_status release_async(struct lockd_hold *hold, uint32_t rest_ms, lockd_grant_fn *done, void *user) {
+	struct lockd_client *client = hold->client;
+	enum lockd_status status = lockd__client_enter(client), first = LOCKD_OK;
+	struct lockd__request *completion = NULL;
+	struct lockd_session *whole;
+
 	if (status != LOCKD_OK)
 		return status;
-	/* This call is allowed in callbacks, but it may also wait for one. */
 	whole = hold->whole;
+	if (done && !(completion = lockd__request_new(client, whole, LOCKD__RELEASE, NULL, NULL))) {
+		lockd__client_leave(client);
+		return LOCKD_NO_MEMORY;
+	}
+	if (completion) {
+		completion->done = done;
+		completion->user = user;
+		completion->n_stages = 1;
+	}
+	/* This call is allowed in callbacks, but it may also wait for one. */
 	whole->callers++;
 	client->callers++;
 	await_callback(client, hold);
-	for (; hold; hold = further) {
+	for (struct lockd_hold *further; hold; hold = further) {
+		struct lockd__request *request;
+
 		further = cut_off_further(hold);
 		request = release_new(hold, rest_ms, &status);
-		if (request) {
-			lockd__request_submit(client, request);
-			status = LOCKD_OK;
+		if (request && completion) {
+			request->completion = completion;
+			request->on_end = end_stage_release;
+			completion->n_stages++;
 		}
-		if (first == LOCKD_OK)
+		if (request)
+			lockd__request_submit(client, request);
+		else if (first == LOCKD_OK)
 			first = status;
 	}
+	if (completion)
+		complete_stage(completion, first);
 	lockd__session_leave(whole);
-	return first;
+	return completion ? LOCKD_OK : first;
+}
+
+enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t rest_ms) {
+	return hold ? release_async(hold, rest_ms, NULL, NULL) : LOCKD_OK;
+}
+
+enum lockd_status lockd_hold_release_async_with(struct lockd_hold *hold, uint32_t rest_ms, lockd_grant_fn *done,
+						void *user) {
+	return hold && done ? release_async(hold, rest_ms, done, user) : LOCKD_MISUSE;
 }
 
 /* Of locks taken in stages the program sees the first hold alone. */

@@ -1,10 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a request for locks with terms holds, and what becomes of it when others want it.
- *
- * A hold belongs to its request until the cluster has answered, and then to the program that asked, in session->holds. One
- * with LOCKD_KEEP may go on when the program has released it: idle, in the hands of the library, until the program asks
- * again, somebody else does, or nobody has for a while. It is handed out only while the lease runs and while no request of
- * ours for its name is under way. Each time it gets another token of the span that the cluster drew for it. */
+/* Holds: the locks that one request with options has acquired. A hold belongs to its request until the cluster replies,
+ * then to the program, and after its release possibly to the cache (lock_cache.h). */
 #ifndef CLIENT_LIB_SESSION_HOLD_H
 #define CLIENT_LIB_SESSION_HOLD_H
 
@@ -21,18 +17,22 @@ enum {
 struct lockd__held {
 	const char *name; /* stands behind the hold */
 	uint64_t token;
+	bool released; /* by lockd_release(), while the program keeps the hold */
 };
 
 struct lockd_hold {
 	TAILQ_ENTRY(lockd_hold)
 	link; /* session->holds, in order of sequence; once it is idle session->kept, in order of use */
 	RB_ENTRY(lockd_hold) by_name; /* session->kept_names, while it is idle */
+	RB_ENTRY(lockd_hold) by_sequence; /* session->by_sequence, once it is granted */
 	struct lockd_client *client;
 	struct lockd_session *whole;   /* the program's session */
 	struct lockd_session *session; /* the part that has it: another one when its slot moves */
 	uint32_t slot;                 /* of all its locks, or LOCKD__NO_SLOT */
 	/* Of locks taken in stages each stage has a hold. The program gets the first one, which leads to the others. */
 	struct lockd_hold *first, *further; /* first: what the program has; NULL: none of them yet */
+	struct lockd__request *request;     /* the multi-lock request that is acquiring further stages, or NULL */
+	uint64_t listing;                   /* the latest listing of grants that did not omit it (recall.h) */
 	uint64_t sequence;                  /* of the request, on the wire; 0: not granted yet */
 	uint64_t revision;                  /* of the grant */
 	int64_t granted_us, idle_us;
@@ -42,7 +42,6 @@ struct lockd_hold {
 	bool in_doubt; /* a request may have changed the grant, so the lock must not be cached again */
 	bool staged;   /* the cluster starts max-hold when it is told that all stages are held */
 	bool wanted, taken;
-	bool released;                    /* by lockd_release(), while the program keeps the handle */
 	bool told_used;                   /* the cluster knows that it is in use although it is kept */
 	uint64_t last;                    /* of a kept one: last token of the span in use */
 	uint64_t spans[LOCKD__SPANS_MAX]; /* first tokens of the next ones, in order: … */
@@ -57,16 +56,21 @@ struct lockd_hold {
 
 TAILQ_HEAD(lockd__holds, lockd_hold);
 RB_HEAD(lockd__kept, lockd_hold);
+RB_HEAD(lockd__holds_by_sequence, lockd_hold);
 
 /* All with the client's mutex held. */
 
 /* The request of the hold was answered OK: the hold knows its tokens, and belongs to the session from here on. */
 void lockd__hold_begin(struct lockd_hold *hold, const struct lockd__request *request, const Client__Reply *reply);
+/* The reply to a retried request lacks the token of a lock that was revoked in the meantime. */
+bool lockd__hold_has_tokens(const struct lockd_hold *hold);
 /* What the session has taken over from another one. false: out of memory. */
 bool lockd__holds_inherit(struct lockd_session *session, const Client__Reply *reply);
 /* More tokens for a kept one have come, or have not. */
 void lockd__hold_drawn(const struct lockd__request *request, enum lockd_status status, uint64_t token);
 void lockd__hold_free(struct lockd_hold *hold);
+/* Frees the hold and releases its locks in the background. */
+void lockd__hold_give_back(struct lockd_hold *hold);
 
 /* What the request asks for in that part of its session. false: out of memory. */
 bool lockd__hold_ask(struct lockd__request *request, struct lockd_session *part, const struct lockd_with *with);
@@ -75,14 +79,20 @@ struct lockd_hold *lockd__hold_join(struct lockd_hold *first);
 /* They go back to the cluster: the program has not got all that it asked for. */
 void lockd__hold_give_up(struct lockd_hold *first);
 
-/* Somebody wants what the request with that sequence holds, or it was taken. */
-void lockd__hold_event(struct lockd_session *session, const Client__Event *event);
-/* The one in the program's hands with that lock and token; NULL: none. */
+/* Returns the hold of the request with this sequence, or NULL. */
+struct lockd_hold *lockd__hold_of(struct lockd_session *session, uint64_t sequence);
+/* Returns the program's hold that has this lock and fencing token, or NULL. */
 struct lockd_hold *lockd__hold_find(struct lockd_session *session, const char *name, uint64_t token);
-/* The program has given that lock back by its name. */
-void lockd__hold_released(struct lockd_session *session, const char *name, uint64_t token);
-/* Call before releasing `name` without its hold. The cache must not return that lock again. */
-void lockd__hold_stop_caching(struct lockd_session *session, const char *name);
+/* Call before submitting the request of lockd_release(), whose lock may belong to a hold. */
+void lockd__hold_release_by_name(struct lockd__request *release);
+
+/* Records a recall or revocation. Returns false if no hold has this sequence. */
+bool lockd__hold_notify(struct lockd_session *session, uint64_t sequence, enum lockd_recall kind);
+/* Returns 0, LOCKD_WANTED or LOCKD_TAKEN, for all stages together. */
+int lockd__hold_get_recall(const struct lockd_hold *hold);
+/* The two steps of a listing (recall.h): for each page, and after the last one. */
+void lockd__holds_confirm(struct lockd_session *session, const Client__Reply *page);
+void lockd__holds_revoke_unlisted(struct lockd_session *session);
 
 /* Whether the cluster should know of any. */
 bool lockd__holds_any(const struct lockd_session *session);

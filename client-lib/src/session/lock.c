@@ -94,11 +94,16 @@ static struct lockd_session *find_holder(struct lockd_session *session, const ch
 static struct lockd__request *release_new(struct lockd_session *session, const char *name, uint64_t token) {
 	struct lockd_session *part = find_holder(session, name, token);
 	struct lockd__request *request = part ? lockd__request_new_numbered(part, LOCKD__RELEASE, name, NULL) : NULL;
+	struct lockd__granted *grant;
 
 	if (!request)
 		return NULL;
 	request->token = token;
-	lockd__hold_stop_caching(part, name);
+	grant = lockd__grants_find(&part->grants, request->slot, token);
+	if (grant && strcmp(grant->name, name) == 0)
+		grant->releasing = true;
+	else
+		lockd__hold_release_by_name(request);
 	return request;
 }
 
@@ -109,6 +114,8 @@ static enum lockd_status release_status(struct lockd_session *session, const cha
 	struct lockd_session *part = status == LOCKD_SESSION_EXPIRED ? find_holder(session, name, token) : NULL;
 	struct lockd__request *request;
 
+	if (status == LOCKD_LIMIT)
+		return LOCKD_OK;
 	if (part)
 		(void)lockd__grants_remove(&part->grants, lockd_slot_of(name), token);
 	if (!part || part->ended || part->opened == 0)
@@ -116,6 +123,7 @@ static enum lockd_status release_status(struct lockd_session *session, const cha
 	request = lockd__request_new(session->client, part, LOCKD__RELEASE, name, NULL);
 	if (request) {
 		request->token = token;
+		lockd__hold_release_by_name(request);
 		lockd__request_submit(session->client, request);
 	}
 	return status;

@@ -75,7 +75,6 @@ static bool split(struct lockd_session *part, uint32_t slot, uint32_t generation
 	migrated->state = part->state;
 	migrated->good_us = part->good_us;
 	migrated->lease_us = part->lease_us;
-	migrated->next_sequence = part->next_sequence;
 
 	lockd__grants_hand_over(&part->grants, &migrated->grants, slot);
 	lockd__holds_hand_over(part, migrated);
@@ -91,7 +90,7 @@ static bool migrate_again(struct lockd_session *migrated) {
 
 	lockd__session_withdraw(migrated);
 	migrated->group = lockd__group_of_slot(migrated->client, migrated->slot)->number;
-	migrated->attention.connection = NULL;
+	lockd__recall_resubscribe(migrated);
 	lockd__requests_hand_over(migrated, migrated);
 	return !was_open || reopen(migrated);
 }

@@ -110,14 +110,17 @@ static void request_next_stage(struct lockd__request *request) {
 
 bool lockd__multi_lock_advance(struct lockd__request *request, bool cancelled) {
 	struct lockd__stages *stages = request->stages;
+	bool revoked;
 
 	if (!stages)
 		return false;
 	add(stages, request->hold);
+	request->hold->request = request;
 	request->hold = NULL;
-	if (stages->n_requested == stages->with.n_names)
+	revoked = lockd__hold_get_recall(stages->first) == LOCKD_TAKEN;
+	if (stages->n_requested == stages->with.n_names && !revoked)
 		return false;
-	if (cancelled)
+	if (cancelled || revoked)
 		lockd__request_finish(request->session->client, request, LOCKD_CANCELLED, 0, 0);
 	else
 		request_next_stage(request);

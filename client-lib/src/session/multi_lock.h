@@ -26,7 +26,7 @@ size_t lockd__multi_lock_count(const struct lockd_client *client, const char *co
 bool lockd__multi_lock_begin(struct lockd__request *request, const struct lockd_with *with, size_t n_first);
 
 /* Call when a stage is granted. Returns false if it was the last one. Otherwise starts the next stage, or ends the
- * request if it was `cancelled`, and returns true. */
+ * request if it was `cancelled` or has lost a lock, and returns true. */
 bool lockd__multi_lock_advance(struct lockd__request *request, bool cancelled);
 
 /* Restarts in stages a request that was sent whole to a single-group cluster and refused because a slot has moved. */

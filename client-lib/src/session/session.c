@@ -2,7 +2,6 @@
 #include "client-lib/src/client.h"
 #include "api/slot.h"
 #include "client-lib/src/base/clock.h"
-#include "client-lib/src/session/handover.h"
 
 #include "api/text.h"
 
@@ -86,6 +85,7 @@ static uint32_t hash_of(const char *name) {
 }
 
 void lockd__session_note(struct lockd_session *session, const struct lockd__request *request) {
+	const struct lockd__granted *grant = lockd__grants_find(&session->grants, request->slot, request->token);
 	uint32_t hash = hash_of(request->name);
 
 	*lockd__session_outcome(session, request->number) = (struct lockd__outcome){
@@ -94,15 +94,10 @@ void lockd__session_note(struct lockd_session *session, const struct lockd__requ
 		.name = request->kind == LOCKD__RELEASE ? ~hash : hash,
 		.grant = request->grant,
 	};
-	if (request->command.body)
-		return;
-	if (request->kind == LOCKD__ACQUIRE && request->status == LOCKD_OK)
-		lockd__grants_add(&session->grants, request->slot, request->grant.token);
-	else if (request->kind == LOCKD__RELEASE && request->status == LOCKD_SESSION_EXPIRED)
+	if (grant && grant->releasing && request->status != LOCKD_CLOSED)
 		(void)lockd__grants_remove(&session->grants, request->slot, request->token);
-	else if (request->kind == LOCKD__RELEASE && (request->status == LOCKD_OK || request->status == LOCKD_NOT_HOLDER) &&
-		 !lockd__grants_remove(&session->grants, request->slot, request->token))
-		lockd__hold_released(session, request->name, request->token);
+	else if (request->kind == LOCKD__ACQUIRE && request->status == LOCKD_OK && !request->command.body)
+		lockd__grant_begin(session, request);
 }
 
 /* The latest change decides. A release and the grant to another request of the same session have one revision. Those of a
@@ -128,38 +123,6 @@ struct lockd_grant lockd__session_grant(const struct lockd_session *session, con
 			last = (struct lockd_grant){.revision = revision};
 	}
 	return last;
-}
-
-/* ---- The window ------------------------------------------------------------------------------------------------- */
-
-uint64_t lockd__session_floor(const struct lockd_session *session) {
-	const struct lockd__request *first = TAILQ_FIRST(&session->open);
-
-	return first ? first->sequence : session->next_sequence;
-}
-
-/* Places of the window that are kept for cancellations. Without one, an acquire that was given up would stay in the
- * queue, and hold the lock in its turn, for as long as the oldest request goes unanswered. */
-static uint64_t kept_places(const struct lockd_session *session) {
-	const struct lockd__request *request;
-	uint64_t n = 0;
-
-	TAILQ_FOREACH (request, &session->open, open)
-		if (request->kind == LOCKD__ACQUIRE && !(request->cancel && request->cancel->sequence))
-			n++;
-	return n;
-}
-
-bool lockd__session_admits(const struct lockd_session *session, const struct lockd__request *request) {
-	uint64_t needed = session->next_sequence + kept_places(session);
-
-	if (session->opened == 0)
-		return false;
-	if (request->kind == LOCKD__ACQUIRE)
-		needed += 2;
-	else if (request->kind != LOCKD__CANCEL) /* whose place was kept */
-		needed += 1;
-	return needed <= lockd__session_floor(session) + LIMIT_SEQUENCE_WINDOW;
 }
 
 /* ---- The lease -------------------------------------------------------------------------------------------------- */
@@ -389,9 +352,14 @@ bool lockd__session_begin(struct lockd_session *session, const Client__Reply *re
 		return false;
 	}
 	if (reply->next_sequence > 0)
-		session->next_sequence = reply->next_sequence;
-	/* Out of memory some of its holds have no handle; they end with the session. */
-	(void)lockd__holds_inherit(session, reply);
+		session->window.next_sequence = reply->next_sequence;
+	session->window.parking = reply->parking;
+	session->client_hash = reply->client_hash;
+	if (reply->n_held > 0) {
+		/* The subscription lists the rest, and retries the holds for which memory was short. */
+		session->attention.inheriting = !lockd__holds_inherit(session, reply) || reply->more;
+		lockd__recall_subscribe(session);
+	}
 	if (session->state == LOCKD_JEOPARDY)
 		change_state(session, LOCKD_SAFE);
 	look_again(session);
@@ -439,9 +407,9 @@ struct lockd_session *lockd__session_new(struct lockd_client *client, const stru
 	session->default_ttl = options->ttl_ms == 0;
 	session->on_state = options->on_state;
 	session->user = options->user;
-	session->next_number = session->next_sequence = 1;
+	session->next_number = 1;
 	TAILQ_INIT(&session->requests);
-	TAILQ_INIT(&session->open);
+	lockd__window_init(&session->window);
 	TAILQ_INIT(&session->blocked[0]);
 	TAILQ_INIT(&session->blocked[1]);
 	TAILQ_INIT(&session->holds);
@@ -465,12 +433,15 @@ void lockd__session_free(struct lockd_session *session) {
 	assert(session->resolving == 0 && session->callbacks == 0);
 	lockd__holds_free(session);
 	lockd__attend_end(session);
+	if (session->on_recall)
+		lockd__notices_discard(session);
 	lockd__session_withdraw(session);
 	if (session->slot != LOCKD__NO_SLOT)
 		TAILQ_REMOVE(&client->guests, session, among_guests);
 	if (session->n_changes > 0)
 		TAILQ_REMOVE(&client->changed, session, changed);
 	lockd__grants_deinit(&session->grants);
+	lockd__window_deinit(&session->window);
 	free(session->leavings);
 	free(session->farewell);
 	free(session->entrust.body);
@@ -495,7 +466,7 @@ void lockd__session_handed_over(struct lockd_session *session, enum lockd_status
 	tell(session);
 }
 
-static bool is_label(const char *label) {
+bool lockd__session_is_label(const char *label) {
 	size_t n = label ? strlen(label) : 0;
 
 	return n <= LIMIT_LABEL_BYTES_MAX && text_is_valid(label, n);
@@ -517,8 +488,8 @@ static enum lockd_status session_open(struct lockd_client *client, struct lockd_
 	return lockd__waiter_wait(client, &waiter, request, deadline_us);
 }
 
-static enum lockd_status open_with(struct lockd_client *client, const struct lockd_session_options *options,
-				   struct lockd__command command, int64_t deadline_us, struct lockd_session **ret) {
+enum lockd_status lockd__session_open(struct lockd_client *client, const struct lockd_session_options *options,
+				      struct lockd__command command, int64_t deadline_us, struct lockd_session **ret) {
 	static const struct lockd_session_options none = {0};
 	struct lockd_session *session;
 	enum lockd_status status;
@@ -530,10 +501,12 @@ static enum lockd_status open_with(struct lockd_client *client, const struct loc
 	}
 	session = lockd__session_new(client, options ? options : &none);
 	status = LOCKD_NO_MEMORY;
-	if (session)
+	if (session) {
+		session->awaited = command.body != NULL;
 		status = session_open(client, session, command, deadline_us);
-	else
+	} else {
 		free(command.body);
+	}
 	if (status == LOCKD_OK)
 		*ret = session;
 	else if (session)
@@ -549,7 +522,7 @@ enum lockd_status lockd_session_open_async(struct lockd_client *client, const st
 	struct lockd_session *session;
 	enum lockd_status status;
 
-	if (!client || !done || (options && !is_label(options->label)))
+	if (!client || !done || (options && !lockd__session_is_label(options->label)))
 		return LOCKD_MISUSE;
 	status = lockd__client_enter(client);
 	if (status != LOCKD_OK)
@@ -574,10 +547,10 @@ enum lockd_status lockd_session_open_async(struct lockd_client *client, const st
 
 enum lockd_status lockd_session_open(struct lockd_client *client, const struct lockd_session_options *options,
 				     int timeout_ms, struct lockd_session **ret) {
-	if (!client || !ret || timeout_ms < LOCKD_FOREVER || (options && !is_label(options->label)))
+	if (!client || !ret || timeout_ms < LOCKD_FOREVER || (options && !lockd__session_is_label(options->label)))
 		return LOCKD_MISUSE;
-	return open_with(client, options, (struct lockd__command){0},
-			 lockd__clock_deadline_us(lockd__clock_us(), timeout_ms), ret);
+	return lockd__session_open(client, options, (struct lockd__command){0},
+				   lockd__clock_deadline_us(lockd__clock_us(), timeout_ms), ret);
 }
 
 uint64_t lockd__session_read_id(const char *id) {
@@ -595,52 +568,6 @@ uint32_t lockd__session_read_group(const char *id) {
 	const char *dot = id ? strchr(id, '.') : NULL;
 
 	return dot ? (uint32_t)strtoul(dot + 1, NULL, 10) : 0;
-}
-
-/* The part of the first group, then the others. *ret may be set although it fails. */
-static enum lockd_status inherit(struct lockd_client *client, const struct lockd_session_options *options, uint64_t opened,
-				 const char *secret, int64_t deadline_us, struct lockd_session **ret) {
-	enum lockd_status status = lockd__client_enter_blocking(client);
-	struct lockd__command command;
-	struct lockd__estate estate;
-
-	if (status != LOCKD_OK)
-		return status;
-	status = lockd__estate_find(client, opened, deadline_us, &estate);
-	lockd__client_leave_blocking(client);
-	if (status == LOCKD_OK) {
-		command = lockd__command_inherit(opened, secret);
-		status = command.body ? open_with(client, options, command, deadline_us, ret) : LOCKD_NO_MEMORY;
-	}
-	if (status == LOCKD_OK && estate.testator && (status = lockd__client_enter_blocking(client)) == LOCKD_OK) {
-		status = lockd__estate_take(&estate, *ret, secret, deadline_us);
-		lockd__client_leave_blocking(client);
-	}
-	lockd__estate_deinit(&estate);
-	return status;
-}
-
-enum lockd_status lockd_session_inherit(struct lockd_client *client, const struct lockd_session_options *options,
-					const char *id, const char *secret, int timeout_ms,
-					struct lockd_session **ret) {
-	int64_t deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms);
-	uint64_t opened = lockd__session_read_id(id);
-	struct lockd_session *session = NULL;
-	enum lockd_status status;
-
-	if (!client || !ret || timeout_ms < LOCKD_FOREVER || (options && !is_label(options->label)) || opened == 0 ||
-	    !secret || !*secret || strlen(secret) > LIMIT_SECRET_BYTES_MAX)
-		return LOCKD_MISUSE;
-
-	/* MOVED: the cluster has got further groups while the heir waited. */
-	do
-		status = inherit(client, options, opened, secret, deadline_us, &session);
-	while (status == LOCKD_MOVED);
-	if (status == LOCKD_OK)
-		*ret = session;
-	else if (session)
-		(void)lockd_session_close(session, 0);
-	return status;
 }
 
 /* Ends what a part still has under way, so that the floor of CLOSE lies above all of it. */
@@ -679,7 +606,7 @@ static void begin_farewell(struct lockd_session *session, struct lockd__command 
 	request->group = session->group;
 	request->opened = session->opened;
 	request->lease_us = session->lease_us;
-	request->sequence = session->next_sequence;
+	request->sequence = session->window.next_sequence;
 	request->command = command;
 	request->waiter = &farewell->waiter;
 	request->leavings = session->leavings;
@@ -773,64 +700,6 @@ enum lockd_status lockd_session_detach(struct lockd_session *session, int timeou
 		return LOCKD_MISUSE;
 	command = lockd__command_detach();
 	return command.body ? close_with(session, command, timeout_ms) : LOCKD_NO_MEMORY;
-}
-
-/* Those that are opened later say the same. */
-static enum lockd_status entrust_parts(struct lockd_session *whole, const struct lockd__command *command,
-				       int64_t deadline_us) {
-	enum lockd_status status = LOCKD_OK;
-	struct lockd__request *request;
-	int64_t left_us;
-
-	free(whole->entrust.body);
-	whole->entrust = lockd__command_entrust_copy(command);
-	if (!whole->entrust.body)
-		return LOCKD_NO_MEMORY;
-	whole->resolving++;
-	for (struct lockd_session *part = TAILQ_FIRST(&whole->parts); part && status == LOCKD_OK;
-	     part = TAILQ_NEXT(part, part)) {
-		if (whole->closing)
-			status = LOCKD_CLOSED;
-		if (whole->closing || part->state == LOCKD_EXPIRED)
-			continue;
-		left_us = deadline_us - lockd__clock_us();
-		if (left_us > (int64_t)INT32_MAX * 1000)
-			left_us = (int64_t)INT32_MAX * 1000;
-		request = lockd__request_new_command(part, LOCKD__NO_SLOT, lockd__command_entrust_copy(command));
-		status = request ? lockd__request_run(part, request, left_us > 0 ? (int)(left_us / 1000) : 0, NULL, NULL)
-				 : LOCKD_NO_MEMORY;
-	}
-	whole->resolving--;
-	lockd__driver_signal(&whole->client->left);
-	return status;
-}
-
-enum lockd_status lockd_session_entrust(struct lockd_session *session, const char *secret, uint32_t linger_ms,
-					int timeout_ms) {
-	int64_t deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms);
-	struct lockd__command command;
-	struct lockd__request *request;
-	enum lockd_status status;
-
-	if (!session || timeout_ms < LOCKD_FOREVER ||
-	    (secret && (!*secret || strlen(secret) > LIMIT_SECRET_BYTES_MAX)))
-		return LOCKD_MISUSE;
-	status = lockd__session_enter(session);
-	if (status != LOCKD_OK)
-		return status;
-	status = lockd__session_status(session);
-	command = lockd__command_entrust(secret, linger_ms);
-	if (status == LOCKD_OK && !command.body)
-		status = LOCKD_NO_MEMORY;
-	if (status == LOCKD_OK) {
-		request = lockd__request_new_command(session, LOCKD__NO_SLOT, lockd__command_entrust_copy(&command));
-		status = request ? lockd__request_run(session, request, timeout_ms, NULL, NULL) : LOCKD_NO_MEMORY;
-	}
-	if (status == LOCKD_OK)
-		status = entrust_parts(session, &command, deadline_us);
-	free(command.body);
-	lockd__session_leave(session);
-	return status;
 }
 
 /* ---- Queries ---------------------------------------------------------------------------------------------------- */

@@ -10,9 +10,11 @@
 #define CLIENT_SESSION_H
 
 #include "client-lib/src/session/recall.h"
+#include "client-lib/src/session/grant_recall.h"
 #include "client-lib/src/session/grants.h"
 #include "client-lib/src/session/hold.h"
 #include "client-lib/src/rpc/request.h"
+#include "client-lib/src/rpc/window.h"
 
 enum {
 	/* Outcomes remembered for lockd_resolve(); of older ones it says STALE. */
@@ -59,6 +61,7 @@ struct lockd_session {
 	TAILQ_ENTRY(lockd_session) part;
 	struct lockd__farewell *farewell; /* of a part: memory to close it with */
 	struct lockd__command entrust;    /* of the whole: what each part that comes later says, too; or none */
+	uint64_t client_hash;             /* of a successor: as in Reply.client_hash */
 	bool granted;                     /* the program may hold something there */
 	struct lockd__grants grants;
 
@@ -76,12 +79,11 @@ struct lockd_session {
 	lockd_session_fn *on_state;
 	void *user;
 
-	uint64_t next_sequence;
+	struct lockd__window window;
 	uint64_t next_number; /* of the whole, like all that belongs to outcomes */
 	struct lockd__requests requests;   /* all, in order of making */
-	struct lockd__requests open;       /* those with a sequence, in order of sequence */
 	struct lockd__requests blocked[2]; /* those that the window has no room for, in order of making: acquires, and
-					      releases, which need less room */
+					      all others, which need less room */
 	struct lockd__outcome *outcomes;   /* n_outcomes of them, by number modulo that: a power of 2 */
 	uint32_t n_outcomes;
 	struct lockd__condition resolved; /* signalled whenever a request ends */
@@ -93,8 +95,11 @@ struct lockd_session {
 	struct lockd__holds kept;       /* … and in ours */
 	struct lockd__kept kept_names; /* the same */
 	uint32_t n_kept;
-	TAILQ_ENTRY(lockd_session) attending; /* client->attending */
+	struct lockd__holds_by_sequence by_sequence; /* both kinds */
 	struct lockd__attention attention;
+	bool tracks_recalls; /* of the whole: the program asks about recalls of locks from lockd_acquire() */
+	lockd_grant_recall_fn *on_recall;
+	void *recall_user;
 
 	enum lockd_session_state told; /* what the program knows, or will with the last of `changes` */
 	enum lockd_session_state changes[LOCKD__CHANGES];
@@ -109,6 +114,12 @@ RB_PROTOTYPE(lockd__sessions, lockd_session, node, lockd__session_compare)
  * and its holds stay allocated until lockd__session_leave(). */
 enum lockd_status lockd__session_enter(struct lockd_session *whole);
 void lockd__session_leave(struct lockd_session *whole);
+
+bool lockd__session_is_label(const char *label);
+/* A blocking call that opens a session, or inherits one if `command` is an Inherit. It frees the command. A successor
+ * gets no callbacks before lockd__session_handed_over(). */
+enum lockd_status lockd__session_open(struct lockd_client *client, const struct lockd_session_options *options,
+				      struct lockd__command command, int64_t deadline_us, struct lockd_session **ret);
 
 /* All with the client's mutex held. */
 
@@ -136,9 +147,6 @@ uint64_t lockd__session_read_id(const char *id);
 /* And its group; 0: it names none. */
 uint32_t lockd__session_read_group(const char *id);
 
-/* The first sequence whose outcome is open: results below it may be forgotten. */
-uint64_t lockd__session_floor(const struct lockd_session *session);
-
 /* A number for another request, and the place for its outcome. Sessions that ask for little stay small: a program may
  * have tens of thousands of them. 0: out of memory. */
 uint64_t lockd__session_number(struct lockd_session *session);
@@ -151,9 +159,6 @@ void lockd__session_note(struct lockd_session *session, const struct lockd__requ
 
 /* The grant under which the session holds the lock, as far as it remembers; without a token: none. */
 struct lockd_grant lockd__session_grant(const struct lockd_session *session, const char *name);
-
-/* Whether the window has room for this request, which has no sequence yet. */
-bool lockd__session_admits(const struct lockd_session *session, const struct lockd__request *request);
 
 /* OPEN was answered: the session lives, with a lease that counts from `sent_us`. false: that lease is over already. */
 bool lockd__session_begin(struct lockd_session *session, const Client__Reply *reply, int64_t sent_us,

@@ -69,17 +69,17 @@ static struct lockd_session *create_and_open(struct lockd_session *whole, uint32
 	return part;
 }
 
-enum lockd_status lockd__subsession_inherit(struct lockd_session *whole, uint32_t group, uint64_t from,
-					    const char *secret, int64_t deadline_us) {
-	struct lockd__command command = lockd__command_inherit(from, secret);
+enum lockd_status lockd__subsession_inherit(struct lockd_session *whole, uint32_t group, struct lockd__command command,
+					    int64_t deadline_us) {
 	struct lockd__request *request;
 	struct lockd__waiter waiter = {0};
+	enum lockd_status status = LOCKD_NO_MEMORY;
 
-	if (!command.body)
-		return LOCKD_NO_MEMORY;
-	if (create_and_open(whole, group, command, &waiter, &request))
-		return lockd__waiter_wait(whole->client, &waiter, request, deadline_us);
-	return LOCKD_NO_MEMORY;
+	if (command.body && create_and_open(whole, group, command, &waiter, &request))
+		status = lockd__waiter_wait(whole->client, &waiter, request, deadline_us);
+	if (status != LOCKD_OK && whole->state != LOCKD_EXPIRED)
+		free_expired(whole);
+	return status;
 }
 
 /* The slot's migrated session takes precedence, because it owns the slot's cached locks. */
@@ -112,7 +112,7 @@ struct lockd_session *lockd__part_holding(struct lockd_session *whole, const cha
 	uint32_t slot = lockd_slot_of(name);
 
 	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part))
-		if (lockd__grants_have(&part->grants, slot, token))
+		if (lockd__grants_find(&part->grants, slot, token))
 			return part;
 	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part))
 		if (lockd__hold_find(part, name, token))

@@ -17,9 +17,9 @@ struct lockd_session *lockd__part_holding(struct lockd_session *whole, const cha
 struct lockd_session *lockd__subsession_new(struct lockd_session *whole, uint32_t group);
 /* Submits the OPEN request, followed by the session's handover secret if it has one. */
 void lockd__subsession_open(struct lockd_session *part, struct lockd__request *open);
-/* Opens a sub-session that takes over the locks of session `from` in `group`. Blocks until the cluster replies. */
-enum lockd_status lockd__subsession_inherit(struct lockd_session *whole, uint32_t group, uint64_t from,
-					    const char *secret, int64_t deadline_us);
+/* Opens a sub-session in `group` with an Inherit command, which it frees. Blocks until the cluster replies. */
+enum lockd_status lockd__subsession_inherit(struct lockd_session *whole, uint32_t group, struct lockd__command command,
+					    int64_t deadline_us);
 
 /* Iterates over `whole` and its sub-sessions. Pass NULL to start; returns NULL at the end. */
 struct lockd_session *lockd__part_next(struct lockd_session *whole, struct lockd_session *part);

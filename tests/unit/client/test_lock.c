@@ -137,7 +137,8 @@ static void test_lock__that_was_never_asked_for_is_unreachable(void **test) {
 		;
 	assert_true(grant.sequence >= 1);
 	assert_int_equal(lockd_resolve(scene.session, grant.sequence, 0, NULL), LOCKD_UNREACHABLE);
-	assert_int_equal(lockd_release(scene.session, "a", 1, 50), LOCKD_UNREACHABLE);
+	/* A release is never dropped, so its outcome is unknown. */
+	assert_int_equal(lockd_release(scene.session, "a", 1, 50), LOCKD_DEADLINE);
 	end(&scene);
 }
 
@@ -261,7 +262,7 @@ static void test_lock__cancel_of_an_unsent_acquire_needs_no_cluster(void **test)
 	manner.leader = 0;
 	fake_set(scene.fake, &manner);
 	fake_cut(scene.fake);
-	while (lockd_release(scene.session, "a", 1, 20) != LOCKD_UNREACHABLE)
+	while (lockd_acquire(scene.session, "a", NULL, LOCKD_TRY, 20, &(struct lockd_grant){0}) != LOCKD_UNREACHABLE)
 		;
 	assert_int_equal(lockd_acquire_async(scene.session, "a", NULL, LOCKD_FOREVER, fake_done, &result, &number),
 			 LOCKD_OK);

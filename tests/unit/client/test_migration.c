@@ -244,7 +244,7 @@ static void test_migration__gets_all_grants_of_its_slot_and_no_other(void **test
 		assert_int_equal(lockd__grants_remove(&grants, slot, token), held[slot][token]);
 		held[slot][token] = !held[slot][token];
 		if (held[slot][token])
-			lockd__grants_add(&grants, slot, token);
+			assert_non_null(lockd__grants_add(&grants, slot, token, "name"));
 		if (i % 100 > 0)
 			continue;
 		lockd__grants_hand_over(&grants, &guest, slot);

@@ -233,11 +233,13 @@ static void test_request__beyond_the_limit_is_refused(void **test) {
 		assert_int_equal(lockd_acquire_async(session, "a", NULL, LOCKD_TRY, fake_done, &results[i], NULL),
 				 LOCKD_OK);
 	assert_int_equal(lockd_acquire(session, "a", NULL, LOCKD_TRY, LOCKD_FOREVER, &grant), LOCKD_LIMIT);
-	assert_int_equal(lockd_release(session, "a", 1, LOCKD_FOREVER), LOCKD_LIMIT);
 	assert_int_equal(lockd_cancel(session, LOCKD__REQUESTS_MAX), LOCKD_OK);
 	fake_await(&results[LOCKD__REQUESTS_MAX - 1]);
 	assert_int_equal(results[LOCKD__REQUESTS_MAX - 1].status, LOCKD_CANCELLED);
-	assert_int_equal(lockd_release(session, "a", 1, 0), LOCKD_UNREACHABLE);
+	assert_int_equal(lockd_release(session, "a", 1, 0), LOCKD_DEADLINE);
+	/* The handle is at its limit again, which does not apply to releases. */
+	assert_int_equal(lockd_acquire(session, "a", NULL, LOCKD_TRY, LOCKD_FOREVER, &grant), LOCKD_LIMIT);
+	assert_int_equal(lockd_release(session, "a", 2, 0), LOCKD_DEADLINE);
 	lockd_close(client);
 	fake_free(fake);
 }

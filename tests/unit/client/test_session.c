@@ -585,9 +585,10 @@ static void test_session__close_raises_the_floor_above_all(void **test) {
 }
 
 /* 64 sequences, of which each acquire keeps one for its cancellation: nothing that was given up stays in the queue
- * because an older request goes unanswered. */
+ * because an older request goes unanswered. The fake node does not park requests, and acquires leave 16 sequences to
+ * releases. The requests are try-locks, which are never sent again to be parked. */
 static void test_session__keeps_to_the_window(void **test) {
-	enum { N = 2 * LIMIT_SEQUENCE_WINDOW, OPEN = LIMIT_SEQUENCE_WINDOW / 2 };
+	enum { N = 2 * LIMIT_SEQUENCE_WINDOW, RESERVE = 16, OPEN = (LIMIT_SEQUENCE_WINDOW - RESERVE) / 2 };
 	static struct fake_result results[N];
 	static struct fake_request requests[OPEN + 2], cancels[OPEN];
 	struct fake_manner manner = fake_leader;
@@ -602,7 +603,7 @@ static void test_session__keeps_to_the_window(void **test) {
 	client = fake_client(fake_address(fake));
 	session = fake_session(client, 0);
 	for (unsigned i = 0; i < N; i++)
-		assert_int_equal(lockd_acquire_async(session, "a", NULL, LOCKD_FOREVER, fake_done, &results[i], NULL),
+		assert_int_equal(lockd_acquire_async(session, "a", NULL, LOCKD_TRY, fake_done, &results[i], NULL),
 				 LOCKD_OK);
 	for (unsigned i = 0; i < OPEN; i++) {
 		requests[i] = fake_take_kind(fake, CLIENT__REQUEST__BODY_ACQUIRE);
@@ -631,7 +632,7 @@ static void test_session__keeps_to_the_window(void **test) {
 		assert_int_equal(cancels[n].message->floor, 1);
 		n++;
 	}
-	assert_int_equal(OPEN + 1 + n, LIMIT_SEQUENCE_WINDOW);
+	assert_int_equal(OPEN + 1 + n, LIMIT_SEQUENCE_WINDOW - RESERVE);
 	assert_false(fake_has(fake, 50));
 	for (unsigned i = 0; i < n; i++) {
 		fake_reply_status(fake, &cancels[i], LOCKD_OK);
@@ -640,8 +641,8 @@ static void test_session__keeps_to_the_window(void **test) {
 	fake_await(&results[0]);
 	assert_int_equal(results[0].status, LOCKD_CANCELLED);
 	requests[OPEN + 1] = fake_take_kind(fake, CLIENT__REQUEST__BODY_ACQUIRE);
-	assert_int_equal(requests[OPEN + 1].message->sequence, LIMIT_SEQUENCE_WINDOW + 1);
-	assert_int_equal(requests[OPEN + 1].message->floor, LIMIT_SEQUENCE_WINDOW + 1);
+	assert_int_equal(requests[OPEN + 1].message->sequence, LIMIT_SEQUENCE_WINDOW - RESERVE + 1);
+	assert_int_equal(requests[OPEN + 1].message->floor, LIMIT_SEQUENCE_WINDOW - RESERVE + 1);
 	for (unsigned i = 0; i < OPEN + 2; i++)
 		fake_request_free(&requests[i]);
 	lockd_close(client);
@@ -663,7 +664,7 @@ static void grant_next(struct fake *fake, unsigned i) {
 /* Behind a request without answer the window fills up. What it has no room for keeps its order, a release that fits
  * passes the acquires, and all go on when the answer comes. */
 static void test_session__queues_for_the_window_in_order(void **test) {
-	enum { N = 150, FITTING = LIMIT_SEQUENCE_WINDOW - 2 };
+	enum { N = 150, FITTING = LIMIT_SEQUENCE_WINDOW - 16 - 2 };
 	static struct fake_result results[N];
 	struct fake *fake = fake_new(&fake_leader);
 	struct lockd_client *client = fake_client(fake_address(fake));
@@ -675,7 +676,7 @@ static void test_session__queues_for_the_window_in_order(void **test) {
 	(void)test;
 	for (unsigned i = 0; i < N; i++) {
 		snprintf(name, sizeof name, "%u", i);
-		assert_int_equal(lockd_acquire_async(session, name, NULL, LOCKD_FOREVER, fake_done, &results[i], NULL),
+		assert_int_equal(lockd_acquire_async(session, name, NULL, LOCKD_TRY, fake_done, &results[i], NULL),
 				 LOCKD_OK);
 	}
 	first = fake_take_kind(fake, CLIENT__REQUEST__BODY_ACQUIRE);
