@@ -14,7 +14,7 @@ case ${1:-} in
 	packages+=(systemd-container mypy shellcheck flake8 eslint nodejs)
 	packages+=(libinih1) # of the programs of the first release, which are tested against this one
 	packages+=(clang libclang-rt-14-dev)
-	packages+=(bash-completion zsh fish tmux prometheus)
+	packages+=(bash-completion zsh fish tmux prometheus haproxy)
 	packages+=(curl python3-jsonschema chromium chromium-driver) ;;
 build) ;;
 *) echo "usage: scripts/packages.sh [build|search]" >&2; exit 64 ;;

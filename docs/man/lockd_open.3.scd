@@ -40,8 +40,8 @@ _options_ and each of its members may be NULL.
 
 _endpoints_
 	A comma-separated list of node addresses, each _host:port_ or the absolute path of a Unix socket. The port
-	defaults to 7600. If a host name has several addresses, they are tried in order. Default: *LOCKD_ENDPOINTS*, or
-	else 127.0.0.1:7600.
+	defaults to 7600. If a host name has several addresses, they are tried in order, and each reconnection starts
+	with the next one. Default: *LOCKD_ENDPOINTS*, or else 127.0.0.1:7600.
 
 _owner_, _host_
 	Names shown with each of the client's sessions. Default: the current user and host.
@@ -61,7 +61,11 @@ The client needs to reach only one node, for example through a forwarded port. T
 others, at the cost of one extra network hop. This also works for *lockd_nodes*(3).
 
 The client falls back to a proxy when a direct connection is refused or is not established within 0.5 s (1 s if the
-address has worked before). After a disconnect, it tries the direct address first again.
+address has worked before). After a disconnect, it tries the direct address first again. If that address timed out,
+it does so only after three proxied connections.
+
+An endpoint may be a TCP load balancer or a host name that leads to a different node on each connection. With TLS, every
+node's certificate must include that host.
 
 # TLS
 

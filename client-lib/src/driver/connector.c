@@ -139,7 +139,9 @@ int lockd__connector_step(struct lockd__connector *connector) {
 		return fd;
 
 	while (connector->n_started < answer->n && connector->next_us <= now_us) {
-		fd = start_attempt(connector, &answer->addresses[connector->n_started]);
+		size_t i = (connector->connection->endpoint->first_address + connector->n_started) % answer->n;
+
+		fd = start_attempt(connector, &answer->addresses[i]);
 		connector->fds[connector->n_started++] = fd;
 		if (fd >= 0)
 			connector->next_us = now_us + NEXT_ADDRESS_US;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Connects to one endpoint without blocking. The addresses of a host are tried in order: the next attempt starts when
- * one fails or has been silent for 250 ms, and the first to succeed is used (RFC 8305). Only the I/O thread calls these
- * functions, with the client's mutex held. */
+/* Connects to one endpoint without blocking. The addresses of a host are tried in order, beginning with the one that
+ * the endpoint specifies: the next attempt starts when one fails or has been silent for 250 ms, and the first to succeed
+ * is used (RFC 8305). Only the I/O thread calls these functions, with the client's mutex held. */
 #ifndef CLIENT_LIB_DRIVER_CONNECTOR_H
 #define CLIENT_LIB_DRIVER_CONNECTOR_H
 
@@ -16,7 +16,7 @@ struct lockd__connector {
 	struct lookup lookup;
 	bool resolving; /* the lookup's callback has not run */
 	struct lookup_answer answer;
-	int fds[LOOKUP_ADDRESSES_MAX]; /* by address; -1 after the attempt has ended */
+	int fds[LOOKUP_ADDRESSES_MAX]; /* by attempt; -1 after the attempt has ended */
 	size_t n_started;
 	int64_t next_us; /* when to start the next attempt */
 	int error;       /* errno of the last attempt that failed */

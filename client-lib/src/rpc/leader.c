@@ -13,6 +13,8 @@ enum {
 	ASK_US_QUICK = 40 * 1000,
 	ASKS_QUICK = 32,
 	ASK_US_MAX = 400 * 1000,
+	/* Questions without a result, about half a second, after which nodes behind a proxy are asked too. */
+	ASKS_SEARCH = 16,
 	/* While the leader is known, but may hang, or its silence says nothing. */
 	ASK_DOUBTED_US = 250 * 1000,
 	ASK_PATIENT_US = 2 * 1000 * 1000,
@@ -63,7 +65,7 @@ static void ask_later(struct lockd__group *group) {
 static void stop_asking(struct lockd__leader *leader) {
 	leader->asked = NULL;
 	leader->asks = 0;
-	leader->doubted = false;
+	leader->doubted = leader->searching = false;
 }
 
 void lockd__leader_hint(struct lockd__group *group, uint32_t node) {
@@ -121,8 +123,12 @@ void lockd__leader_gone(struct lockd_client *client, struct lockd__connection *c
 			group->leader.ask_us = 0;
 			lockd__client_kick(client);
 		}
-		if (node == group->leader.node && !lockd__leader_connection(group))
-			lockd__leader_lost(group);
+		if (node != group->leader.node || lockd__leader_connection(group))
+			continue;
+		lockd__leader_lost(group);
+		/* The proxy may have failed rather than the leader, and no other node may be left to name it. */
+		if (node != 0 && group->leader.expected == 0 && lockd__endpoint_of_node(client, node)->through[0])
+			group->leader.expected = node;
 	}
 }
 
@@ -190,6 +196,12 @@ static void ask(struct lockd__group *group, int64_t now_us) {
 		struct lockd__endpoint *endpoint = &client->endpoints[leader->turn++ % LOCKD__ENDPOINTS_MAX];
 		if (!endpoint->used || !endpoint->greeted || (leader->doubted && endpoint->node == leader->node))
 			continue;
+		/* Behind a load balancer this can be the only connection, and a new one can reach another node. */
+		if (leader->node == 0 && owes_answer(endpoint->connection) &&
+		    now_us - endpoint->connection->asked_us >= SILENT_US) {
+			lockd__connection_fail(endpoint->connection, "no response for 1 s");
+			continue;
+		}
 		leader->asked = endpoint->connection;
 		leader->ask_id = client->next_frame_id++;
 		leader->ask_us = now_us + ANSWER_US;
@@ -269,6 +281,10 @@ static int64_t tick(struct lockd__group *group, int64_t now_us) {
 		if (group->number != LOCKD__GROUP_MEMBERS)
 			lockd__parts_give_up(group, now_us);
 		ask(group, now_us);
+		if (leader->asks >= ASKS_SEARCH && !leader->searching) {
+			leader->searching = true;
+			lockd__endpoint_search(group->client);
+		}
 		return leader->ask_us;
 	}
 	if (group->sent == 0 && !first_keepalive(group) && !lockd__observe_any(group))

@@ -33,6 +33,7 @@ struct lockd__leader {
 	unsigned turn;    /* whom to ask next */
 	int64_t check_us; /* when to look for overdue answers */
 	bool doubted;
+	bool searching; /* the connected nodes have named no usable leader for a while, so the others are needed */
 };
 
 /* All with the client's mutex held. */

@@ -646,6 +646,25 @@ void lockd__requests_end(struct lockd_client *client, const struct lockd__endpoi
 			lockd__request_finish(client, request, status, 0, 0);
 }
 
+void lockd__requests_redirect(struct lockd_client *client, struct lockd__endpoint *from, struct lockd__endpoint *to) {
+	struct lockd__request *request, *next;
+
+	for (struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
+		RB_FOREACH_SAFE (request, lockd__waiting, &group->waiting, next) {
+			/* A status request reports the node that answers at the address, whichever that is. */
+			if (request->endpoint != from || (request->kind == LOCKD__STATUS && from->greeted))
+				continue;
+			if (!to) {
+				lockd__request_finish(client, request, LOCKD_UNREACHABLE, 0, 0);
+				continue;
+			}
+			from->pinned--;
+			to->pinned++;
+			request->endpoint = to;
+			lockd__endpoint_hurry(client, to);
+		}
+}
+
 void lockd__request_cancel(struct lockd_client *client, struct lockd__request *acquire) {
 	struct lockd__request *cancel = acquire->spare;
 

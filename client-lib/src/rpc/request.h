@@ -218,6 +218,9 @@ void lockd__request_call_back(struct lockd_client *client, struct lockd__request
 /* Ends all those that ask just that node; NULL: all that are left, when those of open sessions are over. */
 void lockd__requests_end(struct lockd_client *client, const struct lockd__endpoint *endpoint, enum lockd_status status);
 
+/* Moves the unsent requests for the node of `from` to another endpoint of that node, or ends them if `to` is NULL. */
+void lockd__requests_redirect(struct lockd_client *client, struct lockd__endpoint *from, struct lockd__endpoint *to);
+
 bool lockd__request_needs_leader(const struct lockd__request *request);
 /* Whether the request releases a lock. Such a request is retried until the cluster confirms it. */
 bool lockd__request_is_release(const struct lockd__request *request);

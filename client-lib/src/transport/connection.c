@@ -145,6 +145,7 @@ void lockd__connection_advance(struct lockd__connection *connection, enum lockd_
 	else if (connection->phase == LOCKD__HANDSHAKING)
 		connection->greet_by_us = lockd__clock_us() + LIMIT_HELLO_MS * 1000;
 	connection->phase = phase;
+	connection->phase_us = lockd__clock_us();
 	if (phase == LOCKD__CONNECTED)
 		say_hello(connection);
 	lockd__client_kick(connection->client);
@@ -155,7 +156,7 @@ const char *lockd__connection_silence(const struct lockd__connection *connection
 		return "the DNS lookup timed out after 5 s";
 	if (connection->phase == LOCKD__HANDSHAKING)
 		return "TLS failed: no answer within 20 s";
-	return "no answer within 5 s";
+	return lockd__clock_us() < connection->greet_by_us ? "cannot connect: timed out" : "no answer within 5 s";
 }
 
 void lockd__connection_fail(struct lockd__connection *connection, const char *reason) {

@@ -30,6 +30,7 @@ struct lockd__connection {
 	bool dead;
 	bool broken;         /* a frame could not be queued, so the next tick fails the connection */
 	int64_t greet_by_us; /* the HELLO_REPLY must have come by then */
+	int64_t phase_us;    /* when the current phase began */
 	int64_t heard_us;    /* when something last came from the node; 0: never */
 	int64_t asked_us;    /* of the first question since then that it must answer at once; before: none */
 	struct lockd__buffer input;  /* an incomplete frame */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/client.h"
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/transport/proxy.h"
 
 #include "api/frame.h"
 #include "api/text.h"
@@ -25,9 +26,10 @@ enum {
 	SOCKET_FAILURES_MAX = 8,
 	/* A needed node that has not taken a connection by then is tried through another one. No round trip on earth takes so long. */
 	REACH_US = 500 * 1000,
-	/* So is one that has answered at its own address before, but not as soon: when a leader dies the others name it until a new one
-	   is elected, and would be asked by all its clients to pass them on to it. */
-	REACH_AGAIN_US = 1000 * 1000,
+	/* The first attempts at an address that worked until now get this long to establish the TCP connection. A load
+	   balancer or DNS name may have led to a machine that has just failed, and the next attempt can reach another. */
+	RECONNECT_US = 1000 * 1000,
+	RECONNECT_ATTEMPTS = 4,
 	/* How often to look whether nothing is outstanding any more at a node that left. */
 	LEAVE_US = 100 * 1000,
 	/* Of a node that does not know its cluster yet, and says no ρ: leases are counted with the default. */
@@ -180,39 +182,15 @@ const char *lockd__endpoint_dialled(const struct lockd__endpoint *endpoint) {
 	return endpoint->through[0] ? endpoint->through : endpoint->address;
 }
 
-static bool is_expected(const struct lockd_client *client, uint32_t node) {
-	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
-		if (group->leader.expected == node)
-			return true;
-	return false;
-}
-
-/* Only for a node that somebody needs: the others may as well stay out of reach. NULL: there is no way, or no need. */
-static const struct lockd__endpoint *find_way(struct lockd_client *client, const struct lockd__endpoint *endpoint) {
-	if (endpoint->node == 0 || (endpoint->pinned == 0 && !is_expected(client, endpoint->node)))
-		return NULL;
-	for (unsigned i = 0; i < LOCKD__ENDPOINTS_MAX; i++) {
-		const struct lockd__endpoint *way = &client->endpoints[client->read_turn++ % LOCKD__ENDPOINTS_MAX];
-
-		if (way->used && way->greeted && way->passes && !way->through[0] && way->node != endpoint->node)
-			return way;
-	}
-	return NULL;
-}
-
-/* The next attempt after one at its own address has failed. */
-static const struct lockd__endpoint *find_next_way(struct lockd_client *client, const struct lockd__endpoint *endpoint, int64_t now_us) {
-	if (endpoint->failures == 0 || endpoint->through[0] || endpoint->refused ||
-	    (endpoint->reached && now_us - endpoint->failing_us < REACH_AGAIN_US))
-		return NULL;
-	return find_way(client, endpoint);
-}
-
 /* When its node has to have taken the connection. */
 static int64_t reach_by_us(struct lockd_client *client, const struct lockd__endpoint *endpoint) {
 	const struct lockd__connection *connection = endpoint->connection;
 
-	if (connection->phase > LOCKD__CONNECTING || endpoint->reached || endpoint->through[0] || !find_way(client, endpoint))
+	if (connection->phase == LOCKD__CONNECTING && connection->phase_us + RECONNECT_US < connection->greet_by_us &&
+	    (endpoint->through[0] || (endpoint->reached && endpoint->failures <= RECONNECT_ATTEMPTS)))
+		return connection->phase_us + RECONNECT_US;
+	if (connection->phase > LOCKD__CONNECTING || endpoint->reached || endpoint->through[0] ||
+	    !lockd__proxy_is_wanted(client, endpoint))
 		return connection->greet_by_us;
 	return connection->greet_by_us - GREET_US + REACH_US;
 }
@@ -266,6 +244,16 @@ static bool let_go(struct lockd_client *client, struct lockd__endpoint *endpoint
 	return true;
 }
 
+/* Members that advertise the same address can end up with several learned endpoints each. */
+static bool is_duplicate(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	if (!endpoint->learned || endpoint->connection || endpoint->pinned > 0)
+		return false;
+	for (const struct lockd__endpoint *e = client->endpoints; e < endpoint; e++)
+		if (e->used && e->learned && e->node == endpoint->node && strcmp(e->address, endpoint->address) == 0)
+			return true;
+	return false;
+}
+
 /* A socket that has not answered yet may be the one of any node. Who goes to the node's other address instead is anybody there. */
 static bool rests_for_socket(const struct lockd_client *client, const struct lockd__endpoint *endpoint) {
 	if (!endpoint->learned || endpoint->connection)
@@ -296,9 +284,12 @@ static const struct lockd__endpoint *find_socket(const struct lockd_client *clie
 
 static void dial(struct lockd_client *client, struct lockd__endpoint *endpoint, int64_t now_us) {
 	const struct lockd__endpoint *socket = endpoint->learned ? find_socket(client) : NULL;
-	const struct lockd__endpoint *way = socket ? socket : find_next_way(client, endpoint, now_us);
+	const struct lockd__endpoint *way = socket ? socket : lockd__proxy_next(client, endpoint, now_us);
 
 	(void)snprintf(endpoint->through, sizeof endpoint->through, "%s", way ? way->address : "");
+	endpoint->proxied_attempts = way ? endpoint->proxied_attempts + 1 : 0;
+	endpoint->first_address = way ? way->rotation + endpoint->proxy_failures : endpoint->rotation;
+	endpoint->timed_out = way && endpoint->timed_out;
 	endpoint->refused = false;
 	endpoint->connection = lockd__connection_dial(client, endpoint, now_us + GREET_US);
 	if (!endpoint->connection)
@@ -316,10 +307,15 @@ int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us) {
 				next_us = now_us + LEAVE_US;
 			continue;
 		}
+		if (e->used && is_duplicate(client, e))
+			e->used = false;
 		if (!e->used || e->greeted)
 			continue;
-		if (e->connection && reach_by_us(client, e) <= now_us)
+		if (e->connection && reach_by_us(client, e) <= now_us) {
+			if (!e->through[0])
+				e->timed_out = !e->reached;
 			lockd__connection_fail(e->connection, lockd__connection_silence(e->connection));
+		}
 		if (!e->connection && (lockd__endpoint_is_covered(client, e) || rests_for_socket(client, e)))
 			continue;
 		if (!e->connection && e->dial_us <= now_us)
@@ -333,7 +329,12 @@ int64_t lockd__endpoint_tick(struct lockd_client *client, int64_t now_us) {
 
 void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint *endpoint, const char *reason) {
 	int64_t now_us = lockd__clock_us();
+	bool was_greeted = endpoint->greeted;
 
+	if (endpoint->through[0])
+		endpoint->proxy_failures += !was_greeted;
+	else if (endpoint->connection && endpoint->connection->phase > LOCKD__CONNECTING)
+		endpoint->rotation++;
 	if (endpoint->failures == 0)
 		endpoint->failing_us = now_us;
 	if (endpoint->failures == 0)
@@ -352,8 +353,10 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 	if (!endpoint->through[0] || !endpoint->error[0])
 		(void)snprintf(endpoint->error, sizeof endpoint->error, "%s", reason);
 	/* Requests that ask just this node end when an attempt to reach it does, and there is no other way. */
-	if (!find_next_way(client, endpoint, now_us))
+	if (was_greeted || !lockd__proxy_next(client, endpoint, now_us))
 		lockd__requests_end(client, endpoint, LOCKD_UNREACHABLE);
+	else if (!endpoint->through[0] || endpoint->pinned > 0)
+		lockd__endpoint_hurry(client, endpoint);
 	lockd__driver_signal(&client->left);
 	lockd__client_kick(client);
 }
@@ -393,6 +396,16 @@ static void hurry_all(struct lockd_client *client) {
 		e->backoff_us = BACKOFF_US_MIN;
 		lockd__endpoint_hurry(client, e);
 	}
+}
+
+void lockd__endpoint_search(struct lockd_client *client) {
+	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
+		if (!e->used || e->greeted || e->reached || !lockd__proxy_is_wanted(client, e))
+			continue;
+		e->backoff_us = BACKOFF_US_MIN;
+		lockd__endpoint_hurry(client, e);
+	}
+	lockd__client_kick(client); /* direct attempts in progress have a shorter timeout */
 }
 
 bool lockd__endpoint_all_tried(const struct lockd_client *client) {
@@ -489,17 +502,29 @@ static struct lockd__endpoint *place_for_learned(struct lockd_client *client) {
 	return place;
 }
 
-static void learn_node(struct lockd_client *client, const Client__Node *node) {
+static bool is_advertised_twice(const Client__HelloReply *reply, const Client__Node *node) {
+	const ProtobufCBinaryData *address = &node->client_address;
+
+	for (size_t i = 0; i < reply->n_nodes; i++)
+		if (reply->nodes[i] != node && reply->nodes[i]->client_address.len == address->len &&
+		    memcmp(reply->nodes[i]->client_address.data, address->data, address->len) == 0)
+			return true;
+	return false;
+}
+
+static void learn_node(struct lockd_client *client, const Client__HelloReply *reply, const Client__Node *node) {
 	char address[LOCKD__ADDRESS_BYTES_MAX];
 	struct lockd__endpoint *endpoint;
 
 	if (node->node == 0 ||
 	    lockd__endpoint_parse((const char *)node->client_address.data, node->client_address.len, address) < 0)
 		return;
+	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
+		if (e->used && e->node == node->node && strcmp(e->address, address) == 0)
+			return;
 	endpoint = find_address(client->endpoints, address);
-	if (endpoint) {
-		if (!endpoint->greeted)
-			endpoint->node = node->node;
+	if (endpoint && !endpoint->greeted && !is_advertised_twice(reply, node)) {
+		endpoint->node = node->node;
 		return;
 	}
 	endpoint = lockd__endpoint_of_node(client, node->node);
@@ -542,14 +567,17 @@ static void mark_nodes_that_left(struct lockd_client *client) {
 		e->left = e->used && e->node != 0 && !is_member(client, e->node);
 }
 
-/* The list of another node may be an old one; it is better than none. */
+/* A follower's list may be outdated. While the leader is known, it only supplies members that have no endpoint. */
 static void take_nodes(struct lockd_client *client, const Client__HelloReply *reply) {
 	uint32_t leader = client->groups[0].leader.node;
+	bool trusted = leader == 0 || leader == reply->node || reply->leader == reply->node;
 
-	if (leader != 0 && leader != reply->node && reply->leader != reply->node)
-		return;
-	for (size_t i = 0; i < reply->n_nodes; i++)
-		learn_node(client, reply->nodes[i]);
+	for (size_t i = 0; i < reply->n_nodes; i++) {
+		uint32_t node = reply->nodes[i]->node;
+
+		if (trusted || (is_member(client, node) && !lockd__endpoint_of_node(client, node)))
+			learn_node(client, reply, reply->nodes[i]);
+	}
 }
 
 static void take_cluster(struct lockd_client *client, struct lockd__endpoint *endpoint,
@@ -586,8 +614,7 @@ static void take_leader(struct lockd__group *group, uint32_t node, uint32_t lead
 		lockd__leader_hint(group, leader);
 }
 
-static void take_leaders_and_nodes(struct lockd_client *client, const Client__HelloReply *reply, bool is_news) {
-	take_nodes(client, reply);
+static void take_leaders(struct lockd_client *client, const Client__HelloReply *reply, bool is_news) {
 	for (struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
 		take_leader(group, reply->node, named_leader(reply, group), is_news);
 	if (reply->leader == reply->node && client->groups[0].leader.node == reply->node && names(reply, reply->node))
@@ -597,11 +624,31 @@ static void take_leaders_and_nodes(struct lockd_client *client, const Client__He
 	lockd__client_kick(client);
 }
 
+/* A learned endpoint stays with its node while that node is a member and a proxy can be asked for it. */
+static bool is_wrong_node(const struct lockd_client *client, const struct lockd__endpoint *endpoint,
+			  const Client__HelloReply *reply) {
+	if (reply->status != LOCKD_OK || reply->node == endpoint->node)
+		return false;
+	return endpoint->through[0] ||
+	       (endpoint->learned && names(reply, endpoint->node) && lockd__proxy_find(client, endpoint));
+}
+
+/* Requests for one node follow that node, not the address. `previous` is the node that the endpoint led to before. */
+static void redirect_pinned(struct lockd_client *client, struct lockd__endpoint *endpoint, uint32_t previous) {
+	if (previous != 0 && previous != endpoint->node && endpoint->pinned > 0)
+		lockd__requests_redirect(client, endpoint, lockd__endpoint_of_node(client, previous));
+	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
+		if (e->used && e->pinned > 0 && !e->greeted && lockd__endpoint_is_covered(client, e))
+			lockd__requests_redirect(client, e, lockd__endpoint_of_node(client, e->node));
+}
+
 void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *endpoint,
 			   const Client__HelloReply *reply) {
 	char reason[LOCKD__ERROR_BYTES_MAX];
+	uint32_t previous = endpoint->node;
 
-	if (endpoint->through[0] && reply->status == LOCKD_OK && reply->node != endpoint->node) {
+	if (is_wrong_node(client, endpoint, reply)) {
+		endpoint->reached = endpoint->reached && endpoint->through[0];
 		lockd__connection_fail(endpoint->connection, "a different node responded at this address");
 		return;
 	}
@@ -618,19 +665,22 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 	endpoint->passes = reply->passes;
 	if (!endpoint->through[0])
 		endpoint->reached = true;
+	if (!is_any_greeted(client))
+		hurry_all(client);
+	endpoint->greeted = true;
+	take_nodes(client, reply);
+	redirect_pinned(client, endpoint, previous);
 	if (lockd__endpoint_is_covered(client, endpoint)) {
+		endpoint->failures = 0;
 		lockd__connection_fail(endpoint->connection, "the same node is connected at another address");
 		endpoint->error[0] = '\0'; /* nothing is wrong with it */
 		return;
 	}
-	if (!is_any_greeted(client))
-		hurry_all(client);
-	endpoint->greeted = true;
 	endpoint->tried = true;
 	endpoint->failures = 0;
 	endpoint->error[0] = '\0';
 	take_cluster(client, endpoint, reply);
-	take_leaders_and_nodes(client, reply, false);
+	take_leaders(client, reply, false);
 }
 
 void lockd__endpoint_news(struct lockd_client *client, struct lockd__endpoint *endpoint,
@@ -645,5 +695,6 @@ void lockd__endpoint_news(struct lockd_client *client, struct lockd__endpoint *e
 	for (struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
 		if (group->leader.node == reply->node && named_leader(reply, group) != reply->node)
 			lockd__leader_lost(group);
-	take_leaders_and_nodes(client, reply, true);
+	take_nodes(client, reply);
+	take_leaders(client, reply, true);
 }

@@ -2,8 +2,9 @@
 /* An endpoint is an address at which a node is, or was, reachable: given by the user or named by a node's HELLO_REPLY.
  * Each has at most one connection, dialled again with back-off for as long as the handle lives.
  *
- * A node that is needed and does not answer at its own address is reached through another one that is connected and passes
- * connections on: that other node is dialled once more, and told whom the connection is for. */
+ * An address is not tied to a node: behind a load balancer or a DNS name, each connection can reach a different one.
+ * `node` is the one that answered last. Every member has at least one endpoint, so when an endpoint changes its node, the
+ * previous node gets another. A node that does not answer at its own address is reached through a proxy (proxy.h). */
 #ifndef CLIENT_ENDPOINT_H
 #define CLIENT_ENDPOINT_H
 
@@ -44,6 +45,7 @@ struct lockd__endpoint {
 	bool passes;                            /* its node passes connections on */
 	bool reached;                           /* its node has answered at this address */
 	bool refused;                           /* so it has in the last attempt, and does not want us */
+	bool timed_out;                         /* the last direct attempt timed out, and none has ever succeeded */
 	char address[LOCKD__ADDRESS_BYTES_MAX]; /* "host:port", "[v6]:port", or the path of a Unix socket */
 	char through[LOCKD__ADDRESS_BYTES_MAX]; /* of the other node that is dialled in its place; empty: none */
 	uint32_t node;                          /* which node answers there; 0: not known yet */
@@ -56,6 +58,10 @@ struct lockd__endpoint {
 	int64_t backoff_us;                   /* the longest pause before the next dial */
 	unsigned failures;                    /* in a row … */
 	int64_t failing_us;                   /* … since then */
+	unsigned proxied_attempts;            /* since the last direct attempt */
+	unsigned proxy_failures;              /* proxied attempts that failed */
+	unsigned rotation;                    /* direct connections that were established and have ended */
+	unsigned first_address;               /* of the host name's addresses, which to try first, modulo their number */
 	unsigned pinned;                      /* requests for just this one */
 	char error[LOCKD__ERROR_BYTES_MAX];   /* why the last attempt ended; empty while all is well */
 };
@@ -103,6 +109,9 @@ void lockd__endpoint_want(struct lockd_client *client);
 
 /* Its node has been named as leader, or is being asked for: dial as soon as possible. */
 void lockd__endpoint_hurry(struct lockd_client *client, struct lockd__endpoint *endpoint);
+
+/* The connected nodes know no leader. Retries the nodes that only a proxy may be able to reach. */
+void lockd__endpoint_search(struct lockd_client *client);
 
 /* The first frame of a connection. */
 void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *endpoint,

@@ -4,6 +4,13 @@ foreach(noun admin backup clock credentials endpoint proxy pool client fork sess
 endforeach()
 set_tests_properties(unit.client-fork PROPERTIES SKIP_RETURN_CODE 77)
 
+unit_test(client-connector test_connector.c fake.c ../net/fake_resolver.c LIBS lockd-parts tls ${CMAKE_DL_LIBS})
+target_compile_definitions(test-client-connector PRIVATE _GNU_SOURCE)
+
+# The core alone, with simulated time.
+unit_test(client-balancer test_balancer.c virtual_cluster.c LIBS lockd-core api)
+target_compile_definitions(test-client-balancer PRIVATE _GNU_SOURCE)
+
 # A forked child runs the same code. ThreadSanitizer ends a child that starts threads.
 if(NOT LOCKD_SANITIZE MATCHES thread)
   foreach(noun client observe)

@@ -29,8 +29,8 @@ int getaddrinfo(const char *host, const char *service, const struct addrinfo *hi
 
 	if (!host || hints->ai_flags & AI_NUMERICHOST || strpbrk(host, ".:"))
 		return real(host, service, hints, ret);
-	if (strcmp(host, "both") == 0) {
-		r = real("::1", service, hints, ret);
+	if (strcmp(host, "both") == 0 || strcmp(host, "pair") == 0) {
+		r = real(strcmp(host, "both") == 0 ? "::1" : "127.0.0.2", service, hints, ret);
 		return r == 0 ? real("127.0.0.1", service, hints, &(*ret)->ai_next) : r;
 	}
 	if (strncmp(host, "stuck", strlen("stuck")) != 0)

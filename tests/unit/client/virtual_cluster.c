@@ -1,0 +1,306 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "virtual_cluster.h"
+
+#include "client-lib/src/base/clock.h"
+#include "client-lib/src/client.h"
+
+#include "api/frame.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { STEP_US = 5000, BYTES_MAX = 4096 };
+
+struct lockd__socket {
+	LIST_ENTRY(lockd__socket) link;
+	struct lockd__connection *connection;
+	uint32_t backend; /* the node that the balancer picked; 0: the address is unreachable */
+	uint32_t node;    /* the node that answers; 0: before the HELLO */
+	int64_t used_us;
+};
+
+struct virtual_cluster virtual_cluster;
+static LIST_HEAD(, lockd__socket) sockets;
+static int64_t now_us;
+static unsigned short random_state[3];
+
+uint32_t virtual_random(uint32_t bound) {
+	return (uint32_t)nrand48(random_state) % bound;
+}
+
+/* ---- The nodes -------------------------------------------------------------------------------------------------- */
+
+static void send_frame(struct lockd__socket *sock, uint8_t type, uint64_t id, const ProtobufCMessage *message) {
+	uint8_t bytes[BYTES_MAX];
+	size_t n = protobuf_c_message_pack(message, bytes + FRAME_HEADER_BYTES);
+
+	frame_seal(FRAME_CLIENT, type, id, n, bytes);
+	sock->used_us = now_us;
+	lockd__connection_received(sock->connection, bytes, frame_bytes(FRAME_CLIENT, n));
+}
+
+static uint32_t known_leader(uint32_t node, uint32_t group) {
+	return virtual_cluster.states[node] == VIRTUAL_UP ? virtual_cluster.leaders[group > 0 ? group - 1 : 0] : 0;
+}
+
+static void send_hello_reply(struct lockd__socket *sock) {
+	static const char *const addresses[VIRTUAL_NODES] = {"node1:7600", "node2:7600", "node3:7600"};
+	Client__HelloReply reply = CLIENT__HELLO_REPLY__INIT;
+	Client__Node nodes[VIRTUAL_NODES], *node_list[VIRTUAL_NODES];
+	Client__Group groups[VIRTUAL_GROUPS_MAX], *group_list[VIRTUAL_GROUPS_MAX];
+	uint8_t cluster_id[LIMIT_UUID_BYTES] = {1};
+
+	for (uint32_t i = 0; i < VIRTUAL_NODES; i++) {
+		const char *address = virtual_cluster.advertises_balancer ? VIRTUAL_BALANCER : addresses[i];
+
+		client__node__init(&nodes[i]);
+		nodes[i].node = i + 1;
+		nodes[i].client_address = (ProtobufCBinaryData){.len = strlen(address), .data = (uint8_t *)address};
+		node_list[reply.n_nodes++] = &nodes[i];
+	}
+	for (uint32_t i = 1; i < virtual_cluster.n_groups; i++) {
+		client__group__init(&groups[i]);
+		groups[i].group = i + 1;
+		groups[i].leader = known_leader(sock->node, i + 1);
+		group_list[reply.n_groups++] = &groups[i];
+	}
+	reply.nodes = node_list;
+	reply.groups = group_list;
+	reply.dealt = virtual_cluster.n_groups;
+	reply.protocol = PROTOCOL_VERSION_MAX;
+	reply.incarnation = (ProtobufCBinaryData){.len = sizeof cluster_id, .data = cluster_id};
+	reply.process = reply.node = sock->node;
+	reply.leader = known_leader(sock->node, 1);
+	reply.passes = true;
+	send_frame(sock, FRAME_HELLO_REPLY, 0, &reply.base);
+}
+
+static void answer_hello(struct lockd__socket *sock, const struct frame *frame) {
+	Client__Hello *hello = client__hello__unpack(NULL, frame->body_bytes, frame->body);
+	Client__HelloReply refusal = CLIENT__HELLO_REPLY__INIT;
+	uint32_t node = hello->toward ? hello->toward : sock->backend;
+
+	client__hello__free_unpacked(hello, NULL);
+	if (node == sock->backend ||
+	    (virtual_cluster.states[node] == VIRTUAL_UP && virtual_cluster.states[sock->backend] == VIRTUAL_UP)) {
+		sock->node = node;
+		send_hello_reply(sock);
+		return;
+	}
+	refusal.status = LOCKD_UNREACHABLE;
+	send_frame(sock, FRAME_HELLO_REPLY, 0, &refusal.base);
+}
+
+static uint32_t group_of(const Client__Request *request) {
+	if (request->body_case == CLIENT__REQUEST__BODY_KEEP_ALIVE)
+		return request->keep_alive->group;
+	return request->session ? request->session->group : request->group ? request->group : 1;
+}
+
+static void answer_request(struct lockd__socket *sock, const struct frame *frame) {
+	Client__Request *request = client__request__unpack(NULL, frame->body_bytes, frame->body);
+	Client__Reply reply = CLIENT__REPLY__INIT;
+	Client__NodeStatus status = CLIENT__NODE_STATUS__INIT;
+	Client__SessionId session = CLIENT__SESSION_ID__INIT;
+	uint32_t leader = known_leader(sock->node, group_of(request)), renewed[] = {LOCKD_OK};
+
+	if (request->body_case == CLIENT__REQUEST__BODY_STATUS) {
+		status.node = sock->node;
+		status.leader = leader;
+		reply.node = &status;
+	} else if (request->body_case == CLIENT__REQUEST__BODY_LIST) {
+		virtual_cluster.last_reader = sock->node;
+	} else if (leader != sock->node) {
+		reply.status = LOCKD_NOT_LEADER;
+		reply.leader = leader;
+	} else if (request->body_case == CLIENT__REQUEST__BODY_OPEN) {
+		session.epoch = 1;
+		session.group = group_of(request);
+		session.opened = (uint64_t)now_us;
+		reply.session = &session;
+		reply.ttl_ms = request->open->ttl_ms;
+	} else if (request->body_case == CLIENT__REQUEST__BODY_KEEP_ALIVE) {
+		assert(request->keep_alive->n_sessions == 1);
+		reply.keep_alives = renewed;
+		reply.n_keep_alives = 1;
+	} else {
+		reply.token = 1;
+	}
+	send_frame(sock, FRAME_REPLY, frame->id, &reply.base);
+	client__request__free_unpacked(request, NULL);
+}
+
+/* ---- The network ------------------------------------------------------------------------------------------------ */
+
+static bool passes_state(const struct lockd__socket *sock, enum virtual_state state) {
+	return virtual_cluster.states[sock->backend] == state || virtual_cluster.states[sock->node] == state;
+}
+
+static bool is_silent(const struct lockd__socket *sock) {
+	bool proxied = sock->node != 0 && sock->node != sock->backend;
+
+	return sock->backend == 0 || passes_state(sock, VIRTUAL_VANISHED) ||
+	       (proxied && passes_state(sock, VIRTUAL_ISOLATED));
+}
+
+static void serve(struct lockd__socket *sock) {
+	struct lockd__connection *connection = sock->connection;
+	bool idle = virtual_cluster.idle_ms > 0 && now_us - sock->used_us > (int64_t)virtual_cluster.idle_ms * 1000;
+	size_t n = connection->output.n, taken;
+	uint8_t bytes[BYTES_MAX];
+	struct frame frame;
+
+	if (connection->phase == LOCKD__CREATED)
+		lockd__connection_advance(connection, LOCKD__CONNECTING);
+	if (is_silent(sock))
+		return;
+	if (idle || passes_state(sock, VIRTUAL_STOPPED))
+		lockd__connection_fail(connection, "closed");
+	else if (connection->phase == LOCKD__CONNECTING)
+		lockd__connection_advance(connection, LOCKD__CONNECTED);
+	if (n == 0)
+		return;
+
+	assert(n <= sizeof bytes);
+	memcpy(bytes, connection->output.bytes, n);
+	lockd__connection_written(connection, n);
+	for (size_t at = 0; at < n && !connection->dead; at += taken) {
+		if (frame_parse(FRAME_CLIENT, bytes + at, n - at, BYTES_MAX, &frame, &taken) != 0)
+			abort();
+		if (frame.type == FRAME_HELLO)
+			answer_hello(sock, &frame);
+		else
+			answer_request(sock, &frame);
+	}
+}
+
+static void free_closed_sockets(void) {
+	struct lockd__socket *sock, *next;
+
+	LIST_FOREACH_SAFE(sock, &sockets, link, next) {
+		if (!sock->connection->dead)
+			continue;
+		LIST_REMOVE(sock, link);
+		lockd__connection_free(sock->connection);
+		free(sock);
+	}
+}
+
+static void step(struct lockd_client *client) {
+	static int64_t tick_us;
+	struct lockd__socket *sock;
+
+	now_us += STEP_US;
+	LIST_FOREACH (sock, &sockets, link)
+		if (!sock->connection->dead)
+			serve(sock);
+	if (client->kicked || now_us >= tick_us)
+		tick_us = lockd__client_tick(client);
+	free_closed_sockets();
+}
+
+struct lockd_client *virtual_begin(unsigned seed) {
+	struct lockd_client *client;
+
+	virtual_cluster = (struct virtual_cluster){.n_groups = 1, .leaders = {1}};
+	now_us = 1000000000;
+	memcpy(random_state, (unsigned short[]){1, (unsigned short)seed, (unsigned short)(seed * 251)},
+	       sizeof random_state);
+	if (lockd__client_new(VIRTUAL_BALANCER, "ann", "here", seed, &client) != LOCKD_OK)
+		abort();
+	return client;
+}
+
+void virtual_run(struct lockd_client *client, int ms) {
+	struct lockd__socket *sock;
+
+	LIST_FOREACH (sock, &sockets, link)
+		if (!sock->connection->dead && sock->node && !is_silent(sock) && !passes_state(sock, VIRTUAL_STOPPED))
+			send_hello_reply(sock);
+	for (int64_t end_us = now_us + (int64_t)ms * 1000; now_us < end_us;)
+		step(client);
+}
+
+void virtual_cut(struct lockd_client *client) {
+	while (!TAILQ_EMPTY(&client->connections))
+		lockd__connection_fail(TAILQ_FIRST(&client->connections), "closed");
+}
+
+/* ---- The driver ------------------------------------------------------------------------------------------------- */
+
+int64_t lockd__clock_us(void) {
+	return now_us;
+}
+
+uint64_t lockd__clock_wall_ms(void) {
+	return (uint64_t)now_us / 1000;
+}
+
+void lockd__driver_random(void *bytes, size_t n) {
+	for (size_t i = 0; i < n; i++)
+		((uint8_t *)bytes)[i] = (uint8_t)virtual_random(256);
+}
+
+bool lockd__driver_connect(struct lockd__connection *connection, const char *address) {
+	struct lockd__socket *sock = calloc(1, sizeof *sock);
+
+	if (!sock)
+		return false;
+	*sock = (struct lockd__socket){.connection = connection, .used_us = now_us};
+	if (strcmp(address, VIRTUAL_BALANCER) == 0) {
+		virtual_cluster.dials++;
+		do
+			sock->backend = 1 + virtual_random(VIRTUAL_NODES);
+		while (virtual_cluster.ejected[sock->backend]);
+	}
+	LIST_INSERT_HEAD(&sockets, sock, link);
+	return true;
+}
+
+void lockd__driver_wait(struct lockd_client *client, struct lockd__condition *condition, int64_t deadline_us) {
+	(void)condition;
+	(void)deadline_us;
+	step(client);
+}
+
+void lockd__driver_stop(struct lockd_client *client) {
+	(void)client;
+	free_closed_sockets();
+}
+
+/* There is only one thread, and the tests use no callbacks. */
+
+const void *lockd__driver_thread(void) {
+	return &now_us;
+}
+
+bool lockd__driver_is_forked(const struct lockd_client *client) {
+	(void)client;
+	return false;
+}
+
+void lockd__driver_lock(struct lockd_client *client) {
+	(void)client;
+}
+
+void lockd__driver_unlock(struct lockd_client *client) {
+	(void)client;
+}
+
+void lockd__driver_signal(struct lockd__condition *condition) {
+	(void)condition;
+}
+
+void lockd__driver_disconnect(struct lockd__connection *connection) {
+	(void)connection;
+}
+
+int lockd__driver_poll_fd(struct lockd_client *client) {
+	(void)client;
+	return -1;
+}
+
+void lockd__driver_poll_reset(struct lockd_client *client) {
+	(void)client;
+}

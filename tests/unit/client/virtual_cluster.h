@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A driver for the library's core with simulated time and three scripted nodes. The client can reach the nodes only
+ * through the address VIRTUAL_BALANCER, which picks a backend at random for each connection. */
+#ifndef TESTS_CLIENT_VIRTUAL_CLUSTER_H
+#define TESTS_CLIENT_VIRTUAL_CLUSTER_H
+
+#include <lockd/lockd.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#define VIRTUAL_BALANCER "balancer:7600"
+
+enum { VIRTUAL_NODES = 3, VIRTUAL_GROUPS_MAX = 3 };
+
+enum virtual_state {
+	VIRTUAL_UP,
+	VIRTUAL_STOPPED,  /* its connections are closed */
+	VIRTUAL_VANISHED, /* its connections stay open and carry nothing; new ones are not established */
+	VIRTUAL_ISOLATED, /* it serves clients, but reaches no other node and knows no leader */
+};
+
+struct virtual_cluster {
+	uint32_t n_groups, leaders[VIRTUAL_GROUPS_MAX];
+	enum virtual_state states[VIRTUAL_NODES + 1]; /* by node ID, like `ejected` */
+	bool ejected[VIRTUAL_NODES + 1];              /* the balancer does not pick this node */
+	bool advertises_balancer;                     /* as the client address of every node */
+	int idle_ms;                                  /* the balancer closes a connection after this; 0: never */
+	unsigned dials;                               /* connections to the balancer so far */
+	uint32_t last_reader;                         /* the node that answered the latest List request */
+};
+
+extern struct virtual_cluster virtual_cluster;
+
+/* Resets the cluster to one group that node 1 leads, and opens a client. */
+struct lockd_client *virtual_begin(unsigned seed);
+
+/* Applies changes of `virtual_cluster` to the open connections, then lets `ms` pass. */
+void virtual_run(struct lockd_client *client, int ms);
+
+/* Closes all connections, as a restart of the balancer does. */
+void virtual_cut(struct lockd_client *client);
+
+uint32_t virtual_random(uint32_t bound);
+
+#endif
