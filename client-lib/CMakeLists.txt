@@ -47,12 +47,13 @@ foreach(library lockd-shared lockd-static)
 endforeach()
 
 # What the library loads when a connection uses TLS. It looks beside itself first.
-add_library(lockd-tls SHARED plugin/tls.c)
+add_library(lockd-tls SHARED plugin/allocator.c plugin/tls.c)
+target_compile_definitions(lockd-tls PRIVATE _GNU_SOURCE)
 set_target_properties(lockd-tls PROPERTIES
   VERSION ${PROJECT_VERSION} SOVERSION 0 LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/liblockd-tls.map)
 target_link_options(lockd-tls PRIVATE
-  -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/liblockd-tls.map -Wl,--as-needed)
-target_link_libraries(lockd-tls PRIVATE tls)
+  -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/liblockd-tls.map -Wl,--exclude-libs,ALL -Wl,--as-needed)
+target_link_libraries(lockd-tls PRIVATE tls ${CMAKE_DL_LIBS})
 set_target_properties(lockd-shared PROPERTIES BUILD_RPATH "$ORIGIN" INSTALL_RPATH "$ORIGIN")
 add_dependencies(lockd-shared lockd-tls)
 

@@ -13,6 +13,7 @@ case ${1:-} in
 '' | search) packages+=(git patch man-db iproute2 strace e2fsprogs valgrind python3 xz-utils sqlite3 openssl clang-format clang-tidy)
 	packages+=(systemd-container mypy shellcheck flake8 eslint nodejs)
 	packages+=(libinih1) # of the programs of the first release, which are tested against this one
+	packages+=(libjemalloc2 libtcmalloc-minimal4)
 	packages+=(clang libclang-rt-14-dev)
 	packages+=(bash-completion zsh fish tmux prometheus haproxy)
 	packages+=(curl python3-jsonschema chromium chromium-driver) ;;

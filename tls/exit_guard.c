@@ -7,7 +7,11 @@
 #include <stdlib.h>
 
 /* Else those who come and go would keep exit() and fork() waiting for ever. */
+#ifdef PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP
 #define GATE_INITIALIZER PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP
+#else /* musl cannot prefer writers */
+#define GATE_INITIALIZER PTHREAD_RWLOCK_INITIALIZER
+#endif
 
 static pthread_rwlock_t gate = GATE_INITIALIZER;
 static bool shut; /* under the exit guard's lock */

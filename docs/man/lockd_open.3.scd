@@ -92,7 +92,8 @@ An invalid file or a rejected certificate makes later calls fail with *UNREACHAB
 gives the cause. Changed files are reloaded for the next connection, so renewing a certificate needs no restart.
 
 TLS support uses OpenSSL and is loaded on demand from _liblockd-tls.so.0_. With the static liblockd, that file must be
-on the search path of *ld.so*(8). The application may contain a different OpenSSL version.
+on the search path of *ld.so*(8). The application may use its own allocator and contain a different OpenSSL version.
+With musl, it must not export the symbols of that OpenSSL.
 
 # RETURN VALUE
 

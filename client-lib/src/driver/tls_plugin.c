@@ -24,10 +24,12 @@ const struct lockd__plugin *lockd__plugin_load(char *why) {
 
 	if (plugin)
 		return plugin;
-	/* With DEEPBIND, the plug-in prefers its own OpenSSL to one that the program exports. Sanitizers reject the
-	 * flag. */
+#ifdef RTLD_DEEPBIND /* musl has none */
+	/* With DEEPBIND, the plug-in prefers its own OpenSSL to one that the program exports; see also
+	 * plugin/allocator.c. Sanitizers reject the flag. */
 	if (!dlsym(RTLD_DEFAULT, "__sanitizer_print_stack_trace"))
 		flags |= RTLD_DEEPBIND;
+#endif
 	/* No mutex is used: a forked child could inherit it locked, and loading twice is harmless. */
 	handle = open_any(flags);
 	plugin = handle ? dlsym(handle, LOCKD__PLUGIN_SYMBOL) : NULL;

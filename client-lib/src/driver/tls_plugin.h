@@ -16,7 +16,7 @@
 
 enum { LOCKD__PLUGIN_WHY_BYTES_MAX = 320 };
 
-/* Allocated and freed by the plug-in, which may use a different malloc() than the program. */
+/* Allocated and freed by the plug-in. Older plug-ins may use a different malloc() than the program. */
 struct lockd__plugin_buffer {
 	uint8_t *bytes;
 	size_t n, max;
