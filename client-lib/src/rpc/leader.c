@@ -259,6 +259,14 @@ static void check(struct lockd__group *group, int64_t now_us) {
 		probe(group, lockd__leader_connection(group), now_us);
 }
 
+void lockd__leader_watch(struct lockd__group *group, int64_t now_us) {
+	if (!group->leader.unwatched)
+		return;
+	group->leader.unwatched = false;
+	group->leader.check_us = now_us + CHECK_US;
+	lockd__client_kick(group->client);
+}
+
 static int64_t ask_interval_us(const struct lockd__group *group) {
 	if (group->leader.doubted)
 		return ASK_DOUBTED_US;
@@ -287,8 +295,14 @@ static int64_t tick(struct lockd__group *group, int64_t now_us) {
 		}
 		return leader->ask_us;
 	}
-	if (group->sent == 0 && !first_keepalive(group) && !lockd__observe_any(group))
-		return LOCKD__NEVER;
+	if (group->sent == 0 && !first_keepalive(group) && !lockd__observe_any(group)) {
+		/* A client with sessions ticks regularly. Any other stays watched until check_us, so that consecutive
+		 * calls do not each wake the I/O thread. */
+		if (!RB_EMPTY(&group->client->sessions))
+			return LOCKD__NEVER;
+		leader->unwatched = leader->check_us <= now_us;
+		return leader->unwatched ? LOCKD__NEVER : leader->check_us;
+	}
 	if (leader->check_us <= now_us)
 		check(group, now_us);
 	if (leader->node == 0) /* it was given up; the next turn asks */

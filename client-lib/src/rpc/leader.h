@@ -33,6 +33,7 @@ struct lockd__leader {
 	unsigned turn;    /* whom to ask next */
 	int64_t check_us; /* when to look for overdue answers */
 	bool doubted;
+	bool unwatched; /* no tick is scheduled that would notice an overdue answer */
 	bool searching; /* the connected nodes have named no usable leader for a while, so the others are needed */
 };
 
@@ -51,6 +52,9 @@ void lockd__leader_lost(struct lockd__group *group);
 /* Handles the statuses by which a node says that it does not lead: NOT_LEADER and LEADER_CHANGED. */
 void lockd__leader_refused(struct lockd__group *group, struct lockd__connection *connection,
 			   const Client__Reply *reply);
+
+/* A request of this group has been sent. Makes sure that a tick notices if its answer is overdue. */
+void lockd__leader_watch(struct lockd__group *group, int64_t now_us);
 
 /* The connection is gone. */
 void lockd__leader_gone(struct lockd_client *client, struct lockd__connection *connection, uint32_t node);

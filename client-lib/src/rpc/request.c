@@ -325,6 +325,7 @@ static void transmit(struct lockd_client *client, struct lockd__request *request
 	request->sent_us = now_us;
 	RB_INSERT(lockd__sent, &client->sent, request);
 	request->home->sent++;
+	lockd__leader_watch(request->home, now_us);
 	request->home->prompt += lockd__request_is_prompt(request);
 
 	if (request->kind == LOCKD__OPEN) {

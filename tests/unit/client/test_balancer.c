@@ -151,6 +151,25 @@ static void test_balancer__settles_after_many_reconnections(void **test) {
 	}
 }
 
+/* No keep-alive timer is running that would notice the missing reply. */
+static void test_balancer__abandons_a_silent_leader_without_a_session(void **test) {
+	struct lockd_lock_list *list;
+
+	(void)test;
+	for (seed = 0; seed < SEEDS; seed++) {
+		client = virtual_begin(seed);
+		assert_int_equal(lockd_list(client, NULL, NULL, 5000, &list), LOCKD_OK);
+		lockd_lock_list_free(list);
+		virtual_run(client, 1000);
+		virtual_cluster.states[1] = VIRTUAL_VANISHED;
+		virtual_cluster.ejected[1] = true;
+		replace_leader(1);
+		assert_int_equal(lockd_list(client, NULL, NULL, 3500, &list), LOCKD_OK);
+		lockd_lock_list_free(list);
+		lockd_close(client);
+	}
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_balancer__follows_leader_transfers),
@@ -158,6 +177,7 @@ int main(void) {
 		cmocka_unit_test(test_balancer__survives_a_rolling_restart),
 		cmocka_unit_test(test_balancer__abandons_a_node_that_vanishes),
 		cmocka_unit_test(test_balancer__finds_the_leader_from_an_isolated_node),
+		cmocka_unit_test(test_balancer__abandons_a_silent_leader_without_a_session),
 		cmocka_unit_test(test_balancer__reads_from_the_requested_node),
 		cmocka_unit_test(test_balancer__settles_after_many_reconnections),
 	};
