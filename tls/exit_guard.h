@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Every use of OpenSSL stands between exit_guard_enter() and exit_guard_leave().
  *
- * exit() runs OpenSSL's own clean-up while nng's threads still encrypt: of 60 programs that did so 26 crashed. Hence a
+ * exit() runs OpenSSL's own clean-up while other threads still encrypt: of 60 programs that did so 26 crashed. Hence a
  * handler of ours that is registered behind OpenSSL's, so that it runs before it, waits until nobody is inside, and lets
  * nobody in again. A fork waits as well, so that the child inherits no lock of OpenSSL's that nobody will give back.
  *

@@ -264,13 +264,13 @@ own free function, which also frees the strings in the list.
 
 All functions are thread-safe, but do not start a call on a handle that is closed or being closed.
 
-Callbacks run on library threads, one at a time per client. They must not block, because all clients in the process
-share these threads (two per processor). A callback may call *\_async* functions and accessors such as
-*lockd_session_get_state*(). Its requests are sent after it returns. To run callbacks on your own thread, see
-*lockd_dispatch*(3).
+Each client has one I/O thread, and starts a second thread for its callbacks when the first one is due. These threads
+block all signals. Resolving a host name uses a temporary thread.
 
-Block any signals that the application handles before calling *lockd_open*(3), so that they are not delivered to library
-threads.
+Callbacks run one at a time per client. A callback may call *\_async* functions and accessors such as
+*lockd_session_get_state*(), but no blocking function. Its requests are sent when no more callbacks are due. Callbacks
+should return quickly: a slow one does not delay keep-alives or blocking calls, but it delays all other callbacks of the
+client, including the report of an expired session. To run callbacks on your own thread, see *lockd_dispatch*(3).
 
 After *fork*(2), calls on inherited handles return *FORKED*. The child must open its own client.
 

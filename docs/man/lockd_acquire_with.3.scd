@@ -174,7 +174,7 @@ closed.
 
 # THREADS
 
-These functions are thread-safe. _done_ and _on_recall_ run on library threads and must not block. They may call
+These functions are thread-safe. _done_ and _on_recall_ run on a library thread and must not block. They may call
 *lockd_hold_release_async*().
 
 # SEE ALSO

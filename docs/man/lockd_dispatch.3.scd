@@ -15,7 +15,7 @@ enum lockd_status lockd_dispatch(struct lockd_client *client);
 
 # DESCRIPTION
 
-By default, callbacks run on library threads. These functions run them on an application thread instead.
+By default, callbacks run on a library thread. These functions run them on an application thread instead.
 
 *lockd_poll_fd*() stores in _ret_fd_ a file descriptor for *poll*(2) or *epoll*(7). It is readable while callbacks are
 pending. Call this function before opening any session, observation or watch.

@@ -86,7 +86,7 @@ and its strings are valid only during the callback.
 
 # THREADS
 
-These functions are thread-safe. The callbacks run on library threads. They must not block or stop their own
+These functions are thread-safe. The callbacks run on a library thread. They must not block or stop their own
 observation.
 
 # SEE ALSO

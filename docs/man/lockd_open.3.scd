@@ -106,15 +106,14 @@ With musl, it must not export the symbols of that OpenSSL.
 	either contains invalid UTF-8 or a control character. _ret_, _access_ or its _size_ is missing.
 
 *NO_MEMORY*
-	Memory or a thread could not be allocated.
+	Memory, a file descriptor or a thread could not be allocated.
 
 # FORK
 
 A client belongs to the process that opened it. After *fork*(2) or *daemon*(3), the parent keeps its sessions and locks.
 In the child, calls on the inherited client return *FORKED* and *lockd_close*() does nothing.
 
-The child can open its own client. Because the library's thread pool does not survive a fork, that client uses one
-thread per connection. Callbacks run on these threads, so a slow callback delays responses from one node.
+The child can open its own client, which works as in any other process.
 
 # OWNERSHIP
 
@@ -123,6 +122,8 @@ The options are copied. The client is valid until *lockd_close*(), which ignores
 # THREADS
 
 These functions are thread-safe. Do not call *lockd_close*() from a callback.
+
+A client uses up to two threads (see *lockd*(3)) and three file descriptors, plus one socket per node.
 
 # SEE ALSO
 

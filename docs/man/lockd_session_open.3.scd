@@ -150,8 +150,8 @@ The options are copied. The session and its ID string are valid until *lockd_ses
 
 # THREADS
 
-These functions are thread-safe. Do not call the blocking ones from a callback. _on_state_ and _done_ run on library
-threads and must not block.
+These functions are thread-safe. Do not call the blocking ones from a callback. _on_state_ and _done_ run on a library
+thread and must not block.
 
 # SEE ALSO
 

@@ -14,13 +14,13 @@
  * background (an acquire that was given up is cancelled).
  *
  * Threads: all calls may be made from any thread at any time, except that a handle must not be used after or while it
- * is closed. Callbacks run on threads of the library, one at a time per client; they may call _async functions and
- * queries, and must not block nor call a blocking function: the same few threads bring the answers to all handles of
- * the program. What a callback asks for is sent when it has returned. A program with an event loop can have them run there:
- * lockd_poll_fd().
+ * is closed. Each client has one I/O thread, and starts a second thread for its callbacks when the first is due. Callbacks
+ * run one at a time per client. They may call _async functions and accessors, but no blocking function. A slow callback
+ * delays other callbacks and the requests that callbacks have made, but no keep-alive. A program with an event loop can
+ * run the callbacks itself: see lockd_poll_fd().
  *
  * Fork: a handle belongs to the process that opened it; in a child every call on it returns LOCKD_FORKED, and what it holds
- * stays the parent's. A child opens a handle of its own, whatever its parent has done.
+ * stays the parent's. The child can open its own handle, which works as in any other process.
  *
  * Times are CLOCK_BOOTTIME; strings are UTF-8 without control characters. */
 #ifndef LOCKD_LOCKD_H
