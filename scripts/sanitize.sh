@@ -21,7 +21,7 @@ check() {
 	reports=$(mktemp -d)
 	chmod 1777 "$reports" # Some tests run programs as other users.
 	options=exitcode=99:log_exe_name=1:log_path=$reports/report
-	cat tests/unit/client/tsan.supp tests/unit/io/nng.supp >"$reports/suppressions"
+	cat tests/unit/io/nng.supp >"$reports/suppressions"
 	printf '\n== tests (%s)\n' "$1"
 	ASAN_OPTIONS=$options UBSAN_OPTIONS=$options:print_stacktrace=1:print_summary=1 \
 		TSAN_OPTIONS=$options:suppressions=$reports/suppressions run_ctest "$@" || failed=1
@@ -46,8 +46,8 @@ sample)
 		name=${source##*/test_}
 		units+=("client-${name%.c}")
 	done
-	build asan-quick lockd lockctl lockd-tls lock_modes "${units[@]/#/test-}"
-	check asan-quick -j 4 -R "^unit\.($(IFS='|' && echo "${units[*]}"))$|^integration\.(single|lock_modes|groups)$" "${@:2}"
+	build asan-quick lockd lockctl lockd-tls lock_modes library_stress "${units[@]/#/test-}"
+	check asan-quick -j 4 -R "^unit\.($(IFS='|' && echo "${units[*]}"))$|^integration\.(single|lock_modes|groups|library_stress)$" "${@:2}"
 	;;
 '')
 	check_all asan

@@ -37,3 +37,8 @@ build/release/tests/fault/lockd-sim-store --seeds "$seeds" --points 100 --jobs "
 build/release/tests/fault/lockd-sim-store --seeds 1000000..1000999 --points 100 --jobs "$(nproc)" --progress
 run_test tests/mutants/run.sh . "$LOCKD_TEST_REPORTS/mutants"
 scripts/sanitize.sh
+for preset in asan tsan; do
+	for setup in single groups moving; do
+		TEST_SETUP=$setup STRESS_SECONDS=120 scripts/sanitize.sh "$preset" -R '^integration\.library_stress$'
+	done
+done

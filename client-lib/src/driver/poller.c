@@ -66,8 +66,9 @@ int lockd__poller_wait(struct lockd__poller *poller, enum lockd__poller_role rol
 	struct epoll_event events[LOCKD__POLLER_EVENTS_MAX];
 	int n = epoll_wait(poller->epoll[role], events, LOCKD__POLLER_EVENTS_MAX, timeout_ms(deadline_us)), n_fds = 0;
 
-	/* Input that arrived together with a timeout or signal was announced only to this thread. */
-	if (n <= 0 && role == LOCKD__READER)
+	/* Input that arrived together with a timeout or signal was announced only to this thread. After
+	 * SIGCONT, the I/O thread too must see waiting replies before it concludes that they are overdue. */
+	if (n < 0 || (n == 0 && role == LOCKD__READER))
 		n = epoll_wait(poller->epoll[role], events, LOCKD__POLLER_EVENTS_MAX, 0);
 	for (int i = 0; i < n; i++)
 		if (events[i].data.fd != poller->wake)

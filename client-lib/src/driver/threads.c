@@ -11,6 +11,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
+#include <sys/prctl.h>
 #include <sys/random.h>
 #include <unistd.h>
 
@@ -191,9 +192,13 @@ static void *run_callbacks(void *arg) {
 	struct lockd__driver *driver = client->driver;
 	int64_t read_until_us = 0;
 
+	(void)prctl(PR_SET_NAME, "lockd-callback");
 	lockd__driver_lock(client);
 	while (!driver->stopping) {
 		if (driver->callbacks_wanted || (client->callbacks_due && !client->polled)) {
+			/* Replies that this thread has read may have unblocked the requests of other threads. */
+			if (client->output_pending)
+				lockd__sockets_write(client);
 			driver->callbacks_wanted = false;
 			lockd__callbacks_run(client);
 			if (client->output_pending)
@@ -215,6 +220,7 @@ static void *run_io(void *arg) {
 	int fds[LOCKD__POLLER_EVENTS_MAX], n;
 	int64_t tick_us = 0, wake_us;
 
+	(void)prctl(PR_SET_NAME, "lockd-io");
 	lockd__driver_lock(client);
 	for (;;) {
 		if (client->kicked || lockd__clock_us() >= tick_us)

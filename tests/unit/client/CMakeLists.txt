@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(noun admin backup clock credentials endpoint proxy pool client fork session request leader group migration keepalive roll lock observe watch look hold dispatch)
+foreach(noun admin backup clock credentials endpoint proxy pool client fork session request leader group migration keepalive roll lock observe watch look hold dispatch threads)
   unit_test(client-${noun} test_${noun}.c fake.c LIBS lockd-parts tls)
 endforeach()
+target_compile_definitions(test-client-threads PRIVATE _GNU_SOURCE)
+target_link_options(test-client-threads PRIVATE -Wl,--wrap=recv)
 set_tests_properties(unit.client-fork PROPERTIES SKIP_RETURN_CODE 77)
 
 unit_test(client-connector test_connector.c fake.c ../net/fake_resolver.c LIBS lockd-parts tls ${CMAKE_DL_LIBS})
@@ -13,7 +15,7 @@ target_compile_definitions(test-client-balancer PRIVATE _GNU_SOURCE)
 
 # A forked child runs the same code. ThreadSanitizer ends a child that starts threads.
 if(NOT LOCKD_SANITIZE MATCHES thread)
-  foreach(noun client observe)
+  foreach(noun client observe threads)
     add_test(NAME unit.client-${noun}-inherited COMMAND test-client-${noun})
     set_tests_properties(unit.client-${noun}-inherited PROPERTIES TIMEOUT 120 ENVIRONMENT FAKE_INHERITED=1)
   endforeach()
@@ -26,7 +28,7 @@ set_tests_properties(unit.client-tls_stream PROPERTIES
   ENVIRONMENT "LD_LIBRARY_PATH=$<TARGET_FILE_DIR:lockd-tls>")
 
 # The same as above over TLS.
-foreach(noun client session request lock observe endpoint keepalive hold look backup)
+foreach(noun client session request lock observe endpoint keepalive hold look backup threads)
   add_test(NAME unit.client-${noun}-secured
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_tls.sh ${PROJECT_BINARY_DIR} $<TARGET_FILE:test-client-${noun}>)
   set_tests_properties(unit.client-${noun}-secured PROPERTIES TIMEOUT 120)
