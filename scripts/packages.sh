@@ -16,7 +16,7 @@ case ${1:-} in
 	packages+=(libjemalloc2 libtcmalloc-minimal4)
 	packages+=(clang libclang-rt-14-dev)
 	packages+=(bash-completion zsh fish tmux prometheus haproxy)
-	packages+=(curl python3-jsonschema chromium chromium-driver) ;;
+	packages+=(curl python3-jsonschema python3-gevent python3-eventlet chromium chromium-driver) ;;
 build) ;;
 *) echo "usage: scripts/packages.sh [build|search]" >&2; exit 64 ;;
 esac

@@ -10,13 +10,14 @@
 Times are in seconds. Each error status of the C library has an exception class: for example, WAIT_EXPIRED raises
 lockd.WaitExpired.
 
-Threads: all objects are thread-safe. Callbacks run on a library thread and must return quickly. A blocking call from a
-callback raises Misuse.
+Threads: all objects are thread-safe, and cooperate with gevent and eventlet after monkey patching. Callbacks run on a
+background thread and must return quickly. A blocking call from a callback raises Misuse.
+
+Signals: a signal handler may raise an exception or call this package at any point.
 
 Fork: objects inherited through fork() raise Forked. The child process must create its own Client.
 
-asyncio: calls block, so run them with asyncio.to_thread(). Cancelling the task does not interrupt the call. Close the
-session to end its pending calls and release its locks.
+asyncio: use the module lockd.aio.
 """
 
 from lockd.client import Client, Holder

@@ -4,16 +4,12 @@
 from __future__ import annotations
 
 import ctypes
-import itertools
 import math
 from ctypes import POINTER, Structure, c_char_p, c_int, c_int64, c_size_t, c_uint32, c_uint64, c_void_p
 from typing import Any
 
 FOREVER = -1
 NAME_RULE = "a name must be 1 to 512 bytes without control characters, and a value at most 4096 bytes"
-
-# IDs passed as the `user` pointer, which callbacks use to find their Python objects.
-numbers = itertools.count(1)
 
 
 class Options(Structure):
@@ -51,14 +47,17 @@ class NewsRecord(Structure):
     ]
 
 
-# The first argument is one of `numbers`.
+# The first argument identifies the receiver; see lockd.core.callbacks.
+SessionFunction = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_void_p)
 StateFunction = ctypes.CFUNCTYPE(None, c_void_p, c_void_p, c_int)
 GrantFunction = ctypes.CFUNCTYPE(None, c_void_p, c_int, POINTER(Grant))
 HoldFunction = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_void_p)
 RecallFunction = ctypes.CFUNCTYPE(None, c_void_p, c_void_p, c_int)
+GrantRecallFunction = ctypes.CFUNCTYPE(None, c_void_p, c_char_p, c_uint64, c_int)
 EventFunction = ctypes.CFUNCTYPE(None, c_void_p, POINTER(EventRecord))
 RefusedFunction = ctypes.CFUNCTYPE(None, c_void_p, c_int)
 NewsFunction = ctypes.CFUNCTYPE(None, c_void_p, POINTER(NewsRecord))
+StartFunction = ctypes.CFUNCTYPE(None, c_void_p, c_char_p)
 
 
 class SessionOptions(Structure):
@@ -89,6 +88,18 @@ class Observer(Structure):
         ("after_revision", c_uint64),
         ("on_event", EventFunction),
         ("on_refused", RefusedFunction),
+        ("user", c_void_p),
+    ]
+
+
+class WatchOptions(Structure):
+    _fields_ = [
+        ("size", c_size_t),
+        ("prefix", c_char_p),
+        ("resume", c_char_p),
+        ("late_ms", c_uint32),
+        ("on_news", NewsFunction),
+        ("on_start", StartFunction),
         ("user", c_void_p),
     ]
 
@@ -124,9 +135,9 @@ class LockList(Structure):
     _fields_ = [("locks", POINTER(LockInfo)), ("n", c_size_t)]  # later members are not used
 
 
-def _load() -> ctypes.CDLL:
+def _load(kind: type[ctypes.CDLL]) -> ctypes.CDLL:
     try:
-        loaded = ctypes.CDLL("liblockd.so.0")
+        loaded = kind("liblockd.so.0")
     except OSError as error:
         raise ImportError(
             f"cannot load the lockd C library: {error}; "
@@ -139,7 +150,11 @@ def _load() -> ctypes.CDLL:
         "lockd_open": (c_int, POINTER(Options), POINTER(c_void_p)),
         "lockd_close": (None, c_void_p),
         "lockd_last_error": (None, c_void_p, c_char_p, c_size_t),
+        "lockd_poll_fd": (c_int, c_void_p, POINTER(c_int)),
+        "lockd_dispatch": (c_int, c_void_p),
         "lockd_session_open": (c_int, c_void_p, POINTER(SessionOptions), c_int, POINTER(c_void_p)),
+        "lockd_session_open_async": (c_int, c_void_p, POINTER(SessionOptions), SessionFunction, c_void_p),
+        "lockd_session_on_recall": (c_int, c_void_p, GrantRecallFunction, c_void_p),
         "lockd_session_close": (c_int, c_void_p, c_int),
         "lockd_session_get_state": (c_int, c_void_p),
         "lockd_session_remaining_ms": (c_int64, c_void_p),
@@ -148,28 +163,37 @@ def _load() -> ctypes.CDLL:
         "lockd_acquire_async": (c_int, c_void_p, c_char_p, c_char_p, c_int, GrantFunction, c_void_p, POINTER(c_uint64)),
         "lockd_release_async": (c_int, c_void_p, c_char_p, c_uint64, GrantFunction, c_void_p, POINTER(c_uint64)),
         "lockd_cancel": (c_int, c_void_p, c_uint64),
+        "lockd_grant_recall": (c_int, c_void_p, c_char_p, c_uint64),
         "lockd_acquire_with": (c_int, c_void_p, POINTER(With), c_int, POINTER(c_void_p)),
         "lockd_acquire_with_async": (c_int, c_void_p, POINTER(With), HoldFunction, c_void_p, POINTER(c_uint64)),
         "lockd_hold_token": (c_uint64, c_void_p, c_char_p),
         "lockd_hold_name": (c_char_p, c_void_p, c_size_t),
         "lockd_hold_recall": (c_int, c_void_p),
         "lockd_hold_share": (c_int, c_void_p, c_int),
-        "lockd_hold_release": (c_int, c_void_p, c_uint32, c_int),
+        "lockd_hold_release_async": (c_int, c_void_p, c_uint32),
+        "lockd_hold_release_async_with": (c_int, c_void_p, c_uint32, GrantFunction, c_void_p),
         "lockd_observe_with": (c_int, c_void_p, POINTER(Observer), POINTER(c_void_p)),
         "lockd_observe_stop": (None, c_void_p),
-        "lockd_watch": (c_int, c_void_p, c_char_p, c_char_p, NewsFunction, c_void_p, POINTER(c_void_p)),
+        "lockd_watch_with": (c_int, c_void_p, POINTER(WatchOptions), POINTER(c_void_p)),
         "lockd_watch_stop": (None, c_void_p),
         "lockd_show": (c_int, c_void_p, c_char_p, c_void_p, c_int, POINTER(POINTER(LockList))),
         "lockd_lock_list_free": (None, POINTER(LockList)),
     }
     for name, (result, *arguments) in functions.items():
-        function = getattr(loaded, name)
+        function = getattr(loaded, name, None)
+        if function is None:
+            raise ImportError(f"the lockd C library lacks {name}(); upgrade liblockd0 to the version of this package")
         function.restype = result
         function.argtypes = arguments
     return loaded
 
 
-library = _load()
+library = _load(ctypes.CDLL)
+
+# The same functions, called without releasing the GIL. Use them only for calls that never wait, not even for a
+# callback. A c_void_p argument is read in the same step as the call, so any thread may query a handle, provided that
+# the owner sets the c_void_p to NULL before it frees the handle.
+atomic = _load(ctypes.PyDLL)
 
 
 def to_bytes(text: str | None, what: str) -> bytes | None:
@@ -183,6 +207,12 @@ def to_bytes(text: str | None, what: str) -> bytes | None:
     return text.encode()
 
 
+def take(handle: c_void_p) -> int | None:
+    """Set a shared handle to NULL and return its value, which the caller may then free."""
+    value, handle.value = handle.value, None
+    return value
+
+
 def to_ms(seconds: float | None, what: str, *, endless: bool = True) -> int:
     """Convert to milliseconds, rounding up because 0 means "do not wait". If `endless`, None means no limit."""
     if seconds is None and endless:
@@ -190,3 +220,10 @@ def to_ms(seconds: float | None, what: str, *, endless: bool = True) -> int:
     if seconds is None or not 0 <= seconds <= 2**31 // 1000 - 1:
         raise ValueError(f"{what} must be from 0 to {2**31 // 1000 - 1} seconds, not {seconds!r}")
     return math.ceil(seconds * 1000)
+
+
+def check_timeout(timeout: float | None) -> float | None:
+    """Check the timeout of a wait that does not involve the C library."""
+    if timeout is not None and not timeout >= 0:
+        raise ValueError(f"timeout must be None or at least 0 seconds, not {timeout!r}")
+    return timeout

@@ -6,10 +6,14 @@ from __future__ import annotations
 import ctypes
 import enum
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
 
-from lockd.library import EventFunction, EventRecord, Observer, RefusedFunction, library, to_bytes
-from lockd.stream import Refusal, Stream, deliver
+from lockd.core.callbacks import callback
+from lockd.core.engine import Engine
+from lockd.core.subscription import Subscription
+from lockd.library import NAME_RULE, EventFunction, EventRecord, Observer, RefusedFunction, atomic, library, to_bytes
+from lockd.stream import Stream
 
 if TYPE_CHECKING:
     from lockd.client import Client
@@ -34,40 +38,37 @@ class Event:
     pid: int
 
 
-@EventFunction
-def _on_event(number: int, record: ctypes._Pointer[EventRecord]) -> None:
-    event = record.contents
-    deliver(
-        number,
-        Event(
-            kind=EventKind(event.kind),
-            revision=event.revision,
-            token=event.token,
-            value=event.value.decode(),
-            owner=event.owner.decode(),
-            host=event.host.decode(),
-            pid=event.pid,
-        ),
+def _to_event(event: EventRecord) -> Event:
+    return Event(
+        kind=EventKind(event.kind),
+        revision=event.revision,
+        token=event.token,
+        value=event.value.decode(),
+        owner=event.owner.decode(),
+        host=event.host.decode(),
+        pid=event.pid,
     )
 
 
-@RefusedFunction
-def _on_refused(number: int, status: int) -> None:
-    deliver(number, Refusal(status))
+_on_event = callback(EventFunction, lambda stream, record: partial(stream.received, _to_event(record[0])))
+_on_refused = callback(RefusedFunction, lambda stream, status: partial(stream.refused, status))
+
+
+class ElectionSubscription(Subscription[Event]):
+    def __init__(self, engine: Engine, election: str, after: int) -> None:
+        super().__init__(engine, f"observing {election!r}", NAME_RULE, library.lockd_observe_stop)
+        encoded = to_bytes(election, "the name of an election")
+        if not 0 <= after < 2**64:
+            raise ValueError(f"after must be the revision of an event, not {after!r}")
+        self._options = Observer(ctypes.sizeof(Observer), encoded, after, _on_event, _on_refused, self.number)
+
+    def send(self) -> int:
+        status: int = atomic.lockd_observe_with(self.engine.handle, self._options, self.handle)
+        return status
 
 
 class Observation(Stream[Event]):
     """Delivers each leader change once, in order. Created by Client.observe()."""
 
     def __init__(self, client: Client, election: str, after: int) -> None:
-        encoded = to_bytes(election, "the name of an election")
-        if not 0 <= after < 2**64:
-            raise ValueError(f"after must be the revision of an event, not {after!r}")
-        super().__init__(
-            client,
-            f"observing {election!r}",
-            lambda of_client, number, handle: library.lockd_observe_with(
-                of_client, Observer(ctypes.sizeof(Observer), encoded, after, _on_event, _on_refused, number), handle
-            ),
-            library.lockd_observe_stop,
-        )
+        super().__init__(ElectionSubscription(client._engine, election, after))

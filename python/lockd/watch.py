@@ -6,13 +6,20 @@ from __future__ import annotations
 import ctypes
 import enum
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
 
-from lockd.library import NewsFunction, NewsRecord, library, to_bytes
-from lockd.stream import Stream, deliver
+from lockd.core.callbacks import callback
+from lockd.core.engine import Engine
+from lockd.core.subscription import Subscription
+from lockd.library import NewsFunction, NewsRecord, StartFunction, WatchOptions, atomic, library, to_bytes, to_ms
+from lockd.stream import Stream
 
 if TYPE_CHECKING:
     from lockd.client import Client
+
+_RULE = "prefix must be at most 512 bytes without control characters; resume must come from an earlier event"
+_RESUME_UNKNOWN = "0-0"  # LOCKD_RESUME_UNKNOWN
 
 
 class NewsKind(enum.IntEnum):
@@ -48,34 +55,78 @@ def _kind(number: int) -> int:
         return number
 
 
-@NewsFunction
-def _on_news(number: int, record: ctypes._Pointer[NewsRecord]) -> None:
-    news = record.contents
-    deliver(
-        number,
-        News(
-            kind=_kind(news.kind),
-            name=news.name.decode(),
-            value=news.value.decode(),
-            token=news.token,
-            session=news.session.decode(),
-            owner=news.owner.decode(),
-            host=news.host.decode(),
-            pid=news.pid,
-            resume=news.resume.decode(),
-        ),
+def _to_news(news: NewsRecord) -> News:
+    return News(
+        kind=_kind(news.kind),
+        name=news.name.decode(),
+        value=news.value.decode(),
+        token=news.token,
+        session=news.session.decode(),
+        owner=news.owner.decode(),
+        host=news.host.decode(),
+        pid=news.pid,
+        resume=news.resume.decode(),
     )
+
+
+_on_news = callback(NewsFunction, lambda stream, record: partial(stream.received, _to_news(record[0])))
+_on_start = callback(StartFunction, lambda stream, resume: partial(stream.started, resume.decode()))
+
+
+class PrefixSubscription(Subscription[News]):
+    def __init__(self, engine: Engine, prefix: str, resume: str | None, timeout: float | None) -> None:
+        super().__init__(engine, f"watching {prefix!r}", _RULE, library.lockd_watch_stop)
+        # A caller that has waited for start_timeout in vain can rely on a gap.
+        late_ms = 0 if timeout is None else max(1, to_ms(timeout, "timeout"))
+        self.start_timeout = late_ms / 1000 if late_ms else None
+        self._options = WatchOptions(
+            size=ctypes.sizeof(WatchOptions),
+            prefix=to_bytes(prefix, "prefix"),
+            resume=to_bytes(resume, "resume"),
+            late_ms=late_ms,
+            on_news=_on_news,
+            on_start=_on_start,
+            user=self.number,
+        )
+        self.resume = resume or _RESUME_UNKNOWN
+        self._started = self._has_cursor = bool(resume)
+
+    def is_started(self) -> bool:
+        return self._started or self.has_ended()
+
+    def pop(self) -> News | None:
+        news = super().pop()
+        if news:
+            self.resume = news.resume
+        return news
+
+    def send(self) -> int:
+        status: int = atomic.lockd_watch_with(self.engine.handle, self._options, self.handle)
+        return status
+
+    def received(self, event: News) -> None:
+        self._has_cursor = True  # the cursor of the start would skip this event
+        super().received(event)
+
+    def started(self, resume: str) -> None:
+        if not self._has_cursor:
+            self.resume = resume
+        self._started = True
+        self.notify()
 
 
 class Watch(Stream[News]):
     """Delivers each lock event once, in order for each lock. Created by Client.watch()."""
 
-    def __init__(self, client: Client, prefix: str, resume: str | None) -> None:
-        encoded, place = to_bytes(prefix, "prefix"), to_bytes(resume, "resume")
-        super().__init__(
-            client,
-            f"watching {prefix!r}",
-            lambda of_client, number, handle: library.lockd_watch(of_client, encoded, place, _on_news, number, handle),
-            library.lockd_watch_stop,
-            "prefix must be at most 512 bytes without control characters; resume must come from an earlier event",
-        )
+    _subscription: PrefixSubscription
+
+    def __init__(self, client: Client, prefix: str, resume: str | None, timeout: float | None = 2.0) -> None:
+        super().__init__(PrefixSubscription(client._engine, prefix, resume, timeout))
+
+    @property
+    def resume(self) -> str:
+        """The cursor with which Client.watch() continues after the events read so far, even if there were none."""
+        return self._subscription.resume
+
+    def _await_start(self) -> None:
+        self._subscription.wait_for(self._subscription.is_started, self._subscription.start_timeout)

@@ -9,8 +9,10 @@ node_start 1
 cluster_wait_leader 20 >/dev/null || fail "no leader"
 eventually 20 "$bin/cli/lockctl" rule set anybody all && "$bin/cli/lockctl" rule set anybody admin hidden/ || fail "no rules"
 export LOCKD_NODE_PID=${node_pid[1]} LD_LIBRARY_PATH=$bin/client-lib PYTHONPATH=$source/python PYTHONDONTWRITEBYTECODE=1
+export LOCKCTL=$bin/cli/lockctl
 
-timeout 90 python3 -X dev "$source/tests/python/test_lockd.py" >"$folder/out" 2>&1 || fail "$(cat "$folder/out")"
+timeout -s ABRT 150 python3 -X dev -m unittest discover -s "$source/tests/python" >"$folder/out" 2>&1 || fail "$(cat "$folder/out")"
+grep -o 'skipped: .*' "$folder/out" || true
 
 awk -v out="$folder/shown" '/^```$/ {on = 0} on {print > (out n ".py")} /^```python$/ {on = 1; n++}' "$source/docs/PYTHON.md"
 [ -s "$folder/shown1.py" ] || fail "docs/PYTHON.md shows no programs"

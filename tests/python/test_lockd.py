@@ -1,53 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Python package against a cluster of one node: $LOCKD_ENDPOINTS, whose process is $LOCKD_NODE_PID."""
+"""The blocking API."""
 
 import asyncio
 import os
-import pathlib
 import pickle
 import signal
 import threading
 import unittest
+from unittest import mock
 
 import lockd
+from cluster import Cluster, eventually, freeze, frozen_node, lockctl
 from lockd.library import library
-
-
-def eventually(holds):
-    """Until it holds; whoever runs the tests ends those that wait for ever."""
-    while not holds():
-        threading.Event().wait(0.01)
-
-
-def freeze(pid):
-    """kill() returns before the threads have stopped, and one that still runs would answer."""
-    os.kill(pid, signal.SIGSTOP)
-    threads = pathlib.Path(f"/proc/{pid}/task")
-    eventually(lambda: all("State:\tT" in status.read_text() for status in threads.glob("*/status")))
-
-
-class Cluster(unittest.TestCase):
-    def setUp(self):
-        self.client = self.enterContext(lockd.Client())
-        self.session = self.enterContext(self.client.session(label="test"))
-        self.name = f"python/{self.id()}"
-
-    def waiting(self):
-        holder = self.client.holder(self.name)
-        return holder.waiting if holder else 0
-
-    def interrupt(self, call):
-        """Ctrl-C while it waits."""
-
-        def when_it_waits():
-            eventually(lambda: self.waiting() == 1)
-            os.kill(os.getpid(), signal.SIGINT)
-
-        thread = threading.Thread(target=when_it_waits)
-        thread.start()
-        with self.assertRaises(KeyboardInterrupt):
-            call()
-        thread.join()
 
 
 class Locks(Cluster):
@@ -75,6 +39,12 @@ class Locks(Cluster):
             self.assertIsNone(self.client.holder(self.name))
             with self.assertRaises(lockd.NotHolder):
                 lock.release()
+
+    def test_can_be_rebuilt_from_its_token(self):
+        lock = self.session.acquire(self.name)
+        with lockd.Lock(self.session, lock.name, lock.token, lock.revision):
+            pass
+        self.assertIsNone(self.client.holder(self.name))
 
     def test_wait_says_how_long(self):
         with self.client.session() as other, other.acquire(self.name):
@@ -143,6 +113,17 @@ class Holds(Cluster):
         thread.join()
         self.assertEqual(again.recall, lockd.Recall.TAKEN)
 
+    def test_a_cached_lock_needs_no_node(self):
+        self.name += "{pinned}"
+        self.session.acquire_with(self.name, keep=True).release()
+        with frozen_node(), self.session.acquire_with(self.name, keep=True, timeout=2):
+            pass
+
+    def test_a_cache_miss_does_not_fail_a_try(self):
+        for _ in range(20):
+            self.session.acquire_with(self.name, keep=True, wait=0).release()
+            self.other.acquire(self.name).release()
+
     def test_interrupted_wait_leaves_the_queue(self):
         for keep in (False, True):
             with self.other.acquire(self.name):
@@ -196,7 +177,90 @@ class Elections(Cluster):
         observation.close()
 
 
+class Recalls(Cluster):
+    def ways_to_hold(self, **options):
+        yield lambda name: self.session.campaign(name, "old", **options)
+        yield lambda name: self.session.acquire_with(name, **options)
+
+    def test_holder_learns_of_a_recall_and_of_a_break(self):
+        recalls = []
+        for number, acquire in enumerate(self.ways_to_hold(on_recall=recalls.append)):
+            name = f"{self.name}/{number}"
+            lock = acquire(name)
+            self.assertEqual((lock.recall, lock.wait_recalled(0)), (None, None))
+            lockctl("recall", name)
+            self.assertEqual(lock.wait_recalled(), lockd.Recall.WANTED)
+            self.assertFalse(lock.wait_lost(0.01))
+            lockctl("break", "--now", name)
+            self.assertTrue(lock.wait_lost())
+            eventually(lambda: len(recalls) == 2)
+            self.assertEqual(recalls, [lockd.Recall.WANTED, lockd.Recall.TAKEN])
+            recalls.clear()
+
+    def test_release_and_close_end_the_wait_for_a_loss(self):
+        for end in (lambda lock: lock.release(), lambda lock: lock.session.close(), lambda lock: client.close()):
+            with lockd.Client() as client:
+                lock = client.session().acquire(self.name)
+                thread = threading.Thread(target=end, args=(lock,))
+                thread.start()
+                self.assertTrue(lock.wait_lost())
+                thread.join()
+
+    def test_callback_that_raises_does_not_stop_the_client(self):
+        with mock.patch("sys.excepthook") as report, self.session.acquire(self.name, on_recall=lambda _: 1 / 0):
+            lockctl("recall", self.name)
+            eventually(lambda: report.called)
+
+
+class Timeouts(Cluster):
+    def test_acquire_is_withdrawn(self):
+        with self.client.session() as other:
+            for acquire in (self.session.acquire, self.session.acquire_with):
+                with other.acquire(self.name):
+                    self.assertRaises(lockd.Deadline, acquire, self.name, timeout=0.05)
+                other.acquire(self.name).release()
+
+    def test_every_call_returns_in_an_outage_and_leaves_nothing_held(self):
+        session = self.enterContext(self.client.session(60))
+        lock, hold = session.acquire(self.name + "/lock"), session.acquire_with(self.name + "/hold")
+        doomed = self.client.session(60)
+        with frozen_node():
+            for call in (
+                lambda: session.acquire(self.name + "/late", timeout=0.05),
+                lambda: session.campaign(self.name + "/late", "", timeout=0.05),
+                lambda: session.acquire_with(self.name + "/late", keep=True, timeout=0.05),
+                lambda: lock.release(timeout=0.05),
+                lambda: hold.share(0.05),
+                lambda: hold.release(timeout=0.05),
+                lambda: self.client.holder(self.name, timeout=0.05),
+                lambda: self.client.session(timeout=0.05),
+            ):
+                self.assertRaises((lockd.Deadline, lockd.Unreachable), call)
+            with mock.patch("lockd.core.claim.DEFAULT_TIMEOUT", 0.05):
+                self.assertRaises(lockd.Deadline, session.acquire, self.name + "/late", wait=0)
+            self.assertFalse(doomed.close(0.05))
+        for suffix in ("/lock", "/hold", "/late"):
+            self.session.acquire(self.name + suffix).release()
+
+
 class Watches(Cluster):
+    def test_miss_nothing_after_the_call_has_returned(self):
+        for _ in range(10):
+            lock = self.session.acquire(self.name)
+            with lockd.Client() as client, client.watch(self.name, timeout=None) as watch:
+                start = watch.resume
+                lock.release()
+                event = watch.next_event(20)
+                self.assertEqual((event.kind, event.resume), (lockd.NewsKind.RELEASED, watch.resume))
+        with self.client.watch(self.name, start) as watch:
+            self.assertEqual(watch.next_event().token, lock.token)
+
+    def test_report_a_gap_after_a_late_start(self):
+        with frozen_node():
+            watch = self.enterContext(self.client.watch(self.name, timeout=0.01))
+            resumed = self.enterContext(self.client.watch(self.name, watch.resume))
+        self.assertEqual([watch.next_event().kind, resumed.next_event().kind], [lockd.NewsKind.GAP] * 2)
+
     def test_tell_what_happens_to_locks(self):
         with self.client.watch(self.name) as watch:
             with self.session.acquire(self.name + "/a", "a value") as lock, self.session.acquire("elsewhere"):
@@ -227,13 +291,14 @@ class Sessions(Cluster):
         session = self.client.session(3, on_state=on_state)
         self.assertEqual(session.state, lockd.SessionState.SAFE)
         self.assertTrue(0 < session.remaining <= 3)
-        lock = session.acquire(self.name)
+        lock, hold = session.acquire(self.name), session.acquire_with(self.name + "/hold")
         freeze(node)
         try:
             with self.assertRaises(lockd.SessionExpired), lock:
                 with self.assertRaises(lockd.SessionExpired):
                     session.acquire(self.name + "/another")
                 self.assertEqual((session.state, session.remaining), (lockd.SessionState.EXPIRED, 0))
+                self.assertTrue(lock.wait_lost() and hold.wait_lost())
         finally:
             os.kill(node, signal.SIGCONT)
         eventually(lambda: len(refused) == 2)
@@ -324,6 +389,7 @@ class BadInput(Cluster):
             ("must be a string", lambda: self.session.acquire(b"a")),
             ("wait must be", lambda: self.session.acquire("a", wait=-1)),
             ("wait must be", lambda: self.session.acquire("a", wait=float("nan"))),
+            ("timeout must be", lambda: self.session.acquire("a", timeout=-1)),
             ("ttl must be", lambda: self.client.session(0)),
             ("TTL|ttl", lambda: self.client.session(1)),
             ("rest must be", lambda: self.session.acquire_with("a").release(rest=None)),

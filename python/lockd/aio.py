@@ -1,0 +1,348 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The asyncio API. Its classes mirror those of the package lockd, whose docstrings describe the arguments.
+
+    import lockd.aio
+
+    async with lockd.aio.Client() as client, client.session() as session:
+        async with session.acquire("jobs/nightly") as lock:
+            print("token", lock.token)
+
+A method that creates a session, a lock or a stream can be awaited or used in `async with`. If a task is cancelled in
+such a method, the request is withdrawn and a late result is released. A release or close that has begun continues
+after a cancellation.
+
+The objects belong to one event loop and are not thread-safe. Callbacks run on that loop.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Coroutine, Generator
+from functools import partial
+from types import TracebackType
+from typing import Any, Generic, TypeVar
+
+from lockd.core.claim import Claim, ClaimBase, GrantClaim, Recall
+from lockd.core.engine import GRACE, with_grace
+from lockd.core.hold_claim import HoldBase, HoldClaim
+from lockd.core.lease import DEFAULT_TIMEOUT, Lease, SessionBase, SessionState
+from lockd.core.loop import LoopEngine, run, wait_for
+from lockd.core.read import Holder, HolderRead
+from lockd.core.subscription import Item, Subscription
+from lockd.library import check_timeout, to_ms
+from lockd.observation import ElectionSubscription, Event
+from lockd.watch import News, PrefixSubscription
+
+__all__ = ["Client", "Hold", "Lock", "Observation", "Pending", "Session", "Stream", "Watch"]
+
+_Resource = TypeVar("_Resource", bound="_Scope")
+
+
+class _Scope:
+    async def __aenter__(self: _Resource) -> _Resource:
+        return self
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        await self._exit(error)
+
+    async def _exit(self, error: BaseException | None) -> None:
+        """Post the cleanup job before the first suspension, so that a cancellation cannot prevent it."""
+        raise NotImplementedError
+
+
+class Pending(Coroutine[Any, Any, _Resource]):
+    """A coroutine that returns a resource. In `async with`, it also releases the resource at the end of the block."""
+
+    def __init__(self, coroutine: Coroutine[Any, Any, _Resource]) -> None:
+        self._coroutine = coroutine
+
+    def __await__(self) -> Generator[Any, None, _Resource]:
+        return self._coroutine.__await__()
+
+    def send(self, value: Any) -> Any:
+        return self._coroutine.send(value)
+
+    def throw(self, *error: Any) -> Any:
+        return self._coroutine.throw(*error)
+
+    def close(self) -> None:
+        self._coroutine.close()
+
+    async def __aenter__(self) -> _Resource:
+        self._resource = await self._coroutine
+        return self._resource
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        await self._resource._exit(error)
+
+
+class Client(_Scope):
+    """See lockd.Client. The client attaches to the running event loop when it is first used."""
+
+    def __init__(self, endpoints: str | None = None, *, owner: str | None = None, host: str | None = None) -> None:
+        self._engine = LoopEngine(endpoints, owner, host)
+
+    def session(
+        self,
+        ttl: float | None = None,
+        *,
+        label: str | None = None,
+        on_state: Callable[[SessionState], None] | None = None,
+        timeout: float | None = 10.0,
+    ) -> Pending[Session]:
+        """Open a session. Raises Deadline if the cluster does not answer within `timeout` seconds."""
+        return Pending(Session(Lease(self._engine, ttl, label, on_state, timeout))._open(timeout))
+
+    def observe(self, election: str, after: int = 0) -> Pending[Observation]:
+        """Return a stream of an election's leader changes, or of a lock's holder changes."""
+        return Pending(Observation(ElectionSubscription(self._engine, election, after))._open())
+
+    def watch(self, prefix: str = "", resume: str | None = None, *, timeout: float | None = 2.0) -> Pending[Watch]:
+        """Return a stream of events for all locks whose names start with `prefix`."""
+        return Pending(Watch(PrefixSubscription(self._engine, prefix, resume, timeout))._open())
+
+    async def holder(self, name: str, *, timeout: float | None = 10.0) -> Holder | None:
+        """Return the holder of a lock or the leader of an election, or None if there is none."""
+        read = HolderRead(self._engine, name, timeout)
+        try:
+            await run(read, read.send, with_grace(timeout))
+        finally:
+            read.abandoned = True
+        return read.holder
+
+    async def close(self, timeout: float | None = 10.0) -> None:
+        """Close the client and its streams. Sessions that are still open keep their locks until they expire."""
+        engine, timeout = self._engine, check_timeout(timeout)
+        if not engine.has_ended():
+            engine.check_may_wait(engine.closed.doing)
+            engine.post(engine.close)
+            await wait_for(engine.closed, engine.closed.is_done, timeout)
+
+    async def _exit(self, error: BaseException | None) -> None:
+        await self.close()
+
+
+class Session(_Scope, SessionBase):
+    """See lockd.Session. Created by Client.session()."""
+
+    def __init__(self, lease: Lease) -> None:
+        self._lease = lease
+
+    def acquire(
+        self,
+        name: str,
+        value: str | None = None,
+        *,
+        wait: float | None = None,
+        timeout: float | None = None,
+        on_recall: Callable[[Recall], None] | None = None,
+    ) -> Pending[Lock]:
+        """Acquire an exclusive lock."""
+        claim = GrantClaim(self._lease, name, value, wait, timeout, on_recall)
+        return Pending(_acquire(claim, lambda: Lock(self, claim)))
+
+    def acquire_with(
+        self,
+        *names: str,
+        value: str | None = None,
+        wait: float | None = None,
+        timeout: float | None = None,
+        shared: bool = False,
+        permits: tuple[int, int] | None = None,
+        keep: bool = False,
+        unless_resting: bool = False,
+        unless_circle: bool = False,
+        delay: float = 0,
+        longest: float = 0,
+        on_recall: Callable[[Recall], None] | None = None,
+    ) -> Pending[Hold]:
+        """Acquire one or more locks with options. If the call fails, none of them is held."""
+        claim = HoldClaim(
+            self._lease,
+            names,
+            value=value,
+            wait=wait,
+            timeout=timeout,
+            shared=shared,
+            permits=permits,
+            keep=keep,
+            unless_resting=unless_resting,
+            unless_circle=unless_circle,
+            delay=delay,
+            longest=longest,
+            on_recall=on_recall,
+        )
+        return Pending(_acquire(claim, lambda: Hold(self, claim)))
+
+    def campaign(
+        self,
+        election: str,
+        value: str,
+        *,
+        wait: float | None = None,
+        timeout: float | None = None,
+        on_recall: Callable[[Recall], None] | None = None,
+    ) -> Pending[Lock]:
+        """Wait to become leader and publish `value`, such as an address. Release the returned lock to resign."""
+        return self.acquire(election, value, wait=wait, timeout=timeout, on_recall=on_recall)
+
+    async def close(self, timeout: float | None = 10.0) -> bool:
+        """Close the session and release its locks. Returns False if the cluster did not confirm the close."""
+        lease, timeout_ms = self._lease, to_ms(timeout, "timeout")
+        if lease.engine.is_forked():
+            return True
+        if not lease.closed.is_done():
+            lease.engine.check_may_wait(lease.closed.doing)
+            lease.engine.post(partial(lease.close, timeout_ms))
+            await wait_for(lease.closed, lease.closed.is_done, with_grace(timeout))
+        return lease.is_confirmed_closed()
+
+    async def _open(self, timeout: float | None) -> Session:
+        try:
+            await run(self._lease, self._lease.open_async, timeout)
+        except BaseException:
+            self._lease.engine.post(self._lease.abandon_async)
+            raise
+        return self
+
+    async def _exit(self, error: BaseException | None) -> None:
+        await self.close()
+
+
+async def _acquire(claim: Claim, make_result: Callable[[], _Resource]) -> _Resource:
+    try:
+        await run(claim, claim.acquire, claim.timeout)
+        return make_result()
+    except BaseException:
+        claim.engine.post(claim.abandon)
+        raise
+
+
+class _Held(_Scope, ClaimBase):
+    def __init__(self, session: Session, claim: Claim) -> None:
+        self.session = session
+        self._claim = claim
+
+    async def wait_recalled(self, timeout: float | None = None) -> Recall | None:
+        """Wait until the lock is recalled or lost, and return `recall`. Returns None after `timeout` seconds."""
+        self._claim.engine.check_may_wait(f"waiting for a recall of {self._claim.subject}")
+        await wait_for(self._claim, self._claim.get_recall, check_timeout(timeout))
+        return self.recall
+
+    async def wait_lost(self, timeout: float | None = None) -> bool:
+        """Wait until `recall` is TAKEN and return True. Returns False after `timeout` seconds."""
+        self._claim.engine.check_may_wait(f"waiting for the loss of {self._claim.subject}")
+        return await wait_for(self._claim, self._claim.is_lost, check_timeout(timeout))
+
+    async def _release(self, rest_ms: int, timeout: float | None) -> None:
+        operation = self._claim.new_release()
+        await run(operation, partial(self._claim.release, operation, rest_ms), check_timeout(timeout))
+
+    async def _exit(self, error: BaseException | None) -> None:
+        left = self._claim.left
+        if left.engine.is_forked():
+            return
+        left.engine.post(self._claim.leave)
+        if not isinstance(error, GeneratorExit):  # a coroutine that is being destroyed cannot wait
+            left.engine.check_may_wait(left.doing)
+            await wait_for(left, left.is_done, DEFAULT_TIMEOUT if error is None else GRACE)
+            self._claim.check_left(error)
+
+
+class Lock(_Held):
+    """See lockd.Lock. Leaving its `async with` block releases it."""
+
+    def __init__(self, session: Session, claim: GrantClaim) -> None:
+        super().__init__(session, claim)
+        self.name, self.token, self.revision = claim.name, claim.token, claim.revision
+
+    async def release(self, *, timeout: float | None = 10.0) -> None:
+        """Release the lock. Raises SessionExpired or NotHolder if the lock had already been lost."""
+        await self._release(0, timeout)
+
+
+class Hold(_Held, HoldBase):
+    """See lockd.Hold. Leaving its `async with` block releases the locks."""
+
+    _claim: HoldClaim
+
+    async def share(self, timeout: float | None = 10.0) -> None:
+        """Downgrade to shared mode and get a new token. Raises NotHolder unless this is a single exclusive lock."""
+        operation = self._claim.new_downgrade()
+        await run(operation, partial(self._claim.downgrade, operation, to_ms(timeout, "timeout")), with_grace(timeout))
+
+    async def release(self, rest: float = 0, *, timeout: float | None = 10.0) -> None:
+        """Release the locks. A nonzero `rest` starts a cooldown of that many seconds."""
+        await self._release(to_ms(rest, "rest", endless=False), timeout)
+
+
+_Stream = TypeVar("_Stream", bound="Stream[Any]")
+
+
+class Stream(_Scope, Generic[Item]):
+    """An ordered stream that buffers events until they are read. A cancelled read loses no event.
+
+    Use `async for` or call next_event(). Iteration ends when the stream or its client is closed.
+    """
+
+    def __init__(self, subscription: Subscription[Item]) -> None:
+        self._subscription = subscription
+
+    async def next_event(self, timeout: float | None = None) -> Item | None:
+        """Return the next event, or None if `timeout` seconds pass or the stream is closed."""
+        subscription = self._subscription
+        subscription.engine.check_may_wait(subscription.doing)
+        await wait_for(subscription, subscription.is_readable, check_timeout(timeout))
+        return subscription.pop()
+
+    def __aiter__(self: _Stream) -> _Stream:
+        return self
+
+    async def __anext__(self) -> Item:
+        event = await self.next_event()
+        if event is None:
+            raise StopAsyncIteration
+        return event
+
+    async def close(self) -> None:
+        """Stop the stream. Buffered events can still be read."""
+        engine = self._subscription.engine
+        if not engine.has_ended():
+            engine.check_may_wait(self._subscription.closed.doing)
+            engine.post(self._subscription.close)
+
+    async def _open(self: _Stream) -> _Stream:
+        try:
+            await run(self._subscription, self._subscription.subscribe, None)
+            await self._await_start()
+        except BaseException:
+            self._subscription.engine.post(self._subscription.close)
+            raise
+        return self
+
+    async def _await_start(self) -> None:
+        """Wait until the cluster has confirmed the stream, if events could be missed otherwise."""
+
+    async def _exit(self, error: BaseException | None) -> None:
+        await self.close()
+
+
+class Observation(Stream[Event]):
+    """Delivers each leader change once, in order. Created by Client.observe()."""
+
+
+class Watch(Stream[News]):
+    """Delivers each lock event once, in order for each lock. Created by Client.watch()."""
+
+    _subscription: PrefixSubscription
+
+    @property
+    def resume(self) -> str:
+        """The cursor with which Client.watch() continues after the events read so far, even if there were none."""
+        return self._subscription.resume
+
+    async def _await_start(self) -> None:
+        await wait_for(self._subscription, self._subscription.is_started, self._subscription.start_timeout)

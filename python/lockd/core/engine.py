@@ -1,0 +1,284 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The job queue of a client, which owns the client's handle."""
+
+from __future__ import annotations
+
+import atexit
+import contextvars
+import ctypes
+import functools
+import os
+import sys
+import threading
+import time
+from collections.abc import Callable
+from typing import Any, NoReturn, TypeVar
+
+from lockd.core.callbacks import Job, numbers, receivers
+from lockd.core.threads import NATIVE, Scheduler, SimpleQueue, current_scheduler, get_native_id, start_thread
+from lockd.errors import Closed, Deadline, Forked, Misuse, Unreachable, check, error_of
+from lockd.library import Options, atomic, library, take, to_bytes
+
+Result = TypeVar("Result")
+
+GRACE = 1.0  # seconds for which a caller waits after its timeout or an interrupt, so that cleanup can finish
+_SLEEP_MAX = 1.0  # a signal that arrives just before a sleep, or a fork in its handler, does not end the sleep
+_ATTEMPT_MS = 2000  # the longest time for which an abandoned blocking call can delay closing
+_EXIT_SECONDS = 5.0
+
+_in_callback = contextvars.ContextVar("in_callback", default=False)
+
+
+def with_grace(timeout: float | None) -> float | None:
+    """Return how long to wait for a call whose timeout the C library enforces."""
+    return None if timeout is None else timeout + GRACE
+
+
+class Notifier:
+    """An object for whose changes callers can wait."""
+
+    def __init__(self, engine: Engine) -> None:
+        self.engine = engine
+        self.wakers: set[Job] = set()
+
+    def notify(self) -> None:
+        for wake in list(self.wakers):
+            wake()
+
+    def wait_for(self, ready: Callable[[], object], timeout: float | None, scheduler: Scheduler | None = None) -> bool:
+        """Block until `ready()` is true, the timeout passes or the engine has ended. Return the last `ready()`."""
+        deadline = time.monotonic() + (float("inf") if timeout is None else timeout)
+        sleep, wake = (scheduler or current_scheduler()).new_sleeper()
+        try:
+            self.wakers.add(wake)
+            while not ready() and not self.engine.has_ended() and (left := deadline - time.monotonic()) > 0:
+                sleep(min(left, _SLEEP_MAX))
+            return bool(ready())
+        finally:
+            self.wakers.discard(wake)
+
+
+class Operation(Notifier):
+    """A request and its eventual status. `doing` and `misuse` are passed to errors.check()."""
+
+    def __init__(self, engine: Engine, doing: str, misuse: str = "") -> None:
+        super().__init__(engine)
+        self.doing, self.misuse = doing, misuse
+        self.number = next(numbers)
+        self.status: int | None = None
+        self.reason = ""
+
+    def is_done(self) -> bool:
+        return self.status is not None
+
+    def start(self, function: Callable[..., int], *arguments: object) -> None:
+        """Call an asynchronous C function whose callback has `number` as its user pointer and ends in answer()."""
+        receivers[self.number] = self
+        status = Closed.number if self.engine.closing else function(*arguments)
+        if status != 0:
+            self.answer(status)
+
+    def answer(self, status: int) -> None:
+        receivers.pop(self.number, None)
+        self.finish(status)
+
+    def finish(self, status: int, reason: str = "") -> None:
+        if self.status is None:
+            self.reason = reason
+            self.status = status
+            self.notify()
+
+    def check(self) -> None:
+        """Raise unless the operation has succeeded. Called after a wait."""
+        if self.status is None:
+            self.raise_unanswered()
+        check(self.status, self.doing, self.reason, misuse=self.misuse)
+
+    def raise_unanswered(self) -> NoReturn:
+        if self.engine.has_ended():
+            raise error_of(Forked.number if self.engine.is_forked() else Closed.number, self.doing)
+        raise Deadline(self.doing, reason=self.engine.last_error())
+
+    def run(self, job: Job, timeout: float | None) -> None:
+        """Post the job that starts this operation, block until the operation ends, and raise if it has failed."""
+        self.engine.check_may_wait(self.doing)
+        self.engine.post(job)
+        self.wait_for(self.is_done, timeout)
+        self.check()
+
+
+class Part:
+    """A session or a subscription. Closing the client frees its handle."""
+
+    def detach(self) -> None:
+        """Set all handles to NULL, because they are about to be freed."""
+        raise NotImplementedError
+
+    def end(self) -> None:
+        """Wake the remaining waiters. The last callback has been processed."""
+        raise NotImplementedError
+
+    def prepare_exit(self, running: set[int | None]) -> None:
+        """Called at interpreter exit with the native IDs of the program's threads that are still running."""
+
+
+class Engine:
+    """Runs the jobs of one client. See the package's docstring."""
+
+    def __init__(self, endpoints: str | None, owner: str | None, host: str | None) -> None:
+        options = Options(to_bytes(endpoints, "endpoints"), to_bytes(owner, "owner"), to_bytes(host, "host"))
+        shown = endpoints if endpoints is not None else os.environ.get("LOCKD_ENDPOINTS", "")
+        self.jobs = SimpleQueue()
+        self.handle = ctypes.c_void_p()
+        self.parts: set[Part] = set()
+        self.closing = False
+        self.closed = Operation(self, "closing a client")
+        self._pid = os.getpid()
+        self._workers = 0
+        check(
+            library.lockd_open(options, self.handle),
+            f"creating a client for {shown!r}" if shown else "creating a client",
+            misuse='endpoints must be "HOST:PORT,HOST:PORT"; owner is limited to 128 bytes and host to 256',
+        )
+
+    # ---- For any thread ----
+
+    def post(self, job: Job) -> None:
+        self.jobs.put(job)
+
+    def is_forked(self) -> bool:
+        return os.getpid() != self._pid
+
+    def has_ended(self) -> bool:
+        """Whether new jobs may never run."""
+        return self.closed.status is not None or self.is_forked()
+
+    def check_may_wait(self, doing: str) -> None:
+        if self.is_forked():
+            raise Forked(doing)
+        if _in_callback.get():
+            raise Misuse(doing, reason="a callback cannot wait; make blocking calls from another thread")
+
+    def last_error(self) -> str:
+        text = ctypes.create_string_buffer(512)
+        atomic.lockd_last_error(self.handle, text, len(text))
+        return text.value.decode(errors="replace")
+
+    def wrap_callback(self, callback: Callable[[Any], None] | None) -> Callable[[Any], None] | None:
+        """Return the function with which a job calls a callback of the program."""
+        if callback is None:
+            return None
+        scheduler = current_scheduler()
+        return lambda argument: scheduler.run_callback(functools.partial(_call_back, callback, argument))
+
+    def start(self) -> None:
+        """Run the jobs on a new thread."""
+        start_thread(self.run)
+        open_engines.add(self)
+
+    def run(self) -> None:
+        # The queue is checked last: a caller that posts a job after that sees has_ended().
+        while self.closed.status is None or not self.jobs.empty():
+            _run_reporting_errors(self.jobs.get())
+
+    def post_at_exit(self, job: Job) -> None:
+        self.post(job)
+
+    # ---- For jobs ----
+
+    def offload(self, call: Callable[[], Result], then: Callable[[Result], object]) -> None:
+        """Make a blocking C call on a thread of its own, and pass the result to a job.
+
+        The client's handle stays valid until then. There is no pool, which waiting calls could exhaust.
+        """
+
+        def work() -> None:
+            self.post(functools.partial(returned, call()))
+
+        def returned(result: Result) -> None:
+            self._workers -= 1
+            then(result)
+            self._close_if_idle()
+
+        self._workers += 1
+        try:
+            start_thread(work)
+        except RuntimeError:  # the thread limit is reached, or the interpreter is exiting
+            work()
+
+    def offload_in_attempts(
+        self, call: Callable[[int], Any], timeout_ms: int, abandoned: Callable[[], bool], then: Callable[[int], object]
+    ) -> None:
+        """Like offload(), for a C call that takes a timeout, may be repeated and cannot be cancelled."""
+        started = time.monotonic()
+
+        def attempts() -> int:
+            sleep, _wake = NATIVE.new_sleeper()
+            while not self.closing:
+                left_ms = max(0, timeout_ms - int((time.monotonic() - started) * 1000))
+                is_last = timeout_ms >= 0 and left_ms <= _ATTEMPT_MS
+                status: int = call(left_ms if is_last else _ATTEMPT_MS)
+                if is_last or abandoned() or status not in (Deadline.number, Unreachable.number):
+                    return status
+                sleep(0.01)  # the call can fail at once
+            return Closed.number
+
+        if self.closing:
+            then(Closed.number)
+        else:
+            self.offload(attempts, then)
+
+    def close(self) -> None:
+        self.closing = True
+        self._close_if_idle()
+
+    def detach(self) -> None:
+        """Stop using the client's handle, which is about to be freed."""
+        for part in self.parts:
+            part.detach()
+
+    def _close_if_idle(self) -> None:
+        if self.closing and self._workers == 0 and self.handle:
+            self.detach()
+            self.offload(functools.partial(library.lockd_close, take(self.handle)), self._end)
+
+    def _end(self, _result: object) -> None:
+        for part in list(self.parts):
+            part.end()
+        open_engines.discard(self)
+        self.closed.finish(0)
+
+    def close_at_exit(self, running: set[int | None]) -> None:
+        for part in list(self.parts):
+            part.prepare_exit(running)
+        self.close()
+
+
+def _run_reporting_errors(function: Callable[..., object], *arguments: object) -> None:
+    try:
+        function(*arguments)
+    except BaseException as error:
+        sys.excepthook(type(error), error, error.__traceback__)
+
+
+def _call_back(callback: Callable[[Any], None], argument: object) -> None:
+    token = _in_callback.set(True)
+    _run_reporting_errors(callback, argument)
+    _in_callback.reset(token)
+
+
+open_engines: set[Engine] = set()
+os.register_at_fork(after_in_child=open_engines.clear)
+
+
+@atexit.register
+def _close_engines() -> None:
+    """Release the locks that are no longer in use, and prevent callbacks during interpreter shutdown."""
+    running = {getattr(thread, "native_id", None) for thread in threading.enumerate()} - {get_native_id()}
+    engines = list(open_engines)
+    for engine in engines:
+        engine.post_at_exit(functools.partial(engine.close_at_exit, running))
+    deadline = time.monotonic() + _EXIT_SECONDS
+    for engine in engines:
+        # A native wait keeps green threads from running after their locks have been released.
+        engine.closed.wait_for(engine.closed.is_done, deadline - time.monotonic(), NATIVE)

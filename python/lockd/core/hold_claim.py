@@ -1,0 +1,184 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The state of a lock request with options."""
+
+from __future__ import annotations
+
+import ctypes
+import enum
+from collections.abc import Callable
+from functools import partial
+
+from lockd.core.callbacks import Job, callback, receivers
+from lockd.core.claim import Claim, ClaimBase, Recall, on_release
+from lockd.core.engine import Operation
+from lockd.core.lease import Lease
+from lockd.errors import Closed
+from lockd.library import NAME_RULE, HoldFunction, RecallFunction, With, atomic, library, take, to_bytes, to_ms
+
+_RULE = (
+    f"{NAME_RULE}; give 1 to 64 distinct names; permits must be (count, size); "
+    "keep=True requires a single exclusive lock"
+)
+_CACHED_MAX = 1024  # the size of the library's cache
+
+
+class Flag(enum.IntFlag):
+    SHARED = 1
+    KEEP = 2
+    UNLESS_RESTING = 4
+    UNLESS_CIRCLE = 8
+
+
+class HoldClaim(Claim):
+    def __init__(
+        self,
+        lease: Lease,
+        names: tuple[str, ...],
+        *,
+        value: str | None,
+        wait: float | None,
+        timeout: float | None,
+        shared: bool,
+        permits: tuple[int, int] | None,
+        keep: bool,
+        unless_resting: bool,
+        unless_circle: bool,
+        delay: float,
+        longest: float,
+        on_recall: Callable[[Recall], None] | None,
+    ) -> None:
+        encoded = (ctypes.c_char_p * len(names))(*[to_bytes(name, "a name") for name in names])
+        count, size = permits or (0, 0)
+        if not 0 <= count <= size < 2**32 or permits and count == 0:
+            raise ValueError(f"permits must be (count, size) with 1 <= count <= size < 2**32, not {permits!r}")
+        super().__init__(lease, f"the locks {', '.join(map(repr, names))}", wait, timeout, on_recall, _RULE)
+        flags = zip(_FLAGS, (shared, keep, unless_resting, unless_circle))
+        self._request = With(
+            size=ctypes.sizeof(With),
+            names=encoded,
+            n_names=len(names),
+            value=to_bytes(value, "value"),
+            flags=sum([flag for flag, wanted in flags if wanted]),
+            permits=count,
+            of=size,
+            delay_ms=to_ms(delay, "delay", endless=False),
+            hold_ms=to_ms(longest, "longest", endless=False),
+            on_recall=_on_recall,
+            user=self.number,
+        )
+        self.names = tuple(sorted(names))  # code points sort like their UTF-8 encodings
+        self.tokens: dict[str, int] = {}
+        self._handle = ctypes.c_void_p()
+        self._cacheable = bool(keep) and len(names) == 1 and not delay and not longest
+        self._deferred: list[Job] | None = None  # jobs that wait for a downgrade; None: no downgrade is running
+
+    def new_downgrade(self) -> Operation:
+        return Operation(self.engine, f"sharing {self.subject}", "requires a single held lock")
+
+    def query_recall(self) -> int:
+        recall: int = atomic.lockd_hold_recall(self._handle)
+        return recall
+
+    # ---- Jobs ----
+
+    def send_acquire(self) -> None:
+        if self._cacheable and self._take_cached():
+            return
+        self._request.wait_ms = self.wait_ms
+        completion = _on_hold, self.number, self.sequence
+        self.start(atomic.lockd_acquire_with_async, self.lease.handle, self._request, *completion)
+
+    def _take_cached(self) -> bool:
+        """Only the blocking call uses the cache. With a timeout of 0, it withdraws its request after a cache miss."""
+        if self.names[0] not in self.lease.cached or self.engine.closing:
+            return False
+        del self.lease.cached[self.names[0]]
+        receivers[self.number] = self
+        handle = ctypes.c_void_p()
+        if library.lockd_acquire_with(self.lease.handle, self._request, 0, handle) != 0:
+            return False
+        self.granted(0, handle.value)
+        return True
+
+    def granted(self, status: int, handle: int | None) -> None:
+        if status == 0 and not self.lease.handle:
+            status = Closed.number
+        if status == 0:
+            self._handle.value = handle
+            self._read_tokens()
+        self.answer(status)
+
+    def _read_tokens(self) -> None:
+        self.tokens = {name: atomic.lockd_hold_token(self._handle, name.encode()) for name in self.names}
+
+    def release(self, operation: Operation, rest_ms: int = 0) -> None:
+        if self._deferred is None:
+            super().release(operation, rest_ms)
+            take(self._handle)  # if the session is closing, it frees the hold
+        else:
+            self._deferred.append(partial(self.release, operation, rest_ms))
+
+    def send_release(self, operation: Operation, rest_ms: int) -> None:
+        caches = self._cacheable and rest_ms == 0 and not self.query_recall()
+        handle = take(self._handle)
+        if handle is None:
+            operation.finish(0)
+        elif caches:
+            self.lease.cached[self.names[0]] = None
+            if len(self.lease.cached) > _CACHED_MAX:
+                del self.lease.cached[next(iter(self.lease.cached))]
+            operation.finish(library.lockd_hold_release_async(handle, 0))
+        else:
+            operation.start(library.lockd_hold_release_async_with, handle, rest_ms, on_release, operation.number)
+
+    def downgrade(self, operation: Operation, timeout_ms: int) -> None:
+        if self._deferred is not None:
+            self._deferred.append(partial(self.downgrade, operation, timeout_ms))
+        elif self.lease.closing or self.engine.closing:
+            operation.finish(Closed.number)
+        else:
+            self._cacheable = False
+            self._deferred = []
+            self.lease.downgrades += 1
+            call = partial(library.lockd_hold_share, self._handle.value, timeout_ms)
+            self.engine.offload(call, partial(self._downgraded, operation))
+
+    def _downgraded(self, operation: Operation, status: int) -> None:
+        deferred, self._deferred = self._deferred or [], None
+        self.lease.downgrades -= 1
+        if status == 0:
+            self._read_tokens()
+        operation.finish(status)
+        for job in deferred:
+            job()
+        self.lease.close_if_idle()
+
+    def detach(self) -> None:
+        take(self._handle)
+        super().detach()
+
+
+_FLAGS = [flag.value for flag in Flag]
+_on_hold = callback(HoldFunction, lambda claim, status, handle: partial(claim.granted, status, handle))
+_on_recall = callback(RecallFunction, lambda claim, _handle, recall: partial(claim.recalled, recall))
+
+
+class HoldBase(ClaimBase):
+    """The attributes that blocking and asynchronous holds share."""
+
+    _claim: HoldClaim
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The lock names, sorted."""
+        return self._claim.names
+
+    @property
+    def tokens(self) -> dict[str, int]:
+        """Fencing tokens by name. Overlapping shared holds have the same token; permits are not fenced."""
+        return self._claim.tokens
+
+    @property
+    def token(self) -> int:
+        """The fencing token of the first name in sorted order."""
+        return self.tokens[self.names[0]]

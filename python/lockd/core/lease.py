@@ -1,0 +1,204 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The state of a session."""
+
+from __future__ import annotations
+
+import ctypes
+import enum
+from collections.abc import Callable
+from functools import partial
+from typing import TYPE_CHECKING
+
+from lockd.core.callbacks import callback, receivers
+from lockd.core.engine import Engine, Operation, Part
+from lockd.errors import Closed, SessionExpired
+from lockd.library import (
+    GrantRecallFunction,
+    SessionFunction,
+    SessionOptions,
+    StateFunction,
+    atomic,
+    library,
+    take,
+    to_bytes,
+    to_ms,
+)
+
+if TYPE_CHECKING:
+    from lockd.core.claim import Claim
+
+DEFAULT_TIMEOUT = 10.0
+_EXIT_MS = 2000
+
+
+class SessionState(enum.IntEnum):
+    SAFE = 0  # the lease is valid
+    JEOPARDY = 1  # the lease is still valid, but renewals are failing; prepare to stop
+    EXPIRED = 2  # final: stop using the session's locks
+
+
+class Lease(Operation, Part):
+    """A session. As an Operation, it is the request that opens the session."""
+
+    def __init__(
+        self,
+        engine: Engine,
+        ttl: float | None,
+        label: str | None,
+        on_state: Callable[[SessionState], None] | None,
+        timeout: float | None,
+    ) -> None:
+        super().__init__(engine, "opening a session", "label is limited to 256 bytes")
+        self.ttl_ms = 0 if ttl is None else to_ms(ttl, "ttl", endless=False)
+        if ttl is not None and self.ttl_ms == 0:
+            raise ValueError(f"ttl must be a number of seconds above 0, not {ttl!r}")
+        self._timeout_ms = to_ms(timeout, "timeout")
+        self._label = to_bytes(label, "label")
+        self._on_state = engine.wrap_callback(on_state)
+        self.id = ""
+        self.handle = ctypes.c_void_p()
+        self.claims: set[Claim] = set()  # waiting or granted
+        self.grants: dict[tuple[bytes, int], Claim] = {}  # those of acquire(), by name and token
+        self.cached: dict[str, None] = {}  # names that the library has probably cached, oldest first
+        self.downgrades = 0  # blocking calls that use the handle
+        self.closing = False
+        self.closed = Operation(engine, "closing a session")
+        self._close_ms = 0
+
+    def is_confirmed_closed(self) -> bool:
+        return self.closed.status in (0, SessionExpired.number)
+
+    # ---- Jobs ----
+
+    def open_blocking(self) -> None:
+        """Open the session with the blocking call, which can distinguish UNREACHABLE from DEADLINE."""
+        options, handle = SessionOptions(self.ttl_ms, self._label, _on_state, self.number), ctypes.c_void_p()
+        receivers[self.number] = self
+        self.engine.offload_in_attempts(
+            lambda timeout_ms: library.lockd_session_open(self.engine.handle, options, timeout_ms, handle),
+            self._timeout_ms,
+            lambda: self.closing,
+            lambda status: self.opened(status, handle.value),
+        )
+
+    def open_async(self) -> None:
+        """Open the session without a thread.
+
+        The request cannot be cancelled, so an abandoned one is reused. Otherwise they would accumulate in an outage.
+        """
+        abandoned = _abandoned.get(self._options_key())
+        if abandoned:
+            self.number = abandoned.pop()
+            receivers[self.number] = self
+        else:
+            options = SessionOptions(self.ttl_ms, self._label, _on_state, self.number)
+            self.start(atomic.lockd_session_open_async, self.engine.handle, options, _on_open, self.number)
+
+    def abandon_async(self) -> None:
+        if not self.is_done() and receivers.get(self.number) is self:
+            _abandoned.setdefault(self._options_key(), set()).add(self.number)
+        self.close()
+
+    def opened(self, status: int, handle: int | None) -> None:
+        current = receivers.get(self.number, self)
+        if current is not self:  # the request was reused after its callback had posted this job
+            current.opened(status, handle)
+            return
+        abandoned = _abandoned.get(self._options_key(), set())
+        abandoned.discard(self.number)
+        if not abandoned:
+            _abandoned.pop(self._options_key(), None)
+        if status != 0 or not self.engine.handle:
+            self.finish(status or Closed.number, self.engine.last_error())
+            self.end()
+            return
+        self.engine.parts.add(self)
+        self.handle.value = handle
+        self.ttl_ms = atomic.lockd_session_ttl_ms(handle)
+        self.id = atomic.lockd_session_id(handle).decode()
+        atomic.lockd_session_on_recall(handle, _on_grant_recall, self.number)
+        self.finish(0)
+        self.close_if_idle()
+
+    def state_changed(self, state: int) -> None:
+        if self._on_state and not self.closing:
+            self._on_state(SessionState(state))
+        if state == SessionState.EXPIRED:
+            for claim in list(self.claims):
+                claim.notify()
+
+    def grant_recalled(self, name: bytes, token: int, recall: int) -> None:
+        claim = self.grants.get((name, token))
+        if claim:
+            claim.recalled(recall)
+
+    def close(self, timeout_ms: int = int(DEFAULT_TIMEOUT * 1000)) -> None:
+        """Close the session, or arrange to close it as soon as it is open."""
+        self._close_ms = timeout_ms
+        self.closing = True
+        self.close_if_idle()
+
+    def close_if_idle(self) -> None:
+        if self.closing and self.handle and self.downgrades == 0:
+            handle = self.handle.value
+            self.detach()
+            self.engine.offload(partial(library.lockd_session_close, handle, self._close_ms), self._confirmed)
+
+    def _confirmed(self, status: int) -> None:
+        self.closed.finish(status)
+        self.end()
+
+    def detach(self) -> None:
+        take(self.handle)
+        for claim in list(self.claims):
+            claim.detach()
+
+    def end(self) -> None:
+        receivers.pop(self.number, None)
+        self.engine.parts.discard(self)
+        for claim in list(self.claims):
+            claim.end()
+        self.closed.finish(Closed.number)
+
+    def prepare_exit(self, running: set[int | None]) -> None:
+        """A daemon thread may still be using its lock, which must then stay held until the lease expires."""
+        if not any(claim.status == 0 and claim.thread in running for claim in self.claims):
+            self.close(_EXIT_MS)
+
+    def _options_key(self) -> tuple[Engine, int, bytes | None]:
+        return self.engine, self.ttl_ms, self._label
+
+
+# Numbers of unanswered requests of open_async() for which no caller is waiting.
+_abandoned: dict[tuple[Engine, int, bytes | None], set[int]] = {}
+
+_on_open = callback(SessionFunction, lambda lease, status, handle: partial(lease.opened, status, handle))
+_on_state = callback(StateFunction, lambda lease, _handle, state: partial(lease.state_changed, state))
+_on_grant_recall = callback(GrantRecallFunction, lambda lease, *recall: partial(lease.grant_recalled, *recall))
+
+
+class SessionBase:
+    """The attributes that blocking and asynchronous sessions share."""
+
+    _lease: Lease
+
+    @property
+    def id(self) -> str:
+        """The session ID, as shown by lockctl."""
+        return self._lease.id
+
+    @property
+    def ttl(self) -> float:
+        """The length of the lease in seconds."""
+        return self._lease.ttl_ms / 1000
+
+    @property
+    def state(self) -> SessionState:
+        """The state of the lease. A closed session reports EXPIRED."""
+        return SessionState(atomic.lockd_session_get_state(self._lease.handle))
+
+    @property
+    def remaining(self) -> float:
+        """Seconds until the lease ends, or 0 if it has ended. Read it again after any blocking operation."""
+        remaining_ms: int = atomic.lockd_session_remaining_ms(self._lease.handle)
+        return remaining_ms / 1000

@@ -1,0 +1,123 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An engine that runs on an asyncio event loop, driven by the descriptor of lockd_poll_fd()."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import ctypes
+import functools
+from collections.abc import Callable
+from typing import Any
+
+from lockd.core.callbacks import Job, dispatch
+from lockd.core.engine import Engine, Notifier, Operation, open_engines
+from lockd.core.threads import start_thread
+from lockd.errors import Forked, Misuse, check
+from lockd.library import library
+
+
+class LoopEngine(Engine):
+    def __init__(self, endpoints: str | None, owner: str | None, host: str | None) -> None:
+        super().__init__(endpoints, owner, host)
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._busy = False  # a job or a dispatch is in progress
+        descriptor = ctypes.c_int()
+        status = library.lockd_poll_fd(self.handle, descriptor)
+        if status != 0:
+            library.lockd_close(self.handle)
+        check(status, "creating a client")
+        self._descriptor = descriptor.value
+        open_engines.add(self)
+
+    def check_may_wait(self, doing: str) -> None:
+        """Attach to the running loop, unless another loop that is not closed uses this client."""
+        if self.is_forked():
+            raise Forked(doing)
+        loop = asyncio.get_running_loop()
+        if loop is self._loop:
+            return
+        if self._loop is not None and not self._loop.is_closed():
+            raise Misuse(doing, reason="the client belongs to another event loop; create a client for each loop")
+        if self.handle:
+            loop.add_reader(self._descriptor, self._run_jobs, True)
+        self._loop = loop
+        loop.call_soon(self._run_jobs)
+
+    def post(self, job: Job) -> None:
+        self.jobs.put(job)
+        if self._loop is None or self.is_forked():
+            return
+        if asyncio._get_running_loop() is self._loop:
+            self._run_jobs()
+        else:
+            with contextlib.suppress(RuntimeError):  # the loop is closed; the next loop or the exit runs the job
+                self._loop.call_soon_threadsafe(self._run_jobs)
+
+    def post_at_exit(self, job: Job) -> None:
+        if self._loop is not None and self._loop.is_running():
+            self.post(job)
+            return
+        self._loop = None
+        self.jobs.put(job)
+        try:
+            start_thread(self.run)
+        except RuntimeError:  # Python 3.12 starts no threads at exit
+            self.run()
+
+    def wrap_callback(self, callback: Callable[[Any], None] | None) -> Callable[[Any], None] | None:
+        return callback and functools.partial(self._call_soon, callback)
+
+    def detach(self) -> None:
+        super().detach()
+        if self._loop is not None and not self._loop.is_closed():
+            self._loop.remove_reader(self._descriptor)
+
+    def _call_soon(self, callback: Callable[[Any], None], argument: object) -> None:
+        if self._loop is not None:
+            self._loop.call_soon(callback, argument)
+
+    def _run_jobs(self, readable: bool = False) -> None:
+        if self._busy or self.is_forked():
+            return
+        try:
+            self._busy = True
+            if readable:
+                dispatch(self.handle)
+            while not self.jobs.empty():
+                self.jobs.get()()
+        finally:
+            self._busy = False
+            if self._loop is not None and not self.jobs.empty():  # a signal handler has raised an exception
+                self._loop.call_soon(self._run_jobs)
+
+
+async def wait_for(notifier: Notifier, ready: Callable[[], object], timeout: float | None) -> bool:
+    """The asynchronous form of Notifier.wait_for()."""
+    loop = asyncio.get_running_loop()
+    deadline = None if timeout is None else loop.time() + timeout
+    while not ready() and not notifier.engine.has_ended() and (deadline is None or loop.time() < deadline):
+        woken: asyncio.Future[None] = loop.create_future()
+        wake = functools.partial(_wake, woken)
+        timer = None if deadline is None else loop.call_at(deadline, wake)
+        try:
+            notifier.wakers.add(wake)
+            await woken
+        finally:
+            notifier.wakers.discard(wake)
+            if timer:
+                timer.cancel()
+    return bool(ready())
+
+
+async def run(operation: Operation, job: Job, timeout: float | None) -> None:
+    """The asynchronous form of Operation.run(). Cancellation does not withdraw the job."""
+    operation.engine.check_may_wait(operation.doing)
+    operation.engine.post(job)
+    await wait_for(operation, operation.is_done, timeout)
+    operation.check()
+
+
+def _wake(woken: asyncio.Future[None]) -> None:
+    if not woken.done() and woken.get_loop().is_running():
+        woken.set_result(None)

@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The state of an event stream."""
+
+from __future__ import annotations
+
+import collections
+import ctypes
+from collections.abc import Callable
+from typing import Generic, TypeVar
+
+from lockd.core.callbacks import receivers
+from lockd.core.engine import Engine, Operation, Part
+from lockd.errors import Closed, Forked, error_of
+from lockd.library import take
+
+Item = TypeVar("Item")
+
+
+class Subscription(Operation, Part, Generic[Item]):
+    """As an Operation, this is the creation of the stream. Its waiters are also notified of events."""
+
+    def __init__(self, engine: Engine, doing: str, misuse: str, stop: Callable[[int], None]) -> None:
+        super().__init__(engine, doing, misuse)
+        self.handle = ctypes.c_void_p()
+        self.events: collections.deque[Item] = collections.deque()
+        self.closed = Operation(engine, "closing an event stream")
+        self._stop = stop
+        self._refusal: tuple[int, str] | None = None
+
+    def is_readable(self) -> bool:
+        return bool(self.events) or self.has_ended()
+
+    def has_ended(self) -> bool:
+        return self._refusal is not None or self.closed.is_done() or self.engine.has_ended()
+
+    def pop(self) -> Item | None:
+        """Return the next buffered event, if any. After the last one, raise the error that has ended the stream."""
+        if self.engine.is_forked():
+            raise Forked(self.doing)
+        refusal = self._refusal  # read first, because no event follows it
+        try:
+            return self.events.popleft()
+        except IndexError:
+            pass
+        if refusal:
+            raise error_of(refusal[0], self.doing, refusal[1])
+        return None
+
+    # ---- Jobs ----
+
+    def subscribe(self) -> None:
+        receivers[self.number] = self
+        self.engine.parts.add(self)
+        self.finish(Closed.number if self.engine.closing else self.send())
+        if self.status != 0:
+            self.end()
+
+    def send(self) -> int:
+        """Create `handle`, and return the status."""
+        raise NotImplementedError
+
+    def received(self, event: Item) -> None:
+        self.events.append(event)
+        self.notify()
+
+    def refused(self, status: int) -> None:
+        self._refusal = status, self.engine.last_error()
+        self.notify()
+
+    def close(self) -> None:
+        handle = take(self.handle)
+        if handle is not None:
+            self._stop(handle)
+        self.engine.post(self.end)  # after the events that are already queued
+
+    def detach(self) -> None:
+        take(self.handle)
+
+    def end(self) -> None:
+        receivers.pop(self.number, None)
+        self.engine.parts.discard(self)
+        self.closed.finish(0)
+        self.notify()

@@ -1,0 +1,144 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Waiting and waking with native threads, gevent and eventlet."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import functools
+import importlib
+import os
+import posix
+import signal
+import sys
+from collections.abc import Callable
+from typing import Any
+
+from lockd.core.callbacks import Job
+
+# Monkey patching replaces queue.SimpleQueue with a class that is neither reentrant nor safe for native threads.
+_queue = importlib.import_module("_queue")
+SimpleQueue, Empty = _queue.SimpleQueue, _queue.Empty
+
+
+def _uses_gevent() -> bool:
+    monkey = sys.modules.get("gevent.monkey")
+    return monkey is not None and any(map(monkey.is_module_patched, ("socket", "threading")))
+
+
+def _uses_eventlet() -> bool:
+    patcher = sys.modules.get("eventlet.patcher")
+    return patcher is not None and any(map(patcher.is_monkey_patched, ("socket", "thread")))
+
+
+def _unpatched(name: str) -> Any:
+    if _uses_gevent():
+        return sys.modules["gevent.monkey"].get_original("_thread", name)
+    if _uses_eventlet():
+        return getattr(sys.modules["eventlet.patcher"].original("_thread"), name)
+    return getattr(importlib.import_module("_thread"), name)
+
+
+_start_new_thread, _Local = _unpatched("start_new_thread"), _unpatched("_local")
+get_native_id: Callable[[], int] = _unpatched("get_native_id")
+_ALL_SIGNALS = signal.valid_signals()
+_set_signal_mask = importlib.import_module("_signal").pthread_sigmask  # without the slow conversion to enums
+
+
+def start_thread(run: Job) -> None:
+    """Start a native thread. It blocks all signals, so that they interrupt the waits of the program's threads."""
+
+    def main() -> None:
+        _set_signal_mask(signal.SIG_BLOCK, _ALL_SIGNALS)
+        run()
+
+    _start_new_thread(main, ())
+
+
+class Scheduler:
+    """The threading model of a caller. This base class is for native threads."""
+
+    def new_sleeper(self) -> tuple[Callable[[float], object], Job]:
+        """Return sleep(seconds) for the calling thread, and wake(), which any thread may call to end a sleep."""
+        wakeups = SimpleQueue()
+
+        def sleep(seconds: float) -> None:
+            try:
+                wakeups.get(timeout=seconds)
+            except Empty:
+                pass
+
+        return sleep, functools.partial(wakeups.put, None)
+
+    def run_callback(self, callback: Job) -> None:
+        """Run a callback of the program in a place where it can use the program's locks and events."""
+        callback()
+
+
+class _GreenScheduler(Scheduler):
+    def __init__(self, new_event: Callable[[], Any], spawn: Callable[[Job], object], send: Callable[[Job], object]):
+        """`send` passes a function from any native thread to the hub of this thread."""
+        self._new_event, self._spawn, self._send = new_event, spawn, send
+
+    def new_sleeper(self) -> tuple[Callable[[float], object], Job]:
+        event = self._new_event()
+
+        def sleep(seconds: float) -> None:
+            event.wait(seconds)
+            event.clear()
+
+        return sleep, functools.partial(self._send, event.set)
+
+    def run_callback(self, callback: Job) -> None:
+        self._send(functools.partial(self._spawn, callback))
+
+
+class _EventletRelay:
+    """Runs functions from other native threads in a green thread. Unlike gevent, eventlet has no such facility."""
+
+    def __init__(self, eventlet: Any) -> None:
+        self.pid = os.getpid()
+        self._eventlet = eventlet
+        self._functions: collections.deque[Job] = collections.deque()
+        self._reader, self._writer = posix.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+        eventlet.spawn_n(self._run)
+
+    def send(self, function: Job) -> None:
+        self._functions.append(function)
+        with contextlib.suppress(BlockingIOError):  # a full pipe is already readable
+            posix.write(self._writer, b"\0")
+
+    def _run(self) -> None:
+        try:
+            while os.getpid() == self.pid:  # a forked child must not consume the parent's wake-ups
+                with contextlib.suppress(BlockingIOError):
+                    posix.read(self._reader, 4096)
+                while self._functions:
+                    self._functions.popleft()()
+                self._eventlet.hubs.trampoline(self._reader, read=True)
+        except (Exception, KeyboardInterrupt, SystemExit):  # from a signal handler
+            self._eventlet.spawn_n(self._run)
+            raise
+
+
+NATIVE = Scheduler()
+_thread_state = _Local()
+
+
+def current_scheduler() -> Scheduler:
+    """Return the calling thread's scheduler. A hub cannot yield, so a signal handler that runs there waits natively."""
+    if _uses_gevent():
+        gevent = importlib.import_module("gevent")
+        hub = gevent.get_hub()
+        if gevent.getcurrent() is not hub:
+            new_event = importlib.import_module("gevent.event").Event
+            return _GreenScheduler(new_event, gevent.spawn, hub.loop.run_callback_threadsafe)
+    elif _uses_eventlet():
+        eventlet = importlib.import_module("eventlet")
+        if eventlet.getcurrent() is not eventlet.hubs.get_hub().greenlet:
+            relay = getattr(_thread_state, "relay", None)
+            if relay is None or relay.pid != os.getpid():
+                relay = _thread_state.relay = _EventletRelay(eventlet)
+            new_event = importlib.import_module("eventlet.green.threading").Event
+            return _GreenScheduler(new_event, eventlet.spawn_n, relay.send)
+    return NATIVE

@@ -1,0 +1,200 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Signal handlers at every point of a call. A trace function acts as the handler before each bytecode in turn."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import dis
+import itertools
+import os
+import random
+import signal
+import sys
+import unittest
+import warnings
+from collections.abc import Callable, Iterator
+from types import FrameType
+
+import lockd
+import lockd.aio
+from cluster import Cluster, eventually
+
+PACKAGE = os.path.dirname(lockd.__file__)
+# An exception at a return instruction is equivalent to one in the caller, before its `with` statement has the result.
+RETURNS = {dis.opmap[name] for name in ("RETURN_VALUE", "RETURN_CONST") if name in dis.opmap}
+
+
+class Interrupt(KeyboardInterrupt):
+    pass
+
+
+def interrupt(*_: object) -> None:
+    raise Interrupt
+
+
+class Tracer:
+    """Calls `handler` at the first point of the package that is not in `seen`, and adds that point."""
+
+    def __init__(self, handler: Callable[[], object], seen: set[object], events: tuple[str, ...]) -> None:
+        self.handler, self.seen, self.events = handler, seen, events
+        self.point: str | None = None
+
+    def __enter__(self) -> Tracer:
+        sys._getframe().f_trace_opcodes = True  # Python 3.12 needs this before settrace()
+        sys.settrace(self.trace)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        sys.settrace(None)
+
+    def trace(self, frame: FrameType, event: str, _argument: object) -> object:
+        code = frame.f_code
+        if self.point or not code.co_filename.startswith(PACKAGE):
+            return None
+        frame.f_trace_opcodes = "opcode" in self.events
+        if event in self.events and code.co_code[frame.f_lasti] not in RETURNS:
+            callers = itertools.takewhile(lambda f: f.f_code.co_filename.startswith(PACKAGE), stack(frame))
+            key = event, *((caller.f_code, caller.f_lasti) for caller in callers)
+            if key not in self.seen:
+                self.seen.add(key)
+                self.point = f"{event} at {code.co_filename}:{frame.f_lineno}, offset {frame.f_lasti}"
+                self.handler()
+        return self.trace
+
+
+def stack(frame: FrameType | None) -> Iterator[FrameType]:
+    while frame:
+        yield frame
+        frame = frame.f_back
+
+
+def tracers(handler: Callable[[], object], events: tuple[str, ...] = ("call", "opcode")) -> Iterator[Tracer]:
+    """Yield tracers until one of them finds no new point. A point includes its call stack."""
+    seen: set[object] = set()
+    while True:
+        tracer = Tracer(handler, seen, events)
+        yield tracer
+        if not tracer.point:
+            assert len(seen) > 20, "the trace function did not run"
+            return
+
+
+class Exceptions(Cluster):
+    def setUp(self) -> None:
+        super().setUp()
+        self.victim = self.enterContext(self.client.session())
+
+    def sweep(self, program: Callable[[], object], events: tuple[str, ...] = ("call", "opcode")) -> None:
+        for tracer in tracers(interrupt, events):
+            raised = False
+            try:
+                with tracer:
+                    program()
+            except Interrupt:
+                raised = True
+            self.assertEqual(raised, bool(tracer.point), tracer.point)
+            self.assert_released(tracer.point)
+
+    def test_acquire(self) -> None:
+        def program() -> None:
+            with self.victim.campaign(self.name, "value"):
+                pass
+
+        self.sweep(program)
+
+    def test_acquire_with(self) -> None:
+        def program() -> None:
+            with self.victim.acquire_with(self.name, keep=True):
+                pass
+            with self.victim.acquire_with(self.name, keep=True) as hold:
+                hold.release()
+
+        self.sweep(program, ("call", "line"))
+
+    def test_timeout_that_races_with_the_grant(self) -> None:
+        def program() -> None:
+            with contextlib.suppress(lockd.Deadline), self.victim.acquire(self.name, timeout=0):
+                pass
+
+        self.sweep(program, ("call", "line"))
+
+    def test_session(self) -> None:
+        def program() -> None:
+            with self.client.session() as session:
+                session.acquire(self.name)
+
+        self.sweep(program, ("call", "line"))
+        eventually(lambda: len(self.client._engine.parts) == 2)
+
+    @unittest.skipIf(sys.version_info < (3, 11), "older versions handle signals at return instructions")
+    def test_real_signals(self) -> None:
+        """The seed selects the delays. Each round ends with a burst of up to three signals."""
+        delays = random.Random(22)
+        self.addCleanup(signal.signal, signal.SIGALRM, signal.getsignal(signal.SIGALRM))
+        remaining = 0
+
+        def on_alarm(_number: int, frame: FrameType) -> None:
+            nonlocal remaining
+            if remaining and any(caller.f_code.co_filename.startswith(PACKAGE) for caller in stack(frame)):
+                remaining -= 1
+                raise Interrupt
+
+        signal.signal(signal.SIGALRM, on_alarm)
+        for number in range(200):
+            remaining = delays.randint(1, 3)
+            signal.setitimer(signal.ITIMER_REAL, delays.uniform(0.0001, 0.002), 0.0001)
+            try:
+                while True:
+                    with self.victim.acquire_with(self.name, keep=number % 2 == 0):
+                        pass
+            except Interrupt:
+                signal.setitimer(signal.ITIMER_REAL, 0)
+            self.assert_released(number)
+
+
+class Reentry(Cluster):
+    def test_handler_closes_the_session(self) -> None:
+        for tracer in tracers(lambda: self.assertTrue(session.close()), ("line",)):
+            with self.client.session() as session, contextlib.suppress(lockd.Closed), tracer:
+                with session.acquire_with(self.name) as hold:
+                    hold.share()
+                    self.assertIn(hold.recall, (None, lockd.Recall.TAKEN))
+                session.close()
+            self.assert_released(tracer.point)
+
+    def test_handler_closes_the_client(self) -> None:
+        for number, tracer in enumerate(tracers(lambda: client.close(None), ("call",))):
+            with lockd.Client() as client, contextlib.suppress(lockd.Closed), tracer:
+                with client.session(3) as session, client.watch(self.name), session.acquire(f"{self.name}/{number}"):
+                    client.holder(self.name)
+
+    def test_handler_acquires_a_lock(self) -> None:
+        for tracer in tracers(lambda: self.session.acquire(self.name + "/handler").release(), ("line",)):
+            with tracer, self.session.acquire(self.name):
+                pass
+
+
+class EventLoop(Cluster):
+    def test_exception_reaches_the_program_and_closing_releases_the_lock(self) -> None:
+        client = lockd.aio.Client()
+        self.enterContext(warnings.catch_warnings())
+        warnings.filterwarnings("ignore", "coroutine .* was never awaited")
+
+        async def program(tracer: Tracer) -> None:
+            async with client.session() as session:
+                with tracer:
+                    async with session.acquire_with(self.name):
+                        pass
+
+        for tracer in tracers(interrupt, ("call",)):
+            with self.assertRaises(Interrupt):
+                asyncio.run(program(tracer))
+                if not tracer.point:
+                    raise Interrupt
+            self.assert_released(tracer.point)
+        asyncio.run(client.close())
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,128 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Whole programs: interpreter exit, fork and green threads."""
+
+import subprocess
+import sys
+import unittest
+
+from cluster import Cluster
+
+
+class Exit(Cluster):
+    def test_releases_the_locks(self) -> None:
+        self.run_program("import lockd; lockd.Client().session(60).acquire(name)")
+        self.assertIsNone(self.client.holder(self.name))
+
+    def test_releases_the_locks_of_a_closed_event_loop(self) -> None:
+        self.run_program("""
+            import asyncio, lockd.aio
+            async def main():
+                await (await lockd.aio.Client().session(60)).acquire_with(name)
+            asyncio.run(main())
+        """)
+        self.assertIsNone(self.client.holder(self.name))
+
+    def test_keeps_the_lock_of_a_running_daemon_thread(self) -> None:
+        self.run_program("""
+            import lockd, threading
+            session, acquired = lockd.Client().session(60), threading.Event()
+            def work():
+                with session.acquire(name):
+                    acquired.set()
+                    threading.Event().wait()
+            threading.Thread(target=work, daemon=True).start()
+            acquired.wait()
+        """)
+        self.assertIsNotNone(self.client.holder(self.name))
+
+
+class Fork(Cluster):
+    def test_child_neither_hangs_nor_releases_the_locks_of_its_parent(self) -> None:
+        self.run_program("""
+            import asyncio, lockd, lockd.aio, os, sys, unittest, warnings
+            warnings.simplefilter("ignore", DeprecationWarning)
+            raises = unittest.TestCase().assertRaises
+            async_client = lockd.aio.Client()
+            async_session = asyncio.run(async_client.session().__aenter__())
+            with lockd.Client() as client, client.session() as session, client.watch(name) as watch:
+                with session.acquire(name) as lock, session.acquire_with(name + "/hold") as hold:
+                    if os.fork() == 0:
+                        for call in (watch.next_event, lock.wait_lost, hold.share, hold.release, client.session):
+                            raises(lockd.Forked, call)
+                        raises(lockd.Forked, asyncio.run, async_session.acquire(name))
+                        assert (session.state, session.remaining) == (lockd.SessionState.EXPIRED, 0)
+                        assert lock.recall == hold.recall == lockd.Recall.TAKEN
+                        lockd.Client().session(60).acquire(name + "/child")
+                        sys.exit()
+                    assert os.wait()[1] == 0
+                    assert client.holder(name).token == lock.token and not client.holder(name + "/child")
+        """)
+
+
+GREEN_PROGRAM = """
+import lockd, os, signal, subprocess, threading, time
+client = lockd.Client()
+session = client.session()
+
+# The holder can release only if the waiters yield to it.
+inside = []
+def work():
+    with session.acquire(name), session.acquire_with(name + "/inner") as hold:
+        inside.append(client.holder(name + "/inner").token == hold.token)
+        time.sleep(0.001)
+threads = [threading.Thread(target=work) for _ in range(50)]
+with client.watch(name) as watch:
+    for thread in threads:
+        thread.start()
+    assert watch.next_event().kind == lockd.NewsKind.GRANTED
+for thread in threads:
+    thread.join()
+assert inside == [True] * 50
+
+callers, called = [], threading.Event()
+with session.acquire(name, on_recall=lambda _: (callers.append(threading.get_native_id()), called.set())) as lock:
+    try:
+        with green.Timeout(0.02):
+            session.acquire(name)
+    except green.Timeout:
+        assert client.holder(name).waiting == 0
+    subprocess.run([os.environ["LOCKCTL"], "recall", name], check=True, capture_output=True)
+    assert lock.wait_recalled() and called.wait() and callers == [os.getpid()]
+
+closed = []
+lock = session.acquire(name)
+signal.signal(signal.SIGALRM, lambda *_: closed.append(session.close()))
+signal.setitimer(signal.ITIMER_REAL, 0.02)
+assert lock.wait_lost()
+while not closed:
+    time.sleep(0.01)
+assert closed == [True]
+client.session(60).acquire(name)
+"""
+# Without this, a lost wake-up would only delay the program.
+NO_POLLING = "import lockd.core.engine; lockd.core.engine._SLEEP_MAX = 1000\n"
+
+
+class GreenThreads(Cluster):
+    def check(self, module: str, patch: str) -> None:
+        is_missing = f"import importlib.util, sys; sys.exit(not importlib.util.find_spec({module!r}))"
+        for python in (sys.executable, "/usr/bin/python3"):
+            if subprocess.run([python, "-c", is_missing]).returncode == 0:
+                break
+        else:
+            print(f"skipped: {module} is not installed")
+            self.skipTest(module)
+        patch = f"import warnings; warnings.simplefilter('ignore'); import {module} as green; {patch}\n"
+        for prologue in (patch + NO_POLLING, NO_POLLING + patch):
+            self.run_program(prologue + GREEN_PROGRAM, python)
+            self.assertIsNone(self.client.holder(self.name))
+
+    def test_gevent(self) -> None:
+        self.check("gevent", "import gevent.monkey; gevent.monkey.patch_all()")
+
+    def test_eventlet(self) -> None:
+        self.check("eventlet", "green.monkey_patch()")
+
+
+if __name__ == "__main__":
+    unittest.main()
