@@ -58,10 +58,11 @@ void result_set(struct state *state, struct result *result, int status, uint64_t
 }
 
 void result_remove(struct state *state, struct result *result) {
+	RB_REMOVE(result_tree, &result->session->results, result);
+	/* This comes first, because the state hash and a checkpoint in progress need the row unchanged. */
+	row_remove(state, &result->row);
 	if (result->parked)
 		parking_mark(state, result, false);
-	RB_REMOVE(result_tree, &result->session->results, result);
-	row_remove(state, &result->row);
 	pool_give(&state->results_pool, result, sizeof(*result));
 }
 
