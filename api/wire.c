@@ -98,11 +98,9 @@ static inline const wire_field *wire_chosen(const ProtobufCMessage *message, con
 
 	if (chosen >= field->id)
 		return wire_find(message->descriptor, chosen);
-	if (wire_is_oneof(end - 1))
-		return end;
-	while (field < end && wire_is_oneof(field))
-		field++;
-	return field;
+	while (!wire_is_oneof(end - 1))
+		end--;
+	return end;
 }
 
 /* The next field from `field` on that goes on the wire: proto3 leaves out what is zero, empty or not chosen. */

@@ -15,6 +15,7 @@
 
 #include "api/client.pb-c.h"
 #include "api/limits.h"
+#include "api/wire.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -62,10 +63,12 @@ static node_connection core_handle(const struct core *core, size_t actor) {
 }
 
 static void core_send(struct core *core, size_t at, const Client__Request *request) {
-	size_t n = client__request__get_packed_size(request);
+	size_t n = 0;
+	/* In one pass, like the client library. */
+	bool packed = wire_pack_within(&request->base, trio_begin_frame(core->trio, CORE_BODY_BYTES_MAX),
+				       CORE_BODY_BYTES_MAX, &n);
 
-	assert(n <= CORE_BODY_BYTES_MAX);
-	(void)client__request__pack(request, trio_begin_frame(core->trio, n));
+	assert(packed);
 	trio_end_frame(core->trio, core_handle(core, at), FRAME_REQUEST, at, n);
 	core->actors[at].waits = true;
 }

@@ -130,12 +130,12 @@ static bool batch_read_body(struct span in, struct batch_request *request) {
 }
 
 /* Most commands have none of these fields, which precede the body. */
-static bool batch_read_parking(struct span *in, Command__Command *command) {
+static bool batch_read_optional(struct span *in, Command__Command *command) {
 	uint64_t park = 0;
 
 	if (in->at < in->end && *in->at >> VARINT_KIND_BITS >= COMMAND__COMMAND__BODY_OPEN)
 		return true;
-	if (!span_number(in, 5, &park) || park > 1)
+	if (!span_number32(in, 4, &command->stay) || !span_number(in, 5, &park) || park > 1)
 		return false;
 	command->park = park == 1;
 	return span_number(in, 6, &command->window_start) && span_number(in, 7, &command->acknowledged);
@@ -147,8 +147,7 @@ static bool batch_read_request(struct span in, struct batch_request *request) {
 	command__command__init(&request->command);
 	return span_enter(&in, 1, &session) && session.at && batch_read_session(session, &request->session) &&
 	       span_number(&in, 2, &request->command.sequence) && span_number(&in, 3, &request->command.floor) &&
-	       span_number32(&in, 4, &request->command.stay) && batch_read_parking(&in, &request->command) &&
-	       batch_read_body(in, request);
+	       batch_read_optional(&in, &request->command) && batch_read_body(in, request);
 }
 
 static Command__Command *batch_read(ProtobufCAllocator *arena, struct span in) {
