@@ -229,6 +229,16 @@ static bool may_be_own(const struct lockd__request *request, const Client__Reply
 	return request->kind == LOCKD__CHANGE_MEMBERS || reply->status == LOCKD_UNSETTLED;
 }
 
+/* Whether an OPEN can take a new nonce after the session of an earlier transmission has ended. A new sub-session held
+ * nothing, and a provisional successor can itself be inherited. */
+static bool may_open_again(const struct lockd__request *request) {
+	if (request->kind != LOCKD__OPEN)
+		return false;
+	if (request->command.body)
+		return lockd__request_inherit_scope(request) != COMMAND__INHERIT__SCOPE__EXACT;
+	return request->session != request->session->whole && request->slot == LOCKD__NO_SLOT;
+}
+
 bool lockd__request_answered(struct lockd_client *client, struct lockd__connection *connection, uint64_t frame_id,
 			     const Client__Reply *reply, const uint8_t *body, size_t body_bytes) {
 	struct lockd__request key = {.frame_id = frame_id};
@@ -298,8 +308,7 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 			lockd__session_expire(request->session);
 			break;
 		}
-		/* The provisional successor with this nonce has expired, and can itself be inherited. */
-		if (lockd__request_inherit_scope(request) != COMMAND__INHERIT__SCOPE__EXACT) {
+		if (may_open_again(request)) {
 			request->nonce_us = 0;
 			lockd__request_send_again(client, request, retry_delay_us(client, request));
 			break;

@@ -26,6 +26,9 @@ int lockd__request_compare_waiting(const struct lockd__request *a, const struct 
 int lockd__request_compare_waiting(const struct lockd__request *a, const struct lockd__request *b) {
 	if (a->retry_us != b->retry_us)
 		return a->retry_us < b->retry_us ? -1 : 1;
+	/* After a leader change, a release must not queue behind thousands of waiters that are sent again. */
+	if (a->parked != b->parked)
+		return a->parked ? 1 : -1;
 	return (a->order > b->order) - (a->order < b->order);
 }
 

@@ -116,7 +116,8 @@ enum lockd_status lockd_session_on_recall(struct lockd_session *session, lockd_g
 static int find_recall(struct lockd_session *whole, const char *name, uint64_t token) {
 	enum lockd_status status = lockd__session_status(whole);
 	struct lockd_session *part = lockd__part_holding(whole, name, token);
-	const struct lockd__granted *grant = part ? lockd__grants_find(&part->grants, lockd_slot_of(name), token) : NULL;
+	const struct lockd__granted *grant =
+		part ? lockd__grants_find(&part->grants, lockd_slot_of(name), token) : NULL;
 
 	if (!part || (status != LOCKD_OK && status != LOCKD_LIMIT))
 		return LOCKD_TAKEN;

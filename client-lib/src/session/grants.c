@@ -52,8 +52,10 @@ static struct lockd__granted *insert(struct lockd__grants *grants, struct lockd_
 	return place;
 }
 
-struct lockd__granted *lockd__grants_add(struct lockd__grants *grants, uint32_t slot, uint64_t token, const char *name) {
-	return token ? insert(grants, (struct lockd__granted){.token = token, .slot = slot, .name = strdup(name)}) : NULL;
+struct lockd__granted *lockd__grants_add(struct lockd__grants *grants, uint32_t slot, uint64_t token,
+					 const char *name) {
+	return token ? insert(grants, (struct lockd__granted){.token = token, .slot = slot, .name = strdup(name)})
+		     : NULL;
 }
 
 struct lockd__granted *lockd__grants_find(const struct lockd__grants *grants, uint32_t slot, uint64_t token) {

@@ -36,8 +36,9 @@ static enum lockd_status entrust_parts(struct lockd_session *whole, const struct
 		if (left_us > (int64_t)INT32_MAX * 1000)
 			left_us = (int64_t)INT32_MAX * 1000;
 		request = lockd__request_new_command(part, LOCKD__NO_SLOT, lockd__command_entrust_copy(command));
-		status = request ? lockd__request_run(part, request, left_us > 0 ? (int)(left_us / 1000) : 0, NULL, NULL)
-				 : LOCKD_NO_MEMORY;
+		status =
+			request ? lockd__request_run(part, request, left_us > 0 ? (int)(left_us / 1000) : 0, NULL, NULL)
+				: LOCKD_NO_MEMORY;
 	}
 	whole->resolving--;
 	lockd__driver_signal(&whole->client->left);
@@ -51,8 +52,7 @@ enum lockd_status lockd_session_entrust(struct lockd_session *session, const cha
 	struct lockd__request *request;
 	enum lockd_status status;
 
-	if (!session || timeout_ms < LOCKD_FOREVER ||
-	    (secret && (!*secret || strlen(secret) > LIMIT_SECRET_BYTES_MAX)))
+	if (!session || timeout_ms < LOCKD_FOREVER || (secret && (!*secret || strlen(secret) > LIMIT_SECRET_BYTES_MAX)))
 		return LOCKD_MISUSE;
 	status = lockd__session_enter(session);
 	if (status != LOCKD_OK)
@@ -118,7 +118,8 @@ static enum lockd_status inherit_group(const struct attempt *attempt, uint32_t g
 		if (attempt->session->state == LOCKD_EXPIRED)
 			return LOCKD_SESSION_EXPIRED;
 		target.inherited = *inherited;
-		status = lockd__subsession_inherit(attempt->session, group, lockd__command_inherit(&target, attempt->secret),
+		status = lockd__subsession_inherit(attempt->session, group,
+						   lockd__command_inherit(&target, attempt->secret),
 						   attempt->deadline_us);
 		if (status == LOCKD_OK)
 			++*inherited;

@@ -37,7 +37,7 @@ static enum lockd_status fetch(struct lockd_client *client, uint32_t group, uint
 }
 
 enum lockd_status lockd__predecessor_find(struct lockd_client *client, uint64_t opened, int64_t deadline_us,
-				     struct lockd__predecessor *ret) {
+					  struct lockd__predecessor *ret) {
 	const Client__Session *session;
 	struct lockd__page page;
 	enum lockd_status status;
@@ -71,8 +71,8 @@ static enum lockd_status inherit_one(const struct lockd__predecessor *predecesso
 		return LOCKD_NO_MEMORY;
 	if (session->parent ? session->parent->opened == predecessor->opened
 			    : bytes == predecessor->bytes && memcmp(packed, predecessor->identity, bytes) == 0)
-		status = lockd__subsession_inherit(successor, session->id->group, lockd__command_inherit(&target, secret),
-						   deadline_us);
+		status = lockd__subsession_inherit(successor, session->id->group,
+						   lockd__command_inherit(&target, secret), deadline_us);
 	free(packed);
 	/* It is another session of the same client, or it has ended or moved since it was listed. */
 	return status == LOCKD_NOT_HOLDER || status == LOCKD_SESSION_EXPIRED ? LOCKD_OK : status;
@@ -101,8 +101,8 @@ static enum lockd_status inherit_group(const struct lockd__predecessor *predeces
 }
 
 /* The search repeats after a slot move, which may have taken a sub-session to a group that was already searched. */
-enum lockd_status lockd__predecessor_inherit(const struct lockd__predecessor *predecessor, struct lockd_session *successor,
-				     const char *secret, int64_t deadline_us) {
+enum lockd_status lockd__predecessor_inherit(const struct lockd__predecessor *predecessor,
+					     struct lockd_session *successor, const char *secret, int64_t deadline_us) {
 	const struct lockd_client *client = successor->client;
 	enum lockd_status status = LOCKD_OK;
 	uint64_t changes;

@@ -20,11 +20,11 @@ struct lockd__predecessor {
 
 /* Reads the identity of the predecessor, which must still exist. */
 enum lockd_status lockd__predecessor_find(struct lockd_client *client, uint64_t opened, int64_t deadline_us,
-				     struct lockd__predecessor *ret);
+					  struct lockd__predecessor *ret);
 
 /* Transfers the locks of the predecessor's sub-sessions to `successor`. */
-enum lockd_status lockd__predecessor_inherit(const struct lockd__predecessor *predecessor, struct lockd_session *successor,
-				     const char *secret, int64_t deadline_us);
+enum lockd_status lockd__predecessor_inherit(const struct lockd__predecessor *predecessor,
+					     struct lockd_session *successor, const char *secret, int64_t deadline_us);
 
 void lockd__predecessor_deinit(struct lockd__predecessor *predecessor);
 

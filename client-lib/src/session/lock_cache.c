@@ -62,8 +62,8 @@ static bool is_asked_for(const struct lockd_session *session, const char *name) 
 }
 
 bool lockd__cache_accepts(const struct lockd_hold *hold) {
-	return hold->keep && !hold->in_doubt && !hold->locks[0].released && !hold->wanted && !hold->taken && hold->session->state == LOCKD_SAFE &&
-	       !is_asked_for(hold->session, hold->locks[0].name);
+	return hold->keep && !hold->in_doubt && !hold->locks[0].released && !hold->wanted && !hold->taken &&
+	       hold->session->state == LOCKD_SAFE && !is_asked_for(hold->session, hold->locks[0].name);
 }
 
 void lockd__cache_keep(struct lockd_hold *hold, int64_t now_us) {

@@ -20,7 +20,7 @@ struct lockd_session;
 /* The subscription of one sub-session. */
 struct lockd__attention {
 	bool wanted;
-	bool inheriting;                      /* the listing is to create holds for the inherited grants that lack one */
+	bool inheriting; /* the listing is to create holds for the inherited grants that lack one */
 	struct lockd__connection *connection; /* NULL until the subscription is sent */
 	uint64_t frame_id;                    /* of the first page and of all events */
 	uint64_t page_id;                     /* frame ID of the page that is awaited; 0: none is */

@@ -575,6 +575,8 @@ static void stop(struct lockd_session *session) {
 	struct lockd__request *request;
 
 	session->closing = true;
+	/* An outstanding request may have acquired a lock, so the result of closing this sub-session matters. */
+	session->granted = session->granted || (session->opened > 0 && !TAILQ_EMPTY(&session->requests));
 	session->leavings = lockd__leavings_new(session);
 	lockd__roll_strike(session);
 	while ((request = TAILQ_FIRST(&session->requests)))

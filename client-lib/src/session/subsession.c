@@ -143,8 +143,8 @@ void lockd__part_refused(struct lockd_session *part, enum lockd_status status) {
 	/* In these states, the code that closes or expires the session ends its requests. */
 	if (part->client->closing || part->closing || part->state == LOCKD_EXPIRED)
 		return;
-	/* A migrated session whose locks did not reach the new group. */
-	if (part->granted) {
+	/* A migrated session whose locks or waiters did not survive in the new group. */
+	if (part->granted || status == LOCKD_SESSION_EXPIRED) {
 		lockd__session_expire(part);
 		return;
 	}
