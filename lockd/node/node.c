@@ -101,6 +101,7 @@ static void node_fill_limits(struct node_config *config) {
 	node_choose(&config->trailing_log_bytes, LIMIT_TRAILING_LOG_BYTES);
 	node_choose(&config->trailing_log_entries, LIMIT_TRAILING_LOG_ENTRIES);
 	node_choose(&config->append_entries_max, LIMIT_APPEND_ENTRIES_MAX);
+	node_choose(&config->held_rows_per_page, LIMIT_LIST_ROWS_MAX);
 	node_choose(&config->checkpoint_rows_per_turn, LIMIT_CHECKPOINT_ROWS_PER_TURN);
 	node_choose(&config->pending_requests_max, LIMIT_PENDING_REQUESTS_MAX);
 	if (config->machine_version_max == 0)

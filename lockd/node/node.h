@@ -50,6 +50,7 @@ struct node_config {
 	size_t pending_requests_max;
 	size_t checkpoint_rows_per_turn;
 	size_t append_entries_max; /* that one append carries */
+	size_t held_rows_per_page; /* a page of a session's grants ends with the request that reaches this number */
 	bool leader_lease;         /* serve reads and keep-alives by the leader's lease while it is valid */
 	uint32_t machine_version_max; /* that this node applies and tells of; 0: STATE_MACHINE_VERSION_MAX */
 	uint32_t state_hash_interval; /* LIMIT_STATE_HASH_INTERVAL */

@@ -5,8 +5,15 @@ add_library(sim OBJECT
   client_request.c client_lock_options.c client_wire.c duplicate_node.c damage.c disk.c groups.c host.c liveness.c main.c memory.c model.c model_lock.c model_rule.c nemesis.c network.c old_copy.c plan.c prng.c
   checker_recovery.c outage.c single_node.c
   checker_replication_factor.c checker_move.c client_move.c model_slot_contents.c model_move.c shard_admin.c queue.c reader.c rule_admin.c sim.c totals.c verdict.c)
+target_sources(sim PRIVATE
+  library/checker.c library/fiber.c library/library.c library/locks.c library/operator.c library/process.c library/reads.c
+  library/sessions.c library/socket.c)
 target_include_directories(sim PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(sim PUBLIC node)
+# The core of the client library, without its driver.
+add_library(sim-client STATIC $<TARGET_OBJECTS:lockd-core>)
+target_include_directories(sim-client INTERFACE ${PROJECT_SOURCE_DIR}/client-lib/include)
+target_link_libraries(sim-client PUBLIC api PkgConfig::LIBMD)
+target_link_libraries(sim PUBLIC node sim-client)
 add_executable(lockd-sim unbacked.c)
 target_link_libraries(lockd-sim PRIVATE sim)
 
@@ -22,6 +29,11 @@ add_test(NAME sim.groups COMMAND lockd-sim --seeds 1000000..1000059 --jobs 2)
 add_test(NAME sim.moves COMMAND lockd-sim --seeds 2000000..2000199 --jobs 2)
 add_test(NAME sim.copies COMMAND lockd-sim --seeds 3000000..3000099 --jobs 2)
 add_test(NAME sim.recovery COMMAND lockd-sim --seeds 4000000..4000199 --jobs 2)
+# ThreadSanitizer does not follow the fibers of the simulated programs.
+if(NOT LOCKD_SANITIZE MATCHES thread)
+  add_test(NAME sim.library COMMAND lockd-sim --seeds 5000000..5000299 --jobs 2)
+  set_tests_properties(sim.library PROPERTIES TIMEOUT 1500 PROCESSORS 2)
+endif()
 add_test(NAME sim.regressions COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/regressions.sh $<TARGET_FILE:lockd-sim>
          ${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt)
 set_tests_properties(sim.seeds sim.groups sim.moves sim.copies sim.recovery PROPERTIES TIMEOUT 1500 PROCESSORS 2)

@@ -66,6 +66,10 @@ static struct caller *caller_of(struct sim *sim, uint32_t owner) {
 
 void caller_received(struct sim *sim, uint32_t owner, node_connection connection, uint8_t type, uint64_t frame,
 		     const uint8_t *body, size_t n) {
+	if (owner > CALLER_PROCESS) {
+		library_received(sim, owner - CALLER_PROCESS, connection, type, frame, body, n);
+		return;
+	}
 	struct caller *caller = caller_of(sim, owner);
 	struct arena *arena = &sim->client_arena;
 
@@ -95,6 +99,10 @@ void caller_received(struct sim *sim, uint32_t owner, node_connection connection
 }
 
 void caller_closed(struct sim *sim, uint32_t owner, node_connection connection) {
+	if (owner > CALLER_PROCESS) {
+		library_closed(sim, owner - CALLER_PROCESS, connection);
+		return;
+	}
 	struct caller *caller = caller_of(sim, owner);
 	if (caller->connection != connection)
 		return;

@@ -410,6 +410,7 @@ void host_boot(struct sim *sim, uint32_t id) {
 		.pending_requests_max = sim->plan.pending_requests,
 		.checkpoint_rows_per_turn = sim->plan.checkpoint_rows,
 		.append_entries_max = sim->plan.append_entries,
+		.held_rows_per_page = sim->plan.held_rows,
 		.leader_lease = sim->plan.leader_lease,
 		.machine_version_max = known_version(sim, host),
 		.state_hash_interval = sim->plan.state_hash_interval,

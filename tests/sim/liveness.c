@@ -108,7 +108,9 @@ static void trace_nodes(struct sim *sim, uint32_t unused) {
 }
 
 static void look(struct sim *sim, const char **ret_missing) {
-	*ret_missing = groups_look(sim);
+	*ret_missing = library_look(sim);
+	if (!*ret_missing)
+		*ret_missing = groups_look(sim);
 	if (!*ret_missing)
 		*ret_missing = checker_move_look(sim);
 	for (uint32_t group = 1; group <= plan_groups(&sim->plan) && !*ret_missing; group++) {

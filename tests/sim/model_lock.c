@@ -639,6 +639,7 @@ static void take_away(struct sim *sim, uint32_t at, const struct model_grant *he
 	size_t seat;
 
 	model_result(session, sequence)->taken = true;
+	library_note_revocation(sim, at, held, true);
 	if (find_seat(&sim->model, session, sequence, &lock, &seat))
 		fail(sim, lock, seat, LOCKD_CANCELLED);
 	else
@@ -664,8 +665,10 @@ void model_order(struct sim *sim, const Command__Order *order) {
 			i = 0;
 		} else {
 			held->terms.recalled = true;
-			if (order->kind == COMMAND__ORDER__KIND__SEIZE)
+			if (order->kind == COMMAND__ORDER__KIND__SEIZE) {
 				held->terms.seized = held->session->was_barred = true;
+				library_note_revocation(sim, at, held, false);
+			}
 			i = release_if_reserved(sim, at, held) ? 0 : i + 1;
 		}
 	}

@@ -160,7 +160,7 @@ void plan_draw(struct plan *plan, struct prng *prng) {
 }
 
 /* Every program that knows of several groups knows the present machine. */
-void plan_split(struct plan *plan, uint64_t seed) {
+static void plan_split(struct plan *plan, uint64_t seed) {
 	plan->groups = 2 + (uint32_t)(seed % 2);
 	plan->locks = SIM_LOCKS_MAX;
 	plan->backup_every = 0;
@@ -168,7 +168,7 @@ void plan_split(struct plan *plan, uint64_t seed) {
 }
 
 /* Short times, so that sessions expire and leaders follow each other within the few seconds that these seeds have. */
-void plan_draw_moves(struct plan *plan, struct prng *prng) {
+static void plan_draw_moves(struct plan *plan, struct prng *prng) {
 	plan->moves = true;
 	plan->added = coin(prng) ? 0 : (uint32_t)prng_range(prng, 1, plan->groups - 1);
 	plan->move_every = prng_range(prng, 50 * MS, 400 * MS);
@@ -186,7 +186,7 @@ void plan_draw_moves(struct plan *plan, struct prng *prng) {
 	plan->ttl_ms = ttl_ms_min(&plan->timing);
 }
 
-void plan_draw_copies(struct plan *plan, struct prng *prng) {
+static void plan_draw_copies(struct plan *plan, struct prng *prng) {
 	plan->copies = true;
 	plan->nodes = plan->spares + (uint32_t)prng_range(prng, 4, plan->spares > 2 ? 5 : 6);
 	plan->chaos = prng_range(prng, 10, 16) * SECOND;
@@ -196,7 +196,7 @@ void plan_draw_copies(struct plan *plan, struct prng *prng) {
 }
 
 /* The cost of a seed grows with groups times nodes, so most clusters have three nodes and the run is short. */
-void plan_draw_recovery(struct plan *plan, struct prng *prng) {
+static void plan_draw_recovery(struct plan *plan, struct prng *prng) {
 	plan->groups = (uint32_t)prng_range(prng, 2, SIM_GROUPS_MAX);
 	plan->added = prng_chance(prng, 300000) ? (uint32_t)prng_range(prng, 1, plan->groups - 1) : 0;
 	plan->copies = prng_chance(prng, 150000);
@@ -212,4 +212,66 @@ void plan_draw_recovery(struct plan *plan, struct prng *prng) {
 	plan->backup_every = coin(prng) ? 0 : prng_range(prng, 300 * MS, 1 * SECOND);
 	plan->recover_ppm = 25000;
 	plan->outage = prng_chance(prng, 300000);
+}
+
+static void remove_faults(struct plan *plan) {
+	plan->calm = true;
+	plan->crash_every = plan->cut_every = plan->pause_every = plan->suspend_every = plan->full_every = 0;
+	plan->slow_every = plan->fail_every = plan->stop_every = plan->strand_every = plan->damage_every = 0;
+	plan->change_every = plan->program_fault_every = 0;
+	plan->crash_on_save_ppm = plan->crash_on_move_ppm = plan->loss_ppm = plan->reorder_ppm = plan->stall_ppm = 0;
+	plan->checkpoint_failure_ppm = plan->pending_requests = 0;
+	plan->latency_mean = plan->save_mean = 1 * MS;
+	plan->transfer_every = 2 * SECOND;
+	memset(plan->old_boots, 0, sizeof(plan->old_boots));
+}
+
+/* Faults of the nodes are rarer than in other seeds, so that many sessions survive them. */
+static void plan_draw_library(struct plan *plan, uint64_t seed, struct prng *prng) {
+	uint64_t layout = prng_range(prng, 0, 9);
+
+	if (layout >= 4)
+		plan_split(plan, seed);
+	if (layout >= 6)
+		plan_draw_moves(plan, prng);
+	plan->move_every *= 3;
+	plan->chaos = prng_range(prng, 6, 10) * SECOND;
+	plan->liveness = 60 * SECOND;
+	plan->loss_ppm /= 4;
+	plan->crash_every *= 2;
+	plan->suspend_every *= 2;
+	plan->founding_chaos = false;
+	if (plan_founders(plan) == 5 && coin(prng))
+		plan->nodes -= 2;
+	if (prng_chance(prng, 700000))
+		memset(plan->old_boots, 0, sizeof(plan->old_boots));
+	plan->clients = plan->older_clients = plan->readers = 0;
+	plan->desert_every = plan->break_every = plan->confine_every = 0;
+	plan->rules_every = plan->backup_every = plan->old_copy_every = 0;
+	plan->locks = (uint32_t)prng_range(prng, 2, SIM_LOCKS_MAX);
+	plan->client_tick = prng_range(prng, 20 * MS, 100 * MS);
+	plan->hold_mean = prng_range(prng, 1 * MS, coin(prng) ? 50 * MS : 500 * MS);
+	plan->programs = (uint32_t)prng_range(prng, 2, 3);
+	plan->program_fault_every = prng_range(prng, 150 * MS, 2 * SECOND);
+	plan->held_rows = (uint32_t)prng_range(prng, 0, 2);
+	plan->orders = coin(prng);
+	plan->handovers = prng_chance(prng, 400000);
+	plan->bursts = prng_chance(prng, 250000);
+	if (prng_chance(prng, 150000))
+		remove_faults(plan);
+}
+
+void plan_vary(struct plan *plan, uint64_t seed, struct prng *prng) {
+	if (seed >= SIM_SEEDS_OF_LIBRARY) {
+		plan_draw_library(plan, seed, prng);
+		return;
+	}
+	if (seed >= SIM_SEEDS_OF_GROUPS)
+		plan_split(plan, seed);
+	if (seed >= SIM_SEEDS_OF_MOVES)
+		plan_draw_moves(plan, prng);
+	if (seed >= SIM_SEEDS_OF_RECOVERY)
+		plan_draw_recovery(plan, prng);
+	else if (seed >= SIM_SEEDS_OF_COPIES)
+		plan_draw_copies(plan, prng);
 }

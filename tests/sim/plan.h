@@ -28,6 +28,8 @@ static const uint64_t SIM_SEEDS_OF_MOVES = 2000000;
 static const uint64_t SIM_SEEDS_OF_COPIES = 3000000;
 /* From here on there are up to eight groups, with backups, restores and forced recoveries while slots move. */
 static const uint64_t SIM_SEEDS_OF_RECOVERY = 4000000;
+/* From here on programs use the real client library (library/program.h), with one group, several, or moving slots. */
+static const uint64_t SIM_SEEDS_OF_LIBRARY = 5000000;
 
 struct plan {
 	uint32_t nodes;    /* machines, spares included: they have the highest ids */
@@ -61,7 +63,7 @@ struct plan {
 	bool leader_lease;
 	bool priorities;     /* founders have some */
 	bool founding_chaos; /* faults strike while the cluster is founded; some join when its log is trimmed already */
-	uint32_t checkpoint_entries, trailing_entries, checkpoint_rows, append_entries, pending_requests;
+	uint32_t checkpoint_entries, trailing_entries, checkpoint_rows, append_entries, pending_requests, held_rows;
 
 	/* Faults: mean time between two of them, 0 = never; mean time until it is mended. */
 	sim_usec crash_every, crash_for;
@@ -112,6 +114,14 @@ struct plan {
 	sim_usec rules_every; /* mean time between changes of rules; 0: there are none, and nobody is known */
 	sim_usec confine_every; /* clients reach one node alone for a while, and in the end for good; 0: none of them ever does */
 	bool terms;        /* they ask for more than one lock alone (client_lock_options.h) */
+
+	/* Programs that use the real client library. */
+	uint32_t programs;
+	sim_usec program_fault_every;
+	bool calm;      /* only planned changes happen, so no session may expire */
+	bool orders;    /* the operator recalls and revokes locks */
+	bool handovers; /* sessions are handed over to successors */
+	bool bursts;    /* a session sometimes has more waiters than its sequence window can hold */
 };
 
 static inline uint32_t plan_founders(const struct plan *plan) {
@@ -127,13 +137,7 @@ static inline uint32_t plan_founded_groups(const struct plan *plan) {
 }
 
 void plan_draw(struct plan *plan, struct prng *prng);
-/* For a seed from SIM_SEEDS_OF_GROUPS on. */
-void plan_split(struct plan *plan, uint64_t seed);
-/* After that, for one from SIM_SEEDS_OF_MOVES on. */
-void plan_draw_moves(struct plan *plan, struct prng *prng);
-/* After that, for one from SIM_SEEDS_OF_COPIES on. */
-void plan_draw_copies(struct plan *plan, struct prng *prng);
-/* Instead of plan_draw_copies(), for a seed from SIM_SEEDS_OF_RECOVERY on. */
-void plan_draw_recovery(struct plan *plan, struct prng *prng);
+/* After plan_draw(): adapts the plan to the range of the seed. */
+void plan_vary(struct plan *plan, uint64_t seed, struct prng *prng);
 
 #endif

@@ -46,14 +46,8 @@ struct sim *sim_new(uint64_t seed, const struct plan *plan) {
 		sim->plan = *plan;
 	else
 		plan_draw(&sim->plan, &drawn);
-	if (!plan && seed >= SIM_SEEDS_OF_GROUPS)
-		plan_split(&sim->plan, seed);
-	if (!plan && seed >= SIM_SEEDS_OF_MOVES)
-		plan_draw_moves(&sim->plan, &drawn);
-	if (!plan && seed >= SIM_SEEDS_OF_RECOVERY)
-		plan_draw_recovery(&sim->plan, &drawn);
-	else if (!plan && seed >= SIM_SEEDS_OF_COPIES)
-		plan_draw_copies(&sim->plan, &drawn);
+	if (!plan)
+		plan_vary(&sim->plan, seed, &drawn);
 	model_name_by(&sim->plan);
 	sim->group = SIM_GROUP;
 	for (uint32_t client = 0; client < SIM_CLIENTS_MAX; client++)
@@ -77,6 +71,7 @@ void sim_free(struct sim *sim) {
 	}
 	for (uint32_t client = 0; client < SIM_PARTS_MAX; client++)
 		free(sim->clients[client].frames);
+	library_free(sim->library);
 	checker_move_deinit(&sim->checker_move);
 	model_move_deinit(&sim->moves);
 	old_copy_deinit(&sim->old_copy);
@@ -143,6 +138,7 @@ void sim_run(uint64_t seed, uint32_t seconds, char *const *replay, struct totals
 	clone_start(sim, prng_fork(&sim->prng));
 	ruler_start(sim, prng_fork(&sim->prng));
 	mover_start(sim, prng_fork(&sim->prng));
+	library_start(sim, prng_fork(&sim->prng));
 	while (!liveness_is_reached(sim))
 		sim_step(sim);
 	sim->totals.seeds = 1;
@@ -150,6 +146,7 @@ void sim_run(uint64_t seed, uint32_t seconds, char *const *replay, struct totals
 	sim->totals.seeds_of_moves = sim->plan.moves;
 	sim->totals.seeds_of_copies = sim->plan.copies;
 	sim->totals.seeds_of_recovery = sim->plan.recover_ppm > 0;
+	sim->totals.seeds_of_library = sim->plan.programs > 0;
 	sim->totals.virtual_us = sim->now;
 	totals_add(totals, &sim->totals);
 	verdict_begin(NULL, replay);

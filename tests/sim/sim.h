@@ -18,6 +18,7 @@
 #include "tests/sim/disk.h"
 #include "tests/sim/groups.h"
 #include "tests/sim/host.h"
+#include "tests/sim/library/library.h"
 #include "tests/sim/liveness.h"
 #include "tests/sim/model.h"
 #include "tests/sim/model_move.h"
@@ -58,6 +59,7 @@ struct sim {
 	struct archivist archivist;
 	struct ruler ruler;
 	struct mover mover;
+	struct library *library; /* NULL unless the plan has programs */
 	struct backup_files backup_files[SIM_NODES_MAX];
 	struct model model;
 	struct model_moves moves; /* of all groups */

@@ -10,6 +10,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	TOTALS_MOVE_MAP(TOTALS_ADD)
 	TOTALS_COPIES_MAP(TOTALS_ADD)
 	TOTALS_RECOVERY_MAP(TOTALS_ADD)
+	TOTALS_LIBRARY_MAP(TOTALS_ADD)
 	TOTALS_STORE_MAP(TOTALS_ADD)
 #undef TOTALS_ADD
 	sum->seeds += more->seeds;
@@ -17,6 +18,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	sum->seeds_of_moves += more->seeds_of_moves;
 	sum->seeds_of_copies += more->seeds_of_copies;
 	sum->seeds_of_recovery += more->seeds_of_recovery;
+	sum->seeds_of_library += more->seeds_of_library;
 	sum->virtual_us += more->virtual_us;
 }
 
@@ -35,6 +37,10 @@ void totals_print(const struct totals *totals) {
 		printf("  of up to eight groups:\n");
 		TOTALS_RECOVERY_MAP(TOTALS_PRINT)
 	}
+	if (totals->seeds_of_library) {
+		printf("  of programs that use the client library:\n");
+		TOTALS_LIBRARY_MAP(TOTALS_PRINT)
+	}
 	if (totals->store_boots) {
 		printf("  on the store:\n");
 		TOTALS_STORE_MAP(TOTALS_PRINT)
@@ -46,6 +52,10 @@ const char *totals_find_zero(const struct totals *totals) {
 #define TOTALS_ZERO(name, text)                                                                                        \
 	if (totals->name == 0)                                                                                         \
 		return text;
+	if (totals->seeds_of_library == totals->seeds) {
+		TOTALS_LIBRARY_MAP(TOTALS_ZERO)
+		return NULL;
+	}
 	/* Clusters of several groups leave some faults out. */
 	if (totals->seeds_of_groups < totals->seeds) {
 		TOTALS_MAP(TOTALS_ZERO)

@@ -159,6 +159,30 @@
 	X(moves_after_recovery, "moves in recovered clusters")                                                         \
 	X(declined_by_quorum, "moves declined because the target did not respond")
 
+/* Of the programs that use the client library. */
+#define TOTALS_LIBRARY_MAP(X)                                                                                          \
+	X(library_grants, "grants")                                                                                    \
+	X(library_cache_hits, "of them from the cache")                                                                \
+	X(library_acquires_timed_out, "acquires that timed out")                                                       \
+	X(library_cancelled, "acquires that were cancelled")                                                           \
+	X(library_releases_timed_out, "releases that timed out")                                                       \
+	X(library_downgrades_timed_out, "downgrades that timed out")                                                   \
+	X(library_mixed_releases, "holds released by name")                                                            \
+	X(library_recalls, "recalls reported")                                                                         \
+	X(library_revocations, "revocations reported")                                                                 \
+	X(library_bursts, "bursts of waiters")                                                                         \
+	X(library_probes, "sessions probed while they had waiters")                                                    \
+	X(library_inherited, "holds inherited")                                                                        \
+	X(library_inherits_timed_out, "handovers that timed out")                                                      \
+	X(library_closes_during_calls, "sessions closed during other calls")                                           \
+	X(library_expiries, "sessions expired")                                                                        \
+	X(library_reads, "reads of held locks")                                                                        \
+	X(library_watched, "grants seen by watches")                                                                   \
+	X(library_behind_balancer, "programs behind a load balancer")                                                  \
+	X(library_interruptions, "interruptions of connections")                                                       \
+	X(library_pauses, "programs paused")                                                                           \
+	X(library_crashes, "programs crashed")
+
 /* Of lockd-sim-store alone. X(name, text) */
 #define TOTALS_STORE_MAP(X)                                                                                            \
 	X(store_boots, "boots compared")                                                                               \
@@ -197,9 +221,10 @@ struct totals {
 	TOTALS_MOVE_MAP(TOTALS_FIELD)
 	TOTALS_COPIES_MAP(TOTALS_FIELD)
 	TOTALS_RECOVERY_MAP(TOTALS_FIELD)
+	TOTALS_LIBRARY_MAP(TOTALS_FIELD)
 	TOTALS_STORE_MAP(TOTALS_FIELD)
 #undef TOTALS_FIELD
-	uint64_t seeds, seeds_of_groups, seeds_of_moves, seeds_of_copies, seeds_of_recovery;
+	uint64_t seeds, seeds_of_groups, seeds_of_moves, seeds_of_copies, seeds_of_recovery, seeds_of_library;
 	uint64_t virtual_us;
 };
 

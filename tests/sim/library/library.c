@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Starts the programs, injects the faults of client machines, and takes a run through its phases. */
+#include "tests/sim/library/library.h"
+
+#include "tests/sim/library/checker.h"
+#include "tests/sim/library/program.h"
+#include "tests/sim/library/socket.h"
+#include "tests/sim/memory.h"
+#include "tests/sim/sim.h"
+
+#include <stdlib.h>
+
+enum { MS = 1000, SECOND = 1000 * MS };
+
+int program_draw_timeout_ms(struct program *program) {
+	const struct plan *plan = &program->library->sim->plan;
+	uint32_t commit_ms = (uint32_t)((4 * (plan->latency_min + plan->latency_mean) + plan->save_mean) / MS) + 1;
+	uint32_t kind = program_draw(program, 0, 9);
+
+	if (kind == 0)
+		return 0;
+	return (int)(kind < 4 ? program_draw(program, 1, 2 * commit_ms)
+			      : program_draw(program, 100, kind < 8 ? 700 : 3000));
+}
+
+void program_delay_callback(struct program *program) {
+	if (program_chance(program, 5))
+		process_sleep(program_draw(program, 1, program_chance(program, 5) ? SECOND : 20 * MS));
+}
+
+/* ---- Programs --------------------------------------------------------------------------------------------------- */
+
+static bool has_sessions(const struct program *program) {
+	for (uint32_t i = 0; i < program->n_sessions; i++)
+		if (program->sessions[i] && program->sessions[i]->handle)
+			return true;
+	return false;
+}
+
+static void begin_exit(struct program *program) {
+	program->exiting = true;
+	for (uint32_t i = 0; i < program->n_sessions; i++)
+		if (program->sessions[i] && program->sessions[i]->handle)
+			program_session_abandon(program->sessions[i], true);
+}
+
+/* The client is closed while other threads may be inside blocking calls. */
+static void run_main(void *argument) {
+	struct program *program = argument;
+
+	while (!program->exiting) {
+		if (program->library->phase == PHASE_CLOSING && !has_sessions(program) && program->n_calling == 0)
+			begin_exit(program);
+		else
+			process_sleep(100 * MS);
+	}
+	TRACE("p%u exits", program->process.id);
+	lockd_close(program->process.client);
+}
+
+/* The workers need a session thread to have run before them. */
+static void run_startup(void *argument) {
+	struct program *program = argument;
+
+	for (uint32_t n = program_draw(program, 1, PROGRAM_SESSIONS_MAX); n > 0; n--)
+		process_start_thread(&program->process, sessions_run, program);
+	while (program->n_sessions == 0)
+		process_sleep(MS);
+	for (uint32_t n = program_draw(program, 2, 4); n > 0; n--)
+		process_start_thread(&program->process, locks_run, program);
+	if (program_chance(program, 40))
+		process_start_thread(&program->process, reads_run, program);
+	run_main(program);
+}
+
+static void start_program(struct library *library) {
+	struct program *program = memory_new(sizeof *program);
+	const struct plan *plan = &library->sim->plan;
+	struct process *process = &program->process;
+
+	library->programs = memory_fit(library->programs, &library->programs_size, library->n_programs + 1,
+				       sizeof(struct program *));
+	library->programs[library->n_programs++] = program;
+	program->library = library;
+	*process = (struct process){
+		.sim = library->sim, .id = (uint32_t)library->n_programs, .prng = prng_fork(&library->prng)};
+	process->drift_ppm =
+		(int32_t)program_draw(program, 0, 2 * plan->drift_ppm_real) - (int32_t)plan->drift_ppm_real;
+	process->polled = program_chance(program, 25);
+	process->behind_balancer = program_chance(program, 20);
+	library->sim->totals.library_behind_balancer += process->behind_balancer;
+	TRACE("p%u starts%s%s", process->id, process->polled ? ", polled" : "",
+	      process->behind_balancer ? ", behind the balancer" : "");
+	process_open(process);
+	if (process->id == 1)
+		process_start_thread(&program->process, operator_run, program);
+	process_start_thread(process, process->id == 1 ? run_main : run_startup, program);
+}
+
+/* ---- Faults ----------------------------------------------------------------------------------------------------- */
+
+static void end_program(struct library *library, struct program *program) {
+	program->process.crashed = prng_chance(&library->prng, 600000);
+	TRACE("p%u %s", program->process.id, program->process.crashed ? "crashes" : "closes its client");
+	library->sim->totals.library_crashes += program->process.crashed;
+	begin_exit(program);
+	start_program(library);
+}
+
+static void inject_fault(struct sim *sim, void *item) {
+	struct library *library = sim->library;
+	struct program *program = library->programs[prng_range(&library->prng, 1, library->n_programs - 1)];
+	struct process *process = &program->process;
+	uint64_t kind = prng_range(&library->prng, 0, 9);
+	sim_usec until = sim->now + prng_exponential(&library->prng, kind % 2 ? SECOND : 100 * MS);
+
+	(void)item;
+	if (sim->healed)
+		return;
+	queue_push(&sim->queue, sim->now + prng_exponential(&library->prng, sim->plan.program_fault_every),
+		   inject_fault, NULL);
+	if (program->exiting)
+		return;
+	if (kind < 6) {
+		TRACE("p%u loses connections until %.6f", process->id, (double)until / 1e6);
+		sim->totals.library_interruptions++;
+		sockets_interrupt(process, until);
+	} else if (kind < 8) {
+		TRACE("p%u pauses until %.6f", process->id, (double)until / 1e6);
+		sim->totals.library_pauses++;
+		process_pause(process, until);
+	} else if (kind < 9) {
+		process->confined_to = (uint32_t)prng_range(&library->prng, 1, sim->plan.nodes);
+		process->confined_until = until + 2 * (sim_usec)SECOND;
+		TRACE("p%u reaches only n%u", process->id, process->confined_to);
+		sockets_reset(process);
+	} else {
+		end_program(library, program);
+	}
+}
+
+void library_start(struct sim *sim, struct prng prng) {
+	struct library *library;
+
+	if (sim->plan.programs == 0)
+		return;
+	library = sim->library = memory_new(sizeof *library);
+	library->sim = sim;
+	library->prng = prng;
+	TAILQ_INIT(&library->live);
+	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++)
+		(void)model_name_of(lock, library->names[lock], sizeof library->names[lock]);
+	while (library->n_programs < 1 + sim->plan.programs)
+		start_program(library);
+	if (sim->plan.program_fault_every)
+		queue_push(&sim->queue, SECOND, inject_fault, NULL);
+}
+
+void library_received(struct sim *sim, uint32_t process, node_connection id, uint8_t type, uint64_t frame,
+		      const uint8_t *body, size_t n) {
+	socket_received(&sim->library->programs[process - 1]->process, id, type, frame, body, n);
+}
+
+void library_closed(struct sim *sim, uint32_t process, node_connection id) {
+	socket_closed(&sim->library->programs[process - 1]->process, id);
+}
+
+/* ---- Phases ----------------------------------------------------------------------------------------------------- */
+
+static const char *look_at_program(const struct program *program, enum phase phase) {
+	const struct claim *claim;
+
+	if (phase == PHASE_CLOSING)
+		return program->process.n_running > 0 ? "a program cannot exit" : NULL;
+	if (program->exiting)
+		return NULL;
+	if (program->n_calling > 0 || (phase == PHASE_PROBING && program->n_sessions > 0 && !program->probed))
+		return "a blocking call does not return";
+	if (phase != PHASE_COMPARING)
+		return NULL;
+	TAILQ_FOREACH (claim, &program->library->live, live)
+		if (claim->session->program == program && claim->state == CLAIM_REQUESTED)
+			return "a cancelled acquire does not end";
+	return reads_look(program);
+}
+
+static const char *look_at_phase(struct library *library) {
+	const char *missing = NULL;
+
+	for (size_t i = 0; i < library->n_programs && !missing; i++)
+		missing = look_at_program(library->programs[i], library->phase);
+	if (!missing && library->phase == PHASE_COMPARING)
+		missing = checker_compare(library);
+	if (library->phase == PHASE_RELEASING && !library->all_acquired)
+		missing = "a lock that no program holds cannot be acquired";
+	return missing;
+}
+
+const char *library_look(struct sim *sim) {
+	struct library *library = sim->library;
+	const char *missing;
+
+	if (!library)
+		return NULL;
+	for (size_t i = 0; i < library->n_programs && library->phase == PHASE_WORKING; i++) {
+		library->programs[i]->process.confined_until = 0;
+		sockets_reset(&library->programs[i]->process);
+	}
+	missing = library->phase == PHASE_WORKING ? NULL : look_at_phase(library);
+	if (missing || library->phase == PHASE_CLOSING)
+		return missing;
+	library->phase++;
+	TRACE("programs enter phase %d", (int)library->phase);
+	return "the programs have not finished";
+}
+
+#define FREE_LIST(head, type)                                                                                          \
+	for (type *item = LIST_FIRST(head), *next; item; item = next) {                                                \
+		next = LIST_NEXT(item, link);                                                                          \
+		free(item);                                                                                            \
+	}
+
+void library_free(struct library *library) {
+	if (!library)
+		return;
+	FREE_LIST(&library->sessions, struct program_session)
+	FREE_LIST(&library->claims, struct claim)
+	FREE_LIST(&library->handovers, struct handover)
+	for (size_t i = 0; i < library->n_programs; i++) {
+		process_deinit(&library->programs[i]->process);
+		reads_free(library->programs[i]->subscriber);
+		free(library->programs[i]);
+	}
+	free(library->programs);
+	free(library->revocations);
+	free(library);
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Random programs that use the real client library, in the seeds from SIM_SEEDS_OF_LIBRARY on. This is their interface
+ * to the rest of the simulator; program.h describes them. */
+#ifndef TESTS_SIM_LIBRARY_LIBRARY_H
+#define TESTS_SIM_LIBRARY_LIBRARY_H
+
+#include "lockd/node/node.h"
+#include "tests/sim/plan.h"
+
+struct library;
+struct model_grant;
+struct sim;
+
+/* Does nothing unless the plan has programs. */
+void library_start(struct sim *sim, struct prng prng);
+void library_free(struct library *library);
+
+/* Call repeatedly after the faults have ended. Takes the programs through their final checks, and returns what is still
+ * missing, or NULL once all have exited. */
+const char *library_look(struct sim *sim);
+
+/* From the network. */
+void library_received(struct sim *sim, uint32_t process, node_connection id, uint8_t type, uint64_t frame,
+		      const uint8_t *body, size_t n);
+void library_closed(struct sim *sim, uint32_t process, node_connection id);
+
+/* From the model: an operator revokes the grant, at once or by blocking the renewal of its session. */
+void library_note_revocation(struct sim *sim, uint32_t lock, const struct model_grant *grant, bool immediate);
+
+#endif

@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The simulated programs and their records of what the library has told them.
+ *
+ * A program has one or two sessions, each kept open by a thread of its own (sessions.c), worker threads that share these
+ * sessions (locks.c), and a thread that reads and watches (reads.c). One more program is the operator (operator.c). All
+ * records stay allocated until the simulation ends. */
+#ifndef TESTS_SIM_LIBRARY_PROGRAM_H
+#define TESTS_SIM_LIBRARY_PROGRAM_H
+
+#include "tests/sim/library/process.h"
+#include "tests/sim/plan.h"
+
+#include <bsd/sys/queue.h>
+
+enum { PROGRAM_SESSIONS_MAX = 2, PROGRAM_NAME_BYTES = 16 };
+
+/* The steps of a run. Each one after WORKING begins when all programs have completed the one before. */
+enum phase {
+	PHASE_WORKING,   /* random calls, under faults */
+	PHASE_PROBING,   /* no lock is released, and waiters must not block other requests */
+	PHASE_COMPARING, /* all waits are cancelled, and the cluster must hold exactly what the programs believe */
+	PHASE_RELEASING, /* all locks are released, and the operator must be able to acquire each one */
+	PHASE_CLOSING,
+};
+
+struct program_session {
+	struct program *program;
+	struct lockd_session *handle; /* NULL until it is open, and once a thread has begun to close it */
+	uint32_t number;              /* in its label */
+	uint64_t client_hash;         /* identifies its sub-sessions in the model */
+	char id[48];
+	sim_usec valid_until; /* according to the last lockd_session_remaining_ms() */
+	bool told_expired, closed;
+	bool tracks_recalls;
+	bool disturbed;      /* an operator has acted on it or on one of its locks, so it may expire */
+	bool ended_by_order; /* it may have lost all its locks at once */
+	uint32_t linger_ms;  /* lockd_session_entrust() has returned OK; otherwise 0 */
+	LIST_ENTRY(program_session) link;
+};
+
+enum claim_state { CLAIM_REQUESTED, CLAIM_HELD, CLAIM_RELEASING, CLAIM_ENDED };
+
+/* An acquire, and then the locks that the program believes it holds. */
+struct claim {
+	struct program_session *session;
+	enum claim_state state;
+	uint32_t locks;       /* bit mask */
+	uint32_t permits, of; /* 0 of 0: exclusive */
+	bool plain, cached, asynchronous, max_hold;
+	int wait_ms;
+	uint64_t sequence; /* of an asynchronous acquire */
+	bool cancelled;
+	bool downgrade_in_doubt;
+	bool busy; /* a thread is using it */
+	struct lockd_hold *hold;
+	uint64_t tokens[SIM_LOCKS_MAX];
+	uint64_t tokens_before[SIM_LOCKS_MAX]; /* the greatest that any program had received when the call began */
+	unsigned recalls;                      /* of enum lockd_recall, as callbacks have reported them */
+	sim_usec begun, release_at;
+	TAILQ_ENTRY(claim) live; /* library->live, while it is requested or held */
+	LIST_ENTRY(claim) link;
+};
+
+/* A session that has ended and awaits a successor, with the locks that its program held at that moment. */
+struct handover {
+	struct program_session *predecessor;
+	sim_usec reserved_until;
+	uint64_t tokens[SIM_LOCKS_MAX];
+	bool taken; /* a program has begun to inherit it */
+	LIST_ENTRY(handover) link;
+};
+
+struct revocation {
+	uint64_t client_hash;
+	uint32_t lock;
+	uint64_t token_max; /* a cached lock covers a span of tokens */
+	bool immediate;
+	sim_usec at;
+};
+
+struct program {
+	struct process process;
+	struct library *library;
+	struct program_session *sessions[PROGRAM_SESSIONS_MAX];
+	uint32_t n_sessions;
+	uint32_t n_calling; /* threads that are changing what the program holds */
+	bool exiting;       /* no thread may begin another call */
+	bool probed;
+	struct subscriber *subscriber; /* reads.c */
+};
+
+struct library {
+	struct sim *sim;
+	struct prng prng;
+	enum phase phase;
+	char names[SIM_LOCKS_MAX][PROGRAM_NAME_BYTES];
+	struct program **programs; /* by process ID - 1; the first is the operator */
+	size_t n_programs, programs_size;
+	uint32_t n_sessions;
+	LIST_HEAD(, program_session) sessions;
+	LIST_HEAD(, claim) claims;
+	TAILQ_HEAD(, claim) live;
+	LIST_HEAD(, handover) handovers;
+	struct revocation *revocations;
+	size_t n_revocations, revocations_size;
+	uint64_t tokens[SIM_LOCKS_MAX]; /* the greatest that any program has received */
+	bool all_acquired;              /* by the operator, in PHASE_RELEASING */
+	char missing[160];
+};
+
+#define FOR_EACH_LOCK(lock, mask)                                                                                      \
+	for (uint32_t lock = 0; (lock) < SIM_LOCKS_MAX; (lock)++)                                                      \
+		if ((mask) >> (lock)&1)
+
+static inline bool program_chance(struct program *program, uint32_t percent) {
+	return prng_chance(&program->process.prng, percent * 10000);
+}
+
+static inline uint32_t program_draw(struct program *program, uint32_t low, uint32_t high) {
+	return (uint32_t)prng_range(&program->process.prng, low, high);
+}
+
+/* Whether the program continues to make random calls. */
+static inline bool program_is_working(const struct program *program) {
+	return !program->exiting && program->library->phase == PHASE_WORKING;
+}
+
+/* library.c */
+
+/* From 0 to a few seconds, often about as long as a commit. */
+int program_draw_timeout_ms(struct program *program);
+/* Call at the start of a callback. It sometimes sleeps. */
+void program_delay_callback(struct program *program);
+
+/* The threads. Each takes its program. */
+void sessions_run(void *program);
+void locks_run(void *program);
+void reads_run(void *program);
+void operator_run(void *program);
+
+/* sessions.c */
+
+struct program_session *program_session_new(struct program *program);
+/* Returns false, and leaves `handle` NULL, if the call fails. */
+bool program_session_open(struct program_session *session, int timeout_ms);
+void program_session_close(struct program_session *session, bool detach, int timeout_ms);
+/* The program stops believing in the session's locks, and offers them to a successor if `hands_over`. */
+void program_session_abandon(struct program_session *session, bool hands_over);
+
+/* locks.c */
+
+struct claim *claim_new(struct program_session *session, uint32_t locks);
+void claim_set_state(struct claim *claim, enum claim_state state);
+lockd_grant_recall_fn locks_on_grant_recall;
+
+/* reads.c */
+
+/* Returns what the program's watch or observation has not received yet, or NULL. */
+const char *reads_look(const struct program *program);
+void reads_free(struct subscriber *subscriber);
+
+#endif

@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/library/socket.h"
+
+#include "api/frame.h"
+#include "client-lib/src/client.h"
+#include "tests/sim/memory.h"
+#include "tests/sim/sim.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const sim_usec NEVER = UINT64_MAX;
+
+struct lockd__socket {
+	struct lockd__socket *next;
+	struct process *process;
+	struct lockd__connection *connection;
+	uint32_t node;      /* 0: the balancer */
+	node_connection id; /* 0 until it is connected */
+	sim_usec connect_at, reset_at;
+	bool drops_input, drops_output;
+	uint8_t *input;
+	size_t n_input, input_size;
+};
+
+bool lockd__driver_connect(struct lockd__connection *connection, const char *address) {
+	struct process *process = (struct process *)connection->client->driver;
+	struct lockd__socket *socket = memory_new(sizeof *socket);
+
+	*socket = (struct lockd__socket){
+		.next = process->sockets,
+		.process = process,
+		.connection = connection,
+		.node = strcmp(address, SOCKET_BALANCER) == 0 ? 0 : (uint32_t)(address[1] - '0'),
+		.connect_at = process->sim->now + 2 * process->sim->plan.latency_min,
+		.reset_at = NEVER,
+	};
+	process->sockets = connection->socket = socket;
+	return true;
+}
+
+/* ---- Output ----------------------------------------------------------------------------------------------------- */
+
+static void trace_request(const struct lockd__socket *socket, const struct frame *frame) {
+	Client__Request *request = client__request__unpack(NULL, frame->body_bytes, frame->body);
+	const ProtobufCFieldDescriptor *body =
+		protobuf_c_message_descriptor_get_field(&client__request__descriptor, request->body_case);
+
+	TRACE("p%u > n%u %s id=%" PRIu64 " g%u session=%" PRIx64 " seq=%" PRIu64 " floor=%" PRIu64 "%s",
+	      socket->process->id, socket->connection->endpoint ? socket->connection->endpoint->node : 0, body->name,
+	      frame->id, request->session ? request->session->group : request->group,
+	      request->session ? request->session->opened : 0, request->sequence, request->floor,
+	      request->park ? " park" : "");
+	client__request__free_unpacked(request, NULL);
+}
+
+static void write_output(struct lockd__socket *socket) {
+	const struct lockd__buffer *output = &socket->connection->output;
+	struct frame frame;
+
+	for (size_t at = 0, n; at < output->n && !socket->drops_output && !socket->process->crashed; at += n) {
+		int r = frame_parse(FRAME_CLIENT, output->bytes + at, output->n - at, LIMIT_FRAME_BYTES_MAX, &frame,
+				    &n);
+
+		assert(r == 0);
+		if (verdict_is_tracing() && frame.type == FRAME_REQUEST)
+			trace_request(socket, &frame);
+		network_client_to_node(socket->process->sim, socket->id, frame.type, frame.id, frame.body,
+				       frame.body_bytes);
+	}
+	lockd__connection_written(socket->connection, output->n);
+}
+
+void sockets_write(struct process *process) {
+	process->client->output_pending = false;
+	for (struct lockd__socket *socket = process->sockets; socket; socket = socket->next)
+		if (socket->id && socket->connection->output.n > 0)
+			write_output(socket);
+}
+
+void lockd__driver_disconnect(struct lockd__connection *connection) {
+	struct lockd__socket *socket = connection->socket;
+
+	if (!socket->id)
+		return;
+	write_output(socket);
+	network_hang_up(socket->process->sim, socket->id, socket->drops_output);
+	socket->id = 0;
+}
+
+/* ---- Input ------------------------------------------------------------------------------------------------------ */
+
+static struct lockd__socket *find(const struct process *process, node_connection id) {
+	struct lockd__socket *socket = process->sockets;
+
+	while (socket && socket->id != id)
+		socket = socket->next;
+	return socket;
+}
+
+static void trace_input(const struct process *process, uint8_t type, uint64_t frame, const uint8_t *body, size_t n) {
+	Client__Reply *reply = type == FRAME_REPLY ? client__reply__unpack(NULL, n, body) : NULL;
+	Client__Event *event = type == FRAME_EVENT ? client__event__unpack(NULL, n, body) : NULL;
+
+	if (reply)
+		TRACE("p%u < %s id=%" PRIu64 " token=%" PRIx64 " revision=%" PRIx64 " held=%zu", process->id,
+		      lockd_status_name((int)reply->status), frame, reply->token, reply->revision, reply->n_held);
+	if (event)
+		TRACE("p%u < event %d id=%" PRIu64 " token=%" PRIx64, process->id, (int)event->kind, frame,
+		      event->token);
+	client__reply__free_unpacked(reply, NULL);
+	client__event__free_unpacked(event, NULL);
+}
+
+void socket_received(struct process *process, node_connection id, uint8_t type, uint64_t frame, const uint8_t *body,
+		     size_t n) {
+	struct lockd__socket *socket = find(process, id);
+	size_t bytes = frame_bytes(FRAME_CLIENT, n);
+
+	if (!socket || socket->drops_input || process->crashed)
+		return;
+	if (verdict_is_tracing())
+		trace_input(process, type, frame, body, n);
+	socket->input = memory_fit(socket->input, &socket->input_size, socket->n_input + bytes, 1);
+	memcpy(socket->input + socket->n_input + FRAME_HEADER_BYTES, body, n);
+	frame_seal(FRAME_CLIENT, type, frame, n, socket->input + socket->n_input);
+	socket->n_input += bytes;
+	process_wake_io(process, process->sim->now);
+}
+
+void socket_closed(struct process *process, node_connection id) {
+	struct lockd__socket *socket = find(process, id);
+
+	if (!socket || socket->drops_input)
+		return;
+	socket->reset_at = process->sim->now;
+	process_wake_io(process, process->sim->now);
+}
+
+/* Input arrives in two pieces, which can split a frame anywhere. */
+void sockets_read(struct process *process) {
+	for (struct lockd__socket *socket = process->sockets; socket; socket = socket->next) {
+		size_t n = socket->n_input, first = n > 0 ? prng_range(&process->prng, 1, n) : 0;
+
+		socket->n_input = 0;
+		if (first > 0 && !socket->connection->dead)
+			lockd__connection_received(socket->connection, socket->input, first);
+		if (first < n && !socket->connection->dead)
+			lockd__connection_received(socket->connection, socket->input + first, n - first);
+		if (socket->reset_at <= process->sim->now)
+			lockd__connection_fail(socket->connection, "connection reset");
+	}
+}
+
+/* ---- Connecting ------------------------------------------------------------------------------------------------- */
+
+static bool is_reachable(const struct process *process, uint32_t node) {
+	if (process->crashed || process->behind_balancer != (node == 0))
+		return false;
+	return node == 0 || process->confined_until <= process->sim->now || process->confined_to == node;
+}
+
+static uint32_t choose_backend(struct process *process) {
+	struct sim *sim = process->sim;
+	uint32_t node = (uint32_t)prng_range(&process->prng, 1, sim->plan.nodes);
+
+	for (uint32_t i = 0; i < sim->plan.nodes && !(sim_host(sim, node)->up && checker_raft_member(sim, node)); i++)
+		node = node % sim->plan.nodes + 1;
+	return node;
+}
+
+/* A firewall either rejects a connection or drops it. */
+static void try_connect(struct lockd__socket *socket) {
+	struct process *process = socket->process;
+
+	socket->connect_at = NEVER;
+	lockd__connection_advance(socket->connection, LOCKD__CONNECTING);
+	if (is_reachable(process, socket->node))
+		socket->id = network_connect(process->sim, CALLER_PROCESS + process->id,
+					     socket->node ? socket->node : choose_backend(process));
+	else if (process->id % 2)
+		return;
+	if (socket->id)
+		lockd__connection_advance(socket->connection, LOCKD__CONNECTED);
+	else
+		lockd__connection_fail(socket->connection, "connection refused");
+}
+
+sim_usec sockets_tick(struct process *process) {
+	sim_usec next = NEVER;
+
+	for (struct lockd__socket **link = &process->sockets, *socket; (socket = *link);) {
+		if (!socket->connection->dead && socket->connect_at <= process->sim->now)
+			try_connect(socket);
+		if (socket->connection->dead) {
+			*link = socket->next;
+			lockd__connection_free(socket->connection);
+			free(socket->input);
+			free(socket);
+			continue;
+		}
+		next = socket->connect_at < next ? socket->connect_at : next;
+		next = socket->reset_at < next ? socket->reset_at : next;
+		link = &socket->next;
+	}
+	return next;
+}
+
+/* ---- Faults ----------------------------------------------------------------------------------------------------- */
+
+void sockets_interrupt(struct process *process, sim_usec until) {
+	for (struct lockd__socket *socket = process->sockets; socket; socket = socket->next) {
+		if (!socket->id || socket->drops_input || prng_chance(&process->prng, 400000))
+			continue;
+		socket->drops_input = true;
+		socket->drops_output = prng_chance(&process->prng, 300000);
+		socket->reset_at = until;
+		process_wake_io(process, until);
+	}
+}
+
+void sockets_reset(struct process *process) {
+	for (struct lockd__socket *socket = process->sockets; socket; socket = socket->next)
+		if (socket->drops_input || (socket->id && !is_reachable(process, socket->node)))
+			socket->reset_at = process->sim->now;
+	process_wake_io(process, process->sim->now);
+}

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The sockets of a simulated process, which carry the library's byte streams over the simulated network. */
+#ifndef TESTS_SIM_LIBRARY_SOCKET_H
+#define TESTS_SIM_LIBRARY_SOCKET_H
+
+#include "lockd/node/node.h"
+#include "tests/sim/library/process.h"
+
+/* The address of a TCP load balancer, which forwards each connection to any running member. */
+#define SOCKET_BALANCER "balancer:7000"
+
+/* For the driver, with the client's mutex held. sockets_tick() connects and frees sockets, and returns when to call it
+ * again. */
+void sockets_write(struct process *process);
+void sockets_read(struct process *process);
+sim_usec sockets_tick(struct process *process);
+
+/* From the network. */
+void socket_received(struct process *process, node_connection id, uint8_t type, uint64_t frame, const uint8_t *body,
+		     size_t n);
+void socket_closed(struct process *process, node_connection id);
+
+/* Makes about half of the connections lose all input, and some of them all output too. They are reset at `until`. */
+void sockets_interrupt(struct process *process, sim_usec until);
+/* Resets the interrupted connections, and those to nodes that the process can no longer reach. */
+void sockets_reset(struct process *process);
+
+#endif
