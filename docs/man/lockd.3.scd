@@ -38,6 +38,8 @@ Most applications need only the calls shown in *EXAMPLE*.
 :  release locks from *lockd_acquire_with*()
 |  *lockd_session_remaining_ms*()
 :  check how long the lease is still valid
+|  *lockd_grant_recall*()
+:  check whether a lock from *lockd_acquire*() was recalled or revoked
 |  *lockd_resolve*()
 :  learn the outcome of a timed-out request
 |  *lockd_campaign*()

@@ -2,7 +2,7 @@ lockd_acquire(3)
 
 # NAME
 
-lockd_acquire, lockd_acquire_async, lockd_release, lockd_release_async, lockd_cancel, lockd_resolve, lockd_campaign, lockd_resign - acquire and release an exclusive lock
+lockd_acquire, lockd_acquire_async, lockd_release, lockd_release_async, lockd_cancel, lockd_resolve, lockd_campaign, lockd_resign, lockd_session_on_recall, lockd_grant_recall - acquire and release an exclusive lock
 
 # SYNOPSIS
 
@@ -38,6 +38,13 @@ enum lockd_status lockd_campaign(struct lockd_session *session, const char *elec
                                  struct lockd_grant *ret_grant);
 enum lockd_status lockd_resign(struct lockd_session *session, const char *election,
                                uint64_t token, int timeout_ms);
+
+typedef void lockd_grant_recall_fn(void *user, const char *name, uint64_t token,
+                                   enum lockd_recall recall);
+
+enum lockd_status lockd_session_on_recall(struct lockd_session *session,
+                                          lockd_grant_recall_fn *on_recall, void *user);
+int lockd_grant_recall(struct lockd_session *session, const char *name, uint64_t token);
 ```
 
 # DESCRIPTION
@@ -74,17 +81,39 @@ lock is held. After any other result, the request neither holds the lock nor wai
 
 After an acquire returns *DEADLINE*, the library cancels it in the background and releases any late grant.
 
-After a release returns *DEADLINE*, the library keeps retrying it. To confirm the release, repeat the call. Both *OK*
-and *NOT_HOLDER* mean that the grant has ended.
+After a release returns *DEADLINE*, the library retries it until the cluster confirms it or the session ends. Stop using
+the lock in either case. To wait for the confirmation, repeat the call. Both *OK* and *NOT_HOLDER* mean that the grant
+has ended.
 
 *lockd_resolve*() waits for the final result of the request with the given sequence number. For a timed-out acquire,
 *CANCELLED* confirms that the request neither holds the lock nor waits for it.
 
 ## Concurrent requests
 
-A session has at most 32 acquires in flight. While one request is unanswered, at most 30 later acquires and their
-releases can complete; the library holds back further requests. Use a separate session for an acquire that may wait a
-long time.
+A session can have 4096 waiting acquires in each Raft group. They do not delay its other requests, and a release or
+cancellation is never refused because of them.
+
+Until all nodes support state machine version 10, a session has at most 24 acquires in flight, and one that waits blocks
+further acquires after about 20 others have been granted and released. Use a separate session for a long wait on such a
+cluster.
+
+## Recalls
+
+An operator can recall or revoke a lock (*lockd_give_order*(3)), and an access rule can limit how long it is held. To
+learn of this, call *lockd_session_on_recall*() once after opening the session. The library then calls _on_recall_ with
+one of these values:
+
+*LOCKD_WANTED*
+	Release the lock soon.
+
+*LOCKD_TAKEN*
+	The lock was revoked, and another session may already hold it. Stop using it.
+
+*lockd_grant_recall*() returns the same value, or 0 if there has been no recall. It also returns *LOCKD_TAKEN* if the
+session has expired or does not hold the lock with this token. It never blocks. A program that only polls passes NULL as
+_on_recall_; otherwise tracking starts with the first poll, which cannot report a recall yet.
+
+A notification that is lost in a leader change or with a connection is delivered after the library has reconnected.
 
 # RETURN VALUE
 
@@ -116,10 +145,10 @@ into the same variable therefore preserves the token needed for the release.
 	No response arrived in time, and the outcome is unknown. See *Timeouts*.
 
 *UNREACHABLE*
-	The request could not be sent before the timeout and had no effect. *lockd_last_error*(3) gives the cause.
+	The acquire could not be sent before the timeout and had no effect. *lockd_last_error*(3) gives the cause.
 
 *DISK_FULL*
-	Full disks prevent the cluster from electing a leader. The request had no effect.
+	Full disks prevent the cluster from electing a leader. The acquire had no effect.
 
 *STALE*
 	The request passed to *lockd_resolve*() is so old that its result has been discarded.
@@ -128,13 +157,14 @@ into the same variable therefore preserves the token needed for the release.
 	The access rules do not allow the request. See *lockd_set_rule*(3).
 
 *LIMIT*
-	The client has 65536 pending requests, or a cluster limit has been reached. Limits on locks and waiters apply
-	per Raft group. An overloaded node does not cause this error: the library retries with fewer requests in flight.
+	The session has 4096 waiters, the client has 65536 pending requests, or a cluster limit has been reached. Limits
+	on locks and waiters apply per Raft group. A release never returns this error. Neither does an overloaded node
+	cause it: the library retries with fewer requests in flight.
 
 *MISUSE*
 	_name_ is empty or exceeds 512 bytes, _value_ exceeds 4096 bytes, or either contains invalid UTF-8 or a control
-	character. Also returned for a sequence number that the session has not used, and for a blocking call from a
-	callback.
+	character. Also returned for a sequence number that the session has not used, for a blocking call from a
+	callback, and for a second recall callback in one session.
 
 *CLOSED*, *NO_MEMORY*, *FORKED*
 	See *lockd*(3).

@@ -2,7 +2,7 @@ lockd_acquire_with(3)
 
 # NAME
 
-lockd_acquire_with, lockd_acquire_with_async, lockd_hold_release, lockd_hold_release_async, lockd_hold_share, lockd_hold_token, lockd_hold_revision, lockd_hold_name, lockd_hold_age_ms, lockd_hold_recall, lockd_session_next_hold, lockd_session_entrust, lockd_session_detach, lockd_session_inherit - shared locks, semaphores, other lock options and session handover
+lockd_acquire_with, lockd_acquire_with_async, lockd_hold_release, lockd_hold_release_async, lockd_hold_release_async_with, lockd_hold_share, lockd_hold_token, lockd_hold_revision, lockd_hold_name, lockd_hold_age_ms, lockd_hold_recall, lockd_session_next_hold, lockd_session_entrust, lockd_session_detach, lockd_session_inherit - shared locks, semaphores, other lock options and session handover
 
 # SYNOPSIS
 
@@ -28,6 +28,8 @@ enum lockd_status lockd_acquire_with_async(struct lockd_session *session, const 
                                            lockd_hold_fn *done, void *user, uint64_t *ret_sequence);
 enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t rest_ms, int timeout_ms);
 enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t rest_ms);
+enum lockd_status lockd_hold_release_async_with(struct lockd_hold *hold, uint32_t rest_ms,
+                                                lockd_grant_fn *done, void *user);
 enum lockd_status lockd_hold_share(struct lockd_hold *hold, int timeout_ms);
 
 uint64_t lockd_hold_token(struct lockd_hold *hold, const char *name);
@@ -54,9 +56,9 @@ Set _size_ to _sizeof(struct lockd_with)_ and give at least one name. The other 
 
 _names_, _n_names_
 	Up to 64 distinct names, totalling at most 4096 bytes. They are acquired one by one in sorted order, so two such
-	requests cannot deadlock each other. If the call fails, the locks acquired so far are released. With several
-	Raft groups, each name needs its own round trip unless the names share a hash tag, as _{order-7}/a_ and
-	_{order-7}/b_ do.
+	requests cannot deadlock each other. If the call fails, the locks acquired so far are released. It fails with
+	*CANCELLED* if an operator revokes one of them while it waits for another. With several Raft groups, each name
+	needs its own round trip unless the names share a hash tag, as _{order-7}/a_ and _{order-7}/b_ do.
 
 _value_, _wait_ms_
 	As for *lockd_acquire*(3). Note that a _wait_ms_ of 0 is *LOCKD_TRY*.
@@ -97,9 +99,13 @@ _flags_ is a bitwise OR of the following:
 
 *lockd_hold_release*() releases the locks and frees the hold, whatever the result. A nonzero _rest_ms_ starts a
 *cooldown*, during which the locks are not granted. Use it to keep a completed job from running again too soon.
-*lockd_hold_release_async*() does the same without waiting for the result.
+After *DEADLINE*, the library retries the release until the cluster confirms it or the session ends.
+
+*lockd_hold_release_async*() does the same without waiting for the result. *lockd_hold_release_async_with*() reports the
+result to _done_; if it returns an error itself, _done_ is not called and the hold is unchanged.
 
 *lockd_hold_share*() downgrades a single exclusive lock to shared mode. The hold gets a new, greater fencing token.
+After *DEADLINE*, the downgrade may still take effect, so treat the lock as shared.
 
 *lockd_hold_token*() returns the fencing token for _name_, or 0 if the hold does not include it. NULL selects the first
 name. *lockd_hold_name*() returns name number _i_ in sorted order, or NULL if _i_ is out of range.
@@ -113,13 +119,17 @@ it.
 
 A recall asks the holder to release a lock. It is sent when another session requests a cached lock, when _hold_ms_ has
 passed, or on an operator's request (*lockd_give_order*(3)). The library calls _on_recall_ with one of the values below.
-*lockd_hold_recall*() returns the same value, or 0 if there has been no recall.
+*lockd_hold_recall*() returns the same value, or 0 if there has been no recall. After the session has expired, it
+returns *LOCKD_TAKEN*.
 
 *LOCKD_WANTED*
 	Release the lock soon. The library itself releases a cached lock that is not in use.
 
 *LOCKD_TAKEN*
 	An operator revoked the lock, and another session may already hold it. Stop using it and release the hold.
+
+After every reconnect or leader change, the library compares the session's holds with the cluster's, so it also reports
+a revocation whose notification was lost. With a leader of version 0.1.0, it can only stop caching its locks.
 
 # SESSION HANDOVER
 
@@ -133,11 +143,11 @@ Handover passes a session's locks to a successor process, for example during an 
   time.
 . The successor lists the locks with *lockd_session_next_hold*().
 
-With several Raft groups, two restrictions apply:
+If *lockd_session_inherit*() times out or the successor crashes during the call, the locks stay reserved, and the call can
+be repeated with the same ID. The next attempt may have to wait for one TTL.
 
-- If the access rules hide the old holder's sessions from the successor, it inherits only locks that were acquired in
-  group 1 and have not moved.
-- A lock that moves between the takeover and its response is not listed. It is released one TTL later.
+Until all nodes support state machine version 10, an attempt that fails can release the locks. On such a cluster with
+several Raft groups, the successor also needs the permission to list the old holder's sessions.
 
 # RETURN VALUE
 
