@@ -84,4 +84,5 @@ class Cluster(unittest.TestCase):
         """Run a program that has the lock name in `name`. It must succeed without any output."""
         source = f"name = {self.name!r}\n" + textwrap.dedent(source)
         result = subprocess.run([python, "-c", source], capture_output=True, text=True, timeout=40)
-        self.assertEqual((result.returncode, result.stdout + result.stderr), (0, ""))
+        output = result.stdout + result.stderr
+        self.assertEqual((result.returncode, output), (0, ""), output)

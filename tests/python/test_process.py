@@ -86,8 +86,9 @@ with session.acquire(name, on_recall=lambda _: (callers.append(threading.get_nat
             session.acquire(name)
     except green.Timeout:
         assert client.holder(name).waiting == 0
-    subprocess.run([os.environ["LOCKCTL"], "recall", name], check=True, capture_output=True)
-    assert lock.wait_recalled() and called.wait() and callers == [os.getpid()]
+    # The recall comes while the program waits for nothing but the callback.
+    os.system(f'(sleep 0.2; "$LOCKCTL" recall {name}) >/dev/null 2>&1 &')
+    assert called.wait() and lock.wait_recalled() and callers == [os.getpid()]
 
 closed = []
 lock = session.acquire(name)

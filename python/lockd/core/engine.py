@@ -169,6 +169,7 @@ class Engine:
         if callback is None:
             return None
         scheduler = current_scheduler()
+        scheduler.expect_callbacks()
         return lambda argument: scheduler.run_callback(functools.partial(_call_back, callback, argument))
 
     def start(self) -> None:

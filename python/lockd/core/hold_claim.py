@@ -8,7 +8,7 @@ import enum
 from collections.abc import Callable
 from functools import partial
 
-from lockd.core.callbacks import Job, callback, receivers
+from lockd.core.callbacks import Job, callback
 from lockd.core.claim import Claim, ClaimBase, Recall, on_release
 from lockd.core.engine import Operation
 from lockd.core.lease import Lease
@@ -19,7 +19,6 @@ _RULE = (
     f"{NAME_RULE}; give 1 to 64 distinct names; permits must be (count, size); "
     "keep=True requires a single exclusive lock"
 )
-_CACHED_MAX = 1024  # the size of the library's cache
 
 
 class Flag(enum.IntFlag):
@@ -69,7 +68,6 @@ class HoldClaim(Claim):
         self.names = tuple(sorted(names))  # code points sort like their UTF-8 encodings
         self.tokens: dict[str, int] = {}
         self._handle = ctypes.c_void_p()
-        self._cacheable = bool(keep) and len(names) == 1 and not delay and not longest
         self._deferred: list[Job] | None = None  # jobs that wait for a downgrade; None: no downgrade is running
 
     def new_downgrade(self) -> Operation:
@@ -82,23 +80,9 @@ class HoldClaim(Claim):
     # ---- Jobs ----
 
     def send_acquire(self) -> None:
-        if self._cacheable and self._take_cached():
-            return
         self._request.wait_ms = self.wait_ms
         completion = _on_hold, self.number, self.sequence
         self.start(atomic.lockd_acquire_with_async, self.lease.handle, self._request, *completion)
-
-    def _take_cached(self) -> bool:
-        """Only the blocking call uses the cache. With a timeout of 0, it withdraws its request after a cache miss."""
-        if self.names[0] not in self.lease.cached or self.engine.closing:
-            return False
-        del self.lease.cached[self.names[0]]
-        receivers[self.number] = self
-        handle = ctypes.c_void_p()
-        if library.lockd_acquire_with(self.lease.handle, self._request, 0, handle) != 0:
-            return False
-        self.granted(0, handle.value)
-        return True
 
     def granted(self, status: int, handle: int | None) -> None:
         if status == 0 and not self.lease.handle:
@@ -119,15 +103,9 @@ class HoldClaim(Claim):
             self._deferred.append(partial(self.release, operation, rest_ms))
 
     def send_release(self, operation: Operation, rest_ms: int) -> None:
-        caches = self._cacheable and rest_ms == 0 and not self.query_recall()
         handle = take(self._handle)
         if handle is None:
             operation.finish(0)
-        elif caches:
-            self.lease.cached[self.names[0]] = None
-            if len(self.lease.cached) > _CACHED_MAX:
-                del self.lease.cached[next(iter(self.lease.cached))]
-            operation.finish(library.lockd_hold_release_async(handle, 0))
         else:
             operation.start(library.lockd_hold_release_async_with, handle, rest_ms, on_release, operation.number)
 
@@ -137,7 +115,6 @@ class HoldClaim(Claim):
         elif self.lease.closing or self.engine.closing:
             operation.finish(Closed.number)
         else:
-            self._cacheable = False
             self._deferred = []
             self.lease.downgrades += 1
             call = partial(library.lockd_hold_share, self._handle.value, timeout_ms)

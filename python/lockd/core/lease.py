@@ -59,7 +59,6 @@ class Lease(Operation, Part):
         self.handle = ctypes.c_void_p()
         self.claims: set[Claim] = set()  # waiting or granted
         self.grants: dict[tuple[bytes, int], Claim] = {}  # those of acquire(), by name and token
-        self.cached: dict[str, None] = {}  # names that the library has probably cached, oldest first
         self.downgrades = 0  # blocking calls that use the handle
         self.closing = False
         self.closed = Operation(engine, "closing a session")

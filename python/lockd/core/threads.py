@@ -11,6 +11,7 @@ import os
 import posix
 import signal
 import sys
+import weakref
 from collections.abc import Callable
 from typing import Any
 
@@ -74,6 +75,9 @@ class Scheduler:
         """Run a callback of the program in a place where it can use the program's locks and events."""
         callback()
 
+    def expect_callbacks(self) -> None:
+        """Announce that run_callback() can be called for as long as this object exists."""
+
 
 class _GreenScheduler(Scheduler):
     def __init__(self, new_event: Callable[[], Any], spawn: Callable[[Job], object], send: Callable[[Job], object]):
@@ -91,6 +95,18 @@ class _GreenScheduler(Scheduler):
 
     def run_callback(self, callback: Job) -> None:
         self._send(functools.partial(self._spawn, callback))
+
+
+class _GeventScheduler(_GreenScheduler):
+    def __init__(self, gevent: Any, loop: Any) -> None:
+        super().__init__(importlib.import_module("gevent.event").Event, gevent.spawn, loop.run_callback_threadsafe)
+        self._loop = loop
+
+    def expect_callbacks(self) -> None:
+        # Without an active watcher, gevent raises LoopExit in a program that waits only for a callback.
+        watcher = self._loop.async_()
+        watcher.start(lambda: None)
+        weakref.finalize(self, self._send, watcher.close).atexit = False
 
 
 class _EventletRelay:
@@ -131,8 +147,7 @@ def current_scheduler() -> Scheduler:
         gevent = importlib.import_module("gevent")
         hub = gevent.get_hub()
         if gevent.getcurrent() is not hub:
-            new_event = importlib.import_module("gevent.event").Event
-            return _GreenScheduler(new_event, gevent.spawn, hub.loop.run_callback_threadsafe)
+            return _GeventScheduler(gevent, hub.loop)
     elif _uses_eventlet():
         eventlet = importlib.import_module("eventlet")
         if eventlet.getcurrent() is not eventlet.hubs.get_hub().greenlet:
