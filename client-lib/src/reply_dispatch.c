@@ -293,6 +293,13 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 		else
 			lockd__request_send_again(client, request, retry_delay_us(client, request));
 		break;
+	case LOCKD_TOO_OLD:
+		/* Group 1 has accepted this command, so the sub-session's group is about to be upgraded. */
+		if (request->session && request->session->entrusting == request)
+			lockd__request_send_again(client, request, retry_delay_us(client, request));
+		else
+			handle_result(client, request, reply, body, body_bytes);
+		break;
 	case LOCKD_HELD:
 		/* For an OPEN, this means that the predecessor's lease has not yet expired. */
 		if (request->kind == LOCKD__OPEN && request->command.body && request->one_group && client->n_groups > 1 &&

@@ -209,6 +209,11 @@ void lockd__request_submit(struct lockd_client *client, struct lockd__request *r
 }
 
 bool lockd__request_submit_own(struct lockd_session *session, uint32_t slot, struct lockd__command command) {
+	return lockd__request_submit_own_with(session, slot, command, NULL);
+}
+
+bool lockd__request_submit_own_with(struct lockd_session *session, uint32_t slot, struct lockd__command command,
+				    void (*on_end)(struct lockd__request *request, enum lockd_status status)) {
 	struct lockd__request *request = NULL;
 
 	if (command.body)
@@ -219,6 +224,7 @@ bool lockd__request_submit_own(struct lockd_session *session, uint32_t slot, str
 	}
 	request->command = command;
 	request->slot = slot;
+	request->on_end = on_end;
 	lockd__request_submit(session->client, request);
 	return true;
 }
@@ -230,10 +236,19 @@ static struct lockd__requests *blocked_queue(struct lockd__request *request) {
 	return &request->session->blocked[request->kind != LOCKD__ACQUIRE];
 }
 
+/* A lock that is granted before its sub-session has the handover secret would not be reserved for a successor. An acquire
+ * that is already in the window cannot wait for an Entrust that the window has no room for. */
+static bool awaits_entrust(const struct lockd__request *request) {
+	const struct lockd__request *entrust = request->session->entrusting;
+
+	return entrust && request->kind == LOCKD__ACQUIRE &&
+	       (!request->sequence || entrust->sequence || lockd__window_admits(&request->session->window, entrust));
+}
+
 static bool is_admitted(const struct lockd__request *request) {
 	if (!request->session || request->kind == LOCKD__OPEN)
 		return true;
-	return request->session->opened > 0 &&
+	return request->session->opened > 0 && !awaits_entrust(request) &&
 	       (request->sequence || lockd__window_admits(&request->session->window, request));
 }
 
@@ -600,8 +615,6 @@ void lockd__request_finish(struct lockd_client *client, struct lockd__request *r
 	request->grant = (struct lockd_grant){.token = token, .revision = revision, .sequence = request->number};
 	if (status != LOCKD_OK)
 		keep_grant(request, &request->grant);
-	if (request->command.body_case == CLIENT__REQUEST__BODY_DRAW)
-		lockd__hold_drawn(request, status, token);
 	take_out(client, request);
 	if (request->cancel)
 		request->cancel->target = NULL;

@@ -170,6 +170,8 @@ void lockd__request_submit(struct lockd_client *client, struct lockd__request *r
 
 /* A request of the library's own: nobody waits for it. false, out of memory: it is not made, and the cluster asks again. */
 bool lockd__request_submit_own(struct lockd_session *session, uint32_t slot, struct lockd__command command);
+bool lockd__request_submit_own_with(struct lockd_session *session, uint32_t slot, struct lockd__command command,
+				    void (*on_end)(struct lockd__request *request, enum lockd_status status));
 
 /* The acquire was granted and asks for more, in another part of its session: it leaves the one where it is. `name`: the first
  * lock there; lives as long as the request. */

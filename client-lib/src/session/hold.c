@@ -497,11 +497,22 @@ enum lockd_status lockd_acquire_with(struct lockd_session *session, const struct
 	return status;
 }
 
+/* Completes a request that has not been submitted. */
+static void finish_from_cache(struct lockd__request *request, struct lockd_hold *cached) {
+	lockd__hold_free(request->hold);
+	request->hold = cached;
+	request->state = LOCKD__FINISHED;
+	request->grant = (struct lockd_grant){cached->locks[0].token, cached->revision, request->number};
+	lockd__session_note(request->session, request);
+	lockd__request_call_back(cached->client, request);
+}
+
 enum lockd_status lockd_acquire_with_async(struct lockd_session *session, const struct lockd_with *with,
 					   lockd_hold_fn *done, void *user, uint64_t *ret_sequence) {
 	const char *names[LIMIT_NAMES_MAX];
 	struct lockd__request *request = NULL;
 	struct lockd_session *part = NULL;
+	struct lockd_hold *cached = NULL;
 	struct lockd_with asked;
 	enum lockd_status status;
 
@@ -514,20 +525,21 @@ enum lockd_status lockd_acquire_with_async(struct lockd_session *session, const 
 	if (status == LOCKD_OK && !(part = lockd__part_find(session, names[0])))
 		status = LOCKD_NO_MEMORY;
 	if (status == LOCKD_OK) {
-		/* A kept one is asked for as well: its answer comes by a callback all the same. */
-		struct lockd_hold *kept = asked.n_names == 1 ? lockd__cache_find(part, names[0]) : NULL;
-
-		if (kept)
-			lockd__hold_give_back(kept);
+		cached = lockd__cache_take(part, &asked);
 		request = acquire_new(part, &asked);
 		status = request ? LOCKD_OK : LOCKD_NO_MEMORY;
 	}
+	if (cached && !request)
+		lockd__hold_give_back(cached);
 	if (request) {
 		request->hold_done = done;
 		request->user = user;
 		if (ret_sequence)
 			*ret_sequence = request->number;
-		lockd__request_submit(session->client, request);
+		if (cached)
+			finish_from_cache(request, cached);
+		else
+			lockd__request_submit(session->client, request);
 	}
 	lockd__client_leave(session->client);
 	return status;

@@ -66,8 +66,6 @@ void lockd__hold_begin(struct lockd_hold *hold, const struct lockd__request *req
 bool lockd__hold_has_tokens(const struct lockd_hold *hold);
 /* What the session has taken over from another one. false: out of memory. */
 bool lockd__holds_inherit(struct lockd_session *session, const Client__Reply *reply);
-/* More tokens for a kept one have come, or have not. */
-void lockd__hold_drawn(const struct lockd__request *request, enum lockd_status status, uint64_t token);
 void lockd__hold_free(struct lockd_hold *hold);
 /* Frees the hold and releases its locks in the background. */
 void lockd__hold_give_back(struct lockd_hold *hold);

@@ -105,6 +105,20 @@ void lockd__cache_distrust(struct lockd_session *session) {
 		hold->in_doubt = true;
 }
 
+static void end_draw(struct lockd__request *request, enum lockd_status status) {
+	const Command__Draw *draw = (const Command__Draw *)request->command.body;
+	struct lockd_hold *hold = lockd__hold_of(request->session, draw->target);
+	uint64_t token = request->grant.token;
+
+	if (!hold)
+		return;
+	hold->drawing--;
+	/* Tokens must increase, so a span that arrives after a later one is discarded. */
+	if (status == LOCKD_OK && hold->n_spans < LOCKD__SPANS_MAX &&
+	    token > (hold->n_spans > 0 ? hold->spans[hold->n_spans - 1] : hold->last))
+		hold->spans[hold->n_spans++] = token;
+}
+
 /* Gives the lock its next fencing token. Returns false if none is left. */
 static bool advance(struct lockd_hold *hold) {
 	struct lockd__held *lock = &hold->locks[0];
@@ -120,7 +134,7 @@ static bool advance(struct lockd_hold *hold) {
 	}
 	while (hold->last - lock->token < LIMIT_TOKENS_PER_KEEP - USED_BEFORE_DRAW &&
 	       hold->n_spans + hold->drawing < hold->ahead &&
-	       lockd__request_submit_own(hold->session, hold->slot, lockd__command_draw(hold->sequence)))
+	       lockd__request_submit_own_with(hold->session, hold->slot, lockd__command_draw(hold->sequence), end_draw))
 		hold->drawing++;
 	return true;
 }
@@ -175,17 +189,4 @@ struct lockd_hold *lockd__cache_take(struct lockd_session *session, const struct
 	hold->on_recall = with->on_recall;
 	hold->user = with->user;
 	return hold;
-}
-
-void lockd__hold_drawn(const struct lockd__request *request, enum lockd_status status, uint64_t token) {
-	const Command__Draw *draw = (const Command__Draw *)request->command.body;
-	struct lockd_hold *hold = lockd__hold_of(request->session, draw->target);
-
-	if (!hold)
-		return;
-	hold->drawing--;
-	/* Tokens must increase, so a span that arrives after a later one is discarded. */
-	if (status == LOCKD_OK && hold->n_spans < LOCKD__SPANS_MAX &&
-	    token > (hold->n_spans > 0 ? hold->spans[hold->n_spans - 1] : hold->last))
-		hold->spans[hold->n_spans++] = token;
 }

@@ -61,6 +61,7 @@ struct lockd_session {
 	TAILQ_ENTRY(lockd_session) part;
 	struct lockd__farewell *farewell; /* of a part: memory to close it with */
 	struct lockd__command entrust;    /* of the whole: what each part that comes later says, too; or none */
+	struct lockd__request *entrusting; /* of a sub-session: its outstanding copy of that command, or NULL */
 	uint64_t client_hash;             /* of a successor: as in Reply.client_hash */
 	bool granted;                     /* the program may hold something there */
 	struct lockd__grants grants;

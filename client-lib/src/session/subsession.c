@@ -40,11 +40,32 @@ struct lockd_session *lockd__subsession_new(struct lockd_session *whole, uint32_
 	return NULL;
 }
 
+static void end_entrust(struct lockd__request *request, enum lockd_status status) {
+	struct lockd_session *part = request->session;
+
+	if (part->entrusting != request)
+		return;
+	part->entrusting = NULL;
+	if (status != LOCKD_CLOSED && status != LOCKD_SESSION_EXPIRED)
+		lockd__requests_resume(part);
+}
+
 void lockd__subsession_open(struct lockd_session *part, struct lockd__request *open) {
-	lockd__request_submit(part->client, open);
+	struct lockd__request *entrust = NULL;
+
 	if (part->whole->entrust.body)
-		(void)lockd__request_submit_own(part, LOCKD__NO_SLOT,
-						lockd__command_entrust_copy(&part->whole->entrust));
+		entrust = lockd__request_new(part->client, part, LOCKD__RELEASE, NULL, NULL);
+	lockd__request_submit(part->client, open);
+	if (!entrust)
+		return;
+	entrust->command = lockd__command_entrust_copy(&part->whole->entrust);
+	if (!entrust->command.body) {
+		lockd__request_free(entrust);
+		return;
+	}
+	entrust->on_end = end_entrust;
+	part->entrusting = entrust;
+	lockd__request_submit(part->client, entrust);
 }
 
 /* Creates a sub-session and submits its OPEN. `command`, if not empty, replaces the request body. `waiter` may be

@@ -320,6 +320,7 @@ static void acquire_cached(struct program_session *session, uint32_t locks) {
 	struct claim *claim = claim_new(session, locks);
 
 	claim->cached = true;
+	claim->asynchronous = program_chance(session->program, 30);
 	claim->wait_ms = draw_wait_ms(session->program);
 	acquire_with(claim, (struct lockd_with){.flags = LOCKD_KEEP}, program_draw_timeout_ms(session->program));
 }

@@ -161,6 +161,10 @@ static void test_hold__that_is_kept_needs_no_message(void **test) {
 		assert_int_equal(lockd_hold_release(scene.hold, 0, 0), LOCKD_OK);
 		assert_int_equal(lockd_acquire_with(scene.session, &asked, 0, &scene.hold), LOCKD_OK);
 	}
+	assert_int_equal(lockd_hold_release(scene.hold, 0, 0), LOCKD_OK);
+	assert_int_equal(lockd_acquire_with_async(scene.session, &asked, done, &scene, NULL), LOCKD_OK);
+	await(&scene, LOCKD_OK);
+	assert_int_equal(lockd_hold_token(scene.hold, NULL), TOKEN + 101);
 	if (!scene.attend.message)
 		expect(&scene, CLIENT__REQUEST__BODY_ATTEND);
 	assert_false(fake_has(scene.fake, 20));
