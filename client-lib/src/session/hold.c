@@ -120,6 +120,7 @@ void lockd__hold_begin(struct lockd_hold *hold, const struct lockd__request *req
 		recalled = recalled || is_recalled(reply->held[i]);
 	}
 	lockd__recall_check_grant(hold->session, reply->revision);
+	lockd__recall_retry_now(hold->session);
 	if (request->taken || !lockd__hold_has_tokens(hold))
 		recall(hold, LOCKD_TAKEN);
 	else if (recalled)

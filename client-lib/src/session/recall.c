@@ -80,6 +80,13 @@ void lockd__recall_check_grant(struct lockd_session *session, uint64_t revision)
 		mark_unsent(session);
 }
 
+void lockd__recall_retry_now(struct lockd_session *session) {
+	if (session->attention.retry_us == 0)
+		return;
+	session->attention.retry_us = 0;
+	lockd__client_kick(session->client);
+}
+
 void lockd__attend_end(struct lockd_session *session) {
 	mark_unsent(session);
 	if (session->attention.wanted)

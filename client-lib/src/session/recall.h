@@ -46,6 +46,8 @@ void lockd__recall_subscribe(struct lockd_session *session);
 void lockd__recall_resubscribe(struct lockd_session *session);
 /* Call for each grant that arrives. A retried request can return a grant that was revoked before the subscription began. */
 void lockd__recall_check_grant(struct lockd_session *session, uint64_t revision);
+/* Call when the group has granted a hold. It may have refused the subscription just before its upgrade. */
+void lockd__recall_retry_now(struct lockd_session *session);
 void lockd__attend_end(struct lockd_session *session);
 /* Sends pending subscriptions. Returns the time of the next retry. */
 int64_t lockd__attend_flush(struct lockd_client *client, int64_t now_us);

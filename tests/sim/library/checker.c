@@ -260,10 +260,12 @@ void checker_refused(struct claim *claim, enum lockd_status status) {
 
 void checker_released(struct claim *claim, enum lockd_status status) {
 	struct program_session *session = claim->session;
+	/* If the slot moves during a release and the new group is unreachable for long, the lock expires there. */
+	bool may_have_expired = sim_of(session)->plan.moves && sim_of(session)->now > claim->valid_until;
 
 	/* A timed-out release must not claim that it had no effect, because it continues. */
 	checker_session_status(session, "release", status,
-			       STATUS(DEADLINE) | (checker_is_revoked(claim) ? STATUS(NOT_HOLDER) : 0));
+			       STATUS(DEADLINE) | (may_have_expired || checker_is_revoked(claim) ? STATUS(NOT_HOLDER) : 0));
 	/* A cached lock may stay, and the session may have other shared grants with the same token. */
 	if (status != LOCKD_OK || claim->cached || claim->of == UINT32_MAX)
 		return;

@@ -46,6 +46,7 @@ void claim_set_state(struct claim *claim, enum claim_state state) {
 	if (claim->state <= CLAIM_HELD && state > CLAIM_HELD)
 		TAILQ_REMOVE(&program_of(claim)->library->live, claim, live);
 	claim->state = state;
+	claim->valid_until = claim->session->valid_until;
 	if (state == CLAIM_HELD)
 		claim->release_at = sim_of(claim)->now +
 				    prng_exponential(&program_of(claim)->process.prng, sim_of(claim)->plan.hold_mean);

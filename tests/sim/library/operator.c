@@ -104,7 +104,7 @@ static void administer(struct program *program) {
 		break;
 	case 2:
 		checker_status(program, "backup", lockd_backup(client, 0, discard_part, NULL, timeout_ms, &backup),
-			       STATUS_NO_REPLY);
+			       STATUS_NO_REPLY | STATUS(NOT_READY));
 		break;
 	case 3:
 		if (!sim->plan.change_every)

@@ -57,6 +57,7 @@ struct claim {
 	uint64_t tokens_before[SIM_LOCKS_MAX]; /* the greatest that any program had received when the call began */
 	unsigned recalls;                      /* of enum lockd_recall, as callbacks have reported them */
 	sim_usec begun, release_at;
+	sim_usec valid_until; /* of its session, when the release began */
 	TAILQ_ENTRY(claim) live; /* library->live, while it is requested or held */
 	LIST_ENTRY(claim) link;
 };
