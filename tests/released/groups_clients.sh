@@ -6,6 +6,14 @@
 cluster_begin "$1" 3
 old=$2 # The functions of groups.bash take their clients from here, whichever release is older.
 client() { old_lockctl "$@"; }
+
+# This program makes every call of the first release, and expects a new cluster with one group.
+for i in 1 2 3; do node_start $i; done
+cluster_wait_leader 20 >/dev/null || fail "no leader"
+expect_exit 0 "$old/tests/released/calls"
+for i in 1 2 3; do node_kill $i; done
+rm -r "$folder"/node[123]
+
 for i in 1 2 3; do node_start $i --groups 3; done
 place_tags
 
