@@ -406,10 +406,19 @@ static void *wait_for_lock(void *arg) {
 	return NULL;
 }
 
-static void release_on_recall(void *user, struct lockd_hold *hold, enum lockd_recall recall) {
-	(void)recall;
-	(void)usleep(1000);
-	check_flag(user);
+struct recall {
+	bool *open;
+	atomic_bool started;
+};
+
+static void release_on_recall(void *user, struct lockd_hold *hold, enum lockd_recall kind) {
+	struct recall *recall = user;
+	const bool *open = recall->open;
+
+	(void)kind;
+	recall->started = true;
+	(void)usleep(3000);
+	check_flag(open);
 	CHECK(strncmp(lockd_hold_name(hold, 0), "closing/", 8) == 0);
 	EXPECT(lockd_hold_release_async(hold, 0), LOCKD_OK, LOCKD_CLOSED);
 }
@@ -444,6 +453,7 @@ static void await_waiters(struct lockd_client *client, const char *name, uint64_
 static void close_under_calls(struct worker *worker, unsigned index) {
 	static atomic_uint serial;
 	char name[32], recalled_name[32];
+	struct recall recall = {.open = new_flag()};
 	const struct lockd_with shared = {.size = sizeof shared,
 					  .names = (const char *[]){name},
 					  .n_names = 1,
@@ -454,9 +464,9 @@ static void close_under_calls(struct worker *worker, unsigned index) {
 					    .n_names = 1,
 					    .hold_ms = 1,
 					    .on_recall = release_on_recall,
-					    .user = new_flag()};
+					    .user = &recall};
 	struct lockd_client *client = clients[index % CLIENTS], *own_client = NULL;
-	struct result *pending = new_result();
+	struct result *pending = below(worker, 2) ? new_result() : NULL;
 	struct caller callers[BLOCKED_CALLERS];
 	struct lockd_hold *gate, *hold;
 	struct lockd_session *session;
@@ -466,7 +476,7 @@ static void close_under_calls(struct worker *worker, unsigned index) {
 	(void)snprintf(recalled_name, sizeof recalled_name, "closing/%u", serial++);
 	if (below(worker, 2)) {
 		EXPECT(lockd_open(NULL, &own_client), LOCKD_OK);
-		EXPECT(lockd_watch(own_client, "stress/", NULL, on_news, recalled.user, &watch), LOCKD_OK);
+		EXPECT(lockd_watch(own_client, "stress/", NULL, on_news, recall.open, &watch), LOCKD_OK);
 	}
 	session = open_session(worker, own_client ? own_client : client);
 	EXPECT(lockd_acquire_with(sessions[index],
@@ -480,16 +490,20 @@ static void close_under_calls(struct worker *worker, unsigned index) {
 	await_waiters(client, name, BLOCKED_CALLERS);
 
 	EXPECT(lockd_acquire_with(session, &recalled, FOREVER, &hold), LOCKD_OK);
-	EXPECT(lockd_acquire_async(session, name, NULL, FOREVER, on_grant, pending, NULL), LOCKD_OK);
+	if (pending)
+		EXPECT(lockd_acquire_async(session, name, NULL, FOREVER, on_grant, pending, NULL), LOCKD_OK);
+	for (bool waits = below(worker, 4) == 0; waits && !recall.started;)
+		(void)usleep(500);
 	EXPECT(lockd_hold_release_async(gate, 0), LOCKD_OK);
 	(void)usleep(below(worker, 2) * below(worker, 20000));
 	if (!own_client || below(worker, 2))
 		EXPECT(lockd_session_close(session, random_timeout(worker)), LOCKD_OK, TIMED_OUT);
 	lockd_close(own_client);
-	free_flag(recalled.user);
+	free_flag(recall.open);
 	count(&closes);
 
-	EXPECT(await(pending).status, LOCKD_OK, LOCKD_CLOSED);
+	if (pending)
+		EXPECT(await(pending).status, LOCKD_OK, LOCKD_CLOSED);
 	for (unsigned i = 0; i < BLOCKED_CALLERS; i++)
 		pthread_join(callers[i].thread, NULL);
 }
