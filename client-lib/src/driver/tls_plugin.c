@@ -2,17 +2,37 @@
 #include "client-lib/src/driver/tls_plugin.h"
 
 #include <dlfcn.h>
+#include <limits.h>
 #include <stdio.h>
+#include <string.h>
 
 #ifndef LOCKD__PLUGIN_FOLDER /* not defined when the library is built inside another project */
 #define LOCKD__PLUGIN_FOLDER "/usr/local/lib"
 #endif
 
-/* Tries the dynamic loader's search path, then the installation directory: a statically linked program has no run
- * path that leads to the plug-in. */
+/* A sanitizer intercepts dlopen(), which then ignores the run path of liblockd.so. */
+static void *open_beside_library(int flags) {
+	static const char library[] = "/liblockd.so";
+	char path[PATH_MAX];
+	const char *name;
+	Dl_info self;
+
+	if (!dladdr(library, &self) || self.dli_fname[0] != '/')
+		return NULL;
+	name = strrchr(self.dli_fname, '/');
+	if (strncmp(name, library, strlen(library)) != 0)
+		return NULL;
+	(void)snprintf(path, sizeof path, "%.*s/%s", (int)(name - self.dli_fname), self.dli_fname, LOCKD__PLUGIN_FILE);
+	return dlopen(path, flags);
+}
+
+/* Tries the dynamic loader's search path, then the library's directory, then the installation directory: a statically
+ * linked program has no run path that leads to the plug-in. */
 static void *open_any(int flags) {
 	void *handle = dlopen(LOCKD__PLUGIN_FILE, flags);
 
+	if (!handle)
+		handle = open_beside_library(flags);
 	return handle ? handle : dlopen(LOCKD__PLUGIN_FOLDER "/" LOCKD__PLUGIN_FILE, flags);
 }
 
