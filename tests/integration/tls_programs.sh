@@ -36,8 +36,9 @@ else
 	expect_exit 0 "$lockctl" break other-openssl --now
 	expect_exit 0 env LD_PRELOAD=libjemalloc.so.2 "$programs/other_openssl"
 fi
+# Connections that end during exit() cannot return their memory to OpenSSL.
 for i in $(seq 40); do
-	timeout 30 "$programs/exit_while_connected" $((i * 211 % 5000)) 2>err || fail "exit $? of program $i that left with live connections: $(cat err)"
+	ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 timeout 30 "$programs/exit_while_connected" $((i * 211 % 5000)) 2>err || fail "exit $? of program $i that left with live connections: $(cat err)"
 done
 
 # From a file, also for a lockctl in the command. What flags say goes before.

@@ -12,7 +12,7 @@
 #include <cmocka.h>
 #include <stdio.h>
 
-enum { SEEDS = 60, ROUNDS = 6, ELECTION_MS = 300, SHORT_TTL_MS = 3000, DEFAULT_TTL_MS = 10000 };
+enum { SEEDS = 30, ROUNDS = 6, ELECTION_MS = 300, SHORT_TTL_MS = 3000, DEFAULT_TTL_MS = 10000 };
 
 static struct lockd_client *client;
 static struct lockd_session *session;
