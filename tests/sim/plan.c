@@ -243,8 +243,9 @@ static void plan_draw_library(struct plan *plan, uint64_t seed, struct prng *prn
 	plan->founding_chaos = false;
 	if (plan_founders(plan) == 5 && coin(prng))
 		plan->nodes -= 2;
-	if (prng_chance(prng, 700000))
-		memset(plan->old_boots, 0, sizeof(plan->old_boots));
+	/* Spares are never older than the cluster. */
+	for (uint32_t i = prng_chance(prng, 700000) ? 0 : plan_founders(plan); i < SIM_NODES_MAX; i++)
+		plan->old_boots[i] = 0;
 	plan->clients = plan->older_clients = plan->readers = 0;
 	plan->desert_every = plan->break_every = plan->confine_every = 0;
 	plan->rules_every = plan->backup_every = plan->old_copy_every = 0;
