@@ -174,6 +174,45 @@ static void test_group_sync__a_session_counts_once_towards_the_limit(void **unus
 	two_groups_end();
 }
 
+static uint32_t version_on(uint32_t node, uint32_t group) {
+	return state_get_version(node_state(cluster_node(&cluster, node)->node, group)).current;
+}
+
+static int entrust_with_confirmation(struct test_session *session) {
+	static uint8_t digest[32];
+	Command__Entrust body = COMMAND__ENTRUST__INIT;
+
+	body.digest = (ProtobufCBinaryData){sizeof digest, digest};
+	body.confirm = true;
+	return ask_in(session, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_ENTRUST, .entrust = &body});
+}
+
+/* A client that found a feature in group 1 must not be told that the cluster lacks it. */
+static void test_group_sync__a_group_that_upgrades_later_is_busy(void **unused) {
+	struct test_session root, part;
+
+	(void)unused;
+	two_groups_begin(STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER - 1);
+	assert_int_equal(open_session(1, TTL_MS, 0, &root), LOCKD_OK);
+	assert_int_equal(open_session(2, TTL_MS, root.id, &part), LOCKD_OK);
+	assert_int_equal(entrust_with_confirmation(&part), LOCKD_TOO_OLD);
+
+	cluster.config.machine_version_max = 0;
+	for (uint32_t node = 1; node <= 2; node++) {
+		cluster_restart(&cluster, node);
+		cluster_advance(&cluster, 3 * SECOND);
+	}
+	/* Each group raises its version separately. Stop as soon as group 1 has done so. */
+	cluster_restart(&cluster, 3);
+	for (int i = 0; i < 3000 && version_on(leader_of(2), 1) < STATE_MACHINE_VERSION_MAX; i++)
+		cluster_advance(&cluster, CLUSTER_MS);
+	assert_true(version_on(leader_of(2), 2) < version_on(leader_of(2), 1));
+	assert_int_equal(entrust_with_confirmation(&part), LOCKD_BUSY);
+	cluster_advance(&cluster, 3 * SECOND);
+	assert_int_equal(entrust_with_confirmation(&part), LOCKD_OK);
+	two_groups_end();
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_group_sync__only_the_first_group_changes_rules),
@@ -185,6 +224,7 @@ int main(void) {
 		cmocka_unit_test(test_group_sync__an_eviction_blocks_renewal_in_every_group),
 		cmocka_unit_test(test_group_sync__old_terminations_are_forgotten),
 		cmocka_unit_test(test_group_sync__a_session_counts_once_towards_the_limit),
+		cmocka_unit_test(test_group_sync__a_group_that_upgrades_later_is_busy),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
