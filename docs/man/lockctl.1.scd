@@ -71,8 +71,12 @@ renewed within its time to live (TTL), the session expires and its locks are rel
 *fencing token*, an increasing number that lets the protected resource reject a former holder.
 
 Options may appear anywhere before *--*. The words after *--* are the command to run, and are passed on unchanged. If a
-lock name begins with a dash, put an additional *--* before it, as in *lockctl lock -- -x --~make* or *lockctl
-show -- -x*.
+lock name begins with a dash, put an additional *--* before it. These commands use the lock _-x_:
+
+```
+lockctl lock -- -x -- make
+lockctl show -- -x
+```
 
 Lock names are 1 to 512 bytes long, values at most 4096 bytes, and labels at most 256 bytes. All must be UTF-8 without
 control characters. In text output, each byte of an invisible or direction-changing character is escaped as _\\xNN_.
@@ -139,8 +143,8 @@ regardless of the locale.
 	Recoveries are reported on standard error. After a recovery, a group grants no locks for a *waiting period*, and
 	the report shows the remaining time. With *--json*, these groups are listed in _recoveries_.
 
-	The following columns appear only when they are relevant. Their JSON fields, except _groups_, are always
-	present.
+	The following columns appear only when they are relevant. Their JSON fields are always present, unless noted
+	otherwise.
 
 	_MACHINE_ and _KNOWN_ appear during an upgrade; see UPGRADING in *lockd*(8). _MACHINE_ is the state machine
 	version in use, and _KNOWN_ is the highest version that the node supports. The cluster switches to a new version
@@ -159,7 +163,8 @@ regardless of the locale.
 
 	_LEADS_ appears if the cluster has several Raft groups, and lists the groups that the node leads (see *Sharding
 	across Raft groups*). The other columns then describe group 1. JSON output describes the remaining groups in
-	_groups_. Without *--json*, groups that have no leader are reported on standard error.
+	the field _groups_, which is absent if there is only one group. Without *--json*, groups that have no leader are
+	reported on standard error.
 
 *top* [_PREFIX_]
 	Shows a live view of the nodes, with their roles and replication lag, and of the locks, with their holders, hold
@@ -182,8 +187,10 @@ regardless of the locale.
 	The events are listed under *history*. A _gap_ means that events before this cursor were missed. To continue
 	after a line, pass its cursor to *--resume*. The watch runs until SIGINT, SIGTERM, SIGHUP or SIGQUIT, or until
 	it has printed *--count* lines. If the reader falls more than 1024 events behind, *lockctl* reports the cursor
-	to resume from and exits with status 70. If a Raft group delays the start of the watch by 2 seconds or more,
-	*lockctl* prints a _gap_ at the start.
+	to resume from and exits with status 70.
+
+	The watch starts when every Raft group has confirmed it. If this takes 2 seconds or more and *--resume* is not
+	given, *lockctl* prints a _gap_, because it may have missed events in the meantime.
 
 *history* _NAME_
 	Shows a lock's recent events, newest first, up to *--count* lines. The events are _granted_, _released_, _lost_
@@ -236,7 +243,8 @@ applications and are unrelated to the Raft leadership of the cluster.
 *break* _NAME_
 	Revokes the lock. The cluster asks the holder to release the lock, and rejects the holder's lease renewals in
 	the meantime. The lock becomes free when the holder releases it or the lease expires, so mutual exclusion is
-	preserved. This also applies if the holder has named a successor with *lockd_session_entrust*(3).
+	preserved. A revoked lock is not reserved for a successor, even if the holder has enabled session handover with
+	*lockd_session_entrust*(3).
 
 	With *--now*, the lock is freed immediately. Until the holder learns of this, two clients can use the protected
 	resource at the same time, unless it checks fencing tokens.
