@@ -143,8 +143,8 @@ Handover passes a session's locks to a successor process, for example during an 
   time.
 . The successor lists the locks with *lockd_session_next_hold*().
 
-If *lockd_session_inherit*() times out or the successor crashes during the call, the locks stay reserved, and the call can
-be repeated with the same ID. The next attempt may have to wait for one TTL.
+If *lockd_session_inherit*() times out or the successor crashes during the call, the locks stay reserved, and the call
+can be repeated with the same ID. The next attempt may have to wait for one TTL.
 
 Until all nodes support state machine version 10, an attempt that fails can release the locks. On such a cluster with
 several Raft groups, the successor also needs the permission to list the old holder's sessions.
