@@ -69,13 +69,13 @@ static int find_process(const char *election, const struct lockd_session_info *h
 	}
 	fd = pidfd_open((pid_t)holder->pid, 0);
 	if (fd < 0) {
-		report("resign: %s: cannot access the leader, pid %" PRIu32 " on this host: %s", election, holder->pid,
-		       strerror(errno));
+		report("resign: %s: cannot signal the leader's local process (pid %" PRIu32 "): %s", election,
+		       holder->pid, strerror(errno));
 		return EXIT_OTHER;
 	}
 	if (!is_lockctl(holder->pid)) {
-		report("resign: %s: the leader, pid %" PRIu32
-		       " on this host, is not lockctl; stop that program or make it resign",
+		report("resign: %s: the leader's local process (pid %" PRIu32
+		       ") is not lockctl; stop that program or make it resign",
 		       election, holder->pid);
 		(void)close(fd);
 		return EXIT_OTHER;

@@ -365,9 +365,9 @@ static void take_address(struct peers *peers, struct peer *peer) {
 		node_prefer_configured(peers->node, peers->own.node, false);
 	else if (!peer->reachable)
 		log_warning(
-			"peer responds at its configured address instead of the one recorded in the cluster: peer=%u "
-			"address=%s agreed=%s; to record it, run lockctl cluster add %u --peer-address %s "
-			"--client-address …",
+			"peer responds at a new address: peer=%u address=%s agreed=%s; the membership still has the "
+			"old (agreed) address; to update it, run 'lockctl cluster add %u --peer-address %s "
+			"--client-address HOST:PORT'",
 			peer->node, peer->other_address, peer->peer_address, peer->node, peer->other_address);
 	peer_table_reach(peer);
 }
