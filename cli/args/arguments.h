@@ -3,7 +3,7 @@
 #ifndef CLI_ARGUMENTS_H
 #define CLI_ARGUMENTS_H
 
-#include "cli/args/option.h"
+#include "cli/args/option_table.h"
 #include "cli/base/slots.h"
 #include "cli/args/verb.h"
 

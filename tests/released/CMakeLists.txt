@@ -7,7 +7,7 @@ foreach(program calls work)
 endforeach()
 add_executable(replay replay.c)
 target_link_libraries(replay PRIVATE api)
-add_executable(group-rule group_rule.c)
+add_executable(group-rule group_rule_tool.c)
 target_link_libraries(group-rule PRIVATE api)
 
 foreach(name folders backup programs upgrade groups_data)

@@ -57,7 +57,7 @@ expect_populated() {
 	done
 }
 
-# set_group_rule GROUP PREFIX RIGHTS: see group_rule.c. Only the leader of the group accepts the request.
+# set_group_rule GROUP PREFIX RIGHTS: see group_rule_tool.c. Only the leader of the group accepts the request.
 set_group_rule() {
 	local port
 	for port in "${client_port[@]}"; do "$bin/tests/released/group-rule" "$port" "$@" && return; done

@@ -27,7 +27,7 @@ target_sources(sim PRIVATE
   ${CMAKE_CURRENT_SOURCE_DIR}/service/program.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/reads.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/repair.c
-  ${CMAKE_CURRENT_SOURCE_DIR}/service/slots.c
+  ${CMAKE_CURRENT_SOURCE_DIR}/service/slots_harness.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/leader_churn.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/world.c
   ${CMAKE_CURRENT_SOURCE_DIR}/stage.c

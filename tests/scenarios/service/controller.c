@@ -2,7 +2,7 @@
 /* Who says where slots lie, and how the groups share the nodes. */
 #include "lockd/state/move.h"
 #include "tests/scenarios/scenario.h"
-#include "tests/scenarios/service/slots.h"
+#include "tests/scenarios/service/slots_harness.h"
 #include "tests/scenarios/story.h"
 
 #include <lockd/status.h>

@@ -6,7 +6,7 @@
 #include "lockd/state/recovery.h"
 #include "tests/scenarios/scenario.h"
 #include "tests/scenarios/service/grant_probe.h"
-#include "tests/scenarios/service/slots.h"
+#include "tests/scenarios/service/slots_harness.h"
 #include "tests/scenarios/story.h"
 
 #include <lockd/status.h>

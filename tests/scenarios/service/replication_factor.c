@@ -3,7 +3,7 @@
  * and group 3 has n3 to n5. */
 #include "lockd/state/move.h"
 #include "tests/scenarios/scenario.h"
-#include "tests/scenarios/service/slots.h"
+#include "tests/scenarios/service/slots_harness.h"
 #include "tests/scenarios/story.h"
 
 #include <inttypes.h>

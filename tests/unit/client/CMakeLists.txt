@@ -22,7 +22,7 @@ if(NOT LOCKD_SANITIZE MATCHES thread)
 endif()
 
 # Those who may come, and who may not. It runs where the library finds its plug-in.
-unit_test(client-tls_stream test_tls_stream.c fake.c ../tls/certificates.c LIBS lockd-parts tls)
+unit_test(client-tls_stream test_tls_stream.c fake.c ../tls/certificate_generator.c LIBS lockd-parts tls)
 target_compile_definitions(test-client-tls_stream PRIVATE _GNU_SOURCE)
 set_tests_properties(unit.client-tls_stream PROPERTIES
   ENVIRONMENT "LD_LIBRARY_PATH=$<TARGET_FILE_DIR:lockd-tls>")

@@ -4,7 +4,7 @@
 #include "fake.h"
 
 #include "client-lib/src/base/clock.h"
-#include "tests/unit/tls/certificates.h"
+#include "tests/unit/tls/certificate_generator.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

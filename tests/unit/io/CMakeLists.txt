@@ -2,7 +2,7 @@
 foreach(unit address blocks connection inbox log metrics process throttle)
   unit_test(io-${unit} test_${unit}.c LIBS io)
 endforeach()
-unit_test(io-connection_tls test_connection_tls.c ../tls/certificates.c LIBS io)
+unit_test(io-connection_tls test_connection_tls.c ../tls/certificate_generator.c LIBS io)
 set_tests_properties(unit.io-connection unit.io-connection_tls PROPERTIES
   ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/nng.supp)
 

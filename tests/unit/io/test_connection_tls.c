@@ -4,7 +4,7 @@
 #include "lockd/io/connection.h"
 #include "lockd/io/dialler.h"
 #include "lockd/io/listener.h"
-#include "tests/unit/tls/certificates.h"
+#include "tests/unit/tls/certificate_generator.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

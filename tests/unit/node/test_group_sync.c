@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "two_groups.h"
+#include "two_group_cluster.h"
 
 #include <stdio.h>
 #include <string.h>

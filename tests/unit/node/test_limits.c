@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Everything that a node writes fits the limits of its reader: a follower, a client library or a connection. */
-#include "lock_option_requests.h"
+#include "lock_request_senders.h"
 
 #include "api/arena.h"
 #include "lockd/state/batch.h"

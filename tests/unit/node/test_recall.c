@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "lock_option_requests.h"
+#include "lock_request_senders.h"
 
 static void expect_recall(struct cluster *cluster, node_connection connection, uint64_t id, uint64_t sequence) {
 	Client__Event *event = cluster_take_event(cluster, connection, id);

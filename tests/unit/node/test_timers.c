@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Every kind of timer lasts at least as long as requested, and leader changes, moves and restarts add little. */
-#include "two_groups.h"
+#include "two_group_cluster.h"
 
 #include "api/slot.h"
 #include "lockd/state/move.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Processes that end, or fork, while other threads of theirs use TLS. */
-#include "certificates.h"
+#include "certificate_generator.h"
 
 #include <pthread.h>
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Every mistake with files gets a sentence that names the file. */
-#include "certificates.h"
+#include "certificate_generator.h"
 
 #include <openssl/pem.h>
 #include <setjmp.h>

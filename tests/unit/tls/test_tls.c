@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Two ends in one process, without a socket: who gets in, who does not, and what each hears of it. */
-#include "certificates.h"
+#include "certificate_generator.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/args/option.h"
+#include "cli/args/option_table.h"
 
 #include <stddef.h>
 

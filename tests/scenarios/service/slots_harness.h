@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Verbs for worlds of several groups. The last program is the operator's. Each fails the scenario if it does not come about. */
-#ifndef TESTS_SCENARIOS_SERVICE_SLOTS_H
-#define TESTS_SCENARIOS_SERVICE_SLOTS_H
+#ifndef TESTS_SCENARIOS_SERVICE_SLOTS_HARNESS_H
+#define TESTS_SCENARIOS_SERVICE_SLOTS_HARNESS_H
 
 #include "tests/scenarios/service/world.h"
 

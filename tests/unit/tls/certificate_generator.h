@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Certificates that a test needs, good and bad, as files in a folder of its own. */
-#ifndef CERTIFICATES_H
-#define CERTIFICATES_H
+#ifndef CERTIFICATE_GENERATOR_H
+#define CERTIFICATE_GENERATOR_H
 
 #include "tls/tls.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The option table, used by the parser, the help and the test of the manual page. verb.c lists the options of each
  * subcommand. */
-#ifndef CLI_ARGS_OPTION_H
-#define CLI_ARGS_OPTION_H
+#ifndef CLI_ARGS_OPTION_TABLE_H
+#define CLI_ARGS_OPTION_TABLE_H
 
 #include <stdint.h>
 

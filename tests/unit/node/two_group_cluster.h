@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A cluster of three nodes and two groups, with a client that sends each request to the leader of its group. */
-#ifndef TESTS_UNIT_NODE_TWO_GROUPS_H
-#define TESTS_UNIT_NODE_TWO_GROUPS_H
+#ifndef TESTS_UNIT_NODE_TWO_GROUP_CLUSTER_H
+#define TESTS_UNIT_NODE_TWO_GROUP_CLUSTER_H
 
 #include "cluster.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/scenarios/service/slots.h"
+#include "tests/scenarios/service/slots_harness.h"
 
 #include <lockd/status.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "lock_option_requests.h"
+#include "lock_request_senders.h"
 
 uint64_t terms_begin(struct cluster *cluster, size_t nodes) {
 	uint32_t leader;

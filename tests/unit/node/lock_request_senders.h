@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests of machine version 4, as tests send them. */
-#ifndef TESTS_NODE_LOCK_OPTION_REQUESTS_H
-#define TESTS_NODE_LOCK_OPTION_REQUESTS_H
+#ifndef TESTS_NODE_LOCK_REQUEST_SENDERS_H
+#define TESTS_NODE_LOCK_REQUEST_SENDERS_H
 
 #include "cluster.h"
 

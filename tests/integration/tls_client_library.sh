@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# tls_programs.sh BUILD: programs at a cluster that takes nothing but TLS. Those that were written without a thought of it need an
+# tls_client_library.sh BUILD: programs at a cluster that takes nothing but TLS. Those that were written without a thought of it need an
 # environment or a file; exit() with live connections, fork() and another OpenSSL inside do no harm; and strangers are told why they are
 # refused.
 . "$(dirname "$0")/test.bash"

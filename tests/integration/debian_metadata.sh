@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# package_lists.sh BUILD SOURCE: what packages.sh would find in minutes. Every installed file is in one Debian package and every line of
+# debian_metadata.sh BUILD SOURCE: what packages.sh would find in minutes. Every installed file is in one Debian package and every line of
 # debian/*.install names one; the version and the needed packages are those of the build; no listed symbol has left the library.
 . "$(dirname "$0")/test.bash"
 build=$1 source=$2

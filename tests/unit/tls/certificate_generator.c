@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "certificates.h"
+#include "certificate_generator.h"
 
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
