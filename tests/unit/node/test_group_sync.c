@@ -183,6 +183,7 @@ static int entrust_with_confirmation(struct test_session *session) {
 	Command__Entrust body = COMMAND__ENTRUST__INIT;
 
 	body.digest = (ProtobufCBinaryData){sizeof digest, digest};
+	body.linger_ms = LIMIT_TTL_MS_MIN;
 	body.confirm = true;
 	return ask_in(session, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_ENTRUST, .entrust = &body});
 }
@@ -190,6 +191,7 @@ static int entrust_with_confirmation(struct test_session *session) {
 /* A client that found a feature in group 1 must not be told that the cluster lacks it. */
 static void test_group_sync__a_group_that_upgrades_later_is_busy(void **unused) {
 	struct test_session root, part;
+	uint32_t first, second;
 
 	(void)unused;
 	two_groups_begin(STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER - 1);
@@ -198,16 +200,29 @@ static void test_group_sync__a_group_that_upgrades_later_is_busy(void **unused) 
 	assert_int_equal(entrust_with_confirmation(&part), LOCKD_TOO_OLD);
 
 	cluster.config.machine_version_max = 0;
-	for (uint32_t node = 1; node <= 2; node++) {
+	/* Node 3 restarts last and is still old, so it leads no group. */
+	cluster_node(&cluster, 3)->machine_version_max = STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER - 1;
+	for (uint32_t node = 1; node <= 3; node++) {
 		cluster_restart(&cluster, node);
-		cluster_advance(&cluster, 3 * SECOND);
+		cluster_advance(&cluster, 10 * SECOND);
 	}
-	/* Each group raises its version separately. Stop as soon as group 1 has done so. */
+	first = leader_of(1);
+	second = leader_of(2);
+	assert_true(first != second && first != 3 && second != 3);
+
+	/* Group 1 raises its version while the leader of group 2 is paused. Slow disks then delay group 2. */
+	cluster_node(&cluster, second)->paused = true;
+	cluster_node(&cluster, 3)->machine_version_max = 0;
 	cluster_restart(&cluster, 3);
-	for (int i = 0; i < 3000 && version_on(leader_of(2), 1) < STATE_MACHINE_VERSION_MAX; i++)
+	for (int i = 0; i < 100 && version_on(first, 1) < STATE_MACHINE_VERSION_MAX; i++)
 		cluster_advance(&cluster, CLUSTER_MS);
-	assert_true(version_on(leader_of(2), 2) < version_on(leader_of(2), 1));
+	cluster_node(&cluster, first)->hold_saves = cluster_node(&cluster, 3)->hold_saves = true;
+	cluster_node(&cluster, second)->paused = false;
+	cluster_advance(&cluster, 60 * CLUSTER_MS);
+	assert_true(version_on(second, 2) < version_on(second, 1));
 	assert_int_equal(entrust_with_confirmation(&part), LOCKD_BUSY);
+
+	cluster_node(&cluster, first)->hold_saves = cluster_node(&cluster, 3)->hold_saves = false;
 	cluster_advance(&cluster, 3 * SECOND);
 	assert_int_equal(entrust_with_confirmation(&part), LOCKD_OK);
 	two_groups_end();
