@@ -136,9 +136,9 @@ regardless of the locale.
 	lease, the heartbeat round-trip time, the commit and applied indexes, the first and last log index, the last
 	checkpoint index, and the numbers of sessions and locks. With *--json*, each node's member list is included too.
 
-	If a node does not respond, its row shows the reason. Once other nodes have responded, *lockctl* waits one more
-	second for it. Two machines that use the same node ID by mistake get separate rows. Exits with status 69 if no
-	node responds.
+	If a node does not respond, its row shows the reason. *lockctl* stops waiting for such a node one second after
+	the other nodes have responded. Two machines that use the same node ID by mistake get separate rows. Exits with
+	status 69 if no node responds.
 
 	Recoveries are reported on standard error. After a recovery, a group grants no locks for a *waiting period*, and
 	the report shows the remaining time. With *--json*, these groups are listed in _recoveries_.
@@ -153,8 +153,9 @@ regardless of the locale.
 
 	_DISK_ appears if a disk is full or a data directory was found corrupt. Its normal value is _ok_. The value
 	_full_ means that the node refuses requests until space is freed. After corruption, the value is _restoring from
-	the others_ until the node has caught up, and then _repaired_ with the number of repairs. Both values include a
-	description of the latest corruption. The JSON fields are _disk_full_, _restoring_, _repairs_ and _damage_.
+	the others_ until the node has caught up, and then _repaired_ with the number of repairs. In these two states,
+	the column also describes the latest corruption. The JSON fields are _disk_full_, _restoring_, _repairs_ and
+	_damage_.
 
 	_TLS_ appears if any node uses TLS or accepts connections from other hosts. It shows the *tls* setting of
 	*lockd.conf*(5), the numbers of nodes and clients connected without TLS, and the first few addresses of such
@@ -243,8 +244,8 @@ applications and are unrelated to the Raft leadership of the cluster.
 *break* _NAME_
 	Revokes the lock. The cluster asks the holder to release the lock, and rejects the holder's lease renewals in
 	the meantime. The lock becomes free when the holder releases it or the lease expires, so mutual exclusion is
-	preserved. A revoked lock is not reserved for a successor, even if the holder has enabled session handover with
-	*lockd_session_entrust*(3).
+	preserved. Session handover (*lockd_session_entrust*(3)) does not apply to a revoked lock: the holder's
+	successor does not inherit it.
 
 	With *--now*, the lock is freed immediately. Until the holder learns of this, two clients can use the protected
 	resource at the same time, unless it checks fencing tokens.
@@ -395,8 +396,8 @@ detection apply per Raft group.
 	the recovery continues in the background. Status 75 means that you must recover another group first; the error
 	names that group.
 
-	After the recovery, every voter of the cluster votes in the group. The replication factor applies again from the
-	next membership change. If a lost node returns, it discards its old replica of the group.
+	The recovered group has all of the cluster's voting nodes as its voters. The next membership change reduces
+	their number to the replication factor. If a lost node returns, it discards its old replica of the group.
 
 *cluster resume* [_GROUP_]
 	Ends the waiting period of _GROUP_, or of all groups, early. Requires *--yes* and the admin permission. *A lock
@@ -553,8 +554,9 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	queue behind it.
 
 *--permits* _K/N_
-	Use the lock as a semaphore of size _N_, and acquire _K_ permits. All clients must use the same _N_. Permits
-	carry tokens, but a resource cannot use them for fencing.
+	Use the lock as a semaphore of size _N_, and acquire _K_ permits. All clients must use the same _N_. Each holder
+	receives a different token. These tokens cannot be used for fencing, because a resource that rejects lower
+	tokens would reject valid holders.
 
 *--once-per* _DURATION_
 	Grant the lock at most once per _DURATION_, measured from the grant. If the command finishes sooner, the lock
@@ -599,9 +601,10 @@ JSON output always includes this information in _answer_.
 	Wait until the node has applied this revision. Requires *--read session*.
 
 *--partial*
-	If a Raft group does not respond within *--timeout*, *ls* and *session ls* print the rows of the other groups,
-	name the missing group on standard error, and exit with status 69. With *--json*, they print an incomplete list
-	only if *--partial* is given. The document then has the field _missing_groups_, and the exit status is still 69.
+	With *--json*, let *ls* and *session ls* print an incomplete list if a Raft group does not respond within
+	*--timeout*. The document then has the field _missing_groups_. Text output does not need this option: it shows
+	the rows of the other groups, and names the missing group on standard error. In all cases, a missing group makes
+	the exit status 69.
 
 *--node* _ID_
 	The node to read from. By default, linearizable reads use the leader, and other reads use any node, preferably a
