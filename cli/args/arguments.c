@@ -351,7 +351,7 @@ static int take_names(struct parse *parse) {
 	if (verb->takes_command && parse->n_words > 1 && !arguments->command)
 		return usage(verb, "unexpected argument '%s'; put -- before the command to run", parse->words[1]);
 	if (parse->n_words > ARGUMENT_NAMES_MAX || parse->surplus)
-		return usage(verb, "more than %d names", ARGUMENT_NAMES_MAX);
+		return usage(verb, "too many names; the maximum is %d", ARGUMENT_NAMES_MAX);
 	for (size_t i = 0; i < parse->n_words; i++) {
 		if (!*parse->words[i])
 			return usage(verb, "%s is empty", verb->operands[0]);

@@ -130,12 +130,15 @@ int config_read_examination(struct parse *parse, int argc, char *const argv[]) {
 		else if (*argv[i] == '-')
 			return config_fail(parse, "check: unknown flag %s; expected check [--json] DIR", argv[i]);
 		else if (*config->data)
-			return config_fail(parse, "check %s %s: expected one directory", config->data, argv[i]);
+			return config_fail(parse, "check: expected one directory, but got both %s and %s", config->data,
+					   argv[i]);
 		else if (!*argv[i] || strlen(argv[i]) >= CONFIG_TEXT_BYTES_MAX)
 			return config_fail(parse, "check: the directory name must be 1 to %d bytes long",
 					   CONFIG_TEXT_BYTES_MAX - 1);
 		else
 			snprintf(config->data, sizeof config->data, "%s", argv[i]);
 	}
-	return *config->data ? CONFIG_EXAMINE : config_fail(parse, "check: expected check [--json] DIR");
+	return *config->data
+		       ? CONFIG_EXAMINE
+		       : config_fail(parse, "check: no data directory was given; usage: lockd check [--json] DIR");
 }

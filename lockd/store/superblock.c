@@ -146,8 +146,8 @@ static int slots_read(struct superblock *superblock, const uint8_t *file, struct
 			return failure(error, -ENOTSUP, "%s has format %u, but this version supports format %d",
 				       superblock->path, bytes_get_u32(slot + SLOT_FORMAT), FOLDER_FORMAT);
 		if (bytes_get_u32(slot + SLOT_N_GROUPS) > LIMIT_GROUPS_MAX)
-			return failure(error, -EBADMSG, "%s names more than %d groups", superblock->path,
-				       LIMIT_GROUPS_MAX);
+			return failure(error, -EBADMSG, "%s is corrupt: its group count exceeds the maximum of %d",
+				       superblock->path, LIMIT_GROUPS_MAX);
 		if (!newest || bytes_get_u64(slot + SLOT_GENERATION) > bytes_get_u64(newest + SLOT_GENERATION))
 			newest = slot;
 	}

@@ -109,8 +109,8 @@ static int boot_end_rows(struct replica *replica) {
 	if (!boot->have_header || boot->restored)
 		return 0;
 	if (state_restored(replica->state, &boot->header.cut) < 0)
-		return BOOT_FAIL(replica->node, "the rows or hash of the checkpoint of group %u differ from its "
-						"header",
+		return BOOT_FAIL(replica->node,
+				 "the checkpoint of group %u does not match the row count or hash in its header",
 				 replica->group);
 	boot->restored = true;
 	replica->cache.base = boot->header.cut.index;
@@ -158,8 +158,8 @@ int node_restore_entry(struct node *node, uint32_t group, const struct node_entr
 		return -ENOTSUP;
 	boot = replica->boot;
 	if (!boot->have_base || entry->index != boot->last + 1 || entry->term < boot->last_term || entry->term == 0)
-		return BOOT_FAIL(node, "entry %llu of group %u is out of order after %llu",
-				 (unsigned long long)entry->index, group, (unsigned long long)boot->last);
+		return BOOT_FAIL(node, "the log of group %u is out of order: entry %llu cannot follow entry %llu",
+				 group, (unsigned long long)entry->index, (unsigned long long)boot->last);
 	boot->last = entry->index;
 	boot->last_term = entry->term;
 	if (entry->index > replica->cache.base)

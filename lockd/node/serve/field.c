@@ -160,7 +160,7 @@ static bool field_part(const Command__Part *part, const Command__Part *before, s
 		return FIELD_FAULT(ret, "permits: %u of %u, must be 1 to %u", part->permits, part->of, part->of);
 	if (!before || field_compare(&before->name, &part->name) < 0)
 		return false;
-	return FIELD_FAULT(ret, "parts: names must be sorted and distinct");
+	return FIELD_FAULT(ret, "parts: the lock names of a request must be sorted and distinct");
 }
 
 static bool field_take(const Client__Request *request, struct field_fault *ret) {

@@ -137,7 +137,7 @@ static void test_boot__refuses_a_log_shorter_than_its_checkpoint(void **unused) 
 	assert_int_equal(node_restore_hard(node, &disk->hard), 0);
 	assert_int_equal(node_restore_header(node, 1, disk->header, disk->header_bytes), 0);
 	/* One row is missing as well; it is noticed first. */
-	assert_error(node, node_restore_base(node, 1, 0, 0), "differ from its header");
+	assert_error(node, node_restore_base(node, 1, 0, 0), "row count or hash in its header");
 	node_free(node);
 
 	node = blank();
