@@ -20,6 +20,21 @@ void report(const char *format, ...) {
 	(void)fprintf(stderr, "lockctl: %s\n", shown);
 }
 
+static const char *resource_remedy(int error) {
+	switch (error) {
+	case EMFILE: return "raise the limit on open files (ulimit -n)";
+	case ENFILE: return "close files in other processes, or raise the sysctl fs.file-max";
+	case EAGAIN: return "raise the limit on processes (ulimit -u, or TasksMax= in systemd), or free some memory";
+	case ENOMEM: return "free some memory, or raise the memory limit";
+	default: return "check whether a sandbox, such as a seccomp filter, restricts lockctl's system calls";
+	}
+}
+
+int report_resource_error(const char *operation, int error) {
+	report("cannot %s: %s; %s", operation, strerror(error), resource_remedy(error));
+	return EXIT_OTHER;
+}
+
 int exit_status_of(enum lockd_status status) {
 	switch (status) {
 	case LOCKD_OK: return 0;

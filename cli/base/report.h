@@ -29,6 +29,10 @@ int report_status(struct lockd_client *client, const char *what, enum lockd_stat
 /* The same for a change of the cluster, in the leader's own words where it refused. `see`: the verb that shows how things are. */
 int report_refusal(struct lockd_client *client, const char *what, const char *see, enum lockd_status status);
 
+/* Reports that a descriptor or thread could not be created, with the likely remedy for the errno value `error`.
+ * `operation` completes "cannot ...". Returns EXIT_OTHER. */
+int report_resource_error(const char *operation, int error);
+
 /* The exit status that stands for a status of the library. */
 int exit_status_of(enum lockd_status status);
 

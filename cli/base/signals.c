@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>
-#include <string.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
@@ -48,7 +47,7 @@ int signals_block(struct signals *signals) {
 	signals->fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 	if (signals->fd >= 0)
 		return 0;
-	report("signalfd: %s", strerror(errno));
+	(void)report_resource_error("create a descriptor to receive signals", errno);
 	(void)sigprocmask(SIG_SETMASK, &signals->mask_before, NULL);
 	return EXIT_OTHER;
 }

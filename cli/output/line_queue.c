@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -14,8 +13,7 @@ int line_queue_init(struct line_queue *lines) {
 				     .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
 	if (lines->wake_fd >= 0)
 		return 0;
-	report("eventfd: %s", strerror(errno));
-	return EXIT_OTHER;
+	return report_resource_error("create a descriptor to wait for events", errno);
 }
 
 static char *pop(struct line_queue *lines, bool *ret_overrun) {

@@ -180,10 +180,8 @@ static int open_session(struct hold *hold) {
 	hold->answered = hold->signals.continued = false; /* what was said of an earlier session */
 	hold->timeout_ms = open_timeout(hold);
 	r = pthread_create(&thread, NULL, run_open, hold);
-	if (r) {
-		report("thread: %s", strerror(r));
-		return EXIT_OTHER;
-	}
+	if (r)
+		return report_resource_error("start a thread to open the session", r);
 	r = await_answer(hold, NULL, INT64_MAX, &status);
 	if (r == EINTR) {
 		lockd_close(hold->client); /* makes the call return */
@@ -519,10 +517,8 @@ static int run_with_signals(struct hold *hold) {
 	int r;
 
 	hold->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	if (hold->wake_fd < 0) {
-		report("eventfd: %s", strerror(errno));
-		return EXIT_OTHER;
-	}
+	if (hold->wake_fd < 0)
+		return report_resource_error("create a descriptor to wait for the lock", errno);
 	r = connection_open(hold->arguments, &hold->client);
 	if (r == 0) {
 		do {

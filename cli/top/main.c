@@ -140,8 +140,7 @@ static int run(struct lockd_client *client, const struct arguments *arguments) {
 		r = poller_begin(&top.lock, POLLER_LOCK, client, arguments->timeout_ms, NULL);
 	if (r) {
 		screen_end();
-		report("top: %s", strerror(r));
-		return EXIT_OTHER;
+		return report_resource_error("start a thread to poll the cluster", r);
 	}
 	watch(&top);
 	return 0;

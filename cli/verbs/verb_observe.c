@@ -223,10 +223,8 @@ static int observe_with_signals(struct observer *observer) {
 	int r;
 
 	observer->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	if (observer->wake_fd < 0) {
-		report("eventfd: %s", strerror(errno));
-		return EXIT_OTHER;
-	}
+	if (observer->wake_fd < 0)
+		return report_resource_error("create a descriptor to wait for leader changes", errno);
 	r = connection_open(observer->arguments, &client);
 	if (r == 0) {
 		r = observe(observer, client);

@@ -111,10 +111,8 @@ static int ask(const struct arguments *arguments, struct lockd_client *client, c
 	enum lockd_status status;
 	int r = 0;
 
-	if (resignation.over_fd < 0) {
-		report("eventfd: %s", strerror(errno));
-		return EXIT_OTHER;
-	}
+	if (resignation.over_fd < 0)
+		return report_resource_error("create a descriptor to wait for the leader to resign", errno);
 	status = lockd_observe(client, election, 0, on_event, &resignation, &observation);
 	if (status) {
 		(void)close(resignation.over_fd);
