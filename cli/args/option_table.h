@@ -53,18 +53,18 @@ enum option_id {
 	N_OPTIONS,
 };
 
-/* Sets of options. */
+/* A set of options is a bit mask of these values. */
 #define OPTION_BIT(id) (UINT64_C(1) << (id))
 
-/* Understood by every verb. */
+/* The connection options and --help, which most subcommands accept. */
 #define OPTIONS_COMMON                                                                                                 \
 	(OPTION_BIT(OPTION_ENDPOINTS) | OPTION_BIT(OPTION_TLS_CA) | OPTION_BIT(OPTION_TLS_CERT) |                      \
 	 OPTION_BIT(OPTION_TLS_KEY) | OPTION_BIT(OPTION_TIMEOUT) | OPTION_BIT(OPTION_HELP))
 
 struct option_row {
 	const char *name;     /* without the dashes */
-	char letter;          /* 0: none */
-	const char *argument; /* NULL: takes none */
+	char letter;          /* short option, or 0 */
+	const char *argument; /* placeholder shown in the help, or NULL if the option takes no argument */
 	const char *help;
 };
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# debian_metadata.sh BUILD SOURCE: what packages.sh would find in minutes. Every installed file is in one Debian package and every line of
-# debian/*.install names one; the version and the needed packages are those of the build; no listed symbol has left the library.
+# debian_metadata.sh BUILD SOURCE: quick checks for faults that packages.sh takes minutes to find. Every installed file
+# is in exactly one Debian package, and every line of debian/*.install matches an installed file. The version and the
+# build dependencies match those of the build. The library exports every symbol in debian/liblockd0.symbols.
 . "$(dirname "$0")/test.bash"
 build=$1 source=$2
 folder=$(mktemp -d)
@@ -9,23 +10,23 @@ trap 'rm -rf "$folder"' EXIT
 
 DESTDIR=$folder/root cmake --install "$build" --prefix /usr >"$folder/log" 2>&1 || fail "$(tail -n 5 "$folder/log")"
 (cd "$folder/root" && find . ! -type d -printf '%P\n' | sort) >"$folder/installed"
-# Debian has libraries below the name of the machine, and units in /lib.
+# Debian installs libraries in a multiarch directory, and systemd units under /lib.
 grep -hv '^python/' "$source"/debian/*.install | sed 's|^usr/lib/\*/|usr/lib*/|; s|^lib/systemd|usr/lib/systemd|' >"$folder/lines"
 while read -r line; do
 	found=$(cd "$folder/root" && compgen -G "$line") || fail "debian/*.install: nothing is installed as $line"
 	(cd "$folder/root" && xargs -I{} find {} ! -type d <<<"$found")
-done <"$folder/lines" >"$folder/packed"
-sort -o "$folder/packed" "$folder/packed"
-diff "$folder/installed" "$folder/packed" >"$folder/log" || fail "debian/*.install: each installed file (<) belongs into one package (>): $(cat "$folder/log")"
+done <"$folder/lines" >"$folder/packaged"
+sort -o "$folder/packaged" "$folder/packaged"
+diff "$folder/installed" "$folder/packaged" >"$folder/log" || fail "debian/*.install: each installed file (<) must be in exactly one package (>): $(cat "$folder/log")"
 
 version=$(sed -n 's/^project(lockd VERSION \([0-9.]*\).*/\1/p' "$source/CMakeLists.txt")
 [ "$(sed -n '1s/.*(\(.*\)).*/\1/p' "$source/debian/changelog")" = "$version" ] || fail "debian/changelog does not begin with $version"
 
-needed=$(sed -n '/^Build-Depends:/,/^[A-Z]/s/^ \(lib.*-dev\),$/\1/p' "$source/debian/control" | sort)
-wanted=$(sed -n '/^packages=(/,/^)/p' "$source/scripts/packages.sh" | grep -oE 'lib[a-z0-9-]+-dev' | grep -vE '^lib(c6|cmocka)-dev$' | sort)
-[ "$needed" = "$wanted" ] || fail "debian/control needs $needed and scripts/packages.sh installs $wanted"
+build_depends=$(sed -n '/^Build-Depends:/,/^[A-Z]/s/^ \(lib.*-dev\),$/\1/p' "$source/debian/control" | sort)
+script_packages=$(sed -n '/^packages=(/,/^)/p' "$source/scripts/packages.sh" | grep -oE 'lib[a-z0-9-]+-dev' | grep -vE '^lib(c6|cmocka)-dev$' | sort)
+[ "$build_depends" = "$script_packages" ] || fail "debian/control needs $build_depends and scripts/packages.sh installs $script_packages"
 
-gone=$(comm -23 <(sed -n 's/^ \(lockd_\w*@\S*\) .*/\1/p' "$source/debian/liblockd0.symbols" | sort) \
+missing=$(comm -23 <(sed -n 's/^ \(lockd_\w*@\S*\) .*/\1/p' "$source/debian/liblockd0.symbols" | sort) \
 	<(nm -D --defined-only --with-symbol-versions "$build/client-lib/liblockd.so" | awk '{sub("@@", "@", $3); print $3}' | sort))
-[ -z "$gone" ] || fail "liblockd.so lacks $gone"
+[ -z "$missing" ] || fail "liblockd.so lacks $missing"
 echo ok

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# tls_client_library.sh BUILD: programs at a cluster that takes nothing but TLS. Those that were written without a thought of it need an
-# environment or a file; exit() with live connections, fork() and another OpenSSL inside do no harm; and strangers are told why they are
-# refused.
+# tls_client_library.sh BUILD: tests client programs against a cluster that requires TLS. Programs written without TLS
+# support need only environment variables or a configuration file. exit() with open connections, fork() and a second
+# copy of OpenSSL in the process are safe. Rejected clients receive the reason.
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl programs=$bin/tests/integration
@@ -11,17 +11,17 @@ for i in 1 2 3; do echo "peer = $i 127.0.0.1:${peer_port[i]} 127.0.0.1:${client_
 expect_exit 0 "$lockctl" cert nodes lockd.conf
 expect_exit 0 "$lockctl" cert user ann bob eve
 for i in 1 2 3; do
-	of=lockd-certs/nodes/$i
-	node_start "$i" --tls require --tls-ca "$of/ca.crt" --tls-cert "$of/node.crt" --tls-key "$of/node.key" --tls-crl "$of/ca.crl"
+	certs=lockd-certs/nodes/$i
+	node_start "$i" --tls require --tls-ca "$certs/ca.crt" --tls-cert "$certs/node.crt" --tls-key "$certs/node.key" --tls-crl "$certs/ca.crl"
 done
 
-# show WHO [AUTHORITY]: that is whom programs show from here on
-show() { export LOCKD_TLS_CA=${2:-lockd-certs}/ca.crt LOCKD_TLS_CERT=$1.crt LOCKD_TLS_KEY=$1.key; }
+# use_certificate PATH [CA_DIRECTORY]: later clients present PATH.crt and PATH.key, and trust that CA.
+use_certificate() { export LOCKD_TLS_CA=${2:-lockd-certs}/ca.crt LOCKD_TLS_CERT=$1.crt LOCKD_TLS_KEY=$1.key; }
 ann=lockd-certs/users/ann/user
-show $ann
+use_certificate $ann
 cluster_wait_leader 20 >/dev/null || fail "no leader"
 
-# What was built for plain connections.
+# Programs that were written for unencrypted connections.
 expect_exit 0 "$programs/pairs" 2000 8
 expect_exit 0 "$programs/lock_modes"
 expect_exit 0 "$programs/other_openssl"
@@ -38,10 +38,10 @@ else
 fi
 # Connections that end during exit() cannot return their memory to OpenSSL.
 for i in $(seq 40); do
-	ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 timeout 30 "$programs/exit_while_connected" $((i * 211 % 5000)) 2>err || fail "exit $? of program $i that left with live connections: $(cat err)"
+	ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 timeout 30 "$programs/exit_while_connected" $((i * 211 % 5000)) 2>err || fail "program $i exited with status $? while it had open connections: $(cat err)"
 done
 
-# From a file, also for a lockctl in the command. What flags say goes before.
+# TLS settings from a configuration file, and then from flags, which take precedence. Both reach a nested lockctl.
 unset LOCKD_TLS_CA LOCKD_TLS_CERT LOCKD_TLS_KEY
 mkdir -p config/lockd
 cp lockd-certs/users/ann/* config/lockd
@@ -50,23 +50,23 @@ XDG_CONFIG_HOME=$folder/config expect_exit 0 "$lockctl" lock a -- "$lockctl" sho
 bob=lockd-certs/users/bob/user
 expect_exit 0 "$lockctl" lock a --tls-ca lockd-certs/ca.crt --tls-cert $bob.crt --tls-key $bob.key -- sh -c "cd / && '$lockctl' show a"
 
-# Strangers: nobody at all, of another authority, revoked, and a user in a node's place.
-refused() { expect_exit 69 "$lockctl" ls --timeout 2s; expect_text err "$1"; [ ! -s out ] || fail "learnt: $(cat out)"; }
+# Rejected connections: no certificate, a client of another CA, a client that trusts another CA, a revoked certificate.
+refused() { expect_exit 69 "$lockctl" ls --timeout 2s; expect_text err "$1"; [ ! -s out ] || fail "a rejected client received output: $(cat out)"; }
 refused 'this node requires TLS'
 expect_exit 0 "$lockctl" cert nodes lockd.conf --dir other
 expect_exit 0 "$lockctl" cert user ann --dir other
-show other/users/ann/user
+use_certificate other/users/ann/user
 refused 'does not trust the issuing CA'
-show $ann other
+use_certificate $ann other
 refused 'was not signed by a trusted CA'
-show lockd-certs/users/eve/user
+use_certificate lockd-certs/users/eve/user
 expect_exit 0 "$lockctl" ls
 cp lockd-certs/users/eve/* .
 expect_exit 0 "$lockctl" cert revoke user:eve
 kill -HUP "${node_pid[@]}"
-show user
-eventually 10 sh -c "! '$lockctl' ls --timeout 2s" || fail "eve is let in"
+use_certificate user
+eventually 10 sh -c "! '$lockctl' ls --timeout 2s" || fail "the revoked certificate of eve is still accepted"
 refused 'has been revoked'
-show $ann
+use_certificate $ann
 expect_exit 0 "$lockctl" ls
 echo ok

@@ -62,11 +62,11 @@ static void q22g_new_group(void) {
 
 	story_act(
 		"c1 holds lock-2. Group 2 is added, and the slots of lock-2 and lock-5 are sent there. Then the frames of the controller's group get lost. c2 asks the new group for a session.");
-	slots_begin(c1, 2);
+	slots_open_session(c1, 2);
 	(void)program_await(c1, program_acquire(c1, 2, 0), SECOND);
 	slots_arrange(world, CLIENT__ARRANGE__KIND__GROW, 2, 0);
-	slots_send_on(world, 2);
-	slots_send_on(world, 5);
+	slots_move_to_next_group(world, 2);
+	slots_move_to_next_group(world, 5);
 	world_expect(world_run_until(world, has_second_group, SECOND), "a group", "a node has not bootstrapped it");
 	world->sim->network.silenced = SIM_GROUP;
 	world_run(world, 3 * SECOND);
@@ -93,12 +93,12 @@ static void serve_without_controller(struct world *world) {
 
 	story_act(
 		"A slot has begun to move from group 2 to group 3 when all frames of the controller's group get lost. c1 wants a lock of that slot.");
-	slots_send_on(world, 0);
+	slots_move_to_next_group(world, 0);
 	slots_await_stage(world, MODEL_DEPARTED);
 	world->sim->network.silenced = SIM_GROUP;
 	world_run(world, 2 * SECOND);
 	world_expect(world_leader(world) == 0, "no controller", "n%u leads it", world_leader(world));
-	slots_begin(c1, 0);
+	slots_open_session(c1, 0);
 	answer = program_await(c1, program_acquire(c1, 0, 0), SECOND);
 	world_expect(answer && answer->status == LOCKD_OK, "a grant", "c1 has none");
 	program_disconnect(c1);

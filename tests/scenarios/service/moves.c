@@ -49,7 +49,7 @@ static struct world *prepare(void) {
 	slots_arrange(world, CLIENT__ARRANGE__KIND__MOVE, 2, model_slot_of(0));
 	slots_settle(world);
 	for (uint32_t i = 0; i < 3; i++)
-		slots_begin(&world->programs[i], 0);
+		slots_open_session(&world->programs[i], 0);
 	return world;
 }
 
@@ -68,7 +68,7 @@ static void q22i_held_lock(void) {
 	world_run(world, 50 * MS);
 
 	story_act("Its slot is sent to group 3. The operator has his answer before the first step.");
-	slots_send_on(world, 0);
+	slots_move_to_next_group(world, 0);
 	for (size_t i = 0; i < sizeof(STAGES) / sizeof(*STAGES); i++) {
 		slots_await_stage(world, STAGES[i]);
 		at[STAGES[i]] = world->sim->now;
@@ -81,11 +81,11 @@ static void q22i_held_lock(void) {
 
 	story_act(
 		"Each client finds its migrated session and repeats its request: c3 first, and c1 as if its answer had been lost.");
-	slots_follow(c3);
+	slots_follow_move(c3);
 	third = program_repeat(c3);
-	slots_follow(c2);
+	slots_follow_move(c2);
 	second = program_repeat(c2);
-	slots_follow(c1);
+	slots_follow_move(c1);
 	world_expect(await_token(c1, program_repeat(c1)) == token, "the same token", "c1 is granted again");
 
 	story_act("c1 releases.");
@@ -111,7 +111,7 @@ static void q22i_listeners(void) {
 	(void)program_acquire(c3, 0, 1000);
 	world_run(world, SECOND / 2);
 	world->tell = WORLD_TELL_REQUESTS;
-	slots_send_on(world, 0);
+	slots_move_to_next_group(world, 0);
 	slots_settle(world);
 	expect_moved(c1, attends);
 	expect_moved(c2, observes);
@@ -133,7 +133,7 @@ static void q22i_lost_holder(void) {
 
 	story_act(
 		"c1 holds lock-0 under a TTL of 60 s. The slot moves, and half a TTL later c1 keeps its session alive in the source.");
-	slots_send_on(world, 0);
+	slots_move_to_next_group(world, 0);
 	world_run(world, (sim_usec)30 * SECOND);
 	world->tell = WORLD_TELL_REQUESTS;
 	(void)await_token(c1, program_keep_alive(c1));
@@ -144,7 +144,7 @@ static void q22i_lost_holder(void) {
 	c1->client->acked_at = acked_at;
 
 	story_act("It never reaches the target. c2 waits there.");
-	slots_begin(c2, 0);
+	slots_open_session(c2, 0);
 	const struct program_answer *granted =
 		program_await(c2, program_acquire(c2, 0, WAIT_MS), (sim_usec)40 * SECOND);
 	world_expect(granted && granted->token > token && granted->given > deadline, "a grant in its time",
@@ -178,7 +178,7 @@ static sim_usec crash_at(enum model_stage stage, bool halfway, uint32_t group) {
 	uint64_t token = crowd(world);
 	sim_usec took;
 
-	slots_send_on(world, 0);
+	slots_move_to_next_group(world, 0);
 	slots_await_stage(world, stage);
 	if (halfway)
 		world_expect(world_run_until(world, has_some_parcels, SECOND) &&
@@ -189,7 +189,7 @@ static sim_usec crash_at(enum model_stage stage, bool halfway, uint32_t group) {
 	slots_await_stage(world, MODEL_ENDED);
 	took = world->sim->now - took;
 	world_run(world, 2 * SECOND);
-	slots_follow(c1);
+	slots_follow_move(c1);
 	world_expect(await_token(c1, program_repeat(c1)) == token, "the same token", "c1 is granted again");
 	world_expect(groups_model(world->sim, 3)->locks[0].n_queue == (size_t)2 * LARGE_SEATS, "all waiters",
 		     "some are lost");
@@ -282,7 +282,7 @@ static void q22i_late_steps(void) {
 		"A slot with a holder and waiters goes round three groups twice. Then each log is applied again, up to each of its entries, and every earlier step is repeated there.");
 	(void)crowd(world);
 	for (uint32_t i = 0; i < 6; i++) {
-		slots_send_on(world, 0);
+		slots_move_to_next_group(world, 0);
 		slots_settle(world);
 	}
 	groups_each(world->sim, repeat_in_group, 1);

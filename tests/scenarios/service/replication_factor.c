@@ -32,7 +32,7 @@ static struct world *narrowed(uint64_t seed) {
 		     slots_leader(world, 2), slots_leader(world, 3));
 	story_say("Group 2 lives on n2, n3 and n4, group 3 on n3, n4 and n5. The first of each leads.");
 	world_run(world, 5 * SECOND);
-	slots_begin(&world->programs[0], 0);
+	slots_open_session(&world->programs[0], 0);
 	return world;
 }
 
@@ -118,7 +118,7 @@ static void q22i_absent_target(void) {
 	story_act("n4 and n5 die, the majority of group 3. The slot of lock-0 is sent there.");
 	world_crash(world, 4, WORLD_LOST);
 	world_crash(world, 5, WORLD_LOST);
-	slots_send_on(world, 0);
+	slots_move_to_next_group(world, 0);
 	world_run(world, 6 * SECOND);
 	churn(c1, 0, 1);
 	world_expect(world->sim->moves.open[0].stage == MODEL_ENDED, "a free controller", "the move holds up others");
@@ -138,7 +138,7 @@ static void q22i_absent_target(void) {
 	world_run(world, 5 * SECOND);
 	world_expect(world_run_until(world, is_at_home, 60 * SECOND), "groups at home", "they stay away");
 	world_run(world, SECOND);
-	slots_begin(&world->programs[1], 0);
+	slots_open_session(&world->programs[1], 0);
 	churn(&world->programs[1], 0, 100);
 	world_run(world, SECOND);
 	world_expect(lag(world, 2, 3) > 200, "spared nodes", "n2 goes on following after the move");

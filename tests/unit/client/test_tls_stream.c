@@ -19,17 +19,17 @@
 static const struct certificate *authority, *other_authority, *node, *ann, *stranger;
 
 static int begin(void **state) {
-	const struct certificate_wish wishes[] = {{.name = "n1", .names = "IP:127.0.0.1", .use = NODE_USE},
-						  {.names = "URI:user:ann", .use = USER_USE},
-						  {.names = "URI:user:stranger", .use = USER_USE}};
+	const struct certificate_spec specs[] = {{.name = "n1", .names = "IP:127.0.0.1", .use = NODE_KEY_USAGE},
+						 {.names = "URI:user:ann", .use = USER_KEY_USAGE},
+						 {.names = "URI:user:stranger", .use = USER_KEY_USAGE}};
 
 	(void)state;
 	certificates_begin();
-	authority = certificate_make(&(struct certificate_wish){.name = "authority"}, NULL);
-	other_authority = certificate_make(&(struct certificate_wish){.name = "other authority"}, NULL);
-	node = certificate_make(&wishes[0], authority);
-	ann = certificate_make(&wishes[1], authority);
-	stranger = certificate_make(&wishes[2], other_authority);
+	authority = certificate_make(&(struct certificate_spec){.name = "authority"}, NULL);
+	other_authority = certificate_make(&(struct certificate_spec){.name = "other authority"}, NULL);
+	node = certificate_make(&specs[0], authority);
+	ann = certificate_make(&specs[1], authority);
+	stranger = certificate_make(&specs[2], other_authority);
 	fake_secure(identity_of(TLS_NODE, node, authority, NULL));
 	return 0;
 }
@@ -92,7 +92,7 @@ static void test_tls_stream__says_who_refused_whom(void **state) {
 	snprintf(elsewhere.key_file, sizeof elsewhere.key_file, "%s", ann->key_file);
 	expect_failure(fake, &elsewhere, authority, "key does not match");
 
-	made = certificate_make(&(struct certificate_wish){.names = "IP:127.0.0.2", .use = NODE_USE}, authority);
+	made = certificate_make(&(struct certificate_spec){.names = "IP:127.0.0.2", .use = NODE_KEY_USAGE}, authority);
 	fake_secure(identity_of(TLS_NODE, made, authority, NULL));
 	expect_failure(fake, ann, authority, "does not match the host of 127.0.0.1");
 	fake_secure(identity_of(TLS_NODE, node, authority, NULL));
@@ -128,9 +128,9 @@ static void await_principal(struct fake *fake, const char *who) {
 
 static void test_tls_stream__takes_renewed_files_with_its_next_connection(void **state) {
 	const struct certificate *next = certificate_make(
-		&(struct certificate_wish){.names = "URI:user:ann-renewed", .use = USER_USE}, authority);
+		&(struct certificate_spec){.names = "URI:user:ann-renewed", .use = USER_KEY_USAGE}, authority);
 	const struct certificate *used = certificate_make(
-		&(struct certificate_wish){.names = "URI:user:ann-before", .use = USER_USE}, authority);
+		&(struct certificate_spec){.names = "URI:user:ann-before", .use = USER_KEY_USAGE}, authority);
 	struct fake *fake = fake_new(&fake_leader);
 	struct lockd_client *client = client_of(fake, used, authority);
 	unsigned hellos;

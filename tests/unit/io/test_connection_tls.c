@@ -249,10 +249,10 @@ int main(void) {
 	int failed;
 
 	certificates_begin();
-	authority = certificate_make(&(struct certificate_wish){.name = "ca"}, NULL);
-	node = certificate_make(&(struct certificate_wish){.name = "n1", .names = "IP:127.0.0.1", .use = NODE_USE},
-				authority);
-	user = certificate_make(&(struct certificate_wish){.name = "alice", .use = USER_USE}, authority);
+	authority = certificate_make(&(struct certificate_spec){.name = "ca"}, NULL);
+	node = certificate_make(
+		&(struct certificate_spec){.name = "n1", .names = "IP:127.0.0.1", .use = NODE_KEY_USAGE}, authority);
+	user = certificate_make(&(struct certificate_spec){.name = "alice", .use = USER_KEY_USAGE}, authority);
 	failed = cmocka_run_group_tests(tests, NULL, NULL);
 	certificates_end();
 	return failed;

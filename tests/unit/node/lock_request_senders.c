@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "lock_request_senders.h"
 
-uint64_t terms_begin(struct cluster *cluster, size_t nodes) {
+uint64_t lock_request_setup(struct cluster *cluster, size_t nodes) {
 	uint32_t leader;
 
 	cluster_init(cluster, nodes);
@@ -30,8 +30,8 @@ static void send_in_session(struct cluster *cluster, uint32_t node, node_connect
 	cluster_request(cluster, node, connection, id, request);
 }
 
-void terms_send_take(struct cluster *cluster, uint32_t node, node_connection connection, uint64_t id, uint64_t opened,
-		     uint64_t sequence, const char *name, const Command__Take *take) {
+void lock_request_acquire(struct cluster *cluster, uint32_t node, node_connection connection, uint64_t id,
+			  uint64_t opened, uint64_t sequence, const char *name, const Command__Take *take) {
 	Client__Request request = CLIENT__REQUEST__INIT;
 	Command__Part part = COMMAND__PART__INIT, *parts = &part;
 	Command__Take copy = *take;
@@ -45,21 +45,21 @@ void terms_send_take(struct cluster *cluster, uint32_t node, node_connection con
 	send_in_session(cluster, node, connection, id, opened, &request);
 }
 
-void terms_send_give(struct cluster *cluster, uint32_t node, node_connection connection, uint64_t id, uint64_t opened,
-		     uint64_t sequence, uint64_t target, uint32_t rest_ms) {
+void lock_request_release(struct cluster *cluster, uint32_t node, node_connection connection, uint64_t id,
+			  uint64_t opened, uint64_t sequence, uint64_t target, uint32_t cooldown_ms) {
 	Client__Request request = CLIENT__REQUEST__INIT;
 	Command__Give give = COMMAND__GIVE__INIT;
 
 	give.target = target;
-	give.rest_ms = rest_ms;
+	give.rest_ms = cooldown_ms;
 	request.sequence = sequence;
 	request.body_case = CLIENT__REQUEST__BODY_GIVE;
 	request.give = &give;
 	send_in_session(cluster, node, connection, id, opened, &request);
 }
 
-void terms_send_attend(struct cluster *cluster, uint32_t node, node_connection connection, uint64_t id,
-		       uint64_t opened) {
+void lock_request_subscribe(struct cluster *cluster, uint32_t node, node_connection connection, uint64_t id,
+			    uint64_t opened) {
 	Client__Request request = CLIENT__REQUEST__INIT;
 	Client__Attend attend = CLIENT__ATTEND__INIT;
 
@@ -68,8 +68,8 @@ void terms_send_attend(struct cluster *cluster, uint32_t node, node_connection c
 	send_in_session(cluster, node, connection, id, opened, &request);
 }
 
-void terms_send_watch(struct cluster *cluster, uint32_t node, node_connection connection, uint64_t id,
-		      const char *prefix, uint64_t after) {
+void lock_request_watch(struct cluster *cluster, uint32_t node, node_connection connection, uint64_t id,
+			const char *prefix, uint64_t after) {
 	Client__Request request = CLIENT__REQUEST__INIT;
 	Client__Watch watch = CLIENT__WATCH__INIT;
 

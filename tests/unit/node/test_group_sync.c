@@ -103,8 +103,8 @@ static void begin_with_subsessions(struct test_session *root, struct test_sessio
 	assert_int_equal(open_session(1, TTL_MS, 0, root), LOCKD_OK);
 	assert_int_equal(open_session(2, TTL_MS, root->id, &part), LOCKD_OK);
 	assert_int_equal(open_session(2, TTL_MS, 0, unrelated), LOCKD_OK);
-	assert_int_equal(take(root, name_in(1, 0), NULL, (Command__Take){0}), LOCKD_OK);
-	assert_int_equal(take(&part, name_in(2, 0), NULL, (Command__Take){0}), LOCKD_OK);
+	assert_int_equal(acquire(root, name_in(1, 0), NULL, (Command__Take){0}), LOCKD_OK);
+	assert_int_equal(acquire(&part, name_in(2, 0), NULL, (Command__Take){0}), LOCKD_OK);
 	move(name_in(1, 0));
 	assert_int_equal(state_get_counts(state_of(2)).locks, 2);
 }
@@ -114,12 +114,12 @@ static void test_group_sync__a_session_ends_in_every_group(void **unused) {
 
 	(void)unused;
 	begin_with_subsessions(&root, &unrelated);
-	assert_int_equal(order(1, COMMAND__ORDER__KIND__END, "", root.id), LOCKD_OK);
+	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__END, "", root.id), LOCKD_OK);
 	assert_int_equal(state_get_counts(state_of(2)).locks, 0);
 	assert_int_equal(open_session(2, TTL_MS, root.id, &late), LOCKD_OK);
 	assert_int_equal(state_get_counts(state_of(2)).sessions, 1);
 	cluster_advance(&cluster, SECOND);
-	assert_int_equal(order(1, COMMAND__ORDER__KIND__END, "", root.id), LOCKD_SESSION_EXPIRED);
+	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__END, "", root.id), LOCKD_SESSION_EXPIRED);
 	two_groups_end();
 }
 
@@ -129,7 +129,7 @@ static void test_group_sync__subsessions_that_outlived_their_session_can_be_ende
 	(void)unused;
 	begin_with_subsessions(&root, &unrelated);
 	detach(&root);
-	assert_int_equal(order(1, COMMAND__ORDER__KIND__END, "", root.id), LOCKD_OK);
+	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__END, "", root.id), LOCKD_OK);
 	assert_int_equal(state_get_counts(state_of(2)).locks, 0);
 	two_groups_end();
 }
@@ -141,7 +141,7 @@ static void test_group_sync__an_eviction_blocks_renewal_in_every_group(void **un
 
 	(void)unused;
 	begin_with_subsessions(&root, &unrelated);
-	assert_int_equal(order(1, COMMAND__ORDER__KIND__EVICT, name_in(2, 0), root.id), LOCKD_OK);
+	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__EVICT, name_in(2, 0), root.id), LOCKD_OK);
 	assert_int_equal(state_get_counts(state_of(2)).locks, 2);
 	while (state_next_session(state_of(2), session.id, &session))
 		assert_int_equal(session.renewable, session.id == unrelated.id);
@@ -154,9 +154,9 @@ static void test_group_sync__old_terminations_are_forgotten(void **unused) {
 	(void)unused;
 	begin_with_subsessions(&root, &unrelated);
 	for (uint64_t id = 1; id <= LIMIT_TERMINATIONS_KEPT + 1; id++)
-		assert_int_equal(order(1, COMMAND__ORDER__KIND__END, "", id), LOCKD_SESSION_EXPIRED);
+		assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__END, "", id), LOCKD_SESSION_EXPIRED);
 	two_groups_upgrade();
-	assert_int_equal(order(1, COMMAND__ORDER__KIND__END, "", root.id), LOCKD_OK);
+	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__END, "", root.id), LOCKD_OK);
 	assert_int_equal(state_get_counts(state_of(2)).locks, 0);
 	two_groups_end();
 }
@@ -185,7 +185,8 @@ static int entrust_with_confirmation(struct test_session *session) {
 	body.digest = (ProtobufCBinaryData){sizeof digest, digest};
 	body.linger_ms = LIMIT_TTL_MS_MIN;
 	body.confirm = true;
-	return ask_in(session, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_ENTRUST, .entrust = &body});
+	return send_in_session(session,
+			       &(Client__Request){.body_case = CLIENT__REQUEST__BODY_ENTRUST, .entrust = &body});
 }
 
 /* A client that found a feature in group 1 must not be told that the cluster lacks it. */

@@ -16,7 +16,7 @@ static uint64_t session, sequence;
 
 static int begin(void **unused) {
 	(void)unused;
-	session = terms_begin(&cluster, 1);
+	session = lock_request_setup(&cluster, 1);
 	sequence = 0;
 	cluster_hello(&cluster, 1, READER);
 	return 0;
@@ -305,7 +305,7 @@ static void test_limits__outstanding_recalls_are_sent_in_portions(void **unused)
 		send_take(i, LIMIT_NAME_BYTES_MAX, 0, take);
 	cluster_advance(&cluster, (raft_usec)1000 * CLUSTER_MS);
 	reset_output_peak();
-	terms_send_attend(&cluster, 1, READER, ASKED, session);
+	lock_request_subscribe(&cluster, 1, READER, ASKED, session);
 	expect_output_within_limit();
 	assert_int_equal(count_events(CLIENT__EVENT__KIND__RECALLED), MANY_LOCKS);
 }

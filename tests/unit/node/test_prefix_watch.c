@@ -43,9 +43,9 @@ static void test_prefix_watch__reports_events_under_the_prefix(void **unused) {
 	uint64_t session, first;
 
 	(void)unused;
-	session = terms_begin(&cluster, 1);
+	session = lock_request_setup(&cluster, 1);
 	cluster_hello(&cluster, 1, 6);
-	terms_send_watch(&cluster, 1, 6, 1, "job/", 0);
+	lock_request_watch(&cluster, 1, 6, 1, "job/", 0);
 	cluster_settle(&cluster);
 	assert_int_equal(cluster_take_status(&cluster, 6, 1), LOCKD_OK);
 	assert_int_not_equal(cluster_acquire(&cluster, 1, 5, session, 1, "job/a"), 0);
@@ -60,7 +60,7 @@ static void test_prefix_watch__reports_events_under_the_prefix(void **unused) {
 	assert_null(cluster_take_event(&cluster, 6, 1));
 
 	cluster_hello(&cluster, 1, 7);
-	terms_send_watch(&cluster, 1, 7, 1, "job/", first);
+	lock_request_watch(&cluster, 1, 7, 1, "job/", first);
 	cluster_settle(&cluster);
 	(void)expect(&cluster, 7, CLIENT__EVENT__KIND__GRANTED, "job/b", true);
 	cluster_deinit(&cluster);
@@ -82,7 +82,7 @@ static void test_prefix_watch__reports_a_gap(void **unused) {
 	cluster_restart(&cluster, 1);
 	(void)cluster_await_leader(&cluster, 0);
 	cluster_hello(&cluster, 1, 6);
-	terms_send_watch(&cluster, 1, 6, 1, "", 1);
+	lock_request_watch(&cluster, 1, 6, 1, "", 1);
 	cluster_settle(&cluster);
 	assert_int_equal(cluster_take_status(&cluster, 6, 1), LOCKD_OK);
 	(void)expect(&cluster, 6, CLIENT__EVENT__KIND__GAP, "", true);
@@ -97,9 +97,9 @@ static void test_prefix_watch__reports_an_export_as_a_gap_without_markers(void *
 	uint64_t session;
 
 	(void)unused;
-	session = terms_begin(&cluster, 1);
+	session = lock_request_setup(&cluster, 1);
 	cluster_hello(&cluster, 1, 6);
-	terms_send_watch(&cluster, 1, 6, 1, "", 0);
+	lock_request_watch(&cluster, 1, 6, 1, "", 0);
 	cluster_settle(&cluster);
 	assert_int_not_equal(cluster_acquire(&cluster, 1, 5, session, 1, "a"), 0);
 	close_session(&cluster, session, 2);

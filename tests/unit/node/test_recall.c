@@ -16,11 +16,11 @@ static void test_recall__notifies_the_holder_of_a_cached_lock(void **unused) {
 	uint64_t keeper, other;
 
 	(void)unused;
-	keeper = terms_begin(&cluster, 1);
+	keeper = lock_request_setup(&cluster, 1);
 	other = cluster_open(&cluster, 1, 5, "other", 60000);
 	take.keep = true;
-	terms_send_take(&cluster, 1, 5, 1, keeper, 1, "lock", &take);
-	terms_send_attend(&cluster, 1, 5, 2, keeper);
+	lock_request_acquire(&cluster, 1, 5, 1, keeper, 1, "lock", &take);
+	lock_request_subscribe(&cluster, 1, 5, 2, keeper);
 	cluster_settle(&cluster);
 	assert_int_equal(cluster_take_status(&cluster, 5, 1), LOCKD_OK);
 	assert_int_equal(cluster_take_status(&cluster, 5, 2), LOCKD_OK);
@@ -29,7 +29,7 @@ static void test_recall__notifies_the_holder_of_a_cached_lock(void **unused) {
 	cluster_send_acquire(&cluster, 1, 5, 3, other, 1, "lock", 9000);
 	cluster_settle(&cluster);
 	expect_recall(&cluster, 5, 2, 1);
-	terms_send_give(&cluster, 1, 5, 4, keeper, 2, 1, 0);
+	lock_request_release(&cluster, 1, 5, 4, keeper, 2, 1, 0);
 	cluster_settle(&cluster);
 	assert_int_equal(cluster_take_status(&cluster, 5, 3), LOCKD_OK);
 	cluster_deinit(&cluster);
@@ -43,13 +43,13 @@ static void test_recall__starts_with_outstanding_recalls(void **unused) {
 	uint64_t keeper;
 
 	(void)unused;
-	keeper = terms_begin(&cluster, 3);
+	keeper = lock_request_setup(&cluster, 3);
 	old = cluster_leader(&cluster);
 	take.keep = true;
-	terms_send_take(&cluster, old, 5, 1, keeper, 1, "lock", &take);
+	lock_request_acquire(&cluster, old, 5, 1, keeper, 1, "lock", &take);
 	cluster_send_acquire(&cluster, old, 5, 2, cluster_open(&cluster, old, 5, "other", 60000), 1, "lock", 60000);
 	cluster_settle(&cluster);
-	terms_send_attend(&cluster, old, 5, 3, keeper);
+	lock_request_subscribe(&cluster, old, 5, 3, keeper);
 	cluster_settle(&cluster);
 	expect_recall(&cluster, 5, 3, 1);
 
@@ -58,7 +58,7 @@ static void test_recall__starts_with_outstanding_recalls(void **unused) {
 	leader = cluster_await_leader(&cluster, old);
 	assert_int_equal(cluster_take_status(&cluster, 5, 3), LOCKD_NOT_LEADER);
 	cluster_hello(&cluster, leader, 6);
-	terms_send_attend(&cluster, leader, 6, 1, keeper);
+	lock_request_subscribe(&cluster, leader, 6, 1, keeper);
 	cluster_settle(&cluster);
 	expect_recall(&cluster, 6, 1, 1);
 	cluster_deinit(&cluster);
@@ -69,8 +69,8 @@ static void test_recall__refuses_an_expired_session(void **unused) {
 	uint64_t session;
 
 	(void)unused;
-	session = terms_begin(&cluster, 1);
-	terms_send_attend(&cluster, 1, 5, 1, session + 1);
+	session = lock_request_setup(&cluster, 1);
+	lock_request_subscribe(&cluster, 1, 5, 1, session + 1);
 	cluster_settle(&cluster);
 	assert_int_equal(cluster_take_status(&cluster, 5, 1), LOCKD_SESSION_EXPIRED);
 	cluster_deinit(&cluster);

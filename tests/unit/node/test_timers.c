@@ -24,14 +24,14 @@ static void begin(uint32_t version, uint32_t ttl_ms) {
 /* Returns the time at which the timer should end. */
 static raft_usec begin_timer(uint32_t version, enum timer_kind kind) {
 	begin(version, kind == REVOKED_LEASE ? TIMER_MS : LONG_MS);
-	assert_int_equal(take(&holder, name, NULL, (Command__Take){.hold_ms = kind == MAX_HOLD ? TIMER_MS : 0}),
+	assert_int_equal(acquire(&holder, name, NULL, (Command__Take){.hold_ms = kind == MAX_HOLD ? TIMER_MS : 0}),
 			 LOCKD_OK);
 	switch (kind) {
-	case COOLDOWN: assert_int_equal(give(&holder, 1, TIMER_MS), LOCKD_OK); break;
-	case WAIT: assert_int_equal(take(&other, name, NULL, (Command__Take){.wait_ms = TIMER_MS}), -1); break;
-	case REVOKED_LEASE: assert_int_equal(order(1, COMMAND__ORDER__KIND__SEIZE, name, 0), LOCKD_OK); break;
+	case COOLDOWN: assert_int_equal(release(&holder, 1, TIMER_MS), LOCKD_OK); break;
+	case WAIT: assert_int_equal(acquire(&other, name, NULL, (Command__Take){.wait_ms = TIMER_MS}), -1); break;
+	case REVOKED_LEASE: assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__SEIZE, name, 0), LOCKD_OK); break;
 	case HANDOVER:
-		entrust(&holder, TIMER_MS);
+		enable_handover(&holder, TIMER_MS);
 		detach(&holder);
 		break;
 	default: break;
@@ -110,7 +110,7 @@ static void follow(struct test_session *session) {
 	open.ttl_ms = TIMER_MS;
 	open.nonce = (ProtobufCBinaryData){sizeof session->nonce, session->nonce};
 	request.stay = state_get_place(state_of(group_of(name)), guest.slot)->stay;
-	status = ask(group_of(name), &request);
+	status = send_request(group_of(name), &request);
 	if (session == &holder && lock_of(name).terms.seized) {
 		assert_int_equal(status, LOCKD_OK);
 		assert_true(reply->barred);
@@ -131,7 +131,7 @@ static void test_timers__only_a_lookup_renews_a_migrated_session(void **unused) 
 		raft_usec due;
 
 		begin(0, TIMER_MS);
-		assert_int_equal(take(&holder, name, NULL, (Command__Take){0}), LOCKD_OK);
+		assert_int_equal(acquire(&holder, name, NULL, (Command__Take){0}), LOCKD_OK);
 		due = cluster.now + TIMER_MS * CLUSTER_MS;
 		for (int i = 0; i < 6; i++) {
 			move(name);
@@ -219,7 +219,7 @@ static void test_timers__end_with_their_grant(void **unused) {
 	(void)unused;
 	(void)begin_timer(0, MAX_HOLD);
 	assert_int_equal(state_count_timers(state_of(1)), 1);
-	assert_int_equal(give(&holder, 1, 0), LOCKD_OK);
+	assert_int_equal(release(&holder, 1, 0), LOCKD_OK);
 	assert_int_equal(state_count_timers(state_of(1)), 0);
 	applied = state_applied(state_of(1));
 	cluster_advance(&cluster, 2 * TIMER_MS * CLUSTER_MS);
@@ -236,8 +236,9 @@ static void take_shared(struct test_session *session) {
 	part.of = STATE_OF_MANY;
 	shared.parts = &parts;
 	shared.n_parts = 1;
-	assert_int_equal(ask_in(session, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_TAKE, .take = &shared}),
-			 LOCKD_OK);
+	assert_int_equal(
+		send_in_session(session, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_TAKE, .take = &shared}),
+		LOCKD_OK);
 }
 
 static void test_timers__the_later_end_of_two_cooldowns_applies(void **unused) {
@@ -248,9 +249,9 @@ static void test_timers__the_later_end_of_two_cooldowns_applies(void **unused) {
 		begin(0, LONG_MS);
 		take_shared(&holder);
 		take_shared(&other);
-		assert_int_equal(give(&holder, 1, 8000), LOCKD_OK);
+		assert_int_equal(release(&holder, 1, 8000), LOCKD_OK);
 		cluster_advance(&cluster, 6 * SECOND);
-		assert_int_equal(give(&other, 1, cases[i].second_ms), LOCKD_OK);
+		assert_int_equal(release(&other, 1, cases[i].second_ms), LOCKD_OK);
 		expect_end(COOLDOWN, cluster.now + (raft_usec)cases[i].left_ms * CLUSTER_MS, 30 * CLUSTER_MS);
 		two_groups_end();
 	}
@@ -259,10 +260,11 @@ static void test_timers__the_later_end_of_two_cooldowns_applies(void **unused) {
 static void test_timers__max_hold_starts_with_the_last_name(void **unused) {
 	(void)unused;
 	begin(0, LONG_MS);
-	assert_int_equal(take(&other, name_in(1, 1), NULL, (Command__Take){0}), LOCKD_OK);
-	assert_int_equal(take(&holder, name, name_in(1, 1), (Command__Take){.wait_ms = LONG_MS, .hold_ms = 3000}), -1);
+	assert_int_equal(acquire(&other, name_in(1, 1), NULL, (Command__Take){0}), LOCKD_OK);
+	assert_int_equal(acquire(&holder, name, name_in(1, 1), (Command__Take){.wait_ms = LONG_MS, .hold_ms = 3000}),
+			 -1);
 	cluster_advance(&cluster, 4 * SECOND);
-	assert_int_equal(give(&other, 1, 0), LOCKD_OK);
+	assert_int_equal(release(&other, 1, 0), LOCKD_OK);
 	expect_end(MAX_HOLD, cluster.now + 3 * SECOND, 30 * CLUSTER_MS);
 	two_groups_end();
 }
@@ -273,12 +275,13 @@ static void test_timers__max_hold_of_a_rule_starts_with_the_last_stage(void **un
 	(void)unused;
 	begin(0, LONG_MS);
 	assert_int_equal(set_rule(1, "", (Record__Rule){.rights = STATE_MAY_ALL, .hold_ms = 3000}), LOCKD_OK);
-	assert_int_equal(take(&holder, name, NULL, (Command__Take){.staged = true}), LOCKD_OK);
+	assert_int_equal(acquire(&holder, name, NULL, (Command__Take){.staged = true}), LOCKD_OK);
 	assert_true(reply->held[0]->terms->staged);
 	cluster_advance(&cluster, 4 * SECOND);
 	use.target = 1;
-	assert_int_equal(ask_in(&holder, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_USE, .use = &use}),
-			 LOCKD_OK);
+	assert_int_equal(
+		send_in_session(&holder, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_USE, .use = &use}),
+		LOCKD_OK);
 	expect_end(MAX_HOLD, cluster.now + 3 * SECOND, 30 * CLUSTER_MS);
 	two_groups_end();
 }
@@ -290,14 +293,14 @@ static void test_timers__a_revoked_lock_is_not_reserved_for_a_successor(void **u
 		uint32_t after_ms = i % 2 ? 5000 : 1000;
 
 		begin(0, 3000);
-		entrust(&holder, LONG_MS);
-		assert_int_equal(take(&holder, name, NULL,
-				      (Command__Take){.hold_ms = i < 2 ? after_ms : 0, .delay_ms = LONG_MS}),
+		enable_handover(&holder, LONG_MS);
+		assert_int_equal(acquire(&holder, name, NULL,
+					 (Command__Take){.hold_ms = i < 2 ? after_ms : 0, .delay_ms = LONG_MS}),
 				 LOCKD_OK);
-		assert_int_equal(take(&holder, name_in(1, 1), NULL, (Command__Take){0}), LOCKD_OK);
+		assert_int_equal(acquire(&holder, name_in(1, 1), NULL, (Command__Take){0}), LOCKD_OK);
 		cluster_advance(&cluster, (raft_usec)after_ms * CLUSTER_MS);
 		if (i >= 2)
-			assert_int_equal(order(1, COMMAND__ORDER__KIND__SEIZE, name, 0), LOCKD_OK);
+			assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__SEIZE, name, 0), LOCKD_OK);
 		cluster_advance(&cluster, 100 * CLUSTER_MS);
 		assert_int_equal(lock_of(name).holder, after_ms < 3000 ? holder.id : 0);
 		cluster_advance(&cluster, 2 * SECOND);
@@ -315,8 +318,8 @@ static void test_timers__a_handover_does_not_restart_the_max_hold_of_a_rule(void
 	(void)unused;
 	begin(0, LONG_MS);
 	assert_int_equal(set_rule(1, "", (Record__Rule){.rights = STATE_MAY_ALL, .hold_ms = 6000}), LOCKD_OK);
-	assert_int_equal(take(&holder, name, NULL, (Command__Take){0}), LOCKD_OK);
-	entrust(&holder, LONG_MS);
+	assert_int_equal(acquire(&holder, name, NULL, (Command__Take){0}), LOCKD_OK);
+	enable_handover(&holder, LONG_MS);
 	detach(&holder);
 	cluster_advance(&cluster, 4 * SECOND);
 	open.nonce = cluster_bytes("0123456789abcdef");
@@ -324,8 +327,9 @@ static void test_timers__a_handover_does_not_restart_the_max_hold_of_a_rule(void
 	inherit.open = &open;
 	inherit.from = holder.id;
 	inherit.secret = cluster_bytes("s");
-	assert_int_equal(ask(1, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_INHERIT, .inherit = &inherit}),
-			 LOCKD_OK);
+	assert_int_equal(
+		send_request(1, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_INHERIT, .inherit = &inherit}),
+		LOCKD_OK);
 	expect_end(MAX_HOLD, cluster.now + 2 * SECOND, 30 * CLUSTER_MS);
 	two_groups_end();
 }

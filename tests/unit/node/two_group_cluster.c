@@ -68,7 +68,7 @@ int poll_reply(void) {
 	return reply ? (int)reply->status : -1;
 }
 
-int ask(uint32_t group, Client__Request *request) {
+int send_request(uint32_t group, Client__Request *request) {
 	uint32_t leader = leader_of(group);
 
 	request->base.descriptor = &client__request__descriptor;
@@ -79,7 +79,7 @@ int ask(uint32_t group, Client__Request *request) {
 	return poll_reply();
 }
 
-int ask_in(struct test_session *session, Client__Request *request) {
+int send_in_session(struct test_session *session, Client__Request *request) {
 	Client__SessionId id = CLIENT__SESSION_ID__INIT;
 	Client__Request copy = *request;
 
@@ -88,7 +88,7 @@ int ask_in(struct test_session *session, Client__Request *request) {
 	id.opened = session->id;
 	copy.session = &id;
 	copy.floor = copy.sequence = ++session->sequence;
-	return ask(session->group, &copy);
+	return send_request(session->group, &copy);
 }
 
 int open_session(uint32_t group, uint32_t ttl_ms, uint64_t parent, struct test_session *ret) {
@@ -100,14 +100,14 @@ int open_session(uint32_t group, uint32_t ttl_ms, uint64_t parent, struct test_s
 	memcpy(ret->nonce + sizeof connection, &connection, sizeof connection);
 	open.nonce = (ProtobufCBinaryData){sizeof ret->nonce, ret->nonce};
 	open.ttl_ms = ttl_ms;
-	status = ask(group,
-		     &(Client__Request){.parent = parent, .body_case = CLIENT__REQUEST__BODY_OPEN, .open = &open});
+	status = send_request(
+		group, &(Client__Request){.parent = parent, .body_case = CLIENT__REQUEST__BODY_OPEN, .open = &open});
 	if (status == LOCKD_OK)
 		ret->id = reply->session->opened;
 	return status;
 }
 
-int take(struct test_session *session, const char *first, const char *second, Command__Take options) {
+int acquire(struct test_session *session, const char *first, const char *second, Command__Take options) {
 	Command__Part parts[] = {COMMAND__PART__INIT, COMMAND__PART__INIT}, *pointers[] = {&parts[0], &parts[1]};
 
 	options.base.descriptor = &command__take__descriptor;
@@ -115,27 +115,27 @@ int take(struct test_session *session, const char *first, const char *second, Co
 	options.n_parts = second ? 2 : 1;
 	parts[0].name = cluster_bytes(first);
 	parts[1].name = cluster_bytes(second ? second : "");
-	return ask_in(session, &(Client__Request){.staged = options.staged,
-						  .body_case = CLIENT__REQUEST__BODY_TAKE,
-						  .take = &options});
+	return send_in_session(session, &(Client__Request){.staged = options.staged,
+							   .body_case = CLIENT__REQUEST__BODY_TAKE,
+							   .take = &options});
 }
 
-int give(struct test_session *session, uint64_t target, uint32_t cooldown_ms) {
+int release(struct test_session *session, uint64_t target, uint32_t cooldown_ms) {
 	Command__Give body = COMMAND__GIVE__INIT;
 
 	body.target = target;
 	body.rest_ms = cooldown_ms;
-	return ask_in(session, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_GIVE, .give = &body});
+	return send_in_session(session, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_GIVE, .give = &body});
 }
 
-int order(uint32_t group, Command__Order__Kind kind, const char *name, uint64_t session) {
+int admin_operation(uint32_t group, Command__Order__Kind kind, const char *name, uint64_t session) {
 	Command__Order body = COMMAND__ORDER__INIT;
 
 	body.kind = kind;
 	body.name = cluster_bytes(name);
 	body.token = *name ? lock_of(name).token : 0;
 	body.session = session;
-	return ask(group, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_ORDER, .order = &body});
+	return send_request(group, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_ORDER, .order = &body});
 }
 
 int set_rule(uint32_t group, const char *prefix, Record__Rule values) {
@@ -145,10 +145,10 @@ int set_rule(uint32_t group, const char *prefix, Record__Rule values) {
 	values.prefix = cluster_bytes(prefix);
 	values.principal = cluster_bytes("anybody");
 	body.rule = &values;
-	return ask(group, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_SET_RULE, .set_rule = &body});
+	return send_request(group, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_SET_RULE, .set_rule = &body});
 }
 
-void entrust(struct test_session *session, uint32_t linger_ms) {
+void enable_handover(struct test_session *session, uint32_t linger_ms) {
 	Command__Entrust body = COMMAND__ENTRUST__INIT;
 	uint8_t digest[SHA256_DIGEST_LENGTH];
 	SHA2_CTX context;
@@ -158,17 +158,17 @@ void entrust(struct test_session *session, uint32_t linger_ms) {
 	SHA256Final(digest, &context);
 	body.digest = (ProtobufCBinaryData){sizeof digest, digest};
 	body.linger_ms = linger_ms;
-	assert_int_equal(
-		ask_in(session, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_ENTRUST, .entrust = &body}),
-		LOCKD_OK);
+	assert_int_equal(send_in_session(session, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_ENTRUST,
+								     .entrust = &body}),
+			 LOCKD_OK);
 }
 
 void detach(struct test_session *session) {
 	Command__Detach body = COMMAND__DETACH__INIT;
 
-	assert_int_equal(
-		ask_in(session, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_DETACH, .detach = &body}),
-		LOCKD_OK);
+	assert_int_equal(send_in_session(session, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_DETACH,
+								     .detach = &body}),
+			 LOCKD_OK);
 }
 
 void move(const char *name) {
@@ -178,8 +178,9 @@ void move(const char *name) {
 	body.group = 3 - group_of(name);
 	body.slots = &slot;
 	body.n_slots = 1;
-	assert_int_equal(ask(1, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_ARRANGE, .arrange = &body}),
-			 LOCKD_OK);
+	assert_int_equal(
+		send_request(1, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_ARRANGE, .arrange = &body}),
+		LOCKD_OK);
 	cluster_advance(&cluster, 300 * CLUSTER_MS);
 	assert_int_equal(state_get_place(state_of(body.group), slot)->group, body.group);
 }

@@ -15,13 +15,13 @@
 
 enum { FILES_MAX = 128 };
 
-static char folder[] = "/tmp/lockd-test-tls-XXXXXX";
+static char directory[] = "/tmp/lockd-test-tls-XXXXXX";
 static char files[FILES_MAX][160];
 static struct certificate certificates[FILES_MAX];
 static int n_files, n_certificates;
 
 void certificates_begin(void) {
-	assert_non_null(mkdtemp(folder));
+	assert_non_null(mkdtemp(directory));
 }
 
 void certificates_end(void) {
@@ -31,14 +31,14 @@ void certificates_end(void) {
 		X509_free(certificates[i].x509);
 		EVP_PKEY_free(certificates[i].key);
 	}
-	rmdir(folder);
+	rmdir(directory);
 }
 
 static const char *new_file(FILE **ret) {
 	char *path = files[n_files];
 
 	assert_true(n_files < FILES_MAX);
-	snprintf(path, sizeof files[0], "%s/%d.pem", folder, n_files++);
+	snprintf(path, sizeof files[0], "%s/%d.pem", directory, n_files++);
 	*ret = fopen(path, "w");
 	assert_non_null(*ret);
 	assert_int_equal(fchmod(fileno(*ret), 0600), 0);
@@ -54,7 +54,7 @@ const char *certificates_write(const char *text) {
 	return path;
 }
 
-static void extend(X509 *certificate, X509 *issuer, int nid, const char *value) {
+static void add_extension(X509 *certificate, X509 *issuer, int nid, const char *value) {
 	X509V3_CTX context;
 	X509_EXTENSION *extension;
 
@@ -77,69 +77,69 @@ static void save(struct certificate *certificate) {
 	fclose(file);
 }
 
-const struct certificate *certificate_make(const struct certificate_wish *wish, const struct certificate *issuer) {
-	struct certificate *made = &certificates[n_certificates++];
+const struct certificate *certificate_make(const struct certificate_spec *spec, const struct certificate *issuer) {
+	struct certificate *result = &certificates[n_certificates++];
 	X509 *x509 = X509_new(), *signer = issuer ? issuer->x509 : x509;
-	bool is_current = wish->from == 0 && wish->to == 0;
+	bool is_current = spec->from == 0 && spec->to == 0;
 
 	assert_true(n_certificates <= FILES_MAX);
-	*made = (struct certificate){.x509 = x509, .key = EVP_EC_gen("P-256")};
+	*result = (struct certificate){.x509 = x509, .key = EVP_EC_gen("P-256")};
 	X509_set_version(x509, X509_VERSION_3);
 	ASN1_INTEGER_set(X509_get_serialNumber(x509), n_certificates);
-	X509_gmtime_adj(X509_getm_notBefore(x509), is_current ? -DAY : wish->from);
-	X509_gmtime_adj(X509_getm_notAfter(x509), is_current ? DAY : wish->to);
-	if (wish->name)
+	X509_gmtime_adj(X509_getm_notBefore(x509), is_current ? -DAY : spec->from);
+	X509_gmtime_adj(X509_getm_notAfter(x509), is_current ? DAY : spec->to);
+	if (spec->name)
 		assert_int_equal(X509_NAME_add_entry_by_txt(X509_get_subject_name(x509), "CN", MBSTRING_UTF8,
-							    (const unsigned char *)wish->name, -1, -1, 0),
+							    (const unsigned char *)spec->name, -1, -1, 0),
 				 1);
-	X509_set_pubkey(x509, made->key);
+	X509_set_pubkey(x509, result->key);
 	X509_set_issuer_name(x509, X509_get_subject_name(signer));
-	extend(x509, signer, NID_basic_constraints, issuer ? "critical,CA:FALSE" : "critical,CA:TRUE");
+	add_extension(x509, signer, NID_basic_constraints, issuer ? "critical,CA:FALSE" : "critical,CA:TRUE");
 	if (!issuer)
-		extend(x509, signer, NID_key_usage, "critical,keyCertSign,cRLSign");
-	if (wish->names)
-		extend(x509, signer, NID_subject_alt_name, wish->names);
-	if (wish->use)
-		extend(x509, signer, NID_ext_key_usage, wish->use);
-	assert_true(X509_sign(x509, issuer ? issuer->key : made->key, EVP_sha256()) > 0);
-	save(made);
-	return made;
+		add_extension(x509, signer, NID_key_usage, "critical,keyCertSign,cRLSign");
+	if (spec->names)
+		add_extension(x509, signer, NID_subject_alt_name, spec->names);
+	if (spec->use)
+		add_extension(x509, signer, NID_ext_key_usage, spec->use);
+	assert_true(X509_sign(x509, issuer ? issuer->key : result->key, EVP_sha256()) > 0);
+	save(result);
+	return result;
 }
 
-const char *certificates_revoke(const struct certificate *authority, const struct certificate *revoked, long to) {
-	X509_CRL *list = X509_CRL_new();
+const char *certificates_revoke(const struct certificate *ca, const struct certificate *revoked, long to) {
+	X509_CRL *crl = X509_CRL_new();
 	ASN1_TIME *time = X509_gmtime_adj(NULL, -DAY);
 	const char *path;
 	FILE *file;
 
-	X509_CRL_set_version(list, X509_CRL_VERSION_2);
-	X509_CRL_set_issuer_name(list, X509_get_subject_name(authority->x509));
-	X509_CRL_set1_lastUpdate(list, time);
+	X509_CRL_set_version(crl, X509_CRL_VERSION_2);
+	X509_CRL_set_issuer_name(crl, X509_get_subject_name(ca->x509));
+	X509_CRL_set1_lastUpdate(crl, time);
 	if (revoked) {
 		X509_REVOKED *entry = X509_REVOKED_new();
 
 		X509_REVOKED_set_serialNumber(entry, X509_get_serialNumber(revoked->x509));
 		X509_REVOKED_set_revocationDate(entry, time);
-		X509_CRL_add0_revoked(list, entry);
+		X509_CRL_add0_revoked(crl, entry);
 	}
 	X509_gmtime_adj(time, to);
-	X509_CRL_set1_nextUpdate(list, time);
+	X509_CRL_set1_nextUpdate(crl, time);
 	ASN1_TIME_free(time);
-	assert_true(X509_CRL_sign(list, authority->key, EVP_sha256()) > 0);
+	assert_true(X509_CRL_sign(crl, ca->key, EVP_sha256()) > 0);
 	path = new_file(&file);
-	assert_int_equal(PEM_write_X509_CRL(file, list), 1);
+	assert_int_equal(PEM_write_X509_CRL(file, crl), 1);
 	fclose(file);
-	X509_CRL_free(list);
+	X509_CRL_free(crl);
 	return path;
 }
 
-struct tls_identity *identity_of(enum tls_role role, const struct certificate *own, const struct certificate *authority,
+struct tls_identity *identity_of(enum tls_role role, const struct certificate *own, const struct certificate *ca,
 				 const char *crl) {
-	struct tls_files paths = {.ca = authority->file, .certificate = own->file, .key = own->key_file, .crl = crl};
+	struct tls_files paths = {.ca = ca->file, .certificate = own->file, .key = own->key_file, .crl = crl};
 	struct tls_identity *identity;
-	char why[TLS_REASON_BYTES_MAX] = "";
+	char reason[TLS_REASON_BYTES_MAX] = "";
 
-	if (tls_identity_new(role, &paths, why, &identity) < 0)
-		fail_msg("%s", why);
+	if (tls_identity_new(role, &paths, reason, &identity) < 0)
+		fail_msg("%s", reason);
 	return identity;
 }

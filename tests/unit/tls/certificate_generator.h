@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Certificates that a test needs, good and bad, as files in a folder of its own. */
+/* Generates valid and invalid certificates for tests, as files in a temporary directory. */
 #ifndef CERTIFICATE_GENERATOR_H
 #define CERTIFICATE_GENERATOR_H
 
@@ -16,29 +16,30 @@ struct certificate {
 	char file[160], key_file[160];
 };
 
-struct certificate_wish {
-	const char *name;  /* common name, NULL: none */
-	const char *names; /* alternative ones as in openssl.cnf, "DNS:a,IP:127.0.0.1,URI:x"; NULL: none */
-	const char *use;   /* extended key usages; NULL: none */
-	long from, to;     /* seconds from now; both 0: yesterday to tomorrow */
+struct certificate_spec {
+	const char *name;  /* common name, or NULL */
+	const char *names; /* subject alternative names as in openssl.cnf ("DNS:a,IP:127.0.0.1,URI:x"), or NULL */
+	const char *use;   /* extended key usages, or NULL */
+	long from, to;     /* validity period in seconds from now; if both are 0, yesterday to tomorrow */
 };
 
-#define NODE_USE "serverAuth,clientAuth"
-#define USER_USE "clientAuth"
+#define NODE_KEY_USAGE "serverAuth,clientAuth"
+#define USER_KEY_USAGE "clientAuth"
 
-/* Makes the folder, and removes it with all that is in it. */
+/* certificates_begin() creates the directory. certificates_end() removes it and its files. */
 void certificates_begin(void);
 void certificates_end(void);
 
-/* `issuer` NULL: an authority of that name. Freed at the end. */
-const struct certificate *certificate_make(const struct certificate_wish *wish, const struct certificate *issuer);
-/* A file of that content in the folder; the path is valid until the end. */
+/* If `issuer` is NULL, creates a self-signed CA certificate. certificates_end() frees the result. */
+const struct certificate *certificate_make(const struct certificate_spec *spec, const struct certificate *issuer);
+/* Writes `text` to a new file and returns its path, which is valid until certificates_end(). */
 const char *certificates_write(const char *text);
-/* The authority's list with one revoked certificate, or none; `to` as above. */
-const char *certificates_revoke(const struct certificate *authority, const struct certificate *revoked, long to);
+/* Writes the CA's revocation list and returns its path. The list contains `revoked`, or is empty if that is NULL. It
+ * expires `to` seconds from now. */
+const char *certificates_revoke(const struct certificate *ca, const struct certificate *revoked, long to);
 
 /* Fails the test if the identity cannot be read. */
-struct tls_identity *identity_of(enum tls_role role, const struct certificate *own, const struct certificate *authority,
+struct tls_identity *identity_of(enum tls_role role, const struct certificate *own, const struct certificate *ca,
 				 const char *crl);
 
 #endif

@@ -117,15 +117,16 @@ int main(void) {
 	int failed;
 
 	certificates_begin();
-	authority = certificate_make(&(struct certificate_wish){.name = "ca"}, NULL);
+	authority = certificate_make(&(struct certificate_spec){.name = "ca"}, NULL);
 	node = identity_of(
 		TLS_NODE,
-		certificate_make(&(struct certificate_wish){.name = "n1", .names = "DNS:n1", .use = NODE_USE},
+		certificate_make(&(struct certificate_spec){.name = "n1", .names = "DNS:n1", .use = NODE_KEY_USAGE},
 				 authority),
 		authority, NULL);
-	user = identity_of(TLS_USER,
-			   certificate_make(&(struct certificate_wish){.name = "alice", .use = USER_USE}, authority),
-			   authority, NULL);
+	user = identity_of(
+		TLS_USER,
+		certificate_make(&(struct certificate_spec){.name = "alice", .use = USER_KEY_USAGE}, authority),
+		authority, NULL);
 	failed = cmocka_run_group_tests(tests, NULL, NULL);
 	tls_identity_free(node);
 	tls_identity_free(user);

@@ -44,7 +44,7 @@ static void test_identity__names_the_file_that_is_wrong(void **state) {
 }
 
 static void test_identity__tells_files_that_do_not_fit_together(void **state) {
-	const struct certificate *other = certificate_make(&(struct certificate_wish){.name = "ca"}, NULL);
+	const struct certificate *other = certificate_make(&(struct certificate_spec){.name = "ca"}, NULL);
 	const char *list = certificates_revoke(other, NULL, DAY);
 
 	(void)state;
@@ -56,7 +56,7 @@ static void test_identity__tells_files_that_do_not_fit_together(void **state) {
 
 static void test_identity__wants_a_node_to_have_a_nodes_certificate(void **state) {
 	const struct certificate *unmarked =
-		certificate_make(&(struct certificate_wish){.name = "n1", .names = "DNS:n1"}, authority);
+		certificate_make(&(struct certificate_spec){.name = "n1", .names = "DNS:n1"}, authority);
 
 	(void)state;
 	expect(TLS_NODE, (struct tls_files){.certificate = user->file}, user->file, "is a client certificate");
@@ -109,10 +109,10 @@ int main(void) {
 	int failed;
 
 	certificates_begin();
-	authority = certificate_make(&(struct certificate_wish){.name = "ca"}, NULL);
-	node = certificate_make(&(struct certificate_wish){.name = "n1", .names = "DNS:n1", .use = NODE_USE},
+	authority = certificate_make(&(struct certificate_spec){.name = "ca"}, NULL);
+	node = certificate_make(&(struct certificate_spec){.name = "n1", .names = "DNS:n1", .use = NODE_KEY_USAGE},
 				authority);
-	user = certificate_make(&(struct certificate_wish){.name = "alice", .use = USER_USE}, authority);
+	user = certificate_make(&(struct certificate_spec){.name = "alice", .use = USER_KEY_USAGE}, authority);
 	failed = cmocka_run_group_tests(tests, NULL, NULL);
 	certificates_end();
 	return failed;

@@ -91,7 +91,7 @@ static void expect_out(struct pair pair, const char *at_caller, const char *at_c
 }
 
 static const struct certificate *make(const char *name, const char *names, const char *use) {
-	return certificate_make(&(struct certificate_wish){.name = name, .names = names, .use = use}, authority);
+	return certificate_make(&(struct certificate_spec){.name = name, .names = names, .use = use}, authority);
 }
 
 static void expect_caller_out(const struct certificate *own, const struct certificate *trusted, const char *at_caller,
@@ -103,21 +103,22 @@ static void expect_caller_out(const struct certificate *own, const struct certif
 }
 
 static void test_tls__refuses_callers_and_tells_them_why(void **state) {
-	struct certificate_wish wish = {.name = "alice", .use = USER_USE, .from = -2 * DAY, .to = -DAY};
-	const struct certificate *foreign = certificate_make(&(struct certificate_wish){.name = "ca"}, NULL);
+	struct certificate_spec spec = {.name = "alice", .use = USER_KEY_USAGE, .from = -2 * DAY, .to = -DAY};
+	const struct certificate *foreign = certificate_make(&(struct certificate_spec){.name = "ca"}, NULL);
 
 	(void)state;
-	expect_caller_out(certificate_make(&wish, authority), authority, "rejected our certificate, which has expired",
+	expect_caller_out(certificate_make(&spec, authority), authority, "rejected our certificate, which has expired",
 			  "expired at 20");
-	wish.from = 600;
-	wish.to = DAY;
-	expect_caller_out(certificate_make(&wish, authority), authority, "rejected our certificate",
+	spec.from = 600;
+	spec.to = DAY;
+	expect_caller_out(certificate_make(&spec, authority), authority, "rejected our certificate",
 			  "not valid before 20");
-	wish.from = -600;
+	spec.from = -600;
 	/* Another authority, which has the same name. */
-	expect_caller_out(certificate_make(&wish, foreign), authority, "does not trust the issuing CA",
+	expect_caller_out(certificate_make(&spec, foreign), authority, "does not trust the issuing CA",
 			  "not signed by a trusted CA");
-	expect_caller_out(make(NULL, "DNS:n9", USER_USE), authority, "rejected our certificate", "has no identity");
+	expect_caller_out(make(NULL, "DNS:n9", USER_KEY_USAGE), authority, "rejected our certificate",
+			  "has no identity");
 }
 
 static void test_tls__lets_only_nodes_call_at_the_nodes_port(void **state) {
@@ -153,7 +154,7 @@ static void test_tls__dials_only_a_node_and_the_one_it_means(void **state) {
 
 	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		const struct certificate *own = make(cases[i].name, cases[i].names, NODE_USE);
+		const struct certificate *own = make(cases[i].name, cases[i].names, NODE_KEY_USAGE);
 		struct tls_identity *identity = identity_of(TLS_NODE, own, authority, NULL);
 		struct pair pair = meet(user_identity, identity, cases[i].address, TLS_ANY_CALLER);
 
@@ -172,7 +173,7 @@ static void test_tls__dials_only_a_node_and_the_one_it_means(void **state) {
 
 /* Somebody with a user's certificate who waits where a node should be. */
 static void test_tls__does_not_take_a_user_for_a_node(void **state) {
-	struct tls_identity *identity = identity_of(TLS_USER, make("n1", "DNS:n1", USER_USE), authority, NULL);
+	struct tls_identity *identity = identity_of(TLS_USER, make("n1", "DNS:n1", USER_KEY_USAGE), authority, NULL);
 
 	(void)state;
 	expect_out(meet(user_identity, identity, "n1:1", TLS_ANY_CALLER), "extended key usage", "rejected our");
@@ -191,7 +192,7 @@ static void test_tls__names_the_principal(void **state) {
 
 	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		const struct certificate *own = make(cases[i].name, cases[i].names, USER_USE);
+		const struct certificate *own = make(cases[i].name, cases[i].names, USER_KEY_USAGE);
 		struct tls_identity *identity = identity_of(TLS_USER, own, authority, NULL);
 		struct pair pair = meet(identity, node_identity, "n1:1", TLS_ANY_CALLER);
 
@@ -200,11 +201,11 @@ static void test_tls__names_the_principal(void **state) {
 		part(&pair);
 		tls_identity_free(identity);
 	}
-	expect_caller_out(make("a\nb", NULL, USER_USE), authority, "rejected our certificate", "has no identity");
+	expect_caller_out(make("a\nb", NULL, USER_KEY_USAGE), authority, "rejected our certificate", "has no identity");
 }
 
 static void test_tls__refuses_the_revoked(void **state) {
-	const struct certificate *bob = make("bob", NULL, USER_USE);
+	const struct certificate *bob = make("bob", NULL, USER_KEY_USAGE);
 	struct tls_identity *bobs = identity_of(TLS_USER, bob, authority, NULL);
 
 	(void)state;
@@ -236,8 +237,8 @@ static bool resumes(struct tls_identity *caller, struct tls_identity *called) {
 }
 
 static void test_tls__resumes_while_the_certificate_is_valid(void **state) {
-	struct certificate_wish wish = {.name = "alice", .use = USER_USE, .from = -DAY, .to = 1800};
-	struct tls_identity *caller = identity_of(TLS_USER, certificate_make(&wish, authority), authority, NULL);
+	struct certificate_spec spec = {.name = "alice", .use = USER_KEY_USAGE, .from = -DAY, .to = 1800};
+	struct tls_identity *caller = identity_of(TLS_USER, certificate_make(&spec, authority), authority, NULL);
 	struct tls_identity *called = identity_of(TLS_NODE, node, authority, NULL);
 
 	(void)state;
@@ -465,9 +466,9 @@ int main(void) {
 	int failed;
 
 	certificates_begin();
-	authority = certificate_make(&(struct certificate_wish){.name = "ca"}, NULL);
-	node = make("n1", "DNS:n1", NODE_USE);
-	user = make("alice", NULL, USER_USE);
+	authority = certificate_make(&(struct certificate_spec){.name = "ca"}, NULL);
+	node = make("n1", "DNS:n1", NODE_KEY_USAGE);
+	user = make("alice", NULL, USER_KEY_USAGE);
 	node_identity = identity_of(TLS_NODE, node, authority, NULL);
 	user_identity = identity_of(TLS_USER, user, authority, NULL);
 	failed = cmocka_run_group_tests(tests, NULL, NULL);
