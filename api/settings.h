@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Configuration files as people type and save them: lines KEY = VALUE, for nodes and for lockctl. Whoever calls has
- * read the file.
+/* Parser for the KEY = VALUE configuration files of lockd and lockctl. The caller reads the file.
  *
- * A line that begins with # or ; is a comment, and so is what follows a blank and one of them. Blanks around key and
- * value do not count, a colon may stand for the =, lines end with LF or CRLF, and a mark of UTF-8 may stand in front.
- */
+ * A # or ; starts a comment at the beginning of a line or after whitespace. Whitespace around the key and the value is
+ * ignored, and a colon may replace the =. Lines end with LF or CRLF. The file may begin with a UTF-8 byte order
+ * mark. */
 #ifndef API_SETTINGS_H
 #define API_SETTINGS_H
 

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* nng 1.5.2 has numbers looked up like names, with AI_ADDRCONFIG: on a machine whose only IPv6 address is ::1 that is no
- * address to it, and no node can listen there. A program's own functions come before those of the C library, also for
- * the libraries that it uses: here a number is an address wherever it is asked for. */
+/* Overrides getaddrinfo() so that numeric addresses always resolve.
+ *
+ * nng 1.5.2 resolves numeric addresses like host names, with AI_ADDRCONFIG. On a machine whose only IPv6 address is
+ * ::1, that flag makes the lookup of ::1 fail, so a node could not listen there. A function defined in the executable
+ * takes precedence over the one in the C library, also for calls from shared libraries such as nng. */
 #include <dlfcn.h>
 #include <netdb.h>
 #include <stddef.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One connection to "host:port", in place of nng's own dialer, which knows only the first address of a name, and looks
- * names up in four threads for the whole process.
+/* Opens one connection to "host:port". This replaces nng's dialer, which tries only the first address of a host name
+ * and has only four name resolution threads for the whole process.
  *
- * All addresses are tried, in order: the next one as soon as one fails, or while it has been silent for DIAL_NEXT_MS.
- * The first that connects wins. */
+ * All addresses are tried in order. The next attempt starts as soon as the previous one fails or has had no response
+ * for DIAL_NEXT_MS. The first connection that succeeds is used. */
 #ifndef NET_DIAL_H
 #define NET_DIAL_H
 

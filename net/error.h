@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Why an address could not be used: an error of nng, or one that came up before nng was asked. */
+/* Error codes for an address that could not be used: nng's own errors, and errors that occur before nng is called. */
 #ifndef NET_ERROR_H
 #define NET_ERROR_H
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From host names to numbers.
+/* Resolves host names to numeric addresses in the background.
  *
- * getaddrinfo() waits for name servers, for a minute where none answers, and nothing can interrupt it. So every name
- * that is looked up has a thread of its own, shared by all who ask for that name. Whoever loses patience cancels and
- * waits for nobody; the thread ends by itself. */
+ * getaddrinfo() cannot be interrupted, and it can block for a minute if no name server responds. Each name is therefore
+ * resolved on its own thread, which all requests for that name share. A caller can cancel its request without waiting.
+ * The thread exits when the lookup finishes. */
 #ifndef NET_LOOKUP_H
 #define NET_LOOKUP_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* "host:port" as people write it, and a numeric address in the form in which nng 1.5.2 takes it. */
+/* Parses "host:port" addresses, and formats numeric addresses as the URLs that nng 1.5.2 accepts. */
 #ifndef NET_URL_H
 #define NET_URL_H
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a certificate says, read strictly. Inside the exit guard only. */
+/* Reads and strictly validates the fields of an X.509 certificate. Call these functions only inside the exit guard
+ * (exit_guard.h). */
 #ifndef TLS_CERTIFICATE_H
 #define TLS_CERTIFICATE_H
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Why a connection was refused or broke, in words that go on from "refused because …". Inside the exit guard only. */
+/* Describes why a TLS connection was refused or failed. Each text completes the sentence "refused because ...". Call
+ * these functions only inside the exit guard (exit_guard.h). */
 #ifndef TLS_ERROR_TEXT_H
 #define TLS_ERROR_TEXT_H
 

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every use of OpenSSL stands between exit_guard_enter() and exit_guard_leave().
+/* Protects OpenSSL calls against a concurrent exit() or fork(). Every use of OpenSSL must be enclosed by
+ * exit_guard_enter() and exit_guard_leave().
  *
- * exit() runs OpenSSL's own clean-up while other threads still encrypt: of 60 programs that did so 26 crashed. Hence a
- * handler of ours that is registered behind OpenSSL's, so that it runs before it, waits until nobody is inside, and lets
- * nobody in again. A fork waits as well, so that the child inherits no lock of OpenSSL's that nobody will give back.
+ * exit() runs OpenSSL's cleanup while other threads may still be encrypting; without the guard, 26 of 60 such programs
+ * crashed. The guard registers its exit handler after OpenSSL's, so that it runs first. The handler waits until no
+ * thread is inside the guard, and no thread can enter afterwards. fork() also waits, so that the child does not inherit
+ * an OpenSSL lock that no thread will release.
  *
- * OpenSSL says what went wrong in a queue that belongs to the thread, and takes what another library left there for its
- * own failure. So the queue is emptied on the way in, and on the way out for those others. */
+ * OpenSSL reports errors in a per-thread queue, and treats entries left by another library as its own failure. The
+ * guard therefore clears the queue on entry. It also clears the queue on leaving, to protect those other libraries. */
 #ifndef TLS_EXIT_GUARD_H
 #define TLS_EXIT_GUARD_H
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads an identity from its files. Most mistakes with certificates are made here, so each gets a sentence that names the
- * file; the reader has probably made it with some other tool a minute ago. */
+/* Loads a TLS identity from its CA, certificate and key files. Most certificate mistakes are detected here, often in
+ * files that the user has just created with another tool. Each mistake therefore has its own error message, which names
+ * the file. */
 #include "identity.h"
 
 #include "certificate.h"

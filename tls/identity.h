@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What connections use of the identity that they were made with. */
+/* The internals of struct tls_identity, for the connections that were created from it. */
 #ifndef TLS_IDENTITY_H
 #define TLS_IDENTITY_H
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tickets that let a later connection to the same address resume. Inside the exit guard only. */
+/* A cache of TLS session tickets, with which a later connection to the same address resumes the TLS session. Call these
+ * functions only inside the exit guard (exit_guard.h). */
 #ifndef TLS_TICKET_H
 #define TLS_TICKET_H
 

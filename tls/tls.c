@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One connection. OpenSSL reads and writes through a BIO that has no buffers of its own: it reads the received bytes where
- * they lie, and writes records where they will be sent from.
+/* One TLS connection. OpenSSL uses a BIO that has no buffers of its own: it reads directly from the caller's receive
+ * buffer, and writes records directly into the caller's send buffer.
  *
- * Only tls_send() may write there, since a stream may be sending that buffer at any other time. What OpenSSL wants to say
- * while it reads (handshake, alerts, new keys) is owed until the next tls_send(). */
+ * Only tls_send() may write to the send buffer, because the stream may be sending that buffer at any other time. Output
+ * that OpenSSL produces while it reads (handshake messages, alerts, key updates) is deferred until the next
+ * tls_send(). */
 #include "tls.h"
 
 #include "certificate.h"

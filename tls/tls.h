@@ -1,23 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* TLS 1.3 on byte buffers, for nodes and for the client library: it reads and writes no socket, knows no frame, and has
- * no thread. Both ends always show a certificate.
+/* TLS 1.3 on byte buffers, for nodes and for the client library. This module does not use sockets, parse frames or
+ * start threads. Both ends always present a certificate.
  *
- *   identity   CA file, certificate and key, read once; many connections use it, from many threads
- *   tls        one connection: feed it what arrived, take from it what to send
+ *   identity   the CA file, certificate and key, loaded once and shared by many connections and threads
+ *   tls        one connection: the caller passes in received bytes and takes out the bytes to send
  *
- *     received bytes → tls_receive() → plain bytes
- *     plain bytes    → tls_send()    → bytes for the stream
+ *     received bytes → tls_receive() → plaintext
+ *     plaintext      → tls_send()    → bytes for the stream
  *
- * One lock of the caller's protects a struct tls, for both directions: they share state. Don't take one that others wait
- * for, since a handshake costs a millisecond where a record costs a microsecond. What tls_send() has made must reach the
- * stream in order and whole, so encrypt last: between filling a buffer and sending it, where a cancelled send can still
- * be taken up again at the byte where it stopped.
+ * The caller must protect each struct tls with one mutex for both directions, because they share state. Avoid a mutex
+ * that other work waits for: a record takes a microsecond, but a handshake takes a millisecond. The output of
+ * tls_send() must reach the stream completely and in order. Therefore encrypt as the last step, between filling a
+ * buffer and sending it, where a cancelled send can resume at the byte where it stopped.
  *
- * Who must show what is decided by extended key usages, which have to be there: a node's certificate carries serverAuth
- * and clientAuth, a user's clientAuth alone. The subject never counts as a host.
+ * Extended key usages are required and determine a certificate's role. A node's certificate has serverAuth and
+ * clientAuth, and a user's has only clientAuth. The certificate's subject is never matched against the host name.
  *
- * After exit() has begun every call fails, since OpenSSL takes itself apart while other threads still run. A process may
- * fork: the child starts with identities of its own. */
+ * Every call fails once exit() has begun, because OpenSSL frees its state while other threads still run. A process may
+ * fork, but the child must create its own identities. */
 #ifndef TLS_TLS_H
 #define TLS_TLS_H
 

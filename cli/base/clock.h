@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The clock of leases: it does not stop while the machine sleeps. */
+/* The clock that measures leases. It keeps running while the machine is suspended. */
 #ifndef CLI_BASE_CLOCK_H
 #define CLI_BASE_CLOCK_H
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The terminal, which lockctl shares with its command: one process group at a time is in the foreground, may read it
- * and set its modes, and gets its ^C, ^\ and ^Z. A terminal is a descriptor of it; -1: there is none. */
+/* Control of the terminal that lockctl shares with its command. Only one process group at a time is in the foreground.
+ * That group can read from the terminal and set its modes, and receives the signals for ^C, ^\ and ^Z. A `terminal`
+ * parameter is a file descriptor of the terminal, or -1 if there is no terminal. */
 #ifndef CLI_BASE_TERMINAL_H
 #define CLI_BASE_TERMINAL_H
 

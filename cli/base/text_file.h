@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Configuration files, read whole. */
+/* Reads a whole configuration file into memory. */
 #ifndef CLI_BASE_TEXT_FILE_H
 #define CLI_BASE_TEXT_FILE_H
 

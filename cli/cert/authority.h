@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The folder of an authority:
+/* The directory of a certificate authority (CA):
  *
- *   ca.crt ca.key ca.crl    the authority, its key, the list of certificates that it has revoked
- *   nodes/1/                what node 1 needs: ca.crt, ca.crl, node.crt, node.key
- *   users/alice/            what alice needs: ca.crt, user.crt, user.key
- *   issued/SERIAL.crt       every certificate that was ever made here: whoever is revoked loses all of them
- *   revoked/                folders of those who were
+ *   ca.crt ca.key ca.crl    the CA's certificate, private key and certificate revocation list
+ *   nodes/1/                the files for node 1: ca.crt, ca.crl, node.crt, node.key
+ *   users/alice/            the files for user alice: ca.crt, user.crt, user.key
+ *   issued/SERIAL.crt       every certificate issued here, so that revoking a holder revokes all its certificates
+ *   revoked/                the directories of revoked nodes and users
  *
- * ca.crt and ca.key may also come from elsewhere, with or without ca.crl. A folder appears whole, keys are never written over, and certificates only by
- * those that were renewed, with the old one kept in issued/. Functions return 0, or an exit status after a message. */
+ * ca.crt and ca.key may come from an existing CA, with or without ca.crl. Each directory is created atomically with its
+ * files. Keys are never overwritten. A certificate is overwritten only by its renewal, and the old one remains in
+ * issued/. Functions return 0, or print an error and return an exit status. */
 #ifndef CLI_CERT_AUTHORITY_H
 #define CLI_CERT_AUTHORITY_H
 

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Certificates as nodes and programs of a cluster show them to each other.
+/* Creates and inspects the certificates with which nodes and clients authenticate each other.
  *
- * What one is for stands in three places: the extended key usage keeps a user from passing for a node, the first URI of the
- * alternative names says who it is (node:1, user:alice), and a node's further names say at which hosts it may answer.
+ * Three fields define a certificate's role. The extended key usage prevents a user from impersonating a node. The first
+ * URI among the subject alternative names is the identity (node:1, user:alice). A node's other alternative names are
+ * the hosts at which it may accept connections.
  *
- * What fails here fails for want of memory or of random numbers, or since OpenSSL cannot be used at all: the process ends with a
- * message. Nothing is written in this file. */
+ * These functions fail only if memory or random numbers are unavailable, or if OpenSSL is unusable. The process then
+ * exits with an error message. This module writes no files. */
 #ifndef CLI_CERT_CERTIFICATE_H
 #define CLI_CERT_CERTIFICATE_H
 

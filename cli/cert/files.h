@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keys, certificates and lists as PEM files. All functions tell what fails: 0, or an exit status after a message. */
+/* Reads and writes keys, certificates and revocation lists as PEM files. Functions that can fail return 0, or print an
+ * error and return an exit status. */
 #ifndef CLI_CERT_FILES_H
 #define CLI_CERT_FILES_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Under which hosts a node is dialled: what its certificate must name. */
+/* The host names and IP addresses that are used to connect to a node. The node's certificate must list all of them. */
 #ifndef CLI_CERT_HOSTS_H
 #define CLI_CERT_HOSTS_H
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl-cert: the verbs `lockctl cert …`. lockctl runs it with its own command line, so that it needs no OpenSSL itself. */
+/* lockctl-cert implements the `lockctl cert` subcommands. lockctl runs this program and passes on its command line, so
+ * that lockctl itself does not need OpenSSL. */
 #include "cli/args/arguments.h"
 #include "cli/base/escape.h"
 #include "cli/base/report.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* TLS information in `lockctl status`. JSON always includes it; the table omits it if cover_is_plain(). */
+/* TLS information in `lockctl status`. JSON output always includes it. The table omits it if no node uses TLS or
+ * accepts connections from other hosts (cover_is_plain()). */
 #ifndef CLI_FORMAT_TLS_STATUS_H
 #define CLI_FORMAT_TLS_STATUS_H
 

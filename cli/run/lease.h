@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The lease of the session that holds the lock: looked at again and again, with a word to the user where there is one
- * to say. */
+/* Monitors the lease of the session that holds the lock. The caller checks the lease repeatedly, and this module
+ * reports relevant changes to the user. */
 #ifndef CLI_RUN_LEASE_H
 #define CLI_RUN_LEASE_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Text of users and of the cluster on a terminal: it stays text. */
+/* Prepares text from users and from the cluster for display. The terminal never interprets it as control sequences. */
 #ifndef CLI_TOP_DRAW_TEXT_H
 #define CLI_TOP_DRAW_TEXT_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl-top: what `lockctl top` runs. A program of its own, so that every other lockctl starts without ncurses. */
+/* lockctl-top implements `lockctl top`. It is a separate program, so that other subcommands do not load ncurses. */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
 #include "cli/base/report.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A poller asks the cluster one thing again and again, on a thread of its own, and keeps the latest answer: the screen goes on while
- * no leader answers. */
+/* A poller repeats one query to the cluster on its own thread and keeps the latest reply. The screen therefore stays
+ * responsive while no leader responds. */
 #ifndef CLI_TOP_POLLER_H
 #define CLI_TOP_POLLER_H
 

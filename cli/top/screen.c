@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From top to bottom: who leads and how much there is, a row for each node, a row for each lock, the keys. A narrow terminal gets
- * fewer columns, a low one fewer nodes; users' text goes through cells_of() and nothing else. */
+/* The screen shows, from top to bottom: the leader and the totals, one row per node, one row per lock, and the key
+ * bindings. A narrow terminal shows fewer columns, and a short one shows fewer nodes. All text from users must be drawn
+ * through cells_of(). */
 #include "cli/top/screen.h"
 #include "cli/base/clock.h"
 #include "cli/base/duration.h"

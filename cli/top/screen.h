@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Draws a model with ncurses, on a terminal of any size, with colours or without. */
+/* Draws the view model (model.h) with ncurses. It supports terminals of any size, with or without colour. */
 #ifndef CLI_TOP_SCREEN_H
 #define CLI_TOP_SCREEN_H
 

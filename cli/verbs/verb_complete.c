@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* complete: what could stand next on a command line, for the shells' own completion. Verbs, options and columns come from the
- * tables that the parser reads; names, sessions and nodes from the cluster. */
+/* complete: prints the possible next words of a command line for the shell completion scripts. Subcommands, options and
+ * columns come from the parser's tables. Lock names, sessions and nodes come from the cluster. */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
 #include "cli/base/escape.h"

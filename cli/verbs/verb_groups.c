@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cluster groups, grow, move, balance and copies. The controller only writes down what shall be; these wait until it is so. */
+/* cluster groups, grow, move, balance and copies. The shard controller only records a requested change, so the
+ * subcommands then wait until it has taken effect. */
 #include "cli/args/connection.h"
 #include "cli/base/clock.h"
 #include "cli/base/report.h"

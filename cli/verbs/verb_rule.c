@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* rule set, rule remove, rule ls, rule test: who may do what with which locks. */
+/* rule set, rule remove, rule ls, rule test: subcommands that manage and test access rules (ACLs). */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
 #include "cli/base/escape.h"

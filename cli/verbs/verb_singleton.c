@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* singleton: a drop-in that lets a systemd service run on the host that holds its lock. systemd can put nothing in front of a
- * service's command, so the drop-in repeats it: as it stands in the unit's files, with everything that systemd is still to
- * replace in it. */
+/* singleton: prints a systemd drop-in that runs a service only on the host that holds the service's lock. systemd
+ * cannot add a prefix to a service's command, so the drop-in repeats the command. It copies the text from the unit's
+ * files and leaves specifiers and variables for systemd to expand. */
 #include "cli/args/arguments.h"
 #include "cli/base/duration.h"
 #include "cli/base/report.h"

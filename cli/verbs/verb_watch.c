@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* watch: a line for everything that happens to the locks below a prefix. */
+/* watch: prints one line for each event on a lock whose name begins with a prefix. */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
 #include "cli/base/escape.h"

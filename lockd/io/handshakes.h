@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Threads for TLS handshakes. One takes a millisecond, and 3,000 clients that come back at once are three seconds of work:
- * nng has but a few threads, which also bring the heartbeats and run the node's turns. */
+/* A thread pool for TLS handshakes. A handshake takes about a millisecond, so 3,000 clients that reconnect at once
+ * cause three seconds of work. That work must not occupy nng's few threads, which also deliver heartbeats and run the
+ * event loop. */
 #ifndef LOCKD_IO_HANDSHAKES_H
 #define LOCKD_IO_HANDSHAKES_H
 

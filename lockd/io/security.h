@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Whether this node's connections are encrypted, and as whom it speaks. One for the whole node; changed while it runs.
+/* The node's TLS mode and TLS identity. One instance serves the whole node, and it can change at run time.
  *
- * A cluster moves from plain to TLS one step at a time, each on every node before the next: accept, dial, require. */
+ * A cluster switches from plaintext to TLS through the modes accept, dial and require. Every node must reach one mode
+ * before any node moves to the next. */
 #ifndef LOCKD_IO_SECURITY_H
 #define LOCKD_IO_SECURITY_H
 

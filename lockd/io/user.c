@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The file is read anew for each connection, some 20 µs. To ask the name service instead could take seconds where it goes
- * over a network, and the turn of the node that accepts a connection must not wait. */
+/* /etc/passwd is read again for each connection, which takes about 20 µs. The system's name service could take seconds
+ * if it uses the network, and the event loop iteration that accepts a connection must not block. */
 #include "user.h"
 
 #include <pwd.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Users of this machine, as rules name them. */
+/* Maps a local user ID to the principal that access rules use for it. */
 #ifndef LOCKD_IO_USER_H
 #define LOCKD_IO_USER_H
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The file `write-time` in the data directory holds a monotonic time by which the log was last written. After a process
- * restart it gives node_config.log_written_by. The file is never synced, because it is valid only within one boot. If it
- * is missing or invalid, timers do not count the downtime. */
+/* The file `write-time` in the data directory holds an upper bound on the time of the last log write, on the monotonic
+ * clock. After a process restart, it provides node_config.log_written_by. The file is never synced, because it is valid
+ * only until the machine reboots. If it is missing or invalid, timers do not count the downtime. */
 #ifndef LOCKD_IO_WRITE_TIME_H
 #define LOCKD_IO_WRITE_TIME_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The command line: flags named like the keys of the file, and the commands recover, restore and check with what is
- * theirs. */
+/* Parses lockd's command line: the flags, which have the same names as the configuration keys, and the commands
+ * recover, restore and check with their own options. */
 #include "config_parse.h"
 
 #include <string.h>

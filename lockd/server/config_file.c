@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The configuration file: lines KEY = VALUE, read as api/settings.h says. */
+/* Reads the configuration file. api/settings.h describes the syntax of its KEY = VALUE lines. */
 #include "api/settings.h"
 #include "config_parse.h"
 

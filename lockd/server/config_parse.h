@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the parts of the configuration's reader share: config.c knows the keys, config_file.c reads the file,
- * config_arguments.c the command line. */
+/* Declarations shared by the configuration parser's files: config.c defines the keys, config_file.c reads the file, and
+ * config_arguments.c reads the command line. */
 #ifndef LOCKD_SERVER_CONFIG_PARSE_H
 #define LOCKD_SERVER_CONFIG_PARSE_H
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* When the service manager is told that the node is alive (sd_watchdog_enabled(3)).
+/* Decides when to send keep-alive notifications to the systemd watchdog (sd_watchdog_enabled(3)).
  *
- * It is told four times within the time that it allows, so that a turn which comes late costs nothing. A stuck disk
- * must look dead to it although turns go on: it hears nothing more once one write has taken that time. A disk that
- * answers before the manager loses patience, for which at least three quarters of the same time are left, is told of in
- * the same turn. */
+ * The node sends four notifications per watchdog timeout, so a late event loop iteration does no harm. A stalled disk
+ * must trigger the watchdog even though the event loop still runs. Notifications therefore stop once a single write has
+ * been pending for a whole timeout. At least three quarters of a timeout then remain before systemd acts. If the write
+ * completes in that time, the node sends a notification in the same iteration. */
 #ifndef LOCKD_SERVER_SYSTEMD_WATCHDOG_H
 #define LOCKD_SERVER_SYSTEMD_WATCHDOG_H
 

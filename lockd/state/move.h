@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a group knows of slots that move, and the controller of all of them (docs/adr/0024-slot-migration.md).
- * Text is borrowed until the next apply. */
+/* The state of slot moves: each group's records of moving slots, and the shard controller's records of all moves
+ * (docs/adr/0024-slot-migration.md). Returned text is borrowed and stays valid until the next command is applied. */
 #ifndef LOCKD_STATE_MOVE_H
 #define LOCKD_STATE_MOVE_H
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parked requests. A waiter can wait indefinitely, so it must not keep its session's window from advancing. The floor
- * may pass a parked request. Its result is kept, also after it has become final, until the client acknowledges it. A
- * copy of the request that arrives later is below the floor and therefore STALE. */
+/* Parked requests. A waiter can wait indefinitely, so it must not keep its session's sequence window from advancing.
+ * The window's low-water mark (`floor`) may therefore pass a parked request. The request's result is kept, even after
+ * it has become final, until the client acknowledges it. A duplicate of the request that arrives later is below the
+ * low-water mark and therefore STALE. */
 #include "machine.h"
 
 #include <lockd/status.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Bytes that a grant or a seat carries, in one block with their length. NULL: none. Ended by free(). */
+/* The value of a grant or a waiter, stored with its length in one allocation. NULL means that there is no value.
+ * Release it with free(). */
 #ifndef LOCKD_STATE_VALUE_H
 #define LOCKD_STATE_VALUE_H
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The groups of a node. The founding entry says how many a cluster begins with, and the controller adds more;
- * every node hosts all of them. Each has a leader, a log and members of its own; the first one alone is asked for another
- * set of members, and the others follow it (membership.h). */
+/* Creates the node's replicas of the Raft groups. The bootstrap entry gives the initial number of groups, and the shard
+ * controller can add more. Every node hosts every group. Each group has its own leader, log and members. Only group 1
+ * accepts membership changes, and the other groups follow it (membership.h). */
 #ifndef LOCKD_NODE_BOOT_GROUPS_H
 #define LOCKD_NODE_BOOT_GROUPS_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The operator's side of a recovery: the requests that start one or end its waiting period, the refusal of requests that
- * need a lost group, and the status report. */
+/* Operator requests for group recovery: starting a recovery, ending its waiting period, and reporting its status. This
+ * module also rejects requests that need a lost group. */
 #ifndef LOCKD_NODE_MEMBERS_RECOVERY_REQUEST_H
 #define LOCKD_NODE_MEMBERS_RECOVERY_REQUEST_H
 
