@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # tls_client_library.sh BUILD: tests client programs against a cluster that requires TLS. Programs written without TLS
-# support need only environment variables or a configuration file. exit() with open connections, fork() and a second
-# copy of OpenSSL in the process are safe. Rejected clients receive the reason.
+# support need only environment variables or a configuration file. exit() with open connections and a second copy of
+# OpenSSL in the process are safe. Rejected clients receive the reason.
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl programs=$bin/tests/integration
