@@ -232,7 +232,7 @@ static bool may_be_own(const struct lockd__request *request, const Client__Reply
 /* Whether an OPEN can take a new nonce after the session of an earlier transmission has ended. A new sub-session held
  * nothing, and a provisional successor can itself be inherited. */
 static bool may_open_again(const struct lockd__request *request) {
-	if (request->kind != LOCKD__OPEN)
+	if (request->kind != LOCKD__OPEN || !request->session)
 		return false;
 	if (request->command.body)
 		return lockd__request_inherit_scope(request) != COMMAND__INHERIT__SCOPE__EXACT;
@@ -256,7 +256,8 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 			return true;
 	}
 	if (request->sequence && request->session)
-		lockd__request_advance_window(request, reply->status == LOCKD_QUEUED && reply->parking && request->park);
+		lockd__request_advance_window(request,
+					      reply->status == LOCKD_QUEUED && reply->parking && request->park);
 	/* The request waited in a migrated session that expired before this client looked it up. */
 	if (reply->status == LOCKD_STALE && request->parked && !request->cancel) {
 		lockd__request_renumber(request);
@@ -302,8 +303,8 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 		break;
 	case LOCKD_HELD:
 		/* For an OPEN, this means that the predecessor's lease has not yet expired. */
-		if (request->kind == LOCKD__OPEN && request->command.body && request->one_group && client->n_groups > 1 &&
-		    lockd__request_inherit_scope(request) == COMMAND__INHERIT__SCOPE__EXACT)
+		if (request->kind == LOCKD__OPEN && request->command.body && request->one_group &&
+		    client->n_groups > 1 && lockd__request_inherit_scope(request) == COMMAND__INHERIT__SCOPE__EXACT)
 			lockd__request_finish(client, request, LOCKD_MOVED, 0, 0);
 		else if (request->kind == LOCKD__OPEN)
 			lockd__request_send_again(client, request, retry_delay_us(client, request));

@@ -600,14 +600,16 @@ int lockd_hold_recall(struct lockd_hold *hold) {
 
 	if (!hold || lockd__client_enter(hold->client) != LOCKD_OK)
 		return LOCKD_TAKEN;
-	recall = lockd__session_status(hold->whole) == LOCKD_SESSION_EXPIRED ? LOCKD_TAKEN : lockd__hold_get_recall(hold);
+	recall = lockd__session_status(hold->whole) == LOCKD_SESSION_EXPIRED ? LOCKD_TAKEN
+									     : lockd__hold_get_recall(hold);
 	lockd__client_leave(hold->client);
 	return recall;
 }
 
 /* The caller may have timed out, and the hold may have been released. */
 static void end_downgrade(struct lockd__request *request, enum lockd_status status) {
-	struct lockd_hold *hold = lockd__hold_of(request->session, ((const Command__Downgrade *)request->command.body)->target);
+	struct lockd_hold *hold =
+		lockd__hold_of(request->session, ((const Command__Downgrade *)request->command.body)->target);
 
 	if (!hold || status != LOCKD_OK)
 		return;

@@ -23,7 +23,7 @@ struct lockd__held {
 struct lockd_hold {
 	TAILQ_ENTRY(lockd_hold)
 	link; /* session->holds, in order of sequence; once it is idle session->kept, in order of use */
-	RB_ENTRY(lockd_hold) by_name; /* session->kept_names, while it is idle */
+	RB_ENTRY(lockd_hold) by_name;     /* session->kept_names, while it is idle */
 	RB_ENTRY(lockd_hold) by_sequence; /* session->by_sequence, once it is granted */
 	struct lockd_client *client;
 	struct lockd_session *whole;   /* the program's session */

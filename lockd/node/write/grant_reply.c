@@ -35,7 +35,8 @@ static void held_fill(struct replica *replica, state_session_id session, uint64_
 		struct grant_reply_row *row = &rows[reply->n_held];
 
 		if (reply->n_held == max || bytes > READ_PAGE_BYTES_MAX ||
-		    (reply->n_held >= replica->node->config.held_rows_per_page && row[-1].held.sequence != grant.sequence)) {
+		    (reply->n_held >= replica->node->config.held_rows_per_page &&
+		     row[-1].held.sequence != grant.sequence)) {
 			/* The grants of one request belong on the same page. */
 			while (reply->n_held > 0 && rows[reply->n_held - 1].held.sequence == grant.sequence)
 				reply->n_held--;

@@ -265,7 +265,8 @@ void checker_released(struct claim *claim, enum lockd_status status) {
 
 	/* A timed-out release must not claim that it had no effect, because it continues. */
 	checker_session_status(session, "release", status,
-			       STATUS(DEADLINE) | (may_have_expired || checker_is_revoked(claim) ? STATUS(NOT_HOLDER) : 0));
+			       STATUS(DEADLINE) |
+				       (may_have_expired || checker_is_revoked(claim) ? STATUS(NOT_HOLDER) : 0));
 	/* A cached lock may stay, and the session may have other shared grants with the same token. */
 	if (status != LOCKD_OK || claim->cached || claim->of == UINT32_MAX)
 		return;

@@ -214,8 +214,8 @@ const char *library_look(struct sim *sim) {
 	return "the programs have not finished";
 }
 
-#define FREE_LIST(head, type)                                                                                          \
-	for (type *item = LIST_FIRST(head), *next; item; item = next) {                                                \
+#define FREE_LIST(head, tag)                                                                                           \
+	for (struct tag *item = LIST_FIRST(head), *next; item; item = next) {                                          \
 		next = LIST_NEXT(item, link);                                                                          \
 		free(item);                                                                                            \
 	}
@@ -223,9 +223,9 @@ const char *library_look(struct sim *sim) {
 void library_free(struct library *library) {
 	if (!library)
 		return;
-	FREE_LIST(&library->sessions, struct program_session)
-	FREE_LIST(&library->claims, struct claim)
-	FREE_LIST(&library->handovers, struct handover)
+	FREE_LIST(&library->sessions, program_session)
+	FREE_LIST(&library->claims, claim)
+	FREE_LIST(&library->handovers, handover)
 	for (size_t i = 0; i < library->n_programs; i++) {
 		process_deinit(&library->programs[i]->process);
 		reads_free(library->programs[i]->subscriber);

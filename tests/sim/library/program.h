@@ -57,7 +57,7 @@ struct claim {
 	uint64_t tokens_before[SIM_LOCKS_MAX]; /* the greatest that any program had received when the call began */
 	unsigned recalls;                      /* of enum lockd_recall, as callbacks have reported them */
 	sim_usec begun, release_at;
-	sim_usec valid_until; /* of its session, when the release began */
+	sim_usec valid_until;    /* of its session, when the release began */
 	TAILQ_ENTRY(claim) live; /* library->live, while it is requested or held */
 	LIST_ENTRY(claim) link;
 };
@@ -133,11 +133,11 @@ int program_draw_timeout_ms(struct program *program);
 /* Call at the start of a callback. It sometimes sleeps. */
 void program_delay_callback(struct program *program);
 
-/* The threads. Each takes its program. */
-void sessions_run(void *program);
-void locks_run(void *program);
-void reads_run(void *program);
-void operator_run(void *program);
+/* The threads. The argument of each is its program. */
+void sessions_run(void *argument);
+void locks_run(void *argument);
+void reads_run(void *argument);
+void operator_run(void *argument);
 
 /* sessions.c */
 
