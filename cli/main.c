@@ -22,6 +22,8 @@ int main(int argc, char **argv) {
 		r = arguments.verb->run(&arguments);
 	} else if (arguments.verb) {
 		verb_print_help(arguments.verb);
+	} else if (arguments.family) {
+		verb_print_family(arguments.family);
 	} else {
 		verb_print_overview();
 	}

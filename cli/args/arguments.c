@@ -229,11 +229,11 @@ static int check_text(const struct verb *verb, const char *what, const char *tex
 
 /* "session ls, session rm" for the first word of verbs that have two. false: there is none. */
 static bool list_verbs(const char *first, char *text, size_t n) {
-	size_t n_first = strlen(first), used = 0;
+	size_t used = 0;
 
 	*text = '\0';
 	for (size_t i = 0; i < n_verbs; i++)
-		if (!strncmp(verbs[i].name, first, n_first) && verbs[i].name[n_first] == ' ')
+		if (verb_is_in_family(&verbs[i], first))
 			used += (size_t)snprintf(text + used, n - used, "%s%s", used ? ", " : "", verbs[i].name);
 	assert(used < n);
 	return used > 0;
@@ -247,9 +247,14 @@ static int find_verb(struct parse *parse) {
 	if (parse->n_words == 0)
 		return usage(NULL, "no subcommand given");
 	verb = verb_find(parse->words, parse->n_words, &used);
-	if (!verb && list_verbs(parse->words[0], allowed, sizeof allowed))
+	if (!verb && list_verbs(parse->words[0], allowed, sizeof allowed)) {
+		if (parse->n_words == 1 && arguments_given(&parse->arguments, OPTION_HELP)) {
+			parse->arguments.family = parse->words[0];
+			return 0;
+		}
 		return usage(NULL, "unknown subcommand '%s%s%s', allowed: %s", parse->words[0],
 			     parse->n_words > 1 ? " " : "", parse->n_words > 1 ? parse->words[1] : "", allowed);
+	}
 	if (!verb) {
 		suggestion_for(parse->words[0], allowed, sizeof allowed);
 		return usage(NULL, "unknown subcommand '%s'%s", parse->words[0], allowed);

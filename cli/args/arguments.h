@@ -38,6 +38,7 @@ enum {
 struct arguments {
 	char **argv;                        /* all of it */
 	const struct verb *verb;            /* NULL: only --help or --version was given */
+	const char *family;                 /* "cluster" in `lockctl cluster --help`; otherwise NULL */
 	const char *operands[OPERANDS_MAX]; /* NULL where left out; they point into argv, as all strings here do */
 	uint32_t numbers[OPERANDS_MAX];     /* of operands that are numbers; 0 where left out */
 	uint64_t token;                     /* of the operand TOKEN */

@@ -465,6 +465,9 @@ const struct verb verbs[] = {
 		.description = "Without ID, the leader chooses the voter that can take over soonest. Requests\n"
 			       "wait during the transfer, usually for a few milliseconds; none are lost.\n"
 			       "\n"
+			       "With several Raft groups, this applies only to group 1, and the cluster then\n"
+			       "rebalances the leaders.\n"
+			       "\n"
 			       "Examples:\n"
 			       "  lockctl cluster transfer\n"
 			       "  lockctl cluster transfer 3\n",
@@ -752,6 +755,12 @@ const struct verb *verb_find(const char *const *words, size_t n, size_t *ret_n) 
 	return NULL;
 }
 
+bool verb_is_in_family(const struct verb *verb, const char *family) {
+	size_t n = strlen(family);
+
+	return !strncmp(verb->name, family, n) && verb->name[n] == ' ';
+}
+
 size_t verb_operands_max(const struct verb *verb) {
 	size_t n = 0;
 
@@ -826,13 +835,25 @@ void verb_print_help(const struct verb *verb) {
 	puts("\nSee 'man lockctl' for the full manual.");
 }
 
+static void print_summary(const struct verb *verb) {
+	printf("  %-18s%s\n", verb->name, verb->summary);
+}
+
+void verb_print_family(const char *family) {
+	printf("Usage: lockctl %s SUBCOMMAND [ARGUMENT…] [OPTION…]\n\nSubcommands:\n", family);
+	for (size_t i = 0; i < n_verbs; i++)
+		if (verb_is_in_family(&verbs[i], family))
+			print_summary(&verbs[i]);
+	printf("\nRun 'lockctl help %s SUBCOMMAND' for details and examples.\n", family);
+}
+
 void verb_print_overview(void) {
 	puts("Usage: lockctl SUBCOMMAND [ARGUMENT…] [OPTION…]\n\n"
 	     "Run commands under distributed locks, and administer a lockd cluster.");
 	for (size_t i = 0; i < n_verbs; i++) {
 		if (verbs[i].heading)
 			printf("\n%s:\n", verbs[i].heading);
-		printf("  %-18s%s\n", verbs[i].name, verbs[i].summary);
+		print_summary(&verbs[i]);
 	}
 	puts("\nCommon options:");
 	print_options(OPTIONS_COMMON | OPTION_BIT(OPTION_VERSION));

@@ -35,10 +35,15 @@ extern const size_t n_verbs;
 /* The verb named by the first one or two of `words`; *ret_n says how many it took. NULL: no such verb. */
 const struct verb *verb_find(const char *const *words, size_t n, size_t *ret_n);
 
+/* Whether the verb has two words, of which `family` is the first. */
+bool verb_is_in_family(const struct verb *verb, const char *family);
+
 size_t verb_operands_max(const struct verb *verb);
 /* "lockctl show NAME [OPTION…]" */
 void verb_synopsis(const struct verb *verb, char *text, size_t n);
 void verb_print_help(const struct verb *verb);
+/* Lists the verbs of one family with their summaries. */
+void verb_print_family(const char *family);
 /* What `lockctl --help` says: every verb with its summary. */
 void verb_print_overview(void);
 

@@ -480,7 +480,8 @@ A _DURATION_ is a number with the unit *ms*, *s*, *m* or *h*, such as _1.5s_. Th
 The maximum for *--once-per*, *--delay* and *--max-hold* is 576h (24 days).
 
 *-h*, *--help*
-	Show the subcommand's description, options and examples. Without a subcommand, list all subcommands.
+	Show the subcommand's description, options and examples. Without a subcommand, list all subcommands. After
+	*cluster*, *session*, *rule* or *cert*, list the subcommands that begin with that word.
 
 *-V*, *--version*
 	Print the version of *lockctl*. No subcommand is needed.

@@ -366,6 +366,33 @@ static void test_arguments__help_is_a_verb_too(void **state) {
 	process_free(&option);
 }
 
+static void test_arguments__help_lists_a_family_of_subcommands(void **state) {
+	static const char *const families[] = {"cluster", "session", "rule", "cert"};
+	struct process help, option;
+	char line[64];
+
+	(void)state;
+	for (size_t f = 0; f < sizeof families / sizeof *families; f++) {
+		snprintf(line, sizeof line, "help %s", families[f]);
+		process_run(&help, line);
+		snprintf(line, sizeof line, "%s --help", families[f]);
+		process_run(&option, line);
+		assert_int_equal(option.status, 0);
+		assert_string_equal(option.err, "");
+		assert_string_equal(help.out, option.out);
+		for (size_t i = 0; i < n_verbs; i++) {
+			snprintf(line, sizeof line, "\n  %s  ", verbs[i].name);
+			assert_int_equal(strstr(help.out, line) != NULL,
+					 strncmp(verbs[i].name, families[f], strlen(families[f])) == 0);
+		}
+		process_free(&help);
+		process_free(&option);
+	}
+	process_run(&help, "cluster frob --help");
+	assert_int_equal(help.status, EXIT_USAGE);
+	process_free(&help);
+}
+
 static void expect_80_columns(const char *text) {
 	int column = 0;
 
@@ -420,6 +447,7 @@ int main(void) {
 		cmocka_unit_test(test_arguments__a_change_of_members_has_more_time),
 		cmocka_unit_test(test_arguments__help_needs_nothing_else),
 		cmocka_unit_test(test_arguments__help_is_a_verb_too),
+		cmocka_unit_test(test_arguments__help_lists_a_family_of_subcommands),
 		cmocka_unit_test(test_arguments__help_is_grouped_and_fits_80_columns),
 		cmocka_unit_test(test_arguments__version_is_printed),
 	};
