@@ -91,7 +91,8 @@ has ended.
 ## Concurrent requests
 
 A session can have 4096 waiting acquires in each Raft group. They do not delay its other requests, and a release or
-cancellation is never refused because of them.
+cancellation is never refused because of them. A further acquire in that group returns *LIMIT* only if it would have to
+wait, so a free lock is still granted and *LOCKD_TRY* works as usual.
 
 Until all nodes support state machine version 10, a session has at most 24 acquires in flight, and one that waits blocks
 further acquires after about 20 others have been granted and released. Use a separate session for a long wait on such a
@@ -104,10 +105,12 @@ learn of this, call *lockd_session_on_recall*() once after opening the session. 
 one of these values:
 
 *LOCKD_WANTED*
-	Release the lock soon.
+	Release the lock soon. *lockctl break* without *--now* also arrives as this value and cannot be distinguished
+	from an ordinary recall. It blocks renewal, so the whole session expires unless the lock is released in time.
 
 *LOCKD_TAKEN*
-	The lock was revoked, and another session may already hold it. Stop using it.
+	The lock was revoked at once, as by *lockctl break --now*, and another session may already hold it. Stop using
+	it.
 
 *lockd_grant_recall*() returns the same value, or 0 if there has been no recall. It also returns *LOCKD_TAKEN* if the
 session has expired or does not hold the lock with this token. It never blocks. A program that only polls passes NULL as
@@ -157,9 +160,10 @@ into the same variable therefore preserves the token needed for the release.
 	The access rules do not allow the request. See *lockd_set_rule*(3).
 
 *LIMIT*
-	The session has 4096 waiters, the client has 65536 pending requests, or a cluster limit has been reached. Limits
-	on locks and waiters apply per Raft group. A release never returns this error. Neither does an overloaded node
-	cause it: the library retries with fewer requests in flight.
+	The acquire would have to wait and the session already has 4096 waiters in the lock's Raft group, the client has
+	65536 pending requests, or a cluster limit has been reached. Limits on locks and waiters apply per Raft group. A
+	release never returns this error. Neither does an overloaded node cause it: the library retries with fewer
+	requests in flight.
 
 *MISUSE*
 	_name_ is empty or exceeds 512 bytes, _value_ exceeds 4096 bytes, or either contains invalid UTF-8 or a control

@@ -13,8 +13,9 @@
  * may have been. UNKNOWN is resolved by lockd_resolve() with the same sequence: the library goes on asking in the
  * background (an acquire that was given up is cancelled).
  *
- * Threads: all calls may be made from any thread at any time, except that a handle must not be used after or while it
- * is closed. Each client has one I/O thread, and starts a second thread for its callbacks when the first is due. Callbacks
+ * Threads: all calls may be made from any thread at any time, but do not start a call on a handle that is closed or
+ * being closed. Calls that are already in progress return CLOSED.
+ * Each client has one I/O thread, and starts a second thread for its callbacks when the first is due. Callbacks
  * run one at a time per client. They may call _async functions and accessors, but no blocking function. A slow callback
  * delays other callbacks and the requests that callbacks have made, but no keep-alive. A program with an event loop can
  * run the callbacks itself: see lockd_poll_fd().
@@ -69,6 +70,7 @@ struct lockd_access {
 LOCKD_PUBLIC enum lockd_status lockd_open_with(const struct lockd_access *access, struct lockd_client **ret);
 
 /* Ends the handle, its sessions and observations: outstanding calls get LOCKD_CLOSED and what they wait for is given up.
+ * If the leader is unreachable, a waiter stays queued and can be granted the lock until its session expires.
  * Sessions are left to expire unless lockd_session_close() was called. Returns when all callbacks have run. NULL is
  * ignored. Not from a callback. */
 LOCKD_PUBLIC void lockd_close(struct lockd_client *client);
@@ -154,7 +156,8 @@ typedef void lockd_grant_fn(void *user, enum lockd_status status, const struct l
 /* Acquires the lock `name` for the session.
  *
  * wait_ms: LOCKD_TRY: only if it is free and nobody waits (else HELD); LOCKD_FOREVER: as long as it takes; otherwise
- * how long the seat stays in the queue (then WAIT_EXPIRED). The cluster counts it; a leader change restarts it.
+ * the maximum time in the queue (then WAIT_EXPIRED). The cluster runs this timer. Since state machine version 9, it
+ * continues across leader changes and slot moves.
  *
  * value: carried by the holder and shown to observers; NULL: empty.
  *
@@ -165,8 +168,9 @@ typedef void lockd_grant_fn(void *user, enum lockd_status status, const struct l
  * holder's session among them. A session that asks in vain for a lock that it holds is told the token and revision of the
  * grant that it has, as far as its last 1024 requests tell; otherwise the token is 0.
  *
- * A session can have 4096 waiting requests per Raft group, and they delay none of its other requests. Beyond that, or with
- * 65536 outstanding requests in the handle, an acquire returns LIMIT. The library retries requests that a busy node refuses. */
+ * A session can have 4096 waiting acquires in each Raft group, and they delay none of its other requests. A further
+ * acquire in that group returns LIMIT only if it would have to wait. Every acquire returns LIMIT while the client has
+ * 65536 outstanding requests. The library retries requests that a busy node refuses. */
 LOCKD_PUBLIC enum lockd_status lockd_acquire(struct lockd_session *session, const char *name, const char *value,
 					     int wait_ms, int timeout_ms, struct lockd_grant *ret_grant);
 LOCKD_PUBLIC enum lockd_status lockd_acquire_async(struct lockd_session *session, const char *name, const char *value,

@@ -16,7 +16,7 @@ extern "C" {
 struct lockd_watcher;
 
 enum lockd_news_kind {
-	LOCKD_NEWS_GAP = 2, /* events were missed; read the current state with lockd_list() */
+	LOCKD_NEWS_GAP = 2, /* events were missed; read the current state with lockd_look_below() */
 	LOCKD_NEWS_GRANTED = 10,
 	LOCKD_NEWS_RELEASED = 11, /* the holder released the lock or closed its session */
 	LOCKD_NEWS_LOST = 12,     /* the holder's session expired */
