@@ -19,9 +19,10 @@ class Error(Exception):
 
     number = 0  # the status code that this class represents
 
-    def __init__(self, doing: str, status: int | None = None, reason: str = "") -> None:
+    def __init__(self, doing: str, status: int | None = None, reason: str = "", *, text: str = "") -> None:
+        """`doing` names the operation. `text` replaces the description of the status, and `reason` follows it."""
         self.status = self.number if status is None else status
-        text = library.lockd_status_text(self.status).decode()
+        text = text or library.lockd_status_text(self.status).decode()
         super().__init__(f"{doing}: {text}" + (f" ({reason})" if reason else ""))
 
     @property

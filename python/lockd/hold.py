@@ -71,7 +71,8 @@ class Lock(_Held):
 
         Raises SessionExpired or NotHolder if the lock had already been lost. Another session may have held it since.
         Raises Deadline after `timeout` seconds, and the release continues in the background. With None, the call ends
-        at the latest when the lease does.
+        at the latest when the lease does. Repeat the call to wait for the confirmation. After a confirmed release, it
+        raises NotHolder.
         """
         self._release(0, timeout)
 
@@ -83,7 +84,11 @@ class Hold(_Held, HoldBase):
     _exit_timeout = DEFAULT_TIMEOUT
 
     def share(self, timeout: float | None = 10.0) -> None:
-        """Downgrade to shared mode and get a new token. Raises NotHolder unless this is a single exclusive lock."""
+        """Downgrade to shared mode and get a new token. Raises NotHolder unless this is a single exclusive lock.
+
+        Raises Deadline after `timeout` seconds. The downgrade then continues in the background, and `token` changes
+        when the cluster confirms it. Repeat the call to wait for that.
+        """
         operation = self._claim.new_downgrade()
         job = partial(self._claim.downgrade, operation, to_ms(timeout, "timeout"))
         operation.run(job, with_grace(timeout))
@@ -92,6 +97,7 @@ class Hold(_Held, HoldBase):
         """Release the locks. A nonzero `rest` starts a cooldown of that many seconds, in which they are not granted.
 
         Raises NotHolder or SessionExpired if the locks had already been lost. Raises Deadline after `timeout` seconds,
-        and the release continues in the background.
+        and the release continues in the background. Repeat the call to wait for its result; `rest` is then ignored.
+        After a confirmed release, the call does nothing.
         """
         self._release(to_ms(rest, "rest", endless=False), timeout)

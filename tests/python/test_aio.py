@@ -59,6 +59,17 @@ class Locks(Cluster):
             await asyncio.create_task(session.acquire(""))
 
     @with_session
+    async def test_repeated_release_waits_for_the_confirmation(self, client, session) -> None:
+        hold = await session.acquire_with(self.name)
+        with frozen_node():
+            for _ in range(2):
+                with self.assertRaises(lockd.Deadline):
+                    await hold.release(timeout=0.02)
+        await hold.release()
+        self.assertIsNone(self.client.holder(self.name))
+        await hold.release()
+
+    @with_session
     async def test_leader_waits_for_its_loss(self, client, session) -> None:
         recalls = asyncio.Queue()
         with self.assertRaises(lockd.NotHolder):
@@ -83,7 +94,7 @@ class Locks(Cluster):
 
     @with_session
     async def test_another_loop_is_refused(self, client, session) -> None:
-        with self.assertRaisesRegex(lockd.Misuse, "another event loop"):
+        with self.assertRaisesRegex(lockd.Misuse, "^[^:]*: the client belongs to another event loop"):
             await asyncio.to_thread(asyncio.run, client.holder(self.name))
 
 

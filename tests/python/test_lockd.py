@@ -4,6 +4,7 @@
 import asyncio
 import os
 import pickle
+import pydoc
 import signal
 import threading
 import unittest
@@ -242,6 +243,41 @@ class Timeouts(Cluster):
         for suffix in ("/lock", "/hold", "/late"):
             self.session.acquire(self.name + suffix).release()
 
+    def test_repeated_release_waits_for_the_confirmation(self):
+        hold = self.session.acquire_with(self.name)
+        with frozen_node():
+            for _ in range(3):
+                self.assertRaises(lockd.Deadline, hold.release, timeout=0.02)
+        hold.release()
+        self.assertIsNone(self.client.holder(self.name))
+        with frozen_node():
+            hold.release(timeout=2)
+
+    def test_repeated_release_reports_a_late_failure_once(self):
+        hold = self.session.acquire_with(self.name)
+        lockctl("break", "--now", self.name)
+        with frozen_node():
+            self.assertRaises(lockd.Deadline, hold.release, timeout=0.02)
+        self.assert_released()
+        self.assertRaises(lockd.NotHolder, hold.release)
+        hold.release()
+
+    def test_token_follows_a_downgrade_that_timed_out(self):
+        def downgrade(name):
+            hold = session.acquire_with(name)
+            with frozen_node():
+                self.assertRaises(lockd.Deadline, hold.share, 0.05)
+            with session.acquire_with(name, shared=True) as reader:
+                return hold, reader.token
+
+        session = self.enterContext(self.client.session())
+        hold, token = downgrade(self.name)
+        self.assertEqual((hold.token, hold.tokens), (token, {self.name: token}))
+        for number, end in enumerate((lockd.Hold.release, lambda _: session.close())):
+            hold, token = downgrade(f"{self.name}/{number}")
+            end(hold)
+            self.assertEqual(hold.token, token)
+
 
 class Watches(Cluster):
     def test_miss_nothing_after_the_call_has_returned(self):
@@ -302,6 +338,7 @@ class Sessions(Cluster):
         finally:
             os.kill(node, signal.SIGCONT)
         eventually(lambda: len(refused) == 2)
+        self.assertRegex(str(refused[0]), "^acquiring the lock '[^']*': a callback cannot wait")
         self.assertEqual(states, [lockd.SessionState.JEOPARDY, lockd.SessionState.EXPIRED])
         self.assertTrue(session.close())
 
@@ -376,6 +413,13 @@ class Errors(unittest.TestCase):
         error = lockd.Held("the lock 'a'")
         again = pickle.loads(pickle.dumps(error))
         self.assertEqual((type(again), str(again), again.status), (lockd.Held, str(error), error.status))
+
+
+class Documentation(unittest.TestCase):
+    def test_describes_the_with_statement(self):
+        text = pydoc.plaintext.docclass(lockd.Session)
+        self.assertNotIn("attrgetter", text)
+        self.assertRegex(text, r"__exit__\n.*`with` block")
 
 
 class BadInput(Cluster):

@@ -35,6 +35,26 @@ class Exit(Cluster):
         """)
         self.assertIsNotNone(self.client.holder(self.name))
 
+    def test_daemon_threads_that_wait_end_silently(self) -> None:
+        self.session.acquire(self.name)
+        self.run_program("""
+            import atexit
+            atexit.register(lambda: [thread.join() for thread in threads])  # runs after the handler of lockd
+            import asyncio, lockd, lockd.aio, threading, time
+            client = lockd.Client()
+            def nested():
+                with lockd.Client().session(3) as session, session.acquire(name + "/outer"):
+                    session.acquire_with(name)
+            async def main():
+                await (await lockd.aio.Client().session()).acquire(name)
+            waits = lambda: client.session().acquire(name), nested, lambda: asyncio.run(main())
+            threads = [threading.Thread(target=wait, daemon=True) for wait in waits]
+            for thread in threads:
+                thread.start()
+            while client.holder(name).waiting < len(threads):
+                time.sleep(0.01)
+        """)
+
 
 class Fork(Cluster):
     def test_child_neither_hangs_nor_releases_the_locks_of_its_parent(self) -> None:

@@ -67,6 +67,7 @@ class Operation(Notifier):
         self.number = next(numbers)
         self.status: int | None = None
         self.reason = ""
+        self.timed_out = False  # the caller has received Deadline instead of `status`
 
     def is_done(self) -> bool:
         return self.status is not None
@@ -88,6 +89,16 @@ class Operation(Notifier):
             self.status = status
             self.notify()
 
+    def follow(self, other: Operation) -> None:
+        """Finish when `other` does, with the same result."""
+
+        def copy_result() -> None:
+            if other.status is not None:
+                self.finish(other.status, other.reason)
+
+        other.wakers.add(copy_result)
+        copy_result()
+
     def check(self) -> None:
         """Raise unless the operation has succeeded. Called after a wait."""
         if self.status is None:
@@ -97,6 +108,7 @@ class Operation(Notifier):
     def raise_unanswered(self) -> NoReturn:
         if self.engine.has_ended():
             raise error_of(Forked.number if self.engine.is_forked() else Closed.number, self.doing)
+        self.timed_out = True
         raise Deadline(self.doing, reason=self.engine.last_error())
 
     def run(self, job: Job, timeout: float | None) -> None:
@@ -157,7 +169,7 @@ class Engine:
         if self.is_forked():
             raise Forked(doing)
         if _in_callback.get():
-            raise Misuse(doing, reason="a callback cannot wait; make blocking calls from another thread")
+            raise Misuse(doing, text="a callback cannot wait; make blocking calls from another thread")
 
     def last_error(self) -> str:
         text = ctypes.create_string_buffer(512)
@@ -272,11 +284,18 @@ open_engines: set[Engine] = set()
 os.register_at_fork(after_in_child=open_engines.clear)
 
 
+def _ignore_closed(previous: Callable[[threading.ExceptHookArgs], object], uncaught: threading.ExceptHookArgs) -> None:
+    """The threading.excepthook during exit, when closing the clients ends the calls of daemon threads with Closed."""
+    if not isinstance(uncaught.exc_value, Closed):
+        previous(uncaught)
+
+
 @atexit.register
 def _close_engines() -> None:
     """Release the locks that are no longer in use, and prevent callbacks during interpreter shutdown."""
     running = {getattr(thread, "native_id", None) for thread in threading.enumerate()} - {get_native_id()}
     engines = list(open_engines)
+    threading.excepthook = functools.partial(_ignore_closed, threading.excepthook)
     for engine in engines:
         engine.post_at_exit(functools.partial(engine.close_at_exit, running))
     deadline = time.monotonic() + _EXIT_SECONDS

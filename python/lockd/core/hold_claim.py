@@ -66,8 +66,11 @@ class HoldClaim(Claim):
             user=self.number,
         )
         self.names = tuple(sorted(names))  # code points sort like their UTF-8 encodings
-        self.tokens: dict[str, int] = {}
+        self._tokens: dict[str, int] = {}
+        self._tokens_may_change = False  # a downgrade was requested, and it can take effect after its timeout
         self._handle = ctypes.c_void_p()
+        self._sent_release: Operation | None = None  # receives the library's result
+        self._last_release: Operation | None = None  # the same, or the latest repetition
         self._deferred: list[Job] | None = None  # jobs that wait for a downgrade; None: no downgrade is running
 
     def new_downgrade(self) -> Operation:
@@ -76,6 +79,13 @@ class HoldClaim(Claim):
     def query_recall(self) -> int:
         recall: int = atomic.lockd_hold_recall(self._handle)
         return recall
+
+    def get_tokens(self) -> dict[str, int]:
+        return self._query_tokens() if self._tokens_may_change else self._tokens
+
+    def _query_tokens(self) -> dict[str, int]:
+        """The library returns 0 after a fork or once the handle is NULL. The saved tokens then apply."""
+        return {name: atomic.lockd_hold_token(self._handle, name.encode()) or self._tokens[name] for name in self.names}
 
     # ---- Jobs ----
 
@@ -89,25 +99,31 @@ class HoldClaim(Claim):
             status = Closed.number
         if status == 0:
             self._handle.value = handle
-            self._read_tokens()
+            self._tokens = {name: atomic.lockd_hold_token(handle, name.encode()) for name in self.names}
         self.answer(status)
 
-    def _read_tokens(self) -> None:
-        self.tokens = {name: atomic.lockd_hold_token(self._handle, name.encode()) for name in self.names}
+    def _take_handle(self) -> int | None:
+        self._tokens = self.get_tokens()
+        return take(self._handle)
 
     def release(self, operation: Operation, rest_ms: int = 0) -> None:
         if self._deferred is None:
             super().release(operation, rest_ms)
-            take(self._handle)  # if the session is closing, it frees the hold
+            self._take_handle()  # if the session is closing, it frees the hold
         else:
             self._deferred.append(partial(self.release, operation, rest_ms))
 
     def send_release(self, operation: Operation, rest_ms: int) -> None:
-        handle = take(self._handle)
-        if handle is None:
-            operation.finish(0)
-        else:
+        """The library frees the hold with the first release, so a repetition waits for the result of that one."""
+        handle, sent, last = self._take_handle(), self._sent_release, self._last_release
+        self._last_release = operation
+        if handle is not None:
+            self._sent_release = operation
             operation.start(library.lockd_hold_release_async_with, handle, rest_ms, on_release, operation.number)
+        elif sent and last and (last.timed_out or not sent.is_done()):
+            operation.follow(sent)
+        else:
+            operation.finish(0)
 
     def downgrade(self, operation: Operation, timeout_ms: int) -> None:
         if self._deferred is not None:
@@ -116,6 +132,7 @@ class HoldClaim(Claim):
             operation.finish(Closed.number)
         else:
             self._deferred = []
+            self._tokens_may_change = True
             self.lease.downgrades += 1
             call = partial(library.lockd_hold_share, self._handle.value, timeout_ms)
             self.engine.offload(call, partial(self._downgraded, operation))
@@ -123,15 +140,13 @@ class HoldClaim(Claim):
     def _downgraded(self, operation: Operation, status: int) -> None:
         deferred, self._deferred = self._deferred or [], None
         self.lease.downgrades -= 1
-        if status == 0:
-            self._read_tokens()
         operation.finish(status)
         for job in deferred:
             job()
         self.lease.close_if_idle()
 
     def detach(self) -> None:
-        take(self._handle)
+        self._take_handle()
         super().detach()
 
 
@@ -153,7 +168,7 @@ class HoldBase(ClaimBase):
     @property
     def tokens(self) -> dict[str, int]:
         """Fencing tokens by name. Overlapping shared holds have the same token; permits are not fenced."""
-        return self._claim.tokens
+        return self._claim.get_tokens()
 
     @property
     def token(self) -> int:

@@ -38,7 +38,7 @@ class LoopEngine(Engine):
         if loop is self._loop:
             return
         if self._loop is not None and not self._loop.is_closed():
-            raise Misuse(doing, reason="the client belongs to another event loop; create a client for each loop")
+            raise Misuse(doing, text="the client belongs to another event loop; create a client for each loop")
         if self.handle:
             loop.add_reader(self._descriptor, self._run_jobs, True)
         self._loop = loop

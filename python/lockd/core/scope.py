@@ -24,6 +24,10 @@ _Self = TypeVar("_Self", bound="Scope")
 class _Method(property):
     """A method that is stored in the instance. contextlib.ExitStack calls it through the class."""
 
+    def __init__(self, attribute: str, doc: str) -> None:
+        super().__init__(operator.attrgetter(attribute))
+        self.__doc__ = doc  # before Python 3.12, a subclass of property ignores the `doc` argument
+
     def __call__(self, instance: object, *arguments: object) -> Any:
         return self.__get__(instance)(*arguments)
 
@@ -55,5 +59,5 @@ class Scope:
             ...
 
     else:
-        __enter__ = _Method(operator.attrgetter("_enter"))
-        __exit__ = _Method(operator.attrgetter("_exit"))
+        __enter__ = _Method("_enter", "Enter a `with` block and return this object.")
+        __exit__ = _Method("_exit", "Release or close this object at the end of its `with` block.")
