@@ -575,8 +575,10 @@ static void stop(struct lockd_session *session) {
 	struct lockd__request *request;
 
 	session->closing = true;
-	/* An outstanding request may have acquired a lock, so the result of closing this sub-session matters. */
-	session->granted = session->granted || (session->opened > 0 && !TAILQ_EMPTY(&session->requests));
+	/* An outstanding request may have acquired a lock, so the result of closing this sub-session matters. A migrated
+	 * session exists in the cluster before the client has looked it up. */
+	if ((session->opened > 0 || session->slot != LOCKD__NO_SLOT) && !TAILQ_EMPTY(&session->requests))
+		session->granted = true;
 	session->leavings = lockd__leavings_new(session);
 	lockd__roll_strike(session);
 	while ((request = TAILQ_FIRST(&session->requests)))
