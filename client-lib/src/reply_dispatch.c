@@ -178,6 +178,13 @@ static bool is_removed_already(const struct lockd__request *request, const Clien
 	       reply->status == LOCKD_NOT_FOUND;
 }
 
+/* An earlier transmission of the admin operation may have ended the grant, cooldown or session. */
+static bool is_ordered_already(const struct lockd__request *request, const Client__Reply *reply) {
+	return request->command.body_case == CLIENT__REQUEST__BODY_ORDER && request->in_doubt &&
+	       (reply->status == LOCKD_NOT_HOLDER || reply->status == LOCKD_NOT_FOUND ||
+		reply->status == LOCKD_SESSION_EXPIRED);
+}
+
 /* The session has ended within its lease, so an earlier transmission of the request closed it. */
 static bool is_closed_already(const struct lockd__request *request, const Client__Reply *reply) {
 	return request->kind == LOCKD__CLOSE && request->in_doubt && reply->status == LOCKD_SESSION_EXPIRED &&
@@ -194,7 +201,8 @@ static void handle_result(struct lockd_client *client, struct lockd__request *re
 	if (is_unsupported(request, reply)) {
 		refusal.status = LOCKD_TOO_OLD;
 		reply = &refusal;
-	} else if (is_removed_already(request, reply) || is_closed_already(request, reply)) {
+	} else if (is_removed_already(request, reply) || is_ordered_already(request, reply) ||
+		   is_closed_already(request, reply)) {
 		reply = &refusal;
 	}
 	switch (request->kind) {
@@ -302,7 +310,9 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 			handle_result(client, request, reply, body, body_bytes);
 		break;
 	case LOCKD_HELD:
-		/* For an OPEN, this means that the predecessor's lease has not yet expired. */
+		/* For an OPEN, this means that the predecessor's lease has not yet expired. The cluster is reachable, so
+		 * a timeout must return DEADLINE. */
+		request->in_doubt = request->in_doubt || request->kind == LOCKD__OPEN;
 		if (request->kind == LOCKD__OPEN && request->command.body && request->one_group &&
 		    client->n_groups > 1 && lockd__request_inherit_scope(request) == COMMAND__INHERIT__SCOPE__EXACT)
 			lockd__request_finish(client, request, LOCKD_MOVED, 0, 0);

@@ -57,8 +57,9 @@ Set _size_ to _sizeof(struct lockd_with)_ and give at least one name. The other 
 _names_, _n_names_
 	Up to 64 distinct names, totalling at most 4096 bytes. They are acquired one by one in sorted order, so two such
 	requests cannot deadlock each other. If the call fails, the locks acquired so far are released. It fails with
-	*CANCELLED* if an operator revokes one of them while it waits for another. With several Raft groups, each name
-	needs its own round trip unless the names share a hash tag, as _{order-7}/a_ and _{order-7}/b_ do.
+	*CANCELLED* if an operator revokes one of them, immediately or at the end of the lease, while it waits for
+	another. With several Raft groups, each name needs its own round trip unless the names share a hash tag, as
+	_{order-7}/a_ and _{order-7}/b_ do.
 
 _value_, _wait_ms_
 	As for *lockd_acquire*(3). Note that a _wait_ms_ of 0 is *LOCKD_TRY*.
@@ -105,7 +106,8 @@ After *DEADLINE*, the library retries the release until the cluster confirms it 
 result to _done_; if it returns an error itself, _done_ is not called and the hold is unchanged.
 
 *lockd_hold_share*() downgrades a single exclusive lock to shared mode. The hold gets a new, greater fencing token.
-After *DEADLINE*, the downgrade may still take effect, so treat the lock as shared.
+After *DEADLINE*, treat the lock as shared: the downgrade continues in the background, and the token changes when the
+cluster confirms it. To wait for the result, repeat the call.
 
 *lockd_hold_token*() returns the fencing token for _name_, or 0 if the hold does not include it. NULL selects the first
 name. *lockd_hold_name*() returns name number _i_ in sorted order, or NULL if _i_ is out of range.
@@ -123,10 +125,13 @@ passed, or on an operator's request (*lockd_give_order*(3)). The library calls _
 returns *LOCKD_TAKEN*.
 
 *LOCKD_WANTED*
-	Release the lock soon. The library itself releases a cached lock that is not in use.
+	Release the lock soon. The library itself releases a cached lock that is not in use. After *lockctl break* without
+	*--now*, or the max-hold of an access rule, the session is not renewed until the lock is released, so ignoring
+	the recall costs the session all its locks.
 
 *LOCKD_TAKEN*
-	An operator revoked the lock, and another session may already hold it. Stop using it and release the hold.
+	An operator revoked the lock immediately (*lockctl break --now*), and another session may already hold it. Stop
+	using it and release the hold.
 
 After every reconnect or leader change, the library compares the session's holds with the cluster's, so it also reports
 a revocation whose notification was lost. With a leader of version 0.1.0, it can only stop caching its locks.
@@ -143,8 +148,8 @@ Handover passes a session's locks to a successor process, for example during an 
   time.
 . The successor lists the locks with *lockd_session_next_hold*().
 
-If *lockd_session_inherit*() times out or the successor crashes during the call, the locks stay reserved, and the call
-can be repeated with the same ID. The next attempt may have to wait for one TTL.
+If *lockd_session_inherit*() times out (*DEADLINE* or *UNREACHABLE*) or the successor crashes during the call, the locks
+stay reserved, and the call can be repeated with the same ID. The next attempt may have to wait for one TTL.
 
 Until all nodes support state machine version 10, an attempt that fails can release the locks. On such a cluster with
 several Raft groups, the successor also needs the permission to list the old holder's sessions.

@@ -60,7 +60,8 @@ Set _session_ to the session ID.
 
 # RETURN VALUE
 
-*OK* means that the operation has been applied, by this call or an earlier one.
+*OK* means that the operation has been applied, by this call or an earlier one. If the library had to resend the request,
+for example after a leader change, it also returns *OK* when the grant, cooldown or session no longer exists.
 
 # ERRORS
 

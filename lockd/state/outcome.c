@@ -175,6 +175,7 @@ void outcome_grant(struct state *state, enum state_outcome_kind kind, const stru
 	outcome->session = grant->holder->id;
 	outcome->sequence = grant->sequence;
 	outcome->token = grant->token;
+	outcome->seized = grant_terms(grant).seized;
 	outcome->name = outcome_text(state, lock_name(grant_lock(grant)));
 	outcome->wait_ms = ms;
 }

@@ -137,6 +137,7 @@ struct state_outcome {
 	uint8_t sixteenths;            /* RESTS */
 	uint16_t slot;                 /* STEPPED */
 	bool parked;                   /* ANSWERED with QUEUED: the command asked to be parked, and it is */
+	bool seized;                   /* WANTED: the grant blocks the renewal of its session */
 	struct state_text name, value; /* CHANGED, RESTS, CROWDED; borrowed until the next apply */
 	uint64_t index;                /* JUDGED */
 	struct state_hash hash;        /* JUDGED */

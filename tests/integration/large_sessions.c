@@ -156,7 +156,7 @@ static void test_leader_learns_of_a_revocation(void) {
 	OK(lockd_give_order(client, &order, PATIENCE_MS));
 	AWAIT(lockd_grant_recall(session, order.name, grant.token) == LOCKD_WANTED);
 	order.kind = LOCKD_ORDER_BREAK;
-	(void)lockd_give_order(client, &order, PATIENCE_MS); /* NOT_HOLDER if it was retried */
+	OK(lockd_give_order(client, &order, PATIENCE_MS));
 	AWAIT(revoked == 1);
 	CHECK(lockd_grant_recall(session, order.name, grant.token) == LOCKD_TAKEN);
 	(void)lockd_session_close(session, PATIENCE_MS);

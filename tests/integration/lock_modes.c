@@ -173,6 +173,7 @@ static void handed_on(void) {
 	EXPECT(lockd_acquire_with(old, &alone, TIMEOUT_MS, &hold), LOCKD_OK);
 	token = lockd_hold_token(hold, NULL);
 	EXPECT(lockd_session_entrust(old, secret, 60000, TIMEOUT_MS), LOCKD_OK);
+	EXPECT(lockd_session_inherit(client, NULL, id, secret, 500, &new), LOCKD_DEADLINE);
 	EXPECT(lockd_session_detach(old, TIMEOUT_MS), LOCKD_OK);
 	EXPECT(lockd_acquire_with(b, &alone, TIMEOUT_MS, &hold), LOCKD_HELD);
 	EXPECT(lockd_session_inherit(client, NULL, id, "another secret, a wrong one", TIMEOUT_MS, &new),

@@ -89,7 +89,8 @@ LOCKD_PUBLIC uint64_t lockd_hold_age_ms(struct lockd_hold *hold);
 LOCKD_PUBLIC int lockd_hold_recall(struct lockd_hold *hold);
 
 /* Downgrades an exclusive lock to shared mode. The hold gets a new, greater fencing token. To upgrade again, release
- * the lock and acquire it. Returns NOT_HOLDER unless the hold consists of a single exclusive lock. */
+ * the lock and acquire it. Returns NOT_HOLDER unless the hold consists of a single exclusive lock. After DEADLINE,
+ * the downgrade continues, and repeating the call waits for its result. */
 LOCKD_PUBLIC enum lockd_status lockd_hold_share(struct lockd_hold *hold, int timeout_ms);
 
 /* Releases all locks of the hold and frees the handle, whatever the result. After DEADLINE, the library keeps retrying

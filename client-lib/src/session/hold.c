@@ -316,7 +316,8 @@ void lockd__hold_give_up(struct lockd_hold *first) {
 
 static struct lockd__held *find_lock(struct lockd_hold *hold, const char *name, uint64_t token) {
 	for (size_t i = 0; i < hold->n; i++)
-		if (hold->locks[i].token == token && !hold->locks[i].released && strcmp(hold->locks[i].name, name) == 0)
+		if ((hold->locks[i].token == token || (token && hold->unreported_from == token)) &&
+		    !hold->locks[i].released && strcmp(hold->locks[i].name, name) == 0)
 			return &hold->locks[i];
 	return NULL;
 }
@@ -611,14 +612,43 @@ static void end_downgrade(struct lockd__request *request, enum lockd_status stat
 	struct lockd_hold *hold =
 		lockd__hold_of(request->session, ((const Command__Downgrade *)request->command.body)->target);
 
-	if (!hold || status != LOCKD_OK)
+	if (!hold)
 		return;
+	if (hold->downgrade == request)
+		hold->downgrade = NULL;
+	if (status != LOCKD_OK)
+		return;
+	if (!request->waiter)
+		hold->unreported_from = hold->locks[0].token;
 	hold->locks[0].token = request->grant.token;
 	hold->keep = hold->alone = false;
 }
 
+static enum lockd_status downgrade(struct lockd_hold *hold, int timeout_ms) {
+	struct lockd__request *request = hold->downgrade;
+	struct lockd__waiter waiter = {0};
+
+	/* An earlier call timed out. This one reports its result. */
+	if (hold->unreported_from) {
+		hold->unreported_from = 0;
+		return LOCKD_OK;
+	}
+	if (request && !request->waiter) {
+		request->waiter = &waiter;
+		return lockd__waiter_wait(hold->client, &waiter, request,
+					  lockd__clock_deadline_us(lockd__clock_us(), timeout_ms));
+	}
+	request = lockd__request_new_command(hold->session, hold->slot, lockd__command_downgrade(hold->sequence));
+	if (!request)
+		return LOCKD_NO_MEMORY;
+	hold->in_doubt = true;
+	if (!hold->downgrade)
+		hold->downgrade = request;
+	request->on_end = end_downgrade;
+	return lockd__request_run(hold->session, request, timeout_ms, NULL, NULL);
+}
+
 enum lockd_status lockd_hold_share(struct lockd_hold *hold, int timeout_ms) {
-	struct lockd__request *request = NULL;
 	struct lockd_session *whole;
 	enum lockd_status status;
 
@@ -629,16 +659,8 @@ enum lockd_status lockd_hold_share(struct lockd_hold *hold, int timeout_ms) {
 	if (status != LOCKD_OK)
 		return status;
 	status = lockd__session_status(hold->session);
-	if (status == LOCKD_OK || status == LOCKD_LIMIT) {
-		request =
-			lockd__request_new_command(hold->session, hold->slot, lockd__command_downgrade(hold->sequence));
-		status = LOCKD_NO_MEMORY;
-	}
-	if (request) {
-		hold->in_doubt = true;
-		request->on_end = end_downgrade;
-		status = lockd__request_run(hold->session, request, timeout_ms, NULL, NULL);
-	}
+	if (status == LOCKD_OK || status == LOCKD_LIMIT)
+		status = downgrade(hold, timeout_ms);
 	lockd__session_leave(whole);
 	return status;
 }

@@ -32,6 +32,8 @@ struct lockd_hold {
 	/* Of locks taken in stages each stage has a hold. The program gets the first one, which leads to the others. */
 	struct lockd_hold *first, *further; /* first: what the program has; NULL: none of them yet */
 	struct lockd__request *request;     /* the multi-lock request that is acquiring further stages, or NULL */
+	struct lockd__request *downgrade;   /* the unfinished downgrade, or NULL */
+	uint64_t unreported_from;           /* the token before a downgrade that succeeded after its timeout, or 0 */
 	uint64_t listing;                   /* the latest listing of grants that did not omit it (recall.h) */
 	uint64_t sequence;                  /* of the request, on the wire; 0: not granted yet */
 	uint64_t revision;                  /* of the grant */

@@ -217,6 +217,15 @@ bool lockd__attend_answered(struct lockd_client *client, struct lockd__connectio
 	return true;
 }
 
+/* The program cannot release a lock of a multi-lock request that still waits, so its whole session would expire. */
+static void cancel_incomplete(struct lockd_session *session, uint64_t sequence) {
+	const struct lockd_hold *hold = lockd__hold_of(session, sequence);
+	struct lockd__request *request = hold ? hold->request : lockd__window_find(&session->window, sequence);
+
+	if (request && request->hold && (request->stages || request->hold->n > 1))
+		lockd__request_cancel(session->client, request);
+}
+
 bool lockd__attend_event(struct lockd_client *client, uint64_t frame_id, const Client__Event *event) {
 	enum lockd_recall recall = event->kind == CLIENT__EVENT__KIND__BROKEN ? LOCKD_TAKEN : LOCKD_WANTED;
 	struct lockd_session *session = find_by_frame(client, frame_id);
@@ -224,6 +233,8 @@ bool lockd__attend_event(struct lockd_client *client, uint64_t frame_id, const C
 
 	if (!session)
 		return false;
+	if (event->seized && !session->closing)
+		cancel_incomplete(session, event->sequence);
 	if (session->closing || lockd__hold_notify(session, event->sequence, recall) ||
 	    lockd__grant_notify(session, event, recall))
 		return true;

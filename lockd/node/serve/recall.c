@@ -80,6 +80,7 @@ static void subscription_notify(struct replica *replica, const struct asker *ask
 	event.token = grant->token;
 	event.name = read_text(grant->name);
 	event.sequence = grant->sequence;
+	event.seized = kind == CLIENT__EVENT__KIND__RECALLED && grant->terms.seized;
 	body = watch_pack(replica, &event);
 	client_event(replica->node, asker->connection, asker->id, &body);
 }
@@ -142,7 +143,11 @@ bool attentions_push(struct replica *replica) {
 void attend_tell(struct replica *replica, const struct state_outcome *outcome) {
 	const struct subscription *subscription = subscription_find(&replica->attentions, outcome->session);
 	const struct state_grant grant = {
-		.name = outcome->name, .sequence = outcome->sequence, .token = outcome->token};
+		.name = outcome->name,
+		.sequence = outcome->sequence,
+		.token = outcome->token,
+		.terms.seized = outcome->seized,
+	};
 	struct asker asker;
 
 	if (!subscription)

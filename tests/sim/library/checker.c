@@ -210,16 +210,15 @@ static void check_token(const struct claim *claim, uint32_t lock, bool inherited
 /* Without faults, the library hears of a revocation well within this time. */
 enum { NOTIFICATION_US = 400000 };
 
-/* A multi-lock request must fail if it has lost one lock while it waited for another. */
+/* A multi-lock request must fail if one lock is revoked, immediately or not, while it waited for another. */
 static void check_complete(const struct claim *claim) {
 	const struct library *library = library_of(claim->session);
 
 	if (!library->sim->plan.calm || claim->asynchronous || !(claim->locks & (claim->locks - 1)))
 		return;
 	for (const struct revocation *r = library->revocations; r < library->revocations + library->n_revocations; r++)
-		if (r->immediate && r->client_hash == claim->session->client_hash &&
-		    r->token_max == claim->tokens[r->lock] && claim->of != UINT32_MAX &&
-		    r->at + NOTIFICATION_US < library->sim->now)
+		if (r->client_hash == claim->session->client_hash && r->token_max == claim->tokens[r->lock] &&
+		    claim->of != UINT32_MAX && r->at + NOTIFICATION_US < library->sim->now)
 			verdict_fail(VERDICT_SAFETY, "P16 granted-after-revocation",
 				     "s%u acquires locks %x, although lock-%u was revoked at %.6f",
 				     claim->session->number, claim->locks, r->lock, (double)r->at / 1e6);
@@ -287,6 +286,18 @@ void checker_recalled(struct claim *claim, enum lockd_recall recall) {
 	    !checker_is_revoked(claim))
 		verdict_fail(VERDICT_SAFETY, "P16 taken-without-order", "s%u is told that locks %x were revoked",
 			     session->number, claim->locks);
+}
+
+void checker_broken(struct library *library, uint32_t lock, size_t n_before, enum lockd_status status) {
+	/* A call that timed out can take effect during any later one. */
+	if (status != LOCKD_OK && status != LOCKD_NOT_HOLDER)
+		library->breaks_in_doubt |= 1U << lock;
+	if (status != LOCKD_NOT_HOLDER || library->breaks_in_doubt >> lock & 1)
+		return;
+	for (size_t i = n_before; i < library->n_revocations; i++)
+		if (library->revocations[i].lock == lock && library->revocations[i].immediate)
+			verdict_fail(VERDICT_SAFETY, "P16 broken-yet-refused",
+				     "the operator revokes lock-%u and is told NOT_HOLDER", lock);
 }
 
 static bool holds_or_waits(const struct program_session *session, uint32_t lock, bool reserved_too) {

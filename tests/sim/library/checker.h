@@ -28,6 +28,8 @@ void checker_granted(struct claim *claim, bool inherited);
 /* Call with the result of a release, for which the claim must be CLAIM_RELEASING. */
 void checker_released(struct claim *claim, enum lockd_status status);
 void checker_recalled(struct claim *claim, enum lockd_recall recall);
+/* `n_before` is the number of revocations when the operator's call began. */
+void checker_broken(struct library *library, uint32_t lock, size_t n_before, enum lockd_status status);
 void checker_closed(const struct program_session *session, bool detached, enum lockd_status status);
 /* `successor` is NULL unless the status is OK. */
 void checker_inherited(const struct handover *handover, const struct program_session *successor,

@@ -360,8 +360,14 @@ static void downgrade(struct claim *claim) {
 	claim->of = UINT32_MAX;
 	memcpy(claim->tokens_before, session->program->library->tokens, sizeof claim->tokens_before);
 	status = lockd_hold_share(claim->hold, program_draw_timeout_ms(session->program));
-	claim->busy = false;
 	sim_of(claim)->totals.library_downgrades_timed_out += status == LOCKD_DEADLINE;
+	while (status == LOCKD_DEADLINE && program_chance(session->program, 50)) {
+		process_sleep(program_draw(session->program, 1, 200000));
+		if (!session->handle)
+			break;
+		status = lockd_hold_share(claim->hold, program_draw_timeout_ms(session->program));
+	}
+	claim->busy = false;
 	checker_session_status(session, "downgrade", status,
 			       STATUS_NO_REPLY | (checker_is_revoked(claim) ? STATUS(NOT_HOLDER) : 0));
 	if (status != LOCKD_OK || !session->handle)

@@ -19,10 +19,15 @@ static void order_on_lock(struct program *program, enum lockd_order_kind kind) {
 		.name = program->library->names[lock],
 		.token = checker_model_lock(sim, lock)->token,
 	};
+	size_t n_before = program->library->n_revocations;
+	enum lockd_status status;
 
-	if (order.token || kind == LOCKD_ORDER_WAKE)
-		checker_status(program, "order", lockd_give_order(program->process.client, &order, 1000),
-			       STATUS_NO_REPLY | STATUS(NOT_HOLDER) | STATUS(NOT_FOUND));
+	if (!order.token && kind != LOCKD_ORDER_WAKE)
+		return;
+	status = lockd_give_order(program->process.client, &order, 1000);
+	checker_status(program, "order", status, STATUS_NO_REPLY | STATUS(NOT_HOLDER) | STATUS(NOT_FOUND));
+	if (kind == LOCKD_ORDER_BREAK)
+		checker_broken(program->library, lock, n_before, status);
 }
 
 static void order_on_session(struct program *program, enum lockd_order_kind kind) {

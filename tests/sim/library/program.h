@@ -105,6 +105,7 @@ struct library {
 	struct revocation *revocations;
 	size_t n_revocations, revocations_size;
 	uint64_t tokens[SIM_LOCKS_MAX]; /* the greatest that any program has received */
+	uint32_t breaks_in_doubt;       /* locks for which a revocation has timed out */
 	bool all_acquired;              /* by the operator, in PHASE_RELEASING */
 	char missing[160];
 };
