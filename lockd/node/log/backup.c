@@ -63,12 +63,30 @@ static void backup_replace(struct node *node, node_connection connection) {
 	}
 }
 
+/* Requests wait for the read index of their own groups, so one that the client has abandoned can begin after its
+ * successor. */
+static bool backup_is_superseded(const struct node *node, const struct asker *asker) {
+	for (size_t i = 0; i < LIMIT_BACKUPS_MAX; i++) {
+		const struct backup *backup = &node->backups.items[i];
+
+		if (backup_belongs_to(backup, asker->connection) && backup->phase != BACKUP_READY &&
+		    backup->id > asker->id)
+			return true;
+	}
+	return false;
+}
+
 /* It holds what a read would be answered from now. The index of the proof is no measure: a leader that has begun its
  * round before its no-op is committed did not know yet what others had committed. */
 void backup_begin(struct replica *replica, const struct query *query) {
 	struct node *node = replica->node;
 	struct backup *backup;
 
+	if (backup_is_superseded(node, &query->asker)) {
+		client_reply_status(node, query->asker.connection, query->asker.id, LOCKD_CANCELLED,
+				    "another backup was started on this connection");
+		return;
+	}
 	backup_replace(node, query->asker.connection);
 	backup = backup_find_phase(node, BACKUP_NONE);
 	if (!backup) {

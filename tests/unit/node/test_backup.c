@@ -395,6 +395,28 @@ static void test_backup__begun_anew_cancels_the_one_that_waits(void **unused) {
 	cluster_deinit(&cluster);
 }
 
+static void test_backup__of_an_earlier_request_does_not_cancel_a_later_one(void **unused) {
+	struct cluster cluster;
+	struct cluster_node *at;
+	uint64_t opened;
+	uint32_t leader;
+
+	(void)unused;
+	leader = begin(&cluster, &opened);
+	at = cluster_node(&cluster, leader);
+	at->hold_backups = true;
+	cluster_send_backup(&cluster, leader, 5, 11, 0, 0);
+	cluster_settle(&cluster);
+	cluster_send_backup(&cluster, leader, 5, 10, 0, 0);
+	cluster_settle(&cluster);
+	assert_int_equal(cluster_take_status(&cluster, 5, 10), LOCKD_CANCELLED);
+	at->hold_backups = false;
+	cluster_end_backup(&cluster, leader);
+	cluster_settle(&cluster);
+	assert_int_equal(cluster_take_status(&cluster, 5, 11), LOCKD_OK);
+	cluster_deinit(&cluster);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_backup__refuses_parts_of_what_it_does_not_know),
@@ -409,6 +431,7 @@ int main(void) {
 		cmocka_unit_test(test_backup__hands_out_every_byte_while_checkpoints_go_on),
 		cmocka_unit_test(test_backup__is_forgotten_with_its_connection_or_when_idle),
 		cmocka_unit_test(test_backup__begun_anew_cancels_the_one_that_waits),
+		cmocka_unit_test(test_backup__of_an_earlier_request_does_not_cancel_a_later_one),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
