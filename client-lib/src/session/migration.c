@@ -171,6 +171,7 @@ static void drop_unsendable_requests(struct lockd_session *migrated) {
 
 	if (migrated->state != LOCKD_EXPIRED || migrated->opened > 0 || !holds_nothing(migrated))
 		return;
+	migrated->whole->left_to_expire = true;
 	while ((request = TAILQ_FIRST(&migrated->requests)))
 		lockd__request_finish(migrated->client, request, LOCKD_SESSION_EXPIRED, 0, 0);
 }

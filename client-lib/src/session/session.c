@@ -653,7 +653,7 @@ static enum lockd_status close_all(struct lockd_session *whole, struct lockd__co
 		if (status == LOCKD_OK && (other != LOCKD_SESSION_EXPIRED || part->granted))
 			status = other;
 	}
-	return status;
+	return status == LOCKD_OK && whole->left_to_expire ? LOCKD_SESSION_EXPIRED : status;
 }
 
 /* Of its requests, that are due or run. */

@@ -98,6 +98,7 @@ struct lockd_session {
 	uint32_t n_kept;
 	struct lockd__holds_by_sequence by_sequence; /* both kinds */
 	struct lockd__attention attention;
+	bool left_to_expire; /* of the whole: a migrated session may have locks whose release was never confirmed */
 	bool tracks_recalls; /* of the whole: the program asks about recalls of locks from lockd_acquire() */
 	lockd_grant_recall_fn *on_recall;
 	void *recall_user;
