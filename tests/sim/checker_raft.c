@@ -42,6 +42,9 @@ void checker_raft_deinit(struct sim *sim) {
 		disk_deinit(&checker->lost[i].disk);
 	}
 	free(checker->lost);
+	for (size_t i = 0; i < checker->n_retired; i++)
+		free(checker->retired[i].votes);
+	free(checker->retired);
 	free(checker->nodes);
 	arena_deinit(&checker->arena);
 }
@@ -65,8 +68,15 @@ const struct raft_member *checker_raft_member(struct sim *sim, uint32_t node) {
 }
 
 void checker_raft_wipe(struct sim *sim, uint32_t node) {
+	struct checker_raft *checker = &sim->checker_raft;
 	struct checker_node *of = checked(sim, node);
-	free(of->votes);
+
+	if (of->votes) {
+		checker->retired = memory_fit(checker->retired, &checker->retired_size, checker->n_retired + 1,
+					      sizeof(*checker->retired));
+		checker->retired[checker->n_retired++] =
+			(struct checker_retired){sim_host(sim, node)->store, of->votes, of->votes_size};
+	}
 	free(of->terms);
 	*of = (struct checker_node){0};
 }
@@ -295,6 +305,13 @@ static bool has_voted(struct sim *sim, const struct raft_member *member, uint32_
 
 	if (lost && term < lost->votes_size && lost->votes[term] == node)
 		return true;
+	for (size_t i = 0; i < sim->checker_raft.n_retired; i++) {
+		const struct checker_retired *retired = &sim->checker_raft.retired[i];
+
+		if (memcmp(retired->store.bytes, member->store.bytes, LIMIT_UUID_BYTES) == 0 &&
+		    term < retired->votes_size && retired->votes[term] == node)
+			return true;
+	}
 	return (has_store(sim, member) && term < of->votes_size && of->votes[term] == node) ||
 	       old_copy_voted(sim, member, term, node);
 }

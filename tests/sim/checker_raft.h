@@ -55,6 +55,13 @@ struct checker_lost {
 	struct disk disk;
 };
 
+/* The votes of a removed node. A candidate that was paused can still count them after the node was reinstalled. */
+struct checker_retired {
+	struct node_uuid store;
+	uint32_t *votes;
+	size_t votes_size;
+};
+
 struct checker_raft {
 	struct checker_place *places; /* by index */
 	size_t places_size;
@@ -66,6 +73,8 @@ struct checker_raft {
 	struct checker_node *nodes; /* SIM_NODES_MAX of them */
 	struct checker_lost *lost;
 	size_t n_lost, lost_size;
+	struct checker_retired *retired;
+	size_t n_retired, retired_size;
 	struct raft_configuration members; /* the latest committed one; n 0: none yet */
 	raft_index members_index;
 	struct arena arena;
@@ -76,7 +85,7 @@ void checker_raft_deinit(struct sim *sim);
 
 /* It is no member, of what is committed or on its way to be. */
 bool checker_raft_is_out(struct sim *sim, uint32_t node);
-/* The node is another one from now on. */
+/* The node is another one from now on. Call it before the node gets its new store ID. */
 void checker_raft_wipe(struct sim *sim, uint32_t node);
 /* Its store is found damaged: nobody will speak for it any more. Before the disk is emptied. */
 void checker_raft_lose(struct sim *sim, uint32_t node);

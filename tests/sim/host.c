@@ -523,11 +523,11 @@ void host_wipe(struct sim *sim, uint32_t id) {
 	struct host *host = sim_host(sim, id);
 	host_crash(sim, id);
 	TRACE("n%u installed anew", id);
+	groups_each(sim, checker_raft_wipe, id);
 	begin_anew(sim, host);
 	host->installed_anew = true;
 	host->n_past = host->repairs = 0;
 	host->past_incarnation = (struct node_uuid){0};
-	groups_each(sim, checker_raft_wipe, id);
 }
 
 /* As lockd/io does it: who was let in has taken its place already, and of too many the one that was a member stays. */
