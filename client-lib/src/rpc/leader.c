@@ -277,6 +277,13 @@ static bool needs_leader(const struct lockd__group *group) {
 	return !RB_EMPTY(&group->waiting) || lockd__session_any(group) || lockd__observe_any(group);
 }
 
+/* A node that has not joined a cluster names no members. Behind a load balancer, a new connection can reach one. */
+static void leave_blank_nodes(struct lockd_client *client) {
+	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
+		if (e->used && e->greeted && !e->founded && !e->learned && e->pinned == 0)
+			lockd__connection_fail(e->connection, "the node has not joined a cluster");
+}
+
 static int64_t tick(struct lockd__group *group, int64_t now_us) {
 	struct lockd__leader *leader = &group->leader;
 	int64_t interval_us;
@@ -293,6 +300,8 @@ static int64_t tick(struct lockd__group *group, int64_t now_us) {
 			leader->searching = true;
 			lockd__endpoint_search(group->client);
 		}
+		if (leader->asks % ASKS_SEARCH == 0)
+			leave_blank_nodes(group->client);
 		return leader->ask_us;
 	}
 	if (group->sent == 0 && !first_keepalive(group) && !lockd__observe_any(group)) {

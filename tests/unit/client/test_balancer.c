@@ -111,6 +111,17 @@ static void test_balancer__finds_the_leader_from_an_isolated_node(void **test) {
 	fail_repeatedly(VIRTUAL_ISOLATED, 3000, DEFAULT_TTL_MS);
 }
 
+/* Such a node cannot name the members, so only a new connection to the balancer leads to them. */
+static void test_balancer__leaves_a_node_that_has_not_joined(void **test) {
+	(void)test;
+	for (seed = 0; seed < SEEDS; seed++) {
+		client = virtual_begin(seed);
+		virtual_cluster.states[3] = VIRTUAL_BLANK;
+		assert_int_equal(lockd_session_open(client, NULL, 5000, &session), LOCKD_OK);
+		lockd_close(client);
+	}
+}
+
 static void test_balancer__reads_from_the_requested_node(void **test) {
 	struct lockd_lock_list *list;
 
@@ -178,6 +189,7 @@ int main(void) {
 		cmocka_unit_test(test_balancer__abandons_a_node_that_vanishes),
 		cmocka_unit_test(test_balancer__finds_the_leader_from_an_isolated_node),
 		cmocka_unit_test(test_balancer__abandons_a_silent_leader_without_a_session),
+		cmocka_unit_test(test_balancer__leaves_a_node_that_has_not_joined),
 		cmocka_unit_test(test_balancer__reads_from_the_requested_node),
 		cmocka_unit_test(test_balancer__settles_after_many_reconnections),
 	};

@@ -73,6 +73,8 @@ static void send_hello_reply(struct lockd__socket *sock) {
 	reply.process = reply.node = sock->node;
 	reply.leader = known_leader(sock->node, 1);
 	reply.passes = true;
+	if (virtual_cluster.states[sock->node] == VIRTUAL_BLANK)
+		reply.n_nodes = reply.n_groups = reply.incarnation.len = reply.dealt = 0;
 	send_frame(sock, FRAME_HELLO_REPLY, 0, &reply.base);
 }
 
