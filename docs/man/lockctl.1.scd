@@ -297,8 +297,8 @@ applications and are unrelated to the Raft leadership of the cluster.
 	under _KNOWN_.
 
 	A second table lists nodes that have connected and are waiting to be added. A member that lost its data
-	directory appears in both tables; remove it, then add it again. A member that found its directory corrupt and
-	set it aside is readmitted automatically.
+	directory appears in both tables; remove it, then add it again. This is not necessary after corruption: the
+	member moves the corrupt files aside and is readmitted automatically.
 
 	If no leader responds, *lockctl* shows the view of the node with the highest term and exits with status 69.
 
@@ -367,13 +367,14 @@ detection apply per Raft group.
 	is being recovered, or is in the waiting period that follows a recovery.
 
 	A group can also lose its quorum after the move was accepted. The command then waits for *--timeout*, reports
-	the group and exits with status 69. The move resumes when the quorum returns. To cancel the move instead, repeat
-	the command with *--to* set to the group that now owns the slot. Until an interrupted move finishes, its source
-	and target groups may be unable to move other slots. Moves between other groups continue.
+	the group and exits with status 69. The move resumes when the quorum returns. To cancel the move instead, run
+	*cluster move* again with *--to* set to the slot's current group, which *cluster groups* shows. Until an
+	interrupted move finishes, its source and target groups may be unable to move other slots. Moves between other
+	groups continue.
 
 *cluster balance*
-	Distributes busy slots over the groups by lock count and load, then uses idle slots to even out the number of
-	slots per group.
+	Moves busy slots so that the groups have similar lock counts and loads. It then moves idle slots so that the
+	groups have similar numbers of slots.
 
 *cluster copies* _COPIES_
 	Sets the replication factor, which is the number of voters per group: 3 to 9, or _all_ (the initial setting).
@@ -390,14 +391,14 @@ detection apply per Raft group.
 	Requires *--yes* and the admin permission. Exits with status 64 if the group has a quorum. If group 1 has lost
 	its quorum, see FORCED RECOVERY in *lockd*(8).
 
-	The recovery ends every session that uses the group. This includes current holders, former holders and waiters.
-	New fencing tokens exceed all earlier ones. Recent cooldowns may be lost. The command returns when the group has
-	a quorum again and its waiting period has begun; see WAITING PERIOD in *lockd*(8). If it times out (status 69),
-	the recovery continues in the background. Status 75 means that you must recover another group first; the error
-	names that group.
+	The recovery ends every session that uses the group, including any session that holds, has held or waits for one
+	of its locks. New fencing tokens exceed all earlier ones. Recent cooldowns may be lost. The command returns when
+	the group has a quorum again and its waiting period has begun; see WAITING PERIOD in *lockd*(8). If it times out
+	(status 69), the recovery continues in the background. Status 75 means that you must recover another group
+	first; the error names that group.
 
-	The recovered group has all of the cluster's voting nodes as its voters. The next membership change reduces
-	their number to the replication factor. If a lost node returns, it discards its old replica of the group.
+	After the recovery, every voting node of the cluster is a voter of the group. The replication factor applies
+	again from the next membership change. If a lost node returns, it discards its old replica of the group.
 
 *cluster resume* [_GROUP_]
 	Ends the waiting period of _GROUP_, or of all groups, early. Requires *--yes* and the admin permission. *A lock
@@ -602,10 +603,10 @@ JSON output always includes this information in _answer_.
 	Wait until the node has applied this revision. Requires *--read session*.
 
 *--partial*
-	With *--json*, let *ls* and *session ls* print an incomplete list if a Raft group does not respond within
-	*--timeout*. The document then has the field _missing_groups_. Text output does not need this option: it shows
-	the rows of the other groups, and names the missing group on standard error. In all cases, a missing group makes
-	the exit status 69.
+	If a Raft group does not respond within *--timeout*, *ls --json* and *session ls --json* normally print no list.
+	With this option, they print the rows of the other groups and add the field _missing_groups_. Text output does
+	not need this option: it shows the rows of the other groups, and names the missing group on standard error. In
+	all cases, a missing group makes the exit status 69.
 
 *--node* _ID_
 	The node to read from. By default, linearizable reads use the leader, and other reads use any node, preferably a
@@ -893,9 +894,9 @@ _~/.config/lockd/lockctl.conf_, _/etc/lockd/lockctl.conf_
 	the beginning of a line or after a space.
 
 	The keys *tls-ca*, *tls-cert* and *tls-key* give the TLS files, relative to the configuration file's directory.
-	The first file that sets a key takes precedence, but *tls-cert* and *tls-key* are always taken from the same
-	file. Every program that uses the client library reads these keys, so files named in the system-wide
-	configuration must be readable by all users of the cluster.
+	If both configuration files have one of these settings, the user's file takes precedence. However, *tls-cert*
+	and *tls-key* are always taken as a pair from one file. Every program that uses the client library reads these
+	keys, so files named in the system-wide configuration must be readable by all users of the cluster.
 
 	```
 	tls-ca = ca.crt
