@@ -14,8 +14,7 @@ static int copy(const char *text, char **ret) {
 	*ret = strdup(text);
 	if (*ret)
 		return 0;
-	report("%s", strerror(ENOMEM));
-	return EXIT_OTHER;
+	return report_resource_error("store the list of endpoints", ENOMEM);
 }
 
 /* The library finds it there, and so does a lockctl in the command, wherever that runs. */
@@ -31,7 +30,7 @@ static int name_file(const char *variable, const char *path) {
 	    setenv(variable, whole, 1) == 0)
 		r = 0;
 	else
-		report("%s", strerror(ENOMEM));
+		(void)report_resource_error("store the path of a TLS file", ENOMEM);
 	free(whole);
 	free(folder);
 	return r;

@@ -19,9 +19,9 @@ static const char *take_pair(const struct settings_pair *pair, char **endpoints)
 	if (strcmp(pair->key, "endpoints"))
 		return "unknown key (expected endpoints, tls-ca, tls-cert or tls-key): ";
 	if (!*pair->value)
-		return "endpoints is empty";
+		return "endpoints is empty; expected a comma-separated list of HOST:PORT";
 	if (asprintf(&joined, "%s%s%s", *endpoints ? *endpoints : "", *endpoints ? "," : "", pair->value) < 0)
-		return strerror(ENOMEM);
+		return "cannot store the endpoints: out of memory";
 	free(*endpoints);
 	*endpoints = joined;
 	return NULL;
@@ -60,7 +60,7 @@ int endpoints_read(const char *path, char **ret) {
 	if (!text && (errno == ENOENT || errno == ENOTDIR))
 		return -ENOENT;
 	if (!text) {
-		report("%s: %s", path, strerror(errno));
+		report("cannot read %s: %s", path, strerror(errno));
 		return EXIT_USAGE;
 	}
 
@@ -86,7 +86,7 @@ static int read_user_file(char **ret) {
 	else
 		return -ENOENT;
 	if (r < 0) {
-		report("%s", strerror(ENOMEM));
+		report("cannot locate lockctl.conf: out of memory");
 		return EXIT_OTHER;
 	}
 	r = endpoints_read(path, ret);
@@ -102,7 +102,7 @@ int endpoints_find(char **ret) {
 	if (environment && *environment) {
 		found = strdup(environment);
 		if (!found) {
-			report("%s", strerror(ENOMEM));
+			report("cannot read LOCKD_ENDPOINTS: out of memory");
 			return EXIT_OTHER;
 		}
 		*ret = found;

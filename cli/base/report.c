@@ -124,6 +124,6 @@ int report_refusal(struct lockd_client *client, const char *what, const char *se
 int report_stdout(void) {
 	if (fflush(stdout) == 0 && !ferror(stdout))
 		return 0;
-	report("standard output: %s", strerror(errno));
+	report("cannot write to standard output: %s", strerror(errno));
 	return EXIT_OTHER;
 }

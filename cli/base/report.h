@@ -29,7 +29,7 @@ int report_status(struct lockd_client *client, const char *what, enum lockd_stat
 /* The same for a change of the cluster, in the leader's own words where it refused. `see`: the verb that shows how things are. */
 int report_refusal(struct lockd_client *client, const char *what, const char *see, enum lockd_status status);
 
-/* Reports that a descriptor or thread could not be created, with the likely remedy for the errno value `error`.
+/* Reports a lack of memory, descriptors, threads or processes, with the likely remedy for the errno value `error`.
  * `operation` completes "cannot ...". Returns EXIT_OTHER. */
 int report_resource_error(const char *operation, int error);
 

@@ -149,8 +149,8 @@ static int read_pairs(const char *path, struct settings *settings, struct nodes 
 	fault = add_node(ret, alone.id, alone.peer_address, alone.client_address);
 	if (!fault)
 		return 0;
-	report("%s: no peer line, and listen-client = %s, listen-peer = %s: %s", path, alone.client_address,
-	       alone.peer_address, fault);
+	report("%s has no peer line, and its listen-client (%s) and listen-peer (%s) cannot be used instead: %s", path,
+	       alone.client_address, alone.peer_address, fault);
 	return EXIT_USAGE;
 }
 
@@ -162,7 +162,7 @@ int nodes_read(const char *path, struct nodes *ret) {
 
 	*ret = (struct nodes){0};
 	if (!text) {
-		report("%s: %s", path, strerror(errno));
+		report("cannot read %s: %s", path, strerror(errno));
 		return EXIT_USAGE;
 	}
 	settings_init(&settings, text, n);

@@ -50,10 +50,8 @@ json_t *document_news(const struct lockd_news *news) {
 int document_print(json_t *document, enum document_form form) {
 	size_t flags = form == DOCUMENT_LINE ? JSON_COMPACT : JSON_INDENT(2);
 
-	if (!document) {
-		report("%s", strerror(ENOMEM));
-		return EXIT_OTHER;
-	}
+	if (!document)
+		return report_resource_error("format the JSON output", ENOMEM);
 	/* A failed write shows in the stream, where report_stdout() finds it. */
 	(void)json_dumpf(document, stdout, flags | JSON_PRESERVE_ORDER);
 	(void)putchar('\n');

@@ -239,8 +239,7 @@ int table_print(struct table *table) {
 	}
 	table_deinit(table);
 	if (table->failed) {
-		report("%s", strerror(ENOMEM));
-		r = EXIT_OTHER;
+		r = report_resource_error("format the table", ENOMEM);
 	} else if (rest) {
 		r = print_with_rest(text, rest);
 	} else if (text && *text) {

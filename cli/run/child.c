@@ -130,10 +130,8 @@ int child_start(struct child *child, char **command, const struct child_lock *lo
 	int r;
 
 	start.environment = make_environment(lock);
-	if (!start.environment) {
-		report("%s: %s", command[0], strerror(ENOMEM));
-		return EXIT_OTHER;
-	}
+	if (!start.environment)
+		return report_resource_error("prepare the command's environment", ENOMEM);
 	*child = (struct child){.terminal = terminal_open()};
 	if (has_foreground(child->terminal))
 		start.terminal = child->terminal;

@@ -458,10 +458,8 @@ static int hold_lock(struct hold *hold) {
 		return EXIT_LEASE_LOST;
 	}
 	lease.command = arguments->command[0];
-	if (arguments->n_names > 1 && !(lock.tokens = list_tokens(hold))) {
-		report("%s", strerror(ENOMEM));
-		return EXIT_OTHER;
-	}
+	if (arguments->n_names > 1 && !(lock.tokens = list_tokens(hold)))
+		return report_resource_error("pass the fencing tokens to the command", ENOMEM);
 	r = command_run(arguments->command, &lock, &lease, &hold->signals, hold->wake_fd, &hold->signal);
 	hold->started = lease.started;
 	free(lock.tokens);

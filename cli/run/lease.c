@@ -30,8 +30,9 @@ static bool is_recalled(struct lease *lease, int64_t *ret_wake_ms) {
 		return false;
 	ladder_stop(&lease->ladder, clock_ms(), ret_wake_ms);
 	report("%s: %s: %s%s%s", lease->verb, lease->name,
-	       recall == LOCKD_TAKEN ? "an administrator revoked the lock"
-				     : "the lock was recalled by an administrator or by max-hold",
+	       recall == LOCKD_TAKEN
+		       ? "an administrator revoked the lock"
+		       : "the lock was recalled by an administrator or because its maximum hold time has passed",
 	       lease->command ? ": stopping " : "", lease->command ? lease->command : "");
 	return true;
 }

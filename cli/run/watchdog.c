@@ -11,7 +11,6 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdatomic.h>
-#include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -50,21 +49,16 @@ _Noreturn static void run_watchdog(const struct guard_target *target, int pipe_e
 	_exit(0);
 }
 
-static int fail(const char *what) {
-	report("%s: %s", what, strerror(errno));
-	return EXIT_OTHER;
-}
-
 int guard_start(struct guard *guard, int64_t kill_at_ms) {
 	int ends[2];
 	void *shared;
 
 	shared = mmap(NULL, sizeof *guard->target, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (shared == MAP_FAILED)
-		return fail("mmap");
+		return report_resource_error("share memory with the watchdog process", errno);
 	if (pipe2(ends, O_CLOEXEC) < 0) {
 		(void)munmap(shared, sizeof *guard->target);
-		return fail("pipe");
+		return report_resource_error("create a pipe to the watchdog process", errno);
 	}
 	*guard = (struct guard){.fd = ends[1], .target = shared};
 	guard->target->kill_at_ms = kill_at_ms;
@@ -74,7 +68,7 @@ int guard_start(struct guard *guard, int64_t kill_at_ms) {
 	(void)close(ends[0]);
 	if (guard->pid > 0)
 		return 0;
-	(void)fail("fork");
+	(void)report_resource_error("start the watchdog process", errno);
 	(void)close(guard->fd);
 	(void)munmap(shared, sizeof *guard->target);
 	return EXIT_OTHER;

@@ -37,6 +37,6 @@ static int print_leader_document(const struct arguments *arguments, const struct
 }
 
 int verb_leader(const struct arguments *arguments) {
-	return show_lock(arguments, "leader", "vacant",
+	return show_lock(arguments, "leader", "the election has no leader",
 			 arguments_given(arguments, OPTION_JSON) ? print_leader_document : print_leader);
 }

@@ -126,7 +126,7 @@ static struct lockd_views *look(const struct arguments *arguments, struct lockd_
 		return views;
 	if (status == LOCKD_NOT_FOUND) {
 		if (!recovery_status_explain(client, verb, &name, 1))
-			report("%s: %s: free", verb, name);
+			report("%s: %s: the lock is free", verb, name);
 		*ret = EXIT_NOTHING;
 	} else {
 		*ret = report_status(client, verb, status);

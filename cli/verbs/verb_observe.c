@@ -240,10 +240,8 @@ int verb_observe(const struct arguments *arguments) {
 	struct observer *observer = calloc(1, sizeof *observer); /* the ring is large for a stack */
 	int r;
 
-	if (!observer) {
-		report("%s", strerror(ENOMEM));
-		return EXIT_OTHER;
-	}
+	if (!observer)
+		return report_resource_error("create a buffer for leader changes", ENOMEM);
 	observer->arguments = arguments;
 	observer->revision = arguments->since;
 	(void)pthread_mutex_init(&observer->mutex, NULL);

@@ -145,7 +145,7 @@ int verb_resign(const struct arguments *arguments) {
 		return r;
 	status = lockd_show(client, arguments->operands[0], NULL, arguments->timeout_ms, &list);
 	if (status == LOCKD_NOT_FOUND) {
-		report("resign: %s: vacant", arguments->operands[0]);
+		report("resign: %s: the election has no leader", arguments->operands[0]);
 		r = EXIT_NOTHING;
 	} else if (status) {
 		r = report_status(client, "resign", status);

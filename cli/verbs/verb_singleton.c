@@ -121,7 +121,7 @@ static int read_unit(struct unit *unit) {
 	(void)snprintf(command, sizeof command, "systemctl cat --no-pager -- '%s'", unit->name);
 	stream = popen(command, "re"); // NOLINT(cert-env33-c): the name holds nothing that a shell would understand
 	if (!stream) {
-		report("singleton: systemctl: %s", strerror(errno));
+		report("singleton: cannot run systemctl: %s", strerror(errno));
 		return EXIT_OTHER;
 	}
 	well = take_lines(unit, stream);
@@ -131,7 +131,7 @@ static int read_unit(struct unit *unit) {
 	if (well)
 		report("singleton: 'systemctl cat %s' failed; check that the service is installed", unit->name);
 	else
-		report("singleton: %s", strerror(ENOMEM));
+		(void)report_resource_error("read the service's unit file", ENOMEM);
 	return EXIT_OTHER;
 }
 
@@ -199,7 +199,9 @@ static int print_drop_in(const struct unit *unit, const struct arguments *argume
 	ssize_t n = readlink("/proc/self/exe", lockctl, sizeof lockctl - 1);
 
 	if (n < 0) {
-		report("singleton: /proc/self/exe: %s", strerror(errno));
+		report("singleton: cannot read the path of lockctl from /proc/self/exe: %s; "
+		       "check that /proc is mounted",
+		       strerror(errno));
 		return EXIT_OTHER;
 	}
 	lockctl[n] = '\0';

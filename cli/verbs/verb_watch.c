@@ -8,6 +8,7 @@
 #include "cli/output/document.h"
 #include "cli/output/line_queue.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -94,10 +95,8 @@ int verb_watch(const struct arguments *arguments) {
 	struct signals signals = {0};
 	int r;
 
-	if (!watch) {
-		report("out of memory");
-		return EXIT_OTHER;
-	}
+	if (!watch)
+		return report_resource_error("create a buffer for events", ENOMEM);
 	watch->json = arguments_given(arguments, OPTION_JSON);
 	r = line_queue_init(&watch->lines);
 	if (r == 0) {

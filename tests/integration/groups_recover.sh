@@ -59,7 +59,7 @@ expect_text "$folder/err" 'lost: the lock cannot be granted for another .*waitin
 expect_exit 1 $lockctl why lost
 expect_text "$folder/err" 'waiting period'
 expect_exit 1 $lockctl why '{healthy}other'
-expect_text "$folder/err" ': free'
+expect_text "$folder/err" ': the lock is free'
 expect_json '.recoveries | map([.group, .state, .wait_ms > 60000]) == [[2, "waiting", true]]' status
 expect_exit 0 $lockctl status
 expect_text "$folder/err" 'group 2 grants no locks'

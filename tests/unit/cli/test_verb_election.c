@@ -55,8 +55,8 @@ static void test_verb_election__leader_is_shown(void **state) {
 static void test_verb_election__vacant_seat_exits_1(void **state) {
 	(void)state;
 	setenv("FAKE_SHOW", "NOT_FOUND", 1);
-	expect("leader db/primary", EXIT_NOTHING, "", "lockctl: leader: db/primary: vacant\n");
-	expect("resign db/primary", EXIT_NOTHING, "", "lockctl: resign: db/primary: vacant\n");
+	expect("leader db/primary", EXIT_NOTHING, "", "lockctl: leader: db/primary: the election has no leader\n");
+	expect("resign db/primary", EXIT_NOTHING, "", "lockctl: resign: db/primary: the election has no leader\n");
 }
 
 static void test_verb_election__unreachable_cluster_exits_69(void **state) {

@@ -89,7 +89,7 @@ static void test_verb_list__a_full_disk_is_not_a_success(void **state) {
 	(void)state;
 	process_run(&process, "lock x -- sh -c 'exec $LOCKCTL ls >/dev/full'");
 	assert_int_equal(process.status, EXIT_OTHER);
-	assert_string_equal(process.err, "lockctl: standard output: No space left on device\n");
+	assert_string_equal(process.err, "lockctl: cannot write to standard output: No space left on device\n");
 	process_free(&process);
 }
 
