@@ -74,7 +74,7 @@ static int serve(struct web *web, const sigset_t *awaited) {
 	if (web->poller && web->sessions)
 		r = server_start(web, &server);
 	else
-		report("%s", strerror(ENOMEM));
+		report("cannot start the background threads: out of memory or threads");
 	if (r == 0) {
 		report("listening on %s", server_address(server));
 		handle_signals(web, server, awaited);

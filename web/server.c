@@ -317,7 +317,7 @@ static int listener_new(struct web *web, struct listener **ret) {
 	int r;
 
 	if (!listener) {
-		report("%s", strerror(ENOMEM));
+		report("cannot start the HTTP listener: out of memory");
 		return EXIT_OTHER;
 	}
 	listener->web = web;

@@ -50,7 +50,7 @@ static int credentials_make(const struct user_file_entry *entry, struct credenti
 	*ret = (struct credentials){.token = strdup(entry->token)};
 	if (ret->token)
 		return entry->cert ? certificate_read(entry->cert, &ret->certificate) : 0;
-	report("%s", strerror(ENOMEM));
+	report("cannot store a user's bearer token: out of memory");
 	return EXIT_OTHER;
 }
 
@@ -94,7 +94,7 @@ static int open_handle(const struct users *users, struct record *record) {
 	record->user.cache = lock_cache_start(record->user.client);
 	if (record->user.cache)
 		return 0;
-	report("%s", strerror(ENOMEM));
+	report("cannot start the lock cache: out of memory or threads");
 	return EXIT_OTHER;
 }
 
@@ -105,7 +105,7 @@ static int record_new(const struct users *users, struct user_file_entry *entry, 
 	int r;
 
 	if (!record) {
-		report("%s", strerror(ENOMEM));
+		report("cannot add a user: out of memory");
 		return EXIT_OTHER;
 	}
 	r = entry ? credentials_make(entry, &record->credentials) : 0;
@@ -198,7 +198,7 @@ static int read_users(struct users *users) {
 	int r = EXIT_OTHER;
 
 	if (!change) {
-		report("%s", strerror(ENOMEM));
+		report("cannot read the user file: out of memory");
 		return r;
 	}
 	TAILQ_INIT(&change->added);
@@ -220,7 +220,7 @@ int users_open(const struct options *options, const char *endpoints, struct user
 	int r;
 
 	if (!users || (endpoints && !(users->endpoints = strdup(endpoints)))) {
-		report("%s", strerror(ENOMEM));
+		report("cannot create the user table: out of memory");
 		free(users);
 		return EXIT_OTHER;
 	}

@@ -60,7 +60,7 @@ static int parse_user(struct user_file *file, const char *path, unsigned line, c
 	}
 	r = entry->name && entry->token && !entry->cert == (n == 2) && !entry->key == (n == 2)
 		    ? check_entry(file, entry, path, line)
-		    : refuse(path, line, strerror(ENOMEM), "");
+		    : refuse(path, line, "cannot store the user: out of memory", "");
 	file->n++; /* counted even on error, so that it is freed */
 	return r;
 }
