@@ -466,7 +466,8 @@ static bool refuses(struct lockd_client *client, const Client__HelloReply *reply
 		return true;
 	}
 	if (reply->protocol < PROTOCOL_VERSION_MIN || reply->protocol > PROTOCOL_VERSION_MAX) {
-		(void)snprintf(reason, LOCKD__ERROR_BYTES_MAX, "%s: the node chose version %u",
+		(void)snprintf(reason, LOCKD__ERROR_BYTES_MAX,
+			       "%s: the node chose version %u, which this library does not support",
 			       lockd_status_text(LOCKD_PROTOCOL), reply->protocol);
 		return true;
 	}

@@ -74,7 +74,7 @@ class HoldClaim(Claim):
         self._deferred: list[Job] | None = None  # jobs that wait for a downgrade; None: no downgrade is running
 
     def new_downgrade(self) -> Operation:
-        return Operation(self.engine, f"sharing {self.subject}", "requires a single held lock")
+        return Operation(self.engine, f"downgrading {self.subject} to shared mode", "requires a single held lock")
 
     def query_recall(self) -> int:
         recall: int = atomic.lockd_hold_recall(self._handle)
