@@ -108,8 +108,8 @@ static void look_at_slots(struct examiner *examiner) {
 	for (int i = 0; i < 2 && result->newest_slot >= 0; i++)
 		if (slots[i].state == SUPERBLOCK_INVALID)
 			note(examiner,
-			     "slot %d has no valid checksum, possibly after a power failure; the other slot is used "
-			     "and is checked against the log",
+			     "superblock slot %d has no valid checksum, possibly after a power failure; the other slot "
+			     "is used and is checked against the log",
 			     i);
 }
 
@@ -129,7 +129,8 @@ static void look_at_mark(struct examiner *examiner, size_t position, const struc
 	}
 	/* In the words of superblock_open(), which ends at the first one. */
 	(void)snprintf(sentence, sizeof sentence,
-		       "%s/superblock is corrupt: watermark %zu has no valid checksum, so the log cannot be verified",
+		       "%s/superblock is corrupt: watermark %zu has no valid checksum, so the last acknowledged entry "
+		       "is unknown and the log cannot be verified",
 		       examiner->twin.of, position);
 	find(examiner, true, sentence);
 }

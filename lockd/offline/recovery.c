@@ -72,7 +72,7 @@ int recovery_load_node(const struct recovery_config *config, struct store *store
 
 	store_get_uuid(store, &node_config.store);
 	if (node_new(&node_config, &node) < 0)
-		return recovery_fail(ret_error, EX_OSERR, "not enough memory");
+		return recovery_fail(ret_error, EX_OSERR, "not enough memory to load the data directory");
 	r = store_load(store, node, &error);
 	if (r < 0) {
 		node_free(node);
@@ -256,7 +256,7 @@ static int recover(struct recovery *recovery) {
 	r = recovery_draw(&change.incarnation, recovery->error);
 	if (r == 0 && change.epoch <= recovery->spent) {
 		r = recovery_fail(recovery->error, EX_USAGE,
-				  "--epoch %u: an earlier recovery used %u: specify a larger epoch", change.epoch,
+				  "--epoch %u: an earlier recovery used epoch %u: specify a larger epoch", change.epoch,
 				  recovery->spent);
 	} else if (r == 0) {
 		r = node_recover(node, &change, &saves, &n);

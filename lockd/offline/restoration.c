@@ -77,8 +77,9 @@ static int read_file(struct restoration *restoration) {
 	} else {
 		restoration->bytes = (size_t)stat.st_size;
 		restoration->file = malloc(restoration->bytes + 1);
-		r = restoration->file ? read_bytes(restoration, fd)
-				      : recovery_fail(restoration->error, EX_OSERR, "not enough memory");
+		r = restoration->file
+			    ? read_bytes(restoration, fd)
+			    : recovery_fail(restoration->error, EX_OSERR, "not enough memory to read the backup");
 	}
 	close(fd);
 	return r;
@@ -91,7 +92,7 @@ static int check_file(struct restoration *restoration) {
 	if (r == 0)
 		r = archive_end(archive);
 	if (r == -ENOMEM)
-		return recovery_fail(restoration->error, EX_OSERR, "not enough memory");
+		return recovery_fail(restoration->error, EX_OSERR, "not enough memory to verify the backup");
 	if (r < 0)
 		return recovery_fail(restoration->error, EX_DATAERR, "%s must not be used: %s", restoration->backup,
 				     archive->fault);
@@ -127,8 +128,8 @@ static int check_clock(struct restoration *restoration, uint32_t least, uint32_t
 	if (least > now + RESTORATION_AHEAD_MAX)
 		return recovery_fail(
 			restoration->error, EX_USAGE,
-			"the epoch of %s (%u) is ahead of the clock (%u), so a second restore could reuse fencing "
-			"tokens: specify --epoch, and increase it with each restore",
+			"%s has epoch %u, which is ahead of the epoch that the system clock gives (%u), so a second "
+			"restore could reuse fencing tokens: specify --epoch, and increase it with each restore",
 			restoration->backup, restoration->archive.info.epoch, now);
 	return 0;
 }
@@ -254,7 +255,7 @@ static int rehearse(struct restoration *restoration) {
 	int r = 0;
 
 	if (node_new(&node_config, &node) < 0)
-		return recovery_fail(restoration->error, EX_OSERR, "not enough memory");
+		return recovery_fail(restoration->error, EX_OSERR, "not enough memory to load the backup");
 	if (feed_node(restoration, node) < 0 || node_start(node, &clocks) < 0)
 		r = recovery_fail(restoration->error, EX_DATAERR, "%s must not be used: %s", restoration->backup,
 				  node_error(node));
@@ -350,7 +351,7 @@ int restoration_run(const struct recovery_config *config, const char *backup, FI
 	int r;
 
 	if (archive_init(&restoration.archive) < 0)
-		return recovery_fail(ret_error, EX_OSERR, "not enough memory");
+		return recovery_fail(ret_error, EX_OSERR, "not enough memory to start the restore");
 	r = run(&restoration);
 	archive_deinit(&restoration.archive);
 	free(restoration.file);

@@ -155,7 +155,8 @@ static int make_place(struct twin *twin, struct store_error *error) {
 	if (!twin->path)
 		return failure(error, -ENOMEM, "out of memory");
 	if (!mkdtemp(twin->path)) {
-		int r = failure_errno(error, "create (set TMPDIR to use another location)", twin->path);
+		int r = failure_errno(error, "create a temporary directory (TMPDIR selects its location) at",
+				      twin->path);
 
 		free(twin->path);
 		twin->path = NULL;

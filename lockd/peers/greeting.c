@@ -270,7 +270,10 @@ static struct peer *seat(struct peers *peers, const struct hello *hello) {
 
 static void refuse_unseated(const struct hello *hello, struct hello_verdict *verdict) {
 	verdict->status = LOCKD_PROTOCOL;
-	snprintf(verdict->text, sizeof verdict->text, "the handshake of node %u has no known address or purpose", hello->node);
+	snprintf(verdict->text, sizeof verdict->text,
+		 "node %u cannot be admitted: its handshake has no peer address or an unknown connection type, or too "
+		 "many non-members are connected",
+		 hello->node);
 }
 
 static void refuse_beside_another(struct hello_verdict *verdict) {
@@ -327,15 +330,15 @@ void greeting_on_hello(struct peers *peers, struct link *link, const struct fram
 	struct hello hello;
 
 	if (frame->type != FRAME_HELLO || hello_unpack(frame->body, frame->body_bytes, &peers->arena, &hello) < 0) {
-		link_complain_of_stranger(peers, link, "no HELLO");
+		link_complain_of_stranger(peers, link, "the first message is not a lockd peer handshake (HELLO)");
 		link->deaf = true;
-		connection_close(link->connection, "no HELLO");
+		connection_close(link->connection, "the first message is not a lockd peer handshake (HELLO)");
 		return;
 	}
 	if (link->waits) {
-		link_complain_of_stranger(peers, link, "two HELLOs");
+		link_complain_of_stranger(peers, link, "the peer repeated its handshake (HELLO) before the reply");
 		link->deaf = true;
-		connection_close(link->connection, "two HELLOs");
+		connection_close(link->connection, "the peer repeated its handshake (HELLO) before the reply");
 	} else if (!passport_is_good(peers, link, &hello, &verdict)) {
 		refuse(peers, link, &hello, &verdict);
 	} else if (hello.purpose == PEER_PURPOSE_LOOK) {
@@ -349,7 +352,7 @@ void greeting_on_accusation(struct peers *peers, struct link *link, const struct
 	struct hello hello;
 
 	if (hello_unpack(frame->body, frame->body_bytes, &peers->arena, &hello) < 0 || !hello.forgetful)
-		link_violate(link, "a second HELLO");
+		link_violate(link, "the peer repeated its handshake (HELLO) on an established connection");
 	else
 		accept_accusation(peers, &hello);
 }
@@ -481,7 +484,8 @@ void greeting_on_reply(struct peers *peers, struct link *link, const struct fram
 		report_refusal(peers, peer, &hello);
 		call_leader(peers, &hello);
 	} else if (hello.node != peer->node) {
-		snprintf(verdict.text, sizeof verdict.text, "node %u answers at this address", hello.node);
+		snprintf(verdict.text, sizeof verdict.text,
+			 "a different node (node %u) answers at this address: check the addresses", hello.node);
 		link_complain(peer, verdict.text);
 	} else {
 		hello.to = 0;

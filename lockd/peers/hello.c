@@ -227,7 +227,8 @@ static int judge_basics(const struct hello *own, const struct hello *theirs, cha
 		return LOCKD_PROTOCOL;
 	}
 	if (theirs->node == own->node)
-		snprintf(text, 160, "both ends are configured as node %u", own->node);
+		snprintf(text, 160, "both ends are configured as node %u: check the node IDs and peer addresses",
+			 own->node);
 	else if (theirs->to != 0 && theirs->to != own->node)
 		snprintf(text, 160, "node %u answers at the address of node %u", own->node, theirs->to);
 	else if (!own->blank && !theirs->blank && !same_cluster(own, theirs))
@@ -261,7 +262,7 @@ static void judge_outsider(const struct hello *theirs, const struct hello_view *
 	ret->status = LOCKD_WRONG_CLUSTER;
 	if (theirs->blank) {
 		ret->candidate = theirs->peer_address[0] != '\0';
-		snprintf(ret->text, sizeof ret->text, "node %u is not a member yet: lockctl cluster add %u",
+		snprintf(ret->text, sizeof ret->text, "node %u is not a member yet: run lockctl cluster add %u",
 			 theirs->node, theirs->node);
 	} else if (view->standing == HELLO_LEADS) {
 		snprintf(ret->text, sizeof ret->text,
@@ -320,7 +321,8 @@ void hello_judge(const struct hello *own, const struct hello *theirs, const stru
 		/* Whoever belongs to a cluster may let us in. */
 		if (!view->listed && theirs->blank) {
 			ret->status = LOCKD_WRONG_CLUSTER;
-			snprintf(ret->text, sizeof ret->text, "node %u has no record of node %u", own->node,
+			snprintf(ret->text, sizeof ret->text,
+				 "node %u belongs to no cluster yet and has no peer line for node %u", own->node,
 				 theirs->node);
 		}
 	} else if (!theirs->blank && !has_vote(own, view->members)) {

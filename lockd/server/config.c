@@ -460,7 +460,7 @@ static int fail_relation(struct parse *parse, const char *name, const char *rule
 
 	snprintf(value, sizeof value, "%u", get_number(parse->config, key));
 	snprintf(other_value, sizeof other_value, "%u", get_number(parse->config, other_key));
-	return config_fail(parse, "%s: %s; compare %s", where(parse, key, value, place), rule,
+	return config_fail(parse, "%s: %s; it conflicts with %s", where(parse, key, value, place), rule,
 		    where(parse, other_key, other_value, other_place));
 }
 

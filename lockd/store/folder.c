@@ -31,7 +31,7 @@ static int folder_write_pid(const struct folder *folder, struct store_error *err
 	if (pwrite(folder->lock_fd, pid, (size_t)n, 0) < 0 && errno != ENOSPC)
 		return failure_errno(error, "write the file 'lock' in", folder->path);
 	if (ftruncate(folder->lock_fd, n) < 0)
-		return failure_errno(error, "shorten the file 'lock' in", folder->path);
+		return failure_errno(error, "truncate the file 'lock' in", folder->path);
 	return 0;
 }
 

@@ -261,8 +261,8 @@ static int past_identify(const struct folder *folder, const struct store_past *b
 	if (past->n == 0 || (!is_set(&past->incarnation) && !(sure && slots == 2)))
 		return failure(
 			error, -ENODATA,
-			"cannot determine the store and cluster IDs from %s: move the directory away, run `lockctl "
-			"cluster remove`, start the node and run `lockctl cluster add`",
+			"cannot repair %s automatically, because its UUID or cluster ID is unreadable: move the "
+			"directory away, run `lockctl cluster remove`, start the node and run `lockctl cluster add`",
 			folder->path);
 	return 0;
 }

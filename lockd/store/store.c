@@ -175,9 +175,9 @@ static int store_check_age(struct store *store, struct store_error *error) {
 	(void)folder_sync(&store->folder, error);
 	folder_read_line(&store->folder, old_copy, sentence, sizeof sentence);
 	return failure(error, -ESTALE,
-		       "data directory %s is an outdated copy and must not be used (%s): delete it and add the node "
-		       "again: lockctl cluster remove, then add. If no other copy exists, delete %s/%s and run lockd "
-		       "recover",
+		       "data directory %s is an outdated copy and must not be used (%s): delete it, run lockctl "
+		       "cluster remove, start the node and run lockctl cluster add. If no other copy exists, delete "
+		       "only %s/%s and run lockd recover",
 		       store->folder.path, sentence, store->folder.path, old_copy);
 }
 

@@ -97,7 +97,7 @@ node_kill 2
 # A node with an empty folder joins.
 rm -rf "$folder/node3"
 node_start 3
-waits() { grep -q 'not a member yet: lockctl cluster add 3' "$folder/node3.log"; }
+waits() { grep -q 'not a member yet: run lockctl cluster add 3' "$folder/node3.log"; }
 eventually 10 waits || fail "node 3 does not say that it has to be added: $(tail -n 5 "$folder/node3.log")"
 expect_exit 0 $lockctl cluster add 3
 same_state() { $lockctl --endpoints "127.0.0.1:${client_port[1]},127.0.0.1:${client_port[3]}" status --json | jq -e '([.nodes[] | select(.status == "OK")] | length == 2) and ([.nodes[] | "\(.applied) \(.state_hash)"] | unique | length == 1)'; }

@@ -78,7 +78,7 @@ rm -rf "$folder/node1"
 
 # Blank, it waits to be added.
 node_start 1
-waits() { grep -q 'not a member yet: lockctl cluster add 1' "$folder/node1.log"; }
+waits() { grep -q 'not a member yet: run lockctl cluster add 1' "$folder/node1.log"; }
 eventually 10 waits || fail "node 1 does not say that it has to be added: $(tail -n 5 "$folder/node1.log")"
 sleep 3
 [ "$(grep -c 'not a member yet' "$folder/node1.log")" -eq 1 ] || fail "node 1 repeats itself: $(cat "$folder/node1.log")"

@@ -36,7 +36,8 @@ static struct replica *boot_find(struct node *node, uint32_t group) {
 	struct replica *replica = node_find_replica(node, group);
 
 	if (!replica)
-		(void)BOOT_TOO_NEW(node, "the store contains group %u, which this version does not support", group);
+		(void)BOOT_TOO_NEW(node, "the data directory contains group %u, which this version does not support",
+				   group);
 	return replica;
 }
 
@@ -180,7 +181,7 @@ static int boot_check(struct replica *replica) {
 	if (r < 0)
 		return r;
 	if (!node->identified && (boot->have_header || boot->last > 0))
-		return BOOT_FAIL(node, "group %u has a log, but the store has no identity", replica->group);
+		return BOOT_FAIL(node, "group %u has a log, but the data directory has no cluster ID", replica->group);
 	if (node->identified && !boot->have_header && boot->last == 0 && boot->hard.term > 0)
 		return BOOT_FAIL(node, "group %u has reached term %llu but has no log", replica->group,
 				 (unsigned long long)boot->hard.term);

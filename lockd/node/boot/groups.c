@@ -51,7 +51,7 @@ int groups_check(struct node *node) {
 	/* That a group was added may stand in the part of the log that is not applied yet. */
 	if (last > groups && node->config.machine_version_max < STATE_MACHINE_VERSION_MOVES) {
 		(void)snprintf(node->error, sizeof node->error,
-			       "the store contains group %u, which this version does not support", last);
+			       "the data directory contains group %u, which this version does not support", last);
 		return -ENOTSUP;
 	}
 	for (uint32_t group = 1;

@@ -143,7 +143,7 @@ static const char *snapshot_find_fault(const struct replica *replica, const stru
 
 	if (memcmp(header->incarnation.bytes, node->incarnation.bytes, sizeof node->incarnation.bytes) != 0 ||
 	    header->epoch != node->epoch || header->group != replica->group)
-		return "it belongs to another cluster, epoch or group";
+		return "the snapshot belongs to another cluster, epoch or group";
 	return NULL;
 }
 
@@ -158,7 +158,7 @@ static const char *snapshot_build(struct replica *replica, struct staged *staged
 			return "the snapshot contains inconsistent records";
 	}
 	if (state_restored(staged->state, &staged->header.cut) < 0)
-		return "rows or hash differ from its header";
+		return "the snapshot is corrupt: its data does not match the row count or hash in its header";
 	return NULL;
 }
 
@@ -183,7 +183,7 @@ static const char *snapshot_unpack(struct replica *replica, const struct node_ev
 	/* The cluster has gone where this node cannot follow. */
 	if (!upgrade_check_checkpoint(replica, staged->header.cut.machine_version, text, sizeof text)) {
 		node_fail(replica->node, text);
-		return "it was made by a later version";
+		return "the snapshot was made by a later version of lockd: upgrade this node";
 	}
 	replica_keep_founding(replica, staged->header.founding);
 	staged->configuration.n = staged->header.configuration_bytes.n;

@@ -106,8 +106,9 @@ static void leadership_tell_successor(struct replica *replica) {
 			leadership_answer(replica, LOCKD_OK, NULL);
 		else
 			leadership_answer(replica, LOCKD_NOT_READY,
-					  leadership->target > 0 ? "another node was elected"
-								 : "this node was elected again");
+					  leadership->target > 0
+						  ? "a node other than the target was elected; retry the transfer"
+						  : "the previous leader was elected again; retry the transfer");
 	} else if (replica->node->stopping || replica->node->clocks.mono >= leadership_answer_due(replica)) {
 		leadership_answer(replica, LOCKD_LEADER_CHANGED, NULL);
 	}

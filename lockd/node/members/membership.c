@@ -152,7 +152,9 @@ static bool membership_change(struct replica *replica, const Client__MemberChang
 			change->node);
 	if (position < 0) {
 		if (to->core.n == RAFT_MEMBERS_MAX)
-			return MEMBERSHIP_FAULT(fault, LOCKD_LIMIT, "more than %d members", LIMIT_NODES_MAX);
+			return MEMBERSHIP_FAULT(fault, LOCKD_LIMIT,
+						"the cluster would have more than %d members: remove a node first",
+						LIMIT_NODES_MAX);
 		if (!membership_admit(replica, change->node, to, fault))
 			return false;
 		position = to->core.n - 1;
@@ -160,7 +162,10 @@ static bool membership_change(struct replica *replica, const Client__MemberChang
 	membership_edit(replica, change, to, position);
 	if (!to->addresses[position].peer_address &&
 	    !configuration_find(raft_members(replica->raft, NULL), change->node))
-		return MEMBERSHIP_FAULT(fault, LOCKD_NOT_READY, "node %u: its peer address is not known", change->node);
+		return MEMBERSHIP_FAULT(
+			fault, LOCKD_NOT_READY,
+			"the peer address of node %u is not known: specify it with lockctl cluster add --peer-address",
+			change->node);
 	return true;
 }
 
@@ -431,7 +436,9 @@ static void membership_step(struct replica *replica, const struct configuration 
 		}
 		if (membership_find_step(replica, from, to, next, &fault) &&
 		    membership_propose(replica, next) == RAFT_E_MISFIT)
-			(void)MEMBERSHIP_FAULT(&fault, LOCKD_NOT_READY, "two members would share a data directory");
+			(void)MEMBERSHIP_FAULT(&fault, LOCKD_NOT_READY,
+					       "two members would have the same data directory UUID: start the new "
+					       "node with an empty directory instead of a copy");
 	}
 	if (fault.status != 0)
 		membership_end(replica, fault.status, fault.text);

@@ -110,7 +110,8 @@ int recovery_request_prepare(struct replica *first, const Client__Recover *reque
 	if (!has_lost_quorum(node_find_replica(node, group)))
 		return REFUSE(LOCKD_INVALID, text, n, "group %u has a quorum and needs no recovery", group);
 	if (generation >= LIMIT_RECOVERIES_MAX)
-		return REFUSE(LOCKD_LIMIT, text, n, "group %u has been recovered %d times; use 'lockd recover'", group,
+		return REFUSE(LOCKD_LIMIT, text, n,
+			      "group %u has reached the limit of %d recoveries; use 'lockd recover'", group,
 			      LIMIT_RECOVERIES_MAX);
 	step->record = turn_alloc(&node->turn, sizeof *step->record);
 	record__recovery__init(step->record);

@@ -369,7 +369,7 @@ bool field_find_fault(const Client__Request *request, const struct raft_timing *
 	case CLIENT__REQUEST__BODY_SET_RULE: return field_rule(request->set_rule->rule, ret);
 	case CLIENT__REQUEST__BODY_RULES:
 		return request->rules->after && request->rules->after->principal.len == 0 &&
-		       FIELD_FAULT(ret, "after: must name a rule");
+		       FIELD_FAULT(ret, "after: must include the principal of a rule");
 	case CLIENT__REQUEST__BODY_ACCESS: return field_access(request->access, ret);
 	case CLIENT__REQUEST__BODY_ARRANGE: return field_arrange(request->arrange, ret);
 	default: return false;

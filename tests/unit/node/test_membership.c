@@ -223,10 +223,10 @@ static void test_membership__does_not_add_what_cannot_be_reached_or_shares_a_dis
 	cluster_post(&cluster, leader, &(struct node_event){.kind = NODE_PEER_MET, .met = &met});
 	CHANGE(&cluster, leader, 1, LEARNER(4));
 	cluster_settle(&cluster);
-	assert_refused(&cluster, leader, 1, LOCKD_NOT_READY, "node 4: its peer address is not known");
+	assert_refused(&cluster, leader, 1, LOCKD_NOT_READY, "the peer address of node 4 is not known");
 	CHANGE(&cluster, leader, 2, LEARNER(5));
 	cluster_settle(&cluster);
-	assert_refused(&cluster, leader, 2, LOCKD_NOT_READY, "share a data directory");
+	assert_refused(&cluster, leader, 2, LOCKD_NOT_READY, "the same data directory UUID");
 	cluster_deinit(&cluster);
 }
 

@@ -164,7 +164,7 @@ static void test_snapshot__refuses_what_does_not_fit(void **unused) {
 	header->epoch--;
 	/* Its rows are missing. */
 	stage(cluster, bench.lagging, header);
-	assert_non_null(strstr(lagging->traces, "rows or hash differ"));
+	assert_non_null(strstr(lagging->traces, "does not match the row count or hash"));
 	raft_get_status(node_raft(lagging->node, 1), &after);
 	assert_int_equal(before.commit, after.commit);
 	assert_int_equal(before.term, after.term);

@@ -297,7 +297,7 @@ static void test_examination__finds_all_that_is_damaged(void **state) {
 	expect_finding(true, "raft.db", "raft.db");
 	expect_finding(true, "state.db", "in the checkpoint of group 1");
 	assert_int_equal(found.verdict, EXAMINATION_REFUSED); /* nothing is left that says whose it was */
-	assert_non_null(strstr(found.reason, "cannot determine the store and cluster IDs"));
+	assert_non_null(strstr(found.reason, "its UUID or cluster ID is unreadable"));
 }
 
 static void test_examination__bears_one_bad_slot(void **state) {

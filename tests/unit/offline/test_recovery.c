@@ -281,7 +281,7 @@ static void test_recovery__goes_on_where_one_was_interrupted(void **state) {
 	store_close(store, false);
 
 	config.epoch = 7000000;
-	assert_refused(EX_USAGE, "an earlier recovery used 7000000");
+	assert_refused(EX_USAGE, "an earlier recovery used epoch 7000000");
 	config.epoch = 0;
 	assert_int_equal(run(), 0);
 	assert_folder(1, 7000001);

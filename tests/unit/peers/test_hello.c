@@ -59,7 +59,8 @@ static void test_hello__refuses_another_protocol(void **state) {
 static void test_hello__refuses_its_own_number(void **state) {
 	(void)state;
 	theirs.node = 1;
-	assert_refused(true, LOCKD_WRONG_CLUSTER, "both ends are configured as node 1");
+	assert_refused(true, LOCKD_WRONG_CLUSTER,
+		       "both ends are configured as node 1: check the node IDs and peer addresses");
 }
 
 static void test_hello__refuses_a_call_for_somebody_else(void **state) {
@@ -72,7 +73,7 @@ static void test_hello__refuses_an_unknown_node_while_nobody_is_founded(void **s
 	(void)state;
 	own.blank = theirs.blank = true;
 	theirs.node = 9;
-	assert_refused(false, LOCKD_WRONG_CLUSTER, "node 1 has no record of node 9");
+	assert_refused(false, LOCKD_WRONG_CLUSTER, "node 1 belongs to no cluster yet and has no peer line for node 9");
 }
 
 static void test_hello__tells_the_node_of_blank_ones_that_could_be_added(void **state) {
@@ -82,11 +83,11 @@ static void test_hello__tells_the_node_of_blank_ones_that_could_be_added(void **
 	for (int listed = 0; listed < 2; listed++) {
 		judge(listed);
 		assert_int_equal(verdict.status, LOCKD_WRONG_CLUSTER);
-		assert_string_equal(verdict.text, "node 4 is not a member yet: lockctl cluster add 4");
+		assert_string_equal(verdict.text, "node 4 is not a member yet: run lockctl cluster add 4");
 		assert_true(verdict.candidate);
 	}
 	theirs.peer_address[0] = '\0'; /* nobody could dial it */
-	assert_refused(false, LOCKD_WRONG_CLUSTER, "node 4 is not a member yet: lockctl cluster add 4");
+	assert_refused(false, LOCKD_WRONG_CLUSTER, "node 4 is not a member yet: run lockctl cluster add 4");
 }
 
 static void test_hello__refuses_a_removed_node_in_the_words_of_who_knows(void **state) {

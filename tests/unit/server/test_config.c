@@ -163,22 +163,25 @@ static void test_config__rejects_more_peers_than_a_cluster_has(void **state) {
 
 static void test_config__rejects_broken_relations_of_timing(void **state) {
 	(void)state;
+	assert_flag_error("--heartbeat-ms", "101",
+			  "--heartbeat-ms 101: must be at most half of promise-ms; it conflicts with promise-ms = 200 "
+			  "(the default)");
 	assert_flag_error(
-		"--heartbeat-ms", "101",
-		"--heartbeat-ms 101: must be at most half of promise-ms; compare promise-ms = 200 (the default)");
-	assert_flag_error("--promise-ms", "328",
-			  "--promise-ms 328: must be at most check-quorum-ms × (1 − drift) / (1 + drift); compare "
-			  "check-quorum-ms = 400 (the default)");
+		"--promise-ms", "328",
+		"--promise-ms 328: must be at most check-quorum-ms × (1 − drift) / (1 + drift); it conflicts with "
+		"check-quorum-ms = 400 (the default)");
 	assert_file_error("election-ms-min = 399\n",
 			  "check-quorum-ms = 400 (the default): must be at most election-ms-min; "
-			  "compare " FILE_NAME ":1: election-ms-min = 399");
+			  "it conflicts with " FILE_NAME ":1: election-ms-min = 399");
 	assert_int_equal(PARSE("--election-ms-min", "800"), -1);
-	assert_string_equal(error.text,
-			    "--election-ms-min 800: must be less than election-ms-max; compare election-ms-max = "
-			    "800 (the default)");
-	assert_flag_error("--heartbeat-ms", "81",
-			  "--heartbeat-ms 81: must be at most a fifth of election-ms-min; compare election-ms-min = "
-			  "400 (the default)");
+	assert_string_equal(
+		error.text,
+		"--election-ms-min 800: must be less than election-ms-max; it conflicts with election-ms-max = "
+		"800 (the default)");
+	assert_flag_error(
+		"--heartbeat-ms", "81",
+		"--heartbeat-ms 81: must be at most a fifth of election-ms-min; it conflicts with election-ms-min = "
+		"400 (the default)");
 }
 
 static void test_config__rejects_profiles_and_switches(void **state) {
@@ -189,8 +192,9 @@ static void test_config__rejects_profiles_and_switches(void **state) {
 	assert_flag_error("--reserve-mib", "1025", "--reserve-mib 1025: must be a whole number from 0 to 1024");
 	assert_flag_error("--stall-ms", "240001", "--stall-ms 240001: must be a whole number from 0 to 240000");
 	assert_int_equal(PARSE("--profile", "wan", "--heartbeat-ms", "751"), -1);
-	assert_string_equal(error.text, "--heartbeat-ms 751: must be at most half of promise-ms; compare promise-ms "
-					"= 1500 (the default of the wan profile)");
+	assert_string_equal(error.text,
+			    "--heartbeat-ms 751: must be at most half of promise-ms; it conflicts with promise-ms "
+			    "= 1500 (the default of the wan profile)");
 }
 
 static void test_config__rejects_the_flags_of_recovery_elsewhere(void **state) {
