@@ -361,10 +361,10 @@ const struct verb verbs[] = {
 			   OPTION_BIT(OPTION_PEER_ADDRESS) | OPTION_BIT(OPTION_CLIENT_ADDRESS),
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.summary = "add a node to the cluster",
-		.description = "First start the node with an empty data directory and a 'peer' setting for each\n"
-			       "member and for itself. Wait until 'lockctl cluster members' lists it. The node\n"
-			       "joins as a learner and becomes a voter when it has caught up. If the node is\n"
-			       "already a member, its settings are updated from the options.\n"
+		.description = "First start the node with an empty data directory and 'peer' settings for itself\n"
+			       "and at least one running member. Wait until 'lockctl cluster members' lists it.\n"
+			       "The node joins as a learner and becomes a voter when it has caught up. If the\n"
+			       "node is already a member, its settings are updated from the options.\n"
 			       "\n"
 			       "Examples:\n"
 			       "  lockctl cluster add 4\n"
