@@ -522,7 +522,8 @@ static void message_arrives(struct sim *sim, void *item) {
 	struct connection *connection = network_get(sim, message->connection);
 	if (!connection)
 		return;
-	if (!message->closes && is_interrupted(sim, connection)) {
+	if (!message->closes && (connection->lost_data || is_interrupted(sim, connection))) {
+		connection->lost_data = true;
 		network_break(sim, connection->id);
 	} else if (message->closes) {
 		if (message->to_node)

@@ -35,6 +35,7 @@ struct connection {
 	bool open_at_client, open_at_node;
 	const char *principal; /* static */
 	bool met;              /* the node knows it */
+	bool lost_data; /* as in TCP, no data arrives after data that was lost */
 	sim_usec to_node_at, to_client_at; /* last arrival, for order */
 };
 

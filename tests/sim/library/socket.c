@@ -108,8 +108,9 @@ static void trace_input(const struct process *process, uint8_t type, uint64_t fr
 		TRACE("p%u < %s id=%" PRIu64 " token=%" PRIx64 " revision=%" PRIx64 " held=%zu", process->id,
 		      lockd_status_name((int)reply->status), frame, reply->token, reply->revision, reply->n_held);
 	if (event)
-		TRACE("p%u < event %d id=%" PRIu64 " token=%" PRIx64, process->id, (int)event->kind, frame,
-		      event->token);
+		TRACE("p%u < event %d id=%" PRIu64 " token=%" PRIx64 " revision=%" PRIx64 " %.*s%s", process->id,
+		      (int)event->kind, frame, event->token, event->revision, (int)event->name.len,
+		      event->name.len ? (const char *)event->name.data : "", event->whole ? " whole" : "");
 	client__reply__free_unpacked(reply, NULL);
 	client__event__free_unpacked(event, NULL);
 }
