@@ -18,7 +18,7 @@ copy_start() { # in the background; its end is awaited by copy_is_told
 }
 copy_has_called() { grep -q 'peer reached: peer=[13]' "$folder/copy.log"; }
 is_a_copy="node 2 runs at 127.0.0.1:${peer_port[2]}, and this is a copy of its data directory; delete $folder/copy here"
-is_old="node 2's data directory was rolled back: .*; delete $folder/copy. If node 2 runs nowhere else, add it again"
+is_old="node 2's data directory was rolled back: .*; delete $folder/copy. Unless node 2 is running on another machine"
 copy_is_told() { # WHAT
 	local status=0
 	wait "$copy" || status=$?
