@@ -13,6 +13,10 @@ for name in 'jobs/nightly' "it's 5 \$HOME" 'db:primary'; do
 	$lockctl lock "$name" >/dev/null &
 	eventually 5 "$lockctl" show "$name" || fail "nobody holds $name"
 done
+# Names that run a command if a shell inserts them without the right quoting.
+hostile=('double/$(touch ran)"!!;touch ran;"' "single/'\$(touch ran)'" 'middle:$(touch ran);touch ran' 'tick/`touch ran`')
+$lockctl lock "${hostile[@]}" -- sleep 1000 &
+for name in "${hostile[@]}"; do eventually 10 "$lockctl" show "$name" || fail "nobody holds $name"; done
 # Enough of them to be offered like a folder.
 mapfile -t many < <(seq -f 'many/%g' 110)
 $lockctl lock "${many[@]:0:60}" -- sleep 1000 &
@@ -21,4 +25,5 @@ eventually 10 "$lockctl" show many/60 && eventually 10 "$lockctl" show many/110 
 
 PATH=$folder/usr/bin:$PATH LD_LIBRARY_PATH=$(dirname "$(find "$folder/usr" -name 'liblockd.so')") HOME=$folder \
 	PYTHONDONTWRITEBYTECODE=1 python3 "$(dirname "$0")/completion_keys.py" "$shell" "$folder/usr/share" || fail "$shell"
+[ ! -e "$folder/ran" ] || fail "$shell ran a part of a lock name"
 echo ok

@@ -37,7 +37,14 @@ CASES: list[tuple[str, str]] = [
     ("lockctl ls man\t1\t0\t --outp\tnam\t", r"NAME\s+many/10\b"),
     ("lockctl ls --read sta\t jobs/", r"ls: stale, node 1"),
     ("lockctl lock free -- base6\t --version", r"base64 \(GNU coreutils\)"),
+    ('lockctl show "dou\t', r'Name: +double/\$\(touch ran\)"!!;touch ran;"'),
+    ("lockctl show 'sin\t", r"Name: +single/'\$\(touch ran\)'"),
 ]
+if SHELL == "bash":
+    CASES += [
+        ('lockctl show middle:"\t', r"Name: +middle:\$\(touch ran\);touch ran"),
+        ("echo `lockctl ls tick/\t`", r"NAME .* tick/`touch ran`"),
+    ]
 
 
 class Terminal:
@@ -45,6 +52,7 @@ class Terminal:
         pid, self.fd = pty.fork()
         if pid == 0:
             os.environ["TERM"] = "xterm"
+            os.chdir(os.environ["HOME"])
             os.execvp(START[SHELL][0], START[SHELL])
         self.pid = pid
         fcntl.ioctl(self.fd, termios.TIOCSWINSZ, struct.pack("HHHH", 50, 200, 0, 0))
