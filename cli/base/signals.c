@@ -7,6 +7,7 @@
 #include <poll.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 static const int taken[] = {SIGHUP,  SIGINT,  SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2,
@@ -71,6 +72,9 @@ int signals_next_end(struct signals *signals) {
 	while ((signal = signals_next(signals))) {
 		if (signal == SIGINT || signal == SIGTERM || signal == SIGHUP || signal == SIGQUIT)
 			return signal;
+		/* Process 1 of a container inherits every orphan. */
+		while (signal == SIGCHLD && getpid() == 1 && waitpid(-1, NULL, WNOHANG) > 0)
+			continue;
 		if (signal == SIGCONT)
 			signals->continued = true;
 		if (signal_stops(signal))

@@ -11,6 +11,7 @@
 #include "cli/args/connection.h"
 #include "cli/output/document.h"
 #include "cli/base/duration.h"
+#include "cli/base/escape.h"
 #include "cli/run/notify.h"
 #include "cli/base/report.h"
 #include "cli/format/recovery_status.h"
@@ -37,6 +38,7 @@ struct hold {
 	int wake_fd;         /* written by other threads */
 	bool acquired;       /* not the same as status 0: --conflict-exit-code may be that */
 	bool started;        /* the command was */
+	bool lost;           /* the lease ran out, or nearly; a recall does not count */
 	struct notice notice;
 
 	pthread_mutex_t mutex; /* for what follows, written by other threads */
@@ -139,18 +141,23 @@ static int fail(struct hold *hold, enum lockd_status status) {
 	return report_status(hold->client, what, status);
 }
 
-static const char *label_of(const struct arguments *arguments) {
+enum { ESCAPED_LABEL_BYTES = VISIBLE_GROWTH * ARGUMENT_LABEL_BYTES_MAX + 1 };
+
+static const char *label_of(const struct arguments *arguments, char escaped[ESCAPED_LABEL_BYTES]) {
 	/* The name alone: arguments may hold secrets, and everybody can list labels. */
-	if (!arguments->label && arguments->command && strlen(arguments->command[0]) <= ARGUMENT_LABEL_BYTES_MAX)
-		return arguments->command[0];
-	return arguments->label;
+	if (arguments->label || !arguments->command || strlen(arguments->command[0]) > ARGUMENT_LABEL_BYTES_MAX)
+		return arguments->label;
+	/* A file name can contain any bytes, but a label must be UTF-8 without control characters. */
+	visible_copy(arguments->command[0], escaped);
+	return strlen(escaped) <= ARGUMENT_LABEL_BYTES_MAX ? escaped : NULL;
 }
 
 static void *run_open(void *user) {
 	struct hold *hold = user;
+	char label[ESCAPED_LABEL_BYTES];
 	struct lockd_session_options options = {
 		.ttl_ms = arguments_given(hold->arguments, OPTION_TTL) ? (uint32_t)hold->arguments->ttl_ms : 0,
-		.label = label_of(hold->arguments),
+		.label = label_of(hold->arguments, label),
 		.on_state = on_state,
 		.user = hold,
 	};
@@ -407,7 +414,7 @@ static int hold_until_interrupted(struct hold *hold, struct lease *lease) {
 	while (!signals_next_end(&hold->signals)) {
 		switch (lease_look(lease, &wake_ms)) {
 		case LADDER_NONE: signals_wait(&hold->signals, hold->wake_fd, wake_ms); break;
-		case LADDER_TERM: return EXIT_LEASE_LOST;
+		case LADDER_TERM: hold->lost = !lease->recalled; return EXIT_LEASE_LOST;
 		default: break;
 		}
 	}
@@ -462,6 +469,7 @@ static int hold_lock(struct hold *hold) {
 		return report_resource_error("pass the fencing tokens to the command", ENOMEM);
 	r = command_run(arguments->command, &lock, &lease, &hold->signals, hold->wake_fd, &hold->signal);
 	hold->started = lease.started;
+	hold->lost = lease.ladder.stopping && !lease.recalled;
 	free(lock.tokens);
 	return r;
 }
@@ -475,17 +483,22 @@ static void say_not_released(struct hold *hold, enum lockd_status status) {
 	       hold->arguments->verb->name, hold->name, ttl);
 }
 
-/* With --once-per it rests for what is left of that time; what never started does not count. */
+/* Starts the cooldown of --once-per, unless the command never started. After a command that outlasted the period, the
+ * cooldown is 1 ms: that still dismisses the waiters, which would otherwise each run the job in turn. */
 static void put_to_rest(struct hold *hold) {
 	const struct arguments *arguments = hold->arguments;
 	uint64_t held_ms = lockd_hold_age_ms(hold->held), rest_ms = (uint64_t)arguments->once_per_ms;
 	enum lockd_status status;
 
-	if (rest_ms <= held_ms || (arguments->command && !hold->started))
+	if (arguments->command && !hold->started)
 		return;
-	status = lockd_hold_release(hold->held, (uint32_t)(rest_ms - held_ms), arguments->timeout_ms);
+	status = lockd_hold_release(hold->held, rest_ms > held_ms ? (uint32_t)(rest_ms - held_ms) : 1,
+				    arguments->timeout_ms);
 	hold->held = NULL;
-	if (status)
+	if (status == LOCKD_NOT_HOLDER)
+		report("%s: %s: no cooldown starts, because the lock was revoked; another host may run the job again",
+		       arguments->verb->name, subject_of(hold));
+	else if (status)
 		(void)fail(hold, status);
 }
 
@@ -500,7 +513,7 @@ static int run_in_session(struct hold *hold) {
 	notice_end(&hold->notice);
 	if (hold->acquired)
 		r = hold_lock(hold);
-	if (hold->acquired && r != EXIT_LEASE_LOST && hold->arguments->once_per_ms > 0)
+	if (hold->acquired && !hold->lost && hold->arguments->once_per_ms > 0)
 		put_to_rest(hold);
 
 	status = lockd_session_close(hold->session, hold->arguments->timeout_ms);

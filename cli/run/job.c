@@ -4,6 +4,7 @@
 #include "cli/base/report.h"
 #include "cli/base/terminal.h"
 
+#include <sys/wait.h>
 #include <unistd.h>
 
 enum {
@@ -78,9 +79,25 @@ static void on_stopped(struct run *run, int signal) {
 	}
 }
 
+/* As process 1 of a container, lockctl inherits every orphan. The command is left for child_poll(). */
+static void reap_orphans(struct run *run) {
+	for (;;) {
+		siginfo_t info = {0};
+
+		if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) < 0 || info.si_pid == 0 ||
+		    info.si_pid == run->child.pid)
+			return;
+		(void)waitpid(info.si_pid, NULL, 0);
+		if (info.si_pid == run->guard.pid)
+			run->guard.pid = 0;
+	}
+}
+
 static void on_signal(struct run *run, int signal) {
-	if (signal == SIGCHLD)
+	if (signal == SIGCHLD) {
+		reap_orphans(run);
 		return;
+	}
 	if (signal_stops(signal)) {
 		on_stop_signal(run, signal);
 		return;

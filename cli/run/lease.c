@@ -28,6 +28,7 @@ static bool is_recalled(struct lease *lease, int64_t *ret_wake_ms) {
 
 	if (!recall || lockd_session_remaining_ms(lease->session) <= 0)
 		return false;
+	lease->recalled = true;
 	ladder_stop(&lease->ladder, clock_ms(), ret_wake_ms);
 	report("%s: %s: %s%s%s", lease->verb, lease->name,
 	       recall == LOCKD_TAKEN

@@ -15,6 +15,7 @@ struct lease {
 	struct lockd_session *session;
 	struct lockd_hold *held; /* may be asked back; NULL: not known */
 	bool started;            /* the command was */
+	bool recalled;           /* the command is being stopped because of a recall or revocation */
 	bool notifies;           /* the service manager is told, too */
 	uint64_t token;
 	struct ladder ladder;

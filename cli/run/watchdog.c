@@ -84,8 +84,10 @@ void guard_set_deadline(struct guard *guard, int64_t kill_at_ms) {
 
 void guard_end(struct guard *guard) {
 	/* Kill the watchdog before closing the pipe, which it would interpret as the death of lockctl. */
-	(void)kill(guard->pid, SIGKILL);
-	(void)waitpid(guard->pid, NULL, 0);
+	if (guard->pid > 0) {
+		(void)kill(guard->pid, SIGKILL);
+		(void)waitpid(guard->pid, NULL, 0);
+	}
 	(void)close(guard->fd);
 	(void)munmap(guard->target, sizeof *guard->target);
 }

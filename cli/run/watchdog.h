@@ -11,8 +11,8 @@
 struct guard_target;
 
 struct guard {
-	pid_t pid;
-	int fd; /* write end of the pipe; the kernel closes it when lockctl dies */
+	pid_t pid; /* 0: the watchdog has exited and was reaped */
+	int fd;    /* write end of the pipe; the kernel closes it when lockctl dies */
 	struct guard_target *target;
 };
 

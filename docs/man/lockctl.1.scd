@@ -566,8 +566,10 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	*--once-per* exit with status 75. A nightly job scheduled on every host therefore runs once, even if the hosts'
 	clocks differ.
 
-	The cooldown also applies if the command fails. It does not apply if the command cannot be started or the
-	session expires; another host can then run the job.
+	The cooldown also applies if the command fails, or is stopped by *--max-hold* or *recall*. If the command runs
+	for longer than _DURATION_, the waiters exit in the same way when it ends, and the lock is then free. There is
+	no cooldown if the command cannot be started, the session expires or the lock is revoked; another host can then
+	run the job.
 
 ## Output options
 
@@ -747,6 +749,8 @@ After a normal exit, background processes keep running without the lock.
 
 If standard input and output are a terminal and *lockctl* is in the foreground, the command's group becomes the
 foreground group. In a pipeline, this happens only when the command reads from the terminal or changes its settings.
+
+As process 1 of a container, *lockctl* reaps orphaned processes.
 
 ## If lockctl is killed
 
