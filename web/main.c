@@ -6,7 +6,9 @@
 #include "web/base/options.h"
 #include "web/cache/node_poller.h"
 #include "web/handlers/session.h"
+#include "web/http/connections.h"
 #include "web/http/user.h"
+#include "web/scheduler.h"
 #include "web/server.h"
 
 #include <errno.h>
@@ -64,26 +66,33 @@ static void handle_signals(struct web *web, struct server *server, const sigset_
 	} while (number != SIGTERM && number != SIGINT);
 }
 
+static bool start_components(struct web *web) {
+	web->connections = connections_new();
+	web->scheduler = web->connections ? scheduler_new(connections_max(web->connections)) : NULL;
+	web->suspensions = suspensions_start();
+	web->poller = node_poller_start(users_anonymous(web->users)->client);
+	web->sessions = http_sessions_start();
+	return web->scheduler && web->suspensions && web->poller && web->sessions;
+}
+
 /* On shutdown, pending requests get a response. Sessions are left to expire, because clients rely on their leases. */
 static int serve(struct web *web, const sigset_t *awaited) {
 	struct server *server;
 	int r = EXIT_OTHER;
 
-	web->poller = node_poller_start(users_anonymous(web->users)->client);
-	web->sessions = http_sessions_start();
-	if (web->poller && web->sessions)
+	if (start_components(web))
 		r = server_start(web, &server);
 	else
 		report("cannot start the background threads: out of memory or threads");
 	if (r == 0) {
 		report("listening on %s", server_address(server));
 		handle_signals(web, server, awaited);
-		web->stopping = true;
+		server_stop(server);
 	}
 	http_sessions_stop(web->sessions);
-	if (r == 0)
-		server_stop(server);
 	node_poller_stop(web->poller);
+	scheduler_free(web->scheduler);
+	connections_free(web->connections);
 	return r;
 }
 
@@ -105,6 +114,7 @@ static int run(const struct options *options) {
 		r = serve(&web, &awaited);
 	users_close(web.users);
 	http_sessions_free(web.sessions);
+	suspensions_free(web.suspensions);
 	return r;
 }
 

@@ -66,14 +66,14 @@ static const struct field break_fields[] = {NAME, TOKEN, NOW};
 static const struct field end_session_fields[] = {{"id", FIELD_TEXT, true, 1, 64}, NOW};
 
 #define GET(path, function, fields)                                                                                    \
-	{ path, ROUTE_READ, function, fields, sizeof(fields) / sizeof *(fields) }
-#define POST(path, function, fields)                                                                                   \
-	{ path, ROUTE_WRITE, function, fields, sizeof(fields) / sizeof *(fields) }
+	{ path, ROUTE_READ, function, fields, sizeof(fields) / sizeof *(fields), ROUTE_BLOCKING }
+#define POST(path, function, fields, class)                                                                            \
+	{ path, ROUTE_WRITE, function, fields, sizeof(fields) / sizeof *(fields), class }
 
 static const struct route routes[] = {
-	{"/v1/nodes", ROUTE_READ, get_nodes, NULL, 0},
-	{"/v1/terms", ROUTE_READ, get_terms, NULL, 0},
-	{"/v1/visitor", ROUTE_READ, get_user, NULL, 0},
+	{"/v1/nodes", ROUTE_READ, get_nodes, NULL, 0, ROUTE_BLOCKING},
+	{"/v1/terms", ROUTE_READ, get_terms, NULL, 0, ROUTE_BLOCKING},
+	{"/v1/visitor", ROUTE_READ, get_user, NULL, 0, ROUTE_BLOCKING},
 	GET("/v1/locks", get_locks, locks_fields),
 	GET("/v1/lock", get_lock, name_fields),
 	GET("/v1/history", get_history, history_fields),
@@ -82,17 +82,17 @@ static const struct route routes[] = {
 	GET("/v1/watch", events_watch, watch_fields),
 	GET("/v1/observe", events_observe, observe_fields),
 
-	POST("/v1/open", post_open, open_fields),
-	POST("/v1/renew", post_renew, session_fields),
-	POST("/v1/close", post_close, session_fields),
-	POST("/v1/acquire", post_acquire, acquire_fields),
-	POST("/v1/release", post_release, release_fields),
-	POST("/v1/share", post_share, share_fields),
+	POST("/v1/open", post_open, open_fields, ROUTE_BLOCKING),
+	POST("/v1/renew", post_renew, session_fields, ROUTE_PRIORITY),
+	POST("/v1/close", post_close, session_fields, ROUTE_PRIORITY_BLOCKING),
+	POST("/v1/acquire", post_acquire, acquire_fields, ROUTE_LONG_POLL),
+	POST("/v1/release", post_release, release_fields, ROUTE_PRIORITY),
+	POST("/v1/share", post_share, share_fields, ROUTE_BLOCKING),
 
-	POST("/v1/recall", post_recall, recall_fields),
-	POST("/v1/break", post_break, break_fields),
-	POST("/v1/wake", post_wake, name_fields),
-	POST("/v1/end-session", post_end_session, end_session_fields),
+	POST("/v1/recall", post_recall, recall_fields, ROUTE_BLOCKING),
+	POST("/v1/break", post_break, break_fields, ROUTE_BLOCKING),
+	POST("/v1/wake", post_wake, name_fields, ROUTE_BLOCKING),
+	POST("/v1/end-session", post_end_session, end_session_fields, ROUTE_BLOCKING),
 };
 
 const struct route *route_find(const char *path) {

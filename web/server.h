@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The HTTP server. Each connection has its own thread, because handlers make blocking library calls. A request passes
- * the origin check, authentication and field validation before its handler runs. */
+/* The HTTP server. One event thread serves all connections; see scheduler.h for handlers that wait or block. */
 #ifndef WEB_SERVER_H
 #define WEB_SERVER_H
 

@@ -42,7 +42,7 @@ several instances can run at once. By default, it is read-only and listens on 12
 	_LOCKD_ENDPOINTS_, _~/.config/lockd/lockctl.conf_ or _/etc/lockd/lockctl.conf_.
 
 *--https-cert* _FILE_, *--https-key* _FILE_
-	Serves HTTPS with this certificate and private key.
+	Serves HTTPS (TLS 1.2 and later) with this certificate and private key.
 
 *--https-ca* _FILE_
 	The certificate authority (CA) that verifies users' client certificates.
@@ -122,11 +122,14 @@ An acquire responds within 10 seconds or a quarter of the TTL, whichever is shor
 means that it is still queued. Repeat the request with the returned *hold* key to keep its position. A client that
 chooses the key itself can also retry safely after a lost response.
 
-A session works only through the instance that opened it. If that instance stops, the session expires after its TTL and
-the client must open a new one.
+A session works only through the instance that opened it, so a load balancer needs sticky routing. Any other instance
+responds with status 404 and _NOT_FOUND_, which says nothing about the session. If the instance stops, the session
+expires after its TTL and the client must open a new one.
 
-A lock-delay (*delay_ms*) applies only if the instance stops or loses contact with the cluster. If the HTTP client stops
-renewing, *lockd-web* closes its session and the locks are released without the delay.
+A repeated acquire must have the same names and mode (*shared*, *permits*, *of*), and no other *value*, *delay_ms* or
+*hold_ms*. Otherwise it fails with _MISMATCH_.
+
+If the client stops renewing, each lock with a lock-delay (*delay_ms*) is released with a cooldown of that length.
 
 # ERRORS
 
@@ -144,6 +147,8 @@ The body of an error response is a JSON object whose *error* member has these fi
 *message*
 	A human-readable description.
 
+Status 503 has a _Retry-After_ header. In a request, a null field counts as absent, and 10000.0 as an integer.
+
 # USERS
 
 The user file (*--visitors*) has one line per user, with a name, a bearer token, a certificate and its private key:
@@ -157,6 +162,9 @@ A user authenticates with the header _Authorization: Bearer TOKEN_, or with the 
 
 *lockd-web* connects to the cluster with the user's certificate, so the cluster's access rules apply to each user. The
 user's name is shown as the owner of the user's sessions. Omit the certificate and key if the cluster does not use TLS.
+
+A node identifies the clients of its Unix socket by their account, so users never connect through one. With users,
+*--endpoints* must include a TCP address.
 
 A token must have at least 16 bytes; *openssl rand -hex 16* generates one. Paths are relative to the file's directory.
 The file must not be world-readable.
@@ -188,7 +196,8 @@ with *systemd-sysusers*. Give it access to private files with *chgrp lockd-web* 
 Unless the cluster has access rules, read access exposes every lock, and write access allows revoking every lock.
 
 Protect bearer tokens on the network with HTTPS, or with a TLS reverse proxy whose name is given to *--host*. Do not use
-*--act* with a proxy on the same host, because all of the proxy's clients appear to be local.
+*--act* with a proxy on the same host, because all of the proxy's clients appear to be local. The proxy's own
+credentials (_Basic_, _Digest_ or _Negotiate_) in the _Authorization_ header are ignored.
 
 The _Host_ and _Origin_ headers are checked to block cross-site requests from browsers. Lock names and values are
 treated as untrusted: the API returns them only as JSON strings, never in headers, and the page displays them as plain
@@ -196,8 +205,13 @@ text.
 
 # LIMITS
 
-Each instance supports 64 users, 512 connections, 256 event streams, and 4096 sessions with 1024 holds each. A request
-body can be up to 128 KiB. Idle connections are closed after 45 seconds.
+Each instance supports 64 users and 8192 sessions with 1024 holds each. A request body can be up to 128 KiB.
+
+At any time, 4096 requests can wait for locks, 2048 other requests can be pending, and 256 event streams can be open.
+Further requests get status 503, and a warning is logged. Requests to renew, release or close are always admitted.
+
+Idle connections are closed after 45 seconds. With 8192 connections open, a new one replaces the one that has been idle
+for the longest time. These numbers need a limit of 9216 open files; with less, they shrink and a warning is logged.
 
 The cluster's limits on locks and waiters, and deadlock detection (*unless_circle*), apply per Raft group.
 

@@ -4,12 +4,14 @@
 #define WEB_BASE_BOUNDS_H
 
 enum {
-	/* Each connection has its own thread. Further connections are closed immediately. */
-	WEB_CONNECTIONS_MAX = 512,
+	/* Half of the connections can wait for locks; see scheduler.h. */
+	WEB_CONNECTIONS_MAX = 8192,
+	/* Threads for handlers that block. Further requests are queued. */
+	WEB_WORKERS_MAX = 256,
 	WEB_STACK_BYTES = 1 << 20, /* the JSON parser recurses up to 2048 levels */
 	/* Longer request headers get status 431. */
 	WEB_HEAD_BYTES_MAX = 32 << 10,
-	/* A longer body is discarded and gets status 413. */
+	/* A longer body gets status 413. */
 	WEB_BODY_BYTES_MAX = 128 << 10,
 	/* Idle connections are closed after this time. */
 	WEB_IDLE_S = 45,
@@ -31,7 +33,7 @@ enum {
 	WEB_STREAM_EVENTS_MAX = 4096,
 
 	/* HTTP sessions, and granted or waiting requests per session. */
-	WEB_SESSIONS_MAX = 4096,
+	WEB_SESSIONS_MAX = 8192,
 	WEB_HOLDS_MAX = 1024,
 	/* An acquire that is still waiting after this time returns QUEUED. */
 	WEB_ACQUIRE_MS_MAX = 10000,

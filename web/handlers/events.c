@@ -4,6 +4,7 @@
 #include "web/base/bounds.h"
 #include "web/base/clock.h"
 #include "web/base/to_json.h"
+#include "web/http/connections.h"
 #include "web/http/request.h"
 
 #include <errno.h>
@@ -18,14 +19,15 @@ enum {
 	HEARTBEAT_MS = 5000,
 	RULES_MS = 1000, /* timeout of the access check */
 	START_MS = 2000, /* longest delay of the response while a watch starts */
-	STOP_MS = 200,   /* interval of the check for shutdown */
+	CHECK_MS = 500,  /* interval of the check whether the stream must end */
 };
 
-/* Library callbacks must not block, so they queue events in a ring buffer for the connection's thread to write. */
+/* Library callbacks must not block, so they queue events in a ring buffer for the event thread to write. */
 struct stream {
 	struct web *web;
-	struct user *user; /* counted reference */
-	unsigned reloads;  /* web->reloads when the stream started */
+	struct request *request; /* counted reference */
+	int64_t written_ms;
+	unsigned reloads; /* web->reloads when the stream started */
 	struct lockd_watcher *watcher;
 	struct lockd_observation *observation;
 
@@ -35,9 +37,17 @@ struct stream {
 	size_t first, n;
 	size_t sent;  /* bytes of the first event already written */
 	bool started; /* the watch has started, and its cursor has been queued */
+	bool writing; /* the response has begun, so new events wake the connection */
 	bool overrun;
 	bool refused; /* access was denied; the client gets the error when it reconnects */
 };
+
+static void notify(struct stream *stream) {
+	if (stream->writing)
+		request_wake(stream->request);
+	else
+		(void)pthread_cond_signal(&stream->changed);
+}
 
 /* Takes ownership of `text`, which is NULL if out of memory. On overflow, the stream ends after the buffered events and
  * the client can resume from there. Browsers do so automatically. */
@@ -48,7 +58,7 @@ static void add_locked(struct stream *stream, char *text) {
 	} else {
 		stream->overrun = true;
 	}
-	(void)pthread_cond_signal(&stream->changed);
+	notify(stream);
 	free(text);
 }
 
@@ -112,7 +122,7 @@ static void on_refused(void *user, enum lockd_status status) {
 	(void)status;
 	(void)pthread_mutex_lock(&stream->mutex);
 	stream->refused = true;
-	(void)pthread_cond_signal(&stream->changed);
+	notify(stream);
 	(void)pthread_mutex_unlock(&stream->mutex);
 }
 
@@ -141,34 +151,42 @@ static size_t take(struct stream *stream, char *buffer, size_t max) {
 
 /* Returns whether the stream ends once the queued events are written. */
 static bool ends(const struct stream *stream) {
-	return stream->overrun || stream->refused || stream->web->stopping || stream->user->removed ||
+	return stream->overrun || stream->refused || stream->web->stopping || stream->request->user->removed ||
 	       stream->web->reloads != stream->reloads;
 }
 
-/* Runs on the connection's thread and may block. */
-static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t max) {
-	static const char greeting[] = "retry: 500\n\n", heartbeat[] = ":\n\n";
-	int64_t until_ms = clock_ms() + HEARTBEAT_MS;
-	struct stream *stream = user;
-	bool ended;
-	size_t n;
+static ssize_t write_text(struct stream *stream, char *buffer, size_t max, const char *text) {
+	stream->written_ms = clock_ms();
+	return snprintf(buffer, max, "%s", text);
+}
 
-	if (position == 0) {
-		memcpy(buffer, greeting, sizeof greeting - 1);
-		return sizeof greeting - 1;
-	}
-	(void)pthread_mutex_lock(&stream->mutex);
-	while (stream->n == 0 && !ends(stream) && clock_ms() < until_ms)
-		(void)clock_wait(&stream->changed, &stream->mutex, clock_ms() + STOP_MS);
-	n = take(stream, buffer, max);
-	ended = ends(stream);
-	(void)pthread_mutex_unlock(&stream->mutex);
-	if (n > 0)
-		return (ssize_t)n;
-	if (ended)
-		return MHD_CONTENT_READER_END_OF_STREAM;
-	memcpy(buffer, heartbeat, sizeof heartbeat - 1);
-	return sizeof heartbeat - 1;
+/* Runs on the event thread. Without data, it suspends the connection and returns 0. */
+static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t max) {
+	struct stream *stream = user;
+	struct request *request = stream->request;
+
+	if (position == 0)
+		return write_text(stream, buffer, max, "retry: 500\n\n");
+	do {
+		bool ended;
+		size_t n;
+
+		(void)pthread_mutex_lock(&stream->mutex);
+		stream->writing = true;
+		n = take(stream, buffer, max);
+		ended = ends(stream);
+		(void)pthread_mutex_unlock(&stream->mutex);
+		if (n > 0) {
+			stream->written_ms = clock_ms();
+			return (ssize_t)n;
+		}
+		if (ended)
+			return MHD_CONTENT_READER_END_OF_STREAM;
+		if (clock_ms() - stream->written_ms >= HEARTBEAT_MS)
+			return write_text(stream, buffer, max, ":\n\n");
+	} while (!suspension_begin(stream->web->suspensions, &request->suspension, request->connection,
+				   clock_ms() + CHECK_MS, true));
+	return 0;
 }
 
 /* ---- Start and stop ---------------------------------------------------------------------------------------------- */
@@ -185,12 +203,14 @@ static void stream_free(void *user) {
 	(void)pthread_cond_destroy(&stream->changed);
 	(void)pthread_mutex_destroy(&stream->mutex);
 	atomic_fetch_sub(&stream->web->n_streams, 1);
-	user_unref(stream->user);
+	request_unref(stream->request);
 	free(stream);
 }
 
 /* Returns NULL after setting an error response. */
 static struct stream *stream_new(struct request *request) {
+	const int share = (int)connections_max(request->web->connections) / 8;
+	const int max = share < WEB_STREAMS_MAX ? share : WEB_STREAMS_MAX;
 	struct stream *stream = calloc(1, sizeof *stream);
 
 	if (!stream) {
@@ -198,16 +218,15 @@ static struct stream *stream_new(struct request *request) {
 		return NULL;
 	}
 	stream->web = request->web;
-	stream->user = user_ref(request->user);
+	stream->request = request_ref(request);
 	stream->reloads = request->web->reloads;
 	(void)pthread_mutex_init(&stream->mutex, NULL);
 	clock_cond_init(&stream->changed);
-	if (atomic_fetch_add(&request->web->n_streams, 1) < WEB_STREAMS_MAX)
+	if (atomic_fetch_add(&request->web->n_streams, 1) < max)
 		return stream;
 	stream_free(stream);
 	request_refuse(request, MHD_HTTP_SERVICE_UNAVAILABLE, NULL,
-		       "cannot open an event stream: the limit of %d is reached; close one or retry later",
-		       WEB_STREAMS_MAX);
+		       "cannot open an event stream: the limit of %d is reached; close one or retry later", max);
 	return NULL;
 }
 
@@ -219,13 +238,18 @@ static void begin(struct request *request, struct stream *stream, enum lockd_sta
 		request_fail(request, status, field);
 		return;
 	}
-	response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK_BYTES, write_some, stream, stream_free);
-	if (!response) {
+	/* For HEAD, libmicrohttpd would send the final chunk of a stream as a body. */
+	response = request->head ? MHD_create_response_from_buffer(0, NULL, MHD_RESPMEM_PERSISTENT)
+				 : MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK_BYTES, write_some, stream,
+								     stream_free);
+	if (!response || request->head)
 		stream_free(stream);
+	if (!response)
 		return;
-	}
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/event-stream");
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+	(void)MHD_add_response_header(response, "X-Accel-Buffering", "no"); /* nginx buffers responses by default */
+	request->streams = true;
 	request->status = MHD_HTTP_OK;
 	request->response = response;
 }
@@ -244,7 +268,7 @@ static void await_start(struct stream *stream) {
 
 	(void)pthread_mutex_lock(&stream->mutex);
 	while (!stream->started && !ends(stream) && clock_ms() < until_ms)
-		(void)clock_wait(&stream->changed, &stream->mutex, clock_ms() + STOP_MS);
+		(void)clock_wait(&stream->changed, &stream->mutex, until_ms);
 	if (stream->n == 0 && !stream->overrun)
 		add_locked(stream, cursor_text(LOCKD_RESUME_UNKNOWN));
 	(void)pthread_mutex_unlock(&stream->mutex);

@@ -3,6 +3,7 @@
 #include "web/base/bounds.h"
 #include "web/base/clock.h"
 #include "web/base/to_json.h"
+#include "web/http/request.h"
 #include "web/http/user.h"
 
 #include <assert.h>
@@ -15,7 +16,9 @@
 #include <uthash.h>
 
 enum {
-	KEY_BYTES = 16, /* random bytes in a session key */
+	/* A session key is the instance's ID followed by a secret. Both are random and written in hexadecimal. */
+	INSTANCE_BYTES = 4,
+	SECRET_BYTES = 16,
 	TICK_MS = 250,
 };
 
@@ -28,12 +31,16 @@ struct hold {
 	struct http_session *session;
 	char key[HOLD_KEY_BYTES_MAX + 1];
 	json_t *names; /* in the order given by the client */
+	char *value;   /* NULL: none */
+	bool shared;
+	uint32_t permits, of, delay_ms, hold_ms;
 	enum hold_state state;
 	enum lockd_status status; /* valid in HOLD_REFUSED */
 	struct lockd_hold *held;  /* valid in HOLD_HELD */
 	uint64_t sequence;
 	bool listed, reported;
-	unsigned pollers;
+	bool downgrading; /* http_session_share() uses `held` without the mutex */
+	LIST_HEAD(, hold_poll) polls;
 	int64_t polled_ms;
 };
 
@@ -42,7 +49,7 @@ TAILQ_HEAD(hold_list, hold);
 struct http_session {
 	UT_hash_handle hh;
 	struct http_sessions *sessions;
-	char key[2 * KEY_BYTES + 1];
+	char key[2 * (INSTANCE_BYTES + SECRET_BYTES) + 1];
 	struct user *user; /* counted reference */
 	struct lockd_session *handle;
 	uint32_t ttl_ms;
@@ -51,6 +58,11 @@ struct http_session {
 	int64_t last_request_ms;
 	struct hold_list holds;
 	unsigned n_holds, n_keys;
+
+	/* After the client has stopped renewing: */
+	LIST_ENTRY(http_session) next_expired;
+	unsigned n_unconfirmed; /* releases with a lock-delay that the cluster has not confirmed */
+	int64_t delayed_ms;     /* the end of the longest lock-delay */
 };
 
 /* The mutex protects all sessions and holds. It must not be held during a library call that waits for callbacks. */
@@ -59,16 +71,29 @@ struct http_sessions {
 	pthread_cond_t changed;
 	pthread_t thread;
 	bool stopping;
+	char instance[2 * INSTANCE_BYTES + 1];
 	struct http_session *table;
+	LIST_HEAD(, http_session) expired; /* out of the table, but still open in the cluster */
 };
 
 /* ---- Holds ------------------------------------------------------------------------------------------------------ */
 
-static void hold_free_if_unused(struct hold *hold) {
-	if (hold->listed || hold->pollers > 0 || hold->state == HOLD_WAITS)
-		return;
+static void hold_free(struct hold *hold) {
 	json_decref(hold->names);
+	free(hold->value);
 	free(hold);
+}
+
+static void hold_free_if_unused(struct hold *hold) {
+	if (!hold->listed && LIST_EMPTY(&hold->polls) && hold->state != HOLD_WAITS)
+		hold_free(hold);
+}
+
+static void hold_wake(struct hold *hold) {
+	struct hold_poll *poll;
+
+	LIST_FOREACH (poll, &hold->polls, next)
+		request_wake(poll->request);
 }
 
 static void hold_unlist(struct hold *hold) {
@@ -87,7 +112,7 @@ static void hold_drop(struct hold *hold) {
 		hold->state = HOLD_REFUSED;
 		hold->status = LOCKD_CANCELLED;
 	}
-	(void)pthread_cond_broadcast(&hold->session->sessions->changed);
+	hold_wake(hold);
 	hold_free_if_unused(hold);
 }
 
@@ -101,7 +126,7 @@ static void on_done(void *user, enum lockd_status status, struct lockd_hold *hel
 	hold->held = held;
 	if (status == LOCKD_OK && !hold->listed)
 		(void)lockd_hold_release_async(held, 0);
-	(void)pthread_cond_broadcast(&sessions->changed);
+	hold_wake(hold);
 	hold_free_if_unused(hold);
 	(void)pthread_mutex_unlock(&sessions->mutex);
 }
@@ -139,10 +164,17 @@ static enum lockd_status hold_new(struct http_session *session, char *key, const
 	(void)snprintf(hold->key, sizeof hold->key, "%s", key);
 	hold->session = session;
 	hold->names = names_document(with);
-	status = lockd_acquire_with_async(session->handle, with, on_done, hold, &hold->sequence);
+	hold->value = with->value ? strdup(with->value) : NULL;
+	hold->shared = with->flags & LOCKD_SHARED;
+	hold->permits = with->permits;
+	hold->of = with->of;
+	hold->delay_ms = with->delay_ms;
+	hold->hold_ms = with->hold_ms;
+	status = with->value && !hold->value
+			 ? LOCKD_NO_MEMORY
+			 : lockd_acquire_with_async(session->handle, with, on_done, hold, &hold->sequence);
 	if (status) {
-		json_decref(hold->names);
-		free(hold);
+		hold_free(hold);
 		return status;
 	}
 	TAILQ_INSERT_TAIL(&session->holds, hold, next);
@@ -152,18 +184,52 @@ static enum lockd_status hold_new(struct http_session *session, char *key, const
 	return LOCKD_OK;
 }
 
-/* Waits until the acquire completes or the long-poll time limit is reached. */
-static enum lockd_status await(struct hold *hold) {
-	struct http_session *session = hold->session;
-	int64_t wait_ms = session->ttl_ms / 4 < WEB_ACQUIRE_MS_MAX ? session->ttl_ms / 4 : WEB_ACQUIRE_MS_MAX;
-	int64_t until_ms = clock_ms() + wait_ms;
+/* A repeated request may omit the value and the times, but it must ask for the same locks in the same mode. */
+static bool is_repetition(const struct hold *hold, const struct lockd_with *with) {
+	json_t *names = names_document(with);
+	bool same_names = json_equal(names, hold->names);
+
+	json_decref(names);
+	return same_names && hold->shared == !!(with->flags & LOCKD_SHARED) && hold->permits == with->permits &&
+	       hold->of == with->of && (!with->delay_ms || with->delay_ms == hold->delay_ms) &&
+	       (!with->hold_ms || with->hold_ms == hold->hold_ms) &&
+	       (!with->value || !strcmp(with->value, hold->value ? hold->value : ""));
+}
+
+enum lockd_status http_session_acquire(struct http_session *session, const struct lockd_with *with,
+				       struct hold_poll *poll) {
+	struct http_sessions *sessions = session->sessions;
+	enum lockd_status status;
+	struct hold *hold;
+
+	(void)pthread_mutex_lock(&sessions->mutex);
+	hold = *poll->key ? find_hold(session, poll->key) : NULL;
+	if (session->closing)
+		status = LOCKD_SESSION_EXPIRED;
+	else if (hold)
+		status = is_repetition(hold, with) ? LOCKD_OK : LOCKD_MISMATCH;
+	else
+		status = hold_new(session, poll->key, with, &hold);
+	if (!status) {
+		poll->session = session;
+		poll->hold = hold;
+		poll->wait_ms =
+			session->ttl_ms / 4 < WEB_ACQUIRE_MS_MAX ? (int)session->ttl_ms / 4 : WEB_ACQUIRE_MS_MAX;
+		LIST_INSERT_HEAD(&hold->polls, poll, next);
+		if (hold->state != HOLD_WAITS)
+			request_wake(poll->request);
+	}
+	(void)pthread_mutex_unlock(&sessions->mutex);
+	return status;
+}
+
+enum lockd_status http_session_end_poll(struct hold_poll *poll) {
+	struct http_session *session = poll->session;
+	struct hold *hold = poll->hold;
 	enum lockd_status status;
 
-	hold->pollers++;
-	while (hold->state == HOLD_WAITS && hold->listed && !session->closing && !session->sessions->stopping &&
-	       clock_wait(&session->sessions->changed, &session->sessions->mutex, until_ms))
-		;
-	hold->pollers--;
+	(void)pthread_mutex_lock(&session->sessions->mutex);
+	LIST_REMOVE(poll, next);
 	hold->polled_ms = clock_ms();
 	if (session->closing)
 		status = LOCKD_SESSION_EXPIRED;
@@ -173,81 +239,70 @@ static enum lockd_status await(struct hold *hold) {
 		status = LOCKD_QUEUED;
 	else
 		status = hold->state == HOLD_HELD ? LOCKD_OK : hold->status;
-	if (status == LOCKD_OK)
+	if (status == LOCKD_OK && !poll->request->abandoned)
 		hold->reported = true;
-	if (hold->listed && hold->state == HOLD_REFUSED && hold->pollers == 0)
+	if (hold->listed && hold->state == HOLD_REFUSED && LIST_EMPTY(&hold->polls))
 		hold_unlist(hold);
 	hold_free_if_unused(hold);
+	(void)pthread_mutex_unlock(&session->sessions->mutex);
 	return status;
 }
 
-enum lockd_status http_session_acquire(struct http_session *session, char key[HOLD_KEY_BYTES_MAX + 1],
-				       const struct lockd_with *with) {
-	struct http_sessions *sessions = session->sessions;
-	enum lockd_status status = LOCKD_OK;
-	struct hold *hold;
-	json_t *names;
+/* The hold must be in HOLD_HELD. It is dropped if the release has started. */
+static enum lockd_status hold_release(struct hold *hold, uint32_t rest_ms, lockd_grant_fn *done, void *user) {
+	enum lockd_status status = lockd_hold_release_async_with(hold->held, rest_ms, done, user);
 
-	(void)pthread_mutex_lock(&sessions->mutex);
-	hold = *key ? find_hold(session, key) : NULL;
-	if (!hold) {
-		status = hold_new(session, key, with, &hold);
-	} else {
-		names = names_document(with);
-		status = json_equal(names, hold->names) ? LOCKD_OK : LOCKD_MISMATCH;
-		json_decref(names);
-	}
-	if (!status)
-		status = await(hold);
-	(void)pthread_mutex_unlock(&sessions->mutex);
-	return status;
+	if (status)
+		return status;
+	hold->state = HOLD_REFUSED;
+	hold->status = LOCKD_CANCELLED;
+	hold_drop(hold);
+	return LOCKD_OK;
 }
 
 enum lockd_status http_session_release(struct http_session *session, const char *key, uint32_t rest_ms,
-				       int timeout_ms) {
+				       lockd_grant_fn *done, void *user) {
 	struct http_sessions *sessions = session->sessions;
 	enum lockd_status status = LOCKD_NOT_HOLDER;
-	struct lockd_hold *held = NULL;
 	struct hold *hold;
 
 	(void)pthread_mutex_lock(&sessions->mutex);
 	hold = find_hold(session, key);
-	if (hold && hold->state == HOLD_HELD) {
-		held = hold->held;
-		hold->state = HOLD_REFUSED;
-		hold->status = LOCKD_CANCELLED;
+	if (hold && hold->downgrading) {
+		status = LOCKD_BUSY;
+	} else if (hold && hold->state == HOLD_HELD) {
+		status = hold_release(hold, rest_ms, done, user);
+		status = status ? status : LOCKD_QUEUED;
 	} else if (hold) {
 		status = hold->state == HOLD_WAITS ? LOCKD_OK : LOCKD_NOT_HOLDER;
-	}
-	if (hold)
 		hold_drop(hold);
+	}
 	(void)pthread_mutex_unlock(&sessions->mutex);
-	return held ? lockd_hold_release(held, rest_ms, timeout_ms) : status;
+	return status;
 }
 
-/* The hold is unlisted while the mutex is unlocked, so that a concurrent release cannot free it. */
 enum lockd_status http_session_share(struct http_session *session, const char *key, int timeout_ms) {
 	struct http_sessions *sessions = session->sessions;
-	struct lockd_hold *held;
 	enum lockd_status status;
 	struct hold *hold;
 
 	(void)pthread_mutex_lock(&sessions->mutex);
 	hold = find_hold(session, key);
 	if (!hold || hold->state != HOLD_HELD) {
+		status = LOCKD_NOT_HOLDER;
+	} else if (hold->downgrading) {
+		status = LOCKD_BUSY;
+	} else {
+		const bool was_shared = hold->shared;
+
+		hold->downgrading = hold->reported = hold->shared = true;
 		(void)pthread_mutex_unlock(&sessions->mutex);
-		return LOCKD_NOT_HOLDER;
+		status = lockd_hold_share(hold->held, timeout_ms);
+		(void)pthread_mutex_lock(&sessions->mutex);
+		hold->downgrading = false;
+		if (lockd_status_outcome(status) == LOCKD_OUTCOME_NOT_DONE)
+			hold->shared = was_shared;
 	}
-	held = hold->held;
-	hold_unlist(hold);
-	(void)pthread_mutex_unlock(&sessions->mutex);
-
-	status = lockd_hold_share(held, timeout_ms);
-
-	(void)pthread_mutex_lock(&sessions->mutex);
-	TAILQ_INSERT_TAIL(&session->holds, hold, next);
-	session->n_holds++;
-	hold->listed = true;
 	(void)pthread_mutex_unlock(&sessions->mutex);
 	return status;
 }
@@ -304,17 +359,30 @@ json_t *http_session_hold_document(struct http_session *session, const char *key
 
 /* ---- Sessions ---------------------------------------------------------------------------------------------------- */
 
+/* Writes `n` random bytes in hexadecimal. */
+static bool write_random(char *text, size_t n) {
+	unsigned char random[SECRET_BYTES];
+
+	assert(n <= sizeof random);
+	if (getentropy(random, n) < 0)
+		return false;
+	for (size_t i = 0; i < n; i++)
+		(void)snprintf(text + 2 * i, 3, "%02x", random[i]);
+	return true;
+}
+
+bool http_sessions_issued(const struct http_sessions *sessions, const char *key) {
+	return !strncmp(key, sessions->instance, strlen(sessions->instance));
+}
+
 enum lockd_status http_session_add(struct http_sessions *sessions, struct user *user, struct lockd_session *handle,
 				   uint32_t ttl_ms, struct http_session **ret) {
 	struct http_session *session = calloc(1, sizeof *session);
-	unsigned char random[KEY_BYTES];
 
-	if (!session || getentropy(random, sizeof random) < 0) {
+	if (!session || !write_random(stpcpy(session->key, sessions->instance), SECRET_BYTES)) {
 		free(session);
 		return LOCKD_NO_MEMORY;
 	}
-	for (size_t i = 0; i < sizeof random; i++)
-		(void)snprintf(session->key + 2 * i, 3, "%02x", random[i]);
 	session->sessions = sessions;
 	session->user = user;
 	session->handle = handle;
@@ -355,7 +423,8 @@ void http_session_unpin(struct http_session *session) {
 	assert(session->pins > 0);
 	session->pins--;
 	session->last_request_ms = clock_ms();
-	(void)pthread_cond_broadcast(&sessions->changed);
+	if (session->closing)
+		(void)pthread_cond_broadcast(&sessions->changed);
 	(void)pthread_mutex_unlock(&sessions->mutex);
 }
 
@@ -382,6 +451,7 @@ static enum lockd_status http_session_free(struct http_session *session, int tim
 
 enum lockd_status http_session_close(struct http_session *session, int timeout_ms) {
 	struct http_sessions *sessions = session->sessions;
+	struct hold *hold;
 
 	(void)pthread_mutex_lock(&sessions->mutex);
 	if (session->closing) { /* another request is closing it */
@@ -391,7 +461,8 @@ enum lockd_status http_session_close(struct http_session *session, int timeout_m
 	}
 	session->closing = true;
 	HASH_DEL(sessions->table, session);
-	(void)pthread_cond_broadcast(&sessions->changed);
+	TAILQ_FOREACH (hold, &session->holds, next)
+		hold_wake(hold);
 	while (session->pins > 1)
 		(void)pthread_cond_wait(&sessions->changed, &sessions->mutex);
 	(void)pthread_mutex_unlock(&sessions->mutex);
@@ -406,22 +477,54 @@ static void drop_abandoned(struct http_session *session, int64_t now_ms) {
 
 	for (; hold; hold = next) {
 		next = TAILQ_NEXT(hold, next);
-		if (!hold->reported && hold->pollers == 0 && now_ms - hold->polled_ms > session->ttl_ms)
+		if (!hold->reported && LIST_EMPTY(&hold->polls) && now_ms - hold->polled_ms > session->ttl_ms)
 			hold_drop(hold);
 	}
 }
 
-static struct http_session *take_expired(struct http_sessions *sessions, int64_t now_ms) {
-	struct http_session *session, *next;
+static void on_delay_started(void *user, enum lockd_status status, const struct lockd_grant *grant) {
+	struct http_session *session = user;
 
-	HASH_ITER (hh, sessions->table, session, next) {
-		if (session->pins == 0 && now_ms - session->last_request_ms > session->ttl_ms) {
-			HASH_DEL(sessions->table, session);
-			return session;
+	(void)grant;
+	(void)pthread_mutex_lock(&session->sessions->mutex);
+	if (status == LOCKD_OK || status == LOCKD_NOT_HOLDER)
+		session->n_unconfirmed--;
+	(void)pthread_mutex_unlock(&session->sessions->mutex);
+}
+
+/* The cluster applies no lock-delay when a session is closed. Each hold that has one is therefore released first, with
+ * a cooldown of the same length. The session is closed once the cluster has confirmed that, or the delays are over. */
+static void expire(struct http_session *session, int64_t now_ms) {
+	struct hold *hold = TAILQ_FIRST(&session->holds), *next;
+
+	HASH_DEL(session->sessions->table, session);
+	LIST_INSERT_HEAD(&session->sessions->expired, session, next_expired);
+	for (; hold; hold = next) {
+		next = TAILQ_NEXT(hold, next);
+		if (hold->state != HOLD_HELD || hold->delay_ms == 0) {
+			hold_drop(hold);
+			continue;
 		}
-		drop_abandoned(session, now_ms);
+		session->n_unconfirmed++;
+		if (session->delayed_ms < now_ms + hold->delay_ms)
+			session->delayed_ms = now_ms + hold->delay_ms;
+		(void)hold_release(hold, hold->delay_ms, on_delay_started, session); /* a failure stays unconfirmed */
 	}
-	return NULL;
+}
+
+/* Only this thread changes the list of expired sessions, so it can unlock the mutex while it iterates. */
+static void close_expired(struct http_sessions *sessions, int64_t now_ms) {
+	struct http_session *session = LIST_FIRST(&sessions->expired), *next;
+
+	for (; session; session = next) {
+		next = LIST_NEXT(session, next_expired);
+		if (session->n_unconfirmed > 0 && now_ms < session->delayed_ms)
+			continue;
+		LIST_REMOVE(session, next_expired);
+		(void)pthread_mutex_unlock(&sessions->mutex);
+		(void)http_session_free(session, 0); /* the library sends the close in the background */
+		(void)pthread_mutex_lock(&sessions->mutex);
+	}
 }
 
 static void *run(void *user) {
@@ -429,15 +532,16 @@ static void *run(void *user) {
 
 	(void)pthread_mutex_lock(&sessions->mutex);
 	while (!sessions->stopping) {
+		struct http_session *session, *next;
 		int64_t now_ms = clock_ms();
-		struct http_session *session = take_expired(sessions, now_ms);
 
-		if (session) {
-			(void)pthread_mutex_unlock(&sessions->mutex);
-			(void)http_session_free(session, 0); /* the library sends the close in the background */
-			(void)pthread_mutex_lock(&sessions->mutex);
-			continue;
+		HASH_ITER (hh, sessions->table, session, next) {
+			if (session->pins == 0 && now_ms - session->last_request_ms > session->ttl_ms)
+				expire(session, now_ms);
+			else
+				drop_abandoned(session, now_ms);
 		}
+		close_expired(sessions, now_ms);
 		while (!sessions->stopping && clock_wait(&sessions->changed, &sessions->mutex, now_ms + TICK_MS))
 			;
 	}
@@ -452,7 +556,8 @@ struct http_sessions *http_sessions_start(void) {
 		return NULL;
 	(void)pthread_mutex_init(&sessions->mutex, NULL);
 	clock_cond_init(&sessions->changed);
-	if (pthread_create(&sessions->thread, NULL, run, sessions) == 0)
+	if (write_random(sessions->instance, INSTANCE_BYTES) &&
+	    pthread_create(&sessions->thread, NULL, run, sessions) == 0)
 		return sessions;
 	free(sessions);
 	return NULL;
@@ -476,6 +581,11 @@ void http_sessions_free(struct http_sessions *sessions) {
 	HASH_ITER (hh, sessions->table, session, next) {
 		assert(session->pins == 0);
 		HASH_DEL(sessions->table, session);
+		drop_holds(session);
+		free(session);
+	}
+	while ((session = LIST_FIRST(&sessions->expired))) {
+		LIST_REMOVE(session, next_expired);
 		drop_holds(session);
 		free(session);
 	}

@@ -20,16 +20,21 @@
 #include <jansson.h>
 #include <lockd/lockd.h>
 #include <stdbool.h>
+#include <sys/queue.h>
 
 struct http_sessions;
 struct http_session;
+struct request;
 struct user;
 
 struct http_sessions *http_sessions_start(void);
-/* Wakes waiting requests and stops the expiry thread. The sessions stay open. */
+/* Stops the expiry thread. The sessions stay open. */
 void http_sessions_stop(struct http_sessions *sessions);
 /* Call after lockd_close(), when no callback can run. */
 void http_sessions_free(struct http_sessions *sessions);
+
+/* Returns whether the key has the form of those that this process issues. It knows nothing about other sessions. */
+bool http_sessions_issued(const struct http_sessions *sessions, const char *key);
 
 /* Takes ownership of `handle` and stores a pinned session in *ret. On failure (LIMIT if the table is full), the caller
  * still owns `handle`. */
@@ -52,12 +57,26 @@ json_t *http_session_hold_document(struct http_session *session, const char *key
 
 enum { HOLD_KEY_BYTES_MAX = 64 };
 
-/* Starts an acquire, or joins the one with this key, and waits. Returns QUEUED if it is still waiting, and MISMATCH if
- * the key is in use for other names. An empty key is replaced by a generated one. */
-enum lockd_status http_session_acquire(struct http_session *session, char key[HOLD_KEY_BYTES_MAX + 1],
-				       const struct lockd_with *with);
-/* Releases the hold or cancels its wait. Returns NOT_HOLDER if the key is unknown. */
-enum lockd_status http_session_release(struct http_session *session, const char *key, uint32_t rest_ms, int timeout_ms);
+/* An HTTP request that waits for the result of an acquire. The caller sets `request` and `key`. */
+struct hold_poll {
+	struct request *request;
+	char key[HOLD_KEY_BYTES_MAX + 1]; /* an empty key is replaced by a generated one */
+	struct http_session *session;
+	int wait_ms; /* how long the request may wait */
+	struct hold *hold;
+	LIST_ENTRY(hold_poll) next;
+};
+
+/* Starts an acquire, or joins the one with this key. On OK, the request is woken when there is a result, and the caller
+ * must call http_session_end_poll(). Returns MISMATCH if the key is in use for a different request. */
+enum lockd_status http_session_acquire(struct http_session *session, const struct lockd_with *with,
+				       struct hold_poll *poll);
+/* Returns the result of the acquire, or QUEUED if it is still waiting. */
+enum lockd_status http_session_end_poll(struct hold_poll *poll);
+/* Releases the hold or cancels its wait. Returns QUEUED if `done` will be called with the result, and NOT_HOLDER if the
+ * key is unknown. */
+enum lockd_status http_session_release(struct http_session *session, const char *key, uint32_t rest_ms,
+				       lockd_grant_fn *done, void *user);
 /* Downgrades the hold to shared mode, which gives it a new fencing token. */
 enum lockd_status http_session_share(struct http_session *session, const char *key, int timeout_ms);
 

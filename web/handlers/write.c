@@ -8,16 +8,22 @@
 
 #include <lockd/admin.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 /* ---- Sessions ---------------------------------------------------------------------------------------------------- */
 
 /* Returns NULL after setting an error response. */
 static struct http_session *find_session(struct request *request) {
-	struct http_session *session =
-		http_session_find(request->web->sessions, request->user, request_text(request, "session"));
+	const char *key = request_text(request, "session");
+	struct http_session *session = http_session_find(request->web->sessions, request->user, key);
 
-	if (!session)
+	if (!session && http_sessions_issued(request->web->sessions, key))
 		request_fail(request, LOCKD_SESSION_EXPIRED, "session");
+	else if (!session)
+		request_fail_with(request, LOCKD_NOT_FOUND, "session",
+				  "this lockd-web instance did not open the session, which may still hold its locks; "
+				  "send all requests of a session to one instance, or open a new session if that "
+				  "instance was restarted");
 	return session;
 }
 
@@ -97,9 +103,22 @@ static void reply_hold(struct request *request, struct http_session *session, co
 		request_fail(request, LOCKD_NOT_HOLDER, "hold"); /* released by a concurrent request */
 }
 
+static void finish_acquire(struct request *request) {
+	struct hold_poll *poll = request->state;
+	enum lockd_status status = http_session_end_poll(poll);
+
+	if (status == LOCKD_OK)
+		reply_hold(request, poll->session, poll->key);
+	else if (status == LOCKD_QUEUED)
+		request_accept(request, json_pack("{s:s, s:b, s:I}", "hold", poll->key, "held", 0, "lease_ms",
+						  (json_int_t)http_session_lease_ms(poll->session)));
+	else
+		request_fail(request, status, NULL);
+	http_session_unpin(poll->session);
+}
+
 void post_acquire(struct request *request) {
 	const char *names[WEB_NAMES_MAX], *chosen = request_text(request, "hold");
-	char key[HOLD_KEY_BYTES_MAX + 1] = "";
 	struct lockd_with with = {
 		.size = sizeof with,
 		.names = names,
@@ -113,6 +132,7 @@ void post_acquire(struct request *request) {
 		.hold_ms = (uint32_t)request_number(request, "hold_ms", 0),
 	};
 	struct http_session *session;
+	struct hold_poll *poll;
 	enum lockd_status status;
 
 	if (with.n_names == 0)
@@ -122,35 +142,79 @@ void post_acquire(struct request *request) {
 			       "'permits' and 'of' must be given together, and 'permits' must not exceed 'of'");
 		return;
 	}
+	request->state = poll = calloc(1, sizeof *poll);
+	if (!poll) {
+		request_fail(request, LOCKD_NO_MEMORY, NULL);
+		return;
+	}
 	session = find_session(request);
 	if (!session)
 		return;
-	(void)snprintf(key, sizeof key, "%s", chosen ? chosen : "");
-	status = http_session_acquire(session, key, &with);
-	if (status == LOCKD_OK)
-		reply_hold(request, session, key);
-	else if (status == LOCKD_QUEUED)
-		request_accept(request, json_pack("{s:s, s:b, s:I}", "hold", key, "held", 0, "lease_ms",
-						  (json_int_t)http_session_lease_ms(session)));
+	poll->request = request;
+	(void)snprintf(poll->key, sizeof poll->key, "%s", chosen ? chosen : "");
+	status = http_session_acquire(session, &with, poll);
+	if (status == LOCKD_OK) {
+		request_suspend(request, poll->wait_ms, finish_acquire);
+		return;
+	}
+	if (status == LOCKD_MISMATCH)
+		request_fail_with(request, status, "hold",
+				  "the hold key is in use for other names, another mode or other options; "
+				  "release that hold first, or choose another key");
 	else
-		request_fail(request, status, status == LOCKD_MISMATCH ? "hold" : NULL);
+		request_fail(request, status, NULL);
 	http_session_unpin(session);
 }
 
-void post_release(struct request *request) {
-	struct http_session *session = find_session(request);
-	enum lockd_status status;
+struct release {
+	struct http_session *session;
+	_Atomic enum lockd_status status; /* DEADLINE until there is a result */
+};
 
-	if (!session)
-		return;
-	status = http_session_release(session, request_text(request, "hold"),
-				      (uint32_t)request_number(request, "rest_ms", 0),
-				      request->web->options->timeout_ms);
+static void on_released(void *user, enum lockd_status status, const struct lockd_grant *grant) {
+	struct request *request = user;
+	struct release *release = request->state;
+
+	(void)grant;
+	release->status = status;
+	request_wake(request);
+	request_unref(request);
+}
+
+static void finish_release(struct request *request) {
+	struct release *release = request->state;
+	enum lockd_status status = release->status;
+
 	if (status)
 		request_fail(request, status, "hold");
 	else
-		request_reply(request, json_pack("{s:I}", "lease_ms", (json_int_t)http_session_lease_ms(session)));
-	http_session_unpin(session);
+		request_reply(request,
+			      json_pack("{s:I}", "lease_ms", (json_int_t)http_session_lease_ms(release->session)));
+	http_session_unpin(release->session);
+}
+
+void post_release(struct request *request) {
+	struct release *release = request->state = calloc(1, sizeof *release);
+	enum lockd_status status;
+
+	if (!release) {
+		request_fail(request, LOCKD_NO_MEMORY, NULL);
+		return;
+	}
+	release->session = find_session(request);
+	if (!release->session)
+		return;
+	release->status = LOCKD_DEADLINE;
+	status = http_session_release(release->session, request_text(request, "hold"),
+				      (uint32_t)request_number(request, "rest_ms", 0), on_released,
+				      request_ref(request));
+	if (status == LOCKD_QUEUED) {
+		request_suspend(request, request->web->options->timeout_ms, finish_release);
+		return;
+	}
+	release->status = status;
+	finish_release(request);
+	request_unref(request);
 }
 
 void post_share(struct request *request) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/http/request.h"
 #include "web/base/bounds.h"
+#include "web/base/clock.h"
 #include "web/base/options.h"
 
 #include <assert.h>
@@ -10,6 +11,42 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+struct request *request_new(struct web *web, struct MHD_Connection *connection) {
+	struct request *request = calloc(1, sizeof *request);
+
+	if (!request)
+		return NULL;
+	request->web = web;
+	request->connection = connection;
+	request->user = user_ref(users_anonymous(web->users));
+	return request_ref(request);
+}
+
+struct request *request_ref(struct request *request) {
+	request->refs++;
+	return request;
+}
+
+void request_unref(struct request *request) {
+	if (--request->refs > 0)
+		return;
+	user_unref(request->user);
+	json_decref(request->arguments);
+	free(request->state);
+	free(request);
+}
+
+void request_suspend(struct request *request, int timeout_ms, void (*resume)(struct request *request)) {
+	assert(!request->response);
+	assert(!request->abandoned);
+	request->resume = resume;
+	request->resume_ms = clock_ms() + timeout_ms;
+}
+
+void request_wake(struct request *request) {
+	suspension_wake(request->web->suspensions, &request->suspension);
+}
 
 /* ---- Responses --------------------------------------------------------------------------------------------------- */
 
@@ -44,6 +81,8 @@ static void answer(struct request *request, unsigned http_status, json_t *docume
 		(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "application/json");
 		(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
 	}
+	if (response && http_status == MHD_HTTP_SERVICE_UNAVAILABLE)
+		(void)MHD_add_response_header(response, MHD_HTTP_HEADER_RETRY_AFTER, "1");
 	request->status = http_status;
 	request->response = response;
 }
@@ -127,6 +166,16 @@ void request_fail(struct request *request, enum lockd_status status, const char 
 		lockd_last_error(request->user->client, why, sizeof why);
 	(void)snprintf(message, sizeof message, "%s%s%s%s", lockd_status_text(status), *why ? " (" : "", why,
 		       *why ? ")" : "");
+	refuse(request, http_status_of(status), status, field, message);
+}
+
+void request_fail_with(struct request *request, enum lockd_status status, const char *field, const char *format, ...) {
+	char message[1024];
+	va_list arguments;
+
+	va_start(arguments, format);
+	(void)vsnprintf(message, sizeof message, format, arguments);
+	va_end(arguments);
 	refuse(request, http_status_of(status), status, field, message);
 }
 
@@ -301,6 +350,21 @@ bool request_take_query(struct request *request) {
 
 /* ---- Body ------------------------------------------------------------------------------------------------------- */
 
+/* Many JSON encoders write null for an unset field, and 10000.0 for a computed integer. */
+static void normalize_body(struct request *request) {
+	for (size_t i = 0; i < request->route->n_fields; i++) {
+		const struct field *field = &request->route->fields[i];
+		const json_t *value = json_object_get(request->arguments, field->name);
+		double number = json_real_value(value);
+
+		if (json_is_null(value))
+			(void)json_object_del(request->arguments, field->name);
+		else if (field->kind == FIELD_NUMBER && json_is_real(value) && number >= (double)field->min &&
+			 number <= (double)field->max && number == (double)(json_int_t)number)
+			(void)json_object_set_new(request->arguments, field->name, json_integer((json_int_t)number));
+	}
+}
+
 bool request_take_body(struct request *request, const char *body, size_t n) {
 	json_error_t error;
 
@@ -315,6 +379,7 @@ bool request_take_body(struct request *request, const char *body, size_t n) {
 		request_refuse(request, MHD_HTTP_BAD_REQUEST, NULL, "the body must be a JSON object");
 		return false;
 	}
+	normalize_body(request);
 	return check_arguments(request);
 }
 

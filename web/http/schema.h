@@ -30,12 +30,25 @@ enum route_purpose {
 	ROUTE_WRITE, /* POST, fields in a JSON object; requires write access */
 };
 
+/* Selects the thread that runs the handler, and the limit that applies. */
+enum route_class {
+	/* The handler runs on a worker thread and may block. It must not call request_suspend() or request_wake(). */
+	ROUTE_BLOCKING,
+	/* The handler runs on the event thread and must not block; it waits with request_suspend(). The request counts
+	 * as a waiter unless its field `wait_ms` is 0. A shutdown resumes it early. */
+	ROUTE_LONG_POLL,
+	/* For requests that renew or release a lock. They are never rejected because of load. */
+	ROUTE_PRIORITY,          /* runs like ROUTE_LONG_POLL, but a shutdown waits for it */
+	ROUTE_PRIORITY_BLOCKING, /* runs like ROUTE_BLOCKING, on separate threads */
+};
+
 struct route {
 	const char *path;
 	enum route_purpose purpose;
 	void (*answer)(struct request *request);
 	const struct field *fields;
 	size_t n_fields;
+	enum route_class class;
 };
 
 #endif

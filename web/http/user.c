@@ -33,6 +33,7 @@ TAILQ_HEAD(record_list, record);
 struct users {
 	const struct options *options;
 	char *endpoints;          /* NULL: the library's default */
+	char *tcp_endpoints;      /* `endpoints` without Unix sockets; can be empty */
 	struct record *anonymous; /* not in either list */
 	pthread_mutex_t mutex;    /* protects the lists and the credentials */
 	struct record_list active, removed;
@@ -75,13 +76,19 @@ static int open_handle(const struct users *users, struct record *record) {
 	const struct user_file_entry *entry = &record->entry;
 	const struct options *options = users->options;
 	const struct lockd_access access = {.size = sizeof access,
-					    .endpoints = users->endpoints,
+					    .endpoints = entry->name ? users->tcp_endpoints : users->endpoints,
 					    .owner = entry->name,
 					    .tls_ca = options->tls_ca,
 					    .tls_cert = entry->cert ? entry->cert : options->tls_cert,
 					    .tls_key = entry->cert ? entry->key : options->tls_key};
-	enum lockd_status status = lockd_open_with(&access, &record->user.client);
+	enum lockd_status status;
 
+	if (entry->name && users->endpoints && *users->endpoints && !*users->tcp_endpoints) {
+		report("cannot use --visitors with only a Unix socket as endpoint: the node would give every user the "
+		       "permissions of lockd-web's own account; add the nodes' HOST:PORT addresses to --endpoints");
+		return EXIT_USAGE;
+	}
+	status = lockd_open_with(&access, &record->user.client);
 	if (status == LOCKD_MISUSE) {
 		report("invalid endpoints '%s': expected HOST:PORT,HOST:PORT",
 		       users->endpoints ? users->endpoints : "");
@@ -215,12 +222,35 @@ static int read_users(struct users *users) {
 	return r;
 }
 
+/* On a Unix socket, the node identifies a client by its user ID and ignores certificates. Returns NULL if out of
+ * memory. */
+static char *remove_sockets(const char *endpoints) {
+	char *kept = calloc(strlen(endpoints) + 1, 1), *end = kept;
+
+	for (const char *at = endpoints; kept && *(at += strspn(at, ", \t")); at += strcspn(at, ",")) {
+		if (*at == '/')
+			continue;
+		if (end > kept)
+			*end++ = ',';
+		end = mempcpy(end, at, strcspn(at, ","));
+	}
+	return kept;
+}
+
 int users_open(const struct options *options, const char *endpoints, struct users **ret) {
 	struct users *users = calloc(1, sizeof *users);
 	int r;
 
-	if (!users || (endpoints && !(users->endpoints = strdup(endpoints)))) {
+	if (users && endpoints) {
+		users->endpoints = strdup(endpoints);
+		users->tcp_endpoints = remove_sockets(endpoints);
+	}
+	if (!users || (endpoints && (!users->endpoints || !users->tcp_endpoints))) {
 		report("cannot create the user table: out of memory");
+		if (users) {
+			free(users->endpoints);
+			free(users->tcp_endpoints);
+		}
 		free(users);
 		return EXIT_OTHER;
 	}
@@ -267,6 +297,7 @@ void users_close(struct users *users) {
 		record_free(users->anonymous);
 	(void)pthread_mutex_destroy(&users->mutex);
 	free(users->endpoints);
+	free(users->tcp_endpoints);
 	free(users);
 }
 
@@ -342,6 +373,16 @@ static struct user *find_by_credentials(struct users *users, struct MHD_Connecti
 	return found;
 }
 
+/* A reverse proxy forwards the credentials that it has checked itself. They do not identify a user of lockd-web. */
+static bool is_for_proxy(const char *authorization) {
+	static const char *const schemes[] = {"Basic ", "Digest ", "Negotiate "};
+
+	for (size_t i = 0; i < sizeof schemes / sizeof *schemes; i++)
+		if (!strncasecmp(authorization, schemes[i], strlen(schemes[i])))
+			return true;
+	return false;
+}
+
 bool user_authenticate(struct request *request) {
 	static const char scheme[] = "Bearer ";
 	const char *given =
@@ -350,6 +391,8 @@ bool user_authenticate(struct request *request) {
 	struct web *web = request->web;
 	struct user *found = NULL;
 
+	if (given && is_for_proxy(given))
+		given = NULL;
 	if (!given || has_bearer)
 		found = find_by_credentials(web->users, request->connection,
 					    has_bearer ? given + sizeof scheme - 1 : NULL);

@@ -12,7 +12,10 @@ struct web {
 	struct users *users;
 	struct node_poller *poller;
 	struct http_sessions *sessions;
-	atomic_bool stopping; /* tells event streams to end */
+	struct connections *connections;
+	struct scheduler *scheduler;
+	struct suspensions *suspensions;
+	atomic_bool stopping; /* new requests are rejected, and event streams end */
 	atomic_int n_streams;
 	atomic_uint reloads; /* number of HTTPS reloads; streams opened before the last one end */
 };

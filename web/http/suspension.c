@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "web/http/suspension.h"
+#include "web/base/clock.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+enum {
+	SCAN_MS_MIN = 10, /* bounds the cost of scanning thousands of deadlines */
+	SCAN_MS_MAX = 60000,
+};
+
+struct suspensions {
+	pthread_t thread;
+	pthread_mutex_t mutex; /* protects the members below */
+	pthread_cond_t changed;
+	TAILQ_HEAD(, suspension) list;
+	int64_t scan_ms; /* time of the next scan */
+	bool interrupted, stopping;
+};
+
+static void resume(struct suspensions *suspensions, struct suspension *suspension) {
+	struct MHD_Connection *connection = suspension->connection;
+
+	TAILQ_REMOVE(&suspensions->list, suspension, next);
+	suspension->connection = NULL;
+	MHD_resume_connection(connection); /* the event thread can free `suspension` from here on */
+}
+
+static void resume_due(struct suspensions *suspensions) {
+	const int64_t now_ms = clock_ms();
+	int64_t first_ms = now_ms + SCAN_MS_MAX;
+	struct suspension *next;
+
+	for (struct suspension *each = TAILQ_FIRST(&suspensions->list); each; each = next) {
+		next = TAILQ_NEXT(each, next);
+		if (each->until_ms <= now_ms || (each->interruptible && suspensions->interrupted))
+			resume(suspensions, each);
+		else if (each->until_ms < first_ms)
+			first_ms = each->until_ms;
+	}
+	suspensions->scan_ms = first_ms > now_ms + SCAN_MS_MIN ? first_ms : now_ms + SCAN_MS_MIN;
+}
+
+static void *run(void *user) {
+	struct suspensions *suspensions = user;
+
+	(void)pthread_mutex_lock(&suspensions->mutex);
+	while (!suspensions->stopping)
+		if (!clock_wait(&suspensions->changed, &suspensions->mutex, suspensions->scan_ms))
+			resume_due(suspensions);
+	(void)pthread_mutex_unlock(&suspensions->mutex);
+	return NULL;
+}
+
+struct suspensions *suspensions_start(void) {
+	struct suspensions *suspensions = calloc(1, sizeof *suspensions);
+
+	if (!suspensions)
+		return NULL;
+	TAILQ_INIT(&suspensions->list);
+	(void)pthread_mutex_init(&suspensions->mutex, NULL);
+	clock_cond_init(&suspensions->changed);
+	if (pthread_create(&suspensions->thread, NULL, run, suspensions) == 0)
+		return suspensions;
+	free(suspensions);
+	return NULL;
+}
+
+void suspensions_interrupt(struct suspensions *suspensions) {
+	(void)pthread_mutex_lock(&suspensions->mutex);
+	suspensions->interrupted = true;
+	resume_due(suspensions);
+	(void)pthread_mutex_unlock(&suspensions->mutex);
+}
+
+void suspensions_free(struct suspensions *suspensions) {
+	if (!suspensions)
+		return;
+	(void)pthread_mutex_lock(&suspensions->mutex);
+	assert(TAILQ_EMPTY(&suspensions->list));
+	suspensions->stopping = true;
+	(void)pthread_cond_signal(&suspensions->changed);
+	(void)pthread_mutex_unlock(&suspensions->mutex);
+	(void)pthread_join(suspensions->thread, NULL);
+	(void)pthread_cond_destroy(&suspensions->changed);
+	(void)pthread_mutex_destroy(&suspensions->mutex);
+	free(suspensions);
+}
+
+bool suspension_begin(struct suspensions *suspensions, struct suspension *suspension, struct MHD_Connection *connection,
+		      int64_t until_ms, bool interruptible) {
+	bool begins;
+
+	(void)pthread_mutex_lock(&suspensions->mutex);
+	assert(!suspension->connection);
+	begins = !suspension->woken && !(interruptible && suspensions->interrupted);
+	suspension->woken = false;
+	if (begins) {
+		MHD_suspend_connection(connection);
+		suspension->connection = connection;
+		suspension->until_ms = until_ms;
+		suspension->interruptible = interruptible;
+		TAILQ_INSERT_TAIL(&suspensions->list, suspension, next);
+	}
+	if (begins && until_ms < suspensions->scan_ms) {
+		suspensions->scan_ms = until_ms;
+		(void)pthread_cond_signal(&suspensions->changed);
+	}
+	(void)pthread_mutex_unlock(&suspensions->mutex);
+	return begins;
+}
+
+void suspension_wake(struct suspensions *suspensions, struct suspension *suspension) {
+	(void)pthread_mutex_lock(&suspensions->mutex);
+	if (suspension->connection)
+		resume(suspensions, suspension);
+	else
+		suspension->woken = true;
+	(void)pthread_mutex_unlock(&suspensions->mutex);
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Suspends a connection without occupying a thread, until another thread wakes it or its deadline passes. Handlers use
+ * it through request_suspend() and request_wake(). */
+#ifndef WEB_HTTP_SUSPENSION_H
+#define WEB_HTTP_SUSPENSION_H
+
+#include <microhttpd.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/queue.h>
+
+struct suspensions;
+
+/* Starts zeroed. All members are protected by the mutex of struct suspensions. */
+struct suspension {
+	TAILQ_ENTRY(suspension) next;
+	struct MHD_Connection *connection; /* NULL unless suspended */
+	int64_t until_ms;
+	bool interruptible;
+	bool woken; /* suspension_wake() was called while the connection was not suspended */
+};
+
+/* Starts the timer thread. Returns NULL if memory or a thread cannot be allocated. */
+struct suspensions *suspensions_start(void);
+/* Wakes the interruptible suspensions and prevents further ones. */
+void suspensions_interrupt(struct suspensions *suspensions);
+/* Call when no thread can call suspension_wake() any more. NULL is ignored. */
+void suspensions_free(struct suspensions *suspensions);
+
+/* Suspends the connection until `until_ms`. Call it only from a libmicrohttpd callback of that connection. Returns
+ * false, without suspending, if the suspension has been woken or interrupted already. */
+bool suspension_begin(struct suspensions *suspensions, struct suspension *suspension, struct MHD_Connection *connection,
+		      int64_t until_ms, bool interruptible);
+/* Ends the current suspension, or else the next one. Thread-safe. */
+void suspension_wake(struct suspensions *suspensions, struct suspension *suspension);
+
+#endif
