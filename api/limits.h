@@ -48,6 +48,8 @@ enum {
 	LIMIT_TTL_MS_MIN = 3000,
 	LIMIT_TTL_MS_MAX = 24 * 60 * 60 * 1000,
 	LIMIT_SESSIONS_MAX = 1 << 20,
+	/* The default TTL of a lease by name, and the longest that it has while it waits. A higher minimum TTL replaces it. */
+	LIMIT_LEASE_QUEUE_TTL_MS = 10000,
 	/* Sequences a session may have open above its floor. Beyond it: WINDOW. */
 	LIMIT_SEQUENCE_WINDOW = 64,
 	/* Waiting requests of one session in one group. Beyond it: LIMIT. */

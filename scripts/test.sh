@@ -17,7 +17,7 @@ fi
 # Tests that only compute run at the lowest priority, beside the others. Tests that mostly wait for timeouts run three
 # at a time. A test belongs in the second list if it uses at most a fifth of a core.
 computing='^(sim|fault|model|lint)\.'
-waiting='^integration\.(access|reconnect_backoff|elections_groups|backup|duplicate_node|cluster|commands|completion_.*|damage|damage_found|damage_refused|groups_locking|abandoned_requests|lock_modes'
+waiting='^integration\.(access|reconnect_backoff|elections_groups|backup|duplicate_node|cluster|commands|completion_.*|damage|damage_found|damage_refused|groups_locking|abandoned_requests|lease_moving|lock_modes'
 waiting+='|address_change|name_resolution|node_id_reuse|old_copy|one_node_.*|partition|python|recover|scheduled_jobs|slow_reader|snapshot_resume|lockctl_lock_options.*|top|vanished_client|wait_timeouts)$'
 waiting+='|^(docs\.recipes|docs\.secure|released\.folders|web\.api)$'
 # These tests need an otherwise idle machine.

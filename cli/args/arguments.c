@@ -631,6 +631,7 @@ static int take_terms(struct parse *parse) {
 
 	if ((r = take_limits(parse)) || (r = take_permits(parse)) ||
 	    (r = take_duration(parse, OPTION_ONCE_PER, 1, ARGUMENT_REST_MS_MAX, &arguments->once_per_ms)) ||
+	    (r = take_duration(parse, OPTION_COOLDOWN, 1, ARGUMENT_REST_MS_MAX, &arguments->cooldown_ms)) ||
 	    (r = take_duration(parse, OPTION_DELAY, 1, ARGUMENT_REST_MS_MAX, &arguments->delay_ms)) ||
 	    (r = take_duration(parse, OPTION_MAX_HOLD, 1, ARGUMENT_REST_MS_MAX, &arguments->max_hold_ms)))
 		return r;

@@ -52,7 +52,7 @@ struct arguments {
 	int wait_ms; /* LOCKD_TRY, LOCKD_FOREVER or the --wait */
 	int kill_after_ms;
 	uint32_t permits, permits_of;               /* 0: the lock alone */
-	int once_per_ms, delay_ms, max_hold_ms; /* 0: not given */
+	int once_per_ms, delay_ms, max_hold_ms, cooldown_ms; /* 0: not given */
 	struct {
 		uint32_t sessions, locks, waiters; /* 0: not given */
 	} limits;

@@ -22,6 +22,7 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_DELAY] = {"delay", 0, "DURATION",
 			  "lock-delay: keep the lock unavailable for DURATION if the session expires"},
 	[OPTION_MAX_HOLD] = {"max-hold", 0, "DURATION", "maximum time that a lock may be held"},
+	[OPTION_COOLDOWN] = {"cooldown", 0, "DURATION", "keep the lock unavailable for DURATION after the release"},
 	[OPTION_NOTIFY] = {"notify", 0, NULL, "report the holder, token and lease to systemd"},
 	[OPTION_SINCE] = {"since", 0, "REVISION",
 			  "resume after this revision\n"

@@ -184,6 +184,47 @@ const struct verb verbs[] = {
 		.run = verb_history,
 	},
 	{
+		.heading = "Leases by name",
+		.name = "lease acquire",
+		.operands = {"NAME", "VALUE"},
+		.operands_min = 1,
+		.options = OPTIONS_LOOKING | OPTION_BIT(OPTION_TTL) | OPTION_BIT(OPTION_TRY) | OPTION_BIT(OPTION_WAIT) |
+			   OPTION_BIT(OPTION_LABEL) | OPTION_BIT(OPTION_CONFLICT_EXIT_CODE) | OPTION_BIT(OPTION_QUIET) |
+			   OPTION_BIT(OPTION_DELAY) | OPTION_BIT(OPTION_MAX_HOLD),
+		.summary = "acquire a lock for a TTL and print its fencing token",
+		.description = "The lock stays held after lockctl exits, until it is released or its TTL has\n"
+			       "passed without a renewal. Use it for jobs whose steps are separate processes.\n"
+			       "The exit status is 75 if the lock is not acquired (--try, --wait).\n"
+			       "\n"
+			       "Example:\n"
+			       "  token=$(lockctl lease acquire deploy --ttl 15m --wait 1h)\n",
+		.run = verb_lease_acquire,
+	},
+	{
+		.name = "lease renew",
+		.operands = {"NAME", "TOKEN"},
+		.operands_min = 2,
+		.options = OPTIONS_LOOKING,
+		.summary = "restart the TTL of a lease",
+		.description = "The exit status is 79 if the lease has ended or was revoked.\n"
+			       "\n"
+			       "Example:\n"
+			       "  lockctl lease renew deploy \"$token\" && make deploy\n",
+		.run = verb_lease_renew,
+	},
+	{
+		.name = "lease release",
+		.operands = {"NAME", "TOKEN"},
+		.operands_min = 2,
+		.options = OPTIONS_COMMON | OPTION_BIT(OPTION_COOLDOWN),
+		.summary = "release a lease",
+		.description = "The exit status is 79 if the lease had already ended.\n"
+			       "\n"
+			       "Example:\n"
+			       "  lockctl lease release deploy \"$token\"\n",
+		.run = verb_lease_release,
+	},
+	{
 		.heading = "Elections",
 		.name = "campaign",
 		.operands = {"NAME", "VALUE"},

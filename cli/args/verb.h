@@ -52,6 +52,9 @@ extern const struct sheet lock_sheet, session_sheet, node_sheet, leader_sheet, h
 
 int verb_complete(const struct arguments *arguments);
 int verb_lock(const struct arguments *arguments);
+int verb_lease_acquire(const struct arguments *arguments);
+int verb_lease_renew(const struct arguments *arguments);
+int verb_lease_release(const struct arguments *arguments);
 int verb_recall(const struct arguments *arguments);
 int verb_break(const struct arguments *arguments);
 int verb_wake(const struct arguments *arguments);

@@ -62,6 +62,10 @@ static bool is_lockctl(uint32_t pid) {
 static int find_process(const char *election, const struct lockd_session_info *holder, int *ret_fd) {
 	int fd;
 
+	if (holder->pid == 0) {
+		report("resign: %s: the leader holds a lease by name; use 'lockctl recall' or 'lockctl break'", election);
+		return EXIT_OTHER;
+	}
 	if (!is_this_host(holder->host)) {
 		report("resign: %s: the leader runs on host %s, pid %" PRIu32 "; run 'lockctl resign' on that host",
 		       election, holder->host, holder->pid);

@@ -15,7 +15,7 @@ static bool call_done(struct lockd_client *client, const struct lockd_session *o
 	enum lockd_status status;
 	bool opened;
 
-	while (request && of && request->session->whole != of)
+	while (request && of && (!request->session || request->session->whole != of))
 		request = TAILQ_NEXT(request, link);
 	if (!request)
 		return false;
@@ -32,6 +32,8 @@ static bool call_done(struct lockd_client *client, const struct lockd_session *o
 		request->done(request->user, status, &request->grant);
 	lockd__request_free(request);
 	lockd__driver_lock(client);
+	if (!session)
+		return true;
 	session->callbacks--;
 	if (session->closing)
 		lockd__driver_signal(&client->left);

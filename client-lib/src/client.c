@@ -59,6 +59,7 @@ int64_t lockd__client_tick(struct lockd_client *client) {
 	next_us = earlier(next_us, lockd__guests_tick(client, now_us));
 	next_us = earlier(next_us, lockd__endpoint_tick(client, now_us));
 	next_us = earlier(next_us, lockd__keepalive_tick(client, now_us));
+	next_us = earlier(next_us, lockd__leases_tick(client, now_us));
 	next_us = earlier(next_us, lockd__request_tick(client, now_us));
 	next_us = earlier(next_us, lockd__request_flush(client, now_us));
 	next_us = earlier(next_us, lockd__observe_flush(client, now_us));
@@ -275,6 +276,7 @@ void lockd_close(struct lockd_client *client) {
 		lockd__holds_give_back(session);
 		lockd__requests_drain(client, session);
 	}
+	lockd__leases_close(client);
 	client->closing = true;
 	finish_requests(client);
 	RB_FOREACH (session, lockd__sessions, &client->sessions)

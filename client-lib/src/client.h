@@ -10,6 +10,7 @@
 #include "client-lib/src/rpc/group.h"
 #include "client-lib/src/session/migration.h"
 #include "client-lib/src/session/keepalive.h"
+#include "client-lib/src/session/named_lease.h"
 #include "client-lib/src/read/observe.h"
 #include "client-lib/src/session/subsession.h"
 #include "client-lib/src/rpc/request.h"
@@ -71,6 +72,8 @@ struct lockd_client {
 	int64_t guest_check_us;        /* none needs a look before */
 	struct lockd__keepalives keepalives;
 	int64_t keepalive_us; /* no roll is due before */
+
+	struct lockd__leases leases;
 
 	struct lockd__observations observations, eventful;
 

@@ -99,8 +99,12 @@ static void handle_close(struct lockd_client *client, struct lockd__request *req
 /* A session's request migrates with its slot before this reply arrives, and ignores it. So either the slot's import
  * is not complete, or the request spans several slots. The latter refusal is final if it was committed to the log. */
 static void handle_moved(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
-	unsigned doublings = request->retries < MOVED_DOUBLINGS_MAX ? request->retries : MOVED_DOUBLINGS_MAX;
+	unsigned doublings;
 
+	/* The node has reported a new location. After a long back-off, that location could be outdated as well. */
+	if (!request->session && request->map_changes != client->map.changes)
+		request->retries = 0;
+	doublings = request->retries < MOVED_DOUBLINGS_MAX ? request->retries : MOVED_DOUBLINGS_MAX;
 	if (request->stages && request->slot == LOCKD__NO_SLOT && !request->cancel && reply->revision > 0) {
 		lockd__multi_lock_restart(request);
 		return;
@@ -271,6 +275,8 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 		lockd__request_renumber(request);
 		return true;
 	}
+	if (request->kind == LOCKD__LEASE && lockd__lease_answered(client, request, reply))
+		return true;
 	switch (reply->status) {
 	case LOCKD_QUEUED: break;                            /* the grant follows in a second reply */
 	case LOCKD_LEADER_CHANGED: request->in_doubt = true; /* fall through */

@@ -16,6 +16,9 @@ lockctl - run commands under distributed locks and administer a lockd cluster
 *lockctl* *top* [_PREFIX_] [_OPTION_...]++
 *lockctl* *watch* [_PREFIX_] [_OPTION_...]++
 *lockctl* *history* _NAME_ [_OPTION_...]++
+*lockctl* *lease acquire* _NAME_ [_VALUE_] [_OPTION_...]++
+*lockctl* *lease renew* _NAME_ _TOKEN_ [_OPTION_...]++
+*lockctl* *lease release* _NAME_ _TOKEN_ [_OPTION_...]++
 *lockctl* *campaign* _NAME_ _VALUE_ [_OPTION_...] [-- _COMMAND_...]++
 *lockctl* *leader* _NAME_ [_OPTION_...]++
 *lockctl* *observe* _NAME_ [_OPTION_...]++
@@ -198,6 +201,34 @@ regardless of the locale.
 	(the session expired), _broken_ (an administrator revoked the lock), _recalled_, _resting_ (a cooldown or
 	lock-delay began) and _woken_ (it ended). The history comes from the Raft leader's memory, so it contains no
 	events from before that node started.
+
+## Leases by name
+
+A lease by name is an exclusive lock that stays held after *lockctl* exits. It is meant for jobs whose steps are
+separate processes, such as CI pipelines. Nothing renews it in the background and nothing stops a step that outlasts it,
+so choose a TTL longer than the longest step, and renew before each step.
+
+```
+token=$(lockctl lease acquire deploy --ttl 15m --wait 1h)
+lockctl lease renew deploy "$token" && make migrate
+lockctl lease renew deploy "$token" && make deploy
+lockctl lease release deploy "$token"
+```
+
+Any process on any host can renew or release the lease with its token. With access rules, that process must also have
+the same principal.
+
+*lease acquire* _NAME_ [_VALUE_]
+	Waits for the lock and prints the fencing token. *leader* and *observe* show _VALUE_. The options *--ttl*,
+	*--try*, *--wait*, *--label*, *-E*, *-q* and *--delay* work as for *lock*. After *--max-hold*, the lease counts
+	as recalled.
+
+*lease renew* _NAME_ _TOKEN_
+	Restarts the TTL. Exits with status 79 if the lease has ended or was revoked. If the lock has been recalled, the
+	renewal succeeds and prints a warning.
+
+*lease release* _NAME_ _TOKEN_
+	Releases the lock. Exits with status 79 if the lease had already ended.
 
 ## Elections
 
@@ -571,6 +602,11 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	no cooldown if the command cannot be started, the session expires or the lock is revoked; another host can then
 	run the job.
 
+## Options for lease release
+
+*--cooldown* _DURATION_
+	Keep the lock unavailable for this long after the release.
+
 ## Output options
 
 *--json*
@@ -848,7 +884,8 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 |  *77*
 :  The access rules deny the operation. The message shows your principal.
 |  *79*
-:  The command was stopped because the lease was lost or the lock was recalled or revoked.
+:  The command was stopped because the lease was lost or the lock was recalled or revoked. For *lease*: the lease has
+   ended or was revoked.
 |  *126*
 :  The command could not be executed.
 |  *127*

@@ -42,6 +42,8 @@ Most applications need only the calls shown in *EXAMPLE*.
 :  check whether a lock from *lockd_acquire*() was recalled or revoked
 |  *lockd_resolve*()
 :  learn the outcome of a timed-out request
+|  *lockd_lease_acquire*()
+:  acquire a lock that any process can renew or release by its token
 |  *lockd_campaign*()
 :  become the leader of an election
 |  *lockd_observe*()
@@ -79,6 +81,8 @@ The calls that open a session, acquire and release have non-blocking variants wh
 :  exclusive locks and elections
 |  *lockd_acquire_with*(3)
 :  locks with options; session handover
+|  *lockd_lease_acquire*(3)
+:  leases by name: locks without a session
 |  *lockd_observe*(3)
 :  following an election
 |  *lockd_watch*(3)

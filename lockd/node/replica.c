@@ -616,6 +616,10 @@ bool read_is_restoring(const struct replica *replica) {
 	return replica->node->config.repairs > 0 && (!committed || !members_name_us(replica->node, committed));
 }
 
+void replica_lease_renewed(struct replica *replica, const struct pending *pending, const struct state_outcome *outcome) {
+	keepalive_lease(replica, pending, outcome);
+}
+
 void replica_session_opened(struct replica *replica, const struct pending *pending, state_session_id session) {
 	keepalive_opened(replica, pending, session);
 }

@@ -215,6 +215,8 @@ void replica_saved(struct replica *replica, uint64_t seq);
 void replica_apply(struct replica *replica);
 /* An Open has been applied successfully: starts the lease and replies to the client. */
 void replica_session_opened(struct replica *replica, const struct pending *pending, state_session_id session);
+/* The same for a lease by name that holds or waits. */
+void replica_lease_renewed(struct replica *replica, const struct pending *pending, const struct state_outcome *outcome);
 /* What follows from the events of a turn: time, proofs, answers, proposals, appends, checkpoints. */
 void replica_flush(struct replica *replica);
 /* Pulls *deadline forward to the time by which this replica wants to be called again. */

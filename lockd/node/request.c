@@ -10,6 +10,7 @@
 #include "lockd/node/serve/field.h"
 #include "lockd/node/boot/groups.h"
 #include "lockd/node/serve/hello.h"
+#include "lockd/node/serve/named_lease.h"
 #include "lockd/node/base/memory.h"
 #include "lockd/node/serve/read.h"
 #include "lockd/node/replica.h"
@@ -93,6 +94,7 @@ static void request_fill_release(const Client__Release *from, struct request_com
 enum { REQUEST_TO_COMMAND = COMMAND__COMMAND__BODY_TAKE - CLIENT__REQUEST__BODY_TAKE };
 
 _Static_assert(CLIENT__REQUEST__BODY_ORDER + REQUEST_TO_COMMAND == COMMAND__COMMAND__BODY_ORDER, "one step for all");
+_Static_assert(CLIENT__REQUEST__BODY_LEASE + REQUEST_TO_COMMAND == COMMAND__COMMAND__BODY_LEASE, "one step for all");
 
 static void request_pass_on(const Client__Request *from, struct request_command *ret) {
 	ret->command.body_case = (Command__Command__BodyCase)((int)from->body_case + REQUEST_TO_COMMAND);
@@ -157,6 +159,7 @@ static void request_complete(const struct request *request, Command__Command *co
 		if (request_ends_session(request->body))
 			command->order->name.len = 0;
 		break;
+	case CLIENT__REQUEST__BODY_LEASE: named_lease_complete(request->replica, command); break;
 	default: break;
 	}
 }
@@ -185,6 +188,7 @@ static void request_sign(const struct request *request, struct request_command *
 	case CLIENT__REQUEST__BODY_OPEN: as->body_case = COMMAND__AS__BODY_OPEN; break;
 	case CLIENT__REQUEST__BODY_INHERIT: as->body_case = COMMAND__AS__BODY_INHERIT; break;
 	case CLIENT__REQUEST__BODY_ORDER: as->body_case = COMMAND__AS__BODY_ORDER; break;
+	case CLIENT__REQUEST__BODY_LEASE: as->body_case = COMMAND__AS__BODY_LEASE; break;
 	case CLIENT__REQUEST__BODY_SET_RULE: as->body_case = COMMAND__AS__BODY_SET_RULE; break;
 	default: return;
 	}
@@ -255,6 +259,12 @@ static void request_propose(const struct request *request) {
 	}
 	if (request->body->body_case == CLIENT__REQUEST__BODY_ACQUIRE || request->body->body_case == CLIENT__REQUEST__BODY_TAKE)
 		kind = PENDING_ACQUIRE;
+	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE) {
+		if (!named_lease_admit(request->replica, request->client->connection, request->id, request->body->lease))
+			return;
+		if (request->body->lease->action <= COMMAND__LEASE__ACTION__RENEW)
+			kind = PENDING_LEASE;
+	}
 	asker = asker_admit(request->replica->node, request->client, request->id, bytes);
 	asker.park_ignored = request->body->park && !command.command.park;
 	note = request_waits_for(request);
@@ -411,6 +421,8 @@ static bool request_is_ahead(const struct request *request) {
 		version = request_sets_copies(request->body) ? STATE_MACHINE_VERSION_COPIES : STATE_MACHINE_VERSION_MOVES;
 	if (request->body->body_case == CLIENT__REQUEST__BODY_RECOVER)
 		version = STATE_MACHINE_VERSION_RECOVERY;
+	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE)
+		version = STATE_MACHINE_VERSION_NAMED_LEASES;
 	if ((request->body->body_case == CLIENT__REQUEST__BODY_INHERIT && request->body->inherit->scope) ||
 	    (request->body->body_case == CLIENT__REQUEST__BODY_ENTRUST && request->body->entrust->confirm))
 		version = STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER;
@@ -438,6 +450,7 @@ static void request_dispatch(const struct request *request) {
 	case CLIENT__REQUEST__BODY_ENTRUST:
 	case CLIENT__REQUEST__BODY_DETACH:
 	case CLIENT__REQUEST__BODY_INHERIT:
+	case CLIENT__REQUEST__BODY_LEASE:
 	case CLIENT__REQUEST__BODY_ORDER: request_propose(request); break;
 	case CLIENT__REQUEST__BODY_SET_RULE:
 		/* An older client writes the rule to every group, and to group 1 last. That write decides. */

@@ -75,6 +75,25 @@ static int authorize_take(const struct state *state, struct state_text principal
 	return authorize_limits(state, principal, take->n_parts, take->wait_ms > 0 && waits);
 }
 
+/* The owner can renew and release a lease even after losing its permission, as with a session. */
+static int authorize_lease(const struct state *state, struct state_text principal, const Command__Lease *lease) {
+	const struct session *session = lease->name.len > 0 ? named_lease_find(state, lease) : NULL;
+	const struct principal *known = principal_find(state, principal);
+	struct state_text name = text_of(lease->name);
+	uint32_t sessions_max;
+
+	if (session && (session->principal != state->anybody || principal.n == 0))
+		return session->principal == known ? LOCKD_OK : LOCKD_DENIED;
+	if (!state_may(state, principal, STATE_MAY_LOCK, name))
+		return LOCKD_DENIED;
+	if (session || lease->action != COMMAND__LEASE__ACTION__ACQUIRE)
+		return LOCKD_OK;
+	sessions_max = rule_limits(state, principal).sessions;
+	if (sessions_max > 0 && known && known->n_sessions - known->n_subsessions >= sessions_max)
+		return LOCKD_LIMIT;
+	return authorize_limits(state, principal, 1, lease->wait && authorize_waits(state, name, 0, 0));
+}
+
 /* A session can hold any name, so an operation on another principal's session requires global admin permission. */
 static int authorize_admin_operation(const struct state *state, struct state_text principal,
 				     const Command__Order *order) {
@@ -102,6 +121,7 @@ static int authorize_as(const struct state *state, const Command__As *as) {
 	case COMMAND__AS__BODY_INHERIT:
 		return as->inherit->open ? authorize_open(state, principal, as->inherit->open) : LOCKD_INVALID;
 	case COMMAND__AS__BODY_ORDER: return authorize_admin_operation(state, principal, as->order);
+	case COMMAND__AS__BODY_LEASE: return authorize_lease(state, principal, as->lease);
 	case COMMAND__AS__BODY_SET_RULE: return authorize_set_rule(state, principal, as->set_rule);
 	default: return LOCKD_OK;
 	}
@@ -118,6 +138,7 @@ int judge_command(const struct state *state, struct state_text principal, const 
 	case COMMAND__COMMAND__BODY_ACQUIRE: return authorize_acquire(state, principal, command->acquire);
 	case COMMAND__COMMAND__BODY_TAKE: return authorize_take(state, principal, command->take);
 	case COMMAND__COMMAND__BODY_ORDER: return authorize_admin_operation(state, principal, command->order);
+	case COMMAND__COMMAND__BODY_LEASE: return authorize_lease(state, principal, command->lease);
 	case COMMAND__COMMAND__BODY_AS: return authorize_as(state, command->as);
 	default: return LOCKD_OK;
 	}

@@ -52,6 +52,7 @@ static void check_session(const struct state *state, const struct session *sessi
 	assert(n_held == session->n_held);
 	assert(session->newest == previous);
 	assert(n_waiting == session->n_waiting);
+	assert(session_is_named_lease(session) ? named_lease_is_whole(session) : !session->undelivered);
 	check_results(session);
 }
 

@@ -29,7 +29,10 @@ static uint32_t command_version(const Command__Command *command) {
 		return 1;
 	switch (command->body_case) {
 	case COMMAND__COMMAND__BODY_VERDICT: return STATE_MACHINE_VERSION_VERDICT;
-	case COMMAND__COMMAND__BODY_AS: return STATE_MACHINE_VERSION_RULES;
+	case COMMAND__COMMAND__BODY_AS:
+		return command->as->body_case == COMMAND__AS__BODY_LEASE ? STATE_MACHINE_VERSION_NAMED_LEASES
+									 : STATE_MACHINE_VERSION_RULES;
+	case COMMAND__COMMAND__BODY_LEASE: return STATE_MACHINE_VERSION_NAMED_LEASES;
 	case COMMAND__COMMAND__BODY_MOVE: return STATE_MACHINE_VERSION_MOVES;
 	case COMMAND__COMMAND__BODY_TICK: return STATE_MACHINE_VERSION_CLOCK;
 	case COMMAND__COMMAND__BODY_SYNC_RULES:
@@ -133,6 +136,27 @@ static bool command_entrust_is_valid(const Command__Entrust *entrust) {
 	       (entrust->digest.len == 0 && entrust->linger_ms == 0);
 }
 
+static bool command_lease_is_valid(const Command__Lease *lease) {
+	bool has_ttl = lease->ttl_ms >= LIMIT_TTL_MS_MIN && lease->ttl_ms <= LIMIT_TTL_MS_MAX;
+
+	if (!command_name_is_valid(lease->name))
+		return false;
+	switch (lease->action) {
+	case COMMAND__LEASE__ACTION__ACQUIRE:
+		return has_ttl && lease->queue_ttl_ms >= LIMIT_TTL_MS_MIN && lease->queue_ttl_ms <= lease->ttl_ms &&
+		       lease->nonce.len == LIMIT_NONCE_BYTES && lease->owner.len <= LIMIT_OWNER_BYTES_MAX &&
+		       lease->host.len <= LIMIT_HOST_BYTES_MAX && lease->label.len <= LIMIT_LABEL_BYTES_MAX &&
+		       lease->value.len <= LIMIT_VALUE_BYTES_MAX && command_ms_is_valid(lease->delay_ms) &&
+		       command_ms_is_valid(lease->hold_ms);
+	case COMMAND__LEASE__ACTION__RENEW: return lease->nonce.len == 0;
+	case COMMAND__LEASE__ACTION__RELEASE:
+		return (lease->nonce.len == 0 || lease->nonce.len == LIMIT_NONCE_BYTES) &&
+		       command_ms_is_valid(lease->rest_ms);
+	case COMMAND__LEASE__ACTION__DECLARE: return has_ttl;
+	default: return false;
+	}
+}
+
 static bool command_target_is_valid(const Command__Command *command, uint64_t target) {
 	return target > 0 && target != command->sequence;
 }
@@ -233,6 +257,8 @@ static uint64_t command_digest(const Command__Command *command) {
 static struct session *command_session(const struct state *state, const Command__SessionId *id) {
 	struct session *session = id ? session_find(state, id->opened) : NULL;
 
+	if (session && session_is_named_lease(session))
+		return NULL;
 	/* What a detached one held belongs to whom it is entrusted to. */
 	return session && session->epoch == id->epoch && session->group == id->group && !session->detached ? session
 													  : NULL;
@@ -345,6 +371,13 @@ static void command_inherit(struct state *state, struct state_text principal, co
 		outcome_answer(state, 0, 0, LOCKD_INVALID, state->revision);
 }
 
+static void command_lease(struct state *state, struct state_text principal, const Command__Lease *lease) {
+	if (command_lease_is_valid(lease))
+		named_lease_apply(state, principal, lease);
+	else
+		outcome_answer(state, 0, 0, LOCKD_INVALID, state->revision);
+}
+
 static void command_as(struct state *state, const Command__As *as) {
 	struct state_text principal = text_of(as->principal);
 
@@ -353,6 +386,7 @@ static void command_as(struct state *state, const Command__As *as) {
 	case COMMAND__AS__BODY_INHERIT: command_inherit(state, principal, as->inherit); break;
 	case COMMAND__AS__BODY_ORDER: order_run(state, as->order); break;
 	case COMMAND__AS__BODY_SET_RULE: rule_set(state, principal, as->set_rule); break;
+	case COMMAND__AS__BODY_LEASE: command_lease(state, principal, as->lease); break;
 	case COMMAND__AS__BODY_CLAIM: principal_claim(state, principal, as->claim); break;
 	default: assert(false);
 	}
@@ -371,6 +405,7 @@ static void command_outside(struct state *state, const Command__Command *command
 	case COMMAND__COMMAND__BODY_OPEN: command_open(state, anybody, command->open); break;
 	case COMMAND__COMMAND__BODY_INHERIT: command_inherit(state, anybody, command->inherit); break;
 	case COMMAND__COMMAND__BODY_ORDER: order_run(state, command->order); break;
+	case COMMAND__COMMAND__BODY_LEASE: command_lease(state, anybody, command->lease); break;
 	default: command_as(state, command->as); break;
 	}
 }
@@ -416,6 +451,7 @@ void command_apply(struct state *state, uint64_t term, const Command__Command *c
 	case COMMAND__COMMAND__BODY_OPEN:
 	case COMMAND__COMMAND__BODY_INHERIT:
 	case COMMAND__COMMAND__BODY_ORDER:
+	case COMMAND__COMMAND__BODY_LEASE:
 	case COMMAND__COMMAND__BODY_AS: command_outside(state, command); break;
 	case COMMAND__COMMAND__BODY_CLOSE:
 	case COMMAND__COMMAND__BODY_ACQUIRE:

@@ -38,6 +38,9 @@ enum {
 	PARCELS_MAX = LIMIT_MOVE_BYTES_MAX / LIMIT_PARCEL_BYTES,
 };
 
+/* The `stay` of a lease by name. No slot reaches this generation. */
+#define NAMED_LEASE_GENERATION UINT32_MAX
+
 /* ---- Rows ---- */
 
 /* First member of every kind of row. There are millions, so it is kept small. */
@@ -299,6 +302,7 @@ struct session {
 	bool ending; /* its seats are gone, its locks follow within the same command */
 	bool has_held;
 	bool detached, evicted;
+	bool undelivered;  /* as in record.Session */
 	uint32_t n_seized; /* of its grants: it is not renewed until it has given them back */
 	uint32_t visit;    /* see deadlock.c */
 	struct heir *heir; /* NULL: none */
@@ -425,6 +429,8 @@ struct state {
 	struct lock **restless;       /* locks whose next waiters may fit */
 	size_t n_restless, restless_max;
 	bool settling;
+	state_session_id *ending_leases; /* leases by name whose request may be over */
+	size_t n_ending_leases, ending_leases_max;
 	enum state_event_kind ending; /* how what ends by it ends */
 	const struct result *asked;  /* of the request itself: answered at its end, not resolved */
 	struct pool results_pool, locks_pools[STATE_POOLED_NAME_BYTES_MAX + 1];
@@ -670,6 +676,13 @@ struct session *guest_find(const struct state *state, const uint8_t *nonce, cons
 struct session *guest_next(const struct state *state, uint32_t slot, struct session *migrated);
 void guest_open(struct state *state, struct state_text principal, const Command__Open *open);
 
+/* named_lease.c */
+struct session *named_lease_find(const struct state *state, const Command__Lease *lease);
+bool named_lease_is_whole(const struct session *session);
+void named_lease_apply(struct state *state, struct state_text principal, const Command__Lease *lease);
+void named_lease_note_end(struct state *state, const struct session *session);
+void named_leases_end(struct state *state);
+
 /* parking.c */
 void parking_mark(struct state *state, struct result *result, bool parked);
 void parking_park(struct state *state, struct session *session, uint64_t sequence, bool is_retry);
@@ -731,8 +744,12 @@ static inline bool state_is_sync_source(const struct state *state) {
 	return state->config.group == 1 && state->version >= STATE_MACHINE_VERSION_SYNC;
 }
 
+static inline bool session_is_named_lease(const struct session *session) {
+	return session->stay == NAMED_LEASE_GENERATION;
+}
+
 static inline bool session_is_subsession(const struct session *session) {
-	return session->guest > 0 || session->parent > 0;
+	return (session->guest > 0 && !session_is_named_lease(session)) || session->parent > 0;
 }
 
 static inline struct state_text lock_name(const struct lock *lock) {

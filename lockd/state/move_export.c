@@ -158,7 +158,8 @@ static enum state_hindrance export_find_blocker(struct state *state, const struc
 
 		switch (row_kind(row->id)) {
 		case STATE_SESSION:
-			if (!slot_nonce_is_marked(((struct session *)row)->nonce))
+			if (!slot_nonce_is_marked(((struct session *)row)->nonce) &&
+			    !session_is_named_lease((struct session *)row))
 				return STATE_HINDERED_BY_PROGRAM;
 			break;
 		case STATE_LOCK:

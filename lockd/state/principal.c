@@ -65,7 +65,7 @@ void principal_claim(struct state *state, struct state_text name, const Command_
 	struct session *session = session_find(state, claim->opened);
 	struct seat *seat;
 
-	if (!session || session->principal != state->anybody || name.n == 0)
+	if (!session || session->principal != state->anybody || name.n == 0 || session_is_named_lease(session))
 		return;
 	row_change(state, &session->row);
 	state->anybody->n_known--;

@@ -85,7 +85,8 @@ static uint8_t *record_of_group(const struct state_group *group, uint8_t *out) {
 	out = varint_put_field(out, 1, group->clock_us);
 	out = varint_put_field(out, 2, group->tick);
 	out = varint_put_field(out, 3, group->rules_version);
-	return varint_put_field(out, 4, group->terminations);
+	out = varint_put_field(out, 4, group->terminations);
+	return varint_put_field(out, 5, group->longest_lease_ms);
 }
 
 static uint8_t *record_of_termination(const struct state_termination *termination, uint8_t *out) {
@@ -163,7 +164,7 @@ static uint8_t *record_of_session(const struct session *session, uint8_t *out) {
 		out = record_late_number(out, 21, session->heir->predecessor);
 		out = record_late_number(out, 22, session->heir->client_hash);
 	}
-	return out;
+	return record_late_number(out, 23, session->undelivered);
 }
 
 static uint8_t *record_of_rule(const struct state_rule *rule, uint8_t *out) {

@@ -61,7 +61,8 @@ static int restore_added(struct state *state, state_row_id id, const Record__Add
 static int restore_group(struct state *state, state_row_id id, const Record__Group *r, struct row **ret_row) {
 	if (state->group.row.id || r->clock_us > INT64_MAX)
 		return -EBADMSG;
-	state->group.values = (struct state_group){r->clock_us, r->tick, r->rules_version, r->terminations};
+	state->group.values =
+		(struct state_group){r->clock_us, r->tick, r->rules_version, r->terminations, r->longest_lease_ms};
 	*ret_row = &state->group.row;
 	return row_restore(state, STATE_GROUP, id, *ret_row);
 }
@@ -123,6 +124,7 @@ static int restore_session(struct state *state, state_row_id id, const Record__S
 	session->guest = r->guest;
 	session->stay = r->stay;
 	session->parent = r->parent;
+	session->undelivered = r->undelivered;
 	if (!session_insert(state, session)) {
 		free(session->heir);
 		free(session);
@@ -420,9 +422,13 @@ static bool restore_is_ahead(const struct seat *seat) {
 /* Its rows contradict each other where nobody holds a lock that somebody waits for, where a request for a lock has a
  * seat and the lock, and where nobody may change the rules. */
 bool restore_is_whole(const struct state *state) {
+	struct session *session;
 	struct seat *seat;
 	struct lock *lock;
 
+	RB_FOREACH (session, session_ids, (struct session_ids *)&state->sessions)
+		if (session_is_named_lease(session) && !named_lease_is_whole(session))
+			return false;
 	RB_FOREACH (seat, seat_all, (struct seat_all *)&state->seats) {
 		if (!result_find(seat->session, seat->sequence) || !restore_is_ahead(seat))
 			return false;

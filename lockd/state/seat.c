@@ -117,6 +117,8 @@ void seat_end(struct state *state, struct seat *seat, int status) {
 		lock_touch(state, seat->lock); /* a free lock is removed with its last waiter */
 	if (!lock_is_held_alone(seat->lock))
 		lock_disturb(state, seat->lock);
+	if (session_is_named_lease(seat->session))
+		named_lease_note_end(state, seat->session);
 	free(seat_leave(state, seat));
 	result_set(state, result, status, 0);
 	outcome_resolve(state, result);

@@ -175,7 +175,7 @@ static void session_end(struct state *state, struct session *session) {
 	struct result *result;
 
 	while ((grant = RB_MIN(grant_tree, &session->held)))
-		lock_let_go(state, grant, state->ending == STATE_LOST ? grant_terms(grant).delay_ms : 0);
+		lock_let_go(state, grant, state->ending == STATE_LOST && !session->undelivered ? grant_terms(grant).delay_ms : 0);
 	while ((result = RB_MIN(result_tree, &session->results)))
 		result_remove(state, result);
 	outcome_session(state, STATE_ENDED, session);
@@ -318,7 +318,7 @@ static void session_describe(const struct session *session, struct state_session
 		.held = session->n_held,
 		.waiting = session->n_waiting,
 		.linger_ms = session->heir ? session->heir->linger_ms : 0,
-		.guest = session->guest > 0,
+		.guest = session->guest > 0 && !session_is_named_lease(session),
 		.entrusted = session->heir != NULL,
 		.detached = session->detached,
 		.renewable = !session->evicted && !session->detached && session->n_seized == 0,

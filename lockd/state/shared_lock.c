@@ -309,6 +309,8 @@ void lock_end(struct state *state, struct grant *grant) {
 	history_note(state, state->ending, lock, grant);
 	if (state->ending == STATE_BROKEN)
 		outcome_grant(state, STATE_TAKEN, grant, 0);
+	if (session_is_named_lease(grant->holder))
+		named_lease_note_end(state, grant->holder);
 	lock_drop(state, lock, grant);
 }
 

@@ -70,6 +70,11 @@ static bool owner_serves_order(const struct state *state, const Command__Order *
 	return order->name.len == 0 || owner_serves(state, NULL, slot_of_field(order->name), generation);
 }
 
+static bool owner_serves_lease(const struct state *state, const Command__Lease *lease, uint32_t generation) {
+	return lease->action == COMMAND__LEASE__ACTION__DECLARE || lease->name.len == 0 ||
+	       owner_serves(state, NULL, slot_of_field(lease->name), generation);
+}
+
 /* Returns true if the command's slot is in another group or has another generation. This rejection is not stored,
  * because the result of an earlier attempt may have moved with the slot. */
 bool place_is_left(const struct state *state, const struct session *session, const Command__Command *command) {
@@ -86,7 +91,10 @@ bool place_is_left(const struct state *state, const struct session *session, con
 		return !owner_serves(state, session, slot_of_field(command->take->parts[0]->name), generation);
 	case COMMAND__COMMAND__BODY_OPEN: return !owner_serves_open(state, command->open, generation);
 	case COMMAND__COMMAND__BODY_ORDER: return !owner_serves_order(state, command->order, generation);
+	case COMMAND__COMMAND__BODY_LEASE: return !owner_serves_lease(state, command->lease, generation);
 	case COMMAND__COMMAND__BODY_AS:
+		if (command->as->body_case == COMMAND__AS__BODY_LEASE)
+			return !owner_serves_lease(state, command->as->lease, generation);
 		if (command->as->body_case == COMMAND__AS__BODY_OPEN)
 			return !owner_serves_open(state, command->as->open, generation);
 		return command->as->body_case == COMMAND__AS__BODY_ORDER &&

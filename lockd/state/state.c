@@ -69,6 +69,7 @@ struct state *state_free(struct state *state) {
 	free(state->unsettled.ids);
 	free(state->touched);
 	free(state->restless);
+	free(state->ending_leases);
 	for (int side = 0; side < 2; side++)
 		free(state->lists[side].rows);
 	for (int kind = 0; kind < STATE_ROW_KINDS; kind++)
@@ -96,6 +97,8 @@ int state_apply(struct state *state, uint64_t index, uint64_t term, const void *
 		state->ending = STATE_RELEASED;
 		state->budget = state->config.grants_per_command;
 		command_apply(state, term, batch->commands[i]);
+		if (state->n_ending_leases > 0)
+			named_leases_end(state);
 		if (state->n_touched > 0)
 			lock_review(state);
 	}

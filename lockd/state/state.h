@@ -67,6 +67,7 @@ enum {
 	STATE_MACHINE_VERSION_DENSE_ENTRIES = 9,
 	STATE_MACHINE_VERSION_CONCURRENT_MOVES = 9,
 	STATE_MACHINE_VERSION_PARKING = 10,
+	STATE_MACHINE_VERSION_NAMED_LEASES = 10,
 	/* In the terms of a grant: as many as anybody wants may stand beside it. */
 	STATE_OF_MANY = 0xffffffffu,
 	/* In so many parts the leader writes down how much of a rest is over. */

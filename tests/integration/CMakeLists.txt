@@ -152,6 +152,7 @@ function(setup_test name setup)
 endfunction()
 setup_test(elections groups)
 setup_test(lockctl_lock_options moving)
+setup_test(lease moving)
 if(NOT LOCKD_SANITIZE) # a sanitizer replaces the allocator that the test measures
   integration_test(soak_options 300)
 endif()

@@ -234,7 +234,7 @@ static bool is_overdue(const struct lockd__group *group, int64_t now_us) {
 			return false;
 		if (request->home != group || request->connection != connection || lockd__request_is_patient(request))
 			continue;
-		if (request->kind != LOCKD__ACQUIRE || request->wait_ms == 0)
+		if (!request->queued && (request->kind != LOCKD__ACQUIRE || request->wait_ms == 0))
 			return true;
 	}
 	return false;

@@ -176,7 +176,7 @@ bool lockd__request_is_patient(const struct lockd__request *request) {
 
 bool lockd__request_is_prompt(const struct lockd__request *request) {
 	return lockd__request_needs_leader(request) && !lockd__request_is_patient(request) &&
-	       (request->kind != LOCKD__ACQUIRE || request->wait_ms == 0);
+	       ((request->kind != LOCKD__ACQUIRE && request->kind != LOCKD__LEASE) || request->wait_ms == 0);
 }
 
 /* It becomes one more, or one fewer, of what the client counts. */
@@ -313,7 +313,6 @@ void lockd__requests_resume(struct lockd_session *session) {
 /* A retry of OPEN finds the session that an earlier transmission opened, whose lease began as early as that one. When
  * too much of it may be gone, a session under another nonce is better; the first one expires, holding nothing. */
 static void choose_nonce(struct lockd__request *request, int64_t now_us) {
-	request->map_changes = request->session->client->map.changes;
 	/* A guest has its name, and every answer renews it. */
 	if (request->slot != LOCKD__NO_SLOT) {
 		memcpy(request->nonce, request->session->nonce, sizeof request->nonce);
@@ -341,6 +340,8 @@ static void transmit(struct lockd_client *client, struct lockd__request *request
 	request->frame_id = client->next_frame_id++;
 	request->connection = connection;
 	request->sent_us = now_us;
+	request->queued = false;
+	request->map_changes = client->map.changes;
 	RB_INSERT(lockd__sent, &client->sent, request);
 	request->home->sent++;
 	lockd__leader_watch(request->home, now_us);
@@ -645,7 +646,8 @@ void lockd__request_finish(struct lockd_client *client, struct lockd__request *r
 }
 
 void lockd__request_call_back(struct lockd_client *client, struct lockd__request *request) {
-	request->session->callbacks++;
+	if (request->session)
+		request->session->callbacks++;
 	TAILQ_INSERT_TAIL(&client->finished, request, link);
 	lockd__client_due(client);
 }
@@ -768,13 +770,13 @@ void lockd__requests_drain(struct lockd_client *client, struct lockd_session *se
 }
 
 /* Why it has had no effect. Who asks just one node wants to hear of that one. */
-static enum lockd_status why_not_done(const struct lockd__request *request) {
+enum lockd_status lockd__request_why_unsent(const struct lockd__request *request) {
 	return !request->endpoint && lockd__leader_lacks_space(request->home) ? LOCKD_DISK_FULL : LOCKD_UNREACHABLE;
 }
 
 enum lockd_status lockd__request_abandon(struct lockd_client *client, struct lockd__request *request) {
 	bool begun = request->state == LOCKD__SENT || request->in_doubt;
-	enum lockd_status status = begun ? LOCKD_DEADLINE : why_not_done(request);
+	enum lockd_status status = begun ? LOCKD_DEADLINE : lockd__request_why_unsent(request);
 
 	request->waiter = NULL;
 	if (request->kind == LOCKD__CLOSE)

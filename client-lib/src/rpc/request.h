@@ -47,6 +47,7 @@ enum lockd__request_kind {
 	LOCKD__TRANSFER_LEADER,
 	LOCKD__BACKUP, /* begun anywhere, its parts asked of one endpoint */
 	LOCKD__ORDER,
+	LOCKD__LEASE, /* see session/named_lease.h */
 };
 
 enum {
@@ -91,6 +92,7 @@ struct lockd__request {
 	unsigned retries;
 	bool blocked;  /* WAITING: for the window, in session->blocked */
 	bool in_doubt; /* a transmission went unanswered: it may have taken effect */
+	bool queued;   /* LEASE: the last transmission was answered QUEUED */
 	bool park, parked;     /* it asks to be parked if it waits; the cluster has parked it (window.h) */
 	uint64_t acknowledges; /* sequence of a parked request whose result has arrived, or 0 */
 
@@ -115,7 +117,7 @@ struct lockd__request {
 	uint8_t nonce[LIMIT_NONCE_BYTES]; /* OPEN */
 	int64_t give_up_us;               /* OPEN of a part that nobody waits for: lockd__parts_give_up(); 0: never */
 	int64_t nonce_us;                 /* OPEN: first transmission under this nonce; 0: none yet */
-	uint64_t map_changes;             /* OPEN: at the last transmission */
+	uint64_t map_changes;             /* at the last transmission */
 	bool one_group;                   /* there was no other when it was made */
 	const struct lockd_member_change *changes; /* CHANGE_MEMBERS: the caller's, who waits for the end */
 	size_t n_changes;
@@ -234,6 +236,9 @@ Command__Inherit__Scope lockd__request_inherit_scope(const struct lockd__request
 bool lockd__request_is_prompt(const struct lockd__request *request);
 /* Whether the answer may take minutes, so that waiting for it says nothing about the leader. */
 bool lockd__request_is_patient(const struct lockd__request *request);
+
+/* The status for a request that timed out before it was sent. */
+enum lockd_status lockd__request_why_unsent(const struct lockd__request *request);
 
 /* Nobody waits for the answer any more; what gives something back is asked for all the same. Returns what the caller
  * that gave up is to be told. */

@@ -31,6 +31,8 @@ static bool admission_frees_locks(const Client__Request *request) {
 	case CLIENT__REQUEST__BODY_CANCEL:
 	case CLIENT__REQUEST__BODY_CLOSE:
 	case CLIENT__REQUEST__BODY_DETACH: return true;
+	case CLIENT__REQUEST__BODY_LEASE: /* a renewal must not be crowded out either */
+		return request->lease->action != COMMAND__LEASE__ACTION__ACQUIRE;
 	case CLIENT__REQUEST__BODY_OPEN:
 		return request->open->guest && request->open->guest->wish >= COMMAND__GUEST__WISH__CLOSE;
 	default: return false;

@@ -251,6 +251,28 @@ static bool field_attend(const Client__Request *request, struct field_fault *ret
 	return (!request->session || request->session->opened == 0) && FIELD_FAULT(ret, "session: missing");
 }
 
+/* ---- Since machine version 10 ---- */
+
+static bool field_lease(const Command__Lease *lease, const struct raft_timing *timing, struct field_fault *ret) {
+	if (field_name(&lease->name, ret))
+		return true;
+	switch (lease->action) {
+	case COMMAND__LEASE__ACTION__ACQUIRE:
+		return (lease->ttl_ms > 0 && field_ttl(lease->ttl_ms, timing, ret)) ||
+		       field_persona(&lease->nonce, &lease->owner, &lease->host, &lease->label, ret) ||
+		       field_text("value", &lease->value, 0, LIMIT_VALUE_BYTES_MAX, ret) ||
+		       field_ms("delay_ms", lease->delay_ms, ret) || field_ms("hold_ms", lease->hold_ms, ret);
+	case COMMAND__LEASE__ACTION__RENEW:
+		return field_positive("token", lease->token, ret) || field_size("nonce", lease->nonce.len, 0, 0, ret);
+	case COMMAND__LEASE__ACTION__RELEASE:
+		return field_ms("rest_ms", lease->rest_ms, ret) ||
+		       (lease->nonce.len > 0 ? field_size("nonce", lease->nonce.len, LIMIT_NONCE_BYTES, LIMIT_NONCE_BYTES, ret)
+					     : field_positive("token", lease->token, ret));
+	case COMMAND__LEASE__ACTION__DECLARE: return field_ttl(lease->ttl_ms, timing, ret);
+	default: return FIELD_FAULT(ret, "action: %d is unknown to this version", (int)lease->action);
+	}
+}
+
 bool field_is_unknown(const ProtobufCMessage *message) {
 	const ProtobufCMessageDescriptor *schema = message->descriptor;
 
@@ -371,6 +393,7 @@ bool field_find_fault(const Client__Request *request, const struct raft_timing *
 		return request->rules->after && request->rules->after->principal.len == 0 &&
 		       FIELD_FAULT(ret, "after: must include the principal of a rule");
 	case CLIENT__REQUEST__BODY_ACCESS: return field_access(request->access, ret);
+	case CLIENT__REQUEST__BODY_LEASE: return field_lease(request->lease, timing, ret);
 	case CLIENT__REQUEST__BODY_ARRANGE: return field_arrange(request->arrange, ret);
 	default: return false;
 	}

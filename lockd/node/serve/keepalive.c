@@ -2,6 +2,7 @@
 #include "lockd/node/serve/keepalive.h"
 
 #include "lockd/node/serve/access.h"
+#include "lockd/node/serve/named_lease.h"
 #include "api/limits.h"
 #include "lockd/node/write/grant_reply.h"
 #include "lockd/node/base/memory.h"
@@ -220,9 +221,40 @@ void keepalive_opened(struct replica *replica, const struct pending *pending, st
 	keepalive_wait(replica, query, renewals.ticket);
 }
 
+void keepalive_lease(struct replica *replica, const struct pending *pending, const struct state_outcome *outcome) {
+	struct lease *lease = lease_find(&replica->leases, outcome->session);
+	struct keepalive_renewals renewals = {0};
+	struct state_session session;
+	struct query *query;
+
+	if (!lease || !state_get_session(replica->state, outcome->session, &session)) {
+		named_lease_retry(replica, &pending->asker);
+		return;
+	}
+	if (!lease->barred) {
+		/* The TTL only grows, so the timer is due no earlier than its block expects. */
+		lease->ttl_us = (raft_usec)session.ttl_ms * 1000;
+		keepalive_hear(replica, lease, pending->arrived, &renewals);
+		keepalive_flush(replica, &renewals);
+	}
+	if (outcome->status == LOCKD_QUEUED) {
+		named_lease_reply_queued(replica, &pending->asker, outcome, session.ttl_ms);
+	} else if (renewals.ticket == 0) {
+		named_lease_reply(replica, &pending->asker, outcome->session);
+	} else {
+		query = memory_new(sizeof *query);
+		query->kind = QUERY_LEASE;
+		query->asker = pending->asker;
+		query->session = outcome->session;
+		keepalive_wait(replica, query, renewals.ticket);
+	}
+}
+
 void keepalive_answer(struct replica *replica, struct query *query) {
 	if (query->kind == QUERY_OPENED)
 		keepalive_reply_opened(replica, &query->asker, query->session);
+	else if (query->kind == QUERY_LEASE)
+		named_lease_reply(replica, &query->asker, query->session);
 	else
 		keepalive_reply_renewed(replica, query);
 	query_free(replica, &replica->queries.renewing, query);

@@ -15,5 +15,7 @@ void keepalive_serve(struct replica *replica, struct query *query);
 void keepalive_answer(struct replica *replica, struct query *query);
 /* An Open was answered OK: the client counts its lease from that request, even if the session existed before. */
 void keepalive_opened(struct replica *replica, const struct pending *pending, state_session_id session);
+/* An acquire or renewal of a lease by name was answered OK or QUEUED. */
+void keepalive_lease(struct replica *replica, const struct pending *pending, const struct state_outcome *outcome);
 
 #endif

@@ -476,7 +476,7 @@ void queries_restart(struct replica *replica) {
 
 static void query_resign(struct replica *replica, struct query_list *list, struct query *query) {
 	/* An Open that is applied has happened, whoever leads: the client asks the next leader with its nonce. */
-	if (query->kind == QUERY_OPENED)
+	if (query->kind == QUERY_OPENED || query->kind == QUERY_LEASE)
 		client_reply_status(replica->node, query->asker.connection, query->asker.id, LOCKD_LEADER_CHANGED,
 				    NULL);
 	else

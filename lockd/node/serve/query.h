@@ -29,6 +29,7 @@ enum query_kind {
 	QUERY_OBSERVE,
 	QUERY_KEEP_ALIVE,
 	QUERY_OPENED, /* an Open that found its session again, waiting for a RENEWED */
+	QUERY_LEASE,  /* the same for a lease by name */
 };
 
 struct query {
@@ -44,7 +45,7 @@ struct query {
 	state_revision at_least;  /* session read: applied must have reached it */
 	uint64_t number;          /* session read: among those that wait for the same revision */
 	uint64_t ticket;          /* of the RENEWED that it waits for, once it does */
-	state_session_id session; /* QUERY_OPENED */
+	state_session_id session; /* QUERY_OPENED, QUERY_LEASE */
 	uint32_t sessions;        /* named by a keep-alive */
 	size_t n;
 	uint8_t body[]; /* packed client.Request */

@@ -29,6 +29,8 @@ static const ProtobufCBinaryData *routing_name(const Client__Request *request, s
 	case CLIENT__REQUEST__BODY_SHOW: return &request->show->name;
 	case CLIENT__REQUEST__BODY_OBSERVE: return &request->observe->name;
 	case CLIENT__REQUEST__BODY_HISTORY: return &request->history->name;
+	case CLIENT__REQUEST__BODY_LEASE:
+		return request->lease->action != COMMAND__LEASE__ACTION__DECLARE ? &request->lease->name : NULL;
 	case CLIENT__REQUEST__BODY_ORDER: return request->order->name.len > 0 ? &request->order->name : NULL;
 	default: return NULL;
 	}

@@ -63,6 +63,8 @@ static void recovery_enter(struct replica *lost, enum state_recovery_phase phase
 		record.store = (ProtobufCBinaryData){sizeof builder->store.bytes, (uint8_t *)builder->store.bytes};
 		record.token = recovery_choose_token(node);
 		record.wait_ms = state_longest_ttl_ms(node->replicas[0]->state);
+		if (record.wait_ms < state_get_group(node->replicas[0]->state)->longest_lease_ms)
+			record.wait_ms = state_get_group(node->replicas[0]->state)->longest_lease_ms;
 		/* After an offline recovery, holders may exist that have no session in group 1. */
 		if (record.wait_ms < state_waiting_period_ms(node->replicas[0]->state))
 			record.wait_ms = state_waiting_period_ms(node->replicas[0]->state);

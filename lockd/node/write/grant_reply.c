@@ -54,6 +54,10 @@ void held_fill_page(struct replica *replica, state_session_id session, uint64_t 
 		held_fill(replica, session, after + 1, UINT64_MAX, LIMIT_LIST_ROWS_MAX, reply);
 }
 
+void held_fill_one(struct replica *replica, state_session_id session, Client__Reply *reply) {
+	held_fill(replica, session, 1, UINT64_MAX, 1, reply);
+}
+
 void held_reply(struct replica *replica, const struct asker *asker, const struct state_outcome *outcome) {
 	Client__Reply reply = CLIENT__REPLY__INIT;
 

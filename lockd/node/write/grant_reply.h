@@ -12,5 +12,7 @@ struct replica;
 void held_reply(struct replica *replica, const struct asker *asker, const struct state_outcome *outcome);
 /* Adds a page of the grants of the requests after sequence `after`, and sets `more` if further grants exist. */
 void held_fill_page(struct replica *replica, state_session_id session, uint64_t after, Client__Reply *reply);
+/* Adds the grant of a session that has only one. */
+void held_fill_one(struct replica *replica, state_session_id session, Client__Reply *reply);
 
 #endif

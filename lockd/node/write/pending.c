@@ -217,6 +217,10 @@ void pendings_propose(struct replica *replica) {
  */
 
 static void pending_reply(struct replica *replica, const struct pending *pending, const struct state_outcome *outcome) {
+	if (pending->kind == PENDING_LEASE && (outcome->status == LOCKD_OK || outcome->status == LOCKD_QUEUED)) {
+		replica_lease_renewed(replica, pending, outcome);
+		return;
+	}
 	switch (outcome->status) {
 	case LOCKD_QUEUED: seat_wait(replica, &pending->asker, outcome); break;
 	case LOCKD_OK:

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # The whole lockctl, with a client library that answers as the test says. It is called lockctl, since `resign` looks at the
 # name of the process.
-add_executable(lockctl-fake fake_lockd.c)
+add_executable(lockctl-fake fake_lockd.c fake_lease.c)
 target_link_libraries(lockctl-fake PRIVATE cli-main cli api)
 target_compile_definitions(lockctl-fake PRIVATE _GNU_SOURCE)
 set_target_properties(lockctl-fake PROPERTIES OUTPUT_NAME lockctl)
 
 function(cli_test name)
-  unit_test(cli-${name} test_${name}.c pseudo_terminal.c process.c fake_lockd.c LIBS cli api PkgConfig::JANSSON)
+  unit_test(cli-${name} test_${name}.c pseudo_terminal.c process.c fake_lockd.c fake_lease.c LIBS cli api PkgConfig::JANSSON)
   target_compile_definitions(test-cli-${name} PRIVATE
     _GNU_SOURCE LOCKCTL_PATH="$<TARGET_FILE:lockctl-fake>" SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   add_dependencies(test-cli-${name} lockctl-fake)

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Leases by name: exclusive locks that are addressed by lock name and fencing token instead of a session. Any client
+ * handle, in any process, can renew or release a lease. The library never renews one in the background.
+ * <lockd/lockd.h> describes the conventions for all calls.
+ *
+ * These calls return TOO_OLD until every cluster member supports them. */
+#ifndef LOCKD_LEASE_H
+#define LOCKD_LEASE_H
+
+#include <lockd/lockd.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Set `size` to sizeof(struct lockd_lease_request) and give a name. Other members may be 0. */
+struct lockd_lease_request {
+	size_t size;
+	const char *name;
+	const char *value; /* stored with the grant and shown to observers */
+	const char *label; /* shown with the holder */
+	/* Identifies one attempt to acquire the lock. A call with the same name and ID finds the grant or the queue
+	 * position of an earlier call. Use a new random string, such as a UUID, for each attempt: two callers with the
+	 * same ID are both told that they hold the lock. */
+	const char *request_id;
+	uint32_t ttl_ms;   /* 0: 10000, or the cluster's minimum if higher */
+	int wait_ms;       /* maximum time in the queue, or LOCKD_TRY or LOCKD_FOREVER */
+	unsigned flags;    /* 0 or LOCKD_UNLESS_RESTING */
+	uint32_t delay_ms; /* lock-delay: how long the lock stays unavailable if the lease expires */
+	uint32_t hold_ms;  /* the lock is recalled after this time; 0: never */
+};
+
+struct lockd_lease {
+	uint64_t token;    /* the fencing token */
+	uint64_t revision; /* of the grant */
+	/* The lease is valid for this long, counted from the start of the call. The value includes any time spent in
+	 * the queue, and is reduced for clock drift. */
+	int64_t lease_ms;
+	uint32_t ttl_ms;
+	int recalled; /* nonzero: an operator or hold_ms asks the holder to release the lock */
+};
+
+/* Acquires a lease. If wait_ms passes first, the result is WAIT_EXPIRED, or QUEUED for a request with an ID. Such a
+ * request keeps its position if the call is repeated promptly. After DEADLINE, the library withdraws a request without an
+ * ID in the background. */
+LOCKD_PUBLIC enum lockd_status lockd_lease_acquire(struct lockd_client *client,
+						   const struct lockd_lease_request *request, int timeout_ms,
+						   struct lockd_lease *ret);
+
+/* Restarts the TTL. Returns NOT_HOLDER if no lease holds the lock with this token, and RECALLED if an operator or an
+ * access rule has revoked the lease, which then expires unless it is released first. */
+LOCKD_PUBLIC enum lockd_status lockd_lease_renew(struct lockd_client *client, const char *name, uint64_t token,
+						 int timeout_ms, struct lockd_lease *ret);
+
+/* Releases the lease. A nonzero rest_ms starts a cooldown. Returns NOT_HOLDER if no lease holds the lock with this
+ * token. After DEADLINE, repeat the call. */
+LOCKD_PUBLIC enum lockd_status lockd_lease_release(struct lockd_client *client, const char *name, uint64_t token,
+						   uint32_t rest_ms, int timeout_ms);
+
+/* All members of *lease are 0 unless an acquire or a renewal has succeeded. */
+typedef void lockd_lease_fn(void *user, enum lockd_status status, const struct lockd_lease *lease);
+
+/* If these functions return OK, `done` is called once with the result of the blocking function. Unless ret_call is NULL,
+ * it receives the number to pass to lockd_lease_cancel(). */
+LOCKD_PUBLIC enum lockd_status lockd_lease_acquire_async(struct lockd_client *client,
+							 const struct lockd_lease_request *request, int timeout_ms,
+							 lockd_lease_fn *done, void *user, uint64_t *ret_call);
+LOCKD_PUBLIC enum lockd_status lockd_lease_renew_async(struct lockd_client *client, const char *name, uint64_t token,
+						       int timeout_ms, lockd_lease_fn *done, void *user);
+LOCKD_PUBLIC enum lockd_status lockd_lease_release_async(struct lockd_client *client, const char *name, uint64_t token,
+							 uint32_t rest_ms, int timeout_ms, lockd_lease_fn *done,
+							 void *user);
+
+/* Ends an asynchronous acquire as if its timeout had passed. Has no effect if the acquire has finished, so `done` can
+ * still report OK. */
+LOCKD_PUBLIC enum lockd_status lockd_lease_cancel(struct lockd_client *client, uint64_t call);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif
