@@ -53,16 +53,17 @@ static void reload(struct web *web, struct server *server) {
 
 /* Returns on SIGTERM or SIGINT. */
 static void handle_signals(struct web *web, struct server *server, const sigset_t *awaited) {
-	const struct timespec second = {.tv_sec = 1};
-	bool leftovers = false;
+	const struct timespec poll_interval = {.tv_nsec = 500 * 1000 * 1000};
 	int number;
 
 	do {
-		number = leftovers ? sigtimedwait(awaited, NULL, &second) : sigwaitinfo(awaited, NULL);
+		number = sigtimedwait(awaited, NULL, &poll_interval);
 		if (number == SIGHUP)
 			reload(web, server);
-		leftovers = server_sweep(server);
-		leftovers = users_sweep(web->users) || leftovers;
+		server_poll_files(server);
+		users_poll_certificates(web->users);
+		server_sweep(server);
+		users_sweep(web->users);
 	} while (number != SIGTERM && number != SIGINT);
 }
 

@@ -2,6 +2,7 @@
 #include "web/server.h"
 #include "cli/base/report.h"
 #include "web/base/bounds.h"
+#include "web/base/file_watch.h"
 #include "web/base/options.h"
 #include "web/exchange.h"
 #include "web/http/connections.h"
@@ -30,6 +31,7 @@ struct listener {
 struct server {
 	struct web *web;
 	struct listener *listener;
+	struct file_watch listener_watch, trust_watch;
 	char address[NI_MAXHOST + 24];
 };
 
@@ -102,12 +104,24 @@ static int listener_open(struct listener *listener, int fd) {
 	return listener->https.cert ? EXIT_USAGE : EXIT_OTHER;
 }
 
+#define LISTENER_FILES(options) (const char *[]){(options)->https_cert, (options)->https_key, (options)->https_ca}, 3
+#define TRUST_FILES(options) (const char *[]){(options)->https_ca, (options)->https_crl}, 2
+
+static void reset_watches(struct server *server) {
+	file_watch_reset(&server->listener_watch, LISTENER_FILES(server->web->options));
+	file_watch_reset(&server->trust_watch, TRUST_FILES(server->web->options));
+}
+
 static int start(struct web *web, struct server *server) {
-	int r = listener_new(web, &server->listener), fd;
+	int r, fd;
 
 	server->web = web;
+	reset_watches(server);
+	r = listener_new(web, &server->listener);
 	if (r)
 		return r;
+	if (!users_reload_trust(web->users))
+		return EXIT_USAGE;
 	r = listen_socket_open(web->options->listen, &fd);
 	if (r)
 		return r;
@@ -127,7 +141,7 @@ int server_start(struct web *web, struct server **ret) {
 }
 
 /* The old and new listeners overlap briefly, so that no connection is refused. */
-bool server_reload(struct server *server) {
+static bool replace_listener(struct server *server) {
 	struct listener *old = server->listener, *new;
 	int fd;
 
@@ -135,6 +149,10 @@ bool server_reload(struct server *server) {
 		return true;
 	if (listener_new(server->web, &new))
 		return false;
+	if (!https_may_replace(&old->https, &new->https, server->web->options->https_cert)) {
+		listener_free(new);
+		return false;
+	}
 	fd = fcntl(MHD_get_daemon_info(old->daemon, MHD_DAEMON_INFO_LISTEN_FD)->listen_fd, F_DUPFD_CLOEXEC, 0);
 	if (fd < 0)
 		report("cannot duplicate the listening socket for the reload: %s", strerror(errno));
@@ -150,7 +168,27 @@ bool server_reload(struct server *server) {
 	return true;
 }
 
-bool server_sweep(struct server *server) {
+/* The CA and the CRLs are loaded separately, so that a revocation takes effect even if the server's key is wrong. */
+bool server_reload(struct server *server) {
+	bool trust;
+
+	reset_watches(server);
+	trust = users_reload_trust(server->web->users);
+	return replace_listener(server) && trust;
+}
+
+static void report_change(bool loaded, const char *files) {
+	report(loaded ? "reloaded %s after a change" : "cannot reload %s; the previous files stay in effect", files);
+}
+
+void server_poll_files(struct server *server) {
+	if (file_watch_poll(&server->trust_watch, TRUST_FILES(server->web->options)))
+		report_change(users_reload_trust(server->web->users), "the HTTPS CA and revocation lists");
+	if (file_watch_poll(&server->listener_watch, LISTENER_FILES(server->web->options)))
+		report_change(replace_listener(server), "the HTTPS certificate");
+}
+
+void server_sweep(struct server *server) {
 	struct listener **at = &server->listener->older;
 
 	while (*at) {
@@ -163,7 +201,6 @@ bool server_sweep(struct server *server) {
 		*at = old->older;
 		listener_free(old);
 	}
-	return server->listener->older;
 }
 
 const char *server_address(const struct server *server) {

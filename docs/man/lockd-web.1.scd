@@ -47,6 +47,10 @@ several instances can run at once. By default, it is read-only and listens on 12
 *--https-ca* _FILE_
 	The certificate authority (CA) that verifies users' client certificates.
 
+*--https-crl* _FILE_
+	Certificate revocation lists (CRLs) in PEM format. A client certificate is rejected if it, or any CA between it
+	and the root, is listed. Include the list of every CA in the chain.
+
 *--tls-ca* _FILE_, *--tls-cert* _FILE_, *--tls-key* _FILE_
 	The CA, client certificate and private key for connections to the cluster, as for *lockctl*(1).
 
@@ -161,13 +165,23 @@ A user authenticates with the header _Authorization: Bearer TOKEN_, or with the 
 *--https-ca*, the user can present the listed certificate instead.
 
 *lockd-web* connects to the cluster with the user's certificate, so the cluster's access rules apply to each user. The
-user's name is shown as the owner of the user's sessions. Omit the certificate and key if the cluster does not use TLS.
+user's name is shown as the owner of the user's sessions. Omit the certificate and key only if the cluster does not use
+TLS; a user without them has the permissions of *lockd-web*'s own certificate.
 
 A node identifies the clients of its Unix socket by their account, so users never connect through one. With users,
 *--endpoints* must include a TCP address.
 
 A token must have at least 16 bytes; *openssl rand -hex 16* generates one. Paths are relative to the file's directory.
 The file must not be world-readable.
+
+# CHANGES OF FILES AND RULES
+
+The HTTPS files and the users' certificates are reloaded within two seconds of a change; the user file is reloaded only
+on SIGHUP. If a file is invalid, the error is logged and its previous contents stay in effect. A server certificate does
+not replace the current one if it has expired, is not valid yet, or has none of its host names.
+
+Credentials are checked for each request, also on an open connection. An event stream ends within a second when its
+bearer token or client certificate is no longer valid.
 
 # SERVICE
 

@@ -26,7 +26,11 @@ def receive(connection: socket.socket) -> tuple[int, Any, http.client.HTTPMessag
 
 
 def read_to_end(connection: socket.socket) -> bytes:
-    return b"".join(iter(lambda: connection.recv(65536), b""))
+    received, end = b"", time.monotonic() + 30
+    while piece := connection.recv(65536):
+        assert time.monotonic() < end, "the response does not end"
+        received += piece
+    return received
 
 
 def read_until(connection: socket.socket, text: bytes) -> bytes:

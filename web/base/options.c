@@ -21,6 +21,7 @@ static const struct row {
 	{"https-cert", 0, "FILE", "serve HTTPS with this certificate"},
 	{"https-key", 0, "FILE", "private key for --https-cert"},
 	{"https-ca", 0, "FILE", "CA that verifies users' client certificates"},
+	{"https-crl", 0, "FILE", "revocation lists for users' client certificates"},
 	{"host", 0, "NAME", "also accept this Host header; may be repeated"},
 	{"endpoints", 0, "LIST", "nodes, as HOST:PORT,... (default: as for lockctl)"},
 	{"tls-ca", 0, "FILE", "CA that verifies the nodes; 'off' disables TLS"},
@@ -83,6 +84,8 @@ static int take(const struct row *row, const char *text, struct options *ret) {
 		ret->https_key = text;
 	} else if (!strcmp(row->name, "https-ca")) {
 		ret->https_ca = text;
+	} else if (!strcmp(row->name, "https-crl")) {
+		ret->https_crl = text;
 	} else if (!strcmp(row->name, "tls-ca")) {
 		ret->tls_ca = text;
 	} else if (!strcmp(row->name, "tls-cert")) {

@@ -17,6 +17,7 @@ struct options {
 	const char *tls_ca, *tls_cert, *tls_key; /* NULL: the library's defaults */
 	const char *https_cert, *https_key;      /* NULL: plain HTTP */
 	const char *https_ca;                    /* CA for users' certificates; NULL: bearer tokens only */
+	const char *https_crl;                   /* revocation lists for users' certificates; NULL: none */
 	int timeout_ms;                          /* for requests to the cluster */
 	bool open;                               /* allow anonymous reads from other hosts */
 	bool act;                                /* allow anonymous writes from this host */

@@ -151,8 +151,7 @@ static size_t take(struct stream *stream, char *buffer, size_t max) {
 
 /* Returns whether the stream ends once the queued events are written. */
 static bool ends(const struct stream *stream) {
-	return stream->overrun || stream->refused || stream->web->stopping || stream->request->user->removed ||
-	       stream->web->reloads != stream->reloads;
+	return stream->overrun || stream->refused || stream->web->stopping || stream->web->reloads != stream->reloads;
 }
 
 static ssize_t write_text(struct stream *stream, char *buffer, size_t max, const char *text) {
@@ -165,6 +164,8 @@ static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t ma
 	struct stream *stream = user;
 	struct request *request = stream->request;
 
+	if (!user_is_still_authenticated(request))
+		return MHD_CONTENT_READER_END_OF_STREAM;
 	if (position == 0)
 		return write_text(stream, buffer, max, "retry: 500\n\n");
 	do {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Loads the HTTPS server's certificate files and checks users' client certificates. */
+/* Loads the HTTPS server's certificate files and the users' certificates. */
 #ifndef WEB_HTTP_HTTPS_H
 #define WEB_HTTP_HTTPS_H
 
+#include <gnutls/gnutls.h>
 #include <microhttpd.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -17,6 +18,9 @@ struct https {
 /* Returns 0, or an exit status after printing an error. Call https_free() in both cases. */
 int https_read(const struct options *options, struct https *ret);
 void https_free(struct https *https);
+/* Returns false after printing an error if clients that accept the `old` certificate would reject the `new` one,
+ * because it is not valid at this time or has none of the old one's host names. */
+bool https_may_replace(const struct https *old, const struct https *new, const char *path);
 
 /* A DER-encoded certificate. */
 struct certificate {
@@ -27,7 +31,9 @@ struct certificate {
 /* Reads the first certificate of a PEM file. Returns 0, or an exit status after printing an error. */
 int certificate_read(const char *path, struct certificate *ret);
 void certificate_free(struct certificate *certificate);
-/* Returns whether the client presented exactly this certificate and it verifies against the CA. */
-bool certificate_is_presented(const struct certificate *certificate, struct MHD_Connection *connection);
+bool certificate_equals(const struct certificate *certificate, const gnutls_datum_t *der);
+
+/* Returns the chain that the client has presented, beginning with its own certificate, or NULL if there is none. */
+const gnutls_datum_t *https_client_chain(struct MHD_Connection *connection, unsigned *ret_n);
 
 #endif

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/http/user.h"
 #include "cli/base/report.h"
+#include "web/base/clock.h"
+#include "web/base/file_watch.h"
 #include "web/base/options.h"
 #include "web/cache/lock_cache.h"
+#include "web/http/client_trust.h"
 #include "web/http/https.h"
 #include "web/http/request.h"
 #include "web/http/user_file.h"
@@ -15,10 +18,14 @@
 #include <string.h>
 #include <sys/queue.h>
 
+enum { VERIFIED_MS = 1000 }; /* how long a verified client certificate is accepted without another verification */
+
 /* A reload can replace a user's credentials without closing the user's client handle. */
 struct credentials {
 	char *token;
 	struct certificate certificate;
+	struct file_watch certificate_watch;
+	int64_t verified_until_ms;
 };
 
 struct record {
@@ -32,10 +39,11 @@ TAILQ_HEAD(record_list, record);
 
 struct users {
 	const struct options *options;
-	char *endpoints;          /* NULL: the library's default */
-	char *tcp_endpoints;      /* `endpoints` without Unix sockets; can be empty */
-	struct record *anonymous; /* not in either list */
-	pthread_mutex_t mutex;    /* protects the lists and the credentials */
+	char *endpoints;            /* NULL: the library's default */
+	char *tcp_endpoints;        /* `endpoints` without Unix sockets; can be empty */
+	struct record *anonymous;   /* not in either list */
+	pthread_mutex_t mutex;      /* protects the lists, the credentials and `trust` */
+	struct client_trust *trust; /* NULL without --https-ca */
 	struct record_list active, removed;
 };
 
@@ -49,6 +57,7 @@ static void credentials_free(struct credentials *credentials) {
 /* Returns 0, or an exit status after printing an error. */
 static int credentials_make(const struct user_file_entry *entry, struct credentials *ret) {
 	*ret = (struct credentials){.token = strdup(entry->token)};
+	file_watch_reset(&ret->certificate_watch, (const char *[]){entry->cert}, 1);
 	if (ret->token)
 		return entry->cert ? certificate_read(entry->cert, &ret->certificate) : 0;
 	report("cannot store a user's bearer token: out of memory");
@@ -72,6 +81,12 @@ static void records_free(struct record_list *list) {
 	}
 }
 
+static bool has_own_certificate(const struct options *options) {
+	const char *path = options->tls_cert ? options->tls_cert : getenv("LOCKD_TLS_CERT");
+
+	return path && *path;
+}
+
 static int open_handle(const struct users *users, struct record *record) {
 	const struct user_file_entry *entry = &record->entry;
 	const struct options *options = users->options;
@@ -88,6 +103,10 @@ static int open_handle(const struct users *users, struct record *record) {
 		       "permissions of lockd-web's own account; add the nodes' HOST:PORT addresses to --endpoints");
 		return EXIT_USAGE;
 	}
+	if (entry->name && !entry->cert && has_own_certificate(options))
+		report("warning: user %s has the permissions of lockd-web's own certificate; add the user's certificate "
+		       "and key to %s",
+		       entry->name, options->user_file);
 	status = lockd_open_with(&access, &record->user.client);
 	if (status == LOCKD_MISUSE) {
 		report("invalid endpoints '%s': expected HOST:PORT,HOST:PORT",
@@ -180,7 +199,6 @@ static int prepare(const struct users *users, struct user_file *file, struct cha
 /* Removes users that are no longer in the file. Their pending requests complete, and their streams end immediately. */
 static void apply_change(struct users *users, struct change *change) {
 	struct record_list stay = TAILQ_HEAD_INITIALIZER(stay);
-	struct record *record;
 
 	(void)pthread_mutex_lock(&users->mutex);
 	for (size_t i = 0; i < change->n_known; i++) {
@@ -191,8 +209,6 @@ static void apply_change(struct users *users, struct change *change) {
 		TAILQ_REMOVE(&users->active, change->known[i], next);
 		TAILQ_INSERT_TAIL(&stay, change->known[i], next);
 	}
-	TAILQ_FOREACH (record, &users->active, next)
-		record->user.removed = true;
 	TAILQ_CONCAT(&users->removed, &users->active, next);
 	TAILQ_CONCAT(&users->active, &stay, next);
 	TAILQ_CONCAT(&users->active, &change->added, next);
@@ -272,7 +288,43 @@ bool users_reload(struct users *users) {
 	return !users->options->user_file || read_users(users) == 0;
 }
 
-bool users_sweep(struct users *users) {
+bool users_reload_trust(struct users *users) {
+	struct client_trust *trust, *old = users->trust;
+	struct record *record;
+
+	if (!users->options->https_ca)
+		return true;
+	if (client_trust_read(users->options->https_ca, users->options->https_crl, &trust))
+		return false;
+	(void)pthread_mutex_lock(&users->mutex);
+	users->trust = trust;
+	TAILQ_FOREACH (record, &users->active, next)
+		record->credentials.verified_until_ms = 0;
+	(void)pthread_mutex_unlock(&users->mutex);
+	client_trust_free(old);
+	return true;
+}
+
+void users_poll_certificates(struct users *users) {
+	struct record *record;
+
+	TAILQ_FOREACH (record, &users->active, next) {
+		struct credentials *credentials = &record->credentials;
+		struct certificate certificate, old = credentials->certificate;
+
+		if (!file_watch_poll(&credentials->certificate_watch, (const char *[]){record->entry.cert}, 1) ||
+		    certificate_read(record->entry.cert, &certificate))
+			continue;
+		(void)pthread_mutex_lock(&users->mutex);
+		credentials->certificate = certificate;
+		credentials->verified_until_ms = 0;
+		(void)pthread_mutex_unlock(&users->mutex);
+		certificate_free(&old);
+		report("reloaded the certificate of user %s", record->entry.name);
+	}
+}
+
+void users_sweep(struct users *users) {
 	struct record_list referenced = TAILQ_HEAD_INITIALIZER(referenced);
 	struct record *record;
 
@@ -285,7 +337,6 @@ bool users_sweep(struct users *users) {
 			record_free(record);
 	}
 	TAILQ_CONCAT(&users->removed, &referenced, next);
-	return !TAILQ_EMPTY(&users->removed);
 }
 
 void users_close(struct users *users) {
@@ -295,6 +346,7 @@ void users_close(struct users *users) {
 	records_free(&users->removed);
 	if (users->anonymous)
 		record_free(users->anonymous);
+	client_trust_free(users->trust);
 	(void)pthread_mutex_destroy(&users->mutex);
 	free(users->endpoints);
 	free(users->tcp_endpoints);
@@ -357,19 +409,38 @@ static bool refuse(struct request *request, const char *why) {
 	return false;
 }
 
+static enum client_verdict verify(const struct users *users, struct credentials *credentials,
+				  const gnutls_datum_t *chain, unsigned n) {
+	enum client_verdict verdict;
+
+	if (clock_ms() < credentials->verified_until_ms)
+		return CLIENT_TRUSTED;
+	verdict = users->trust ? client_trust_verify(users->trust, chain, n) : CLIENT_UNTRUSTED;
+	if (verdict == CLIENT_TRUSTED)
+		credentials->verified_until_ms = clock_ms() + VERIFIED_MS;
+	return verdict;
+}
+
 /* Finds the user by bearer token or, if `token` is NULL, by client certificate. Returns a new reference or NULL. */
-static struct user *find_by_credentials(struct users *users, struct MHD_Connection *connection, const char *token) {
+static struct user *find_by_credentials(struct users *users, struct MHD_Connection *connection, const char *token,
+					bool *ret_revoked) {
+	unsigned n = 0;
+	const gnutls_datum_t *chain = token ? NULL : https_client_chain(connection, &n);
+	enum client_verdict verdict = CLIENT_UNTRUSTED;
 	struct user *found = NULL;
 	struct record *record;
 
 	(void)pthread_mutex_lock(&users->mutex);
 	TAILQ_FOREACH (record, &users->active, next)
 		if (token ? token_equal(record->credentials.token, token)
-			  : certificate_is_presented(&record->credentials.certificate, connection)) {
-			found = user_ref(&record->user);
+			  : chain && certificate_equals(&record->credentials.certificate, chain))
 			break;
-		}
+	if (record)
+		verdict = token ? CLIENT_TRUSTED : verify(users, &record->credentials, chain, n);
+	if (verdict == CLIENT_TRUSTED)
+		found = user_ref(&record->user);
 	(void)pthread_mutex_unlock(&users->mutex);
+	*ret_revoked = verdict == CLIENT_REVOKED;
 	return found;
 }
 
@@ -383,26 +454,48 @@ static bool is_for_proxy(const char *authorization) {
 	return false;
 }
 
-bool user_authenticate(struct request *request) {
+/* Stores a new reference to the user in *ret, or NULL for an anonymous client. Returns NULL, or the reason why the
+ * credentials are rejected. */
+static const char *identify(const struct request *request, struct user **ret) {
 	static const char scheme[] = "Bearer ";
 	const char *given =
 		MHD_lookup_connection_value(request->connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_AUTHORIZATION);
-	bool has_bearer = given && !strncasecmp(given, scheme, sizeof scheme - 1);
-	struct web *web = request->web;
-	struct user *found = NULL;
+	bool has_bearer = given && !strncasecmp(given, scheme, sizeof scheme - 1), revoked = false;
 
+	*ret = NULL;
 	if (given && is_for_proxy(given))
 		given = NULL;
 	if (!given || has_bearer)
-		found = find_by_credentials(web->users, request->connection,
-					    has_bearer ? given + sizeof scheme - 1 : NULL);
+		*ret = find_by_credentials(request->web->users, request->connection,
+					   has_bearer ? given + sizeof scheme - 1 : NULL, &revoked);
+	if (revoked)
+		return "authentication failed: the client certificate or its CA is revoked";
+	return given && !*ret ? "authentication failed: unknown bearer token" : NULL;
+}
+
+bool user_is_still_authenticated(const struct request *request) {
+	struct user *found;
+
+	if (!request->user->name)
+		return true;
+	(void)identify(request, &found);
+	if (found)
+		user_unref(found);
+	return found == request->user;
+}
+
+bool user_authenticate(struct request *request) {
+	struct web *web = request->web;
+	struct user *found;
+	const char *why_not = identify(request, &found);
+
+	if (why_not)
+		return refuse(request, why_not);
 	if (found) {
 		user_unref(request->user);
 		request->user = found;
 		return true;
 	}
-	if (given)
-		return refuse(request, "authentication failed: unknown bearer token");
 	if (web->options->open || is_local(request->connection))
 		return true;
 	return refuse(request,

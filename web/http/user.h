@@ -19,7 +19,6 @@ struct user {
 	const char *name; /* NULL: the anonymous user */
 	struct lockd_client *client;
 	struct lock_cache *cache; /* the locks visible to this user */
-	atomic_bool removed;      /* no longer in the user file */
 	atomic_uint refs;         /* held by requests, streams and sessions */
 };
 
@@ -32,8 +31,12 @@ void users_close(struct users *users);
 /* Reloads the user file. Remaining users keep their sessions, even if their credentials changed. On failure, prints an
  * error, changes nothing and returns false. */
 bool users_reload(struct users *users);
-/* Frees removed users that have no references. Returns whether any removed users remain. */
-bool users_sweep(struct users *users);
+/* Loads --https-ca and --https-crl. On failure, prints an error, changes nothing and returns false. */
+bool users_reload_trust(struct users *users);
+/* Reloads the users' certificates whose files have changed. Call it periodically. */
+void users_poll_certificates(struct users *users);
+/* Frees removed users that have no references. */
+void users_sweep(struct users *users);
 
 struct user *users_anonymous(struct users *users);
 /* Returns whether there is any user besides the anonymous one. */
@@ -46,6 +49,8 @@ void user_unref(struct user *user);
 /* Authenticates the request, sets request->user and checks read access. Returns false after setting an error
  * response. */
 bool user_authenticate(struct request *request);
+/* Returns whether the credentials of an authenticated request are still valid. */
+bool user_is_still_authenticated(const struct request *request);
 /* Returns the reason why the request may not write, or NULL if it may. */
 const char *user_write_denial(const struct request *request);
 
