@@ -7,7 +7,7 @@ add_library(sim OBJECT
   checker_replication_factor.c checker_move.c client_move.c model_slot_contents.c model_move.c shard_admin.c queue.c reader.c rule_admin.c sim.c totals.c verdict.c)
 target_sources(sim PRIVATE
   library/checker.c library/fiber.c library/library.c library/locks.c library/operator.c library/process.c library/reads.c
-  library/sessions.c library/socket.c)
+  library/leases.c library/sessions.c library/socket.c model_lease.c)
 target_include_directories(sim PUBLIC ${PROJECT_SOURCE_DIR})
 # The core of the client library, without its driver.
 add_library(sim-client STATIC $<TARGET_OBJECTS:lockd-core>)
@@ -32,7 +32,8 @@ add_test(NAME sim.recovery COMMAND lockd-sim --seeds 4000000..4000199 --jobs 2)
 # ThreadSanitizer does not follow the fibers of the simulated programs.
 if(NOT LOCKD_SANITIZE MATCHES thread)
   add_test(NAME sim.library COMMAND lockd-sim --seeds 5000000..5000299 --jobs 2)
-  set_tests_properties(sim.library PROPERTIES TIMEOUT 1500 PROCESSORS 2)
+  add_test(NAME sim.leases COMMAND lockd-sim --seeds 6000000..6000149 --jobs 2)
+  set_tests_properties(sim.library sim.leases PROPERTIES TIMEOUT 1500 PROCESSORS 2)
 endif()
 add_test(NAME sim.regressions COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/regressions.sh $<TARGET_FILE:lockd-sim>
          ${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt)

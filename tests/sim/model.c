@@ -5,6 +5,7 @@
 #include "api/command.pb-c.h"
 #include "api/slot.h"
 #include "tests/sim/memory.h"
+#include "tests/sim/model_lease.h"
 #include "tests/sim/model_lock.h"
 #include "tests/sim/model_rule.h"
 #include "tests/sim/sim.h"
@@ -140,7 +141,7 @@ void model_add_session(struct model *model, struct model_session *session) {
 	model->sessions[at] = session;
 }
 
-static struct model_session *new_session(struct model *model, const char *principal, const Command__Open *open) {
+struct model_session *model_new_session(struct model *model, const char *principal, const Command__Open *open) {
 	struct model_session *session = memory_new(sizeof(*session));
 	session->id = model->revision;
 	session->ttl_ms = open->ttl_ms;
@@ -174,7 +175,7 @@ static void apply_open(struct sim *sim, uint64_t term, const char *principal, co
 		return;
 	}
 	if (!session)
-		session = new_session(&sim->model, principal, open);
+		session = model_new_session(&sim->model, principal, open);
 	if (!session->detached && !model_is_barred(&sim->model, session))
 		checker_session_opened(sim, term, session->id);
 }
@@ -386,7 +387,7 @@ static void apply_inherit(struct sim *sim, uint64_t term, const char *principal,
 		return;
 	if (!heir && from && from->live && from->detached && knows_secret(from, inherit->secret) &&
 	    model_judge_heir(&sim->model, principal, from) == LOCKD_OK) {
-		heir = new_session(&sim->model, principal, inherit->open);
+		heir = model_new_session(&sim->model, principal, inherit->open);
 		model_inherit(&sim->model, from, heir);
 		if (inherit->scope) {
 			heir->predecessor = inherit->from;
@@ -568,6 +569,7 @@ static void apply_command(struct sim *sim, uint64_t term, const Command__Command
 	case COMMAND__COMMAND__BODY_VERDICT: sim->totals.verdicts++; break;
 	case COMMAND__COMMAND__BODY_INHERIT: apply_inherit(sim, term, "", command->inherit); break;
 	case COMMAND__COMMAND__BODY_ORDER: apply_order(sim, "", command->order); break;
+	case COMMAND__COMMAND__BODY_LEASE: model_lease_apply(sim, term, command->lease); break;
 	case COMMAND__COMMAND__BODY_AS: apply_as(sim, term, command->as); break;
 	case COMMAND__COMMAND__BODY_SYNC_RULES: model_sync_rules(sim, command->sync_rules); break;
 	case COMMAND__COMMAND__BODY_TERMINATE:
@@ -598,6 +600,7 @@ void model_apply(struct sim *sim, uint64_t index, uint64_t term, const void *byt
 		sim->model.revision = index << 16 | i;
 		apply_command(sim, term, batch->commands[i]);
 		model_settle_disturbed(sim);
+		model_leases_end(sim);
 		model_note_changes(&sim->model);
 		checker_move_note(sim);
 	}

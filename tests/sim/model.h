@@ -5,6 +5,7 @@
 #ifndef TESTS_SIM_MODEL_H
 #define TESTS_SIM_MODEL_H
 
+#include "api/command.pb-c.h"
 #include "api/limits.h"
 #include "lockd/state/state.h"
 #include "tests/sim/plan.h"
@@ -72,6 +73,7 @@ struct model_session {
 	uint8_t nonce[LIMIT_NONCE_BYTES];
 	struct model_guest guest;
 	uint64_t parent;
+	bool undelivered; /* a lease by name whose caller has not been told of a grant */
 	bool split; /* a guest was made of it */
 	uint32_t ttl_ms;
 	bool live, expired;
@@ -172,6 +174,8 @@ void model_skip(struct sim *sim, uint64_t index);
 
 /* Takes it over, at its place by id. */
 void model_add_session(struct model *model, struct model_session *session);
+/* Adds a session with the revision of the current command. */
+struct model_session *model_new_session(struct model *model, const char *principal, const Command__Open *open);
 /* NULL: never existed. */
 struct model_session *model_find(const struct model *model, uint64_t id);
 /* `locks` is a bit mask. */

@@ -177,6 +177,8 @@ static uint32_t named_by(const Command__Command *command) {
 	case COMMAND__COMMAND__BODY_ACQUIRE: return mask_of(command->acquire->name);
 	case COMMAND__COMMAND__BODY_RELEASE: return mask_of(command->release->name);
 	case COMMAND__COMMAND__BODY_ORDER: return mask_of(command->order->name);
+	case COMMAND__COMMAND__BODY_LEASE:
+		return command->lease->action == COMMAND__LEASE__ACTION__DECLARE ? 0 : mask_of(command->lease->name);
 	case COMMAND__COMMAND__BODY_OPEN: return mask_of_open(command->open);
 	case COMMAND__COMMAND__BODY_AS:
 		if (command->as->body_case == COMMAND__AS__BODY_OPEN)

@@ -3,6 +3,7 @@
 
 #include "api/slot.h"
 #include "tests/sim/memory.h"
+#include "tests/sim/model_lease.h"
 #include "tests/sim/model_lock.h"
 #include "tests/sim/model_rule.h"
 #include "tests/sim/sim.h"
@@ -46,13 +47,16 @@ static bool would_tear(const struct model *model, const struct model_lock *lock,
 	return false;
 }
 
+static bool follows_moves(const struct model_session *session) {
+	return slot_nonce_is_marked(session->nonce) || model_is_lease(session);
+}
+
 bool model_slot_contents_is_bound(struct sim *sim, const struct model_move *move) {
 	const struct model *model = &sim->model;
 	uint32_t locks = model_locks_in(move->slot);
 
 	for (size_t i = 0; i < model->n_sessions; i++) {
-		if (!slot_nonce_is_marked(model->sessions[i]->nonce) &&
-		    model_holds_or_waits(model, locks, model->sessions[i])) {
+		if (!follows_moves(model->sessions[i]) && model_holds_or_waits(model, locks, model->sessions[i])) {
 			sim->totals.declined_by_program++;
 			return true;
 		}
@@ -77,7 +81,7 @@ static void load_session(struct sim *sim, struct model_move *move, struct model_
 	struct model_session guest = *session;
 	uint32_t slot = move->slot, results = 0;
 
-	if (!session->live || !slot_nonce_is_marked(session->nonce) || (guest.guest.is && guest.guest.slot != slot))
+	if (!session->live || !follows_moves(session) || (guest.guest.is && guest.guest.slot != slot))
 		return;
 	guest.results = memory_new(guest.results_size * sizeof(*guest.results));
 	for (uint64_t i = model_first_stored(session); i < session->results_size; i++) {
@@ -93,6 +97,7 @@ static void load_session(struct sim *sim, struct model_move *move, struct model_
 	}
 	if (guest.guest.is) {
 		sim->totals.guests_moved_on++;
+		sim->totals.named_leases_moved += model_is_lease(session);
 	} else {
 		sim->totals.guests++;
 		guest.guest = (struct model_guest){true, slot, sim->model.locks[__builtin_ctz(locks)].place.stay};

@@ -258,6 +258,7 @@ static void plan_draw_library(struct plan *plan, uint64_t seed, struct prng *prn
 	plan->orders = coin(prng);
 	plan->handovers = prng_chance(prng, 400000);
 	plan->bursts = prng_chance(prng, 250000);
+	plan->leases = seed >= SIM_SEEDS_OF_LEASES;
 	if (prng_chance(prng, 150000))
 		remove_faults(plan);
 }

@@ -30,6 +30,8 @@ static const uint64_t SIM_SEEDS_OF_COPIES = 3000000;
 static const uint64_t SIM_SEEDS_OF_RECOVERY = 4000000;
 /* From here on programs use the real client library (library/program.h), with one group, several, or moving slots. */
 static const uint64_t SIM_SEEDS_OF_LIBRARY = 5000000;
+/* From here on those programs also use leases by name. */
+static const uint64_t SIM_SEEDS_OF_LEASES = 6000000;
 
 struct plan {
 	uint32_t nodes;    /* machines, spares included: they have the highest ids */
@@ -121,6 +123,7 @@ struct plan {
 	bool calm;      /* only planned changes happen, so no session may expire */
 	bool orders;    /* the operator recalls and revokes locks */
 	bool handovers; /* sessions are handed over to successors */
+	bool leases;    /* programs also use leases by name */
 	bool bursts;    /* a session sometimes has more waiters than its sequence window can hold */
 };
 

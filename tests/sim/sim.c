@@ -147,6 +147,7 @@ void sim_run(uint64_t seed, uint32_t seconds, char *const *replay, struct totals
 	sim->totals.seeds_of_copies = sim->plan.copies;
 	sim->totals.seeds_of_recovery = sim->plan.recover_ppm > 0;
 	sim->totals.seeds_of_library = sim->plan.programs > 0;
+	sim->totals.seeds_of_leases = sim->plan.leases;
 	sim->totals.virtual_us = sim->now;
 	totals_add(totals, &sim->totals);
 	verdict_begin(NULL, replay);

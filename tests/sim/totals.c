@@ -11,6 +11,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	TOTALS_COPIES_MAP(TOTALS_ADD)
 	TOTALS_RECOVERY_MAP(TOTALS_ADD)
 	TOTALS_LIBRARY_MAP(TOTALS_ADD)
+	TOTALS_LEASE_MAP(TOTALS_ADD)
 	TOTALS_STORE_MAP(TOTALS_ADD)
 #undef TOTALS_ADD
 	sum->seeds += more->seeds;
@@ -19,6 +20,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	sum->seeds_of_copies += more->seeds_of_copies;
 	sum->seeds_of_recovery += more->seeds_of_recovery;
 	sum->seeds_of_library += more->seeds_of_library;
+	sum->seeds_of_leases += more->seeds_of_leases;
 	sum->virtual_us += more->virtual_us;
 }
 
@@ -41,6 +43,10 @@ void totals_print(const struct totals *totals) {
 		printf("  of programs that use the client library:\n");
 		TOTALS_LIBRARY_MAP(TOTALS_PRINT)
 	}
+	if (totals->seeds_of_leases) {
+		printf("  of leases by name:\n");
+		TOTALS_LEASE_MAP(TOTALS_PRINT)
+	}
 	if (totals->store_boots) {
 		printf("  on the store:\n");
 		TOTALS_STORE_MAP(TOTALS_PRINT)
@@ -52,6 +58,10 @@ const char *totals_find_zero(const struct totals *totals) {
 #define TOTALS_ZERO(name, text)                                                                                        \
 	if (totals->name == 0)                                                                                         \
 		return text;
+	if (totals->seeds_of_leases == totals->seeds) {
+		TOTALS_LEASE_MAP(TOTALS_ZERO)
+		return NULL;
+	}
 	if (totals->seeds_of_library == totals->seeds) {
 		TOTALS_LIBRARY_MAP(TOTALS_ZERO)
 		return NULL;

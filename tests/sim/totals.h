@@ -183,6 +183,14 @@
 	X(library_pauses, "programs paused")                                                                           \
 	X(library_crashes, "programs crashed")
 
+#define TOTALS_LEASE_MAP(X)                                                                                            \
+	X(named_leases_granted, "leases granted")                                                                      \
+	X(named_leases_polled, "of them after a poll that ended in the queue")                                         \
+	X(named_leases_withdrawn, "waits withdrawn")                                                                   \
+	X(named_leases_renewed, "renewals")                                                                            \
+	X(named_leases_lost, "renewals of leases that had ended")                                                      \
+	X(named_leases_moved, "leases moved with their slots")
+
 /* Of lockd-sim-store alone. X(name, text) */
 #define TOTALS_STORE_MAP(X)                                                                                            \
 	X(store_boots, "boots compared")                                                                               \
@@ -222,9 +230,11 @@ struct totals {
 	TOTALS_COPIES_MAP(TOTALS_FIELD)
 	TOTALS_RECOVERY_MAP(TOTALS_FIELD)
 	TOTALS_LIBRARY_MAP(TOTALS_FIELD)
+	TOTALS_LEASE_MAP(TOTALS_FIELD)
 	TOTALS_STORE_MAP(TOTALS_FIELD)
 #undef TOTALS_FIELD
 	uint64_t seeds, seeds_of_groups, seeds_of_moves, seeds_of_copies, seeds_of_recovery, seeds_of_library;
+	uint64_t seeds_of_leases;
 	uint64_t virtual_us;
 };
 

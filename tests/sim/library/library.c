@@ -70,6 +70,8 @@ static void run_startup(void *argument) {
 		process_start_thread(&program->process, locks_run, program);
 	if (program_chance(program, 40))
 		process_start_thread(&program->process, reads_run, program);
+	if (program->library->sim->plan.leases)
+		process_start_thread(&program->process, leases_run, program);
 	run_main(program);
 }
 
@@ -226,6 +228,7 @@ void library_free(struct library *library) {
 	FREE_LIST(&library->sessions, program_session)
 	FREE_LIST(&library->claims, claim)
 	FREE_LIST(&library->handovers, handover)
+	FREE_LIST(&library->leases, named_lease)
 	for (size_t i = 0; i < library->n_programs; i++) {
 		process_deinit(&library->programs[i]->process);
 		reads_free(library->programs[i]->subscriber);

@@ -71,6 +71,21 @@ struct handover {
 	LIST_ENTRY(handover) link;
 };
 
+/* An attempt to acquire a lease by name, and then the lease. */
+struct named_lease {
+	char label[PROGRAM_NAME_BYTES]; /* also its request ID */
+	uint64_t client_hash;           /* identifies it in the model */
+	uint32_t lock, ttl_ms, delay_ms, hold_ms;
+	int wait_ms;
+	unsigned flags;
+	bool has_id, was_queued;
+	uint64_t token; /* 0: not granted */
+	sim_usec valid_until, next_at;
+	uint32_t renewals; /* that remain before its release */
+	bool releasing, busy, ended;
+	LIST_ENTRY(named_lease) link;
+};
+
 struct revocation {
 	uint64_t client_hash;
 	uint32_t lock;
@@ -102,6 +117,7 @@ struct library {
 	LIST_HEAD(, claim) claims;
 	TAILQ_HEAD(, claim) live;
 	LIST_HEAD(, handover) handovers;
+	LIST_HEAD(, named_lease) leases;
 	struct revocation *revocations;
 	size_t n_revocations, revocations_size;
 	uint64_t tokens[SIM_LOCKS_MAX]; /* the greatest that any program has received */
@@ -137,6 +153,7 @@ void program_delay_callback(struct program *program);
 /* The threads. The argument of each is its program. */
 void sessions_run(void *argument);
 void locks_run(void *argument);
+void leases_run(void *argument);
 void reads_run(void *argument);
 void operator_run(void *argument);
 
