@@ -303,6 +303,7 @@ void script_sign(struct script *script, const char *principal) {
 	switch (command->body_case) {
 	case COMMAND__COMMAND__BODY_OPEN: script->as.body_case = COMMAND__AS__BODY_OPEN; break;
 	case COMMAND__COMMAND__BODY_INHERIT: script->as.body_case = COMMAND__AS__BODY_INHERIT; break;
+	case COMMAND__COMMAND__BODY_LEASE: script->as.body_case = COMMAND__AS__BODY_LEASE; break;
 	default: script->as.body_case = COMMAND__AS__BODY_ORDER; break;
 	}
 	script->as.open = command->open;

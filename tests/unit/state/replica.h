@@ -65,6 +65,7 @@ struct script {
 		Command__Order order;
 		Command__SetRule set_rule;
 		Command__Claim claim;
+		Command__Lease lease;
 	} body;
 	Command__As as;
 	Record__Rule rule;

@@ -62,6 +62,9 @@ static const struct form {
 	{9, "sync_rules{version=1 rules*64{prefix=512 principal=256}}"},
 	{9, "terminate{number=1 session=S}"},
 	{9, "recover{record{group=2 generation=1 phase=1}}"},
+	{10, "lease{name=1 nonce=16 ttl_ms=3000 queue_ttl_ms=3000 wait=1}"},
+	{10, "lease{action=2 name=1 token=1}"},
+	{10, "as{principal=256 lease{name=512 nonce=16 ttl_ms=3000 queue_ttl_ms=3000 value=4096 label=256}}"},
 };
 
 enum {
