@@ -32,6 +32,7 @@ build/release/tests/sim/lockd-sim --seeds 2000000..2009999 --jobs "$(nproc)" --p
 build/release/tests/sim/lockd-sim --seeds 3000000..3004999 --jobs "$(nproc)" --progress # and that live on some of the nodes
 build/release/tests/sim/lockd-sim --seeds 4000000..4049999 --jobs "$(nproc)" --progress # recovery during moves
 build/release/tests/sim/lockd-sim --seeds 5000000..5049999 --jobs "$(nproc)" --progress # the real client library
+build/release/tests/sim/lockd-sim --seeds 6000000..6019999 --jobs "$(nproc)" --progress # leases by name
 LOCKD_RECOVERY_SEEDS=1000 build/release/tests/sim/lockd-sim --scenario q22k_lost_group
 build/release/tests/fault/lockd-fault --all
 build/release/tests/fault/lockd-sim-store --seeds "$seeds" --points 100 --jobs "$(nproc)" --progress

@@ -16,6 +16,7 @@ await_json '[.groups[].voters] == ["1,2,3,4,5", "2,3,4", "3,4,5"]' cluster copie
 expect_exit 0 $lockctl cluster move lost --to 2
 expect_exit 0 $lockctl cluster move healthy --to 3
 expect_exit 0 $lockctl lock '{lost}nightly' --once-per 20h -- true
+expect_exit 0 $lockctl lease acquire '{lost}deploy' --ttl 5m
 $lockctl lock healthy --ttl 3m >/dev/null &
 healthy_holder=$!
 $lockctl lock lost --ttl 9s >/dev/null 2>&1 &
@@ -43,10 +44,11 @@ expect_text "$folder/err" "$remedy"
 expect_exit 64 $lockctl cluster recover 2
 expect_text "$folder/err" 'add --yes'
 expect_exit 0 $lockctl cluster recover 2 --yes
-expect_text "$folder/err" 'group 2 grants no locks for another [23]m'
+expect_text "$folder/err" 'group 2 grants no locks for another [45]m'
 expect_exit 79 wait $lost_holder
 
-# The waiting period is the longest TTL. Neither a slot move nor a restart of the node that rebuilt the group ends it.
+# The waiting period is the longest TTL, here of a lease that was lost with the group. Neither a slot move nor a restart
+# of the node that rebuilt the group ends it.
 expect_exit 69 $lockctl cluster move lost --to 1
 expect_text "$folder/err" 'group 2 is in the waiting period'
 builder=$(cd "$folder" && grep -l 'event=group-rebuilt generation=1 .*cooldowns=1' node?.log | tr -cd 0-9)
@@ -88,11 +90,11 @@ expect_exit 0 wait $healthy_holder
 expect_text <(cat "$folder"/node*.log) 'event=audit .*did=recover-group target=2'
 expect_text <(cat "$folder"/node*.log) 'event=audit .*did=resume-grants target=0'
 
-# The backup contains a session with a TTL of three minutes, so a restore starts a waiting period in every group.
+# The backup records a lease with a TTL of five minutes, so a restore starts a waiting period in every group.
 for i in 1 3 4 5; do node_kill $i; done
 rm -r "$folder/node1"
 expect_exit 0 "$bin/lockd/lockd" restore "$folder/backup" --data "$folder/node1" --node 1 "${peer_flags[@]}" --yes
-expect_text "$folder/out" 'grants no locks for 180 s'
+expect_text "$folder/out" 'grants no locks for 300 s'
 node_start 1 --groups 3
 endpoints_are 1
 expect_exit 75 $lockctl lock healthy --try -- true
