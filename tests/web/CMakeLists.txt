@@ -13,7 +13,7 @@ set_tests_properties(web.page PROPERTIES TIMEOUT 240 LABELS integration SKIP_RET
 add_test(NAME web.authentication COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/authentication.sh ${PROJECT_BINARY_DIR})
 add_test(NAME web.reload COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/reload.sh ${PROJECT_BINARY_DIR})
 set_tests_properties(web.authentication web.reload PROPERTIES TIMEOUT 90 LABELS integration)
-foreach(name default_ttl partial_lists gateway trust)
+foreach(name default_ttl partial_lists gateway trust lists)
   add_test(NAME web.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}.sh ${PROJECT_BINARY_DIR})
   set_tests_properties(web.${name} PROPERTIES TIMEOUT 240 LABELS integration)
 endforeach()

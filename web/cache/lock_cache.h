@@ -1,51 +1,40 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A snapshot of all locks, refreshed by a background thread while it is in use. It serves the queries that need a full
- * scan: sorting by contention or age, and text search. */
+/* Snapshots of all locks, shared by all users and refreshed by a background thread while they are in use.
+ *
+ * The cache has one entry per partition (see visibility.h), so it stores each lock once. A query first reads the
+ * user's rules through the user's own client, which also proves that the cluster still accepts the user. It then
+ * combines the entries of that user's partitions. An entry is refreshed through the client of the user who queried it
+ * last, so lockd-web needs no permissions of its own.
+ *
+ * Without a quorum in group 1, the rules cannot be read. The user then gets a private entry, read through the user's
+ * own client. Private entries share a memory budget. */
 #ifndef WEB_CACHE_LOCK_CACHE_H
 #define WEB_CACHE_LOCK_CACHE_H
 
-#include <lockd/lockd.h>
-#include <stdbool.h>
-#include <stdint.h>
+#include "web/cache/lock_snapshot.h"
 
 struct lock_cache;
+struct lock_viewer;
 
-/* Borrows `client` until lock_cache_stop(). Returns NULL if memory or a thread cannot be allocated. */
-struct lock_cache *lock_cache_start(struct lockd_client *client);
+/* Returns NULL if memory or a thread cannot be allocated. */
+struct lock_cache *lock_cache_start(void);
+/* Free all viewers first. NULL is ignored. */
 void lock_cache_stop(struct lock_cache *cache);
 
-enum lock_cache_order {
-	LOCK_CACHE_HOT, /* longest queue first, then most frequent change of holder */
-	LOCK_CACHE_BY_NAME,
-	LOCK_CACHE_OLDEST, /* held for the longest time */
+enum lock_viewer_kind {
+	LOCK_VIEWER_SHARED,
+	LOCK_VIEWER_PRIVATE, /* for a client whose principal can differ between its connections */
 };
 
-/* Valid until lock_cache_release(). */
-struct lock_cache_row {
-	const struct lockd_view *view;
-	float heat; /* 0 to 1: moving average of how often the holder changed between snapshots */
-};
+/* One user's access to the cache. Borrows `client` until lock_viewer_free(). Returns NULL if out of memory. */
+struct lock_viewer *lock_viewer_new(struct lock_cache *cache, struct lockd_client *client, enum lock_viewer_kind kind);
+/* Waits for a refresh that uses the client. NULL is ignored. */
+void lock_viewer_free(struct lock_viewer *viewer);
 
-struct lock_cache_page {
-	/* Filters; NULL matches all locks. `find` searches the name, value, owner, host, label and session. */
-	const char *prefix, *find;
-	enum lock_cache_order order;
-	size_t offset, limit;
-	bool partial; /* prefer the latest snapshot, even if groups are missing from it, to the last complete one */
-
-	struct lock_cache_row *rows; /* this member and those below are outputs */
-	size_t n_rows;
-	size_t total; /* rows that match */
-	size_t locks; /* locks in the snapshot */
-	int64_t age_ms;
-	uint64_t missing; /* as in lockd_look_below_partial() */
-	struct lockd_answer answer;
-	void *snapshot; /* owns the views in `rows` */
-};
-
-/* Fills the outputs of `page`, waiting for the first snapshot if necessary. Call lock_cache_release() afterwards, even
- * on failure. */
-enum lockd_status lock_cache_query(struct lock_cache *cache, struct lock_cache_page *page);
-void lock_cache_release(struct lock_cache *cache, struct lock_cache_page *page);
+/* Fills the outputs of `page`, waiting for a snapshot if necessary. Call lock_page_clear() afterwards, even on
+ * failure. */
+enum lockd_status lock_viewer_query(struct lock_viewer *viewer, struct lock_page *page);
+/* Call when the cluster hides a lock that a query has returned. The existing snapshots are not used again. */
+void lock_viewer_invalidate(struct lock_viewer *viewer);
 
 #endif

@@ -42,43 +42,61 @@ static struct lockd_read leader_read(const struct request *request) {
 }
 
 /* The cache can be several seconds old, so the row is read again if time allows. A lock that has since been released is
- * shown as free. */
-static json_t *row_document(const struct request *request, const struct lock_cache_row *row, int64_t left_ms) {
+ * shown as free. Returns NULL if the access rules now hide the lock. */
+static json_t *row_document(const struct request *request, const struct lock_row *row, int64_t left_ms) {
 	const struct lockd_read read = leader_read(request);
-	const struct lockd_view free_view = {.name = row->view->name, .value = ""};
+	const struct lockd_view free_view = {.name = row->view.name, .value = ""};
 	enum lockd_status status = LOCKD_UNREACHABLE;
 	struct lockd_views *views = NULL;
 	json_t *document;
 
 	if (left_ms > 0 && read.node)
-		status = lockd_look(request->user->client, row->view->name, &read, (int)left_ms, &views);
+		status = lockd_look(request->user->client, row->view.name, &read, (int)left_ms, &views);
+	if (status == LOCKD_DENIED)
+		return NULL;
 	if (status == LOCKD_OK)
 		document = to_json_view(views->views[0], WAITERS_IN_ROW);
 	else
-		document = to_json_view(status == LOCKD_NOT_FOUND ? &free_view : row->view, WAITERS_IN_ROW);
+		document = to_json_view(status == LOCKD_NOT_FOUND ? &free_view : &row->view, WAITERS_IN_ROW);
 	lockd_views_free(views);
 	(void)json_object_set_new(document, "heat", json_real((int)(row->heat * 100 + 0.5F) / 100.0));
 	return document;
 }
 
-static json_t *rows_document(const struct request *request, const struct lock_cache_page *page) {
+/* Returns BUSY if the cached list turns out to be older than the access rules. */
+static enum lockd_status query_locks(const struct request *request, struct lock_page *page, json_t **ret_rows) {
+	enum lockd_status status = lock_viewer_query(request->user->viewer, page);
 	int64_t until_ms = page->n_rows <= WEB_ROWS_FRESH_MAX ? clock_ms() + FRESH_MS : 0;
 	json_t *rows = json_array();
 
-	for (size_t i = 0; i < page->n_rows; i++)
-		(void)json_array_append_new(rows, row_document(request, &page->rows[i], until_ms - clock_ms()));
-	return rows;
+	for (size_t i = 0; !status && i < page->n_rows; i++) {
+		json_t *row = row_document(request, &page->rows[i], until_ms - clock_ms());
+
+		if (row) {
+			(void)json_array_append_new(rows, row);
+		} else {
+			lock_viewer_invalidate(request->user->viewer);
+			status = LOCKD_BUSY;
+		}
+	}
+	if (status) {
+		json_decref(rows);
+		lock_page_clear(page);
+	} else {
+		*ret_rows = rows;
+	}
+	return status;
 }
 
-static bool parse_order(struct request *request, enum lock_cache_order *ret) {
+static bool parse_order(struct request *request, enum lock_order *ret) {
 	static const char *const names[] = {
-		[LOCK_CACHE_HOT] = "hot", [LOCK_CACHE_BY_NAME] = "name", [LOCK_CACHE_OLDEST] = "held"};
+		[LOCK_ORDER_HOT] = "hot", [LOCK_ORDER_NAME] = "name", [LOCK_ORDER_OLDEST] = "held"};
 	const char *order = request_text(request, "order");
 
-	*ret = LOCK_CACHE_HOT;
+	*ret = LOCK_ORDER_HOT;
 	for (size_t i = 0; order && i < sizeof names / sizeof *names; i++)
 		if (!strcmp(order, names[i])) {
-			*ret = (enum lock_cache_order)i;
+			*ret = (enum lock_order)i;
 			return true;
 		}
 	if (order)
@@ -96,25 +114,28 @@ static json_t *groups_document(uint64_t set) {
 }
 
 void get_locks(struct request *request) {
-	struct lock_cache_page page = {.prefix = request_text(request, "prefix"),
-				       .find = request_text(request, "find"),
-				       .partial = request_flag(request, "partial"),
-				       .offset = (size_t)request_number(request, "offset", 0),
-				       .limit = (size_t)request_number(request, "limit", ROWS_DEFAULT)};
+	struct lock_page page = {.prefix = request_text(request, "prefix"),
+				 .find = request_text(request, "find"),
+				 .partial = request_flag(request, "partial"),
+				 .offset = (size_t)request_number(request, "offset", 0),
+				 .limit = (size_t)request_number(request, "limit", ROWS_DEFAULT)};
 	enum lockd_status status;
+	json_t *rows = NULL;
 
 	if (!parse_order(request, &page.order))
 		return;
-	status = lock_cache_query(request->user->cache, &page);
+	status = query_locks(request, &page, &rows);
+	if (status == LOCKD_BUSY) /* the rules have changed */
+		status = query_locks(request, &page, &rows);
 	if (status)
 		request_fail(request, status, NULL);
 	else
-		request_reply(request, json_pack("{s:I, s:I, s:I, s:I, s:o, s:o, s:o}", "total", (json_int_t)page.total,
-						 "held", (json_int_t)page.locks, "offset", (json_int_t)page.offset,
-						 "age_ms", (json_int_t)page.age_ms, "answer",
-						 to_json_answer(&page.answer), "locks", rows_document(request, &page),
-						 "missing_groups", groups_document(page.missing)));
-	lock_cache_release(request->user->cache, &page);
+		request_reply(request,
+			      json_pack("{s:I, s:I, s:I, s:I, s:o, s:o, s:o}", "total", (json_int_t)page.total, "held",
+					(json_int_t)page.locks, "offset", (json_int_t)page.offset, "age_ms",
+					(json_int_t)page.age_ms, "answer", to_json_answer(&page.answer), "locks", rows,
+					"missing_groups", groups_document(page.missing)));
+	lock_page_clear(&page);
 }
 
 void get_lock(struct request *request) {

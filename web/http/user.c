@@ -39,6 +39,7 @@ TAILQ_HEAD(record_list, record);
 
 struct users {
 	const struct options *options;
+	struct lock_cache *cache;
 	char *endpoints;            /* NULL: the library's default */
 	char *tcp_endpoints;        /* `endpoints` without Unix sockets; can be empty */
 	struct record *anonymous;   /* not in either list */
@@ -65,7 +66,7 @@ static int credentials_make(const struct user_file_entry *entry, struct credenti
 }
 
 static void record_free(struct record *record) {
-	lock_cache_stop(record->user.cache);
+	lock_viewer_free(record->user.viewer);
 	lockd_close(record->user.client);
 	user_file_entry_free(&record->entry);
 	credentials_free(&record->credentials);
@@ -85,6 +86,13 @@ static bool has_own_certificate(const struct options *options) {
 	const char *path = options->tls_cert ? options->tls_cert : getenv("LOCKD_TLS_CERT");
 
 	return path && *path;
+}
+
+/* A client with both kinds of endpoints has one principal on the Unix socket and another on TCP. */
+static enum lock_viewer_kind viewer_kind(const struct users *users, const struct user_file_entry *entry) {
+	return !entry->name && users->endpoints && strchr(users->endpoints, '/') && *users->tcp_endpoints
+		       ? LOCK_VIEWER_PRIVATE
+		       : LOCK_VIEWER_SHARED;
 }
 
 static int open_handle(const struct users *users, struct record *record) {
@@ -117,10 +125,10 @@ static int open_handle(const struct users *users, struct record *record) {
 		report("cannot create a cluster client: %s", lockd_status_text(status));
 		return EXIT_OTHER;
 	}
-	record->user.cache = lock_cache_start(record->user.client);
-	if (record->user.cache)
+	record->user.viewer = lock_viewer_new(users->cache, record->user.client, viewer_kind(users, entry));
+	if (record->user.viewer)
 		return 0;
-	report("cannot start the lock cache: out of memory or threads");
+	report("cannot add a user: out of memory");
 	return EXIT_OTHER;
 }
 
@@ -274,7 +282,10 @@ int users_open(const struct options *options, const char *endpoints, struct user
 	(void)pthread_mutex_init(&users->mutex, NULL);
 	TAILQ_INIT(&users->active);
 	TAILQ_INIT(&users->removed);
-	r = record_new(users, NULL, &users->anonymous);
+	users->cache = lock_cache_start();
+	if (!users->cache)
+		report("cannot start the lock cache: out of memory or threads");
+	r = users->cache ? record_new(users, NULL, &users->anonymous) : EXIT_OTHER;
 	if (r == 0 && options->user_file)
 		r = read_users(users);
 	if (r == 0)
@@ -346,6 +357,7 @@ void users_close(struct users *users) {
 	records_free(&users->removed);
 	if (users->anonymous)
 		record_free(users->anonymous);
+	lock_cache_stop(users->cache);
 	client_trust_free(users->trust);
 	(void)pthread_mutex_destroy(&users->mutex);
 	free(users->endpoints);

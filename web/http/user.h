@@ -18,8 +18,8 @@ struct users;
 struct user {
 	const char *name; /* NULL: the anonymous user */
 	struct lockd_client *client;
-	struct lock_cache *cache; /* the locks visible to this user */
-	atomic_uint refs;         /* held by requests, streams and sessions */
+	struct lock_viewer *viewer; /* the locks visible to this user */
+	atomic_uint refs;           /* held by requests, streams and sessions */
 };
 
 /* Opens client handles for the anonymous user and each user in the user file. Returns 0, or an exit status after
