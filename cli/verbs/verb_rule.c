@@ -5,6 +5,7 @@
 #include "cli/base/escape.h"
 #include "cli/base/report.h"
 #include "cli/output/table.h"
+#include "cli/verbs/rule_advice.h"
 
 #include <lockd/admin.h>
 #include <stdio.h>
@@ -79,6 +80,36 @@ static int refuse(struct lockd_client *client, const struct arguments *arguments
 	return status == LOCKD_LOCKED_OUT ? EXIT_DENIED : report_status(client, verb, status);
 }
 
+static int check_rule(struct lockd_client *client, const struct arguments *arguments, const struct lockd_rule *rule) {
+	struct lockd_rules *rules;
+	enum lockd_status status = lockd_get_rules(client, arguments->timeout_ms, &rules);
+	bool accepted;
+
+	if (status)
+		return refuse(client, arguments, status);
+	accepted = rule_advice_accepts(rule, rules);
+	lockd_rules_free(rules);
+	return accepted ? 0 : EXIT_USAGE;
+}
+
+static int set_rule(struct lockd_client *client, const struct arguments *arguments, const struct lockd_rule *rule) {
+	int r = rule->prefix && strchr(rule->prefix, '*') ? check_rule(client, arguments, rule) : 0;
+	struct lockd_rules *rules;
+	enum lockd_status status;
+
+	if (r)
+		return r;
+	status = lockd_set_rule(client, rule, arguments->timeout_ms);
+	if (status)
+		return refuse(client, arguments, status);
+	/* The rule is in force, so a failure to read the others is not an error. */
+	if (lockd_get_rules(client, arguments->timeout_ms, &rules) == LOCKD_OK) {
+		rule_advice_warn(arguments->verb->name, rule, rules);
+		lockd_rules_free(rules);
+	}
+	return 0;
+}
+
 static int change(const struct arguments *arguments, const struct lockd_rule *rule, bool remove) {
 	struct lockd_client *client;
 	enum lockd_status status;
@@ -86,9 +117,12 @@ static int change(const struct arguments *arguments, const struct lockd_rule *ru
 
 	if (r)
 		return r;
-	status = remove ? lockd_remove_rule(client, rule->prefix, rule->principal, arguments->timeout_ms)
-			: lockd_set_rule(client, rule, arguments->timeout_ms);
-	r = status ? refuse(client, arguments, status) : 0;
+	if (remove) {
+		status = lockd_remove_rule(client, rule->prefix, rule->principal, arguments->timeout_ms);
+		r = status ? refuse(client, arguments, status) : 0;
+	} else {
+		r = set_rule(client, arguments, rule);
+	}
 	lockd_close(client);
 	return r;
 }
@@ -164,6 +198,8 @@ int verb_rule_ls(const struct arguments *arguments) {
 		r = report_status(client, arguments->verb->name, status);
 	} else {
 		r = print_rules(rules, arguments->output, arguments_given(arguments, OPTION_JSON));
+		for (size_t i = 0; i < rules->n; i++)
+			rule_advice_warn(arguments->verb->name, rules->rules[i], rules);
 		lockd_rules_free(rules);
 	}
 	lockd_close(client);

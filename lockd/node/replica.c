@@ -382,6 +382,7 @@ static void replica_route(struct replica *replica, const struct node_entry *entr
 	case STATE_RULED:
 		replica_publish(replica, entry->index);
 		watches_judge(replica);
+		attentions_review(replica);
 		break;
 	case STATE_TERMINATED: replica_publish(replica, entry->index); break;
 	case STATE_SPLIT: attend_split(replica, outcome->session); break;

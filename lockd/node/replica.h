@@ -141,6 +141,7 @@ struct node {
 	struct backups backups;
 
 	struct node_cover cover;
+	struct denial_log denials;
 
 	bool blocked; /* a save is being retried: the disk is full */
 	bool stopping;

@@ -250,6 +250,7 @@ static void request_propose(const struct request *request) {
 	if (status == LOCKD_OK)
 		status = access_check_command(request->replica, request->client, &command.command);
 	if (status == LOCKD_DENIED) {
+		denial_log_request(request->replica, request->client->connection, request->body);
 		access_refuse(request->replica, request->client->connection, request->id);
 		return;
 	}
@@ -343,6 +344,7 @@ static bool request_is_admitted(const struct request *request, bool busy) {
 
 	if (status == LOCKD_OK &&
 	    access_check_read(request->replica, request->client->connection, request->body) != LOCKD_OK) {
+		denial_log_request(request->replica, request->client->connection, request->body);
 		access_refuse(request->replica, request->client->connection, request->id);
 		return false;
 	}

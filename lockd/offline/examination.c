@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "examination.h"
 
+#include "administrators.h"
 #include "lockd/state/state.h"
 #include "lockd/store/failure.h"
 #include "lockd/store/relations.h"
@@ -442,6 +443,8 @@ static void count_state(struct examination *result, const struct node *node, raf
 	result->applied = applied;
 	result->sessions = counts.sessions;
 	result->locks = counts.locks;
+	free(result->administrators);
+	result->administrators = administrators_list(node);
 	result->n_groups = 0;
 	while (result->n_groups + 1 < LIMIT_GROUPS_MAX &&
 	       node_get_part(node, (uint32_t)result->n_groups + 2, &result->groups[result->n_groups]))
@@ -596,6 +599,7 @@ void examination_deinit(struct examination *examination) {
 	}
 	free(examination->findings);
 	free(examination->folder);
+	free(examination->administrators);
 	*examination = (struct examination){0};
 }
 

@@ -69,6 +69,7 @@ struct examination {
 	raft_term term;
 	raft_index last, applied; /* the counts are as of `applied` */
 	uint64_t sessions, locks;
+	char *administrators; /* see administrators_list() */
 	struct examination_member members[LIMIT_NODES_MAX];
 	size_t n_members;
 	struct node_part groups[LIMIT_GROUPS_MAX - 1]; /* beside the first one, of which the rest is */

@@ -169,6 +169,8 @@ static json_t *content_json(const struct examination *examination) {
 	content = json_pack("{so so so so so so so}", "node", number(examination->node), "term", number(examination->term),
 			 "last", number(examination->last), "applied", number(examination->applied), "sessions",
 			 number(examination->sessions), "locks", number(examination->locks), "members", members);
+	if (examination->administrators)
+		(void)json_object_set_new(content, "admins", json_string(examination->administrators));
 	if (examination->n_groups > 0)
 		(void)json_object_set_new(content, "groups", groups_json(examination));
 	return content;

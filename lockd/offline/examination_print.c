@@ -207,6 +207,8 @@ static void print_content(const struct examination *examination, FILE *out) {
 	row(out, "last entry", "%llu, in term %llu", number(examination->last), number(examination->term));
 	row(out, "sessions", "%llu as of entry %llu", number(examination->sessions), number(examination->applied));
 	row(out, "locks", "%llu", number(examination->locks));
+	if (examination->administrators)
+		row(out, "admins", "%s", examination->administrators);
 	for (size_t i = 0; i < examination->n_groups; i++) {
 		const struct node_part *group = &examination->groups[i];
 		char name[16];

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "recovery.h"
 
+#include "administrators.h"
 #include "lockd/io/address.h"
 #include "lockd/io/clock.h"
 #include "lockd/state/state.h"
@@ -267,6 +268,7 @@ static int recover(struct recovery *recovery) {
 	if (r == 0) {
 		describe_plan(recovery, node, change.epoch);
 		recovery_describe_waiting_period(node, recovery->out);
+		administrators_describe(node, recovery->out);
 	}
 	if (r == 0 && recovery->config->confirmed)
 		r = recovery_write(recovery->config, recovery->store, saves, n, recovery->error);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "restoration.h"
 
+#include "administrators.h"
 #include "lockd/io/clock.h"
 #include "lockd/state/state.h"
 
@@ -263,6 +264,7 @@ static int rehearse(struct restoration *restoration) {
 		describe_backup(restoration, node);
 		describe_plan(restoration);
 		recovery_describe_waiting_period(node, restoration->out);
+		administrators_describe(node, restoration->out);
 	}
 	node_free(node);
 	return r;

@@ -114,6 +114,25 @@ wait $third || fail "the one behind bob did not get the lock"
 expect_exit 0 ann rule remove user:50003 desk
 expect_exit 0 ann rule remove user:50001 desk
 
+# Rules that would not do what they seem to.
+expect_exit 64 ann rule set user:50001 all 'deploy/*'
+expect_text "$folder/err" "a prefix is not a pattern; use 'deploy/'"
+# warns PATTERN PRINCIPAL RIGHTS PREFIX
+warns() {
+	expect_exit 0 ann rule set "${@:2}"
+	expect_text "$folder/err" "$1"
+	expect_exit 0 ann rule ls
+	expect_text "$folder/err" "$1"
+	expect_exit 0 ann rule remove "$2" "${@:4}"
+}
+warns 'the rule for user:50002 does not restrict it.* the rule for anybody grants more' user:50002 none
+warns 'denies access to every principal' user:50002 none secret/
+warns "a literal '\*'" user:50001 all 'a/*/b'
+warns "only a final '\*' is a wildcard" 'user:*-prod' all
+warns "use 'user:bob'" bob all
+expect_exit 0 ann rule ls
+[ ! -s "$folder/err" ] || fail "a warning about sound rules: $(cat "$folder/err")"
+
 # Bob is greedy, and nobody else notices. The lock limit applies per group, so the names share a slot.
 expect_exit 0 ann rule set 'user:5000*' none --limit sessions=3,locks=2
 bob lock '{g}1' -- sleep 60 2>/dev/null &
@@ -131,8 +150,16 @@ wait $short
 # Who did it.
 cat "$folder"/node*.log >"$folder/logs"
 expect_text "$folder/logs" 'event=audit who="user:50001" from=pid:[0-9]+ did=set-rule prefix="pay/" principal="user:50001" rights=see,lock,break,admin .* revision=[0-9]+$'
+expect_text "$folder/logs" 'event=denied who="user:50002" from=pid:[0-9]+ verb='
 expect_exit 0 ann session ls --json
 jq -e '[.sessions[].principal] | index("user:50002")' "$folder/out" >/dev/null || fail "$(cat "$folder/out")"
+
+# An operator learns the administrators from a backup or a data directory.
+ann backup - >"$folder/backup" || fail "no backup"
+expect_exit 0 "$bin/lockd/lockd" restore "$folder/backup" --data "$folder/restored" --yes
+expect_text "$folder/out" 'for an administrator: user:50001$'
+expect_exit 0 "$bin/lockd/lockd" check "$folder/restored"
+expect_text "$folder/out" 'admins +user:50001$'
 
 # The last administrator stays until there is nothing left to administer.
 expect_exit 77 ann rule remove user:50001

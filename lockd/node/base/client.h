@@ -4,6 +4,7 @@
 #define LOCKD_NODE_CLIENT_H
 
 #include "api/client.pb-c.h"
+#include "lockd/node/base/denial_log.h"
 #include "lockd/node/node.h"
 #include "lockd/state/oom.h"
 
@@ -33,6 +34,7 @@ struct client {
 	uint32_t held;                       /* such reads */
 	uint32_t requests;                   /* admitted and not yet answered */
 	uint32_t keep_alives;                /* waiting for a proof of leadership */
+	struct denial_budget denials;
 	LIST_HEAD(client_seats, seat) seats; /* whose requester it is */
 	UT_hash_handle hh;
 };

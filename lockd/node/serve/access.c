@@ -171,6 +171,8 @@ void access_decide(struct replica *replica, const struct query *query, const Cli
 		principal = (struct state_text){0};
 	state_get_access(replica->state, principal, access_text(access->name), &found);
 	if (!access_is(principal, asker) && !state_may_rule(replica->state, asker, found.prefix)) {
+		denial_log_write(replica, query->asker.connection, "access",
+				 (struct node_bytes){.bytes = access->name.data, .n = access->name.len});
 		access_refuse(replica, query->asker.connection, query->asker.id);
 		return;
 	}

@@ -407,6 +407,7 @@ void read_serve(struct replica *replica, const struct query *query) {
 
 	assert(request);
 	if (access_check_read(replica, query->asker.connection, request) != LOCKD_OK) {
+		denial_log_request(replica, query->asker.connection, request);
 		access_refuse(replica, query->asker.connection, query->asker.id);
 		return;
 	}

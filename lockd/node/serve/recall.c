@@ -13,6 +13,7 @@
 struct recall_replay {
 	LIST_ENTRY(recall_replay) link;
 	struct subscription *subscription;
+	bool forbidden_only; /* the other recalls have been sent */
 	uint64_t sequence;
 	uint32_t name_n;
 	uint8_t name[LIMIT_NAME_BYTES_MAX];
@@ -22,6 +23,13 @@ static void replay_free(struct recall_replay *replay) {
 	replay->subscription->replay = NULL;
 	LIST_REMOVE(replay, link);
 	free(replay);
+}
+
+static void replay_start(struct attentions *attentions, struct subscription *subscription, bool forbidden_only) {
+	subscription->replay = memory_new(sizeof *subscription->replay);
+	subscription->replay->subscription = subscription;
+	subscription->replay->forbidden_only = forbidden_only;
+	LIST_INSERT_HEAD(&attentions->replays, subscription->replay, link);
 }
 
 static int subscription_compare_session(const struct subscription *a, const struct subscription *b) {
@@ -63,9 +71,7 @@ static void subscription_new(struct replica *replica, const struct asker *asker,
 	subscription->session = session;
 	subscription->connection = asker->connection;
 	subscription->id = asker->id;
-	subscription->replay = memory_new(sizeof *subscription->replay);
-	subscription->replay->subscription = subscription;
-	LIST_INSERT_HEAD(&attentions->replays, subscription->replay, link);
+	replay_start(attentions, subscription, false);
 	RB_INSERT(subscriptions_by_session, &attentions->by_session, subscription);
 	RB_INSERT(subscriptions_by_connection, &attentions->by_connection, subscription);
 }
@@ -107,6 +113,22 @@ void attend_begin(struct replica *replica, const struct asker *asker, const Clie
 		subscription_new(replica, asker, session.id);
 }
 
+/* The library acquires a cached lock without asking the cluster, so a rule can reach it only through a recall. */
+static bool grant_is_forbidden(const struct replica *replica, state_session_id id, const struct state_grant *grant) {
+	struct state_session session;
+
+	return grant->terms.keep && state_has_rules(replica->state) &&
+	       state_get_session(replica->state, id, &session) &&
+	       !state_may(replica->state, session.principal, STATE_MAY_LOCK, grant->name);
+}
+
+static bool replay_includes(const struct replica *replica, const struct recall_replay *replay,
+			    const struct state_grant *grant) {
+	if (grant->terms.recalled)
+		return !replay->forbidden_only;
+	return grant_is_forbidden(replica, replay->subscription->session, grant);
+}
+
 /* Returns false if it stopped because the output of this event loop iteration has reached `bytes_max`. */
 static bool replay_continue(struct replica *replica, struct recall_replay *replay, size_t bytes_max) {
 	const struct subscription *subscription = replay->subscription;
@@ -114,7 +136,7 @@ static bool replay_continue(struct replica *replica, struct recall_replay *repla
 	struct state_grant grant = {.sequence = replay->sequence, .name = {replay->name, replay->name_n}};
 
 	while (state_next_held(replica->state, subscription->session, grant.sequence, grant.name, &grant)) {
-		if (grant.terms.recalled)
+		if (replay_includes(replica, replay, &grant))
 			subscription_notify(replica, &asker, CLIENT__EVENT__KIND__RECALLED, &grant);
 		if (replica->node->turn.client_bytes >= bytes_max) {
 			replay->sequence = grant.sequence;
@@ -138,6 +160,18 @@ bool attentions_push(struct replica *replica) {
 		replay_free(replay);
 	}
 	return false;
+}
+
+void attentions_review(struct replica *replica) {
+	struct subscription *subscription;
+
+	RB_FOREACH (subscription, subscriptions_by_session, &replica->attentions.by_session) {
+		bool forbidden_only = !subscription->replay || subscription->replay->forbidden_only;
+
+		if (subscription->replay)
+			replay_free(subscription->replay);
+		replay_start(&replica->attentions, subscription, forbidden_only);
+	}
 }
 
 void attend_tell(struct replica *replica, const struct state_outcome *outcome) {

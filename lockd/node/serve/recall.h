@@ -34,6 +34,8 @@ struct attentions {
 void attend_begin(struct replica *replica, const struct asker *asker, const Client__Request *request);
 /* Sends outstanding recalls to new subscribers. Returns true if more remain for the next event loop iteration. */
 bool attentions_push(struct replica *replica);
+/* After a rule change: recalls the cached locks whose sessions may no longer acquire them. */
+void attentions_review(struct replica *replica);
 /* Sends the event for a WANTED or TAKEN outcome. */
 void attend_tell(struct replica *replica, const struct state_outcome *outcome);
 /* Ends the subscription with MOVED after some of the session's locks were exported, so that the client also subscribes

@@ -94,6 +94,8 @@ void watches_judge(struct replica *replica) {
 		next = RB_NEXT(watches_by_id, &watches->by_id, watch);
 		if (access_may_see(replica, watch->connection, name))
 			continue;
+		denial_log_write(replica, watch->connection, "observe",
+				 (struct node_bytes){.bytes = watch->name, .n = watch->n});
 		access_refuse(replica, watch->connection, watch->id);
 		watch_free(watches, watch);
 	}

@@ -221,6 +221,9 @@ static void pending_reply(struct replica *replica, const struct pending *pending
 		replica_lease_renewed(replica, pending, outcome);
 		return;
 	}
+	if (outcome->status == LOCKD_DENIED)
+		denial_log_command(replica, pending->asker.connection,
+				   (struct node_bytes){.bytes = pending->batch, .n = pending->n});
 	switch (outcome->status) {
 	case LOCKD_QUEUED: seat_wait(replica, &pending->asker, outcome); break;
 	case LOCKD_OK:

@@ -166,6 +166,8 @@ void seat_resolve(struct replica *replica, const struct state_outcome *outcome) 
 	if (seat->client) {
 		struct asker asker = {.connection = seat->client->connection, .id = seat->id};
 
+		if (outcome->status == LOCKD_DENIED)
+			denial_log_write(replica, asker.connection, "wait", (struct node_bytes){0});
 		held_reply(replica, &asker, outcome);
 	}
 	seat_free(&replica->seats, seat);

@@ -345,6 +345,100 @@ static void test_access__an_observation_ends_with_the_right_to_see(void **test) 
 	cluster_deinit(&scene.cluster);
 }
 
+static Client__SessionId probe_session(const struct scene *scene) {
+	Client__SessionId session = CLIENT__SESSION_ID__INIT;
+
+	session.epoch = scene->cluster.epoch;
+	session.group = CLUSTER_GROUP;
+	session.opened = scene->probes[0];
+	return session;
+}
+
+static int take_cached(struct scene *scene, uint64_t sequence, const char *lock) {
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Client__SessionId session = probe_session(scene);
+	Command__Take take = COMMAND__TAKE__INIT;
+	Command__Part part = COMMAND__PART__INIT, *parts = &part;
+
+	part.name = cluster_bytes(lock);
+	take.parts = &parts;
+	take.n_parts = 1;
+	take.keep = true;
+	request.session = &session;
+	request.sequence = sequence;
+	request.body_case = CLIENT__REQUEST__BODY_TAKE;
+	request.take = &take;
+	return ask(scene, PROBE, &request);
+}
+
+/* Returns the frame ID of the subscription. */
+static uint64_t subscribe(struct scene *scene) {
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Client__SessionId session = probe_session(scene);
+	Client__Attend attend = CLIENT__ATTEND__INIT;
+
+	request.session = &session;
+	request.body_case = CLIENT__REQUEST__BODY_ATTEND;
+	request.attend = &attend;
+	assert_int_equal(ask(scene, PROBE, &request), LOCKD_OK);
+	return scene->id;
+}
+
+static void expect_only_recall(struct scene *scene, uint64_t subscription, uint64_t sequence) {
+	Client__Event *event = cluster_take_event(&scene->cluster, PROBE, subscription);
+
+	assert_non_null(event);
+	assert_int_equal(event->kind, CLIENT__EVENT__KIND__RECALLED);
+	assert_int_equal(event->sequence, sequence);
+	client__event__free_unpacked(event, NULL);
+	assert_null(cluster_take_event(&scene->cluster, PROBE, subscription));
+}
+
+static void test_access__a_cached_lock_is_recalled_when_its_permission_ends(void **test) {
+	struct scene scene;
+	uint64_t subscription;
+
+	(void)test;
+	begin(&scene, STATE_MAY_LOCK, "");
+	assert_int_equal(take_cached(&scene, 1, "a/cached"), LOCKD_OK);
+	assert_int_equal(take_cached(&scene, 2, "b/cached"), LOCKD_OK);
+	assert_int_not_equal(cluster_acquire(&scene.cluster, LEADER, PROBE, scene.probes[0], 3, "b/held"), 0);
+	subscription = subscribe(&scene);
+	assert_null(cluster_take_event(&scene.cluster, PROBE, subscription));
+	assert_int_equal(set_rule(&scene, ROOT, "user:root", STATE_MAY_ALL, "b/"), LOCKD_OK);
+	expect_only_recall(&scene, subscription, 2);
+	/* A client that was disconnected during the change learns of it when it subscribes again. */
+	expect_only_recall(&scene, subscribe(&scene), 2);
+	cluster_deinit(&scene.cluster);
+}
+
+static void test_access__denials_are_logged_at_a_limited_rate(void **test) {
+	struct scene scene;
+	char *log;
+
+	(void)test;
+	begin(&scene, 0, hidden);
+	log = cluster_node(&scene.cluster, LEADER)->traces;
+	*log = '\0';
+	for (uint64_t i = 1; i <= 10; i++)
+		assert_int_equal(take_cached(&scene, i, "a\"b"), LOCKD_DENIED);
+	assert_int_equal(set_rule(&scene, HOLDER, "user:holder", STATE_MAY_ALL, ""), LOCKD_DENIED);
+	assert_string_equal(log, "event=denied who=\"user:probe\" from=c verb=take lock=\"a\\\"b\" unreported=0\n"
+				 "event=denied who=\"user:probe\" from=c verb=take lock=\"a\\\"b\" unreported=0\n"
+				 "event=denied who=\"user:probe\" from=c verb=take lock=\"a\\\"b\" unreported=0\n"
+				 "event=denied who=\"user:holder\" from=b verb=set_rule unreported=7\n");
+	for (node_connection connection = 100; connection < 130; connection++) {
+		hello(&scene.cluster, connection, LOCKD_LOCKED_OUT);
+		cluster_send_show(&scene.cluster, LEADER, connection, 1, name);
+		cluster_settle(&scene.cluster);
+	}
+	cluster_advance(&scene.cluster, 10000 * CLUSTER_MS);
+	*log = '\0';
+	assert_int_equal(cluster_acquire(&scene.cluster, LEADER, PROBE, scene.probes[0], 11, "x"), 0);
+	assert_string_equal(log, "event=denied who=\"user:probe\" from=c verb=acquire lock=\"x\" unreported=14\n");
+	cluster_deinit(&scene.cluster);
+}
+
 /* Somebody who holds a lock that the probe may see waits for one that it may not. */
 static void test_access__a_circle_hides_what_one_may_not_see(void **test) {
 	Client__Reply *reply;
@@ -436,6 +530,8 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_access__every_request_takes_its_right),
 		cmocka_unit_test(test_access__an_observation_ends_with_the_right_to_see),
+		cmocka_unit_test(test_access__a_cached_lock_is_recalled_when_its_permission_ends),
+		cmocka_unit_test(test_access__denials_are_logged_at_a_limited_rate),
 		cmocka_unit_test(test_access__a_circle_hides_what_one_may_not_see),
 		cmocka_unit_test(test_access__an_older_program_hears_invalid),
 		cmocka_unit_test(test_access__a_session_is_kept_by_its_own_principal),

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/verbs/rule_advice.h"
+
+#include "cli/base/report.h"
+
+#include <string.h>
+
+static const char *prefix_of(const struct lockd_rule *rule) {
+	return rule->prefix ? rule->prefix : "";
+}
+
+static bool starts_with(const char *text, const char *start, size_t n) {
+	return strncmp(text, start, n) == 0;
+}
+
+static bool ends_with_star(const char *text) {
+	return *text && text[strlen(text) - 1] == '*';
+}
+
+static bool is_anybody(const struct lockd_rule *rule) {
+	return strcmp(rule->principal, "anybody") == 0;
+}
+
+static bool has_same_key(const struct lockd_rule *a, const struct lockd_rule *b) {
+	return strcmp(prefix_of(a), prefix_of(b)) == 0 && strcmp(a->principal, b->principal) == 0;
+}
+
+/* Returns true if `other` matches every client that `rule` matches. */
+static bool covers(const struct lockd_rule *other, const struct lockd_rule *rule) {
+	if (is_anybody(other) || strcmp(other->principal, rule->principal) == 0)
+		return true;
+	return !is_anybody(rule) && ends_with_star(other->principal) &&
+	       starts_with(rule->principal, other->principal, strlen(other->principal) - 1);
+}
+
+bool rule_advice_accepts(const struct lockd_rule *rule, const struct lockd_rules *stored) {
+	const char *prefix = prefix_of(rule);
+	int n = (int)strcspn(prefix, "*");
+
+	if (!ends_with_star(prefix))
+		return true;
+	for (size_t i = 0; i < stored->n; i++)
+		if (has_same_key(stored->rules[i], rule))
+			return true;
+	if (n == 0)
+		report("rule set: '%s': a prefix is not a pattern; omit PREFIX to cover all names", prefix);
+	else
+		report("rule set: '%s': a prefix is not a pattern; use '%.*s' to cover all names that begin with it",
+		       prefix, n, prefix);
+	return false;
+}
+
+static void warn_of_spelling(const char *verb, const struct lockd_rule *rule, const struct lockd_rules *stored) {
+	const char *prefix = prefix_of(rule), *star = strchr(rule->principal, '*');
+	bool uses_user_names = false;
+
+	if (strchr(prefix, '*'))
+		report("%s: warning: the prefix '%s' covers only names that contain a literal '*'; remove the rule and "
+		       "set it for '%.*s'",
+		       verb, prefix, (int)strcspn(prefix, "*"), prefix);
+	if (star && star[1])
+		report("%s: warning: in the principal '%s', only a final '*' is a wildcard; set a rule for each "
+		       "principal instead",
+		       verb, rule->principal);
+	/* A name without a scheme is correct for certificates that have only a common name. */
+	for (size_t i = 0; i < stored->n; i++)
+		uses_user_names = uses_user_names || starts_with(stored->rules[i]->principal, "user:", strlen("user:"));
+	if (uses_user_names && !star && !is_anybody(rule) && !strchr(rule->principal, ':'))
+		report("%s: warning: the principal '%s' matches only a certificate with that common name and no URI; "
+		       "for a local user or a certificate from 'lockctl cert', use 'user:%s'",
+		       verb, rule->principal, rule->principal);
+}
+
+static bool is_overridden(uint32_t limit, uint32_t other) {
+	return limit > 0 && other > limit;
+}
+
+/* Rules only add permissions, so a rule that grants less than a broader one restricts nothing. */
+static void warn_of_overlap(const char *verb, const struct lockd_rule *rule, const struct lockd_rule *other) {
+	const char *prefix = prefix_of(rule), *other_prefix = prefix_of(other);
+	bool has_limits = rule->sessions || rule->locks || rule->waiters || rule->hold_ms;
+	bool same_prefix = strcmp(prefix, other_prefix) == 0;
+
+	if (has_same_key(rule, other) || !covers(other, rule))
+		return;
+	if (same_prefix && !has_limits && rule->rights != other->rights && (rule->rights & ~other->rights) == 0)
+		report("%s: warning: the rule for %s%s%s does not restrict it, because rules only add permissions and "
+		       "the rule for %s grants more; reduce that rule, and grant the permissions to the other "
+		       "principals by name",
+		       verb, rule->principal, *prefix ? " under " : "", prefix, other->principal);
+	if (!same_prefix && !has_limits && rule->rights == 0 && other->rights != 0 && !is_anybody(rule) &&
+	    strcmp(rule->principal, other->principal) != 0 && starts_with(other_prefix, prefix, strlen(prefix)))
+		report("%s: warning: %s keeps access under %s through the rule for %s, because only the longest prefix "
+		       "applies; reduce that rule",
+		       verb, rule->principal, other_prefix, other->principal);
+	if (same_prefix &&
+	    (is_overridden(rule->sessions, other->sessions) || is_overridden(rule->locks, other->locks) ||
+	     is_overridden(rule->waiters, other->waiters) || is_overridden(rule->hold_ms, other->hold_ms)))
+		report("%s: warning: a limit for %s%s%s has no effect, because the larger one for %s applies; lower or "
+		       "remove that limit",
+		       verb, rule->principal, *prefix ? " under " : "", prefix, other->principal);
+}
+
+void rule_advice_warn(const char *verb, const struct lockd_rule *rule, const struct lockd_rules *stored) {
+	const char *prefix = prefix_of(rule);
+	unsigned granted = 0;
+
+	warn_of_spelling(verb, rule, stored);
+	for (size_t i = 0; i < stored->n; i++) {
+		warn_of_overlap(verb, rule, stored->rules[i]);
+		if (strcmp(prefix_of(stored->rules[i]), prefix) == 0)
+			granted |= stored->rules[i]->rights;
+	}
+	if (granted == 0 && *prefix && !is_anybody(rule))
+		report("%s: warning: the rule for %s under %s denies access to every principal, because only the "
+		       "longest prefix applies; add rules with this prefix for the principals that need access",
+		       verb, rule->principal, prefix);
+}

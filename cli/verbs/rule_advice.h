@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Detects access rules that are valid but do not have the effect that their author most likely intends. */
+#ifndef CLI_VERBS_RULE_ADVICE_H
+#define CLI_VERBS_RULE_ADVICE_H
+
+#include <lockd/admin.h>
+#include <stdbool.h>
+
+/* Returns false after printing an error if the prefix is written as a pattern, such as "deploy*". A rule that is
+ * already among `stored` may still be changed. */
+bool rule_advice_accepts(const struct lockd_rule *rule, const struct lockd_rules *stored);
+/* Prints warnings about `rule`, which is one of `stored`. */
+void rule_advice_warn(const char *verb, const struct lockd_rule *rule, const struct lockd_rules *stored);
+
+#endif
