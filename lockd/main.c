@@ -9,13 +9,14 @@
 #include "lockd/server/reload.h"
 #include "lockd/server/tls_setup.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sysexits.h>
 
-/* Blocked before any thread exists, so that sigwait() gets them and no other thread does. */
+/* Blocked before any thread exists, so that await_stop() gets them and no other thread does. */
 static void block_signals(sigset_t *ret_awaited) {
 	sigemptyset(ret_awaited);
 	sigaddset(ret_awaited, SIGTERM);
@@ -25,21 +26,38 @@ static void block_signals(sigset_t *ret_awaited) {
 	signal(SIGPIPE, SIG_IGN); /* a closed socket is an error of its own write */
 }
 
+/* Handles SIGHUP and polls the TLS files. Returns the signal that stops the node. */
+static int await_stop(const sigset_t *awaited, struct reload *reload, struct loop *loop, int argc, char *const argv[]) {
+	const struct timespec interval = {.tv_sec = RELOAD_POLL_SECONDS};
+
+	for (;;) {
+		int number = reload_polls(reload) ? sigtimedwait(awaited, NULL, &interval) : sigwaitinfo(awaited, NULL);
+
+		if (number == SIGHUP)
+			reload_config(reload, argc, argv, loop);
+		else if (number > 0)
+			return number;
+		else if (errno == EAGAIN)
+			reload_poll(reload, loop);
+	}
+}
+
 static int serve(struct config *config, int argc, char *const argv[]) {
 	struct loop_error error;
+	struct reload reload;
 	struct loop *loop;
 	sigset_t awaited;
 	int number;
 
 	block_signals(&awaited);
 	config->node.version = LOCKD_VERSION;
+	reload_init(&reload, config);
 	if (loop_open(config, &loop, &error) < 0) {
 		fprintf(stderr, "lockd: %s\n", error.text);
 		return EXIT_FAILURE;
 	}
 	loop_start(loop);
-	while (sigwait(&awaited, &number) == 0 && number == SIGHUP)
-		reload(argc, argv, config, loop);
+	number = await_stop(&awaited, &reload, loop, argc, argv);
 	log_info("stopping: signal=%d", number);
 	loop_stop(loop);
 	loop_close(loop);
@@ -74,9 +92,9 @@ static int recover(const struct config *config) {
 }
 
 static int check(const struct config *config) {
-	char why[TLS_REASON_BYTES_MAX];
+	char why[TLS_SETUP_REASON_BYTES_MAX];
 
-	if (securing_check(config, why) < 0) {
+	if (tls_setup_check(config, why) < 0) {
 		fprintf(stderr, "lockd: %s\n", why);
 		return EX_USAGE;
 	}

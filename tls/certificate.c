@@ -24,13 +24,6 @@ bool certificate_is_current(const X509 *certificate) {
 	       X509_cmp_current_time(X509_get0_notAfter(certificate)) > 0;
 }
 
-bool certificate_is_on(X509 *certificate, X509_CRL *list) {
-	X509_REVOKED *entry;
-
-	return X509_NAME_cmp(X509_CRL_get_issuer(list), X509_get_issuer_name(certificate)) == 0 &&
-	       X509_CRL_get0_by_cert(list, &entry, certificate) == 1;
-}
-
 int64_t certificate_time(const ASN1_TIME *time) {
 	struct tm tm;
 
@@ -92,6 +85,44 @@ bool certificate_is_at(const X509 *certificate, const char *address) {
 	if (host_parse(address, &host)) {
 		for (int i = 0; i < sk_GENERAL_NAME_num(names) && !found; i++)
 			found = is_host(sk_GENERAL_NAME_value(names, i), &host);
+	}
+	GENERAL_NAMES_free(names);
+	return found;
+}
+
+/* Returns false if the name is not a host, or cannot be printed. */
+static bool host_text(const GENERAL_NAME *name, char *ret, size_t max) {
+	const ASN1_STRING *text = name->d.ia5;
+
+	if (name->type == GEN_IPADD && (text->length == 4 || text->length == 16))
+		return inet_ntop(text->length == 4 ? AF_INET : AF_INET6, text->data, ret, (socklen_t)max) != NULL;
+	if (name->type != GEN_DNS || text->length <= 0 || !text_is_valid(text->data, (size_t)text->length))
+		return false;
+	return snprintf(ret, max, "%.*s", text->length, text->data) < (int)max;
+}
+
+void certificate_list_hosts(const X509 *certificate, char *ret, size_t max) {
+	GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+	char host[256];
+	size_t n = 0;
+
+	*ret = 0;
+	for (int i = 0; i < sk_GENERAL_NAME_num(names) && n < max; i++)
+		if (host_text(sk_GENERAL_NAME_value(names, i), host, sizeof host))
+			n += (size_t)snprintf(ret + n, max - n, "%s%s", n > 0 ? "," : "", host);
+	GENERAL_NAMES_free(names);
+}
+
+bool certificate_shares_host(const X509 *a, const X509 *b) {
+	GENERAL_NAMES *names = X509_get_ext_d2i(a, NID_subject_alt_name, NULL, NULL);
+	char host[256], address[sizeof host + sizeof "[]:0"];
+	bool found = false;
+
+	for (int i = 0; i < sk_GENERAL_NAME_num(names) && !found; i++) {
+		if (!host_text(sk_GENERAL_NAME_value(names, i), host, sizeof host))
+			continue;
+		(void)snprintf(address, sizeof address, "[%s]:0", host);
+		found = certificate_is_at(b, address);
 	}
 	GENERAL_NAMES_free(names);
 	return found;

@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 enum {
@@ -26,6 +27,9 @@ struct reading {
 	SSL_CTX *context;
 	const struct tls_files *files;
 	char *why;
+	STACK_OF(X509) * authorities; /* of files->ca */
+	STACK_OF(X509) * chain;       /* of files->certificate */
+	STACK_OF(X509) * issuers;     /* borrowed from both: all but the identity's own certificate */
 };
 
 static int fail(const struct reading *reading, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -108,60 +112,106 @@ static int trust(const struct reading *reading, const STACK_OF(X509) * authoriti
 
 /* ---- Revoked certificates ---- */
 
-static bool is_signed_by_any(X509_CRL *list, const STACK_OF(X509) * authorities) {
-	for (int i = 0; i < sk_X509_num(authorities); i++) {
-		const X509 *authority = sk_X509_value(authorities, i);
+static const X509 *find_signer(X509_CRL *list, const STACK_OF(X509) * issuers) {
+	for (int i = 0; i < sk_X509_num(issuers); i++) {
+		const X509 *issuer = sk_X509_value(issuers, i);
 
-		if (X509_NAME_cmp(X509_CRL_get_issuer(list), X509_get_subject_name(authority)) == 0 &&
-		    X509_CRL_verify(list, X509_get0_pubkey(authority)) == 1)
-			return true;
+		if (X509_NAME_cmp(X509_CRL_get_issuer(list), X509_get_subject_name(issuer)) == 0 &&
+		    X509_CRL_verify(list, X509_get0_pubkey(issuer)) == 1)
+			return issuer;
 	}
-	return false;
+	ERR_clear_error();
+	return NULL;
 }
 
-/* Takes the list. */
-static int add_list(const struct reading *reading, X509_CRL *list, const STACK_OF(X509) * authorities,
-		    struct tls_identity *identity) {
+static int add_list(const struct reading *reading, X509_CRL *list, struct tls_identity *identity) {
 	const ASN1_TIME *next = X509_CRL_get0_nextUpdate(list);
+	const X509 *signer = find_signer(list, reading->issuers);
 	const char *path = reading->files->crl;
 
-	if (!identity->lists || sk_X509_CRL_push(identity->lists, list) == 0) {
-		X509_CRL_free(list);
+	if (!signer)
+		return fail(reading,
+			    "%s: a certificate revocation list was not signed by a CA in %s; add the certificate of "
+			    "its CA to that file, or remove the list",
+			    path, reading->files->ca);
+	if (!trust_add_crl(&identity->trust, list, signer))
 		return fail(reading, "%s: out of memory", path);
-	}
-	if (!is_signed_by_any(list, authorities))
-		return fail(reading, "%s: a certificate revocation list was not signed by a CA in %s", path,
-			    reading->files->ca);
-	if (X509_STORE_add_crl(SSL_CTX_get_cert_store(reading->context), list) != 1)
-		return fail(reading, "%s: %s", path, openssl_reason());
-	if (next && certificate_time(next) < identity->crl_end)
-		identity->crl_end = certificate_time(next);
+	if (next && certificate_time(next) < identity->validity.crl_end)
+		identity->validity.crl_end = certificate_time(next);
 	return 0;
 }
 
-static int read_lists(const struct reading *reading, const STACK_OF(X509) * authorities,
-		      struct tls_identity *identity) {
+static int read_lists(const struct reading *reading, struct tls_identity *identity) {
 	const char *path = reading->files->crl;
 	X509_CRL *list;
 	BIO *file;
 	int n = 0, r;
 
-	identity->crl_end = INT64_MAX;
 	if (!path)
 		return 0;
-	identity->lists = sk_X509_CRL_new_null();
 	r = open_file(reading, path, &file);
 	if (r < 0)
 		return r;
 	while (r == 0 && (list = PEM_read_bio_X509_CRL(file, NULL, NULL, NULL))) {
-		r = add_list(reading, list, authorities, identity);
+		r = add_list(reading, list, identity);
+		X509_CRL_free(list);
 		n++;
 	}
 	if (r == 0)
 		r = check_end(reading, path, "certificate revocation list", n);
 	BIO_free(file);
-	X509_STORE_set_flags(SSL_CTX_get_cert_store(reading->context), X509_V_FLAG_CRL_CHECK);
 	return r;
+}
+
+static int read_trust(const struct reading *reading, struct tls_identity *identity) {
+	int r;
+
+	if (X509_add_certs(reading->issuers, reading->authorities, X509_ADD_FLAG_DEFAULT) != 1)
+		return fail(reading, "out of memory");
+	for (int i = 1; i < sk_X509_num(reading->chain); i++)
+		if (sk_X509_push(reading->issuers, sk_X509_value(reading->chain, i)) == 0)
+			return fail(reading, "out of memory");
+	r = read_lists(reading, identity);
+	if (r == 0 && !trust_set_anchors(&identity->trust, reading->authorities, reading->issuers))
+		r = fail(reading, "out of memory");
+	return r;
+}
+
+/* ---- Validity ---- */
+
+/* The CA file may contain a certificate together with its renewals, which have the same key. */
+static void get_period(const struct reading *reading, const X509 *certificate, int64_t *ret_begin, int64_t *ret_end) {
+	*ret_begin = certificate_time(X509_get0_notBefore(certificate));
+	*ret_end = certificate_time(X509_get0_notAfter(certificate));
+	for (int i = 0; i < sk_X509_num(reading->authorities); i++) {
+		const X509 *other = sk_X509_value(reading->authorities, i);
+
+		if (EVP_PKEY_eq(X509_get0_pubkey(other), X509_get0_pubkey(certificate)) != 1)
+			continue;
+		*ret_begin = MIN(*ret_begin, certificate_time(X509_get0_notBefore(other)));
+		*ret_end = MAX(*ret_end, certificate_time(X509_get0_notAfter(other)));
+	}
+}
+
+static int set_validity(const struct reading *reading, const STACK_OF(X509) * verified, struct tls_identity *identity) {
+	struct tls_validity *validity = &identity->validity;
+	struct trust_chain chain;
+	int64_t begin, end;
+
+	if (!trust_chain_init(&chain, verified))
+		return fail(reading, "%s: the chain has more than %d certificates", reading->files->certificate,
+			    TRUST_CHAIN_MAX);
+	validity->revoked = trust_check(&identity->trust, &chain) == TRUST_REVOKED;
+	for (int i = 0; i < sk_X509_num(verified); i++) {
+		get_period(reading, sk_X509_value(verified, i), &begin, &end);
+		validity->begin = MAX(validity->begin, begin);
+		validity->end = MIN(validity->end, end);
+	}
+	for (int i = 0; i < sk_X509_num(reading->authorities); i++) {
+		get_period(reading, sk_X509_value(reading->authorities, i), &begin, &end);
+		validity->ca_end = MIN(validity->ca_end, end);
+	}
+	return 0;
 }
 
 /* ---- Its own certificate and key ---- */
@@ -181,30 +231,35 @@ static int check_use(const struct reading *reading, enum tls_role role, X509 *ow
 }
 
 /* Nodes trust each other by the same authorities, so one that does not trust itself has mixed up its files. */
-static int check_authority(const struct reading *reading, X509 *own, STACK_OF(X509) * chain) {
+static int check_authority(const struct reading *reading, X509 *own, struct tls_identity *identity) {
 	X509_STORE_CTX *check = X509_STORE_CTX_new();
-	int r = 0;
+	int r;
 
-	if (!check || X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(reading->context), own, chain) != 1) {
+	if (!check || X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(reading->context), own, reading->chain) != 1) {
 		X509_STORE_CTX_free(check);
 		return fail(reading, "%s: out of memory", reading->files->certificate);
 	}
-	X509_VERIFY_PARAM_clear_flags(X509_STORE_CTX_get0_param(check), X509_V_FLAG_CRL_CHECK);
 	X509_STORE_CTX_set_flags(check, X509_V_FLAG_NO_CHECK_TIME);
-	if (X509_verify_cert(check) != 1)
-		r = fail(reading, "%s: was not signed by a CA in %s: %s", reading->files->certificate,
-			 reading->files->ca, X509_verify_cert_error_string(X509_STORE_CTX_get_error(check)));
+	if (X509_verify_cert(check) == 1)
+		r = set_validity(reading, X509_STORE_CTX_get0_chain(check), identity);
+	else
+		r = fail(reading,
+			 "%s: was not signed by a CA in %s: %s; append any intermediate CAs to the certificate",
+			 reading->files->certificate, reading->files->ca,
+			 X509_verify_cert_error_string(X509_STORE_CTX_get_error(check)));
 	X509_STORE_CTX_free(check);
 	return r;
 }
 
-static int use_certificate(const struct reading *reading, enum tls_role role, const STACK_OF(X509) * chain) {
+static int use_certificate(const struct reading *reading, enum tls_role role, struct tls_identity *identity) {
+	const STACK_OF(X509) *chain = reading->chain;
 	const char *path = reading->files->certificate;
 	X509 *own = sk_X509_value(chain, 0);
 	int r = check_use(reading, role, own);
 
+	certificate_list_hosts(own, identity->hosts, sizeof identity->hosts);
 	if (r == 0 && role == TLS_NODE)
-		r = check_authority(reading, own, (STACK_OF(X509) *)chain);
+		r = check_authority(reading, own, identity);
 	if (r == 0 && SSL_CTX_use_certificate(reading->context, own) != 1)
 		r = fail(reading, "%s: %s", path, openssl_reason());
 	for (int i = 1; r == 0 && i < sk_X509_num(chain); i++) {
@@ -266,28 +321,30 @@ static int use_key(const struct reading *reading) {
 
 /* ---- The whole ---- */
 
-static int read_files(const struct reading *reading, enum tls_role role, struct tls_identity *identity) {
-	STACK_OF(X509) *authorities = sk_X509_new_null(), *chain = sk_X509_new_null();
+static int read_files(struct reading *reading, enum tls_role role, struct tls_identity *identity) {
 	int r = 0;
 
-	if (!authorities || !chain)
+	identity->validity = (struct tls_validity){.end = INT64_MAX, .ca_end = INT64_MAX, .crl_end = INT64_MAX};
+	reading->authorities = sk_X509_new_null();
+	reading->chain = sk_X509_new_null();
+	reading->issuers = sk_X509_new_null();
+	if (!reading->authorities || !reading->chain || !reading->issuers)
 		r = fail(reading, "out of memory");
 	if (r == 0)
-		r = read_certificates(reading, reading->files->ca, authorities);
+		r = read_certificates(reading, reading->files->ca, reading->authorities);
 	if (r == 0)
-		r = trust(reading, authorities);
+		r = trust(reading, reading->authorities);
 	if (r == 0)
-		r = read_lists(reading, authorities, identity);
+		r = read_certificates(reading, reading->files->certificate, reading->chain);
 	if (r == 0)
-		r = read_certificates(reading, reading->files->certificate, chain);
+		r = read_trust(reading, identity);
 	if (r == 0)
-		r = use_certificate(reading, role, chain);
+		r = use_certificate(reading, role, identity);
 	if (r == 0)
 		r = use_key(reading);
-	if (r == 0)
-		identity->end = certificate_time(X509_get0_notAfter(sk_X509_value(chain, 0)));
-	sk_X509_pop_free(authorities, X509_free);
-	sk_X509_pop_free(chain, X509_free);
+	sk_X509_free(reading->issuers);
+	sk_X509_pop_free(reading->authorities, X509_free);
+	sk_X509_pop_free(reading->chain, X509_free);
 	return r;
 }
 
@@ -306,7 +363,7 @@ static bool set_rules(SSL_CTX *context) {
 	return SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&
 	       SSL_CTX_set_session_id_context(context, tickets_of, sizeof tickets_of - 1) == 1 &&
 	       SSL_CTX_set_num_tickets(context, 1) == 1 &&
-	       SSL_CTX_set_session_ticket_cb(context, connection_date_ticket, connection_judge_ticket, NULL) == 1;
+	       SSL_CTX_set_session_ticket_cb(context, NULL, connection_judge_ticket, NULL) == 1;
 }
 
 int tls_identity_new(enum tls_role role, const struct tls_files *files, char ret_why[TLS_REASON_BYTES_MAX],
@@ -345,7 +402,7 @@ void identity_give(struct tls_identity *identity) {
 	if (atomic_fetch_sub(&identity->references, 1) > 1)
 		return;
 	tickets_deinit(&identity->tickets);
-	sk_X509_CRL_pop_free(identity->lists, X509_CRL_free);
+	trust_deinit(&identity->trust);
 	SSL_CTX_free(identity->context);
 	free(identity);
 }
@@ -357,10 +414,30 @@ void tls_identity_free(struct tls_identity *identity) {
 	exit_guard_leave();
 }
 
-int64_t tls_identity_end(const struct tls_identity *identity) {
-	return identity->end;
+struct tls_validity tls_identity_validity(const struct tls_identity *identity) {
+	return identity->validity;
 }
 
-int64_t tls_identity_crl_end(const struct tls_identity *identity) {
-	return identity->crl_end;
+bool tls_identity_is_at(const struct tls_identity *identity, const char *address) {
+	bool is;
+
+	if (!exit_guard_enter())
+		return false;
+	is = certificate_is_at(SSL_CTX_get0_certificate(identity->context), address);
+	exit_guard_leave();
+	return is;
+}
+
+bool tls_identity_shares_host(const struct tls_identity *a, const struct tls_identity *b) {
+	bool shares;
+
+	if (!exit_guard_enter())
+		return false;
+	shares = certificate_shares_host(SSL_CTX_get0_certificate(a->context), SSL_CTX_get0_certificate(b->context));
+	exit_guard_leave();
+	return shares;
+}
+
+const char *tls_identity_hosts(const struct tls_identity *identity) {
+	return identity->hosts;
 }

@@ -5,6 +5,7 @@
 
 #include "ticket.h"
 #include "tls.h"
+#include "trust.h"
 
 #include <openssl/ssl.h>
 #include <stdatomic.h>
@@ -13,8 +14,9 @@ struct tls_identity {
 	atomic_uint references; /* its owner's, and one for each connection */
 	SSL_CTX *context;
 	struct tickets tickets;
-	STACK_OF(X509_CRL) * lists; /* of revoked certificates */
-	int64_t end, crl_end;
+	struct trust trust;
+	struct tls_validity validity;
+	char hosts[96];
 };
 
 /* Both inside the exit guard. */
@@ -27,7 +29,6 @@ enum { TICKET_SECONDS_MAX = 60 * 60 }; /* after a whole handshake, the next one 
 int connection_judge(int ok, X509_STORE_CTX *chain);
 SSL_TICKET_RETURN connection_judge_ticket(SSL *ssl, SSL_SESSION *session, const unsigned char *name, size_t n,
 					  SSL_TICKET_STATUS status, void *none);
-int connection_date_ticket(SSL *ssl, void *none);
 int connection_keep_ticket(SSL *ssl, SSL_SESSION *session);
 
 #endif

@@ -166,10 +166,32 @@ static int judge(struct tls *tls, X509 *certificate) {
 	return 0;
 }
 
-/* An authority without a list revokes nobody; one with an old list has revoked those that it names. */
-static bool is_about_lists(int error) {
-	return error == X509_V_ERR_UNABLE_TO_GET_CRL || error == X509_V_ERR_CRL_HAS_EXPIRED ||
-	       error == X509_V_ERR_CRL_NOT_YET_VALID;
+/* Checks the verified chain against the CRLs, and stores it in the TLS session. Tickets inherit it from there, so a
+ * resumed connection has the chain and the time of the last full handshake. Returns 0 or an X509_V_ERR_ value. */
+static int accept_chain(struct tls *tls, const STACK_OF(X509) * verified) {
+	struct trust_chain chain;
+	int error = 0;
+
+	if (!trust_chain_init(&chain, verified))
+		error = X509_V_ERR_CERT_CHAIN_TOO_LONG;
+	else if (trust_check(&tls->identity->trust, &chain) != TRUST_VALID)
+		error = X509_V_ERR_CERT_REVOKED;
+	else if (SSL_SESSION_set1_ticket_appdata(SSL_get_session(tls->ssl), &chain, trust_chain_bytes(&chain)) != 1)
+		error = X509_V_ERR_OUT_OF_MEM;
+	if (error)
+		error_text_of_certificate(error, sk_X509_value(verified, 0), tls->reason, sizeof tls->reason);
+	return error;
+}
+
+static bool get_chain(SSL_SESSION *session, struct trust_chain *ret) {
+	void *bytes;
+	size_t n;
+
+	if (SSL_SESSION_get0_ticket_appdata(session, &bytes, &n) != 1 || n == 0 || n > sizeof *ret)
+		return false;
+	*ret = (struct trust_chain){0};
+	memcpy(ret, bytes, n);
+	return trust_chain_bytes(ret) == n;
 }
 
 /* OpenSSL calls it for each error, and for each certificate of a good chain, the other end's own one last. */
@@ -178,10 +200,6 @@ int connection_judge(int ok, X509_STORE_CTX *chain) {
 	struct tls *tls = SSL_get_app_data(ssl);
 	int error = X509_STORE_CTX_get_error(chain);
 
-	if (!ok && is_about_lists(error)) {
-		X509_STORE_CTX_set_error(chain, X509_V_OK);
-		return 1;
-	}
 	if (!ok) {
 		error_text_of_certificate(error, X509_STORE_CTX_get_current_cert(chain), tls->reason,
 					  sizeof tls->reason);
@@ -189,30 +207,20 @@ int connection_judge(int ok, X509_STORE_CTX *chain) {
 	}
 	if (X509_STORE_CTX_get_error_depth(chain) > 0)
 		return 1;
-	error = judge(tls, X509_STORE_CTX_get0_cert(chain));
+	error = accept_chain(tls, X509_STORE_CTX_get0_chain(chain));
+	if (!error)
+		error = judge(tls, X509_STORE_CTX_get0_cert(chain));
 	if (error)
 		X509_STORE_CTX_set_error(chain, error);
 	return error == 0;
 }
 
-/* Each ticket carries the time of the last whole handshake: it is good for one connection, which gets the next ticket, and
- * nobody would ever look at the authorities again. */
-int connection_date_ticket(SSL *ssl, void *none) {
+/* Each resumption issues the next ticket, so without a limit the chain would never be verified again. */
+static bool is_recent(SSL_SESSION *session) {
+	struct trust_chain chain;
 	int64_t now = time(NULL);
 
-	(void)none;
-	return SSL_session_reused(ssl) || SSL_SESSION_set1_ticket_appdata(SSL_get_session(ssl), &now, sizeof now);
-}
-
-static bool is_recent(SSL_SESSION *session) {
-	void *bytes;
-	int64_t since;
-	size_t n;
-
-	if (SSL_SESSION_get0_ticket_appdata(session, &bytes, &n) != 1 || n != sizeof since)
-		return false;
-	memcpy(&since, bytes, sizeof since);
-	return time(NULL) - since < TICKET_SECONDS_MAX;
+	return get_chain(session, &chain) && now - chain.verified < TICKET_SECONDS_MAX && now < chain.end;
 }
 
 /* A ticket saves work, not the judgement: its certificate may have ended since, or be a user's who comes to the nodes'
@@ -451,15 +459,19 @@ bool tls_peer_is_at(const struct tls *tls, const char *address) {
 	return is;
 }
 
-bool tls_is_revoked(const struct tls *tls, const struct tls_identity *by) {
-	bool is = false;
+const char *tls_find_distrust(const struct tls *tls, const struct tls_identity *by) {
+	enum trust_verdict verdict = TRUST_UNKNOWN_CA;
+	struct trust_chain chain;
 
-	if (!tls->ready || !exit_guard_enter())
-		return false;
-	for (int i = 0; i < sk_X509_CRL_num(by->lists) && !is; i++)
-		is = certificate_is_on(SSL_get0_peer_certificate(tls->ssl), sk_X509_CRL_value(by->lists, i));
+	if (!tls->ready || by == tls->identity || !exit_guard_enter())
+		return NULL;
+	if (get_chain(SSL_get_session(tls->ssl), &chain))
+		verdict = trust_check(&by->trust, &chain);
 	exit_guard_leave();
-	return is;
+	if (verdict == TRUST_VALID)
+		return NULL;
+	return verdict == TRUST_REVOKED ? "the peer's certificate has been revoked"
+					: "the CA of the peer's certificate is no longer trusted";
 }
 
 const char *tls_reason(const struct tls *tls) {

@@ -45,21 +45,34 @@ struct tls_files {
 	const char *ca;          /* whom to trust: one or more certificates, PEM */
 	const char *certificate; /* one's own, then those between it and the authority, PEM */
 	const char *key;         /* its private key, PEM, without passphrase; others on the machine must not read it */
-	const char *crl;         /* revoked certificates, PEM, one list for any of the authorities; NULL: none */
+	const char *crl;         /* CRLs of any of the CAs in `ca` and `certificate`, PEM; NULL: none */
 };
 
 struct tls_identity;
 
 /* 0, or -EINVAL with `ret_why`: a sentence that names the file and what is wrong with it. Certificates that have expired
- * are no error here, since a clock may be wrong, too: the other end says so, and tls_identity_end() tells. */
+ * are no error here, since a clock may be wrong, too: the other end says so, and tls_identity_validity() tells. */
 int tls_identity_new(enum tls_role role, const struct tls_files *files, char ret_why[TLS_REASON_BYTES_MAX],
 		     struct tls_identity **ret);
 /* Connections that were made with it live on. NULL is fine. */
 void tls_identity_free(struct tls_identity *identity);
-/* When its own certificate ends, and when a newer list of revoked ones is due, in seconds since 1970; INT64_MAX: there is
- * no list. An outdated one still counts: to refuse everybody because nobody has fetched a new one would stop the service. */
-int64_t tls_identity_end(const struct tls_identity *identity);
-int64_t tls_identity_crl_end(const struct tls_identity *identity);
+
+/* Times are in seconds since the Unix epoch. */
+struct tls_validity {
+	int64_t begin, end; /* the period in which a node's certificate and all CAs above it are valid */
+	int64_t ca_end;     /* the earliest expiry of a trusted CA */
+	int64_t crl_end;    /* the earliest next update of a CRL, or INT64_MAX; an expired CRL still applies */
+	bool revoked;       /* the CRLs revoke the node's certificate or a CA above it */
+};
+
+/* Only for identities of the role TLS_NODE. */
+struct tls_validity tls_identity_validity(const struct tls_identity *identity);
+/* Returns true if the identity's certificate is valid for the host of "host:port". */
+bool tls_identity_is_at(const struct tls_identity *identity, const char *address);
+/* Returns true if the certificates of the identities have a host in common. */
+bool tls_identity_shares_host(const struct tls_identity *a, const struct tls_identity *b);
+/* Returns the hosts of the certificate for messages: separated by commas, and possibly truncated. */
+const char *tls_identity_hosts(const struct tls_identity *identity);
 
 /* ---- Connections ---- */
 
@@ -101,8 +114,9 @@ int64_t tls_peer_end(const struct tls *tls);
  * letter, without wildcards. */
 bool tls_peer_is_at(const struct tls *tls, const char *address);
 
-/* whether a list of that identity, which may be newer than the connection, revokes its certificate. */
-bool tls_is_revoked(const struct tls *tls, const struct tls_identity *by);
+/* Checks the peer's chain against the CAs and CRLs of an identity that may be newer than the connection. Returns NULL
+ * if the peer is still trusted or the handshake is not complete, or else a static reason. Expiry is not checked. */
+const char *tls_find_distrust(const struct tls *tls, const struct tls_identity *by);
 
 /* Why it is over, in words that go on from "refused because …" or "closed: …". Empty while it is not. */
 const char *tls_reason(const struct tls *tls);

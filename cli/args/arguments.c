@@ -675,6 +675,7 @@ static int take_values(struct parse *parse) {
 	arguments->tls_ca = parse->texts[OPTION_TLS_CA];
 	arguments->tls_cert = parse->texts[OPTION_TLS_CERT];
 	arguments->tls_key = parse->texts[OPTION_TLS_KEY];
+	arguments->tls_crl = parse->texts[OPTION_TLS_CRL];
 	arguments->label = parse->texts[OPTION_LABEL];
 	arguments->dir = parse->texts[OPTION_DIR] ? parse->texts[OPTION_DIR] : "lockd-certs";
 	arguments->also = parse->texts[OPTION_ALSO];

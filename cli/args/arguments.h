@@ -61,7 +61,7 @@ struct arguments {
 	const char *output;    /* names of columns; NULL: none */
 	const char *label;     /* NULL: none */
 	const char *endpoints; /* NULL: see endpoints.h */
-	const char *tls_ca, *tls_cert, *tls_key; /* NULL: as the library finds them */
+	const char *tls_ca, *tls_cert, *tls_key, *tls_crl; /* NULL: as the library finds them */
 	int conflict_exit_code;
 	uint64_t since;
 	uint64_t count; /* 0: no end */

@@ -43,7 +43,7 @@ int connection_open(const struct arguments *arguments, struct lockd_client **ret
 	int r;
 
 	if ((r = name_file("LOCKD_TLS_CA", arguments->tls_ca)) || (r = name_file("LOCKD_TLS_CERT", arguments->tls_cert)) ||
-	    (r = name_file("LOCKD_TLS_KEY", arguments->tls_key)))
+	    (r = name_file("LOCKD_TLS_KEY", arguments->tls_key)) || (r = name_file("LOCKD_TLS_CRL", arguments->tls_crl)))
 		return r;
 	r = arguments->endpoints ? copy(arguments->endpoints, &found) : endpoints_find(&found);
 	if (r)

@@ -72,6 +72,7 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_TLS_CA] = {"tls-ca", 0, "FILE", "CA certificate, or 'off' to disable TLS"},
 	[OPTION_TLS_CERT] = {"tls-cert", 0, "FILE", "client certificate"},
 	[OPTION_TLS_KEY] = {"tls-key", 0, "FILE", "private key of the client certificate"},
+	[OPTION_TLS_CRL] = {"tls-crl", 0, "FILE", "certificate revocation lists, or 'off'"},
 	[OPTION_TIMEOUT] = {"timeout", 0, "DURATION",
 			    "maximum wait for the cluster to respond\n"
 			    "(default 5s; cluster changes 60s; backup 10m)"},

@@ -48,6 +48,7 @@ enum option_id {
 	OPTION_TLS_CA,
 	OPTION_TLS_CERT,
 	OPTION_TLS_KEY,
+	OPTION_TLS_CRL,
 	OPTION_TIMEOUT,
 	OPTION_HELP,
 	OPTION_VERSION,
@@ -60,7 +61,8 @@ enum option_id {
 /* The connection options and --help, which most subcommands accept. */
 #define OPTIONS_COMMON                                                                                                 \
 	(OPTION_BIT(OPTION_ENDPOINTS) | OPTION_BIT(OPTION_TLS_CA) | OPTION_BIT(OPTION_TLS_CERT) |                      \
-	 OPTION_BIT(OPTION_TLS_KEY) | OPTION_BIT(OPTION_TIMEOUT) | OPTION_BIT(OPTION_HELP))
+	 OPTION_BIT(OPTION_TLS_KEY) | OPTION_BIT(OPTION_TLS_CRL) | OPTION_BIT(OPTION_TIMEOUT) |                        \
+	 OPTION_BIT(OPTION_HELP))
 
 struct option_row {
 	const char *name;     /* without the dashes */

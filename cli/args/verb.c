@@ -747,7 +747,7 @@ const struct verb verbs[] = {
 		.options = OPTIONS_CERT,
 		.summary = "revoke certificates",
 		.description = "Revokes every certificate issued to HOLDER, which is node:ID or user:NAME. The\n"
-			       "exit status is 1 if HOLDER has no valid certificate.\n"
+			       "exit status is 1 if HOLDER has no certificate left to revoke.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cert revoke user:alice\n",

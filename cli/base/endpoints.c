@@ -14,10 +14,11 @@ static const char *take_pair(const struct settings_pair *pair, char **endpoints)
 	char *joined;
 
 	/* The library takes these itself. */
-	if (!strcmp(pair->key, "tls-ca") || !strcmp(pair->key, "tls-cert") || !strcmp(pair->key, "tls-key"))
+	if (!strcmp(pair->key, "tls-ca") || !strcmp(pair->key, "tls-cert") || !strcmp(pair->key, "tls-key") ||
+	    !strcmp(pair->key, "tls-crl"))
 		return NULL;
 	if (strcmp(pair->key, "endpoints"))
-		return "unknown key (expected endpoints, tls-ca, tls-cert or tls-key): ";
+		return "unknown key (expected endpoints, tls-ca, tls-cert, tls-key or tls-crl): ";
 	if (!*pair->value)
 		return "endpoints is empty; expected a comma-separated list of HOST:PORT";
 	if (asprintf(&joined, "%s%s%s", *endpoints ? *endpoints : "", *endpoints ? "," : "", pair->value) < 0)

@@ -65,6 +65,21 @@ static int set_folder(struct authority *authority, const char *folder) {
 	return 0;
 }
 
+/* The signer is the certificate that matches the key, wherever it is in the file. */
+static void find_signer(struct authority *authority) {
+	int at = 0;
+
+	for (int i = sk_X509_num(authority->others) - 1; i >= 0; i--)
+		if (X509_check_private_key(sk_X509_value(authority->others, i), authority->signer.key) == 1)
+			at = i;
+	authority->signer.cert = sk_X509_delete(authority->others, at);
+	if (X509_self_signed(authority->signer.cert, 0) == 1)
+		return;
+	authority->chain = sk_X509_dup(authority->others);
+	if (!authority->chain || sk_X509_unshift(authority->chain, authority->signer.cert) == 0)
+		certificate_fail("cannot store the CA's chain");
+}
+
 static int load(struct authority *authority) {
 	char cert[PATH_BYTES_MAX], key[PATH_BYTES_MAX], list[PATH_BYTES_MAX];
 	int r;
@@ -75,9 +90,10 @@ static int load(struct authority *authority) {
 	if ((r = files_path(cert, authority->folder, "ca.crt", NULL)) ||
 	    (r = files_path(key, authority->folder, "ca.key", NULL)) ||
 	    (r = files_path(list, authority->folder, "ca.crl", NULL)) ||
-	    (r = files_read_certificate(cert, &authority->signer.cert)) ||
+	    (r = files_read_certificates(cert, &authority->others)) ||
 	    (r = files_read_key(key, &authority->signer.key)) || (r = files_read_list(list, &authority->list)))
 		return r;
+	find_signer(authority);
 	r = check(authority);
 	if (r || authority->list)
 		return r;
@@ -116,7 +132,7 @@ static int fill_new(struct authority *authority, const char *folder, int days) {
 	signer->cert = certificate_new_authority(signer->key, days);
 	authority->list = certificate_revoke(NULL, NULL, 0, signer);
 	if ((r = files_write_key(folder, "ca.key", signer->key)) ||
-	    (r = files_write_certificate(folder, "ca.crt", signer->cert)))
+	    (r = files_write_certificate(folder, "ca.crt", signer->cert, NULL)))
 		return r;
 	return files_replace_list(folder, "ca.crl", authority->list);
 }
@@ -160,6 +176,9 @@ void authority_close(struct authority *authority) {
 	X509_free(authority->signer.cert);
 	EVP_PKEY_free(authority->signer.key);
 	X509_CRL_free(authority->list);
+	sk_X509_free(authority->chain);
+	sk_X509_pop_free(authority->others, X509_free);
+	authority->chain = authority->others = NULL;
 	if (authority->lock >= 0)
 		(void)close(authority->lock);
 	authority->signer = (struct signer){0};
@@ -191,17 +210,23 @@ static int keep(struct authority *authority, X509 *cert) {
 	(void)snprintf(name, sizeof name, "%s.crt", serial);
 	if ((r = make_folder(authority, "issued")) || (r = files_path(folder, authority->folder, "issued", NULL)))
 		return r;
-	return files_write_certificate(folder, name, cert);
+	return files_write_certificate(folder, name, cert, NULL);
+}
+
+/* A node trusts only the signer: trusting the CAs above it would admit every certificate of the organisation. */
+static int copy_trust(const struct authority *authority, const char *folder, bool to_node) {
+	int r = files_replace_certificate(folder, "ca.crt", authority->signer.cert, to_node ? NULL : authority->others);
+
+	return r ? r : files_replace_list(folder, "ca.crl", authority->list);
 }
 
 static int fill_holder(struct authority *authority, const char *folder, const char *who, EVP_PKEY *key, X509 *cert) {
 	int r;
 
-	if ((r = keep(authority, cert)) || (r = files_write_certificate(folder, "ca.crt", authority->signer.cert)) ||
+	if ((r = keep(authority, cert)) || (r = copy_trust(authority, folder, is_node(who))) ||
 	    (r = files_write_key(folder, file_of(who, true), key)))
 		return r;
-	r = is_node(who) ? files_replace_list(folder, "ca.crl", authority->list) : 0;
-	return r ? r : files_write_certificate(folder, file_of(who, false), cert);
+	return files_write_certificate(folder, file_of(who, false), cert, authority->chain);
 }
 
 int authority_issue(struct authority *authority, const char *who, const struct hosts *hosts, int days, X509 **ret) {
@@ -242,12 +267,13 @@ int authority_replace(struct authority *authority, const char *who, X509 *cert) 
 	char folder[PATH_BYTES_MAX];
 	int r;
 
-	if ((r = authority_folder_of(authority, who, folder)) || (r = keep(authority, cert)))
+	if ((r = authority_folder_of(authority, who, folder)) || (r = keep(authority, cert)) ||
+	    (r = copy_trust(authority, folder, is_node(who))))
 		return r;
-	return files_replace_certificate(folder, file_of(who, false), cert);
+	return files_replace_certificate(folder, file_of(who, false), cert, authority->chain);
 }
 
-/* The copies of ca.crt, and of ca.crl for nodes, that the holders' folders have. */
+/* Updates the copies of ca.crt and ca.crl in the holders' directories. */
 static int hand_out(const struct authority *authority, const char *kind) {
 	char path[PATH_BYTES_MAX], folder[PATH_BYTES_MAX];
 	const struct dirent *entry;
@@ -264,20 +290,25 @@ static int hand_out(const struct authority *authority, const char *kind) {
 			continue;
 		r = files_path(folder, path, entry->d_name, NULL);
 		if (r == 0)
-			r = files_replace_certificate(folder, "ca.crt", authority->signer.cert);
-		if (r == 0 && strcmp(kind, "nodes") == 0)
-			r = files_replace_list(folder, "ca.crl", authority->list);
+			r = copy_trust(authority, folder, strcmp(kind, "nodes") == 0);
 	}
 	(void)closedir(stream);
 	return r;
 }
 
 int authority_renew(struct authority *authority, int days) {
-	X509 *cert = certificate_renew(authority->signer.cert, days, &(struct signer){.key = authority->signer.key});
+	X509 *cert;
 	int r;
 
+	if (authority->chain) {
+		report("cert renew: %s/ca.crt is an intermediate CA, which only its issuer can renew; put the renewed "
+		       "certificate into that file, then renew the nodes and users",
+		       authority->folder);
+		return EXIT_USAGE;
+	}
+	cert = certificate_renew(authority->signer.cert, days, &(struct signer){.key = authority->signer.key});
 	if ((r = keep(authority, authority->signer.cert)) ||
-	    (r = files_replace_certificate(authority->folder, "ca.crt", cert))) {
+	    (r = files_replace_certificate(authority->folder, "ca.crt", cert, authority->others))) {
 		X509_free(cert);
 		return r;
 	}
@@ -373,7 +404,7 @@ int authority_revoke(struct authority *authority, const char *who, size_t *ret_n
 	for (size_t i = 0; i < issued.n; i++) {
 		X509 *cert = issued.certs[i];
 
-		if (certificate_left_s(cert) <= 0 || authority_has_revoked(authority, cert))
+		if (authority_has_revoked(authority, cert))
 			continue;
 		issued.certs[i] = issued.certs[n];
 		issued.certs[n++] = cert;
@@ -388,6 +419,8 @@ int authority_revoke(struct authority *authority, const char *who, size_t *ret_n
 			r = put_aside(authority, who, issued.certs[0]);
 		if (r == 0)
 			r = hand_out(authority, "nodes");
+		if (r == 0)
+			r = hand_out(authority, "users");
 	}
 	issued_free(&issued);
 	return r;

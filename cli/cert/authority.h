@@ -3,12 +3,15 @@
  *
  *   ca.crt ca.key ca.crl    the CA's certificate, private key and certificate revocation list
  *   nodes/1/                the files for node 1: ca.crt, ca.crl, node.crt, node.key
- *   users/alice/            the files for user alice: ca.crt, user.crt, user.key
+ *   users/alice/            the files for user alice: ca.crt, ca.crl, user.crt, user.key
  *   issued/SERIAL.crt       every certificate issued here, so that revoking a holder revokes all its certificates
  *   revoked/                the directories of revoked nodes and users
  *
- * ca.crt and ca.key may come from an existing CA, with or without ca.crl. Each directory is created atomically with its
- * files. Keys are never overwritten. A certificate is overwritten only by its renewal, and the old one remains in
+ * ca.crt and ca.key may come from an existing CA, with or without ca.crl. For an intermediate CA, ca.crt may also
+ * contain the CAs above it, and each holder's certificate file ends with that chain.
+ *
+ * Each directory is created atomically with its files.
+ * Keys are never overwritten. A certificate is overwritten only by its renewal, and the old one remains in
  * issued/. Functions return 0, or print an error and return an exit status. */
 #ifndef CLI_CERT_AUTHORITY_H
 #define CLI_CERT_AUTHORITY_H
@@ -20,7 +23,9 @@ struct authority {
 	char folder[PATH_BYTES_MAX];
 	int lock; /* the folder itself, locked: one process at a time changes it */
 	struct signer signer;
-	X509_CRL *list; /* of those whom it has revoked */
+	STACK_OF(X509) * others; /* the other certificates in ca.crt */
+	STACK_OF(X509) * chain;  /* borrowed: the signer and `others` if it is an intermediate CA, or else NULL */
+	X509_CRL *list;          /* of those whom it has revoked */
 };
 
 /* Certificates of one holder, or of all. */
@@ -51,7 +56,8 @@ int authority_issued(const struct authority *authority, const char *who, struct 
 void issued_free(struct issued *issued);
 bool authority_has_revoked(const struct authority *authority, const X509 *cert);
 
-/* All that `who` was issued and that has not ended; *ret_n says how many. The folder goes to revoked/. */
+/* Revokes all that `who` was issued. Expired certificates are included, because connections outlive them.
+ * *ret_n says how many. The folder goes to revoked/. */
 int authority_revoke(struct authority *authority, const char *who, size_t *ret_n);
 
 #endif

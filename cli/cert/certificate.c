@@ -110,9 +110,14 @@ static X509 *begin(EVP_PKEY *key, int days, const X509 *issuer) {
 	return cert;
 }
 
+/* EdDSA keys accept no separate digest. */
+static const EVP_MD *digest_for(const EVP_PKEY *key) {
+	return EVP_PKEY_is_a(key, "ED25519") || EVP_PKEY_is_a(key, "ED448") ? NULL : EVP_sha256();
+}
+
 static void sign(X509 *cert, const struct signer *by) {
 	must(X509_set_issuer_name(cert, X509_get_subject_name(by->cert ? by->cert : cert)) == 1 &&
-	     X509_sign(cert, by->key, EVP_sha256()) > 0);
+	     X509_sign(cert, by->key, digest_for(by->key)) > 0);
 }
 
 X509 *certificate_new_authority(EVP_PKEY *key, int days) {
@@ -277,7 +282,7 @@ X509_CRL *certificate_revoke(const X509_CRL *old, X509 *const *certs, size_t n, 
 	for (size_t i = 0; i < n; i++)
 		add_revoked(list, certs[i], now);
 	set_number(list, old);
-	must(X509_CRL_sort(list) == 1 && X509_CRL_sign(list, by->key, EVP_sha256()) > 0);
+	must(X509_CRL_sort(list) == 1 && X509_CRL_sign(list, by->key, digest_for(by->key)) > 0);
 	ASN1_TIME_free(now);
 	ASN1_TIME_free(before);
 	return list;

@@ -81,11 +81,14 @@ static int replace(const char *folder, const char *name, BIO *bio) {
 	return r;
 }
 
-static BIO *certificate_text(X509 *cert) {
+static BIO *certificate_text(X509 *cert, const STACK_OF(X509) * chain) {
 	BIO *bio = memory();
 
 	if (PEM_write_bio_X509(bio, cert) != 1)
 		certificate_fail("cannot encode a certificate");
+	for (int i = 0; i < sk_X509_num(chain); i++)
+		if (PEM_write_bio_X509(bio, sk_X509_value(chain, i)) != 1)
+			certificate_fail("cannot encode a certificate");
 	return bio;
 }
 
@@ -102,15 +105,15 @@ int files_write_key(const char *folder, const char *name, EVP_PKEY *key) {
 	return write_new(path, MODE_SECRET, bio);
 }
 
-int files_write_certificate(const char *folder, const char *name, X509 *cert) {
+int files_write_certificate(const char *folder, const char *name, X509 *cert, const STACK_OF(X509) * chain) {
 	char path[PATH_BYTES_MAX];
 	int r = files_path(path, folder, name, NULL);
 
-	return r ? r : write_new(path, MODE_PUBLIC, certificate_text(cert));
+	return r ? r : write_new(path, MODE_PUBLIC, certificate_text(cert, chain));
 }
 
-int files_replace_certificate(const char *folder, const char *name, X509 *cert) {
-	return replace(folder, name, certificate_text(cert));
+int files_replace_certificate(const char *folder, const char *name, X509 *cert, const STACK_OF(X509) * chain) {
+	return replace(folder, name, certificate_text(cert, chain));
 }
 
 int files_replace_list(const char *folder, const char *name, X509_CRL *list) {
@@ -153,6 +156,31 @@ int files_read_key(const char *path, EVP_PKEY **ret) {
 int files_read_certificate(const char *path, X509 **ret) {
 	*ret = read_pem(path, CERTIFICATE, false);
 	return *ret ? 0 : EXIT_OTHER;
+}
+
+int files_read_certificates(const char *path, STACK_OF(X509) * *ret) {
+	FILE *stream = fopen(path, "re");
+	STACK_OF(X509) * all;
+	X509 *cert;
+
+	if (!stream)
+		return fail(path);
+	all = sk_X509_new_null();
+	while ((cert = PEM_read_X509(stream, NULL, NULL, NULL)))
+		if (!all || sk_X509_push(all, cert) == 0)
+			certificate_fail("cannot read the certificates");
+	(void)fclose(stream);
+	if (sk_X509_num(all) > 0 && ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE) {
+		ERR_clear_error();
+		*ret = all;
+		return 0;
+	}
+	if (sk_X509_num(all) > 0)
+		report("cert: %s: certificate number %d cannot be read", path, sk_X509_num(all) + 1);
+	else
+		report("cert: %s: contains no certificate in PEM format", path);
+	sk_X509_pop_free(all, X509_free);
+	return EXIT_OTHER;
 }
 
 int files_read_list(const char *path, X509_CRL **ret) {

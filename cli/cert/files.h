@@ -17,14 +17,17 @@ bool files_are_there(const char *path);
 
 /* New files, never in the place of others; keys are readable for their owner alone. */
 int files_write_key(const char *folder, const char *name, EVP_PKEY *key);
-int files_write_certificate(const char *folder, const char *name, X509 *cert);
+/* `chain` is appended to the certificate, and may be NULL. */
+int files_write_certificate(const char *folder, const char *name, X509 *cert, const STACK_OF(X509) * chain);
 
 /* In the place of an older one, at once and whole. */
-int files_replace_certificate(const char *folder, const char *name, X509 *cert);
+int files_replace_certificate(const char *folder, const char *name, X509 *cert, const STACK_OF(X509) * chain);
 int files_replace_list(const char *folder, const char *name, X509_CRL *list);
 
 int files_read_key(const char *path, EVP_PKEY **ret);
 int files_read_certificate(const char *path, X509 **ret);
+/* Reads all certificates of the file, of which there must be at least one. */
+int files_read_certificates(const char *path, STACK_OF(X509) * *ret);
 /* *ret is NULL where there is no such file. */
 int files_read_list(const char *path, X509_CRL **ret);
 

@@ -94,14 +94,14 @@ static int say_where_nodes_go(const struct authority *authority, const struct no
 			return r;
 		printf("  scp %s/* root@%s%s%s:/etc/lockd/\n", folder, numbers ? "[" : "", host, numbers ? "]" : "");
 	}
-	puts("To give lockd.service access to the files, or to enable TLS on a running\n"
-	     "cluster, see SECURITY in lockd(8).\n"
-	     "If you do not use lockd.service, make node.key readable only by the user that\n"
-	     "runs lockd, and add to lockd.conf:\n"
-	     "  tls-ca = /etc/lockd/ca.crt\n"
-	     "  tls-cert = /etc/lockd/node.crt\n"
-	     "  tls-key = /etc/lockd/node.key\n"
-	     "  tls-crl = /etc/lockd/ca.crl");
+	puts("On each host, give the key to lockd.service:\n"
+	     "  install -D -m 600 /etc/lockd/node.key /etc/credstore/lockd.node.key\n"
+	     "  rm /etc/lockd/node.key\n"
+	     "Add to lockd.conf (without lockd.service, keep the key and add tls-key, too):\n"
+	     "  tls-ca = ca.crt\n"
+	     "  tls-cert = node.crt\n"
+	     "  tls-crl = ca.crl\n"
+	     "Then enable TLS as described in SECURITY.md in share/doc/lockd.");
 	return 0;
 }
 
@@ -181,7 +181,8 @@ static int cert_user(const struct arguments *arguments) {
 		     "Add to lockctl.conf in that directory:\n"
 		     "  tls-ca = ca.crt\n"
 		     "  tls-cert = user.crt\n"
-		     "  tls-key = user.key");
+		     "  tls-key = user.key\n"
+		     "  tls-crl = ca.crl");
 	return r;
 }
 
@@ -272,7 +273,7 @@ static int cert_renew(const struct arguments *arguments) {
 	authority_close(&authority);
 	if (r == 0 && n > 0)
 		puts("\nThe keys are unchanged, so copy only the .crt files.\n"
-		     "Nodes reload them on SIGHUP, and clients when they next connect.");
+		     "Nodes and clients reload changed files within seconds.");
 	return r;
 }
 
@@ -284,7 +285,7 @@ static int revoke(struct authority *authority, const char *who, size_t *ret_n) {
 	if (r)
 		return r;
 	if (*ret_n == 0) {
-		report("cert revoke: %s has no valid certificate", who);
+		report("cert revoke: %s has no certificate left to revoke", who);
 		return EXIT_NOTHING;
 	}
 	printf("%s  %zu certificate%s revoked\n", who, *ret_n, *ret_n == 1 ? "" : "s");
@@ -305,7 +306,8 @@ static int cert_revoke(const struct arguments *arguments) {
 	for (size_t i = 0; r == 0 && i < arguments->n_names; i++)
 		r = revoke(&authority, arguments->names[i], &n);
 	if (r == 0)
-		printf("\nTo apply the revocation, copy %s/ca.crl to every node and send it SIGHUP.\n",
+		printf("\nTo apply the revocation, copy %s/ca.crl to every node.\n"
+		       "If a node was revoked, also copy it to the clients.\n",
 		       authority.folder);
 	authority_close(&authority);
 	return r;

@@ -12,11 +12,16 @@ static void free_buffer(struct lockd__plugin_buffer *buffer) {
 	*buffer = (struct lockd__plugin_buffer){0};
 }
 
-static void *new_identity(const char *ca, const char *certificate, const char *key, char *why) {
-	struct tls_files files = {.ca = ca, .certificate = certificate, .key = key};
+static void *new_identity_with_crl(const char *ca, const char *certificate, const char *key, const char *crl,
+				   char *why) {
+	struct tls_files files = {.ca = ca, .certificate = certificate, .key = key, .crl = crl};
 	struct tls_identity *identity;
 
 	return tls_identity_new(TLS_USER, &files, why, &identity) == 0 ? identity : NULL;
+}
+
+static void *new_identity(const char *ca, const char *certificate, const char *key, char *why) {
+	return new_identity_with_crl(ca, certificate, key, NULL, why);
 }
 
 static void free_identity(void *identity) {
@@ -59,6 +64,10 @@ static const char *reason(const void *tls) {
 	return tls_reason(tls);
 }
 
+static const char *find_distrust(const void *tls, const void *identity) {
+	return tls_find_distrust(tls, identity);
+}
+
 extern const struct lockd__plugin lockd_tls_plugin;
 
 __attribute__((visibility("default"))) const struct lockd__plugin lockd_tls_plugin = {
@@ -73,4 +82,6 @@ __attribute__((visibility("default"))) const struct lockd__plugin lockd_tls_plug
 	.owed_bytes = owed_bytes,
 	.is_ready = is_ready,
 	.reason = reason,
+	.new_identity_with_crl = new_identity_with_crl,
+	.find_distrust = find_distrust,
 };

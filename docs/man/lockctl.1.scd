@@ -460,6 +460,10 @@ rule that matches its principal. If no rule matches, the client can neither use 
 	_admin_ permission allows changing the rules for the prefix and for longer prefixes under it. In a rule without
 	a prefix, it also allows changing membership, making backups and ending other clients' sessions.
 
+	_PREFIX_ is not a pattern, and a new one that ends in _\*_ is refused with status 64. A warning is printed for a
+	rule that cannot have the intended effect, such as _none_ for a principal that has access through _anybody_.
+	*rule ls* repeats these warnings.
+
 	Status 77 means that you lack permission or that the change would lock you out. To introduce rules safely, run
 	*rule set anybody all*, then grant _all_ to your own principal. These two rules restrict no client. Then reduce
 	the permissions of _anybody_.
@@ -490,7 +494,7 @@ rule that matches its principal. If no rule matches, the client can neither use 
 
 *cert revoke* _HOLDER_...
 	Revokes every certificate issued to _HOLDER_ and updates the revocation list, _ca.crl_. Exits with status 1 if
-	the holder has no valid certificate.
+	the holder has no certificate left to revoke.
 
 *cert ls*
 	Lists the certificate holders, with their hosts and expiry dates.
@@ -535,6 +539,10 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 
 *--tls-key* _FILE_
 	The private key of the client certificate.
+
+*--tls-crl* _FILE_
+	Certificate revocation lists, in PEM format. Nodes whose certificate chain is revoked are refused. The value
+	_off_ overrides the environment and the configuration files.
 
 *--timeout* _DURATION_
 	The maximum wait for the cluster to respond. The default is 60s for changes to membership, leadership or groups,
@@ -813,7 +821,11 @@ _lockd-certs/users/alice_. Keep all _.key_ files secret. Existing keys are never
 replaced only when they are reissued.
 
 To use an existing CA, put its certificate and key in a directory as _ca.crt_ and _ca.key_, and pass that directory to
-*--dir*. Alternatively, issue the certificates with another tool, such as *openssl*(1). A node certificate needs the
+*--dir*. If it is an intermediate CA, add the CAs above it to _ca.crt_. Each issued certificate file then contains the
+chain. The _ca.crt_ for nodes contains only the issuing CA; to accept certificates from other CAs under the same root,
+give the nodes the root as *tls-ca*. Only its own issuer can renew an intermediate CA.
+
+Alternatively, issue the certificates with another tool, such as *openssl*(1). A node certificate needs the
 extended key usages _serverAuth_ and _clientAuth_. It must list every host name and address that *peer* lines or clients
 use for the node:
 
@@ -900,8 +912,8 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 	socket; see *listen-local* in *lockd.conf*(5). If endpoints are configured, *lockctl* sets this variable for the
 	command, so that a nested *lockctl* uses the same cluster.
 
-*LOCKD_TLS_CA*, *LOCKD_TLS_CERT*, *LOCKD_TLS_KEY*
-	The defaults for *--tls-ca*, *--tls-cert* and *--tls-key*. Every program that uses the client library reads
+*LOCKD_TLS_CA*, *LOCKD_TLS_CERT*, *LOCKD_TLS_KEY*, *LOCKD_TLS_CRL*
+	The defaults for the corresponding *--tls-* options. Every program that uses the client library reads
 	them. If the options are given, *lockctl* sets these variables for the command.
 
 *XDG_CONFIG_HOME*, *HOME*
@@ -934,7 +946,7 @@ _~/.config/lockd/lockctl.conf_, _/etc/lockd/lockctl.conf_
 	Spaces around commas are ignored, and multiple *endpoints* lines are combined. A _#_ or _;_ starts a comment at
 	the beginning of a line or after a space.
 
-	The keys *tls-ca*, *tls-cert* and *tls-key* give the TLS files, relative to the configuration file's directory.
+	The keys *tls-ca*, *tls-cert*, *tls-key* and *tls-crl* give the TLS files, relative to this file's directory.
 	If both configuration files have one of these settings, the user's file takes precedence. However, *tls-cert*
 	and *tls-key* are always taken as a pair from one file. Every program that uses the client library reads these
 	keys, so files named in the system-wide configuration must be readable by all users of the cluster.
@@ -943,6 +955,7 @@ _~/.config/lockd/lockctl.conf_, _/etc/lockd/lockctl.conf_
 	tls-ca = ca.crt
 	tls-cert = user.crt
 	tls-key = user.key
+	tls-crl = ca.crl
 	```
 
 # EXAMPLES

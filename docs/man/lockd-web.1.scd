@@ -51,8 +51,8 @@ several instances can run at once. By default, it is read-only and listens on 12
 	Certificate revocation lists (CRLs) in PEM format. A client certificate is rejected if it, or any CA between it
 	and the root, is listed. Include the list of every CA in the chain.
 
-*--tls-ca* _FILE_, *--tls-cert* _FILE_, *--tls-key* _FILE_
-	The CA, client certificate and private key for connections to the cluster, as for *lockctl*(1).
+*--tls-ca* _FILE_, *--tls-cert* _FILE_, *--tls-key* _FILE_, *--tls-crl* _FILE_
+	The CA, client certificate, private key and CRLs for connections to the cluster, as for *lockctl*(1).
 
 *--timeout* _DURATION_
 	The timeout for requests to the cluster, from 100ms to 20s. Default: 5s.

@@ -285,7 +285,7 @@ After *fork*(2), calls on inherited handles return *FORKED*. The child must open
 *LOCKD_ENDPOINTS*
 	Default endpoints for *lockd_open*(3).
 
-*LOCKD_TLS_CA*, *LOCKD_TLS_CERT*, *LOCKD_TLS_KEY*
+*LOCKD_TLS_CA*, *LOCKD_TLS_CERT*, *LOCKD_TLS_KEY*, *LOCKD_TLS_CRL*
 	Default TLS files; see *lockd_open*(3).
 
 # EXAMPLE

@@ -154,6 +154,7 @@ _restoring_ and cannot be opened.
 - Changes made after the backup are lost.
 - All sessions have ended and all locks are free. They are granted after the *WAITING PERIOD*.
 - The cluster has a new cluster ID. Clients of the old cluster receive WRONG_CLUSTER.
+- The access rules are those of the backup. The command prints the administrators, who alone can add nodes.
 - The cluster has the same Raft groups as the backup, regardless of the *groups* key. Every group is replicated on all
   voters. A version of *lockd* without multi-group support rejects a backup that has several groups.
 - New fencing tokens are greater than all earlier ones, including those issued after the backup or after a previous
@@ -216,7 +217,8 @@ other nodes form a majority.
 
 *SIGHUP*
 	The node reloads its configuration and certificates. *log-level* and the TLS keys take effect immediately. Other
-	changed keys are logged and take effect after a restart. An invalid configuration is logged and ignored.
+	changed keys are logged and take effect after a restart. An invalid configuration is logged and ignored. Changed
+	TLS files are also reloaded without a signal.
 
 # DATA DIRECTORY
 
@@ -327,7 +329,7 @@ file first, if there is one. Changes made after the copy are lost.
 neither files nor timestamps. It accepts corrupt directories, _damaged-1_ subdirectories, copies and read-only
 directories. If the directory is in use, the command fails and names the process.
 
-The report lists two kinds of findings:
+If there are access rules, the report names the administrators (_admins_). It lists two kinds of findings:
 
 - Corruption that a node would reject, with the affected file, entry or row, and any inconsistency between files.
 - Harmless effects of a crash, such as an invalid checksum in the older superblock slot, or part of an unacknowledged
@@ -354,30 +356,13 @@ membership. Any process that can reach the peer port can impersonate a node. A n
 on a non-loopback address. Restrict both ports to a trusted network, or enable mutual TLS, which requires every client
 and node to present a certificate from your certificate authority (CA).
 
-To enable TLS without downtime, create certificates with *lockctl cert* and set their paths in _lockd.conf_. Then apply
-the following settings in order. Reload all nodes after each step, with *kill -HUP* or *systemctl reload*.
+_SECURITY.md_ in _share/doc/lockd_ gives the procedure for enabling TLS without downtime and for renewing and revoking
+certificates. *lockd.conf*(5) describes the settings.
 
-|[ *tls = accept*
-:< Nodes accept both TLS and plain connections. Clients can switch to TLS one at a time.
-|  *tls = dial*
-:  Nodes also use TLS to connect to each other.
-|  *tls = require*
-:  Nodes reject plain connections.
-
-A node's certificate must name the host that its peers have for it, in the membership or in their *peer* lists. To renew
-a certificate, replace the files and send SIGHUP. Existing connections stay open. A node logs a warning when its
-certificate expires in less than 14 days.
-
-_lockd.service_ runs as an unprivileged user and cannot read a key that belongs to root. Copy the files to
-_/etc/credstore_ as shown below. systemd passes them to the service, which uses them by default. After you renew these
-files, run *systemctl restart lockd* on one node at a time.
-
-```
-install -d -m 700 /etc/credstore
-install -m 600 ca.crt /etc/credstore/lockd.ca.crt
-install -m 600 node.crt /etc/credstore/lockd.node.crt
-install -m 600 node.key /etc/credstore/lockd.node.key
-```
+_lockd.service_ runs as an unprivileged user and cannot read a key that belongs to root. It therefore takes its default
+TLS files from _/etc/credstore_ (see *CREDENTIALS_DIRECTORY*). Only the key needs to be there. The node cannot watch
+that directory, so run *systemctl reload lockd* after you change a file in it. A credential from another source, such
+as *LoadCredentialEncrypted=*, changes only with a restart.
 
 Access rules (ACLs) restrict what each client may do; see *rule set* in *lockctl*(1). A client is identified by its
 certificate or, on the Unix socket (*listen-local*), by its user ID. Clients on plain TCP are anonymous.
@@ -436,6 +421,13 @@ event=audit who=anybody from=10.0.0.7:50112 did=change-members members=4:voter,1
 The leader writes the record before it replies. If it loses leadership before the result is known, the record ends with
 *outcome=unknown*.
 
+At the same levels, each node logs the requests that the access rules deny. In 10 s it writes at most 20 such lines, and
+at most 3 for one connection. _unreported_ counts the denials that were omitted since the previous line:
+
+```
+event=denied who="user:bob" from=10.0.0.7:50112 verb=acquire lock="payroll/june" unreported=0
+```
+
 # METRICS
 
 If *listen-metrics* is set in *lockd.conf*(5), the node serves these HTTP endpoints:
@@ -451,7 +443,8 @@ If *listen-metrics* is set in *lockd.conf*(5), the node serves these HTTP endpoi
 
 *GET /readyz*
 	Returns 200 and _ok_ if the node can serve requests or redirect them to a leader. Returns 503 and the reason if
-	the node is unhealthy, has no known leader, is not a cluster member, or is shutting down.
+	the node is unhealthy, has no known leader, is not a cluster member, or is shutting down. It also returns 503 if
+	the node's TLS certificate or a CA in its chain has expired, is not valid yet, or is revoked.
 
 Other paths return 404. Methods other than GET and HEAD return 405. The node keeps at most 64 HTTP connections and
 closes the oldest to accept a new one. It also closes connections that are idle for 5 s. HTTP requests do not block lock
@@ -566,6 +559,14 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 *lockd_old_copies_refused_total* (counter)
 	Times that this node rejected a peer with a rolled-back or cloned data directory.
 
+*lockd_tls_reload_failed* (gauge)
+	1 while the node rejects changed TLS settings or files and uses the previous ones.
+
+*lockd_tls_expiry_timestamp_seconds* (gauge)
+	Expiry time in seconds since the Unix epoch, by _file_. For _tls-cert_, it is the earliest expiry in the node's
+	chain, including the CA. For _tls-ca_, it is that of any trusted CA, and for _tls-crl_ the earliest time at
+	which a CRL is due for an update. Absent without TLS.
+
 *lockd_store_write_seconds* (histogram)
 	Duration of a log transaction, including fsync. The count is the number of transactions committed.
 
@@ -633,7 +634,8 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 
 *CREDENTIALS_DIRECTORY*
 	The directory of the default TLS files: _lockd.ca.crt_, _lockd.node.crt_, _lockd.node.key_ and _lockd.ca.crl_.
-	See *systemd.exec*(5).
+	See *systemd.exec*(5). Files with these names in *RUNTIME_DIRECTORY* take precedence. _lockd.service_ copies
+	them there from _/etc/credstore_ on each reload.
 
 *TMPDIR*
 	The directory for the temporary files of *lockd check*.

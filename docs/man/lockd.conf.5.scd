@@ -63,9 +63,13 @@ SIGHUP reloads *log-level* and the TLS keys. All other keys require a restart.
 # TLS
 
 lockd uses mutual TLS: both ends of a connection present a certificate. *lockctl cert* creates the files; see
-*lockctl*(1). SECURITY in *lockd*(8) explains how to enable TLS without downtime.
+*lockctl*(1). _SECURITY.md_ in _share/doc/lockd_ explains how to enable TLS without downtime.
 
-SIGHUP reloads these keys and their files. If one is invalid, the node logs it and keeps the previous settings.
+A relative path in this file is looked up in the working directory, and then in the directory of this file.
+
+SIGHUP reloads these keys. The files are also reloaded without a signal, about two seconds after they change. The node
+then closes the connections whose certificates it no longer trusts. If a file is invalid, the node logs an error and
+keeps all previous settings and files.
 
 *tls* (default off)
 	The TLS mode. Change it one step at a time, and finish each step on all nodes before the next. The mode does not
@@ -86,13 +90,17 @@ SIGHUP reloads these keys and their files. If one is invalid, the node logs it a
 	and the common name are not matched. The extended key usage must include serverAuth and clientAuth. Client
 	certificates must have only clientAuth.
 
+	A certificate that is for another host or outside its validity period never replaces a working one, and
+	*lockd --check-config* rejects it. At startup, it causes a warning. Without *peer* lines, a new certificate must
+	keep the hosts on which the node listens, or else at least one host of the previous certificate.
+
 *tls-key* (default $CREDENTIALS_DIRECTORY/lockd.node.key or none)
 	A PEM file with the private key, without a passphrase. A world-readable file is rejected.
 
 *tls-crl* (default $CREDENTIALS_DIRECTORY/lockd.ca.crl or none)
-	A PEM file with certificate revocation lists (CRLs). On SIGHUP, the node closes connections that use a revoked
-	certificate. An expired CRL is still enforced. If a CA has no CRL, none of its certificates is considered
-	revoked.
+	A PEM file with certificate revocation lists (CRLs), each signed by a CA in *tls-ca* or *tls-cert*. Every
+	certificate in a peer's chain is checked. An expired CRL is still enforced. If a CA has no CRL, none of its
+	certificates is considered revoked.
 
 # TIME
 

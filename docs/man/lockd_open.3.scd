@@ -23,6 +23,7 @@ struct lockd_access {
 	const char *tls_ca;
 	const char *tls_cert;
 	const char *tls_key;
+	const char *tls_crl;
 };
 
 enum lockd_status lockd_open(const struct lockd_options *options, struct lockd_client **ret);
@@ -70,7 +71,7 @@ node's certificate must include that host.
 
 # TLS
 
-Mutual TLS needs three PEM files, which *lockctl cert* can create (see *lockctl*(1)):
+Mutual TLS uses these PEM files, which *lockctl cert* can create (see *lockctl*(1)):
 
 _tls_ca_
 	The certificate authorities (CAs) that sign the nodes' certificates. The value _off_ disables TLS.
@@ -78,19 +79,27 @@ _tls_ca_
 _tls_cert_, _tls_key_
 	The client's certificate and its private key, which must not have a passphrase.
 
+_tls_crl_
+	Optional certificate revocation lists, each signed by a CA in _tls_ca_ or _tls_cert_. The client refuses a node
+	if any certificate in its chain is revoked. The value _off_ overrides the later sources.
+
 Each path comes from the first of these sources that sets it. The certificate and key always come from the same source.
 
 . The _access_ argument.
-. The environment variables *LOCKD_TLS_CA*, *LOCKD_TLS_CERT* and *LOCKD_TLS_KEY*.
-. The keys *tls-ca*, *tls-cert* and *tls-key* in _~/.config/lockd/lockctl.conf_. Paths are relative to that file's
-  directory.
+. The environment variables *LOCKD_TLS_CA*, *LOCKD_TLS_CERT*, *LOCKD_TLS_KEY* and *LOCKD_TLS_CRL*.
+. The keys *tls-ca*, *tls-cert*, *tls-key* and *tls-crl* in _~/.config/lockd/lockctl.conf_. Paths are relative to that
+  file's directory.
 . The same keys in _/etc/lockd/lockctl.conf_.
 
 An application that calls *lockd_open*() can therefore use TLS without code changes. If no files are configured,
 connections are unencrypted. A Unix socket needs no TLS, because the kernel identifies the client to the node.
 
 An invalid file or a rejected certificate makes later calls fail with *UNREACHABLE* or *DEADLINE*; *lockd_last_error*()
-gives the cause. Changed files are reloaded for the next connection, so renewing a certificate needs no restart.
+gives the cause.
+
+The client checks the files for changes every two seconds, so renewing a certificate needs no restart. It closes its
+connections to nodes that the new files no longer trust, and keeps the previous files while the new ones are invalid.
+The thread that renews leases makes this check, so keep the files on a local file system.
 
 TLS support uses OpenSSL and is loaded on demand from _liblockd-tls.so.0_. With the static liblockd, that file must be
 on the search path of *ld.so*(8). The application may use its own allocator and contain a different OpenSSL version.

@@ -91,3 +91,32 @@ groups:
         annotations:
           summary: "{{ $value | printf \"%.0f\" }} sessions expired within 10 minutes"
           description: Their locks were released. Run lockctl history NAME to see the previous holders of a lock.
+
+      - alert: LockdCertificateExpiresSoon
+        expr: lockd_tls_expiry_timestamp_seconds{file!="tls-crl"} - time() < 14 * 86400 > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.file }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: Renew the certificate, or the CA that expires first, and copy it to the node.
+
+      - alert: LockdCertificateExpired
+        expr: lockd_tls_expiry_timestamp_seconds{file!="tls-crl"} <= time()
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.file }} of {{ $labels.instance }} has expired"
+          description: New TLS connections fail. Renew the certificate, or remove the expired CA if it is unused.
+
+      - alert: LockdCrlOutdated
+        expr: lockd_tls_expiry_timestamp_seconds{file="tls-crl"} <= time()
+        labels: {severity: warning}
+        annotations:
+          summary: "The CRL of {{ $labels.instance }} is outdated"
+          description: The node may accept certificates that were revoked recently. Copy a current CRL to it.
+
+      - alert: LockdTlsReloadFailed
+        expr: lockd_tls_reload_failed == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} rejects its changed TLS files"
+          description: Renewals and revocations do not take effect. The node's log gives the reason.

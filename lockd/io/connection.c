@@ -502,6 +502,7 @@ static void go_on(struct handshake *handshake) {
 	struct connection *c = (struct connection *)((char *)handshake - offsetof(struct connection, handshake));
 	enum tls_callers callers = c->kind == FRAME_PEER ? TLS_NODES_ONLY : TLS_ANY_CALLER;
 	struct inbox *inbox = c->inbox;
+	const char *distrust;
 	int r = -1;
 
 	if (!c->tls)
@@ -514,7 +515,11 @@ static void go_on(struct handshake *handshake) {
 	/* Two or three times in all: a few bytes now and then are no step. */
 	if (c->tls && (tls_owed_bytes(c->tls) > 0 || tls_is_ready(c->tls)))
 		c->heard_at = clock_mono();
-	if (!c->tls) {
+	/* The trusted CAs or the CRLs may have changed during the handshake, after the open connections were checked. */
+	distrust = c->tls && r == 0 ? security_find_distrust(c->security, c->tls) : NULL;
+	if (distrust) {
+		die(c, distrust);
+	} else if (!c->tls) {
 		die(c, "cannot start TLS: it was disabled, or memory is exhausted");
 	} else if (r < 0) {
 		part_with(c);
@@ -717,8 +722,8 @@ const char *connection_find_fault(struct connection *c) {
 	pthread_mutex_lock(&c->lock);
 	if (c->wire == WIRE_PLAIN && security_get_mode(c->security) == SECURITY_REQUIRE)
 		fault = "this node requires TLS";
-	else if (c->ready && security_has_revoked(c->security, c->tls))
-		fault = "the peer's certificate has been revoked";
+	else if (c->ready)
+		fault = security_find_distrust(c->security, c->tls);
 	pthread_mutex_unlock(&c->lock);
 	return fault;
 }

@@ -78,7 +78,7 @@ enum connection_cover {
 enum connection_cover connection_cover(const struct connection *connection);
 /* Whether its certificate is one for the host of "host:port". Without TLS nobody can tell: true. */
 bool connection_may_be_at(struct connection *connection, const char *address);
-/* What has changed in struct security ends this connection: its certificate is revoked, or only TLS is taken. NULL, or why
+/* What has changed in struct security ends this connection: its certificate is distrusted, or only TLS is taken. NULL, or why
  * (static). */
 const char *connection_find_fault(struct connection *connection);
 /* Since when the other end has owed us the next step of its greeting, by clock_mono(); UINT64_MAX: we owe it. */

@@ -15,24 +15,18 @@ void security_deinit(struct security *security) {
 	pthread_mutex_destroy(&security->lock);
 }
 
-int security_change(struct security *security, enum security_mode mode, const struct tls_files *files,
-		    char ret_why[TLS_REASON_BYTES_MAX]) {
-	struct tls_identity *identity = NULL, *former;
+void security_change(struct security *security, enum security_mode mode, struct tls_identity *identity) {
+	struct tls_identity *former;
 
-	if (mode != SECURITY_OFF) {
-		int r = tls_identity_new(TLS_NODE, files, ret_why, &identity);
-
-		if (r < 0)
-			return r;
+	assert((mode == SECURITY_OFF) == (identity == NULL));
+	if (identity)
 		handshakes_start(&security->handshakes);
-	}
 	pthread_mutex_lock(&security->lock);
 	former = security->identity;
 	security->identity = identity;
 	security->mode = mode;
 	pthread_mutex_unlock(&security->lock);
 	tls_identity_free(former);
-	return 0;
 }
 
 enum security_mode security_get_mode(struct security *security) {
@@ -44,11 +38,15 @@ enum security_mode security_get_mode(struct security *security) {
 	return mode;
 }
 
-void security_get_ends(struct security *security, int64_t *ret_end, int64_t *ret_crl_end) {
+bool security_get_validity(struct security *security, struct tls_validity *ret) {
+	bool enabled;
+
 	pthread_mutex_lock(&security->lock);
-	*ret_end = security->identity ? tls_identity_end(security->identity) : INT64_MAX;
-	*ret_crl_end = security->identity ? tls_identity_crl_end(security->identity) : INT64_MAX;
+	enabled = security->identity != NULL;
+	if (enabled)
+		*ret = tls_identity_validity(security->identity);
 	pthread_mutex_unlock(&security->lock);
+	return enabled;
 }
 
 struct tls *security_accept(struct security *security, enum tls_callers callers) {
@@ -69,11 +67,11 @@ struct tls *security_dial(struct security *security, const char *address) {
 	return tls;
 }
 
-bool security_has_revoked(struct security *security, const struct tls *tls) {
-	bool has;
+const char *security_find_distrust(struct security *security, const struct tls *tls) {
+	const char *reason;
 
 	pthread_mutex_lock(&security->lock);
-	has = security->identity && tls_is_revoked(tls, security->identity);
+	reason = security->identity ? tls_find_distrust(tls, security->identity) : NULL;
 	pthread_mutex_unlock(&security->lock);
-	return has;
+	return reason;
 }

@@ -10,6 +10,7 @@
 #include "tls/tls.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 enum security_mode {
 	SECURITY_OFF,
@@ -20,7 +21,8 @@ enum security_mode {
 
 struct security {
 	struct handshakes handshakes;
-	pthread_mutex_t lock; /* protects all below */
+	atomic_bool reload_failed; /* the configured TLS settings or files were rejected, and older ones are in use */
+	pthread_mutex_t lock;      /* protects all below */
 	enum security_mode mode;
 	struct tls_identity *identity; /* NULL: SECURITY_OFF */
 };
@@ -30,18 +32,17 @@ void security_init(struct security *security);
 /* All connections must be gone. */
 void security_deinit(struct security *security);
 
-/* Reads the files again, whose names may have stayed the same, and takes all of it over: 0, or -EINVAL with a sentence, and
- * nothing has changed. Connections that stand are left alone. */
-int security_change(struct security *security, enum security_mode mode, const struct tls_files *files,
-		    char ret_why[TLS_REASON_BYTES_MAX]);
+/* Takes ownership of `identity`, which is NULL for SECURITY_OFF. Open connections are not affected. Only one thread may
+ * call this function, and that thread may read `identity` in the struct without the lock. */
+void security_change(struct security *security, enum security_mode mode, struct tls_identity *identity);
 
-/* As tls_identity_end() and tls_identity_crl_end(); INT64_MAX without TLS. */
-void security_get_ends(struct security *security, int64_t *ret_end, int64_t *ret_crl_end);
+/* Returns false if TLS is off. */
+bool security_get_validity(struct security *security, struct tls_validity *ret);
 enum security_mode security_get_mode(struct security *security);
 /* For somebody who connected, or to the address "host:port". NULL: there is no TLS any more, or no memory. */
 struct tls *security_accept(struct security *security, enum tls_callers callers);
 struct tls *security_dial(struct security *security, const char *address);
-/* The certificate of this connection has been revoked since. */
-bool security_has_revoked(struct security *security, const struct tls *tls);
+/* Like tls_find_distrust(), with the current identity. */
+const char *security_find_distrust(struct security *security, const struct tls *tls);
 
 #endif

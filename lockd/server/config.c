@@ -277,6 +277,19 @@ static int set_text(struct parse *parse, const struct key *key, const char *valu
 	return 0;
 }
 
+/* A relative path in the configuration file is looked up in the working directory, and then beside that file. */
+static int set_file(struct parse *parse, const struct key *key, const char *value) {
+	const char *slash = parse->flags || !parse->file ? NULL : strrchr(parse->file, '/');
+	char beside[CONFIG_TEXT_BYTES_MAX];
+
+	if (!slash || !*value || *value == '/' || access(value, F_OK) == 0)
+		return set_text(parse, key, value);
+	if (snprintf(beside, sizeof beside, "%.*s/%s", (int)(slash - parse->file), parse->file, value) >=
+	    (int)sizeof beside)
+		return fail_value(parse, key, value, "must be at most 255 bytes long, with the directory of this file");
+	return set_text(parse, key, beside);
+}
+
 static int set_address_or_off(struct parse *parse, const struct key *key, const char *value) {
 	if (strcmp(value, "off") != 0 && !address_is_valid(value))
 		return fail_value(parse, key, value, "must be off, or host:port with a port from 0 to 65535");
@@ -381,8 +394,8 @@ int config_set(struct parse *parse, const struct key *key, const char *value) {
 	case KEY_SIZE:
 	case KEY_MILLISECONDS:
 	case KEY_MEBIBYTES: return set_number(parse, key, value);
+	case KEY_FILE: return set_file(parse, key, value);
 	case KEY_FOLDER:
-	case KEY_FILE:
 	case KEY_ADDRESS: return set_text(parse, key, value);
 	case KEY_ADDRESS_OR_OFF: return set_address_or_off(parse, key, value);
 	case KEY_SOCKET_OR_OFF: return set_socket_or_off(parse, key, value);
@@ -406,9 +419,9 @@ const struct key *config_find_key(const char *name) {
 /* ---- Defaults and relations ---------------------------------------------------------------------------------------
  */
 
-/* What LoadCredential= of lockd.service has found: copies that this process can read, of files that are root's alone. */
-static void take_credentials(struct config *config) {
-	const char *folder = getenv("CREDENTIALS_DIRECTORY");
+/* The service reads copies of files that only root can read. LoadCredential= in lockd.service makes them at startup,
+ * and ExecReload= puts newer ones into the runtime directory. */
+static void take_credentials(struct config *config, const char *folder) {
 	const struct {
 		char *field;
 		const char *name;
@@ -438,7 +451,8 @@ static void set_defaults(struct config *config) {
 	snprintf(config->data, sizeof config->data, "%s", state && *state ? state : "./lockd-data");
 	if (runtime && *runtime)
 		snprintf(config->listen_local, sizeof config->listen_local, "%s/socket", runtime);
-	take_credentials(config);
+	take_credentials(config, getenv("CREDENTIALS_DIRECTORY"));
+	take_credentials(config, runtime && *runtime ? runtime : NULL);
 }
 
 static void apply_profile(struct parse *parse) {
@@ -635,6 +649,6 @@ void config_print_help(void) {
 	       "  recover  force a single-node cluster after the permanent loss of a majority\n"
 	       "  restore  create a single-node cluster from a backup, in an empty directory\n"
 	       "  check    verify the data directory of a stopped node without changing it\n\n"
-	       "SIGTERM and SIGINT stop the node gracefully. SIGHUP reloads log-level, the TLS\n"
-	       "settings and the certificate files.\n");
+	       "SIGTERM and SIGINT stop the node gracefully. SIGHUP reloads log-level and the\n"
+	       "TLS settings. Changed certificate files are reloaded without a signal.\n");
 }

@@ -275,6 +275,20 @@ static void write_transport(const struct metrics *metrics, FILE *out) {
 		      metrics->counters[METRICS_OLD_COPIES]);
 }
 
+static void write_tls(const struct survey_tls *tls, FILE *out) {
+	static const char name[] = "lockd_tls_expiry_timestamp_seconds";
+
+	write_gauge(out, "lockd_tls_reload_failed", "1 while changed TLS settings or files are rejected.",
+		    tls->reload_failed);
+	begin(out, name, "gauge", "Earliest expiry in each TLS file, in seconds since the Unix epoch.");
+	if (!tls->enabled)
+		return;
+	fprintf(out, "%s{file=\"tls-cert\"} %" PRId64 "\n", name, tls->validity.end);
+	fprintf(out, "%s{file=\"tls-ca\"} %" PRId64 "\n", name, tls->validity.ca_end);
+	if (tls->validity.crl_end != INT64_MAX)
+		fprintf(out, "%s{file=\"tls-crl\"} %" PRId64 "\n", name, tls->validity.crl_end);
+}
+
 /* ---- Disk ---------------------------------------------------------------------------------------------------------
  */
 
@@ -342,6 +356,7 @@ void exposition_write(const struct exposition *exposition, FILE *out) {
 	write_peers(exposition, out);
 	write_service(&exposition->survey, out);
 	write_transport(&exposition->metrics, out);
+	write_tls(&exposition->survey.tls, out);
 	write_store(&exposition->metrics, out);
 	write_disk(exposition, out);
 	write_process(exposition, out);

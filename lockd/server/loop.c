@@ -340,6 +340,9 @@ void loop_publish_survey(struct loop *loop) {
 	survey.taken = loop->clocks.mono;
 	survey.full_since = loop->full_since;
 	survey.owed_since = storage_waits_since(loop->storage);
+	survey.tls.enabled = security_get_validity(&loop->security, &survey.tls.validity);
+	survey.tls.reload_failed = loop->security.reload_failed;
+	survey.tls.now = (int64_t)(clock_wall() / 1000000);
 	web_publish(loop->web, &survey);
 	loop->surveyed_at = loop->clocks.mono;
 }

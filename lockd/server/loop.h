@@ -27,6 +27,8 @@ void loop_start(struct loop *loop);
 /* Takes over the keys tls… of this configuration and reads their files again, from the thread that started the loop. 0, or -1
  * with a sentence, and the node goes on as it was. */
 int loop_secure(struct loop *loop, const struct config *config, struct loop_error *error);
+/* For any thread. Returns false if TLS is off. */
+bool loop_get_tls_validity(struct loop *loop, struct tls_validity *ret);
 /* Any thread, once: leadership is given up, what is admitted is answered within LOOP_STOP_MS_MAX. */
 void loop_stop(struct loop *loop);
 /* Waits for the end of a stopped loop, and frees everything. Without loop_start(): only frees. */

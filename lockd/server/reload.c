@@ -1,33 +1,82 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "reload.h"
 
+#include "lockd/io/clock.h"
 #include "lockd/io/log.h"
 
+#include <stdlib.h>
 #include <string.h>
 
-/* Told under the more talkative of the two levels, so that nobody wonders whether the signal came. */
+/* Rejected files are tried again even if they do not change: a certificate becomes valid as time passes. */
+enum { RETRY_POLLS = 10 };
+
+/* stat() follows symbolic links, so it also detects a secret volume whose link was replaced. */
+static void stat_files(const struct config *config, struct stat ret[RELOAD_FILES]) {
+	const char *const paths[RELOAD_FILES] = {config->tls_ca, config->tls_cert, config->tls_key, config->tls_crl};
+
+	for (int i = 0; i < RELOAD_FILES; i++)
+		if (stat(paths[i], &ret[i]) < 0)
+			ret[i] = (struct stat){0};
+}
+
+static bool are_unchanged(const struct stat a[RELOAD_FILES], const struct stat b[RELOAD_FILES]) {
+	for (int i = 0; i < RELOAD_FILES; i++)
+		if (a[i].st_dev != b[i].st_dev || a[i].st_ino != b[i].st_ino || a[i].st_size != b[i].st_size ||
+		    a[i].st_ctim.tv_sec != b[i].st_ctim.tv_sec || a[i].st_ctim.tv_nsec != b[i].st_ctim.tv_nsec)
+			return false;
+	return true;
+}
+
+static void copy_tls(struct config *to, const struct config *from) {
+	to->tls = from->tls;
+	memcpy(to->tls_ca, from->tls_ca, sizeof to->tls_ca);
+	memcpy(to->tls_cert, from->tls_cert, sizeof to->tls_cert);
+	memcpy(to->tls_key, from->tls_key, sizeof to->tls_key);
+	memcpy(to->tls_crl, from->tls_crl, sizeof to->tls_crl);
+}
+
+/* A retry logs an error only if its cause has changed. */
+static void load_tls(struct reload *reload, struct loop *loop, const char *trigger, bool retry) {
+	struct loop_error error = {0};
+
+	stat_files(&reload->wanted, reload->loaded);
+	reload->polls = 0;
+	if (loop_secure(loop, &reload->wanted, &error) == 0) {
+		copy_tls(reload->running, &reload->wanted);
+		log_info("TLS: mode=%s trigger=%s", config_tls_name(reload->wanted.tls), trigger);
+	} else if (!retry || strcmp(error.text, reload->error.text) != 0) {
+		log_error("cannot reload TLS, keeping the previous settings: reason=\"%s\"", error.text);
+	}
+	reload->error = error;
+}
+
+/* systemd copies credentials once, at the start. The shipped unit's ExecReload= provides newer copies elsewhere. */
+static void warn_of_credentials(const struct config *config) {
+	const char *const paths[RELOAD_FILES] = {config->tls_ca, config->tls_cert, config->tls_key, config->tls_crl};
+	const char *directory = getenv("CREDENTIALS_DIRECTORY");
+	size_t n = directory ? strlen(directory) : 0;
+
+	for (int i = 0; n > 0 && config->tls != SECURITY_OFF && i < RELOAD_FILES; i++)
+		if (strncmp(paths[i], directory, n) == 0 && paths[i][n] == '/')
+			log_warning("a TLS file is a copy that systemd made at startup; if the original has changed, "
+				    "restart the service: file=%s",
+				    paths[i]);
+}
+
+/* Logged under the more verbose of the two levels, so that the log shows that the signal arrived. */
 static void change_log_level(enum log_level from, enum log_level to) {
 	log_set_level(from > to ? from : to);
 	log_info("the configuration was reloaded: log-level=%s", log_level_name(to));
 	log_set_level(to);
 }
 
-static void change_tls(const struct config *config, struct config *running, struct loop *loop) {
-	struct loop_error error;
-
-	if (loop_secure(loop, config, &error) < 0) {
-		log_error("cannot reload TLS, keeping the previous settings: reason=\"%s\"", error.text);
-	} else {
-		running->tls = config->tls;
-		memcpy(running->tls_ca, config->tls_ca, sizeof running->tls_ca);
-		memcpy(running->tls_cert, config->tls_cert, sizeof running->tls_cert);
-		memcpy(running->tls_key, config->tls_key, sizeof running->tls_key);
-		memcpy(running->tls_crl, config->tls_crl, sizeof running->tls_crl);
-	}
+void reload_init(struct reload *reload, struct config *running) {
+	*reload = (struct reload){.running = running, .wanted = *running};
+	stat_files(running, reload->loaded);
 }
 
-void reload(int argc, char *const argv[], struct config *running, struct loop *loop) {
-	struct config config;
+void reload_config(struct reload *reload, int argc, char *const argv[], struct loop *loop) {
+	struct config config, *running = reload->running;
 	struct config_error error;
 	char keys[512];
 
@@ -37,8 +86,34 @@ void reload(int argc, char *const argv[], struct config *running, struct loop *l
 	}
 	change_log_level(running->log_level, config.log_level);
 	running->log_level = config.log_level;
-	if (config.tls != SECURITY_OFF || running->tls != SECURITY_OFF)
-		change_tls(&config, running, loop);
+	if (config.tls != SECURITY_OFF || reload_polls(reload)) {
+		copy_tls(&reload->wanted, &config);
+		load_tls(reload, loop, "signal", false);
+		warn_of_credentials(&config);
+		copy_tls(&config, running); /* a restart is not the remedy for rejected TLS settings */
+	}
 	if (config_list_changes(running, &config, keys, sizeof keys) > 0)
 		log_warning("changes to these keys require a restart: keys=\"%s\"", keys);
+}
+
+bool reload_polls(const struct reload *reload) {
+	return reload->running->tls != SECURITY_OFF || reload->wanted.tls != SECURITY_OFF;
+}
+
+/* Files are loaded only after they have been unchanged for one interval. A file that is still being written could lack
+ * a CA or a CRL and yet be valid. */
+void reload_poll(struct reload *reload, struct loop *loop) {
+	struct stat files[RELOAD_FILES];
+	struct tls_validity validity;
+
+	stat_files(&reload->wanted, files);
+	if (are_unchanged(files, reload->seen)) {
+		if (!are_unchanged(files, reload->loaded))
+			load_tls(reload, loop, "files", false);
+		else if (*reload->error.text && ++reload->polls >= RETRY_POLLS)
+			load_tls(reload, loop, "retry", true);
+	}
+	memcpy(reload->seen, files, sizeof files);
+	if (loop_get_tls_validity(loop, &validity))
+		tls_expiry_warn(&reload->expiry, reload->running, &validity, (int64_t)(clock_wall() / 1000000));
 }

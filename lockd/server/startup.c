@@ -191,7 +191,7 @@ static uint32_t clients_max(void) {
 int loop_open(const struct config *config, struct loop **ret, struct loop_error *error) {
 	struct loop *loop = fatal_alloc(sizeof *loop);
 	struct store_sizes sizes;
-	char why[TLS_REASON_BYTES_MAX];
+	char why[TLS_SETUP_REASON_BYTES_MAX];
 
 	loop->config = *config;
 	loop->stop.kind = INBOX_STOP;
@@ -203,7 +203,7 @@ int loop_open(const struct config *config, struct loop **ret, struct loop_error 
 	founding_init(&loop->founding, config->promise_ms, config->drift_ppm);
 	loop->founding.groups = config->groups;
 
-	if (securing_apply(config, &loop->security, why) < 0) {
+	if (tls_setup_start(config, &loop->security, why) < 0) {
 		(void)loop_fail(error, "%s", why);
 		goto fail;
 	}
@@ -285,15 +285,20 @@ void loop_start(struct loop *loop) {
 
 int loop_secure(struct loop *loop, const struct config *config, struct loop_error *error) {
 	struct inbox_item *item;
-	char why[TLS_REASON_BYTES_MAX];
+	char why[TLS_SETUP_REASON_BYTES_MAX];
+	int r = tls_setup_reload(config, &loop->security, why);
 
-	if (securing_apply(config, &loop->security, why) < 0)
+	loop->security.reload_failed = r < 0;
+	if (r < 0)
 		return loop_fail(error, "%s", why);
-	log_info("TLS: mode=%s", config_tls_name(config->tls));
 	item = fatal_alloc(sizeof *item);
 	item->kind = INBOX_SECURED;
 	inbox_post(&loop->inbox, item);
 	return 0;
+}
+
+bool loop_get_tls_validity(struct loop *loop, struct tls_validity *ret) {
+	return security_get_validity(&loop->security, ret);
 }
 
 void loop_stop(struct loop *loop) {

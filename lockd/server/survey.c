@@ -48,10 +48,22 @@ const char *survey_why_not_healthy(const struct survey *survey, raft_usec now) {
 	return NULL;
 }
 
+static const char *find_certificate_fault(const struct survey_tls *tls) {
+	if (!tls->enabled)
+		return NULL;
+	if (tls->validity.revoked)
+		return "the node's TLS certificate or its CA has been revoked";
+	if (tls->now >= tls->validity.end)
+		return "the node's TLS certificate or its CA has expired";
+	return tls->now < tls->validity.begin ? "the node's TLS certificate or its CA is not valid yet" : NULL;
+}
+
 const char *survey_why_not_ready(const struct survey *survey, raft_usec now) {
 	const struct raft_status *raft = &survey->raft;
 	const char *why = survey_why_not_healthy(survey, now);
 
+	if (!why)
+		why = find_certificate_fault(&survey->tls);
 	if (why)
 		return why;
 	if (survey->stopping)

@@ -21,6 +21,13 @@ struct survey_peer {
 	struct raft_peer progress;
 };
 
+struct survey_tls {
+	bool enabled;
+	bool reload_failed;
+	struct tls_validity validity; /* if enabled */
+	int64_t now;                  /* seconds since the Unix epoch */
+};
+
 struct survey {
 	uint32_t node;
 	bool blank;           /* belongs to no cluster */
@@ -34,6 +41,7 @@ struct survey {
 	struct state_counts counts;
 	struct node_tally tally;
 	uint32_t connections; /* of clients */
+	struct survey_tls tls;
 	size_t n_peers;
 	struct survey_peer peers[RAFT_MEMBERS_MAX];
 	size_t n_groups; /* beside the first one, of which all above is */

@@ -1,46 +1,134 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tls_setup.h"
 
+#include "lockd/io/address.h"
 #include "lockd/io/clock.h"
 
-enum { WARN_SECONDS = 14 * 24 * 60 * 60 };
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
 
-static struct tls_files files_of(const struct config *config) {
-	return (struct tls_files){.ca = config->tls_ca,
+static int load(const struct config *config, char *ret_why, struct tls_identity **ret) {
+	struct tls_files files = {.ca = config->tls_ca,
 				  .certificate = config->tls_cert,
 				  .key = config->tls_key,
 				  .crl = *config->tls_crl ? config->tls_crl : NULL};
+
+	*ret = NULL;
+	return config->tls == SECURITY_OFF || tls_identity_new(TLS_NODE, &files, ret_why, ret) == 0 ? 0 : -1;
 }
 
-static void warn_of_expiry(const char *key, const char *file, int64_t end) {
-	int64_t left = end - (int64_t)(clock_wall() / 1000000);
-
-	if (left <= 0)
-		log_warning("%s has expired, so peers and clients may refuse this node: %s=%s", key, key, file);
-	else if (left < WARN_SECONDS)
-		log_warning("%s expires soon: %s=%s hours=%lld", key, key, file, (long long)(left / 3600));
+static const struct config_peer *find_self(const struct config *config) {
+	for (uint32_t i = 0; i < config->n_peers; i++)
+		if (config->peers[i].node == config->node.node)
+			return &config->peers[i];
+	return NULL;
 }
 
-int securing_apply(const struct config *config, struct security *security, char ret_why[TLS_REASON_BYTES_MAX]) {
-	struct tls_files files = files_of(config);
-	int64_t end = INT64_MAX, crl_end = INT64_MAX;
+static int fail_host(const struct config *config, const struct tls_identity *identity, const char *wanted,
+		     char *ret_why) {
+	const char *hosts = tls_identity_hosts(identity);
 
-	if (security_change(security, config->tls, &files, ret_why) < 0)
-		return -1;
-	security_get_ends(security, &end, &crl_end);
-	warn_of_expiry("tls-cert", config->tls_cert, end);
-	warn_of_expiry("tls-crl", config->tls_crl, crl_end);
+	(void)snprintf(ret_why, TLS_SETUP_REASON_BYTES_MAX,
+		       "%s: the certificate is for %s, but this node is reached at %.127s; issue a certificate with "
+		       "that host among its subject alternative names%s",
+		       config->tls_cert, *hosts ? hosts : "no host", wanted,
+		       strchr(hosts, '*') ? " (wildcards are not supported)" : "");
+	return -1;
+}
+
+/* If `current` is not NULL, only the hosts that it is valid for are required. */
+static int check_hosts(const struct config *config, const struct tls_identity *identity,
+		       const struct tls_identity *current, char *ret_why) {
+	const struct config_peer *self = find_self(config);
+	const char *const addresses[] = {self ? self->peer_address : config->listen_peer,
+					 self ? self->client_address : config->listen_client};
+	bool verified = false;
+
+	/* Without a peer list, clients may use a host name that the configuration does not contain. */
+	if (!self && !current)
+		return 0;
+	for (size_t i = 0; i < sizeof addresses / sizeof *addresses; i++) {
+		if (!address_is_dialable(addresses[i]))
+			continue;
+		if (tls_identity_is_at(identity, addresses[i]))
+			verified = true;
+		else if (!current || tls_identity_is_at(current, addresses[i]))
+			return fail_host(config, identity, addresses[i], ret_why);
+	}
+	if (!self && !verified && *tls_identity_hosts(current) && !tls_identity_shares_host(current, identity))
+		return fail_host(config, identity, tls_identity_hosts(current), ret_why);
 	return 0;
 }
 
-int securing_check(const struct config *config, char ret_why[TLS_REASON_BYTES_MAX]) {
-	struct tls_files files = files_of(config);
+static bool is_current(const struct tls_identity *identity) {
+	struct tls_validity validity = tls_identity_validity(identity);
+	int64_t now = (int64_t)(clock_wall() / 1000000);
+
+	return validity.begin <= now && now < validity.end;
+}
+
+static int check_period(const struct config *config, const struct tls_identity *identity, char *ret_why) {
+	struct tls_validity validity = tls_identity_validity(identity);
+	bool early = validity.begin > (int64_t)(clock_wall() / 1000000);
+	time_t limit = early ? validity.begin : validity.end;
+	char date[32] = "an unknown date";
+	struct tm tm;
+
+	if (is_current(identity))
+		return 0;
+	if (gmtime_r(&limit, &tm))
+		(void)strftime(date, sizeof date, "%Y-%m-%d %H:%M UTC", &tm);
+	(void)snprintf(ret_why, TLS_SETUP_REASON_BYTES_MAX, "%s: the certificate or a CA in its chain %s %s; %s",
+		       config->tls_cert, early ? "is not valid before" : "expired at", date,
+		       early ? "check the clocks" : "renew it");
+	return -1;
+}
+
+int tls_setup_start(const struct config *config, struct security *security, char ret_why[TLS_SETUP_REASON_BYTES_MAX]) {
+	char fault[TLS_SETUP_REASON_BYTES_MAX];
 	struct tls_identity *identity;
 
-	if (config->tls == SECURITY_OFF)
-		return 0;
-	if (tls_identity_new(TLS_NODE, &files, ret_why, &identity) < 0)
+	if (load(config, ret_why, &identity) < 0)
 		return -1;
-	tls_identity_free(identity);
+	if (identity && (check_hosts(config, identity, NULL, fault) < 0 || check_period(config, identity, fault) < 0))
+		log_warning("peers and clients may refuse this node's certificate: reason=\"%s\"", fault);
+	security_change(security, config->tls, identity);
 	return 0;
+}
+
+/* A fault that the certificate in use already has must not prevent a new CRL from taking effect. */
+int tls_setup_reload(const struct config *config, struct security *security, char ret_why[TLS_SETUP_REASON_BYTES_MAX]) {
+	const struct tls_identity *current = security->identity;
+	struct tls_identity *identity;
+	int r = load(config, ret_why, &identity);
+
+	if (identity)
+		r = check_hosts(config, identity, current, ret_why);
+	if (identity && r == 0 && (!current || is_current(current)))
+		r = check_period(config, identity, ret_why);
+	if (r == 0)
+		security_change(security, config->tls, identity);
+	else
+		tls_identity_free(identity);
+	return r;
+}
+
+int tls_setup_check(const struct config *config, char ret_why[TLS_SETUP_REASON_BYTES_MAX]) {
+	struct tls_identity *identity;
+	int r = load(config, ret_why, &identity);
+
+	if (!identity)
+		return r;
+	r = check_hosts(config, identity, NULL, ret_why);
+	if (r == 0)
+		r = check_period(config, identity, ret_why);
+	if (r == 0 && tls_identity_validity(identity).revoked) {
+		(void)snprintf(ret_why, TLS_SETUP_REASON_BYTES_MAX,
+			       "%s: the certificate or a CA in its chain is revoked by %s; issue a new certificate",
+			       config->tls_cert, config->tls_crl);
+		r = -1;
+	}
+	tls_identity_free(identity);
+	return r;
 }

@@ -1,13 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Applies the TLS settings of the configuration, at startup and on SIGHUP. */
+/* Validates and applies the TLS settings of the configuration. Each function returns 0, or -1 with a message and no
+ * change. */
 #ifndef LOCKD_SERVER_TLS_SETUP_H
 #define LOCKD_SERVER_TLS_SETUP_H
 
 #include "config.h"
 
-/* Returns 0, or -1 with a message and no change. Logs a warning if the certificate or the CRL expires soon. */
-int securing_apply(const struct config *config, struct security *security, char ret_why[TLS_REASON_BYTES_MAX]);
-/* Validates the settings without applying them, for --check-config. */
-int securing_check(const struct config *config, char ret_why[TLS_REASON_BYTES_MAX]);
+enum { TLS_SETUP_REASON_BYTES_MAX = 704 };
+
+/* At startup. A certificate that is for another host or outside its validity period is used with a warning, because the
+ * node has no other. */
+int tls_setup_start(const struct config *config, struct security *security, char ret_why[TLS_SETUP_REASON_BYTES_MAX]);
+/* On a running node. Such a certificate is rejected, unless the one in use has the same fault. */
+int tls_setup_reload(const struct config *config, struct security *security, char ret_why[TLS_SETUP_REASON_BYTES_MAX]);
+/* For --check-config. Rejects such a certificate, and a revoked one. */
+int tls_setup_check(const struct config *config, char ret_why[TLS_SETUP_REASON_BYTES_MAX]);
 
 #endif

@@ -81,3 +81,44 @@ tests:
             exp_annotations:
               summary: The disk of a takes 492ms to sync
               description: Every acquire waits for one sync on a majority of the nodes.
+
+  - name: a certificate enters its last 14 days, and a CA and a CRL expire
+    interval: 30s
+    input_series:
+      - {series: 'lockd_tls_expiry_timestamp_seconds{job="lockd", instance="a", file="tls-cert"}', values: 1210200x60}
+      - {series: 'lockd_tls_expiry_timestamp_seconds{job="lockd", instance="b", file="tls-crl"}', values: 600x60}
+      - {series: 'lockd_tls_expiry_timestamp_seconds{job="lockd", instance="c", file="tls-ca"}', values: 9000000x19 600x40}
+      - {series: 'lockd_tls_reload_failed{job="lockd", instance="a"}', values: 0x19 1x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: LockdCertificateExpiresSoon}
+      - {eval_time: 5m, alertname: LockdCertificateExpired}
+      - {eval_time: 5m, alertname: LockdCrlOutdated}
+      - {eval_time: 11m, alertname: LockdTlsReloadFailed}
+      - eval_time: 20m
+        alertname: LockdCertificateExpiresSoon
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockd, instance: a, file: tls-cert}
+            exp_annotations:
+              summary: tls-cert of a expires in 13d 23h 50m 0s
+              description: Renew the certificate, or the CA that expires first, and copy it to the node.
+      - eval_time: 20m
+        alertname: LockdCertificateExpired
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockd, instance: c, file: tls-ca}
+            exp_annotations:
+              summary: tls-ca of c has expired
+              description: New TLS connections fail. Renew the certificate, or remove the expired CA if it is unused.
+      - eval_time: 20m
+        alertname: LockdCrlOutdated
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockd, instance: b, file: tls-crl}
+            exp_annotations:
+              summary: The CRL of b is outdated
+              description: The node may accept certificates that were revoked recently. Copy a current CRL to it.
+      - eval_time: 20m
+        alertname: LockdTlsReloadFailed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockd, instance: a}
+            exp_annotations:
+              summary: a rejects its changed TLS files
+              description: Renewals and revocations do not take effect. The node's log gives the reason.

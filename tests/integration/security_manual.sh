@@ -16,8 +16,8 @@ for line in 'a program without TLS kept its lock' 'a program with TLS kept its l
 done
 [ "$(grep -cE '^ +[123] require$' out)" = 3 ] || fail "not all nodes require TLS, or somebody is in without"
 for i in 1 2 3; do
-	for _ in $(seq 50); do
-		[ "$(grep -c 'TLS: mode=require' "host$i/lockd.log")" = 3 ] && continue 2
+	for _ in $(seq 100); do
+		grep -q 'TLS: mode=require trigger=files' "host$i/lockd.log" && continue 2
 		sleep 0.1
 	done
 	fail "node $i has not read its new files: $(tail -n 3 "host$i/lockd.log")"

@@ -27,6 +27,7 @@ static const struct row {
 	{"tls-ca", 0, "FILE", "CA that verifies the nodes; 'off' disables TLS"},
 	{"tls-cert", 0, "FILE", "client certificate for connections to the nodes"},
 	{"tls-key", 0, "FILE", "private key for --tls-cert"},
+	{"tls-crl", 0, "FILE", "revocation lists for the nodes' certificates"},
 	{"timeout", 0, "DURATION", "cluster request timeout, 100ms to 20s (default 5s)"},
 	{"help", 'h', NULL, "print this help"},
 	{"version", 'V', NULL, "print the version"},
@@ -92,6 +93,8 @@ static int take(const struct row *row, const char *text, struct options *ret) {
 		ret->tls_cert = text;
 	} else if (!strcmp(row->name, "tls-key")) {
 		ret->tls_key = text;
+	} else if (!strcmp(row->name, "tls-crl")) {
+		ret->tls_crl = text;
 	} else if (!strcmp(row->name, "timeout")) {
 		return take_timeout(text, ret);
 	} else if (!strcmp(row->name, "help")) {

@@ -15,6 +15,7 @@ struct options {
 	size_t n_hosts;
 	const char *user_file;                   /* path of the user file; NULL: none */
 	const char *tls_ca, *tls_cert, *tls_key; /* NULL: the library's defaults */
+	const char *tls_crl;                     /* NULL: the library's default */
 	const char *https_cert, *https_key;      /* NULL: plain HTTP */
 	const char *https_ca;                    /* CA for users' certificates; NULL: bearer tokens only */
 	const char *https_crl;                   /* revocation lists for users' certificates; NULL: none */

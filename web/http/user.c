@@ -102,6 +102,7 @@ static int open_handle(const struct users *users, struct record *record) {
 					    .endpoints = entry->name ? users->tcp_endpoints : users->endpoints,
 					    .owner = entry->name,
 					    .tls_ca = options->tls_ca,
+					    .tls_crl = options->tls_crl,
 					    .tls_cert = entry->cert ? entry->cert : options->tls_cert,
 					    .tls_key = entry->cert ? entry->key : options->tls_key};
 	enum lockd_status status;

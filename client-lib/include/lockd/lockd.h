@@ -59,11 +59,16 @@ LOCKD_PUBLIC enum lockd_status lockd_open(const struct lockd_options *options, s
  * tls_ca: PEM file with the authorities that sign certificates of nodes; tls_cert, tls_key: this program's own certificate and
  * its key. Those that are not named come from LOCKD_TLS_CA, LOCKD_TLS_CERT and LOCKD_TLS_KEY, then from tls-ca, tls-cert and
  * tls-key in ~/.config/lockd/lockctl.conf, then in /etc/lockd/lockctl.conf: so for lockd_open(), too. If nobody names any,
- * connections are plain, and they are where tls_ca is "off". Files that change are read again with the next connection. */
+ * connections are plain, and they are where tls_ca is "off".
+ *
+ * tls_crl (LOCKD_TLS_CRL, tls-crl): an optional PEM file with certificate revocation lists, or "off". The client
+ * refuses nodes whose certificate chain is revoked. Changed files are reloaded within seconds, and connections to nodes
+ * that are no longer trusted are closed. */
 struct lockd_access {
 	size_t size;
 	const char *endpoints, *owner, *host; /* as in struct lockd_options */
 	const char *tls_ca, *tls_cert, *tls_key;
+	const char *tls_crl;
 };
 
 /* What is wrong with certificates shows like an unreachable cluster; lockd_last_error() says what it is. */

@@ -19,7 +19,7 @@ enum { SETTINGS_BYTES_MAX = 64 << 10 };
 
 /* As one place names them; NULL: it does not. */
 struct named {
-	const char *ca, *certificate, *key;
+	const char *ca, *certificate, *key, *crl;
 	const char *by;     /* for messages */
 	const char *folder; /* of relative paths; NULL: the present one */
 };
@@ -50,9 +50,22 @@ static const char *unless_empty(const char *text) {
 	return text && *text ? text : NULL;
 }
 
-static int take(struct lockd__credentials *credentials, const struct named *named) {
-	int r = 0;
+static bool is_complete(const struct lockd__credentials *credentials) {
+	return credentials->ca && credentials->certificate;
+}
 
+static int take_crl(struct lockd__credentials *credentials, const struct named *named) {
+	if (credentials->crl || credentials->crl_off || !named->crl)
+		return 0;
+	credentials->crl_off = strcmp(named->crl, "off") == 0;
+	return credentials->crl_off ? 0 : take_path(&credentials->crl, named->folder, named->crl);
+}
+
+static int take(struct lockd__credentials *credentials, const struct named *named) {
+	int r = take_crl(credentials, named);
+
+	if (r < 0)
+		return r;
 	if (!credentials->ca && named->ca && strcmp(named->ca, "off") == 0)
 		credentials->off = true;
 	else if (!credentials->ca && named->ca)
@@ -85,6 +98,8 @@ static void read_settings(struct lockd__credentials *credentials, const char *pa
 			ret->certificate = unless_empty(pair.value);
 		else if (strcmp(pair.key, "tls-key") == 0)
 			ret->key = unless_empty(pair.value);
+		else if (strcmp(pair.key, "tls-crl") == 0)
+			ret->crl = unless_empty(pair.value);
 	}
 	if (r == 0)
 		return;
@@ -106,6 +121,7 @@ static size_t read_file(const char *path, char *text) {
 static int take_file(struct lockd__credentials *credentials, const char *path) {
 	char *text = malloc(SETTINGS_BYTES_MAX + 1), folder[PATH_MAX];
 	struct named named = {.by = path, .folder = folder};
+	const char *wanted = is_complete(credentials) ? "tls-crl" : "tls-";
 	struct settings settings;
 	size_t n;
 	int r = 0;
@@ -113,7 +129,7 @@ static int take_file(struct lockd__credentials *credentials, const char *path) {
 	if (!text)
 		return -ENOMEM;
 	n = read_file(path, text);
-	if (memmem(text, n, "tls-", 4)) {
+	if (memmem(text, n, wanted, strlen(wanted))) {
 		(void)snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(path, '/') - path), path);
 		settings_init(&settings, text, n);
 		read_settings(credentials, path, &settings, &named);
@@ -139,14 +155,11 @@ static int take_files(struct lockd__credentials *credentials) {
 
 /* ---- Life ------------------------------------------------------------------------------------------------------- */
 
-static bool is_complete(const struct lockd__credentials *credentials) {
-	return credentials->ca && credentials->certificate;
-}
-
 int lockd__credentials_init(struct lockd__credentials *credentials, const struct lockd_access *access) {
 	struct named program = {.by = ""}, environment = {.ca = unless_empty(secure_getenv("LOCKD_TLS_CA")),
 							  .certificate = unless_empty(secure_getenv("LOCKD_TLS_CERT")),
 							  .key = unless_empty(secure_getenv("LOCKD_TLS_KEY")),
+							  .crl = unless_empty(secure_getenv("LOCKD_TLS_CRL")),
 							  .by = "the environment"};
 	int r;
 
@@ -154,16 +167,19 @@ int lockd__credentials_init(struct lockd__credentials *credentials, const struct
 		program.ca = access->tls_ca;
 		program.certificate = access->tls_cert;
 		program.key = access->tls_key;
+		if (access->size >= offsetof(struct lockd_access, tls_crl) + sizeof access->tls_crl)
+			program.crl = access->tls_crl;
 	}
 	r = take(credentials, &program);
 	if (r == 0 && !credentials->off)
 		r = take(credentials, &environment);
-	if (r == 0 && !credentials->off && !is_complete(credentials))
+	if (r == 0 && !credentials->off)
 		r = take_files(credentials);
 	if (r < 0) {
 		free(credentials->ca);
 		free(credentials->certificate);
 		free(credentials->key);
+		free(credentials->crl);
 		return -ENOMEM;
 	}
 	if (credentials->ca && !credentials->certificate)
@@ -172,6 +188,8 @@ int lockd__credentials_init(struct lockd__credentials *credentials, const struct
 	if (credentials->certificate && !credentials->ca)
 		find_fault(credentials, "",
 			   "a client certificate (tls-cert) is set without a CA to verify the nodes; set tls-ca");
+	if (credentials->crl && !credentials->ca)
+		find_fault(credentials, "", "a CRL (tls-crl) is set without a CA; set tls-ca, tls-cert and tls-key");
 	return 0;
 }
 
@@ -181,6 +199,7 @@ void lockd__credentials_deinit(struct lockd__credentials *credentials) {
 	free(credentials->ca);
 	free(credentials->certificate);
 	free(credentials->key);
+	free(credentials->crl);
 }
 
 bool lockd__credentials_wanted(const struct lockd__credentials *credentials) {
@@ -193,7 +212,7 @@ static void stamp(const char *path, struct lockd__stamp *ret) {
 	struct stat file;
 
 	*ret = (struct lockd__stamp){0};
-	if (stat(path, &file) == 0)
+	if (path && stat(path, &file) == 0)
 		*ret = (struct lockd__stamp){file.st_dev, file.st_ino, file.st_size, file.st_mtim};
 }
 
@@ -202,20 +221,32 @@ static bool is_same(const struct lockd__stamp *a, const struct lockd__stamp *b) 
 	       a->changed.tv_sec == b->changed.tv_sec && a->changed.tv_nsec == b->changed.tv_nsec;
 }
 
+static void *load(const struct lockd__credentials *credentials, char *why) {
+	const struct lockd__plugin *plugin = credentials->plugin;
+
+	if (!credentials->crl)
+		return plugin->new_identity(credentials->ca, credentials->certificate, credentials->key, why);
+	if (lockd__plugin_has_crl(plugin))
+		return plugin->new_identity_with_crl(credentials->ca, credentials->certificate, credentials->key,
+						     credentials->crl, why);
+	(void)snprintf(why, LOCKD__PLUGIN_WHY_BYTES_MAX, "%s does not support tls-crl; upgrade it", LOCKD__PLUGIN_FILE);
+	return NULL;
+}
+
 /* false: there is none, and `why` says so. */
 static bool refresh(struct lockd__credentials *credentials, char *why) {
-	const char *const paths[] = {credentials->ca, credentials->certificate, credentials->key};
-	struct lockd__stamp stamps[3];
+	const char *const paths[] = {credentials->ca, credentials->certificate, credentials->key, credentials->crl};
+	struct lockd__stamp stamps[4];
 	bool changed = false;
 	void *identity;
 
-	for (int i = 0; i < 3; i++) {
+	for (int i = 0; i < 4; i++) {
 		stamp(paths[i], &stamps[i]);
 		changed = changed || !is_same(&stamps[i], &credentials->stamps[i]);
 	}
 	if (credentials->identity && !changed)
 		return true;
-	identity = credentials->plugin->new_identity(paths[0], paths[1], paths[2], why);
+	identity = load(credentials, why);
 	if (!identity)
 		return credentials->identity != NULL;
 	if (credentials->identity)
@@ -223,6 +254,19 @@ static bool refresh(struct lockd__credentials *credentials, char *why) {
 	credentials->identity = identity;
 	memcpy(credentials->stamps, stamps, sizeof stamps);
 	return true;
+}
+
+void lockd__credentials_reload(struct lockd__credentials *credentials) {
+	char why[LOCKD__PLUGIN_WHY_BYTES_MAX];
+
+	if (credentials->identity)
+		(void)refresh(credentials, why);
+}
+
+const char *lockd__credentials_find_distrust(const struct lockd__credentials *credentials, const void *tls) {
+	const struct lockd__plugin *plugin = credentials->plugin;
+
+	return lockd__plugin_has_crl(plugin) ? plugin->find_distrust(tls, credentials->identity) : NULL;
 }
 
 void *lockd__credentials_dial(struct lockd__credentials *credentials, const char *address,

@@ -16,6 +16,8 @@
 /* Reads per event, so that a fast sender cannot delay timers and other threads indefinitely. */
 enum { READS_MAX = 16 };
 
+enum { TRUST_CHECK_US = 2000000 };
+
 _Static_assert((int)LOCKD__ENDPOINTS_MAX < (int)LOCKD__POLLER_EVENTS_MAX, "one wait reports all connected sockets");
 
 struct lockd__socket {
@@ -232,10 +234,31 @@ static void free_socket(struct lockd__socket *sock) {
 	free(sock);
 }
 
+/* Reloads changed TLS files and closes the connections to nodes that they no longer trust. May release the mutex. */
+static void check_trust(struct lockd_client *client) {
+	struct lockd__driver *driver = client->driver;
+	struct lockd__socket *sock;
+
+	if (!driver->credentials.identity || lockd__clock_us() < driver->trust_check_us)
+		return;
+	driver->trust_check_us = lockd__clock_us() + TRUST_CHECK_US;
+	lockd__driver_unlock(client);
+	lockd__credentials_reload(&driver->credentials);
+	lockd__driver_lock(client);
+	LIST_FOREACH (sock, &driver->sockets, link) {
+		const char *reason =
+			sock->tls ? lockd__credentials_find_distrust(&driver->credentials, sock->tls) : NULL;
+
+		if (reason && !sock->connection->dead)
+			fail(sock, "TLS failed", reason);
+	}
+}
+
 int64_t lockd__sockets_tick(struct lockd_client *client) {
 	struct lockd__socket *sock, *next;
 	int64_t next_us = LOCKD__NEVER;
 
+	check_trust(client);
 	LIST_FOREACH_SAFE(sock, &client->driver->sockets, link, next) {
 		if (sock->fd >= 0 && sock->error) {
 			read_input(sock); /* the node may have sent a more specific reason */
@@ -248,5 +271,7 @@ int64_t lockd__sockets_tick(struct lockd_client *client) {
 		else if (sock->connector.next_us < next_us)
 			next_us = sock->connector.next_us;
 	}
+	if (client->driver->credentials.identity && client->driver->trust_check_us < next_us)
+		next_us = client->driver->trust_check_us;
 	return next_us;
 }

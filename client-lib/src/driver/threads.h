@@ -18,6 +18,7 @@ struct lockd__driver {
 	unsigned forks; /* the process's fork count when the client was opened */
 	struct lockd__poller poller;
 	struct lockd__credentials credentials; /* used only by the I/O thread */
+	int64_t trust_check_us;                /* when that thread next looks for changed TLS files */
 
 	pthread_mutex_t mutex; /* guards the client and the members below */
 	pthread_t io_thread, callback_thread;

@@ -53,7 +53,7 @@ const struct lockd__plugin *lockd__plugin_load(char *why) {
 	/* No mutex is used: a forked child could inherit it locked, and loading twice is harmless. */
 	handle = open_any(flags);
 	plugin = handle ? dlsym(handle, LOCKD__PLUGIN_SYMBOL) : NULL;
-	if (plugin && plugin->size >= sizeof *plugin) {
+	if (plugin && plugin->size > offsetof(struct lockd__plugin, reason)) {
 		loaded = plugin;
 		return plugin;
 	}

@@ -38,7 +38,16 @@ struct lockd__plugin {
 	size_t (*owed_bytes)(const void *tls);
 	bool (*is_ready)(const void *tls);
 	const char *(*reason)(const void *tls);
+
+	/* Present if lockd__plugin_has_crl(). `crl` may be NULL. */
+	void *(*new_identity_with_crl)(const char *ca, const char *certificate, const char *key, const char *crl,
+				       char *why);
+	const char *(*find_distrust)(const void *tls, const void *identity);
 };
+
+static inline bool lockd__plugin_has_crl(const struct lockd__plugin *plugin) {
+	return plugin->size > offsetof(struct lockd__plugin, find_distrust);
+}
 
 /* Loads the plug-in, which is never unloaded. On failure, returns NULL and writes the reason to `why`
  * (LOCKD__PLUGIN_WHY_BYTES_MAX bytes). */

@@ -39,7 +39,7 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 		{"lock -x", "lockctl: lock: unknown option '-x', allowed: --ttl, --try, --wait, --label, "
 			    "--conflict-exit-code, --quiet, "
 			    "--kill-after, --shared, --permits, --once-per, --delay, --max-hold, --notify, --json, "
-			    "--endpoints, --tls-ca, --tls-cert, --tls-key, --timeout, --help; put -- before a NAME "
+			    "--endpoints, --tls-ca, --tls-cert, --tls-key, --tls-crl, --timeout, --help; put -- before a NAME "
 			    "that begins with a dash, as in 'lockctl lock -- -x'; try 'lockctl lock --help'\n"},
 		{"lock -- true", "lockctl: lock: NAME is missing: lockctl lock NAME… [OPTION…] [-- COMMAND…]; try "
 				 "'lockctl lock --help'\n"},
@@ -87,15 +87,15 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 		 "try 'lockctl observe --help'\n"},
 		{"ls --frob",
 		 "lockctl: ls: unknown option '--frob', allowed: --read, --at-least, --node, --partial, --output, --json, "
-		 "--endpoints, --tls-ca, --tls-cert, --tls-key, --timeout, --help; try "
+		 "--endpoints, --tls-ca, --tls-cert, --tls-key, --tls-crl, --timeout, --help; try "
 		 "'lockctl ls --help'\n"},
 		{"ls -x", "lockctl: ls: unknown option '-x', allowed: --read, --at-least, --node, --partial, --output, --json, "
 			  "--endpoints, "
-			  "--tls-ca, --tls-cert, --tls-key, --timeout, --help; try 'lockctl ls "
+			  "--tls-ca, --tls-cert, --tls-key, --tls-crl, --timeout, --help; try 'lockctl ls "
 			  "--help'\n"},
 		{"ls --ttl 10s",
 		 "lockctl: ls: unknown option '--ttl', allowed: --read, --at-least, --node, --partial, --output, --json, "
-		 "--endpoints, --tls-ca, --tls-cert, --tls-key, --timeout, --help; try "
+		 "--endpoints, --tls-ca, --tls-cert, --tls-key, --tls-crl, --timeout, --help; try "
 		 "'lockctl ls --help'\n"},
 		{"cluster",
 		 "lockctl: unknown subcommand 'cluster', allowed: cluster members, cluster add, cluster remove, "
@@ -113,7 +113,7 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 		 "cluster remove --help'\n"},
 		{"cluster remove 4 --learner",
 		 "lockctl: cluster remove: unknown option '--learner', allowed: --endpoints, "
-		 "--tls-ca, --tls-cert, --tls-key, --timeout, --help; try 'lockctl cluster remove --help'\n"},
+		 "--tls-ca, --tls-cert, --tls-key, --tls-crl, --timeout, --help; try 'lockctl cluster remove --help'\n"},
 		{"cluster add 4 --priority 256",
 		 "lockctl: cluster add: --priority '256': expected a number from 0 to 255; try "
 		 "'lockctl cluster add --help'\n"},
@@ -147,13 +147,13 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 		 "lockctl: cluster change: 'true': expected +ID or -ID; try 'lockctl cluster change --help'\n"},
 		{"ls -4", "lockctl: ls: unknown option '-4', allowed: --read, --at-least, --node, --partial, --output, --json, "
 			  "--endpoints, "
-			  "--tls-ca, --tls-cert, --tls-key, --timeout, --help; try 'lockctl ls --help'\n"},
+			  "--tls-ca, --tls-cert, --tls-key, --tls-crl, --timeout, --help; try 'lockctl ls --help'\n"},
 		{"ls --read weak", "lockctl: ls: --read 'weak': expected linearizable, session or stale; try 'lockctl "
 				   "ls --help'\n"},
 		{"ls --at-least 5", "lockctl: ls: --at-least needs --read session; try 'lockctl ls --help'\n"},
 		{"ls --node 0",
 		 "lockctl: ls: --node '0': expected a number from 1 to 4294967295; try 'lockctl ls --help'\n"},
-		{"--frob", "lockctl: unknown option '--frob', allowed: --endpoints, --tls-ca, --tls-cert, --tls-key, "
+		{"--frob", "lockctl: unknown option '--frob', allowed: --endpoints, --tls-ca, --tls-cert, --tls-key, --tls-crl, "
 			   "--timeout, --help, --version; try 'lockctl "
 			   "--help'\n"},
 	};

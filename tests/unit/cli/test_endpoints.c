@@ -102,7 +102,7 @@ static void test_endpoints__damaged_file_names_its_line(void **state) {
 
 	(void)state;
 	snprintf(message, sizeof message,
-		 "lockctl: %s:2: unknown key (expected endpoints, tls-ca, tls-cert or tls-key): endpoint\n",
+		 "lockctl: %s:2: unknown key (expected endpoints, tls-ca, tls-cert, tls-key or tls-crl): endpoint\n",
 		 write_file("# ours\nendpoint = a\n"));
 	process_run(&process, "ls");
 	assert_string_equal(process.err, message);

@@ -57,6 +57,7 @@ static int forget(void **state) {
 	unsetenv("LOCKD_TLS_CA");
 	unsetenv("LOCKD_TLS_CERT");
 	unsetenv("LOCKD_TLS_KEY");
+	unsetenv("LOCKD_TLS_CRL");
 	return 0;
 }
 
@@ -71,7 +72,8 @@ static const char *found(const struct lockd_access *access) {
 	else if (credentials.fault[0])
 		snprintf(text, sizeof text, "%s", credentials.fault);
 	else
-		snprintf(text, sizeof text, "%s %s %s", credentials.ca, credentials.certificate, credentials.key);
+		snprintf(text, sizeof text, "%s %s %s%s%s", credentials.ca, credentials.certificate, credentials.key,
+			 credentials.crl ? " " : "", credentials.crl ? credentials.crl : "");
 	lockd__credentials_deinit(&credentials);
 	return text;
 }
@@ -103,6 +105,22 @@ static void test_credentials__come_from_program_environment_and_file_in_this_ord
 	unsetenv("LOCKD_TLS_CA");
 	snprintf(expected, sizeof expected, "%s/lockd/ca.crt /p/cert /p/key", folder);
 	assert_string_equal(found(&access), expected);
+}
+
+static void test_credentials__take_the_crl_from_any_source(void **state) {
+	struct lockd_access access = {.size = sizeof access, .tls_crl = "/p/crl"};
+
+	(void)state;
+	assert_non_null(strstr(found(&access), "a CRL (tls-crl) is set without a CA"));
+	name_in_environment("/ca", "/cert", "/key");
+	write_file("tls-crl = /f/crl\n");
+	assert_string_equal(found(NULL), "/ca /cert /key /f/crl");
+	setenv("LOCKD_TLS_CRL", "off", 1);
+	assert_string_equal(found(NULL), "/ca /cert /key");
+	setenv("LOCKD_TLS_CRL", "/e/crl", 1);
+	assert_string_equal(found(&access), "/ca /cert /key /p/crl");
+	access.size = offsetof(struct lockd_access, tls_crl); /* an older program */
+	assert_string_equal(found(&access), "/ca /cert /key /e/crl");
 }
 
 static void test_credentials__stay_where_the_program_was_when_it_opened(void **state) {
@@ -146,7 +164,7 @@ static void test_credentials__ignore_a_broken_file_that_says_nothing_of_them(voi
 }
 
 static void test_credentials__need_the_whole_struct(void **state) {
-	struct lockd_access access = {.size = sizeof access - 1, .endpoints = "127.0.0.1:1"};
+	struct lockd_access access = {.size = offsetof(struct lockd_access, tls_crl) - 1, .endpoints = "127.0.0.1:1"};
 	struct lockd_client *client = NULL;
 
 	(void)state;
@@ -161,6 +179,7 @@ int main(void) {
 		cmocka_unit_test_teardown(test_credentials__come_from_program_environment_and_file_in_this_order,
 					  forget),
 		cmocka_unit_test_teardown(test_credentials__stay_where_the_program_was_when_it_opened, forget),
+		cmocka_unit_test_teardown(test_credentials__take_the_crl_from_any_source, forget),
 		cmocka_unit_test_teardown(test_credentials__may_be_switched_off, forget),
 		cmocka_unit_test_teardown(test_credentials__say_what_is_missing, forget),
 		cmocka_unit_test_teardown(test_credentials__ignore_a_broken_file_that_says_nothing_of_them, forget),

@@ -38,11 +38,7 @@ static struct inbox_item *expect(enum inbox_kind kind) {
 }
 
 static void secure(struct security *security, enum security_mode mode, const struct certificate *own, const char *crl) {
-	char why[TLS_REASON_BYTES_MAX] = "";
-	struct tls_files files = {.ca = authority->file, .certificate = own->file, .key = own->key_file, .crl = crl};
-
-	if (security_change(security, mode, &files, why) < 0)
-		fail_msg("%s", why);
+	security_change(security, mode, identity_of(TLS_NODE, own, authority, crl));
 }
 
 static int set_up(void **state) {
@@ -230,11 +226,10 @@ static void test_connection_tls__takes_plain_ones_on_the_same_port(void **state)
 
 /* It takes the first bytes for the length of a frame, as every node without TLS does. */
 static void test_connection_tls__says_that_the_other_end_has_none(void **state) {
-	char why[TLS_REASON_BYTES_MAX];
 	struct pair pair;
 
 	(void)state;
-	assert_int_equal(security_change(&called, SECURITY_OFF, NULL, why), 0);
+	security_change(&called, SECURITY_OFF, NULL);
 	pair = meet();
 	expect_ends(&pair, "set tls = accept", "exceeds the size limit");
 }

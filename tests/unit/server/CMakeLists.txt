@@ -4,6 +4,7 @@ unit_test(server-config test_config.c LIBS config)
 foreach(unit survey systemd_watchdog web)
   unit_test(server-${unit} test_${unit}.c LIBS server)
 endforeach()
+unit_test(server-tls_setup test_tls_setup.c ../tls/certificate_generator.c LIBS server)
 unit_test(server-exposition test_exposition.c exposition_fault.c LIBS server)
 target_compile_definitions(test-server-exposition PRIVATE SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
@@ -12,6 +13,6 @@ set(io ${PROJECT_SOURCE_DIR}/lockd/io)
 unit_test(server-client_connections test_client_connections.c ${PROJECT_SOURCE_DIR}/lockd/server/client_connections.c
           ${io}/events.c ${io}/fatal.c ${io}/log.c ${io}/throttle.c LIBS raft api)
 
-foreach(unit client_connections config exposition survey web)
+foreach(unit client_connections config exposition survey tls_setup web)
   target_compile_definitions(test-server-${unit} PRIVATE _GNU_SOURCE)
 endforeach()

@@ -410,6 +410,26 @@ static void test_config__takes_its_folders_from_the_service_manager(void **state
 	assert_string_equal(config.listen_local, "");
 }
 
+static void test_config__prefers_credentials_that_a_reload_has_provided(void **state) {
+	(void)state;
+	close(open("./lockd.node.key", O_CREAT | O_WRONLY, 0600));
+	setenv("CREDENTIALS_DIRECTORY", ".", 1);
+	setenv("RUNTIME_DIRECTORY", "./.", 1);
+	assert_int_equal(PARSE("--node", "1"), 0);
+	assert_string_equal(config.tls_key, "././lockd.node.key");
+}
+
+static void test_config__looks_for_tls_files_beside_the_file(void **state) {
+	(void)state;
+	close(open("./lockd.node.key", O_CREAT | O_WRONLY, 0600));
+	write_text("tls-ca = ca.crt\ntls-cert = /node.crt\ntls-key = lockd.node.key\n");
+	assert_int_equal(PARSE("--config", "././" FILE_NAME, "--tls-crl", "ca.crl"), 0);
+	assert_string_equal(config.tls_ca, "././ca.crt");
+	assert_string_equal(config.tls_cert, "/node.crt");
+	assert_string_equal(config.tls_key, "lockd.node.key");
+	assert_string_equal(config.tls_crl, "ca.crl");
+}
+
 static void test_config__tells_what_was_asked_for(void **state) {
 	(void)state;
 	assert_int_equal(PARSE("--help"), CONFIG_HELP);
@@ -443,6 +463,8 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_config__rejects_broken_relations_of_timing, clean, clean),
 		cmocka_unit_test_setup_teardown(test_config__takes_a_socket_where_it_is_told, clean, clean),
 		cmocka_unit_test_setup_teardown(test_config__takes_its_folders_from_the_service_manager, clean, clean),
+		cmocka_unit_test_setup_teardown(test_config__prefers_credentials_that_a_reload_has_provided, clean, clean),
+		cmocka_unit_test_setup_teardown(test_config__looks_for_tls_files_beside_the_file, clean, clean),
 		cmocka_unit_test_setup_teardown(test_config__rejects_profiles_and_switches, clean, clean),
 		cmocka_unit_test_setup_teardown(test_config__rejects_the_flags_of_recovery_elsewhere, clean, clean),
 		cmocka_unit_test_setup_teardown(test_config__lets_the_profile_choose_what_is_not_given, clean, clean),

@@ -56,6 +56,17 @@ static void test_survey__finds_a_node_that_stops_unready_and_healthy(void **stat
 	assert_null(survey_why_not_healthy(&survey, NOW));
 }
 
+static void test_survey__finds_a_node_with_an_expired_certificate_unready_and_healthy(void **state) {
+	struct survey survey = follower();
+
+	(void)state;
+	survey.tls = (struct survey_tls){.enabled = true, .validity = {.begin = 10, .end = 20}, .now = 19};
+	assert_null(survey_why_not_ready(&survey, NOW));
+	survey.tls.now = 20;
+	assert_string_equal(survey_why_not_ready(&survey, NOW), "the node's TLS certificate or its CA has expired");
+	assert_null(survey_why_not_healthy(&survey, NOW));
+}
+
 static void test_survey__finds_a_full_disk_neither_healthy_nor_ready(void **state) {
 	struct survey survey = follower();
 
@@ -102,6 +113,7 @@ int main(void) {
 		cmocka_unit_test(test_survey__finds_a_leader_unready_before_its_first_commit),
 		cmocka_unit_test(test_survey__finds_a_node_without_cluster_unready_and_healthy),
 		cmocka_unit_test(test_survey__finds_a_node_that_stops_unready_and_healthy),
+		cmocka_unit_test(test_survey__finds_a_node_with_an_expired_certificate_unready_and_healthy),
 		cmocka_unit_test(test_survey__finds_a_full_disk_neither_healthy_nor_ready),
 		cmocka_unit_test(test_survey__finds_a_node_unwell_until_it_is_restored),
 		cmocka_unit_test(test_survey__finds_a_node_that_stands_still),

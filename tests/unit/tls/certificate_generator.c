@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-enum { FILES_MAX = 128 };
+enum { FILES_MAX = 256 };
 
 static char directory[] = "/tmp/lockd-test-tls-XXXXXX";
 static char files[FILES_MAX][160];
@@ -54,6 +54,22 @@ const char *certificates_write(const char *text) {
 	return path;
 }
 
+const char *certificates_join(const char *first, const char *second) {
+	const char *const paths[] = {first, second};
+	char text[16384];
+	size_t n = 0;
+
+	for (int i = 0; i < 2; i++) {
+		FILE *file = fopen(paths[i], "r");
+
+		assert_non_null(file);
+		n += fread(text + n, 1, sizeof text - 1 - n, file);
+		fclose(file);
+	}
+	text[n] = '\0';
+	return certificates_write(text);
+}
+
 static void add_extension(X509 *certificate, X509 *issuer, int nid, const char *value) {
 	X509V3_CTX context;
 	X509_EXTENSION *extension;
@@ -80,7 +96,7 @@ static void save(struct certificate *certificate) {
 const struct certificate *certificate_make(const struct certificate_spec *spec, const struct certificate *issuer) {
 	struct certificate *result = &certificates[n_certificates++];
 	X509 *x509 = X509_new(), *signer = issuer ? issuer->x509 : x509;
-	bool is_current = spec->from == 0 && spec->to == 0;
+	bool is_current = spec->from == 0 && spec->to == 0, is_ca = !issuer || spec->is_ca;
 
 	assert_true(n_certificates <= FILES_MAX);
 	*result = (struct certificate){.x509 = x509, .key = EVP_EC_gen("P-256")};
@@ -94,8 +110,8 @@ const struct certificate *certificate_make(const struct certificate_spec *spec, 
 				 1);
 	X509_set_pubkey(x509, result->key);
 	X509_set_issuer_name(x509, X509_get_subject_name(signer));
-	add_extension(x509, signer, NID_basic_constraints, issuer ? "critical,CA:FALSE" : "critical,CA:TRUE");
-	if (!issuer)
+	add_extension(x509, signer, NID_basic_constraints, is_ca ? "critical,CA:TRUE" : "critical,CA:FALSE");
+	if (is_ca)
 		add_extension(x509, signer, NID_key_usage, "critical,keyCertSign,cRLSign");
 	if (spec->names)
 		add_extension(x509, signer, NID_subject_alt_name, spec->names);

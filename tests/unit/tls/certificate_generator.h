@@ -21,6 +21,7 @@ struct certificate_spec {
 	const char *names; /* subject alternative names as in openssl.cnf ("DNS:a,IP:127.0.0.1,URI:x"), or NULL */
 	const char *use;   /* extended key usages, or NULL */
 	long from, to;     /* validity period in seconds from now; if both are 0, yesterday to tomorrow */
+	bool is_ca;        /* an intermediate CA */
 };
 
 #define NODE_KEY_USAGE "serverAuth,clientAuth"
@@ -34,6 +35,8 @@ void certificates_end(void);
 const struct certificate *certificate_make(const struct certificate_spec *spec, const struct certificate *issuer);
 /* Writes `text` to a new file and returns its path, which is valid until certificates_end(). */
 const char *certificates_write(const char *text);
+/* Concatenates two files into a new one, and returns its path. */
+const char *certificates_join(const char *first, const char *second);
 /* Writes the CA's revocation list and returns its path. The list contains `revoked`, or is empty if that is NULL. It
  * expires `to` seconds from now. */
 const char *certificates_revoke(const struct certificate *ca, const struct certificate *revoked, long to);

@@ -89,11 +89,33 @@ static void test_identity__tells_when_it_ends(void **state) {
 	struct tls_identity *identity = identity_of(TLS_NODE, node, authority, NULL);
 
 	(void)state;
-	assert_true(tls_identity_crl_end(identity) == INT64_MAX);
-	assert_in_range(tls_identity_end(identity), time(NULL) + DAY - 600, time(NULL) + DAY);
+	assert_true(tls_identity_validity(identity).crl_end == INT64_MAX);
+	assert_in_range(tls_identity_validity(identity).end, time(NULL) + DAY - 600, time(NULL) + DAY);
 	tls_identity_free(identity);
 	identity = identity_of(TLS_NODE, node, authority, certificates_revoke(authority, NULL, DAY / 2));
-	assert_in_range(tls_identity_crl_end(identity), time(NULL) + DAY / 2 - 600, time(NULL) + DAY / 2);
+	assert_in_range(tls_identity_validity(identity).crl_end, time(NULL) + DAY / 2 - 600, time(NULL) + DAY / 2);
+	tls_identity_free(identity);
+}
+
+static void test_identity__ends_with_the_first_ca_of_its_chain(void **state) {
+	const struct certificate *issuing = certificate_make(
+		&(struct certificate_spec){.name = "issuing", .is_ca = true, .from = -60, .to = 3600}, authority);
+	struct certificate own =
+		*certificate_make(&(struct certificate_spec){.use = NODE_KEY_USAGE, .name = "n"}, issuing);
+	struct tls_identity *identity;
+	struct tls_validity validity;
+
+	(void)state;
+	snprintf(own.file, sizeof own.file, "%s", certificates_join(own.file, issuing->file));
+	identity = identity_of(TLS_NODE, &own, authority, NULL);
+	validity = tls_identity_validity(identity);
+	assert_in_range(validity.begin, time(NULL) - 660, time(NULL) - 60);
+	assert_in_range(validity.end, time(NULL) + 3000, time(NULL) + 3600);
+	assert_in_range(validity.ca_end, time(NULL) + DAY - 600, time(NULL) + DAY);
+	assert_false(validity.revoked);
+	tls_identity_free(identity);
+	identity = identity_of(TLS_NODE, &own, authority, certificates_revoke(authority, issuing, DAY));
+	assert_true(tls_identity_validity(identity).revoked);
 	tls_identity_free(identity);
 }
 
@@ -105,6 +127,7 @@ int main(void) {
 		cmocka_unit_test(test_identity__asks_nobody_for_a_passphrase),
 		cmocka_unit_test(test_identity__refuses_a_key_that_all_can_read),
 		cmocka_unit_test(test_identity__tells_when_it_ends),
+		cmocka_unit_test(test_identity__ends_with_the_first_ca_of_its_chain),
 	};
 	int failed;
 

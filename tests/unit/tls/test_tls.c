@@ -216,15 +216,83 @@ static void test_tls__refuses_the_revoked(void **state) {
 
 		struct pair before = meet(bobs, node_identity, "n1:1", TLS_ANY_CALLER);
 
-		assert_true(tls_is_revoked(before.called, strict));
-		assert_false(tls_is_revoked(before.called, node_identity));
-		assert_false(tls_is_revoked(before.caller, strict));
+		assert_non_null(tls_find_distrust(before.called, strict));
+		assert_null(tls_find_distrust(before.called, node_identity));
+		assert_null(tls_find_distrust(before.caller, strict));
 		part(&before);
 		expect_out(meet(bobs, strict, "n1:1", TLS_ANY_CALLER), "has been revoked", "has been revoked");
 		expect_in(meet(user_identity, strict, "n1:1", TLS_ANY_CALLER));
 		tls_identity_free(strict);
 	}
 	tls_identity_free(bobs);
+}
+
+static struct certificate with_file(const struct certificate *certificate, const struct certificate *appended) {
+	struct certificate result = *certificate;
+
+	snprintf(result.file, sizeof result.file, "%s", certificates_join(certificate->file, appended->file));
+	return result;
+}
+
+/* Verification stops at an intermediate CA that is in the CA file, and a resumed connection presents no chain. */
+static void test_tls__refuses_everything_below_a_revoked_ca(void **state) {
+	const struct certificate *branch =
+		certificate_make(&(struct certificate_spec){.name = "branch", .is_ca = true}, authority);
+	const struct certificate eve = with_file(
+		certificate_make(&(struct certificate_spec){.name = "eve", .use = USER_KEY_USAGE}, branch), branch);
+	const struct certificate trusted[] = {*authority, with_file(authority, branch)};
+	const char *list = certificates_revoke(authority, branch, DAY);
+
+	(void)state;
+	for (int i = 0; i < 2; i++) {
+		struct tls_identity *eves = identity_of(TLS_USER, &eve, authority, NULL);
+		struct tls_identity *before = identity_of(TLS_NODE, node, &trusted[i], NULL);
+		struct tls_identity *same = identity_of(TLS_NODE, node, &trusted[i], NULL);
+		struct tls_identity *after = identity_of(TLS_NODE, node, &trusted[i], list);
+
+		for (int resumed = 0; resumed < 2; resumed++) {
+			struct pair pair = meet(eves, before, "n1:1", TLS_ANY_CALLER);
+
+			assert_int_equal(pair.proof < 200, resumed);
+			assert_null(tls_find_distrust(pair.called, same));
+			assert_string_equal(tls_find_distrust(pair.called, after),
+					    "the peer's certificate has been revoked");
+			part(&pair);
+		}
+		expect_out(meet(eves, after, "n1:1", TLS_ANY_CALLER), "has been revoked", "has been revoked");
+		expect_in(meet(user_identity, after, "n1:1", TLS_ANY_CALLER));
+		tls_identity_free(eves);
+		tls_identity_free(before);
+		tls_identity_free(same);
+		tls_identity_free(after);
+	}
+}
+
+static void test_tls__lets_a_client_distrust_a_node(void **state) {
+	const struct certificate *other = certificate_make(&(struct certificate_spec){.name = "ca"}, NULL);
+	const struct certificate both = with_file(other, authority);
+	struct tls_identity *before = identity_of(TLS_USER, user, authority, NULL);
+	struct tls_identity *revoking =
+		identity_of(TLS_USER, user, authority, certificates_revoke(authority, node, DAY));
+	struct tls_identity *moved = identity_of(TLS_USER, user, other, NULL);
+	/* Another CA with the same name revokes the same serial number. */
+	struct tls_identity *unrelated = identity_of(TLS_USER, user, &both, certificates_revoke(other, node, DAY));
+
+	(void)state;
+	for (int resumed = 0; resumed < 2; resumed++) {
+		struct pair pair = meet(before, node_identity, "n1:1", TLS_ANY_CALLER);
+
+		assert_int_equal(pair.proof < 200, resumed);
+		assert_non_null(strstr(tls_find_distrust(pair.caller, revoking), "revoked"));
+		assert_non_null(strstr(tls_find_distrust(pair.caller, moved), "no longer trusted"));
+		assert_null(tls_find_distrust(pair.caller, unrelated));
+		part(&pair);
+	}
+	expect_out(meet(revoking, node_identity, "n1:1", TLS_ANY_CALLER), "has been revoked", "has been revoked");
+	tls_identity_free(before);
+	tls_identity_free(revoking);
+	tls_identity_free(moved);
+	tls_identity_free(unrelated);
 }
 
 static bool resumes(struct tls_identity *caller, struct tls_identity *called) {
@@ -452,6 +520,8 @@ int main(void) {
 		cmocka_unit_test(test_tls__does_not_take_a_user_for_a_node),
 		cmocka_unit_test(test_tls__names_the_principal),
 		cmocka_unit_test(test_tls__refuses_the_revoked),
+		cmocka_unit_test(test_tls__refuses_everything_below_a_revoked_ca),
+		cmocka_unit_test(test_tls__lets_a_client_distrust_a_node),
 		cmocka_unit_test(test_tls__resumes_while_the_certificate_is_valid),
 		cmocka_unit_test(test_tls__looks_at_the_authorities_again_after_an_hour),
 		cmocka_unit_test(test_tls__lives_on_without_its_identity),

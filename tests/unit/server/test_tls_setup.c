@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Which certificates a node accepts at startup and on a reload, and when it warns of their expiry. */
+#include "lockd/server/tls_expiry.h"
+#include "lockd/server/tls_setup.h"
+#include "tests/unit/tls/certificate_generator.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+static const struct certificate *ca;
+static struct config config;
+static struct security security;
+static char why[TLS_SETUP_REASON_BYTES_MAX];
+
+static const struct certificate *install(const char *names, long from, long to) {
+	const struct certificate *own = certificate_make(
+		&(struct certificate_spec){.name = "n", .names = names, .use = NODE_KEY_USAGE, .from = from, .to = to},
+		ca);
+
+	(void)snprintf(config.tls_cert, sizeof config.tls_cert, "%s", own->file);
+	(void)snprintf(config.tls_key, sizeof config.tls_key, "%s", own->key_file);
+	return own;
+}
+
+static int set_up(void **state) {
+	(void)state;
+	config = (struct config){.node.node = 1,
+				 .tls = SECURITY_REQUIRE,
+				 .listen_peer = "0.0.0.0:7601",
+				 .listen_client = "0.0.0.0:7600",
+				 .peers = {{1, "10.0.0.1:7601", "n1.example:7600"}},
+				 .n_peers = 1};
+	(void)snprintf(config.tls_ca, sizeof config.tls_ca, "%s", ca->file);
+	security_init(&security);
+	return 0;
+}
+
+static int tear_down(void **state) {
+	(void)state;
+	security_deinit(&security);
+	return 0;
+}
+
+static void expect_rejected(const char *words) {
+	const struct tls_identity *before = security.identity;
+
+	assert_int_equal(tls_setup_reload(&config, &security, why), -1);
+	assert_ptr_equal(security.identity, before);
+	if (!strstr(why, words))
+		fail_msg("\"%s\" does not say \"%s\"", why, words);
+}
+
+static void test_tls_setup__keeps_a_working_certificate(void **state) {
+	static const struct {
+		const char *names;
+		long from, to;
+		const char *words;
+	} cases[] = {
+		{"DNS:n1.example", 0, 0, "is for n1.example, but this node is reached at 10.0.0.1:7601"},
+		{"IP:10.0.0.1", 0, 0, "reached at n1.example:7600"},
+		{"IP:10.0.0.1,DNS:*.example", 0, 0, "wildcards are not supported"},
+		{"IP:10.0.0.1,DNS:n1.example", -DAY, -60, "expired at"},
+		{"IP:10.0.0.1,DNS:n1.example", 600, DAY, "is not valid before"},
+	};
+
+	(void)state;
+	install("IP:10.0.0.1,DNS:n1.example", 0, 0);
+	assert_int_equal(tls_setup_check(&config, why), 0);
+	assert_int_equal(tls_setup_start(&config, &security, why), 0);
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		install(cases[i].names, cases[i].from, cases[i].to);
+		assert_int_equal(tls_setup_check(&config, why), -1);
+		expect_rejected(cases[i].words);
+	}
+	install("DNS:n1.example,DNS:balancer,IP:10.0.0.1", 0, 0);
+	assert_int_equal(tls_setup_reload(&config, &security, why), 0);
+}
+
+static void test_tls_setup__compares_hosts_with_the_old_certificate_without_a_peer_list(void **state) {
+	(void)state;
+	config.n_peers = 0;
+	install("DNS:a,IP:::1", 0, 0);
+	assert_int_equal(tls_setup_start(&config, &security, why), 0);
+	install("DNS:b", 0, 0);
+	expect_rejected("is for b, but this node is reached at a,::1");
+	install("DNS:b,IP:::1", 0, 0);
+	assert_int_equal(tls_setup_reload(&config, &security, why), 0);
+}
+
+static void test_tls_setup__applies_a_crl_although_the_certificate_in_use_is_faulty(void **state) {
+	const struct certificate *own = install("DNS:other", -DAY, -60);
+	struct tls_validity validity;
+
+	(void)state;
+	assert_int_equal(tls_setup_start(&config, &security, why), 0);
+	(void)snprintf(config.tls_crl, sizeof config.tls_crl, "%s", certificates_revoke(ca, own, DAY));
+	assert_int_equal(tls_setup_reload(&config, &security, why), 0);
+	assert_true(security_get_validity(&security, &validity));
+	assert_true(validity.revoked);
+}
+
+/* Returns what is logged at time `now`. */
+static const char *warnings_at(struct tls_expiry *expiry, const struct tls_validity *validity, int64_t now) {
+	static char text[1024];
+	FILE *file = tmpfile();
+	int saved = dup(STDERR_FILENO);
+	ssize_t n;
+
+	assert_non_null(file);
+	assert_true(saved >= 0 && dup2(fileno(file), STDERR_FILENO) >= 0);
+	tls_expiry_warn(expiry, &config, validity, now);
+	assert_true(dup2(saved, STDERR_FILENO) >= 0);
+	n = pread(fileno(file), text, sizeof text - 1, 0);
+	text[n > 0 ? n : 0] = '\0';
+	(void)close(saved);
+	(void)fclose(file);
+	return text;
+}
+
+static void test_tls_expiry__warns_daily_for_14_days_and_at_the_expiry(void **state) {
+	const int64_t day = DAY, end = 100 * day;
+	struct tls_validity validity = {.end = end, .ca_end = INT64_MAX, .crl_end = INT64_MAX};
+	struct tls_expiry expiry = {0};
+
+	(void)state;
+	assert_string_equal(warnings_at(&expiry, &validity, end - 14 * day), "");
+	assert_non_null(strstr(warnings_at(&expiry, &validity, end - 14 * day + 1), "tls-cert expires soon"));
+	assert_string_equal(warnings_at(&expiry, &validity, end - 13 * day), "");
+	assert_non_null(strstr(warnings_at(&expiry, &validity, end - 13 * day + 1), "hours=311"));
+	assert_non_null(strstr(warnings_at(&expiry, &validity, end - 1), "tls-cert expires soon"));
+	assert_non_null(strstr(warnings_at(&expiry, &validity, end), "tls-cert has expired"));
+	assert_string_equal(warnings_at(&expiry, &validity, end + 1), "");
+	validity.ca_end = end + day;
+	assert_non_null(strstr(warnings_at(&expiry, &validity, end + 2), "tls-ca expires soon"));
+}
+
+int main(void) {
+#define test(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+	const struct CMUnitTest tests[] = {
+		test(test_tls_setup__keeps_a_working_certificate),
+		test(test_tls_setup__compares_hosts_with_the_old_certificate_without_a_peer_list),
+		test(test_tls_setup__applies_a_crl_although_the_certificate_in_use_is_faulty),
+		test(test_tls_expiry__warns_daily_for_14_days_and_at_the_expiry),
+	};
+	int failed;
+
+	log_init(LOG_LEVEL_INFO);
+	certificates_begin();
+	ca = certificate_make(&(struct certificate_spec){.name = "ca"}, NULL);
+	failed = cmocka_run_group_tests(tests, NULL, NULL);
+	certificates_end();
+	return failed;
+}

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "trust.h"
+
+#include "certificate.h"
+
+#include <openssl/x509v3.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+static bool digest_key(const X509 *certificate, struct trust_digest *ret) {
+	return X509_pubkey_digest(certificate, EVP_sha256(), ret->bytes, NULL) == 1;
+}
+
+static bool digest_serial(const struct trust_digest *issuer, const ASN1_INTEGER *serial, struct trust_digest *ret) {
+	EVP_MD_CTX *context = EVP_MD_CTX_new();
+	bool done = context && EVP_DigestInit_ex(context, EVP_sha256(), NULL) == 1 &&
+		    EVP_DigestUpdate(context, issuer->bytes, sizeof issuer->bytes) == 1 &&
+		    EVP_DigestUpdate(context, ASN1_STRING_get0_data(serial), (size_t)ASN1_STRING_length(serial)) == 1 &&
+		    EVP_DigestFinal_ex(context, ret->bytes, NULL) == 1;
+
+	EVP_MD_CTX_free(context);
+	return done;
+}
+
+static int compare_digests(const void *a, const void *b) {
+	return memcmp(a, b, sizeof(struct trust_digest));
+}
+
+static bool is_revoked(const struct trust *trust, const struct trust_digest *serial) {
+	return trust->n_revoked > 0 &&
+	       bsearch(serial, trust->revoked, trust->n_revoked, sizeof *serial, compare_digests) != NULL;
+}
+
+bool trust_add_crl(struct trust *trust, X509_CRL *crl, const X509 *signer) {
+	const STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(crl);
+	int n = sk_X509_REVOKED_num(entries);
+	struct trust_digest issuer, *revoked;
+
+	if (n <= 0)
+		return true;
+	revoked = realloc(trust->revoked, (trust->n_revoked + (size_t)n) * sizeof *revoked);
+	if (!revoked)
+		return false;
+	trust->revoked = revoked;
+	if (!digest_key(signer, &issuer))
+		return false;
+	for (int i = 0; i < n; i++) {
+		const ASN1_INTEGER *serial = X509_REVOKED_get0_serialNumber(sk_X509_REVOKED_value(entries, i));
+
+		if (!digest_serial(&issuer, serial, &revoked[trust->n_revoked++]))
+			return false;
+	}
+	qsort(revoked, trust->n_revoked, sizeof *revoked, compare_digests);
+	return true;
+}
+
+static X509 *find_issuer(X509 *certificate, const STACK_OF(X509) * issuers) {
+	for (int i = 0; i < sk_X509_num(issuers); i++) {
+		X509 *issuer = sk_X509_value(issuers, i);
+
+		if (X509_check_issued(issuer, certificate) == X509_V_OK &&
+		    X509_verify(certificate, X509_get0_pubkey(issuer)) == 1)
+			return issuer;
+	}
+	return NULL;
+}
+
+/* Verification stops at the first trusted CA, so the CAs above an intermediate anchor are checked here. */
+static bool init_anchor(const struct trust *trust, X509 *certificate, const STACK_OF(X509) * issuers,
+			struct trust_anchor *ret) {
+	if (!digest_key(certificate, &ret->key))
+		return false;
+	for (int depth = 0; depth < TRUST_CHAIN_MAX && trust->n_revoked > 0 && !ret->revoked; depth++) {
+		X509 *issuer = X509_self_signed(certificate, 0) == 1 ? NULL : find_issuer(certificate, issuers);
+		struct trust_digest key, serial;
+
+		if (!issuer)
+			break;
+		if (!digest_key(issuer, &key) || !digest_serial(&key, X509_get0_serialNumber(certificate), &serial))
+			return false;
+		ret->revoked = is_revoked(trust, &serial);
+		certificate = issuer;
+	}
+	return true;
+}
+
+bool trust_set_anchors(struct trust *trust, const STACK_OF(X509) * anchors, const STACK_OF(X509) * issuers) {
+	trust->anchors = calloc((size_t)sk_X509_num(anchors), sizeof *trust->anchors);
+	if (!trust->anchors)
+		return false;
+	for (int i = 0; i < sk_X509_num(anchors); i++)
+		if (!init_anchor(trust, sk_X509_value(anchors, i), issuers, &trust->anchors[trust->n_anchors++]))
+			return false;
+	return true;
+}
+
+void trust_deinit(struct trust *trust) {
+	free(trust->anchors);
+	free(trust->revoked);
+	*trust = (struct trust){0};
+}
+
+bool trust_chain_init(struct trust_chain *chain, const STACK_OF(X509) * verified) {
+	int n = sk_X509_num(verified);
+
+	if (n <= 0 || n > TRUST_CHAIN_MAX)
+		return false;
+	*chain = (struct trust_chain){.verified = time(NULL), .end = INT64_MAX, .n = (uint64_t)n};
+	for (int i = n - 1; i >= 0; i--) {
+		const X509 *certificate = sk_X509_value(verified, i);
+		int64_t end = certificate_time(X509_get0_notAfter(certificate));
+		struct trust_link *link = &chain->links[i];
+
+		if (!digest_key(certificate, &link->key))
+			return false;
+		if (i + 1 < n && !digest_serial(&link[1].key, X509_get0_serialNumber(certificate), &link->serial))
+			return false;
+		if (end < chain->end)
+			chain->end = end;
+	}
+	return true;
+}
+
+size_t trust_chain_bytes(const struct trust_chain *chain) {
+	return offsetof(struct trust_chain, links) + chain->n * sizeof *chain->links;
+}
+
+/* Anchors are compared by key, so renewing a CA's certificate does not affect the chains below it. */
+enum trust_verdict trust_check(const struct trust *trust, const struct trust_chain *chain) {
+	enum trust_verdict verdict = TRUST_UNKNOWN_CA;
+
+	for (const struct trust_link *link = chain->links; link < chain->links + chain->n; link++) {
+		if (is_revoked(trust, &link->serial))
+			return TRUST_REVOKED;
+		for (size_t i = 0; i < trust->n_anchors && verdict != TRUST_VALID; i++)
+			if (compare_digests(&trust->anchors[i].key, &link->key) == 0)
+				verdict = trust->anchors[i].revoked ? TRUST_REVOKED : TRUST_VALID;
+	}
+	return verdict;
+}

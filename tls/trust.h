@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decides whether a verified certificate chain is trusted under a set of CAs and certificate revocation lists (CRLs).
+ *
+ * The decision is made during the handshake, and again for every open connection when the files change. It therefore
+ * works on digests and verifies no signatures: a node can check thousands of connections without stalling, and a
+ * session ticket can carry the chain of a resumed connection.
+ *
+ * A CA without a CRL revokes nothing, and an expired CRL still applies. Call these functions only inside the exit guard
+ * (exit_guard.h). */
+#ifndef TLS_TRUST_H
+#define TLS_TRUST_H
+
+#include <openssl/sha.h>
+#include <openssl/x509.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum { TRUST_CHAIN_MAX = 10 };
+
+struct trust_digest {
+	uint8_t bytes[SHA256_DIGEST_LENGTH];
+};
+
+/* A verified chain, from the leaf to the trust anchor. It contains no pointers. */
+struct trust_chain {
+	int64_t verified; /* seconds since the Unix epoch */
+	int64_t end;      /* the earliest expiry of its certificates */
+	uint64_t n;
+	struct trust_link {
+		struct trust_digest key;    /* of the public key */
+		struct trust_digest serial; /* of the issuer's public key and the serial number; zero for the anchor */
+	} links[TRUST_CHAIN_MAX];
+};
+
+/* Starts zeroed. */
+struct trust {
+	struct trust_anchor {
+		struct trust_digest key;
+		bool revoked;
+	} * anchors;
+	size_t n_anchors;
+	struct trust_digest *revoked; /* like trust_link.serial; sorted */
+	size_t n_revoked;
+};
+
+enum trust_verdict { TRUST_VALID, TRUST_REVOKED, TRUST_UNKNOWN_CA };
+
+/* Both return false if out of memory. Add all CRLs first. `issuers` are all known CA certificates: an anchor is revoked
+ * if it or one of its issuers is. */
+bool trust_add_crl(struct trust *trust, X509_CRL *crl, const X509 *signer);
+bool trust_set_anchors(struct trust *trust, const STACK_OF(X509) * anchors, const STACK_OF(X509) * issuers);
+void trust_deinit(struct trust *trust);
+
+/* Returns false if the chain is too long, or if out of memory. */
+bool trust_chain_init(struct trust_chain *chain, const STACK_OF(X509) * verified);
+/* Returns the size of the part of the struct that is in use. */
+size_t trust_chain_bytes(const struct trust_chain *chain);
+
+enum trust_verdict trust_check(const struct trust *trust, const struct trust_chain *chain);
+
+#endif
