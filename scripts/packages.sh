@@ -15,33 +15,13 @@ case ${1:-} in
 	packages+=(libinih1) # of the programs of the first release, which are tested against this one
 	packages+=(libjemalloc2 libtcmalloc-minimal4)
 	packages+=(clang libclang-rt-14-dev)
-	packages+=(bash-completion zsh fish tmux prometheus haproxy)
+	packages+=(bash-completion zsh fish tmux prometheus haproxy nginx)
 	packages+=(curl python3-jsonschema python3-gevent python3-eventlet chromium chromium-driver) ;;
 build) ;;
 *) echo "usage: scripts/packages.sh [build|search]" >&2; exit 64 ;;
 esac
-[ "${1:-}" != search ] || packages+=(debhelper debootstrap dh-python lintian)
+[ "${1:-}" != search ] || packages+=(debhelper debootstrap dh-python lintian golang-go openjdk-17-jdk-headless)
 
-missing=()
-for package in "${packages[@]}"; do
-	[ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] || missing+=("$package")
-done
-[ ${#missing[@]} -gt 0 ] || exit 0
-
-if [ "$(id -u)" -eq 0 ]; then
-	as_root=()
-elif command -v sudo >/dev/null; then
-	as_root=(sudo)
-else
-	echo "$0: these packages are missing, and installing them needs root or sudo: ${missing[*]}" >&2
-	exit 77
-fi
-echo "installing: ${missing[*]}"
-"${as_root[@]}" apt-get update -qq || {
-	echo "$0: apt-get update failed; it needs root (or sudo) and a reachable Debian mirror" >&2
-	exit 77
-}
-"${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null || {
-	echo "$0: apt-get install failed for: ${missing[*]}" >&2
-	exit 77
-}
+# shellcheck source=scripts/apt.bash
+. "$(dirname "$0")/apt.bash"
+install_packages "${packages[@]}"
