@@ -2,6 +2,7 @@
 #include "web/route.h"
 #include "web/base/bounds.h"
 #include "web/handlers/events.h"
+#include "web/handlers/lease.h"
 #include "web/handlers/read.h"
 #include "web/handlers/session.h"
 #include "web/handlers/write.h"
@@ -34,11 +35,27 @@ static const struct field locks_fields[] = {{"prefix", FIELD_TEXT, false, 0, WEB
 					    WINDOW,
 					    PARTIAL};
 static const struct field name_fields[] = {NAME};
+static const struct field election_fields[] = {NAME, {"leader", FIELD_TEXT, false, 1, WEB_VALUE_BYTES_MAX}};
 static const struct field history_fields[] = {NAME, {"count", FIELD_NUMBER, false, 1, WEB_ROWS_MAX}};
 static const struct field sessions_fields[] = {FIND, WINDOW, PARTIAL};
 static const struct field watch_fields[] = {{"prefix", FIELD_TEXT, false, 0, WEB_NAME_BYTES_MAX},
 					    {"resume", FIELD_TEXT, false, 1, WEB_RESUME_BYTES_MAX}};
 static const struct field observe_fields[] = {NAME, {"since", FIELD_ID, false, 0, 0}};
+
+static const struct field lease_acquire_fields[] = {
+	NAME,
+	{"request_id", FIELD_TEXT, false, 1, WEB_REQUEST_ID_BYTES_MAX},
+	{"ttl_ms", FIELD_NUMBER, false, WEB_TTL_MS_MIN, WEB_TTL_MS_MAX},
+	{"wait_ms", FIELD_NUMBER, false, 0, WEB_LEASE_WAIT_MS_MAX},
+	{"value", FIELD_TEXT, false, 0, WEB_VALUE_BYTES_MAX},
+	{"label", FIELD_TEXT, false, 0, WEB_LABEL_BYTES_MAX},
+	{"delay_ms", FIELD_NUMBER, false, 0, WEB_COOLDOWN_MS_MAX},
+	{"hold_ms", FIELD_NUMBER, false, 0, WEB_COOLDOWN_MS_MAX},
+	{"unless_resting", FIELD_FLAG, false, 0, 0},
+};
+static const struct field lease_renew_fields[] = {NAME, TOKEN};
+static const struct field lease_release_fields[] = {
+	NAME, TOKEN, {"rest_ms", FIELD_NUMBER, false, 0, WEB_COOLDOWN_MS_MAX}};
 
 static const struct field open_fields[] = {{"ttl_ms", FIELD_NUMBER, false, WEB_TTL_MS_MIN, WEB_TTL_MS_MAX},
 					   {"label", FIELD_TEXT, false, 0, WEB_LABEL_BYTES_MAX}};
@@ -77,10 +94,14 @@ static const struct route routes[] = {
 	GET("/v1/locks", get_locks, locks_fields),
 	GET("/v1/lock", get_lock, name_fields),
 	GET("/v1/history", get_history, history_fields),
-	GET("/v1/election", get_election, name_fields),
+	GET("/v1/election", get_election, election_fields),
 	GET("/v1/sessions", get_sessions, sessions_fields),
 	GET("/v1/watch", events_watch, watch_fields),
 	GET("/v1/observe", events_observe, observe_fields),
+
+	POST("/v1/lease/acquire", post_lease_acquire, lease_acquire_fields, ROUTE_LONG_POLL),
+	POST("/v1/lease/renew", post_lease_renew, lease_renew_fields, ROUTE_PRIORITY),
+	POST("/v1/lease/release", post_lease_release, lease_release_fields, ROUTE_PRIORITY),
 
 	POST("/v1/open", post_open, open_fields, ROUTE_BLOCKING),
 	POST("/v1/renew", post_renew, session_fields, ROUTE_PRIORITY),

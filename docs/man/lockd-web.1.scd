@@ -11,7 +11,7 @@ lockd-web - status page and HTTP gateway for a lockd cluster
 # DESCRIPTION
 
 *lockd-web* serves a live page that shows a cluster's nodes, locks, holders, waiters and lock history. It also provides
-a JSON API, through which any HTTP client can read this data and use sessions, locks and elections.
+a JSON API, through which any HTTP client can read this data and use leases, sessions and elections.
 
 *lockd-web* is an ordinary client of the cluster and stores no data. It can run on any host that reaches the nodes, and
 several instances can run at once. By default, it is read-only and listens on 127.0.0.1:7680.
@@ -82,7 +82,7 @@ _/v1/openapi.json_ describes every path, field and response. Reads use GET with 
 |  /v1/watch
 :  lock events as server-sent events; *resume* continues a stream
 |  /v1/election
-:  the leader and candidates of an election
+:  the leader and candidates of an election; with *leader*, status 409 unless the leader has that value
 |  /v1/observe
 :  an election's leader changes as server-sent events
 |  /v1/sessions
@@ -94,6 +94,12 @@ Writes use POST with a JSON object and _Content-Type: application/json_:
 
 [[ *Path*
 :< *Action*
+|  /v1/lease/acquire
+:  acquires a lease on an exclusive lock, or waits for it
+|  /v1/lease/renew
+:  renews a lease
+|  /v1/lease/release
+:  releases a lease, optionally with a cooldown
 |  /v1/open
 :  opens a session
 |  /v1/renew
@@ -116,6 +122,21 @@ Writes use POST with a JSON object and _Content-Type: application/json_:
 :  ends another client's session
 
 # LEASES
+
+The paths under _/v1/lease/_ address a lease by lock name and fencing token, and any instance serves them. They have the
+semantics of *lockd_lease_acquire*(3). Count *lease_ms* from when the request was *sent*.
+
+An acquire waits for *wait_ms*, by default 10 seconds. It then responds with status 202 if it has a *request_id*, and
+with _WAIT_EXPIRED_ otherwise. If the cluster does not confirm the result, the response is status 504. A waiting acquire
+also gets that status when the instance shuts down.
+
+A client that closes the connection, or its sending side, cancels the wait. Without a *request_id*, the request leaves
+the queue at once. With one, it stays for the queue TTL, so that a retry finds it.
+
+With access rules, only the principal that acquired a lease can renew or release it. Give each user a certificate for
+the same principal on all instances. Anonymous clients have the principal of the instance.
+
+# SESSIONS
 
 Every request that names a session renews it. The session ends after *ttl_ms* without a request.
 

@@ -17,3 +17,12 @@ foreach(name default_ttl partial_lists gateway trust lists)
   add_test(NAME web.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}.sh ${PROJECT_BINARY_DIR})
   set_tests_properties(web.${name} PROPERTIES TIMEOUT 240 LABELS integration)
 endforeach()
+
+add_test(NAME web.leases COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/leases.sh ${PROJECT_BINARY_DIR})
+# scripts/search.sh also runs election.sh with Go and Java.
+add_test(NAME web.election COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/election.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR} node)
+foreach(name failover leader_routing)
+  add_test(NAME web.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
+endforeach()
+set_tests_properties(web.leases web.election web.failover web.leader_routing PROPERTIES
+  TIMEOUT 240 LABELS integration SKIP_RETURN_CODE 77)

@@ -104,7 +104,7 @@ def example(schema: dict[str, Any]) -> Any:
 
 
 def test_paths_and_fields() -> None:
-    routes = set(re.findall(r'"(/v1/[a-z-]+)"', (root / "web/route.c").read_text()))
+    routes = set(re.findall(r'"(/v1/[a-z/-]+)"', (root / "web/route.c").read_text()))
     assert routes == set(spec["paths"]), routes ^ set(spec["paths"])
     for path in sorted(routes):
         method, found = operation(path)
@@ -308,6 +308,19 @@ def test_streams() -> None:
     assert next(leaders)["event"] == "vacant"
     assert next(events("/v1/observe", name=election, since=leader["id"]))["event"] == "vacant"
     assert ask("/v1/election", name=election)["leader"] is None
+
+
+def test_leases() -> None:
+    token = ask("/v1/lease/acquire", name="lease", value="10.0.0.4:80")["token"]
+    assert ask("/v1/lease/acquire", 202, name="lease", request_id="second", wait_ms=1) == {"held": False}
+    assert ask("/v1/lease/renew", name="lease", token=token)["token"] == token
+    assert ask("/v1/election", name="lease", leader="10.0.0.4:80")["leader"]["token"] == token
+    refused("/v1/election", 409, "NOT_HOLDER", "leader", name="lease", leader="10.0.0.4:8")
+    refused("/v1/election", 409, "NOT_HOLDER", "leader", name="lease/free", leader="10.0.0.4:80")
+    ask("/v1/lease/release", name="lease", token=token)
+    for path in ("/v1/lease/renew", "/v1/lease/release"):
+        refused(path, 409, "NOT_HOLDER", "token", "no lease holds", name="lease", token=token)
+        refused(path, 400, "MISUSE", "token", "not 0", name="lease", token="0")
 
 
 def test_all_answers_were_seen() -> None:

@@ -60,6 +60,23 @@ sees() { as "$1" 'locks?order=name' && [ "$(jq -r '[.locks[].name] | join(" ")' 
 eventually 10 sees maria 'hers payroll/december' || fail "Maria sees $(cat out)"
 eventually 10 sees bob hers || fail "Bob sees $(cat out)"
 as bob 'observe?name=payroll/december' && expect_text out '"DENIED"'
+
+# A lease belongs to the user's principal, which is the same on an instance that has another certificate of its own.
+as bob lease/acquire '{"name": "payroll/lease"}' && expect_text out '"DENIED"'
+attempt='{"name": "lease", "request_id": "attempt", "ttl_ms": 60000}'
+as maria lease/acquire "$attempt" && lease=$(jq -c '{name: "lease", token}' out)
+first_url=$url first_pid=$web_pid
+rm web.log
+web_start --tls-ca "$certs/ca.crt" --tls-cert "$certs/users/eve/user.crt" --tls-key "$certs/users/eve/user.key" \
+	--visitors who/visitors
+as bob lease/acquire "$attempt" && expect_text out '"DENIED"'
+as bob lease/renew "$lease" && expect_text out '"DENIED"'
+as bob lease/release "$lease" && expect_text out '"DENIED"'
+as maria lease/renew "$lease" && expect_text out '"held":true'
+as maria lease/release "$lease" && expect_text out '^\{\}$'
+web_stop || fail "exit $? on SIGTERM"
+url=$first_url web_pid=$first_pid
+
 curl -sN --max-time 20 -H 'Authorization: Bearer 0123456789abcdef-bob' "$url/v1/observe?name=hers" >observed &
 observed=$!
 eventually 10 grep -q '^event: leader' observed || fail "Bob does not see who holds hers"

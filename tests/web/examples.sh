@@ -14,6 +14,7 @@ typed_commands "$source/docs/HTTP.md" >typed
 sed -i 's/^lockd-web .*&$/&\nuntil curl -s http:\/\/127.0.0.1:7680 >\/dev\/null; do sleep 0.05; done/' typed
 timeout 60 bash -e -o pipefail -x typed >out 2>&1 </dev/null || fail "a command of HTTP.md ends with $?"
 grep -qE '^node 1: leader, 0 entries behind$' out || fail "the nodes"
+grep -qE '^lease with token [0-9]+, safe for [0-9]{4} ms$' out || fail "the lease"
 grep -qE '^token [0-9]+, safe for [0-9]{4} ms$' out || fail "the lock"
 grep -qx '10.0.0.1:80' out || fail "the election"
 grep -qx 'event: leader' out || fail "the observer"

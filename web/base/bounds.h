@@ -20,6 +20,7 @@ enum {
 	WEB_NAME_BYTES_MAX = 512,
 	WEB_VALUE_BYTES_MAX = 4096,
 	WEB_LABEL_BYTES_MAX = 256,
+	WEB_REQUEST_ID_BYTES_MAX = 256,
 	/* A resume cursor contains one position for each of up to 64 groups. */
 	WEB_RESUME_BYTES_MAX = 64 * 42,
 	WEB_NAMES_MAX = 64,
@@ -37,6 +38,8 @@ enum {
 	WEB_HOLDS_MAX = 1024,
 	/* An acquire that is still waiting after this time returns QUEUED. */
 	WEB_ACQUIRE_MS_MAX = 10000,
+	/* The acquire of a lease can wait longer. This limit ends the wait of a client whose host has vanished. */
+	WEB_LEASE_WAIT_MS_MAX = 10 * 60 * 1000,
 
 	/* Rows per response. */
 	WEB_ROWS_MAX = 1000,

@@ -184,8 +184,14 @@ static json_t *candidate_document(const struct lockd_person *candidate) {
 }
 
 /* The holder of the lock is the leader. An election without a leader is not an error. */
+static bool is_led_by(const struct lockd_views *views, const char *value) {
+	const struct lockd_view *view = views ? views->views[0] : NULL;
+
+	return view && view->n_holders > 0 && view->value && !strcmp(view->value, value);
+}
+
 void get_election(struct request *request) {
-	const char *name = request_text(request, "name");
+	const char *name = request_text(request, "name"), *expected = request_text(request, "leader");
 	json_t *leader = json_null(), *candidates = json_array();
 	struct lockd_views *views = NULL;
 	enum lockd_status status =
@@ -194,6 +200,12 @@ void get_election(struct request *request) {
 	if (status && status != LOCKD_NOT_FOUND) {
 		json_decref(candidates);
 		request_fail(request, status, NULL);
+		return;
+	}
+	if (expected && !is_led_by(views, expected)) {
+		json_decref(candidates);
+		lockd_views_free(views);
+		request_fail_with(request, LOCKD_NOT_HOLDER, "leader", "the election has no leader with this value");
 		return;
 	}
 	if (views && views->views[0]->n_holders > 0) {

@@ -48,6 +48,14 @@ void request_wake(struct request *request) {
 	suspension_wake(request->web->suspensions, &request->suspension);
 }
 
+void request_watch_connection(struct request *request) {
+	suspension_watch(&request->suspension, request->connection);
+}
+
+bool request_is_disconnected(const struct request *request) {
+	return suspension_is_disconnected(&request->suspension);
+}
+
 /* ---- Responses --------------------------------------------------------------------------------------------------- */
 
 static void answer(struct request *request, unsigned http_status, json_t *document) {

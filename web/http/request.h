@@ -49,6 +49,10 @@ struct request *request_new(struct web *web, struct MHD_Connection *connection);
 void request_suspend(struct request *request, int timeout_ms, void (*resume)(struct request *request));
 /* Thread-safe. It may be called before request_suspend(), and has no effect after the response. */
 void request_wake(struct request *request);
+/* Also resumes the request soon after the client has closed the connection. Call it before request_suspend(). */
+void request_watch_connection(struct request *request);
+/* Returns whether the client has closed a watched connection. */
+bool request_is_disconnected(const struct request *request);
 /* Thread-safe. A reference keeps `state`, `user` and `arguments` valid after the response. */
 struct request *request_ref(struct request *request);
 void request_unref(struct request *request);

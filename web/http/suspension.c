@@ -3,11 +3,13 @@
 #include "web/base/clock.h"
 
 #include <assert.h>
+#include <poll.h>
 #include <stdlib.h>
 
 enum {
 	SCAN_MS_MIN = 10, /* bounds the cost of scanning thousands of deadlines */
 	SCAN_MS_MAX = 60000,
+	WATCH_MS = 250, /* between two checks of the watched connections */
 };
 
 struct suspensions {
@@ -15,7 +17,8 @@ struct suspensions {
 	pthread_mutex_t mutex; /* protects the members below */
 	pthread_cond_t changed;
 	TAILQ_HEAD(, suspension) list;
-	int64_t scan_ms; /* time of the next scan */
+	int64_t scan_ms;  /* time of the next scan */
+	int64_t watch_ms; /* earliest time of the next check of the watched connections */
 	bool interrupted, stopping;
 };
 
@@ -27,17 +30,38 @@ static void resume(struct suspensions *suspensions, struct suspension *suspensio
 	MHD_resume_connection(connection); /* the event thread can free `suspension` from here on */
 }
 
+void suspension_watch(struct suspension *suspension, struct MHD_Connection *connection) {
+	suspension->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+	suspension->watched = true;
+}
+
+bool suspension_is_disconnected(const struct suspension *suspension) {
+	struct pollfd socket = {.fd = suspension->fd, .events = POLLRDHUP};
+
+	return suspension->watched && poll(&socket, 1, 0) > 0;
+}
+
+/* Returns when the timer thread must next look at the suspension. */
+static int64_t due_ms(const struct suspensions *suspensions, const struct suspension *suspension) {
+	return suspension->watched && suspensions->watch_ms < suspension->until_ms ? suspensions->watch_ms
+										   : suspension->until_ms;
+}
+
 static void resume_due(struct suspensions *suspensions) {
 	const int64_t now_ms = clock_ms();
 	int64_t first_ms = now_ms + SCAN_MS_MAX;
+	const bool checks = suspensions->watch_ms <= now_ms;
 	struct suspension *next;
 
+	if (checks)
+		suspensions->watch_ms = now_ms + WATCH_MS;
 	for (struct suspension *each = TAILQ_FIRST(&suspensions->list); each; each = next) {
 		next = TAILQ_NEXT(each, next);
-		if (each->until_ms <= now_ms || (each->interruptible && suspensions->interrupted))
+		if (each->until_ms <= now_ms || (each->interruptible && suspensions->interrupted) ||
+		    (checks && suspension_is_disconnected(each)))
 			resume(suspensions, each);
-		else if (each->until_ms < first_ms)
-			first_ms = each->until_ms;
+		else if (due_ms(suspensions, each) < first_ms)
+			first_ms = due_ms(suspensions, each);
 	}
 	suspensions->scan_ms = first_ms > now_ms + SCAN_MS_MIN ? first_ms : now_ms + SCAN_MS_MIN;
 }
@@ -103,8 +127,8 @@ bool suspension_begin(struct suspensions *suspensions, struct suspension *suspen
 		suspension->interruptible = interruptible;
 		TAILQ_INSERT_TAIL(&suspensions->list, suspension, next);
 	}
-	if (begins && until_ms < suspensions->scan_ms) {
-		suspensions->scan_ms = until_ms;
+	if (begins && due_ms(suspensions, suspension) < suspensions->scan_ms) {
+		suspensions->scan_ms = due_ms(suspensions, suspension);
 		(void)pthread_cond_signal(&suspensions->changed);
 	}
 	(void)pthread_mutex_unlock(&suspensions->mutex);

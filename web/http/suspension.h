@@ -17,7 +17,9 @@ struct suspension {
 	struct MHD_Connection *connection; /* NULL unless suspended */
 	int64_t until_ms;
 	bool interruptible;
-	bool woken; /* suspension_wake() was called while the connection was not suspended */
+	bool woken;   /* suspension_wake() was called while the connection was not suspended */
+	bool watched; /* the suspension ends when the client closes `fd`; both are constant while suspended */
+	int fd;
 };
 
 /* Starts the timer thread. Returns NULL if memory or a thread cannot be allocated. */
@@ -31,6 +33,11 @@ void suspensions_free(struct suspensions *suspensions);
  * false, without suspending, if the suspension has been woken or interrupted already. */
 bool suspension_begin(struct suspensions *suspensions, struct suspension *suspension, struct MHD_Connection *connection,
 		      int64_t until_ms, bool interruptible);
+/* Makes later suspensions end soon after the client has closed the connection. libmicrohttpd ignores a suspended
+ * connection, so the timer thread checks its socket. */
+void suspension_watch(struct suspension *suspension, struct MHD_Connection *connection);
+/* Returns whether the connection is watched, and the client has closed it. */
+bool suspension_is_disconnected(const struct suspension *suspension);
 /* Ends the current suspension, or else the next one. Thread-safe. */
 void suspension_wake(struct suspensions *suspensions, struct suspension *suspension);
 

@@ -1,0 +1,75 @@
+# SPDX-License-Identifier: Apache-2.0
+# Sourced by the tests of examples/election. The caller sets $examples to the examples directory.
+# shellcheck disable=SC2154 # The caller and cluster_begin set the variables.
+. "$(dirname "${BASH_SOURCE[0]}")/web.bash"
+PATH=$PATH:/usr/sbin
+declare -A gateway_pid gateway_port candidate_pid
+
+require() {
+	local program
+	for program; do command -v "$program" >/dev/null || { echo "skipped: $program is not installed"; exit 77; }; done
+}
+
+# election_begin BUILD NODES: starts a cluster and the gateways 1 and 2, and changes to the temporary directory.
+election_begin() {
+	local i
+	cluster_begin "$(realpath "$1")" "$2"
+	lockctl=$bin/cli/lockctl
+	cd "$folder" || exit 1
+	for ((i = 1; i <= $2; i++)); do node_start $i || fail "node $i does not start"; done
+	eventually 20 "$lockctl" lock first -- true || fail "the cluster does not serve"
+	export LOCKD_BEARER_TOKEN=0123456789abcdef
+	(umask 077 && echo "visitor = service $LOCKD_BEARER_TOKEN" >users)
+	for i in 1 2; do
+		free_ports 1
+		gateway_port[$i]=${ports[-1]}
+		gateway_start $i
+	done
+	export LOCKD_GATEWAYS=http://127.0.0.1:${gateway_port[1]},http://127.0.0.1:${gateway_port[2]}
+}
+
+is_listening() { ! port_is_free "$1"; }
+
+gateway_start() {
+	"$bin/web/lockd-web" --listen "127.0.0.1:${gateway_port[$1]}" --visitors users 2>>"gateway$1.log" &
+	# shellcheck disable=SC2034 # The caller reads it.
+	gateway_pid[$1]=$!
+	eventually 10 is_listening "${gateway_port[$1]}" || fail "gateway $1 does not listen: $(cat "gateway$1.log")"
+}
+
+# with_gateways FILE: prints a configuration file of examples/election with the addresses of the test's gateways.
+with_gateways() {
+	sed "s/10.0.0.1:7680/127.0.0.1:${gateway_port[1]}/; s/10.0.0.2:7680/127.0.0.1:${gateway_port[2]}/" \
+		"$examples/election/$1"
+}
+
+# run_example LANGUAGE ARGUMENT...: replaces the shell with an example. Go and Java must have been compiled here.
+run_example() {
+	case $1 in
+	node) exec node "$examples/election/election.js" "${@:2}" ;;
+	go) exec ./election "${@:2}" ;;
+	java) exec java -cp . Election "${@:2}" ;;
+	lockctl) exec "$lockctl" campaign "$2" "$3" -- "${@:4}" ;;
+	esac
+}
+
+# candidate_start LANGUAGE ELECTION VALUE SCRIPT: the candidate runs SCRIPT while it leads, and logs to VALUE.log.
+candidate_start() {
+	run_example "$1" "$2" "$3" sh -c "$4" 2>"$3.log" &
+	candidate_pid[$3]=$!
+}
+
+# Stops the candidates together with their commands, and then the rest.
+candidates_end() {
+	local pid
+	for pid in "${candidate_pid[@]}"; do
+		kill -STOP "$pid" 2>/dev/null && pkill -KILL -P "$pid"
+	done
+	cluster_end
+}
+
+show() { "$lockctl" show "$1" --json | jq -r "$2"; }
+is_leader() { [ "$(show "$1" .value)" = "$2" ]; }
+has_waiters() { [ "$(show "$1" .waiting)" = "$2" ]; }
+await_leader() { eventually 30 is_leader "$1" "$2" || fail "$2 does not lead $1: $(tail -n 5 ./*.log)"; }
+await_waiters() { eventually 30 has_waiters "$1" "$2" || fail "$1 does not have $2 waiters: $(tail -n 5 ./*.log)"; }
