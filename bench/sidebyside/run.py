@@ -22,6 +22,7 @@ from sidebyside.gap import Gap
 from sidebyside.generator import Generator
 from sidebyside.handoff import Handoff
 from sidebyside.hold import Hold, Million
+from sidebyside.http_pairs import HttpPairs
 from sidebyside.keepalive import Keepalive
 from sidebyside.cached_locks import Kept
 from sidebyside.lockd import Lockd, LockdTls
@@ -49,6 +50,7 @@ WORKLOADS: dict[str, Workload] = {
         TlsOverhead(),
         FloorWorkload(),
         Pairs(),
+        HttpPairs(),
         Kept(),
         Handoff(),
         Keepalive(),

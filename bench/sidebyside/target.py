@@ -122,6 +122,7 @@ TARGETS = [
         True,
         _over(_pairs("256 sessions"), _pairs("256 sessions, a handle each"), "redis"),
     ),
+    _times("64 HTTP connections: pairs/s relative to etcd", 2, Key("http", "64 connections", "pairs"), "etcd"),
     Target("pairs of a kept lock in a second", 2_000_000, True, lambda samples: samples.median(KEPT, "lockd")),
     _times("pairs of a kept lock over plain pairs of etcd", 3000, KEPT, "etcd"),
     Target(
