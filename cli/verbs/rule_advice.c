@@ -102,17 +102,20 @@ static void warn_of_overlap(const char *verb, const struct lockd_rule *rule, con
 }
 
 void rule_advice_warn(const char *verb, const struct lockd_rule *rule, const struct lockd_rules *stored) {
+	warn_of_spelling(verb, rule, stored);
+	for (size_t i = 0; i < stored->n; i++)
+		warn_of_overlap(verb, rule, stored->rules[i]);
+}
+
+void rule_advice_warn_of_closed_prefix(const struct lockd_rule *rule, const struct lockd_rules *stored) {
 	const char *prefix = prefix_of(rule);
 	unsigned granted = 0;
 
-	warn_of_spelling(verb, rule, stored);
-	for (size_t i = 0; i < stored->n; i++) {
-		warn_of_overlap(verb, rule, stored->rules[i]);
+	for (size_t i = 0; i < stored->n; i++)
 		if (strcmp(prefix_of(stored->rules[i]), prefix) == 0)
 			granted |= stored->rules[i]->rights;
-	}
 	if (granted == 0 && *prefix && !is_anybody(rule))
-		report("%s: warning: the rule for %s under %s denies access to every principal, because only the "
+		report("rule set: warning: the rule for %s under %s denies access to every principal, because only the "
 		       "longest prefix applies; add rules with this prefix for the principals that need access",
-		       verb, rule->principal, prefix);
+		       rule->principal, prefix);
 }

@@ -11,5 +11,7 @@
 bool rule_advice_accepts(const struct lockd_rule *rule, const struct lockd_rules *stored);
 /* Prints warnings about `rule`, which is one of `stored`. */
 void rule_advice_warn(const char *verb, const struct lockd_rule *rule, const struct lockd_rules *stored);
+/* Warns if `rule` makes its prefix inaccessible. Only an administrator of the prefix sees enough rules to tell. */
+void rule_advice_warn_of_closed_prefix(const struct lockd_rule *rule, const struct lockd_rules *stored);
 
 #endif

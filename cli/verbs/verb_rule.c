@@ -105,6 +105,7 @@ static int set_rule(struct lockd_client *client, const struct arguments *argumen
 	/* The rule is in force, so a failure to read the others is not an error. */
 	if (lockd_get_rules(client, arguments->timeout_ms, &rules) == LOCKD_OK) {
 		rule_advice_warn(arguments->verb->name, rule, rules);
+		rule_advice_warn_of_closed_prefix(rule, rules);
 		lockd_rules_free(rules);
 	}
 	return 0;

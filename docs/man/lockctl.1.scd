@@ -462,7 +462,7 @@ rule that matches its principal. If no rule matches, the client can neither use 
 
 	_PREFIX_ is not a pattern, and a new one that ends in _\*_ is refused with status 64. A warning is printed for a
 	rule that cannot have the intended effect, such as _none_ for a principal that has access through _anybody_.
-	*rule ls* repeats these warnings.
+	*rule ls* also warns about such rules.
 
 	Status 77 means that you lack permission or that the change would lock you out. To introduce rules safely, run
 	*rule set anybody all*, then grant _all_ to your own principal. These two rules restrict no client. Then reduce

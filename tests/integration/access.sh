@@ -126,10 +126,12 @@ warns() {
 	expect_exit 0 ann rule remove "$2" "${@:4}"
 }
 warns 'the rule for user:50002 does not restrict it.* the rule for anybody grants more' user:50002 none
-warns 'denies access to every principal' user:50002 none secret/
 warns "a literal '\*'" user:50001 all 'a/*/b'
 warns "only a final '\*' is a wildcard" 'user:*-prod' all
 warns "use 'user:bob'" bob all
+expect_exit 0 ann rule set user:50002 none secret/
+expect_text "$folder/err" 'denies access to every principal'
+expect_exit 0 ann rule remove user:50002 secret/
 expect_exit 0 ann rule ls
 [ ! -s "$folder/err" ] || fail "a warning about sound rules: $(cat "$folder/err")"
 
