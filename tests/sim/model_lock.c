@@ -541,7 +541,8 @@ void model_leave_locks(struct sim *sim, struct model_session *session) {
 		if (!first)
 			return;
 		let_go(sim, at, session, first->sequence,
-		       session->expired && !session->ended_by_order && !session->undelivered ? first->terms.delay_ms : 0);
+		       session->expired && !session->ended_by_order && !session->undelivered ? first->terms.delay_ms
+											     : 0);
 		model_settle_disturbed(sim);
 	}
 }
