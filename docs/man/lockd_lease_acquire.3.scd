@@ -117,7 +117,7 @@ report a grant that arrived first.
 	No lease holds the lock with this token. These calls never affect a lock that a session holds.
 
 *LOCKD_RECALLED*
-	The lease was revoked and was not renewed. Stop using the lock and release the lease.
+	An operator, an access rule or a forced recovery has revoked the lease. Stop using the lock and release the lease.
 
 *LOCKD_DEADLINE*
 	The outcome is unknown. Repeat a renewal, a release, or an acquire with an ID. The library withdraws an acquire

@@ -682,6 +682,7 @@ bool named_lease_is_whole(const struct session *session);
 void named_lease_apply(struct state *state, struct state_text principal, const Command__Lease *lease);
 void named_lease_note_end(struct state *state, const struct session *session);
 void named_leases_end(struct state *state);
+void named_leases_revoke(struct state *state);
 
 /* parking.c */
 void parking_mark(struct state *state, struct result *result, bool parked);

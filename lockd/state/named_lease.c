@@ -148,3 +148,12 @@ void named_leases_end(struct state *state) {
 	}
 	state->n_ending_leases = 0;
 }
+
+/* After a forced recovery, a lease on record may have had a successor whose grant was lost. It must not be renewed. */
+void named_leases_revoke(struct state *state) {
+	struct session *session;
+
+	RB_FOREACH (session, session_ids, &state->sessions)
+		if (session_is_named_lease(session))
+			termination_end_session(state, session, false);
+}

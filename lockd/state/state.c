@@ -124,6 +124,7 @@ void state_raise_epoch(struct state *state, uint32_t epoch) {
 	assert(epoch <= STATE_EPOCH_MAX);
 
 	state->config.epoch = epoch;
+	named_leases_revoke(state);
 	for (int kind = STATE_SLOT; kind < STATE_ROW_KINDS; kind++) {
 		const struct row_table *table = &state->tables[kind];
 

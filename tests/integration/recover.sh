@@ -17,6 +17,7 @@ hold() { # NAME LOG: a holder that stays
 holders=()
 hold kept "$folder/holder1"
 before=$(token_of kept)
+lease=$($lockctl lease acquire leased --ttl 10s) || fail "no lease"
 all_have() { $lockctl status --json | jq -e '[.nodes[] | select(.status == "OK") | .applied] | length == 3 and (max == min)'; }
 eventually 10 all_have || fail "the nodes differ: $($lockctl status)"
 old_epoch=$($lockctl status --json | jq -r '[.nodes[].epoch] | max')
@@ -37,7 +38,7 @@ expect_text "$folder/err" 'belongs to node 3'
 expect_exit 64 recover --epoch 1 --yes
 expect_exit 64 recover
 expect_text "$folder/err" 'nothing was changed: add --yes'
-for line in 'last entry' 'term' 'sessions +[1-9]' 'locks +1' 'node 1 ' 'node 2 ' 'never be started again'; do
+for line in 'last entry' 'term' 'sessions +[1-9]' 'locks +2' 'node 1 ' 'node 2 ' 'never be started again'; do
 	expect_text "$folder/out" "$line"
 done
 
@@ -56,6 +57,8 @@ leads() { $lockctl status --json | jq -e '.nodes[] | select(.node == 3 and .role
 eventually 20 leads || fail "node 3 does not serve alone: $($lockctl status)"
 new_epoch=$($lockctl status --json | jq -r '[.nodes[].epoch] | max')
 [ "$new_epoch" -gt "$old_epoch" ] || fail "epoch $new_epoch after $old_epoch"
+
+expect_exit 79 $lockctl lease renew leased "$lease"
 
 # The lost lock is free once its session's TTL is over; its next token is larger.
 holders=()

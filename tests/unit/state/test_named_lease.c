@@ -178,6 +178,19 @@ static void test_named_lease__ends_when_its_waiter_is_denied(void **test) {
 	replica_deinit(&replica);
 }
 
+static void test_named_lease__is_not_renewable_after_a_forced_recovery(void **test) {
+	struct state_session session;
+
+	(void)test;
+	replica_init_latest(&replica);
+	assert_int_equal(acquire(NULL, "lock", 1), LOCKD_OK);
+	state_raise_epoch(replica.state, REPLICA_EPOCH + 1);
+	assert_true(state_get_session(replica.state, replica_holder(&replica, "lock"), &session));
+	assert_false(session.renewable);
+	assert_int_equal(by_token(NULL, COMMAND__LEASE__ACTION__RELEASE, "lock"), LOCKD_OK);
+	replica_deinit(&replica);
+}
+
 static void test_named_lease__malformed_commands_change_nothing(void **test) {
 	struct script script;
 
@@ -203,6 +216,7 @@ int main(void) {
 		cmocka_unit_test(test_named_lease__is_separate_from_sessions),
 		cmocka_unit_test(test_named_lease__belongs_to_its_principal),
 		cmocka_unit_test(test_named_lease__ends_when_its_waiter_is_denied),
+		cmocka_unit_test(test_named_lease__is_not_renewable_after_a_forced_recovery),
 		cmocka_unit_test(test_named_lease__malformed_commands_change_nothing),
 	};
 
