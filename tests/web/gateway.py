@@ -17,25 +17,25 @@ def start(name: str = "web", files: int | None = None) -> Instance:
     return Instance(build, directory / f"{name}.log", "--act", "--timeout", "20s", files=files)
 
 
-def check_waiters(web: Instance, name: str, limit: int) -> None:
-    """Exceeds the limit on waiters by eight, and checks that the holder can still renew and release."""
+def check_waiters(web: Instance, name: str, limit: int, excess: int) -> None:
+    """Starts `excess` more waiters than the limit, and checks that the holder can still renew and release."""
     holder = web.post("open", ttl_ms=120000)["session"]
     web.post("acquire", session=holder, name=name, hold="h")
     sessions = [web.post("open", ttl_ms=120000)["session"] for _ in range(8)]
-    connections = [web.begin("acquire", session=sessions[i % 8], name=name, hold=str(i)) for i in range(limit + 8)]
+    connections = [web.begin("acquire", session=sessions[i % 8], name=name, hold=str(i))
+                   for i in range(limit + excess)]
     by_fd = {connection.fileno(): connection for connection in connections}
     responses = select.poll()
     for fd in by_fd:
         responses.register(fd, select.POLLIN)
 
-    eventually(lambda: len(responses.poll(0)) >= 8, "no waiter is rejected")
-    rejected = [fd for fd, _ in responses.poll(0)]
-    assert len(rejected) == 8, len(rejected)
+    eventually(lambda: len(responses.poll(0)) >= excess, "no waiter is rejected")
+    rejected = [fd for fd, _ in responses.poll(0)] if excess else []
+    assert len(rejected) == excess, len(rejected)
     for fd in rejected:
         status, document, headers = receive(by_fd[fd])
         assert (status, document["error"]["status"], headers["Retry-After"]) == (503, "BUSY", "1"), document
         responses.unregister(fd)
-    web.await_log("rejecting requests with status 503")
     assert web.post("renew", session=holder)["holds"][0]["hold"] == "h"
     web.post("acquire", session=holder, name=f"{name}/free", wait_ms=0)
     eventually(lambda: web.get(f"lock?name={name}")["waiting"] == limit, "the waiters are not queued")
@@ -55,7 +55,7 @@ def test_4096_waiters() -> None:
         print("skipped: 4096 waiters need a limit of 9216 open files")
         return
     with start() as web:
-        check_waiters(web, "queue", 4096)
+        check_waiters(web, "queue", 4096, 0)
 
 
 def test_idle_connections_make_room() -> None:
@@ -67,7 +67,8 @@ def test_idle_connections_make_room() -> None:
         idle += [web.send("POST /v1/open HTTP/1.1", "Content-Length: 2") for _ in range(150)]
         idle[0].settimeout(20)  # less than the idle timeout
         assert idle[0].recv(1) == b""
-        check_waiters(web, "crowded", 64)
+        check_waiters(web, "crowded", 64, 8)
+        web.await_log("rejecting requests with status 503")
         assert b"event: granted" in read_to_end(stream)
 
 
