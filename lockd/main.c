@@ -4,6 +4,7 @@
 #include "lockd/offline/examination.h"
 #include "lockd/offline/recovery.h"
 #include "lockd/offline/restoration.h"
+#include "lockd/server/address_check.h"
 #include "lockd/server/config.h"
 #include "lockd/server/loop.h"
 #include "lockd/server/reload.h"
@@ -53,7 +54,10 @@ static int serve(struct config *config, int argc, char *const argv[]) {
 	config->node.version = LOCKD_VERSION;
 	reload_init(&reload, config);
 	if (loop_open(config, &loop, &error) < 0) {
-		fprintf(stderr, "lockd: %s\n", error.text);
+		if (config->log_format == LOG_FORMAT_JSON)
+			log_error("%s", error.text);
+		else
+			fprintf(stderr, "lockd: %s\n", error.text);
 		return EXIT_FAILURE;
 	}
 	loop_start(loop);
@@ -92,12 +96,15 @@ static int recover(const struct config *config) {
 }
 
 static int check(const struct config *config) {
+	struct loop_error error;
 	char why[TLS_SETUP_REASON_BYTES_MAX];
 
 	if (tls_setup_check(config, why) < 0) {
 		fprintf(stderr, "lockd: %s\n", why);
 		return EX_USAGE;
 	}
+	if (address_check_peer_lines(config, &error) < 0)
+		fprintf(stderr, "lockd: warning: %s\n", error.text);
 	printf("the configuration is valid\n");
 	return EXIT_SUCCESS;
 }
@@ -120,5 +127,6 @@ int main(int argc, char *argv[]) {
 	if (r == CONFIG_EXAMINE)
 		return examination_main(config.data, config.examination_json);
 	log_init(config.log_level);
+	log_set_format(config.log_format);
 	return r == CONFIG_RECOVER || r == CONFIG_RESTORE ? recover(&config) : serve(&config, argc, argv);
 }

@@ -406,8 +406,16 @@ A failed assertion terminates the process with SIGABRT.
 
 # LOGGING
 
-The node logs to standard error. Each line has a short message and _key=value_ pairs, and a priority if standard error
-is connected to the systemd journal. A healthy node in a steady state logs nothing.
+The node logs to standard error. Each line has the time in UTC, the level, a short message and _key=value_ pairs. If
+standard error is connected to the systemd journal, a priority replaces the time and the level. A healthy node in a
+steady state logs nothing.
+
+With *log-format = json*, each line is an object with _time_, _level_, _message_ and one string for each pair:
+
+```
+2025-03-01T09:30:00.125Z info peer reached: peer=2 address=db2:7601
+{"time":"2025-03-01T09:30:00.125Z","level":"info","message":"peer reached","peer":"2","address":"db2:7601"}
+```
 
 At the levels *info* and *debug*, the leader writes an audit record for each membership change, rule change and admin
 operation (*recall*, *break*, *wake*, *session end*). The record contains the authenticated principal, the client's

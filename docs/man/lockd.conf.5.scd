@@ -49,6 +49,9 @@ SIGHUP reloads *log-level* and the TLS keys. All other keys require a restart.
 	_ID PEER_ADDRESS CLIENT_ADDRESS_. Repeat the key for each node, including this one, up to 9 times. Other nodes
 	connect to the peer address, and the client address is advertised to clients.
 
+	Other hosts cannot connect to a wildcard such as 0.0.0.0, so a new node of a multi-node cluster refuses it here,
+	and any other node logs a warning. To listen on all interfaces, set *listen-peer* and *listen-client*.
+
 	The list is used to bootstrap or join a cluster. A joining node needs to list only itself and some members.
 	After that, the replicated membership takes precedence. See *lockd*(8).
 
@@ -172,6 +175,10 @@ check-quorum-ms ≤ election-ms-min < election-ms-max
 
 *log-level* (default info)
 	The minimum severity that is written to standard error: *error*, *warning*, *info* or *debug*.
+
+*log-format* (default text)
+	*text* begins each line with the time and the level, except in the systemd journal, which records both itself.
+	*plain* omits them. *json* writes one object per line. See LOGGING in *lockd*(8).
 
 # EXAMPLE
 

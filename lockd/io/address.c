@@ -40,7 +40,10 @@ static bool has_host(const char *text, const char *host) {
 	return strncmp(text, host, strlen(host)) == 0 && text[strlen(host)] == ':';
 }
 
+bool address_is_wildcard(const char *text) {
+	return has_host(text, "0.0.0.0") || has_host(text, "*") || has_host(text, "[::]");
+}
+
 bool address_is_dialable(const char *text) {
-	return address_is_valid(text) && port_of(strrchr(text, ':')) > 0 && !has_host(text, "0.0.0.0") &&
-	       !has_host(text, "*") && strncmp(text, "[::]:", 5) != 0;
+	return address_is_valid(text) && port_of(strrchr(text, ':')) > 0 && !address_is_wildcard(text);
 }

@@ -10,6 +10,8 @@ enum { ADDRESS_BYTES_MAX = 128 }; /* with the zero at the end */
 /* A name or number, a colon, a port from 0 to 65535; an IPv6 address stands in brackets. Whether the name resolves is
  * found when it is used. */
 bool address_is_valid(const char *text);
+/* Whether the host stands for all local interfaces. */
+bool address_is_wildcard(const char *text);
 /* One that others can be told: the port is not 0, the host no wildcard. */
 bool address_is_dialable(const char *text);
 

@@ -1,16 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log.h"
 
+#include "log_json.h"
+
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
+
+enum { LINE_BYTES_MAX = 2047, TIME_BYTES_MAX = 40 }; /* with the terminator */
 
 static struct {
 	_Atomic enum log_level level;
+	enum log_format format;
 	bool journal;
 } log_state = {.level = LOG_LEVEL_INFO};
 
@@ -28,6 +34,10 @@ static bool stderr_is_journal(void) {
 void log_init(enum log_level level) {
 	log_set_level(level);
 	log_state.journal = stderr_is_journal();
+}
+
+void log_set_format(enum log_format format) {
+	log_state.format = format;
 }
 
 void log_set_level(enum log_level level) {
@@ -60,29 +70,47 @@ bool log_level_parse(const char *text, enum log_level *ret) {
 	return false;
 }
 
+/* RFC 3339 in UTC, with milliseconds. */
+static const char *format_time(char text[TIME_BYTES_MAX]) {
+	struct timespec now;
+	struct tm parts;
+	size_t n;
+
+	(void)clock_gettime(CLOCK_REALTIME, &now);
+	n = strftime(text, TIME_BYTES_MAX, "%Y-%m-%dT%H:%M:%S", gmtime_r(&now.tv_sec, &parts));
+	(void)snprintf(text + n, TIME_BYTES_MAX - n, ".%03dZ", (int)(now.tv_nsec / 1000000));
+	return text;
+}
+
+static void write_line(enum log_level level, const char *line) {
+	char out[LOG_JSON_GROWTH * LINE_BYTES_MAX + LOG_JSON_OVERHEAD], time[TIME_BYTES_MAX];
+	size_t n = log_state.journal ? (size_t)snprintf(out, sizeof out, "<%d>", (int)level) : 0;
+
+	if (log_state.format == LOG_FORMAT_JSON)
+		n += log_json_format(format_time(time), log_level_name(level), line, out + n);
+	else if (log_state.format == LOG_FORMAT_TEXT && !log_state.journal)
+		n += (size_t)snprintf(out, sizeof out, "%s %s %s", format_time(time), log_level_name(level), line);
+	else
+		n += (size_t)snprintf(out + n, sizeof out - n, "%s", line);
+	out[n++] = '\n';
+	/* There is nowhere to report that the log cannot be written. */
+	if (write(STDERR_FILENO, out, n) < 0)
+		return;
+}
+
 void log_line(enum log_level level, const char *format, ...) {
-	char line[2048];
-	int n = 0, more;
+	char line[LINE_BYTES_MAX];
 	va_list args;
+	int n;
 
 	if (level > atomic_load_explicit(&log_state.level, memory_order_relaxed))
 		return;
 
-	if (log_state.journal)
-		n = snprintf(line, sizeof line, "<%d>", (int)level);
 	va_start(args, format);
-	more = vsnprintf(line + n, sizeof line - (size_t)n - 1, format, args);
+	n = vsnprintf(line, sizeof line, format, args);
 	va_end(args);
-	if (more < 0)
-		return;
-
-	n += more;
-	if ((size_t)n > sizeof line - 2)
-		n = sizeof line - 2;
-	line[n++] = '\n';
-	/* There is nowhere to report that the log cannot be written. */
-	if (write(STDERR_FILENO, line, (size_t)n) < 0)
-		return;
+	if (n >= 0)
+		write_line(level, line);
 }
 
 const char *log_clean(const void *text, size_t n, char *out, size_t out_bytes) {

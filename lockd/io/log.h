@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Log lines on stderr: a few words, then key=value pairs. Under journald each line begins with its level, "<6>";
+/* Log lines on stderr: a few words, then key=value pairs. Under journald each line begins with its priority, "<6>", and
  * journald adds the time. Each line is one write(), so lines of several threads do not mix. Steady state logs nothing.
  */
 #ifndef LOCKD_IO_LOG_H
@@ -11,9 +11,17 @@
 /* The numbers of syslog(3), which journald reads. */
 enum log_level { LOG_LEVEL_ERROR = 3, LOG_LEVEL_WARNING = 4, LOG_LEVEL_INFO = 6, LOG_LEVEL_DEBUG = 7 };
 
+enum log_format {
+	LOG_FORMAT_TEXT,  /* time, level and line; under journald the same as PLAIN */
+	LOG_FORMAT_PLAIN, /* only the line */
+	LOG_FORMAT_JSON,  /* one object per line: log_json.h */
+};
+
 /* Before other threads exist. Lines above `level` are dropped. The prefix is written if stderr is the journal's stream
  * ($JOURNAL_STREAM names its device and inode). */
 void log_init(enum log_level level);
+/* Before other threads exist. The default is LOG_FORMAT_TEXT. */
+void log_set_format(enum log_format format);
 
 /* Any thread, any time. */
 void log_set_level(enum log_level level);

@@ -85,7 +85,8 @@ static void set_other_address(const struct peer_table *table, struct peer *peer)
 	}
 	if (strcmp(peer->other_address, peer->peer_address) == 0)
 		peer->other_address[0] = '\0';
-	peer->elsewhere = peer->elsewhere && peer->other_address[0];
+	/* Earlier versions stored wildcard addresses in the membership. They would lead to this machine. */
+	peer->elsewhere = (peer->elsewhere || address_is_wildcard(peer->peer_address)) && peer->other_address[0];
 }
 
 const char *peer_table_address(const struct peer *peer) {
@@ -96,7 +97,7 @@ void peer_table_miss(struct peer *peer, raft_usec now) {
 	if (peer->missed_at == 0)
 		peer->missed_at = now;
 	if (peer->other_address[0] && now - peer->missed_at >= PEER_TABLE_MISSED_MS * 1000)
-		peer->elsewhere = !peer->elsewhere;
+		peer->elsewhere = !peer->elsewhere || address_is_wildcard(peer->peer_address);
 }
 
 void peer_table_reach(struct peer *peer) {

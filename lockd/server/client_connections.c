@@ -216,11 +216,24 @@ static const char *find_fault(const struct client_connections *clients, const st
 	return connection_find_fault(client->connection);
 }
 
+static void complain(struct client_connections *clients, const struct connection *connection, const char *why) {
+	unsigned unreported;
+
+	if (throttle_pass(&clients->complaints, clients->now, &unreported))
+		log_info("closed a client connection: from=%s reason=\"%s\" unreported=%u",
+			 connection_remote(connection), why, unreported);
+}
+
 /* The answer to a HELLO, which libraries of any age understand. */
 static void refuse(struct client_connections *clients, struct client *client, enum lockd_status status, const char *why) {
 	Client__HelloReply reply = CLIENT__HELLO_REPLY__INIT;
 	uint8_t body[REFUSAL_BYTES_MAX];
 
+	/* A proxy request for a node that is down is routine, and the peer's failure has its own log line. */
+	if (status == LOCKD_UNREACHABLE)
+		log_debug("cannot proxy a client connection: from=%s reason=\"%s\"", connection_remote(client->connection), why);
+	else
+		complain(clients, client->connection, why);
 	client->refused = true;
 	reply.status = (uint32_t)status;
 	reply.text = (ProtobufCBinaryData){.len = strlen(why), .data = (uint8_t *)why};
@@ -348,14 +361,6 @@ void client_connections_frames(struct client_connections *clients, const struct 
 	}
 }
 
-static void complain(struct client_connections *clients, const struct connection *connection, const char *why) {
-	unsigned unreported;
-
-	if (throttle_pass(&clients->complaints, clients->now, &unreported))
-		log_info("closed a client connection: from=%s reason=\"%s\" unreported=%u",
-			 connection_remote(connection), why, unreported);
-}
-
 void client_connections_closed(struct client_connections *clients, struct connection *connection,
 			       struct events *events) {
 	struct client *client = connection_owner(connection);
@@ -391,7 +396,8 @@ void client_connections_send(struct client_connections *clients, const struct no
 	if (frame->body_bytes > 0 || !frame->close)
 		send(clients, client, frame->type, frame->id, frame->body, frame->body_bytes);
 	if (frame->close) {
-		complain(clients, client->connection, "the client violated the protocol or was refused");
+		if (!client->refused)
+			complain(clients, client->connection, "the client violated the protocol or was refused");
 		connection_finish(client->connection);
 		add_stranger(clients, client);
 	} else if (frame->type == FRAME_HELLO_REPLY) {

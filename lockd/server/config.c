@@ -22,6 +22,7 @@ enum key_kind {
 	KEY_ADDRESS_OR_OFF,
 	KEY_SOCKET_OR_OFF,
 	KEY_LEVEL,
+	KEY_LOG_FORMAT,
 	KEY_SWITCH,
 	KEY_PROFILE,
 	KEY_PEER,
@@ -40,6 +41,8 @@ struct key {
 
 static const char *const tls_names[] = {
 	[SECURITY_OFF] = "off", [SECURITY_ACCEPT] = "accept", [SECURITY_DIAL] = "dial", [SECURITY_REQUIRE] = "require"};
+static const char *const log_format_names[] = {
+	[LOG_FORMAT_TEXT] = "text", [LOG_FORMAT_PLAIN] = "plain", [LOG_FORMAT_JSON] = "json"};
 static const char *const profile_names[] = {[CONFIG_LAN] = "lan", [CONFIG_WAN] = "wan"};
 
 #define ROW(name, kind, field, min, max, standard, help)                                                               \
@@ -103,6 +106,8 @@ static const struct key keys[] = {
 	{"tls-crl", KEY_FILE, offsetof(struct config, tls_crl), 0, 0, 0, "$CREDENTIALS_DIRECTORY/lockd.ca.crl or none", "certificate revocation lists"},
 	{"log-level", KEY_LEVEL, offsetof(struct config, log_level), 0, 0, LOG_LEVEL_INFO, "info",
 	 "error, warning, info or debug"},
+	{"log-format", KEY_LOG_FORMAT, offsetof(struct config, log_format), 0, 0, LOG_FORMAT_TEXT, "text",
+	 "text (with time and level), plain (without them) or json"},
 };
 
 enum { N_KEYS = sizeof keys / sizeof *keys };
@@ -313,6 +318,16 @@ static int set_level(struct parse *parse, const struct key *key, const char *val
 	return 0;
 }
 
+static int set_log_format(struct parse *parse, const struct key *key, const char *value) {
+	for (int i = LOG_FORMAT_TEXT; i <= LOG_FORMAT_JSON; i++) {
+		if (strcmp(value, log_format_names[i]) == 0) {
+			parse->config->log_format = (enum log_format)i;
+			return 0;
+		}
+	}
+	return fail_value(parse, key, value, "must be text, plain or json");
+}
+
 static int set_switch(struct parse *parse, const struct key *key, const char *value) {
 	bool yes = strcmp(value, "yes") == 0;
 
@@ -400,6 +415,7 @@ int config_set(struct parse *parse, const struct key *key, const char *value) {
 	case KEY_ADDRESS_OR_OFF: return set_address_or_off(parse, key, value);
 	case KEY_SOCKET_OR_OFF: return set_socket_or_off(parse, key, value);
 	case KEY_LEVEL: return set_level(parse, key, value);
+	case KEY_LOG_FORMAT: return set_log_format(parse, key, value);
 	case KEY_SWITCH: return set_switch(parse, key, value);
 	case KEY_PROFILE: return set_profile(parse, key, value);
 	case KEY_PEER: return add_peer(parse, key, value);
@@ -592,6 +608,7 @@ static bool is_equal(const struct key *key, const struct config *a, const struct
 	case KEY_ADDRESS_OR_OFF:
 	case KEY_SOCKET_OR_OFF: return strcmp(x, y) == 0;
 	case KEY_LEVEL: return a->log_level == b->log_level;
+	case KEY_LOG_FORMAT: return a->log_format == b->log_format;
 	case KEY_SWITCH: return memcmp(x, y, sizeof(bool)) == 0;
 	case KEY_PROFILE: return a->profile == b->profile;
 	case KEY_PEER: return peers_are_equal(a, b);

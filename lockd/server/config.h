@@ -37,6 +37,7 @@ struct config {
 	uint64_t reserve_bytes;         /* store_keep_reserve() */
 	bool repair;                    /* a damaged folder is set aside, if there are other nodes */
 	enum log_level log_level;
+	enum log_format log_format;
 	enum security_mode tls;
 	char tls_ca[CONFIG_TEXT_BYTES_MAX], tls_cert[CONFIG_TEXT_BYTES_MAX], tls_key[CONFIG_TEXT_BYTES_MAX];
 	char tls_crl[CONFIG_TEXT_BYTES_MAX]; /* empty: none */

@@ -401,6 +401,9 @@ static bool run_turn(void *arg, raft_usec *ret_deadline) {
 	turn(loop);
 	tell_ready(loop);
 	tell_restored(loop);
+	if (loop->stage == STAGE_SERVING)
+		quorum_log_update(&loop->quorum_log, loop->node, &loop->peers.table, loop->config.node.node,
+				  loop->clocks.mono, 2 * loop->config.node.timing.election_max);
 	tell_alive(loop);
 	tell_watchers(loop);
 	going = loop->stage == STAGE_SERVING || advance_stop(loop);

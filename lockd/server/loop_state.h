@@ -13,6 +13,7 @@
 #include "lockd/peers/founding.h"
 #include "lockd/peers/peers.h"
 #include "loop.h"
+#include "quorum_log.h"
 #include "systemd_watchdog.h"
 #include "web.h"
 
@@ -58,6 +59,7 @@ struct loop {
 	raft_usec full_since;  /* 0: the log's disk has room */
 	raft_usec surveyed_at; /* 0: not yet */
 	struct watchdog watchdog;
+	struct quorum_log quorum_log;
 	struct inbox_item stop;
 };
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Server startup and shutdown: opens the store and the listeners, and starts and stops the threads. */
+#include "address_check.h"
 #include "api/limits.h"
 #include "cluster_check.h"
 #include "lockd/io/clock.h"
@@ -40,27 +41,15 @@ static uint64_t random_seed(void) {
 	return seed;
 }
 
-static int bind_port(struct listener *listener, const char *address, const char *key, struct inbox *inbox,
-		     struct loop_error *error) {
-	int r = listener_open(listener, address, inbox);
-	const char *advice = "specify a local address as host:port";
-
-	if (r == 0)
-		return 0;
-	if (r == NNG_EADDRINUSE)
-		advice = "stop the process that uses the port, or choose another port";
-	return loop_fail(error, "cannot listen on %s: %s; %s (%s)", address, error_text(r), advice, key);
-}
-
 /* A socket file left by a killed process is replaced. */
-static int bind_local(struct loop *loop, struct loop_error *error) {
-	const char *path = loop->config.listen_local;
-	int r = *path ? listener_open(&loop->local_listener, path, &loop->inbox) : 0;
+static int bind_listener(struct loop *loop, struct listener *listener, const char *address, const char *key,
+			 struct loop_error *error) {
+	int r = *address ? listener_open(listener, address, &loop->inbox) : 0;
 
 	if (r == 0)
 		return 0;
-	return loop_fail(error, "cannot listen on %s: %s; specify a path in a writable directory (listen-local)", path,
-			 error_text(r));
+	return loop_fail(error, "cannot listen on %s: %s; %s (%s)", address, error_text(r),
+			 address_check_remedy(&loop->config, address, r), key);
 }
 
 static int open_web(struct loop *loop, struct loop_error *error) {
@@ -209,16 +198,16 @@ int loop_open(const struct config *config, struct loop **ret, struct loop_error 
 	}
 	if (open_store(loop, error) < 0)
 		goto fail;
-	if (bind_port(&loop->peer_listener, config->listen_peer, "listen-peer", &loop->inbox, error) < 0)
+	if (bind_listener(loop, &loop->peer_listener, config->listen_peer, "listen-peer", error) < 0)
 		goto fail;
-	if (bind_port(&loop->client_listener, config->listen_client, "listen-client", &loop->inbox, error) < 0)
+	if (bind_listener(loop, &loop->client_listener, config->listen_client, "listen-client", error) < 0)
 		goto fail;
-	if (bind_local(loop, error) < 0)
+	if (bind_listener(loop, &loop->local_listener, config->listen_local, "listen-local", error) < 0)
 		goto fail;
 	complete_addresses(loop);
 	if (restore(loop, error) < 0 || fit_identity(loop, error) < 0 || fit_timing(loop, error) < 0)
 		goto fail;
-	if (open_web(loop, error) < 0)
+	if (address_check_advertised(config, loop->node, error) < 0 || open_web(loop, error) < 0)
 		goto fail;
 
 	store_get_sizes(loop->store, &sizes);

@@ -53,3 +53,21 @@ node=$!
 eventually 10 logged 'single-node cluster that does not include node 2' || fail "node 2 is not missed"
 kill $node
 wait $node
+
+# A new cluster refuses to advertise a wildcard. An existing node starts with a warning, here in JSON.
+wild=(--peer "1 0.0.0.0:${peer_port[1]} 127.0.0.1:${client_port[1]}" --peer '2 127.0.0.1:1 127.0.0.1:2'
+	--listen-peer "127.0.0.1:${peer_port[1]}")
+expect_exit 1 timeout 10 "$lockd" --data "$folder/new" "${wild[@]}"
+expect_text "$folder/err" 'peer line of node 1 advertises 0.0.0.0:.*set listen-peer'
+"$lockd" --data "$folder/data" "${wild[@]}" --log-format json >"$folder/node1.log" 2>&1 &
+node=$!
+eventually 10 logged '"message":"ready","node":"1"' || fail "an existing node does not start"
+kill $node
+wait $node
+expect_exit 0 jq -se 'any(.level == "warning" and (.message | contains("advertises 0.0.0.0")))' "$folder/node1.log"
+
+# Errors about listening name the cause.
+expect_exit 1 "$lockd" --data "$folder/new" --listen-peer "127.0.0.1:${peer_port[1]}" --listen-client "127.0.0.1:${peer_port[1]}"
+expect_text "$folder/err" 'configured to use the address twice'
+expect_exit 1 "$lockd" --data "$folder/new" --listen-peer 192.0.2.1:7601
+expect_text "$folder/err" 'no interface of this machine has this address'

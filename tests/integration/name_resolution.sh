@@ -35,7 +35,7 @@ expect_exit 0 "$lockctl" --endpoints "localhost:${client_port[1]}" lock a --try 
 node_kill 3
 hosts_are '::1 localhost' '127.0.0.1 localhost' '127.0.1.1 lock-1'
 # client_address LOG: where that node listens
-client_address() { sed -n 's/^listening client=\([^ ]*\) .*/\1/p' "$folder/$1.log"; }
+client_address() { sed -n 's/.* listening client=\([^ ]*\) .*/\1/p' "$folder/$1.log"; }
 silent=$(printf 'silent-%d:7600,' 1 2 3 4 5)
 expect_exit 0 timeout 20 "$lockctl" --endpoints "${silent}127.0.0.1:${client_port[1]}" lock a --try -- true
 expect_exit 69 timeout 20 "$lockctl" --endpoints silent:7600 --timeout 12s lock a --try -- true
@@ -49,7 +49,7 @@ eventually 20 serves || fail "a name without an answer keeps the nodes apart"
 for i in 1 2; do
 	kill -TERM "${node_pid[$i]}"
 	eventually 20 test ! -e "/proc/${node_pid[$i]}" || fail "node $i waits for a name server before it ends"
-	grep -q '^stopped' "$folder/node$i.log" || fail "node $i did not end well"
+	grep -q ' info stopped' "$folder/node$i.log" || fail "node $i did not end well"
 done
 
 # Without any IPv4 address but loopback the same nodes are reached by the same numbers.
@@ -61,7 +61,7 @@ eventually 20 serves || fail "127.0.0.1 is no address on a machine with IPv6"
 ip address add 10.77.0.1/32 dev lo
 ip address del fd77::1/128 dev lo
 "$bin/lockd/lockd" --data "$folder/six" --listen-client '[::1]:0' --listen-peer '[::1]:0' >"$folder/six.log" 2>&1 &
-eventually 10 grep -q '^ready' "$folder/six.log" || fail "::1 is no address on a machine with IPv4: $(cat "$folder/six.log")"
+eventually 10 grep -q ' info ready' "$folder/six.log" || fail "::1 is no address on a machine with IPv4: $(cat "$folder/six.log")"
 expect_exit 0 "$lockctl" --endpoints "$(client_address six)" lock a --try -- true
 
 # What the log and the errors say of names.
@@ -77,6 +77,6 @@ expect_text "$folder/named.log" 'lock-1:[0-9]* resolves to a loopback address'
 # An address that is one only together with its interface.
 ip address add fe80::77/64 dev lo nodad
 "$bin/lockd/lockd" --data "$folder/near" --listen-client '[fe80::77%lo]:0' --listen-peer 127.0.0.1:0 >"$folder/near.log" 2>&1 &
-eventually 10 grep -q '^ready' "$folder/near.log" || fail "no node at [fe80::77%lo]: $(cat "$folder/near.log")"
+eventually 10 grep -q ' info ready' "$folder/near.log" || fail "no node at [fe80::77%lo]: $(cat "$folder/near.log")"
 expect_exit 0 "$lockctl" --endpoints "$(client_address near)" lock a --try -- true
 echo ok

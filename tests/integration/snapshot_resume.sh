@@ -45,7 +45,7 @@ same_state() { $lockctl status --json | jq -e '([.nodes[] | select(.status == "O
 eventually 120 same_state || fail "node 3 does not catch up: $($lockctl status)"
 [ "$(cluster_leader)" = "$sender" ] || fail "node $sender led and made the cut; now: $($lockctl status)"
 [ "$(grep -c '^cut after' "$folder/line")" -eq 3 ] || fail "the line broke otherwise than it should: $(cat "$folder/line")"
-offsets=$(sed -n 's/^sending a snapshot: peer=3 .*index=\([0-9]*\) .* offset=\([0-9]*\)$/\1 \2/p' "$folder"/node[12].log | tail -n 4)
+offsets=$(sed -n 's/.* sending a snapshot: peer=3 .*index=\([0-9]*\) .* offset=\([0-9]*\)$/\1 \2/p' "$folder"/node[12].log | tail -n 4)
 [ "$(cut -d ' ' -f 1 <<<"$offsets" | sort -u | wc -l)" -eq 1 ] || fail "a new cut was made: $offsets"
 [ "$(cut -d ' ' -f 2 <<<"$offsets" | sort -nu)" = "$(cut -d ' ' -f 2 <<<"$offsets")" ] || fail "no attempt goes on behind the one before: $offsets"
 [ "$(tail -n 1 <<<"$offsets" | cut -d ' ' -f 2)" -gt 3000000 ] || fail "three attempts came no further: $offsets"

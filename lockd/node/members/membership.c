@@ -13,7 +13,7 @@
 #include <assert.h>
 #include <lockd/status.h>
 
-enum { MEMBERSHIP_TEXT_BYTES_MAX = 160 };
+enum { MEMBERSHIP_TEXT_BYTES_MAX = 320 };
 
 /* Why a change cannot be made. */
 struct membership_fault {
@@ -258,6 +258,27 @@ static void membership_fill_learners(const struct configuration *from, const str
 	}
 }
 
+static bool membership_is_same_text(const char *a, const char *b) {
+	return a && b ? strlen(a) == strlen(b) && memcmp(a, b, strlen(a)) == 0 : a == b;
+}
+
+/* Gives the learners in `next` their addresses from `to`, because a learner cannot catch up at a wrong address. Returns
+ * whether an address has changed. */
+static bool membership_readdress_learners(const struct configuration *to, struct configuration *next) {
+	bool changed = false;
+
+	for (uint16_t i = 0; i < next->core.n; i++) {
+		int position = configuration_position(&to->core, next->core.members[i].node);
+		struct node_address *address = &next->addresses[i];
+
+		if (position < 0 || !(next->core.members[i].roles & RAFT_ROLE_LEARNER))
+			continue;
+		changed = changed || !membership_is_same_text(address->peer_address, to->addresses[position].peer_address);
+		*address = to->addresses[position];
+	}
+	return changed;
+}
+
 /* Both halves. All members of `to` are in `from`; of those that leave, voters still have their say in the old one. */
 static void membership_fill_joint(const struct configuration *from, const struct configuration *to,
 				  struct configuration *ret) {
@@ -297,6 +318,7 @@ static struct membership_wait *membership_wait(struct replica *replica, uint32_t
 /* Whether it has caught up; with a fault when there is no hope. */
 static bool membership_follows(struct replica *replica, uint32_t node, struct membership_fault *fault) {
 	raft_usec silence = MEMBERSHIP_SILENCE_ELECTIONS * replica->node->config.timing.election_max, heard;
+	const struct node_address *address = members_find_address(replica->node, node);
 	const struct membership_wait *wait;
 	struct raft_peer peer;
 
@@ -309,8 +331,10 @@ static bool membership_follows(struct replica *replica, uint32_t node, struct me
 	heard = peer.contact > wait->since ? peer.contact : wait->since;
 	if (replica->node->clocks.mono - heard >= silence)
 		return MEMBERSHIP_FAULT(fault, LOCKD_NOT_READY,
-					"node %u is not catching up: no response for %llu ms; it stays a learner", node,
-					(unsigned long long)(silence / 1000));
+					"node %u is not catching up: no response for %llu ms at %.127s; it stays a learner; "
+					"start it, or repeat the command with the correct --peer-address",
+					node, (unsigned long long)(silence / 1000),
+					address && address->peer_address ? address->peer_address : "its peer address");
 	if (peer.catch_up_rounds - wait->rounds >= MEMBERSHIP_ROUNDS_MAX)
 		return MEMBERSHIP_FAULT(
 			fault, LOCKD_NOT_READY,
@@ -398,6 +422,8 @@ static bool membership_find_step(struct replica *replica, const struct configura
 	}
 	membership_fill_learners(from, to, ret);
 	if (ret->core.n > from->core.n)
+		return true;
+	if (replica->group == NODE_GROUP_MEMBERS && membership_readdress_learners(to, ret))
 		return true;
 	if (!membership_all_follow(replica, from, to, fault) || !membership_has_majority(replica, to, fault))
 		return false;

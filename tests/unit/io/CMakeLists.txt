@@ -8,11 +8,11 @@ set_tests_properties(unit.io-connection unit.io-connection_tls PROPERTIES
 
 # These files alone: the test plays the store, or the connections.
 set(io ${PROJECT_SOURCE_DIR}/lockd/io)
-set(beneath ${io}/inbox.c ${io}/blocks.c ${io}/fatal.c ${io}/log.c ${io}/clock.c ${io}/metrics.c ${PROJECT_SOURCE_DIR}/lockd/node/base/latency.c)
+set(beneath ${io}/inbox.c ${io}/blocks.c ${io}/fatal.c ${io}/log.c ${io}/log_json.c ${io}/clock.c ${io}/metrics.c ${PROJECT_SOURCE_DIR}/lockd/node/base/latency.c)
 unit_test(io-storage test_storage.c ${io}/storage.c ${io}/write_time.c ${beneath} LIBS raft api Threads::Threads)
 unit_test(io-write_time test_write_time.c ${io}/write_time.c LIBS raft api)
 unit_test(io-checkpointer test_checkpointer.c ${io}/checkpointer.c ${beneath} LIBS raft api Threads::Threads)
-unit_test(io-events test_events.c ${io}/events.c ${io}/fatal.c ${io}/log.c LIBS raft api)
+unit_test(io-events test_events.c ${io}/events.c ${io}/fatal.c ${io}/log.c ${io}/log_json.c LIBS raft api)
 
 foreach(unit address blocks checkpointer connection connection_tls events inbox log metrics process storage throttle)
   target_compile_definitions(test-io-${unit} PRIVATE _GNU_SOURCE)

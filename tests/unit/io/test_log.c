@@ -3,6 +3,7 @@
 #include "lockd/io/log.h"
 
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -19,6 +20,7 @@ static int saved_stderr, pipe_ends[2];
 static int divert(void **state) {
 	(void)state;
 	unsetenv("JOURNAL_STREAM");
+	log_set_format(LOG_FORMAT_PLAIN);
 	if (pipe(pipe_ends) < 0 || fcntl(pipe_ends[0], F_SETFL, O_NONBLOCK) < 0)
 		return -1;
 	saved_stderr = dup(STDERR_FILENO);
@@ -74,6 +76,7 @@ static void test_log__writes_the_level_for_the_journal_only(void **state) {
 	snprintf(stream, sizeof stream, "%llu:%llu", (unsigned long long)st.st_dev, (unsigned long long)st.st_ino);
 	setenv("JOURNAL_STREAM", stream, 1);
 	log_init(LOG_LEVEL_DEBUG);
+	log_set_format(LOG_FORMAT_TEXT);
 	log_error("e");
 	log_debug("d");
 	assert_string_equal(written(), "<3>e\n<7>d\n");
@@ -81,7 +84,37 @@ static void test_log__writes_the_level_for_the_journal_only(void **state) {
 	setenv("JOURNAL_STREAM", "1:1", 1); /* inherited, but stderr goes elsewhere */
 	log_init(LOG_LEVEL_DEBUG);
 	log_error("e");
-	assert_string_equal(written(), "e\n");
+	assert_int_equal(fnmatch("2??\?-?\?-??T??:??:??.???Z error e\n", written(), 0), 0);
+}
+
+static void test_log__writes_json(void **state) {
+	static const struct {
+		const char *line, *json;
+	} rows[] = {
+		{"stopped", "'message':'stopped'"},
+		{"peer reached: peer=2 address=[::1]:1", "'message':'peer reached','peer':'2','address':'[::1]:1'"},
+		{"did: lock=\"a\\\" token=1 \\\\\" token=2", "'message':'did','lock':'a\\' token=1 \\\\','token':'2'"},
+		{"event=leader", "'message':'event=leader','event':'leader'"},
+		{"a: b=1 and more", "'message':'a: b=1 and more','b':'1'"},
+		{"a: b=1 b=2 level=x", "'message':'a: b=1 b=2 level=x','b':'1'"},
+		{"a\n\xff: b=\"\xc3\xa9\xc3", "'message':'a\\u000a\\ufffd','b':'\xc3\xa9\\ufffd'"},
+	};
+
+	(void)state;
+	log_init(LOG_LEVEL_INFO);
+	log_set_format(LOG_FORMAT_JSON);
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		const char *text;
+		char wanted[256];
+
+		snprintf(wanted, sizeof wanted, "Z','level':'warning',%s}\n", rows[i].json);
+		for (char *quote = wanted; (quote = strchr(quote, '\''));)
+			*quote = '"';
+		log_warning("%s", rows[i].line);
+		text = written();
+		assert_memory_equal(text, "{\"time\":\"2", 10);
+		assert_string_equal(strchr(text, 'Z'), wanted);
+	}
 }
 
 static void test_log__knows_its_levels(void **state) {
@@ -109,6 +142,7 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_log__drops_what_is_above_its_level, divert, restore),
 		cmocka_unit_test_setup_teardown(test_log__cuts_a_line_that_is_too_long, divert, restore),
 		cmocka_unit_test_setup_teardown(test_log__writes_the_level_for_the_journal_only, divert, restore),
+		cmocka_unit_test_setup_teardown(test_log__writes_json, divert, restore),
 		cmocka_unit_test(test_log__knows_its_levels),
 		cmocka_unit_test(test_log__cleans_the_text_of_strangers),
 	};

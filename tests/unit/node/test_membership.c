@@ -608,6 +608,35 @@ static void test_membership__does_not_promote_a_learner_that_is_silent(void **un
 	cluster_deinit(&cluster);
 }
 
+static void test_membership__corrects_the_address_of_a_learner_before_it_catches_up(void **unused) {
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Client__ChangeMembers changes = CLIENT__CHANGE_MEMBERS__INIT;
+	Client__MemberChange change = CLIENT__MEMBER_CHANGE__INIT, *rows[] = {&change};
+	struct node_member member;
+	struct cluster cluster;
+	uint32_t leader;
+
+	(void)unused;
+	leader = begin(&cluster, 3, 4, &plain);
+	cluster_stop(&cluster, 4);
+	CHANGE(&cluster, leader, 1, LEARNER(4));
+	cluster_advance(&cluster, SECOND);
+	change.node = 4;
+	change.peer_address = (ProtobufCBinaryData){.len = strlen("right:1"), .data = (uint8_t *)"right:1"};
+	changes.n_changes = 1;
+	changes.changes = rows;
+	request.body_case = CLIENT__REQUEST__BODY_CHANGE_MEMBERS;
+	request.change_members = &changes;
+	cluster_request(&cluster, leader, leader, 2, &request);
+	cluster_advance(&cluster, SECOND);
+	assert_members(&cluster, leader, "1v 2v 3v 4l ");
+	assert_true(node_get_member(cluster_node(&cluster, leader)->node, 3, &member));
+	assert_string_equal(member.peer_address, "right:1");
+	cluster_advance(&cluster, 10 * SECOND);
+	assert_refused(&cluster, leader, 2, LOCKD_NOT_READY, "no response for 8000 ms at right:1");
+	cluster_deinit(&cluster);
+}
+
 static void test_membership__says_leader_changed_when_leadership_ends_first(void **unused) {
 	struct cluster cluster;
 	uint32_t leader;
@@ -734,6 +763,7 @@ int main(void) {
 		cmocka_unit_test(test_membership__a_leader_removes_itself),
 		cmocka_unit_test(test_membership__gives_up_on_a_learner_that_is_gone),
 		cmocka_unit_test(test_membership__does_not_promote_a_learner_that_is_silent),
+		cmocka_unit_test(test_membership__corrects_the_address_of_a_learner_before_it_catches_up),
 		cmocka_unit_test(test_membership__says_leader_changed_when_leadership_ends_first),
 		cmocka_unit_test(test_membership__headers_are_the_same_bytes_everywhere),
 		cmocka_unit_test(test_membership__changes_for_ever),

@@ -183,6 +183,20 @@ static void test_peer_table__holds_as_many_members_as_a_configuration(void **sta
 	assert_int_equal(peer_table_count(&table, PEER_LEAVING), 0);
 }
 
+static void test_peer_table__prefers_the_file_to_a_wildcard_address(void **state) {
+	static const struct node_address listed[] = {{2, "file:2", NULL}};
+
+	(void)state;
+	table.listed = listed;
+	table.n_listed = 1;
+	add_member(2, "0.0.0.0:2");
+	follow();
+	assert_string_equal(peer_table_address(peer_table_find(&table, 2)), "file:2");
+	peer_table_miss(peer_table_find(&table, 2), NOW);
+	peer_table_miss(peer_table_find(&table, 2), NOW + PEER_TABLE_MISSED_MS * 1000);
+	assert_string_equal(peer_table_address(peer_table_find(&table, 2)), "file:2");
+}
+
 #define test(name) cmocka_unit_test_setup_teardown(test_peer_table__##name, set_up, tear_down)
 
 int main(void) {
@@ -192,6 +206,7 @@ int main(void) {
 		test(keeps_its_own_copy_of_addresses),
 		test(sees_that_a_member_has_moved),
 		test(tries_the_file_when_an_address_leads_nowhere),
+		test(prefers_the_file_to_a_wildcard_address),
 		test(takes_back_who_was_leaving),
 		test(does_not_put_off_a_leave),
 		test(holds_as_many_members_as_a_configuration),

@@ -11,7 +11,7 @@ target_compile_definitions(test-server-exposition PRIVATE SOURCE_DIR="${PROJECT_
 # This file alone: the test plays the connections.
 set(io ${PROJECT_SOURCE_DIR}/lockd/io)
 unit_test(server-client_connections test_client_connections.c ${PROJECT_SOURCE_DIR}/lockd/server/client_connections.c
-          ${io}/events.c ${io}/fatal.c ${io}/log.c ${io}/throttle.c LIBS raft api)
+          ${io}/events.c ${io}/fatal.c ${io}/log.c ${io}/log_json.c ${io}/throttle.c LIBS raft api)
 
 foreach(unit client_connections config exposition survey tls_setup web)
   target_compile_definitions(test-server-${unit} PRIVATE _GNU_SOURCE)
