@@ -27,6 +27,24 @@ groups:
           summary: "{{ $labels.instance }} is unreachable"
           description: With one more failure the cluster may lose its majority. Start it again, or replace it.
 
+      # Without a leader no node is ready, and LockdNoLeader reports that.
+      - alert: LockdNodeNotReady
+        expr: lockd_ready == 0 and on (job) sum by (job) (lockd_raft_is_leader{group=""}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is running but takes no part in the cluster"
+          description: With one more failure the cluster may lose its majority. Run lockctl health for the cause.
+
+      # Also detects a member that is not scraped, or that reports itself ready because it leads a cluster of its own.
+      - alert: LockdMemberDisconnected
+        expr: max by (job, peer) (lockd_peer_connected and on (job, instance) lockd_raft_is_leader{group=""} == 1) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The leader has no connection to node {{ $labels.peer }}
+          description: With one more failure the cluster may lose its majority. Run lockctl health for the cause.
+
       - alert: LockdDiskFull
         expr: lockd_disk_full == 1
         labels: {severity: critical}

@@ -66,6 +66,33 @@ tests:
               summary: b is unreachable
               description: With one more failure the cluster may lose its majority. Start it again, or replace it.
 
+  - name: a node runs but takes no part
+    interval: 30s
+    input_series:
+      - {series: 'lockd_raft_is_leader{job="lockd", instance="a"}', values: 1x20 0x20}
+      - {series: 'lockd_ready{job="lockd", instance="a"}', values: 1x20 0x20}
+      - {series: 'lockd_ready{job="lockd", instance="c"}', values: 0x41}
+      - {series: 'lockd_peer_connected{job="lockd", instance="a", peer="2"}', values: 1x41}
+      - {series: 'lockd_peer_connected{job="lockd", instance="a", peer="3"}', values: 0x41}
+      - {series: 'lockd_peer_connected{job="lockd", instance="c", peer="2"}', values: 0x41}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: LockdNodeNotReady}
+      - eval_time: 8m
+        alertname: LockdNodeNotReady
+        exp_alerts:
+          - exp_labels: {job: lockd, instance: c, severity: warning}
+            exp_annotations:
+              summary: c is running but takes no part in the cluster
+              description: With one more failure the cluster may lose its majority. Run lockctl health for the cause.
+      - eval_time: 8m
+        alertname: LockdMemberDisconnected
+        exp_alerts:
+          - exp_labels: {job: lockd, peer: "3", severity: warning}
+            exp_annotations:
+              summary: The leader has no connection to node 3
+              description: With one more failure the cluster may lose its majority. Run lockctl health for the cause.
+      - {eval_time: 18m, alertname: LockdNodeNotReady}
+
   - name: a slow disk
     interval: 30s
     input_series:
