@@ -528,6 +528,10 @@ static int take_address(const struct parse *parse, enum option_id id, const char
 	if (strlen(text) > ARGUMENT_ADDRESS_BYTES_MAX)
 		return usage(parse->arguments.verb, "--%s has %zu bytes, at most %d are allowed", name, strlen(text),
 			     ARGUMENT_ADDRESS_BYTES_MAX);
+	if (!strncmp(text, "0.0.0.0:", strlen("0.0.0.0:")) || !strncmp(text, "[::]:", strlen("[::]:")))
+		return usage(parse->arguments.verb,
+			     "--%s '%s': other hosts cannot connect to a wildcard address; use the node's IP address or host name",
+			     name, text);
 	if (!is_address(text))
 		return usage(
 			parse->arguments.verb,

@@ -70,7 +70,7 @@ const struct verb verbs[] = {
 		.operands = {"NAME"},
 		.operands_min = 1,
 		.options = OPTIONS_LOOKING | OPTIONS_READING,
-		.summary = "show a lock's holder and waiters",
+		.summary = "show a lock's holders and waiters",
 		.description = "The exit status is 1 if the lock is not held.\n"
 			       "\n"
 			       "Example:\n"
@@ -134,6 +134,18 @@ const struct verb verbs[] = {
 			       "Example:\n"
 			       "  lockctl status --endpoints 10.0.0.1,10.0.0.2,10.0.0.3\n",
 		.run = verb_status,
+	},
+	{
+		.name = "health",
+		.options = OPTIONS_LOOKING,
+		.summary = "check that the cluster grants locks and all nodes take part",
+		.description = "Prints ok, degraded or unavailable, and each problem with its remedy. The exit\n"
+			       "status is 0 if there is no problem, 1 if the cluster grants locks but a member\n"
+			       "is down or has another problem, and 69 if a Raft group cannot grant locks.\n"
+			       "\n"
+			       "Example:\n"
+			       "  lockctl health && systemctl restart lockd\n",
+		.run = verb_health,
 	},
 	{
 		.name = "top",

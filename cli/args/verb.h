@@ -71,6 +71,7 @@ int verb_ls(const struct arguments *arguments);
 int verb_show(const struct arguments *arguments);
 int verb_session_ls(const struct arguments *arguments);
 int verb_status(const struct arguments *arguments);
+int verb_health(const struct arguments *arguments);
 int verb_campaign(const struct arguments *arguments);
 int verb_leader(const struct arguments *arguments);
 int verb_observe(const struct arguments *arguments);

@@ -66,6 +66,10 @@ static bool concerns_connection(enum lockd_status status) {
 	return exit_status_of(status) == EXIT_UNREACHABLE || status == LOCKD_PROTOCOL || status == LOCKD_WRONG_CLUSTER;
 }
 
+static bool is_quorum_loss(const char *reason) {
+	return strncmp(reason, "no quorum", strlen("no quorum")) == 0;
+}
+
 int report_status(struct lockd_client *client, const char *what, enum lockd_status status) {
 	char reason[512] = "";
 
@@ -74,7 +78,7 @@ int report_status(struct lockd_client *client, const char *what, enum lockd_stat
 	/* The cluster's own sentence, with whom it takes us for. */
 	if (client && status == LOCKD_DENIED)
 		lockd_last_error(client, reason, sizeof reason);
-	if (*reason && status == LOCKD_DENIED)
+	if (*reason && (status == LOCKD_DENIED || (status == LOCKD_UNREACHABLE && is_quorum_loss(reason))))
 		report("%s: %s", what, reason);
 	else if (status == LOCKD_LIMIT)
 		report("%s: %s; check the session, lock and waiter limits in 'lockctl rule ls'", what,

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/format/group_status.h"
 
-#include "cli/base/report.h"
 #include "cli/output/document.h"
 
 #include <inttypes.h>
@@ -58,24 +57,4 @@ void groups_add_to(json_t *document, const struct lockd_node_list *list, size_t 
 	for (size_t position = 0; group_of(list, i, position, &group); position++)
 		(void)json_array_append_new(groups, group_document(&group));
 	(void)json_object_set_new(document, "groups", groups);
-}
-
-void groups_report_unled(const struct lockd_node_list *list) {
-	(void)fflush(stdout); /* Print the table first. A write error stays set on the stream. */
-	for (size_t position = 0; position < LOCKD_GROUPS_MAX; position++) {
-		struct lockd_group group;
-		uint32_t number = 0;
-		bool led = false;
-
-		for (size_t i = 0; i < list->n; i++) {
-			if (!group_of(list, i, position, &group))
-				continue;
-			number = group.group;
-			led = led || group.leader > 0;
-		}
-		if (number > 0 && !led)
-			report("status: group %" PRIu32
-			       " has no leader and cannot grant locks; run 'lockctl cluster groups' to list its nodes",
-			       number);
-	}
 }

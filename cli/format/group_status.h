@@ -18,7 +18,4 @@ void groups_put(struct table *table, const struct lockd_node_list *list, size_t 
 /* Adds the groups other than group 1, if any, to the node's JSON object. */
 void groups_add_to(json_t *document, const struct lockd_node_list *list, size_t i);
 
-/* Reports on standard error each group for which no responding node knows a leader. */
-void groups_report_unled(const struct lockd_node_list *list);
-
 #endif

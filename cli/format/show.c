@@ -9,19 +9,15 @@
 #include <assert.h>
 #include <stdio.h>
 
-/* Behind "not held": that it rests, if it does. */
-static void describe_rest(struct lockd_client *client, const struct arguments *arguments, char *text, size_t n) {
-	struct lockd_views *views;
-	char left[16];
+int show_report_free(const struct arguments *arguments, const char *verb, const char *nobody,
+		     const struct lockd_views *views) {
+	char left[16] = "";
 
-	*text = '\0';
-	if (lockd_look(client, arguments->operands[0], &arguments->read, arguments->timeout_ms, &views))
-		return;
-	if (views->n > 0 && views->views[0]->rest_left_ms > 0) {
+	if (views && views->n > 0 && views->views[0]->rest_left_ms > 0)
 		duration_format(views->views[0]->rest_left_ms, left, sizeof left);
-		(void)snprintf(text, n, ", in cooldown for another %s", left);
-	}
-	lockd_views_free(views);
+	report("%s: %s: %s%s%s%s", verb, arguments->operands[0], nobody, *left ? ", in cooldown for another " : "", left,
+	       arguments->read.level == LOCKD_READ_STALE ? " (stale read)" : "");
+	return EXIT_NOTHING;
 }
 
 int show_lock(const struct arguments *arguments, const char *verb, const char *nobody,
@@ -29,7 +25,6 @@ int show_lock(const struct arguments *arguments, const char *verb, const char *n
 	struct lockd_client *client;
 	struct lockd_lock_list *list;
 	enum lockd_status status;
-	char rest[48];
 	int r;
 
 	r = connection_open(arguments, &client);
@@ -37,10 +32,11 @@ int show_lock(const struct arguments *arguments, const char *verb, const char *n
 		return r;
 	status = lockd_show(client, arguments->operands[0], &arguments->read, arguments->timeout_ms, &list);
 	if (status == LOCKD_NOT_FOUND) {
-		describe_rest(client, arguments, rest, sizeof rest);
-		report("%s: %s: %s%s%s", verb, arguments->operands[0], nobody, rest,
-		       arguments->read.level == LOCKD_READ_STALE ? " (stale read)" : "");
-		r = EXIT_NOTHING;
+		struct lockd_views *views = NULL; /* stays NULL after an error */
+
+		(void)lockd_look(client, arguments->operands[0], &arguments->read, arguments->timeout_ms, &views);
+		r = show_report_free(arguments, verb, nobody, views);
+		lockd_views_free(views);
 	} else if (status) {
 		r = report_status(client, verb, status);
 	} else {

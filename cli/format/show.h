@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One lock, asked for and printed: what `show` and `leader` have in common. */
+/* Reads and prints one lock, or reports that it has no holder. */
 #ifndef CLI_SHOW_H
 #define CLI_SHOW_H
 
@@ -11,5 +11,9 @@
  * stands in front of messages. Returns the exit status: that of `print`, EXIT_NOTHING, or as report_status() has it. */
 int show_lock(const struct arguments *arguments, const char *verb, const char *nobody,
 	      int (*print)(const struct arguments *arguments, const struct lockd_lock_list *list));
+
+/* Reports that the lock has no holder, with the cooldown that `views` shows, if any. Returns the exit status. */
+int show_report_free(const struct arguments *arguments, const char *verb, const char *nobody,
+		     const struct lockd_views *views);
 
 #endif

@@ -19,16 +19,6 @@ json_t *document_id(uint64_t id) {
 	return json_string(text);
 }
 
-json_t *document_session(const struct lockd_session_info *session) {
-	return json_pack("{s:o, s:o, s:o, s:o, s:I, s:o, s:I, s:I, s:I, s:o}", "id", document_text(session->id), "session",
-			 document_text(session->id), "owner",
-			 document_text(session->owner), "host", document_text(session->host), "pid",
-			 (json_int_t)session->pid, "label", document_text(session->label), "ttl_ms",
-			 (json_int_t)session->ttl_ms, "held", (json_int_t)session->held, "waiting",
-			 (json_int_t)session->waiting, "principal",
-			 document_text(lockd_session_principal(session)));
-}
-
 json_t *document_lock(const struct lockd_lock_info *lock) {
 	const struct lockd_session_info *holder = &lock->holder;
 

@@ -8,13 +8,11 @@
 
 struct lockd_lock_info;
 struct lockd_news;
-struct lockd_session_info;
 
 /* Missing or empty text is null, as in tables. */
 json_t *document_text(const char *text);
 /* Tokens and revisions: a string, since a double holds 53 bits only. */
 json_t *document_id(uint64_t id);
-json_t *document_session(const struct lockd_session_info *session);
 /* What every verb says of a held lock, in the same words: those of `lockctl ls`. */
 json_t *document_lock(const struct lockd_lock_info *lock);
 /* event, name, token, session, owner, host, pid, value; null where there is none. */

@@ -15,6 +15,13 @@
 #include <string.h>
 #include <unistd.h>
 
+enum {
+	BATCH_LINES = 4096,
+	WRAP_ABOVE = 16, /* narrower text is wrapped only if nothing else makes the table fit */
+};
+
+static void print_batch(struct table *table);
+
 static bool is_number(const struct column *column) {
 	return column->kind != COLUMN_TEXT && column->kind != COLUMN_BOOL;
 }
@@ -24,6 +31,7 @@ static void add_column(struct table *table, const struct column *column) {
 
 	made = scols_table_new_column(table->scols, table->json ? column->key : column->title, 0,
 				      is_number(column) ? SCOLS_FL_RIGHT : 0);
+	table->columns[column - table->sheet->columns] = made;
 	if (!made) {
 		table->failed = true;
 		return;
@@ -61,20 +69,61 @@ void table_deinit(struct table *table) {
 	table->scols = NULL;
 	json_decref(table->rest);
 	table->rest = NULL;
+	json_decref(table->row);
+	table->row = NULL;
+}
+
+void table_stream(struct table *table) {
+	table->streamed = true;
+}
+
+/* Prints the current line in the layout of document_print(). */
+static void print_row(struct table *table) {
+	char *text = table->row && !table->failed ? json_dumps(table->row, JSON_INDENT(2)) : NULL;
+
+	table->failed = table->failed || (table->row && !text);
+	json_decref(table->row);
+	table->row = NULL;
+	if (!text)
+		return;
+	if (table->printed++ == 0)
+		printf("{\n  \"%s\": [", table->sheet->name);
+	else
+		(void)putchar(',');
+	for (char *rest = text; rest;) {
+		(void)fputs("\n    ", stdout);
+		(void)fputs(strsep(&rest, "\n"), stdout);
+	}
+	free(text);
+}
+
+/* Takes the reference to `value`. */
+static void put_json(struct table *table, json_t *value) {
+	assert(table->filled < table->sheet->n);
+	if (json_object_set_new_nocheck(table->row, table->sheet->columns[table->filled++].key, value) < 0)
+		table->failed = true;
 }
 
 void table_begin_line(struct table *table) {
 	assert(table->filled == 0 || table->filled == table->sheet->n);
+	if (table->streamed && table->json)
+		print_row(table);
+	else if (table->streamed && !table->failed && scols_table_get_nlines(table->scols) == BATCH_LINES)
+		print_batch(table);
 	table->filled = 0;
 	if (table->failed)
 		return;
+	if (table->streamed && table->json) {
+		table->row = json_object();
+		return;
+	}
 	table->line = scols_table_new_line(table->scols, NULL);
 	table->failed = !table->line;
 }
 
 static void put(struct table *table, const char *text) {
 	assert(table->filled < table->sheet->n);
-	if (!table->failed && scols_line_set_data(table->line, table->filled, text) != 0)
+	if (!table->failed && scols_line_set_column_data(table->line, table->columns[table->filled], text) != 0)
 		table->failed = true;
 	table->filled++;
 }
@@ -88,6 +137,10 @@ static void put_visible(struct table *table, const char *text) {
 }
 
 void table_put_text(struct table *table, const char *text) {
+	if (table->streamed && table->json) {
+		put_json(table, document_text(text));
+		return;
+	}
 	if (!text || !*text)
 		text = table->json ? NULL : "-";
 	if (table->json || !terminal_is_utf8())
@@ -101,6 +154,10 @@ void table_put_number(struct table *table, uint64_t number) {
 	char text[32];
 
 	assert(table->filled < table->sheet->n);
+	if (table->streamed && table->json) {
+		put_json(table, kind == COLUMN_ID ? document_id(number) : json_integer((json_int_t)number));
+		return;
+	}
 	if (kind == COLUMN_DURATION && !table->json)
 		duration_format(number, text, sizeof text);
 	else if (kind == COLUMN_LATENCY && !table->json)
@@ -111,7 +168,9 @@ void table_put_number(struct table *table, uint64_t number) {
 }
 
 void table_put_bool(struct table *table, bool value) {
-	if (table->json)
+	if (table->streamed && table->json)
+		put_json(table, json_boolean(value));
+	else if (table->json)
 		put(table, value ? "true" : "false");
 	else
 		put(table, value ? "yes" : "no");
@@ -147,12 +206,10 @@ static bool is_hidden(const struct table *table, size_t i) {
 
 /* The columns that `output` names stand in its order, in front of the hidden ones. */
 static void arrange(struct table *table) {
-	struct libscols_column *columns[SHEET_COLUMNS_MAX], *last = NULL;
+	struct libscols_column **columns = table->columns, *last = NULL;
 	size_t chosen[SHEET_COLUMNS_MAX];
 	int n = table->output ? sheet_choose(table->sheet, table->output, chosen) : 0;
 
-	for (size_t i = 0; i < table->sheet->n; i++)
-		columns[i] = scols_table_get_column(table->scols, i);
 	if (table->output)
 		table->hidden = UINT32_MAX;
 	for (int i = 0; i < n; i++) {
@@ -175,6 +232,22 @@ static size_t find_spare(const struct table *table) {
 		     table->sheet->columns[i].spare > table->sheet->columns[found].spare))
 			found = i;
 	return found;
+}
+
+/* Wraps only the wide text columns, unless wrapping them to WRAP_ABOVE would not save `excess` characters. */
+static void wrap_text(struct table *table, size_t excess) {
+	struct libscols_column *texts[SHEET_COLUMNS_MAX];
+	size_t n = 0, savings = 0;
+
+	for (size_t i = 0; i < table->sheet->n; i++)
+		if (!is_hidden(table, i) && table->sheet->columns[i].kind == COLUMN_TEXT)
+			texts[n++] = table->columns[i];
+	for (size_t i = 0; i < n; i++)
+		if (scols_column_get_width(texts[i]) > WRAP_ABOVE)
+			savings += scols_column_get_width(texts[i]) - WRAP_ABOVE;
+	for (size_t i = 0; i < n; i++)
+		if (savings < excess || scols_column_get_width(texts[i]) > WRAP_ABOVE)
+			(void)scols_column_set_flags(texts[i], SCOLS_FL_WRAP);
 }
 
 /* Makes a table that was printed once, so that its widths are known, fit into `room`. Returns whether anything has changed. */
@@ -201,9 +274,7 @@ static bool fit(struct table *table, size_t room) {
 		report("columns omitted to fit %zu characters: %s; use '-o all' to show them", room, left_out);
 	if (wide <= room + 1)
 		return true;
-	for (i = 0; i < table->sheet->n; i++)
-		if (!is_hidden(table, i) && table->sheet->columns[i].kind == COLUMN_TEXT)
-			(void)scols_column_set_flags(scols_table_get_column(table->scols, i), SCOLS_FL_WRAP);
+	wrap_text(table, wide - room - 1);
 	(void)scols_table_set_termforce(table->scols, SCOLS_TERMFORCE_ALWAYS);
 	(void)scols_table_set_termwidth(table->scols, room);
 	return true;
@@ -214,10 +285,11 @@ static char *print_for_people(struct table *table) {
 	char *text = NULL;
 	size_t room;
 
-	arrange(table);
+	if (table->printed == 0)
+		arrange(table);
 	if (scols_print_table_to_string(table->scols, &text) != 0)
 		return NULL;
-	room = table->output || table->filled == 0 ? 0 : terminal_width(STDOUT_FILENO);
+	room = table->output || table->filled == 0 || table->printed > 0 ? 0 : terminal_width(STDOUT_FILENO);
 	if (room == 0 || !fit(table, room))
 		return text;
 	free(text);
@@ -225,12 +297,47 @@ static char *print_for_people(struct table *table) {
 	return scols_print_table_to_string(table->scols, &text) == 0 ? text : NULL;
 }
 
+/* Later batches have no headings, and their columns are at least as wide as these. */
+static void print_batch(struct table *table) {
+	char *text = print_for_people(table);
+
+	table->failed = !text;
+	if (text)
+		(void)puts(text);
+	free(text);
+	table->printed += BATCH_LINES;
+	for (size_t i = 0; i < table->sheet->n; i++)
+		(void)scols_column_set_whint(table->columns[i], (double)scols_column_get_width(table->columns[i]));
+	(void)scols_table_enable_noheadings(table->scols, true);
+	scols_table_remove_lines(table->scols);
+}
+
+static int end_json_stream(struct table *table) {
+	char *rest = json_object_size(table->rest) > 0 ? json_dumps(table->rest, JSON_INDENT(2)) : strdup("{\n}");
+
+	print_row(table);
+	table->failed = table->failed || !rest;
+	if (!table->failed) {
+		if (table->printed == 0)
+			printf("{\n  \"%s\": []", table->sheet->name);
+		else
+			(void)fputs("\n  ]", stdout);
+		printf("%s%s\n", json_object_size(table->rest) > 0 ? "," : "", rest + 1);
+	}
+	free(rest);
+	table_deinit(table);
+	return table->failed ? report_resource_error("format the table", ENOMEM) : 0;
+}
+
 int table_print(struct table *table) {
-	json_t *rest = json_incref(table->rest);
 	char *text = NULL;
+	json_t *rest;
 	int r = 0;
 
 	assert(table->filled == 0 || table->filled == table->sheet->n);
+	if (table->streamed && table->json)
+		return end_json_stream(table);
+	rest = json_incref(table->rest);
 	if (!table->failed && table->json && scols_print_table_to_string(table->scols, &text) != 0)
 		table->failed = true;
 	if (!table->failed && !table->json) {

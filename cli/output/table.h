@@ -12,6 +12,7 @@
 
 struct libscols_table;
 struct libscols_line;
+struct libscols_column;
 
 struct table {
 	const struct sheet *sheet;
@@ -20,14 +21,23 @@ struct table {
 	bool json;
 	bool failed; /* out of memory; table_print() says so */
 	struct libscols_table *scols;
+	struct libscols_column *columns[SHEET_COLUMNS_MAX]; /* in the order of the sheet, whatever `output` says */
 	struct libscols_line *line;
 	size_t filled; /* cells of this line */
 	json_t *rest;  /* what stands beside the array in JSON */
+	bool streamed; /* see table_stream() */
+	size_t printed; /* lines of a streamed table that are already printed */
+	json_t *row;    /* the current line of a streamed JSON table */
 };
 
 /* `output` was understood by sheet_choose(), or is NULL. table_print() or table_deinit() ends it. */
 void table_init(struct table *table, const struct sheet *sheet, const char *output, bool json);
 void table_deinit(struct table *table);
+
+/* Makes the table print its lines as they come, so that its memory use is bounded. Text is printed in batches, and the
+ * first batch fixes the choice of columns. JSON is incomplete until table_print(), so a reader cannot mistake a list
+ * that table_deinit() broke off for a whole one. Call this before the first line. */
+void table_stream(struct table *table);
 
 /* Lines are filled from left to right. Empty or missing text shows as "-" and is null in JSON. */
 void table_begin_line(struct table *table);

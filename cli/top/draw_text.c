@@ -52,3 +52,29 @@ size_t cells_of(const char *text, size_t width, wchar_t ret[2 * CELLS_MAX + 1]) 
 	ret[n] = L'\0';
 	return used;
 }
+
+/* Whether the text takes at most `width` cells, which must be less than CELLS_MAX - 4. A text that is cut off at
+ * CELLS_MAX still takes more than that. */
+static bool fits(const char *text, size_t width, wchar_t scratch[2 * CELLS_MAX + 1]) {
+	return cells_of(text, CELLS_MAX, scratch) <= width;
+}
+
+size_t cells_of_name(const char *text, size_t width, wchar_t ret[2 * CELLS_MAX + 1]) {
+	wchar_t end[2 * CELLS_MAX + 1];
+	const char *tail = text + strlen(text);
+	size_t used;
+
+	if (width < 4 || width >= CELLS_MAX - 4 || fits(text, width, end))
+		return cells_of(text, width, ret);
+	for (const char *start = tail - 1; start > text; start--) {
+		if (((unsigned char)*start & 0xc0) == 0x80) /* within a UTF-8 character */
+			continue;
+		if (!fits(start, width / 2, end))
+			break;
+		tail = start;
+	}
+	used = cells_of(tail, width, end);
+	used += cells_of(text, width - used, ret);
+	(void)wcsncat(ret, end, 2 * CELLS_MAX - wcslen(ret));
+	return used;
+}

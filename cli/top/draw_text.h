@@ -13,4 +13,7 @@ enum { CELLS_MAX = 512 };
  * room for twice as many, since accents take no cell of their own. Returns how many cells they take. */
 size_t cells_of(const char *text, size_t width, wchar_t ret[2 * CELLS_MAX + 1]);
 
+/* Like cells_of(), but omits the middle of a text that is too long, because lock names often differ only at the end. */
+size_t cells_of_name(const char *text, size_t width, wchar_t ret[2 * CELLS_MAX + 1]);
+
 #endif

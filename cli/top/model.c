@@ -23,19 +23,18 @@ const struct lockd_node_info *model_leader(const struct model *model) {
 }
 
 void model_take_nodes(struct model *model, struct answer *answer) {
-	const struct lockd_node_info *before, *now;
+	uint64_t before = model->summary.commit;
 
 	model->nodes_status = answer->status;
 	if (answer->status != LOCKD_OK) {
 		answer_free(answer);
 		return;
 	}
-	before = find_leader(model->nodes);
-	now = find_leader(answer);
+	cluster_summarize(answer->nodes, &model->summary);
 	model->commits_per_s = 0;
-	if (before && now && now->commit > before->commit && answer->at_ms > model->nodes->at_ms)
+	if (model->nodes && model->summary.commit > before && answer->at_ms > model->nodes->at_ms)
 		model->commits_per_s =
-			(double)(now->commit - before->commit) * 1000 / (double)(answer->at_ms - model->nodes->at_ms);
+			(double)(model->summary.commit - before) * 1000 / (double)(answer->at_ms - model->nodes->at_ms);
 	answer_free(model->nodes);
 	model->nodes = answer;
 }

@@ -3,6 +3,7 @@
 #ifndef CLI_TOP_MODEL_H
 #define CLI_TOP_MODEL_H
 
+#include "cli/base/cluster_summary.h"
 #include "cli/top/poller.h"
 #include "cli/top/ranking.h"
 
@@ -15,7 +16,8 @@ enum { SEARCH_BYTES_MAX = 63 };
 struct model {
 	struct answer *nodes, *locks, *lock;          /* the latest that was of use; NULL: none yet */
 	enum lockd_status nodes_status, locks_status; /* of the latest attempt */
-	double commits_per_s;
+	struct cluster_summary summary;               /* of `nodes` */
+	double commits_per_s;                         /* in all groups */
 
 	struct ranking ranking;
 	enum ranking_order order;

@@ -56,18 +56,27 @@ void screen_end(void) {
 	(void)endwin();
 }
 
-/* Text of at most `width` cells, wherever it comes from. Returns how many it took. */
-static int put(int y, int x, int width, attr_t how, const char *text) {
+static int put_cells(int y, int x, int width, attr_t how, const char *text,
+		     size_t (*convert)(const char *, size_t, wchar_t[2 * CELLS_MAX + 1])) {
 	wchar_t cells[2 * CELLS_MAX + 1];
 	int room = width < COLS - x ? width : COLS - x, used;
 
 	if (room <= 0 || y >= LINES)
 		return 0;
-	used = (int)cells_of(text, room < CELLS_MAX ? (size_t)room : CELLS_MAX, cells);
+	used = (int)convert(text, room < CELLS_MAX ? (size_t)room : CELLS_MAX, cells);
 	(void)attron(how);
 	(void)mvaddwstr(y, x, cells);
 	(void)attroff(how);
 	return used;
+}
+
+/* Text of at most `width` cells, wherever it comes from. Returns how many it took. */
+static int put(int y, int x, int width, attr_t how, const char *text) {
+	return put_cells(y, x, width, how, text, cells_of);
+}
+
+static void put_name(int y, int x, int width, attr_t how, const char *name) {
+	(void)put_cells(y, x, width, how, name, cells_of_name);
 }
 
 static void put_right(int y, int x, int width, attr_t how, const char *text) {
@@ -98,7 +107,8 @@ static const char *grouped(uint64_t number, char text[32]) {
 
 static void draw_title(const struct model *model) {
 	const struct lockd_node_info *leader = model_leader(model);
-	char left[128], right[128], a[32], b[32], c[32];
+	const struct cluster_summary *summary = &model->summary;
+	char left[128], right[192], a[32], b[32], c[32], d[32];
 	attr_t how = A_REVERSE | A_BOLD;
 	int n;
 
@@ -108,6 +118,8 @@ static void draw_title(const struct model *model) {
 		(void)snprintf(left, sizeof left, " lockd: %s", lockd_status_text(model->nodes_status));
 	else if (!leader)
 		(void)snprintf(left, sizeof left, " lockd: NO LEADER");
+	else if (summary->n_groups > 1)
+		(void)snprintf(left, sizeof left, " lockd: %" PRIu32 " groups", summary->n_groups);
 	else
 		(void)snprintf(left, sizeof left, " lockd: node %" PRIu32 " leads in term %" PRIu64, leader->node,
 			       leader->term);
@@ -117,10 +129,35 @@ static void draw_title(const struct model *model) {
 	n = put(0, 0, COLS, how, left);
 	if (!leader)
 		return;
-	(void)snprintf(right, sizeof right, "%s locks  %s sessions  %s commits/s ", grouped(leader->locks, a),
-		       grouped(leader->sessions, b), grouped((uint64_t)model->commits_per_s, c));
+	(void)snprintf(right, sizeof right, "%s locks  %s sessions  %s waiting  %s commits/s ",
+		       grouped(summary->locks, a), grouped(summary->sessions, b), grouped(summary->waiting, c),
+		       grouped((uint64_t)model->commits_per_s, d));
+	if (n + 2 + (int)strlen(right) > COLS)
+		(void)snprintf(right, sizeof right, "%s locks  %s sessions  %s waiting ", a, b, c);
 	if (n + 2 + (int)strlen(right) <= COLS)
 		put_right(0, COLS - (int)strlen(right), (int)strlen(right), how, right);
+}
+
+/* Shows the most serious problem, and the leaders if there are several groups. Returns the next free line. */
+static int draw_summary(int y, const struct model *model) {
+	const struct cluster_summary *summary = &model->summary;
+	char text[32 + LOCKD_GROUPS_MAX * sizeof "  64:4294967295"] = "GROUP:LEADER";
+
+	if (model->nodes_status != LOCKD_OK || LINES < 3 * ROWS_MIN)
+		return y;
+	if (summary->n_problems > 0)
+		(void)put(y++, 1, COLS - 1, COLOR_PAIR(summary->health == CLUSTER_DEGRADED ? WARNING : BAD) | A_BOLD,
+			  summary->problems[0].text);
+	if (summary->n_groups < 2)
+		return y;
+	for (uint32_t i = 0; i < summary->n_groups; i++) {
+		size_t used = strlen(text);
+
+		(void)snprintf(text + used, sizeof text - used, summary->groups[i].leader ? "  %u:%u" : "  %u:none",
+			       i + 1, summary->groups[i].leader);
+	}
+	(void)put(y++, 1, COLS - 1, A_NORMAL, text);
+	return y;
 }
 
 /* ---- Nodes ------------------------------------------------------------------------------------------------------ */
@@ -133,7 +170,7 @@ static const struct lockd_peer_info *peer_of(const struct lockd_node_info *leade
 	return NULL;
 }
 
-static const char *health_of(const struct lockd_node_info *node, attr_t *ret_how) {
+static const char *health_of(const struct model *model, const struct lockd_node_info *node, attr_t *ret_how) {
 	*ret_how = COLOR_PAIR(node->status || node->disk_full ? BAD : WARNING);
 	if (node->status)
 		return *node->reason ? node->reason : lockd_status_text(node->status);
@@ -141,6 +178,10 @@ static const char *health_of(const struct lockd_node_info *node, attr_t *ret_how
 		return "disk full";
 	if (node->restoring)
 		return "restoring";
+	if (cluster_node_problem(&model->summary, node->node))
+		return "behind";
+	if (node->leader == 0)
+		return "no leader";
 	if (!node->fit)
 		return "ineligible to lead";
 	*ret_how = COLOR_PAIR(GOOD);
@@ -153,7 +194,7 @@ static void draw_node(int y, const struct model *model, const struct lockd_node_
 	bool leads = leader == node;
 	char text[32];
 	attr_t how;
-	const char *health = health_of(node, &how);
+	const char *health = health_of(model, node, &how);
 
 	(void)put(y, 1, 1, how | A_BOLD, node->status ? "x" : has_symbols ? "●" : "*");
 	(void)snprintf(text, sizeof text, "%" PRIu32, node->node);
@@ -288,7 +329,7 @@ static void draw_lock(int y, const struct model *model, const struct row *row, b
 
 	if (chosen)
 		put_line(y, how);
-	(void)put(y, x, columns.name, how, row->name);
+	put_name(y, x, columns.name, how, row->name);
 	x += columns.name + 1;
 	if (columns.holder) {
 		name_holder(row, text);
@@ -389,7 +430,7 @@ static int draw_people(int y, const struct lockd_view *view, int64_t age_ms) {
 		y++;
 		for (size_t j = 0; j < view->holders[i]->n_waits_for && y < LINES - 1; j++) {
 			(void)put(y, 5, 12, COLOR_PAIR(WARNING), "waiting for ");
-			(void)put(y++, 17, COLS - 17, COLOR_PAIR(WARNING), view->holders[i]->waits_for[j]);
+			put_name(y++, 17, COLS - 17, COLOR_PAIR(WARNING), view->holders[i]->waits_for[j]);
 		}
 	}
 	if (view->n_holders == 0)
@@ -452,7 +493,7 @@ static void draw_inside(int y, const struct model *model) {
 	char text[128], held[32];
 	int64_t age_ms;
 
-	(void)put(y, 1, COLS - 1, A_BOLD, model->chosen);
+	put_name(y, 1, COLS - 1, A_BOLD, model->chosen);
 	y++;
 	if (!model->lock || strcmp(model->lock->name, model->chosen) != 0) {
 		(void)put(y, 1, COLS, A_NORMAL, "loading details");
@@ -514,7 +555,7 @@ void screen_draw(struct model *model) {
 	if (model->inside) {
 		draw_inside(y, model);
 	} else {
-		y = draw_nodes(y, model);
+		y = draw_nodes(draw_summary(y, model), model);
 		draw_locks(y, model);
 	}
 	draw_keys(model);

@@ -4,6 +4,7 @@
 #include "cli/args/connection.h"
 #include "cli/output/document.h"
 #include "cli/format/machine.h"
+#include "cli/base/cluster_summary.h"
 #include "cli/base/report.h"
 #include "cli/output/table.h"
 
@@ -188,6 +189,7 @@ static int print_view(const struct lockd_node_list *list, const struct lockd_nod
 		      const struct arguments *arguments) {
 	bool json = arguments_given(arguments, OPTION_JSON);
 	int r = print_members(list, view, arguments);
+	struct cluster_summary summary;
 
 	if (r == 0 && !json)
 		r = print_candidates(view);
@@ -196,6 +198,9 @@ static int print_view(const struct lockd_node_list *list, const struct lockd_nod
 	if (!leads(view)) {
 		report("cluster members: no leader responded; showing the view of node %" PRIu32 ", which may be stale",
 		       view->node);
+		cluster_summarize(list, &summary);
+		if (summary.voters_up <= summary.voters / 2)
+			report("cluster members: %s", summary.problems[0].text);
 		return EXIT_UNREACHABLE;
 	}
 	if (view->joint && !json)
@@ -306,6 +311,24 @@ int verb_cluster_prefer(const struct arguments *arguments) {
 	return change(arguments, &one, 1);
 }
 
+/* `target` is 0 if the previous leader chose its successor. */
+static void print_new_leader(struct lockd_client *client, uint32_t target) {
+	enum { TIMEOUT_MS = 1000 };
+	struct cluster_summary summary = {0};
+	struct lockd_node_list *list;
+	const char *group;
+
+	if (lockd_nodes(client, TIMEOUT_MS, &list) == LOCKD_OK) {
+		cluster_summarize(list, &summary);
+		lockd_node_list_free(list);
+	}
+	group = summary.n_groups > 1 ? " of group 1" : "";
+	if (target || summary.groups[0].leader)
+		printf("node %" PRIu32 " is the leader%s\n", target ? target : summary.groups[0].leader, group);
+	else
+		printf("leadership%s was transferred\n", group);
+}
+
 int verb_cluster_transfer(const struct arguments *arguments) {
 	struct lockd_client *client;
 	enum lockd_status status;
@@ -317,6 +340,8 @@ int verb_cluster_transfer(const struct arguments *arguments) {
 	status = lockd_transfer_leader(client, arguments->numbers[0], arguments->timeout_ms);
 	if (status)
 		r = report_refusal(client, arguments->verb->name, "cluster members", status);
+	else
+		print_new_leader(client, arguments->numbers[0]);
 	lockd_close(client);
 	return r;
 }

@@ -27,7 +27,7 @@ struct typed {
 	size_t n_operands; /* in front of `last` */
 };
 
-enum { FOLD_ABOVE = 100 };
+enum { FOLD_ABOVE = 100, NAMES_MAX = 500, PAGE_LOCKS = 256 };
 
 static int find_option(const char *word) {
 	for (int id = 0; id < N_OPTIONS; id++)
@@ -131,32 +131,58 @@ static void offer_columns(const struct typed *typed) {
 		offer(typed, "all", NULL);
 }
 
-/* Many names are offered up to their next slash, like folders. They are in order, so that equal ones are neighbours. */
+/* The names that have been offered, in ascending order. */
+struct name_offers {
+	bool folded; /* names are offered only up to their next slash, like directories */
+	size_t n;
+	char common[ARGUMENT_NAME_BYTES_MAX + 1];  /* their longest common prefix */
+	char skipped[ARGUMENT_NAME_BYTES_MAX + 1]; /* further names with this prefix are not offered, if `skipping` */
+	bool skipping;
+};
+
+static bool is_skipped(const struct name_offers *offers, const char *name) {
+	return offers->skipping && strncmp(name, offers->skipped, strlen(offers->skipped)) == 0;
+}
+
+/* A shell inserts the common prefix of all offers. After NAMES_MAX, a name is therefore still offered if it shortens
+ * that prefix. */
+static void offer_name(const struct typed *typed, const struct lockd_view *lock, struct name_offers *offers) {
+	const char *slash = offers->folded ? strchr(lock->name + strlen(typed->last), '/') : NULL;
+	const char *owner = lock->n_holders > 0 ? lock->holders[0]->owner : NULL;
+	char word[ARGUMENT_NAME_BYTES_MAX + 1];
+	size_t same = 0;
+
+	/* A shell inserts what it shows: a name with something invisible in it is none to offer. */
+	if (is_skipped(offers, lock->name) || !visible_is_whole(lock->name) || (owner && !visible_is_whole(owner)))
+		return;
+	(void)snprintf(word, sizeof word, "%.*s", slash ? (int)(slash + 1 - lock->name) : ARGUMENT_NAME_BYTES_MAX,
+		       lock->name);
+	offer(typed, word, slash ? "…" : owner);
+	if (offers->n++ == 0)
+		memcpy(offers->common, word, sizeof word);
+	while (word[same] && word[same] == offers->common[same])
+		same++;
+	offers->common[same] = '\0';
+	offers->skipping = slash || offers->n >= NAMES_MAX;
+	memcpy(offers->skipped, offers->n >= NAMES_MAX ? offers->common : word, sizeof word);
+}
+
 static void offer_names(const struct typed *typed, struct lockd_client *client, int timeout_ms) {
 	const struct lockd_read read = {.level = LOCKD_READ_STALE};
-	char folder[ARGUMENT_NAME_BYTES_MAX + 1] = "";
-	struct lockd_views *views;
-	uint64_t missing;
-	size_t n = strlen(typed->last);
+	struct lockd_cursor cursor = {.size = sizeof cursor, .prefix = typed->last, .read = &read};
+	struct name_offers offers = {0};
+	struct lockd_views *page;
 
-	if (lockd_look_below_partial(client, typed->last, &read, LOCKD_FOREVER, timeout_ms, &views, &missing) !=
-	    LOCKD_OK)
-		return;
-	for (size_t i = 0; i < views->n; i++) {
-		const char *name = views->views[i]->name, *slash = strchr(name + n, '/');
-		const char *owner = views->views[i]->n_holders > 0 ? views->views[i]->holders[0]->owner : NULL;
-
-		/* A shell inserts what it shows: a name with something invisible in it is none to offer. */
-		if (!visible_is_whole(name) || (owner && !visible_is_whole(owner)))
-			continue;
-		if (views->n <= FOLD_ABOVE || !slash) {
-			offer(typed, name, owner);
-		} else if (strncmp(folder, name, (size_t)(slash + 1 - name)) != 0) {
-			(void)snprintf(folder, sizeof folder, "%.*s", (int)(slash + 1 - name), name);
-			offer(typed, folder, "…");
-		}
+	while (!cursor.done && lockd_look_next(client, &cursor, timeout_ms, &page) == LOCKD_OK) {
+		offers.folded = offers.folded || !cursor.done || page->n > FOLD_ABOVE;
+		for (size_t i = 0; i < page->n; i++)
+			offer_name(typed, page->views[i], &offers);
+		lockd_views_free(page);
+		cursor.limit = PAGE_LOCKS;
+		/* No name contains the byte 0xff, so this skips all names with the prefix. */
+		if (is_skipped(&offers, cursor.after) && strlen(offers.skipped) < ARGUMENT_NAME_BYTES_MAX)
+			memcpy(cursor.after + strlen(offers.skipped), "\xff", sizeof "\xff");
 	}
-	lockd_views_free(views);
 }
 
 static void offer_sessions(const struct typed *typed, struct lockd_client *client, int timeout_ms) {

@@ -61,95 +61,144 @@ static void put_lock(struct table *table, const struct lockd_view *lock, const c
 	table_put_number(table, lock->revision);
 }
 
-/* Those that are held; a lock that only rests is nobody's. */
-static int print_locks(const struct lockd_views *list, uint64_t missing, const struct arguments *arguments) {
-	bool json = arguments_given(arguments, OPTION_JSON), all_alone = true;
+/* Skips locks that are only in cooldown. Returns whether any lock is more than a plain exclusive lock. */
+static bool put_locks(struct table *table, const struct lockd_views *page) {
+	bool any_how = false;
+
+	for (size_t i = 0; i < page->n; i++) {
+		char text[40];
+		const char *how = describe_hold(page->views[i], text);
+
+		if (page->views[i]->n_holders == 0)
+			continue;
+		put_lock(table, page->views[i], how);
+		any_how = any_how || *how;
+	}
+	return any_how;
+}
+
+static int list_locks(struct lockd_client *client, const struct arguments *arguments) {
+	struct lockd_cursor cursor = {.size = sizeof cursor, .prefix = arguments->operands[0], .read = &arguments->read};
+	bool json = arguments_given(arguments, OPTION_JSON), any_how = false, withheld = false;
+	enum lockd_status status = LOCKD_OK;
 	struct table table;
+	int r = 0;
 
 	table_init(&table, &lock_sheet, arguments->output, json);
-	for (size_t i = 0; i < list->n; i++) {
-		const struct lockd_view *lock = list->views[i];
-		char text[40];
-		const char *how = describe_hold(lock, text);
-
-		if (lock->n_holders == 0)
-			continue;
-		put_lock(&table, lock, how);
-		all_alone = all_alone && !*how;
-	}
-	if (all_alone)
-		table_hide(&table, "how");
+	table_stream(&table);
 	table_hide(&table, "revision");
+	while (!cursor.done && !withheld && !ferror(stdout)) {
+		struct lockd_views *page;
+
+		status = lockd_look_next(client, &cursor, arguments->timeout_ms, &page);
+		if (status)
+			break;
+		withheld = cursor.missing && !answer_may_be_partial(arguments);
+		if (!withheld && put_locks(&table, page))
+			any_how = true;
+		lockd_views_free(page);
+	}
+	if (!any_how)
+		table_hide(&table, "how");
 	if (json)
-		table_set_rest(&table, partial_mark(json_pack("{s:o}", "answer", answer_document(&list->answer)), missing));
-	return table_print(&table);
+		table_set_rest(&table,
+			       partial_mark(json_pack("{s:o}", "answer", answer_document(&cursor.answer)), cursor.missing));
+	if (status || withheld)
+		table_deinit(&table);
+	else
+		r = table_print(&table);
+	if (status)
+		return report_status(client, "ls", status);
+	if (cursor.missing && !r)
+		r = partial_report(client, "ls", cursor.missing, withheld);
+	answer_report(arguments, &cursor.answer);
+	return r;
 }
 
 int verb_ls(const struct arguments *arguments) {
 	struct lockd_client *client;
-	struct lockd_views *list;
-	enum lockd_status status;
-	uint64_t missing;
-	int r;
+	int r = connection_open(arguments, &client);
 
-	r = connection_open(arguments, &client);
 	if (r)
 		return r;
-	status = lockd_look_below_partial(client, arguments->operands[0], &arguments->read, LOCKD_FOREVER,
-					  arguments->timeout_ms, &list, &missing);
-	if (status) {
-		r = report_status(client, "ls", status);
-	} else {
-		bool withheld = missing && !answer_may_be_partial(arguments);
-
-		r = withheld ? 0 : print_locks(list, missing, arguments);
-		if (missing && !r)
-			r = partial_report(client, "ls", missing, withheld);
-		answer_report(arguments, &list->answer);
-		lockd_views_free(list);
-	}
+	r = list_locks(client, arguments);
 	lockd_close(client);
 	return r;
 }
 
-static int print_lock_document(const struct arguments *arguments, const struct lockd_lock_list *list) {
-	const struct lockd_lock_info *lock = list->locks;
-	json_t *waiters = json_array(), *document;
+static json_t *person_document(const struct lockd_person *person) {
+	return json_pack("{s:o, s:o, s:o, s:o, s:I, s:o, s:I, s:I, s:I, s:o}", "id", document_text(person->session),
+			 "session", document_text(person->session), "owner", document_text(person->owner), "host",
+			 document_text(person->host), "pid", (json_int_t)person->pid, "label",
+			 document_text(person->label), "ttl_ms", (json_int_t)person->ttl_ms, "held",
+			 (json_int_t)person->held, "waiting", (json_int_t)person->waiting, "principal",
+			 document_text(person->principal));
+}
 
-	(void)arguments;
-	for (size_t i = 0; i < lock->n_waiters; i++)
-		(void)json_array_append_new(waiters, document_session(&lock->waiters[i]));
-	document = document_lock(lock);
-	(void)json_object_update_new(document, json_pack("{s:o, s:o, s:o, s:o}", "granted_revision",
-							 document_id(lock->granted_revision), "holder",
-							 document_session(&lock->holder), "waiters", waiters, "answer",
-							 answer_document(&list->answer)));
+static json_t *people_document(const struct lockd_person *const *people, size_t n) {
+	json_t *array = json_array();
+
+	for (size_t i = 0; i < n; i++)
+		(void)json_array_append_new(array, person_document(people[i]));
+	return array;
+}
+
+static int print_lock_document(const struct lockd_view *lock, const struct lockd_answer *answer) {
+	const struct lockd_person *first = lock->holders[0];
+	const struct lockd_lock_info info = {
+		.name = lock->name,
+		.value = lock->value,
+		.token = lock->token,
+		.granted_revision = lock->revision,
+		.held_ms = lock->held_ms,
+		.waiting = (uint32_t)lock->waiting,
+		.holder = {.id = first->session, .owner = first->owner, .host = first->host, .label = first->label, .pid = first->pid},
+	};
+	json_t *document = document_lock(&info);
+	char how[40];
+
+	(void)json_object_update_new(
+		document, json_pack("{s:o, s:o, s:o, s:I, s:o, s:o, s:o}", "granted_revision", document_id(lock->revision),
+				    "how", document_text(describe_hold(lock, how)), "holder", person_document(first), "grants",
+				    (json_int_t)lock->grants, "holders", people_document(lock->holders, lock->n_holders),
+				    "waiters", people_document(lock->waiters, lock->n_waiters), "answer",
+				    answer_document(answer)));
 	return document_print(document, DOCUMENT_INDENTED);
 }
+
+static const struct column holder_columns[] = {
+	{"NUMBER", "number", COLUMN_COUNT, 0}, {"HOLDER", "owner", COLUMN_TEXT, 0}, {"HOST", "host", COLUMN_TEXT, 0},
+	{"PID", "pid", COLUMN_COUNT, 0},       {"SESSION", "id", COLUMN_TEXT, 0},   {"LABEL", "label", COLUMN_TEXT, 0},
+};
 
 static const struct column waiter_columns[] = {
 	{"POSITION", "position", COLUMN_COUNT, 0}, {"WAITER", "owner", COLUMN_TEXT, 0}, {"HOST", "host", COLUMN_TEXT, 0},
 	{"PID", "pid", COLUMN_COUNT, 0},           {"SESSION", "id", COLUMN_TEXT, 0},   {"LABEL", "label", COLUMN_TEXT, 0},
 };
 
+static const struct sheet holder_sheet = {"holders", holder_columns, sizeof holder_columns / sizeof *holder_columns};
 static const struct sheet waiter_sheet = {"waiters", waiter_columns, sizeof waiter_columns / sizeof *waiter_columns};
 
-static int print_waiters(const struct lockd_lock_info *lock) {
+/* A node reports only the first `n` of `total`. */
+static int print_people(const struct sheet *sheet, const struct lockd_person *const *people, size_t n, uint64_t total) {
 	struct table table;
+	int r;
 
-	table_init(&table, &waiter_sheet, NULL, false);
-	for (size_t i = 0; i < lock->n_waiters; i++) {
-		const struct lockd_session_info *waiter = &lock->waiters[i];
-
+	(void)putchar('\n');
+	table_init(&table, sheet, NULL, false);
+	for (size_t i = 0; i < n; i++) {
 		table_begin_line(&table);
 		table_put_number(&table, i + 1);
-		table_put_text(&table, waiter->owner);
-		table_put_text(&table, waiter->host);
-		table_put_number(&table, waiter->pid);
-		table_put_text(&table, waiter->id);
-		table_put_text(&table, waiter->label);
+		table_put_text(&table, people[i]->owner);
+		table_put_text(&table, people[i]->host);
+		table_put_number(&table, people[i]->pid);
+		table_put_text(&table, people[i]->session);
+		table_put_text(&table, people[i]->label);
 	}
-	return table_print(&table);
+	r = table_print(&table);
+	if (total > n)
+		printf("and %" PRIu64 " more\n", total - n);
+	return r;
 }
 
 static void print_field(const char *name, const char *value) {
@@ -157,32 +206,51 @@ static void print_field(const char *name, const char *value) {
 		visible_print("%-10s%s\n", name, value);
 }
 
-static int print_lock(const struct arguments *arguments, const struct lockd_lock_list *list) {
-	const struct lockd_lock_info *lock = list->locks;
-	const struct lockd_session_info *holder = &lock->holder;
-	char text[32];
+static int print_lock(const struct lockd_view *lock) {
+	const struct lockd_person *holder = lock->holders[0];
+	char text[40];
+	int r = 0;
 
-	(void)arguments;
 	print_field("Name:", lock->name);
 	print_field("Value:", lock->value);
 	printf("%-10s%" PRIu64 "\n", "Token:", lock->token);
+	print_field("Mode:", describe_hold(lock, text));
 	visible_print("%-10s%s on %s, pid %" PRIu32 "\n", "Holder:", holder->owner, holder->host, holder->pid);
-	print_field("Known as:", lockd_session_principal(holder));
-	print_field("Session:", holder->id);
+	print_field("Known as:", holder->principal);
+	print_field("Session:", holder->session);
 	print_field("Label:", holder->label);
 	duration_format(holder->ttl_ms, text, sizeof text);
 	print_field("TTL:", text);
 	duration_format(lock->held_ms, text, sizeof text);
 	print_field("Held:", text);
-	printf("%-10s%" PRIu64 "\n", "Granted:", lock->granted_revision);
-	printf("%-10s%" PRIu32 "\n", "Waiting:", lock->waiting);
-	if (lock->n_waiters == 0)
-		return 0;
-	putchar('\n');
-	return print_waiters(lock);
+	printf("%-10s%" PRIu64 "\n", "Granted:", lock->revision);
+	printf("%-10s%" PRIu64 "\n", "Waiting:", lock->waiting);
+	if (lock->grants > 1)
+		r = print_people(&holder_sheet, lock->holders, lock->n_holders, lock->grants);
+	if (r == 0 && lock->n_waiters > 0)
+		r = print_people(&waiter_sheet, lock->waiters, lock->n_waiters, lock->waiting);
+	return r;
 }
 
 int verb_show(const struct arguments *arguments) {
-	return show_lock(arguments, "show", "not held",
-			 arguments_given(arguments, OPTION_JSON) ? print_lock_document : print_lock);
+	struct lockd_views *views = NULL;
+	struct lockd_client *client;
+	enum lockd_status status;
+	int r = connection_open(arguments, &client);
+
+	if (r)
+		return r;
+	status = lockd_look(client, arguments->operands[0], &arguments->read, arguments->timeout_ms, &views);
+	if (status && status != LOCKD_NOT_FOUND) {
+		r = report_status(client, "show", status);
+	} else if (status || views->n == 0 || views->views[0]->n_holders == 0) {
+		r = show_report_free(arguments, "show", "not held", views);
+	} else {
+		r = arguments_given(arguments, OPTION_JSON) ? print_lock_document(views->views[0], &views->answer)
+							    : print_lock(views->views[0]);
+		answer_report(arguments, &views->answer);
+	}
+	lockd_views_free(views);
+	lockd_close(client);
+	return r;
 }

@@ -27,6 +27,8 @@ static int print_sessions(const struct lockd_session_list *list, uint64_t missin
 	struct table table;
 
 	table_init(&table, &session_sheet, arguments->output, json);
+	table_stream(&table);
+	table_hide(&table, "id");
 	for (size_t i = 0; i < list->n; i++) {
 		const struct lockd_session_info *session = &list->sessions[i];
 
@@ -42,7 +44,6 @@ static int print_sessions(const struct lockd_session_list *list, uint64_t missin
 		table_put_text(&table, lockd_session_principal(session));
 		table_put_text(&table, session->id);
 	}
-	table_hide(&table, "id");
 	if (json)
 		table_set_rest(&table, partial_mark(json_pack("{s:o}", "answer", answer_document(&list->answer)), missing));
 	return table_print(&table);

@@ -8,6 +8,7 @@
 #include "cli/format/group_status.h"
 #include "cli/format/machine.h"
 #include "cli/format/recovery_status.h"
+#include "cli/base/cluster_summary.h"
 #include "cli/base/report.h"
 #include "cli/output/table.h"
 
@@ -79,7 +80,8 @@ static void put_nearness(struct table *table, const struct lockd_node_list *list
 		table_put_text(table, NULL);
 }
 
-static void put_node(struct table *table, const struct lockd_node_list *list, const struct lockd_node_info *node) {
+static void put_node(struct table *table, const struct lockd_node_list *list, const struct lockd_node_info *node,
+		     uint64_t locks) {
 	table_put_number(table, node->node);
 	table_put_text(table, node->role);
 	table_put_number(table, node->term);
@@ -93,7 +95,7 @@ static void put_node(struct table *table, const struct lockd_node_list *list, co
 	put_log(table, node);
 	table_put_number(table, node->checkpoint);
 	table_put_number(table, node->sessions);
-	table_put_number(table, node->locks);
+	table_put_number(table, locks);
 	table_put_number(table, node->uptime_ms);
 	table_put_text(table, node->version);
 }
@@ -116,7 +118,7 @@ static bool all_answered(const struct lockd_node_list *list) {
 	return true;
 }
 
-static int print_nodes(const struct lockd_node_list *list, const char *output) {
+static int print_nodes(const struct lockd_node_list *list, const struct cluster_summary *summary, const char *output) {
 	struct table table;
 
 	table_init(&table, &node_sheet, output, false);
@@ -129,7 +131,7 @@ static int print_nodes(const struct lockd_node_list *list, const char *output) {
 			put_silent_node(&table, node);
 			continue;
 		}
-		put_node(&table, list, node);
+		put_node(&table, list, node, cluster_node_locks(list, i, summary));
 		machine_put(&table, node);
 		disk_put(&table, node);
 		cover_put(&table, list, i);
@@ -213,12 +215,20 @@ static json_t *node_document(const struct lockd_node_list *list, size_t row) {
 	return document;
 }
 
-static int print_nodes_document(const struct lockd_node_list *list) {
-	json_t *nodes = json_array();
+static int print_nodes_document(const struct lockd_node_list *list, const struct cluster_summary *summary) {
+	json_t *nodes = json_array(), *document;
 
 	for (size_t i = 0; i < list->n; i++)
 		(void)json_array_append_new(nodes, node_document(list, i));
-	return document_print(recovery_status_add_to(json_pack("{s:o}", "nodes", nodes), list), DOCUMENT_INDENTED);
+	document = json_pack("{s:o, s:o}", "nodes", nodes, "cluster", cluster_summary_document(summary));
+	return document_print(recovery_status_add_to(document, list), DOCUMENT_INDENTED);
+}
+
+static void report_missing_leaders(const struct cluster_summary *summary) {
+	(void)fflush(stdout); /* Print the table first. A write error stays set on the stream. */
+	for (size_t i = 0; i < summary->n_problems; i++)
+		if (summary->problems[i].kind == PROBLEM_NO_LEADER)
+			report("status: %s", summary->problems[i].text);
 }
 
 int verb_status(const struct arguments *arguments) {
@@ -234,10 +244,13 @@ int verb_status(const struct arguments *arguments) {
 	if (status) {
 		r = report_status(client, "status", status);
 	} else {
-		r = arguments_given(arguments, OPTION_JSON) ? print_nodes_document(list)
-								: print_nodes(list, arguments->output);
+		struct cluster_summary summary;
+
+		cluster_summarize(list, &summary);
+		r = arguments_given(arguments, OPTION_JSON) ? print_nodes_document(list, &summary)
+							    : print_nodes(list, &summary, arguments->output);
 		if (!arguments_given(arguments, OPTION_JSON)) {
-			groups_report_unled(list);
+			report_missing_leaders(&summary);
 			recovery_status_report(list, "status");
 		}
 		lockd_node_list_free(list);

@@ -328,8 +328,25 @@ static const char *complaint(const struct lockd_client *client, const struct loc
 	return NULL;
 }
 
+static bool is_any_connected(const struct lockd_client *client) {
+	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
+		if (e->used && e->greeted)
+			return true;
+	return false;
+}
+
+/* Only the first group without a quorum is reported, because the others usually lack the same nodes. */
+static const struct lockd__group *find_quorum_loss(const struct lockd_client *client, char *text, size_t n) {
+	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
+		if (lockd__quorum_describe_loss(group, text, n))
+			return group;
+	return NULL;
+}
+
 void lockd_last_error(struct lockd_client *client, char *text, size_t n) {
-	bool greeted = false;
+	const struct lockd__group *lost;
+	char loss[LOCKD__ERROR_BYTES_MAX];
+	bool greeted;
 	size_t at;
 
 	if (!text || n == 0)
@@ -338,17 +355,20 @@ void lockd_last_error(struct lockd_client *client, char *text, size_t n) {
 	if (!client || lockd__client_enter(client) != LOCKD_OK)
 		return;
 	at = append(text, n, 0, "%s%s", client->error, "");
+	greeted = is_any_connected(client);
+	lost = greeted ? find_quorum_loss(client, loss, sizeof loss) : NULL;
+	if (lost)
+		at = append(text, n, at, "%s%s", at ? "; " : "", loss);
 	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
 		const char *what = complaint(client, e);
 
-		greeted = greeted || (e->used && e->greeted);
 		if (what)
 			at = append(text, n, at, at ? "; %s: %s" : "%s: %s", e->address, what);
 	}
 	for (struct lockd__group *group = client->groups; greeted && group < client->groups + client->n_groups; group++) {
 		char number[16] = "";
 
-		if (group->leader.node != 0)
+		if (group->leader.node != 0 || (lost == client->groups && group != lost))
 			continue;
 		if (group->number != LOCKD__GROUP_MEMBERS)
 			(void)snprintf(number, sizeof number, " in group %u", group->number);

@@ -13,6 +13,7 @@ lockctl - run commands under distributed locks and administer a lockd cluster
 *lockctl* *check* _NAME_ _TOKEN_ [_OPTION_...]++
 *lockctl* *singleton* _SERVICE_ [_OPTION_...]++
 *lockctl* *status* [_OPTION_...]++
+*lockctl* *health* [_OPTION_...]++
 *lockctl* *top* [_PREFIX_] [_OPTION_...]++
 *lockctl* *watch* [_PREFIX_] [_OPTION_...]++
 *lockctl* *history* _NAME_ [_OPTION_...]++
@@ -113,8 +114,12 @@ regardless of the locale.
 	lock (the first holder is shown), _2 of 5 permits_ for a semaphore, and _kept_ for a lock that its client caches
 	between uses.
 
+	A long list is printed as it is read, and *--timeout* applies to each page. A list of more than 4096 locks always
+	has the _HOW_ column. If the cluster fails partway through, the exit status is 69 and JSON output is left
+	unterminated.
+
 *show* _NAME_
-	Shows a lock's holder and waiters. Exits with status 1 if the lock is not held.
+	Shows a lock's holders and waiters. Exits with status 1 if the lock is not held.
 
 *why* _NAME_
 	Explains why a lock is not free. The output shows how long the lock has been held, its holders, the time left on
@@ -137,7 +142,9 @@ regardless of the locale.
 *status*
 	Shows each node's own view of its role, term and leader. Further columns give the time left on the leader's
 	lease, the heartbeat round-trip time, the commit and applied indexes, the first and last log index, the last
-	checkpoint index, and the numbers of sessions and locks. With *--json*, each node's member list is included too.
+	checkpoint index, and the numbers of sessions and locks. _LOCKS_ covers all Raft groups and counts a lock once per
+	holder. With *--json*, each node's member list is included too, a node's own counts refer to group 1, and
+	_cluster_ contains the totals and the result of *health*. A lost quorum is reported on standard error.
 
 	If a node does not respond, its row shows the reason. *lockctl* stops waiting for such a node one second after
 	the other nodes have responded. Two machines that use the same node ID by mistake get separate rows. Exits with
@@ -170,10 +177,19 @@ regardless of the locale.
 	the field _groups_, which is absent if there is only one group. Without *--json*, groups that have no leader are
 	reported on standard error.
 
+*health*
+	Prints _ok_, _degraded_ or _unavailable_, and each problem with its remedy. If an election is in progress,
+	*lockctl* first waits for up to two election timeouts.
+
+	The exit status is 0 if there is no problem. It is 1 if the cluster grants locks, but a member is unreachable,
+	takes no part, has a full disk, is being restored or is more than 10000 log entries behind. It is 69 if no node
+	responds, or if any Raft group has no leader or is being recovered or in its waiting period.
+
 *top* [_PREFIX_]
 	Shows a live view of the nodes, with their roles and replication lag, and of the locks, with their holders, hold
 	times, remaining leases and queue lengths. Locks are sorted by the number of waiters, then by how often the
-	holder changes. If no leader responds, the last known locks stay on the screen with the age of that data.
+	holder changes. If no leader responds, the last known locks stay on the screen with the age of that data. The
+	top lines show the totals of all Raft groups, the most serious problem and the leader of each group.
 
 	The arrow keys select a lock. _Enter_ shows its holders, queue and history, and _Esc_ goes back. Press _s_ to
 	change the sort order, _/_ to search names and holders, and _q_ to quit. Set *NO_COLOR* in the environment to
@@ -363,7 +379,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 *cluster transfer* [_ID_]
 	Transfers Raft leadership to the given voter, or by default to the voter that can take over soonest. With
 	several Raft groups, this applies to group 1, and the cluster then rebalances the leaders. A node that is shut
-	down transfers all its leaderships automatically.
+	down transfers all its leaderships automatically. Prints the new leader.
 
 Subcommands that change membership or leadership wait for the change to complete, even if the leader fails meanwhile.
 They are safe to repeat: a change that is already in effect is not applied again.
@@ -508,7 +524,7 @@ rule that matches its principal. If no rule matches, the client can neither use 
 	itself.
 
 	Subcommands, options, columns, lock names, sessions and nodes can be completed. If more than 100 lock names
-	match, they are completed only up to the next slash.
+	match, they are completed only up to the next slash. Of a very long list, about 500 completions are printed.
 
 # OPTIONS
 
@@ -878,7 +894,7 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 |  *1*
 :  The result is negative. The lock is not held (*show*, *why*, *leader*, *resign*, *recall*, *break*), the token is not
    current (*check*), access would be denied (*rule test*), or the target does not exist (*wake*, *session end*, *rule
-   remove*, *cert revoke*).
+   remove*, *cert revoke*). For *health*, the cluster is degraded.
 |  *64*
 :  The arguments or a configuration file are invalid, or a membership change is impossible, for example because the node
    does not exist. The message gives the invalid argument and the expected values.

@@ -60,6 +60,8 @@ Most applications need only the calls shown in *EXAMPLE*.
 :  list locks with their modes and cooldowns
 |  *lockd_look_below_partial*()
 :  list locks while a Raft group is unavailable
+|  *lockd_look_next*()
+:  list locks page by page
 |  *lockd_session_entrust*()
 :  hand locks over to another process
 |  *lockd_give_order*()

@@ -2,7 +2,7 @@ lockd_get_layout(3)
 
 # NAME
 
-lockd_get_layout, lockd_layout_free, lockd_slot_of, lockd_grow, lockd_move, lockd_balance, lockd_set_copies - manage Raft groups and the placement of locks
+lockd_get_layout, lockd_layout_free, lockd_slot_of, lockd_group_of, lockd_grow, lockd_move, lockd_balance, lockd_set_copies - manage Raft groups and the placement of locks
 
 # SYNOPSIS
 
@@ -10,6 +10,7 @@ lockd_get_layout, lockd_layout_free, lockd_slot_of, lockd_grow, lockd_move, lock
 
 ```
 uint32_t lockd_slot_of(const char *name);
+uint32_t lockd_group_of(struct lockd_client *client, const char *name);
 
 enum lockd_status lockd_get_layout(struct lockd_client *client, int timeout_ms, struct lockd_layout **ret);
 void lockd_layout_free(struct lockd_layout *layout);
@@ -28,6 +29,9 @@ move to another while its locks have holders and waiters. Applications that only
 
 *lockd_slot_of*() computes the slot of a name locally. If the text between the first _{_ and the next _}_ is not empty,
 only that text (the hash tag) is hashed.
+
+*lockd_group_of*() returns the group of a name from the handle's copy of the slot map, without a request. It returns 1
+before the first connection, and 0 if an argument is NULL or the handle is unusable.
 
 *lockd_get_layout*() reads the layout from the leader of group 1. Per-group arrays start with group 1.
 

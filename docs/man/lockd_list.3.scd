@@ -2,7 +2,7 @@ lockd_list(3)
 
 # NAME
 
-lockd_list, lockd_show, lockd_lock_list_free, lockd_sessions, lockd_session_list_free, lockd_session_principal, lockd_nodes, lockd_node_list_free, lockd_node_protection, lockd_node_group, lockd_look_below_partial, lockd_sessions_partial - list locks, sessions and nodes
+lockd_list, lockd_show, lockd_lock_list_free, lockd_sessions, lockd_session_list_free, lockd_session_principal, lockd_nodes, lockd_node_list_free, lockd_node_protection, lockd_node_group, lockd_look_below_partial, lockd_sessions_partial, lockd_look_next - list locks, sessions and nodes
 
 # SYNOPSIS
 
@@ -50,6 +50,8 @@ enum lockd_status lockd_look_below_partial(struct lockd_client *client, const ch
 enum lockd_status lockd_sessions_partial(struct lockd_client *client, const struct lockd_read *read,
                                          int wait_ms, int timeout_ms,
                                          struct lockd_session_list **ret, uint64_t *ret_missing);
+enum lockd_status lockd_look_next(struct lockd_client *client, struct lockd_cursor *cursor, int timeout_ms,
+                                  struct lockd_views **ret);
 ```
 
 # DESCRIPTION
@@ -121,6 +123,11 @@ if only its standby replicas can be reached.
 
 On *OK*, bit _g_ - 1 of the value stored in _ret_missing_ is set for each missing group _g_. The list is complete only
 if the value is 0. If no group can be read, the call fails.
+
+*lockd_look_next*() returns such a list one page at a time, so its memory use does not depend on the number of locks.
+Zero the cursor, set _size_ and optionally _prefix_, _read_ and _limit_, and call the function until _done_ is set. Free
+each page with *lockd_views_free*(3). Names ascend across pages, and a lock that is held throughout appears exactly once.
+The cursor collects the missing groups in _missing_. To skip ahead, store a greater name in _after_.
 
 # RETURN VALUE
 

@@ -16,6 +16,10 @@ enum { LOCKD_SLOTS = 1024, LOCKD_GROUPS_MAX = 64, LOCKD_COPIES_MIN = 3, LOCKD_CO
  * hashed. Thread-safe. */
 LOCKD_PUBLIC uint32_t lockd_slot_of(const char *name);
 
+/* Returns the group that stores a name according to the handle's slot map, which the connected nodes keep up to date.
+ * Does not block. Returns 1 before the first connection, and 0 if an argument is NULL or the handle is unusable. */
+LOCKD_PUBLIC uint32_t lockd_group_of(struct lockd_client *client, const char *name);
+
 /* Why a slot did not move. */
 enum lockd_hindrance {
 	LOCKD_UNHINDERED,
@@ -78,6 +82,25 @@ LOCKD_PUBLIC enum lockd_status lockd_look_below_partial(struct lockd_client *cli
 LOCKD_PUBLIC enum lockd_status lockd_sessions_partial(struct lockd_client *client, const struct lockd_read *read,
 						      int wait_ms, int timeout_ms, struct lockd_session_list **ret,
 						      uint64_t *ret_missing);
+
+/* The position in a list of locks. Initialise with {.size = sizeof(struct lockd_cursor)}. */
+struct lockd_cursor {
+	size_t size;
+	const char *prefix;            /* NULL: all locks */
+	const struct lockd_read *read; /* NULL: linearizable */
+	uint32_t limit;                /* approximate number of locks per page; 0: a few thousand at most */
+	/* lockd_look_next() updates the members below. */
+	int done;                   /* the last page has been returned */
+	uint64_t missing;           /* as for lockd_look_below_partial(); later pages do not wait for these groups */
+	struct lockd_answer answer; /* describes all pages so far */
+	char after[513];            /* the next page has only greater names; the caller may change this to skip ahead */
+};
+
+/* Like lockd_look_below_partial(), but returns one page, so that memory use does not depend on the number of locks.
+ * Names ascend across pages and groups. A lock that is held throughout appears exactly once, even if its slot moves. A
+ * page can be empty before `done` is set. After an error the cursor is unchanged. */
+LOCKD_PUBLIC enum lockd_status lockd_look_next(struct lockd_client *client, struct lockd_cursor *cursor, int timeout_ms,
+					       struct lockd_views **ret);
 
 /* The next two block until the cluster has recorded the request, and require the admin permission. lockd_node_recovery()
  * shows the progress. See lockd_recover_group(3). */

@@ -81,8 +81,8 @@ LOCKD_PUBLIC enum lockd_status lockd_open_with(const struct lockd_access *access
 LOCKD_PUBLIC void lockd_close(struct lockd_client *client);
 
 /* A sentence about the most recent failure to reach or to speak with the cluster ("10.0.0.1:7600: connection refused;
- * …"), for people. What the cluster said when it refused a request stands in front. Copied into `text`, cut to `n`
- * bytes, always terminated; empty when there was none. */
+ * …"), for people. What the cluster said when it refused a request stands in front, followed by "no quorum: …"
+ * if too few voters are up. Copied into `text`, cut to `n` bytes, always terminated; empty when there was none. */
 LOCKD_PUBLIC void lockd_last_error(struct lockd_client *client, char *text, size_t n);
 
 /* For programs with an event loop of their own: *ret_fd is readable while callbacks are due, and from here on they run in

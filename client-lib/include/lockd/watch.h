@@ -93,8 +93,9 @@ struct lockd_person {
 	int barred;         /* renewal of the session is blocked */
 	size_t n_waits_for; /* first holder only: number of locks that it is waiting for */
 	const char *const *waits_for;
-	const char *value;     /* waiter only: the value that it will publish as holder */
-	const char *principal; /* authenticated identity, such as "user:app"; empty if anonymous */
+	const char *value;      /* waiter only: the value that it will publish as holder */
+	const char *principal;  /* authenticated identity, such as "user:app"; empty if anonymous */
+	uint32_t held, waiting; /* grants and waiting requests of the session in the lock's Raft group */
 };
 
 /* A lock that is held or in cooldown. */

@@ -144,3 +144,13 @@ enum lockd_status lockd_recover_group(struct lockd_client *client, uint32_t grou
 enum lockd_status lockd_resume_grants(struct lockd_client *client, uint32_t group, int timeout_ms) {
 	return arrange(client, lockd__command_recover(group, true), timeout_ms);
 }
+
+uint32_t lockd_group_of(struct lockd_client *client, const char *name) {
+	uint32_t group;
+
+	if (!client || !name || lockd__client_enter(client) != LOCKD_OK)
+		return 0;
+	group = lockd__group_of_slot(client, lockd_slot_of(name))->number;
+	lockd__client_leave(client);
+	return group;
+}

@@ -8,9 +8,12 @@
 
 #include "api/text.h"
 
+#include <lockd/groups.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+enum { CURSOR_ROWS_MAX = 4096 }; /* per page of lockd_look_next(), from all groups together */
 
 struct view_list {
 	struct lockd_views list; /* first: what the user sees */
@@ -58,6 +61,8 @@ static const struct lockd_person *person_of(struct lockd__pool *pool, const Clie
 		.waits_for = texts_of(pool, session->waits_for, session->n_waits_for),
 		.value = lockd__pool_text(pool, &session->value),
 		.principal = lockd__pool_text(pool, &session->principal),
+		.held = session->held,
+		.waiting = session->waiting,
 	};
 	return person;
 }
@@ -130,22 +135,21 @@ static int compare_names(const void *a, const void *b) {
 	return strcmp((*(const struct lockd_view *const *)a)->name, (*(const struct lockd_view *const *)b)->name);
 }
 
-static enum lockd_status look(struct lockd_client *client, enum lockd__request_kind kind, const char *name,
-			      const struct lockd_read *read, struct lockd__partial *partial, int timeout_ms,
-			      struct lockd_views **ret) {
-	struct lockd__page_locks asked = {.kind = kind,
-					  .name = name,
-					  .resting = true,
-					  .read = read,
-					  .partial = partial,
-					  .add = add,
-					  .deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms)};
+/* `before` describes earlier pages of the same list. */
+static enum lockd_status fetch_views(struct lockd_client *client, struct lockd__page_locks asked,
+				     struct lockd_answer before, int timeout_ms, struct lockd_views **ret) {
 	struct view_list *list;
-	enum lockd_status status = lockd__client_enter_blocking(client);
+	enum lockd_status status;
 
+	asked.deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms);
+	status = lockd__client_enter_blocking(client);
 	if (status != LOCKD_OK)
 		return status;
 	list = calloc(1, sizeof *list);
+	if (list)
+		list->list.answer = before;
+	asked.resting = true;
+	asked.add = add;
 	asked.list = list;
 	asked.answer = list ? &list->list.answer : NULL;
 	status = list ? lockd__page_fetch_locks(client, &asked) : LOCKD_NO_MEMORY;
@@ -157,6 +161,14 @@ static enum lockd_status look(struct lockd_client *client, enum lockd__request_k
 	else if (list)
 		lockd_views_free(&list->list);
 	return status;
+}
+
+static enum lockd_status look(struct lockd_client *client, enum lockd__request_kind kind, const char *name,
+			      const struct lockd_read *read, struct lockd__partial *partial, int timeout_ms,
+			      struct lockd_views **ret) {
+	const struct lockd__page_locks asked = {.kind = kind, .name = name, .read = read, .partial = partial};
+
+	return fetch_views(client, asked, (struct lockd_answer){0}, timeout_ms, ret);
 }
 
 static bool is_name(const char *name) {
@@ -193,6 +205,42 @@ enum lockd_status lockd_look_below_partial(struct lockd_client *client, const ch
 	if (status == LOCKD_OK)
 		*ret_missing = partial.missing;
 	return status;
+}
+
+_Static_assert(sizeof((struct lockd_cursor *)0)->after == LIMIT_NAME_BYTES_MAX + 1, "a cursor can hold any name");
+
+enum lockd_status lockd_look_next(struct lockd_client *client, struct lockd_cursor *cursor, int timeout_ms,
+				  struct lockd_views **ret) {
+	struct lockd__partial partial = {.wait_until_us = LOCKD__NEVER};
+	struct lockd__page_range range = {.limit = CURSOR_ROWS_MAX};
+	struct lockd__page_locks asked = {.kind = LOCKD__LIST, .partial = &partial, .range = &range};
+	struct lockd_views *views;
+	enum lockd_status status;
+
+	if (!client || !ret || !cursor || cursor->size < sizeof *cursor || !lockd__page_is_read(cursor->read) ||
+	    timeout_ms < LOCKD_FOREVER || !memchr(cursor->after, '\0', sizeof cursor->after) ||
+	    (cursor->prefix && strlen(cursor->prefix) > LIMIT_NAME_BYTES_MAX))
+		return LOCKD_MISUSE;
+	asked.name = cursor->prefix;
+	asked.read = cursor->read;
+	range.after = cursor->after;
+	range.skipped = cursor->missing;
+	if (cursor->limit > 0 && cursor->limit < range.limit)
+		range.limit = cursor->limit;
+	status = fetch_views(client, asked, cursor->answer, timeout_ms, &views);
+	if (status != LOCKD_OK)
+		return status;
+
+	/* Beyond `last`, the locks of at least one group are absent. The next page reads these names again. */
+	while (range.last[0] && views->n > 0 && strcmp(views->views[views->n - 1]->name, range.last) > 0)
+		views->n--;
+	cursor->done = !range.last[0];
+	cursor->missing |= partial.missing;
+	cursor->answer = views->answer;
+	if (!cursor->done)
+		memcpy(cursor->after, range.last, sizeof cursor->after);
+	*ret = views;
+	return LOCKD_OK;
 }
 
 void lockd_views_free(struct lockd_views *views) {

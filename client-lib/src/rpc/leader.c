@@ -65,6 +65,7 @@ static void ask_later(struct lockd__group *group) {
 static void stop_asking(struct lockd__leader *leader) {
 	leader->asked = NULL;
 	leader->asks = 0;
+	leader->voters.n = 0;
 	leader->doubted = leader->searching = false;
 }
 
@@ -157,6 +158,8 @@ bool lockd__leader_answered(struct lockd_client *client, struct lockd__connectio
 	leader = &group->leader;
 	leader->asked = NULL;
 	ask_later(group);
+	if (reply->node)
+		lockd__quorum_note_voters(&leader->voters, reply->node);
 	/* A node that is cut off goes on naming the leader of a term that is over. */
 	if (!reply->node || reply->node->term < leader->term_max)
 		return true;

@@ -10,6 +10,8 @@
 #ifndef CLIENT_LEADER_H
 #define CLIENT_LEADER_H
 
+#include "client-lib/src/rpc/quorum.h"
+
 #include "api/client.pb-c.h"
 
 #include <stdbool.h>
@@ -35,6 +37,7 @@ struct lockd__leader {
 	bool doubted;
 	bool unwatched; /* no tick is scheduled that would notice an overdue answer */
 	bool searching; /* the connected nodes have named no usable leader for a while, so the others are needed */
+	struct lockd__voters voters;
 };
 
 /* All with the client's mutex held. */

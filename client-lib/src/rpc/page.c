@@ -93,6 +93,8 @@ static enum lockd_status ask_locks(struct lockd_client *client, const struct loc
 	request->group = group;
 	request->resting = asked->resting;
 	request->after = after;
+	if (asked->range)
+		request->limit = asked->range->limit / (uint32_t)client->n_groups + 1;
 	status = lockd__page_aim(client, request, asked->read, asked->answer, asked->deadline_us);
 	if (status == LOCKD_OK)
 		*ret = request;
@@ -112,12 +114,24 @@ static enum lockd_status add_unlisted(const struct lockd__page_locks *asked, con
 	return asked->add(asked->list, &reply);
 }
 
+/* Frees `last`, the name at which the page of a group was cut off. */
+static enum lockd_status end_range(struct lockd__page_range *range, char *last) {
+	bool valid = strlen(last) < sizeof range->last && strcmp(last, range->after) > 0;
+
+	if (valid && (!range->last[0] || strcmp(last, range->last) < 0))
+		memcpy(range->last, last, strlen(last) + 1);
+	free(last);
+	return valid ? LOCKD_OK : LOCKD_PROTOCOL;
+}
+
 static enum lockd_status fetch_group(struct lockd_client *client, const struct lockd__page_locks *asked, uint32_t group, const bool *listed) {
 	struct lockd__request *request;
 	char *after = NULL;
 	struct lockd__page page;
 	enum lockd_status status;
 
+	if (asked->range && !(after = strdup(asked->range->after)))
+		return LOCKD_NO_MEMORY;
 	do {
 		status = ask_locks(client, asked, group, after, &request);
 		if (status != LOCKD_OK)
@@ -136,8 +150,8 @@ static enum lockd_status fetch_group(struct lockd_client *client, const struct l
 				status = LOCKD_NO_MEMORY;
 		}
 		lockd__page_deinit(&page);
-	} while (after);
-	return status;
+	} while (after && !asked->range);
+	return after ? end_range(asked->range, after) : status;
 }
 
 struct lock_scan {
@@ -152,7 +166,7 @@ static uint64_t unlisted_groups(struct lockd_client *client, void *user) {
 	for (uint32_t slot = 0; slot < LIMIT_SLOTS; slot++)
 		if (!locks->listed[slot])
 			groups |= UINT64_C(1) << (lockd__group_of_slot(client, slot)->number - 1);
-	return groups;
+	return locks->asked->range ? groups & ~locks->asked->range->skipped : groups;
 }
 
 /* A slot is listed once it has stayed in a group while all pages of that were read. */

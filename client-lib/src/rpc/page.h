@@ -28,6 +28,14 @@ bool lockd__page_is_read(const struct lockd_read *read);
 enum lockd_status lockd__page_aim(struct lockd_client *client, struct lockd__request *request,
 				  const struct lockd_read *read, const struct lockd_answer *before,
 				  int64_t deadline_us);
+/* Restricts a list to one page from each group. The result is complete only up to `last`. */
+struct lockd__page_range {
+	const char *after;
+	uint32_t limit;                      /* rows from all groups together */
+	uint64_t skipped;                    /* set of groups that are not asked */
+	char last[LIMIT_NAME_BYTES_MAX + 1]; /* result: the least name at which a page was cut off; empty: none was */
+};
+
 /* Locks, page by page. */
 struct lockd__page_locks {
 	enum lockd__request_kind kind; /* LIST or SHOW */
@@ -37,6 +45,7 @@ struct lockd__page_locks {
 	struct lockd_answer *answer; /* what add() has noted so far */
 	int64_t deadline_us;
 	struct lockd__partial *partial; /* LIST; NULL: the list must be complete */
+	struct lockd__page_range *range; /* LIST; NULL: all pages */
 	/* Takes a page in. */
 	enum lockd_status (*add)(void *list, const Client__Reply *reply);
 	void *list;

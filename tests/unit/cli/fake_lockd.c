@@ -330,16 +330,6 @@ int lockd_hold_recall(struct lockd_hold *hold) {
 	return 0;
 }
 
-enum lockd_status lockd_look(struct lockd_client *client, const char *name, const struct lockd_read *read,
-			     int timeout_ms, struct lockd_views **ret) {
-	(void)client;
-	(void)name;
-	(void)read;
-	(void)timeout_ms;
-	(void)ret;
-	return LOCKD_TOO_OLD;
-}
-
 enum lockd_status lockd_get_history(struct lockd_client *client, const char *name, size_t max, int timeout_ms,
 				    struct lockd_history **ret) {
 	(void)client;
@@ -723,8 +713,89 @@ enum lockd_status lockd_look_below(struct lockd_client *client, const char *pref
 		views[1].taken = 2;
 		views[1].of = 5;
 	}
+	if (getenv("FAKE_NAME"))
+		views[0].name = getenv("FAKE_NAME");
 	if (getenv("FAKE_RESTING"))
 		views[0].n_holders = 0;
+	free(list);
+	return LOCKD_OK;
+}
+
+/* FAKE_MANY: this many locks, named many/00000 and so on, in pages of 1000. */
+enum lockd_status lockd_look_next(struct lockd_client *client, struct lockd_cursor *cursor, int timeout_ms,
+				  struct lockd_views **ret) {
+	enum { PAGE = 1000 };
+	static struct lockd_view views[PAGE];
+	static const struct lockd_view *rows[PAGE];
+	static char names[PAGE][32];
+	enum lockd_status status = lockd_look_below(client, cursor->prefix, cursor->read, timeout_ms, ret);
+	const char *many = getenv("FAKE_MANY");
+	size_t n = 0;
+
+	if (status)
+		return status;
+	cursor->answer = (*ret)->answer;
+	cursor->done = 1;
+	if (!many)
+		return LOCKD_OK;
+	if (cursor->after[0] && (status = answer("FAKE_NEXT"))) {
+		free(*ret);
+		return status;
+	}
+	for (unsigned long i = 0; i < strtoul(many, NULL, 10) && n < PAGE; i++) {
+		(void)snprintf(names[n], sizeof names[n], "many/%05lu", i);
+		if (strcmp(names[n], cursor->after) <= 0)
+			continue;
+		views[n] = *(*ret)->views[1];
+		views[n].name = names[n];
+		rows[n] = &views[n];
+		n++;
+	}
+	(*ret)->views = rows;
+	(*ret)->n = n;
+	cursor->done = n < PAGE;
+	if (n > 0)
+		(void)snprintf(cursor->after, sizeof cursor->after, "%s", names[n - 1]);
+	return LOCKD_OK;
+}
+
+/* Only `show` and `leader` pass a read level. With FAKE_SHARED, the waiters are further holders. */
+enum lockd_status lockd_look(struct lockd_client *client, const char *name, const struct lockd_read *read,
+			     int timeout_ms, struct lockd_views **ret) {
+	static struct lockd_person persons[3];
+	static const struct lockd_person *const people[] = {&persons[0], &persons[1], &persons[2]};
+	static struct lockd_view view;
+	static const struct lockd_view *const rows[] = {&view};
+	bool shared = getenv("FAKE_SHARED") != NULL;
+	struct lockd_lock_list *list;
+	enum lockd_status status = read ? lockd_show(client, name, read, timeout_ms, &list) : LOCKD_TOO_OLD;
+
+	if (status)
+		return status;
+	for (size_t i = 0; i < 3; i++) {
+		const struct lockd_session_info *from = i == 0 ? &list->locks->holder : &waiters[i - 1];
+
+		persons[i] = (struct lockd_person){.session = from->id,
+						   .owner = from->owner,
+						   .host = from->host,
+						   .label = from->label,
+						   .pid = from->pid,
+						   .ttl_ms = from->ttl_ms};
+	}
+	view = (struct lockd_view){.name = list->locks->name,
+				   .value = list->locks->value,
+				   .token = list->locks->token,
+				   .held_ms = list->locks->held_ms,
+				   .revision = list->locks->granted_revision,
+				   .shared = shared,
+				   .grants = shared ? 3 : 1,
+				   .n_holders = shared ? 3 : 1,
+				   .holders = people,
+				   .waiting = shared ? 0 : 2,
+				   .n_waiters = shared ? 0 : 2,
+				   .waiters = people + 1};
+	*ret = calloc(1, sizeof **ret);
+	**ret = (struct lockd_views){.n = 1, .views = rows, .answer = list->answer};
 	free(list);
 	return LOCKD_OK;
 }

@@ -36,7 +36,7 @@ static void clear_environment(void) {
 		"FAKE_PID",   "FAKE_HOST",       "FAKE_EVENTS",  "FAKE_EMPTY",    "FAKE_UPGRADE",
 		"FAKE_LEADS", "FAKE_LEADERLESS", "FAKE_CHANGE",  "FAKE_TRANSFER", "LOCKD_ENDPOINTS",
 		"FAKE_DAMAGE", "FAKE_RESTORING", "FAKE_DISK_FULL", "FAKE_RETURNING",
-		"FAKE_LOST",  "FAKE_SHARED",     "FAKE_RESTING",
+		"FAKE_LOST",  "FAKE_SHARED",     "FAKE_RESTING", "FAKE_MANY",     "FAKE_NEXT",       "FAKE_NAME",
 	};
 
 	for (size_t i = 0; i < sizeof variables / sizeof *variables; i++)

@@ -117,6 +117,9 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 		{"cluster add 4 --priority 256",
 		 "lockctl: cluster add: --priority '256': expected a number from 0 to 255; try "
 		 "'lockctl cluster add --help'\n"},
+		{"cluster add 4 --peer-address 0.0.0.0:7601",
+		 "lockctl: cluster add: --peer-address '0.0.0.0:7601': other hosts cannot connect to a wildcard address; use "
+		 "the node's IP address or host name; try 'lockctl cluster add --help'\n"},
 		{"cluster add 4 --peer-address nonsense",
 		 "lockctl: cluster add: --peer-address 'nonsense': invalid address; expected HOST:PORT, such as "
 		 "node4.example:7601, 10.0.0.4:7601 or [fd00::4]:7601; try 'lockctl cluster add --help'\n"},

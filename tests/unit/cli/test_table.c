@@ -58,6 +58,15 @@ static void test_table__wraps_what_cannot_be_left_out(void **state) {
 	expect_shown(32, "ls", shown, sizeof shown / sizeof *shown);
 }
 
+static void test_table__wraps_long_text_before_short_text(void **state) {
+	static const char *const shown[] = {" shared by 3", " 2 of 5 permits"};
+
+	(void)state;
+	setenv("FAKE_SHARED", "yes", 1);
+	setenv("FAKE_NAME", "customers/europe/invoices/2025/december/reconciliation/batch/import", 1);
+	expect_shown(80, "ls", shown, sizeof shown / sizeof *shown);
+}
+
 static void test_table__prints_the_columns_asked_for(void **state) {
 	static const char *const all[] = {" SESSION   LABEL      VALUE         REVISION"};
 
@@ -99,6 +108,7 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		TEST(fits_the_terminal_and_says_what_is_missing),
 		TEST(wraps_what_cannot_be_left_out),
+		TEST(wraps_long_text_before_short_text),
 		TEST(prints_the_columns_asked_for),
 		TEST(refuses_columns_that_it_has_not),
 	};

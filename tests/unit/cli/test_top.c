@@ -93,9 +93,23 @@ static void test_top__users_text_stays_text(void **state) {
 	expect_cells("plain", 4, L"pla~", 4);
 }
 
+static void test_top__keeps_the_end_of_a_long_name(void **state) {
+	wchar_t cells[2 * CELLS_MAX + 1];
+
+	(void)state;
+	assert_non_null(setlocale(LC_ALL, "C.UTF-8"));
+	assert_int_equal(cells_of_name("jobs/import/eu-1", 16, cells), 16);
+	assert_int_equal(wcscmp(cells, L"jobs/import/eu-1"), 0);
+	assert_int_equal(cells_of_name("jobs/import/eu-1", 10, cells), 10);
+	assert_int_equal(wcscmp(cells, L"jobs…/eu-1"), 0);
+	assert_int_equal(cells_of_name("jobs/import/東京都", 10, cells), 10);
+	assert_int_equal(wcscmp(cells, L"jobs/…京都"), 0);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_top__shows_the_hottest_locks_first),
+		cmocka_unit_test(test_top__keeps_the_end_of_a_long_name),
 		cmocka_unit_test(test_top__users_text_stays_text),
 	};
 

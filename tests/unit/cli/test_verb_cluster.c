@@ -90,7 +90,11 @@ static void test_verb_cluster__asks_for_what_the_line_says(void **state) {
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		char *log, want[256];
 
-		expect(rows[i].line, 0, "", "");
+		expect(rows[i].line, 0,
+		       !strstr(rows[i].line, "transfer") ? ""
+		       : strchr(rows[i].line, '2')       ? "node 2 is the leader\n"
+							 : "node 1 is the leader\n",
+		       "");
 		log = process_log();
 		snprintf(want, sizeof want, "open NULL\n%sclose\n", rows[i].log);
 		assert_string_equal(log, want);
@@ -158,7 +162,9 @@ static void test_verb_cluster__without_a_leader_a_follower_is_asked(void **state
 	       "   3 leaving        0 10.0.0.3:7601 10.0.0.3:7600    -   -       - -\n"
 	       "   4 learner        0 10.0.0.4:7601 10.0.0.4:7600    -   -       - -\n"
 	       "   6 learner        0 10.0.0.6:7601 10.0.0.6:7600    -   -       - -\n",
-	       "lockctl: cluster members: no leader responded; showing the view of node 2, which may be stale\n");
+	       "lockctl: cluster members: no leader responded; showing the view of node 2, which may be stale\n"
+	       "lockctl: cluster members: no quorum: 1 of 2 voters is up; start or reconnect node 1, or after a "
+	       "permanent loss see FORCED RECOVERY in lockd(8)\n");
 	setenv("FAKE_NODES", "UNREACHABLE", 1);
 	expect("cluster members", EXIT_UNREACHABLE, "",
 	       "lockctl: cluster members: no reachable node can serve the request\n");

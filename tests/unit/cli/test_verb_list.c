@@ -370,6 +370,47 @@ static void test_verb_list__a_stale_read_that_finds_nothing_says_so(void **state
 	expect("show deploy --read stale", EXIT_NOTHING, "", "lockctl: show: deploy: not held (stale read)\n");
 }
 
+static void test_verb_list__show_lists_every_holder(void **state) {
+	struct process process;
+	json_t *document;
+
+	(void)state;
+	setenv("FAKE_SHARED", "yes", 1);
+	process_run(&process, "show db/primary");
+	assert_non_null(strstr(process.out, "\nMode:     shared by 3\n"));
+	assert_non_null(strstr(process.out, "\n     3 carol  build3 1234567 1.1.196608 nightly\n"));
+	process_free(&process);
+	document = run_json("show db/primary --json");
+	assert_int_equal(json_array_size(json_object_get(document, "holders")), 3);
+	json_decref(document);
+}
+
+static void test_verb_list__ls_streams_a_long_list(void **state) {
+	(void)state;
+	setenv("FAKE_MANY", "9000", 1);
+	expect("lock x -- sh -c '$LOCKCTL ls -o name,token | sed -n \"1p;4098p;9001,\\$p\"'", 0,
+	       "NAME       TOKEN\nmany/04096    41\nmany/08999    41\n", "");
+	expect("lock x -- sh -c '$LOCKCTL ls --json | jq -c \"[(.locks | length), .locks[-1].name, .answer.node]\"'", 0,
+	       "[9000,\"many/08999\",1]\n", "");
+}
+
+static void test_verb_list__a_list_that_breaks_off_is_not_valid_json(void **state) {
+	(void)state;
+	setenv("FAKE_MANY", "2000", 1);
+	setenv("FAKE_NEXT", "UNREACHABLE", 1);
+	expect("lock x -- sh -c '($LOCKCTL ls --json 2>/dev/null; echo $? >&2) | jq . 2>&1 | grep -c \"parse error\"'", 0,
+	       "1\n", "69\n");
+}
+
+/* The last offer shows that the common prefix of the first 500 is not common to all names. */
+static void test_verb_list__completion_offers_a_bounded_number_of_names(void **state) {
+	(void)state;
+	setenv("FAKE_MANY", "20000", 1);
+	expect("complete -- show m", 0, "many/\t…\n", "");
+	expect("lock x -- sh -c '$LOCKCTL complete -- show many/ | sed -n \"500,\\$p\" | cut -f1'", 0,
+	       "many/00499\nmany/01000\nmany/10000\n", "");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(test_verb_list__##name, process_setup, process_teardown)
 
 int main(void) {
@@ -381,6 +422,10 @@ int main(void) {
 		TEST(ls_leaves_out_what_only_rests),
 		TEST(ls_json_keeps_every_bit_of_a_token),
 		TEST(nothing_held_prints_nothing),
+		TEST(ls_streams_a_long_list),
+		TEST(a_list_that_breaks_off_is_not_valid_json),
+		TEST(completion_offers_a_bounded_number_of_names),
+		TEST(show_lists_every_holder),
 		TEST(show_prints_holder_and_queue),
 		TEST(show_json_nests_holder_and_queue),
 		TEST(show_of_a_free_lock_says_so),

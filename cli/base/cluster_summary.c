@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/base/cluster_summary.h"
+
+#include <inttypes.h>
+#include <lockd/admin.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { LAG_ENTRIES_MAX = 10000 }; /* as in the alert LockdNodeLags */
+
+static void add_problem(struct cluster_summary *summary, enum cluster_problem_kind kind, uint32_t node,
+			const char *format, ...) __attribute__((format(printf, 4, 5)));
+
+static void add_problem(struct cluster_summary *summary, enum cluster_problem_kind kind, uint32_t node,
+			const char *format, ...) {
+	enum cluster_health health = kind == PROBLEM_MEMBER ? CLUSTER_DEGRADED : CLUSTER_UNAVAILABLE;
+	struct cluster_problem *problem = &summary->problems[summary->n_problems];
+	va_list arguments;
+
+	if (health > summary->health)
+		summary->health = health;
+	if (summary->n_problems == CLUSTER_PROBLEMS_MAX)
+		return;
+	summary->n_problems++;
+	problem->kind = kind;
+	problem->node = node;
+	va_start(arguments, format);
+	(void)vsnprintf(problem->text, sizeof problem->text, format, arguments);
+	va_end(arguments);
+}
+
+/* Gets a node's replica of group `number`. Returns false if the node reports none. */
+static bool get_replica(const struct lockd_node_list *list, size_t row, uint32_t number, struct lockd_group *ret) {
+	const struct lockd_node_info *node = &list->nodes[row];
+
+	*ret = (struct lockd_group){.size = sizeof *ret,
+				    .leader = node->leader,
+				    .role = node->role,
+				    .term = node->term,
+				    .commit = node->commit,
+				    .applied = node->applied,
+				    .locks = node->locks,
+				    .seats = node->seats};
+	return node->status == LOCKD_OK && (number == 1 || lockd_node_group(list, row, number - 2, ret) == LOCKD_OK);
+}
+
+/* Returns the node whose report on the group is the most current, or NULL if no node has the group. */
+static const struct lockd_node_info *summarize_group(const struct lockd_node_list *list, uint32_t number,
+						     struct group_summary *ret) {
+	const struct lockd_node_info *source = NULL;
+	struct lockd_group replica;
+
+	for (size_t row = 0; row < list->n; row++) {
+		bool leads;
+
+		if (!get_replica(list, row, number, &replica))
+			continue;
+		leads = replica.leader != 0 && replica.leader == list->nodes[row].node;
+		if (source &&
+		    (ret->leader ? !leads || replica.term <= ret->term : !leads && replica.applied <= ret->applied))
+			continue;
+		source = &list->nodes[row];
+		*ret = (struct group_summary){.leader = leads ? replica.leader : 0,
+					      .term = replica.term,
+					      .commit = replica.commit,
+					      .applied = replica.applied,
+					      .locks = replica.locks,
+					      .waiting = replica.seats};
+	}
+	return source;
+}
+
+static bool is_initialised(const struct lockd_node_info *node) {
+	return node->status == LOCKD_OK && node->n_peers > 0;
+}
+
+/* Several rows can have the same node ID. An initialised node is preferred, then any that responds. */
+static const struct lockd_node_info *find_node(const struct lockd_node_list *list, uint32_t id) {
+	const struct lockd_node_info *found = NULL;
+
+	for (const struct lockd_node_info *node = list->nodes; node < list->nodes + list->n; node++)
+		if (node->node == id && (!found || found->status != LOCKD_OK || is_initialised(node)))
+			found = node;
+	return found;
+}
+
+/* `source` is the node that describes the membership. Only a leader knows its last contact with the members. */
+static bool is_up(const struct lockd_node_list *list, const struct lockd_node_info *source,
+		  const struct lockd_peer_info *member) {
+	const struct lockd_node_info *node = find_node(list, member->node);
+	bool led = source->leader == source->node;
+
+	if (led && member->contact_ms >= 0 && member->contact_ms <= source->election_ms_max)
+		return true;
+	return node && is_initialised(node) && (!led || node->leader == source->node);
+}
+
+static void check_quorum(const struct lockd_node_list *list, const struct lockd_node_info *source,
+			 struct cluster_summary *summary) {
+	char missing[128] = "";
+	size_t used = 0;
+
+	for (const struct lockd_peer_info *member = source->peers; member < source->peers + source->n_peers; member++) {
+		if (!member->voter)
+			continue;
+		summary->voters++;
+		if (is_up(list, source, member))
+			summary->voters_up++;
+		else if (used < sizeof missing)
+			used += (size_t)snprintf(missing + used, sizeof missing - used, "%s%" PRIu32, used ? ", " : "",
+						 member->node);
+	}
+	if (summary->groups[0].leader != 0)
+		return;
+	if (summary->voters == 0)
+		add_problem(
+			summary, PROBLEM_NO_LEADER, 0,
+			"no responding node belongs to a cluster; start all nodes in the peer lines, or check the endpoints");
+	else if (summary->voters_up <= summary->voters / 2)
+		add_problem(summary, PROBLEM_NO_LEADER, 0,
+			    "no quorum: %" PRIu32 " of %" PRIu32
+			    " voters %s up; start or reconnect node%s %s, or after a "
+			    "permanent loss see FORCED RECOVERY in lockd(8)",
+			    summary->voters_up, summary->voters, summary->voters_up == 1 ? "is" : "are",
+			    summary->voters - summary->voters_up == 1 ? "" : "s", missing);
+	else
+		add_problem(summary, PROBLEM_NO_LEADER, 0,
+			    "no leader: %" PRIu32 " of %" PRIu32
+			    " voters are up but have not elected one; if this lasts, "
+			    "check their disks and the network between them",
+			    summary->voters_up, summary->voters);
+}
+
+static void check_groups(const struct lockd_node_list *list, const struct lockd_node_info *source,
+			 struct cluster_summary *summary) {
+	for (uint32_t group = 1; group <= summary->n_groups && summary->voters_up > summary->voters / 2; group++) {
+		struct lockd_recovery recovery = {.size = sizeof recovery};
+
+		if (group > 1 && summary->groups[group - 1].leader == 0)
+			add_problem(summary, PROBLEM_NO_LEADER, 0,
+				    "group %" PRIu32
+				    " has no leader and cannot grant locks; run 'lockctl cluster groups' "
+				    "to list its nodes",
+				    group);
+		if (lockd_node_recovery(list, (size_t)(source - list->nodes), group, &recovery) == LOCKD_OK)
+			add_problem(summary, PROBLEM_RECOVERY, 0,
+				    "group %" PRIu32 " grants no locks %s; see 'lockctl status'", group,
+				    recovery.running ? "while it is being recovered" : "during its waiting period");
+	}
+}
+
+static void check_member(const struct lockd_node_list *list, const struct lockd_node_info *source,
+			 const struct lockd_peer_info *member, struct cluster_summary *summary) {
+	const struct lockd_node_info *node = find_node(list, member->node);
+	bool responds = node && node->status == LOCKD_OK, up = is_up(list, source, member);
+	uint32_t id = member->node;
+
+	if (responds && node->restoring)
+		add_problem(summary, PROBLEM_MEMBER, id,
+			    "node %" PRIu32 " is restoring its data from the other nodes; check its disk", id);
+	else if (responds && node->disk_full)
+		add_problem(summary, PROBLEM_MEMBER, id, "the disk of node %" PRIu32 " is full; free some space", id);
+	else if (!up && !responds)
+		add_problem(summary, PROBLEM_MEMBER, id,
+			    "node %" PRIu32 " is unreachable (%.160s); start or replace it", id,
+			    node ? node->reason : "no response");
+	else if (!up && !is_initialised(node) && member->voter)
+		add_problem(summary, PROBLEM_MEMBER, id,
+			    "node %" PRIu32 " is running but takes no part, because its data directory is empty; run "
+			    "'lockctl cluster remove %" PRIu32 "', then 'lockctl cluster add %" PRIu32 "'",
+			    id, id, id);
+	else if (!up)
+		add_problem(summary, PROBLEM_MEMBER, id,
+			    "node %" PRIu32
+			    " is running but takes no part, because the leader has no contact with it at "
+			    "%.127s; check that address, the network and the node's log",
+			    id, member->peer_address);
+	else if (source->leader == source->node && id != source->node && member->contact_ms >= 0 &&
+		 source->commit > member->match + LAG_ENTRIES_MAX)
+		add_problem(summary, PROBLEM_MEMBER, id,
+			    "node %" PRIu32 " is %" PRIu64
+			    " log entries behind; if this lasts, check its disk and network",
+			    id, source->commit - member->match);
+}
+
+void cluster_summarize(const struct lockd_node_list *list, struct cluster_summary *ret) {
+	const struct lockd_node_info *source;
+
+	*ret = (struct cluster_summary){0};
+	source = summarize_group(list, 1, &ret->groups[0]);
+	if (!source) {
+		cluster_summarize_failure("no response", ret);
+		return;
+	}
+	ret->sessions = source->sessions;
+	do {
+		const struct group_summary *group = &ret->groups[ret->n_groups++];
+
+		ret->locks += group->locks;
+		ret->waiting += group->waiting;
+		ret->commit += group->commit;
+	} while (ret->n_groups < LOCKD_GROUPS_MAX &&
+		 summarize_group(list, ret->n_groups + 1, &ret->groups[ret->n_groups]));
+
+	check_quorum(list, source, ret);
+	check_groups(list, source, ret);
+	for (size_t i = 0; i < source->n_peers; i++)
+		check_member(list, source, &source->peers[i], ret);
+}
+
+void cluster_summarize_failure(const char *reason, struct cluster_summary *ret) {
+	*ret = (struct cluster_summary){0};
+	add_problem(ret, PROBLEM_NO_LEADER, 0, "no node is reachable; start the nodes, or check the endpoints (%s)",
+		    reason);
+}
+
+uint64_t cluster_node_locks(const struct lockd_node_list *list, size_t row, const struct cluster_summary *summary) {
+	struct lockd_group replica;
+	uint64_t locks = 0;
+
+	for (uint32_t group = 1; group <= summary->n_groups && get_replica(list, row, group, &replica); group++)
+		locks += strcmp(replica.role, "bystander") == 0 ? summary->groups[group - 1].locks : replica.locks;
+	return locks;
+}
+
+const char *cluster_node_problem(const struct cluster_summary *summary, uint32_t node) {
+	for (size_t i = 0; i < summary->n_problems; i++)
+		if (summary->problems[i].kind == PROBLEM_MEMBER && summary->problems[i].node == node)
+			return summary->problems[i].text;
+	return NULL;
+}
+
+const char *cluster_health_name(enum cluster_health health) {
+	return health == CLUSTER_OK ? "ok" : health == CLUSTER_DEGRADED ? "degraded" : "unavailable";
+}
+
+json_t *cluster_summary_document(const struct cluster_summary *summary) {
+	json_t *problems = json_array(), *groups = json_array();
+
+	for (size_t i = 0; i < summary->n_problems; i++)
+		(void)json_array_append_new(problems, json_string(summary->problems[i].text));
+	for (uint32_t i = 0; i < summary->n_groups; i++) {
+		const struct group_summary *group = &summary->groups[i];
+
+		(void)json_array_append_new(groups,
+					    json_pack("{s:I, s:o, s:I, s:I, s:I}", "group", (json_int_t)i + 1, "leader",
+						      group->leader ? json_integer(group->leader) : json_null(), "term",
+						      (json_int_t)group->term, "locks", (json_int_t)group->locks,
+						      "waiting", (json_int_t)group->waiting));
+	}
+	return json_pack("{s:s, s:o, s:I, s:I, s:I, s:I, s:I, s:o}", "health", cluster_health_name(summary->health),
+			 "problems", problems, "voters", (json_int_t)summary->voters, "voters_up",
+			 (json_int_t)summary->voters_up, "sessions", (json_int_t)summary->sessions, "locks",
+			 (json_int_t)summary->locks, "waiting", (json_int_t)summary->waiting, "groups", groups);
+}

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The state of a cluster as a whole, derived from the reports of its nodes. lockctl status, health and top and
+ * lockd-web all use it, so that they agree. */
+#ifndef CLI_BASE_CLUSTER_SUMMARY_H
+#define CLI_BASE_CLUSTER_SUMMARY_H
+
+#include <jansson.h>
+#include <lockd/groups.h>
+#include <stdbool.h>
+
+enum { CLUSTER_PROBLEMS_MAX = 32, CLUSTER_PROBLEM_BYTES_MAX = 384 };
+
+enum cluster_health {
+	CLUSTER_OK,
+	CLUSTER_DEGRADED,    /* every group grants locks, but a member has a problem */
+	CLUSTER_UNAVAILABLE, /* at least one group grants no locks */
+};
+
+enum cluster_problem_kind { PROBLEM_NO_LEADER, PROBLEM_RECOVERY, PROBLEM_MEMBER };
+
+struct cluster_problem {
+	enum cluster_problem_kind kind;
+	uint32_t node;                        /* PROBLEM_MEMBER */
+	char text[CLUSTER_PROBLEM_BYTES_MAX]; /* the cause and the remedy, separated by the first "; " */
+};
+
+/* The counts are those of the leader or, without one, of the most advanced replica. */
+struct group_summary {
+	uint32_t leader; /* 0: no responding node leads the group */
+	uint64_t term, commit, applied, locks, waiting;
+};
+
+struct cluster_summary {
+	enum cluster_health health;
+	uint32_t voters, voters_up;
+	uint64_t sessions; /* of group 1, in which every session is opened; the other groups count sub-sessions */
+	uint64_t locks, waiting, commit; /* sums over all groups; a lock with several holders counts once per holder */
+	uint32_t n_groups;
+	struct group_summary groups[LOCKD_GROUPS_MAX]; /* starting with group 1 */
+	size_t n_problems;
+	struct cluster_problem problems[CLUSTER_PROBLEMS_MAX]; /* the most serious first */
+};
+
+void cluster_summarize(const struct lockd_node_list *list, struct cluster_summary *ret);
+
+/* Summarizes a cluster of which no node responds, for the given reason. */
+void cluster_summarize_failure(const char *reason, struct cluster_summary *ret);
+
+/* Returns the locks in one node's replicas of all groups. For a standby replica, the group's count is used. */
+uint64_t cluster_node_locks(const struct lockd_node_list *list, size_t row, const struct cluster_summary *summary);
+
+/* Returns the problem of a member, or NULL if it has none. */
+const char *cluster_node_problem(const struct cluster_summary *summary, uint32_t node);
+
+const char *cluster_health_name(enum cluster_health health);
+
+/* Returns an object with health, problems, voters, voters_up, sessions, locks, waiting and groups, or NULL if out of
+ * memory. */
+json_t *cluster_summary_document(const struct cluster_summary *summary);
+
+#endif

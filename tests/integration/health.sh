@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# health.sh BUILD: lockctl and the log report the state of a cluster with three groups as it loses nodes.
+. "$(dirname "$0")/test.bash"
+cluster_begin "$1" 3
+lockctl=$bin/cli/lockctl
+peer_flags+=(--groups 3)
+health_is() {
+	$lockctl health >"$folder/out" 2>&1
+	[ $? = "$1" ] && grep -qE -- "$2" "$folder/out"
+}
+await_health() { eventually 30 health_is "$@" || fail "health is not $*: $(cat "$folder/out")"; }
+
+await_health 69 '^unavailable: no node is reachable'
+node_start 1
+await_health 69 '^unavailable: no responding node belongs to a cluster'
+for i in 2 3; do node_start $i; done
+await_health 0 '^ok: 3 of 3 voters are up, and all 3 groups have a leader$'
+
+# The counts cover all groups, and a session counts once although it has a sub-session in each.
+$lockctl lock a{1..40} --ttl 10m -- sleep 600 &
+eventually 30 "$lockctl" show a9 || fail "the locks were not granted"
+for name in a1 a2 a3 a4; do $lockctl lock $name --ttl 10m >/dev/null & done
+counted() { $lockctl status --json | jq -e '.cluster | [.locks, .waiting, .sessions] == [40, 4, 5]'; }
+eventually 30 counted || fail "wrong totals: $($lockctl health --json)"
+listed() { [ "$($lockctl status -o locks | xargs)" = 'LOCKS 40 40 40' ]; }
+eventually 30 listed || fail "wrong counts: $($lockctl status)"
+expect_exit 0 "$bin/tests/integration/lock-cursor" a 40
+
+node_kill 3
+await_health 1 '^node 3 is unreachable .*refused'
+rm -r "$folder/node3"
+node_start 3
+await_health 1 "^node 3 is running but takes no part.*'lockctl cluster remove 3'"
+
+node_kill 2
+no_quorum='no quorum: 1 of 3 voters is up'
+await_health 69 "^unavailable: $no_quorum; start or reconnect nodes 2, 3"
+expect_exit 69 "$lockctl" show a1 --timeout 2s
+expect_text "$folder/err" "$no_quorum; start or reconnect nodes 2, 3"
+expect_exit 0 "$lockctl" status
+expect_text "$folder/err" "$no_quorum"
+eventually 30 grep -q " warning $no_quorum.* missing=2,3" "$folder/node1.log" || fail "node 1 does not log the loss"
+! grep 'violated the protocol' "$folder/node1.log" || fail "node 1 blames its clients"
+
+node_start 2
+await_health 1 '^degraded: 2 of 3 voters are up'
+eventually 30 grep -q 'has a quorum again' "$folder/node1.log" || fail "node 1 does not log the return of the quorum"
+echo ok
