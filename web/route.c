@@ -36,6 +36,7 @@ static const struct field locks_fields[] = {{"prefix", FIELD_TEXT, false, 0, WEB
 					    PARTIAL};
 static const struct field name_fields[] = {NAME};
 static const struct field election_fields[] = {NAME, {"leader", FIELD_TEXT, false, 1, WEB_VALUE_BYTES_MAX}};
+static const struct field terms_fields[] = {{"name", FIELD_TEXT, false, 1, WEB_NAME_BYTES_MAX}};
 static const struct field history_fields[] = {NAME, {"count", FIELD_NUMBER, false, 1, WEB_ROWS_MAX}};
 static const struct field sessions_fields[] = {FIND, WINDOW, PARTIAL};
 static const struct field watch_fields[] = {{"prefix", FIELD_TEXT, false, 0, WEB_NAME_BYTES_MAX},
@@ -89,7 +90,7 @@ static const struct field end_session_fields[] = {{"id", FIELD_TEXT, true, 1, 64
 
 static const struct route routes[] = {
 	{"/v1/nodes", ROUTE_READ, get_nodes, NULL, 0, ROUTE_BLOCKING},
-	{"/v1/terms", ROUTE_READ, get_terms, NULL, 0, ROUTE_BLOCKING},
+	GET("/v1/terms", get_terms, terms_fields),
 	{"/v1/visitor", ROUTE_READ, get_user, NULL, 0, ROUTE_BLOCKING},
 	GET("/v1/locks", get_locks, locks_fields),
 	GET("/v1/lock", get_lock, name_fields),

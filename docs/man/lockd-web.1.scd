@@ -10,7 +10,7 @@ lockd-web - status page and HTTP gateway for a lockd cluster
 
 # DESCRIPTION
 
-*lockd-web* serves a live page that shows a cluster's nodes, locks, holders, waiters and lock history. It also provides
+*lockd-web* serves a live page that shows a cluster's nodes, locks, waiters, sessions and lock history. It also provides
 a JSON API, through which any HTTP client can read this data and use leases, sessions and elections.
 
 *lockd-web* is an ordinary client of the cluster and stores no data. It can run on any host that reaches the nodes, and
@@ -70,9 +70,9 @@ _/v1/openapi.json_ describes every path, field and response. Reads use GET with 
 [[ *Path*
 :< *Returns*
 |  /v1/nodes
-:  role, replication lag, lease and health of each node
+:  health and totals of the cluster, its Raft groups, and the role, lag and lease of each node
 |  /v1/terms
-:  Raft leader changes that this instance has observed
+:  Raft leader changes that this instance has observed in group 1, or in the group of lock _name_
 |  /v1/locks
 :  a page of locks, selected by *prefix*, *find*, *order*, *offset* and *limit*
 |  /v1/lock

@@ -13,6 +13,7 @@ EMBEDDED(dom_js);
 EMBEDDED(lock_js);
 EMBEDDED(locks_js);
 EMBEDDED(nodes_js);
+EMBEDDED(sessions_js);
 EMBEDDED(timeline_js);
 EMBEDDED(visitor_js);
 EMBEDDED(icon_svg);
@@ -29,6 +30,7 @@ static const struct asset assets[] = {
 	{"/lock.js", script, lock_js_begin, lock_js_end},
 	{"/locks.js", script, locks_js_begin, locks_js_end},
 	{"/nodes.js", script, nodes_js_begin, nodes_js_end},
+	{"/sessions.js", script, sessions_js_begin, sessions_js_end},
 	{"/timeline.js", script, timeline_js_begin, timeline_js_end},
 	{"/user.js", script, visitor_js_begin, visitor_js_end},
 	{"/icon.svg", "image/svg+xml", icon_svg_begin, icon_svg_end},

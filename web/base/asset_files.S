@@ -18,6 +18,7 @@
 	embed lock_js, "page/lock.js"
 	embed locks_js, "page/locks.js"
 	embed nodes_js, "page/nodes.js"
+	embed sessions_js, "page/sessions.js"
 	embed timeline_js, "page/timeline.js"
 	embed visitor_js, "page/user.js"
 	embed icon_svg, "page/icon.svg"

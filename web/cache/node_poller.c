@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/cache/node_poller.h"
+#include "cli/base/cluster_summary.h"
 #include "web/base/bounds.h"
 #include "web/base/clock.h"
 #include "web/base/to_json.h"
@@ -22,6 +23,13 @@ struct term {
 	int64_t vacant_ms; /* time since the previous leader was last seen; -1: there was none */
 };
 
+struct leader_history {
+	uint32_t leader; /* 0: no node reports that it is the leader */
+	int64_t led_ms;  /* when a leader was last seen */
+	struct term terms[WEB_TERMS_MAX];
+	size_t n_terms; /* total seen; the newest is terms[(n_terms - 1) % WEB_TERMS_MAX] */
+};
+
 struct node_poller {
 	struct lockd_client *client;
 	pthread_t thread;
@@ -31,10 +39,7 @@ struct node_poller {
 	bool stopping;
 	json_t *nodes; /* NULL before the first poll */
 	int64_t polled_ms, queried_ms;
-	uint32_t leader; /* 0: no node reports that it is the leader */
-	int64_t led_ms;  /* when a leader was last seen */
-	struct term terms[WEB_TERMS_MAX];
-	size_t n_terms; /* total seen; the newest is terms[(n_terms - 1) % WEB_TERMS_MAX] */
+	struct leader_history groups[LOCKD_GROUPS_MAX]; /* starting with group 1 */
 };
 
 /* ---- Polling ----------------------------------------------------------------------------------------------------- */
@@ -101,66 +106,70 @@ static json_t *node_document(const struct lockd_node_info *leader, const struct 
 	return document;
 }
 
-/* Returns the node whose counters are reported: the leader, or else the node with the highest applied index. */
-static const struct lockd_node_info *find_counter_source(const struct lockd_node_list *list) {
-	const struct lockd_node_info *source = find_leader(list);
-
-	for (size_t i = 0; !find_leader(list) && i < list->n; i++)
-		if (list->nodes[i].status == LOCKD_OK && (!source || list->nodes[i].applied > source->applied))
-			source = &list->nodes[i];
-	return source;
-}
-
-static json_t *list_document(const struct lockd_node_list *list) {
-	const struct lockd_node_info *leader = find_leader(list), *source = find_counter_source(list);
+static json_t *list_document(const struct lockd_node_list *list, const struct cluster_summary *summary) {
+	const struct lockd_node_info *leader = find_leader(list);
 	json_t *nodes = json_array();
+	bool changing = false;
 
-	if (!source)
-		source = &no_node;
-	for (size_t i = 0; i < list->n; i++)
-		(void)json_array_append_new(nodes, node_document(leader, &list->nodes[i]));
-	return json_pack("{s:s, s:n, s:o, s:I, s:I, s:I, s:I, s:b, s:o}", "status", lockd_status_name(LOCKD_OK),
-			 "reason", "leader", leader ? json_integer(leader->node) : json_null(), "term",
-			 (json_int_t)source->term, "sessions", (json_int_t)source->sessions, "locks",
-			 (json_int_t)source->locks, "waiting", (json_int_t)source->seats, "changing", source->joint,
-			 "nodes", nodes);
+	for (const struct lockd_node_info *node = list->nodes; node < list->nodes + list->n; node++) {
+		json_t *document = node_document(leader, node);
+
+		(void)json_object_set_new(document, "problem", to_json_text(cluster_node_problem(summary, node->node)));
+		(void)json_array_append_new(nodes, document);
+		changing = changing || (node->joint && (!leader || node == leader));
+	}
+	return json_pack("{s:s, s:n, s:o, s:I, s:b, s:o}", "status", lockd_status_name(LOCKD_OK), "reason", "leader",
+			 leader ? json_integer(leader->node) : json_null(), "term", (json_int_t)summary->groups[0].term,
+			 "changing", changing, "nodes", nodes);
 }
 
-static json_t *failure_document(struct lockd_client *client, enum lockd_status status) {
-	char reason[512];
-
-	lockd_last_error(client, reason, sizeof reason);
-	return json_pack("{s:s, s:o, s:n, s:i, s:i, s:i, s:i, s:b, s:[]}", "status", lockd_status_name(status),
-			 "reason", to_json_text(*reason ? reason : lockd_status_text(status)), "leader", "term", 0,
-			 "sessions", 0, "locks", 0, "waiting", 0, "changing", 0, "nodes");
+static json_t *failure_document(enum lockd_status status, const char *reason) {
+	return json_pack("{s:s, s:o, s:n, s:i, s:b, s:[]}", "status", lockd_status_name(status), "reason",
+			 to_json_text(reason), "leader", "term", 0, "changing", 0, "nodes");
 }
 
 /* Requires the mutex. */
-static void note_leader(struct node_poller *poller, const struct lockd_node_info *leader) {
-	const struct term *last = &poller->terms[(poller->n_terms + WEB_TERMS_MAX - 1) % WEB_TERMS_MAX];
+static void note_leader(struct leader_history *history, const struct group_summary *group, int64_t now_ms) {
+	const struct term *last = &history->terms[(history->n_terms + WEB_TERMS_MAX - 1) % WEB_TERMS_MAX];
 
-	poller->leader = leader ? leader->node : 0;
-	if (!leader)
+	history->leader = group->leader;
+	if (!group->leader)
 		return;
-	if (poller->n_terms == 0 || last->term < leader->term)
-		poller->terms[poller->n_terms++ % WEB_TERMS_MAX] =
-			(struct term){.term = leader->term,
-				      .leader = leader->node,
-				      .seen_ms = poller->polled_ms,
-				      .vacant_ms = poller->led_ms ? poller->polled_ms - poller->led_ms : -1};
-	poller->led_ms = poller->polled_ms;
+	if (history->n_terms == 0 || last->term < group->term)
+		history->terms[history->n_terms++ % WEB_TERMS_MAX] =
+			(struct term){.term = group->term,
+				      .leader = group->leader,
+				      .seen_ms = now_ms,
+				      .vacant_ms = history->led_ms ? now_ms - history->led_ms : -1};
+	history->led_ms = now_ms;
 }
 
 static void poll_nodes(struct node_poller *poller) {
 	struct lockd_node_list *list = NULL;
 	enum lockd_status status = lockd_nodes(poller->client, TIMEOUT_MS, &list);
-	json_t *document = status ? failure_document(poller->client, status) : list_document(list);
+	struct cluster_summary summary;
+	json_t *document;
+
+	if (status) {
+		char error[512];
+		const char *reason;
+
+		lockd_last_error(poller->client, error, sizeof error);
+		reason = *error ? error : lockd_status_text(status);
+		cluster_summarize_failure(reason, &summary);
+		document = failure_document(status, reason);
+	} else {
+		cluster_summarize(list, &summary);
+		document = list_document(list, &summary);
+	}
+	(void)json_object_update_new(document, cluster_summary_document(&summary));
 
 	(void)pthread_mutex_lock(&poller->mutex);
 	json_decref(poller->nodes);
 	poller->nodes = document;
 	poller->polled_ms = clock_ms();
-	note_leader(poller, list ? find_leader(list) : NULL);
+	for (size_t i = 0; i < LOCKD_GROUPS_MAX; i++)
+		note_leader(&poller->groups[i], &summary.groups[i], poller->polled_ms);
 	(void)pthread_cond_broadcast(&poller->changed);
 	(void)pthread_mutex_unlock(&poller->mutex);
 	lockd_node_list_free(list);
@@ -233,13 +242,21 @@ json_t *node_poller_nodes(struct node_poller *poller) {
 	return document;
 }
 
-json_t *node_poller_terms(struct node_poller *poller) {
+static uint32_t group_of(struct node_poller *poller, const char *name) {
+	uint32_t group = lockd_group_of(poller->client, name);
+
+	return group ? group : 1;
+}
+
+json_t *node_poller_terms(struct node_poller *poller, const char *name) {
+	uint32_t group = group_of(poller, name);
+	const struct leader_history *history = &poller->groups[group - 1];
 	json_t *terms = json_array();
 	int64_t now_ms = clock_ms();
 
 	(void)pthread_mutex_lock(&poller->mutex);
-	for (size_t i = 0; i < poller->n_terms && i < WEB_TERMS_MAX; i++) {
-		const struct term *term = &poller->terms[(poller->n_terms - 1 - i) % WEB_TERMS_MAX];
+	for (size_t i = 0; i < history->n_terms && i < WEB_TERMS_MAX; i++) {
+		const struct term *term = &history->terms[(history->n_terms - 1 - i) % WEB_TERMS_MAX];
 
 		(void)json_array_append_new(
 			terms,
@@ -248,14 +265,14 @@ json_t *node_poller_terms(struct node_poller *poller) {
 				  term->vacant_ms < 0 ? json_null() : json_integer(term->vacant_ms)));
 	}
 	(void)pthread_mutex_unlock(&poller->mutex);
-	return json_pack("{s:o}", "terms", terms);
+	return json_pack("{s:I, s:o}", "group", (json_int_t)group, "terms", terms);
 }
 
-uint32_t node_poller_leader(struct node_poller *poller) {
-	uint32_t leader;
+uint32_t node_poller_leader(struct node_poller *poller, const char *name) {
+	uint32_t group = group_of(poller, name), leader;
 
 	(void)pthread_mutex_lock(&poller->mutex);
-	leader = poller->leader;
+	leader = poller->groups[group - 1].leader;
 	(void)pthread_mutex_unlock(&poller->mutex);
 	return leader;
 }

@@ -16,9 +16,9 @@ void node_poller_stop(struct node_poller *poller);
 /* Returns the latest result, waiting for the first poll if necessary. The poller runs four times per second while this
  * is being called, and once per second otherwise. */
 json_t *node_poller_nodes(struct node_poller *poller);
-/* Returns the observed leader changes, newest first. */
-json_t *node_poller_terms(struct node_poller *poller);
-/* Returns the leader's node ID at the last poll, or 0 if there was no leader. */
-uint32_t node_poller_leader(struct node_poller *poller);
+/* Returns the observed leader changes of the Raft group that stores lock `name` (NULL: group 1), newest first. */
+json_t *node_poller_terms(struct node_poller *poller, const char *name);
+/* Returns the node that led the group of lock `name` at the last poll, or 0 if there was no leader. */
+uint32_t node_poller_leader(struct node_poller *poller, const char *name);
 
 #endif

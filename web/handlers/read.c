@@ -23,7 +23,7 @@ void get_nodes(struct request *request) {
 }
 
 void get_terms(struct request *request) {
-	request_reply(request, node_poller_terms(request->web->poller));
+	request_reply(request, node_poller_terms(request->web->poller, request_text(request, "name")));
 }
 
 void get_user(struct request *request) {
@@ -36,15 +36,15 @@ void get_user(struct request *request) {
 
 /* ---- Locks ------------------------------------------------------------------------------------------------------ */
 
-/* Only the leader knows the remaining lease times. A stale read there avoids a quorum round trip. */
-static struct lockd_read leader_read(const struct request *request) {
-	return (struct lockd_read){.level = LOCKD_READ_STALE, .node = node_poller_leader(request->web->poller)};
+/* Only the group's leader knows the remaining lease times. A stale read there avoids a quorum round trip. */
+static struct lockd_read leader_read(const struct request *request, const char *name) {
+	return (struct lockd_read){.level = LOCKD_READ_STALE, .node = node_poller_leader(request->web->poller, name)};
 }
 
 /* The cache can be several seconds old, so the row is read again if time allows. A lock that has since been released is
  * shown as free. Returns NULL if the access rules now hide the lock. */
 static json_t *row_document(const struct request *request, const struct lock_row *row, int64_t left_ms) {
-	const struct lockd_read read = leader_read(request);
+	const struct lockd_read read = leader_read(request, row->view.name);
 	const struct lockd_view free_view = {.name = row->view.name, .value = ""};
 	enum lockd_status status = LOCKD_UNREACHABLE;
 	struct lockd_views *views = NULL;

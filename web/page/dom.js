@@ -62,7 +62,7 @@ export function duration(ms) {
 	const s = Math.floor(ms / 1000), min = Math.floor(s / 60), h = Math.floor(min / 60);
 	if (ms < 1000) return `${Math.round(ms)} ms`;
 	if (min === 0) return `${(ms / 1000).toFixed(1)} s`;
-	if (h === 0) return `${min} min ${s % 60} s`;
+	if (h === 0) return s % 60 === 0 ? `${min} min` : `${min} min ${s % 60} s`;
 	if (h < 24) return `${h} h ${min % 60} min`;
 	return `${Math.floor(h / 24)} d ${h % 24} h`;
 }

@@ -47,6 +47,12 @@ function summary(lock) {
 	return `${held} for ${duration(lock.held_ms)}${lock.recalled ? ", recalled" : ""}`;
 }
 
+function tokenText(lock) {
+	if (!lock?.token || lock.grants === 0) return "";
+	if (lock.kept) return `Fencing tokens from ${lock.token} (cached; the client issues them)`;
+	return `Fencing token ${lock.token}${lock.grants > 1 ? " (first holder)" : ""}`;
+}
+
 /** Shows a confirmation dialog. Resolves to true if the user confirms. */
 function confirm(title, text, button) {
 	const dialog = find("ask"), yes = element("button", "danger", button), no = element("button", "", "Cancel");
@@ -67,7 +73,7 @@ export function showLock(leave) {
 	let palette = new Palette(), chosenSpan = null, lock = null;
 
 	const parts = {
-		close: element("button", "close", "✕"), title: element("h2"), state: element("p", "state"),
+		close: element("button", "close", "✕"), title: element("h2"), state: element("p", "state"), token: element("p", "token"),
 		actions: element("div", "actions"), said: element("p", "said"), holders: element("ol", "people"), queueTitle: element("h3"),
 		queue: element("ol", "people queue"), time: element("div", "spans", element("h3", "", "Holders and Raft leaders")), timeline: element("div", "timeline"),
 		eventsTitle: element("h3", "", "History"), events: element("ol", "events"),
@@ -76,7 +82,7 @@ export function showLock(leave) {
 	parts.close.addEventListener("click", leave);
 	parts.said.setAttribute("role", "status");
 	parts.timeline.setAttribute("role", "img");
-	const whole = [parts.close, parts.title, parts.state, parts.holders, parts.actions, parts.time, parts.timeline, parts.queueTitle, parts.queue, parts.eventsTitle, parts.events];
+	const whole = [parts.close, parts.title, parts.state, parts.token, parts.holders, parts.actions, parts.time, parts.timeline, parts.queueTitle, parts.queue, parts.eventsTitle, parts.events];
 
 	async function order(path, fields, done) {
 		try {
@@ -114,6 +120,7 @@ export function showLock(leave) {
 	function showState(found) {
 		lock = found;
 		write(parts.state, found ? summary(found) : "Free");
+		write(parts.token, tokenText(found));
 		parts.holders.replaceChildren(...(found?.holders ?? []).slice(0, QUEUE_LISTED).map((one) => holder(one, found.value, palette)));
 		const waiting = found?.waiting ?? 0;
 		write(parts.queueTitle, waiting > 0 ? plural(waiting, "waiter", "waiters") : "No waiters");
@@ -136,10 +143,12 @@ export function showLock(leave) {
 	function showHistory(history, terms) {
 		const past = holdsOf(history.events, lock), span = chosenSpan ?? spanOf(past);
 		spans.check([...SPANS.keys()].find((text) => SPANS.get(text) === span));
+		write(parts.time.firstChild, document.body.classList.contains("sharded") ? `Holders and leaders of group ${terms.group}` : "Holders and Raft leaders");
 		draw(parts.timeline, past, terms.terms, span, palette);
 		parts.timeline.setAttribute("aria-label", `${plural(past.length, "hold", "holds")} in the last ${duration(span)}; listed below`);
 		parts.events.replaceChildren(...history.events.slice(0, EVENTS_LISTED).map((event) => {
-			const said = event.session ? `${who(event)} ${words[event.event] ?? event.event}` : words[event.event] ?? event.event;
+			const token = event.event === "granted" && event.token ? ` with token ${event.token}` : "";
+			const said = event.session ? `${who(event)} ${words[event.event] ?? event.event}${token}` : words[event.event] ?? event.event;
 			return element("li", event.event, element("time", "", event.age_ms < 1000 ? "now" : `${roughly(event.age_ms)} ago`), element("span", "", said));
 		}));
 		if (history.events.length === 0) parts.events.append(element("li", "", `Node ${history.node} has no recorded events for this lock.`));
@@ -154,7 +163,7 @@ export function showLock(leave) {
 					if (error instanceof Refusal && error.status === "NOT_FOUND") return null;
 					throw error;
 				}),
-				look("history", { name: asked, count: EVENTS }), look("terms"),
+				look("history", { name: asked, count: EVENTS }), look("terms", { name: asked }),
 			]);
 			if (asked !== name) return;
 			panel.classList.remove("stale");
@@ -175,6 +184,7 @@ export function showLock(leave) {
 			palette = new Palette();
 			chosenSpan = null;
 			write(parts.said, "");
+			write(parts.token, "");
 			write(parts.title, next ?? "");
 			panel.replaceChildren(...(next === null ? [] : whole));
 			if (next === null) return;

@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 // The list of locks. It can be very long, so only the visible rows are fetched and rendered.
 import { look, repeat } from "./api.js";
-import { bar, duration, element, explain, fill, find, number, plural, radio, roughly, who, write } from "./dom.js";
+import { bar, duration, element, explain, fill, find, number, plural, radio, roughly, visible, who, write } from "./dom.js";
 
 const LOOK_MS = 1000;
 const OLD_MS = 30000; // show the age of the cached list when it is older than this
 const MARGIN = 6; // extra rows rendered above and below the viewport
 const ROWS_MAX = 400000; // browsers limit the height of an element
+const TAIL_CHARACTERS = 16;
 const ORDERS = { Hottest: "hot", "Longest held": "held", Name: "name" };
 
 function newRow() {
 	const row = element("div", "row");
 	const parts = {
-		name: element("strong"), holder: element("span", "holder"), held: element("span", "held"), lease: bar("Lease"),
+		name: element("strong", "name", element("span"), element("span")), holder: element("span", "holder"), held: element("span", "held"), lease: bar("Lease"),
 		queue: element("span", "queue"), next: element("span", "next"),
 	};
 	row.setAttribute("role", "option");
@@ -29,9 +30,18 @@ export function holderText(lock) {
 	return `${who(holder)}${label}${others}`;
 }
 
+/** Splits a name so that the style sheet shortens its middle, because long names often differ only at the end. */
+function writeName(at, name) {
+	const characters = visible(name).match(/\P{M}\p{M}*|\p{M}+/gu) ?? [];
+	const cut = Math.max(0, characters.length - TAIL_CHARACTERS);
+	[characters.slice(0, cut), characters.slice(cut)].forEach((part, i) => {
+		if (at.children[i].textContent !== part.join("")) at.children[i].textContent = part.join("");
+	});
+}
+
 function fillRow(parts, lock) {
 	const holder = lock.holders[0];
-	write(parts.name, lock.name);
+	writeName(parts.name, lock.name);
 	explain(parts.name, lock.name);
 	write(parts.holder, holderText(lock));
 	const lease = holder?.lease_ms ?? null;
@@ -110,6 +120,7 @@ export function showLocks(choose) {
 	}
 
 	const refresh = repeat(LOOK_MS, async () => {
+		if (find("locks").hidden) return;
 		const { first, n } = window_();
 		try {
 			const query = { order, find: search.value.trim(), offset: first, limit: n, partial: true };

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// Entry point of the page. The selected lock is stored in the URL fragment, so that it can be linked.
+// Entry point of the page. The view and the selected lock are stored in the URL fragment, so that they can be linked.
 import { find, visible } from "./dom.js";
 import { showLock } from "./lock.js";
 import { showLocks } from "./locks.js";
 import { showNodes } from "./nodes.js";
+import { showSessions } from "./sessions.js";
 import { greet } from "./user.js";
 
 const chosen = () => {
@@ -22,11 +23,14 @@ const choose = (name) => {
 await greet().catch(() => {}); // the views below report connection errors
 const list = showLocks(choose);
 const lock = showLock(() => choose(null));
+const sessions = showSessions();
 
 function follow() {
 	const name = chosen();
 	document.title = name === null ? "lockd" : `${visible(name)} – lockd`;
 	document.body.classList.toggle("chosen", name !== null);
+	find("locks").hidden = location.hash === "#sessions";
+	sessions.toggle(location.hash === "#sessions");
 	list.mark(name);
 	lock.show(name);
 }

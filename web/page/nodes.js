@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-// The node cards: role, replication lag and health.
+// The state of the cluster: its health, one card per node, and the Raft groups.
 import { look, repeat } from "./api.js";
 import { bar, duration, element, fill, find, number, plural, roughly, write } from "./dom.js";
 
 const LOOK_MS = 250;
+const OUTAGE_MS = 1500; // an election is usually over by then, and does not need the outage notice
+
+const capitalize = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
 /** Describes the node's problem, or returns null if it is healthy. */
 function ailment(node) {
 	if (node.status !== "OK") return node.reason || "not responding";
 	if (node.restoring) return "restoring its data from other nodes";
 	if (node.disk_full) return "disk full";
+	if (node.problem) return node.problem.replace(/^node \d+ is /, "");
 	if (node.role !== "leader" && node.lag === null) return null;
 	if (!node.fit) return "not eligible to lead: slow disk or shutting down";
 	return node.lag > 1000 ? "high replication lag" : null;
@@ -25,15 +29,18 @@ function newCard() {
 	return { card, ...parts };
 }
 
-function fillCard(parts, node, leaseMax) {
-	const ill = ailment(node), answers = node.status === "OK", leads = node.role === "leader";
-	const role = !answers ? "unreachable" : node.member === "learner" ? "learner" : node.role;
+function fillCard(parts, node, leaseMax, groups) {
+	const ill = ailment(node), answers = node.status === "OK";
+	const led = groups.filter((group) => answers && group.leader === node.node).map((group) => group.group);
+	const sharded = groups.length > 1, leads = sharded ? led.length > 0 : node.role === "leader";
+	const role = !answers ? "unreachable" : node.member === "learner" ? "learner" : leads ? "leader" : node.role;
 	parts.card.className = `node ${!answers ? "gone" : ill ? "ill" : "well"} ${leads ? "leads" : ""}`;
 	write(parts.name, node.node === null ? node.endpoint : `Node ${node.node}`);
 	write(parts.role, role);
-	parts.lease.hidden = !leads;
-	if (leads) fill(parts.lease, node.lease_ms === null ? 1 : node.lease_ms / leaseMax, node.lease_ms === null ? "unlimited" : duration(node.lease_ms));
+	parts.lease.hidden = !leads || sharded; // nodes report only the lease of group 1
+	if (!parts.lease.hidden) fill(parts.lease, node.lease_ms === null ? 1 : node.lease_ms / leaseMax, node.lease_ms === null ? "unlimited" : duration(node.lease_ms));
 	if (ill) write(parts.near, ill);
+	else if (leads && sharded) write(parts.near, `leads ${led.length === 1 ? "group" : "groups"} ${led.join(", ")}`);
 	else if (leads) write(parts.near, `leader in term ${node.term}`);
 	else if (node.lag === null) write(parts.near, "waiting for a leader");
 	else write(parts.near, `${node.lag === 0 ? "up to date" : `${plural(node.lag, "entry", "entries")} behind`}${node.rtt_us ? ` · ${(node.rtt_us / 1000).toFixed(1)} ms RTT` : ""}`);
@@ -44,24 +51,54 @@ function sentence(cluster) {
 	const answering = cluster.nodes.filter((node) => node.status === "OK").length;
 	if (cluster.nodes.length === 0) return `No node is reachable: ${cluster.reason ?? cluster.status}`;
 	const others = answering === cluster.nodes.length ? "" : `, ${answering} of ${cluster.nodes.length} nodes reachable`;
-	if (cluster.leader === null) return `No leader${others}: locks stay held, new requests wait`;
-	return `Node ${cluster.leader} is the leader${others} · ${plural(cluster.sessions, "session", "sessions")} · ${number(cluster.waiting)} waiting`;
+	const totals = `${plural(cluster.sessions, "session", "sessions")} · ${number(cluster.waiting)} waiting`;
+	if (cluster.health === "unavailable") return capitalize(cluster.problems[0].split("; ")[0]);
+	if (cluster.groups.length > 1) return `All ${cluster.groups.length} groups have a leader${others} · ${totals}`;
+	return `Node ${cluster.leader} is the leader${others} · ${totals}`;
+}
+
+/** Describes the effect of an outage and its remedy. */
+function outage(cluster) {
+	const remedy = capitalize(cluster.problems[0].replace(/^.*?; /, ""));
+	if (cluster.nodes.length === 0) return "The locks below may be out of date. Start the nodes, or check the endpoints of lockd-web.";
+	if (cluster.groups.every((group) => group.leader !== null)) return `Requests for locks in the recovered group wait. ${remedy}.`;
+	const scope = cluster.leader === null ? "No lock" : "In the affected groups, no lock";
+	return `${scope} can be granted or renewed, so holders lose their locks when their leases end. The locks below may be out of date. ${remedy}.`;
+}
+
+function showGroups(groups) {
+	const list = find("groups");
+	list.hidden = groups.length < 2;
+	document.body.classList.toggle("sharded", groups.length > 1);
+	while (list.children.length > groups.length) list.lastChild.remove();
+	while (list.children.length < groups.length) list.append(element("li", "", element("strong"), element("span")));
+	groups.forEach((group, i) => {
+		const item = list.children[i], leader = group.leader === null ? "no leader" : `led by node ${group.leader}`;
+		item.classList.toggle("gone", group.leader === null);
+		write(item.firstChild, `Group ${group.group}`);
+		write(item.lastChild, `${leader} · ${plural(group.locks, "grant", "grants")} · ${number(group.waiting)} waiting`);
+	});
 }
 
 export function showNodes() {
 	/** @type {Map<string, ReturnType<typeof newCard>>} */
 	const cards = new Map();
 	const state = find("state"), place = find("nodes");
-	let leaseMax = 1;
+	let leaseMax = 1, availableAt = performance.now();
 
 	function show(cluster) {
-		const well = cluster.leader !== null && cluster.nodes.every((node) => !ailment(node));
+		const available = cluster.health !== "unavailable", well = cluster.health === "ok" && cluster.nodes.every((node) => !ailment(node));
 		write(state, sentence(cluster));
-		state.className = well ? "well" : cluster.leader === null ? "gone" : "ill";
+		state.className = well ? "well" : available ? "ill" : "gone";
+		if (available) availableAt = performance.now();
+		find("outage").hidden = performance.now() - availableAt < OUTAGE_MS;
+		document.body.classList.toggle("outage", !find("outage").hidden && cluster.leader === null);
+		if (!available) write(find("outage"), outage(cluster));
+		showGroups(cluster.groups);
 		for (const node of cluster.nodes) {
 			if (node.lease_ms !== null) leaseMax = Math.max(leaseMax, node.lease_ms);
 			if (!cards.has(node.endpoint)) cards.set(node.endpoint, newCard());
-			fillCard(cards.get(node.endpoint), node, leaseMax);
+			fillCard(cards.get(node.endpoint), node, leaseMax, cluster.groups);
 		}
 		/* If no node responds, keep the existing cards and mark them unreachable. */
 		if (cluster.nodes.length === 0) {
