@@ -47,3 +47,27 @@ set_target_properties(lockctl-top PROPERTIES
   RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/${bin_to_libexec} INSTALL_RPATH "$ORIGIN/${libexec_to_lib}")
 add_dependencies(lockctl lockctl-top)
 install(TARGETS lockctl-top RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/lockd)
+
+# The programs that systemd runs for a singleton. The gate is static so that it ignores LD_PRELOAD; the sanitizers do
+# not support static programs.
+if(SYSTEMD_FOUND)
+  add_executable(lockctl-singleton singleton/cgroup.c singleton/fence.c singleton/gate.c singleton/holder.c
+                                   singleton/main.c singleton/runtime.c singleton/systemd.c)
+  target_compile_definitions(lockctl-singleton PRIVATE _GNU_SOURCE)
+  target_link_libraries(lockctl-singleton PRIVATE cli lockd-client PkgConfig::SYSTEMD)
+  set_target_properties(lockctl-singleton PROPERTIES INSTALL_RPATH "$ORIGIN/${libexec_to_lib}")
+
+  add_executable(lockctl-gate singleton/launcher.c)
+  target_compile_definitions(lockctl-gate PRIVATE _GNU_SOURCE)
+  target_include_directories(lockctl-gate PRIVATE ${PROJECT_SOURCE_DIR})
+  if(NOT LOCKD_SANITIZE)
+    include(CheckLinkerFlag)
+    check_linker_flag(C -static-pie HAVE_STATIC_PIE)
+    target_link_options(lockctl-gate PRIVATE $<IF:$<BOOL:${HAVE_STATIC_PIE}>,-static-pie,-static>)
+  endif()
+
+  set_target_properties(lockctl-singleton lockctl-gate PROPERTIES
+    RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/${bin_to_libexec})
+  add_dependencies(lockctl lockctl-singleton lockctl-gate)
+  install(TARGETS lockctl-singleton lockctl-gate RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/lockd)
+endif()

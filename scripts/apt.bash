@@ -21,7 +21,7 @@ install_packages() (
 
 	# A service that is already installed keeps its state.
 	new_services=()
-	for service in etcd haproxy nginx prometheus redis-server; do
+	for service in cron etcd haproxy nginx prometheus redis-server; do
 		[ -e "/lib/systemd/system/$service.service" ] || new_services+=("$service")
 	done
 	# Packages consult this program before they start a service. An existing one belongs to the administrator.

@@ -15,7 +15,7 @@ case ${1:-} in
 	packages+=(libinih1) # of the programs of the first release, which are tested against this one
 	packages+=(libjemalloc2 libtcmalloc-minimal4)
 	packages+=(clang libclang-rt-14-dev)
-	packages+=(bash-completion zsh fish tmux prometheus haproxy nginx)
+	packages+=(bash-completion zsh fish tmux prometheus haproxy nginx redis-server cron)
 	packages+=(curl python3-jsonschema python3-gevent python3-eventlet chromium chromium-driver) ;;
 build) ;;
 *) echo "usage: scripts/packages.sh [build|search]" >&2; exit 64 ;;

@@ -109,11 +109,11 @@ const struct verb verbs[] = {
 		.name = "singleton",
 		.operands = {"SERVICE"},
 		.operands_min = 1,
-		.options = OPTIONS_COMMON | OPTION_BIT(OPTION_TTL),
+		.options = OPTIONS_COMMON | OPTION_BIT(OPTION_TTL) | OPTION_BIT(OPTION_ONCE_PER),
 		.summary = "print a systemd drop-in that runs a service on one host",
 		.description = "With the drop-in, the service runs on the host that holds the lock\n"
-			       "services/SERVICE and waits on all other hosts. The TTL, timeout and endpoints\n"
-			       "given here are copied into the drop-in.\n"
+			       "services/SERVICE and stays inactive on all other hosts. The options given here\n"
+			       "are copied into the drop-in. Use --once-per for a job that a timer starts.\n"
 			       "\n"
 			       "Example, as root on every host that has the service:\n"
 			       "  mkdir -p /etc/systemd/system/worker.service.d\n"

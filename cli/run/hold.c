@@ -28,6 +28,8 @@
 struct hold {
 	const struct arguments *arguments;
 	const char *name, *value;
+	hold_task_fn *task; /* NULL: the command runs as a child */
+	void *task_user;
 	struct signals signals;
 	struct lockd_client *client;
 	struct lockd_session *session;
@@ -467,7 +469,10 @@ static int hold_lock(struct hold *hold) {
 	lease.command = arguments->command[0];
 	if (arguments->n_names > 1 && !(lock.tokens = list_tokens(hold)))
 		return report_resource_error("pass the fencing tokens to the command", ENOMEM);
-	r = command_run(arguments->command, &lock, &lease, &hold->signals, hold->wake_fd, &hold->signal);
+	if (hold->task)
+		r = hold->task(hold->task_user, &lease, &hold->signals, hold->wake_fd);
+	else
+		r = command_run(arguments->command, &lock, &lease, &hold->signals, hold->wake_fd, &hold->signal);
 	hold->started = lease.started;
 	hold->lost = lease.ladder.stopping && !lease.recalled;
 	free(lock.tokens);
@@ -544,11 +549,13 @@ static int run_with_signals(struct hold *hold) {
 	return r;
 }
 
-int hold_run(const struct arguments *arguments, const char *value) {
+static int run(const struct arguments *arguments, const char *value, hold_task_fn *task, void *user) {
 	struct hold hold = {
 		.arguments = arguments,
 		.name = arguments->operands[0],
 		.value = value,
+		.task = task,
+		.task_user = user,
 		.wait_end_ms = arguments->wait_ms > 0 ? clock_ms() + arguments->wait_ms : INT64_MAX,
 		.mutex = PTHREAD_MUTEX_INITIALIZER,
 		.notice = {.name = arguments->operands[0], .wake = wake, .user = &hold},
@@ -565,4 +572,12 @@ int hold_run(const struct arguments *arguments, const char *value) {
 		signals_die(hold.signal);
 	signals_unblock(&hold.signals);
 	return r;
+}
+
+int hold_run(const struct arguments *arguments, const char *value) {
+	return run(arguments, value, NULL, NULL);
+}
+
+int hold_run_task(const struct arguments *arguments, hold_task_fn *task, void *user) {
+	return run(arguments, NULL, task, user);
 }

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* singleton: prints a systemd drop-in that runs a service only on the host that holds the service's lock. systemd
- * cannot add a prefix to a service's command, so the drop-in repeats the command. It copies the text from the unit's
- * files and leaves specifiers and variables for systemd to expand. */
+/* singleton: prints a systemd drop-in that lets a service start only on the host that holds the service's lock. The
+ * drop-in leaves the service's command alone and adds the gate of cli/singleton/ to its start. */
 #include "cli/args/arguments.h"
 #include "cli/base/duration.h"
+#include "cli/base/endpoints.h"
+#include "cli/base/escape.h"
 #include "cli/base/report.h"
+#include "cli/base/singleton_names.h"
+#include "cli/verbs/singleton_unit.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdbool.h>
@@ -15,225 +17,172 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { UNIT_NAME_BYTES_MAX = 255 }; /* systemd's own */
+static int find_gate(char gate[PATH_MAX]) {
+	char self[PATH_MAX] = "", path[PATH_MAX + 64];
+	const char *slash;
 
-static const char suffix[] = ".service";
-
-struct unit {
-	char name[UNIT_NAME_BYTES_MAX + 1];
-	char *command; /* the latest ExecStart=; NULL: none */
-	char type[32];
-	bool in_service; /* the lines being read belong to [Service] … */
-	bool is_ours;    /* … and to a drop-in that was made here before */
-};
-
-static bool ends_with(const char *text, const char *end) {
-	size_t n = strlen(text), n_end = strlen(end);
-
-	return n >= n_end && !strcmp(text + n - n_end, end);
-}
-
-/* The characters of unit names, which mean nothing to a shell inside quotes. */
-static int take_name(struct unit *unit, const char *given) {
-	int n = snprintf(unit->name, sizeof unit->name, "%s%s", given, strchr(given, '.') ? "" : suffix);
-
-	if (*given && *given != '-' && *given != '.' && n <= UNIT_NAME_BYTES_MAX && ends_with(unit->name, suffix) &&
-	    strspn(unit->name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:_.@\\-") == (size_t)n)
-		return 0;
-	report("singleton: SERVICE '%s': invalid service name; expected a name such as worker or worker.service",
-	       given);
-	return EXIT_USAGE;
-}
-
-/* systemctl cat puts the path of each file in front of it. */
-static void take_path(struct unit *unit, const char *path) {
-	char ours[UNIT_NAME_BYTES_MAX + sizeof ".d/lockd.conf"];
-
-	if (!ends_with(path, ".conf") && !ends_with(path, suffix))
-		return;
-	(void)snprintf(ours, sizeof ours, "%s.d/lockd.conf", unit->name);
-	unit->is_ours = ends_with(path, ours);
-	unit->in_service = false;
-}
-
-/* false: out of memory. */
-static bool take_line(struct unit *unit, const char *line) {
-	const char *value = strchr(line, '=');
-	size_t n_key;
-
-	line += strspn(line, " \t");
-	if (!strncmp(line, "# /", 3))
-		take_path(unit, line + 2);
-	if (*line == '[')
-		unit->in_service = !strncmp(line, "[Service]", 9);
-	if (!value || !unit->in_service || unit->is_ours || *line == '#' || *line == ';')
-		return true;
-
-	n_key = strcspn(line, " \t=");
-	value += 1 + strspn(value + 1, " \t");
-	if (n_key == 4 && !strncmp(line, "Type", n_key))
-		(void)snprintf(unit->type, sizeof unit->type, "%s", value);
-	if (n_key != 9 || strncmp(line, "ExecStart", n_key) != 0)
-		return true;
-	free(unit->command);
-	unit->command = *value ? strdup(value) : NULL;
-	return !*value || unit->command;
-}
-
-/* Whole lines, of which one may go on behind a backslash. */
-static bool take_lines(struct unit *unit, FILE *stream) {
-	char *line = NULL, *part = NULL, *joined;
-	size_t n_line = 0, room = 0;
-	bool well = true;
-	ssize_t n;
-
-	while (well && (n = getline(&part, &room, stream)) > 0) {
-		while (n > 0 && isspace((unsigned char)part[n - 1]))
-			part[--n] = '\0';
-		if (n_line > 0 && (*part == '#' || *part == ';'))
-			continue;
-		joined = realloc(line, n_line + (size_t)n + 1);
-		if (!joined) {
-			well = false;
-			break;
-		}
-		line = joined;
-		memcpy(line + n_line, part, (size_t)n + 1);
-		n_line += (size_t)n;
-		if (n > 0 && line[n_line - 1] == '\\') {
-			line[n_line - 1] = ' ';
-			continue;
-		}
-		well = take_line(unit, line);
-		n_line = 0;
-	}
-	free(line);
-	free(part);
-	return well;
-}
-
-static int read_unit(struct unit *unit) {
-	char command[UNIT_NAME_BYTES_MAX + 64];
-	FILE *stream;
-	bool well;
-	int status;
-
-	(void)snprintf(command, sizeof command, "systemctl cat --no-pager -- '%s'", unit->name);
-	stream = popen(command, "re"); // NOLINT(cert-env33-c): the name holds nothing that a shell would understand
-	if (!stream) {
-		report("singleton: cannot run systemctl: %s", strerror(errno));
+	if (readlink("/proc/self/exe", self, sizeof self - 1) < 0 || !(slash = strrchr(self, '/'))) {
+		report("singleton: cannot read the path of lockctl from /proc/self/exe: %s; check that /proc is mounted",
+		       strerror(errno));
 		return EXIT_OTHER;
 	}
-	well = take_lines(unit, stream);
-	status = pclose(stream);
-	if (well && status == 0)
-		return 0;
-	if (well)
-		report("singleton: 'systemctl cat %s' failed; check that the service is installed", unit->name);
-	else
-		(void)report_resource_error("read the service's unit file", ENOMEM);
-	return EXIT_OTHER;
-}
-
-/* Type=forking leaves its command before the work begins, and oneshot does not go on. */
-static int check_unit(const struct unit *unit) {
-	const char *command = unit->command;
-
-	if (!command) {
-		report("singleton: %s has no ExecStart=", unit->name);
+	(void)snprintf(path, sizeof path, "%.*s/%sgate", (int)(slash - self), self, LOCKCTL_COMPANIONS);
+	if (!realpath(path, gate)) {
+		report("singleton: cannot find the helper program %s: %s; check the installation, and that lockd was "
+		       "built with libsystemd",
+		       path, strerror(errno));
 		return EXIT_OTHER;
 	}
-	if (!strcmp(unit->type, "forking")) {
-		report("singleton: %s has Type=forking, which lockctl cannot supervise; use Type=exec and a command "
-		       "that stays in the foreground",
-		       unit->name);
-		return EXIT_OTHER;
-	}
-	if (!strcmp(unit->type, "oneshot")) {
-		report("singleton: %s has Type=oneshot, which is not supported; for one-off jobs, use 'lockctl lock "
-		       "--once-per'",
-		       unit->name);
-		return EXIT_OTHER;
-	}
-	if (memchr(command, '@', strspn(command, "-@:+!"))) {
-		report("singleton: %s: the @ prefix of ExecStart= is not supported; remove it and its argv[0] argument",
-		       unit->name);
+	if (!visible_is_whole(gate) || strpbrk(gate, "\"'\\")) {
+		report("singleton: systemd cannot run %s, because the path has a quote, a backslash or a control "
+		       "character; install lockd in another directory",
+		       gate);
 		return EXIT_OTHER;
 	}
 	return 0;
 }
 
-/* As one word of a command line in a unit. */
-static void print_word(const char *word) {
-	(void)putchar('"');
-	for (; *word; word++) {
-		if (*word == '"' || *word == '\\')
-			(void)putchar('\\');
-		if (*word == '%' || *word == '$')
-			(void)putchar(*word);
-		(void)putchar(*word);
-	}
-	(void)putchar('"');
-}
-
-static void print_options(const struct arguments *arguments) {
-	char duration[16];
-
-	if (arguments_given(arguments, OPTION_TTL)) {
-		duration_format_exactly(arguments->ttl_ms, duration, sizeof duration);
-		printf(" --ttl %s", duration);
-	}
-	if (arguments_given(arguments, OPTION_TIMEOUT)) {
-		duration_format_exactly(arguments->timeout_ms, duration, sizeof duration);
-		printf(" --timeout %s", duration);
-	}
-	if (arguments_given(arguments, OPTION_ENDPOINTS)) {
-		printf(" --endpoints ");
-		print_word(arguments->endpoints);
+/* For use between double quotes. The ":" prefix of the command line disables the expansion of $. */
+static void print_escaped(FILE *stream, const char *text) {
+	for (; *text; text++) {
+		if (*text == '"' || *text == '\\')
+			(void)fputc('\\', stream);
+		if (*text == '%')
+			(void)fputc('%', stream);
+		(void)fputc(*text, stream);
 	}
 }
 
-static int print_drop_in(const struct unit *unit, const struct arguments *arguments) {
-	int n_prefix = (int)strspn(unit->command, "-:+!");
-	char lockctl[PATH_MAX];
-	ssize_t n = readlink("/proc/self/exe", lockctl, sizeof lockctl - 1);
+static int print_text_option(FILE *stream, enum option_id id, const char *value) {
+	if (!visible_is_whole(value)) {
+		report("singleton: --%s '%s' has a control character or invalid UTF-8, which a unit file cannot contain; "
+		       "remove it",
+		       option_rows[id].name, value);
+		return EXIT_USAGE;
+	}
+	(void)fprintf(stream, " --%s \"", option_rows[id].name);
+	print_escaped(stream, value);
+	(void)fputc('"', stream);
+	return 0;
+}
 
-	if (n < 0) {
-		report("singleton: cannot read the path of lockctl from /proc/self/exe: %s; "
-		       "check that /proc is mounted",
-		       strerror(errno));
+static int print_endpoints(FILE *stream, const char *endpoints) {
+	struct lockd_client *client;
+	enum lockd_status status;
+	char *trimmed;
+	int r;
+
+	r = print_text_option(stream, OPTION_ENDPOINTS, endpoints);
+	if (r)
+		return r;
+	trimmed = strdup(endpoints);
+	if (!trimmed)
+		return report_resource_error("store the list of endpoints", ENOMEM);
+	endpoints_trim(trimmed);
+	status = lockd_open(&(struct lockd_options){.endpoints = trimmed}, &client);
+	free(trimmed);
+	if (status == LOCKD_OK)
+		lockd_close(client);
+	if (status != LOCKD_MISUSE)
+		return 0;
+	report("singleton: --endpoints '%s': expected a comma-separated list of HOST:PORT", endpoints);
+	return EXIT_USAGE;
+}
+
+/* The holder runs in another working directory, so the path is made absolute. Symbolic links are not resolved, because
+ * certificate renewal often replaces them. */
+static int print_file_option(FILE *stream, enum option_id id, const char *path) {
+	char directory[PATH_MAX] = "", *absolute;
+	int r;
+
+	if (!strcmp(path, "off"))
+		return print_text_option(stream, id, path);
+	if (*path != '/' && !getcwd(directory, sizeof directory)) {
+		report("singleton: cannot find the working directory: %s; give --%s an absolute path", strerror(errno),
+		       option_rows[id].name);
 		return EXIT_OTHER;
 	}
-	lockctl[n] = '\0';
+	if (asprintf(&absolute, "%s%s%s", directory, *directory ? "/" : "", path) < 0)
+		return report_resource_error("store the path of a TLS file", ENOMEM);
+	r = print_text_option(stream, id, absolute);
+	if (r == 0 && access(absolute, F_OK) < 0 && errno == ENOENT)
+		report("singleton: warning: --%s: %s does not exist; the service cannot start until you install it",
+		       option_rows[id].name, absolute);
+	free(absolute);
+	return r;
+}
+
+static int print_options(FILE *stream, const struct arguments *arguments) {
+	const struct {
+		enum option_id id;
+		int ms;
+	} durations[] = {
+		{OPTION_TTL, arguments->ttl_ms},
+		{OPTION_TIMEOUT, arguments->timeout_ms},
+		{OPTION_ONCE_PER, arguments->once_per_ms},
+	};
+	const struct {
+		enum option_id id;
+		const char *path;
+	} files[] = {
+		{OPTION_TLS_CA, arguments->tls_ca},
+		{OPTION_TLS_CERT, arguments->tls_cert},
+		{OPTION_TLS_KEY, arguments->tls_key},
+		{OPTION_TLS_CRL, arguments->tls_crl},
+	};
+	int r = 0;
+
+	for (size_t i = 0; i < sizeof durations / sizeof *durations; i++) {
+		char duration[16];
+
+		if (!arguments_given(arguments, durations[i].id))
+			continue;
+		duration_format_exactly(durations[i].ms, duration, sizeof duration);
+		(void)fprintf(stream, " --%s %s", option_rows[durations[i].id].name, duration);
+	}
+	if (arguments->endpoints)
+		r = print_endpoints(stream, arguments->endpoints);
+	for (size_t i = 0; r == 0 && i < sizeof files / sizeof *files; i++)
+		if (files[i].path)
+			r = print_file_option(stream, files[i].id, files[i].path);
+	return r;
+}
+
+static void print_drop_in(const char *unit, const char *gate, const char *options) {
+	/* A skipped start counts toward the start limit, so the limit is disabled. */
 	printf("# /etc/systemd/system/%s.d/lockd.conf\n"
-	       "# Runs the service only on the host that holds its lock. If the service's own ExecStart= changes,\n"
-	       "# regenerate this file with 'lockctl singleton'.\n"
+	       "# Starts the service only on the host that holds its lock. See SINGLETONS in lockctl(1).\n"
 	       "[Unit]\n"
 	       "StartLimitIntervalSec=0\n"
 	       "\n"
 	       "[Service]\n"
-	       "Type=notify\n"
-	       "NotifyAccess=all\n"
-	       "WatchdogSec=0\n"
-	       "ExecStart=\n"
-	       "ExecStart=%.*s%s lock services/%%N --notify",
-	       unit->name, n_prefix, unit->command, lockctl);
-	print_options(arguments);
-	printf(" -- %s\n"
-	       "KillMode=mixed\n"
-	       "Restart=always\n"
-	       "RestartSec=1s\n",
-	       unit->command + n_prefix);
-	return report_stdout();
+	       "ExecCondition=+:\"",
+	       unit);
+	print_escaped(stdout, gate);
+	printf("\" admit %%n%s\nExecStartPre=+:\"", options);
+	print_escaped(stdout, gate);
+	printf("\" check %%n\nEnvironmentFile=-%s/%%n%s\n", SINGLETON_DIRECTORY, SINGLETON_ENVIRONMENT_SUFFIX);
 }
 
 int verb_singleton(const struct arguments *arguments) {
-	struct unit unit = {.type = ""};
+	char unit[SINGLETON_UNIT_BYTES], gate[PATH_MAX], *options = NULL;
+	size_t n;
+	FILE *stream;
 	int r;
 
-	if ((r = take_name(&unit, arguments->operands[0])) == 0 && (r = read_unit(&unit)) == 0 &&
-	    (r = check_unit(&unit)) == 0)
-		r = print_drop_in(&unit, arguments);
-	free(unit.command);
+	if ((r = singleton_unit_name(arguments->operands[0], unit)) || (r = find_gate(gate)))
+		return r;
+	/* Nothing is printed until everything has been checked, because the output may be installed regardless. */
+	stream = open_memstream(&options, &n);
+	if (!stream)
+		return report_resource_error("prepare the drop-in", ENOMEM);
+	r = print_options(stream, arguments);
+	if (fclose(stream) != 0 && r == 0)
+		r = report_resource_error("prepare the drop-in", ENOMEM);
+	if (r == 0)
+		r = singleton_unit_check(unit, arguments);
+	if (r == 0)
+		print_drop_in(unit, gate, options);
+	free(options);
 	return r;
 }

@@ -135,7 +135,8 @@ regardless of the locale.
 
 *singleton* _SERVICE_
 	Prints a systemd drop-in that makes a service run on one host at a time; see *SINGLETONS*. The options *--ttl*,
-	*--timeout* and *--endpoints* are copied into the drop-in.
+	*--once-per*, *--timeout*, *--endpoints* and the TLS options are copied into the drop-in. The exit status is 70 if
+	the service cannot be a singleton.
 
 ## Monitoring
 
@@ -624,7 +625,7 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	The cooldown also applies if the command fails, or is stopped by *--max-hold* or *recall*. If the command runs
 	for longer than _DURATION_, the waiters exit in the same way when it ends, and the lock is then free. There is
 	no cooldown if the command cannot be started, the session expires or the lock is revoked; another host can then
-	run the job.
+	run the job. *singleton* also accepts this option.
 
 ## Options for lease release
 
@@ -871,18 +872,69 @@ lockctl singleton worker >/etc/systemd/system/worker.service.d/lockd.conf
 systemctl daemon-reload && systemctl restart worker
 ```
 
-The drop-in runs the service's command under *lockctl lock services/worker*. As described in *RUNNING A COMMAND*, the
-command stops before another host can start it. Stopping or restarting the service, for example during an upgrade,
-passes the lock to the next host immediately.
+The service then starts only on the host that holds the lock _services/worker_. The drop-in does not change the
+service's command, type, user or sandbox, so it stays valid after a package upgrade or *systemctl edit*. It is tested
+with systemd 252. The service receives the variables *LOCKD_LOCK*, *LOCKD_TOKEN*, *LOCKD_TOKENS* and
+*LOCKD_SESSION*.
 
-- The service counts as started while it waits, so it does not delay booting. *systemctl status* shows whether it is
-  waiting or holds the lock.
-- The command must stay in the foreground.
-- The command and *lockctl* both run as the service's user and in its sandbox. If the sandbox blocks network access,
-  pass a local node's Unix socket to *--endpoints*; see *listen-local* in *lockd.conf*(5).
-- The service's systemd watchdog is disabled.
-- *ExecStartPre=* and *ExecStartPost=* run on every host, without waiting for the lock.
-- The drop-in contains a copy of *ExecStart=*. Regenerate it when the original changes.
+## Starting and stopping
+
+Starting the service creates the companion unit _lockd-singleton-worker.service_, which acquires the lock. If the lock
+is not granted within one second, systemd skips the start without an error, so booting and package upgrades continue.
+On such a standby host, the service is inactive until the companion acquires the lock and starts it. *systemctl status
+lockd-singleton-worker* shows the current holder, or the fencing token and the remaining lease.
+
+The companion releases the lock when the service has stopped. It first kills any processes that remain in the
+service's control group, whatever *KillMode=* says.
+
+[[ *Event*
+:< *Effect on this host*
+|  *systemctl stop*
+:  The lock passes to the next host, and this host leaves the queue.
+|  *systemctl restart*, *lockctl recall*
+:  The service stops normally, the lock passes to the next host, and this host queues again.
+|  The service exits or crashes
+:  The lock passes to the next host. This host queues again if the service's *Restart=* restarts it.
+|  The cluster is unreachable
+:  The service is stopped when a fifth of the TTL is left (at most 5s), and killed after three quarters of that time.
+|  The companion is frozen or killed
+:  A watchdog in a separate unit kills the service's control group before the lease ends.
+
+To turn a singleton back into an ordinary service, stop it, remove the drop-in, run *systemctl daemon-reload*, and start
+it again.
+
+## Timers and sockets
+
+If a timer starts the service on every host, the hosts run it one after another. To run it on only one of them, add
+*--once-per* with a little less than the timer's interval:
+
+```
+lockctl singleton report --once-per 20h
+```
+
+A socket unit listens on every host. A connection to a standby host waits until that host acquires the lock.
+
+## Connection settings
+
+The companion runs as root, outside the service's sandbox, so its TLS key need not be readable by the service. On a
+Unix socket, its principal is _user:root_. It takes its settings from the options in the drop-in, then from
+*LOCKD_ENDPOINTS* and the TLS variables in the service's environment, then from _/etc/lockd/lockctl.conf_. Changed
+settings take effect when the service is restarted.
+
+## Limits
+
+- On a standby host, *systemctl is-active* and *systemctl reload* fail, units that depend on the service still start,
+  and *ExecStopPost=* runs after the skipped start.
+- Processes outside the service's control group are not killed. Examples are a container that the service starts
+  through a daemon, and a session of *pam_systemd*(8).
+- A service with *RemainAfterExit=yes* keeps the lock after its processes have exited.
+- Another drop-in must not reset *ExecCondition=*; the service then fails to start. If *ExecStartPre=* is reset as
+  well, the service is no longer a singleton.
+- *singleton* refuses a service that has *Type=oneshot* with *RemainAfterExit=yes*, a root directory without
+  *RootDirectoryStartOnly=yes*, *RefuseManualStart=*, *RefuseManualStop=*, or 199 in *SuccessExitStatus=*.
+
+A drop-in from an earlier release, which runs the command under *lockctl lock*, keeps working and uses the same lock.
+Regenerate it on one host after another, because it does not protect a service whose *ExecStart=* is overridden later.
 
 # EXIT STATUS
 

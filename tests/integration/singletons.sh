@@ -2,81 +2,37 @@
 # SPDX-License-Identifier: Apache-2.0
 # singletons.sh BUILD SOURCE [ROUNDS]: three hosts, each a container with a systemd of its own that runs lockd.service and a service
 # made a singleton by the commands of docs/INSTALL.md, as printed. In each round the service leaves its host in five ways: restarted,
-# recalled, cut off from the cluster, its lockctl killed, its lockctl frozen. It never runs on two hosts; the smallest margin is printed.
-. "$(dirname "$0")/test.bash"
-build=$(realpath "$1") source=$(realpath "$2") rounds=${3:-1} work=${4:-}
-if [ -z "$work" ]; then
-	[ "$(id -u)" -eq 0 ] && command -v systemd-nspawn >/dev/null || { echo "skipped: needs root and systemd-nspawn"; exit 77; }
-	work=$(mktemp -d)
-	cgroups=()
-	for hierarchy in /sys/fs/cgroup /sys/fs/cgroup/{unified,systemd}; do
-		[ -e "$hierarchy/cgroup.procs" ] && cgroups+=("$hierarchy/${work##*/}")
-	done
-	# What runs in there ends with the first process; its control groups are empty a moment later.
-	clean() {
-		eventually 5 find "${cgroups[@]}" -depth -type d -exec rmdir {} +
-		rm -rf "$work"
-	}
-	trap clean EXIT
-	mkdir "${cgroups[@]}" || { echo "skipped: no control groups to be had here"; exit 77; }
-	unshare --mount --net --pid --fork --kill-child --mount-proc "$0" "$build" "$source" "$rounds" "$work"
-	exit
-fi
+# recalled, cut off from the cluster, its lock holder killed, its lock holder frozen. It never runs on two hosts; the smallest margin
+# is printed. The service works in a child process with a session of its own.
+# shellcheck source=tests/integration/systemd_hosts.bash
+. "$(dirname "$0")/systemd_hosts.bash"
+build=$(realpath "$1") source=$(realpath "$2") rounds=${3:-1}
+hosts_begin "$build" "$source" "$rounds"
 give_up() {
 	echo "FAILED: $*" >&2
 	cat "$work/shared/desk.log" >&2
 	for i in 1 2 3; do
 		echo "--- host $i" >&2
-		{ tail -n 5 "$work/$i.log"; here "$i" journalctl --no-pager -n 25 -u worker -u lockd; } >&2 2>/dev/null
+		{ tail -n 5 "$work/$i.log"; here "$i" journalctl --no-pager -n 25 -u worker -u lockd-singleton-worker -u lockd; } >&2 2>/dev/null
 	done
 	exit 1
 }
 
-# The network between the hosts, and what all of them have installed.
-mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs "$work" && mkdir -p "$work"/{shared,installed/usr/local/bin} || exit 1
-ip link add hub type bridge && ip link set hub up || { echo "skipped: no network bridges here"; exit 77; }
-DESTDIR=$work/installed cmake --install "$build" --prefix /usr >"$work/log" 2>&1 || give_up "$(cat "$work/log")"
 cp "$build/tests/integration/singleton" "$work/installed/usr/local/bin" || exit 1
 truncate -s 4096 "$work/shared/desk"
 touch "$work/shared/desk.log"
 
-# boot I: the containers share neither control groups nor addresses.
-boot() {
-	local root=$work/$1/root hierarchy
-	mkdir -p "$work/$1"/{upper,work,root}
-	mount -t overlay -o "lowerdir=$work/installed:/,upperdir=$work/$1/upper,workdir=$work/$1/work" overlay "$root" || return
-	rm -rf "$root"/etc/systemd/system/*.wants "$root"/{var/lib,var/lib/private}/lockd
-	: >"$root/etc/machine-id"
-	echo "host$1" >"$root/etc/hostname"
-	for i in 1 2 3; do echo "peer = $i 10.0.0.$i:7601 10.0.0.$i:7600"; done >"$root/etc/lockd/lockd.conf"
-	echo "node = $1" >>"$root/etc/lockd/lockd.conf"
-	echo "endpoints = 10.0.0.1,10.0.0.2,10.0.0.3" >"$root/etc/lockd/lockctl.conf"
-	printf '[Service]\nExecStart=/usr/local/bin/singleton /shared/desk \\\n    %%H\n' >"$root/etc/systemd/system/worker.service"
-
-	ip netns add "host$1" && ip link add "port$1" type veth peer name eth0 netns "host$1" && ip link set "port$1" master hub up || return
-	ip -n "host$1" link set lo up
-	ip -n "host$1" address add "10.0.0.$1/24" dev eth0
-	ip -n "host$1" link set eth0 up
-	(
-		for hierarchy in /sys/fs/cgroup/{,*/}"${work##*/}"; do
-			[ ! -e "$hierarchy" ] || { mkdir "$hierarchy/$1" && echo "$BASHPID" >"$hierarchy/$1/cgroup.procs"; }
-		done
-		exec systemd-nspawn --quiet --register=no --keep-unit --directory="$root" --network-namespace-path="/run/netns/host$1" \
-			--bind="$work/shared:/shared" --hostname="host$1" --boot --console=pipe systemd.unit=basic.target
-	) </dev/null >"$work/$1.log" 2>&1 &
-	nspawn[$1]=$!
-}
-# here I COMMAND…: on that host
-here() {
-	nsenter --target "$(pgrep -P "${nspawn[$1]}" | tail -n 1)" --mount --uts --ipc --net --pid --cgroup --wd=/ -- \
-		env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LC_ALL=C.UTF-8 "${@:2}"
-}
-runs() { kill -0 "${nspawn[$1]}" 2>/dev/null; }
-is_up() { ! runs "$1" || here "$1" systemctl is-active basic.target; }
-for i in 1 2 3; do boot "$i" || { echo "skipped: no containers here"; exit 77; }; done
 for i in 1 2 3; do
-	eventually 60 is_up "$i" || give_up "host $i does not boot"
-	runs "$i" || { echo "skipped: no containers here: $(tail -n 1 "$work/$i.log")"; exit 77; }
+	host_create "$i"
+	root=$work/$i/root
+	for peer in 1 2 3; do echo "peer = $peer 10.0.0.$peer:7601 10.0.0.$peer:7600"; done >"$root/etc/lockd/lockd.conf"
+	echo "node = $i" >>"$root/etc/lockd/lockd.conf"
+	echo "endpoints = 10.0.0.1,10.0.0.2,10.0.0.3" >"$root/etc/lockd/lockctl.conf"
+	printf '[Service]\nExecStart=setsid --fork --wait /usr/local/bin/singleton /shared/desk %%H\n' >"$root/etc/systemd/system/worker.service"
+	host_boot "$i"
+done
+for i in 1 2 3; do
+	host_await "$i"
 	here "$i" systemctl start lockd || give_up "lockd.service does not start"
 done
 
@@ -89,7 +45,7 @@ done
 
 starts() { [ "$(wc -l <"$work/shared/desk.log")" -ge "$1" ]; }
 queued() { here "$1" lockctl show services/worker --json | jq -e ".waiting >= $2"; }
-status_is() { here "$1" systemctl show --property=StatusText worker | grep -qE "^StatusText=$2"; }
+status_is() { here "$1" systemctl show --property=StatusText lockd-singleton-worker | grep -qE "^StatusText=$2"; }
 eventually 30 starts 1 || give_up "the service does not start"
 
 fail_over() {
@@ -100,13 +56,13 @@ fail_over() {
 	case $way in
 	restarted) here "$active" systemctl restart worker ;;
 	recalled) here "$active" lockctl recall services/worker ;;
-	killed) here "$active" systemctl kill --kill-whom=main --signal=KILL worker ;;
-	frozen) here "$active" systemctl kill --kill-whom=main --signal=STOP worker ;;
+	killed) here "$active" systemctl kill --signal=KILL lockd-singleton-worker ;;
+	frozen) here "$active" systemctl kill --signal=STOP lockd-singleton-worker ;;
 	"cut off") touch "$work/shared/desk.stubborn"; ip -n "host$active" link set eth0 down ;;
 	esac || give_up "it cannot be $way"
 	eventually 30 starts "$((number + 1))" || give_up "$way on $last, it starts nowhere"
 	case $way in
-	frozen) here "$active" systemctl kill --kill-whom=main --signal=CONT worker ;;
+	frozen) here "$active" systemctl kill --signal=CONT lockd-singleton-worker ;;
 	"cut off") rm "$work/shared/desk.stubborn"; ip -n "host$active" link set eth0 up ;;
 	esac
 	grep BESIDE "$work/shared/desk.log" && give_up "$way on $last, it runs twice"

@@ -1,65 +1,73 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# systemd_drop_in.sh BUILD: what `lockctl singleton` makes of a service's files, as systemctl would show them.
+# systemd_drop_in.sh BUILD: the output, refusals and warnings of `lockctl singleton`, with a stand-in for systemctl.
+# shellcheck source=tests/integration/test.bash
 . "$(dirname "$0")/test.bash"
-lockctl=$(realpath "$1")/cli/lockctl
+lockctl=$(realpath "$1")/cli/lockctl gate=$(realpath "$1")/libexec/lockd/lockctl-gate
+[ -e "$gate" ] || { echo "skipped: built without libsystemd"; exit 77; }
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
-cat >"$folder/systemctl" <<'END'
+cd "$folder" || exit 1
+cat >systemctl <<'END'
 #!/bin/sh
-[ "$*" = "cat --no-pager -- $(cat "${0%/*}/name")" ] && cat "${0%/*}/files"
+[ "$1 $2 $3" = "show --no-pager --" ] && [ "$4" != broken.service ] || exit 1
+cat "${0%/*}/$4" 2>/dev/null || echo LoadState=not-found
 END
-chmod +x "$folder/systemctl"
+chmod +x systemctl
 export PATH=$folder:$PATH
 
-# service NAME: its files are standard input
-service() { echo "$1" >"$folder/name"; cat >"$folder/files"; }
-# starts COMMAND: the last line of the drop-in that starts something
-starts() { expect_text "$folder/out" "^ExecStart=$1\$"; }
+# unit NAME PROPERTY...
+unit() { printf '%s\n' "${@:2}" LoadState=loaded Restart=always >"$1"; }
+has_line() { grep -qxF -- "$1" out || fail "no line '$1' in: $(cat out)"; }
 
-service worker.service <<'END'
-# /lib/systemd/system/worker.service
-[Unit]
-Description=ExecStart=/not/this
-[Service]
-Type = notify
-ExecStart = /usr/bin/old
-ExecStart=
-ExecStart=-:/usr/bin/worker --name "%H $$" \
-# in between
-    --last
-
-# /etc/systemd/system/worker.service.d/lockd.conf
-[Service]
-ExecStart=
-ExecStart=/usr/bin/lockctl lock services/%N -- /usr/bin/old
-
-# /etc/systemd/system/worker.service.d/more.conf
-[Service]
-Nice=5
-END
+unit worker.service Type=forking
 expect_exit 0 "$lockctl" singleton worker
-starts "-:$lockctl lock services/%N --notify -- /usr/bin/worker --name \"%H \\$\\$\"      --last"
-expect_text "$folder/out" '^Type=notify$'
-expect_exit 0 "$lockctl" singleton worker.service --ttl 1.5m --timeout 2s --endpoints '/run/50%'
-starts "-:$lockctl lock services/%N --notify --ttl 90s --timeout 2s --endpoints \"/run/50%%\" -- .*"
+has_line "ExecCondition=+:\"$gate\" admit %n"
+has_line "ExecStartPre=+:\"$gate\" check %n"
+[ ! -s err ] || fail "$(cat err)"
 
-# refuses NAME TEXT: it says why, and prints nothing that could be installed by mistake
+touch 'c "a"' %h
+expect_exit 0 "$lockctl" singleton worker.service --ttl 1.5m --timeout 2s --once-per 1h --endpoints '/run/50%"$x'\\ \
+	--tls-ca 'c "a"' --tls-cert %h --tls-key /nowhere --tls-crl off
+has_line "ExecCondition=+:\"$gate\" admit %n --ttl 90s --timeout 2s --once-per 1h --endpoints \"/run/50%%\\\"\$x\\\\\" \
+--tls-ca \"$folder/c \\\"a\\\"\" --tls-cert \"$folder/%%h\" --tls-key \"/nowhere\" --tls-crl \"off\""
+expect_text err 'warning: --tls-key: /nowhere does not exist'
+
+# refuses STATUS TEXT ARGUMENT...: it gives the reason, and prints nothing that could be installed by mistake.
 refuses() {
-	expect_exit "${3:-70}" "$lockctl" singleton "$1"
-	expect_text "$folder/err" "^lockctl: singleton: .*$2"
-	[ ! -s "$folder/out" ] || fail "it prints $(cat "$folder/out")"
+	expect_exit "$1" "$lockctl" singleton "${@:3}"
+	expect_text err "^lockctl: singleton: .*$2"
+	[ ! -s out ] || fail "it prints $(cat out)"
 }
-printf '[Service]\nType=forking\nExecStart=/a\n' | service a.service
-refuses a 'stays in the foreground'
-printf '[Service]\nType=oneshot\nExecStart=/a\n' | service a.service
-refuses a 'once-per'
-printf '[Service]\nExecStart=@/a b\n' | service a.service
-refuses a 'the @ prefix'
-printf '[Service]\nExecStop=/a\n' | service a.service
-refuses a 'has no ExecStart='
-refuses another 'systemctl cat another.service. failed'
-refuses a.timer 'invalid service name' 64
-refuses "a'; touch $folder/harm; '" 'invalid service name' 64
-refuses '' 'invalid service name' 64
+for text in $'/a\nExecStart=/b' $'/a\rb' $'/caf\xe9'; do
+	refuses 64 'control character or invalid UTF-8' worker --endpoints "$text"
+	refuses 64 'control character or invalid UTF-8' worker --tls-ca "$text"
+	refuses 64 'control character or invalid UTF-8' worker --tls-cert %h --tls-key "$text"
+done
+refuses 64 'expected a comma-separated list' worker --endpoints 'a:b'
+refuses 64 'invalid service name' a.timer
+refuses 64 'invalid service name' "a'; touch harm; '"
+refuses 64 'invalid service name' 'a%n'
+refuses 64 'invalid service name' ''
+refuses 64 'at most 239' "$(printf %0240d 0)"
+refuses 70 'does not exist' another
+refuses 70 'systemctl show. failed' broken
+
+refuses_unit() { unit a.service "${@:2}" && refuses 70 "$1" a; }
+refuses_unit masked LoadState=masked
+refuses_unit 'no process that could be killed' Type=oneshot RemainAfterExit=yes
+refuses_unit RootDirectoryStartOnly RootDirectory=/jail
+refuses_unit RefuseManualStart RefuseManualStop=yes
+refuses_unit SuccessExitStatus 'SuccessExitStatus=143 199'
+mkdir a.service.d
+echo 'ExecStart=/usr/bin/lockctl lock services/%N --notify -- /a' | tee a.service.d/lockd.conf >a.service.d/override.conf
+refuses_unit 'override.conf already runs' "DropInPaths=$folder/a.service.d/lockd.conf $folder/a.service.d/override.conf"
+unit a.service "DropInPaths=$folder/a.service.d/lockd.conf"
+expect_exit 0 "$lockctl" singleton a
+
+warns() { unit a.service "${@:2}" && expect_exit 0 "$lockctl" singleton a && expect_text err "warning: .*$1"; }
+warns 'add --once-per' TriggeredBy=other.timer
+warns Restart=on-failure Restart=no
+warns RemainAfterExit RemainAfterExit=yes
+warns pam_systemd PAMName=login
 echo ok

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/singleton/cgroup.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { KILL_INTERVAL_MS = 2 };
+
+bool cgroup_find(const char *name, char ret_directory[PATH_MAX]) {
+	static const char *const mounts[] = {"/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd"};
+	char path[PATH_MAX];
+
+	/* The root group would contain every process of the host. */
+	if (name[0] != '/' || !name[1])
+		return false;
+	for (size_t i = 0; i < sizeof mounts / sizeof *mounts; i++) {
+		if (snprintf(path, sizeof path, "%s%s/cgroup.procs", mounts[i], name) >= PATH_MAX || access(path, R_OK))
+			continue;
+		(void)snprintf(ret_directory, PATH_MAX, "%s%s", mounts[i], name);
+		return true;
+	}
+	return false;
+}
+
+static bool join(const char *directory, const char *name, char path[PATH_MAX]) {
+	errno = ENAMETOOLONG;
+	return snprintf(path, PATH_MAX, "%s/%s", directory, name) < PATH_MAX;
+}
+
+/* Sends `signal`, which may be 0, to each process of the group and its subgroups. Returns whether there may be any. */
+static bool signal_processes(const char *directory, int signal) {
+	char path[PATH_MAX], line[32];
+	FILE *processes = join(directory, "cgroup.procs", path) ? fopen(path, "re") : NULL;
+	const struct dirent *entry;
+	bool found = false;
+	DIR *entries;
+
+	if (!processes)
+		return errno != ENOENT && errno != ENODEV;
+	while (fgets(line, sizeof line, processes)) {
+		long pid = strtol(line, NULL, 10);
+
+		found = true;
+		if (pid > 0) /* A process of another PID namespace is listed as 0. */
+			(void)kill((pid_t)pid, signal);
+	}
+	(void)fclose(processes);
+
+	entries = opendir(directory);
+	if (!entries)
+		return found || errno != ENOENT;
+	while ((entry = readdir(entries)))
+		if (entry->d_type == DT_DIR && strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+			found |= !join(directory, entry->d_name, path) || signal_processes(path, signal);
+	(void)closedir(entries);
+	return found;
+}
+
+static int open_file(const char *directory, const char *name, int flags) {
+	char path[PATH_MAX];
+
+	return join(directory, name, path) ? open(path, flags | O_CLOEXEC) : -1;
+}
+
+bool cgroup_is_empty(const char *directory) {
+	/* Unlike cgroup.procs, this file of cgroup v2 counts an exiting process until it has closed its files. */
+	int fd = open_file(directory, "cgroup.events", O_RDONLY);
+	char events[256] = "";
+
+	if (fd >= 0) {
+		(void)!read(fd, events, sizeof events - 1);
+		(void)close(fd);
+	}
+	return !strstr(events, "populated 1") && !signal_processes(directory, 0);
+}
+
+void cgroup_kill(const char *directory) {
+	while (!cgroup_is_empty(directory)) {
+		/* Since Linux 5.14, one write kills the whole group, even while its processes fork. */
+		int fd = open_file(directory, "cgroup.kill", O_WRONLY);
+
+		if (fd < 0 || write(fd, "1", 1) != 1)
+			(void)signal_processes(directory, SIGKILL);
+		if (fd >= 0)
+			(void)close(fd);
+		(void)poll(NULL, 0, KILL_INTERVAL_MS);
+	}
+}
