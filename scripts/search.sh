@@ -18,6 +18,7 @@ build release all tests
 run_ctest release -j "$(nproc)" -R '^(lint.symbols|unit\.)'
 run_test tests/integration/packages.sh .
 run_test tests/integration/singletons.sh build/release . 20
+run_test tests/web/lists.sh build/release 200000
 run_test tests/web/election.sh build/release . node go java
 tests/integration/tls_connection_storm.sh "$PWD/build/release" 3000
 tests/integration/groups_move.sh "$PWD/build/release" 6

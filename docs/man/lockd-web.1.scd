@@ -247,7 +247,8 @@ text.
 Each instance supports 64 users and 8192 sessions with 1024 holds each. A request body can be up to 128 KiB.
 
 At any time, 4096 requests can wait for locks, 2048 other requests can be pending, and 256 event streams can be open.
-Further requests get status 503, and a warning is logged. Requests to renew, release or close are always admitted.
+Further requests get status 503 and do not renew their session, and a warning is logged. Requests to renew, release or
+close are always admitted.
 
 Idle connections are closed after 45 seconds. With 8192 connections open, a new one replaces the one that has been idle
 for the longest time. These numbers need a limit of 9216 open files; with less, they shrink and a warning is logged.

@@ -8,8 +8,7 @@
 #include <string.h>
 
 enum {
-	GROUP_WAIT_MS = 2000,
-	TIMEOUT_MS = 60000,
+	PAGE_MS = 2000, /* a group that takes longer for one page counts as missing */
 	BLOCK_BYTES = 32 << 10,
 };
 
@@ -179,7 +178,6 @@ static enum lockd_status append(struct builder *builder, const struct lockd_view
 	if (!records)
 		return LOCKD_NO_MEMORY;
 	snapshot->sorted[LOCK_ORDER_NAME] = records;
-	snapshot->answer = views->answer;
 	snapshot->taken_ms = clock_ms();
 	for (size_t i = 0; i < views->n; i++) {
 		struct lock_record *record;
@@ -198,14 +196,20 @@ static enum lockd_status append(struct builder *builder, const struct lockd_view
 static enum lockd_status fetch(struct lockd_client *client, struct builder *builder) {
 	/* This level lets a follower serve the expensive read. */
 	const struct lockd_read read = {.level = LOCKD_READ_SESSION};
-	struct lockd_views *views;
-	enum lockd_status status = lockd_look_below_partial(client, builder->prefix, &read, GROUP_WAIT_MS, TIMEOUT_MS,
-							    &views, &builder->snapshot->missing);
+	struct lockd_cursor cursor = {.size = sizeof cursor, .prefix = builder->prefix, .read = &read};
+	enum lockd_status status = LOCKD_OK;
 
-	if (status)
-		return status;
-	status = append(builder, views);
-	lockd_views_free(views);
+	while (!status && !cursor.done) {
+		struct lockd_views *views;
+
+		status = lockd_look_next(client, &cursor, PAGE_MS, &views);
+		if (status)
+			break;
+		status = append(builder, views);
+		lockd_views_free(views);
+	}
+	builder->snapshot->missing = cursor.missing;
+	builder->snapshot->answer = cursor.answer;
 	return status;
 }
 

@@ -183,13 +183,13 @@ static json_t *candidate_document(const struct lockd_person *candidate) {
 			 to_json_text(candidate->host), "pid", (json_int_t)candidate->pid);
 }
 
-/* The holder of the lock is the leader. An election without a leader is not an error. */
 static bool is_led_by(const struct lockd_views *views, const char *value) {
 	const struct lockd_view *view = views ? views->views[0] : NULL;
 
 	return view && view->n_holders > 0 && view->value && !strcmp(view->value, value);
 }
 
+/* The holder of the lock is the leader. An election without a leader is not an error. */
 void get_election(struct request *request) {
 	const char *name = request_text(request, "name"), *expected = request_text(request, "leader");
 	json_t *leader = json_null(), *candidates = json_array();
