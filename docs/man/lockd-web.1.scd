@@ -204,8 +204,8 @@ not replace the current one if it has expired, is not valid yet, or has none of 
 Credentials are checked for each request, also on an open connection. An event stream ends within a second when its
 bearer token or client certificate is no longer valid.
 
-All users share one cached list of locks, of which each sees the part that the access rules allow. A user loses access to
-it within five seconds when the user's rules change or the nodes reject the user's certificate. A rule for another
+All users share one cached list of locks, of which each sees the part that the access rules allow. A user loses access
+to it within five seconds when the user's rules change or the nodes reject the user's certificate. A rule for another
 principal that hides a longer prefix applies at the latest with the next refresh, after 1 to 15 seconds.
 
 # SERVICE
