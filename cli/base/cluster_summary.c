@@ -154,6 +154,8 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 			 const struct lockd_peer_info *member, struct cluster_summary *summary) {
 	const struct lockd_node_info *node = find_node(list, member->node);
 	bool responds = node && node->status == LOCKD_OK, up = is_up(list, source, member);
+	/* An uninitialised node refuses the handshake of a client that already knows the cluster ID. */
+	bool is_empty = responds ? !is_initialised(node) : node && strstr(node->reason, "belongs to no cluster");
 	uint32_t id = member->node;
 
 	if (responds && node->restoring)
@@ -161,11 +163,11 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 			    "node %" PRIu32 " is restoring its data from the other nodes; check its disk", id);
 	else if (responds && node->disk_full)
 		add_problem(summary, PROBLEM_MEMBER, id, "the disk of node %" PRIu32 " is full; free some space", id);
-	else if (!up && !responds)
+	else if (!up && !responds && !is_empty)
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32 " is unreachable (%.160s); start or replace it", id,
 			    node ? node->reason : "no response");
-	else if (!up && !is_initialised(node) && member->voter)
+	else if (!up && is_empty && member->voter)
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32 " is running but takes no part, because its data directory is empty; run "
 			    "'lockctl cluster remove %" PRIu32 "', then 'lockctl cluster add %" PRIu32 "'",

@@ -179,9 +179,9 @@ static const char *health_of(const struct model *model, const struct lockd_node_
 	if (node->restoring)
 		return "restoring";
 	if (cluster_node_problem(&model->summary, node->node))
-		return "behind";
+		return node->leader == 0 ? "absent" : "behind";
 	if (node->leader == 0)
-		return "no leader";
+		return "waiting";
 	if (!node->fit)
 		return "ineligible to lead";
 	*ret_how = COLOR_PAIR(GOOD);
@@ -199,7 +199,7 @@ static void draw_node(int y, const struct model *model, const struct lockd_node_
 	(void)put(y, 1, 1, how | A_BOLD, node->status ? "x" : has_symbols ? "●" : "*");
 	(void)snprintf(text, sizeof text, "%" PRIu32, node->node);
 	put_right(y, 3, 4, leads ? A_BOLD : A_NORMAL, node->node ? text : "-");
-	(void)put(y, 9, 12, leads ? A_BOLD : A_NORMAL, node->status ? "unreachable" : node->role);
+	(void)put(y, 9, 13, leads ? A_BOLD : A_NORMAL, node->status ? "unreachable" : node->role);
 	if (node->status) {
 		(void)put(y, 22, COLS - 23, how, health);
 		return;

@@ -160,6 +160,7 @@ struct node_met {
 	 * them is given this one, by the leader, without being asked. */
 	const struct node_uuid *replaces;
 	size_t n_replaces;
+	bool joining; /* its handshake was accepted, but it has not received the bootstrap entry yet */
 };
 
 /* A client as the driver knows it, whatever it says itself. Borrowed during the step. */

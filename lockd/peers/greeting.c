@@ -176,7 +176,7 @@ static bool is_news(struct peers *peers, uint32_t node, const char *text) {
 	return !known;
 }
 
-static void tell_of_candidate(struct peers *peers, const struct hello *hello, struct events *events) {
+static void tell_of_candidate(struct peers *peers, const struct hello *hello, bool joining, struct events *events) {
 	struct caller *caller = fatal_alloc(sizeof *caller);
 
 	memcpy(caller->peer_address, hello->peer_address, sizeof caller->peer_address);
@@ -186,7 +186,8 @@ static void tell_of_candidate(struct peers *peers, const struct hello *hello, st
 					.peer_address = caller->peer_address,
 					.client_address = caller->client_address,
 					.replaces = caller->replaces,
-					.n_replaces = hello->n_replaces};
+					.n_replaces = hello->n_replaces,
+					.joining = joining};
 	memcpy(caller->replaces, hello->replaces, sizeof caller->replaces);
 	LIST_INSERT_HEAD(&peers->callers, caller, next);
 	events_add(events, NODE_PEER_MET)->met = &caller->met;
@@ -302,7 +303,9 @@ void greeting_answer(struct peers *peers, struct link *link, const struct hello 
 	if (verdict.status == LOCKD_OK)
 		take_process(peers, hello, NODE_HAS_CALLED, events);
 	if (verdict.candidate)
-		tell_of_candidate(peers, hello, events);
+		tell_of_candidate(peers, hello, false, events);
+	else if (verdict.status == LOCKD_OK && hello->blank && !peers->own.blank && hello->peer_address[0])
+		tell_of_candidate(peers, hello, true, events);
 	if (verdict.status == LOCKD_OK) {
 		if (hello->purpose == PEER_PURPOSE_RAFT || hello->purpose == PEER_PURPOSE_SNAPSHOT ||
 		    hello->purpose == PEER_PURPOSE_CLIENT)

@@ -18,7 +18,9 @@ static void warn_of_missing_voters(struct quorum_log *log, const struct node *no
 		if (!(member.roles & RAFT_ROLE_VOTER))
 			continue;
 		voters++;
-		if (member.node == self || (peer && peer->outbound && peer->inbound))
+		/* The connections to a peer that hangs stay open while this node tries to replace them. */
+		if (member.node == self ||
+		    (peer && peer->outbound && peer->inbound && peer->reachable && !peer->attempt))
 			up++;
 		else
 			used += (size_t)snprintf(missing + used, sizeof missing - used, "%s%u", used ? "," : "",

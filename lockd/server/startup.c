@@ -18,6 +18,7 @@
 #include <string.h>
 #include <sys/random.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 
 enum {
 	/* For peers, databases, snapshots, nng and metrics clients. */
@@ -44,8 +45,14 @@ static uint64_t random_seed(void) {
 /* A socket file left by a killed process is replaced. */
 static int bind_listener(struct loop *loop, struct listener *listener, const char *address, const char *key,
 			 struct loop_error *error) {
-	int r = *address ? listener_open(listener, address, &loop->inbox) : 0;
+	struct stat file;
+	int r;
 
+	/* nng would delete the file. */
+	if (*address == '/' && stat(address, &file) == 0 && !S_ISSOCK(file.st_mode))
+		return loop_fail(error, "cannot listen on %s: the path exists and is not a socket; choose another path (%s)",
+				 address, key);
+	r = *address ? listener_open(listener, address, &loop->inbox) : 0;
 	if (r == 0)
 		return 0;
 	return loop_fail(error, "cannot listen on %s: %s; %s (%s)", address, error_text(r),

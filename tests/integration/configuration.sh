@@ -71,3 +71,5 @@ expect_exit 1 "$lockd" --data "$folder/new" --listen-peer "127.0.0.1:${peer_port
 expect_text "$folder/err" 'configured to use the address twice'
 expect_exit 1 "$lockd" --data "$folder/new" --listen-peer 192.0.2.1:7601
 expect_text "$folder/err" 'no interface of this machine has this address'
+expect_exit 1 timeout 10 "$lockd" --data "$folder/new" --listen-peer 127.0.0.1:0 --listen-client 127.0.0.1:0 --listen-local "$conf"
+expect_text "$folder/err" 'the path exists and is not a socket'

@@ -32,6 +32,7 @@ await_health 1 '^node 3 is unreachable .*refused'
 rm -r "$folder/node3"
 node_start 3
 await_health 1 "^node 3 is running but takes no part.*'lockctl cluster remove 3'"
+LOCKD_ENDPOINTS=127.0.0.1:${client_port[1]} await_health 1 '^node 3 is running but takes no part'
 
 node_kill 2
 no_quorum='no quorum: 1 of 3 voters is up'

@@ -39,6 +39,11 @@ static bool candidate_is_member(const struct raft_configuration *configuration, 
 	return member && memcmp(member->store.bytes, store->bytes, sizeof store->bytes) == 0;
 }
 
+bool candidate_is_learner(const struct candidate *candidate, const struct raft_configuration *configuration) {
+	return candidate_is_member(configuration, candidate->address.node, &candidate->store) &&
+	       configuration_find(configuration, candidate->address.node)->roles == RAFT_ROLE_LEARNER;
+}
+
 /* What cannot stand in a configuration is not kept. */
 static bool candidate_has_room(const struct node_address *address) {
 	return address->node > 0 &&
@@ -78,14 +83,17 @@ void candidate_meet(struct node *node, const struct node_met *met) {
 		.node = met->node, .peer_address = met->peer_address, .client_address = met->client_address};
 	const struct candidate *known = candidate_find(candidates, met->node);
 
-	if (!latest || candidate_is_member(latest, met->node, &met->store) || !candidate_has_room(&address))
+	if (!latest || !candidate_has_room(&address))
+		return;
+	if (met->joining ? !candidate_is_learner(&(struct candidate){.address = address, .store = met->store}, latest)
+			 : candidate_is_member(latest, met->node, &met->store))
 		return;
 	if (known)
 		candidate_forget(candidates, (size_t)(known - candidates->items));
 	else if (candidates->n == LIMIT_CANDIDATES_MAX)
 		candidate_forget(candidates, candidates_find_oldest(candidates));
 	candidate_add(node, met, &address);
-	if (!known)
+	if (!known && !met->joining)
 		TURN_TRACE(&node->turn, NODE_GROUP_MEMBERS, "event=candidate node=%u", met->node);
 }
 
@@ -94,6 +102,9 @@ void candidate_meet(struct node *node, const struct node_met *met) {
 static bool candidate_is_over(const struct candidate *candidate, const struct raft_configuration *configuration) {
 	const struct raft_member *member = configuration_find(configuration, candidate->address.node);
 
+	if (candidate_is_member(configuration, candidate->address.node, &candidate->store) &&
+	    !candidate_is_learner(candidate, configuration))
+		return true;
 	return member && memcmp(member->store.bytes, candidate->beside.bytes, sizeof member->store.bytes) != 0 &&
 	       !candidate_replaces(candidate, member);
 }

@@ -29,6 +29,8 @@ void candidate_meet(struct node *node, const struct node_met *met);
 void candidates_forget_members(struct node *node, const struct raft_configuration *configuration);
 /* Whether its store stands in the place of the member's. */
 bool candidate_replaces(const struct candidate *candidate, const struct raft_member *member);
+/* Whether it has already been added as a learner, and is remembered only for the addresses that it reports. */
+bool candidate_is_learner(const struct candidate *candidate, const struct raft_configuration *configuration);
 /* NULL: no such node has called. */
 const struct candidate *candidate_find(const struct candidates *candidates, uint32_t node);
 

@@ -86,7 +86,8 @@ static bool membership_is_replaced(const struct replica *replica, const struct r
 	const struct candidate *candidate = candidate_find(&replica->node->candidates, member->node);
 	struct raft_peer peer;
 
-	if (!candidate || membership_hears(replica, member->node))
+	if (!candidate || membership_hears(replica, member->node) ||
+	    candidate_is_learner(candidate, raft_members(replica->raft, NULL)))
 		return false;
 	return !raft_get_peer(replica->raft, member->node, &peer) || candidate->met > peer.contact;
 }
@@ -109,6 +110,17 @@ static bool membership_admit(const struct replica *replica, uint32_t node, struc
 	return true;
 }
 
+/* A learner that the leader has never reached may have been added with a wrong address. Adding it again takes the
+ * addresses from its latest handshake. */
+static void membership_refresh_address(const struct replica *replica, struct node_address *address) {
+	const struct candidate *candidate = candidate_find(&replica->node->candidates, address->node);
+	struct raft_peer peer;
+
+	if (candidate && candidate_is_learner(candidate, raft_members(replica->raft, NULL)) &&
+	    raft_get_peer(replica->raft, address->node, &peer) && peer.contact == 0)
+		*address = candidate->address;
+}
+
 static void membership_edit(struct replica *replica, const Client__MemberChange *change, struct configuration *to,
 			    int position) {
 	struct raft_member *member = &to->core.members[position];
@@ -120,6 +132,8 @@ static void membership_edit(struct replica *replica, const Client__MemberChange 
 		member->roles = RAFT_ROLE_LEARNER;
 	if (change->set_priority)
 		member->priority = (uint8_t)change->priority;
+	if (change->peer_address.len == 0 && change->kind != CLIENT__MEMBER_CHANGE__KIND__SAME)
+		membership_refresh_address(replica, address);
 	if (change->peer_address.len > 0)
 		address->peer_address = configuration_text(replica->node, change->peer_address);
 	if (change->client_address.len > 0)

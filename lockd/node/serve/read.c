@@ -524,6 +524,8 @@ static void read_fill_candidates(const struct replica *replica, Client__NodeStat
 		const struct candidate *candidate = &candidates->items[i];
 		Client__Candidate *row = &rows[i];
 
+		if (candidate_is_learner(candidate, raft_members(replica->raft, NULL)))
+			continue;
 		client__candidate__init(row);
 		row->node = candidate->address.node;
 		row->store = (ProtobufCBinaryData){.len = sizeof candidate->store.bytes,

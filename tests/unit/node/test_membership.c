@@ -612,6 +612,7 @@ static void test_membership__corrects_the_address_of_a_learner_before_it_catches
 	Client__Request request = CLIENT__REQUEST__INIT;
 	Client__ChangeMembers changes = CLIENT__CHANGE_MEMBERS__INIT;
 	Client__MemberChange change = CLIENT__MEMBER_CHANGE__INIT, *rows[] = {&change};
+	struct node_met met = {.node = 4, .peer_address = "own:1", .client_address = "own:2", .joining = true};
 	struct node_member member;
 	struct cluster cluster;
 	uint32_t leader;
@@ -634,6 +635,15 @@ static void test_membership__corrects_the_address_of_a_learner_before_it_catches
 	assert_string_equal(member.peer_address, "right:1");
 	cluster_advance(&cluster, 10 * SECOND);
 	assert_refused(&cluster, leader, 2, LOCKD_NOT_READY, "no response for 8000 ms at right:1");
+
+	/* Without an address in the request, the one in the learner's latest handshake counts. */
+	memcpy(met.store.bytes, member.store.bytes, sizeof met.store.bytes);
+	cluster_post(&cluster, leader, &(struct node_event){.kind = NODE_PEER_MET, .met = &met});
+	cluster_settle(&cluster);
+	CHANGE(&cluster, leader, 3, VOTER(4));
+	cluster_advance(&cluster, SECOND);
+	assert_true(node_get_member(cluster_node(&cluster, leader)->node, 3, &member));
+	assert_string_equal(member.peer_address, "own:1");
 	cluster_deinit(&cluster);
 }
 
