@@ -41,10 +41,11 @@ CASES: list[tuple[str, str]] = [
     ("lockctl show 'sin\t", r"Name: +single/'\$\(touch ran\)'"),
 ]
 if SHELL == "bash":
-    CASES += [
-        ('lockctl show middle:"\t', r"Name: +middle:\$\(touch ran\);touch ran"),
-        ("echo `lockctl ls tick/\t`", r"NAME .* tick/`touch ran`"),
-    ]
+    CASES.append(('lockctl show middle:"\t', r"Name: +middle:\$\(touch ran\);touch ran"))
+if SHELL != "fish":
+    CASES.append(("echo `lockctl ls tick/\t`", r"NAME .* tick/`touch ran`"))
+if SHELL == "zsh":
+    CASES.append(('echo `lockctl ls "double/\t"`', r'NAME .* double/\$\(touch ran\)'))
 
 
 class Terminal:
