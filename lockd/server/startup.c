@@ -50,7 +50,8 @@ static int bind_listener(struct loop *loop, struct listener *listener, const cha
 
 	/* nng would delete the file. */
 	if (*address == '/' && stat(address, &file) == 0 && !S_ISSOCK(file.st_mode))
-		return loop_fail(error, "cannot listen on %s: the path exists and is not a socket; choose another path (%s)",
+		return loop_fail(error,
+				 "cannot listen on %s: the path exists and is not a socket; choose another path (%s)",
 				 address, key);
 	r = *address ? listener_open(listener, address, &loop->inbox) : 0;
 	if (r == 0)

@@ -140,7 +140,8 @@ static void read_input(struct lockd__socket *sock) {
 			fail(sock, "TLS failed",
 			     "the node closed the connection; it may have TLS disabled or be overloaded");
 		else if (n == 0 && !sock->connection->endpoint->greeted && !sock->connection->endpoint->reached)
-			fail(sock, "the connection was lost", "the node closed it; check that this is a lockd client port");
+			fail(sock, "the connection was lost",
+			     "the node closed it; check that this is a lockd client port");
 		else
 			fail(sock, "the connection was lost", n == 0 ? "the node closed it" : strerror(errno));
 		if (sock->fd < 0 || n < (ssize_t)sizeof driver->input)
