@@ -14,6 +14,7 @@ from typing import Any, Iterator
 import jsonschema
 
 LOCKCTL, SCHEMA, FOLDER = sys.argv[1:4]
+LEASE_TOKEN = subprocess.check_output([LOCKCTL, "lease", "acquire", "jobs/renewed", "--ttl", "10m"], text=True).strip()
 
 # What to type for each verb; several where the shape depends on the state of affairs.
 LINES: dict[str, list[list[str]]] = {
@@ -28,6 +29,8 @@ LINES: dict[str, list[list[str]]] = {
     "rule ls": [["rule", "ls"]],
     "status": [["status"], ["status", "--endpoints", os.environ["LOCKD_ENDPOINTS"] + ",127.0.0.1:1"]],
     "health": [["health"], ["health", "--endpoints", "127.0.0.1:1"]],
+    "lease acquire": [["lease", "acquire", "jobs/leased"]],
+    "lease renew": [["lease", "renew", "jobs/renewed", LEASE_TOKEN]],
     "leader": [["leader", "service"]],
     "observe": [["observe", "service", "--count", "1"]],
     "backup": [["backup", FOLDER + "/copy"], ["backup", "--verify", FOLDER + "/copy"]],

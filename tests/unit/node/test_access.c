@@ -119,6 +119,7 @@ struct body {
 	Command__Inherit inherit;
 	Command__Open heir;
 	Command__Order order;
+	Command__Lease lease;
 	Client__Attend attend;
 	Client__Watch watch;
 	Client__History history;
@@ -250,6 +251,10 @@ static enum need fill(const struct scene *scene, unsigned number, uint64_t own, 
 	case CLIENT__REQUEST__BODY_RECOVER:
 		FILL(recover, client__recover, body->recover.resume = true);
 		return ADMINISTER;
+	case CLIENT__REQUEST__BODY_LEASE:
+		FILL(lease, command__lease, body->lease.name = cluster_bytes(name),
+		     body->lease.nonce = cluster_bytes("0123456789abcdef"));
+		return LOCK;
 	case CLIENT__REQUEST__BODY_GROUPS: FILL(groups, client__groups, (void)0); return SEE_ALL;
 	default: fail_msg("what does request %u take?", number);
 	}
