@@ -981,7 +981,7 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 	command, so that a nested *lockctl* uses the same cluster.
 
 *LOCKD_TLS_CA*, *LOCKD_TLS_CERT*, *LOCKD_TLS_KEY*, *LOCKD_TLS_CRL*
-	The defaults for the corresponding *--tls-* options. Every program that uses the client library reads
+	The defaults for the corresponding TLS options. Every program that uses the client library reads
 	them. If the options are given, *lockctl* sets these variables for the command.
 
 *XDG_CONFIG_HOME*, *HOME*
