@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
-project(lockd VERSION 0.1.0 LANGUAGES C)
+project(lockd VERSION 0.2.0 LANGUAGES C)
 
 if(NOT PROJECT_IS_TOP_LEVEL)
   include(cmake/Embedded.cmake)
@@ -10,6 +10,7 @@ endif()
 include(GNUInstallDirs)
 include(cmake/Options.cmake)
 include(cmake/Dependencies.cmake)
+include(cmake/Version.cmake)
 
 # Folder order is dependency order: each may use what stands above it, never below.
 add_subdirectory(api)

@@ -11,8 +11,7 @@ target_include_directories(cli PUBLIC
 target_link_libraries(cli PUBLIC PkgConfig::SMARTCOLS PkgConfig::JANSSON Threads::Threads)
 
 add_library(cli-main OBJECT main.c)
-target_compile_definitions(cli-main PRIVATE LOCKCTL_VERSION="${PROJECT_VERSION}")
-target_link_libraries(cli-main PUBLIC cli)
+target_link_libraries(cli-main PUBLIC cli PRIVATE version)
 
 # The shared library exports the public functions and nothing else, so that lockctl cannot use more.
 add_executable(lockctl)
@@ -24,7 +23,8 @@ install(TARGETS lockctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
 # Where each shell looks for them; fish and zsh also below /usr/local.
 install(FILES completion/lockctl.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME lockctl)
-install(FILES completion/_lockctl DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/site-functions)
+set(LOCKD_ZSH_COMPLETION_DIR ${CMAKE_INSTALL_DATADIR}/zsh/site-functions CACHE STRING "Directory for the zsh completion")
+install(FILES completion/_lockctl DESTINATION ${LOCKD_ZSH_COMPLETION_DIR})
 install(FILES completion/lockctl.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)
 
 # What needs OpenSSL is a program of its own, so that lockctl starts without it.

@@ -5,6 +5,7 @@
 #include "cli/base/report.h"
 
 #include <locale.h>
+#include <lockd_version.h>
 #include <stdio.h>
 
 int main(int argc, char **argv) {
@@ -17,7 +18,7 @@ int main(int argc, char **argv) {
 		return r;
 
 	if (arguments_given(&arguments, OPTION_VERSION)) {
-		puts("lockctl " LOCKCTL_VERSION);
+		puts("lockctl " LOCKD_VERSION);
 	} else if (!arguments_given(&arguments, OPTION_HELP)) {
 		r = arguments.verb->run(&arguments);
 	} else if (arguments.verb) {

@@ -9,6 +9,6 @@ add_subdirectory(offline)
 add_subdirectory(server)
 
 add_executable(lockd main.c getaddrinfo_shim.c)
-target_link_libraries(lockd PRIVATE config server offline ${CMAKE_DL_LIBS})
-target_compile_definitions(lockd PRIVATE _GNU_SOURCE LOCKD_VERSION="${PROJECT_VERSION}")
+target_link_libraries(lockd PRIVATE config server offline version ${CMAKE_DL_LIBS})
+target_compile_definitions(lockd PRIVATE _GNU_SOURCE)
 install(TARGETS lockd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})

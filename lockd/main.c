@@ -11,6 +11,7 @@
 #include "lockd/server/tls_setup.h"
 
 #include <errno.h>
+#include <lockd_version.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>

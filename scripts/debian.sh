@@ -23,6 +23,10 @@ tar -c --exclude=./build --exclude=./.git --exclude=./bench/out --exclude=__pyca
 # Each commit is a version above the one before, or apt would take them for the same package.
 commit=$(TZ=UTC git log -1 --format=%cd --date=format-local:%Y%m%d.%H%M%S 2>/dev/null || true)
 sed -i "1s/)/${commit:++$commit})/" "$source/debian/changelog"
+# The copy has no repository, so the programs get their commit from this file.
+if [ -e .git ] && hash=$(git rev-parse --verify HEAD 2>/dev/null); then
+	echo "$hash" >"$source/cmake/commit.txt"
+fi
 
 cd "$source"
 dpkg-checkbuilddeps 2>/dev/null || {

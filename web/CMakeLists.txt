@@ -9,9 +9,9 @@ add_executable(lockd-web ${sources}
 file(GLOB page CONFIGURE_DEPENDS page/* openapi.json)
 set_source_files_properties(base/asset_files.S PROPERTIES
   OBJECT_DEPENDS "${page}" COMPILE_OPTIONS "-Wa,-I${CMAKE_CURRENT_SOURCE_DIR}")
-target_compile_definitions(lockd-web PRIVATE _GNU_SOURCE WEB_VERSION="${PROJECT_VERSION}")
+target_compile_definitions(lockd-web PRIVATE _GNU_SOURCE)
 target_include_directories(lockd-web PRIVATE ${PROJECT_SOURCE_DIR})
-target_link_libraries(lockd-web PRIVATE lockd-client PkgConfig::MICROHTTPD PkgConfig::GNUTLS PkgConfig::JANSSON Threads::Threads)
+target_link_libraries(lockd-web PRIVATE version lockd-client PkgConfig::MICROHTTPD PkgConfig::GNUTLS PkgConfig::JANSSON Threads::Threads)
 # Find liblockd relative to the executable, like lockctl.
 file(RELATIVE_PATH bin_to_lib ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})
 set_target_properties(lockd-web PROPERTIES INSTALL_RPATH "$ORIGIN/${bin_to_lib}")

@@ -4,6 +4,7 @@
 #include "cli/base/endpoints.h"
 #include "cli/base/report.h"
 #include "web/base/options.h"
+#include "web/base/version.h"
 #include "web/cache/node_poller.h"
 #include "web/handlers/session.h"
 #include "web/http/connections.h"
@@ -126,7 +127,7 @@ int main(int argc, char **argv) {
 	if (r)
 		return r;
 	if (options.version)
-		puts("lockd-web " WEB_VERSION);
+		printf("lockd-web %s\n", web_version);
 	else if (options.help)
 		options_print_help();
 	else

@@ -118,10 +118,38 @@ static bool all_answered(const struct lockd_node_list *list) {
 	return true;
 }
 
+static bool versions_differ(const struct lockd_node_list *list) {
+	const char *first = NULL;
+
+	for (size_t i = 0; i < list->n; i++) {
+		if (list->nodes[i].status || !list->nodes[i].version[0])
+			continue;
+		if (!first)
+			first = list->nodes[i].version;
+		else if (strcmp(first, list->nodes[i].version) != 0)
+			return true;
+	}
+	return false;
+}
+
+/* Makes a narrow terminal keep VERSION, if necessary at the expense of the counts of sessions and locks. */
+static void prefer_version(struct column *shown, size_t n) {
+	for (size_t i = 0; i < n; i++)
+		if (strcmp(shown[i].key, "version") == 0)
+			shown[i].spare = 0;
+		else if (strcmp(shown[i].key, "sessions") == 0 || strcmp(shown[i].key, "locks") == 0)
+			shown[i].spare = 1;
+}
+
 static int print_nodes(const struct lockd_node_list *list, const struct cluster_summary *summary, const char *output) {
+	struct column shown[sizeof columns / sizeof *columns];
+	const struct sheet sheet = {node_sheet.name, shown, node_sheet.n};
 	struct table table;
 
-	table_init(&table, &node_sheet, output, false);
+	memcpy(shown, columns, sizeof columns);
+	if (versions_differ(list))
+		prefer_version(shown, sheet.n);
+	table_init(&table, &sheet, output, false);
 	for (size_t i = 0; i < list->n; i++) {
 		const struct lockd_node_info *node = &list->nodes[i];
 

@@ -36,7 +36,8 @@ By default, connections are neither authenticated nor encrypted. See *SECURITY*.
 	Validates the file and the flags, reports errors, and exits.
 
 *--version*
-	Prints the version.
+	Prints the release and the commit, such as _0.2.0+g1a2b3c4_. The commit is omitted if the build could not
+	determine it.
 
 *--help*
 	Lists every key with its range and default.
@@ -173,7 +174,7 @@ In the following cases the default epoch may be too low. Pass an *--epoch* great
 # UPGRADING
 
 Upgrade one node at a time, and wait for each to catch up. No request is lost, because a leader transfers leadership
-before it stops.
+before it stops. The VERSION column of *lockctl status* shows which nodes have been upgraded.
 
 Features that change the log are enabled only when every member, including learners, supports them. The leader then
 raises the state machine version, and each node logs _event=machine-version_. During an upgrade, *lockctl status* shows

@@ -177,6 +177,7 @@ integration_test(churn 300 2)
 integration_test(lagging_follower 180)
 integration_test(install 120 ${PROJECT_SOURCE_DIR})
 integration_test(cmake_consumer 180 ${PROJECT_SOURCE_DIR})
+integration_test(version 60 ${PROJECT_SOURCE_DIR})
 integration_test(debian_metadata 60 ${PROJECT_SOURCE_DIR})
 if(NOT LOCKD_SANITIZE) # neither Python nor what a service may do suits a sanitizer
   integration_test(python 180 ${PROJECT_SOURCE_DIR})

@@ -36,6 +36,9 @@ rm -f "$root"/debs/*-dbgsym_*
 cp /etc/resolv.conf "$root/etc"
 inside() { chroot "$root" env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root DEBIAN_FRONTEND=noninteractive "$@" >"$work/log" 2>&1; }
 inside apt-get update -q && inside sh -c 'apt-get install -q -y --no-install-recommends gcc libc6-dev pkg-config /debs/*.deb' || fail "the installation"
+[ -s "$root/usr/share/zsh/vendor-completions/_lockctl" ] || fail "no zsh completion in vendor-completions"
+version=$(cmake -P "$source/cmake/BuildVersion.cmake")
+inside lockd --version && grep -qxF "lockd $version" "$work/log" || fail "the packaged lockd does not report $version"
 [ ! -e "$root/etc/systemd/system/multi-user.target.wants/lockd.service" ] || fail "the service was enabled unasked"
 
 cat >"$root/story" <<'END'

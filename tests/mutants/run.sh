@@ -38,10 +38,11 @@ done
 # Only what the programs of the mutants need.
 cat >"$work/tree/CMakeLists.txt" <<'CMAKE'
 cmake_minimum_required(VERSION 3.25)
-project(lockd VERSION 0.1.0 LANGUAGES C CXX)
+project(lockd VERSION 0.0.0 LANGUAGES C CXX)
 include(GNUInstallDirs)
 include(cmake/Options.cmake)
 include(cmake/Dependencies.cmake)
+include(cmake/Version.cmake)
 add_subdirectory(api)
 add_subdirectory(net)
 add_subdirectory(tls)

@@ -4,6 +4,7 @@
 #include "web/base/clock.h"
 #include "web/base/options.h"
 #include "web/base/to_json.h"
+#include "web/base/version.h"
 #include "web/cache/lock_cache.h"
 #include "web/cache/node_poller.h"
 #include "web/http/request.h"
@@ -31,7 +32,7 @@ void get_user(struct request *request) {
 
 	request_reply(request, json_pack("{s:o, s:b, s:b, s:o, s:s}", "name", to_json_text(request->user->name),
 					 "has_visitors", users_configured(request->web->users), "may_act", !why_not,
-					 "why_not", to_json_text(why_not), "version", WEB_VERSION));
+					 "why_not", to_json_text(why_not), "version", web_version));
 }
 
 /* ---- Locks ------------------------------------------------------------------------------------------------------ */

@@ -861,6 +861,8 @@ enum lockd_status lockd_nodes(struct lockd_client *client, int timeout_ms, struc
 		peers[4].roles = LOCKD_ROLE_VOTER | LOCKD_ROLE_OUTGOING | LOCKD_ROLE_LOST;
 	if (getenv("FAKE_UPGRADE"))
 		nodes[0].machine_version = nodes[1].machine_version = nodes[1].machine_version_max = 1;
+	if (getenv("FAKE_VERSION"))
+		nodes[1].version = getenv("FAKE_VERSION");
 	if (getenv("FAKE_DAMAGE")) {
 		nodes[0].disk_full = getenv("FAKE_DISK_FULL") != NULL;
 		nodes[1].restoring = getenv("FAKE_RESTORING") != NULL;

@@ -67,6 +67,17 @@ static void test_table__wraps_long_text_before_short_text(void **state) {
 	expect_shown(80, "ls", shown, sizeof shown / sizeof *shown);
 }
 
+static void test_table__status_keeps_versions_that_differ(void **state) {
+	static const char *const same[] = {"CHECKPOINT, VERSION"};
+	static const char *const different[] = {" 0.1.0 ", " 0.2.0+g0123abc "};
+
+	(void)state;
+	setenv("FAKE_VERSION", "0.1.0", 1);
+	expect_shown(100, "status", same, 1);
+	setenv("FAKE_VERSION", "0.2.0+g0123abc", 1);
+	expect_shown(100, "status", different, 2);
+}
+
 static void test_table__prints_the_columns_asked_for(void **state) {
 	static const char *const all[] = {" SESSION   LABEL      VALUE         REVISION"};
 
@@ -109,6 +120,7 @@ int main(void) {
 		TEST(fits_the_terminal_and_says_what_is_missing),
 		TEST(wraps_what_cannot_be_left_out),
 		TEST(wraps_long_text_before_short_text),
+		TEST(status_keeps_versions_that_differ),
 		TEST(prints_the_columns_asked_for),
 		TEST(refuses_columns_that_it_has_not),
 	};
