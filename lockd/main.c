@@ -49,12 +49,17 @@ static int serve(struct config *config, int argc, char *const argv[]) {
 	struct reload reload;
 	struct loop *loop;
 	sigset_t awaited;
-	int number;
+	int number, r;
 
 	block_signals(&awaited);
 	config->node.version = LOCKD_VERSION;
 	reload_init(&reload, config);
-	if (loop_open(config, &loop, &error) < 0) {
+	r = loop_open(config, &loop, &error);
+	if (r == -EINTR) {
+		log_info("stopped");
+		return EXIT_SUCCESS;
+	}
+	if (r < 0) {
 		if (config->log_format == LOG_FORMAT_JSON)
 			log_error("%s", error.text);
 		else

@@ -30,10 +30,11 @@ By default, connections are neither authenticated nor encrypted. See *SECURITY*.
 	Reads the configuration from _FILE_. See *lockd.conf*(5).
 
 *--*_KEY_ _VALUE_
-	Sets any key of *lockd.conf*(5), overriding the file. *--peer* flags replace the file's entire peer list.
+	Sets any key of *lockd.conf*(5), overriding the file and the environment. *--peer* flags replace the entire
+	peer list.
 
 *--check-config*
-	Validates the file and the flags, reports errors, and exits.
+	Validates the file, the environment and the flags, reports errors, and exits.
 
 *--version*
 	Prints the release and the commit, such as _0.2.0+g1a2b3c4_. The commit is omitted if the build could not
@@ -634,6 +635,9 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	Start time of the process, in seconds since the Unix epoch.
 
 # ENVIRONMENT
+
+*LOCKD_CONF_NODE*, *LOCKD_CONF_PEER*, ...
+	Each configuration key has a variable. See ENVIRONMENT in *lockd.conf*(5).
 
 *STATE_DIRECTORY*
 	The data directory, if *data* is not set. See *systemd.exec*(5).

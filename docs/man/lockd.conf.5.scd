@@ -10,7 +10,7 @@ The file consists of UTF-8 lines of the form _KEY_ = _VALUE_. It has no sections
 _;_ at the start of a line or after a space begins a comment. Durations are in milliseconds.
 
 Each key except *peer* may appear only once. An unknown key or an out-of-range value is an error, reported with its line
-number. Every key is also a flag of *lockd*(8), and flags override the file.
+number. Every key is also a flag of *lockd*(8) and an environment variable; see *ENVIRONMENT*.
 
 SIGHUP reloads *log-level* and the TLS keys. All other keys require a restart.
 
@@ -19,6 +19,9 @@ SIGHUP reloads *log-level* and the TLS keys. All other keys require a restart.
 *node* (1 to 65535, default 1)
 	The ID of this node, unique in the cluster. The ID is tied to one data directory: never use it with the
 	directory of another node.
+
+	The value *ordinal* derives the ID from the host name, which must end in _-N_ before its first dot. The ID is
+	_N_ + 1, so the host _lockd-0_ is node 1.
 
 *data* (default $STATE_DIRECTORY or ./lockd-data)
 	The directory for the Raft log and the state, on a local disk. It is created if necessary. The path is not
@@ -51,6 +54,9 @@ SIGHUP reloads *log-level* and the TLS keys. All other keys require a restart.
 
 	Other hosts cannot connect to a wildcard such as 0.0.0.0, so a new node of a multi-node cluster refuses it here,
 	and any other node logs a warning. To listen on all interfaces, set *listen-peer* and *listen-client*.
+
+	If the node listens on a host name from its own entry, it waits at startup until that name resolves to a local
+	address. It logs the reason for the wait, and exits with status 1 after 60 s.
 
 	The list is used to bootstrap or join a cluster. A joining node needs to list only itself and some members.
 	After that, the replicated membership takes precedence. See *lockd*(8).
@@ -179,6 +185,21 @@ check-quorum-ms ≤ election-ms-min < election-ms-max
 *log-format* (default text)
 	*text* begins each line with the time and the level, except in the systemd journal, which records both itself.
 	*plain* omits them. *json* writes one object per line. See LOGGING in *lockd*(8).
+
+# ENVIRONMENT
+
+To set a key in the environment, write its name in upper case with underscores, after the prefix *LOCKD_CONF\_*. For
+example, *LOCKD_CONF_LOG_LEVEL=debug* sets *log-level*. Variables override the file, and flags override both. An empty
+value or an unknown variable with this prefix is an error. The variables that Kubernetes injects for Services are
+ignored.
+
+*LOCKD_CONF_PEER* contains all entries, separated by commas or newlines, and replaces the file's entire peer list:
+
+```
+LOCKD_CONF_PEER='1 a:7601 a:7600, 2 b:7601 b:7600, 3 c:7601 c:7600'
+```
+
+The environment of a running node cannot change, so set keys in the file if you want to reload them with SIGHUP.
 
 # EXAMPLE
 

@@ -53,7 +53,7 @@ static const char *const profile_names[] = {[CONFIG_LAN] = "lan", [CONFIG_WAN] =
 #define MEBIBYTES(name, field, min, max, standard, help) ROW(name, KEY_MEBIBYTES, field, min, max, standard, help)
 
 static const struct key keys[] = {
-	NUMBER("node", node.node, 1, 65535, 1, "ID of this node, unique in the cluster"),
+	NUMBER("node", node.node, 1, 65535, 1, "unique ID of this node; or ordinal: 1 on host NAME-0, 2 on NAME-1, and so on"),
 	{"data", KEY_FOLDER, offsetof(struct config, data), 0, 0, 0, "$STATE_DIRECTORY or ./lockd-data",
 	 "data directory for the Raft log and the state"},
 	{"listen-client", KEY_ADDRESS, offsetof(struct config, listen_client), 0, 0, 0,
@@ -136,13 +136,16 @@ int config_fail(struct parse *parse, const char *format, ...) {
 	return -1;
 }
 
-/* "file:12: key = value" or "--key value", as it was given. */
+/* "file:12: key = value", "LOCKD_CONF_KEY=value" or "--key value", as it was given. */
 static const char *where(const struct parse *parse, const struct key *key, const char *value, char out[512]) {
 	const struct origin *origin = &parse->origins[key - keys];
+	char variable[CONFIG_VARIABLE_BYTES_MAX];
 
-	if (origin->flag)
+	if (origin->source == SOURCE_FLAG)
 		snprintf(out, 512, "--%s %s", key->name, value);
-	else if (origin->line > 0)
+	else if (origin->source == SOURCE_ENVIRONMENT)
+		snprintf(out, 512, "%s=%s", config_variable_name(key->name, variable), value);
+	else if (origin->source == SOURCE_FILE)
 		snprintf(out, 512, "%s:%u: %s = %s", parse->file, origin->line, key->name, value);
 	else
 		snprintf(out, 512, "%s = %s (the default%s)", key->name, value,
@@ -261,6 +264,11 @@ static int set_number(struct parse *parse, const struct key *key, const char *va
 	char allowed[96];
 	uint32_t n;
 
+	if (key == config_find_key("node")) {
+		parse->node_from_ordinal = strcmp(value, "ordinal") == 0;
+		if (parse->node_from_ordinal)
+			return 0;
+	}
 	if (!config_parse_number(value, key->max, &n) || n < key->min) {
 		snprintf(allowed, sizeof allowed, "must be a whole number from %u to %u", key->min, key->max);
 		return fail_value(parse, key, value, allowed);
@@ -284,7 +292,7 @@ static int set_text(struct parse *parse, const struct key *key, const char *valu
 
 /* A relative path in the configuration file is looked up in the working directory, and then beside that file. */
 static int set_file(struct parse *parse, const struct key *key, const char *value) {
-	const char *slash = parse->flags || !parse->file ? NULL : strrchr(parse->file, '/');
+	const char *slash = parse->source == SOURCE_FILE ? strrchr(parse->file, '/') : NULL;
 	char beside[CONFIG_TEXT_BYTES_MAX];
 
 	if (!slash || !*value || *value == '/' || access(value, F_OK) == 0)
@@ -357,14 +365,6 @@ static int set_tls(struct parse *parse, const struct key *key, const char *value
 	return fail_value(parse, key, value, "must be off, accept, dial or require");
 }
 
-/* Flags replace the file's list as a whole: half of each would be a third cluster. */
-static void restart_list(struct parse *parse, const struct key *key) {
-	struct origin *origin = &parse->origins[key - keys];
-
-	if (parse->flags && !origin->flag)
-		parse->config->n_peers = 0;
-}
-
 static int add_peer(struct parse *parse, const struct key *key, const char *value) {
 	struct config *config = parse->config;
 	struct config_peer peer;
@@ -394,11 +394,12 @@ static int add_peer(struct parse *parse, const struct key *key, const char *valu
 
 int config_set(struct parse *parse, const struct key *key, const char *value) {
 	struct origin *origin = &parse->origins[key - keys];
-	bool repeated = parse->flags ? origin->flag : origin->line > 0;
+	bool repeated = origin->source == parse->source;
 
-	if (key->kind == KEY_PEER)
-		restart_list(parse, key);
-	*origin = (struct origin){.line = parse->line, .flag = parse->flags};
+	/* Each source replaces the whole peer list, because a mixture would describe a different cluster. */
+	if (key->kind == KEY_PEER && !repeated)
+		parse->config->n_peers = 0;
+	*origin = (struct origin){.source = parse->source, .line = parse->line};
 	if (repeated && key->kind != KEY_PEER)
 		return fail_value(parse, key, value, "is given twice");
 	if (key->kind != KEY_FOLDER && config_begins_with_quote(value))
@@ -478,7 +479,7 @@ static void apply_profile(struct parse *parse) {
 		const struct key *key = config_find_key(wan[i].name);
 		const struct origin *origin = &parse->origins[key - keys];
 
-		if (!origin->flag && origin->line == 0)
+		if (origin->source == SOURCE_DEFAULT)
 			put_number(parse->config, key, wan[i].standard);
 	}
 }
@@ -517,18 +518,40 @@ static int check_timing(struct parse *parse) {
 	return 0;
 }
 
+/* Ordinals start at 0 and node IDs at 1. This runs after all sources are read, because a later one can set a number. */
+static int apply_ordinal(struct parse *parse) {
+	const struct key *key = config_find_key("node");
+	char host[CONFIG_TEXT_BYTES_MAX] = "", allowed[CONFIG_TEXT_BYTES_MAX + 128];
+	const char *dash;
+	uint32_t ordinal;
+
+	if (!parse->node_from_ordinal)
+		return 0;
+	(void)gethostname(host, sizeof host - 1); /* A failure leaves the name empty, which is reported below. */
+	host[strcspn(host, ".")] = '\0';
+	dash = strrchr(host, '-');
+	if (dash && config_parse_number(dash + 1, key->max - 1, &ordinal)) {
+		put_number(parse->config, key, ordinal + 1);
+		return 0;
+	}
+	snprintf(allowed, sizeof allowed,
+		 "the host name '%s' does not end in -N with N from 0 to %u; rename the host, or specify the node ID",
+		 host, key->max - 1);
+	return fail_value(parse, key, "ordinal", allowed);
+}
+
 /* What this node listens on follows from its own entry, unless it is given. */
 static int check_peers(struct parse *parse) {
 	struct config *config = parse->config;
 	const struct config_peer *self = NULL;
-	char node[16];
+	char node[32];
 
 	for (uint32_t i = 0; i < config->n_peers; i++) {
 		if (config->peers[i].node == config->node.node)
 			self = &config->peers[i];
 	}
 	if (config->n_peers > 0 && !self) {
-		snprintf(node, sizeof node, "%u", config->node.node);
+		snprintf(node, sizeof node, parse->node_from_ordinal ? "ordinal (ID %u)" : "%u", config->node.node);
 		return fail_value(parse, config_find_key("node"), node, "the list of peers does not include this node");
 	}
 	if (!*config->listen_client)
@@ -571,7 +594,7 @@ int config_parse(int argc, char *const argv[], struct config *ret, struct config
 	if (outcome == CONFIG_HELP || outcome == CONFIG_VERSION)
 		return outcome;
 	apply_profile(&parse);
-	if (check_timing(&parse) < 0 || check_peers(&parse) < 0 || check_tls(&parse) < 0 ||
+	if (apply_ordinal(&parse) < 0 || check_timing(&parse) < 0 || check_peers(&parse) < 0 || check_tls(&parse) < 0 ||
 	    config_check_former_folder(&parse) < 0)
 		return -1;
 	/* Longer than a round trip with its fsync, by the same margin as the heartbeat. */
@@ -641,7 +664,8 @@ void config_print_help(void) {
 	       "       lockd check [--json] DIR\n\n"
 	       "Without arguments, lockd runs a single-node cluster on the loopback interface.\n"
 	       "FILE contains KEY = VALUE lines. A # or ; at the start of a line or after a\n"
-	       "space begins a comment. Flags override the file.\n\n");
+	       "space begins a comment. The variable LOCKD_CONF_LOG_LEVEL sets log-level, and\n"
+	       "likewise for every key. Variables override the file, and flags override both.\n\n");
 	for (int i = 0; i < N_KEYS; i++) {
 		const struct key *key = &keys[i];
 

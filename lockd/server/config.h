@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The configuration of a node: an INI file without sections and flags of the same names; a flag overrides the file.
+/* The configuration of a node: a file, environment variables and flags, in increasing order of precedence.
  * Every key is one row of the table in config.c, which parsing, checking and --help share. */
 #ifndef LOCKD_SERVER_CONFIG_H
 #define LOCKD_SERVER_CONFIG_H

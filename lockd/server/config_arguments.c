@@ -86,7 +86,7 @@ static bool take_word(struct parse *parse, const char *arg, int *outcome) {
 	return true;
 }
 
-/* The file first, so that flags override it wherever --config stands. */
+/* Reads the file and the environment first, so that flags override them wherever --config stands. */
 int config_read_arguments(struct parse *parse, int argc, char *const argv[], int *ret_outcome) {
 	const char *file = NULL;
 	struct flag flag;
@@ -98,19 +98,19 @@ int config_read_arguments(struct parse *parse, int argc, char *const argv[], int
 	else
 		*ret_outcome = 0;
 	for (int pass = 0; pass < 2; pass++) {
-		parse->flags = pass == 1;
+		parse->source = SOURCE_FLAG;
 		for (int i = parse->recovers ? 2 : 1; i < argc; i++) {
 			if (take_word(parse, argv[i], ret_outcome)) {
 				if (*ret_outcome == CONFIG_HELP || *ret_outcome == CONFIG_VERSION)
 					return 0;
 				continue;
 			}
-			if (next_flag(parse, argc, argv, &i, &flag) < 0 || (parse->flags && set_flag(parse, &flag) < 0))
+			if (next_flag(parse, argc, argv, &i, &flag) < 0 || (pass == 1 && set_flag(parse, &flag) < 0))
 				return -1;
 			if (strcmp(flag.name, "config") == 0)
 				file = flag.value;
 		}
-		if (pass == 0 && file && config_read_file(parse, file) < 0)
+		if (pass == 0 && ((file && config_read_file(parse, file) < 0) || config_read_environment(parse) < 0))
 			return -1;
 	}
 	if (*ret_outcome == CONFIG_RESTORE && !parse->config->backup)

@@ -52,6 +52,7 @@ int config_read_file(struct parse *parse, const char *file) {
 	char *text;
 	int r;
 
+	parse->source = SOURCE_FILE;
 	parse->file = file;
 	text = read_text(parse, &n);
 	if (!text)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Declarations shared by the configuration parser's files: config.c defines the keys, config_file.c reads the file, and
- * config_arguments.c reads the command line. */
+/* Declarations shared by the configuration parser's files: config.c defines the keys, config_file.c reads the file,
+ * config_environment.c reads the environment, and config_arguments.c reads the command line. */
 #ifndef LOCKD_SERVER_CONFIG_PARSE_H
 #define LOCKD_SERVER_CONFIG_PARSE_H
 
@@ -11,10 +11,17 @@
 struct key;
 struct settings_pair;
 
+#define CONFIG_VARIABLE_PREFIX "LOCKD_CONF_"
+
+enum { CONFIG_VARIABLE_BYTES_MAX = 64 };
+
+/* The sources are read in this order, and each overrides the earlier ones. */
+enum config_source { SOURCE_DEFAULT, SOURCE_FILE, SOURCE_ENVIRONMENT, SOURCE_FLAG };
+
 /* Where the value of a key came from, for messages. */
 struct origin {
-	unsigned line; /* of the file; 0: not from there */
-	bool flag;
+	enum config_source source;
+	unsigned line; /* of the file */
 };
 
 struct parse {
@@ -26,9 +33,10 @@ struct parse {
 	char former[2 * CONFIG_TEXT_BYTES_MAX]; /* the data folder as read with the comment behind it; empty: there is
 						   none */
 	char advice[256];                       /* of config_find_folder_fault() */
-	bool flags;                             /* the command line is being read */
-	bool recovers;                          /* it begins with the word recover, or with … */
+	enum config_source source;              /* the source that is being read */
+	bool recovers;                          /* the command line begins with the word recover, or with … */
 	bool restores;                          /* … the word restore, which takes a FILE */
+	bool node_from_ordinal;                 /* node = ordinal */
 	struct origin *origins;                 /* one per key */
 };
 
@@ -50,6 +58,9 @@ void config_note_comment(struct parse *parse, const struct settings_pair *pair);
 /* … and when all is read: 0, or -1: that folder holds the data. */
 int config_check_former_folder(struct parse *parse);
 int config_read_file(struct parse *parse, const char *file);
+int config_read_environment(struct parse *parse);
+/* Writes the name of the environment variable that sets the key `name`, and returns `out`. */
+const char *config_variable_name(const char *name, char out[CONFIG_VARIABLE_BYTES_MAX]);
 /* *ret_outcome: as of config_parse(). */
 int config_read_arguments(struct parse *parse, int argc, char *const argv[], int *ret_outcome);
 /* `lockd check DIR` asks for no configuration: the folder may be of any node, and lie anywhere. */

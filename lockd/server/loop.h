@@ -20,7 +20,7 @@ struct loop_error {
 int loop_fail(struct loop_error *error, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Opens the data folder, restores the node and binds both ports. 0, or -1 with a sentence that says what failed, why,
- * and what to do. `config` is copied. */
+ * and what to do. Returns -EINTR if a stop signal ended the wait for the node's host name. `config` is copied. */
 int loop_open(const struct config *config, struct loop **ret, struct loop_error *error);
 /* Starts the threads; from here on the node takes part. */
 void loop_start(struct loop *loop);

@@ -8,6 +8,7 @@
 #include "lockd/io/log.h"
 #include "lockd/io/notify.h"
 #include "loop_state.h"
+#include "name_wait.h"
 #include "repair.h"
 #include "tls_setup.h"
 
@@ -53,9 +54,9 @@ static int bind_listener(struct loop *loop, struct listener *listener, const cha
 		return loop_fail(error,
 				 "cannot listen on %s: the path exists and is not a socket; choose another path (%s)",
 				 address, key);
-	r = *address ? listener_open(listener, address, &loop->inbox) : 0;
-	if (r == 0)
-		return 0;
+	r = *address ? name_wait_listen(&loop->config, listener, address, &loop->inbox) : 0;
+	if (r == 0 || r == -EINTR)
+		return r;
 	return loop_fail(error, "cannot listen on %s: %s; %s (%s)", address, error_text(r),
 			 address_check_remedy(&loop->config, address, r), key);
 }
@@ -189,6 +190,7 @@ int loop_open(const struct config *config, struct loop **ret, struct loop_error 
 	struct loop *loop = fatal_alloc(sizeof *loop);
 	struct store_sizes sizes;
 	char why[TLS_SETUP_REASON_BYTES_MAX];
+	int r = 0;
 
 	loop->config = *config;
 	loop->stop.kind = INBOX_STOP;
@@ -206,11 +208,12 @@ int loop_open(const struct config *config, struct loop **ret, struct loop_error 
 	}
 	if (open_store(loop, error) < 0)
 		goto fail;
-	if (bind_listener(loop, &loop->peer_listener, config->listen_peer, "listen-peer", error) < 0)
-		goto fail;
-	if (bind_listener(loop, &loop->client_listener, config->listen_client, "listen-client", error) < 0)
-		goto fail;
-	if (bind_listener(loop, &loop->local_listener, config->listen_local, "listen-local", error) < 0)
+	r = bind_listener(loop, &loop->peer_listener, config->listen_peer, "listen-peer", error);
+	if (r == 0)
+		r = bind_listener(loop, &loop->client_listener, config->listen_client, "listen-client", error);
+	if (r == 0)
+		r = bind_listener(loop, &loop->local_listener, config->listen_local, "listen-local", error);
+	if (r < 0)
 		goto fail;
 	complete_addresses(loop);
 	if (restore(loop, error) < 0 || fit_identity(loop, error) < 0 || fit_timing(loop, error) < 0)
@@ -226,7 +229,7 @@ int loop_open(const struct config *config, struct loop **ret, struct loop_error 
 	return 0;
 fail:
 	loop_close(loop);
-	return -1;
+	return r == -EINTR ? r : -1;
 }
 
 /* Logs the address that a host name resolved to. Many systems map their own host name to a loopback address. */

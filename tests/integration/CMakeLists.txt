@@ -59,6 +59,7 @@ endfunction()
 
 integration_test(single 60)
 integration_test(commands 120)
+integration_test(environment 120)
 integration_test(wait_timeouts 120)
 integration_test(systemd_drop_in 60)
 set_tests_properties(integration.systemd_drop_in PROPERTIES SKIP_RETURN_CODE 77)

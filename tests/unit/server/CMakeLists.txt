@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The configuration is tested in a working directory of its own, where it writes files.
 unit_test(server-config test_config.c LIBS config)
+unit_test(server-config_environment test_config_environment.c LIBS config)
 foreach(unit survey systemd_watchdog web)
   unit_test(server-${unit} test_${unit}.c LIBS server)
 endforeach()
@@ -13,6 +14,6 @@ set(io ${PROJECT_SOURCE_DIR}/lockd/io)
 unit_test(server-client_connections test_client_connections.c ${PROJECT_SOURCE_DIR}/lockd/server/client_connections.c
           ${io}/events.c ${io}/fatal.c ${io}/log.c ${io}/log_json.c ${io}/throttle.c LIBS raft api)
 
-foreach(unit client_connections config exposition survey tls_setup web)
+foreach(unit client_connections config config_environment exposition survey tls_setup web)
   target_compile_definitions(test-server-${unit} PRIVATE _GNU_SOURCE)
 endforeach()
