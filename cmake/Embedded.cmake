@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-# lockd as part of another project (add_subdirectory, FetchContent): the client library as the target lockd::lockd, and
-# nothing else of ours among the targets, tests and files of that project. Static, or shared with BUILD_SHARED_LIBS.
+# lockd as part of another project (add_subdirectory, FetchContent): the client library as the target lockd::lockd, its
+# TLS plug-in as lockd-tls, and no other targets, tests or installed files. The library is static, or shared with
+# BUILD_SHARED_LIBS.
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(LOCKD_PROTOBUF_C REQUIRED libprotobuf-c)
 pkg_check_modules(LOCKD_XXHASH REQUIRED libxxhash)
 pkg_check_modules(LOCKD_MD REQUIRED libmd)
 pkg_check_modules(LOCKD_LIBBSD REQUIRED libbsd)
+pkg_check_modules(LOCKD_OPENSSL openssl>=3)
 find_program(LOCKD_PROTOC_C protoc-c REQUIRED)
 
 set(PROTOC_C ${LOCKD_PROTOC_C})
@@ -38,4 +40,30 @@ else()
     COMMAND ${CMAKE_AR} rcs $<TARGET_FILE:lockd> lockd.o
     COMMAND_EXPAND_LISTS
     VERBATIM)
+endif()
+
+if(NOT LOCKD_OPENSSL_FOUND)
+  message(WARNING "lockd: the TLS plug-in is not built, because OpenSSL 3 was not found (Debian: libssl-dev).")
+  return()
+endif()
+
+# The library loads the plug-in when a connection first needs TLS.
+file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/client-lib/plugin/*.c ${PROJECT_SOURCE_DIR}/tls/*.c)
+add_library(lockd-tls SHARED ${sources} ${PROJECT_SOURCE_DIR}/api/text.c)
+set_target_properties(lockd-tls PROPERTIES
+  C_STANDARD 11 C_EXTENSIONS ON C_VISIBILITY_PRESET hidden VERSION ${PROJECT_VERSION} SOVERSION 0)
+target_compile_definitions(lockd-tls PRIVATE _GNU_SOURCE)
+target_compile_options(lockd-tls PRIVATE -fno-strict-aliasing -UNDEBUG -w)
+target_include_directories(lockd-tls PRIVATE
+  ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/api/include ${LOCKD_OPENSSL_INCLUDE_DIRS})
+target_link_libraries(lockd-tls PRIVATE ${LOCKD_OPENSSL_LINK_LIBRARIES} ${CMAKE_DL_LIBS} -pthread)
+target_link_options(lockd-tls PRIVATE -Wl,--version-script=${PROJECT_SOURCE_DIR}/client-lib/liblockd-tls.map)
+add_dependencies(lockd lockd-tls)
+
+if(type STREQUAL SHARED_LIBRARY)
+  set_property(TARGET lockd APPEND PROPERTY BUILD_RPATH $ORIGIN)
+  set_property(TARGET lockd APPEND PROPERTY INSTALL_RPATH $ORIGIN)
+else()
+  # CMake adds a link directory to the program's run path in the build tree, and removes it on installation.
+  target_link_directories(lockd INTERFACE $<BUILD_INTERFACE:$<TARGET_FILE_DIR:lockd-tls>>)
 endif()

@@ -17,6 +17,9 @@ scripts/packages.sh search
 build release all tests
 run_ctest release -j "$(nproc)" -R '^(lint.symbols|unit\.)'
 run_test tests/integration/packages.sh .
+run_test tests/integration/pip.sh build/release .
+run_test tests/integration/client_dependencies.sh build/release . bookworm
+run_test tests/integration/client_dependencies.sh build/release . trixie
 run_test tests/integration/singletons.sh build/release . 20
 run_test tests/web/lists.sh build/release 200000
 run_test tests/web/election.sh build/release . node go java

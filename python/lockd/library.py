@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import ctypes
 import math
+import os
 from ctypes import POINTER, Structure, c_char_p, c_int, c_int64, c_size_t, c_uint32, c_uint64, c_void_p
 from typing import Any
 
@@ -136,13 +137,16 @@ class LockList(Structure):
 
 
 def _load(kind: type[ctypes.CDLL]) -> ctypes.CDLL:
+    # A wheel contains the library. Other installations use the system's.
+    bundled = os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib", "liblockd.so.0")
+    if os.path.exists(bundled):
+        path, remedy = bundled, "install a wheel that was built for this system"
+    else:
+        path, remedy = "liblockd.so.0", "install liblockd0, or run ldconfig after installing under /usr/local"
     try:
-        loaded = kind("liblockd.so.0")
+        loaded = kind(path)
     except OSError as error:
-        raise ImportError(
-            f"cannot load the lockd C library: {error}; "
-            "install liblockd0, or run ldconfig after installing under /usr/local"
-        ) from error
+        raise ImportError(f"cannot load the lockd C library: {error}; {remedy}") from error
     functions: dict[str, tuple[Any, ...]] = {  # return type, then argument types
         "lockd_status_name": (c_char_p, c_int),
         "lockd_status_text": (c_char_p, c_int),

@@ -2,11 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 # cmake_consumer.sh BUILD SOURCE: another CMake project gets lockd::lockd from an installation and from the sources, and nothing else of
 # ours: its own targets may have the names of ours. The build needs cmocka for the tests alone, and `install` builds none.
-. "$(dirname "$0")/test.bash"
+# Each program takes a lock over TLS, from its build tree and after its installation.
+. "$(dirname "$0")/tls_node.bash"
 build=$1 source=$2
 cluster_begin "$build" 1
 node_start 1
 cluster_wait_leader 20 >/dev/null || fail "no leader"
+require_tls
+unset LD_LIBRARY_PATH
 expect_exit 0 cmake --install "$build" --prefix "$folder/prefix"
 san=$(grep -oP '^LOCKD_SANITIZE:STRING=\K.+' "$build/CMakeCache.txt" || true)
 
@@ -45,13 +48,24 @@ serves installed "-DCMAKE_PREFIX_PATH=$folder/prefix"
 # As after a download: FETCHCONTENT_SOURCE_DIR_… stands for it.
 project fetched 'include(FetchContent)
 	FetchContent_Declare(lockd GIT_REPOSITORY https://example.org/lockd.git)
-	FetchContent_MakeAvailable(lockd)'
+	set(CMAKE_INSTALL_RPATH "$ORIGIN/../lib")
+	FetchContent_MakeAvailable(lockd)
+	install(TARGETS lockd lockd-tls DESTINATION lib COMPONENT libraries EXCLUDE_FROM_ALL)'
 launcher=$(command -v ccache)
 for shared in OFF ON; do
+	# A sanitizer's dlopen() ignores the run path of the program.
+	[ -z "$san" ] || export LD_LIBRARY_PATH=$folder/fetched/build/_deps/lockd-build
 	serves fetched "-DFETCHCONTENT_SOURCE_DIR_LOCKD=$source" -DBUILD_SHARED_LIBS=$shared ${launcher:+"-DCMAKE_C_COMPILER_LAUNCHER=$launcher"}
+	for component in Unspecified libraries; do
+		expect_exit 0 cmake --install "$folder/fetched/build" --prefix "$folder/shared-$shared" --component $component
+	done
+	mv "$folder/fetched/build" "$folder/fetched/hidden"
+	[ -z "$san" ] || export LD_LIBRARY_PATH=$folder/shared-$shared/lib
+	expect_exit 0 "$folder/shared-$shared/bin/lock"
+	mv "$folder/fetched/hidden" "$folder/fetched/build"
 done
 ours=$(cmake --build "$folder/fetched/build" --target help | grep -oP '^[\w.-]+(?=: phony$)' |
-	grep -vxE 'all|api|clean|codegen|config|edit_cache|help|install|list_install_components|lock|lockd|liblockd.*|rebuild_cache|test|tests')
+	grep -vxE 'all|api|clean|codegen|config|edit_cache|help|install|list_install_components|lock|lockd|lockd-tls|liblockd.*|rebuild_cache|test|tests')
 [ -z "$ours" ] || fail "these targets came along: $ours"
 expect_exit 0 cmake --install "$folder/fetched/build" --prefix "$folder/theirs"
 [ "$(cd "$folder/theirs" && find . -type f)" = ./bin/lock ] || fail "these files came along: $(find "$folder/theirs")"
@@ -66,6 +80,11 @@ export PKG_CONFIG_LIBDIR=$folder/pc
 expect_exit 1 cmake -S "$source" -B "$folder/with" -G Ninja
 expect_text "$folder/err" 'LOCKD_TESTS=OFF'
 expect_exit 0 cmake -S "$source" -B "$folder/without" -G Ninja -DLOCKD_TESTS=OFF
+# Where OpenSSL is not installed either, an embedding project is configured without the plug-in.
+rm "$folder/pc/openssl.pc"
+sed -i '/lockd-tls/d' "$folder/fetched/CMakeLists.txt"
+expect_exit 0 cmake -S "$folder/fetched" -B "$folder/plain" -G Ninja "-DFETCHCONTENT_SOURCE_DIR_LOCKD=$source"
+expect_text "$folder/err" 'TLS plug-in is not built'
 unset PKG_CONFIG_LIBDIR
 expect_exit 0 cmake -S "$source" -B "$folder/with" -G Ninja
 expect_exit 0 ninja -C "$folder/with" -t commands install

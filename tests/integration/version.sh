@@ -24,7 +24,6 @@ export GIT_CONFIG_GLOBAL=/dev/null GIT_{AUTHOR,COMMITTER}_NAME=test GIT_{AUTHOR,
 tree=$folder/outer/lockd
 mkdir -p "$tree" "$folder/exported"
 cp -R "$source/cmake" "$source/.gitattributes" "$tree"
-# shellcheck disable=SC2016 # Git expands this placeholder.
 echo '$Format:%H$' >"$tree/cmake/commit.txt"
 cat >"$tree/CMakeLists.txt" <<'END'
 cmake_minimum_required(VERSION 3.25)
