@@ -7,11 +7,11 @@
 #ifndef NET_LOOKUP_H
 #define NET_LOOKUP_H
 
+#include <bsd/sys/queue.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <stdbool.h>
 #include <stddef.h>
-#include <sys/queue.h>
 
 enum {
 	LOOKUP_HOST_BYTES_MAX = 256,                                           /* with the zero at the end */

@@ -12,6 +12,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#ifndef MHD_HTTP_CONTENT_TOO_LARGE /* Older versions of libmicrohttpd use another name. */
+#define MHD_HTTP_CONTENT_TOO_LARGE 413
+#endif
+
 struct exchange {
 	struct request *request;
 	struct task task;

@@ -7,6 +7,7 @@
 #include "bench/load/latency.h"
 #include "bench/load/options.h"
 
+#include <bsd/sys/queue.h>
 #include <err.h>
 #include <errno.h>
 #include <netinet/in.h>
@@ -14,7 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <sys/queue.h>
 #include <sys/socket.h>
 #include <sys/timerfd.h>
 #include <unistd.h>

@@ -13,14 +13,29 @@
 #include <stdatomic.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+/* A container may allow 2^30 descriptors; closing each would delay the watchdog by minutes. */
+enum { CLOSED_FDS_MAX = 1 << 16 };
 
 /* Stored in memory shared by lockctl and the watchdog. */
 struct guard_target {
 	_Atomic int64_t kill_at_ms;
 	_Atomic pid_t group; /* 0: not known yet */
 };
+
+/* musl has no wrapper for close_range, and Linux before 5.9 and some seccomp filters reject the call. */
+static void close_from(int first) {
+	struct rlimit limit;
+
+	if (syscall(SYS_close_range, first, ~0U, 0) == 0 || getrlimit(RLIMIT_NOFILE, &limit) < 0)
+		return;
+	for (int fd = first; (rlim_t)fd < limit.rlim_cur && fd < CLOSED_FDS_MAX; fd++)
+		(void)close(fd);
+}
 
 static void detach(int pipe_end) {
 	sigset_t all;
@@ -31,7 +46,7 @@ static void detach(int pipe_end) {
 	(void)prctl(PR_SET_NAME, "lockctl-guard");
 	/* Inherited descriptors would keep lockctl's connections and output pipes open after it exits. */
 	(void)dup2(pipe_end, STDIN_FILENO);
-	(void)close_range(STDIN_FILENO + 1, ~0U, 0);
+	close_from(STDIN_FILENO + 1);
 }
 
 _Noreturn static void run_watchdog(const struct guard_target *target, int pipe_end) {

@@ -10,12 +10,14 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <libgen.h>
+#include <linux/fs.h>
 #include <lockd/admin.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -155,7 +157,9 @@ static int sync_folder(struct target *target) {
 
 static int rename_target(const struct arguments *arguments, struct target *target) {
 	bool force = arguments_given(arguments, OPTION_FORCE);
-	int r = renameat2(AT_FDCWD, target->partial, AT_FDCWD, target->path, force ? 0 : RENAME_NOREPLACE);
+	/* musl has no wrapper for renameat2. */
+	long r = syscall(SYS_renameat2, AT_FDCWD, target->partial, AT_FDCWD, target->path,
+			 force ? 0 : RENAME_NOREPLACE);
 
 	/* Some file systems cannot refuse to replace; that the name was free has been seen. */
 	if (r < 0 && (errno == EINVAL || errno == ENOSYS))

@@ -19,7 +19,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/eventfd.h>
-#include <sys/pidfd.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -71,7 +71,7 @@ static int find_process(const char *election, const struct lockd_session_info *h
 		       election, holder->host, holder->pid);
 		return EXIT_OTHER;
 	}
-	fd = pidfd_open((pid_t)holder->pid, 0);
+	fd = (int)syscall(SYS_pidfd_open, (pid_t)holder->pid, 0); /* glibc before 2.36 and musl have no wrapper. */
 	if (fd < 0) {
 		report("resign: %s: cannot signal the leader's local process (pid %" PRIu32 "): %s", election,
 		       holder->pid, strerror(errno));
@@ -123,7 +123,7 @@ static int ask(const struct arguments *arguments, struct lockd_client *client, c
 		return report_status(client, "resign", status);
 	}
 
-	if (pidfd_send_signal(process_fd, SIGTERM, NULL, 0) < 0 && errno != ESRCH) {
+	if (syscall(SYS_pidfd_send_signal, process_fd, SIGTERM, NULL, 0) < 0 && errno != ESRCH) {
 		report("resign: %s: cannot send SIGTERM to pid %" PRIu32 ": %s", election, lock->holder.pid,
 		       strerror(errno));
 		r = EXIT_OTHER;

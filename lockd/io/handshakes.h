@@ -5,9 +5,9 @@
 #ifndef LOCKD_IO_HANDSHAKES_H
 #define LOCKD_IO_HANDSHAKES_H
 
+#include <bsd/sys/queue.h>
 #include <pthread.h>
 #include <stdbool.h>
-#include <sys/queue.h>
 
 enum { HANDSHAKES_THREADS_MAX = 4 };
 

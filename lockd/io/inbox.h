@@ -13,11 +13,11 @@
 
 #include "lockd/io/blocks.h"
 
+#include <bsd/sys/queue.h>
 #include <pthread.h>
 #include <raft/raft.h>
 #include <stdbool.h>
 #include <stddef.h>
-#include <sys/queue.h>
 
 enum inbox_kind {
 	INBOX_ACCEPTED,      /* struct listener_accept */

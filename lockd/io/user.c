@@ -3,17 +3,19 @@
  * if it uses the network, and the event loop iteration that accepts a connection must not block. */
 #include "user.h"
 
+#include <pthread.h>
 #include <pwd.h>
 #include <stdio.h>
 
 enum {
 	UID_UNMAPPED = 65534, /* /proc/sys/kernel/overflowuid */
-	LINE_BYTES_MAX = 4096,
 };
 
+/* Protects the static result of fgetpwent(). musl has no fgetpwent_r(). */
+static pthread_mutex_t entry_lock = PTHREAD_MUTEX_INITIALIZER;
+
 void user_name_principal(uid_t uid, char ret[USER_PRINCIPAL_BYTES_MAX]) {
-	struct passwd line, *found = NULL;
-	char buffer[LINE_BYTES_MAX];
+	const struct passwd *found;
 	FILE *users;
 
 	ret[0] = '\0';
@@ -23,10 +25,12 @@ void user_name_principal(uid_t uid, char ret[USER_PRINCIPAL_BYTES_MAX]) {
 	users = fopen("/etc/passwd", "re");
 	if (!users)
 		return;
-	while (fgetpwent_r(users, &line, buffer, sizeof buffer, &found) == 0 && found->pw_uid != uid)
+	pthread_mutex_lock(&entry_lock);
+	while ((found = fgetpwent(users)) && found->pw_uid != uid)
 		;
 	/* A name that does not fit would be another one's. */
-	if (found && found->pw_uid == uid && snprintf(NULL, 0, "user:%s", line.pw_name) < USER_PRINCIPAL_BYTES_MAX)
-		snprintf(ret, USER_PRINCIPAL_BYTES_MAX, "user:%s", line.pw_name);
+	if (found && snprintf(NULL, 0, "user:%s", found->pw_name) < USER_PRINCIPAL_BYTES_MAX)
+		snprintf(ret, USER_PRINCIPAL_BYTES_MAX, "user:%s", found->pw_name);
+	pthread_mutex_unlock(&entry_lock);
 	fclose(users);
 }

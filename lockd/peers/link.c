@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 
 struct link *link_new(struct peers *peers, enum link_kind kind, struct peer *peer, raft_usec deadline) {
 	struct link *link = fatal_alloc(sizeof *link);
@@ -73,7 +74,11 @@ void link_complain(struct peer *peer, const char *why) {
 }
 
 void link_dial_later(struct peers *peers, struct peer *peer) {
-	peer->dial_at = peers->now + arc4random_uniform(peer->backoff_ms * 1000);
+	uint32_t fraction; /* of the backoff, in units of 2^-32 */
+
+	if (getrandom(&fraction, sizeof fraction, GRND_NONBLOCK) != sizeof fraction)
+		fraction = UINT32_MAX;
+	peer->dial_at = peers->now + (((uint64_t)peer->backoff_ms * 1000 * fraction) >> 32);
 	peer->backoff_ms = peer->backoff_ms * 2 < PEER_BACKOFF_MS_MAX ? peer->backoff_ms * 2 : PEER_BACKOFF_MS_MAX;
 }
 

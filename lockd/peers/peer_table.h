@@ -8,7 +8,7 @@
 #include "lockd/peers/hello.h"
 #include "lockd/peers/urgent.h"
 
-#include <sys/queue.h>
+#include <bsd/sys/queue.h>
 
 struct link;
 

@@ -21,7 +21,7 @@
 #include "lockd/node/node.h"
 #include "lockd/peers/proxy.h"
 
-#include <sys/queue.h>
+#include <bsd/sys/queue.h>
 
 enum {
 	CLIENT_CONNECTIONS_STALLED_MS = 30000, /* 35 kB/s are enough to stay */

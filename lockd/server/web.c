@@ -9,6 +9,7 @@
 
 #include <arpa/inet.h>
 #include <assert.h>
+#include <bsd/sys/queue.h>
 #include <errno.h>
 #include <microhttpd.h>
 #include <netdb.h>
@@ -16,7 +17,6 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/queue.h>
 #include <sys/socket.h>
 #include <sys/statvfs.h>
 #include <unistd.h>

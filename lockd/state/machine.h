@@ -23,9 +23,9 @@
 #include "api/slot.h"
 #include "api/record.pb-c.h"
 
+#include <bsd/sys/queue.h>
 #include <bsd/sys/tree.h>
 #include <string.h>
-#include <sys/queue.h>
 
 enum {
 	STATE_ROW_KINDS = STATE_RECOVERY + 1,

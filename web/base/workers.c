@@ -2,9 +2,9 @@
 #include "web/base/workers.h"
 #include "web/base/bounds.h"
 
+#include <bsd/sys/queue.h>
 #include <pthread.h>
 #include <stdlib.h>
-#include <sys/queue.h>
 
 struct job {
 	STAILQ_ENTRY(job) next;

@@ -2,10 +2,10 @@
 #include "web/cache/lock_cache.h"
 #include "web/base/clock.h"
 
+#include <bsd/sys/queue.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/queue.h>
 
 enum {
 	/* The refresh interval is ten times the duration of the last refresh, within these bounds. */

@@ -7,11 +7,11 @@
 #include "web/http/user.h"
 
 #include <assert.h>
+#include <bsd/sys/queue.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/queue.h>
 #include <unistd.h>
 #include <uthash.h>
 

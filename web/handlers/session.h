@@ -17,10 +17,10 @@
 #ifndef WEB_HANDLERS_SESSION_H
 #define WEB_HANDLERS_SESSION_H
 
+#include <bsd/sys/queue.h>
 #include <jansson.h>
 #include <lockd/lockd.h>
 #include <stdbool.h>
-#include <sys/queue.h>
 
 struct http_sessions;
 struct http_session;

@@ -5,11 +5,11 @@
 #include "web/base/clock.h"
 #include "web/base/workers.h"
 
+#include <bsd/sys/queue.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <sys/queue.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>

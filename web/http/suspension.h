@@ -4,10 +4,10 @@
 #ifndef WEB_HTTP_SUSPENSION_H
 #define WEB_HTTP_SUSPENSION_H
 
+#include <bsd/sys/queue.h>
 #include <microhttpd.h>
 #include <stdbool.h>
 #include <stdint.h>
-#include <sys/queue.h>
 
 struct suspensions;
 

@@ -11,12 +11,12 @@
 #include "web/http/user_file.h"
 
 #include <arpa/inet.h>
+#include <bsd/sys/queue.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/queue.h>
 
 enum { VERIFIED_MS = 1000 }; /* how long a verified client certificate is accepted without another verification */
 
