@@ -36,7 +36,7 @@ for name in 'host n1.example' 'host locks.example' 'ip 10.0.0.1' 'ip 127.0.0.1';
 done
 host_matches $two checkip fd00::2 || fail "$two is not for fd00::2"
 ! host_matches $two checkip 10.0.0.1 || fail "$two is for another node's address"
-[ "$(openssl x509 -noout -subject -in $alice)" = 'subject=CN = alice' ] || fail "whose is it: $(openssl x509 -noout -subject -in $alice)"
+[ "$(openssl x509 -noout -subject -nameopt RFC2253 -in $alice)" = 'subject=CN=alice' ] || fail "whose is it: $(openssl x509 -noout -subject -in $alice)"
 openssl x509 -noout -ext subjectAltName -in $alice | grep -q '^ *URI:user:alice$' || fail "no URI user:alice"
 for key in lockd-certs/ca.key lockd-certs/*/*/*.key; do
 	[ "$(stat -c %a "$key")" = 600 ] || fail "$key can be read by others"

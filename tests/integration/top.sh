@@ -4,6 +4,7 @@
 # killed meanwhile.
 . "$(dirname "$0")/test.bash"
 command -v tmux >/dev/null || { echo "skipped: tmux is missing"; exit 77; }
+export LC_ALL=C.UTF-8 # for tmux, for grep and for the escapes in this script
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl
 # Every other verb starts without what only this one needs.

@@ -46,7 +46,6 @@ static struct inbox_item *expect(enum inbox_kind kind) {
 
 static int set_up(void **state) {
 	(void)state;
-	inbox_init(&inbox, 1 << 20);
 	STAILQ_INIT(&pending);
 	if (listener_open(&listener, "127.0.0.1:0", &inbox) != 0)
 		return -1;
@@ -63,8 +62,6 @@ static int tear_down(void **state) {
 		listener_rearm(&listener, accept, 0);
 	}
 	listener_deinit(&listener);
-	nng_fini(); /* joins its threads: one may still be on its way out of inbox_serve() */
-	inbox_deinit(&inbox);
 	return 0;
 }
 
@@ -426,8 +423,12 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_dialler__reports_once_when_cancelled, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_listener__names_the_port_that_is_taken, set_up, tear_down),
 	};
-	int failed = cmocka_run_group_tests(tests, NULL, NULL);
+	int failed;
 
+	/* All tests share the inbox. It must outlive nng's threads, and nng 1.10 hangs in a second nng_fini(). */
+	inbox_init(&inbox, 1 << 20);
+	failed = cmocka_run_group_tests(tests, NULL, NULL);
 	nng_fini();
+	inbox_deinit(&inbox);
 	return failed;
 }

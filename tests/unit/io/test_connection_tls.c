@@ -43,7 +43,6 @@ static void secure(struct security *security, enum security_mode mode, const str
 
 static int set_up(void **state) {
 	(void)state;
-	inbox_init(&inbox, 64 << 20);
 	STAILQ_INIT(&pending);
 	security_init(&called);
 	security_init(&caller);
@@ -61,10 +60,8 @@ static int tear_down(void **state) {
 	while (!listener_is_idle(&listener))
 		listener_rearm(&listener, listener_accept_of(expect(INBOX_ACCEPTED)), 0);
 	listener_deinit(&listener);
-	nng_fini();
 	security_deinit(&called);
 	security_deinit(&caller);
-	inbox_deinit(&inbox);
 	return 0;
 }
 
@@ -248,7 +245,11 @@ int main(void) {
 	node = certificate_make(
 		&(struct certificate_spec){.name = "n1", .names = "IP:127.0.0.1", .use = NODE_KEY_USAGE}, authority);
 	user = certificate_make(&(struct certificate_spec){.name = "alice", .use = USER_KEY_USAGE}, authority);
+	/* All tests share the inbox. It must outlive nng's threads, and nng 1.10 hangs in a second nng_fini(). */
+	inbox_init(&inbox, 64 << 20);
 	failed = cmocka_run_group_tests(tests, NULL, NULL);
+	nng_fini();
+	inbox_deinit(&inbox);
 	certificates_end();
 	return failed;
 }
