@@ -134,8 +134,12 @@ cluster_kill_all() {
 	local job jobs=$(jobs -p) commands=''
 	# A lockctl of the first release leaves its command running, in a group of its own.
 	for job in $jobs; do commands+=" $(ps -o pid= --ppid "$job" | sed 's/^ */-/' || true)"; done
-	kill -KILL "${node_pid[@]}" $jobs $commands 2>/dev/null || true
-	wait 2>/dev/null
+	# bash prints "Killed" for a job at some later point, unless a wait has named that job.
+	{
+		kill -KILL "${node_pid[@]}" $jobs $commands || true
+		wait $jobs || true
+		wait
+	} 2>/dev/null
 }
 
 cluster_end() {

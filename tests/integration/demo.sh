@@ -18,6 +18,7 @@ left() { ls -A "$TMPDIR"; pgrep -f "$TMPDIR"; }
 "$source/scripts/demo.sh" 3 60 >"$work/out" 2>&1 </dev/null || fail "the demo ended with $?"
 grep -q '^result: *nothing was lost' "$work/out" || fail "no result"
 grep -q '^increments: *180 of 180 ' "$work/out" || fail "increments"
+! grep -q Killed "$work/out" || fail "the shell reported a killed job"
 [ -z "$(left)" ] || fail "left behind: $(left)"
 
 # The leader is killed after a quarter of the increments, and all that is left are under way from step 6 on.
