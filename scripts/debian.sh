@@ -30,10 +30,9 @@ fi
 
 cd "$source"
 dpkg-checkbuilddeps 2>/dev/null || {
-	as_root=()
-	[ "$(id -u)" -eq 0 ] || as_root=(sudo)
-	"${as_root[@]}" apt-get update -qq
-	"${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get build-dep -y -qq --no-install-recommends ./ >/dev/null
+	. scripts/apt.bash
+	apt_get update
+	apt_get build-dep --no-install-recommends ./
 }
 # What is unchanged comes from the compiler cache, which debhelper would have in a home of its own.
 export CCACHE_DIR=${CCACHE_DIR:-$HOME/.cache/ccache}

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs what building, running and testing lockd needs on Debian 12. Does nothing when all of it is there.
+# Installs what building, running and testing lockd needs on Debian. On other systems, lists what is missing.
 #   scripts/packages.sh [build|search]     build: only what building and the demo need; search: also what scripts/search.sh needs
 set -euo pipefail
 
 packages=(
 	cmake ninja-build gcc g++ libc6-dev pkg-config
-	libnng-dev libsqlite3-dev libprotobuf-c-dev protobuf-c-compiler libxxhash-dev libbsd-dev libmd-dev uthash-dev
+	libnng-dev libsqlite3-dev libprotobuf-c-dev protobuf-c-compiler protobuf-compiler libxxhash-dev libbsd-dev libmd-dev uthash-dev
 	libsmartcols-dev libncurses-dev libjansson-dev libmicrohttpd-dev libsystemd-dev libssl-dev libcmocka-dev scdoc jq ccache procps util-linux
 )
 case ${1:-} in
@@ -14,14 +14,14 @@ case ${1:-} in
 	packages+=(systemd-container mypy shellcheck flake8 eslint nodejs)
 	packages+=(libinih1) # of the programs of the first release, which are tested against this one
 	packages+=(libjemalloc2 libtcmalloc-minimal4)
-	packages+=(clang libclang-rt-14-dev)
+	packages+=(clang libclang-rt-dev)
 	packages+=(bash-completion zsh fish tmux prometheus haproxy nginx redis-server cron)
 	packages+=(curl python3-jsonschema python3-gevent python3-eventlet chromium chromium-driver) ;;
 build) ;;
 *) echo "usage: scripts/packages.sh [build|search]" >&2; exit 64 ;;
 esac
-[ "${1:-}" != search ] || packages+=(debhelper debootstrap dh-python lintian golang-go openjdk-17-jdk-headless)
 [ "${1:-}" != search ] || packages+=(python3-venv python3-setuptools python3-setuptools-whl python3-wheel-whl)
+[ "${1:-}" != search ] || packages+=(debhelper debootstrap dh-python lintian golang-go default-jdk-headless musl-tools)
 
 # shellcheck source=scripts/apt.bash
 . "$(dirname "$0")/apt.bash"

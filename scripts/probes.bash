@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: Apache-2.0
+# Finds the contents of Debian packages on a system that has another package manager. Sourced by apt.bash.
+
+# probe_of PACKAGE: prints the kind and the name of a file that lockd needs from the package.
+probe_of() {
+	case $1 in
+	ninja-build) echo program ninja ;;
+	protobuf-compiler) echo program protoc ;;
+	protobuf-c-compiler) echo program protoc-gen-c ;;
+	procps) echo program pgrep ;;
+	util-linux) echo program flock ;;
+	man-db) echo program man ;;
+	iproute2) echo program ip ;;
+	e2fsprogs) echo program mkfs.ext4 ;;
+	xz-utils) echo program xz ;;
+	systemd-container) echo program systemd-nspawn ;;
+	nodejs) echo program node ;;
+	cron) echo program crontab ;;
+	chromium-driver) echo program chromedriver ;;
+	golang-go) echo program go ;;
+	default-jdk-headless) echo program javac ;;
+	debhelper) echo program dh ;;
+	dh-python) echo program dh_python3 ;;
+	musl-tools) echo program musl-gcc ;;
+	etcd-server) echo program etcd ;;
+	etcd-client) echo program etcdctl ;;
+	gnuplot-nox) echo program gnuplot ;;
+	libc6-dev) echo header stdio.h ;;
+	libnng-dev) echo header nng/nng.h ;;
+	uthash-dev) echo header uthash.h ;;
+	libzookeeper-mt-dev) echo header zookeeper/zookeeper.h ;;
+	libsqlite3-dev) echo module sqlite3 ;;
+	libsmartcols-dev) echo module smartcols ;;
+	libncurses-dev) echo module ncursesw ;;
+	libjansson-dev) echo module jansson ;;
+	libssl-dev) echo module openssl ;;
+	libcmocka-dev) echo module cmocka ;;
+	libhiredis-dev) echo module hiredis ;;
+	libsystemd-dev | ccache) echo optional "$1" ;;
+	libclang-rt-dev) echo runtime libclang_rt.fuzzer ;;
+	lib*-dev) echo module "${1%-dev}" ;;
+	bash-completion) echo module bash-completion ;;
+	libinih1) echo library libinih.so.1 ;;
+	libjemalloc2) echo library libjemalloc.so.2 ;;
+	libtcmalloc-minimal4) echo library libtcmalloc_minimal.so.4 ;;
+	python3-venv) echo python ensurepip ;;
+	python3-*-whl) echo optional "$1" ;; # Other distributions keep these wheels elsewhere.
+	python3-*) tr - _ <<<"python ${1#python3-}" ;;
+	*) echo program "$1" ;;
+	esac
+}
+
+# is_present KIND NAME
+is_present() {
+	case $1 in
+	optional) ;;
+	program) PATH=$PATH:/usr/sbin:/sbin command -v "$2" ;;
+	header) "${CC:-cc}" -E -x c - <<<"#include <$2>" ;;
+	module) pkg-config --exists "$2" ;;
+	library) [[ $("${CC:-cc}" -print-file-name="$2") == /* ]] ;;
+	runtime) compgen -G "$(clang -print-resource-dir)/lib/*/$2*" ;;
+	python) python3 -c "import $2" || /usr/bin/python3 -c "import $2" ;;
+	esac >/dev/null 2>&1
+}
+
+# require_contents PACKAGE...: fails with a list of the packages whose contents are missing.
+require_contents() {
+	local package kind name missing=()
+	for package; do
+		read -r kind name < <(probe_of "$package")
+		is_present "$kind" "$name" || missing+=("  ${kind/module/pkg-config module} $name (Debian: $package)")
+	done
+	[ ${#missing[@]} -gt 0 ] || return 0
+	echo "$0: this system has no apt; install the following with its package manager, then try again:" >&2
+	printf '%s\n' "${missing[@]}" >&2
+	return 1
+}

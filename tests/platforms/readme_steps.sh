@@ -1,0 +1,38 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# readme_steps.sh [CTEST ARGUMENT...]: the part of debian.sh that runs inside the new system, in the checkout.
+set -uo pipefail
+if [ ! -e ~/enabled-before ]; then
+	echo "$0: this script changes the system; run tests/platforms/debian.sh instead" >&2
+	exit 64
+fi
+failed=0
+fail() {
+	echo "FAILED: $*" >&2
+	failed=1
+}
+
+scripts/demo.sh 2>&1 | tee ~/demo.log || fail "scripts/demo.sh"
+! grep -E 'Killed|deprecated' ~/demo.log || fail "the demo printed a warning"
+scripts/test.sh "$@" || fail "scripts/test.sh"
+
+while read -r link; do
+	[[ $(dpkg-query -S "*/$(basename "$(readlink "$link")")") == *systemd:* ]] || fail "a service is enabled: $link"
+done < <(find /etc/systemd/system /etc/rc[2-5].d -type l ! -name 'K*' | grep -vxFf ~/enabled-before)
+[ ! -e /usr/sbin/policy-rc.d ] || fail "policy-rc.d was left behind"
+# Without apt, the scripts must recognize everything that they have just installed.
+bash -c 'command() { [ "$2" != apt-get ] && builtin command "$@"; }; export -f command
+	scripts/packages.sh' || fail "scripts/packages.sh without apt"
+
+cmake --preset release >/dev/null && cmake --build --preset release | tail -n 1 &&
+	sudo cmake --install build/release >/dev/null && sudo ldconfig || fail "the installation"
+cd "$(mktemp -d)" || exit 1
+# The node uses the default port, so it gets its own network namespace.
+# shellcheck disable=SC2016 # The inner shell expands the variables.
+sudo unshare --net sh -c 'ip link set lo up && exec runuser -u "$SUDO_USER" -- sh -ec "$0"' '
+	/usr/local/sbin/lockd 2>lockd.log &
+	trap "kill $!" EXIT
+	lockctl lock jobs/nightly --wait 20s -- echo "my turn"
+	cc ~/lockd/examples/lock.c -o lock $(pkg-config --cflags --libs lockd)
+	./lock' || fail "the first lock"
+[ $failed -eq 0 ] && echo ok
