@@ -3,12 +3,13 @@
 # TLS plug-in as lockd-tls, and no other targets, tests or installed files. The library is static, or shared with
 # BUILD_SHARED_LIBS.
 find_package(PkgConfig REQUIRED)
-pkg_check_modules(LOCKD_PROTOBUF_C REQUIRED libprotobuf-c)
-pkg_check_modules(LOCKD_XXHASH REQUIRED libxxhash)
-pkg_check_modules(LOCKD_MD REQUIRED libmd)
-pkg_check_modules(LOCKD_LIBBSD REQUIRED libbsd)
+pkg_check_modules(LOCKD_PROTOBUF_C REQUIRED libprotobuf-c>=1.3)
+pkg_check_modules(LOCKD_XXHASH REQUIRED libxxhash>=0.8)
+pkg_check_modules(LOCKD_MD REQUIRED libmd>=1.0)
+pkg_check_modules(LOCKD_LIBBSD REQUIRED libbsd>=0.10)
 pkg_check_modules(LOCKD_OPENSSL openssl>=3)
-find_program(LOCKD_PROTOC_C protoc-c REQUIRED)
+find_program(LOCKD_PROTOC_GEN_C protoc-gen-c REQUIRED)
+find_program(LOCKD_PROTOC_C NAMES protoc protoc-c REQUIRED)
 
 set(PROTOC_C ${LOCKD_PROTOC_C})
 include(api/schemas.cmake)
