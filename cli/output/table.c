@@ -167,6 +167,13 @@ void table_put_number(struct table *table, uint64_t number) {
 	put(table, text);
 }
 
+void table_put_pid(struct table *table, uint32_t pid) {
+	if (pid == 0 && !table->json)
+		table_put_text(table, "lease");
+	else
+		table_put_number(table, pid);
+}
+
 void table_put_bool(struct table *table, bool value) {
 	if (table->streamed && table->json)
 		put_json(table, json_boolean(value));

@@ -43,6 +43,8 @@ void table_stream(struct table *table);
 void table_begin_line(struct table *table);
 void table_put_text(struct table *table, const char *text);
 void table_put_number(struct table *table, uint64_t number);
+/* The pid of a lease by name is 0 in JSON, and shows as "lease" otherwise. */
+void table_put_pid(struct table *table, uint32_t pid);
 
 void table_put_bool(struct table *table, bool value);
 

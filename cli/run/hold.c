@@ -7,6 +7,7 @@
 #include "cli/run/hold.h"
 #include "cli/args/arguments.h"
 #include "cli/base/clock.h"
+#include "cli/base/holder_process.h"
 #include "cli/run/job.h"
 #include "cli/args/connection.h"
 #include "cli/output/document.h"
@@ -223,10 +224,13 @@ static void describe_holder(struct hold *hold, const char *name, char *text, siz
 	if (lockd_show(hold->client, name, NULL, SHOW_MS, &list))
 		return;
 	if (list->n > 0) {
+		const char *label;
+
 		holder = &list->locks->holder;
+		label = holder_label(holder->pid, holder->label);
 		duration_format(list->locks->held_ms, held, sizeof held);
-		(void)snprintf(text, n, " (held by %s on %s, pid %" PRIu32 "%s%s, for %s)", holder->owner, holder->host,
-			       holder->pid, *holder->label ? ", " : "", holder->label, held);
+		(void)snprintf(text, n, " (held by %s on %s, %s%s%s, for %s)", holder->owner, holder->host,
+			       holder_process(holder->pid).text, *label ? ", " : "", label, held);
 	}
 	lockd_lock_list_free(list);
 }

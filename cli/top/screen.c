@@ -5,6 +5,7 @@
 #include "cli/top/screen.h"
 #include "cli/base/clock.h"
 #include "cli/base/duration.h"
+#include "cli/base/holder_process.h"
 #include "cli/base/report.h"
 #include "cli/output/partial.h"
 #include "cli/top/draw_text.h"
@@ -315,6 +316,8 @@ static void name_holder(const struct row *row, char text[1024]) {
 		(void)snprintf(text, 1024, "%" PRIu64 " of %" PRIu32 " permits", view->taken, view->of);
 	else if (view->grants > 1)
 		(void)snprintf(text, 1024, "%s@%s and %" PRIu32 " more", first->owner, first->host, view->grants - 1);
+	else if (first->pid == 0)
+		(void)snprintf(text, 1024, "%s@%s (lease)", first->owner, first->host);
 	else
 		(void)snprintf(text, 1024, "%s@%s:%" PRIu32, first->owner, first->host, first->pid);
 }
@@ -413,8 +416,10 @@ static void draw_locks(int y, struct model *model) {
 /* ---- One lock --------------------------------------------------------------------------------------------------- */
 
 static void describe(const struct lockd_person *person, char text[2048]) {
-	(void)snprintf(text, 2048, "%s on %s, pid %" PRIu32 "%s%s%s", person->owner, person->host, person->pid,
-		       *person->label ? " (" : "", person->label, *person->label ? ")" : "");
+	const char *label = holder_label(person->pid, person->label);
+
+	(void)snprintf(text, 2048, "%s on %s, %s%s%s%s", person->owner, person->host, holder_process(person->pid).text,
+		       *label ? " (" : "", label, *label ? ")" : "");
 }
 
 static int draw_people(int y, const struct lockd_view *view, int64_t age_ms) {
@@ -480,8 +485,8 @@ static void draw_history(int y, const struct lockd_history *history, int64_t age
 		(void)put(y, 10, 5, A_NORMAL, "ago");
 		(void)put(y, 15, 9, how, event);
 		if (*news->owner) {
-			(void)snprintf(text, sizeof text, "%s on %s, pid %" PRIu32 ", token %" PRIu64, news->owner,
-				       news->host, news->pid, news->token);
+			(void)snprintf(text, sizeof text, "%s on %s, %s, token %" PRIu64, news->owner, news->host,
+				       holder_process(news->pid).text, news->token);
 			(void)put(y, 25, COLS - 25, A_NORMAL, text);
 		}
 		y++;

@@ -27,7 +27,7 @@ static int print_leader(const struct arguments *arguments, const struct lockd_lo
 	table_put_number(&table, lock->token);
 	table_put_text(&table, lock->holder.owner);
 	table_put_text(&table, lock->holder.host);
-	table_put_number(&table, lock->holder.pid);
+	table_put_pid(&table, lock->holder.pid);
 	return table_print(&table);
 }
 

@@ -5,6 +5,7 @@
 #include "cli/base/duration.h"
 #include "cli/base/escape.h"
 #include "cli/base/event_name.h"
+#include "cli/base/holder_process.h"
 #include "cli/base/report.h"
 #include "cli/format/answer.h"
 #include "cli/format/recovery_status.h"
@@ -21,8 +22,8 @@ static const char *in_words(uint64_t ms, char text[16]) {
 
 /* "alice on build1, pid 4242 (make)" */
 static void print_person(const struct lockd_person *person) {
-	visible_print("%s on %s, pid %" PRIu32, person->owner, person->host, person->pid);
-	if (*person->label)
+	visible_print("%s on %s, %s", person->owner, person->host, holder_process(person->pid).text);
+	if (*holder_label(person->pid, person->label))
 		visible_print(" (%s)", person->label);
 	if (*person->principal)
 		visible_print(", authenticated as %s", person->principal);
@@ -196,7 +197,10 @@ static int print_history(const struct lockd_history *history, const struct argum
 		table_put_number(&table, news->token);
 		table_put_text(&table, news->owner);
 		table_put_text(&table, news->host);
-		table_put_number(&table, news->pid);
+		if (*news->owner)
+			table_put_pid(&table, news->pid);
+		else
+			table_put_number(&table, news->pid);
 		table_put_text(&table, news->session);
 		table_put_text(&table, arguments->operands[0]);
 		table_put_text(&table, news->value);

@@ -3,6 +3,7 @@
 #include "cli/format/answer.h"
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
+#include "cli/base/holder_process.h"
 #include "cli/output/document.h"
 #include "cli/base/duration.h"
 #include "cli/base/report.h"
@@ -50,7 +51,7 @@ static void put_lock(struct table *table, const struct lockd_view *lock, const c
 	table_put_text(table, lock->name);
 	table_put_text(table, holder->owner);
 	table_put_text(table, holder->host);
-	table_put_number(table, holder->pid);
+	table_put_pid(table, holder->pid);
 	table_put_number(table, lock->token);
 	table_put_number(table, lock->held_ms);
 	table_put_number(table, lock->waiting);
@@ -191,7 +192,7 @@ static int print_people(const struct sheet *sheet, const struct lockd_person *co
 		table_put_number(&table, i + 1);
 		table_put_text(&table, people[i]->owner);
 		table_put_text(&table, people[i]->host);
-		table_put_number(&table, people[i]->pid);
+		table_put_pid(&table, people[i]->pid);
 		table_put_text(&table, people[i]->session);
 		table_put_text(&table, people[i]->label);
 	}
@@ -215,7 +216,7 @@ static int print_lock(const struct lockd_view *lock) {
 	print_field("Value:", lock->value);
 	printf("%-10s%" PRIu64 "\n", "Token:", lock->token);
 	print_field("Mode:", describe_hold(lock, text));
-	visible_print("%-10s%s on %s, pid %" PRIu32 "\n", "Holder:", holder->owner, holder->host, holder->pid);
+	visible_print("%-10s%s on %s, %s\n", "Holder:", holder->owner, holder->host, holder_process(holder->pid).text);
 	print_field("Known as:", holder->principal);
 	print_field("Session:", holder->session);
 	print_field("Label:", holder->label);

@@ -240,6 +240,8 @@ the same principal.
 
 *lease acquire* _NAME_ [_VALUE_]
 	Waits for the lock and prints the fencing token. *leader* and *observe* show _VALUE_. The options *--ttl*,
+	A lease has no process, so text output shows _lease_ in place of the pid. In JSON, the pid is 0.
+
 	*--try*, *--wait*, *--label*, *-E*, *-q* and *--delay* work as for *lock*. After *--max-hold*, the lease counts
 	as recalled.
 

@@ -20,6 +20,15 @@ eventually 20 "$lockctl" lock first -- true || fail "the cluster does not serve"
 acquire deploy 10.0.0.7:80 --ttl 1m
 first=$token
 expect_exit 75 "$lockctl" lock deploy --try -- true
+expect_text "$folder/err" 'held by [^,]*, lease, for '
+for verb in 'show deploy' 'why deploy' 'history deploy' ls 'session ls'; do
+	read -ra words <<<"$verb"
+	expect_exit 0 "$lockctl" "${words[@]}"
+	expect_text "$folder/out" '\blease\b'
+	! grep -E "pid 0|\(lease\)|$(hostname) +0 " "$folder/out" || fail "$verb gives a lease a pid"
+	expect_exit 0 "$lockctl" "${words[@]}" --json
+	expect_text "$folder/out" '"pid": ?0\b'
+done
 expect_exit 75 "$lockctl" lease acquire deploy --try
 expect_exit 3 "$lockctl" lease acquire deploy --wait 200ms -q -E 3
 [ ! -s "$folder/err" ] || fail "-q prints $(cat "$folder/err")"

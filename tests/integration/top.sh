@@ -64,6 +64,18 @@ expect_screen 'ago +granted +'
 keys Escape
 expect_screen '^ LOCK'
 
+# A lease by name has no process.
+token=$($lockctl lease acquire named --ttl 5m) || fail "no lease"
+keys / n a m e d Enter
+expect_screen '^ named .*lease\)'
+keys Home Enter
+expect_screen 'ago +granted .*, lease, token'
+lacks 'pid 0' || fail "a lease has a pid: $(screen)"
+keys Escape
+expect_screen '^ LOCK'
+keys Escape
+expect_exit 0 "$lockctl" lease release named "$token"
+
 # Any size will do, also one that comes while it runs.
 terminal resize-window -x 40 -y 9
 expect_screen '^ calm .* 0$'

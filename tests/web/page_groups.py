@@ -63,6 +63,18 @@ def test_sessions() -> None:
     browser.click("#sessions .tab")
 
 
+def test_lease_by_name() -> None:
+    request = urllib.request.Request(f"{url}/v1/lease/acquire", b'{"name": "named", "ttl_ms": 60000}',
+                                     {"Content-Type": "application/json"})
+    urllib.request.urlopen(request, timeout=10).close()
+    browser.run("location.hash = '#lock=named'")
+    await_text("#lock", "lease · session")
+    await_text("#state", "6 sessions")
+    browser.click("#locks .tab")
+    await_text("#session-rows", "lease")
+    browser.click("#sessions .tab")
+
+
 def test_no_quorum() -> None:
     for pid in pids:
         os.kill(pid, signal.SIGKILL)
@@ -78,7 +90,7 @@ try:
     browser.size(1360, 860)
     browser.scheme("light")
     browser.open(url)
-    for test in (test_totals_and_leases, test_lock_details, test_sessions, test_no_quorum):
+    for test in (test_totals_and_leases, test_lock_details, test_sessions, test_lease_by_name, test_no_quorum):
         test()
     faults = [each for each in browser.complaints()
               if "Failed to load resource" not in each and not each.startswith("chrome://")]

@@ -34,7 +34,7 @@ function holder(one, value, palette) {
 	const known = one.lease_ms !== null;
 	fill(lease, known ? one.lease_ms / one.ttl_ms : null, known ? duration(one.lease_ms) : "unknown");
 	write(text, known ? `lease ${duration(one.lease_ms)} of ${duration(one.ttl_ms).replace(".0", "")}` : "lease unknown");
-	const notes = [`pid ${one.pid}`, `session ${one.session}`];
+	const notes = [one.pid === 0 ? "lease" : `pid ${one.pid}`, `session ${one.session}`];
 	if (one.barred) notes.push("renewal blocked");
 	if (one.detached) notes.push("ended, awaiting handover");
 	if (one.waits_for.length > 0) notes.push(`waiting for ${one.waits_for.join(", ")}`);

@@ -7,7 +7,7 @@ const LOOK_MS = 2000;
 const PAGE_ROWS = 100;
 
 function cellsOf(session) {
-	return [who(session), session.label ?? "", session.id, String(session.pid), duration(session.ttl_ms).replace(".0", ""), number(session.held), number(session.waiting)];
+	return [who(session), session.label ?? "", session.id, session.pid === 0 ? "lease" : String(session.pid), duration(session.ttl_ms).replace(".0", ""), number(session.held), number(session.waiting)];
 }
 
 const newRow = () => element("tr", "", ...["", "", "", "number", "number", "number", "number"].map((classes) => element("td", classes)));
