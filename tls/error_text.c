@@ -2,6 +2,7 @@
 #include "error_text.h"
 
 #include "certificate.h"
+#include "tls.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -42,14 +43,13 @@ void error_text_of_certificate(int error, X509 *certificate, char *text, size_t 
 static const char *reason_of_alert(int alert) {
 	switch (alert) {
 	case SSL_AD_CERTIFICATE_REQUIRED: return "the peer requires a client certificate";
-	case SSL_AD_CERTIFICATE_EXPIRED: return "the peer rejected our certificate, which has expired";
-	case SSL_AD_CERTIFICATE_REVOKED: return "the peer rejected our certificate, which has been revoked";
-	case SSL_AD_UNSUPPORTED_CERTIFICATE:
-		return "the peer rejected our certificate, which has the wrong extended key usage";
+	case SSL_AD_CERTIFICATE_EXPIRED: return TLS_REASON_REJECTED ", which has expired";
+	case SSL_AD_CERTIFICATE_REVOKED: return TLS_REASON_REJECTED ", which has been revoked";
+	case SSL_AD_UNSUPPORTED_CERTIFICATE: return TLS_REASON_REJECTED ", which has the wrong extended key usage";
 	case SSL_AD_UNKNOWN_CA:
-	case SSL_AD_DECRYPT_ERROR: return "the peer rejected our certificate because it does not trust the issuing CA";
+	case SSL_AD_DECRYPT_ERROR: return TLS_REASON_REJECTED " because it does not trust the issuing CA";
 	case SSL_AD_BAD_CERTIFICATE:
-	case SSL_AD_CERTIFICATE_UNKNOWN: return "the peer rejected our certificate";
+	case SSL_AD_CERTIFICATE_UNKNOWN: return TLS_REASON_REJECTED;
 	case SSL_AD_PROTOCOL_VERSION: return "the peer does not support TLS 1.3";
 	default: return NULL;
 	}

@@ -26,6 +26,8 @@ enum {
 struct reading {
 	SSL_CTX *context;
 	const struct tls_files *files;
+	const struct tls_identity *base; /* if not NULL, it provides the certificate and the key */
+	bool keeps_authorities;          /* `base` also provides the CAs */
 	char *why;
 	STACK_OF(X509) * authorities; /* of files->ca */
 	STACK_OF(X509) * chain;       /* of files->certificate */
@@ -319,6 +321,35 @@ static int use_key(const struct reading *reading) {
 	return r;
 }
 
+/* ---- Parts of another identity ---- */
+
+static int copy_certificates(const struct reading *reading, STACK_OF(X509) * from, STACK_OF(X509) * to) {
+	return X509_add_certs(to, from, X509_ADD_FLAG_UP_REF) == 1 ? 0 : fail(reading, "out of memory");
+}
+
+static int copy_authorities(const struct reading *reading) {
+	STACK_OF(X509) *all = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(reading->base->context));
+	int r = all ? copy_certificates(reading, all, reading->authorities) : fail(reading, "out of memory");
+
+	sk_X509_pop_free(all, X509_free);
+	return r;
+}
+
+static int copy_chain(const struct reading *reading) {
+	STACK_OF(X509) *above = NULL;
+
+	if (X509_add_cert(reading->chain, SSL_CTX_get0_certificate(reading->base->context), X509_ADD_FLAG_UP_REF) != 1)
+		return fail(reading, "out of memory");
+	SSL_CTX_get0_chain_certs(reading->base->context, &above);
+	return above ? copy_certificates(reading, above, reading->chain) : 0;
+}
+
+static int copy_key(const struct reading *reading) {
+	if (SSL_CTX_use_PrivateKey(reading->context, SSL_CTX_get0_privatekey(reading->base->context)) != 1)
+		return fail(reading, "%s", openssl_reason());
+	return 0;
+}
+
 /* ---- The whole ---- */
 
 static int read_files(struct reading *reading, enum tls_role role, struct tls_identity *identity) {
@@ -331,17 +362,19 @@ static int read_files(struct reading *reading, enum tls_role role, struct tls_id
 	if (!reading->authorities || !reading->chain || !reading->issuers)
 		r = fail(reading, "out of memory");
 	if (r == 0)
-		r = read_certificates(reading, reading->files->ca, reading->authorities);
+		r = reading->keeps_authorities ? copy_authorities(reading)
+					       : read_certificates(reading, reading->files->ca, reading->authorities);
 	if (r == 0)
 		r = trust(reading, reading->authorities);
 	if (r == 0)
-		r = read_certificates(reading, reading->files->certificate, reading->chain);
+		r = reading->base ? copy_chain(reading)
+				  : read_certificates(reading, reading->files->certificate, reading->chain);
 	if (r == 0)
 		r = read_trust(reading, identity);
 	if (r == 0)
 		r = use_certificate(reading, role, identity);
 	if (r == 0)
-		r = use_key(reading);
+		r = reading->base ? copy_key(reading) : use_key(reading);
 	sk_X509_free(reading->issuers);
 	sk_X509_pop_free(reading->authorities, X509_free);
 	sk_X509_pop_free(reading->chain, X509_free);
@@ -366,9 +399,7 @@ static bool set_rules(SSL_CTX *context) {
 	       SSL_CTX_set_session_ticket_cb(context, NULL, connection_judge_ticket, NULL) == 1;
 }
 
-int tls_identity_new(enum tls_role role, const struct tls_files *files, char ret_why[TLS_REASON_BYTES_MAX],
-		     struct tls_identity **ret) {
-	struct reading reading = {.files = files, .why = ret_why};
+static int create(struct reading reading, enum tls_role role, struct tls_identity **ret) {
 	struct tls_identity *identity = calloc(1, sizeof *identity);
 	int r;
 
@@ -391,6 +422,25 @@ int tls_identity_new(enum tls_role role, const struct tls_files *files, char ret
 		identity_give(identity);
 	exit_guard_leave();
 	return r;
+}
+
+int tls_identity_new(enum tls_role role, const struct tls_files *files, char ret_why[TLS_REASON_BYTES_MAX],
+		     struct tls_identity **ret) {
+	return create((struct reading){.files = files, .why = ret_why}, role, ret);
+}
+
+struct tls_identity *tls_identity_derive(const struct tls_identity *base, const struct tls_files *files) {
+	const struct tls_files named = {.ca = files->ca ? files->ca : "", .certificate = "", .crl = files->crl};
+	char why[TLS_REASON_BYTES_MAX];
+	const struct reading reading = {.files = &named, .base = base, .keeps_authorities = !files->ca, .why = why};
+	struct tls_identity *identity = NULL;
+
+	return create(reading, TLS_NODE, &identity) == 0 ? identity : NULL;
+}
+
+bool tls_identity_has_same_trust(const struct tls_identity *a, const struct tls_identity *b) {
+	return trust_equals(&a->trust, &b->trust) && a->validity.ca_end == b->validity.ca_end &&
+	       a->validity.crl_end == b->validity.crl_end;
 }
 
 struct tls_identity *identity_take(struct tls_identity *identity) {

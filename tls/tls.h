@@ -31,6 +31,9 @@ enum {
 	TLS_REASON_BYTES_MAX = 320,
 };
 
+/* The beginning of tls_reason() if the other end has refused this end's certificate. */
+#define TLS_REASON_REJECTED "the peer rejected our certificate"
+
 /* Grown with realloc(). Whoever has it frees `bytes`. */
 struct tls_buffer {
 	uint8_t *bytes;
@@ -54,6 +57,11 @@ struct tls_identity;
  * are no error here, since a clock may be wrong, too: the other end says so, and tls_identity_validity() tells. */
 int tls_identity_new(enum tls_role role, const struct tls_files *files, char ret_why[TLS_REASON_BYTES_MAX],
 		     struct tls_identity **ret);
+/* Creates a node identity that has the certificate and key of `base`, and reads only files->ca and files->crl. If
+ * files->ca is NULL, it also has the CAs of `base`. Returns NULL on any error. */
+struct tls_identity *tls_identity_derive(const struct tls_identity *base, const struct tls_files *files);
+/* Returns true if the identities have the same CAs and revocations, with the same earliest expiry. */
+bool tls_identity_has_same_trust(const struct tls_identity *a, const struct tls_identity *b);
 /* Connections that were made with it live on. NULL is fine. */
 void tls_identity_free(struct tls_identity *identity);
 

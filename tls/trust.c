@@ -101,6 +101,23 @@ void trust_deinit(struct trust *trust) {
 	*trust = (struct trust){0};
 }
 
+static bool includes_anchors(const struct trust *all, const struct trust *some) {
+	for (size_t i = 0; i < some->n_anchors; i++) {
+		size_t k = 0;
+
+		while (k < all->n_anchors && compare_digests(&all->anchors[k].key, &some->anchors[i].key) != 0)
+			k++;
+		if (k == all->n_anchors || all->anchors[k].revoked != some->anchors[i].revoked)
+			return false;
+	}
+	return true;
+}
+
+bool trust_equals(const struct trust *a, const struct trust *b) {
+	return a->n_revoked == b->n_revoked && includes_anchors(a, b) && includes_anchors(b, a) &&
+	       (a->n_revoked == 0 || memcmp(a->revoked, b->revoked, a->n_revoked * sizeof *a->revoked) == 0);
+}
+
 bool trust_chain_init(struct trust_chain *chain, const STACK_OF(X509) * verified) {
 	int n = sk_X509_num(verified);
 

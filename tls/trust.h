@@ -51,6 +51,7 @@ enum trust_verdict { TRUST_VALID, TRUST_REVOKED, TRUST_UNKNOWN_CA };
 bool trust_add_crl(struct trust *trust, X509_CRL *crl, const X509 *signer);
 bool trust_set_anchors(struct trust *trust, const STACK_OF(X509) * anchors, const STACK_OF(X509) * issuers);
 void trust_deinit(struct trust *trust);
+bool trust_equals(const struct trust *a, const struct trust *b);
 
 /* Returns false if the chain is too long, or if out of memory. */
 bool trust_chain_init(struct trust_chain *chain, const STACK_OF(X509) * verified);

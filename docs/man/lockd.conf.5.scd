@@ -78,7 +78,7 @@ A relative path in this file is looked up in the working directory, and then in 
 
 SIGHUP reloads these keys. The files are also reloaded without a signal, about two seconds after they change. The node
 then closes the connections whose certificates it no longer trusts. If a file is invalid, the node logs an error and
-keeps all previous settings and files.
+keeps its mode, certificate and key. It still applies a valid CRL, and a valid CA file that covers that certificate.
 
 *tls* (default off)
 	The TLS mode. Change it one step at a time, and finish each step on all nodes before the next. The mode does not

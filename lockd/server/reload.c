@@ -45,7 +45,7 @@ static void load_tls(struct reload *reload, struct loop *loop, const char *trigg
 		copy_tls(reload->running, &reload->wanted);
 		log_info("TLS: mode=%s trigger=%s", config_tls_name(reload->wanted.tls), trigger);
 	} else if (!retry || strcmp(error.text, reload->error.text) != 0) {
-		log_error("cannot reload TLS, keeping the previous settings: reason=\"%s\"", error.text);
+		log_error("cannot reload TLS, keeping the previous certificate: reason=\"%s\"", error.text);
 	}
 	reload->error = error;
 }

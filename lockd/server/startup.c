@@ -286,15 +286,16 @@ void loop_start(struct loop *loop) {
 int loop_secure(struct loop *loop, const struct config *config, struct loop_error *error) {
 	struct inbox_item *item;
 	char why[TLS_SETUP_REASON_BYTES_MAX];
+	uintptr_t before = (uintptr_t)loop->security.identity;
 	int r = tls_setup_reload(config, &loop->security, why);
 
 	loop->security.reload_failed = r < 0;
-	if (r < 0)
-		return loop_fail(error, "%s", why);
-	item = fatal_alloc(sizeof *item);
-	item->kind = INBOX_SECURED;
-	inbox_post(&loop->inbox, item);
-	return 0;
+	if (r == 0 || (uintptr_t)loop->security.identity != before) {
+		item = fatal_alloc(sizeof *item);
+		item->kind = INBOX_SECURED;
+		inbox_post(&loop->inbox, item);
+	}
+	return r < 0 ? loop_fail(error, "%s", why) : 0;
 }
 
 bool loop_get_tls_validity(struct loop *loop, struct tls_validity *ret) {

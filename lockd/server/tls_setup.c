@@ -97,7 +97,31 @@ int tls_setup_start(const struct config *config, struct security *security, char
 	return 0;
 }
 
-/* A fault that the certificate in use already has must not prevent a new CRL from taking effect. */
+/* Applies the CA file and the CRLs together with the certificate in use. If the CA file is invalid, or does not cover
+ * that certificate, only the CRLs are applied. */
+static void reload_trust(const struct config *config, struct security *security) {
+	struct tls_files files = {.ca = config->tls_ca, .crl = *config->tls_crl ? config->tls_crl : NULL};
+	const struct tls_identity *current = security->identity;
+	struct tls_identity *identity = tls_identity_derive(current, &files);
+
+	if (identity && is_current(current) && !is_current(identity)) { /* the new file has an expired copy of a CA */
+		tls_identity_free(identity);
+		identity = NULL;
+	}
+	if (!identity) {
+		files.ca = NULL;
+		identity = tls_identity_derive(current, &files);
+	}
+	if (!identity || tls_identity_has_same_trust(identity, current)) {
+		tls_identity_free(identity);
+		return;
+	}
+	security_change(security, security_get_mode(security), identity);
+	log_info("TLS: applied the changed trust with the previous certificate: keys=\"%s\"",
+		 files.ca ? "tls-ca tls-crl" : "tls-crl");
+}
+
+/* A fault of the certificate, whether it is in use or new, must not prevent a new CRL from taking effect. */
 int tls_setup_reload(const struct config *config, struct security *security, char ret_why[TLS_SETUP_REASON_BYTES_MAX]) {
 	const struct tls_identity *current = security->identity;
 	struct tls_identity *identity;
@@ -107,10 +131,13 @@ int tls_setup_reload(const struct config *config, struct security *security, cha
 		r = check_hosts(config, identity, current, ret_why);
 	if (identity && r == 0 && (!current || is_current(current)))
 		r = check_period(config, identity, ret_why);
-	if (r == 0)
+	if (r == 0) {
 		security_change(security, config->tls, identity);
-	else
-		tls_identity_free(identity);
+		return 0;
+	}
+	tls_identity_free(identity);
+	if (current)
+		reload_trust(config, security);
 	return r;
 }
 

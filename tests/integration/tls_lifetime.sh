@@ -44,17 +44,22 @@ eventually 10 metric_is lockd_tls_reload_failed 1 || fail "a certificate for ano
 expect_text node1.log 'the certificate is for other.example, but this node is reached at 127.0.0.1'
 expect_exit 0 "$lockctl" ls
 
-# The renewal and the revocation of a connected user arrive together, through a replaced link.
+# The revocation of a connected user applies while that certificate is rejected.
 "$lockctl" lock bobs --ttl 3s --tls-cert bob/user.crt --tls-key bob/user.key -- sleep 60 2>/dev/null &
 bobs=$!
 eventually 10 "$lockctl" show bobs || fail "bob does not get the lock"
-expect_exit 0 "$lockctl" cert renew node:1 --days 50 --dir ca
 expect_exit 0 "$lockctl" cert revoke user:bob --dir ca
-ln -sf ../ca/nodes/1/node.crt etc/node.crt && cp ca/ca.crl etc
-eventually 10 metric_is "$expiry" "$(end_of ca/nodes/1/node.crt)" || fail "the renewal is not loaded"
-metric_is lockd_tls_reload_failed 0 || fail "the failure is still reported"
+cp ca/ca.crl etc
 wait $bobs
 [ $? -eq 79 ] || fail "bob does not lose the lock"
+metric_is lockd_tls_reload_failed 1 || fail "the failure is no longer reported"
+expect_exit 0 "$lockctl" ls
+
+# The renewal arrives through a replaced link.
+expect_exit 0 "$lockctl" cert renew node:1 --days 50 --dir ca
+ln -sf ../ca/nodes/1/node.crt etc/node.crt
+eventually 10 metric_is "$expiry" "$(end_of ca/nodes/1/node.crt)" || fail "the renewal is not loaded"
+metric_is lockd_tls_reload_failed 0 || fail "the failure is still reported"
 
 # Only the clients learn that the node is revoked. An open connection is closed, and new ones are refused.
 cp ca/ca.crl client.crl

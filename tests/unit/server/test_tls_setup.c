@@ -104,6 +104,37 @@ static void test_tls_setup__applies_a_crl_although_the_certificate_in_use_is_fau
 	assert_true(validity.revoked);
 }
 
+static void test_tls_setup__applies_a_crl_although_the_new_files_are_rejected(void **state) {
+	const struct certificate *other_ca = certificate_make(&(struct certificate_spec){.name = "other"}, NULL);
+	const char *names = "IP:10.0.0.1,DNS:n1.example";
+	enum { WRONG_HOST, EXPIRED, WRONG_KEY, INVALID_CA, OTHER_CA, N_FAULTS };
+
+	(void)state;
+	for (int fault = 0; fault < N_FAULTS; fault++) {
+		const struct certificate *own = install(names, 0, 0);
+		struct tls_validity validity;
+
+		config.tls = SECURITY_REQUIRE;
+		config.tls_crl[0] = '\0';
+		(void)snprintf(config.tls_ca, sizeof config.tls_ca, "%s", ca->file);
+		assert_int_equal(tls_setup_start(&config, &security, why), 0);
+
+		install(fault == WRONG_HOST ? "DNS:other" : names, -DAY, fault == EXPIRED ? -60 : DAY);
+		if (fault == WRONG_KEY)
+			(void)snprintf(config.tls_key, sizeof config.tls_key, "%s", own->key_file);
+		if (fault >= INVALID_CA)
+			(void)snprintf(config.tls_ca, sizeof config.tls_ca, "%s",
+				       fault == OTHER_CA ? other_ca->file : certificates_write("truncated"));
+		config.tls = SECURITY_ACCEPT;
+		(void)snprintf(config.tls_crl, sizeof config.tls_crl, "%s", certificates_revoke(ca, own, DAY));
+		assert_int_equal(tls_setup_reload(&config, &security, why), -1);
+		assert_true(security_get_validity(&security, &validity));
+		assert_true(validity.revoked); /* true only for the previous certificate with the new CRL */
+		assert_int_equal(security_get_mode(&security), SECURITY_REQUIRE);
+		expect_rejected(""); /* a retry changes nothing */
+	}
+}
+
 /* Returns what is logged at time `now`. */
 static const char *warnings_at(struct tls_expiry *expiry, const struct tls_validity *validity, int64_t now) {
 	static char text[1024];
@@ -145,6 +176,7 @@ int main(void) {
 		test(test_tls_setup__keeps_a_working_certificate),
 		test(test_tls_setup__compares_hosts_with_the_old_certificate_without_a_peer_list),
 		test(test_tls_setup__applies_a_crl_although_the_certificate_in_use_is_faulty),
+		test(test_tls_setup__applies_a_crl_although_the_new_files_are_rejected),
 		test(test_tls_expiry__warns_daily_for_14_days_and_at_the_expiry),
 	};
 	int failed;
