@@ -65,6 +65,7 @@ static const struct lockd_node_info *summarize_group(const struct lockd_node_lis
 					      .term = replica.term,
 					      .commit = replica.commit,
 					      .applied = replica.applied,
+					      .sessions = lockd_node_sessions(list, row, number),
 					      .locks = replica.locks,
 					      .waiting = replica.seats};
 	}
@@ -195,10 +196,10 @@ void cluster_summarize(const struct lockd_node_list *list, struct cluster_summar
 		cluster_summarize_failure("no response", ret);
 		return;
 	}
-	ret->sessions = source->sessions;
 	do {
 		const struct group_summary *group = &ret->groups[ret->n_groups++];
 
+		ret->sessions += group->sessions;
 		ret->locks += group->locks;
 		ret->waiting += group->waiting;
 		ret->commit += group->commit;

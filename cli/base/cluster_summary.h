@@ -27,13 +27,13 @@ struct cluster_problem {
 /* The counts are those of the leader or, without one, of the most advanced replica. */
 struct group_summary {
 	uint32_t leader; /* 0: no responding node leads the group */
-	uint64_t term, commit, applied, locks, waiting;
+	uint64_t term, commit, applied, sessions, locks, waiting;
 };
 
 struct cluster_summary {
 	enum cluster_health health;
 	uint32_t voters, voters_up;
-	uint64_t sessions; /* of group 1, in which every session is opened; the other groups count sub-sessions */
+	uint64_t sessions;               /* including leases by name, but not sub-sessions */
 	uint64_t locks, waiting, commit; /* sums over all groups; a lock with several holders counts once per holder */
 	uint32_t n_groups;
 	struct group_summary groups[LOCKD_GROUPS_MAX]; /* starting with group 1 */

@@ -3,6 +3,7 @@
 #include "client-lib/src/base/clock.h"
 
 #include "api/frame.h"
+#include "tls/tls.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -333,6 +334,30 @@ static bool is_any_connected(const struct lockd_client *client) {
 		if (e->used && e->greeted)
 			return true;
 	return false;
+}
+
+/* A node that has not been tried yet may still accept the certificate. */
+static bool is_rejected(const struct lockd_client *client) {
+	bool rejected = false;
+
+	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
+		if (!e->used)
+			continue;
+		if (e->greeted || (e->connection && !e->error[0]))
+			return false;
+		rejected = rejected || strstr(e->error, TLS_REASON_REJECTED);
+	}
+	return rejected;
+}
+
+int lockd_is_rejected(struct lockd_client *client) {
+	bool rejected;
+
+	if (!client || lockd__client_enter(client) != LOCKD_OK)
+		return 0;
+	rejected = is_rejected(client);
+	lockd__client_leave(client);
+	return rejected;
 }
 
 /* Only the first group without a quorum is reported, because the others usually lack the same nodes. */

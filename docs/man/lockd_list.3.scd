@@ -2,7 +2,7 @@ lockd_list(3)
 
 # NAME
 
-lockd_list, lockd_show, lockd_lock_list_free, lockd_sessions, lockd_session_list_free, lockd_session_principal, lockd_nodes, lockd_node_list_free, lockd_node_protection, lockd_node_group, lockd_look_below_partial, lockd_sessions_partial, lockd_look_next - list locks, sessions and nodes
+lockd_list, lockd_show, lockd_lock_list_free, lockd_sessions, lockd_session_list_free, lockd_session_principal, lockd_nodes, lockd_node_list_free, lockd_node_protection, lockd_node_group, lockd_node_sessions, lockd_look_below_partial, lockd_sessions_partial, lockd_look_next - list locks, sessions and nodes
 
 # SYNOPSIS
 
@@ -44,6 +44,7 @@ enum lockd_status lockd_node_group(const struct lockd_node_list *list, size_t ro
 *#include <lockd/groups.h>*
 
 ```
+uint64_t lockd_node_sessions(const struct lockd_node_list *list, size_t row, uint32_t group);
 enum lockd_status lockd_look_below_partial(struct lockd_client *client, const char *prefix,
                                            const struct lockd_read *read, int wait_ms, int timeout_ms,
                                            struct lockd_views **ret, uint64_t *ret_missing);
@@ -112,6 +113,8 @@ Two functions return more about one row. Set the _size_ member of _ret_ before c
 - *lockd_node_protection*() returns the node's TLS mode and its unencrypted connections.
 - *lockd_node_group*() returns the node's status in a Raft group other than group 1, which the row itself describes.
   Increase _position_ from 0 until the call returns *NOT_FOUND*.
+- *lockd_node_sessions*() returns the number of sessions and leases by name that a group contributes to
+  *lockd_sessions*(), or 0 if there is no such row or group. Unlike the _sessions_ members, it excludes sub-sessions.
 
 # PARTIAL LISTS
 

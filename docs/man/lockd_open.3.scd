@@ -2,7 +2,7 @@ lockd_open(3)
 
 # NAME
 
-lockd_open, lockd_open_with, lockd_close, lockd_last_error - open and close a client
+lockd_open, lockd_open_with, lockd_close, lockd_last_error, lockd_is_rejected - open and close a client
 
 # SYNOPSIS
 
@@ -30,6 +30,7 @@ enum lockd_status lockd_open(const struct lockd_options *options, struct lockd_c
 enum lockd_status lockd_open_with(const struct lockd_access *access, struct lockd_client **ret);
 void lockd_close(struct lockd_client *client);
 void lockd_last_error(struct lockd_client *client, char *text, size_t n);
+int lockd_is_rejected(struct lockd_client *client);
 ```
 
 # DESCRIPTION
@@ -95,7 +96,8 @@ An application that calls *lockd_open*() can therefore use TLS without code chan
 connections are unencrypted. A Unix socket needs no TLS, because the kernel identifies the client to the node.
 
 An invalid file or a rejected certificate makes later calls fail with *UNREACHABLE* or *DEADLINE*; *lockd_last_error*()
-gives the cause.
+gives the cause. Watches and observations then get no events. To detect this, poll *lockd_is_rejected*(), which returns
+1 if no node is connected and a node has rejected the client's certificate, and otherwise 0. It does not block.
 
 The client checks the files for changes every two seconds, so renewing a certificate needs no restart. It closes its
 connections to nodes that the new files no longer trust, and keeps the previous files while the new ones are invalid.

@@ -58,14 +58,16 @@ static void check_session(const struct state *state, const struct session *sessi
 
 static uint32_t check_sessions(const struct state *state) {
 	struct session *session, *previous = NULL;
-	uint32_t n = 0;
+	uint32_t n = 0, n_parented = 0;
 
 	RB_FOREACH (session, session_ids, (struct session_ids *)&state->sessions) {
 		assert(!previous || previous->id < session->id);
 		check_session(state, session);
 		previous = session;
 		n++;
+		n_parented += session->parent > 0;
 	}
+	assert(n_parented == state->n_parented);
 	return n;
 }
 

@@ -409,6 +409,7 @@ struct state {
 	struct rules rules;
 	struct rules staged_rules;
 	struct session_parents subsessions;
+	uint32_t n_parented; /* the size of `subsessions` */
 	struct handover_index handovers;
 	struct termination *terminations; /* a ring of LIMIT_TERMINATIONS_KEPT; NULL until the first one */
 	struct group_row group;

@@ -70,6 +70,7 @@ bool session_insert(struct state *state, struct session *session) {
 	}
 	if (session->parent > 0)
 		RB_INSERT(session_parents, &state->subsessions, session);
+	state->n_parented += session->parent > 0;
 	handover_index_add(state, session);
 	roster_add(&state->roster, session->id, session);
 	return true;
@@ -184,6 +185,7 @@ static void session_end(struct state *state, struct session *session) {
 	roster_remove(&state->roster, session->id);
 	if (session->parent > 0)
 		RB_REMOVE(session_parents, &state->subsessions, session);
+	state->n_parented -= session->parent > 0;
 	timer_stop(state, &session->timer);
 	row_remove(state, &session->row);
 	handover_index_remove(state, session);

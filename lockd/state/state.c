@@ -161,5 +161,6 @@ struct state_counts state_get_counts(const struct state *state) {
 		.seats = state->tables[STATE_SEAT].n_rows,
 		.results = state->tables[STATE_RESULT].n_rows,
 		.rests = state->tables[STATE_REST].n_rows,
+		.root_sessions = state->tables[STATE_SESSION].n_rows - state->n_parented,
 	};
 }

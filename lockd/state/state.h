@@ -258,6 +258,7 @@ struct state_seat {
 struct state_counts {
 	uint64_t sessions, locks, seats, results; /* of locks: grants */
 	uint64_t rests;
+	uint64_t root_sessions; /* those without a parent, including leases by name */
 };
 
 struct state_counts state_get_counts(const struct state *state);

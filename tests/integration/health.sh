@@ -27,6 +27,16 @@ listed() { [ "$($lockctl status -o locks | xargs)" = 'LOCKS 40 40 40' ]; }
 eventually 30 listed || fail "wrong counts: $($lockctl status)"
 expect_exit 0 "$bin/tests/integration/lock-cursor" a 40
 
+# The total equals the rows of session ls, also with leases by name in every group and after slots move into group 1.
+sessions_are() {
+	[ "$($lockctl health --json | jq .sessions) $($lockctl session ls --json | jq '.sessions | length')" = "$1 $1" ]
+}
+for name in lease{1..8}; do expect_exit 0 "$lockctl" lease acquire "$name" --ttl 10m; done
+eventually 10 sessions_are 13 || fail "wrong total with leases: $($lockctl health --json) $($lockctl session ls)"
+expect_exit 0 "$lockctl" cluster move a{1..6} lease{1,2} --to 1 --timeout 60s
+expect_exit 0 "$lockctl" cluster move a{7,8} lease{3,4} --to 2 --timeout 60s
+eventually 10 sessions_are 13 || fail "wrong total after moves: $($lockctl health --json) $($lockctl session ls)"
+
 node_kill 3
 await_health 1 '^node 3 is unreachable .*refused'
 rm -r "$folder/node3"

@@ -20,6 +20,10 @@ LOCKD_PUBLIC uint32_t lockd_slot_of(const char *name);
  * Does not block. Returns 1 before the first connection, and 0 if an argument is NULL or the handle is unusable. */
 LOCKD_PUBLIC uint32_t lockd_group_of(struct lockd_client *client, const char *name);
 
+/* Returns the number of sessions and leases by name that a group contributes to lockd_sessions(), according to the node
+ * in a row of lockd_nodes(). Sub-sessions are not counted. Returns 0 if there is no such row or group. */
+LOCKD_PUBLIC uint64_t lockd_node_sessions(const struct lockd_node_list *list, size_t row, uint32_t group);
+
 /* Why a slot did not move. */
 enum lockd_hindrance {
 	LOCKD_UNHINDERED,

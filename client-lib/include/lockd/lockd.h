@@ -85,6 +85,10 @@ LOCKD_PUBLIC void lockd_close(struct lockd_client *client);
  * if too few voters are up. Copied into `text`, cut to `n` bytes, always terminated; empty when there was none. */
 LOCKD_PUBLIC void lockd_last_error(struct lockd_client *client, char *text, size_t n);
 
+/* Returns 1 if no node is connected and a node has rejected the client's certificate, and otherwise 0. Watches and
+ * observations then get no events. Does not block. The client keeps reconnecting. */
+LOCKD_PUBLIC int lockd_is_rejected(struct lockd_client *client);
+
 /* For programs with an event loop of their own: *ret_fd is readable while callbacks are due, and from here on they run in
  * lockd_dispatch() alone. Poll it, for reading; it is the handle's, and goes with it. To be asked for before sessions,
  * observations and watches are opened, or MISUSE; again at any time. NO_MEMORY: no descriptor is to be had. */

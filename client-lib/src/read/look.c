@@ -33,6 +33,7 @@ struct beside {
 	struct lockd_protection protection;
 	struct lockd_group *groups; /* beside the first one */
 	size_t n_groups;
+	uint64_t *root_sessions; /* of 1 + n_groups groups, starting with the first */
 	struct lockd_recovery *recoveries;
 	size_t n_recoveries;
 };
@@ -507,10 +508,16 @@ static void fill_protection(struct lockd__pool *pool, const Client__Cover *cover
 
 static void fill_groups(struct lockd__pool *pool, const Client__NodeStatus *status, struct beside *ret) {
 	ret->groups = lockd__pool_alloc(pool, status->n_groups * sizeof *ret->groups + 1);
-	ret->n_groups = ret->groups ? status->n_groups : 0;
+	ret->root_sessions = lockd__pool_alloc(pool, (1 + status->n_groups) * sizeof *ret->root_sessions);
+	if (!ret->groups || !ret->root_sessions)
+		return;
+	ret->n_groups = status->n_groups;
+	/* An older node reports no such count. Nearly all of its sessions in the other groups are sub-sessions. */
+	ret->root_sessions[0] = status->root_sessions ? status->root_sessions - 1 : status->sessions;
 	for (size_t i = 0; i < ret->n_groups; i++) {
 		const Client__GroupStatus *group = status->groups[i];
 
+		ret->root_sessions[1 + i] = group->root_sessions ? group->root_sessions - 1 : 0;
 		ret->groups[i] = (struct lockd_group){.group = group->group,
 						      .leader = group->leader,
 						      .role = lockd__pool_text(pool, &group->role),
@@ -731,6 +738,14 @@ enum lockd_status lockd_node_group(const struct lockd_node_list *list, size_t ro
 	group.size = size;
 	memcpy(ret, &group, size < sizeof group ? size : sizeof group);
 	return LOCKD_OK;
+}
+
+uint64_t lockd_node_sessions(const struct lockd_node_list *list, size_t row, uint32_t group) {
+	const struct beside *beside = list && row < list->n ? &((const struct node_list *)list)->beside[row] : NULL;
+
+	if (!beside || !beside->root_sessions || group < 1 || group > 1 + beside->n_groups)
+		return 0;
+	return beside->root_sessions[group - 1];
 }
 
 void lockd_node_list_free(struct lockd_node_list *list) {

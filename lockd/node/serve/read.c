@@ -564,6 +564,7 @@ static void read_fill_counts(const struct replica *replica, Client__NodeStatus *
 	struct state_counts counts = state_get_counts(replica->state);
 
 	ret->sessions = counts.sessions;
+	ret->root_sessions = 1 + counts.root_sessions;
 	ret->locks = counts.locks;
 	ret->seats = counts.seats;
 	ret->pending = replica->node->pending_requests + replica->seats.asked;
@@ -592,6 +593,7 @@ static void read_fill_group(const struct replica *replica, Client__GroupStatus *
 	ret->log_bytes = part.log_bytes;
 	ret->checkpoint = part.checkpoint;
 	ret->sessions = part.sessions;
+	ret->root_sessions = 1 + state_get_counts(replica->state).root_sessions;
 	ret->locks = part.locks;
 	ret->seats = part.seats;
 }

@@ -889,6 +889,10 @@ enum lockd_status lockd_node_group(const struct lockd_node_list *list, size_t ro
 	return row < list->n ? LOCKD_NOT_FOUND : LOCKD_MISUSE;
 }
 
+uint64_t lockd_node_sessions(const struct lockd_node_list *list, size_t row, uint32_t group) {
+	return group == 1 ? list->nodes[row].sessions : 0;
+}
+
 void lockd_node_list_free(struct lockd_node_list *list) {
 	free(list);
 }
