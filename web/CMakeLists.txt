@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-# lockd-web: status page and HTTP API. It shares endpoint discovery, duration parsing and event names with lockctl.
+# lockd-web: status page and HTTP API. It shares endpoint discovery, duration parsing and event names with lockctl,
+# and the log formats with lockd.
 enable_language(ASM)
 pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls) # libmicrohttpd's TLS library
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.c *.S)
 add_executable(lockd-web ${sources}
   ${PROJECT_SOURCE_DIR}/cli/base/duration.c ${PROJECT_SOURCE_DIR}/cli/base/endpoints.c ${PROJECT_SOURCE_DIR}/cli/base/event_name.c ${PROJECT_SOURCE_DIR}/cli/base/text_file.c
-  ${PROJECT_SOURCE_DIR}/cli/base/cluster_summary.c ${PROJECT_SOURCE_DIR}/api/settings.c)
+  ${PROJECT_SOURCE_DIR}/cli/base/cluster_summary.c ${PROJECT_SOURCE_DIR}/api/settings.c ${PROJECT_SOURCE_DIR}/api/text.c
+  ${PROJECT_SOURCE_DIR}/lockd/io/log.c ${PROJECT_SOURCE_DIR}/lockd/io/log_json.c)
 file(GLOB page CONFIGURE_DEPENDS page/* openapi.json)
 set_source_files_properties(base/asset_files.S PROPERTIES
   OBJECT_DEPENDS "${page}" COMPILE_OPTIONS "-Wa,-I${CMAKE_CURRENT_SOURCE_DIR}")

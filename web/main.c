@@ -3,6 +3,7 @@
  * library, and shares endpoint discovery and parsing code with lockctl. */
 #include "cli/base/endpoints.h"
 #include "cli/base/report.h"
+#include "web/base/log.h"
 #include "web/base/options.h"
 #include "web/base/version.h"
 #include "web/cache/node_poller.h"
@@ -14,22 +15,10 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-
-/* Also called by the code shared from cli/base. */
-void report(const char *format, ...) {
-	char line[1024];
-	va_list arguments;
-
-	va_start(arguments, format);
-	(void)vsnprintf(line, sizeof line, format, arguments);
-	va_end(arguments);
-	(void)fprintf(stderr, "lockd-web: %s\n", line);
-}
 
 static int open_users(struct web *web) {
 	const struct options *options = web->options;
@@ -48,8 +37,10 @@ static int open_users(struct web *web) {
 static void reload(struct web *web, struct server *server) {
 	bool users = users_reload(web->users), https = server_reload(server);
 
-	report(users && https ? "reloaded users and certificates"
-			      : "reload incomplete: files with errors were ignored; fix them and reload again");
+	if (users && https)
+		web_log(LOG_LEVEL_INFO, "reloaded users and certificates");
+	else
+		report("reload incomplete: files with errors were ignored; fix them and reload again");
 }
 
 /* Returns on SIGTERM or SIGINT. */
@@ -87,7 +78,7 @@ static int serve(struct web *web, const sigset_t *awaited) {
 	else
 		report("cannot start the background threads: out of memory or threads");
 	if (r == 0) {
-		report("listening on %s", server_address(server));
+		web_log(LOG_LEVEL_INFO, "listening on %s", server_address(server));
 		handle_signals(web, server, awaited);
 		server_stop(server);
 	}
@@ -122,10 +113,13 @@ static int run(const struct options *options) {
 
 int main(int argc, char **argv) {
 	struct options options;
-	int r = options_parse(argc, argv, &options);
+	int r;
 
+	web_log_start(LOG_FORMAT_PLAIN); /* for usage errors */
+	r = options_parse(argc, argv, &options);
 	if (r)
 		return r;
+	web_log_start(options.log_format);
 	if (options.version)
 		printf("lockd-web %s\n", web_version);
 	else if (options.help)

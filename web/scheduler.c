@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/scheduler.h"
-#include "cli/base/report.h"
 #include "web/base/bounds.h"
 #include "web/base/clock.h"
+#include "web/base/log.h"
 #include "web/base/options.h"
 #include "web/base/workers.h"
 #include "web/http/connections.h"
@@ -62,7 +62,8 @@ static void refuse_overload(struct request *request, const char *cause) {
 	request_fail_with(request, LOCKD_BUSY, NULL, "lockd-web is overloaded: %s; retry later", cause);
 	if (now_ms >= due_ms &&
 	    atomic_compare_exchange_strong(&scheduler->next_warning_ms, &due_ms, now_ms + WARNING_INTERVAL_MS))
-		report("warning: rejecting requests with status 503: %s; check the cluster, or add an instance", cause);
+		web_log(LOG_LEVEL_WARNING,
+			"rejecting requests with status 503: %s; check the cluster, or add an instance", cause);
 }
 
 /* Returns false after setting an error response. */

@@ -3,6 +3,7 @@
 #include "cli/base/report.h"
 #include "web/base/bounds.h"
 #include "web/base/file_watch.h"
+#include "web/base/log.h"
 #include "web/base/options.h"
 #include "web/exchange.h"
 #include "web/http/connections.h"
@@ -178,7 +179,10 @@ bool server_reload(struct server *server) {
 }
 
 static void report_change(bool loaded, const char *files) {
-	report(loaded ? "reloaded %s after a change" : "cannot reload %s; the previous files stay in effect", files);
+	if (loaded)
+		web_log(LOG_LEVEL_INFO, "reloaded %s after a change", files);
+	else
+		report("cannot reload %s; the previous files stay in effect", files);
 }
 
 void server_poll_files(struct server *server) {

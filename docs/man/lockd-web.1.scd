@@ -57,6 +57,11 @@ several instances can run at once. By default, it is read-only and listens on 12
 *--timeout* _DURATION_
 	The timeout for requests to the cluster, from 100ms to 20s. Default: 5s.
 
+*--log-format* _FORMAT_
+	The format of the log on standard error. *text*, the default, begins each line with the time and the level,
+	except in the systemd journal, which records both itself. *plain* omits them. *json* writes one object per line,
+	with the members _time_, _level_ and _message_.
+
 *-h*, *--help*
 	Prints a summary of the options.
 
@@ -202,7 +207,8 @@ on SIGHUP. If a file is invalid, the error is logged and its previous contents s
 not replace the current one if it has expired, is not valid yet, or has none of its host names.
 
 Credentials are checked for each request, also on an open connection. An event stream ends within a second when its
-bearer token or client certificate is no longer valid.
+bearer token or client certificate is no longer valid. If the nodes reject the user's certificate, the stream is aborted
+after a comment line that begins with _: error:_, and new streams get status 403.
 
 All users share one cached list of locks, of which each sees the part that the access rules allow. A user loses access
 to it within five seconds when the user's rules change or the nodes reject the user's certificate. A rule for another

@@ -40,6 +40,19 @@ void log_set_format(enum log_format format) {
 	log_state.format = format;
 }
 
+bool log_format_parse(const char *text, enum log_format *ret) {
+	static const char *const formats[] = {
+		[LOG_FORMAT_TEXT] = "text", [LOG_FORMAT_PLAIN] = "plain", [LOG_FORMAT_JSON] = "json"};
+
+	for (size_t i = 0; i < sizeof formats / sizeof *formats; i++) {
+		if (strcmp(text, formats[i]) == 0) {
+			*ret = (enum log_format)i;
+			return true;
+		}
+	}
+	return false;
+}
+
 void log_set_level(enum log_level level) {
 	atomic_store_explicit(&log_state.level, level, memory_order_relaxed);
 }

@@ -22,6 +22,8 @@ enum log_format {
 void log_init(enum log_level level);
 /* Before other threads exist. The default is LOG_FORMAT_TEXT. */
 void log_set_format(enum log_format format);
+/* Accepts "text", "plain" and "json". */
+bool log_format_parse(const char *text, enum log_format *ret);
 
 /* Any thread, any time. */
 void log_set_level(enum log_level level);

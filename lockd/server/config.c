@@ -41,8 +41,6 @@ struct key {
 
 static const char *const tls_names[] = {
 	[SECURITY_OFF] = "off", [SECURITY_ACCEPT] = "accept", [SECURITY_DIAL] = "dial", [SECURITY_REQUIRE] = "require"};
-static const char *const log_format_names[] = {
-	[LOG_FORMAT_TEXT] = "text", [LOG_FORMAT_PLAIN] = "plain", [LOG_FORMAT_JSON] = "json"};
 static const char *const profile_names[] = {[CONFIG_LAN] = "lan", [CONFIG_WAN] = "wan"};
 
 #define ROW(name, kind, field, min, max, standard, help)                                                               \
@@ -327,12 +325,8 @@ static int set_level(struct parse *parse, const struct key *key, const char *val
 }
 
 static int set_log_format(struct parse *parse, const struct key *key, const char *value) {
-	for (int i = LOG_FORMAT_TEXT; i <= LOG_FORMAT_JSON; i++) {
-		if (strcmp(value, log_format_names[i]) == 0) {
-			parse->config->log_format = (enum log_format)i;
-			return 0;
-		}
-	}
+	if (log_format_parse(value, &parse->config->log_format))
+		return 0;
 	return fail_value(parse, key, value, "must be text, plain or json");
 }
 

@@ -8,7 +8,8 @@ cd "$folder" || exit 1
 echo "peer = 1 127.0.0.1:${peer_port[1]} 127.0.0.1:${client_port[1]}" >lockd.conf
 { "$bin/cli/lockctl" cert nodes lockd.conf && "$bin/cli/lockctl" cert user web maria bob eve; } >out 2>&1 || fail "no certificates: $(cat out)"
 certs=$folder/lockd-certs node=$folder/lockd-certs/nodes/1
-node_start 1 --tls require --tls-ca "$node/ca.crt" --tls-cert "$node/node.crt" --tls-key "$node/node.key" || fail "the node"
+node_start 1 --tls require --tls-ca "$node/ca.crt" --tls-cert "$node/node.crt" --tls-key "$node/node.key" \
+	--tls-crl "$node/ca.crl" || fail "the node"
 
 # The file of visitors, as it should not be.
 mkdir who
@@ -85,6 +86,26 @@ wait $observed || fail "Bob still observes what he may not see"
 as bob 'observe?name=hers' && expect_text out '"DENIED"'
 as maria break "{\"name\": \"hers\", \"token\": $token, \"now\": true}" && expect_text out '^\{\}$'
 as maria close "{\"session\": \"$session\"}" && expect_text out '^\{\}$'
+
+# Only the node learns that Bob is revoked. His streams end with an error, and Maria's stream continues.
+stream() { curl -sN --max-time 60 -H "Authorization: Bearer 0123456789abcdef-$1" "$url/v1/$2" >"$3"; }
+stream bob watch watched &
+watched=$!
+stream bob 'observe?name=other' observed &
+observed=$!
+stream maria watch kept &
+for file in watched observed kept; do eventually 10 grep -q '^id: ' $file || fail "no stream in $file"; done
+cp -r "$certs/users/bob" bob # cert revoke deletes the files that the user file names
+expect_exit 0 "$bin/cli/lockctl" cert revoke user:bob
+cp -r bob "$certs/users"
+for pid in $watched $observed; do
+	wait "$pid"
+	[ $? -eq 18 ] || fail "a stream of a revoked user is not aborted"
+done
+for file in watched observed; do expect_text $file "^: error: the nodes reject this user's certificate"; done
+as bob watch && expect_text out '"DENIED".*the nodes reject'
+as maria lease/acquire '{"name": "afterwards"}'
+eventually 10 grep -q afterwards kept || fail "Maria's stream has ended: $(cat kept)"
 web_stop || fail "exit $? on SIGTERM"
 
 # Over HTTPS the certificate does instead of the token, if it is that of the visitor and the authority vouches for it.

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """trust.py BUILD DIRECTORY: the checks of trust.sh."""
+import json
 import os
 import pwd
+import re
 import shutil
 import signal
 import ssl
@@ -95,6 +97,27 @@ def test_invalid_files() -> None:
     assert "expected certificate revocation lists" in refusal(*HTTPS, "--https-crl", "root.crt")
     assert "cannot read absent.crl" in refusal(*HTTPS, "--https-crl", "absent.crl")
     assert "expected CA certificates" in refusal(*HTTPS, "--https-ca", "lists.crl")
+
+
+def test_log_formats() -> None:
+    def log(*options: str) -> str:
+        """Causes a warning, an informational line and an error."""
+        Path("foreign.crl").write_text(revocation_list("branch"))
+        with start(*HTTPS, "--https-crl", "foreign.crl", *options) as web:
+            Path("foreign.crl").unlink()
+            web.process.send_signal(signal.SIGHUP)
+            web.await_log("reload incomplete")
+        return web.log.read_text()
+
+    time = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z"
+    text, plain = log(), log("--log-format", "plain")
+    records = [json.loads(line) for line in log("--log-format", "json").splitlines()]
+    assert all(re.fullmatch(time, record["time"]) for record in records), records
+    for level, message in ("warning", "no list in"), ("info", "listening on"), ("error", "cannot read foreign.crl"):
+        assert re.search(f"^{time} {level} lockd-web: {message}", text, re.M), text
+        assert re.search(f"^lockd-web: {'warning: ' if level == 'warning' else ''}{message}", plain, re.M), plain
+        assert any(each["level"] == level and each["message"].startswith(message) for each in records), records
+    assert refusal("--log-format", "xml").startswith("lockd-web: --log-format: expected text, plain or json")
 
 
 def test_protocol_versions() -> None:

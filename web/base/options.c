@@ -29,6 +29,7 @@ static const struct row {
 	{"tls-key", 0, "FILE", "private key for --tls-cert"},
 	{"tls-crl", 0, "FILE", "revocation lists for the nodes' certificates"},
 	{"timeout", 0, "DURATION", "cluster request timeout, 100ms to 20s (default 5s)"},
+	{"log-format", 0, "FORMAT", "text (with time and level; default), plain or json"},
 	{"help", 'h', NULL, "print this help"},
 	{"version", 'V', NULL, "print the version"},
 };
@@ -97,6 +98,9 @@ static int take(const struct row *row, const char *text, struct options *ret) {
 		ret->tls_crl = text;
 	} else if (!strcmp(row->name, "timeout")) {
 		return take_timeout(text, ret);
+	} else if (!strcmp(row->name, "log-format")) {
+		if (!log_format_parse(text, &ret->log_format))
+			return usage("--log-format", "expected text, plain or json");
 	} else if (!strcmp(row->name, "help")) {
 		ret->help = true;
 	} else {

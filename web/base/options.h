@@ -3,6 +3,8 @@
 #ifndef WEB_BASE_OPTIONS_H
 #define WEB_BASE_OPTIONS_H
 
+#include "lockd/io/log.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -22,6 +24,7 @@ struct options {
 	int timeout_ms;                          /* for requests to the cluster */
 	bool open;                               /* allow anonymous reads from other hosts */
 	bool act;                                /* allow anonymous writes from this host */
+	enum log_format log_format;
 	bool help, version;
 };
 

@@ -22,11 +22,14 @@ enum {
 	CHECK_MS = 500,  /* interval of the check whether the stream must end */
 };
 
+#define REJECTED_TEXT "the nodes reject this user's certificate, which may be revoked or expired; replace it"
+
 /* Library callbacks must not block, so they queue events in a ring buffer for the event thread to write. */
 struct stream {
 	struct web *web;
 	struct request *request; /* counted reference */
 	int64_t written_ms;
+	bool failed;      /* the error has been written */
 	unsigned reloads; /* web->reloads when the stream started */
 	struct lockd_watcher *watcher;
 	struct lockd_observation *observation;
@@ -166,6 +169,8 @@ static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t ma
 
 	if (!user_is_still_authenticated(request))
 		return MHD_CONTENT_READER_END_OF_STREAM;
+	if (stream->failed)
+		return MHD_CONTENT_READER_END_WITH_ERROR;
 	if (position == 0)
 		return write_text(stream, buffer, max, "retry: 500\n\n");
 	do {
@@ -183,6 +188,10 @@ static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t ma
 		}
 		if (ended)
 			return MHD_CONTENT_READER_END_OF_STREAM;
+		/* The error is a comment, because existing clients expect no other event types. */
+		stream->failed = lockd_is_rejected(request->user->client);
+		if (stream->failed)
+			return write_text(stream, buffer, max, ": error: " REJECTED_TEXT "\n\n");
 		if (clock_ms() - stream->written_ms >= HEARTBEAT_MS)
 			return write_text(stream, buffer, max, ":\n\n");
 	} while (!suspension_begin(stream->web->suspensions, &request->suspension, request->connection,
@@ -212,8 +221,13 @@ static void stream_free(void *user) {
 static struct stream *stream_new(struct request *request) {
 	const int share = (int)connections_max(request->web->connections) / 8;
 	const int max = share < WEB_STREAMS_MAX ? share : WEB_STREAMS_MAX;
-	struct stream *stream = calloc(1, sizeof *stream);
+	struct stream *stream;
 
+	if (lockd_is_rejected(request->user->client)) {
+		request_fail_with(request, LOCKD_DENIED, NULL, "cannot open an event stream: " REJECTED_TEXT);
+		return NULL;
+	}
+	stream = calloc(1, sizeof *stream);
 	if (!stream) {
 		request_fail(request, LOCKD_NO_MEMORY, NULL);
 		return NULL;

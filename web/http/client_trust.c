@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/http/client_trust.h"
 #include "cli/base/report.h"
+#include "web/base/log.h"
 
 #include <errno.h>
 #include <gnutls/x509.h>
@@ -68,8 +69,8 @@ static bool read_crls(struct client_trust *trust, const char *path) {
 	for (unsigned i = 0; i < trust->n_crls; i++)
 		known = known || is_from_known_ca(trust, trust->crls[i]);
 	if (!known)
-		report("warning: no list in %s was issued by a CA in --https-ca; check that it is the right file",
-		       path);
+		web_log(LOG_LEVEL_WARNING,
+			"no list in %s was issued by a CA in --https-ca; check that it is the right file", path);
 	return true;
 }
 

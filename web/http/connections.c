@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/http/connections.h"
-#include "cli/base/report.h"
 #include "web/base/bounds.h"
 #include "web/base/clock.h"
+#include "web/base/log.h"
 #include "web/base/workers.h"
 
 #include <bsd/sys/queue.h>
@@ -48,8 +48,9 @@ static unsigned raise_file_limit(void) {
 	if (files.rlim_cur >= WEB_CONNECTIONS_MAX + FILES_RESERVED)
 		return WEB_CONNECTIONS_MAX;
 	max = (unsigned)(files.rlim_cur / 2 > FILES_RESERVED ? files.rlim_cur - FILES_RESERVED : files.rlim_cur / 2);
-	report("warning: the limit of %u open files allows only %u of %d connections; raise it to %d (ulimit -n)",
-	       (unsigned)files.rlim_cur, max, WEB_CONNECTIONS_MAX, WEB_CONNECTIONS_MAX + FILES_RESERVED);
+	web_log(LOG_LEVEL_WARNING,
+		"the limit of %u open files allows only %u of %d connections; raise it to %d (ulimit -n)",
+		(unsigned)files.rlim_cur, max, WEB_CONNECTIONS_MAX, WEB_CONNECTIONS_MAX + FILES_RESERVED);
 	return max;
 }
 

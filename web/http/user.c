@@ -3,6 +3,7 @@
 #include "cli/base/report.h"
 #include "web/base/clock.h"
 #include "web/base/file_watch.h"
+#include "web/base/log.h"
 #include "web/base/options.h"
 #include "web/cache/lock_cache.h"
 #include "web/http/client_trust.h"
@@ -113,9 +114,10 @@ static int open_handle(const struct users *users, struct record *record) {
 		return EXIT_USAGE;
 	}
 	if (entry->name && !entry->cert && has_own_certificate(options))
-		report("warning: user %s has the permissions of lockd-web's own certificate; add the user's certificate "
-		       "and key to %s",
-		       entry->name, options->user_file);
+		web_log(LOG_LEVEL_WARNING,
+			"user %s has the permissions of lockd-web's own certificate; add the user's certificate "
+			"and key to %s",
+			entry->name, options->user_file);
 	status = lockd_open_with(&access, &record->user.client);
 	if (status == LOCKD_MISUSE) {
 		report("invalid endpoints '%s': expected HOST:PORT,HOST:PORT",
@@ -332,7 +334,7 @@ void users_poll_certificates(struct users *users) {
 		credentials->verified_until_ms = 0;
 		(void)pthread_mutex_unlock(&users->mutex);
 		certificate_free(&old);
-		report("reloaded the certificate of user %s", record->entry.name);
+		web_log(LOG_LEVEL_INFO, "reloaded the certificate of user %s", record->entry.name);
 	}
 }
 

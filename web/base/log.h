@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The log of lockd-web, in the formats of lockd. report() logs an error. */
+#ifndef WEB_BASE_LOG_H
+#define WEB_BASE_LOG_H
+
+#include "lockd/io/log.h"
+
+/* Call before the first line, and while no other threads exist. A later call changes the format. */
+void web_log_start(enum log_format format);
+
+void web_log(enum log_level level, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+#endif
