@@ -238,10 +238,10 @@ lockctl lease release deploy "$token"
 Any process on any host can renew or release the lease with its token. With access rules, that process must also have
 the same principal.
 
+A lease has no process, so text output shows _lease_ in place of the pid. In JSON, the pid is 0.
+
 *lease acquire* _NAME_ [_VALUE_]
 	Waits for the lock and prints the fencing token. *leader* and *observe* show _VALUE_. The options *--ttl*,
-	A lease has no process, so text output shows _lease_ in place of the pid. In JSON, the pid is 0.
-
 	*--try*, *--wait*, *--label*, *-E*, *-q* and *--delay* work as for *lock*. After *--max-hold*, the lease counts
 	as recalled.
 
