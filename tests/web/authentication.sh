@@ -44,7 +44,7 @@ as '' open '{}' && expect_text out 'authentication required: send a bearer token
 as eve nodes && expect_text out 'unknown bearer token'
 as mallory open '{}' && expect_text out 'UNREACHABLE|DEADLINE'
 as maria visitor && expect_text out '"name":"maria","has_visitors":true,"may_act":true'
-as maria open '{}' && session=$(jq -r .session out)
+as maria open '{"ttl_ms": 90000}' && session=$(jq -r .session out)
 as maria acquire "{\"session\": \"$session\", \"name\": \"hers\"}" && expect_text out '"held":true'
 as bob renew "{\"session\": \"$session\"}" && expect_text out 'SESSION_EXPIRED'
 as bob 'lock?name=hers' && expect_text out '"owner":"maria"'
