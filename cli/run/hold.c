@@ -357,6 +357,34 @@ static enum lockd_status ask(struct hold *hold, int wait_ms) {
 	return lockd_acquire_with_async(hold->session, &with, on_hold, hold, &sequence);
 }
 
+/* Whether --wait covers the outage in which the session has expired. An operator who ends the session ends the wait. */
+static bool waits_out_outage(struct hold *hold) {
+	struct lockd_lock_list *list;
+	enum lockd_status status;
+
+	if (hold->wait_end_ms == INT64_MAX || arguments_given(hold->arguments, OPTION_TIMEOUT) || clock_ms() >= hold->wait_end_ms)
+		return false;
+	status = lockd_show(hold->client, hold->name, NULL, SHOW_MS, &list);
+	if (status == LOCKD_OK)
+		lockd_lock_list_free(list);
+	return exit_status_of(status) == EXIT_UNREACHABLE;
+}
+
+/* A lock-delay and the cooldown of --once-per both dismiss the waiters, but after a lock-delay the job remains to be done.
+ * The hosts of a job use the same options, so a lock-delay is recognized by its length. Returns its end, or 0. */
+static int64_t find_lock_delay_end_ms(struct hold *hold) {
+	struct lockd_views *views;
+	int64_t end_ms = 0;
+
+	if (hold->arguments->delay_ms == 0 || hold->arguments->wait_ms == LOCKD_TRY ||
+	    lockd_look(hold->client, hold->name, NULL, SHOW_MS, &views) != LOCKD_OK)
+		return 0;
+	if (views->n > 0 && views->views[0]->rest_ms == (uint32_t)hold->arguments->delay_ms)
+		end_ms = clock_ms() + views->views[0]->rest_left_ms + SHOW_MS;
+	lockd_views_free(views);
+	return end_ms < hold->wait_end_ms ? end_ms : 0;
+}
+
 /* Sets hold->acquired when the lock is ours. QUEUE_AGAIN, or else an exit status. */
 static int acquire(struct hold *hold) {
 	const struct arguments *arguments = hold->arguments;
@@ -380,8 +408,10 @@ static int acquire(struct hold *hold) {
 	/* A lease that ran out while this process was stopped has cost it its place in the queue, no more. */
 	if (status == LOCKD_SESSION_EXPIRED && (hold->signal = signals_next_end(&hold->signals)))
 		return EXIT_SIGNALLED + hold->signal;
-	if (status == LOCKD_SESSION_EXPIRED && hold->signals.continued)
+	if (status == LOCKD_SESSION_EXPIRED && (hold->signals.continued || waits_out_outage(hold)))
 		return QUEUE_AGAIN;
+	if (status == LOCKD_RESTING && (deadline = find_lock_delay_end_ms(hold)) > 0)
+		return await_answer(hold, NULL, deadline, &status) == EINTR ? EXIT_SIGNALLED + hold->signal : QUEUE_AGAIN;
 	if (status == LOCKD_TOO_OLD && may_be_plain(hold)) {
 		hold->plain = true;
 		return acquire(hold);

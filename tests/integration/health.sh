@@ -44,6 +44,13 @@ node_start 3
 await_health 1 "^node 3 is running but takes no part.*'lockctl cluster remove 3'"
 LOCKD_ENDPOINTS=127.0.0.1:${client_port[1]} await_health 1 '^node 3 is running but takes no part'
 
+# --wait covers an outage that outlasts the waiter's session.
+lease=$($lockctl lease acquire outage --ttl 10m) || fail "no lease"
+$lockctl lock outage --wait 10m --ttl 3s -- true &
+waiter=$!
+is_waiting() { $lockctl show outage --json | jq -e '.waiting == 1'; }
+eventually 30 is_waiting || fail "the request does not wait"
+
 node_kill 2
 no_quorum='no quorum: 1 of 3 voters is up'
 await_health 69 "^unavailable: $no_quorum; start or reconnect nodes 2, 3"
@@ -54,7 +61,12 @@ expect_text "$folder/err" "$no_quorum"
 eventually 30 grep -q " warning $no_quorum.* missing=2,3" "$folder/node1.log" || fail "node 1 does not log the loss"
 ! grep 'violated the protocol' "$folder/node1.log" || fail "node 1 blames its clients"
 
+is_old() { $lockctl ls --read session --json | jq -e '.answer.age_ms > 4000'; }
+eventually 30 is_old || fail "a session read hides its age: $($lockctl ls --read session --json | jq .answer)"
+
 node_start 2
+eventually 30 "$lockctl" lease release outage "$lease" || fail "the lease is lost"
+expect_exit 0 wait $waiter
 await_health 1 '^degraded: 2 of 3 voters are up'
 eventually 30 grep -q 'has a quorum again' "$folder/node1.log" || fail "node 1 does not log the return of the quorum"
 echo ok

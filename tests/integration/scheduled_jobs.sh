@@ -48,6 +48,15 @@ tick own-status 79 --once-per 1h
 touch "$folder/own-status.end"
 ran_once own-status
 
+# A waiter runs the job after the lock-delay of a holder that has died.
+"$lockctl" lock delayed --once-per 1h --delay 1s --ttl 3s >/dev/null &
+holder=$!
+eventually 10 has_waiters delayed 0 || fail "the first host does not get the lock"
+kill -KILL $holder
+wait $holder 2>/dev/null
+expect_exit 0 "$lockctl" lock delayed --once-per 1h --delay 1s -- true
+expect_exit 75 "$lockctl" lock delayed --once-per 1h --delay 1s -- true
+
 for name in $'caf\xe9' $'two\nlines'; do
 	ln -s "$(command -v sh)" "$folder/$name"
 	PATH=$folder:$PATH expect_exit 0 "$lockctl" lock bytes -- "$name" -c '"$0" show bytes --json' "$lockctl"
