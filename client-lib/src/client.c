@@ -395,7 +395,7 @@ void lockd_last_error(struct lockd_client *client, char *text, size_t n) {
 
 		if (group->leader.node != 0 || (lost == client->groups && group != lost))
 			continue;
-		if (group->number != LOCKD__GROUP_MEMBERS)
+		if (client->n_groups > 1)
 			(void)snprintf(number, sizeof number, " in group %u", group->number);
 		/* Of further ones the leader may be known and not be connected yet, since nobody has asked for it. */
 		if (group->number == LOCKD__GROUP_MEMBERS || group->leader.expected == 0)

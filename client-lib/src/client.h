@@ -46,6 +46,7 @@ struct lockd_client {
 	uint64_t next_order;
 	struct arena arena;                   /* for the frame being read */
 	char error[LOCKD__REFUSAL_BYTES_MAX]; /* what the cluster said when it last refused a request */
+	uint64_t error_order;                 /* `next_order` at that time */
 	unsigned read_turn;                   /* whom to ask next what any node can answer */
 
 	uint8_t incarnation[LIMIT_UUID_BYTES]; /* of the cluster that was met first; all nodes must be of it */

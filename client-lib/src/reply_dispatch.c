@@ -57,6 +57,7 @@ void lockd__note_error(struct lockd_client *client, const Client__Reply *reply) 
 	case LOCKD_SESSION_EXPIRED: return;
 	default: break;
 	}
+	client->error_order = client->next_order;
 	(void)snprintf(client->error, sizeof client->error, "%s%s%.*s", lockd_status_text((int)reply->status),
 		       reply->text.len ? ": " : "", (int)reply->text.len, (const char *)reply->text.data);
 }

@@ -87,8 +87,8 @@ If _read_ is NULL or zeroed, the leader serves a linearizable read. Otherwise _l
 A nonzero _node_ sends the read to that node, at any level. With 0, linearizable reads go to the leader, and other reads
 go to any connected member, preferably a follower.
 
-The _answer_ member of a result gives the level, node and revision of the read. For a stale read, its _age_ms_ is the
-time since the node heard from the leader: 0 on the leader, and -1 if the node never has.
+The _answer_ member of a result gives the level, node and revision of the read. For a stale or session read, its
+_age_ms_ is the time since the node heard from the leader: 0 on the leader, and -1 if the node never has.
 
 A long list is not an atomic snapshot. It is read in pages, each at its own revision.
 

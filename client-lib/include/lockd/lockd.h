@@ -281,7 +281,7 @@ struct lockd_answer {
 	enum lockd_read_level level;
 	uint32_t node;     /* who answered */
 	uint64_t revision; /* of the state that was read; of a long list: of its last page; 0: it comes from several groups */
-	int64_t age_ms;    /* STALE: since the node last heard of its leader, 0: it leads, -1: it never has. Else 0 */
+	int64_t age_ms;    /* STALE, SESSION: since the node last heard of its leader, 0: it leads, -1: it never has */
 };
 
 struct lockd_session_info {

@@ -66,7 +66,7 @@ enum lockd_status lockd__page_aim(struct lockd_client *client, struct lockd__req
 void lockd__page_note(struct lockd_answer *answer, const Client__Reply *reply) {
 	int64_t age_ms = 0;
 
-	if (reply->read_level == CLIENT__READ_LEVEL__STALE)
+	if (reply->read_level != CLIENT__READ_LEVEL__LINEARIZABLE)
 		age_ms = reply->age_ms == UINT32_MAX ? -1 : (int64_t)reply->age_ms;
 	if (answer->age_ms < 0 || (age_ms >= 0 && answer->age_ms > age_ms))
 		age_ms = answer->age_ms;

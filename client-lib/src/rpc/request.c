@@ -607,11 +607,21 @@ static void keep_grant(const struct lockd__request *request, struct lockd_grant 
 	grant->revision = held.revision;
 }
 
+/* A refusal from before this request was made does not explain why it went unanswered. */
+static void forget_earlier_refusal(struct lockd_client *client, const struct lockd__request *request) {
+	if (client->error_order == 0 || client->error_order > request->order)
+		return;
+	client->error[0] = '\0';
+	client->error_order = 0;
+}
+
 void lockd__request_finish(struct lockd_client *client, struct lockd__request *request, enum lockd_status status,
 			   uint64_t token, uint64_t revision) {
 	struct lockd__waiter *waiter = request->waiter;
 
 	assert(request->state != LOCKD__FINISHED);
+	if (status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE)
+		forget_earlier_refusal(client, request);
 	request->status = status;
 	request->grant = (struct lockd_grant){.token = token, .revision = revision, .sequence = request->number};
 	if (status != LOCKD_OK)
@@ -779,6 +789,7 @@ enum lockd_status lockd__request_abandon(struct lockd_client *client, struct loc
 	enum lockd_status status = begun ? LOCKD_DEADLINE : lockd__request_why_unsent(request);
 
 	request->waiter = NULL;
+	forget_earlier_refusal(client, request);
 	if (request->kind == LOCKD__CLOSE)
 		return status;
 	if (lockd__request_is_release(request))

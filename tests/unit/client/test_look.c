@@ -285,6 +285,28 @@ static void answer_list(struct fake *fake, Client__ReadLevel level, uint32_t nod
 	fake_request_free(&request);
 }
 
+static void test_look__a_timeout_does_not_report_an_earlier_refusal(void **test) {
+	struct lockd_lock_list *list;
+	struct fake_request request;
+	struct scene scene;
+	char text[512];
+
+	(void)test;
+	begin(&scene);
+	begin_list(&scene, NULL);
+	request = fake_take_kind(scene.nodes[0], CLIENT__REQUEST__BODY_LIST);
+	fake_reply_status(scene.nodes[0], &request, LOCKD_DENIED);
+	fake_request_free(&request);
+	pthread_join(scene.thread, NULL);
+	lockd_last_error(scene.client, text, sizeof text);
+	assert_non_null(strstr(text, "permission denied"));
+
+	assert_int_equal(lockd_list(scene.client, NULL, NULL, 20, &list), LOCKD_DEADLINE);
+	lockd_last_error(scene.client, text, sizeof text);
+	assert_null(strstr(text, "permission denied"));
+	end(&scene);
+}
+
 static void test_look__weak_reads_go_to_followers_in_turn(void **test) {
 	const struct lockd_read stale = {.level = LOCKD_READ_STALE};
 	bool asked[NODES + 1] = {false};
@@ -724,6 +746,7 @@ int main(void) {
 		cmocka_unit_test(test_look__list_reads_all_pages),
 		cmocka_unit_test(test_look__show_says_that_a_lock_is_not_held),
 		cmocka_unit_test(test_look__sessions_reads_all_pages),
+		cmocka_unit_test(test_look__a_timeout_does_not_report_an_earlier_refusal),
 		cmocka_unit_test(test_look__weak_reads_go_to_followers_in_turn),
 		cmocka_unit_test(test_look__weak_reads_go_to_the_leader_if_nobody_else_is_there),
 		cmocka_unit_test(test_look__session_reads_ask_for_all_that_was_seen),
