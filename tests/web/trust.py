@@ -200,6 +200,20 @@ def test_stream_ends_with_its_token() -> None:
         read_to_end(stream)
 
 
+def test_missing_certificate_does_not_block_a_reload() -> None:
+    write_users(f"ann {TOKEN}")
+    with start("--visitors", "users") as web:
+        assert web.get("visitor", f"Authorization: Bearer {TOKEN}")["name"] == "ann"
+        stream = web.send("GET /v1/watch HTTP/1.0", f"Authorization: Bearer {TOKEN}")
+        read_until(stream, b"id: ")
+        write_users(f"gone {TOKEN}-gone gone.crt gone.key")
+        web.process.send_signal(signal.SIGHUP)
+        web.await_log("user gone is disabled")
+        read_to_end(stream)
+        for token in TOKEN, f"{TOKEN}-gone":
+            assert "error" in web.get("locks", f"Authorization: Bearer {token}")
+
+
 def test_users_avoid_the_unix_socket() -> None:
     path = str(directory / "socket")
     write_users(f"ann {TOKEN}")

@@ -226,7 +226,7 @@ static void apply_change(struct users *users, struct change *change) {
 	(void)pthread_mutex_unlock(&users->mutex);
 }
 
-static int read_users(struct users *users) {
+static int read_users(struct users *users, bool reloading) {
 	struct change *change = calloc(1, sizeof *change);
 	struct user_file file = {0};
 	int r = EXIT_OTHER;
@@ -236,7 +236,7 @@ static int read_users(struct users *users) {
 		return r;
 	}
 	TAILQ_INIT(&change->added);
-	r = user_file_read(users->options->user_file, &file);
+	r = user_file_read(users->options->user_file, reloading, &file);
 	if (r == 0)
 		r = prepare(users, &file, change);
 	if (r == 0)
@@ -290,7 +290,7 @@ int users_open(const struct options *options, const char *endpoints, struct user
 		report("cannot start the lock cache: out of memory or threads");
 	r = users->cache ? record_new(users, NULL, &users->anonymous) : EXIT_OTHER;
 	if (r == 0 && options->user_file)
-		r = read_users(users);
+		r = read_users(users, false);
 	if (r == 0)
 		*ret = users;
 	else
@@ -299,7 +299,7 @@ int users_open(const struct options *options, const char *endpoints, struct user
 }
 
 bool users_reload(struct users *users) {
-	return !users->options->user_file || read_users(users) == 0;
+	return !users->options->user_file || read_users(users, true) == 0;
 }
 
 bool users_reload_trust(struct users *users) {

@@ -35,13 +35,14 @@ static int check_entry(const struct user_file *file, const struct user_file_entr
 		return refuse(path, line, entry->name,
 			      ": the token is shorter than 16 bytes; generate one with 'openssl rand -hex 16'");
 	if (entry->cert && access(entry->cert, R_OK) < 0)
-		return refuse(path, line, entry->cert, ": cannot be read; check the path and permissions");
+		return refuse(path, line, entry->cert,
+			      ": cannot be read; check the path and permissions, or remove the line of a revoked user");
 	return entry->key && access(entry->key, R_OK) < 0
 		       ? refuse(path, line, entry->key, ": cannot be read; check the path and permissions")
 		       : 0;
 }
 
-static int parse_user(struct user_file *file, const char *path, unsigned line, char *value) {
+static int parse_user(struct user_file *file, const char *path, unsigned line, char *value, bool reloading) {
 	const char *words[5] = {NULL};
 	struct user_file_entry *entry = &file->entries[file->n];
 	size_t n = 0;
@@ -57,6 +58,13 @@ static int parse_user(struct user_file *file, const char *path, unsigned line, c
 	if (n == 4) {
 		entry->cert = resolve_path(path, words[2]);
 		entry->key = resolve_path(path, words[3]);
+	}
+	/* lockctl cert revoke deletes a user's files. That must not prevent the removal of other users. */
+	if (reloading && entry->cert && access(entry->cert, F_OK) < 0 && errno == ENOENT) {
+		report("%s:%u: user %s is disabled, because %s does not exist; correct the path or remove the line",
+		       path, line, words[0], entry->cert);
+		user_file_entry_free(entry);
+		return 0;
 	}
 	r = entry->name && entry->token && !entry->cert == (n == 2) && !entry->key == (n == 2)
 		    ? check_entry(file, entry, path, line)
@@ -75,7 +83,7 @@ static int check_mode(const char *path) {
 	return EXIT_USAGE;
 }
 
-int user_file_read(const char *path, struct user_file *ret) {
+int user_file_read(const char *path, bool reloading, struct user_file *ret) {
 	struct settings settings;
 	struct settings_pair pair;
 	size_t n;
@@ -91,7 +99,7 @@ int user_file_read(const char *path, struct user_file *ret) {
 	while (r == 0 && (more = settings_next(&settings, &pair)) > 0)
 		r = strcmp(pair.key, "visitor")
 			    ? refuse(path, settings.line, pair.key, ": unknown key; expected 'visitor'")
-			    : parse_user(ret, path, settings.line, (char *)pair.value);
+			    : parse_user(ret, path, settings.line, (char *)pair.value, reloading);
 	if (more < 0)
 		r = refuse(path, settings.line, settings.fault, "");
 	free(text);

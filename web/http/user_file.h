@@ -4,6 +4,7 @@
 #ifndef WEB_HTTP_USER_FILE_H
 #define WEB_HTTP_USER_FILE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 enum { USER_FILE_ENTRIES_MAX = 64, USER_FILE_TOKEN_BYTES_MIN = 16 };
@@ -18,8 +19,9 @@ struct user_file {
 	size_t n;
 };
 
-/* Returns 0, or an exit status after printing an error. Call user_file_free() in both cases. */
-int user_file_read(const char *path, struct user_file *ret);
+/* Returns 0, or an exit status after printing an error. Call user_file_free() in both cases. A reload skips the
+ * users whose certificate does not exist. */
+int user_file_read(const char *path, bool reloading, struct user_file *ret);
 void user_file_free(struct user_file *file);
 void user_file_entry_free(struct user_file_entry *entry);
 
