@@ -62,6 +62,9 @@ static void warn_of_spelling(const char *verb, const struct lockd_rule *rule, co
 		report("%s: warning: in the principal '%s', only a final '*' is a wildcard; set a rule for each "
 		       "principal instead",
 		       verb, rule->principal);
+	if (strstr(rule->principal, ",user:") || strstr(rule->principal, ": ") || strcmp(rule->principal, "user:") == 0)
+		report("%s: warning: the principal '%s' is taken literally; set one rule for each principal, written like user:ann",
+		       verb, rule->principal);
 	/* A name without a scheme is correct for certificates that have only a common name. */
 	for (size_t i = 0; i < stored->n; i++)
 		uses_user_names = uses_user_names || starts_with(stored->rules[i]->principal, "user:", strlen("user:"));
@@ -93,6 +96,10 @@ static void warn_of_overlap(const char *verb, const struct lockd_rule *rule, con
 		report("%s: warning: %s keeps access under %s through the rule for %s, because only the longest prefix "
 		       "applies; reduce that rule",
 		       verb, rule->principal, other_prefix, other->principal);
+	if (strcmp(verb, "rule set") == 0 && !same_prefix && other->hold_ms > 0 && rule->hold_ms == 0 &&
+	    (rule->rights & LOCKD_MAY_LOCK) && starts_with(prefix, other_prefix, strlen(other_prefix)))
+		report("%s: warning: the maximum hold time for %s does not apply under %s, because only the longest prefix applies; add --max-hold to this rule to keep it",
+		       verb, rule->principal, prefix);
 	if (same_prefix &&
 	    (is_overridden(rule->sessions, other->sessions) || is_overridden(rule->locks, other->locks) ||
 	     is_overridden(rule->waiters, other->waiters) || is_overridden(rule->hold_ms, other->hold_ms)))

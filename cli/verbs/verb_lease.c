@@ -40,6 +40,12 @@ static int report_failure(const struct arguments *arguments, struct lockd_client
 	case LOCKD_CANCELLED:
 		report("%s: the request was removed from the queue; run the command again", what);
 		return EXIT_NOT_ACQUIRED;
+	case LOCKD_DENIED:
+		(void)report_status(client, what, status);
+		if (arguments->token)
+			report("%s: only the principal that acquired a lease can renew or release it; to end another principal's lease, use 'lockctl break'",
+			       what);
+		return EXIT_DENIED;
 	case LOCKD_INVALID:
 		lockd_last_error(client, reason, sizeof reason);
 		report("%s: %s", what, reason);

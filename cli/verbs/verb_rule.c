@@ -141,6 +141,10 @@ int verb_rule_set(const struct arguments *arguments) {
 
 	if (!parse_rights(arguments, arguments->operands[1], &rule.rights))
 		return EXIT_USAGE;
+	if (strcmp(rule.principal, "*") == 0) {
+		report("%s: '*' is not a principal; use 'anybody' to match all clients", arguments->verb->name);
+		return EXIT_USAGE;
+	}
 	if (rule.prefix && *rule.prefix && arguments_given(arguments, OPTION_LIMIT)) {
 		report("%s: --limit cannot be combined with a PREFIX; set limits in a rule without one",
 		       arguments->verb->name);

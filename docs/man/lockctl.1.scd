@@ -136,7 +136,8 @@ regardless of the locale.
 *singleton* _SERVICE_
 	Prints a systemd drop-in that makes a service run on one host at a time; see *SINGLETONS*. The options *--ttl*,
 	*--once-per*, *--timeout*, *--endpoints* and the TLS options are copied into the drop-in. The exit status is 70 if
-	the service cannot be a singleton.
+	the service cannot be a singleton. The command reads the service's settings from the running systemd, so it does
+	not work during an image build.
 
 ## Monitoring
 
@@ -236,7 +237,7 @@ lockctl lease release deploy "$token"
 ```
 
 Any process on any host can renew or release the lease with its token. With access rules, that process must also have
-the same principal.
+the same principal; an operator uses *break* instead.
 
 A lease has no process, so text output shows _lease_ in place of the pid. In JSON, the pid is 0.
 
@@ -515,8 +516,8 @@ rule that matches its principal. If no rule matches, the client can neither use 
 	period are renewed. Nothing is printed if none is due, so this form is suitable for *cron*(8).
 
 *cert revoke* _HOLDER_...
-	Revokes every certificate issued to _HOLDER_ and updates the revocation list, _ca.crl_. Exits with status 1 if
-	the holder has no certificate left to revoke.
+	Revokes every certificate issued to _HOLDER_, updates the revocation list, _ca.crl_, and deletes the holder's
+	subdirectory with its certificate and key. Exits with status 1 if the holder has no certificate left to revoke.
 
 *cert ls*
 	Lists the certificate holders, with their hosts and expiry dates.
@@ -582,7 +583,8 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 
 *-w*, *--wait* _DURATION_
 	The maximum wait for the lock. By default there is no limit. Unless *--timeout* is given, *lockctl* also waits
-	this long for an unavailable cluster. Cannot be combined with *--try*.
+	this long for an unavailable cluster; an outage longer than the TTL costs its position in the queue. Cannot be
+	combined with *--try*.
 
 *--label* _TEXT_
 	A label shown with the session. The default is the command's name, without its arguments.
@@ -630,7 +632,7 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	The cooldown also applies if the command fails, or is stopped by *--max-hold* or *recall*. If the command runs
 	for longer than _DURATION_, the waiters exit in the same way when it ends, and the lock is then free. There is
 	no cooldown if the command cannot be started, the session expires or the lock is revoked; another host can then
-	run the job. *singleton* also accepts this option.
+	run the job, after any lock-delay. All hosts must use the same *--delay*. *singleton* also accepts this option.
 
 ## Options for lease release
 
@@ -640,9 +642,9 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 ## Output options
 
 *--json*
-	Print JSON. Supported by subcommands that print a table, by *show*, *why*, *watch*, *observe* and *backup*, and
-	by *lock* and *campaign* without a command. *watch* and *observe* print one object per line. *rule test* has no
-	JSON output.
+	Print JSON. Supported by subcommands that print a table, by *show*, *why*, *health*, *watch*, *observe*,
+	*backup*, *lease acquire* and *lease renew*, and by *lock* and *campaign* without a command. *watch* and
+	*observe* print one object per line. *rule test* has no JSON output.
 
 	Tokens and revisions are strings, because they exceed the precision of a double. Fields that end in _\_ms_ are
 	durations in milliseconds. Missing text and unlimited durations are null. A field name has the same meaning in

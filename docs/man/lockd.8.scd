@@ -428,6 +428,9 @@ event=audit who="user:ann" from=pid:4711 did=break lock="deploy" token=265983 re
 event=audit who=anybody from=10.0.0.7:50112 did=change-members members=4:voter,1:absent revision=7536639
 ```
 
+*lockctl break* is logged as _seize_, and with *--now* as _break_. *lockctl session end* is logged as _evict_, and with
+*--now* as _end_.
+
 The leader writes the record before it replies. If it loses leadership before the result is known, the record ends with
 *outcome=unknown*.
 

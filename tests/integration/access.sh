@@ -129,6 +129,13 @@ warns 'the rule for user:50002 does not restrict it.* the rule for anybody grant
 warns "a literal '\*'" user:50001 all 'a/*/b'
 warns "only a final '\*' is a wildcard" 'user:*-prod' all
 warns "use 'user:bob'" bob all
+warns 'is taken literally' user:50001,user:50002 all
+expect_exit 64 ann rule set '*' see
+expect_exit 0 ann rule set user:50002 lock short/ --max-hold 1s
+expect_exit 0 ann rule set user:50002 lock short/long/
+expect_text "$folder/err" 'maximum hold time .* does not apply under short/long/'
+expect_exit 0 ann rule remove user:50002 short/long/
+expect_exit 0 ann rule remove user:50002 short/
 expect_exit 0 ann rule set user:50002 none secret/
 expect_text "$folder/err" 'denies access to every principal'
 expect_exit 0 ann rule remove user:50002 secret/

@@ -71,6 +71,8 @@ wait $third || fail "the session is not granted the lock"
 expect_exit 79 "$lockctl" lease renew deploy "$(cat "$folder/second")"
 expect_text "$folder/err" "no lease holds this lock"
 
+expect_exit 64 "$lockctl" lease acquire deploy -- make
+
 # The token of a session's lock is not a lease.
 # shellcheck disable=SC2016 # the command expands the token
 expect_exit 79 "$lockctl" lock native -- sh -c '"$0" lease release native "$LOCKD_TOKEN"' "$lockctl"
