@@ -31,4 +31,6 @@ script_packages=$(sed -n '/^packages=(/,/^)/p' "$source/scripts/packages.sh" | g
 different=$(comm -3 <(sed -n 's/^ \(lockd_\w*@\S*\) .*/\1/p' "$source/debian/liblockd0.symbols" | sort) \
 	<(nm -D --defined-only --with-symbol-versions "$build/client-lib/liblockd.so" | awk '$3 ~ /^lockd_/ {sub("@@", "@", $3); print $3}' | sort))
 [ -z "$different" ] || fail "liblockd.so and debian/liblockd0.symbols differ in $different"
+mixed=$(sed -n 's/^ .*@//p' "$source/debian/liblockd0.symbols" | sort -u | cut -d ' ' -f 1 | uniq -d)
+[ -z "$mixed" ] || fail "debian/liblockd0.symbols gives the functions of $mixed different releases"
 echo ok
