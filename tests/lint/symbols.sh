@@ -29,7 +29,7 @@ allow "$state" "$memory|$heap|$protobuf|SHA256.*" "$api"
 allow "$node" "$memory|$heap|$protobuf|raft_panic" "$api" "$state" "$raft"
 # The core of the client library reaches the system only through its driver, except that lockd_backup_check() reads a file.
 mapfile -t core < <(printf '%s\n' "${@:5}" | grep /lockd-core.dir/)
-text='str(n?dup|n?cmp|r?chr|c?spn|toull?|verscmp)|__isoc23_strtoull?|__ctype_b_loc|__errno_location|bsearch'
+text='str(n?dup|n?cmp|r?chr|str|c?spn|toull?|verscmp)|__isoc23_strtoull?|__ctype_b_loc|__errno_location|bsearch'
 if [ ${#core[@]} -gt 0 ] && comm -23 <(undefined "${core[@]}") <(defined "${core[@]}" "$api") |
 	grep -vxE "$memory|$heap|$protobuf|$text|SHA256.*|lockd__driver_.*|lockd__clock_(us|wall_ms)|read|__read_chk"; then
 	echo "^ the core of the client library must not use these symbols"

@@ -32,7 +32,8 @@ def work(name: str, owner: str, host: str, ttl: float, seconds: float) -> None:
 
 def start_load() -> None:
     for _ in range(3):
-        multiprocessing.Process(target=work, args=("orders/next-number", "shop", "till5", 10, 0.02), daemon=True).start()
+        multiprocessing.Process(target=work, args=("orders/next-number", "shop", "till5", 10, 0.02),
+                                daemon=True).start()
     for name, owner, host, ttl, waiters in LOCKS:
         for _ in range(1 + waiters):
             multiprocessing.Process(target=work, args=(name, owner, host, ttl, 600), daemon=True).start()
