@@ -7,6 +7,7 @@ add_test(NAME lint.headers COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/headers.sh ${PROJ
                                    ${CMAKE_C_COMPILER} ${CMAKE_CXX_COMPILER})
 add_test(NAME lint.documents COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/documents.sh ${PROJECT_SOURCE_DIR})
 add_test(NAME lint.style COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/style.sh ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
+set_tests_properties(lint.style PROPERTIES SKIP_RETURN_CODE 77)
 foreach(tool shellcheck flake8 mypy eslint)
   add_test(NAME lint.${tool} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scripts.sh ${PROJECT_SOURCE_DIR} ${tool})
 endforeach()

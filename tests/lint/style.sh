@@ -17,6 +17,11 @@ done < <(find api bench cli client-lib examples lockd net raft tests tls web -na
 	grep -vxFf "$here/older-files.txt" | sort)
 echo "${#files[@]} files that are not among the older ones"
 [ ${#files[@]} -gt 0 ] || exit 1
+# Other versions format some constructs differently and have other checks, so no source satisfies all of them.
+for tool in clang-format clang-tidy; do
+	version=$($tool --version) || exit 1
+	[[ $version == *'version 14.'* ]] || { echo "skipped: the style is defined by $tool 14, as in Debian 12"; exit 77; }
+done
 failed=0
 
 clang-format --style="file:$here/../../.clang-format" --dry-run -Werror "${files[@]}" || { echo "^ clang-format -i FILE"; failed=1; }
