@@ -21,6 +21,7 @@ build) ;;
 *) echo "usage: scripts/packages.sh [build|search]" >&2; exit 64 ;;
 esac
 [ "${1:-}" != search ] || packages+=(python3-venv python3-setuptools python3-setuptools-whl python3-wheel-whl)
+[ "${1:-}" != search ] || packages+=(buildah dnsmasq-base)
 [ "${1:-}" != search ] || packages+=(debhelper debootstrap dh-python lintian golang-go default-jdk-headless musl-tools)
 
 # shellcheck source=scripts/apt.bash

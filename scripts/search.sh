@@ -19,6 +19,7 @@ run_ctest release -j "$(nproc)" -R '^(lint.symbols|unit\.)'
 for libc in glibc-2.34 musl; do run_test tests/platforms/libc.sh build/release $libc; done
 for release in bookworm trixie; do run_test tests/platforms/debian.sh $release; done
 run_test tests/integration/packages.sh .
+run_test tests/containers/run.sh .
 run_test tests/integration/pip.sh build/release .
 run_test tests/integration/client_dependencies.sh build/release . bookworm
 run_test tests/integration/client_dependencies.sh build/release . trixie

@@ -30,7 +30,7 @@ foreach(page ${pages})
     install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${name}.${section} DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
   endforeach()
 endforeach()
-foreach(guide ACCESS CONCEPTS GUARANTEES HTTP INSTALL OPERATIONS PYTHON SECURITY)
+foreach(guide ACCESS CONCEPTS CONTAINERS GUARANTEES HTTP INSTALL OPERATIONS PYTHON SECURITY)
   install(FILES ${PROJECT_SOURCE_DIR}/docs/${guide}.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
 endforeach()
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/recipes DESTINATION ${CMAKE_INSTALL_DOCDIR}) # lockctl(1) sends its readers there

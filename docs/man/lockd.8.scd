@@ -459,6 +459,9 @@ If *listen-metrics* is set in *lockd.conf*(5), the node serves these HTTP endpoi
 	the node is unhealthy, has no known leader, is not a cluster member, or is shutting down. It also returns 503 if
 	the node's TLS certificate or a CA in its chain has expired, is not valid yet, or is revoked.
 
+	A new cluster has no leader until all nodes run, so starting a node or publishing its name must not depend on
+	this endpoint. _CONTAINERS.md_ in _share/doc/lockd_ has the settings for Kubernetes.
+
 Other paths return 404. Methods other than GET and HEAD return 405. The node keeps at most 64 HTTP connections and
 closes the oldest to accept a new one. It also closes connections that are idle for 5 s. HTTP requests do not block lock
 requests. Values can be up to 100 ms old.

@@ -1,0 +1,50 @@
+# SPDX-License-Identifier: Apache-2.0
+# A three-node cluster on one machine, for development and tests. See docs/CONTAINERS.md.
+name: lockd
+
+x-node: &node
+  build:
+    context: ..
+    dockerfile: containers/Containerfile
+  environment:
+    LOCKD_CONF_NODE: ordinal
+    LOCKD_CONF_PEER: |
+      1 lockd-0:7601 lockd-0:7600
+      2 lockd-1:7601 lockd-1:7600
+      3 lockd-2:7601 lockd-2:7600
+  # The image has no HTTP client, so bash requests /readyz.
+  healthcheck:
+    test:
+      - CMD
+      - bash
+      - -c
+      - exec 3<>/dev/tcp/127.0.0.1/7602 && printf 'GET /readyz HTTP/1.0\r\n\r\n' >&3 && grep -q '^HTTP/1.. 200' <&3
+    interval: 2s
+    start_period: 30s
+  restart: unless-stopped
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+# No service may depend on another being healthy: a new cluster has no leader until all three nodes run.
+services:
+  lockd-0:
+    <<: *node
+    hostname: lockd-0
+    ports: ["127.0.0.1:7610:7600"]
+    volumes: ["data-0:/var/lib/lockd"]
+  lockd-1:
+    <<: *node
+    hostname: lockd-1
+    ports: ["127.0.0.1:7620:7600"]
+    volumes: ["data-1:/var/lib/lockd"]
+  lockd-2:
+    <<: *node
+    hostname: lockd-2
+    ports: ["127.0.0.1:7630:7600"]
+    volumes: ["data-2:/var/lib/lockd"]
+
+volumes:
+  data-0:
+  data-1:
+  data-2:

@@ -1,0 +1,148 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Stands in for the scheduler, the kubelet and the cluster DNS of one namespace. It runs the pods that the real
+controllers create, reports their probes to the API server, and publishes the ready addresses of the EndpointSlices."""
+import collections
+import json
+import re
+import ssl
+import time
+import urllib.request
+from typing import Any
+
+from runtime import Container, Runtime
+
+API = "https://127.0.0.1:6443"
+NODE = "node"
+DNS_DELAY_S = 2  # A pod starts before its name is published, as in a real cluster.
+
+Json = dict[str, Any]
+
+
+def search_path(namespace: str) -> str:
+    return f"{namespace}.svc.cluster.local svc.cluster.local cluster.local"
+
+
+class Pod:
+    def __init__(self, container: Container, spec: Json) -> None:
+        self.container, self.spec = container, spec
+        self.started = self.ready = self.terminating = False
+        self.due: dict[str, float] = collections.defaultdict(float)
+        self.failures: dict[str, int] = collections.Counter()
+
+    def probe(self, kind: str) -> bool:
+        """Runs the probe if it is due, and returns whether it ran and succeeded."""
+        probe = self.spec[kind]
+        if time.monotonic() < self.due[kind]:
+            return False
+        self.due[kind] = time.monotonic() + probe["periodSeconds"]
+        port = next(port["containerPort"] for port in self.spec["ports"] if port["name"] == probe["httpGet"]["port"])
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        try:
+            opener.open(f"http://{self.container.address}:{port}{probe['httpGet']['path']}",
+                        timeout=probe["timeoutSeconds"]).close()
+            self.failures[kind] = 0
+        except OSError:
+            self.failures[kind] += 1
+        return self.failures[kind] == 0
+
+    def has_failed(self, kind: str) -> bool:
+        return self.failures[kind] >= self.spec[kind]["failureThreshold"]
+
+    def run_probes(self) -> None:
+        self.started = self.started or self.probe("startupProbe")
+        if self.started:
+            self.probe("livenessProbe")
+            self.ready = self.probe("readinessProbe") or (self.ready and not self.has_failed("readinessProbe"))
+        for kind in "startupProbe", "livenessProbe":
+            assert not self.has_failed(kind), f"the {kind} would restart {self.container.log_path.stem}"
+
+
+class Kubelet:
+    def __init__(self, runtime: Runtime, namespace: str, token: str, ca_file: str) -> None:
+        self.runtime, self.namespace, self.token = runtime, namespace, token
+        self.opener = urllib.request.build_opener(
+            urllib.request.ProxyHandler({}),
+            urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=ca_file)))
+        self.path = f"/api/v1/namespaces/{namespace}/pods"
+        self.pods: dict[str, Pod] = {}
+        self.next_address: dict[str, str] = {}  # by pod name; other pods get an unused address
+        self.unschedulable: set[str] = set()
+        self.records: collections.deque = collections.deque()
+        self.request("POST", "/api/v1/nodes", {"metadata": {"name": NODE}})
+
+    def request(self, method: str, path: str, body: Any = None) -> Json:
+        kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
+        request = urllib.request.Request(API + path, json.dumps(body).encode() if body else None,
+                                         {"Authorization": f"Bearer {self.token}", "Content-Type": kind}, method=method)
+        with self.opener.open(request, timeout=60) as response:
+            return json.load(response)
+
+    def sync(self) -> None:
+        for pod in self.request("GET", self.path)["items"]:
+            name = pod["metadata"]["name"]
+            if name in self.pods and "deletionTimestamp" in pod["metadata"]:
+                self.stop(name)
+            elif name in self.pods:
+                self.report(name, pod)
+            elif name not in self.unschedulable and "deletionTimestamp" not in pod["metadata"]:
+                self.start(name, pod)
+        self.publish()
+
+    def start(self, name: str, pod: Json) -> None:
+        (spec,) = pod["spec"]["containers"]
+        (mount,) = spec["volumeMounts"]
+        (volume,) = (volume for volume in pod["spec"]["volumes"] if volume["name"] == mount["name"])
+        context = pod["spec"]["securityContext"]
+        assert (context["runAsUser"], context["runAsGroup"]) == (self.runtime.uid, self.runtime.gid)
+        environment: dict[str, str] = {}
+        for variable in spec["env"]:
+            if "valueFrom" in variable:
+                section, field = variable["valueFrom"]["fieldRef"]["fieldPath"].split(".")
+                value = pod[section][field]
+            else:
+                value = re.sub(r"\$\((\w+)\)", lambda match: environment.get(match[1], match[0]), variable["value"])
+            environment[variable["name"]] = value
+        claim = self.request("GET", f"/api/v1/namespaces/{self.namespace}/persistentvolumeclaims/" +
+                             volume["persistentVolumeClaim"]["claimName"])
+        assert "deletionTimestamp" not in claim["metadata"], f"the claim of {name} is being deleted"
+        directory = self.runtime.volume(claim["metadata"]["uid"], 0, context["fsGroup"], 0o2775)
+        hostname = pod["spec"]["hostname"]
+        self.request("POST", f"{self.path}/{name}/binding", {"metadata": {"name": name}, "target": {"name": NODE}})
+        self.pods[name] = Pod(Container(
+            self.runtime, hostname, environment, spec.get("command", self.runtime.image["Entrypoint"]) +
+            spec.get("args", []), (directory, mount["mountPath"]), search_path(self.namespace),
+            self.next_address.pop(name, None),
+            f"{hostname}.{pod['spec']['subdomain']}.{self.namespace}.svc.cluster.local"), spec)
+
+    def report(self, name: str, stored: Json) -> None:
+        pod = self.pods[name]
+        assert pod.container.process.poll() is None, f"{name} exited"
+        pod.run_probes()
+        ready = {"type": "Ready", "status": str(pod.ready)}
+        if not any(ready.items() <= condition.items() for condition in stored["status"].get("conditions", [])):
+            ready["lastTransitionTime"] = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+            self.request("PATCH", f"{self.path}/{name}/status", {"status": {
+                "phase": "Running", "podIP": pod.container.address, "podIPs": [{"ip": pod.container.address}],
+                "conditions": [ready]}})
+
+    def stop(self, name: str) -> None:
+        pod = self.pods[name]
+        if not pod.terminating:
+            pod.terminating = True
+            pod.container.terminate()
+        elif pod.container.process.poll() is not None:
+            assert self.pods.pop(name).container.remove() == 0, f"{name} did not shut down cleanly"
+            self.request("DELETE", f"{self.path}/{name}?gracePeriodSeconds=0")
+
+    def publish(self) -> None:
+        records = []
+        slices = self.request("GET", f"/apis/discovery.k8s.io/v1/namespaces/{self.namespace}/endpointslices")
+        for item in slices["items"]:
+            service = f"{item['metadata']['labels']['kubernetes.io/service-name']}.{self.namespace}.svc.cluster.local"
+            for endpoint in item["endpoints"] or []:
+                if endpoint["conditions"]["ready"]:
+                    records += [(endpoint["addresses"][0], name)
+                                for name in (service, f"{endpoint['hostname']}.{service}")]
+        self.records.append((time.monotonic() + DNS_DELAY_S, records))
+        while self.records[0][0] <= time.monotonic():
+            self.runtime.publish(self.records.popleft()[1])
