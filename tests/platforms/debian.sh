@@ -36,7 +36,7 @@ if [ ! -e "$root/home/tester" ]; then
 	chroot "$root" useradd --create-home --shell /bin/bash tester
 	echo 'tester ALL=(ALL) NOPASSWD: ALL' >"$root/etc/sudoers.d/tester"
 	echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/unsafe-io"
-	find "$root/etc/systemd/system" "$root"/etc/rc[2-5].d -type l >"$root/home/tester/enabled-before"
+	chroot "$root" find /etc -type l >"$root/home/tester/enabled-before"
 	git clone --quiet --no-hardlinks "$source" "$root/home/tester/lockd"
 fi
 cp /etc/resolv.conf /etc/hosts "$root/etc"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Connections over loopback with TLS between them: two of ours against each other, as nodes have them. */
+#include "api/limits.h"
 #include "lockd/io/clock.h"
 #include "lockd/io/connection.h"
 #include "lockd/io/dialler.h"
@@ -70,9 +71,11 @@ struct pair {
 };
 
 static struct connection *connection_of(nng_stream *stream, struct security *security, const char *address) {
+	/* A ClientHello below 256 bytes reads as a length of 66,326, so only a real node's limit rejects it. */
+	bool is_plain = security_get_mode(security) == SECURITY_OFF;
 	struct connection_config config = {.kind = FRAME_PEER,
 					   .inbox = &inbox,
-					   .frame_bytes_max = 2 * LARGE,
+					   .frame_bytes_max = is_plain ? LIMIT_FRAME_BYTES_MAX_UNGREETED : 2 * LARGE,
 					   .output_bytes_high = SIZE_MAX,
 					   .inbox_bytes_high = SIZE_MAX,
 					   .security = security,
