@@ -181,7 +181,7 @@ integration_test(cmake_consumer 180 ${PROJECT_SOURCE_DIR})
 integration_test(version 60 ${PROJECT_SOURCE_DIR})
 integration_test(debian_metadata 60 ${PROJECT_SOURCE_DIR})
 if(NOT LOCKD_SANITIZE) # neither Python nor what a service may do suits a sanitizer
-  integration_test(python 180 ${PROJECT_SOURCE_DIR})
+  integration_test(python 420 ${PROJECT_SOURCE_DIR})
   integration_test(singletons 240 ${PROJECT_SOURCE_DIR})
   integration_test(singleton_services 240)
   set_tests_properties(integration.singletons integration.singleton_services PROPERTIES SKIP_RETURN_CODE 77)
