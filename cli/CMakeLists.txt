@@ -3,7 +3,7 @@
 # with a library of their own.
 file(GLOB sources CONFIGURE_DEPENDS base/*.c output/*.c args/*.c format/*.c run/*.c verbs/*.c)
 add_library(cli OBJECT ${sources} ${PROJECT_SOURCE_DIR}/api/settings.c)
-# From the folder of lockctl to the programs that it runs for some verbs, in the build tree as where they are installed.
+# The path from lockctl's directory to its helper programs, the same in the build tree and in an installation.
 file(RELATIVE_PATH bin_to_libexec ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBEXECDIR}/lockd)
 target_compile_definitions(cli PRIVATE _GNU_SOURCE LOCKCTL_COMPANIONS="${bin_to_libexec}/lockctl-")
 target_include_directories(cli PUBLIC
@@ -16,18 +16,18 @@ target_link_libraries(cli-main PUBLIC cli PRIVATE version)
 # The shared library exports the public functions and nothing else, so that lockctl cannot use more.
 add_executable(lockctl)
 target_link_libraries(lockctl PRIVATE cli-main cli lockd-client)
-# It finds its library beside itself, wherever both are installed and whether or not ldconfig has run.
+# A relative RPATH lets lockctl find its library under any prefix, whether or not ldconfig has run.
 file(RELATIVE_PATH bin_to_lib ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})
 set_target_properties(lockctl PROPERTIES INSTALL_RPATH "$ORIGIN/${bin_to_lib}")
 install(TARGETS lockctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
-# Where each shell looks for them; fish and zsh also below /usr/local.
+# The directories that each shell searches for completions. fish and zsh also search them under /usr/local.
 install(FILES completion/lockctl.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME lockctl)
 set(LOCKD_ZSH_COMPLETION_DIR ${CMAKE_INSTALL_DATADIR}/zsh/site-functions CACHE STRING "Directory for the zsh completion")
 install(FILES completion/_lockctl DESTINATION ${LOCKD_ZSH_COMPLETION_DIR})
 install(FILES completion/lockctl.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)
 
-# What needs OpenSSL is a program of its own, so that lockctl starts without it.
+# lockctl cert is a separate program, so that lockctl starts without loading OpenSSL.
 add_executable(lockctl-cert cert/authority.c cert/certificate.c cert/files.c cert/hosts.c cert/main.c)
 target_compile_definitions(lockctl-cert PRIVATE _GNU_SOURCE)
 target_link_libraries(lockctl-cert PRIVATE cli lockd-client PkgConfig::OPENSSL)
@@ -36,7 +36,7 @@ set_target_properties(lockctl-cert PROPERTIES
   RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/${bin_to_libexec} INSTALL_RPATH "$ORIGIN/${libexec_to_lib}")
 install(TARGETS lockctl-cert RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/lockd)
 
-# So is what needs ncurses.
+# lockctl top is a separate program, so that lockctl starts without loading ncurses.
 add_library(top OBJECT top/draw_text.c top/poller.c top/ranking.c top/model.c top/screen.c)
 target_compile_definitions(top PRIVATE _GNU_SOURCE)
 target_link_libraries(top PUBLIC cli PkgConfig::NCURSES)

@@ -34,7 +34,7 @@ static const struct {
 	{"certs", ", perhaps you mean 'cert ls'"},
 };
 
-/* Whether one letter that is wrong, missing, too much or has changed places with its neighbour makes b of a. */
+/* Whether a and b differ by one substituted, missing or extra letter, or by two transposed adjacent letters. */
 static bool is_slip(const char *a, const char *b) {
 	size_t n_a, n_b;
 

@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-/* Writes a half sentence that follows "unknown verb 'WORD'"; empty: nothing comes to mind. */
+/* Writes the text to append to "unknown verb 'WORD'", or an empty string if there is no suggestion. */
 void suggestion_for(const char *word, char *text, size_t n);
 
 #endif

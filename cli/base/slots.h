@@ -10,10 +10,10 @@ struct slots {
 	bool has[LOCKD_SLOTS];
 };
 
-/* false: it is no such list, and *ret is untouched. */
+/* Returns false, and leaves *ret untouched, if `text` is not a valid list. */
 bool slots_parse(const char *text, struct slots *ret);
 
-/* Returns how many there are. A list that does not fit into `n` bytes, at least 16, ends in ",…". */
+/* Returns the number of slots in the set. `n` must be at least 16. A list that does not fit ends in ",…". */
 size_t slots_format(const struct slots *slots, char *text, size_t n);
 
 #endif

@@ -17,7 +17,7 @@ bool terminal_is_with(int terminal, pid_t group) {
 	return terminal >= 0 && tcgetpgrp(terminal) == group;
 }
 
-/* As a shell leaves it that was killed while one of its jobs was in the foreground. */
+/* Whether the foreground group has no members, as happens when a shell is killed while it runs a foreground job. */
 static bool is_with_nobody(int terminal) {
 	pid_t group = tcgetpgrp(terminal);
 

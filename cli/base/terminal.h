@@ -13,14 +13,14 @@ int terminal_open(void);
 
 bool terminal_is_with(int terminal, pid_t group);
 
-/* Puts the group `to` into the foreground if `from` is there, or a group without members. Left alone otherwise: the
- * shell may have taken the terminal back already. SIGTTOU must be blocked or ignored. */
+/* Makes `to` the foreground group if the current one is `from` or has no members. Otherwise does nothing, because the
+ * shell may have reclaimed the terminal already. SIGTTOU must be blocked or ignored. */
 void terminal_move(int terminal, pid_t from, pid_t to);
 
-/* How many characters a line of it has. 0: the descriptor is no terminal. */
+/* Returns the width in columns, or 0 if `fd` is not a terminal. */
 size_t terminal_width(int fd);
 
-/* Whether it shows UTF-8, by the locale. */
+/* Whether the locale's encoding is UTF-8. */
 bool terminal_is_utf8(void);
 
 #endif

@@ -5,7 +5,8 @@
 
 #include <stddef.h>
 
-/* malloc'd, with room for one byte more, as settings_init() wants it. NULL: errno says why; EFBIG where it is no file of settings. */
+/* Returns a malloc'd buffer with one spare byte, as settings_init() requires. On failure, returns NULL and sets errno;
+ * EFBIG means that the file is too large to be a configuration file. */
 char *text_file_read(const char *path, size_t *ret_n);
 
 #endif

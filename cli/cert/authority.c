@@ -28,7 +28,7 @@ static const char *file_of(const char *who, bool key) {
 	return key ? "user.key" : "user.crt";
 }
 
-/* One that is there already is as good. */
+/* Succeeds if the directory already exists. */
 static int make_folder(const struct authority *authority, const char *name) {
 	char path[PATH_BYTES_MAX];
 	int r = files_path(path, authority->folder, name, NULL);
@@ -137,7 +137,7 @@ static int fill_new(struct authority *authority, const char *folder, int days) {
 	return files_replace_list(folder, "ca.crl", authority->list);
 }
 
-/* What was written into a folder that takes its place only when it is whole. */
+/* Removes a temporary directory that was not renamed into place, with its files. */
 static void remove_new(const char *folder) {
 	static const char *const names[] = {"ca.key",   "ca.crt",   "ca.crl",  "node.key",
 					    "node.crt", "user.key", "user.crt"};
@@ -318,7 +318,7 @@ int authority_renew(struct authority *authority, int days) {
 	return r ? r : hand_out(authority, "users");
 }
 
-/* ---- All that was issued ---------------------------------------------------------------------------------------- */
+/* ---- Issued certificates ---------------------------------------------------------------------------------------- */
 
 static int take(struct issued *issued, const char *path, const char *who) {
 	char holder[WHO_BYTES_MAX];

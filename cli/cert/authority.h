@@ -21,11 +21,11 @@
 
 struct authority {
 	char folder[PATH_BYTES_MAX];
-	int lock; /* the folder itself, locked: one process at a time changes it */
+	int lock; /* the directory, held with flock() so that only one process changes it at a time */
 	struct signer signer;
 	STACK_OF(X509) * others; /* the other certificates in ca.crt */
 	STACK_OF(X509) * chain;  /* borrowed: the signer and `others` if it is an intermediate CA, or else NULL */
-	X509_CRL *list;          /* of those whom it has revoked */
+	X509_CRL *list;          /* the certificate revocation list */
 };
 
 /* Certificates of one holder, or of all. */
@@ -35,29 +35,29 @@ struct issued {
 };
 
 int authority_open(const char *folder, struct authority *ret);
-/* Makes it where there is none; *ret_made says so. */
+/* Creates the CA if it does not exist, and sets *ret_made accordingly. */
 int authority_open_or_make(const char *folder, int days, struct authority *ret, bool *ret_made);
 void authority_close(struct authority *authority);
 
-/* The folder of "node:1", "user:alice", below that of the authority. */
+/* Gets the directory of the holder `who`, which is an identity such as "node:1" or "user:alice". */
 int authority_folder_of(const struct authority *authority, const char *who, char ret[PATH_BYTES_MAX]);
-/* The certificate in it. */
+/* Reads the holder's current certificate. */
 int authority_certificate_of(const struct authority *authority, const char *who, X509 **ret);
 
-/* A key and a certificate for somebody who has none. */
+/* Creates a key and a certificate for a new holder. */
 int authority_issue(struct authority *authority, const char *who, const struct hosts *hosts, int days, X509 **ret);
-/* This one in the place of the one that the holder has, for the same key. */
+/* Replaces the holder's certificate with `cert`, which must be for the same key. */
 int authority_replace(struct authority *authority, const char *who, X509 *cert);
-/* The authority for longer, by the same name and key. */
+/* Renews the CA's own certificate, keeping its name and key. */
 int authority_renew(struct authority *authority, int days);
 
-/* All that were issued to `who`, NULL: to anybody; in no order. issued_free() ends it. */
+/* Gets all certificates issued to `who` (NULL: to any holder), unordered. Free the result with issued_free(). */
 int authority_issued(const struct authority *authority, const char *who, struct issued *ret);
 void issued_free(struct issued *issued);
 bool authority_has_revoked(const struct authority *authority, const X509 *cert);
 
-/* Revokes all that `who` was issued. Expired certificates are included, because connections outlive them.
- * *ret_n says how many. The folder goes to revoked/. */
+/* Revokes all certificates issued to `who`, including expired ones, because connections outlive them. Sets *ret_n to
+ * the number revoked, and moves the holder's directory to revoked/. */
 int authority_revoke(struct authority *authority, const char *who, size_t *ret_n);
 
 #endif

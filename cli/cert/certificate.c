@@ -13,7 +13,7 @@
 
 enum {
 	DAY_S = 24 * 60 * 60,
-	/* A host whose clock is behind takes a certificate that was made this minute. */
+	/* Certificates are backdated, so that a host whose clock is behind accepts a new one. */
 	EARLIER_S = 60 * 60,
 	SERIAL_BYTES = 16,
 };
@@ -90,7 +90,7 @@ static void extend(X509 *cert, X509 *issuer, int nid, const char *value) {
 	X509_EXTENSION_free(extension);
 }
 
-/* Serial number, dates and key. */
+/* Creates a certificate that has only a serial number, a validity period and a public key. */
 static X509 *begin(EVP_PKEY *key, int days, const X509 *issuer) {
 	unsigned char bytes[SERIAL_BYTES];
 	X509 *cert = X509_new();
@@ -124,7 +124,8 @@ X509 *certificate_new_authority(EVP_PKEY *key, int days) {
 	X509 *cert = begin(key, days, NULL);
 	char name[SERIAL_BYTES_MAX + 32], serial[SERIAL_BYTES_MAX];
 
-	/* Two authorities by one name would be taken for one, and their certificates for forged ones. */
+	/* The name must be unique: if two CAs shared a name, the certificates of one would appear to be forgeries of
+	 * the other's. */
 	certificate_serial(cert, serial);
 	(void)snprintf(name, sizeof name, "lockd authority %.8s", serial);
 	set_common_name(cert, name);
@@ -257,7 +258,7 @@ static void add_revoked(X509_CRL *list, const X509 *cert, const ASN1_TIME *now) 
 	     X509_CRL_add0_revoked(list, revoked) == 1);
 }
 
-/* Lists are numbered, so that nobody takes an older one for the latest. */
+/* Increments the CRL number, which distinguishes the latest list from older ones. */
 static void set_number(X509_CRL *list, const X509_CRL *old) {
 	ASN1_INTEGER *number = old ? X509_CRL_get_ext_d2i(old, NID_crl_number, NULL, NULL) : NULL;
 	long last = number ? ASN1_INTEGER_get(number) : 0;

@@ -21,7 +21,7 @@ enum {
 	DATE_BYTES_MAX = 11, /* "2027-01-31" */
 };
 
-/* Who signs: `cert` is NULL while it makes itself. */
+/* The issuer of a certificate. `cert` is NULL for a self-signed certificate. */
 struct signer {
 	X509 *cert;
 	EVP_PKEY *key;
@@ -29,28 +29,28 @@ struct signer {
 
 EVP_PKEY *certificate_new_key(void);
 
-/* An authority of its own. */
+/* Creates a self-signed CA certificate. */
 X509 *certificate_new_authority(EVP_PKEY *key, int days);
-/* `who` is "node:ID" with hosts, or "user:NAME", whose hosts are NULL. It ends with its signer's at the latest. */
+/* `who` is "node:ID", or "user:NAME" with `hosts` NULL. The certificate expires no later than its signer's. */
 X509 *certificate_new(const char *who, const struct hosts *hosts, EVP_PKEY *key, int days, const struct signer *by);
-/* The same names, uses and key for another time. An authority signs itself. */
+/* Copies the names, extensions and key of `old` into a certificate with new dates. For a CA, by->cert is NULL. */
 X509 *certificate_renew(const X509 *old, int days, const struct signer *by);
 
-/* What an unexpired or expired certificate says. false: it says no "node:…" or "user:…". */
+/* Gets the identity, even from an expired certificate. Returns false if it is not "node:…" or "user:…". */
 bool certificate_who(const X509 *cert, char ret[WHO_BYTES_MAX]);
 void certificate_hosts(const X509 *cert, struct hosts *ret);
 void certificate_serial(const X509 *cert, char ret[SERIAL_BYTES_MAX]);
 void certificate_end(const X509 *cert, char ret[DATE_BYTES_MAX]);
-/* Days between its two dates. */
+/* Returns the length of the validity period in days. */
 int certificate_days(const X509 *cert);
-/* Seconds until it ends; negative: since. */
+/* Returns the seconds until expiry, which are negative if the certificate has expired. */
 long long certificate_left_s(const X509 *cert);
 
-/* An empty list, or what stands in `old` and these certificates. It has no end before the authority's own, so that it need not be
- * made anew while nobody is revoked. */
+/* Creates a revocation list from the entries of `old` (may be NULL) and `certs`. The list is valid until the CA
+ * expires, so it needs to be reissued only for a revocation. */
 X509_CRL *certificate_revoke(const X509_CRL *old, X509 *const *certs, size_t n, const struct signer *by);
 
-/* Ends the process with what OpenSSL says. */
+/* Prints OpenSSL's error and exits. */
 void certificate_fail(const char *what) __attribute__((noreturn));
 
 #endif

@@ -43,7 +43,7 @@ static BIO *memory(void) {
 	return bio;
 }
 
-/* What was written in front of it is whole and durable, or is not there. Ends the BIO. */
+/* Writes the contents of `bio` to a new file and syncs it. Removes the file if writing fails. Always frees `bio`. */
 static int write_new(const char *path, mode_t mode, BIO *bio) {
 	char *bytes;
 	long n = BIO_get_mem_data(bio, &bytes);
@@ -128,7 +128,7 @@ int files_replace_list(const char *folder, const char *name, X509_CRL *list) {
 
 enum what { KEY, CERTIFICATE, LIST };
 
-/* NULL after a message, or where there is no such file and `may_lack`. */
+/* Returns NULL after printing an error. With `may_lack`, a missing file returns NULL without a message. */
 static void *read_pem(const char *path, enum what what, bool may_lack) {
 	static const char *const names[] = {[KEY] = "key", [CERTIFICATE] = "certificate", [LIST] = "revocation list"};
 	FILE *stream = fopen(path, "re");

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* What a configuration file says beside `peer`, for a cluster of one node. */
+/* The settings that describe a single-node cluster, used if the file has no `peer` lines. */
 struct alone {
 	char id[16], client_address[256], peer_address[256];
 };
@@ -48,7 +48,7 @@ const char *hosts_add(struct hosts *hosts, const char *name, size_t n) {
 		       "to";
 	if (text[strspn(text, allowed)] != '\0')
 		return "invalid host name or address";
-	text[strcspn(text, "%")] = '\0'; /* which way out of a host, not which host */
+	text[strcspn(text, "%")] = '\0'; /* an IPv6 zone names an interface, not a host */
 	n = strlen(text);
 	if (n > 1 && text[n - 1] == '.')
 		text[n - 1] = '\0';
@@ -75,14 +75,14 @@ int hosts_add_list(struct hosts *hosts, const char *list) {
 	}
 }
 
-/* Of "host:port". */
+/* Adds the host part of "host:port". */
 static const char *add_address(struct hosts *hosts, const char *address) {
 	const char *colon = strrchr(address, ':');
 
 	return colon ? hosts_add(hosts, address, (size_t)(colon - address)) : "expected HOST:PORT";
 }
 
-/* 0: not an id. */
+/* Returns 0 if `text` is not a valid node ID. */
 static uint32_t id_of(const char *text) {
 	char *end;
 	unsigned long id = strtoul(text, &end, 10);
@@ -110,7 +110,7 @@ static const char *add_node(struct nodes *nodes, const char *id, const char *pee
 	return fault;
 }
 
-/* NULL, or what is wrong with the pair. */
+/* Returns NULL, or an error message. */
 static const char *take_pair(const struct settings_pair *pair, struct nodes *nodes, struct alone *alone) {
 	char id[16], peer_address[256], client_address[256], rest[2];
 

@@ -8,12 +8,12 @@
 #include <stdint.h>
 
 enum {
-	HOST_BYTES_MAX = 128, /* with the zero at the end */
+	HOST_BYTES_MAX = 128, /* including the terminating NUL */
 	HOSTS_MAX = 32,
-	NODES_MAX = 16, /* more than a cluster has */
+	NODES_MAX = 16, /* more than a cluster can have */
 };
 
-/* Each once, in order of their first mention. */
+/* Distinct names, in the order in which they were added. */
 struct hosts {
 	char names[HOSTS_MAX][HOST_BYTES_MAX];
 	size_t n;
@@ -29,21 +29,22 @@ struct nodes {
 	size_t n;
 };
 
-/* NULL, or what is wrong with it. "[fd00::1]", "fe80::1%eth0" and "n1.example." are taken as certificates write them. */
+/* Returns NULL, or an error message. Removes the brackets of "[fd00::1]", the zone of "fe80::1%eth0" and the final dot
+ * of "n1.example.", which certificates do not contain. */
 const char *hosts_add(struct hosts *hosts, const char *name, size_t n);
 
 enum { HOSTS_TEXT_BYTES_MAX = HOSTS_MAX * HOST_BYTES_MAX };
 
-/* "n1.example,10.0.0.1" */
+/* Writes a list such as "n1.example,10.0.0.1". */
 void hosts_join(const struct hosts *hosts, char ret[HOSTS_TEXT_BYTES_MAX]);
 
 bool hosts_have(const struct hosts *hosts, const char *name);
 
-/* "HOST,HOST". 0, or an exit status after a message. */
+/* Adds a comma-separated list. Returns 0, or prints an error and returns an exit status. */
 int hosts_add_list(struct hosts *hosts, const char *list);
 
-/* Those of the `peer` lines of a node's configuration file. Without any: the node that it is for, with the hosts on which it
- * listens. 0, or an exit status after a message. */
+/* Reads the nodes from the `peer` lines of a lockd configuration file. Without such lines, the result is the file's own
+ * node with its listen addresses. Returns 0, or prints an error and returns an exit status. */
 int nodes_read(const char *path, struct nodes *ret);
 
 #endif

@@ -45,7 +45,8 @@ static bool names_all(const X509 *cert, const struct hosts *hosts) {
 	return true;
 }
 
-/* A node whose certificate names all of its hosts keeps it. *ret_changed: there is something to copy. */
+/* Issues the node's certificate, unless the existing one lists all its hosts. Sets *ret_changed if there are new files
+ * to copy to the node. */
 static int serve_node(struct authority *authority, const struct node *node, int days, bool *ret_changed) {
 	char who[WHO_BYTES_MAX], folder[PATH_BYTES_MAX];
 	X509 *cert, *next;
@@ -137,7 +138,7 @@ static int cert_nodes(const struct arguments *arguments) {
 
 /* ---- cert user -------------------------------------------------------------------------------------------------- */
 
-/* It is the name of a folder, and part of a URI. */
+/* The name must be safe as a directory name and as part of a URI. */
 static int check_user(const char *name) {
 	static const char allowed[] = "._@+-0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
@@ -209,7 +210,7 @@ static int renew_authority(struct authority *authority, int days) {
 	return 0;
 }
 
-/* For as many days as the last time, if nobody says how many. */
+/* If `days` is 0, a holder keeps its previous validity period, and the CA gets the default. */
 static int renew(struct authority *authority, const char *who, int days) {
 	X509 *old, *cert;
 	int r;
@@ -232,7 +233,7 @@ static bool ends_soon(const X509 *cert) {
 	return certificate_left_s(cert) < certificate_days(cert) * 24LL * 3600 / 3;
 }
 
-/* Whoever has a certificate that is in the last third of its time. *ret_n: how many. */
+/* Renews each current certificate that is in the last third of its validity period. Sets *ret_n to their number. */
 static int renew_due(struct authority *authority, int days, size_t *ret_n) {
 	struct issued issued;
 	int r = authority_issued(authority, NULL, &issued);
@@ -354,7 +355,7 @@ static void put_row(struct table *table, const struct authority *authority, cons
 	table_put_text(table, serial);
 }
 
-/* Of each holder the certificate that lasts longest. */
+/* Lists, for each holder, the certificate that expires last. */
 static int cert_ls(const struct arguments *arguments) {
 	struct authority authority;
 	struct issued issued;

@@ -161,7 +161,7 @@ size_t layout_report_hindered(const struct lockd_layout *layout, const struct sl
 	bool needs_quorum = false;
 	size_t all = 0;
 
-	(void)fflush(stdout); /* the table comes first; a failure stays in the stream */
+	(void)fflush(stdout); /* Print the table first. A write error stays set on the stream. */
 	for (unsigned hindrance = LOCKD_HINDERED_BY_PROGRAM; hindrance <= HINDERED_OTHERWISE; hindrance++) {
 		struct slots stayed;
 		char text[256];

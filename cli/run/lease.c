@@ -22,7 +22,7 @@ static void say_stopping(const struct lease *lease, int64_t remaining_ms) {
 		report("%s: %s: the lease is lost", lease->verb, lease->name);
 }
 
-/* Somebody else is to have the lock: the command must stop, though the lease runs on. */
+/* After a recall or revocation the command must stop, although the lease is still valid. */
 static bool is_recalled(struct lease *lease, int64_t *ret_wake_ms) {
 	int recall = lease->held && !lease->ladder.stopping ? lockd_hold_recall(lease->held) : 0;
 

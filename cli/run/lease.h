@@ -13,18 +13,18 @@ struct lease {
 	const char *command;     /* NULL: none */
 	struct lockd_client *client;
 	struct lockd_session *session;
-	struct lockd_hold *held; /* may be asked back; NULL: not known */
-	bool started;            /* the command was */
+	struct lockd_hold *held; /* checked for a recall; NULL if not known */
+	bool started;            /* the command has been started */
 	bool recalled;           /* the command is being stopped because of a recall or revocation */
-	bool notifies;           /* the service manager is told, too */
+	bool notifies;           /* also send status updates to the service manager */
 	uint64_t token;
 	struct ladder ladder;
 };
 
-/* One rung of the ladder, if it is time for one. *ret_wake_ms: as ladder_step() says. */
+/* Checks the lease and returns the next escalation step that is due, if any. Sets *ret_wake_ms like ladder_step(). */
 enum ladder_action lease_look(struct lease *lease, int64_t *ret_wake_ms);
 
-/* When the command must have stopped, by clock_ms(), as of the last look. */
+/* Returns the time, on clock_ms(), by which the command must have stopped, as of the last lease_look(). */
 int64_t lease_end_ms(const struct lease *lease);
 
 #endif

@@ -8,7 +8,7 @@
 #include <wctype.h>
 
 size_t cells_of(const char *text, size_t width, wchar_t ret[2 * CELLS_MAX + 1]) {
-	/* Where a longer text would be cut, so that there is room for the ellipsis. */
+	/* cut_used and cut_n mark the last truncation point that leaves room for the ellipsis. */
 	size_t used = 0, n = 0, cut_used = 0, cut_n = 0, left = strlen(text);
 	mbstate_t state = {0};
 	uint32_t before = 0;
@@ -19,7 +19,7 @@ size_t cells_of(const char *text, size_t width, wchar_t ret[2 * CELLS_MAX + 1]) 
 
 		if (bytes == 0 || bytes > left || !iswprint((wint_t)character) ||
 		    !visible_is((uint32_t)character, before)) {
-			/* One byte after the other. */
+			/* Escape one byte at a time. */
 			(void)swprintf(escape, 5, L"\\x%02x", (unsigned char)*text);
 			state = (mbstate_t){0};
 			bytes = 1;

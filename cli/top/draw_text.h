@@ -8,9 +8,9 @@
 
 enum { CELLS_MAX = 512 };
 
-/* Makes characters of the text that take at most `width` cells, the last of them an ellipsis where some is left out. Bytes that the
- * locale does not know, and what visible_is() calls invisible, become \xNN. `width` is at most CELLS_MAX; `ret` has
- * room for twice as many, since accents take no cell of their own. Returns how many cells they take. */
+/* Converts the text to wide characters that occupy at most `width` cells, ending in an ellipsis if truncated. Bytes
+ * that are invalid in the locale, and characters that visible_is() rejects, become \xNN. `width` is at most CELLS_MAX;
+ * `ret` holds twice as many characters, because combining marks occupy no cell. Returns the number of cells used. */
 size_t cells_of(const char *text, size_t width, wchar_t ret[2 * CELLS_MAX + 1]);
 
 /* Like cells_of(), but omits the middle of a text that is too long, because lock names often differ only at the end. */

@@ -14,13 +14,13 @@
 #include <unistd.h>
 
 enum {
-	REDRAW_MS = 200, /* leases run on between two answers */
+	REDRAW_MS = 200, /* lease countdowns advance between replies */
 	KEY_ESCAPE = 27,
 	KEY_RETURN = '\r',
 	KEY_DELETE = 127,
 };
 
-static volatile sig_atomic_t ended; /* by a signal */
+static volatile sig_atomic_t ended; /* set by the signal handler */
 
 static void on_signal(int signal) {
 	ended = signal;
@@ -31,7 +31,7 @@ struct top {
 	struct poller nodes, locks, lock;
 };
 
-/* Text arrives byte by byte; the last character of it may have several. */
+/* Input arrives byte by byte, so a backspace must remove all bytes of the last UTF-8 character. */
 static void type_search(struct model *model, int key) {
 	size_t n = strlen(model->search);
 
@@ -60,7 +60,7 @@ static void look_into(struct top *top, bool inside) {
 		model_arrange(&top->model);
 }
 
-/* false: the last key. */
+/* Handles a key. Returns false if the user quits. */
 static bool press(struct top *top, int key) {
 	struct model *model = &top->model;
 
@@ -95,7 +95,7 @@ static bool press(struct top *top, int key) {
 	case KEY_RETURN:
 	case KEY_ENTER:
 	case '\n': look_into(top, true); break;
-	default: break; /* KEY_RESIZE, too: the next drawing has the new size */
+	default: break; /* includes KEY_RESIZE: the next redraw uses the new size */
 	}
 	return true;
 }
@@ -116,7 +116,7 @@ static void watch(struct top *top) {
 
 	timeout(REDRAW_MS);
 	do {
-		/* What was typed ahead is done before anything is drawn. */
+		/* New replies are taken only when no key is pending. */
 		if (key == ERR) {
 			take_answers(top);
 			screen_draw(&top->model);
@@ -129,7 +129,7 @@ static void watch(struct top *top) {
 	} while (!ended);
 }
 
-/* The pollers go on until the process ends. */
+/* The pollers run until the process exits. */
 static int run(struct lockd_client *client, const struct arguments *arguments) {
 	struct top top = {0};
 	int r = poller_begin(&top.nodes, POLLER_NODES, client, arguments->timeout_ms, NULL);
@@ -170,6 +170,6 @@ int main(int argc, char **argv) {
 		r = run(client, &arguments);
 		screen_end();
 	}
-	/* A question that no leader answers would be waited for, and there is nothing to give back. */
+	/* Skip lockd_close(), which would wait for queries that no leader answers. There are no locks to release. */
 	_exit(r);
 }

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Of two that say so the one of the later term. */
+/* If several nodes claim to be the leader, returns the one with the highest term. */
 static const struct lockd_node_info *find_leader(const struct answer *answer) {
 	const struct lockd_node_info *found = NULL;
 
@@ -45,7 +45,7 @@ void model_take_locks(struct model *model, struct answer *answer) {
 		answer_free(answer);
 		return;
 	}
-	answer_free(model->locks); /* the rows look at the new views */
+	answer_free(model->locks); /* the rows now point to the new views */
 	model->locks = answer;
 	model_arrange(model);
 }
@@ -81,7 +81,7 @@ void model_arrange(struct model *model) {
 	n = model->ranking.n_shown;
 	if (model->inside)
 		return;
-	/* Who has not moved yet sees what is hottest, whichever that is. */
+	/* A selection in the top row stays there, so that the highest-ranked lock remains visible. */
 	if (model->place > 0)
 		for (size_t i = 0; i < n; i++)
 			if (!strcmp(name_at(model, i), model->chosen)) {

@@ -14,7 +14,7 @@
 enum { SEARCH_BYTES_MAX = 63 };
 
 struct model {
-	struct answer *nodes, *locks, *lock;          /* the latest that was of use; NULL: none yet */
+	struct answer *nodes, *locks, *lock;          /* the latest usable replies; NULL: none yet */
 	enum lockd_status nodes_status, locks_status; /* of the latest attempt */
 	struct cluster_summary summary;               /* of `nodes` */
 	double commits_per_s;                         /* in all groups */
@@ -22,27 +22,28 @@ struct model {
 	struct ranking ranking;
 	enum ranking_order order;
 	char search[SEARCH_BYTES_MAX + 1];
-	bool searching; /* keys go into `search` */
+	bool searching; /* key presses edit `search` */
 
-	char chosen[POLLER_NAME_BYTES_MAX + 1]; /* stays chosen while its place changes */
+	char chosen[POLLER_NAME_BYTES_MAX + 1]; /* the selected lock; stays selected when its row moves */
 	size_t place;                           /* its index among the rows that are shown */
-	size_t first;                           /* the row on top */
-	size_t page;                            /* how many rows there is room for; the screen says so */
-	bool inside;                            /* looking into `chosen` */
+	size_t first;                           /* the first visible row */
+	size_t page;                            /* the number of rows that fit; set by screen_draw() */
+	bool inside;                            /* the detail view of `chosen` is open */
 };
 
-/* Take an answer over, and free what it replaces. One that failed leaves the older one in place. */
+/* These take ownership of a reply and free the one that it replaces. A failed reply leaves the previous one in
+ * place. */
 void model_take_nodes(struct model *model, struct answer *answer);
 void model_take_locks(struct model *model, struct answer *answer);
 void model_take_lock(struct model *model, struct answer *answer);
 
-/* Orders the rows as chosen, and finds the chosen one again. */
+/* Filters and sorts the rows, and locates the selected lock again. */
 void model_arrange(struct model *model);
 
-/* To the row so many further down; it is chosen. */
+/* Moves the selection down by `by` rows, or up if `by` is negative. */
 void model_move(struct model *model, long by);
 
-/* The node that leads, by its own word; NULL: none does. */
+/* Returns the node that reports itself as the leader, or NULL. */
 const struct lockd_node_info *model_leader(const struct model *model);
 
 #endif

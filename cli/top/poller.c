@@ -12,7 +12,7 @@
 enum {
 	INTERVAL_MS = 1000,
 	GROUP_WAIT_MS = 2000,
-	/* Very many locks are listed less often, so that the cluster has at most a tenth of its time to do with it. */
+	/* A slow listing is repeated less often, so that it occupies the cluster for at most a tenth of the time. */
 	REST_PER_WORK = 9,
 };
 
@@ -40,7 +40,7 @@ static void ask(const struct poller *poller, struct answer *answer) {
 	}
 }
 
-/* Until it is time, or there is something else to ask. Called with the mutex. */
+/* Waits until `until_ms` or until the name changes. The caller holds the mutex. */
 static void rest(struct poller *poller, const char *name, int64_t until_ms) {
 	struct timespec at = {.tv_sec = until_ms / 1000, .tv_nsec = until_ms % 1000 * 1000000};
 
@@ -54,7 +54,7 @@ static void rest(struct poller *poller, const char *name, int64_t until_ms) {
 static int64_t now_ms(void) {
 	struct timespec now;
 
-	(void)clock_gettime(CLOCK_MONOTONIC, &now); /* the clock of the condition */
+	(void)clock_gettime(CLOCK_MONOTONIC, &now); /* the clock of the condition variable */
 	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
@@ -81,7 +81,7 @@ static void *run(void *user) {
 		} else {
 			free(answer);
 		}
-		/* What was not answered took long for another reason. */
+		/* The duration of a failed or partial query does not reflect the cost of the listing. */
 		took = poller->kind == POLLER_LOCKS && answered ? now_ms() - began : 0;
 		rest(poller, name,
 		     now_ms() + (took * REST_PER_WORK > INTERVAL_MS ? took * REST_PER_WORK : INTERVAL_MS));

@@ -10,15 +10,15 @@
 
 enum { POLLER_NAME_BYTES_MAX = 512 };
 
-/* What was answered; each kind of poller fills its own. */
+/* The result of one query. Each kind of poller fills in only its own fields. */
 struct answer {
 	enum lockd_status status;
-	int64_t at_ms;                        /* by clock_ms(), when it came */
+	int64_t at_ms;                        /* arrival time, on clock_ms() */
 	struct lockd_node_list *nodes;        /* POLLER_NODES */
-	struct lockd_views *views;            /* POLLER_LOCKS, and POLLER_LOCK: NULL when it is free */
+	struct lockd_views *views;            /* POLLER_LOCKS and POLLER_LOCK; NULL if that lock is free */
 	uint64_t missing;                     /* POLLER_LOCKS: the groups that did not respond */
 	struct lockd_history *history;        /* POLLER_LOCK; may be NULL */
-	char name[POLLER_NAME_BYTES_MAX + 1]; /* POLLER_LOCK: of which lock */
+	char name[POLLER_NAME_BYTES_MAX + 1]; /* POLLER_LOCK: the lock that was queried */
 };
 
 enum poller_kind { POLLER_NODES, POLLER_LOCKS, POLLER_LOCK };
@@ -26,24 +26,25 @@ enum poller_kind { POLLER_NODES, POLLER_LOCKS, POLLER_LOCK };
 struct poller {
 	enum poller_kind kind;
 	struct lockd_client *client;
-	int timeout_ms; /* for one question */
+	int timeout_ms; /* per query */
 	pthread_t thread;
 
-	pthread_mutex_t mutex; /* for what follows */
-	pthread_cond_t asked;  /* the name has changed */
-	/* A prefix, or the lock to look into; POLLER_LOCK asks nothing while it is empty. */
+	pthread_mutex_t mutex; /* protects the fields below */
+	pthread_cond_t asked;  /* signalled when `name` changes */
+	/* The prefix or the lock to query. POLLER_LOCK is idle while this is empty. */
 	char name[POLLER_NAME_BYTES_MAX + 1];
 	struct answer *latest; /* not taken yet */
 };
 
-/* It goes on until the process ends. `name` is the prefix of POLLER_LOCKS; may be NULL. 0, or an errno. */
+/* Starts a poller that runs until the process exits. `name` is the prefix for POLLER_LOCKS and may be NULL. Returns 0
+ * or an errno value. */
 int poller_begin(struct poller *poller, enum poller_kind kind, struct lockd_client *client, int timeout_ms,
 		 const char *name);
 
-/* From here on about another lock, at once; "": about none. */
+/* Switches to another lock and queries it immediately. "" pauses the poller. */
 void poller_turn_to(struct poller *poller, const char *name);
 
-/* The latest answer, if there is a new one; the caller frees it. */
+/* Returns the latest reply, which the caller must free, or NULL if there is no new one. */
 struct answer *poller_take(struct poller *poller);
 void answer_free(struct answer *answer);
 

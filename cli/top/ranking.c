@@ -6,7 +6,7 @@
 
 static const double cooling = 0.9, cold = 0.3;
 
-/* Both lists are in order of name, so that one pass joins them. */
+/* Both lists are sorted by name, so one pass merges them. */
 bool ranking_update(struct ranking *ranking, const struct lockd_views *views) {
 	struct row *rows = calloc(ranking->n + views->n + 1, sizeof *rows);
 	size_t *shown = calloc(ranking->n + views->n + 1, sizeof *shown);
@@ -26,12 +26,12 @@ bool ranking_update(struct ranking *ranking, const struct lockd_views *views) {
 		*row = order <= 0 ? ranking->rows[old++] : (struct row){0};
 		row->heat *= cooling;
 		row->view = order >= 0 ? views->views[new ++] : NULL;
-		if (!row->view && row->heat < cold) { /* it is free for long */
+		if (!row->view && row->heat < cold) { /* free and not recently active */
 			free(row->name);
 			continue;
 		}
 		if (row->view) {
-			/* At the first look everything is new, and nothing has changed hands. */
+			/* The first poll does not count as a change of holder. */
 			row->heat += ranking->rows && row->view->token != row->token;
 			row->token = row->view->token;
 			if (!row->name)
@@ -57,7 +57,7 @@ static int compare(uint64_t a, uint64_t b) {
 	return (a > b) - (a < b);
 }
 
-/* The rows that qsort_r() sorts the indices of, and by what. */
+/* The context for qsort_r(), which sorts indices into `rows`. */
 struct by {
 	const struct row *rows;
 	enum ranking_order order;

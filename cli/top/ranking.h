@@ -12,25 +12,26 @@ enum ranking_order { BY_HEAT, BY_HELD, BY_LEASE, BY_NAME, N_RANKING_ORDERS };
 
 struct row {
 	char *name;
-	const struct lockd_view *view; /* NULL: it was free at the last look */
+	const struct lockd_view *view; /* NULL: the lock was free at the last poll */
 	uint64_t token;                /* of the last grant that was seen */
-	double heat;                   /* changes of hands, each worth less with every look since */
+	double heat;                   /* number of holder changes, decayed at each poll */
 };
 
 struct ranking {
-	struct row *rows; /* in order of name */
+	struct row *rows; /* sorted by name */
 	size_t n;
-	size_t *shown; /* indices of the rows that match, in the order asked for */
+	size_t *shown; /* indices of the matching rows, in display order */
 	size_t n_shown;
 };
 
-/* Takes the next look in. The views must live until the next one. false: out of memory; nothing has changed. */
+/* Merges the result of a poll. `views` must stay valid until the next update. Returns false, and changes nothing, if
+ * out of memory. */
 bool ranking_update(struct ranking *ranking, const struct lockd_views *views);
 
-/* Chooses the rows whose name or holder contains `search`, in any case, and orders them. */
+/* Selects the rows whose name or holder contains `search`, ignoring case, and sorts them. */
 void ranking_arrange(struct ranking *ranking, enum ranking_order order, const char *search);
 
-/* top itself lives as long as its ranking. */
+/* lockctl top does not call this, because its ranking lives until the process exits. */
 void ranking_free(struct ranking *ranking);
 
 #endif

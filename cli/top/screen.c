@@ -22,7 +22,7 @@ enum { GOOD = 1, WARNING, BAD, QUIET };
 
 enum { ROWS_MIN = 4, COLUMNS_MIN = 24 };
 
-static bool has_symbols; /* the locale has more than ASCII */
+static bool has_symbols; /* the locale uses UTF-8 */
 
 int screen_begin(void) {
 	if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO)) {
@@ -30,7 +30,7 @@ int screen_begin(void) {
 		       "status'");
 		return EXIT_USAGE;
 	}
-	/* initscr() would end the process with a message of its own. */
+	/* On failure, initscr() would print its own message and exit. */
 	if (!newterm(NULL, stdout, stdin) || !tigetstr("cup")) {
 		report("top: the terminal '%s' is unknown or lacks cursor addressing; set TERM, for example TERM=xterm",
 		       getenv("TERM") ? getenv("TERM") : "");
@@ -71,7 +71,7 @@ static int put_cells(int y, int x, int width, attr_t how, const char *text,
 	return used;
 }
 
-/* Text of at most `width` cells, wherever it comes from. Returns how many it took. */
+/* Draws untrusted text in at most `width` cells. Returns the number of cells used. */
 static int put(int y, int x, int width, attr_t how, const char *text) {
 	return put_cells(y, x, width, how, text, cells_of);
 }
@@ -81,7 +81,7 @@ static void put_name(int y, int x, int width, attr_t how, const char *name) {
 }
 
 static void put_right(int y, int x, int width, attr_t how, const char *text) {
-	int n = (int)strlen(text); /* numbers and units: a byte is a cell */
+	int n = (int)strlen(text); /* the text is ASCII, so each byte takes one cell */
 
 	(void)put(y, x + (n < width ? width - n : 0), width, how, text);
 }
@@ -92,7 +92,7 @@ static void put_line(int y, attr_t how) {
 	(void)attroff(how);
 }
 
-/* "1234567" with a blank between thousands. */
+/* Formats a number with spaces between thousands: "1 234 567". */
 static const char *grouped(uint64_t number, char text[32]) {
 	char digits[24];
 	int n = snprintf(digits, sizeof digits, "%" PRIu64, number), used = 0;
@@ -163,7 +163,7 @@ static int draw_summary(int y, const struct model *model) {
 
 /* ---- Nodes ------------------------------------------------------------------------------------------------------ */
 
-/* How the leader sees it; NULL: there is none, or it does not know the node. */
+/* Returns the leader's view of the node, or NULL if there is no leader or it does not list the node. */
 static const struct lockd_peer_info *peer_of(const struct lockd_node_info *leader, uint32_t node) {
 	for (size_t i = 0; leader && i < leader->n_peers; i++)
 		if (leader->peers[i].node == node)
@@ -250,7 +250,8 @@ static int draw_nodes(int y, const struct model *model) {
 
 /* ---- Leases ----------------------------------------------------------------------------------------------------- */
 
-/* What is left of it, as a bar and in seconds. It runs on between two answers. A chosen row has no colours. */
+/* Draws the remaining lease time as a bar and as text. It counts down between replies. The selected row is drawn
+ * without colours. */
 static void draw_lease(int y, int x, int width, bool chosen, const struct lockd_person *holder, int64_t age_ms) {
 	int64_t left = (int64_t)holder->lease_ms - age_ms, ttl = holder->ttl_ms;
 	attr_t how = A_REVERSE, rest = A_REVERSE;
@@ -278,7 +279,7 @@ static void draw_lease(int y, int x, int width, bool chosen, const struct lockd_
 
 /* ---- Locks ------------------------------------------------------------------------------------------------------ */
 
-/* Where the columns of the locks stand; 0 wide: there is no room for it. */
+/* Column widths of the lock table. 0: the column does not fit. */
 struct columns {
 	int name, holder, held, lease, queue;
 };
@@ -303,7 +304,7 @@ static struct columns columns_for(int width) {
 	return columns;
 }
 
-/* Who has it, in a few words. */
+/* Writes a short description of the lock's holders. */
 static void name_holder(const struct row *row, char text[1024]) {
 	const struct lockd_view *view = row->view;
 	const struct lockd_person *first = view && view->n_holders > 0 ? view->holders[0] : NULL;
@@ -528,7 +529,7 @@ static void draw_inside(int y, const struct model *model) {
 		draw_history(y, model->lock->history, age_ms);
 }
 
-/* ---- The whole -------------------------------------------------------------------------------------------------- */
+/* ---- Whole screen ----------------------------------------------------------------------------------------------- */
 
 static void draw_keys(const struct model *model) {
 	static const char *const orders[] = {

@@ -5,11 +5,11 @@
 
 #include "cli/top/model.h"
 
-/* 0, or an exit status after a message: this is no terminal, or one that ncurses does not know. */
+/* Returns 0, or prints an error and returns an exit status if there is no terminal or ncurses does not support it. */
 int screen_begin(void);
 void screen_end(void);
 
-/* Notes in the model how many rows there was room for. */
+/* Also stores in the model how many rows fit on the screen. */
 void screen_draw(struct model *model);
 
 #endif

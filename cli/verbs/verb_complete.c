@@ -15,16 +15,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* What was typed, taken apart as far as it goes. */
+/* The partial command line, parsed as far as possible. */
 struct typed {
 	const char *last; /* the word that is being typed; may be empty */
 	const char *plain[2 + ARGUMENT_NAMES_MAX];
-	size_t n_plain; /* words that are no options nor their values */
+	size_t n_plain; /* words that are neither options nor option values */
 	uint64_t given;
 	int value_of; /* the option whose value `last` is; -1: none */
 	const char *endpoints;
 	const struct verb *verb;
-	size_t n_operands; /* in front of `last` */
+	size_t n_operands; /* operands before `last` */
 };
 
 enum { FOLD_ABOVE = 100, NAMES_MAX = 500, PAGE_LOCKS = 256 };
@@ -37,7 +37,7 @@ static int find_option(const char *word) {
 	return -1;
 }
 
-/* false: behind a `--`, where a command stands, which the shell knows better. */
+/* Returns false if the last word is after `--`. It then belongs to a command, which the shell completes. */
 static bool take_apart(char **words, struct typed *ret) {
 	size_t n = 0, used = 0;
 
@@ -68,7 +68,7 @@ static bool take_apart(char **words, struct typed *ret) {
 	return true;
 }
 
-/* A line of the answer, if it goes on with what was typed. */
+/* Prints a candidate if it begins with the word being typed. */
 static void offer(const struct typed *typed, const char *text, const char *says) {
 	if (strncmp(text, typed->last, strlen(typed->last)) != 0)
 		return;
@@ -95,7 +95,7 @@ static void offer_verbs(const struct typed *typed) {
 		offer(typed, "help", "show help for a subcommand");
 }
 
-/* The first line of an option's help will do. */
+/* Each option is described by the first line of its help. */
 static void offer_options(const struct typed *typed) {
 	uint64_t set = typed->verb ? typed->verb->options : OPTIONS_COMMON | OPTION_BIT(OPTION_VERSION);
 
@@ -111,7 +111,7 @@ static void offer_options(const struct typed *typed) {
 	}
 }
 
-/* Behind the last comma; what stands in front of it is kept. */
+/* Completes the column name after the last comma, and keeps the text before it. */
 static void offer_columns(const struct typed *typed) {
 	const char *comma = strrchr(typed->last, ',');
 	int before = comma ? (int)(comma + 1 - typed->last) : 0;
@@ -152,7 +152,7 @@ static void offer_name(const struct typed *typed, const struct lockd_view *lock,
 	char word[ARGUMENT_NAME_BYTES_MAX + 1];
 	size_t same = 0;
 
-	/* A shell inserts what it shows: a name with something invisible in it is none to offer. */
+	/* A shell inserts candidates unescaped, so omit those with invisible characters. */
 	if (is_skipped(offers, lock->name) || !visible_is_whole(lock->name) || (owner && !visible_is_whole(owner)))
 		return;
 	(void)snprintf(word, sizeof word, "%.*s", slash ? (int)(slash + 1 - lock->name) : ARGUMENT_NAME_BYTES_MAX,
@@ -204,7 +204,7 @@ static void offer_node(const struct typed *typed, const char *sign, uint32_t nod
 	offer(typed, word, address);
 }
 
-/* Members where one is to be changed, candidates where one is to come. */
+/* Offers members for an operand that names an existing node, and joining nodes for one that adds a node. */
 static void offer_nodes(const struct typed *typed, struct lockd_client *client, int timeout_ms, const char *operand) {
 	bool change = !strcmp(operand, "CHANGE"),
 	     coming = !strcmp(operand, "NEW") || !strcmp(typed->verb->name, "cluster add");
@@ -237,7 +237,7 @@ static void offer_groups(const struct typed *typed, struct lockd_client *client,
 	lockd_layout_free(layout);
 }
 
-/* `operand` as the tables call it. */
+/* `operand` is the placeholder from the subcommand table, such as "NAME". */
 static int offer_from_cluster(const struct typed *typed, const struct arguments *arguments, const char *operand) {
 	struct arguments as_typed = *arguments;
 	struct lockd_client *client;
@@ -267,7 +267,7 @@ static int offer_operands(const struct typed *typed, const struct arguments *arg
 	const char *operand = i < verb_operands_max(verb) ? verb->operands[i] : "";
 
 	if (!strcmp(operand, "FILE"))
-		return EXIT_NOTHING; /* the shell knows files */
+		return EXIT_NOTHING; /* the shell completes file names */
 	for (i = 0; i < sizeof known / sizeof *known; i++)
 		if (!strcmp(operand, known[i]))
 			return offer_from_cluster(typed, arguments, operand);

@@ -8,7 +8,7 @@
 
 #include <poll.h>
 
-/* Between two looks: a single move is over in milliseconds, and each look makes the leader count all locks. */
+/* The polling interval backs off: a single move takes milliseconds, but each poll makes the leader count all locks. */
 enum { PAUSE_MS_MIN = 5, PAUSE_MS_MAX = 320 };
 
 static struct slots slots_named(const struct arguments *arguments) {
@@ -94,7 +94,8 @@ static enum lockd_status await_layout(struct lockd_client *client, const struct 
 	}
 }
 
-/* `judge` gives the exit status for a cluster that has settled; NULL: that is all that was asked for. */
+/* Requests a change with `ask` and waits for it. `judge`, if not NULL, derives the exit status from the final
+ * layout. */
 static int arrange(const struct arguments *arguments, const struct slots *named,
 		   enum lockd_status (*ask)(struct lockd_client *, const struct arguments *),
 		   int (*judge)(const struct lockd_layout *, const struct arguments *)) {

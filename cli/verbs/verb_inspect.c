@@ -91,7 +91,7 @@ static json_t *people_document(const struct lockd_person *const *people, size_t 
 	return array;
 }
 
-/* The first holder in the words of `lockctl ls`; null while the lock only rests. */
+/* Returns the first holder with the keys of `lockctl ls`. The values are null during a cooldown. */
 static json_t *first_document(const struct lockd_view *view) {
 	const struct lockd_person *first = view->n_holders > 0 ? view->holders[0] : NULL;
 
@@ -117,7 +117,7 @@ static int print_view_document(const struct lockd_view *view) {
 	return document_print(document, DOCUMENT_INDENTED);
 }
 
-/* Of one lock; NULL after a message, with the exit status in *ret. */
+/* Reads one lock. If it is free or the read fails, prints a message, sets *ret to the exit status and returns NULL. */
 static struct lockd_views *look(const struct arguments *arguments, struct lockd_client *client, int *ret) {
 	const char *verb = arguments->verb->name, *name = arguments->operands[0];
 	struct lockd_views *views;

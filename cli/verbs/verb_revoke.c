@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-/* 0: *ret_token is that of the present holder. */
+/* Gets the fencing token of the current holder. Returns 0, or prints an error and returns an exit status. */
 static int find_token(struct lockd_client *client, const struct arguments *arguments, uint64_t *ret_token) {
 	const char *verb = arguments->verb->name, *name = arguments->operands[0];
 	enum lockd_status status;

@@ -35,7 +35,7 @@ static bool find_right(const char *name, size_t n, unsigned *ret) {
 	return false;
 }
 
-/* "see,lock". false after a message. */
+/* Parses a list such as "see,lock". Returns false after printing an error. */
 static bool parse_rights(const struct arguments *arguments, const char *text, unsigned *ret) {
 	*ret = 0;
 	for (const char *at = text;; at++) {
@@ -64,7 +64,7 @@ static const char *rights_text(unsigned held, char ret[RIGHTS_TEXT_BYTES]) {
 	return ret;
 }
 
-/* What a refusal says about the one who asked stands in the library's last error. */
+/* Reports a refusal. The library's last error has the details about the caller's identity. */
 static int refuse(struct lockd_client *client, const struct arguments *arguments, enum lockd_status status) {
 	const char *verb = arguments->verb->name;
 
@@ -159,7 +159,7 @@ int verb_rule_remove(const struct arguments *arguments) {
 	return change(arguments, &rule, true);
 }
 
-/* ---- Looking ---- */
+/* ---- Listing and testing ---- */
 
 static const struct column columns[] = {
 	{"PREFIX", "prefix", COLUMN_TEXT, 0},        {"PRINCIPAL", "principal", COLUMN_TEXT, 0},
@@ -211,7 +211,7 @@ int verb_rule_ls(const struct arguments *arguments) {
 	return r;
 }
 
-/* "user:ann may lock payroll/june, by the rules for payroll/", and those rules. */
+/* Prints a line such as "user:ann may lock payroll/june, by the rules for payroll/", followed by those rules. */
 static int print_access(const struct arguments *arguments, const struct lockd_decision *access, unsigned asked) {
 	const char *name = arguments->operands[2];
 	bool may = (access->rights & asked) == asked;

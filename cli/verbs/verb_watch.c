@@ -70,7 +70,7 @@ static int follow(const struct arguments *arguments, struct watch *watch, struct
 
 	if (r)
 		return r;
-	/* A watch outlasts any failure of the cluster. That there is one at all is asked first. */
+	/* A watch retries forever, so check first that the cluster is reachable. */
 	status = lockd_look(client, "-", NULL, arguments->timeout_ms, &views);
 	if (!status)
 		lockd_views_free(views);
@@ -91,7 +91,7 @@ static int follow(const struct arguments *arguments, struct watch *watch, struct
 }
 
 int verb_watch(const struct arguments *arguments) {
-	struct watch *watch = calloc(1, sizeof *watch); /* the ring is large for a stack */
+	struct watch *watch = calloc(1, sizeof *watch); /* too large for the stack */
 	struct signals signals = {0};
 	int r;
 
