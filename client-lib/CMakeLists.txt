@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# liblockd: the shared library for programs, the static one for those who prefer it. Both carry the contract's objects, so
-# that neither needs another library of this project.
+# liblockd, as a shared and a static library. Both include the objects of api/, so neither depends on another library of
+# this project.
 file(GLOB_RECURSE core CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} src/*.c)
 set(driver ${core})
 list(FILTER core EXCLUDE REGEX ^src/driver/)
@@ -16,7 +16,7 @@ add_library(lockd-driver OBJECT ${driver})
 target_compile_definitions(lockd-driver PRIVATE _GNU_SOURCE LOCKD__PLUGIN_FOLDER="${CMAKE_INSTALL_FULL_LIBDIR}")
 target_link_libraries(lockd-driver PUBLIC lockd-core lookup)
 
-# Both with their internal symbols, for tests.
+# The core and the driver with their internal symbols visible, for tests.
 add_library(lockd-parts STATIC EXCLUDE_FROM_ALL)
 target_link_libraries(lockd-parts PUBLIC lockd-core lockd-driver)
 
@@ -26,11 +26,12 @@ add_library(lockd-shared SHARED ${objects})
 set_target_properties(lockd-shared PROPERTIES
   OUTPUT_NAME lockd VERSION ${PROJECT_VERSION} SOVERSION 0 LINKER_LANGUAGE C
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/liblockd.map)
-# nodelete: a thread that waits for a name server cannot be interrupted, and goes on behind dlclose().
+# nodelete: a thread that is blocked in a DNS lookup cannot be interrupted, and keeps running after dlclose().
 target_link_options(lockd-shared PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/liblockd.map -Wl,-z,nodelete)
 add_library(lockd-client ALIAS lockd-shared)
 
-# One object whose hidden names are local: a program with a frame_parse() of its own must not collide with ours.
+# Link a single object and localize its hidden symbols, so that internal names such as frame_parse() cannot collide with
+# those of the program.
 add_custom_command(
   OUTPUT lockd.o
   COMMAND ${CMAKE_LINKER} -r -o lockd.o ${objects}
@@ -46,7 +47,7 @@ foreach(library lockd-shared lockd-static)
   target_link_libraries(${library} PRIVATE PkgConfig::PROTOBUF_C PkgConfig::XXHASH PkgConfig::LIBMD Threads::Threads)
 endforeach()
 
-# What the library loads when a connection uses TLS. It looks beside itself first.
+# The plug-in that the library loads when a connection uses TLS. The library searches its own directory first.
 add_library(lockd-tls SHARED plugin/allocator.c plugin/tls.c)
 target_compile_definitions(lockd-tls PRIVATE _GNU_SOURCE)
 set_target_properties(lockd-tls PROPERTIES
@@ -63,8 +64,8 @@ install(TARGETS lockd-shared lockd-static
 install(FILES include/lockd/lockd.h include/lockd/admin.h include/lockd/fence.h include/lockd/groups.h include/lockd/hold.h include/lockd/lease.h include/lockd/watch.h ${PROJECT_SOURCE_DIR}/api/include/lockd/status.h
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/lockd)
 
-# For pkg-config and find_package(lockd). Paths are relative to the files themselves, so that what is installed can be moved, or
-# staged with another prefix.
+# Files for pkg-config and find_package(lockd). Their paths are relative, so that an installation can be moved or staged
+# under another prefix.
 file(RELATIVE_PATH pc_to_prefix ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
 file(RELATIVE_PATH config_to_libdir ${CMAKE_INSTALL_FULL_LIBDIR}/cmake/lockd ${CMAKE_INSTALL_FULL_LIBDIR})
 file(RELATIVE_PATH config_to_includedir ${CMAKE_INSTALL_FULL_LIBDIR}/cmake/lockd ${CMAKE_INSTALL_FULL_INCLUDEDIR})

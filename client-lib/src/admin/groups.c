@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The calls of <lockd/groups.h>: what the controller knows, and what it shall do. */
+/* The calls of <lockd/groups.h> that read the layout from the shard controller or request changes to it. */
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/rpc/page.h"
@@ -13,7 +13,7 @@ _Static_assert((int)LOCKD_COPIES_MIN == (int)LIMIT_COPIES_MIN, "copies are those
 _Static_assert((int)LOCKD_COPIES_MAX == (int)LIMIT_NODES_MAX, "a node has one copy");
 
 struct layout {
-	struct lockd_layout seen; /* first: what the user sees */
+	struct lockd_layout seen; /* must be first: the caller gets a pointer to it */
 	uint32_t leaders[LIMIT_GROUPS_MAX];
 	const uint32_t *voters[LIMIT_GROUPS_MAX];
 	uint32_t nodes[LIMIT_GROUPS_MAX][LIMIT_NODES_MAX + 1];
@@ -21,7 +21,7 @@ struct layout {
 	struct lockd_slot slots[LIMIT_SLOTS];
 };
 
-/* Takes the command. The caller ends the page, whatever the result. */
+/* Takes ownership of the command. The caller must deinitialise the page, whatever the result. */
 static enum lockd_status ask(struct lockd_client *client, struct lockd__command command, int timeout_ms,
 			     struct lockd__page *page) {
 	enum lockd_status status =

@@ -42,7 +42,7 @@ enum lockd_status lockd_give_order(struct lockd_client *client, const struct loc
 	if (status != LOCKD_OK)
 		return status;
 	status = LOCKD_NO_MEMORY;
-	/* The group is that of the lock, or of the session that it is about. */
+	/* The request goes to the group of the target lock or session. */
 	ends_session = order->kind == LOCKD_ORDER_EVICT || order->kind == LOCKD_ORDER_END;
 	request = lockd__request_new(client, NULL, LOCKD__ORDER, ends_session ? NULL : order->name, NULL);
 	if (request) {

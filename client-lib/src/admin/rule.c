@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rules about who may do what: to change them, to list them, and to ask what they come to. */
+/* Access rules (ACLs): changing them, listing them and querying the permissions that they grant. */
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/base/pool.h"
 #include "client-lib/src/client.h"
@@ -58,7 +58,7 @@ static enum lockd_status change(struct lockd_client *client, const struct lockd_
 	if (status != LOCKD_OK)
 		return status;
 	status = change_in(client, LOCKD__GROUP_MEMBERS, rule, remove, deadline_us, &propagated);
-	/* Before state machine version 9 the groups do not follow group 1. */
+	/* Before state machine version 9, group 1 does not propagate rules to the other groups. */
 	for (uint32_t group = 2;
 	     !propagated && group <= client->n_groups && (status == LOCKD_OK || status == LOCKD_NOT_FOUND); group++) {
 		enum lockd_status other = change_in(client, group, rule, remove, deadline_us, &propagated);
@@ -83,10 +83,10 @@ enum lockd_status lockd_remove_rule(struct lockd_client *client, const char *pre
 
 /* ---- Reading ---------------------------------------------------------------------------------------------------- */
 
-/* What both kinds of answers are made of. */
+/* The storage behind the results of lockd_get_rules() and lockd_get_decision(). */
 struct rule_list {
 	union {
-		struct lockd_rules rules; /* first: what the user sees */
+		struct lockd_rules rules; /* must be first: the caller gets a pointer to it */
 		struct lockd_decision access;
 	} seen;
 	struct lockd__pool pool;

@@ -17,14 +17,14 @@
 
 enum { SETTINGS_BYTES_MAX = 64 << 10 };
 
-/* As one place names them; NULL: it does not. */
+/* The file names that one source specifies. NULL: not specified. */
 struct named {
 	const char *ca, *certificate, *key, *crl;
-	const char *by;     /* for messages */
-	const char *folder; /* of relative paths; NULL: the present one */
+	const char *by;     /* the source, for messages */
+	const char *folder; /* base of relative paths; NULL: the working directory */
 };
 
-/* ---- Who names them --------------------------------------------------------------------------------------------- */
+/* ---- Sources of the settings ------------------------------------------------------------------------------------ */
 
 static void find_fault(struct lockd__credentials *credentials, const char *where, const char *what) {
 	if (!credentials->fault[0])
@@ -32,7 +32,7 @@ static void find_fault(struct lockd__credentials *credentials, const char *where
 			       what);
 }
 
-/* From the root on, since the program may change its folder later. */
+/* Makes the path absolute, because the program may change its working directory later. */
 static int take_path(char **ret, const char *folder, const char *path) {
 	char present[PATH_MAX] = "";
 	const char *first = folder && *path != '/' ? folder : path;
@@ -107,7 +107,7 @@ static void read_settings(struct lockd__credentials *credentials, const char *pa
 	find_fault(credentials, where, settings->fault);
 }
 
-/* The number of bytes; 0: none, or no file that a program can mean. */
+/* Returns the number of bytes read, or 0 if the file is empty or unreadable. */
 static size_t read_file(const char *path, char *text) {
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
 	ssize_t n = fd < 0 ? 0 : read(fd, text, SETTINGS_BYTES_MAX);
@@ -117,7 +117,7 @@ static size_t read_file(const char *path, char *text) {
 	return n > 0 ? (size_t)n : 0;
 }
 
-/* A file that says nothing of TLS is none of ours, whatever else is wrong with it: lockctl complains. */
+/* A file without relevant TLS settings is ignored, even if it has syntax errors. lockctl reports those. */
 static int take_file(struct lockd__credentials *credentials, const char *path) {
 	char *text = malloc(SETTINGS_BYTES_MAX + 1), folder[PATH_MAX];
 	struct named named = {.by = path, .folder = folder};
@@ -153,7 +153,7 @@ static int take_files(struct lockd__credentials *credentials) {
 	return r < 0 || credentials->off ? r : take_file(credentials, SYSTEM_FILE);
 }
 
-/* ---- Life ------------------------------------------------------------------------------------------------------- */
+/* ---- Initialisation --------------------------------------------------------------------------------------------- */
 
 int lockd__credentials_init(struct lockd__credentials *credentials, const struct lockd_access *access) {
 	struct named program = {.by = ""}, environment = {.ca = unless_empty(secure_getenv("LOCKD_TLS_CA")),
@@ -206,7 +206,7 @@ bool lockd__credentials_wanted(const struct lockd__credentials *credentials) {
 	return !credentials->off && (credentials->ca || credentials->certificate || credentials->fault[0]);
 }
 
-/* ---- Use -------------------------------------------------------------------------------------------------------- */
+/* ---- Loading and connecting ------------------------------------------------------------------------------------- */
 
 static void stamp(const char *path, struct lockd__stamp *ret) {
 	struct stat file;
@@ -233,7 +233,7 @@ static void *load(const struct lockd__credentials *credentials, char *why) {
 	return NULL;
 }
 
-/* false: there is none, and `why` says so. */
+/* Reloads the files if they have changed. Returns false, with the reason in `why`, if there is no usable identity. */
 static bool refresh(struct lockd__credentials *credentials, char *why) {
 	const char *const paths[] = {credentials->ca, credentials->certificate, credentials->key, credentials->crl};
 	struct lockd__stamp stamps[4];

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A client's TLS files: the CAs, the certificate, its key and optional CRLs. Without files, connections are plain.
+/* A client's TLS files: the CAs, the certificate, its key and optional CRLs. Without files, connections use plaintext.
  *
- * Each is named by the first that does: the program, the environment (LOCKD_TLS_CA, LOCKD_TLS_CERT, LOCKD_TLS_KEY), the user's
- * lockctl.conf, the system's (tls-ca, tls-cert, tls-key). Certificate and key go together. So a program that was written before
- * there was TLS uses it where its environment or its host says so. */
+ * Each file comes from the first source that specifies it: the program, the environment (LOCKD_TLS_CA, LOCKD_TLS_CERT,
+ * LOCKD_TLS_KEY), the user's lockctl.conf, then the system's (tls-ca, tls-cert, tls-key). The certificate and the key
+ * must come from the same source. A program that has no TLS settings of its own thus uses TLS if its environment or
+ * host is configured for it. */
 #ifndef CLIENT_LIB_DRIVER_CREDENTIALS_H
 #define CLIENT_LIB_DRIVER_CREDENTIALS_H
 
@@ -15,7 +16,7 @@
 
 struct lockd_access;
 
-/* To see that a file is another one. */
+/* File metadata, used to detect that a file has changed. */
 struct lockd__stamp {
 	dev_t device;
 	ino_t inode;
@@ -24,26 +25,27 @@ struct lockd__stamp {
 };
 
 struct lockd__credentials {
-	bool off; /* "off" was named in the place of an authority */
+	bool off; /* "off" was given instead of a CA file */
 	char *ca, *certificate, *key;
 	char *crl;                               /* NULL: none */
 	bool crl_off;                            /* "off" was given instead of a CRL file */
-	char fault[LOCKD__PLUGIN_WHY_BYTES_MAX]; /* how they were named: no connection comes about */
+	char fault[LOCKD__PLUGIN_WHY_BYTES_MAX]; /* a configuration error, which fails every connection */
 
 	const struct lockd__plugin *plugin;
-	void *identity; /* the files as they were last read */
+	void *identity; /* loaded from the latest valid files */
 	struct lockd__stamp stamps[4];
 };
 
-/* -ENOMEM, or 0; a fault is one of connections. */
+/* Returns 0 or -ENOMEM. A configuration error is reported later, when a connection is attempted. */
 int lockd__credentials_init(struct lockd__credentials *credentials, const struct lockd_access *access);
 void lockd__credentials_deinit(struct lockd__credentials *credentials);
 
-/* Whether connections are to use TLS. */
+/* Whether connections must use TLS. */
 bool lockd__credentials_wanted(const struct lockd__credentials *credentials);
 
-/* Begins TLS with the node at "host:port". Files that have changed are read again; where the new ones do not fit together (yet),
- * the old ones hold on. NULL: `why` says so, LOCKD__PLUGIN_WHY_BYTES_MAX bytes. */
+/* Starts TLS with the node at "host:port". Changed files are reloaded; while they are invalid or do not match each
+ * other, the previous ones stay in use. On failure, returns NULL and writes the reason to `why`
+ * (LOCKD__PLUGIN_WHY_BYTES_MAX bytes). */
 void *lockd__credentials_dial(struct lockd__credentials *credentials, const char *address,
 			      const struct lockd__plugin **ret_plugin, char *why);
 

@@ -7,10 +7,10 @@
 
 #include <pthread.h>
 
-/* 0 or a negative errno. For lockd__clock_wait() only. */
+/* Initialises a condition variable for lockd__clock_wait(). Returns 0 or a negative errno value. */
 int lockd__clock_cond_init(pthread_cond_t *cond);
 
-/* Waits for a signal, at most until `deadline_us`; wakes up spuriously. */
+/* Waits until `cond` is signalled or `deadline_us` passes. May return spuriously. */
 void lockd__clock_wait(pthread_cond_t *cond, pthread_mutex_t *mutex, int64_t deadline_us);
 
 #endif

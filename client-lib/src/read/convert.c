@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The calls that tell everything about locks: who holds them, who waits, and what happened to them. */
+/* The calls that return detailed lock state (holders and waiters) and lock history. */
 #include "client-lib/src/read/convert.h"
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/base/pool.h"
@@ -16,7 +16,7 @@
 enum { CURSOR_ROWS_MAX = 4096 }; /* per page of lockd_look_next(), from all groups together */
 
 struct view_list {
-	struct lockd_views list; /* first: what the user sees */
+	struct lockd_views list; /* must be first: the caller gets a pointer to it */
 	struct lockd__pool pool;
 	const struct lockd_view **rows;
 };
@@ -100,7 +100,7 @@ static const struct lockd_view *view_of(struct lockd__pool *pool, const Client__
 		.rest_left_ms = lock->rest_left_ms,
 		.revision = lock->granted,
 	};
-	/* Of a single holder the node says more than of many. */
+	/* A reply has either a list of holders or only the first holder. */
 	if (lock->n_holders > 0) {
 		view->n_holders = lock->n_holders;
 		view->holders = persons_of(pool, lock->holders, lock->n_holders);
@@ -256,7 +256,7 @@ void lockd_views_free(struct lockd_views *views) {
 /* ---- History ---------------------------------------------------------------------------------------------------- */
 
 struct history {
-	struct lockd_history history; /* first: what the user sees */
+	struct lockd_history history; /* must be first: the caller gets a pointer to it */
 	struct lockd__pool pool;
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sessions and events as users see them. Texts belong to the pool. */
+/* Converts session IDs and events from the wire format to their public form. The pool owns the strings. */
 #ifndef CLIENT_LIB_READ_CONVERT_H
 #define CLIENT_LIB_READ_CONVERT_H
 
@@ -11,7 +11,7 @@
 
 enum { LOCKD__SESSION_ID_BYTES = 48 };
 
-/* "epoch.group.opened"; NULL: empty. */
+/* Formats the ID as "epoch.group.opened". Returns an empty string if `id` is NULL. */
 const char *lockd__view_session(struct lockd__pool *pool, const Client__SessionId *id);
 void lockd__view_news(struct lockd__pool *pool, const Client__Event *event, struct lockd_news *ret);
 

@@ -18,10 +18,10 @@ enum {
 	REFUSED_US = 1000 * 1000,
 	PAUSE_US = 5 * 1000 * 1000,    /* longest wait for a source group that makes no progress */
 	START_MS = 2000,               /* longest wait of lockd_watch() for the start */
-	RESUME_BYTES_MAX = 2 * 20 + 2, /* of one stream: two numbers */
+	RESUME_BYTES_MAX = 2 * 20 + 2, /* per stream: two numbers and separators */
 };
 
-/* The group of a stream has its number, counted from 0. */
+/* Streams and groups have the same index. */
 static struct lockd__group *group_of(const struct lockd_watcher *watch, const struct lockd__stream *stream) {
 	return &watch->client->groups[stream - watch->streams];
 }
@@ -84,7 +84,7 @@ void lockd__watch_put_back(struct lockd_client *client, const struct lockd__grou
 				unsubscribe(watch, stream);
 }
 
-/* A watch that has begun is older than the new groups, and wants all that has happened there. */
+/* A watch that has started is older than the new groups, so it needs all their events from the beginning. */
 void lockd__watch_widen(struct lockd_client *client, size_t n_before) {
 	struct lockd_watcher *watch;
 
@@ -164,15 +164,15 @@ bool lockd__watch_answered(struct lockd_client *client, struct lockd__connection
 	return true;
 }
 
-/* ---- News ------------------------------------------------------------------------------------------------------- */
+/* ---- Events ----------------------------------------------------------------------------------------------------- */
 
 void lockd__news_free(struct lockd__news *news) {
 	lockd__pool_deinit(&news->pool);
 	free(news);
 }
 
-/* Of each stream in turn: behind a whole revision, or within one behind so many events of it. 0: it has not begun, and nobody
- * knows where it would. */
+/* Formats the cursor: one position per stream, separated by "-". A position is the last complete revision in hex,
+ * followed by "+N" if N events of the next revision were consumed. 0 means that the position is unknown. */
 static const char *print_resume(struct lockd__pool *pool, const struct lockd_watcher *watch) {
 	size_t n = watch->client->n_groups, bytes = n * RESUME_BYTES_MAX, at = 0;
 	char *text = lockd__pool_alloc(pool, bytes);
@@ -470,7 +470,8 @@ struct lockd__news *lockd__watch_take(struct lockd_client *client, struct lockd_
 
 /* ---- Calls ------------------------------------------------------------------------------------------------------ */
 
-/* What the text does not tell of is lost: it comes from a cluster with fewer groups, or from before a group had answered. */
+/* Parses a cursor. A stream without a position is marked as lost: the cursor dates from when the cluster had fewer
+ * groups, or from before that group had responded. */
 static bool read_resume(const char *resume, struct lockd_watcher *watch) {
 	const char *at = resume;
 	char *end;

@@ -22,8 +22,9 @@ struct lockd__connection;
 struct lockd__group;
 
 enum {
-	/* News that wait for the user's callback. Beyond it the stream is given up, and taken up again when half of them are
-	 * gone: the cluster's history fills in, or says GAP. */
+	/* Maximum number of events queued for the callback. A stream that would exceed it is unsubscribed, and
+	 * subscribes again when the queue is half empty. The cluster then replays the missed events or reports a
+	 * gap. */
 	LOCKD__NEWS_MAX = 4096,
 };
 
@@ -43,13 +44,13 @@ struct lockd__deferred {
 
 /* The events of one group. */
 struct lockd__stream {
-	struct lockd__connection *connection; /* asked there; NULL: nowhere */
+	struct lockd__connection *connection; /* where it is subscribed; NULL: not subscribed */
 	uint64_t frame_id;
 	int64_t retry_us;
-	uint64_t after;  /* revision behind which nothing was taken yet; 0: the answer says where it begins */
-	uint64_t taken;  /* events of the revision behind `after` that were taken before the stream broke off … */
-	uint64_t passed; /* … and how many of them came again */
-	bool lost;       /* it is to go on where nobody knows: a gap */
+	uint64_t after;  /* last revision that was consumed completely; 0: the subscription reply sets it */
+	uint64_t taken;  /* events of the next revision that have been consumed */
+	uint64_t passed; /* events of that revision seen in the current subscription */
+	bool lost;       /* the resume position is unknown, so a gap must be reported */
 	bool confirmed;  /* the group has accepted a subscription of this stream */
 
 	uint32_t move;     /* the stream has passed all moves up to this one; a group's moves have ascending numbers */
@@ -67,7 +68,7 @@ struct lockd__stream {
 
 struct lockd_watcher {
 	TAILQ_ENTRY(lockd_watcher) link;    /* client->watches */
-	TAILQ_ENTRY(lockd_watcher) newsful; /* client->newsful, while news wait */
+	TAILQ_ENTRY(lockd_watcher) newsful; /* client->newsful, while events are queued */
 	struct lockd_client *client;
 	char *prefix;
 	lockd_news_fn *on_news;
@@ -77,7 +78,7 @@ struct lockd_watcher {
 	int64_t late_us; /* a start at or after this time is reported as a gap */
 	bool awaited;    /* lockd_watch() is waiting for the start */
 	bool stopping;   /* lockd_watch_stop() is waiting, so no stream may subscribe again */
-	struct lockd__stream streams[LIMIT_GROUPS_MAX]; /* as many as there are groups */
+	struct lockd__stream streams[LIMIT_GROUPS_MAX]; /* one per group */
 	STAILQ_HEAD(, lockd__news) news;
 	unsigned n_news;
 	bool reported; /* the program has received an event, from this watch or the one that it resumes */
@@ -85,16 +86,16 @@ struct lockd_watcher {
 
 TAILQ_HEAD(lockd__watches, lockd_watcher);
 
-/* All with the client's mutex held; like those of observe.h. */
+/* All functions require the client's mutex. They correspond to those in observe.h. */
 int64_t lockd__watch_flush(struct lockd_client *client, int64_t now_us);
 void lockd__watch_put_back(struct lockd_client *client, const struct lockd__group *group,
 			   const struct lockd__connection *connection);
-/* There are more groups than so many. */
+/* Call when the number of groups has grown from `n_before`. */
 void lockd__watch_widen(struct lockd_client *client, size_t n_before);
 bool lockd__watch_answered(struct lockd_client *client, struct lockd__connection *connection, uint64_t frame_id,
 			   const Client__Reply *reply);
 bool lockd__watch_event(struct lockd_client *client, uint64_t frame_id, const Client__Event *event);
-/* Ended by lockd__news_free(). */
+/* Dequeues the next event, or returns NULL. Free the event with lockd__news_free(). */
 struct lockd__news *lockd__watch_take(struct lockd_client *client, struct lockd_watcher **ret_watch);
 void lockd__news_free(struct lockd__news *news);
 void lockd__watch_free(struct lockd_watcher *watch);

@@ -16,7 +16,7 @@ static struct lockd__command command_of(Client__Request__BodyCase body_case, voi
 	return (struct lockd__command){.body_case = body_case, .body = body};
 }
 
-/* The body and what it points to. */
+/* A Take body and the data that it points to. */
 struct take {
 	Command__Take body;
 	char *texts;
@@ -120,7 +120,7 @@ struct lockd__command lockd__command_entrust_copy(const struct lockd__command *e
 	return command_of(entrust->body_case, &copy->body);
 }
 
-/* The cluster keeps a digest: its log and its backups do not hold the secret. */
+/* Only a digest is sent, so that the cluster's log and backups do not contain the secret. */
 struct lockd__command lockd__command_entrust(const char *secret, uint32_t linger_ms) {
 	struct entrust *entrust = malloc(sizeof *entrust);
 	SHA2_CTX context;
@@ -189,7 +189,7 @@ struct lockd__command lockd__command_order(const struct lockd_order *order, uint
 	return command_of(CLIENT__REQUEST__BODY_ORDER, body);
 }
 
-/* A body that names a rule, the rule, and its texts. */
+/* A body that refers to a rule, followed by the rule and its strings. */
 struct ruling {
 	union {
 		Command__SetRule set;

@@ -28,7 +28,7 @@ void lockd__groups_forget(struct lockd_client *client) {
 	lockd__observe_place(client);
 }
 
-/* A node may know where a slot has gone before it knows that group. true: any has moved. */
+/* Returns true if any slot has moved. A node may report a slot's new group before it lists that group. */
 static bool learn_slots(struct lockd_client *client, const Client__HelloReply *reply) {
 	struct lockd__map *map = &client->map;
 	bool moved = false;
@@ -54,7 +54,7 @@ void lockd__groups_learn(struct lockd_client *client, const Client__HelloReply *
 	uint32_t stays_before[LIMIT_SLOTS];
 	bool moved;
 
-	/* A node that belongs to no cluster yet knows of one group only, and one that lags of fewer than there are. */
+	/* An uninitialised node reports only one group, and a lagging node may report too few. */
 	if (reply->incarnation.len == 0 || n > LIMIT_GROUPS_MAX)
 		return;
 	if (n > n_before)

@@ -14,20 +14,18 @@
 
 struct lockd_client;
 
-enum {
-	LOCKD__GROUP_MEMBERS = 1
-}; /* the first one, which knows the members, and which everything is for that names no lock */
+enum { LOCKD__GROUP_MEMBERS = 1 }; /* group 1, which stores the membership and serves requests that name no lock */
 
-/* Of what is about no lock, or about locks of several slots. */
+/* The slot of a request that concerns no lock, or locks in several slots. */
 enum { LOCKD__NO_SLOT = LIMIT_SLOTS };
 
-/* Where the slots lie, by the latest word of any node. */
+/* The slot map, according to the latest information from any node. */
 struct lockd__map {
-	uint32_t dealt;              /* groups among which the founding has divided them */
-	uint64_t changes;            /* how often it was told of a move, or of more groups */
-	bool changing;               /* requests have not followed yet, and none may be sent */
-	uint32_t stays[LIMIT_SLOTS]; /* 0: it has never moved … */
-	uint8_t groups[LIMIT_SLOTS]; /* … otherwise it lies there */
+	uint32_t dealt;              /* number of groups among which the slots were divided at bootstrap */
+	uint64_t changes;            /* counts the updates: slot moves and added groups */
+	bool changing;               /* requests are being reassigned, and none may be sent */
+	uint32_t stays[LIMIT_SLOTS]; /* slot generations; 0: the slot has never moved */
+	uint8_t groups[LIMIT_SLOTS]; /* the slot's group, if it has moved */
 };
 
 struct lockd__group {
@@ -35,34 +33,36 @@ struct lockd__group {
 	uint32_t number;
 	struct lockd__leader leader;
 	struct lockd__waiting waiting;
-	unsigned sent;       /* requests that are under way; they stand in client->sent */
-	unsigned patient;    /* of all its requests, whose answer may take minutes */
-	unsigned prompt;     /* of those that are sent, that wait for nobody but the leader … */
-	unsigned prompt_max; /* … and how many of them may be, since it was busy; UINT_MAX: it was not */
-	unsigned answers;    /* since that last changed */
-	uint64_t seen;       /* highest revision of an answer */
+	unsigned sent;       /* requests in flight; they are stored in client->sent */
+	unsigned patient;    /* requests, sent or not, whose reply may take minutes */
+	unsigned prompt;     /* requests in flight that wait only for the leader, not for a lock */
+	unsigned prompt_max; /* limit on `prompt` after the leader has replied BUSY; UINT_MAX: none */
+	unsigned answers;    /* replies since prompt_max last changed */
+	uint64_t seen;       /* highest revision in any reply */
 };
 
-/* All with the client's mutex held, but for the first. */
+/* All functions except the first require the client's mutex. */
 
 void lockd__groups_init(struct lockd_client *client);
 
-/* A node of the cluster says how many there are, and where slots have gone. Sessions, requests and observations follow. */
+/* Updates the number of groups and the slot map from a node's report, and reassigns sessions, requests and observations
+ * accordingly. */
 void lockd__groups_learn(struct lockd_client *client, const Client__HelloReply *reply);
 
-/* It is another cluster that is meant. */
+/* Resets the groups and the slot map when the client switches to another cluster. */
 void lockd__groups_forget(struct lockd_client *client);
-/* Waits until a node has said how many there are, or there is no time left. */
+/* Waits until a node has reported the number of groups, or until the deadline. */
 void lockd__groups_await(struct lockd_client *client, int64_t deadline_us);
 
-/* 0, or a number that no cluster has: the first one. */
+/* Returns group 1 if `number` is 0 or unknown. */
 struct lockd__group *lockd__group_find(struct lockd_client *client, uint32_t number);
 
 struct lockd__group *lockd__group_of_slot(struct lockd_client *client, uint32_t slot);
 
-/* The greatest among its slots: a list of the group is whole once that one has arrived. */
+/* Returns the highest generation among the group's slots. A listing of the group is complete only after the group has
+ * imported that generation. */
 uint32_t lockd__group_stay(const struct lockd__group *group);
-/* What goes into Request.group: nothing for the first one, which old nodes know alone. */
+/* Returns the value for Request.group: 0 for group 1, which is the only group that older nodes support. */
 uint32_t lockd__group_on_wire(const struct lockd__group *group);
 
 #endif

@@ -9,7 +9,7 @@
 #include <lockd/admin.h>
 #include <string.h>
 
-/* NULL: the empty one. */
+/* NULL becomes the empty string. */
 static ProtobufCBinaryData text_of(const char *text) {
 	if (!text)
 		text = "";
@@ -79,7 +79,7 @@ static void send_close(const struct lockd__request *request, Client__Request *me
 	lockd__connection_send(request->connection, FRAME_REQUEST, request->frame_id, &message->base);
 }
 
-/* By its name: its id may be another one by now, or never have been told. */
+/* Identifies the migrated session by nonce, slot and generation, because its ID may have changed or be unknown. */
 static void send_close_of_guest(const struct lockd__request *request, Client__Request *message) {
 	struct lockd__leavings *leavings = request->leavings;
 	Command__Guest guest = COMMAND__GUEST__INIT;

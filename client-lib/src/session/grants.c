@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Linear probing with deletion by reinsertion. At least half of the places are free. */
+/* A hash table with linear probing and deletion by reinsertion. At least half of the entries are unused. */
 #include "client-lib/src/session/grants.h"
 
 #include <stdlib.h>
@@ -7,7 +7,8 @@
 
 enum { PLACES_FIRST = 2 };
 
-/* Where it stands, or the free place where it belongs. All slots count their tokens up from the same number. */
+/* Returns the grant's entry, or the unused entry where it belongs. The hash includes the slot, because the tokens of
+ * all slots start at the same number. */
 static struct lockd__granted *seek(const struct lockd__grants *grants, uint32_t slot, uint64_t token) {
 	uint32_t at = (uint32_t)(((token << 10) + slot) * 0x9e3779b97f4a7c15U >> 32);
 

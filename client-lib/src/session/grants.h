@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 struct lockd__granted {
-	uint64_t token;   /* 0: the place is free */
+	uint64_t token;   /* 0: the entry is unused */
 	char *name;       /* owned */
 	uint64_t listing; /* as in struct lockd_hold */
 	uint32_t slot;
@@ -18,14 +18,14 @@ struct lockd__granted {
 
 struct lockd__grants {
 	struct lockd__granted *places;
-	uint32_t n, n_max; /* a power of 2, or 0 */
-	bool incomplete;   /* there was no memory for one */
+	uint32_t n, n_max; /* n_max is a power of 2, or 0 */
+	bool incomplete;   /* a grant was not recorded for lack of memory */
 };
 
 /* The results of these two functions are valid until the set changes. lockd__grants_add() returns NULL if out of memory. */
 struct lockd__granted *lockd__grants_add(struct lockd__grants *grants, uint32_t slot, uint64_t token, const char *name);
 struct lockd__granted *lockd__grants_find(const struct lockd__grants *grants, uint32_t slot, uint64_t token);
-/* Returns false if there is no such grant. Other grants may move to the place that becomes free. */
+/* Returns false if there is no such grant. Other grants may move into the vacated entry. */
 bool lockd__grants_remove(struct lockd__grants *grants, uint32_t slot, uint64_t token);
 /* Moves all grants of the slot. */
 void lockd__grants_hand_over(struct lockd__grants *from, struct lockd__grants *to, uint32_t slot);

@@ -20,7 +20,7 @@ static int compare_sequences(const struct lockd_hold *a, const struct lockd_hold
 RB_GENERATE_INTERNAL(lockd__holds_by_sequence, lockd_hold, by_sequence, compare_sequences,
 		     __attribute__((unused)) static)
 
-/* ---- Making and ending ------------------------------------------------------------------------------------------ */
+/* ---- Creating and freeing --------------------------------------------------------------------------------------- */
 
 static const char *copy_text(char **at, const char *text) {
 	size_t bytes = strlen(text) + 1;
@@ -90,7 +90,7 @@ static void enter(struct lockd_hold *hold, uint64_t sequence) {
 	RB_INSERT(lockd__holds_by_sequence, &session->by_sequence, hold);
 }
 
-/* Somebody waits for it already. */
+/* Whether the lock has already been recalled. */
 static bool is_recalled(const Client__Held *held) {
 	return held->terms && held->terms->recalled;
 }
@@ -134,7 +134,7 @@ bool lockd__hold_has_tokens(const struct lockd_hold *hold) {
 	return true;
 }
 
-/* What one request of the session before holds; its texts end where they stand. */
+/* Creates the hold for one request of the predecessor. The names in `held` are not NUL-terminated. */
 static bool inherit_one(struct lockd_session *session, Client__Held *const *held, size_t n) {
 	char *names[LIMIT_NAMES_MAX] = {0};
 	struct lockd_hold *hold = NULL;
@@ -154,7 +154,7 @@ static bool inherit_one(struct lockd_session *session, Client__Held *const *held
 	hold->revision = held[0]->granted;
 	for (size_t i = 0; i < n; i++) {
 		take_tokens(hold, held[i]);
-		/* How many of a kept lock's tokens its last program used is not known: the last one is as great as any. */
+		/* The predecessor may have used any token of a cached lock's range, so assume the last one. */
 		if (hold->last > 0)
 			hold->locks[i].token = hold->last;
 		hold->wanted = hold->wanted || is_recalled(held[i]);
@@ -167,7 +167,7 @@ bool lockd__holds_inherit(struct lockd_session *session, const Client__Reply *re
 		n = 1;
 		while (i + n < reply->n_held && reply->held[i + n]->sequence == reply->held[i]->sequence)
 			n++;
-		if (reply->held[i]->sequence == 0) /* no request holds it: the node is wrong */
+		if (reply->held[i]->sequence == 0) /* invalid reply: every grant has a sequence */
 			continue;
 		if (!lockd__hold_of(session, reply->held[i]->sequence) && !inherit_one(session, reply->held + i, n))
 			return false;
@@ -175,7 +175,7 @@ bool lockd__holds_inherit(struct lockd_session *session, const Client__Reply *re
 	return true;
 }
 
-/* ---- Between us and the cluster --------------------------------------------------------------------------------- */
+/* ---- Releases and recalls --------------------------------------------------------------------------------------- */
 
 void lockd__hold_give_back(struct lockd_hold *hold) {
 	struct lockd_session *session = hold->session;
@@ -218,7 +218,7 @@ static void recall(struct lockd_hold *hold, enum lockd_recall recall) {
 			lockd__hold_give_back(hold);
 		return;
 	}
-	/* Whoever only tries the lock waits for this word. */
+	/* Report that the cached lock is in use. Another session's try-lock waits for this report. */
 	if (hold->keep && !hold->told_used && !hold->taken) {
 		hold->told_used = true;
 		(void)lockd__request_submit_own(hold->session, hold->slot, lockd__command_use(hold->sequence));
@@ -401,7 +401,8 @@ static int compare_texts(const void *a, const void *b) {
 	return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* Copies what the caller knows of the struct, and its names into their order. false: something is wrong with it. */
+/* Copies and validates the caller's struct, which may be of another version, and sorts the names into `names`. Returns
+ * false if it is invalid. */
 static bool read_with(const struct lockd_with *given, struct lockd_with *ret, const char *names[LIMIT_NAMES_MAX]) {
 	size_t bytes = 0;
 
@@ -449,7 +450,7 @@ bool lockd__hold_ask(struct lockd__request *request, struct lockd_session *part,
 	return true;
 }
 
-/* `part`: that of the first name. */
+/* `part` is the sub-session for the first name. */
 static struct lockd__request *acquire_new(struct lockd_session *part, const struct lockd_with *with) {
 	bool wide = lockd__multi_lock_slot(with->names, with->n_names) == LOCKD__NO_SLOT;
 	struct lockd__request *request = lockd__request_new_numbered(part, LOCKD__ACQUIRE, with->names[0], NULL);
@@ -485,7 +486,7 @@ enum lockd_status lockd_acquire_with(struct lockd_session *session, const struct
 		status = LOCKD_NO_MEMORY;
 	if (status == LOCKD_OK)
 		status = lockd__cache_await_tokens(part, &asked, &timeout_ms);
-	/* Its slot may have moved meanwhile. */
+	/* The slot may have moved during the wait. */
 	if (status == LOCKD_OK && !(part = lockd__part_find(session, names[0])))
 		status = LOCKD_NO_MEMORY;
 	hold = status == LOCKD_OK ? lockd__cache_take(part, &asked) : NULL;
@@ -553,7 +554,7 @@ uint64_t lockd_hold_revision(struct lockd_hold *hold) {
 	return hold ? hold->revision : 0;
 }
 
-/* NULL: there are no more. */
+/* Returns NULL if `i` is out of range. */
 static const struct lockd__held *lock_at(const struct lockd_hold *hold, size_t i) {
 	for (; hold && i >= hold->n; hold = hold->further)
 		i -= hold->n;
@@ -582,7 +583,7 @@ uint64_t lockd_hold_token(struct lockd_hold *hold, const char *name) {
 }
 
 uint64_t lockd_hold_age_ms(struct lockd_hold *hold) {
-	/* All of it is held since the last stage was answered. */
+	/* The age counts from the grant of the last stage. */
 	while (hold && hold->further)
 		hold = hold->further;
 	return hold ? (uint64_t)(lockd__clock_us() - hold->granted_us) / 1000 : 0;
@@ -665,13 +666,14 @@ enum lockd_status lockd_hold_share(struct lockd_hold *hold, int timeout_ms) {
 	return status;
 }
 
-/* Until its callback has returned, unless this is the callback. */
+/* Waits until the hold's callback has returned, unless called from a callback. */
 static void await_callback(struct lockd_client *client, const struct lockd_hold *hold) {
 	while (client->running == hold && !lockd__client_is_caller(client))
 		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
 }
 
-/* The request that gives it back; NULL: it is kept, or there is no session any more, and *ret says what became of it. */
+/* Returns the request that releases the hold. Returns NULL, with the result in *ret, if the lock was cached instead,
+ * the session is unusable or memory is exhausted. */
 static struct lockd__request *release_new(struct lockd_hold *hold, uint32_t rest_ms, enum lockd_status *ret) {
 	struct lockd_session *session = hold->session;
 	struct lockd__request *request;
@@ -683,7 +685,7 @@ static struct lockd__request *release_new(struct lockd_hold *hold, uint32_t rest
 		return NULL;
 	}
 	if (*ret != LOCKD_OK && *ret != LOCKD_LIMIT) {
-		/* Nobody else need wait until the cluster's clock says the same. */
+		/* Release anyway, so that waiters need not wait until the session also expires on the cluster. */
 		if (*ret == LOCKD_SESSION_EXPIRED && !session->ended)
 			(void)lockd__request_submit_own(session, hold->slot,
 							lockd__command_give(hold->sequence, rest_ms));
@@ -698,7 +700,7 @@ static struct lockd__request *release_new(struct lockd_hold *hold, uint32_t rest
 	return request;
 }
 
-/* Those of further stages go back behind the first one; nobody hears of their recalls any more. */
+/* Detaches and returns the later stages, which are released next. Their recalls are no longer reported. */
 static struct lockd_hold *cut_off_further(struct lockd_hold *hold) {
 	struct lockd_hold *further = hold->further;
 
@@ -818,7 +820,7 @@ enum lockd_status lockd_hold_release_async_with(struct lockd_hold *hold, uint32_
 	return hold && done ? release_async(hold, rest_ms, done, user) : LOCKD_MISUSE;
 }
 
-/* Of locks taken in stages the program sees the first hold alone. */
+/* Skips the holds of later stages, which the program never sees. */
 static struct lockd_hold *skip_hidden(struct lockd_hold *hold) {
 	while (hold && hold->first != hold)
 		hold = TAILQ_NEXT(hold, link);

@@ -9,33 +9,33 @@
 #include <lockd/hold.h>
 
 enum {
-	LOCKD__KEPT_MAX = 1024, /* idle ones of a session; beyond it the one that was used first goes back */
-	LOCKD__KEPT_US_MAX = 60 * 1000 * 1000, /* idle for so long: it goes back */
-	LOCKD__SPANS_MAX = 16,                 /* of tokens that are drawn ahead for a kept one */
+	LOCKD__KEPT_MAX = 1024,                /* cached locks per session; the least recently used is released first */
+	LOCKD__KEPT_US_MAX = 60 * 1000 * 1000, /* a cached lock is released after this idle time */
+	LOCKD__SPANS_MAX = 16,                 /* token ranges requested in advance for a cached lock */
 };
 
 struct lockd__held {
-	const char *name; /* stands behind the hold */
+	const char *name; /* stored in the hold's allocation */
 	uint64_t token;
 	bool released; /* by lockd_release(), while the program keeps the hold */
 };
 
 struct lockd_hold {
 	TAILQ_ENTRY(lockd_hold)
-	link; /* session->holds, in order of sequence; once it is idle session->kept, in order of use */
-	RB_ENTRY(lockd_hold) by_name;     /* session->kept_names, while it is idle */
+	link;                         /* session->holds, in sequence order; while idle, session->kept, in LRU order */
+	RB_ENTRY(lockd_hold) by_name; /* session->kept_names, while it is idle */
 	RB_ENTRY(lockd_hold) by_sequence; /* session->by_sequence, once it is granted */
 	struct lockd_client *client;
 	struct lockd_session *whole;   /* the program's session */
-	struct lockd_session *session; /* the part that has it: another one when its slot moves */
+	struct lockd_session *session; /* the owning sub-session; changes when the slot moves */
 	uint32_t slot;                 /* of all its locks, or LOCKD__NO_SLOT */
-	/* Of locks taken in stages each stage has a hold. The program gets the first one, which leads to the others. */
-	struct lockd_hold *first, *further; /* first: what the program has; NULL: none of them yet */
+	/* A multi-lock request has one hold per stage, linked by `further`. The program gets the first one. */
+	struct lockd_hold *first, *further; /* first: the program's hold; NULL until it has one */
 	struct lockd__request *request;     /* the multi-lock request that is acquiring further stages, or NULL */
 	struct lockd__request *downgrade;   /* the unfinished downgrade, or NULL */
 	uint64_t unreported_from;           /* the token before a downgrade that succeeded after its timeout, or 0 */
 	uint64_t listing;                   /* the latest listing of grants that did not omit it (recall.h) */
-	uint64_t sequence;                  /* of the request, on the wire; 0: not granted yet */
+	uint64_t sequence;                  /* the request's sequence on the wire; 0: not granted yet */
 	uint64_t revision;                  /* of the grant */
 	int64_t granted_us, idle_us;
 	const char *value;
@@ -44,14 +44,14 @@ struct lockd_hold {
 	bool in_doubt; /* a request may have changed the grant, so the lock must not be cached again */
 	bool staged;   /* the cluster starts max-hold when it is told that all stages are held */
 	bool wanted, taken;
-	bool told_used;                   /* the cluster knows that it is in use although it is kept */
-	uint64_t last;                    /* of a kept one: last token of the span in use */
-	uint64_t spans[LOCKD__SPANS_MAX]; /* first tokens of the next ones, in order: … */
-	unsigned n_spans, drawing, ahead; /* … how many there are, are on their way, and shall be both together */
+	bool told_used;                   /* the cluster has been told that the cached lock is in use */
+	uint64_t last;                    /* cached lock: last token of the current range */
+	uint64_t spans[LOCKD__SPANS_MAX]; /* first tokens of the following ranges, ascending */
+	unsigned n_spans, drawing, ahead; /* ranges available, ranges requested, and the target for their sum */
 	lockd_recall_fn *on_recall;
 	void *user;
-	unsigned recalls;            /* flags of enum lockd_recall, for the callback */
-	TAILQ_ENTRY(lockd_hold) due; /* client->recalled, while there are some */
+	unsigned recalls;            /* enum lockd_recall flags not yet passed to the callback */
+	TAILQ_ENTRY(lockd_hold) due; /* client->recalled, while `recalls` is nonzero */
 	size_t n;
 	struct lockd__held locks[];
 };
@@ -60,23 +60,23 @@ TAILQ_HEAD(lockd__holds, lockd_hold);
 RB_HEAD(lockd__kept, lockd_hold);
 RB_HEAD(lockd__holds_by_sequence, lockd_hold);
 
-/* All with the client's mutex held. */
+/* All functions require the client's mutex. */
 
-/* The request of the hold was answered OK: the hold knows its tokens, and belongs to the session from here on. */
+/* Call when the hold's request has succeeded. Stores the tokens and adds the hold to its session. */
 void lockd__hold_begin(struct lockd_hold *hold, const struct lockd__request *request, const Client__Reply *reply);
 /* The reply to a retried request lacks the token of a lock that was revoked in the meantime. */
 bool lockd__hold_has_tokens(const struct lockd_hold *hold);
-/* What the session has taken over from another one. false: out of memory. */
+/* Creates holds for the locks that the session has inherited. Returns false if out of memory. */
 bool lockd__holds_inherit(struct lockd_session *session, const Client__Reply *reply);
 void lockd__hold_free(struct lockd_hold *hold);
 /* Frees the hold and releases its locks in the background. */
 void lockd__hold_give_back(struct lockd_hold *hold);
 
-/* What the request asks for in that part of its session. false: out of memory. */
+/* Prepares `request` to acquire `with` in the sub-session `part`. Returns false if out of memory. */
 bool lockd__hold_ask(struct lockd__request *request, struct lockd_session *part, const struct lockd_with *with);
-/* Holds of several stages, which lead from one to the next, become one for the program. Returns the first one. */
+/* Joins the linked holds of all stages into one hold for the program. Returns `first`. */
 struct lockd_hold *lockd__hold_join(struct lockd_hold *first);
-/* They go back to the cluster: the program has not got all that it asked for. */
+/* Releases the holds of all stages after a multi-lock request has failed. */
 void lockd__hold_give_up(struct lockd_hold *first);
 
 /* Returns the hold of the request with this sequence, or NULL. */
@@ -94,21 +94,22 @@ int lockd__hold_get_recall(const struct lockd_hold *hold);
 void lockd__holds_confirm(struct lockd_session *session, const Client__Reply *page);
 void lockd__holds_revoke_unlisted(struct lockd_session *session);
 
-/* Whether the cluster should know of any. */
+/* Whether the session should still hold any lock, in use or cached, on the cluster. */
 bool lockd__holds_any(const struct lockd_session *session);
-/* Those of the guest's slot. */
+/* Moves the holds in the slot of the migrated session `guest` to that session. */
 void lockd__holds_hand_over(struct lockd_session *from, struct lockd_session *guest);
-/* Slots have other stays than those. None leaves under a whole hold of several slots, so such a hold was broken, and is taken. */
+/* Marks a multi-slot hold as revoked if one of its slots has moved: a slot cannot move while such a hold is intact.
+ * `stays` holds the previous slot generations. */
 void lockd__holds_tear(struct lockd_session *session, const uint32_t *stays);
-/* The cluster gets back all that is kept; the program has released it. */
+/* Releases all cached locks. */
 void lockd__holds_give_back(struct lockd_session *session);
-/* The session ends, or has ended at the cluster: nothing is kept any more. */
+/* Discards all cached locks without releasing them, because the session is ending or has ended. */
 void lockd__holds_expire(struct lockd_session *session);
-/* Gives back what nobody has used for long. Returns when to come again. */
+/* Releases cached locks that have been idle for too long. Returns the time of the next check. */
 int64_t lockd__holds_tick(struct lockd_session *session, int64_t now_us);
 void lockd__holds_free(struct lockd_session *session);
 
-/* Takes the next one whose callback is due; NULL: none. */
+/* Dequeues the next hold whose recall callback is due, or returns NULL. */
 struct lockd_hold *lockd__hold_take_recall(struct lockd_client *client, enum lockd_recall *ret_recall);
 
 #endif

@@ -18,7 +18,7 @@ struct lockd__leases {
 	bool declaring;  /* a DECLARE is outstanding */
 };
 
-/* All with the client's mutex held. */
+/* All functions require the client's mutex. */
 
 /* Runs the timers of the calls. Returns when the next one is due. */
 int64_t lockd__leases_tick(struct lockd_client *client, int64_t now_us);
