@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Sets `generated`: what protoc-c makes of the schemas, below the folder `api` of the binary directory of whoever includes this.
+# Sets `generated` to the files that protoc-c generates from the schemas, in `api` below the current binary directory.
 set(generated)
 set(included ${CMAKE_CURRENT_LIST_DIR}/proto/command.proto ${CMAKE_CURRENT_LIST_DIR}/proto/record.proto)
 foreach(schema client peer command record)

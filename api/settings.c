@@ -24,13 +24,13 @@ void settings_init(struct settings *settings, char *text, size_t n) {
 	*settings->end = '\0';
 }
 
-/* Editors that save text in UTF-16 put a mark in front; without it the letters of a key have zeros between them. */
+/* Detects UTF-16 by its byte order mark or, without one, by the zero byte next to the first character. */
 static bool is_utf16(const char *text, size_t n) {
 	return n >= 2 && (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0 ||
 			  (text[0] == '\0') != (text[1] == '\0'));
 }
 
-/* What is wrong with the file as a whole. */
+/* Reports errors that concern the whole file, and skips a UTF-8 byte order mark. */
 static int check_encoding(struct settings *settings) {
 	char *text = settings->at, *end = settings->end;
 	size_t n = (size_t)(end - text);
@@ -45,7 +45,7 @@ static int check_encoding(struct settings *settings) {
 	return 0;
 }
 
-/* Ends the text behind its last character that is no blank. */
+/* Terminates the text after its last non-whitespace character. */
 static void trim_end(const char *text, char *end) {
 	while (end > text && is_blank(end[-1]))
 		end--;
@@ -58,7 +58,7 @@ static char *skip_blanks(char *text) {
 	return text;
 }
 
-/* Where the comment of a line begins; its end if it has none. */
+/* Returns the start of the line's comment, or the end of the line if it has none. */
 static char *find_comment(char *line) {
 	for (char *c = line; *c; c++) {
 		if ((*c == '#' || *c == ';') && (c == line || is_blank(c[-1])))
@@ -67,7 +67,7 @@ static char *find_comment(char *line) {
 	return line + strlen(line);
 }
 
-/* The next line without its end; NULL: there is none. */
+/* Returns the next line without its newline, or NULL at the end of the text. */
 static char *next_line(struct settings *settings, size_t *ret_n) {
 	char *line = settings->at, *end;
 
@@ -81,7 +81,7 @@ static char *next_line(struct settings *settings, size_t *ret_n) {
 	return line;
 }
 
-/* It looks like any other, and comes along with text that is copied from a page. */
+/* A no-break space looks like an ordinary one, and is often in text that was copied from a web page. */
 static bool has_odd_blank(const char *text) {
 	static const char no_break_space[] = "\xc2\xa0";
 	size_t n = strlen(text);
@@ -108,7 +108,7 @@ static int take_pair(struct settings *settings, char *line, bool indented, struc
 	return 1;
 }
 
-/* 0: the line says nothing. */
+/* Returns 0 if the line contains no pair. */
 static int take_line(struct settings *settings, char *line, struct settings_pair *ret) {
 	bool indented = is_blank(*line);
 	char *comment, *end;

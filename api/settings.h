@@ -12,7 +12,7 @@
 
 struct settings {
 	char *at, *end;
-	bool wraps; /* an indented line without = is one more value of the key before */
+	bool wraps; /* an indented line without = is another value of the previous key */
 	unsigned line;
 	const char *key;
 	char *section;
@@ -20,18 +20,19 @@ struct settings {
 	char fault[160];
 };
 
-/* Part of the text, and gone with it. */
+/* The strings point into the text and have its lifetime. */
 struct settings_pair {
 	const char *key, *value;
-	/* A comment follows: behind the zero byte that ends the value, which has taken the place of this blank. '\0':
-	 * none. */
+	/* If a comment follows the value: the whitespace character that the value's terminating NUL has replaced. The
+	 * rest of the line follows that NUL. Otherwise '\0'. */
 	char blank;
 };
 
-/* Takes `n` bytes of text, which it writes to, and one more behind them. */
+/* The parser modifies the `n` bytes of text in place. The buffer must have space for one more byte. */
 void settings_init(struct settings *settings, char *text, size_t n);
-/* 1: *ret is the next pair, of line settings->line. 0: there is none. -1: settings->fault says what is wrong with line
- * settings->line; 0 stands for the whole file. */
+/* Returns 1 with the next pair in *ret and its line number in settings->line, or 0 at the end of the text. Returns -1
+ * with a message in settings->fault; settings->line is then the faulty line, or 0 if the error concerns the whole
+ * file. */
 int settings_next(struct settings *settings, struct settings_pair *ret);
 
 #endif
