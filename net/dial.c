@@ -13,9 +13,9 @@
 #include <string.h>
 #include <sys/un.h>
 
-enum { REPEATS_MAX = 8 }; /* of one attempt */
+enum { REPEATS_MAX = 8 }; /* retries per attempt */
 
-/* nng 1.5.2 panics when a dialer is used again whose attempt was cancelled: each address has its own. */
+/* Each address has its own dialer, because nng 1.5.2 panics if a dialer is reused after its attempt was cancelled. */
 struct attempt {
 	struct dial *dial;
 	nng_stream_dialer *dialer;
@@ -25,20 +25,20 @@ struct attempt {
 
 struct dial {
 	char host[LOOKUP_HOST_BYTES_MAX], port[URL_PORT_BYTES_MAX];
-	pthread_mutex_t lock; /* protects all below */
-	nng_aio *result;      /* the owner's; NULL: not begun, or completed */
+	pthread_mutex_t lock; /* protects the fields below */
+	nng_aio *result;      /* the caller's aio; NULL before dial_begin() and after completion */
 	struct lookup lookup;
 	struct lookup_answer found;
-	struct attempt attempts[LOOKUP_ADDRESSES_MAX]; /* of the addresses in `found` */
+	struct attempt attempts[LOOKUP_ADDRESSES_MAX]; /* one for each address in `found` */
 	size_t n_begun;
-	nng_aio *pause; /* NULL: none was needed, most hosts have one address */
+	nng_aio *pause; /* allocated on first use, because most hosts have one address */
 	bool looking_up, pausing;
 	unsigned connecting;
-	int error; /* of the address that tells most */
+	int error; /* the most informative error of all attempts */
 	bool freed;
 };
 
-/* Under the lock. */
+/* Requires the lock. */
 static void complete(struct dial *dial, int error, nng_stream *stream) {
 	nng_aio *result = dial->result;
 
@@ -63,7 +63,7 @@ static void free_memory(struct dial *dial) {
 	free(dial);
 }
 
-/* Every callback ends with this: the last one behind dial_free() frees. */
+/* Every callback ends with this call. After dial_free(), the last callback frees the memory. */
 static void unlock(struct dial *dial) {
 	bool last = dial->freed && !dial->looking_up && !dial->pausing && dial->connecting == 0;
 
@@ -96,8 +96,8 @@ static int connect_to(struct dial *dial, const char *url, struct attempt *attemp
 	return 0;
 }
 
-/* An address that no way leads to says less than one where nobody listens, and that says less than one that was not
- * tried. */
+/* Keeps the most informative error. An unreachable address ranks below one that refused the connection, which ranks
+ * below one that could not be tried. */
 static void note_error(struct dial *dial, int error) {
 	if (dial->error == 0 || dial->error == NNG_EUNREACHABLE || error == ERROR_UNTRIED)
 		dial->error = error;
@@ -105,12 +105,12 @@ static void note_error(struct dial *dial, int error) {
 
 static void on_pause_over(void *arg);
 
-/* Without memory for it the next address is tried once this one has failed. */
+/* If the timer cannot be allocated, the next address is tried only after the current one has failed. */
 static bool has_pause(struct dial *dial) {
 	return dial->pause || nng_aio_alloc(&dial->pause, on_pause_over, dial) == 0;
 }
 
-/* Under the lock, with the result owed. */
+/* Requires the lock and a pending result. */
 static void try_next(struct dial *dial) {
 	char url[URL_BYTES_MAX];
 	int r = -1;
@@ -131,7 +131,7 @@ static void try_next(struct dial *dial) {
 	}
 }
 
-/* nng 1.5.2 watches a socket before it connects, and may take the hang-up of an unconnected one for success. */
+/* nng 1.5.2 polls a socket before it connects, and may mistake the hang-up of the unconnected socket for success. */
 static bool is_connected(const nng_stream *stream) {
 	nng_sockaddr remote;
 
@@ -161,7 +161,7 @@ static void on_connected(void *arg) {
 		try_next(dial);
 	}
 	unlock(dial);
-	if (stream) /* another address was quicker, or nobody wants it any more */
+	if (stream) /* another address connected first, or the dial was closed */
 		nng_stream_free(stream);
 }
 
@@ -175,7 +175,7 @@ static void on_pause_over(void *arg) {
 	unlock(dial);
 }
 
-/* Under the lock, with the result owed. */
+/* Requires the lock and a pending result. */
 static void take_answer(struct dial *dial, const struct lookup_answer *answer) {
 	dial->found = *answer;
 	if (answer->error != 0)
@@ -211,7 +211,7 @@ int dial_new(const char *address, struct dial **ret) {
 	return 0;
 }
 
-/* Under the lock, with the result owed. */
+/* Requires the lock and a pending result. */
 static void look_up(struct dial *dial) {
 	struct lookup_answer answer;
 	int r = lookup_begin(&dial->lookup, dial->host, on_found, dial, &answer);
@@ -223,7 +223,7 @@ static void look_up(struct dial *dial) {
 		take_answer(dial, &answer);
 }
 
-/* Under the lock, with the result owed. */
+/* Requires the lock and a pending result. */
 static void connect_to_path(struct dial *dial) {
 	char url[URL_BYTES_MAX];
 	int r;

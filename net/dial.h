@@ -14,21 +14,22 @@ enum { DIAL_NEXT_MS = 250 };
 
 struct dial;
 
-/* `address` is a host name, an IPv4 address, or an IPv6 one in brackets, and a port; or the path of a Unix socket, which begins
- * with a slash. 0, or an error. */
+/* `address` is "host:port", where the host is a name, an IPv4 address or an IPv6 address in brackets. An address that
+ * begins with a slash is the path of a Unix socket. Returns 0 or an error code. */
 int dial_new(const char *address, struct dial **ret);
 
-/* Once. The aio completes exactly once, always in a thread of nng's: with the stream as output 0, or with an error for
- * error_text(). No time limit: dial_close() is one. */
+/* Call at most once. The aio completes exactly once, always on an nng thread, with the stream as output 0 or with an
+ * error for error_text(). There is no timeout; the caller implements one with dial_close(). */
 void dial_begin(struct dial *dial, nng_aio *aio);
 
-/* Gives up: NNG_ECLOSED, unless the result is on its way. Waits for nobody. */
+/* Aborts the dial without blocking. Unless the aio has already been completed, it fails with NNG_ECLOSED, or with a
+ * lookup error if the name is still being resolved. */
 void dial_close(struct dial *dial);
 
 /* Whether the name is still being looked up. */
 bool dial_is_looking_up(struct dial *dial);
 
-/* After the result, or before dial_begin(). Not in a callback of nng's that belongs to this dial. */
+/* Call after the aio has completed, or before dial_begin(). Must not be called from an nng callback of this dial. */
 struct dial *dial_free(struct dial *dial);
 
 #endif

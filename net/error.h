@@ -3,16 +3,16 @@
 #ifndef NET_ERROR_H
 #define NET_ERROR_H
 
-/* Above all errors of nng. */
+/* These values are greater than all of nng's error codes. */
 enum {
-	ERROR_UNTRIED = 0x40000000, /* an address is left that nng cannot use on this machine, where others can */
+	ERROR_UNTRIED = 0x40000000, /* nng cannot use an address on this machine, although other programs can */
 	ERROR_LOOKUP,
 };
 
-/* An error of getaddrinfo(), which is negative. */
+/* Converts a getaddrinfo() error, which is negative, to an error code. */
 int error_of_lookup(int error);
 
-/* For people. Static. */
+/* Returns a static, human-readable description. */
 const char *error_text(int error);
 
 #endif

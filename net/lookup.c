@@ -12,9 +12,9 @@
 #include <time.h>
 
 enum state {
-	QUEUED,  /* for want of a thread */
-	RUNNING, /* with or without somebody who waits */
-	KEPT,    /* answered, and nobody has taken the answer */
+	QUEUED,  /* waiting for a thread */
+	RUNNING, /* being resolved, even if all requests were cancelled */
+	KEPT,    /* resolved, and no request has taken the result yet */
 };
 
 struct name {
@@ -22,11 +22,11 @@ struct name {
 	enum state state;
 	char host[LOOKUP_HOST_BYTES_MAX];
 	TAILQ_HEAD(, lookup) waiting;
-	struct lookup_answer answer; /* KEPT */
+	struct lookup_answer answer; /* valid in the state KEPT */
 	time_t kept_to;
 };
 
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards all below, and who waits */
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* protects the variables below and the waiting lists */
 static TAILQ_HEAD(, name) names = TAILQ_HEAD_INITIALIZER(names);
 static unsigned n_threads;
 
@@ -48,8 +48,8 @@ static void take_address(const struct addrinfo *found, struct lookup_answer *ans
 		answer->n++;
 }
 
-/* Without AI_ADDRCONFIG, to which loopback is no address: a name may stand for 127.0.0.1 on a machine whose only other
- * addresses are IPv6. What cannot be reached fails at once when it is tried. */
+/* Does not use AI_ADDRCONFIG, because that flag ignores loopback addresses: a name may resolve to 127.0.0.1 on a
+ * machine whose other addresses are all IPv6. Connecting to an unreachable address fails immediately anyway. */
 static void ask(const char *host, int flags, struct lookup_answer *ret) {
 	struct addrinfo hints = {.ai_flags = flags, .ai_socktype = SOCK_STREAM}, *found = NULL;
 
@@ -63,7 +63,7 @@ static void ask(const char *host, int flags, struct lookup_answer *ret) {
 		ret->error = EAI_NONAME;
 }
 
-/* Under the lock, which is released while each of them is told. */
+/* Calls the callback of each waiting request. Requires the lock, and releases it during each callback. */
 static void tell(struct name *name, const struct lookup_answer *answer) {
 	struct lookup *lookup;
 
@@ -119,7 +119,7 @@ static void *run(void *arg) {
 	return NULL;
 }
 
-/* Signals are the program's: none is delivered here. */
+/* The thread blocks all signals, so that they are delivered to the application's threads. */
 static int start_thread(struct name *name) {
 	pthread_attr_t attributes;
 	sigset_t all, before;
@@ -150,7 +150,7 @@ static struct name *find(const char *host) {
 	return NULL;
 }
 
-/* Its thread is on its way, or one of the others will come to it. */
+/* Adds a name and starts a thread for it. If none can be started, an existing thread resolves the name later. */
 static int add(const char *host, struct name **ret) {
 	struct name *name = calloc(1, sizeof *name);
 	int r = 0;

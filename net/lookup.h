@@ -14,11 +14,11 @@
 #include <stddef.h>
 
 enum {
-	LOOKUP_HOST_BYTES_MAX = 256,                                           /* with the zero at the end */
+	LOOKUP_HOST_BYTES_MAX = 256,                                           /* including the NUL */
 	LOOKUP_NUMBER_BYTES_MAX = INET6_ADDRSTRLEN + sizeof "%" + IF_NAMESIZE, /* "fe80::1%eth0" */
-	LOOKUP_ADDRESSES_MAX = 8, /* of one name; further ones are not tried */
-	LOOKUP_THREADS_MAX = 32,  /* names at once; further ones wait for a thread */
-	LOOKUP_KEPT_S = 30,       /* an answer that came when nobody waited any more serves who asks next, once */
+	LOOKUP_ADDRESSES_MAX = 8, /* per name; further addresses are not tried */
+	LOOKUP_THREADS_MAX = 32,  /* concurrent lookups; further names wait for a thread */
+	LOOKUP_KEPT_S = 30,       /* a result without waiters is kept this long, for the next request only */
 };
 
 struct lookup_address {
@@ -34,22 +34,23 @@ struct lookup_answer {
 
 typedef void lookup_fn(void *arg, const struct lookup_answer *answer);
 
-/* Somebody who waits for a name. Belongs to the caller, who keeps it until `done` is called or cancelled. */
+/* A pending request. The caller owns it and keeps it alive until `done` is called or the request is cancelled. */
 struct lookup {
 	TAILQ_ENTRY(lookup) next;
-	struct name *name; /* NULL: does not wait */
+	struct name *name; /* NULL: not waiting */
 	lookup_fn *done;
 	void *arg;
 };
 
-/* 1: the answer is in *ret, at once for a number. 0: `done` will be called once, in another thread, holding no lock.
- * -EAGAIN, -ENOMEM: there is no thread, or no memory, for it. */
+/* Returns 1 if the result is already in *ret, which is always the case for a numeric address. Returns 0 if `done` will
+ * be called once, on another thread and with no lock held. Returns -EAGAIN or -ENOMEM if no thread or no memory is
+ * available. */
 int lookup_begin(struct lookup *lookup, const char *host, lookup_fn *done, void *arg, struct lookup_answer *ret);
 
-/* true: `done` will not be called. false: it has been, or is being called. */
+/* Returns true if `done` will not be called, and false if it has been called or is being called. */
 bool lookup_cancel(struct lookup *lookup);
 
-/* For callers that can do nothing else meanwhile. EAI_AGAIN if there is no answer in time. */
+/* Blocks for up to `s_max` seconds. On a timeout, ret->error is EAI_AGAIN. */
 void lookup_wait(const char *host, unsigned s_max, struct lookup_answer *ret);
 
 /* Describes lookup_answer.error. The text is static. */

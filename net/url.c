@@ -19,8 +19,8 @@ bool url_split(const char *address, char host[LOOKUP_HOST_BYTES_MAX], char port[
 	       snprintf(host, LOOKUP_HOST_BYTES_MAX, "%.*s", (int)(end - address), address) < LOOKUP_HOST_BYTES_MAX;
 }
 
-/* nng passes numbers to getaddrinfo(), too, and with AI_ADDRCONFIG: whoever has IPv6 alone, loopback not counted, is
- * told that 127.0.0.1 is no address, and whoever has IPv4 alone hears the same of ::1. */
+/* nng passes even numeric addresses to getaddrinfo() with AI_ADDRCONFIG. That call rejects 127.0.0.1 on a machine that
+ * has only IPv6 addresses apart from loopback, and rejects ::1 on a machine that has only IPv4 addresses. */
 static bool is_address_to_nng(const char *number) {
 	struct addrinfo hints = {.ai_flags = AI_ADDRCONFIG | AI_NUMERICHOST, .ai_socktype = SOCK_STREAM}, *found;
 
@@ -35,7 +35,7 @@ bool url_write(const struct lookup_address *address, const char *port, char ret[
 
 	if (address->family == AF_INET6)
 		(void)snprintf(ret, URL_BYTES_MAX, "tcp://[%s]:%s", address->number, port);
-	else /* an IPv4 address is one everywhere when it is written as an IPv6 one */
+	else /* the IPv4-mapped IPv6 form of an address is accepted on every machine */
 		(void)snprintf(ret, URL_BYTES_MAX, is_address ? "tcp://%s:%s" : "tcp://[::ffff:%s]:%s", address->number,
 			       port);
 	return is_address || address->family == AF_INET;
@@ -46,7 +46,7 @@ void url_write_path(const char *path, char ret[URL_BYTES_MAX]) {
 }
 
 void url_describe(const nng_sockaddr *address, char ret[URL_BYTES_MAX]) {
-	static const uint8_t ipv4[12] = {[10] = 0xff, [11] = 0xff}; /* begins an IPv4 address in IPv6 */
+	static const uint8_t ipv4[12] = {[10] = 0xff, [11] = 0xff}; /* prefix of an IPv4-mapped address */
 	char number[INET6_ADDRSTRLEN], interface[IF_NAMESIZE] = "";
 
 	if (address->s_family == NNG_AF_INET)

@@ -12,16 +12,17 @@ enum {
 	URL_BYTES_MAX = 128, /* the longest is the path of a Unix socket, with up to 107 bytes */
 };
 
-/* An IPv6 address stands in brackets, which are left out in `host`. false: malformed, or too long. */
+/* An IPv6 address must be in brackets, which are omitted from `host`. Returns false if the address is malformed or too
+ * long. */
 bool url_split(const char *address, char host[LOOKUP_HOST_BYTES_MAX], char port[URL_PORT_BYTES_MAX]);
 
-/* false: nng cannot use this address on this machine, as its interfaces are at the moment. */
+/* Returns false if nng cannot use this address with the machine's current interfaces. */
 bool url_write(const struct lookup_address *address, const char *port, char ret[URL_BYTES_MAX]);
 
-/* Of a Unix socket. */
+/* Writes the URL of a Unix socket. */
 void url_write_path(const char *path, char ret[URL_BYTES_MAX]);
 
-/* "number:port", for people; "unknown" for what is no such address. */
+/* Writes "address:port" for messages, or "unknown" if the address is not an IP address. */
 void url_describe(const nng_sockaddr *address, char ret[URL_BYTES_MAX]);
 
 #endif
