@@ -42,7 +42,7 @@ void certificate_date(const ASN1_TIME *time, char text[32]) {
 struct host {
 	char name[256]; /* without brackets, zone and final dot */
 	uint8_t octets[16];
-	int n_octets; /* 0: a name, no number */
+	int n_octets; /* 0: the host is a name, not an IP address */
 };
 
 static bool host_parse(const char *address, struct host *ret) {

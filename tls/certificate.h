@@ -11,24 +11,26 @@
 
 enum certificate_use { CERTIFICATE_CLIENT, CERTIFICATE_SERVER };
 
-/* An extended key usage that stands in the certificate: OpenSSL takes one that has none for good for everything. */
+/* Whether the certificate explicitly lists the extended key usage. OpenSSL would accept a certificate without that
+ * extension for every use. */
 bool certificate_is_for(X509 *certificate, enum certificate_use use);
-/* Whether the current time lies between its dates. */
+/* Whether the current time is within the certificate's validity period. */
 bool certificate_is_current(const X509 *certificate);
-/* Seconds since 1970. */
+/* Returns seconds since the Unix epoch. */
 int64_t certificate_time(const ASN1_TIME *time);
-/* "2026-12-31 23:59 UTC" */
+/* Formats the time like "2026-12-31 23:59 UTC". */
 void certificate_date(const ASN1_TIME *time, char text[32]);
 
-/* The host of "host:port" among the alternative names: a DNS name, whatever its letters' case, or an address. */
+/* Whether the subject alternative names include the host of "host:port", as a DNS name (ignoring case) or an IP
+ * address. */
 bool certificate_is_at(const X509 *certificate, const char *address);
 /* Writes the DNS names and IP addresses among the alternative names, separated by commas; as many as fit. */
 void certificate_list_hosts(const X509 *certificate, char *ret, size_t max);
 /* Returns true if the certificates have a DNS name or an IP address in common. */
 bool certificate_shares_host(const X509 *a, const X509 *b);
 
-/* The first URI among the alternative names, else the common name; "" if it has neither. false: it has one that is too
- * long, or that no line of text can hold. */
+/* Writes the first URI among the subject alternative names, or else the common name, or else "". Returns false if that
+ * name is too long or is not valid single-line text. */
 bool certificate_principal(const X509 *certificate, char *ret, size_t max);
 
 #endif

@@ -24,7 +24,7 @@ void error_text_of_certificate(int error, X509 *certificate, char *text, size_t 
 	case X509_V_ERR_INVALID_PURPOSE:
 		snprintf(text, max, "the peer's certificate has the wrong extended key usage");
 		break;
-	/* The last one: another authority of the same name. */
+	/* The last of these errors occurs if a different CA has the same name as a trusted one. */
 	case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
 	case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
 	case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
@@ -39,7 +39,7 @@ void error_text_of_certificate(int error, X509 *certificate, char *text, size_t 
 	}
 }
 
-/* What the other end has told us before it closed. */
+/* Describes the alert that the peer sent before it closed the connection. */
 static const char *reason_of_alert(int alert) {
 	switch (alert) {
 	case SSL_AD_CERTIFICATE_REQUIRED: return "the peer requires a client certificate";

@@ -7,9 +7,9 @@
 #include <openssl/x509_vfy.h>
 #include <stddef.h>
 
-/* We refuse the other end's certificate: `error` is one of X509_V_ERR_… */
+/* Describes why this end rejects the peer's certificate. `error` is an X509_V_ERR_ value. */
 void error_text_of_certificate(int error, X509 *certificate, char *text, size_t max);
-/* OpenSSL gave up with this entry of its error queue: an alert of the other end's, or a message that makes no sense. */
+/* Describes an entry of OpenSSL's error queue, which reports an alert from the peer or a malformed message. */
 void error_text_of_error(unsigned long code, char *text, size_t max);
 
 #endif

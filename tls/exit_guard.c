@@ -6,7 +6,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-/* Else those who come and go would keep exit() and fork() waiting for ever. */
+/* The lock prefers writers. Otherwise a steady stream of readers could block exit() and fork() forever. */
 #ifdef PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP
 #define GATE_INITIALIZER PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP
 #else /* musl cannot prefer writers */
@@ -14,7 +14,7 @@
 #endif
 
 static pthread_rwlock_t gate = GATE_INITIALIZER;
-static bool shut; /* under the exit guard's lock */
+static bool shut; /* protected by `gate` */
 
 static void shut_gate(void) {
 	pthread_rwlock_wrlock(&gate);

@@ -14,7 +14,7 @@
 
 #include <stdbool.h>
 
-/* false: the process ends. Not twice by one thread. */
+/* Returns false if the process is exiting. The guard is not reentrant. */
 bool exit_guard_enter(void);
 void exit_guard_leave(void);
 

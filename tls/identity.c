@@ -19,10 +19,10 @@
 #include <sys/stat.h>
 
 enum {
-	CHAIN_BYTES_MAX = 32 << 10, /* of certificates that a stranger may send */
+	CHAIN_BYTES_MAX = 32 << 10, /* limits the certificates that an unauthenticated peer may send */
 };
 
-/* What is being read, for people. */
+/* The state of loading an identity. `why` receives the error message. */
 struct reading {
 	SSL_CTX *context;
 	const struct tls_files *files;
@@ -64,7 +64,8 @@ static int open_file(const struct reading *reading, const char *path, BIO **ret)
 	return 0;
 }
 
-/* After the last one of its kind: whether that was the end of the file. */
+/* Called after the last PEM object was read. Fails unless reading reached the end of the file and found at least
+ * one. */
 static int check_end(const struct reading *reading, const char *path, const char *what, int n) {
 	bool ended = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
 
@@ -107,7 +108,7 @@ static int trust(const struct reading *reading, const STACK_OF(X509) * authoriti
 		if (X509_STORE_add_cert(store, authority) != 1)
 			return fail(reading, "%s: certificate number %d: %s", path, i + 1, openssl_reason());
 	}
-	/* Whoever lists only the authority between, without its root, means just that. */
+	/* An intermediate CA that is listed without its root is a trust anchor by itself. */
 	X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
 	return 0;
 }
@@ -216,7 +217,7 @@ static int set_validity(const struct reading *reading, const STACK_OF(X509) * ve
 	return 0;
 }
 
-/* ---- Its own certificate and key ---- */
+/* ---- The identity's certificate and key ---- */
 
 static int check_use(const struct reading *reading, enum tls_role role, X509 *own) {
 	const char *path = reading->files->certificate;
@@ -232,7 +233,7 @@ static int check_use(const struct reading *reading, enum tls_role role, X509 *ow
 	return 0;
 }
 
-/* Nodes trust each other by the same authorities, so one that does not trust itself has mixed up its files. */
+/* All nodes use the same CAs, so a node whose own certificate fails verification has the wrong files. */
 static int check_authority(const struct reading *reading, X509 *own, struct tls_identity *identity) {
 	X509_STORE_CTX *check = X509_STORE_CTX_new();
 	int r;
@@ -271,7 +272,7 @@ static int use_certificate(const struct reading *reading, enum tls_role role, st
 	return r;
 }
 
-/* OpenSSL would ask the terminal. */
+/* Without this callback, OpenSSL would prompt for the passphrase on the terminal. */
 static int give_no_passphrase(char *text, int n, int writing, void *asked) {
 	(void)text;
 	(void)n;
@@ -350,7 +351,7 @@ static int copy_key(const struct reading *reading) {
 	return 0;
 }
 
-/* ---- The whole ---- */
+/* ---- Creation, destruction and queries ---- */
 
 static int read_files(struct reading *reading, enum tls_role role, struct tls_identity *identity) {
 	int r = 0;
@@ -384,13 +385,14 @@ static int read_files(struct reading *reading, enum tls_role role, struct tls_id
 static bool set_rules(SSL_CTX *context) {
 	static const unsigned char tickets_of[] = "lockd";
 
-	/* An idle connection keeps no buffers, and no certificate is looked for at each handshake that no file names. */
+	/* Idle connections release their buffers. Handshakes send only the configured chain, and do not search for
+	 * further certificates. */
 	SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
 	SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, connection_judge);
 	SSL_CTX_set_max_cert_list(context, CHAIN_BYTES_MAX);
 
-	/* Without a context of their own, tickets of those who showed a certificate are an error. The one who dials keeps
-	 * them; the one who accepts keeps nothing. */
+	/* Only the dialling end stores tickets; the accepting end keeps no state. OpenSSL needs a session ID context,
+	 * or else it fails to resume sessions that used a client certificate. */
 	SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL);
 	SSL_CTX_sess_set_new_cb(context, connection_keep_ticket);
 	return SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&

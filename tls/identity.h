@@ -11,7 +11,7 @@
 #include <stdatomic.h>
 
 struct tls_identity {
-	atomic_uint references; /* its owner's, and one for each connection */
+	atomic_uint references; /* one for the owner, and one for each connection */
 	SSL_CTX *context;
 	struct tickets tickets;
 	struct trust trust;
@@ -19,13 +19,13 @@ struct tls_identity {
 	char hosts[96];
 };
 
-/* Both inside the exit guard. */
+/* Acquire and release a reference. Call both inside the exit guard. */
 struct tls_identity *identity_take(struct tls_identity *identity);
 void identity_give(struct tls_identity *identity);
 
-enum { TICKET_SECONDS_MAX = 60 * 60 }; /* after a whole handshake, the next one looks at the authorities again */
+enum { TICKET_SECONDS_MAX = 60 * 60 }; /* a full handshake verifies the chain again after this time */
 
-/* Of tls.c: how certificates and tickets are judged. */
+/* OpenSSL callbacks, defined in tls.c, that verify certificates and verify and store session tickets. */
 int connection_judge(int ok, X509_STORE_CTX *chain);
 SSL_TICKET_RETURN connection_judge_ticket(SSL *ssl, SSL_SESSION *session, const unsigned char *name, size_t n,
 					  SSL_TICKET_STATUS status, void *none);

@@ -12,17 +12,17 @@ enum { TICKET_ADDRESS_BYTES_MAX = 256, TICKETS_MAX = 16 };
 struct tickets {
 	pthread_mutex_t lock;
 	struct ticket {
-		char address[TICKET_ADDRESS_BYTES_MAX]; /* "": free */
+		char address[TICKET_ADDRESS_BYTES_MAX]; /* "": the entry is unused */
 		SSL_SESSION *session;
 	} all[TICKETS_MAX];
-	unsigned next; /* gives way when all are taken */
+	unsigned next; /* the entry that the next new address replaces */
 };
 
 void tickets_init(struct tickets *tickets);
 void tickets_deinit(struct tickets *tickets);
-/* Takes the session, in the place of an older one for that address. NULL: forget it. */
+/* Takes ownership of the session, which replaces any older one for that address. NULL removes the address's ticket. */
 void tickets_put(struct tickets *tickets, const char *address, SSL_SESSION *session);
-/* Lets the connection resume, if there is a ticket and the certificate behind it still counts. */
+/* Makes the connection resume its TLS session, if a ticket exists and the peer certificate in it is still valid. */
 void tickets_use(struct tickets *tickets, const char *address, SSL *ssl);
 
 #endif

@@ -20,21 +20,21 @@
 #include <time.h>
 
 enum {
-	OWED_BYTES_MAX = 128 << 10, /* of somebody who asks for new keys again and again, and reads nothing */
-	PLAIN_BYTES_MIN = 1 << 10,  /* room for each read; a record holds up to 16 KiB */
+	OWED_BYTES_MAX = 128 << 10, /* bounds the output for a peer that requests key updates but never reads */
+	PLAIN_BYTES_MIN = 1 << 10,  /* minimum space for each read; a record holds up to 16 KiB */
 };
 
 struct tls {
 	SSL *ssl;
 	struct tls_identity *identity;
 	enum tls_callers callers;
-	char *address; /* that was dialled; NULL: accepted */
+	char *address; /* the dialled address; NULL for an inbound connection */
 	bool ready, over;
 
-	const uint8_t *received; /* what OpenSSL has not read yet */
+	const uint8_t *received; /* input that OpenSSL has not read yet */
 	size_t received_n;
 	struct tls_buffer owed;
-	struct tls_buffer *out; /* where OpenSSL writes to: `owed`, or the buffer of tls_send() */
+	struct tls_buffer *out; /* OpenSSL's output buffer: `owed`, or the buffer of tls_send() */
 
 	char principal[TLS_PRINCIPAL_BYTES_MAX];
 	int64_t peer_end;
@@ -125,9 +125,10 @@ static BIO *bio_new(struct tls *tls) {
 	return bio;
 }
 
-/* ---- Who may come ---- */
+/* ---- Peer authentication ---- */
 
-/* 0, or the error of X509_V_ERR_… that tells the other end about it. Chain and dates have been checked. */
+/* Checks the certificate's role, host and principal. Its chain and dates have already been verified. Returns 0, or the
+ * X509_V_ERR_ value that determines the alert for the peer. */
 static int judge(struct tls *tls, X509 *certificate) {
 	char principal[TLS_PRINCIPAL_BYTES_MAX];
 	bool is_node = certificate_is_for(certificate, CERTIFICATE_SERVER);
@@ -194,7 +195,7 @@ static bool get_chain(SSL_SESSION *session, struct trust_chain *ret) {
 	return trust_chain_bytes(ret) == n;
 }
 
-/* OpenSSL calls it for each error, and for each certificate of a good chain, the other end's own one last. */
+/* OpenSSL calls this for each verification error, and for each certificate of a valid chain, ending with the leaf. */
 int connection_judge(int ok, X509_STORE_CTX *chain) {
 	SSL *ssl = X509_STORE_CTX_get_ex_data(chain, SSL_get_ex_data_X509_STORE_CTX_idx());
 	struct tls *tls = SSL_get_app_data(ssl);
@@ -223,8 +224,8 @@ static bool is_recent(SSL_SESSION *session) {
 	return get_chain(session, &chain) && now - chain.verified < TICKET_SECONDS_MAX && now < chain.end;
 }
 
-/* A ticket saves work, not the judgement: its certificate may have ended since, or be a user's who comes to the nodes'
- * port. Ignored, it leads to a whole handshake, where OpenSSL can tell the other end what is wrong. */
+/* A ticket does not bypass the checks: its certificate may have expired since, or a user may present it on the peer
+ * port. Ignoring the ticket forces a full handshake, in which OpenSSL can report the problem to the peer. */
 SSL_TICKET_RETURN connection_judge_ticket(SSL *ssl, SSL_SESSION *session, const unsigned char *name, size_t n,
 					  SSL_TICKET_STATUS status, void *none) {
 	struct tls *tls = SSL_get_app_data(ssl);
@@ -251,11 +252,12 @@ int connection_keep_ticket(SSL *ssl, SSL_SESSION *session) {
 	return 1;
 }
 
-/* ---- Life ---- */
+/* ---- Creation and destruction ---- */
 
 /* Inside the exit guard. */
 static void free_all(struct tls *tls) {
-	/* OpenSSL takes back the ticket of a connection that was not shut down, and ours end when the stream does. */
+	/* OpenSSL invalidates the ticket of a connection that was not shut down, but these connections simply end with
+	 * their stream. */
 	if (tls->ssl && !tls->over)
 		SSL_set_shutdown(tls->ssl, SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN);
 	SSL_free(tls->ssl);
@@ -310,7 +312,7 @@ struct tls *tls_dial(struct tls_identity *identity, const char *address) {
 	if (tls && tls->address) {
 		SSL_set_connect_state(tls->ssl);
 		tickets_use(&identity->tickets, address, tls->ssl);
-		(void)SSL_do_handshake(tls->ssl); /* says hello, then wants an answer */
+		(void)SSL_do_handshake(tls->ssl); /* writes the ClientHello, then waits for input */
 	} else if (tls) {
 		free_all(tls);
 		tls = NULL;
@@ -326,9 +328,10 @@ void tls_free(struct tls *tls) {
 	exit_guard_leave();
 }
 
-/* ---- Bytes ---- */
+/* ---- Sending and receiving ---- */
 
-/* After OpenSSL has returned `result`, which is no success. 0: it waits for more. */
+/* Handles the unsuccessful `result` of an OpenSSL call. Returns 0 if OpenSSL only needs more input. Otherwise ends the
+ * connection, records the reason and returns -1. */
 static int explain(struct tls *tls, int result) {
 	int error = SSL_get_error(tls->ssl, result);
 
@@ -435,7 +438,7 @@ size_t tls_owed_bytes(const struct tls *tls) {
 	return tls->owed.n;
 }
 
-/* ---- The other end ---- */
+/* ---- Queries about the peer ---- */
 
 bool tls_is_ready(const struct tls *tls) {
 	return tls->ready && !tls->over;

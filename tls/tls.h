@@ -26,15 +26,15 @@
 #include <stdint.h>
 
 enum {
-	TLS_HELLO_BYTES = 3,           /* that tell TLS from a plain connection */
-	TLS_PRINCIPAL_BYTES_MAX = 256, /* with the zero at the end; whoever has a longer one is refused */
+	TLS_HELLO_BYTES = 3,           /* enough to distinguish TLS from plaintext */
+	TLS_PRINCIPAL_BYTES_MAX = 256, /* including the NUL; a client with a longer principal is refused */
 	TLS_REASON_BYTES_MAX = 320,
 };
 
 /* The beginning of tls_reason() if the other end has refused this end's certificate. */
 #define TLS_REASON_REJECTED "the peer rejected our certificate"
 
-/* Grown with realloc(). Whoever has it frees `bytes`. */
+/* Grows with realloc(). The owner frees `bytes`. */
 struct tls_buffer {
 	uint8_t *bytes;
 	size_t n, max;
@@ -45,16 +45,16 @@ struct tls_buffer {
 enum tls_role { TLS_NODE, TLS_USER };
 
 struct tls_files {
-	const char *ca;          /* whom to trust: one or more certificates, PEM */
-	const char *certificate; /* one's own, then those between it and the authority, PEM */
-	const char *key;         /* its private key, PEM, without passphrase; others on the machine must not read it */
+	const char *ca;          /* the trusted CAs: one or more certificates, PEM */
+	const char *certificate; /* this identity's certificate, followed by any intermediate CAs, PEM */
+	const char *key;         /* the private key, PEM, without a passphrase; must not be accessible to all users */
 	const char *crl;         /* CRLs of any of the CAs in `ca` and `certificate`, PEM; NULL: none */
 };
 
 struct tls_identity;
 
-/* 0, or -EINVAL with `ret_why`: a sentence that names the file and what is wrong with it. Certificates that have expired
- * are no error here, since a clock may be wrong, too: the other end says so, and tls_identity_validity() tells. */
+/* Returns 0, or -EINVAL with a message in `ret_why` that names the file and the problem. An expired certificate is not
+ * an error here, because the local clock may be wrong. The peer rejects it, and tls_identity_validity() reports it. */
 int tls_identity_new(enum tls_role role, const struct tls_files *files, char ret_why[TLS_REASON_BYTES_MAX],
 		     struct tls_identity **ret);
 /* Creates a node identity that has the certificate and key of `base`, and reads only files->ca and files->crl. If
@@ -62,7 +62,7 @@ int tls_identity_new(enum tls_role role, const struct tls_files *files, char ret
 struct tls_identity *tls_identity_derive(const struct tls_identity *base, const struct tls_files *files);
 /* Returns true if the identities have the same CAs and revocations, with the same earliest expiry. */
 bool tls_identity_has_same_trust(const struct tls_identity *a, const struct tls_identity *b);
-/* Connections that were made with it live on. NULL is fine. */
+/* Connections that were created from the identity remain usable. Accepts NULL. */
 void tls_identity_free(struct tls_identity *identity);
 
 /* Times are in seconds since the Unix epoch. */
@@ -85,48 +85,51 @@ const char *tls_identity_hosts(const struct tls_identity *identity);
 /* ---- Connections ---- */
 
 enum tls_callers {
-	TLS_ANY_CALLER, /* users and nodes; the principal must have a name */
+	TLS_ANY_CALLER, /* users and nodes; the certificate must contain a principal */
 	TLS_NODES_ONLY,
 };
 
 struct tls;
 
-/* Whether somebody who connected wants TLS; `bytes` are the first TLS_HELLO_BYTES. As the length of a plain frame they
- * would be one above 64 KiB, which nobody may send as his first. */
+/* Whether an inbound connection uses TLS. `bytes` are its first TLS_HELLO_BYTES. In a plaintext frame, the same bytes
+ * would be a length above 64 KiB, which is not allowed for the first frame. */
 bool tls_is_hello(const uint8_t *bytes);
 
-/* NULL: out of memory, or the process ends. */
+/* Returns NULL if out of memory, or if the process is exiting. */
 struct tls *tls_accept(struct tls_identity *identity, enum tls_callers callers);
-/* `address` is "host:port" (IPv6 in brackets), and the other end must have a node's certificate for that host. Its hello
- * can be taken at once with tls_send(). A later connection to the same address costs less: it resumes. */
+/* `address` is "host:port", with an IPv6 address in brackets. The peer must have a node certificate for that host.
+ * tls_send() returns the ClientHello immediately. Later connections to the same address resume the TLS session, which
+ * is cheaper. */
 struct tls *tls_dial(struct tls_identity *identity, const char *address);
 void tls_free(struct tls *tls);
 
-/* Takes all `n` bytes that arrived and appends what they hold to `plain`. 0, or -1 when the connection is over:
- * tls_reason() says why, and tls_send() still has the last words, which tell the other end. The one who dialled is ready
- * before the other end has judged its certificate: a refusal comes later, in the place of the first answer. */
+/* Consumes all `n` received bytes and appends their plaintext to `plain`. Returns 0, or -1 if the connection has ended.
+ * In that case tls_reason() returns the cause, and tls_send() still returns the final alert for the peer. The dialling
+ * end becomes ready before the peer has verified its certificate, so a rejection arrives later, instead of the first
+ * reply. */
 int tls_receive(struct tls *tls, const void *bytes, size_t n, struct tls_buffer *plain);
-/* Appends to `out` what TLS itself has to say, then `n` plain bytes, which only a ready connection may send. 0, or -1 as
- * above. */
+/* Appends any pending TLS messages to `out`, followed by the `n` bytes of `plain` in encrypted form. `n` must be 0
+ * until the connection is ready. Returns 0 or -1, like tls_receive(). */
 int tls_send(struct tls *tls, const void *plain, size_t n, struct tls_buffer *out);
-/* What TLS itself has to say, and tls_send() has not taken yet. */
+/* Returns the size of the pending TLS messages that tls_send() has not returned yet. */
 size_t tls_owed_bytes(const struct tls *tls);
 
-/* The handshake is done, and the other end is who it must be. From then on: */
+/* Whether the handshake is complete and the peer is authenticated. The next three functions require this. */
 bool tls_is_ready(const struct tls *tls);
-/* who it is: the first URI among the alternative names of its certificate, else the common name, else "" (a node), */
+/* Returns the first URI among the subject alternative names of the peer's certificate, or else its common name. A
+ * node's certificate may have neither, and the result is then "". */
 const char *tls_principal(const struct tls *tls);
-/* until when its certificate is valid, in seconds since 1970, */
+/* Returns the expiry of the peer's certificate, in seconds since the Unix epoch. */
 int64_t tls_peer_end(const struct tls *tls);
-/* whether its certificate is one for the host of "host:port": a DNS name or address among the alternative names, letter by
- * letter, without wildcards. */
+/* Whether the peer's certificate is valid for the host of "host:port". The host must match a DNS name or an IP address
+ * among the subject alternative names. Wildcards are not supported. */
 bool tls_peer_is_at(const struct tls *tls, const char *address);
 
 /* Checks the peer's chain against the CAs and CRLs of an identity that may be newer than the connection. Returns NULL
  * if the peer is still trusted or the handshake is not complete, or else a static reason. Expiry is not checked. */
 const char *tls_find_distrust(const struct tls *tls, const struct tls_identity *by);
 
-/* Why it is over, in words that go on from "refused because …" or "closed: …". Empty while it is not. */
+/* Returns why the connection has ended, as text that can follow "refused because" or "closed:". Empty until it ends. */
 const char *tls_reason(const struct tls *tls);
 
 #endif
