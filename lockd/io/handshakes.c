@@ -27,7 +27,7 @@ static void *work(void *arg) {
 		}
 		STAILQ_REMOVE_HEAD(&handshakes->list, next);
 		pthread_mutex_unlock(&handshakes->lock);
-		handshake->go_on(handshake); /* may free it */
+		handshake->go_on(handshake); /* may free the handshake */
 		pthread_mutex_lock(&handshakes->lock);
 	}
 	pthread_mutex_unlock(&handshakes->lock);

@@ -11,10 +11,10 @@
 
 enum { HANDSHAKES_THREADS_MAX = 4 };
 
-/* Embedded in what has a handshake before it. */
+/* Embedded in a connection that needs a handshake. */
 struct handshake {
 	STAILQ_ENTRY(handshake) next;
-	void (*go_on)(struct handshake *handshake); /* the next step; on one of these threads, without any lock */
+	void (*go_on)(struct handshake *handshake); /* runs the next step on a pool thread, with no lock held */
 };
 
 STAILQ_HEAD(handshake_list, handshake);
@@ -22,19 +22,19 @@ STAILQ_HEAD(handshake_list, handshake);
 struct handshakes {
 	pthread_t threads[HANDSHAKES_THREADS_MAX];
 	int n_threads;
-	pthread_mutex_t lock; /* protects all below */
+	pthread_mutex_t lock; /* protects the fields below */
 	pthread_cond_t wake;
-	struct handshake_list list; /* first come, first served */
+	struct handshake_list list; /* FIFO */
 	bool ending;
 };
 
 void handshakes_init(struct handshakes *handshakes);
-/* Half as many threads as there are processors; again: nothing happens. */
+/* Starts one thread per two processors, from 1 to HANDSHAKES_THREADS_MAX. Further calls have no effect. */
 void handshakes_start(struct handshakes *handshakes);
-/* Nothing is left to do. */
+/* The queue must be empty. */
 void handshakes_deinit(struct handshakes *handshakes);
 
-/* Any thread. */
+/* May be called from any thread. */
 void handshakes_add(struct handshakes *handshakes, struct handshake *handshake);
 
 #endif

@@ -14,22 +14,22 @@
 
 enum security_mode {
 	SECURITY_OFF,
-	SECURITY_ACCEPT,  /* takes both, calls other nodes plain */
-	SECURITY_DIAL,    /* takes both, calls them with TLS */
-	SECURITY_REQUIRE, /* takes only TLS */
+	SECURITY_ACCEPT,  /* accepts TLS and plaintext; connects to peers in plaintext */
+	SECURITY_DIAL,    /* accepts TLS and plaintext; connects to peers with TLS */
+	SECURITY_REQUIRE, /* accepts only TLS */
 };
 
 struct security {
 	struct handshakes handshakes;
 	atomic_bool reload_failed; /* the configured TLS settings or files were rejected, and older ones are in use */
-	pthread_mutex_t lock;      /* protects all below */
+	pthread_mutex_t lock;      /* protects the fields below */
 	enum security_mode mode;
 	struct tls_identity *identity; /* NULL: SECURITY_OFF */
 };
 
-/* Off. */
+/* The initial mode is SECURITY_OFF. */
 void security_init(struct security *security);
-/* All connections must be gone. */
+/* All connections must be closed. */
 void security_deinit(struct security *security);
 
 /* Takes ownership of `identity`, which is NULL for SECURITY_OFF. Open connections are not affected. Only one thread may
@@ -39,7 +39,8 @@ void security_change(struct security *security, enum security_mode mode, struct 
 /* Returns false if TLS is off. */
 bool security_get_validity(struct security *security, struct tls_validity *ret);
 enum security_mode security_get_mode(struct security *security);
-/* For somebody who connected, or to the address "host:port". NULL: there is no TLS any more, or no memory. */
+/* Create the TLS state of an inbound connection, or of an outbound one to "host:port". Both return NULL if TLS has been
+ * switched off, or if out of memory. */
 struct tls *security_accept(struct security *security, enum tls_callers callers);
 struct tls *security_dial(struct security *security, const char *address);
 /* Like tls_find_distrust(), with the current identity. */

@@ -28,7 +28,7 @@ void user_name_principal(uid_t uid, char ret[USER_PRINCIPAL_BYTES_MAX]) {
 	pthread_mutex_lock(&entry_lock);
 	while ((found = fgetpwent(users)) && found->pw_uid != uid)
 		;
-	/* A name that does not fit would be another one's. */
+	/* A truncated name could be that of another user. */
 	if (found && snprintf(NULL, 0, "user:%s", found->pw_name) < USER_PRINCIPAL_BYTES_MAX)
 		snprintf(ret, USER_PRINCIPAL_BYTES_MAX, "user:%s", found->pw_name);
 	pthread_mutex_unlock(&entry_lock);

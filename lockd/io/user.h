@@ -5,10 +5,10 @@
 
 #include <sys/types.h>
 
-enum { USER_PRINCIPAL_BYTES_MAX = 64 }; /* with the zero at the end */
+enum { USER_PRINCIPAL_BYTES_MAX = 64 }; /* including the terminating NUL */
 
-/* "user:NAME" by /etc/passwd, "user:UID" of one who does not stand there. Empty: nobody can say who it is, for that is what
- * the kernel calls all users whom a container does not know. */
+/* Writes "user:NAME" from /etc/passwd, or "user:UID" if the user is not listed there. Writes an empty string for the
+ * overflow UID, which identifies no user: the kernel reports it for all users that are not mapped into a container. */
 void user_name_principal(uid_t uid, char ret[USER_PRINCIPAL_BYTES_MAX]);
 
 #endif
