@@ -7,11 +7,11 @@
 
 enum { LATENCY_BOUNDS = 16 };
 
-/* Upper bounds of the buckets, included: of what machines do, and of what people and their jobs do. */
+/* Inclusive upper bounds of the buckets. The long bounds are for wait and hold times, the short ones for all others. */
 extern const raft_usec latency_bounds_short[LATENCY_BOUNDS], latency_bounds_long[LATENCY_BOUNDS];
 
 struct latency {
-	uint64_t buckets[LATENCY_BOUNDS + 1]; /* each for itself; what took longer than all bounds is in the last */
+	uint64_t buckets[LATENCY_BOUNDS + 1]; /* not cumulative; the last bucket counts values above all bounds */
 	raft_usec sum;
 };
 

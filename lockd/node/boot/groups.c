@@ -41,14 +41,14 @@ int groups_check(struct node *node) {
 	uint32_t groups = founding.n > 0 ? configuration_count_groups(node, founding) : 0;
 	uint32_t last = node->replicas[node->n_replicas - 1]->group;
 
-	/* What is wrong with the entry is said when the log is looked at. */
+	/* An invalid entry is reported later, when the log is checked. */
 	if (groups == 0)
 		groups = 1;
 	if (founding.n == 0 && last > NODE_GROUP_MEMBERS) {
 		(void)snprintf(node->error, sizeof node->error, "group %u has a log, but group 1 has none", last);
 		return -EBADMSG;
 	}
-	/* That a group was added may stand in the part of the log that is not applied yet. */
+	/* The entry that added a group may be in the part of the log that is not applied yet. */
 	if (last > groups && node->config.machine_version_max < STATE_MACHINE_VERSION_MOVES) {
 		(void)snprintf(node->error, sizeof node->error,
 			       "the data directory contains group %u, which this version does not support", last);

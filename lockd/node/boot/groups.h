@@ -9,16 +9,16 @@
 
 struct replica;
 
-/* The group, made if the node has none of that number. */
+/* Returns the node's replica of the group, and creates it if necessary. */
 struct replica *groups_make(struct node *node, uint32_t group);
-/* The same in a cluster that is being founded: a blank one that has started. */
+/* Like groups_make(), during bootstrap: also starts the uninitialised replica. */
 struct replica *groups_begin(struct node *node, uint32_t group);
-/* Only the first one stays: the node has turned out to be blank. */
+/* Frees all replicas except the first, after the node has turned out to be uninitialised. */
 void groups_forget(struct node *node);
-/* Everything is restored: makes the groups that the store lacks. 0; -EBADMSG or -ENOTSUP with a sentence in node->error
- * when it holds what its cluster does not have. */
+/* Called after the store has been loaded. Creates the replicas that the store lacks. Returns 0, or -EBADMSG or -ENOTSUP
+ * with a message in node->error if the store contains a group that its cluster cannot have. */
 int groups_check(struct node *node);
-/* One that was added does not until its copy of the rules has come. */
+/* Whether the group serves requests. An added group does so only after it has received its copy of the access rules. */
 bool groups_serves(const struct replica *replica);
 
 #endif

@@ -28,7 +28,7 @@ bool cluster_lease_is_missing(const struct replica *replica) {
 	return replica->following.copies > 0 && replica->node->clocks.boot >= replica->node->cluster_lease.until;
 }
 
-/* The answer to a repeated question also serves the first one. */
+/* The reply to a repeated read request also confirms the first one. */
 void cluster_lease_hear(struct replica *first) {
 	struct cluster_lease *lease = &first->node->cluster_lease;
 

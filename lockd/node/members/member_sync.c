@@ -24,8 +24,7 @@ void following_refresh(struct replica *replica) {
 	replica->following.copies = latest->copies;
 }
 
-/* ---- Further groups -----------------------------------------------------------------------------------------------
- */
+/* ---- Groups other than 1 ---- */
 
 /* Returns the configuration that group 1 has, or will have after it leaves joint consensus. Returns NULL if this group
  * already has it. */
@@ -85,8 +84,7 @@ void following_advance(struct replica *replica) {
 		membership_follow(replica, target);
 }
 
-/* ---- The first group ----------------------------------------------------------------------------------------------
- */
+/* ---- Group 1 ---- */
 
 /* A committed configuration is never reverted: the next one follows the same entry or a later one. */
 static raft_index member_sync_find_settled(const struct replica *replica) {

@@ -52,8 +52,8 @@ bool access_owns(const struct replica *replica, node_connection connection, stat
 
 /* ---- Commands ---- */
 
-/* A session that was opened while nobody knew its program, before a cluster moved to TLS say, belongs to the program from its
- * first request on by which it is known. The leader's own commands go first. */
+/* Assigns an anonymous session, such as one opened before the cluster switched to TLS, to the first authenticated
+ * principal that uses it. The leader's own commands are proposed first, so the Claim precedes the client's request. */
 static void access_claim(struct replica *replica, const struct client *client, state_session_id id) {
 	struct state_text principal = access_name_of(client);
 	Command__Command command = COMMAND__COMMAND__INIT;
@@ -72,8 +72,9 @@ static void access_claim(struct replica *replica, const struct client *client, s
 	(void)pending_push_own(replica, &command);
 }
 
-/* What a session asks for is judged where it is applied, and only there: another copy of the request may stand in the log, and
- * have run by rules that were different, so nobody here could say that it never will. */
+/* The permissions for a session's request are checked only when it is applied. A duplicate of the request may already
+ * be in the log and run under different rules, so a rejection here could not guarantee that the request is never
+ * executed. */
 int access_check_command(struct replica *replica, const struct client *client, const Command__Command *command) {
 	struct state_text principal = access_name_of(client);
 
@@ -87,7 +88,7 @@ int access_check_command(struct replica *replica, const struct client *client, c
 	return LOCKD_OK;
 }
 
-/* ---- The rest ---- */
+/* ---- Other requests ---- */
 
 int access_check_read(const struct replica *replica, node_connection connection, const Client__Request *request) {
 	bool allowed = true;
@@ -119,7 +120,7 @@ void access_refuse(const struct replica *replica, node_connection connection, ui
 	reply_denied(replica->node, connection, id);
 }
 
-/* ---- About the rules ---- */
+/* ---- Queries about the rules ---- */
 
 static void access_fill_rule(const struct state_rule *from, Client__Reply *reply, Record__Rule *ret) {
 	reply->rules[reply->n_rules++] = reply_fill_rule(from, ret);
@@ -156,7 +157,7 @@ void access_list_rules(struct replica *replica, const struct query *query, const
 	client_reply(replica->node, query->asker.connection, query->asker.id, &reply);
 }
 
-/* Of somebody else only who may change the rules that decide hears. */
+/* A client may ask about another principal only if it may change the rules of the deciding prefix. */
 void access_decide(struct replica *replica, const struct query *query, const Client__Access *access) {
 	struct state_text asker = access_principal(replica, query->asker.connection);
 	static const char nobody_known[] = "anybody";

@@ -12,22 +12,23 @@
 struct client;
 struct replica;
 
-/* Whom the rules know it as; of one that has gone: anybody. */
+/* Returns the connection's principal. A closed connection is anonymous. */
 struct state_text access_principal(const struct replica *replica, node_connection connection);
 bool access_may_see(const struct replica *replica, node_connection connection, ProtobufCBinaryData name);
-/* Members, backups, the sessions of others. */
+/* Whether the client may manage members, backups and the sessions of other principals. */
 bool access_may_administer(const struct replica *replica, node_connection connection);
-/* Sessions of anybody are open to everybody who knows their id, as they are without rules. */
+/* An anonymous session is open to every client that knows its ID, as all sessions are when there are no rules. */
 bool access_owns(const struct replica *replica, node_connection connection, state_session_id session);
 
-/* LOCKD_OK, or why a request that the log would take is refused before that. */
+/* Checks a command before it is proposed. Returns LOCKD_OK, or the status with which it is rejected. */
 int access_check_command(struct replica *replica, const struct client *client, const Command__Command *command);
-/* The same of a read, or of anything else that no replica judges again: by the rules at the time of the answer. */
+/* Like access_check_command(), for reads and other requests that the state machine does not check. It uses the rules in
+ * force at the time of the reply. */
 int access_check_read(const struct replica *replica, node_connection connection, const Client__Request *request);
-/* DENIED, with what whoever hears it wants to know: "this node knows you as user:ann". */
+/* Replies with DENIED and the principal as which the node has identified the client. */
 void access_refuse(const struct replica *replica, node_connection connection, uint64_t id);
 
-/* Reads about the rules themselves. */
+/* Reply to the Rules and Access requests. */
 struct query;
 void access_list_rules(struct replica *replica, const struct query *query, const Client__Rules *rules);
 void access_decide(struct replica *replica, const struct query *query, const Client__Access *access);

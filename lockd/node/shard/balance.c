@@ -3,9 +3,9 @@
 
 #include <assert.h>
 
-enum { BALANCE_TOLERANCE = 10 }; /* the part of a group's load by which it may be above another's */
+enum { BALANCE_TOLERANCE = 10 }; /* a load difference up to 1/10 of the higher load is ignored */
 
-/* Of the groups 1 to n. */
+/* Returns the group, from 1 to n, with the lowest sum. */
 static uint32_t balance_find_least(const uint64_t *sums, uint32_t n) {
 	uint32_t least = 1;
 
@@ -15,7 +15,8 @@ static uint32_t balance_find_least(const uint64_t *sums, uint32_t n) {
 	return least;
 }
 
-/* Each step takes the slot that lowers the sum of the loads' squares most: w from a to b does by 2w(a - b - w). */
+/* Each step moves the slot that reduces the sum of the squared loads the most. Moving weight w from a group with load a
+ * to one with load b reduces it by 2w(a - b - w). */
 static void balance_loads(const uint32_t *weights, uint32_t n, uint32_t *groups) {
 	uint64_t loads[LIMIT_GROUPS_MAX + 1] = {0};
 

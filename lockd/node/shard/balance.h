@@ -7,8 +7,9 @@
 
 #include <stdint.h>
 
-/* `groups`: where each slot lies, from 1 to n, and afterwards where it shall. Slots with a weight move while that brings two
- * groups nearer that differ by more than a tenth; those without even out the number of slots, by the fewest moves. */
+/* `groups` has the current group (1 to n) of each slot, and receives the target groups. Slots with a weight move as
+ * long as that narrows the gap between two groups whose loads differ by more than a tenth. Slots without a weight then
+ * even out the number of slots per group, with the fewest moves. */
 void balance_plan(const uint32_t weights[LIMIT_SLOTS], uint32_t n, uint32_t groups[LIMIT_SLOTS]);
 
 #endif

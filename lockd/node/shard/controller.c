@@ -73,7 +73,8 @@ static int controller_grow(struct replica *replica, uint32_t groups, Command__Mo
 	if (!members_are_settled(replica) || membership_is_busy(replica) || raft_configuration_is_joint(&members->core))
 		return CONTROLLER_FAULT(ret_fault, LOCKD_UNSETTLED,
 					"groups cannot be added during a membership change; retry later");
-	/* A group learns the machine version that moves need from all of its members. */
+	/* A group enables the state machine version for moves only after all its members have reported that they
+	 * support it. */
 	for (uint16_t i = 0; i < members->core.n && groups > node->n_replicas; i++)
 		if (!membership_hears(replica, members->core.members[i].node))
 			return CONTROLLER_FAULT(ret_fault, LOCKD_NOT_READY,
@@ -81,7 +82,7 @@ static int controller_grow(struct replica *replica, uint32_t groups, Command__Mo
 						members->core.members[i].node);
 
 	(void)raft_members(replica->raft, &members->follows);
-	members->copies = 0; /* it begins on all voters, and its leader narrows it like any other group */
+	members->copies = 0; /* a new group starts on all voters; its leader then applies the replication factor */
 	founding = configuration_pack(node, members);
 	if (founding.n > LIMIT_PARCEL_BYTES)
 		return CONTROLLER_FAULT(ret_fault, LOCKD_LIMIT, "the members' addresses exceed %d bytes in total",

@@ -27,7 +27,8 @@ static struct state *rebuild_replay(const struct replica *replica) {
 	return state;
 }
 
-/* All voters of the cluster vote in the group until the next membership change. A majority of them is known to run. */
+/* All voters of the cluster vote in the group until the next membership change. A majority of them is known to be
+ * up. */
 static struct node_bytes rebuild_pack_members(struct node *node) {
 	const struct replica *first = node->replicas[0];
 	const struct members_item *applied = members_at(&first->members, state_applied(first->state));

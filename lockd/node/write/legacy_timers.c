@@ -132,7 +132,8 @@ static bool timers_are_legacy(const struct replica *replica) {
 	return state_get_version(replica->state).current < STATE_MACHINE_VERSION_CLOCK;
 }
 
-/* Frees the timers whose grant or cooldown has ended. The interval grows with the survivors, so the cost is linear. */
+/* Frees the timers whose grant or cooldown has ended. The interval between sweeps grows with the number of remaining
+ * timers, so the total cost is linear. */
 static void timers_sweep(struct replica *replica) {
 	struct legacy_timer *timer, *next;
 
