@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* The value of the flag at argv[*i], "--key=value" or "--key value"; NULL: there is none. */
+/* Returns the value of the flag at argv[*i], given as "--key=value" or "--key value", or NULL if it has none. */
 static const char *flag_value(int argc, char *const argv[], int *i, size_t name_bytes) {
 	if (argv[*i][2 + name_bytes] == '=')
 		return argv[*i] + 2 + name_bytes + 1;
@@ -55,12 +55,12 @@ static int set_epoch(struct parse *parse, const char *value) {
 
 static int set_flag(struct parse *parse, const struct flag *flag) {
 	if (strcmp(flag->name, "config") == 0)
-		return 0; /* has been read */
+		return 0; /* the first pass has read the file */
 	return is_recovery_flag(parse, flag->name) ? set_epoch(parse, flag->value)
 						   : config_set(parse, config_find_key(flag->name), flag->value);
 }
 
-/* Comes in both passes. */
+/* Called in both passes, so seeing the same argument again is not an error. */
 static bool take_backup(struct parse *parse, const char *arg) {
 	if (parse->config->backup && parse->config->backup != arg)
 		config_fail(parse, "%s: restore takes one FILE, and %s was already specified", arg,
@@ -69,7 +69,7 @@ static bool take_backup(struct parse *parse, const char *arg) {
 	return true;
 }
 
-/* A flag that takes no value, or the FILE. */
+/* Handles a flag without a value, or the FILE of restore. Returns false for any other argument. */
 static bool take_word(struct parse *parse, const char *arg, int *outcome) {
 	if (strcmp(arg, "--help") == 0 || strcmp(arg, "-h") == 0)
 		*outcome = CONFIG_HELP;
@@ -86,7 +86,7 @@ static bool take_word(struct parse *parse, const char *arg, int *outcome) {
 	return true;
 }
 
-/* Reads the file and the environment first, so that flags override them wherever --config stands. */
+/* Reads the file and the environment first, so that flags override them regardless of the position of --config. */
 int config_read_arguments(struct parse *parse, int argc, char *const argv[], int *ret_outcome) {
 	const char *file = NULL;
 	struct flag flag;

@@ -71,7 +71,7 @@ void config_note_comment(struct parse *parse, const struct settings_pair *pair) 
 		return;
 	snprintf(parse->former, sizeof parse->former, "%s%c%s", pair->value, pair->blank,
 		 pair->value + strlen(pair->value) + 1);
-	/* What followed a blank and ; has always been a comment. */
+	/* Earlier versions also treated a ; after whitespace as the start of a comment. */
 	while (parse->former[n] && !(n > 0 && parse->former[n] == ';' && is_blank(parse->former[n - 1])))
 		n++;
 	while (n > 0 && is_blank(parse->former[n - 1]))

@@ -10,7 +10,7 @@
 
 enum { FILE_BYTES_MAX = 1 << 20 };
 
-/* malloc'd, with room for one byte more; NULL: config_fail() has said why. */
+/* Returns the file's contents with space for one more byte; the caller frees them. Returns NULL after config_fail(). */
 static char *read_text(struct parse *parse, size_t *ret_n) {
 	FILE *stream = fopen(parse->file, "re");
 	char *text = malloc(FILE_BYTES_MAX + 1);

@@ -27,43 +27,45 @@ struct origin {
 struct parse {
 	struct config *config;
 	struct config_error *error;
-	bool failed; /* the first error stands */
+	bool failed; /* only the first error is reported */
 	const char *file;
 	unsigned line;
-	char former[2 * CONFIG_TEXT_BYTES_MAX]; /* the data folder as read with the comment behind it; empty: there is
-						   none */
-	char advice[256];                       /* of config_find_folder_fault() */
-	enum config_source source;              /* the source that is being read */
-	bool recovers;                          /* the command line begins with the word recover, or with … */
-	bool restores;                          /* … the word restore, which takes a FILE */
-	bool node_from_ordinal;                 /* node = ordinal */
-	struct origin *origins;                 /* one per key */
+	/* The data directory as earlier versions read it, with the trailing comment; empty if there is none. */
+	char former[2 * CONFIG_TEXT_BYTES_MAX];
+	char advice[256];          /* message of config_find_folder_fault() */
+	enum config_source source; /* the source that is being read */
+	bool recovers;             /* the command is recover or restore */
+	bool restores;             /* the command is restore, which takes a FILE */
+	bool node_from_ordinal;    /* node = ordinal */
+	struct origin *origins;    /* one per key */
 };
 
-/* The first error stands. -1. */
+/* Records the error unless an earlier one exists. Returns -1. */
 int config_fail(struct parse *parse, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* NULL: there is none. */
+/* Returns NULL if there is no such key. */
 const struct key *config_find_key(const char *name);
-/* The key that may have been meant; NULL: none is near. */
+/* Returns the key for which `name` is probably a typo, or NULL if no key is similar. */
 const char *config_nearest(const char *name);
 bool config_parse_number(const char *text, uint32_t max, uint32_t *ret);
-/* 0, or -1: config_fail() has said why. */
+/* Returns 0, or -1 after config_fail(). */
 int config_set(struct parse *parse, const struct key *key, const char *value);
-/* Typed as in a shell or a programming language. */
+/* Whether the value begins with a quote, as it would in a shell or a programming language. */
 bool config_begins_with_quote(const char *value);
-/* Why it cannot be meant as the name of the data folder; NULL: it can. */
+/* Returns the reason why `name` is probably a mistake as the name of the data directory, or NULL if it is
+ * acceptable. */
 const char *config_find_folder_fault(struct parse *parse, const char *name);
-/* Keeps what earlier versions took for the name of the data folder, … */
+/* Records the data directory that earlier versions would have used, because they read a comment as part of its name. */
 void config_note_comment(struct parse *parse, const struct settings_pair *pair);
-/* … and when all is read: 0, or -1: that folder holds the data. */
+/* Called after all sources have been read. Returns -1 if that directory contains data, and otherwise 0. */
 int config_check_former_folder(struct parse *parse);
 int config_read_file(struct parse *parse, const char *file);
 int config_read_environment(struct parse *parse);
 /* Writes the name of the environment variable that sets the key `name`, and returns `out`. */
 const char *config_variable_name(const char *name, char out[CONFIG_VARIABLE_BYTES_MAX]);
-/* *ret_outcome: as of config_parse(). */
+/* *ret_outcome receives the result for config_parse(). */
 int config_read_arguments(struct parse *parse, int argc, char *const argv[], int *ret_outcome);
-/* `lockd check DIR` asks for no configuration: the folder may be of any node, and lie anywhere. */
+/* Parses the arguments of `lockd check DIR`. It reads no configuration, because DIR can be any node's data directory,
+ * in any location. */
 int config_read_examination(struct parse *parse, int argc, char *const argv[]);
 
 #endif

@@ -21,8 +21,8 @@
 
 enum stage {
 	STAGE_SERVING,
-	STAGE_STOPPING, /* the node gives up leadership and answers what it admitted */
-	STAGE_CLOSING,  /* connections send what they have and close */
+	STAGE_STOPPING, /* the node gives up leadership and answers the requests that it has admitted */
+	STAGE_CLOSING,  /* connections flush their output and close */
 };
 
 struct loop {
@@ -33,7 +33,7 @@ struct loop {
 	struct inbox inbox;
 	struct security security;
 	struct listener peer_listener, client_listener;
-	struct listener local_listener; /* a Unix socket; its `listener` is NULL: none */
+	struct listener local_listener; /* a Unix socket; its `listener` is NULL if none is configured */
 	struct peers peers;
 	struct client_connections clients;
 	struct founding founding;
@@ -41,31 +41,31 @@ struct loop {
 	struct storage *storage;
 	struct write_time write_time;
 	struct checkpointer *checkpointer;
-	struct web *web; /* NULL: nobody may ask */
+	struct web *web; /* NULL: metrics are not served */
 	pthread_mutex_t state_db;
 	pthread_t thread;
 	bool started;
-	bool reachable; /* from other machines */
+	bool reachable; /* a listener is reachable from other machines */
 
 	struct events events;
-	struct inbox_list items; /* of this turn; freed behind the step */
+	struct inbox_list items; /* of this iteration; freed after the node's step */
 	struct raft_clocks clocks;
-	raft_usec deadline; /* of the next turn */
+	raft_usec deadline; /* of the next iteration */
 	enum stage stage;
 	raft_usec stage_until;
 	bool node_stopped;
 	bool ready;
-	bool restoring;        /* the store stands in the place of a damaged one, and has not been caught up */
-	raft_usec full_since;  /* 0: the log's disk has room */
-	raft_usec surveyed_at; /* 0: not yet */
+	bool restoring;        /* the store replaces a corrupt one and has not caught up yet */
+	raft_usec full_since;  /* when the log's disk became full; 0: it has space */
+	raft_usec surveyed_at; /* time of the last metrics snapshot; 0: none yet */
 	struct watchdog watchdog;
 	struct quorum_log quorum_log;
 	struct inbox_item stop;
 };
 
-/* The thread of the loop: turns that are due, until the loop has stopped. */
+/* The event loop's thread function. Runs iterations as they become due, until the loop has stopped. */
 void *loop_run(void *loop);
-/* Tells those who read metrics how things stand. Needs loop->web. */
+/* Publishes a metrics snapshot. loop->web must not be NULL. */
 void loop_publish_survey(struct loop *loop);
 
 #endif

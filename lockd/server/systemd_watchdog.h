@@ -12,13 +12,13 @@
 #include <stdbool.h>
 
 struct watchdog {
-	raft_usec allowed; /* between two reports; 0: nobody waits for any */
-	raft_usec next;    /* report; overdue while the disk is stuck */
+	raft_usec allowed; /* the watchdog timeout; 0: the watchdog is disabled */
+	raft_usec next;    /* when the next notification is due; in the past while the disk is stalled */
 };
 
-/* Whether to report at `now`. `waits_since`: as of storage_waits_since(). */
+/* Whether to send a notification at `now`. `waits_since` is the result of storage_waits_since(). */
 bool watchdog_is_due(struct watchdog *watchdog, raft_usec now, raft_usec waits_since);
-/* When to ask again at the latest; a turn in between may ask, too. */
+/* Returns the latest time for the next call of watchdog_is_due(). Earlier calls are allowed. */
 raft_usec watchdog_deadline(const struct watchdog *watchdog, raft_usec now);
 
 #endif
