@@ -9,7 +9,7 @@
 struct lock *grant_lock(const struct grant *grant) {
 	if (row_kind(grant->row.id) == STATE_SHARE)
 		return ((const struct share *)grant)->lock;
-	/* It stands at the beginning of its lock. */
+	/* A plain exclusive grant is the first member of its lock. */
 	return (struct lock *)grant;
 }
 
@@ -24,7 +24,7 @@ static int grant_compare(const struct grant *a, const struct grant *b) {
 
 RB_GENERATE(grant_tree, grant, by_sequence, grant_compare)
 
-/* The first that the session holds by a request with that sequence or a later one. */
+/* Returns the session's first grant with this sequence or a higher one. */
 static struct grant *grant_find_from(const struct session *session, uint64_t sequence) {
 	struct grant *grant = RB_ROOT(&session->held), *found = NULL;
 
@@ -37,22 +37,22 @@ static struct grant *grant_find_from(const struct session *session, uint64_t seq
 	return found;
 }
 
-/* The first of what the session holds by the request with that sequence; NULL: nothing. */
+/* Returns the first grant of the request with this sequence, or NULL if the request holds nothing. */
 struct grant *grant_find(const struct session *session, uint64_t sequence) {
 	struct grant *grant = grant_find_from(session, sequence);
 
 	return grant && grant->sequence == sequence ? grant : NULL;
 }
 
-/* The next one of the same request. */
+/* Returns the next grant of the same request, or NULL. */
 struct grant *grant_next(struct grant *grant) {
 	struct grant *next = RB_NEXT(grant_tree, NULL, grant);
 
 	return next && next->sequence == grant->sequence ? next : NULL;
 }
 
-/* A session's next lock has almost always its greatest sequence, and one that holds thousands need not be searched for
- * the place. false: the request holds that lock already. */
+/* Adds the grant to the session. Returns false if the request already holds that lock. A new grant almost always has
+ * the session's highest sequence, so it is appended without searching a tree that may have thousands of grants. */
 bool grant_join(struct session *session, struct grant *grant) {
 	struct grant *newest = session->newest;
 

@@ -81,7 +81,8 @@ struct state_text state_get_added(const struct state *state, uint32_t group) {
 	return added ? (struct state_text){added->founding, added->n} : (struct state_text){0};
 }
 
-/* No row yet. NULL: it is there already, or cannot be. */
+/* The caller must register the result as a row. Returns NULL if the group already exists or the arguments are
+ * invalid. */
 struct added *added_insert(struct state *state, uint32_t group, struct state_text founding) {
 	struct added *added;
 
@@ -109,7 +110,7 @@ bool state_is_overfull(const struct state *state) {
 	return !move_has_room(state, 0);
 }
 
-/* Group 0 takes an aim back. */
+/* A target group of 0 cancels the slot's pending move. */
 static bool move_aim(struct state *state, const Command__Move *move) {
 	for (size_t i = 0; i < move->n_slots && i < move->n_groups; i++) {
 		struct state_place *place;
@@ -135,7 +136,7 @@ static bool move_grow(struct state *state, const Command__Move *move) {
 	return true;
 }
 
-/* A slot that is where it shall be needs no more than this step. */
+/* If the slot is already in its target group, this step only clears the target. */
 static bool move_begin(struct state *state, const Command__Move *move) {
 	struct state_moves *moves = &state->moves.moves;
 
@@ -186,7 +187,7 @@ static bool move_depart(struct state *state, const Command__Move *move) {
 	return true;
 }
 
-/* true: it was the last one. */
+/* Stores a chunk. Returns true if it was the last one and the slot was imported. */
 static bool move_take_parcel(struct state *state, const Record__Parcel *record) {
 	struct state_parcel from = parcel_of(record);
 	bool last = from.number + 1 == from.of, arrived;
@@ -251,7 +252,7 @@ static bool move_end(struct state *state, const Command__Move *move) {
 			place->aim = 0;
 		place->hindrance = move->hindrance;
 	}
-	/* What comes to this group, or leaves it, says so by its own steps. */
+	/* If this group is the source or the target, its own export or import updates the owner. */
 	if (move->hindrance == STATE_UNHINDERED && ended.to != state->config.group &&
 	    place_is_empty(state, ended.slot)) {
 		place->group = ended.to;

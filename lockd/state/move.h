@@ -8,26 +8,26 @@
 
 #include "api/limits.h"
 
-/* In the place of a slot: the move brings a copy of the rules to a group that was added. */
+/* Used instead of a slot number for a move that copies the access rules to an added group. */
 enum { STATE_SLOT_OF_RULES = LIMIT_SLOTS };
 
-/* Why a slot does not depart. The numbers are those of enum lockd_hindrance. */
+/* The reason why a move is blocked. The values match enum lockd_hindrance. */
 enum state_hindrance {
 	STATE_UNHINDERED,
-	STATE_HINDERED_BY_PROGRAM, /* a session whose library would not follow holds or waits there */
-	STATE_HINDERED_BY_REQUEST, /* a request that holds or waits there names another slot, too */
+	STATE_HINDERED_BY_PROGRAM, /* a client without multi-group support holds or waits in the slot */
+	STATE_HINDERED_BY_REQUEST, /* a request spans this slot and another, or a handover is unconfirmed */
 	STATE_HINDERED_BY_SIZE,
 	STATE_HINDERED_BY_TARGET,
 	STATE_HINDERED_BY_QUORUM, /* the source or the target has no quorum; the move stays pending */
 	STATE_HINDERED_BY_MOVE,   /* never stored: the source or the target is reserved by a move that lacks a quorum */
 };
 
-/* See record.Slot, but for the last two, which are this replica's own and begin anew with a restore. */
+/* See record.Slot. The last two fields are local to this replica and are reset by a restore. */
 struct state_place {
 	uint32_t group, stay;
 	uint32_t aim, hindrance;
-	uint32_t draws;         /* of tokens, modulo 2^32 */
-	state_revision arrived; /* the history has nothing of the slot's time elsewhere before that */
+	uint32_t draws;         /* token allocations, modulo 2^32 */
+	state_revision arrived; /* of the slot's import; this group's history lacks the events in its previous group */
 };
 
 /* A move that has begun and not ended. A group takes part in at most one. */
@@ -43,7 +43,7 @@ struct state_moves {
 	uint32_t number, slot, from, to;
 	uint32_t n_earlier;
 	struct state_move earlier[STATE_OPEN_MOVES_MAX];
-	uint32_t steps; /* this replica's own: counts those that did something */
+	uint32_t steps; /* local to this replica: the number of steps that had an effect */
 };
 
 /* See record.Parcel. */
@@ -60,22 +60,24 @@ const struct state_moves *state_get_moves(const struct state *state);
 bool state_get_open_move(const struct state *state, uint32_t position, struct state_move *ret);
 bool state_find_move(const struct state *state, uint32_t group, struct state_move *ret);
 
-/* Those on their way out, or those that have come so far. */
+/* The chunks of an export, or the chunks of an import that have been received so far. */
 uint32_t state_count_parcels(const struct state *state);
 const struct state_parcel *state_get_parcel(const struct state *state, uint32_t number);
 
-/* The first entry of a group that was added; empty: it was not. */
+/* Returns the first log entry of an added group, or empty text if the group was not added after bootstrap. */
 struct state_text state_get_added(const struct state *state, uint32_t group);
 
-/* Adds each slot's grants and rests. Reads a cell for each of them. */
+/* Adds the number of grants and cooldowns of each slot to `counts`. The cost is linear in their total number. */
 void state_count_slots(const struct state *state, uint32_t counts[LIMIT_SLOTS]);
 
-/* Whether the largest slot could come and no limit be passed; and whether one is passed, so that nothing arrives. */
+/* The first returns whether a slot of the maximum size could be imported without exceeding a limit. The second returns
+ * whether a limit is already exceeded, in which case no import completes. */
 bool state_has_room_for_slot(const struct state *state);
 bool state_is_overfull(const struct state *state);
 
-/* A new incarnation begins with the groups 1 to n, whose logs may end at different moments. Afterwards each slot lies in
- * one of them, all know where, and no move is under way. `dealt`: the groups among which the founding divided the slots. */
+/* Reconciles the groups 1 to n, whose logs may end at different points in time, when they start a cluster with a new
+ * ID. Afterwards each slot has exactly one owner, all groups agree on it, and no move is open. `dealt` is the number of
+ * groups among which the bootstrap divided the slots. */
 void state_reconcile(struct state *const *groups, uint32_t n, uint32_t dealt);
 
 #endif

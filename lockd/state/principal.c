@@ -19,7 +19,7 @@ static struct principal *principal_seek(const struct state *state, struct state_
 	return principal;
 }
 
-/* NULL: nothing belongs to it. */
+/* Returns NULL if the principal has no session. */
 const struct principal *principal_find(const struct state *state, struct state_text name) {
 	return principal_seek(state, name);
 }
@@ -37,7 +37,7 @@ struct principal *principal_have(struct state *state, struct state_text name) {
 	return principal;
 }
 
-/* The session lives, and what it has may be something already. */
+/* Adds a live session to the principal's totals, including the grants and waiters that it already has. */
 void principal_join(struct principal *principal, struct session *session) {
 	struct seat *seat;
 
@@ -51,7 +51,7 @@ void principal_join(struct principal *principal, struct session *session) {
 	session->principal = principal;
 }
 
-/* The session is forgotten. */
+/* Called when an ended session is finally freed. */
 void principal_part(struct state *state, struct session *session) {
 	struct principal *principal = session->principal;
 

@@ -13,7 +13,7 @@ static bool reconcile_is_outdated(const struct state *state, const struct state_
 	return state_get_place(state, slot)->stay < latest[slot].stay;
 }
 
-/* What follows counts as an entry of its own. */
+/* The following changes count as a separate log entry. */
 static void reconcile_begin_entry(struct state *state) {
 	state_skip(state, state->index + 1, state->term);
 	outcome_reset(&state->outcomes);
@@ -22,7 +22,8 @@ static void reconcile_begin_entry(struct state *state) {
 	state->budget = UINT32_MAX;
 }
 
-/* Who wants any such lock leaves first, so that nothing is granted there again. */
+/* Drops the state of slots that have a later generation elsewhere. Waiters that need such a slot are removed first, so
+ * that none of its locks is granted again. */
 static void reconcile_end_outdated(struct state *state, const struct state_place *latest) {
 	struct state_seat found = {0};
 	struct session *guest;
@@ -50,12 +51,12 @@ static void reconcile_end_outdated(struct state *state, const struct state_place
 			session_end_now(state, guest);
 }
 
-/* A group that was added has nothing before its rules have come. */
+/* An added group owns no slots until it has received the access rules. */
 static bool reconcile_serves(struct state *const *groups, uint32_t n, uint32_t dealt, uint32_t group) {
 	return group <= n && (group <= dealt || groups[group - 1]->moves.moves.done > 0);
 }
 
-/* Returns the number of the last move that any of them knows of. */
+/* Fills `latest` with each slot's newest owner. Returns the highest move number that any group has recorded. */
 static uint32_t reconcile_find_latest(struct state *const *groups, uint32_t n, uint32_t dealt,
 				      struct state_place *latest) {
 	uint32_t last = groups[0]->moves.moves.number;
@@ -96,7 +97,7 @@ static void reconcile_write(struct state *state, const struct state_place *lates
 	for (uint32_t slot = 0; slot < LIMIT_SLOTS; slot++)
 		if (latest[slot].stay > 0 || state_get_place(state, slot)->aim > 0)
 			*counter_change_place(state, slot) = latest[slot];
-	/* All groups begin with the founding entry of the new incarnation. */
+	/* All groups start from the bootstrap entry of the new cluster, so none of them counts as added. */
 	for (uint32_t group = 1; group <= LIMIT_GROUPS_MAX; group++) {
 		if (state->added[group])
 			row_remove(state, &state->added[group]->row);

@@ -47,9 +47,9 @@ static int rule_compare(const struct rule *a, const struct rule *b) {
 
 RB_GENERATE(rules, rule, in_state, rule_compare)
 
-/* ---- Who decides ---- */
+/* ---- Evaluation ---- */
 
-/* The first rule with that prefix or a greater one. */
+/* Returns the first rule whose prefix is greater than or equal to `prefix`. */
 static const struct rule *rule_find_from(const struct state *state, struct state_text prefix) {
 	const struct rule *rule = RB_ROOT(&state->rules), *found = NULL;
 
@@ -62,7 +62,7 @@ static const struct rule *rule_find_from(const struct state *state, struct state
 	return found;
 }
 
-/* A rule whose prefix comes last of all that do not come behind `text`. */
+/* Returns a rule with the greatest prefix that is less than or equal to `text`. */
 static const struct rule *rule_find_before(const struct state *state, struct state_text text) {
 	const struct rule *rule = RB_ROOT(&state->rules), *found = NULL;
 
@@ -75,8 +75,9 @@ static const struct rule *rule_find_before(const struct state *state, struct sta
 	return found;
 }
 
-/* The first rule of the longest prefix of `name` that has any; NULL: none has. Whatever comes between a prefix of the name
- * and the name itself begins with that prefix, too: so where the nearest one does not fit, only what both have in common can. */
+/* Returns the first rule of the longest prefix of `name` that has rules, or NULL if there is none. Every string that
+ * sorts between a prefix of the name and the name itself also begins with that prefix. If the nearest rule does not
+ * match, the search therefore continues with the common prefix of that rule and the name. */
 static const struct rule *rule_find_longest(const struct state *state, struct state_text name) {
 	const struct rule *rule;
 
@@ -105,8 +106,8 @@ static void rule_add_up(const struct state_rule *rule, struct state_rule *sum) {
 	sum->hold_ms = rule->hold_ms > sum->hold_ms ? rule->hold_ms : sum->hold_ms;
 }
 
-/* What the rules of that prefix, of which `first` is the first, say together about the principal. Those for many come first,
- * and of those for one there is at most one. */
+/* Combines the rules of one prefix that match the principal. `first` is the prefix's first rule. Wildcard rules sort
+ * first, and at most one exact rule can match. */
 static struct state_rule rule_sum(const struct state *state, const struct rule *first, struct state_text principal) {
 	struct state_rule sum = {.prefix = first->rule.prefix, .principal = principal};
 	const struct rule *rule = first;
@@ -157,14 +158,14 @@ bool state_may(const struct state *state, struct state_text principal, enum stat
 	return access.rights & right;
 }
 
-/* Whether the seat's session has lost the right to the lock since it asked, or to another one of the same request. */
+/* Whether the waiter's principal has lost the permission for any lock of its request since it was queued. */
 bool rule_bars(const struct state *state, const struct seat *seat) {
 	struct state_text principal = principal_name(seat->session->principal);
 	const struct claim *claim = seat->claim;
 
 	if (state->version < STATE_MACHINE_VERSION_TURNS)
 		return false;
-	/* The names that it has passed stand in no row of the seat, so a replica that was restored knows them by its grants alone. */
+	/* The waiter's row omits the names already acquired, so a restored replica finds them only in its grants. */
 	for (struct grant *grant = grant_find(seat->session, seat->sequence); grant; grant = grant_next(grant))
 		if (!state_may(state, principal, STATE_MAY_LOCK, lock_name(grant_lock(grant))))
 			return true;
@@ -198,14 +199,14 @@ bool rule_gives_anywhere(const struct state *state, struct state_text principal,
 	return RB_EMPTY(&state->rules);
 }
 
-/* What all rules for any name say together about how much the principal may have. 0: as much as it wants. */
+/* Returns the principal's limits, combined from the rules with an empty prefix. A limit of 0 means unlimited. */
 struct state_rule rule_limits(const struct state *state, struct state_text principal) {
 	const struct rule *first = rule_find_longest(state, (struct state_text){0});
 
 	return first ? rule_sum(state, first, principal) : (struct state_rule){0};
 }
 
-/* After so long a lock of that name is taken back from the session; 0: never. */
+/* Returns the max-hold time that the rules set for this session and lock name, or 0 if there is none. */
 uint32_t rule_hold_ms(const struct state *state, const struct session *session, struct state_text name) {
 	struct state_access access;
 
@@ -237,7 +238,8 @@ struct state_rule rule_of(const Record__Rule *rule) {
 	};
 }
 
-/* With copies of the texts, in the tree and without a row. NULL: there is one for that prefix and principal. */
+/* Inserts a rule with copies of the texts. The caller must register it as a row. Returns NULL if a rule with that
+ * prefix and principal exists. */
 struct rule *rule_insert(struct rules *rules, const struct state_rule *from) {
 	struct rule *rule = memory_new(sizeof(*rule) + from->prefix.n + from->principal.n);
 	uint8_t *texts = (uint8_t *)(rule + 1);
@@ -255,7 +257,7 @@ struct rule *rule_insert(struct rules *rules, const struct state_rule *from) {
 	return NULL;
 }
 
-/* Whether there is anybody who may change every rule. */
+/* Whether some principal may change every rule. */
 bool rules_have_administrator(const struct rules *rules) {
 	const struct rule *rule = RB_MIN(rules, (struct rules *)rules);
 
@@ -265,8 +267,8 @@ bool rules_have_administrator(const struct rules *rules) {
 	return RB_EMPTY(rules);
 }
 
-/* The tree is changed first, and as it was before if that would shut out the one who asks: what he may do then follows from
- * the same functions as ever. */
+/* Changes the tree first, and reverts the change if it would lock out its author or leave no administrator. This way
+ * the ordinary functions can evaluate the new permissions. */
 static int rule_change(struct state *state, struct state_text principal, const Command__SetRule *set) {
 	struct state_rule to;
 	struct rule *old, *new = NULL;
@@ -299,7 +301,7 @@ static int rule_change(struct state *state, struct state_text principal, const C
 	return LOCKD_OK;
 }
 
-/* The principal may change rules of this prefix: authorize.c. */
+/* authorize.c has checked that the principal may change the rules of this prefix. */
 void rule_set(struct state *state, struct state_text principal, const Command__SetRule *set) {
 	/* An older client writes the rule to every group. Only its write to group 1 counts. */
 	bool follows = !state_is_sync_source(state) && state->group.values.rules_version > 0;
@@ -339,7 +341,7 @@ bool state_next_rule(const struct state *state, const struct state_rule *after, 
 	return rule != NULL;
 }
 
-/* The first prefix behind `name`; false: none. */
+/* Finds the first rule prefix that sorts after `name`. Returns false if there is none. */
 static bool rule_next_prefix(const struct state *state, struct state_text name, struct state_text *ret) {
 	const struct rule *rule = rule_find_from(state, name);
 
@@ -350,8 +352,9 @@ static bool rule_next_prefix(const struct state *state, struct state_text name, 
 	return rule != NULL;
 }
 
-/* All names between this one, which is decided by `prefix`, and the next prefix are decided in the same way, as far as they
- * begin with `prefix`. So a list costs no more than there are rules, however many locks it leaves out. */
+/* Returns the next lock after `name` to which other rules may apply. `prefix` is the deciding prefix of `name`. The
+ * same rules apply to all following names that begin with `prefix`, up to the next rule prefix. The cost of skipping
+ * hidden locks in a listing is therefore bounded by the number of rules, however many locks are hidden. */
 struct lock *rule_skip(const struct state *state, struct state_text name, struct state_text prefix) {
 	struct lock *beyond = lock_find_beyond(state, prefix), *next = NULL;
 	struct state_text behind;

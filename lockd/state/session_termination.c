@@ -44,7 +44,7 @@ void termination_apply(struct state *state, const Record__Termination *terminati
 	}
 }
 
-/* The place of that number in the ring. It is unused while its row id is 0. */
+/* Returns the ring element for this number. The element is unused while its row ID is 0. */
 struct termination *termination_place(struct state *state, uint64_t number) {
 	if (!state->terminations)
 		state->terminations = memory_new(LIMIT_TERMINATIONS_KEPT * sizeof(*state->terminations));
