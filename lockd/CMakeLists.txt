@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The floors of the house, from below: each may use what stands above it here, never what stands below.
+# The layers, lowest first. Each may use only those listed before it.
 add_subdirectory(state)
 add_subdirectory(node)
 add_subdirectory(store)

@@ -10,7 +10,7 @@
 
 typedef int getaddrinfo_fn(const char *, const char *, const struct addrinfo *, struct addrinfo **);
 
-/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): theirs are reserved */
+/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): the C library's names are reserved */
 __attribute__((visibility("default"))) int getaddrinfo(const char *host, const char *service,
 						       const struct addrinfo *hints, struct addrinfo **ret) {
 	getaddrinfo_fn *look_up = (getaddrinfo_fn *)dlsym(RTLD_NEXT, "getaddrinfo");

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# lockd check, recover and restore: tools for the folder of a node that does not run.
+# lockd check, recover and restore: tools for the data directory of a stopped node.
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 add_library(offline STATIC ${sources})
 target_link_libraries(offline PUBLIC io PRIVATE PkgConfig::SQLITE PkgConfig::XXHASH PkgConfig::JANSSON)

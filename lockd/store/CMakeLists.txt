@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The data folder. It feeds node_restore_*() but leaves linking them to whoever embeds it.
+# The data directory. It calls node_restore_*(), which the program that uses this library must link.
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 add_library(store STATIC ${sources})
 target_include_directories(store PUBLIC ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/raft/include)

@@ -43,7 +43,7 @@ int renewal_write(const struct folder *folder, const char *name, uint64_t from, 
 	r = fd < 0 ? failure_errno(error, "open", path) : renewal_copy(fd, path, from, to, error);
 	if (r == 0 && fdatasync(fd) < 0) {
 		(void)failure_errno(error, "sync", path);
-		r = -EIO; /* a full disk included: what is on the disk is unknown */
+		r = -EIO; /* also for a full disk, because the contents on disk are now unknown */
 	}
 	if (fd >= 0)
 		close(fd);

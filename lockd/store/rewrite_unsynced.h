@@ -18,9 +18,9 @@
 
 #include "lockd/store/folder.h"
 
-/* The bytes [from, to) of a file, as far as it reaches. */
+/* Rewrites and syncs the bytes [from, to) of a file, stopping at the end of the file. */
 int renewal_write(const struct folder *folder, const char *name, uint64_t from, uint64_t to, struct store_error *error);
-/* The last transaction of a WAL that was found to be whole. A missing one is fine. */
+/* Rewrites and syncs the last transaction of a WAL that has been verified as intact. A missing WAL is not an error. */
 int renewal_write_wal(const struct folder *folder, const char *name, struct store_error *error);
 
 #endif
