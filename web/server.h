@@ -17,7 +17,7 @@ void server_poll_files(struct server *server);
 /* Frees replaced listeners that have no connections. */
 void server_sweep(struct server *server);
 
-/* "http://HOST:PORT", as bound. */
+/* Returns the bound address as "http://HOST:PORT". */
 const char *server_address(const struct server *server);
 /* Returns when the last request is answered. */
 void server_stop(struct server *server);

@@ -18,7 +18,7 @@ enum {
 	CHECK_MS = 500,       /* how long the result of reading a user's rules is reused */
 	ELECTION_MS = 5000,   /* how long the rules are assumed unchanged while they cannot be read */
 	RULES_MS = 2000,      /* timeout for reading the rules */
-	RULES_RETRY_MS = 300, /* the same after a failure */
+	RULES_RETRY_MS = 300, /* the timeout after a failed read */
 	PRIVATE_BYTES_MAX = 48 << 20,
 };
 

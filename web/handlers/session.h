@@ -33,7 +33,7 @@ void http_sessions_stop(struct http_sessions *sessions);
 /* Call after lockd_close(), when no callback can run. */
 void http_sessions_free(struct http_sessions *sessions);
 
-/* Returns whether the key has the form of those that this process issues. It knows nothing about other sessions. */
+/* Returns whether the key has this instance's prefix. Sessions opened by other instances are unknown here. */
 bool http_sessions_issued(const struct http_sessions *sessions, const char *key);
 
 /* Takes ownership of `handle` and stores a pinned session in *ret. On failure (LIMIT if the table is full), the caller

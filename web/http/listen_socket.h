@@ -8,7 +8,7 @@
 
 /* Listens on "HOST:PORT", "[HOST]:PORT" or "*:PORT". Returns 0, or an exit status after printing an error. */
 int listen_socket_open(const char *address, int *ret_fd);
-/* Writes "http://HOST:PORT" or "https://HOST:PORT", as bound. */
+/* Writes the bound address as "http://HOST:PORT" or "https://HOST:PORT". */
 void listen_socket_url(int fd, bool https, char *url, size_t n);
 
 #endif

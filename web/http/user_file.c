@@ -59,7 +59,7 @@ static int parse_user(struct user_file *file, const char *path, unsigned line, c
 		entry->cert = resolve_path(path, words[2]);
 		entry->key = resolve_path(path, words[3]);
 	}
-	/* lockctl cert revoke deletes a user's files. That must not prevent the removal of other users. */
+	/* lockctl cert revoke moves a user's files away. That must not prevent the removal of other users. */
 	if (reloading && entry->cert && access(entry->cert, F_OK) < 0 && errno == ENOENT) {
 		report("%s:%u: user %s is disabled, because %s does not exist; correct the path or remove the line",
 		       path, line, words[0], entry->cert);

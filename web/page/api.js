@@ -10,7 +10,7 @@ export class Refusal extends Error {
 	}
 }
 
-const TOKEN = "lockd-token"; // for as long as the tab is open
+const TOKEN = "lockd-token"; // sessionStorage key; the token is kept until the tab is closed
 
 /** @param {string|null} token */
 export function signIn(token) {

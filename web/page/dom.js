@@ -80,7 +80,8 @@ export function who(person) {
 	return person.host ? `${person.owner ?? "unknown"} on ${person.host}` : person.owner ?? "unknown";
 }
 
-/** A row of buttons of which one is chosen, by mouse or arrow keys. @param {string[]} texts @param {(text: string) => void} choose */
+/** Creates a radio group that is operated by mouse or arrow keys.
+ * @param {string[]} texts @param {(text: string) => void} choose */
 export function radio(label, texts, choose) {
 	const group = element("div"), buttons = texts.map((text) => element("button", "", text));
 	group.setAttribute("role", "radiogroup");

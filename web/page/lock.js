@@ -16,7 +16,7 @@ const words = {
 	resting: "cooldown started", woken: "cooldown ended",
 };
 
-/** The value of a holder or a candidate. */
+/** Renders the value published by a holder or waiter. */
 function carried(value) {
 	if (!value) return [];
 	const made = element("span", "carries", value);

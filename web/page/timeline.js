@@ -28,7 +28,7 @@ export function holdsOf(events, lock) {
 	return holds;
 }
 
-/** A colour for each user on each host, in the order in which they come up, so that neighbours differ. */
+/** Assigns a colour to each user and host in order of appearance, so that adjacent holders differ. */
 export class Palette {
 	#known = new Map();
 
@@ -40,7 +40,7 @@ export class Palette {
 	}
 }
 
-/** The shortest span that shows some holds whole, or all there are. */
+/** Returns the shortest time range that covers the last HOLDS_SEEN holds, or all holds if there are fewer. */
 export function spanOf(holds) {
 	const oldest = holds.at(-HOLDS_SEEN)?.from ?? holds[0]?.from ?? 0;
 	return [...SPANS.values()].find((span) => span >= oldest) ?? SPANS.get("1 day");
