@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Real processes, real sockets, real files. Each case takes free ports and a temporary folder and leaves nothing behind.
+# Tests with real processes, sockets and files. Each test uses free ports and a temporary directory, and cleans up.
 add_executable(pairs pairs.c)
 target_link_libraries(pairs PRIVATE lockd-shared)
 add_executable(threads threads.c)
@@ -48,7 +48,7 @@ add_executable(lock-options lock_options.c)
 target_link_libraries(lock-options PRIVATE lockd-shared Threads::Threads)
 add_executable(snapshot_cutter snapshot_cutter.c)
 target_link_libraries(snapshot_cutter PRIVATE Threads::Threads)
-# Preloaded, it lets allocations fail.
+# LD_PRELOAD libraries that make allocations fail and report heap usage.
 add_library(failing_malloc MODULE failing_malloc.c)
 add_library(heap-probe MODULE heap_probe.c)
 
@@ -170,7 +170,7 @@ integration_test(threads 180 15)
 integration_test(library_stress 400)
 add_test(NAME bench.load COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench_load.sh ${PROJECT_BINARY_DIR})
 set_tests_properties(bench.load PROPERTIES TIMEOUT 120 LABELS integration)
-# These measure gaps and times, so each has the machine for itself.
+# Several of these tests measure failover times and latencies, and run alone (see RUN_SERIAL below).
 integration_test(kill_leader 300 20)
 integration_test(soak 300 100000)
 integration_test(transfer 180)
@@ -180,7 +180,7 @@ integration_test(install 120 ${PROJECT_SOURCE_DIR})
 integration_test(cmake_consumer 180 ${PROJECT_SOURCE_DIR})
 integration_test(version 60 ${PROJECT_SOURCE_DIR})
 integration_test(debian_metadata 60 ${PROJECT_SOURCE_DIR})
-if(NOT LOCKD_SANITIZE) # neither Python nor what a service may do suits a sanitizer
+if(NOT LOCKD_SANITIZE) # Python and the services' sandbox are incompatible with sanitizers.
   integration_test(python 420 ${PROJECT_SOURCE_DIR})
   integration_test(singletons 240 ${PROJECT_SOURCE_DIR})
   integration_test(singleton_services 240)
@@ -192,7 +192,7 @@ add_test(NAME docs.recipes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/recipes.sh ${PROJ
 add_test(NAME docs.operations COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/operations.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 add_test(NAME docs.secure COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/security_manual.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 set_tests_properties(docs.recipes docs.operations docs.secure PROPERTIES TIMEOUT 300 LABELS integration SKIP_RETURN_CODE 77)
-# What the demo builds; so that its own time is seen, and nothing is built where that is up to date.
+# Builds the demo's programs as a separate test, so that the build is timed on its own and skipped when up to date.
 add_test(NAME integration.release_build
          COMMAND sh -c "cmake --preset release && cmake --build --preset release --target lockd lockctl counter"
          WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})

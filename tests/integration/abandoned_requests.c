@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What becomes of a place in the queue whose program has given it up while the cluster could not hear that: on the
- * public header only.
+/* Checks that a request which the client abandoned while the node was unreachable does not block other clients. Uses
+ * only the public API.
  *
- *   given_up pause|restart|release
+ *   abandoned_requests pause|restart|release
  *
- * A holds a lock, B waits for it in a session with the shortest TTL. The node stands still, or is down, until that is
- * over by B's clock. B is told so and closes its session. When the node is back and A releases the lock, it must be
- * free.
+ * pause, restart: A holds a lock, and B waits for it in a session with the shortest TTL. The node is paused or down
+ * until that TTL expires by B's clock. B gets LOCKD_SESSION_EXPIRED and closes its session. When the node is back and A
+ * releases the lock, the lock must be free.
  *
- * `release` is the same with the lock itself: A gives it back while the node is down, until its lease is over. When the node
- * is back B must get the lock.
+ * release: A releases the lock while the node is down, and the node stays down until A's lease expires. When the node
+ * is back, B must get the lock.
  *
- * A line on standard output says what the script is to do with the node; an empty line on standard input, that it is
- * done. */
+ * Each line on standard output tells the script what to do with the node. The script confirms with an empty line on
+ * standard input. */
 #include <lockd/lockd.h>
 
 #include <stdatomic.h>
@@ -118,13 +118,13 @@ int main(int argc, char *argv[]) {
 	need("b waits", (enum lockd_status)outcome, LOCKD_SESSION_EXPIRED);
 	need("b closes", lockd_session_close(b.session, LOCKD_FOREVER), LOCKD_SESSION_EXPIRED);
 	if (!restart) {
-		/* The process of B ends, and its TTL by the clock of the node, too. */
+		/* Simulate the exit of B's process, and let its TTL expire by the node's clock too. */
 		lockd_close(b.client);
 		rest_ms(TTL_MS);
 	}
 	node(restart ? "start" : "continue");
 
-	/* The node that has begun anew gives B another TTL, unless it is told. */
+	/* The restarted node gives B's session a new TTL, unless B's client reports that the session is closed. */
 	while (restart && count_waiters(a.client) > 0)
 		rest_ms(5);
 	need("a releases", lockd_release(a.session, "x", grant.token, PATIENCE_MS), LOCKD_OK);

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# What a program has given up stands in nobody's way: neither a place in the queue nor a lock, neither when the node stood still
-# meanwhile nor when it was down. See abandoned_requests.c.
+# Checks that a wait or a lock which a client abandoned while the node was paused or down does not block other clients.
+# See abandoned_requests.c.
 . "$(dirname "$0")/setup.bash"
 setup_begin "$1" 1
 
-# story NAME: does with the node what the program asks for
+# story NAME: runs one scenario, and pauses, resumes, kills or starts the node when the program asks.
 story() {
 	local word
 	coproc "$bin/tests/integration/abandoned_requests" "$1" 2>"$folder/err"
@@ -29,7 +29,7 @@ node_start 1
 story restart
 story release
 
-# That the session ended by itself, a TTL later, would have freed the place as well.
+# Session expiry would also have removed the waiter, one TTL later. Check that no session expired.
 eventually 5 grep -q 'listening metrics=' "$folder/node1.log" || fail "the node serves no metrics"
 exec {http}<>"/dev/tcp/127.0.0.1/$(grep -o 'listening metrics=.*' "$folder/node1.log" | tail -n 1 | cut -d: -f2)"
 printf 'GET /metrics HTTP/1.0\r\n\r\n' >&"$http"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# access.sh BUILD: rules, with three nodes and users that each of them knows by its socket. The order of the first rules is that of
-# docs/ACCESS.md.
+# access.sh BUILD: checks access rules on three nodes, which identify users by their Unix socket credentials. The first
+# rules are set in the same order as in docs/ACCESS.md.
 . "$(dirname "$0")/setup.bash"
 [ "$(id -u)" -eq 0 ] && setpriv --reuid 1 --regid 1 --clear-groups true 2>/dev/null || { echo "needs root, to act as several users"; exit 77; }
 setup_begin "$1" 3
@@ -13,7 +13,7 @@ export LD_LIBRARY_PATH=$folder/lib
 tcp=$LOCKD_ENDPOINTS
 export LOCKD_ENDPOINTS=$folder/socket1,$folder/socket2,$folder/socket3
 
-# Users without a name go by their number: ann is 50001, bob 50002.
+# A user without a name is identified by UID: ann is 50001 and bob is 50002.
 as() {
 	local uid=$1
 	shift
@@ -28,7 +28,7 @@ eventually 30 ann rule ls || fail "the cluster does not come to know rules"
 expect_exit 0 ann rule test me all anything
 expect_text "$folder/out" '^user:50001 may all anything: there are no rules$'
 
-# Whoever begins badly changes nothing.
+# A first rule that is invalid or would lock out the administrator is rejected and changes nothing.
 expect_exit 77 ann rule set user:50002 all
 expect_text "$folder/err" 'would lock you out'
 expect_exit 77 ann rule set user:50001 see,lock
@@ -44,7 +44,7 @@ expect_exit 0 ann rule ls --json
 [ "$(jq -r '[.rules[] | "\(.prefix // "")|\(.principal)|\(.rights)"] | join(" ")' "$folder/out")" = \
 	"|anybody|see,lock |user:50001|see,lock,break,admin pay/|user:50001|see,lock,break,admin" ] || fail "$(cat "$folder/out")"
 
-# Bob sees nothing of what is paid, wherever he looks.
+# No command shows bob the locks under pay/.
 as 50001 "$lockctl" lock pay/june -- sleep 60 2>"$folder/june" &
 june=$!
 eventually 10 ann show pay/june || fail "pay/june is not held"
@@ -67,7 +67,7 @@ expect_exit 0 bob lock open -- true
 LOCKD_ENDPOINTS=$tcp expect_exit 77 bob show pay/june
 expect_text "$folder/err" 'the client is identified as anybody'
 
-# The same under the next leader.
+# The rules still apply after a leader change.
 leader=$(LOCKD_ENDPOINTS=$tcp cluster_leader)
 node_kill "$leader"
 eventually 30 bob lock open -- true || fail "nobody leads"
@@ -76,12 +76,12 @@ node_start "$leader" --listen-local "$folder/socket$leader"
 expect_exit 0 ann recall pay/june
 wait $june
 sleep 0.2
-pkill -P $watch # the shell that runs the function ends with its program
+pkill -P $watch # $watch is the subshell that runs bob(); it exits when lockctl does
 wait $watch
 expect_text "$folder/watched" 'granted open'
 ! grep -q pay "$folder/watched" || fail "bob saw $(cat "$folder/watched")"
 
-# Who follows an election that rules come to hide hears of it.
+# An observer gets an error when a new rule hides its election.
 bob observe open >"$folder/observed" 2>"$folder/refused" &
 observe=$!
 eventually 10 test -s "$folder/observed" || fail "bob observes nothing"
@@ -91,7 +91,7 @@ wait $observe
 expect_text "$folder/refused" 'observe: permission denied by the access rules: the client is identified as user:50002'
 expect_exit 0 ann rule remove user:50001 open
 
-# Nobody gets a lock that he has lost the right to while he waited.
+# A waiter that loses its permission while it waits is not granted the lock.
 ann lock desk -- sleep 60 2>/dev/null &
 desk=$!
 eventually 10 ann show desk || fail "desk is not held"
@@ -114,7 +114,7 @@ wait $third || fail "the one behind bob did not get the lock"
 expect_exit 0 ann rule remove user:50003 desk
 expect_exit 0 ann rule remove user:50001 desk
 
-# Rules that would not do what they seem to.
+# Misleading rules cause an error or a warning.
 expect_exit 64 ann rule set user:50001 all 'deploy/*'
 expect_text "$folder/err" "a prefix is not a pattern; use 'deploy/'"
 # warns PATTERN PRINCIPAL RIGHTS PREFIX
@@ -142,7 +142,7 @@ expect_exit 0 ann rule remove user:50002 secret/
 expect_exit 0 ann rule ls
 [ ! -s "$folder/err" ] || fail "a warning about sound rules: $(cat "$folder/err")"
 
-# Bob is greedy, and nobody else notices. The lock limit applies per group, so the names share a slot.
+# Bob reaches his limit, and other users are unaffected. The lock limit applies per group, so the names share a slot.
 expect_exit 0 ann rule set 'user:5000*' none --limit sessions=3,locks=2
 bob lock '{g}1' -- sleep 60 2>/dev/null &
 bob lock '{g}2' -- sleep 60 2>/dev/null &
@@ -156,7 +156,7 @@ short=$!
 wait $short
 [ $? -eq 79 ] || fail "short/x is not taken back"
 
-# Who did it.
+# The log and the session list name the principal.
 cat "$folder"/node*.log >"$folder/logs"
 expect_text "$folder/logs" 'event=audit who="user:50001" from=pid:[0-9]+ did=set-rule prefix="pay/" principal="user:50001" rights=see,lock,break,admin .* revision=[0-9]+$'
 expect_text "$folder/logs" 'event=denied who="user:50002" from=pid:[0-9]+ verb='
@@ -170,7 +170,7 @@ expect_text "$folder/out" 'for an administrator: user:50001$'
 expect_exit 0 "$bin/lockd/lockd" check "$folder/restored"
 expect_text "$folder/out" 'admins +user:50001$'
 
-# The last administrator stays until there is nothing left to administer.
+# The last administrator's rule cannot be removed while other rules exist.
 expect_exit 77 ann rule remove user:50001
 # shellcheck disable=SC2086 # The variable holds several arguments.
 for rule in "user:50001 pay/" "anybody short/" "user:5000*" anybody user:50001; do expect_exit 0 ann rule remove $rule; done

@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Addresses change. Those that the cluster has agreed on count, whatever old configuration files say; a cluster whose machines all
-# got others while they were down comes back by its files; and a node that was away finds a leader that has moved meanwhile.
+# Checks changes of node addresses. Addresses recorded in the cluster override outdated configuration files. If all
+# addresses change while the nodes are down, the cluster recovers using the configuration files. A node that was down
+# finds a leader whose address has changed meanwhile.
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl
 
-move() { # I…: from its next start on that node is somewhere else, and the files of who starts from here on say so
+# move I…: assigns new ports to these nodes, in the configuration of every node that is started afterwards.
+move() {
 	local i
 	for i; do
 		free_ports 2
@@ -14,7 +16,8 @@ move() { # I…: from its next start on that node is somewhere else, and the fil
 	done
 	peers_are 1 2 3
 }
-record() { # I: the cluster agrees on where it is
+# record I: records the node's current addresses in the cluster.
+record() {
 	$lockctl cluster add "$1" --peer-address "127.0.0.1:${peer_port[$1]}" --client-address "127.0.0.1:${client_port[$1]}" \
 		>"$folder/out" 2>&1 || fail "the address of node $1 is not taken: $(cat "$folder/out")"
 }
@@ -26,14 +29,14 @@ together "at first"
 
 for i in 1 2 3; do node_kill $i TERM; done
 move 1 2 3
-endpoints_are 1 # the others are learned from it
+endpoints_are 1 # the client discovers the other nodes through node 1
 for i in 1 2 3; do node_start $i; done
 together "after all have moved"
 $lockctl lock x -- true || fail "no lock after all have moved"
 for i in 1 2 3; do record $i; done
 old_flags=("${peer_flags[@]}")
 
-# The files of 1 and 2 stay as they are.
+# Node 3 moves, and nodes 1 and 2 keep their outdated configuration.
 node_kill 3 TERM
 move 3
 node_start 3
@@ -46,7 +49,8 @@ for i in 1 2; do
 	together "node $i, whose file has an old address of node 3"
 done
 
-# Node 1 does not hear where node 2 goes, and is led by it from there. Node 3 finds node 2 by its file.
+# Node 2 moves and becomes the leader while node 1 is down. Node 3 has the new address in its configuration; node 1 does
+# not.
 for i in 1 2 3; do node_kill $i TERM; done
 move 2
 node_start 2

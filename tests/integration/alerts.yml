@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# For promtool test rules: each alert rings when it should, and not before.
+# Input for `promtool test rules`: checks that each alert fires when it should, and not earlier.
 rule_files: [lockd-alerts.yml]
 evaluation_interval: 30s
 tests:

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A backup of several Raft groups, made while they serve or slots move, has the locks of all of them. In the cluster that is made of it every
-# lock is free and gets a larger token, and a node can join.
+# Checks that a backup of several Raft groups contains the locks of all groups, even if it is taken under load or while
+# slots move. In the restored cluster, every lock is free and gets a greater fencing token, and a node can join.
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
@@ -27,7 +27,7 @@ backup() {
 	expect_text "$folder/out" "^groups +$2\$"
 }
 
-# restore FILE GROUPS [LOCKS]: node 1 serves alone afterwards
+# restore FILE GROUPS [LOCKS]: restores the backup as a single-node cluster on node 1, and checks its locks.
 restore() {
 	local name before after
 	rm -rf "$folder/node1"
@@ -53,7 +53,7 @@ backup busy 3
 rm "$folder/working"
 wait $work || fail "a request failed during the backup: $(cat "$folder/pairs")"
 
-# Each lock is in each backup once, wherever its slot was at that moment.
+# Each backup contains each lock exactly once, whichever group owned its slot at that moment.
 expect_exit 0 "$lockctl" cluster grow 4
 for group in 4 1 4; do
 	for name in "${names[@]}"; do $lockctl cluster move "$name" --to $group || exit; done

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# certificates.sh BUILD SOURCE: what `lockctl cert` makes, judged by openssl(1): nodes may serve and call under their hosts alone, users only
-# call; keys are private, nothing is written over, renewed ones keep their keys, and revoked ones are on the list.
+# certificates.sh BUILD SOURCE: verifies the output of `lockctl cert` with openssl(1). Node certificates are valid for
+# servers and clients, and only for the node's hosts; user certificates are valid only for clients. Keys are private, no
+# file is overwritten, renewal keeps the key, and revoked certificates are in the CRL.
 . "$(dirname "$0")/test.bash"
 folder=$(mktemp -d "${TMPDIR:-/tmp}/lockd.XXXXXX")
 trap 'rm -rf "$folder"' EXIT
@@ -10,12 +11,12 @@ source=$2
 cd "$folder" || exit 1
 ca=lockd-certs/ca.crt
 
-# good PURPOSE [FLAGS…] CERTIFICATE; bad: the same is refused
+# good|bad PURPOSE [FLAGS…] CERTIFICATE: `openssl verify` must accept (good) or reject (bad) the certificate.
 good() { openssl verify -x509_strict -CAfile "$ca" -purpose "$@" >verified 2>&1 || fail "not good for $*: $(cat verified)"; }
 bad() { ! openssl verify -x509_strict -CAfile "$ca" -purpose "$@" >verified 2>&1 || fail "good for $*"; }
 host_matches() { openssl x509 -noout -in "$1" -"$2" "$3" | grep -q 'does match'; }
 
-# It needs OpenSSL, and lockctl starts without.
+# `lockctl cert` needs OpenSSL, but lockctl itself must start without it.
 ! ldd "$lockctl" | grep -E 'lib(ssl|crypto)' || fail "lockctl loads OpenSSL"
 
 cat >lockd.conf <<end
@@ -44,7 +45,7 @@ for key in lockd-certs/ca.key lockd-certs/*/*/*.key; do
 done
 cmp -s <(openssl x509 -noout -pubkey -in $one) <(openssl pkey -pubout -in lockd-certs/nodes/1/node.key) || fail "another key"
 
-# Again: all is as it was. A node that has moved gets a certificate for where it is, and keeps its key.
+# A second run changes nothing. A node whose address has changed gets a new certificate and keeps its key.
 find lockd-certs -type f -exec sha256sum {} + | sort >before
 expect_exit 0 "$lockctl" cert nodes lockd.conf
 expect_exit 64 "$lockctl" cert user alice
@@ -56,7 +57,7 @@ host_matches $one checkip 10.0.0.9 || fail "$one is not for the new address"
 good sslserver $one
 [ "$(sha256sum --quiet -c before 2>/dev/null | sed 's/:.*//')" = $one ] || fail "more than one certificate has changed"
 
-# Renewed: all that ends soon, or who is named. Alice's 30 days have just begun.
+# `cert renew` renews the certificates that expire soon, or the named ones. Alice's 30 days have only just begun.
 serial() { openssl x509 -noout -serial -in "$1"; }
 was=$(serial $alice)
 expect_exit 0 "$lockctl" cert renew
@@ -69,7 +70,7 @@ cmp -s $ca lockd-certs/users/bob/ca.crt || fail "bob has the old authority"
 openssl x509 -noout -checkend $((29 * 86400)) -in $alice >/dev/null || fail "renewed for less than 30 days"
 ! openssl x509 -noout -checkend $((31 * 86400)) -in $alice >/dev/null || fail "renewed for more than 30 days"
 
-# Revoked: all that she ever had, and nobody else's. Then she may come again.
+# `cert revoke` revokes every certificate ever issued to Alice, and no others. She can then get a new one.
 cp $alice alice.crt
 openssl x509 -in "lockd-certs/issued/${was#serial=}.crt" -out older.crt
 by_list=(-crl_check -CRLfile lockd-certs/ca.crl)
@@ -88,7 +89,7 @@ good sslclient "${by_list[@]}" $alice
 expect_exit 0 "$lockctl" cert revoke node:2
 listed alice.crt
 
-# An authority from elsewhere: only ca.crt and ca.key.
+# An external CA needs only ca.crt and ca.key.
 mkdir other
 openssl req -x509 -newkey rsa:2048 -nodes -keyout other/ca.key -out other/ca.crt -subj '/O=Example/CN=Old authority' -days 30 -addext keyUsage=keyCertSign,cRLSign 2>/dev/null
 expect_exit 0 "$lockctl" cert user carol --dir other
@@ -96,7 +97,7 @@ ca=other/ca.crt
 good sslclient other/users/carol/user.crt
 expect_exit 0 "$lockctl" cert revoke user:carol --dir other
 
-# The same by openssl alone, as the manual has it.
+# The openssl commands in the manual create equivalent certificates.
 awk '/^```/ {code = !code; next} code' "$source/docs/man/lockctl.1.scd" | awk '/^openssl/ {on = 1} on; !/\\$/ {on = 0}' >manual
 mkdir by_hand && cp other/ca.* by_hand
 (cd by_hand && sh -e ../manual) >out 2>&1 || fail "as printed: $(cat out)"
@@ -105,7 +106,7 @@ host_matches by_hand/node.crt checkhost n1.example || fail "not for its host"
 good sslclient by_hand/user.crt
 bad sslserver by_hand/user.crt
 
-# What is wrong is said, and nothing is left behind.
+# Invalid input gets an error message and leaves no files behind.
 expect_exit 64 "$lockctl" cert user dave --dir nowhere
 expect_text err "nowhere contains no CA; create one with 'lockctl cert nodes FILE'"
 expect_exit 64 "$lockctl" cert user 'a b' "$(printf 'x%.0s' {1..65})"

@@ -14,7 +14,8 @@ root=$folder/root
 packages=$(sed -n '/^sudo apt install git /,/^```/p' "$source/docs/INSTALL.md" | tr -d '\\`\n' | cut -d ' ' -f 4-)
 [ -n "$packages" ] || fail "docs/INSTALL.md lists no packages"
 
-# inside COMMANDS: the mount of /proc, which the dynamic loader needs for $ORIGIN, ends with the commands.
+# inside COMMANDS: runs them in the Debian root, with /proc mounted temporarily because the dynamic loader needs it for
+# $ORIGIN.
 inside() {
 	expect_exit 0 unshare --mount --pid --fork --kill-child --root "$root" --mount-proc \
 		env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root DEBIAN_FRONTEND=noninteractive \

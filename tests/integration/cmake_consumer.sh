@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# cmake_consumer.sh BUILD SOURCE: another CMake project gets lockd::lockd from an installation and from the sources, and nothing else of
-# ours: its own targets may have the names of ours. The build needs cmocka for the tests alone, and `install` builds none.
-# Each program takes a lock over TLS, from its build tree and after its installation.
+# cmake_consumer.sh BUILD SOURCE: checks that another CMake project can import lockd::lockd from an installation or from
+# the sources. It imports no other targets, so its own may have the same names as lockd's. Each program takes a lock
+# over TLS, from its build tree and after installation. Also checks that only the tests need cmocka, and that `install`
+# builds no tests.
 . "$(dirname "$0")/tls_node.bash"
 build=$1 source=$2
 cluster_begin "$build" 1
@@ -13,7 +14,7 @@ unset LD_LIBRARY_PATH
 expect_exit 0 cmake --install "$build" --prefix "$folder/prefix"
 san=$(grep -oP '^LOCKD_SANITIZE:STRING=\K.+' "$build/CMakeCache.txt" || true)
 
-# project NAME LINES: a project in folder NAME that gets lockd::lockd by LINES
+# project NAME LINES: creates a project in directory NAME that imports lockd::lockd with the CMake code LINES.
 project() {
 	mkdir "$folder/$1"
 	cat >"$folder/$1/CMakeLists.txt" <<-END
@@ -32,7 +33,7 @@ project() {
 		install(TARGETS lock)
 	END
 }
-# serves NAME FLAGS…: it builds, and its one test passes: a program that takes a lock
+# serves NAME FLAGS…: builds the project and runs its only test, a program that takes a lock.
 serves() {
 	local name=$1
 	shift
@@ -45,7 +46,7 @@ serves() {
 project installed 'find_package(lockd 0.1 REQUIRED)'
 serves installed "-DCMAKE_PREFIX_PATH=$folder/prefix"
 
-# As after a download: FETCHCONTENT_SOURCE_DIR_… stands for it.
+# FETCHCONTENT_SOURCE_DIR_LOCKD replaces the download.
 project fetched 'include(FetchContent)
 	FetchContent_Declare(lockd GIT_REPOSITORY https://example.org/lockd.git)
 	set(CMAKE_INSTALL_RPATH "$ORIGIN/../lib")
@@ -70,7 +71,7 @@ ours=$(cmake --build "$folder/fetched/build" --target help | grep -oP '^[\w.-]+(
 expect_exit 0 cmake --install "$folder/fetched/build" --prefix "$folder/theirs"
 [ "$(cd "$folder/theirs" && find . -type f)" = ./bin/lock ] || fail "these files came along: $(find "$folder/theirs")"
 
-# Where cmocka is not installed.
+# Without cmocka, lockd can be configured only with LOCKD_TESTS=OFF.
 mkdir "$folder/pc"
 for path in $(pkg-config --variable pc_path pkg-config | tr : ' '); do
 	find "$path" -name '*.pc' ! -name cmocka.pc -exec ln -sf -t "$folder/pc" {} + 2>/dev/null

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# completion.sh BUILD SHELL: somebody types half a command line in bash, zsh or fish, presses Tab, then Enter.
+# completion.sh BUILD SHELL: checks Tab completion by typing partial command lines into bash, zsh or fish.
 . "$(dirname "$0")/test.bash"
 shell=$2
 command -v "$shell" >/dev/null || { echo "skipped: $shell is missing"; exit 77; }
@@ -17,7 +17,7 @@ done
 hostile=('double/$(touch ran)"!!;touch ran;"' "single/'\$(touch ran)'" 'middle:$(touch ran);touch ran' 'tick/`touch ran`')
 $lockctl lock "${hostile[@]}" -- sleep 1000 &
 for name in "${hostile[@]}"; do eventually 10 "$lockctl" show "$name" || fail "nobody holds $name"; done
-# Enough of them to be offered like a folder.
+# Enough names that completion offers their common prefix, like a directory.
 mapfile -t many < <(seq -f 'many/%g' 110)
 $lockctl lock "${many[@]:0:60}" -- sleep 1000 &
 $lockctl lock "${many[@]:60}" -- sleep 1000 &

@@ -28,7 +28,7 @@ SETUP: dict[str, str] = {
     "fish": f"source {SHARE}/fish/vendor_completions.d/lockctl.fish",
 }
 
-# What is typed, Tab and all, and what the finished command line must print.
+# The keys to type, including Tab, and a pattern for the output of the completed command.
 CASES: list[tuple[str, str]] = [
     ("lockctl sho\t jobs/n\t", r"Name: +jobs/nightly"),
     ("lockctl show it\t", r"Name: +it's 5 \$HOME"),
@@ -63,7 +63,7 @@ class Terminal:
         if not select.select([self.fd], [], [], seconds)[0]:
             return False
         data = os.read(self.fd, 65536).decode(errors="replace")
-        # fish asks the terminal what it is, and waits for the answer.
+        # fish queries the terminal's device attributes and waits for the reply.
         if "\x1b[c" in data or "\x1b[0c" in data:
             os.write(self.fd, b"\x1b[?62;c")
         self.said += re.sub(r"\x1b(\[[0-9;?>=]*[a-zA-Z]|\][^\x07\x1b]*(\x07|\x1b\\)|[()][A-Z0-9]|[=>])", "", data)
@@ -78,7 +78,7 @@ class Terminal:
         return True
 
     def settle(self) -> None:
-        """Until the shell has nothing more to say: a Tab is answered before the next key."""
+        """Reads until the shell is silent, so that a completion finishes before the next key is sent."""
         while self.read(0.7):
             pass
 
@@ -104,7 +104,7 @@ def main() -> int:
         good = terminal.await_text(wanted, 15)
         print("ok  " if good else "FAILED", keys.replace("\t", "<Tab>"), "" if good else terminal.said)
         failed |= not good
-        # Only to clear a broken line: when it comes while zsh returns to its prompt, it swallows the next key.
+        # Send Ctrl-C only after a failure: if it arrives while zsh returns to its prompt, the next key is lost.
         if not good:
             terminal.type("\x03")
         terminal.settle()

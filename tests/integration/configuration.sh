@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# configuration.sh BUILD: files as people type them, folders that slips in them have left behind, and SIGHUP, on a real node.
+# configuration.sh BUILD: checks on a real node how lockd handles mistakes in configuration files, the data directories
+# that such mistakes leave behind, and SIGHUP.
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 1
 lockd=$bin/lockd/lockd lockctl=$bin/cli/lockctl conf=$folder/lockd.conf
 token() { $lockctl --timeout 10s lock "$1" -- sh -c 'echo "$LOCKD_TOKEN"'; }
 
-# A comment behind the folder's name is none of it, and a folder that an earlier version has named so is not left behind.
+# A trailing comment is not part of the data directory's name. If an earlier version created a directory with the
+# comment in its name, lockd refuses to start and suggests a rename.
 peer_flags=()
 "$lockd" --data "$folder/data # SSD" --listen-client "127.0.0.1:${client_port[1]}" --listen-peer "127.0.0.1:${peer_port[1]}" \
 	>"$folder/earlier.log" 2>&1 &
@@ -25,13 +27,14 @@ expect_text "$folder/err" "mv -T '$folder/data # SSD' '$folder/data'"
 [ ! -e "$folder/data" ] || fail "a folder was made beside the old one"
 mv -T "$folder/data # SSD" "$folder/data"
 
-# The flags of node_start() name another folder; this node has its file alone.
+# node_start() would pass another data directory, so start this node with only its configuration file.
 "$lockd" --config "$conf" >"$folder/node1.log" 2>&1 &
 node=$!
 after=$(token job) || fail "no lock after the folder was moved"
 [ "$after" -gt "$before" ] || fail "token $after after $before"
 
-# SIGHUP: the log level counts, the rest is named, a fault changes nothing, and the node goes on.
+# SIGHUP applies the log level and logs the changed keys that need a restart. After an invalid file, the node logs the
+# error and keeps serving.
 logged() { grep -qE -- "$1" "$folder/node1.log"; }
 sed -i 's/^data/log-level = debug\nheartbeat-ms = 40\ndata/' "$conf"
 kill -HUP $node
@@ -44,7 +47,7 @@ token job >/dev/null || fail "the node does not serve after SIGHUP"
 kill $node
 wait $node || fail "status $? after SIGTERM"
 
-# What a first start without configuration has left, when the node gets its place in a cluster.
+# A node that first ran as a single-node cluster, and is then configured with peers, reports the mismatch.
 peers=(--peer "1 127.0.0.1:${peer_port[1]} 127.0.0.1:${client_port[1]}" --peer '2 127.0.0.1:1 127.0.0.1:2')
 expect_exit 1 "$lockd" --node 2 --data "$folder/data" "${peers[@]}" --listen-client 127.0.0.1:0 --listen-peer 127.0.0.1:0
 expect_text "$folder/err" 'single-node cluster of node 1, but this is node 2: .* delete the directory and start again'

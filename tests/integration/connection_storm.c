@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Programs that all connect at once, as after the death of a leader; without the client library, which has one connection per
- * process.
+/* Opens many connections at once, as clients do after a leader fails. It does not use the client library, which has one
+ * connection per process. Connections that the node closes are reopened.
  *
- *   storm PORT N SECONDS CA CERT KEY    N clients greet over TLS, and dial again when they are closed. Prints when all are in
- *   storm PORT N SECONDS                N strangers begin a handshake and say no more, and come again when they are closed */
+ *   connection_storm PORT N SECONDS CA CERT KEY   N clients send Hello over TLS; reports when all have a reply
+ *   connection_storm PORT N SECONDS               N unauthenticated clients start a TLS handshake and then stall */
 #include "api/client.pb-c.h"
 #include "api/frame.h"
 #include "tls/tls.h"
@@ -23,7 +23,7 @@
 enum { EVENTS_MAX = 256, BEGINNINGS_MAX = 32, BYTES_MAX = 16 << 10, PAUSE_MS_MAX = 1000 };
 
 struct caller {
-	int fd; /* -1: waits for `again` */
+	int fd; /* -1: disconnected until the time `again` */
 	struct tls *tls;
 	struct tls_buffer plain;
 	bool greets, in;
@@ -32,7 +32,7 @@ struct caller {
 };
 
 static struct sockaddr_in address;
-static struct tls_identity *identity; /* NULL: strangers */
+static struct tls_identity *identity; /* NULL: unauthenticated clients */
 static int dialling_fd, talking_fd;   /* epoll */
 static long in, dials;
 
@@ -71,7 +71,7 @@ static void dial(struct caller *caller) {
 		hang_up(caller);
 }
 
-/* All that is sent here fits into an empty socket. */
+/* Every message fits into an empty socket buffer, so one send() is enough. */
 static bool send_all(const struct caller *caller, const struct tls_buffer *out) {
 	return out->n == 0 || send(caller->fd, out->bytes, out->n, MSG_NOSIGNAL) == (ssize_t)out->n;
 }
@@ -126,8 +126,8 @@ static bool hear(struct caller *caller) {
 	return speak(caller);
 }
 
-/* Handshakes that the node has answered go first. Behind the beginnings of thousands of others they would be silent for
- * seconds on a busy machine, as no program of its own is, and the node would be right to close them. */
+/* Handshakes that the node has answered take priority. Otherwise they would wait behind thousands of new connections,
+ * for seconds on a busy machine. A real client never stalls that long, and the node would rightly close them. */
 static void serve(struct caller *callers, long n) {
 	struct epoll_event events[EVENTS_MAX];
 	int ready = epoll_wait(talking_fd, events, EVENTS_MAX, 0);

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The data folder of a node is copied while the node runs, as with a cloned machine, and the copy is started at another address:
-# beside the node, while that stands still or is down, and first of all after every process was killed. The node goes on, the copy ends.
+# Checks duplicate node detection. The data directory of a running node is copied, as when a machine is cloned, and the
+# copy is started at another address: while the original runs, is paused or is down, and as the first process after all
+# nodes were killed. In each case the copy must exit and the original must keep serving.
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
@@ -9,7 +10,7 @@ free_ports 2
 copy_peer=${ports[-2]} copy_client=${ports[-1]}
 
 nodes_serve() { $lockctl status --json | jq -e '[.nodes[] | select(.applied != null) | "\(.applied) \(.state_hash)"] | length == 3 and (unique | length == 1)'; }
-copy_start() { # in the background; its end is awaited by copy_is_told
+copy_start() { # starts the copy in the background; copy_is_told waits for its exit
 	rm -rf "$folder/copy"
 	cp -a "$folder/latest" "$folder/copy"
 	timeout 60 "$lockd" --node 2 --data "$folder/copy" --listen-peer "127.0.0.1:$copy_peer" --listen-client "127.0.0.1:$copy_client" \
@@ -19,7 +20,8 @@ copy_start() { # in the background; its end is awaited by copy_is_told
 copy_has_called() { grep -q 'peer reached: peer=[13]' "$folder/copy.log"; }
 is_a_copy="node 2 runs at 127.0.0.1:${peer_port[2]}, and this is a copy of its data directory; delete $folder/copy here"
 is_old="node 2's data directory was rolled back: .*; delete $folder/copy. Unless node 2 is running on another machine"
-copy_is_told() { # WHAT
+# copy_is_told PATTERN: the copy must exit with status 70 and a reason that matches.
+copy_is_told() {
 	local status=0
 	wait "$copy" || status=$?
 	[ $status -eq 70 ] || fail "the copy ended with $status: $(cat "$folder/copy.log")"
@@ -37,14 +39,14 @@ leader=$(cluster_wait_leader 20) || fail "no leader"
 $lockctl lock x -- true || fail "no lock"
 node2_serves "at first"
 
-# A running node is copied when nothing is being written.
+# The node is idle, so the copy of its directory is consistent.
 cp -a "$folder/node2" "$folder/latest"
 copy_start
 copy_is_told "$is_a_copy"
 [ ! -e "$folder/copy/old-copy" ] || fail "the copy is marked as an old one"
 node2_serves "beside a copy"
 
-# The node stands still, and its address gives no answer, for longer than it takes the copy to be let in.
+# The original is paused, and does not answer at its address, until the copy has connected to a peer.
 kill -STOP "${node_pid[2]}"
 copy_start
 eventually 20 copy_has_called || fail "the copy does not call: $(cat "$folder/copy.log")"

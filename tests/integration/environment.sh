@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# environment.sh BUILD: every key has an environment variable, and a node that is configured as in a container takes its
-# ID from the host name and waits for that name to resolve. The second part needs namespaces of its own.
+# environment.sh BUILD: checks that every configuration key has an environment variable, and that a node configured as
+# in a container takes its ID from the host name and waits for that name to resolve. The second part needs private
+# namespaces.
 if [ -z "${LOCKD_OWN_NETWORK:-}" ] && unshare --net --mount --uts true 2>/dev/null; then
 	LOCKD_OWN_NETWORK=1 exec unshare --net --mount --uts "$0" "$@"
 fi

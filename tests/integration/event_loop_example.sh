@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# event_loop_example.sh BUILD: examples/loop.c has one thread, and answers its input while it waits for a lock, gets it and loses it.
+# event_loop_example.sh BUILD: checks that the single-threaded examples/loop.c responds to input while it waits for a
+# lock and while it holds it, and that it exits when it loses its session.
 . "$(dirname "$0")/setup.bash"
 setup_begin "$1" 1
 node_start 1
@@ -12,7 +13,7 @@ eventually 10 "$lockctl" show busy || fail "busy was not acquired"
 
 coproc "$bin/examples/loop" busy 2>"$folder/err"
 loop=$COPROC_PID
-# answers PATTERN: to one more line
+# answers PATTERN: sends an empty line, and matches the reply against PATTERN.
 answers() { echo >&"${COPROC[1]}" && read -r -t 10 line <&"${COPROC[0]}" && [[ $line =~ $1 ]]; }
 answers '^waiting$' || fail "it says '${line:-}'"
 eventually 10 sh -c "$lockctl show busy --json | jq -e '.waiting == 1'" || fail "it does not queue"

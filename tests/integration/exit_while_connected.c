@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* exit_while_connected AFTER_US: calls exit() while four threads lock and unlock and some connections are still being made, as many programs
- * do that never close anything. OpenSSL takes itself apart then, under those who use it. */
+/* exit_while_connected AFTER_US: checks that exit() is safe while four threads lock and unlock and other clients are
+ * still connecting. Many programs exit without closing anything, and OpenSSL's exit handler then frees state that other
+ * threads still use. */
 #include <lockd/lockd.h>
 
 #include <pthread.h>
@@ -19,7 +20,7 @@ static void *work(void *arg) {
 	struct lockd_grant grant;
 	char name[48], error[512];
 
-	/* Those of the programs before are held until their leases are over. */
+	/* The name includes the PID because the locks of earlier runs stay held until their leases expire. */
 	(void)snprintf(name, sizeof name, "leaving/%d/%td", (int)getpid(), (char *)arg - (char *)NULL);
 	if (lockd_session_open(client, NULL, 10000, &session) != LOCKD_OK) {
 		lockd_last_error(client, error, sizeof error);

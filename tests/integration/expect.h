@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks for programs that use a real cluster. The first one that fails ends the process with 1, from any thread. */
+/* Assertions for programs that use a real cluster. A failure in any thread exits the process with status 1. */
 #ifndef TESTS_INTEGRATION_EXPECT_H
 #define TESTS_INTEGRATION_EXPECT_H
 
@@ -9,7 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/* Only what hangs takes so long. */
+/* Long enough that only a hang reaches it. */
 enum { PATIENCE_MS = 40000 };
 
 #define EXPECT(call, wanted) expect(call, wanted, #call, __FILE__, __LINE__)

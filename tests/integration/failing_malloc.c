@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Preloaded into a process, it lets allocations fail: SCARCE_AFTER of them succeed from the start on, or from SIGUSR1
- * on if SCARCE_ON_SIGNAL is set; then SCARCE_TIMES fail, or all that follow without it. */
+/* An LD_PRELOAD library that makes allocations fail. The first SCARCE_AFTER allocations succeed, counted from the start
+ * or, if SCARCE_ON_SIGNAL is set, from SIGUSR1. The next SCARCE_TIMES allocations fail (default: all). */
 #include <errno.h>
 #include <limits.h>
 #include <signal.h>
@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 
-/* Names of the C library, which hides its parameters' own. */
+/* These functions belong to the C library, whose headers use reserved names for the parameters. */
 /* NOLINTBEGIN(bugprone-reserved-identifier,readability-inconsistent-declaration-parameter-name) */
 extern void *__libc_malloc(size_t bytes);
 extern void *__libc_calloc(size_t n, size_t bytes);

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# fencing.sh BUILD SOURCE RESOURCE…: what examples/fencing protects, each holding a balance: a file, a SQLite database, a PostgreSQL
-# database. A holder reads the balance and is frozen until another one has the lock. What it writes when it thaws is refused, as soon
-# as the other has read and after it has written, so that no change is lost.
+# fencing.sh BUILD SOURCE RESOURCE…: checks that the recipes in examples/fencing protect a balance stored in a file, in
+# SQLite or in PostgreSQL. A holder reads the balance and is paused until a second client has the lock. The first
+# holder's writes must then be rejected, both after the second has read and after it has written, so that no update is
+# lost.
 . "$(dirname "$0")/setup.bash"
 setup_begin "$1" 1
 export bin folder recipes=$2/examples/fencing
@@ -16,13 +17,13 @@ finish() {
 }
 trap finish EXIT
 
-# Below the test's folder, and on no port.
+# Starts PostgreSQL in the test's directory, without a TCP port.
 postgresql_start() {
 	local programs as=()
 	programs=$(find /usr/lib/postgresql -name initdb -printf '%h\n' 2>/dev/null | sort -V | tail -n 1)
 	[ -n "$programs" ] || { echo "PostgreSQL is not installed: apt-get install postgresql"; exit 77; }
 	mkdir "$folder/postgresql"
-	if [ "$(id -u)" -eq 0 ]; then # as which it does not run
+	if [ "$(id -u)" -eq 0 ]; then # PostgreSQL refuses to run as root
 		as=(setpriv --reuid postgres --regid postgres --clear-groups)
 		chmod 711 "$folder"
 		chown postgres: "$folder/postgresql"
@@ -35,7 +36,8 @@ postgresql_start() {
 	eventually 20 "$programs/pg_isready" || fail "PostgreSQL does not start: $(cat "$folder/postgresql.log")"
 }
 
-# balance RESOURCE [VALUE]: reads it, or changes it first, with the token that lockctl has put into the environment
+# balance RESOURCE [VALUE]: prints the balance, after setting it to VALUE if given. Uses the fencing token that lockctl
+# put into the environment.
 balance() {
 	local sql="${2:+UPDATE account SET balance = $2; }SELECT balance FROM account"
 	cd "$folder" || return
@@ -62,14 +64,15 @@ done
 node_start 1
 cluster_wait_leader 20 >/dev/null || fail "no leader"
 
-# What is no fence stays as it is, and a command that no lock protects does not run.
+# `fenced` refuses to overwrite a file that is not a fence file, and to run a command without a lock.
 if [ -e "$folder/balance" ]; then
 	expect_exit 1 "$bin/cli/lockctl" lock "$lock" -- "$bin/examples/fenced" "$folder/balance" true
 	expect_text "$folder/err" 'balance is something else than a fence'
 	expect_exit 64 "$bin/examples/fenced" "$folder/balance.fence" rm "$folder/balance"
 fi
 
-# Frozen as a whole: whoever renews the lease, and whoever writes. It adds 10 to what it has read, once for each file that tells it to.
+# The first holder has its own process group, so that SIGSTOP pauses both lockctl and the writer. Each time a file try.N
+# appears, it tries to write the balance that it read plus 10.
 setsid bash -c '
 	"$bin/cli/lockctl" lock "$lock" --ttl 3s | {
 		read -r LOCKD_LOCK LOCKD_TOKEN
@@ -89,7 +92,7 @@ first=$!
 eventually 10 test -e "$folder/first.has-read" || fail "the first holder: $(cat "$folder/first.err")"
 kill -STOP -- "-$first"
 
-# The first one thaws while this one has only read, and tries again when it has written.
+# The second holder resumes the first after reading the balance, and makes it try again after writing.
 expect_exit 0 "$bin/cli/lockctl" lock "$lock" --wait 20s -- bash -c '
 	first_tries() {
 		touch "$folder/try.$1"

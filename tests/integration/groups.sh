@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A cluster that was founded with three Raft groups: each has a leader, also after its node dies and after a change of members, and
-# status, metrics, check and recover speak of all of them.
+# Checks a cluster bootstrapped with three Raft groups. Each group has a leader, also after its leader is killed and
+# after a membership change. Status, metrics, `lockd check` and `lockd recover` cover all groups.
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
@@ -9,7 +9,7 @@ lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
 node_start 1 --groups 3 --listen-metrics 127.0.0.1:0
 for i in 2 3; do node_start $i --groups 3; done
 
-# leads GROUP: who does, as all who answer say
+# leads GROUP: prints the group's leader if all responding nodes agree on it.
 leads() {
 	$lockctl status --json | jq -r --argjson group "$1" \
 		'[.nodes[] | select(.status == "OK") | {group, leader}, (.groups[] | {group, leader}) | select(.group == $group) | .leader]
@@ -34,13 +34,13 @@ moved() { [ "$(leads 2)" != "$lost" ] && all_are_led; }
 eventually 20 moved || fail "nobody has taken over group 2: $($lockctl status --json)"
 node_start "$lost"
 
-# Whoever is removed is needed by no group any more.
+# No group depends on a node after its removal.
 eventually 20 members_are '1:voter 2:voter 3:voter' || fail "$($lockctl cluster members)"
 expect_exit 0 "$lockctl" --timeout 20s cluster remove 3
 node_kill 3
 eventually 20 all_are_led || fail "a group needs the node that was removed: $($lockctl status --json)"
 
-# One is left, and has all groups.
+# A single surviving node has the data of all groups and can be recovered.
 for i in 1 2; do node_kill $i; done
 expect_exit 0 "$lockd" check "$folder/node1"
 for group in 2 3; do expect_text "$folder/out" "^  group $group +last entry [1-9]"; done

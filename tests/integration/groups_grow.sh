@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck disable=SC2086 # $lockctl holds a command with options.
-# groups_grow.sh BUILD: the life of a cluster that began with one group. It grows while locks are held, serves programs of the first
-# release, is balanced, restarts, gets another node, and is recovered from that one alone.
+# groups_grow.sh BUILD: checks the life cycle of a cluster that starts with one group. It gains groups while locks are
+# held, serves clients of the first release, is balanced and restarted, gains a node, and is recovered from that node
+# alone.
 . "$(dirname "$0")/../released/released.bash"
 cluster_begin "$1" 4
 unpack ./old
@@ -11,7 +12,7 @@ endpoints_are 1 2 3
 peers_are 1 2 3
 for i in 1 2 3; do node_start $i; done
 
-# says FILTER ARGUMENT…: it is true of what lockctl prints as JSON
+# says FILTER ARGUMENT…: succeeds if the jq FILTER is true for the output of `lockctl ARGUMENT… --json`.
 says() { $lockctl "${@:2}" --json | jq -e "$1" >/dev/null; }
 expect_json() { says "$@" || fail "not $1: $($lockctl "${@:2}" --json 2>&1)"; }
 await_json() { eventually 40 says "$@" || expect_json "$@"; }
@@ -40,14 +41,14 @@ expect_exit 64 $lockctl cluster grow 2
 expect_exit 64 $lockctl cluster move job --to 4
 expect_exit 64 $lockctl cluster move --slots 1024 --to 2
 
-# A held lock moves, and the rules are there before it.
+# A held lock moves, and the access rules already apply in the target group.
 expect_exit 0 $lockctl cluster move job closed/door --to 2
 expect_json '.place.group == 2 and .place.locks == 1' cluster groups job
 expect_json "$unchanged" show job
 expect_json '[.locks[].name] == ["job", "pair/a", "pair/b"]' ls
 expect_exit 77 $lockctl lock closed/door --try -- true
 
-# Of two holders whose locks move one dies. The other one's lease is renewed in the new group.
+# The locks of two holders move, and one holder is killed. The other holder's lease is renewed in the new group.
 $lockctl lock '{lease}lives' --ttl 6s >/dev/null &
 lives=$!
 $lockctl lock '{lease}dies' --ttl 7s >/dev/null &
@@ -56,14 +57,15 @@ await_json '.locks | length == 2' ls '{lease}'
 expect_exit 0 $lockctl cluster move '{lease}' --to 3
 { kill -KILL $dies && wait $dies; } 2>/dev/null
 
-# One request holds in two slots.
+# A slot cannot move while a multi-lock request holds locks both in it and in another slot.
 expect_exit 75 $lockctl cluster move pair/a --to 3
 expect_text "$folder/err" 'slot [0-9]+ not moved: .* multi-lock request'
 kill $pair
 wait $pair
 expect_exit 0 $lockctl cluster move pair/a legacy --to 3
 
-# The first release sees all groups, draws what it uses to the first one, and keeps it there.
+# A client of the first release can read all groups. A slot in which it takes a lock moves to group 1, and stays there
+# while the lock is held.
 LD_LIBRARY_PATH=$old/client-lib "$old/cli/lockctl" --timeout 40s lock legacy --ttl 2m >/dev/null &
 legacy=$!
 await_json .token show legacy
@@ -85,7 +87,7 @@ await_json '[.locks[].name] == ["{lease}lives"]' ls '{lease}'
 kill $lives
 wait $lives || fail "the holder of a lock that has moved ends with $?"
 
-# All nodes end, one of them in good order, and start with the configuration that knows nothing of groups.
+# All nodes stop, one of them cleanly, and restart with a configuration that does not mention groups.
 expect_exit 0 $lockctl cluster move job closed/door --to 3
 before=$(ranges)
 node_kill 1 TERM || fail "node 1 ends with $?"
@@ -94,7 +96,7 @@ for i in 1 2 3; do node_start $i; done
 expect_json "$unchanged" show job
 [ "$(ranges)" = "$before" ] || fail "slots lie elsewhere after a restart: $(ranges)"
 
-# A node that comes later has all groups: without it they have no majority.
+# A node that joins later replicates all groups. Once nodes 1 and 2 are killed, no group has a majority without it.
 peers_are 1 2 3 4
 node_start 4
 eventually 40 candidates_are 4 || fail "node 4 does not call"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# groups_locking.sh BUILD: three processes whose locks lie in three groups. Programs and lockctl use them as if there were one; then the
-# same while nodes are killed with -9.
+# groups_locking.sh BUILD: checks that the library and lockctl use locks in three groups as if there were only one
+# group. The library test is then repeated while nodes are killed with SIGKILL.
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 3
 export LOCKD_ENDPOINTS=$endpoints
@@ -9,7 +9,7 @@ lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i --groups 3; done
 cluster_wait_leader 20 >/dev/null || fail "no leader"
 
-# Locks of all groups in one request, one list and one stream; each has its session there.
+# One request, one list and one watch cover locks in all groups, and all locks show the same session ID.
 "$lockctl" watch many/ >"$folder/news" 2>"$folder/watch.err" &
 watch=$!
 names=()
@@ -23,7 +23,7 @@ jq -e '[.locks[] | .name] | length == 12 and . == sort' "$folder/out" >/dev/null
 jq -e '[.locks[].session] | unique | length == 1' "$folder/out" >/dev/null || fail "one session has several IDs"
 groups=$(for name in "${names[@]}"; do "$lockctl" cluster groups "$name" --json | jq '.groups[0].group'; done | sort -u | tr '\n' ' ')
 [ "$groups" = "1 2 3 " ] || fail "the locks lie in the groups $groups"
-# In each group the watch begins when it can.
+# The watch starts at a different time in each group, so repeat until it has reported all locks.
 heard() {
 	"$lockctl" lock "${names[@]}" -- true
 	[ "$(awk '$2 == "released" {print $3}' "$folder/news" | sort -u | wc -l)" -eq 12 ]
@@ -32,7 +32,7 @@ eventually 20 heard || fail "the watch has not told of all locks: $(cat "$folder
 kill $watch
 wait $watch 2>/dev/null
 
-# Where one of them is held, the others go back.
+# If one of the locks is held, the failed request releases the others.
 "$lockctl" lock many/7 >"$folder/holder" &
 holder=$!
 eventually 10 grep -q many/7 "$folder/holder" || fail "many/7 is not granted"
@@ -40,7 +40,7 @@ expect_exit 75 "$lockctl" lock "${names[@]}" --try -- true
 only_one() { [ "$("$lockctl" ls many/ --json | jq '.locks | length')" -eq 1 ]; }
 eventually 5 only_one || fail "a request that failed holds locks: $("$lockctl" ls many/)"
 
-# Whoever ends the session of one group ends what its program holds.
+# Ending the session that a lock shows makes its holder lose the lock.
 session=$("$lockctl" ls many/ --json | jq -r '.locks[0].session')
 expect_exit 0 "$lockctl" session end "$session"
 code=0

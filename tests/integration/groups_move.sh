@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# groups_move.sh BUILD [NODES]: 1,000 held locks and 1,000 waiters (move_under_load.c) move between groups under load, while the leaders of source,
-# target and controller are killed with -9. Nothing is lost or granted twice, and the order is kept. Prints how long a slot pauses.
-# Of more than three NODES each further group has three.
+# groups_move.sh BUILD [NODES]: moves 1,000 held locks and 1,000 waiters (move_under_load.c) between groups under load,
+# while the leaders of the source, target and controller groups are killed with SIGKILL. Checks that no lock is lost or
+# granted twice and that the queue order is kept. Prints how long a slot is unavailable. With more than three NODES, the
+# replication factor is 3.
 . "$(dirname "$0")/test.bash"
 nodes=${2:-3}
 cluster_begin "$1" "$nodes"
@@ -20,12 +21,13 @@ mkfifo "$folder/orders" "$folder/answers"
 convoy=$!
 exec {orders}>"$folder/orders" {answers}<"$folder/answers"
 read -r answer <&$answers || fail "the convoy does not line up"
-# ask LINE: sets $answer
+# ask LINE: sends a command to move_under_load, and stores the reply in $answer.
 ask() { (echo "$*" >&$orders) && read -r answer <&$answers || fail "the convoy has ended at '$*'"; }
 all_are_led() { $lockctl cluster groups --json >"$folder/layout" && jq -e 'all(.groups[]; .leader > 0)' "$folder/layout"; }
 settled() { all_are_led && jq -e .settled "$folder/layout"; }
 
-# round WHAT ROLE…: all go from source to target, and the leaders of these groups die on the way. Again if all had arrived by then.
+# round WHAT ROLE…: moves all slots from the source to the target, and kills the leaders of the ROLE groups meanwhile.
+# Tries up to three times if no slot was left to move at the time of the kill.
 # shellcheck disable=SC2034 # It is read as ${!role}.
 controller=1 order=move
 round() {
@@ -38,7 +40,7 @@ round() {
 		ask "$order" "$target" $(for node in "${victims[@]}"; do echo "${node_pid[$node]}"; done)
 		left=$answer
 		for node in "${victims[@]}"; do wait "${node_shell[$node]}"; done
-		# The move must end without one of them.
+		# The move must complete while the first killed node is still down.
 		for node in "${victims[@]:1}"; do node_start "$node"; done
 		eventually 60 settled || fail "$what: the move does not end: $($lockctl cluster groups 2>&1)"
 		jq -e ".hindered == [] and .groups[$source - 1].locks == 0 and .groups[$target - 1].locks >= 1000" "$folder/layout" >/dev/null ||
@@ -60,7 +62,7 @@ ask drain
 wait $convoy || fail "the convoy ends with $?"
 echo "$answer"
 
-# A guest that came with nothing but old results is unknown to its library, and expires.
+# A migrated session that carries only old results is unknown to its client, so it stays until it expires.
 expect_exit 0 "$lockctl" session ls --json --timeout 40s
 jq -e 'all(.sessions[]; .held + .waiting == 0)' "$folder/out" >/dev/null || fail "closed sessions have left something: $(cat "$folder/out")"
 echo "$(jq '.sessions | length' "$folder/out") empty guests are left to expire"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# groups_move_stress.sh BUILD [MOVES [KILLS]]: the library under slots that never rest (move_stress.c), and nodes that die meanwhile.
+# groups_move_stress.sh BUILD [MOVES [KILLS]]: checks the client library while slots move continuously (move_stress.c)
+# and nodes are killed.
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 3
 for i in 1 2 3; do node_start $i; done

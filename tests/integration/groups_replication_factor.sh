@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck disable=SC2086 # $lockctl holds a command with options.
-# groups_replication_factor.sh BUILD: groups that live on three of five voters. The others are spared their entries and serve programs all the
-# same, those of the first release too. Members change, one group loses its majority, and a node that stood by is recovered.
+# groups_replication_factor.sh BUILD: checks groups that are replicated on three of five voters. The standby replicas do
+# not receive a group's log entries but still serve clients, including those of the first release. The test then changes
+# the membership, makes one group lose its majority, and recovers the cluster from a standby replica.
 . "$(dirname "$0")/../released/released.bash"
 cluster_begin "$1" 5
 unpack ./old
 lockctl="$bin/cli/lockctl --timeout 40s"
-# Short logs, so that who catches up needs a snapshot.
+# Keep the logs short, so that a replica needs a snapshot to catch up.
 start() { node_start "$1" --groups 2 --checkpoint-log-entries 16 --trailing-log-bytes 1; }
 for i in 1 2 3 4 5; do start $i; done
 
@@ -15,7 +16,8 @@ says() { $lockctl "${@:2}" --json | jq -e "$1" >/dev/null; }
 expect_json() { says "$@" || fail "not $1: $($lockctl "${@:2}" --json 2>&1)"; }
 await_json() { eventually 40 says "$@" || expect_json "$@"; }
 voters_are() { await_json ".settled and ([.groups[].voters] | join(\" \")) == \"$1\"" cluster groups; }
-# Of group 2 nodes 1 and 5 lack what all of its voters have. Reads that may go to any node do not wake them.
+# Succeeds if the standby replicas of group 2 (nodes 1 and 5) lag behind all its voters. Stale reads that any node may
+# serve must not make them catch up.
 falls_behind() {
 	for i in 1 2 3 4 5; do $lockctl lock '{job}busy' -- true && $lockctl ls --read stale; done
 	says '[.nodes | sort_by(.node)[].groups[0].applied] | ([.[0], .[4]] | max) + 40 < (.[1:4] | min)' status
@@ -42,7 +44,7 @@ lockctl="old_lockctl --timeout 40s" expect_json "$held" show job --read stale --
 lockctl="old_lockctl --timeout 40s" expect_json '[.locks[].name] == ["job"]' ls
 expect_json '.groups == 3' backup "$folder/backup" --node 1
 
-# The groups find other nodes when the voters change, and a learner has all of them.
+# Groups are reassigned when the voters change, and a learner replicates all groups.
 expect_exit 0 $lockctl cluster demote 3
 voters_are "1,2,4,5 2,4,5 1,4,5"
 await_json '.nodes[] | select(.node == 3) | [.groups[].role] == ["follower", "follower"]' status
@@ -52,7 +54,7 @@ expect_exit 0 $lockctl cluster copies 3
 voters_are "1,2,3,4,5 2,3,4 3,4,5"
 expect_json "$held" show job
 
-# Two nodes of five are the majority of group 3, and of no other.
+# Without nodes 4 and 5, only group 3 loses its majority.
 for i in 4 5; do node_kill $i; done
 await_json '[.groups[].leader > 0] == [true, true, false]' cluster groups
 expect_exit 0 $lockctl lock '{job}busy' -- true

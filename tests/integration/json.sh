@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# json.sh BUILD SOURCE: what every verb prints with --json is as docs/lockctl.schema.json says, with no word that it lacks.
+# json.sh BUILD SOURCE: checks that the --json output of every verb matches docs/lockctl.schema.json and has no field
+# that the schema omits.
 . "$(dirname "$0")/test.bash"
 python3 -c 'import jsonschema' 2>/dev/null || { echo "skipped: python3-jsonschema is missing"; exit 77; }
 cluster_begin "$1" 4
@@ -13,7 +14,7 @@ peers_are 1 2 3 4
 node_start 4
 eventually 20 candidates_are 4 || fail "node 4 does not call"
 
-# Somebody holds, somebody waits, somebody leads, one lock rests, one is shared.
+# Create a held lock with a waiter, an election with a leader, a shared lock and a lock in cooldown.
 $lockctl lock jobs/held --label 'a "quoted" label' >/dev/null &
 eventually 5 "$lockctl" show jobs/held || fail "nobody holds jobs/held"
 $lockctl lock jobs/held >/dev/null &

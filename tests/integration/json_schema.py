@@ -16,7 +16,7 @@ import jsonschema
 LOCKCTL, SCHEMA, FOLDER = sys.argv[1:4]
 LEASE_TOKEN = subprocess.check_output([LOCKCTL, "lease", "acquire", "jobs/renewed", "--ttl", "10m"], text=True).strip()
 
-# What to type for each verb; several where the shape depends on the state of affairs.
+# The arguments to test for each verb. A verb has several entries if the shape of its output varies.
 LINES: dict[str, list[list[str]]] = {
     "lock": [["lock", "free"]],
     "campaign": [["campaign", "vacant", "10.0.0.2:80"]],
@@ -42,7 +42,7 @@ LINES: dict[str, list[list[str]]] = {
     "cluster copies": [["cluster", "copies", "all"]],
     "cert ls": [["cert", "ls", "--dir", FOLDER + "/certs"]],
 }
-# These print a line and go on until they are told to end.
+# These verbs print one line and then run until they receive a signal.
 HOLDING = ("lock", "campaign")
 
 
@@ -57,7 +57,7 @@ def verbs_with_json() -> Iterator[str]:
 def documents(verb: str, line: list[str]) -> list[Any]:
     process = subprocess.Popen([LOCKCTL, *line, "--json"], stdout=subprocess.PIPE, text=True)
     assert process.stdout is not None
-    if verb == "watch":  # something must happen meanwhile
+    if verb == "watch":  # generate events until the watch exits
         while process.poll() is None:
             subprocess.run([LOCKCTL, "lock", "passing", "--", "true"], check=True)
     if verb in HOLDING:
@@ -70,7 +70,7 @@ def documents(verb: str, line: list[str]) -> list[Any]:
 
 
 def words_of(schema: dict[str, Any], part: dict[str, Any]) -> dict[str, Any]:
-    """The properties that a part of the schema knows, its references included."""
+    """Returns the properties that a part of the schema defines, directly or through references."""
     known: dict[str, Any] = {}
     if "$ref" in part:
         known |= words_of(schema, schema["$defs"][part["$ref"].split("/")[-1]])

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sessions with thousands of waiters or locks, against a real cluster. */
+/* Checks sessions with thousands of waiters or locks against a real cluster, and that the holder of an election is
+ * notified of a recall and a revocation. */
 #include "tests/integration/expect.h"
 
 #include <lockd/admin.h>

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# lease.sh BUILD: leases by name, with a separate lockctl process for every step.
+# lease.sh BUILD: checks leases by name, with a separate lockctl process for every step.
 . "$(dirname "$0")/setup.bash"
 setup_begin "$1" 3
 export LOCKD_ENDPOINTS=$endpoints
@@ -64,7 +64,7 @@ eventually 15 has_waiters deploy 2 || fail "the interrupted request stays in the
 sleep 4
 expect_exit 0 "$lockctl" lease release deploy "$first"
 wait $second || fail "the waiting lease is not granted"
-# Nothing renews it, so the session follows after the TTL.
+# The second lease is never renewed, so the session gets the lock after its TTL.
 wait $third || fail "the session is not granted the lock"
 [ "$(cat "$folder/second")" -gt "$first" ] || fail "the token does not increase"
 [ "$(cat "$folder/third")" -gt "$(cat "$folder/second")" ] || fail "the session has overtaken the lease"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lock-cursor PREFIX COUNT: lockd_look_next() returns each of the COUNT locks once and in order, for any page size and
- * although the slot of the next lock moves between two pages. */
+/* lock-cursor PREFIX COUNT: checks that lockd_look_next() returns each of the COUNT locks once and in order, for
+ * several page sizes, even if the slot of the next lock moves between two pages. */
 #include "expect.h"
 
 #include <lockd/groups.h>

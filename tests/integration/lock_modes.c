@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every kind of hold against a real cluster, on the public header only: what may stand beside what, what must wait, what
- * the operators' orders and the news say. Ends with 1 at the first thing that is otherwise. */
+/* Checks every lock mode against a real cluster, using only the public API: which requests are compatible and which
+ * must wait, session handover, admin operations and events. Exits with status 1 at the first failed check. */
 #include <lockd/admin.h>
 #include <lockd/lockd.h>
 
@@ -114,7 +114,7 @@ static void rests(void) {
 	EXPECT(lockd_hold_release(hold, 0, TIMEOUT_MS), LOCKD_OK);
 }
 
-/* Whatever becomes of it between uses, its tokens grow. */
+/* The fencing tokens of a cached lock increase, even if another session acquires it between uses. */
 static void kept(void) {
 	const char *name = "holds/kept";
 	struct lockd_with keep = with(&name, 1, LOCKD_FOREVER);

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# lock_modes.sh BUILD: lock_modes.c on three processes, first in peace, then while leaders are killed with -9.
+# lock_modes.sh BUILD: runs lock_modes.c on three nodes, first without faults, then while leaders are killed with
+# SIGKILL.
 . "$(dirname "$0")/setup.bash"
 setup_begin "$1" 3
 for i in 1 2 3; do node_start $i; done

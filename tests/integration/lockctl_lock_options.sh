@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# lockctl_lock_options.sh BUILD: what lockctl makes of locks that are shared, counted, several, at rest, asked back or taken, and what it
-# answers to questions about them.
+# lockctl_lock_options.sh BUILD: checks lockctl with shared locks, semaphores, multi-lock requests, cooldowns, recalls
+# and revocations, and the verbs that report on them.
 . "$(dirname "$0")/setup.bash"
 setup_begin "$1" 3
 for i in 1 2 3; do node_start $i; done
@@ -10,7 +10,7 @@ lockctl=$bin/cli/lockctl
 eventually 20 "$lockctl" lock ready --shared -- true || fail "the cluster does not come to know such requests"
 is_held() { "$lockctl" show "$1"; }
 
-# Several, in whatever order they are named.
+# A multi-lock request accepts its names in any order.
 expect_exit 0 "$lockctl" lock b a -- sh -c 'echo "$LOCKD_TOKENS"; test "${LOCKD_TOKENS%%"
 "*}" = "b $LOCKD_TOKEN"'
 expect_text "$folder/out" '^a [0-9]+$'
@@ -18,7 +18,7 @@ expect_exit 64 "$lockctl" lock a make all
 expect_text "$folder/err" 'put -- before the command'
 expect_exit 64 "$lockctl" lock a a -- true
 
-# Shared and counted.
+# Shared locks and semaphores.
 "$lockctl" lock shared --shared -- sleep 60 &
 "$lockctl" lock pool --permits 2/3 -- sleep 60 &
 eventually 10 is_held shared && eventually 10 is_held pool || fail "not held"
@@ -30,7 +30,8 @@ expect_exit 64 "$lockctl" lock pool --permits 4/3 -- true
 expect_exit 0 "$lockctl" why pool
 expect_text "$folder/out" '2 of 3 permits'
 
-# Once per night: by whoever is first, whatever becomes of it; not by who waits.
+# With --once-per, the first holder runs the command and starts the cooldown even if it fails. The waiter does not run
+# it.
 "$lockctl" lock nightly --once-per 1h -- sh -c "echo ran >>$folder/ran; sleep 1; exit 3" &
 first=$!
 eventually 10 is_held nightly || fail "nightly is not held"
@@ -44,13 +45,13 @@ expect_text "$folder/out" 'is in cooldown'
 expect_exit 0 "$lockctl" wake nightly
 expect_exit 1 "$lockctl" wake nightly
 expect_exit 0 "$lockctl" lock nightly --try -- true
-# What never started does not count, nor does a host that is lost.
+# No cooldown starts if the command cannot be executed or the holder is killed.
 expect_exit 127 "$lockctl" lock nightly --once-per 1h -- /nonexistent
 expect_exit 0 "$lockctl" lock nightly --try -- true
 "$lockctl" lock nightly --once-per 1h --ttl 3s -- sleep 60 &
 eventually 10 is_held nightly || fail "nightly is not held"
 kill -9 $!
-# A delay is the other way round: it follows a host that is lost, and no release.
+# A lock-delay is the opposite: it starts after the holder is killed, but not after a release.
 expect_exit 0 "$lockctl" lock delayed --delay 1h -- true
 "$lockctl" lock delayed --delay 1h --ttl 3s -- sleep 60 &
 eventually 10 is_held delayed || fail "delayed is not held"
@@ -59,7 +60,7 @@ expect_exit 0 "$lockctl" lock nightly --wait 20s -- true
 eventually 20 sh -c "'$lockctl' why delayed | grep -q 'is in cooldown'" || fail "no delay: $("$lockctl" why delayed)"
 expect_exit 75 "$lockctl" lock delayed --try -- true
 
-# Candidates say their value before they lead.
+# The value of a candidate is visible while it waits.
 "$lockctl" campaign service 10.0.0.1:5432 &
 leader=$!
 eventually 10 is_held service || fail "nobody leads"
@@ -68,7 +69,7 @@ standby=$!
 eventually 10 sh -c "'$lockctl' why service | grep -q '1. in the queue: .* 10.0.0.2:5432'" || fail "$("$lockctl" why service)"
 kill $leader $standby
 
-# Asked back, held for too long, taken.
+# Recall, revocation, max-hold and session termination.
 for how in recall break "break --now"; do
 	"$lockctl" lock deploy -- sleep 60 2>"$folder/deploy" &
 	eventually 10 is_held deploy || fail "deploy is not held"
@@ -86,7 +87,7 @@ expect_exit 0 "$lockctl" session end "$("$lockctl" show deploy --json | jq -r .h
 expect_exit 0 "$lockctl" lock deploy --try -- true
 kill -9 $!
 
-# What has happened, and what holds.
+# History, token checks and watches.
 expect_exit 0 "$lockctl" history deploy --json
 [ "$(jq -r '[.history[].event] | .[0:3] | join(" ")' "$folder/out")" = "released granted broken" ] || fail "$(cat "$folder/out")"
 expect_exit 0 "$lockctl" lock checked -- sh -c "$lockctl check checked \$LOCKD_TOKEN"

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# monitoring.sh BUILD SOURCE: the alert rules and the dashboard of examples/monitoring with a Prometheus that watches three nodes:
-# the rules load and ring when they should, each panel has something to show, and nobody is alarmed without need.
+# monitoring.sh BUILD SOURCE: checks the alert rules and the dashboard in examples/monitoring with a Prometheus server
+# that scrapes three nodes. The rules load and fire when they should, every panel has data, and no alert fires for a
+# healthy cluster.
 . "$(dirname "$0")/test.bash"
 command -v prometheus >/dev/null || { echo "skipped: prometheus is missing"; exit 77; }
 from=$2/examples/monitoring
@@ -29,7 +30,7 @@ prometheus --config.file="$folder/prometheus.yml" --storage.tsdb.path="$folder/t
 prometheus=$!
 trap 'kill $prometheus 2>/dev/null; wait $prometheus; cluster_end' EXIT
 
-# Something of everything: locks taken at once and after a wait, requests that are refused.
+# Generate data for all panels: immediate grants, grants after a wait, and rejected requests.
 (while :; do
 	$lockctl lock busy -- true & $lockctl lock busy -- sleep 0.1
 	wait $!
@@ -39,7 +40,7 @@ load=$!
 trap 'kill $load $prometheus 2>/dev/null; wait $prometheus; cluster_end' EXIT
 
 ask() { promtool query instant "http://$web" "$1" 2>&1; }
-# "{…} => 0.0048 @[…]"; NaN: nothing was counted
+# A result looks like "{…} => 0.0048 @[…]". NaN means that there were no samples.
 shows_something() { ask "$1" | grep -E '=> ' | grep -vq '=> NaN'; }
 while IFS=$'\t' read -r title query; do
 	eventually 40 shows_something "${query//\$__rate_interval/20s}" || fail "the panel '$title' shows nothing: $query: $(ask "${query//\$__rate_interval/20s}")"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* move_lock_modes: every kind of hold, and who looks at it, while its slot moves. For a cluster of several groups. */
+/* move_lock_modes: checks every lock mode, observers and watches while the lock's slot moves. The cluster must have
+ * several groups. */
 #include "expect.h"
 
 #include <lockd/groups.h>
@@ -7,10 +8,10 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-/* Longer than the test: what becomes free does not because of time. */
+/* An hour outlasts the test, so no lock becomes free through expiry. */
 enum { HOUR_MS = 3600 * 1000, PENDING = -1 };
 
-/* The mover has a handle of its own, so that the program hears of a move only as any other would. */
+/* Moves are requested through a separate client, so that `client` learns of them as any other client would. */
 static struct lockd_client *client, *mover;
 static struct lockd_session *a, *b;
 
@@ -25,7 +26,7 @@ static bool lies_in(uint32_t slot, uint32_t group) {
 	return there;
 }
 
-/* To the next group. */
+/* Moves the lock's slot to the next group, and waits until it is there. */
 static void move(const char *name) {
 	uint32_t slot = lockd_slot_of(name), group;
 	struct lockd_layout *layout;
@@ -37,7 +38,7 @@ static void move(const char *name) {
 	AWAIT(lies_in(slot, group));
 }
 
-/* Holders and waiters. */
+/* Returns the number of holders and waiters. */
 static uint64_t count(const char *name) {
 	struct lockd_views *views;
 	enum lockd_status status = lockd_look(mover, name, NULL, PATIENCE_MS, &views);
@@ -134,7 +135,7 @@ static void resting(void) {
 	OK(lockd_hold_release(hold, 0, PATIENCE_MS));
 }
 
-/* Slots move that the request has reached, waits in, and has not asked yet. */
+/* Moves the slots of a multi-lock request: one already acquired, one in which it waits, and one not yet requested. */
 static void several_names(void) {
 	const char *const names[] = {"guests/{x}1", "guests/{y}1", "guests/{y}2", "guests/{z}1"};
 	struct lockd_hold *hold;
@@ -205,7 +206,8 @@ static void looked_at(void) {
 		uint64_t token = take_anew(name, &hold);
 
 		AWAIT(observed == token);
-		/* A watch begins in each group when it can. From the second time round it misses nothing. */
+		/* A watch starts at a different time in each group, so it may miss events until the lock has been in
+		 * every group once. */
 		AWAIT(watched >= token || (i < 3 && !take_anew(name, &hold)));
 		move(name);
 	}
@@ -229,7 +231,7 @@ static void closed(void) {
 	}
 }
 
-/* The lock moves at one of the four moments of its handing on. */
+/* Moves the lock at one of the four stages of a session handover. */
 static void inherited(int moment) {
 	const char *name = "guests/estate", *secret = "sixteen bytes or more";
 	struct lockd_session *session = open_session();

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* move_stress MOVES: threads use a few locks in every way that the library has, while the cluster grows to three groups and the
- * slots of these locks make so many moves. Nobody may meet another holder, a smaller token or a lost session, and leases are so
- * long that a lock which is left behind anywhere stops everybody. */
+/* move_stress MOVES: threads use a few locks through plain, cached and multi-lock requests while the cluster grows to
+ * three groups and makes MOVES moves of their slots. The test fails on two concurrent holders, a fencing token that
+ * does not increase, or a lost session. Leases are long, so a leaked lock blocks the threads and fails the test too. */
 #include <lockd/groups.h>
 #include <lockd/hold.h>
 #include <pthread.h>
@@ -43,7 +43,7 @@ static void use(int lock, uint64_t token) {
 	uses++;
 }
 
-/* Some give up at once, and some close the session instead of a release. */
+/* Some calls time out almost at once, and some close the session instead of releasing the lock. */
 static void take_plainly(struct worker *worker, int lock) {
 	int die = rand_r(&worker->seed) % 8;
 	struct lockd_grant grant;
@@ -62,7 +62,7 @@ static void take_plainly(struct worker *worker, int lock) {
 	worker->session = NULL;
 }
 
-/* One that is kept, or several. */
+/* Acquires one cached lock, or several locks in one request. */
 static void take_with(struct worker *worker, int first) {
 	int n = 1 + rand_r(&worker->seed) % (LOCKS - first);
 	const struct lockd_with with = {.size = sizeof with,
@@ -97,7 +97,7 @@ static void *work(void *arg) {
 	return NULL;
 }
 
-/* A lock that is held all the time shows once in every list. */
+/* Moves random slots, and checks that a lock which is held throughout appears exactly once in every list. */
 static void stir(struct lockd_client *client, uint32_t moves) {
 	struct lockd_lock_list *list;
 	struct lockd_layout *layout;

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* move_under_load: 1,000 held locks and 1,000 waiters in the slots of {0} to {49}, and threads that fight over other locks there. It prints a
- * line when all stand, and one for each line that it reads:
+/* move_under_load: checks that slot moves preserve locks and queues. Creates 1,000 held locks and 1,000 waiters in the
+ * slots of {0} to {49}, and threads that contend for other locks in these slots. Prints a line when it is ready, and
+ * one for each command that it reads:
  *
- *   move GROUP [PID…]   sends the slots there, and kills these processes when some have gone; prints how many had not
- *   tear GROUP [PID…]   the same, but kills when the heavy slot has left one group and has not arrived in the other
- *   check               holders, tokens, values and queues are as they were; prints the longest calls since the last check
- *   drain               every lock goes through its queue, in order and to one at a time; then it ends */
+ *   move GROUP [PID…]   moves the slots to GROUP, and kills the processes when some have moved; prints how many had not
+ *   tear GROUP [PID…]   the same, but kills when the large slot {0} has been exported and not yet imported
+ *   check               verifies holders, tokens, values and queues; prints the longest calls since the last check
+ *   drain               passes every lock through its queue, in order and to one holder at a time; then exits */
 #include "expect.h"
 
 #include <lockd/groups.h>
@@ -20,10 +21,10 @@
 enum {
 	LOCKS = 1000,
 	TAGS = 50,
-	HEAVY = 200, /* the first locks lie in {0}, with values that fill four entries of the log */
+	HEAVY = 200, /* the first locks are in slot {0}; their values fill four log entries */
 	HEAVY_BYTES = 4000,
-	RANKS = 4,  /* so many wait for every fourth lock */
-	TEAMS = 10, /* each has a session that holds and RANKS that wait, for a tenth of the locks */
+	RANKS = 4,  /* the number of waiters for every fourth lock */
+	TEAMS = 10, /* each covers a tenth of the locks, with one holding session and RANKS waiting sessions */
 	FIGHTERS = 4,
 	TTL_MS = 30000,
 };
@@ -31,7 +32,7 @@ enum {
 static struct lock {
 	char name[32];
 	_Atomic uint64_t token;
-	atomic_int turn, granted; /* the rank that may have it, and how many have had it */
+	atomic_int turn, granted; /* the rank that may hold the lock, and the number of grants so far */
 	struct claim {
 		struct lock *lock;
 		struct lockd_session *session;
@@ -40,7 +41,7 @@ static struct lock {
 	} claims[1 + RANKS];
 } locks[LOCKS];
 
-/* Two fighters want each: one in the heavy slot, one in a light one. */
+/* Two threads contend for each of these locks. One is in the large slot, the other in a small one. */
 static struct prize {
 	const char *name;
 	atomic_bool held;
@@ -110,7 +111,7 @@ static void *fight(void *user) {
 	return NULL;
 }
 
-/* Holders and waiters, as the cluster lists them. */
+/* Returns the number of holders and waiters that the cluster lists. */
 static size_t count_claims(void) {
 	struct lockd_lock_list *list;
 	size_t n;
@@ -162,7 +163,7 @@ static int count_elsewhere(const uint32_t slots[TAGS], uint32_t group) {
 	return n;
 }
 
-/* While it is parcels it has no locks in any group. */
+/* Between export and import, the slot has no locks in any group. */
 static bool has_departed(uint32_t slot, uint32_t group, int *ret_on_its_way) {
 	struct lockd_layout *layout;
 	bool arrived;
@@ -199,7 +200,7 @@ static void check(void) {
 	struct lockd_lock_list *list, *one;
 	long longest_us[2];
 
-	/* Calls that a move has held up count for that move. */
+	/* Wait for the calls that the last move delayed, so that their latency is attributed to that move. */
 	for (int i = 0; i < 2; i++) {
 		long grants = prizes[i].grants;
 

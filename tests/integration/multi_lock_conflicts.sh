@@ -16,7 +16,7 @@ for groups in 1 2; do
 	expect_text "$folder/err" 'lock: z: .*held by .*rival'
 	expect_exit 75 "$lockctl" lock z -- "$lockctl" lock a z --wait 50ms -- true
 	expect_text "$folder/err" 'lock: z: '
-	# A compatible holder is no conflict.
+	# A compatible holder does not count as a conflict.
 	expect_exit 75 "$lockctl" lock a --shared -- "$lockctl" lock z -- "$lockctl" lock a z --shared --try -- true
 	expect_text "$folder/err" 'lock: z: '
 	expect_exit 75 "$lockctl" lock a y --try -- true

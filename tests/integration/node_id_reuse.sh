@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The number of a member on another folder: a machine that was installed anew takes the member's place with "remove" and "add", one
-# right behind the other; and of two machines that go by one number status shows both.
+# Checks the reuse of a node ID with another data directory. A reinstalled node replaces the old member through `cluster
+# remove` followed immediately by `cluster add`. If two running nodes have the same ID, status shows both.
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl
@@ -26,7 +26,7 @@ other=127.0.0.1:${ports[-1]}
 while port_is_free "${ports[-1]}"; do kill -0 $! || fail "the second node 2 did not start"; done
 for ((i = 0; i < 10; i++)); do
 	expect_exit 0 "$lockctl" --endpoints "$LOCKD_ENDPOINTS,$other" status --json
-	# The second one may have been refused before it could say its number.
+	# Compare endpoints, because the second node may be rejected before it can report its ID.
 	jq -e --arg a "127.0.0.1:${client_port[2]}" --arg b "$other" \
 		'[.nodes[].endpoint] | contains([$a, $b])' "$folder/out" >/dev/null ||
 		fail "status does not show both: $(jq -c '.nodes[] | [.endpoint, .node, .status, .reason]' "$folder/out")"

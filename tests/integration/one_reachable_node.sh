@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# one_reachable_node.sh BUILD plain|tls: a program that reaches one node only. The others have client addresses that lead nowhere for it, as
-# behind a forwarded port. The node passes it on to whoever leads, also to the next leader, which knows who it is; a lock that it
-# holds stays its own.
+# one_reachable_node.sh BUILD plain|tls: checks a client that can reach only one node, as through a forwarded port; the
+# advertised client addresses are unreachable. The node proxies the client to the leader and preserves its identity. The
+# client keeps its lock across a leader change.
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl
 cd "$folder" || exit 1
 
-# Two ports where nothing listens, and one that takes no connection: its queue is full.
+# Advertise two ports on which nothing listens, and one that accepts no connection because its backlog is full.
 free_ports 3
 python3 -c '
 import socket, sys, time
@@ -41,7 +41,7 @@ fi
 for i in 1 2 3; do node_start $i --config node$i.conf; done
 cluster_wait_leader 20 >/dev/null || fail "no leader"
 
-# Each node is enough, whoever leads.
+# Any single node is enough, whether or not it is the leader.
 for i in 1 2 3; do
 	endpoints_are $i
 	expect_exit 0 "$lockctl" lock "of $i" -- true

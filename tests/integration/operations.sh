@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# operations.sh BUILD SOURCE: types docs/OPERATIONS.md beside a cluster of three nodes and a fourth that waits to be added.
+# operations.sh BUILD SOURCE: runs the commands in docs/OPERATIONS.md against a cluster of three nodes and a fourth node
+# that waits to be added.
 . "$(dirname "$0")/typed.bash"
 build=$(realpath "$1") source=$(realpath "$2")
 typed_alone "$(realpath "$0")" "$build" "$source"
@@ -22,7 +23,7 @@ done
 
 typed_commands "$source/docs/OPERATIONS.md" >typed
 [ "$(grep -c . typed)" -ge 8 ] || fail "OPERATIONS.md shows no commands"
-# Who leads is looked at before groups are added, whose leaders the cluster spreads by itself.
+# Record the leader before groups are added, because the cluster then rebalances leadership.
 sed -i '/^lockctl cluster grow/i lockctl cluster members --json >members' typed
 timeout 100 bash -e -o pipefail -x typed >out 2>&1 </dev/null || fail "a command of OPERATIONS.md ends with $?"
 [ "$(lockctl cluster members --json | jq -c '[.members[].node] | sort')" = '[1,3,4]' ] || fail "node 2 was not replaced"
@@ -30,7 +31,7 @@ timeout 100 bash -e -o pipefail -x typed >out 2>&1 </dev/null || fail "a command
 [ "$(lockctl cluster groups jobs/import --json | jq .place.group)" = 2 ] || fail "jobs/import has not moved"
 [ -s "lockd-$(date +%F)" ] || fail "no backup"
 
-# What is watched exists.
+# Every metric that the document names exists.
 /usr/local/sbin/lockd --node 1 --data alone --listen-client 127.0.0.1:7600 --listen-peer 127.0.0.1:7601 --listen-metrics 127.0.0.1:7602 2>alone.log &
 for _ in $(seq 100); do
 	exec 3<>/dev/tcp/127.0.0.1/7602 && break

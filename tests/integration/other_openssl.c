@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A program that contains another OpenSSL, and shows its names to all that it loads. Whoever calls it instead of his own finds
- * himself in the wrong one. Takes a lock. */
+/* Checks that the TLS plug-in is isolated from another OpenSSL in the same program. This program exports functions with
+ * OpenSSL's names, which abort if they are called, and then takes a lock. */
 #include <lockd/lockd.h>
 
 #include <stdio.h>

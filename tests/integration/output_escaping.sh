@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Names, values and labels with characters that nobody sees, or that turn what follows around: every verb shows them as \xNN, and JSON
-# keeps them.
+# Checks names, values and labels that contain invisible or bidirectional control characters: every verb prints them as
+# \xNN, and JSON output preserves them.
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 1
 trap cluster_end EXIT
@@ -11,7 +11,7 @@ node_start 1
 cluster_wait_leader 20 >/dev/null || fail "no leader"
 
 name=$'pay\u202eroll' value=$'10.0\u200b.0.1' label=$'make\u2066 all'
-# shows WORD… -- VERB…: all of these in what the verb prints, and nothing hidden
+# shows WORD… -- VERB…: the output of the verb must contain every WORD and no invisible character.
 shows() {
 	local words=()
 	until [ "$1" = -- ]; do words+=("$1") && shift; done
@@ -42,7 +42,7 @@ shows "$shown" -- rule test user:ann lock "$name"
 resume=$($lockctl watch '' --json --count 1 --timeout 5s 2>/dev/null & watch=$!; sleep 0.3; $lockctl lock "$name/2" -- true; wait $watch) || fail "no event"
 shows "$shown/2" -- watch '' --resume "$(jq -r .resume <<<"$resume")" --count 1
 
-# What `systemctl status` would show of a service.
+# The service status that `systemctl status` would show is escaped too.
 python3 -c 'import socket, sys
 manager = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
 manager.bind(sys.argv[1])

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# packages.sh SOURCE [TREE]: builds the Debian packages and uses them as an administrator would, in a clean Debian 12 that boots in a
-# container: install, start, edit the configuration, upgrade, purge. TREE: the folder of such a system, which stays as it is; without
-# it debootstrap makes one.
+# packages.sh SOURCE [TREE]: builds the Debian packages and tests them in a clean Debian 12 container: install, start,
+# edit the configuration, upgrade, purge. TREE is the root directory of such a system and is not modified; without it,
+# debootstrap creates one.
 set -u
 source=$(realpath "$1") tree=${2:-} work=${3:-}
 if [ -z "$work" ]; then

@@ -16,7 +16,7 @@ unset LD_LIBRARY_PATH PYTHONPATH
 export PIP_CONFIG_FILE=/dev/null PIP_NO_INDEX=1 PIP_NO_CACHE_DIR=1 PIP_DISABLE_PIP_VERSION_CHECK=1
 export GIT_CONFIG_GLOBAL=/dev/null GIT_{AUTHOR,COMMITTER}_NAME=test GIT_{AUTHOR,COMMITTER}_EMAIL=test@example.org
 
-# A repository of the present files, so that uncommitted changes are tested too.
+# Create a repository from the working tree, so that uncommitted changes are tested too.
 mkdir repository
 tar -c -C "$source" --exclude=./build --exclude=./.git --exclude=./bench/out . | tar -x --no-same-owner -C repository
 (cd repository && git init -q && git add . && git commit -q -m test) || fail "cannot create a repository"

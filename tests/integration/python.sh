@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# python.sh BUILD SOURCE: the tests of the Python package against a node, and every program that docs/PYTHON.md shows, as
-# printed.
+# python.sh BUILD SOURCE: runs the Python package's tests, and every example program in docs/PYTHON.md, against one
+# node.
 . "$(dirname "$0")/setup.bash"
 source=$2
 setup_begin "$1" 1

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# readme.sh BUILD SOURCE: installs BUILD and types what README.md shows from "A first lock" on, in the order in which it stands there.
+# readme.sh BUILD SOURCE: installs BUILD and runs the commands in README.md in order, starting at "A first lock".
 . "$(dirname "$0")/typed.bash"
 build=$(realpath "$1") source=$(realpath "$2")
 typed_alone "$(realpath "$0")" "$build" "$source"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# recipes.sh BUILD SOURCE: types each page of docs/recipes, beside a cluster of one node, and holds what it prints against what the page says.
+# recipes.sh BUILD SOURCE: runs the commands of each page in docs/recipes against a single node, and checks that the
+# output is as the page describes.
 . "$(dirname "$0")/typed.bash"
 build=$(realpath "$1") source=$(realpath "$2")
 typed_alone "$(realpath "$0")" "$build" "$source"
@@ -10,7 +11,7 @@ typed_install "$build"
 lockctl lock ready --wait 10s -- true || fail "no cluster"
 ln -s "$source/examples" examples
 
-# follow PAGE: its commands, one after the other; output in ./out
+# follow PAGE: runs the page's commands in order, and writes their output to ./out.
 follow() {
 	typed_commands "$source/docs/recipes/$1.md" >"$1.typed"
 	[ "$(grep -c . "$1.typed")" -ge 3 ] || fail "$1 shows no commands"
@@ -18,7 +19,7 @@ follow() {
 	timeout 60 bash -e -o pipefail "$1.typed" >out 2>&1 </dev/null || fail "a command of $1 ends with $?"
 	told=" $1"
 }
-# says N PATTERN: so many lines of the output are of this form
+# says N PATTERN: exactly N lines of the output must match PATTERN.
 says() {
 	local n
 	n=$(grep -cE -- "$2" out)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Clients whose cluster is away dial less and less often, and find it soon when it is back. In a network of its own, whose kernel
-# counts the dials. Needs root; elsewhere the case is skipped (exit 77) and says so.
+# Checks that clients back off while the cluster is down, and reconnect soon after it returns. Runs in a private network
+# namespace, where the kernel counts the connection attempts. Skipped (exit 77) without root.
 if [ -z "${LOCKD_OWN_NETWORK:-}" ]; then
 	unshare --net true 2>/dev/null || { echo "skipped: network namespaces need root"; exit 77; }
 	LOCKD_OWN_NETWORK=1 exec unshare --net "$0" "$@"
@@ -22,7 +22,7 @@ sleep 4
 rate=$(($(dials) - before))
 echo "$clients clients dial $rate times in 4 s"
 [ "$rate" -gt 0 ] || fail "nobody dials any more"
-# Two a second each would be 160.
+# Two attempts per second and client would give 160.
 [ "$rate" -lt 110 ] || fail "they dial as often as at the beginning"
 
 node_start 1

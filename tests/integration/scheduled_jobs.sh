@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# scheduled_jobs.sh BUILD: lockctl lock as cron and containers run it. With --once-per, a job runs on one host however
-# it ends. The command's name can be any bytes, and lockctl can be process 1.
+# scheduled_jobs.sh BUILD: checks `lockctl lock` as cron and containers use it. With --once-per, a job runs on only one
+# host, no matter how it ends. The command's name can contain any bytes, and lockctl can be process 1.
 # shellcheck source=tests/integration/test.bash
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 1

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# security_manual.sh BUILD SOURCE: types docs/SECURITY.md, which turns TLS on in a cluster that serves. No lock is lost on the way, and nobody gets in
-# without a certificate at the end.
+# security_manual.sh BUILD SOURCE: runs the commands in docs/SECURITY.md, which enable TLS in a running cluster. Checks
+# that no lock is lost, and that a client without a certificate is rejected afterwards.
 . "$(dirname "$0")/typed.bash"
 build=$(realpath "$1") source=$(realpath "$2")
 typed_alone "$(realpath "$0")" "$build" "$source"

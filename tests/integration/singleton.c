@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A service that must never run on two hosts. The hosts of the test are containers of one kernel, so they share a file, its
- * lock and the clock: each start says how long nobody had been at work, or that somebody still is.
- *   singleton FILE HOST      a line "HOST TOKEN MICROSECONDS" in FILE.log; while FILE.stubborn exists SIGTERM does not end it */
+/* A test service that must never run on two hosts at once. The test's hosts are containers on one kernel, so they share
+ * FILE, its flock and the clock. Each start logs the time since an instance last ran, or that one is still running.
+ *
+ *   singleton FILE HOST   appends "HOST TOKEN MICROSECONDS" to FILE.log; ignores SIGTERM while FILE.stubborn exists */
 #include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# soak_options.sh BUILD [NODES [GROUPS [PHASES]]]: the memory of a node returns after every lock option and admin
-# operation (lock_options.c). A warm-up fills the bounded history and caches; after that, memory must not grow.
+# soak_options.sh BUILD [NODES [GROUPS [PHASES]]]: checks that no lock option or admin operation (lock_options.c) leaks
+# memory in a node. A warm-up fills the bounded history and caches; after that, memory must not grow.
 . "$(dirname "$0")/test.bash"
 nodes=${2:-1} groups=${3:-1} phases=${4:-1}
 tolerance_bytes=$((512 * 1024)) # per group, for the retained log and the page caches; independent of PHASES

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# systemd_drop_in.sh BUILD: the output, refusals and warnings of `lockctl singleton`, with a stand-in for systemctl.
+# systemd_drop_in.sh BUILD: checks the output, errors and warnings of `lockctl singleton`, with a stub for systemctl.
 # shellcheck source=tests/integration/test.bash
 . "$(dirname "$0")/test.bash"
 lockctl=$(realpath "$1")/cli/lockctl gate=$(realpath "$1")/libexec/lockd/lockctl-gate
@@ -33,7 +33,7 @@ has_line "ExecCondition=+:\"$gate\" admit %n --ttl 90s --timeout 2s --once-per 1
 --tls-ca \"$folder/c \\\"a\\\"\" --tls-cert \"$folder/%%h\" --tls-key \"/nowhere\" --tls-crl \"off\""
 expect_text err 'warning: --tls-key: /nowhere does not exist'
 
-# refuses STATUS TEXT ARGUMENT...: it gives the reason, and prints nothing that could be installed by mistake.
+# refuses STATUS TEXT ARGUMENT...: lockctl must give the reason, and print nothing that could be installed by mistake.
 refuses() {
 	expect_exit "$1" "$lockctl" singleton "${@:3}"
 	expect_text err "^lockctl: singleton: .*$2"

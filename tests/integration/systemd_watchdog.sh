@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# systemd_watchdog.sh BUILD: a write takes three quarters of the time that the service manager allows. The node goes on reporting
-# meanwhile, and serves when its disk answers.
+# systemd_watchdog.sh BUILD: delays one disk sync by three quarters of the systemd watchdog interval. The node must keep
+# sending watchdog notifications meanwhile, and serve requests when the sync completes.
 . "$(dirname "$0")/test.bash"
 . "$(dirname "$0")/strace.bash"
 strace_or_skip
@@ -9,7 +9,7 @@ cluster_begin "$1" 1
 ldd "$bin/lockd/lockd" | grep -q libsystemd || { echo 'skipped: built without libsystemd'; exit 77; }
 trap trace_clean EXIT
 allowed_us=8000000
-# Nobody listens there: the calls of the node say what it tells the manager, and when.
+# Nothing listens on this socket; strace shows which notifications the node sends, and when.
 node_under=(env "NOTIFY_SOCKET=$folder/manager" WATCHDOG_USEC="$allowed_us")
 node_start 1
 "$bin/cli/lockctl" --timeout 20s lock before -- true || fail "no lock"

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# tls.sh BUILD: a cluster under load moves from plain connections to TLS without losing a lock, one key and one SIGHUP at a time. Then only
-# those get in who show a certificate that counts; all others hear why, learn nothing and change nothing.
+# tls.sh BUILD: checks that a cluster under load migrates from plain connections to TLS without losing a lock, with one
+# configuration change and SIGHUP at a time. Afterwards only clients with a valid certificate are admitted. All others
+# get the reason, and can neither read nor change anything.
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl pairs=$bin/tests/integration/pairs
@@ -12,7 +13,8 @@ expect_exit 0 "$lockctl" cert nodes lockd.conf
 expect_exit 0 "$lockctl" cert user alice bob
 certs=$folder/lockd-certs
 
-# tls_is MODE NODE [LINE]: and the node says so
+# tls_is MODE NODE [LINE]: sets the node's TLS mode and an optional configuration LINE, and waits until it logs the
+# mode.
 tls_is() {
 	local mode=$1 i=$2 files=$certs/nodes/$2 said
 	said=$(grep -c "TLS: mode=$mode" "node$i.log")
@@ -20,14 +22,14 @@ tls_is() {
 	kill -HUP "${node_pid[$i]}"
 	eventually 5 eval "[ \$(grep -c 'TLS: mode=$mode' node$i.log) -gt $said ]" || fail "node $i does not go to tls = $mode"
 }
-# as USER COMMAND…: with that user's certificate, of which a copy is left when it is revoked
+# as USER COMMAND…: runs the command with a copy of the user's certificate, which remains after a revocation.
 cp -r "$certs/users" people
 as() {
 	local files=$folder/people/$1
 	shift
 	LOCKD_TLS_CA=$certs/ca.crt LOCKD_TLS_CERT=$files/user.crt LOCKD_TLS_KEY=$files/user.key "$@"
 }
-# For what runs beside the test: its own process, not that of a shell.
+# Background commands use these flags instead of as(), so that $! is lockctl and not a subshell.
 alice=(--tls-ca "$certs/ca.crt" --tls-cert people/alice/user.crt --tls-key people/alice/user.key)
 bob=(--tls-ca "$certs/ca.crt" --tls-cert people/bob/user.crt --tls-key people/bob/user.key)
 nodes_with() { "$@" "$lockctl" status --json | jq -r '[.nodes[] | select(.status == "OK") | .plain_nodes] | add'; }
@@ -54,13 +56,13 @@ wait $load || fail "the load broke off: $(cat plain.out)"
 wait $holder || fail "the lock was lost"
 for i in 1 2 3; do tls_is require "$i"; done
 
-# The rules know whom a certificate names.
+# Access rules apply to the principal in the certificate.
 expect_exit 0 as alice "$lockctl" rule set user:alice all
 expect_exit 77 as bob "$lockctl" lock ruled -- true
 expect_exit 0 as alice "$lockctl" lock ruled -- true
 expect_exit 0 as alice "$lockctl" rule remove user:alice
 
-# Whoever shows nothing that counts hears why, and the nodes' state does not change.
+# A client without a valid certificate gets the reason, and cannot change the cluster's state.
 state() { as alice "$lockctl" show kept --json | jq -cS 'del(.answer, (.. | .held_ms?, .age_ms?, .lease_ms?, .revision?))'; }
 "$lockctl" "${alice[@]}" lock kept -- sleep 1000 &
 kept=$!
@@ -84,7 +86,7 @@ openssl x509 -req -in late.csr -copy_extensions copyall -CA "$certs/ca.crt" -CAk
 sleep 1.1
 refused 'has expired' env LOCKD_TLS_CA="$certs/ca.crt" LOCKD_TLS_CERT=late.crt LOCKD_TLS_KEY=late.key
 
-# Bob's certificate is revoked while he is in.
+# Bob's certificate is revoked while he is connected.
 "$lockctl" "${bob[@]}" lock bobs -- sleep 1000 &
 bobs=$!
 eventually 10 eval 'as alice "$lockctl" ls | grep -q bobs' || fail "bob does not get in"
@@ -92,7 +94,7 @@ expect_exit 0 "$lockctl" cert revoke user:bob
 for i in 1 2 3; do tls_is require "$i" "tls-crl = $certs/ca.crl"; done
 refused 'revoked' as bob
 
-# A user who speaks as a node: in node 3's place, while that is down.
+# A user certificate cannot be used to impersonate node 3 while that node is down.
 node_kill 3
 mkdir thief
 cp "people/alice/user.crt" thief/node.crt
@@ -102,7 +104,7 @@ expect_exit 64 "$bin/lockd/lockd" --check-config --config thief.conf
 expect_text err "is a client certificate"
 openssl s_client -connect "127.0.0.1:${peer_port[1]}" -CAfile "$certs/ca.crt" -cert thief/node.crt -key thief/node.key </dev/null >out 2>&1
 eventually 5 grep -q "this port requires a node certificate, but the peer sent a client certificate" node1.log || fail "the peer port takes a user"
-# Another node's certificate, though: it is for another host.
+# A node certificate for another host is rejected too.
 sed -i 's/127\.0\.0\.1/127.0.0.9/g' lockd.conf
 expect_exit 0 "$lockctl" cert nodes lockd.conf
 printf 'tls = dial\ntls-ca = %s/ca.crt\ntls-cert = %s/nodes/3/node.crt\ntls-key = %s/nodes/3/node.key\n' "$certs" "$certs" "$certs" >node3.conf

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# tls_connection_storm.sh BUILD [CLIENTS [STRANGERS]]: many programs come at once, and all get in over TLS; then thousands of strangers begin a
-# handshake and never end it, which hurts nobody who is in.
+# tls_connection_storm.sh BUILD [CLIENTS [STRANGERS]]: checks that many clients can connect over TLS at once. Then
+# thousands of unauthenticated clients start a handshake and never finish it, which must not disturb a connected client.
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 1
 clients=${2:-200} strangers=${3:-10000}

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# tls_lifetime.sh BUILD SOURCE: a node under an intermediate CA follows renewals and revocations without a signal, keeps
-# its certificate when it is given one for another host, and reports trouble. Clients enforce a CRL of their own.
+# tls_lifetime.sh BUILD SOURCE: checks that a node with an intermediate CA loads renewals and revocations without a
+# signal, keeps its certificate when it is given one for another host, and reports problems. Clients enforce their own
+# CRL.
 . "$(dirname "$0")/test.bash"
 source=$(realpath "$2")
 cluster_begin "$1" 1
@@ -55,7 +56,7 @@ wait $bobs
 metric_is lockd_tls_reload_failed 1 || fail "the failure is no longer reported"
 expect_exit 0 "$lockctl" ls
 
-# The renewal arrives through a replaced link.
+# The renewed certificate is installed as a symbolic link.
 expect_exit 0 "$lockctl" cert renew node:1 --days 50 --dir ca
 ln -sf ../ca/nodes/1/node.crt etc/node.crt
 eventually 10 metric_is "$expiry" "$(end_of ca/nodes/1/node.crt)" || fail "the renewal is not loaded"

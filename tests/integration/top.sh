@@ -1,18 +1,17 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# lockctl top on a pseudo-terminal, which tmux plays: what it shows, its keys, terminals of other sizes and kinds, a leader that is
-# killed meanwhile.
+# Checks `lockctl top` in tmux: the display, the keys, different terminal sizes and types, and the loss of the leader.
 . "$(dirname "$0")/test.bash"
 command -v tmux >/dev/null || { echo "skipped: tmux is missing"; exit 77; }
 export LC_ALL=C.UTF-8 # for tmux, for grep and for the escapes in this script
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl
-# Every other verb starts without what only this one needs.
+# Only `lockctl top` needs ncurses, so lockctl itself must start without it.
 ! ldd "$lockctl" | grep -E 'ncurses|tinfo' || fail "lockctl itself loads ncurses"
 for i in 1 2 3; do node_start $i; done
 cluster_wait_leader 20 >/dev/null || fail "no leader"
 
-# The window belongs to this test, and goes with it.
+# The tmux server is private to this test, and is killed when the test ends.
 terminals=0
 terminal() { tmux -S "$folder/tmux$terminals" -f /dev/null "$@"; }
 trap 'terminal kill-server 2>/dev/null; cluster_end' EXIT
@@ -28,7 +27,7 @@ begin() { # begin COLUMNS LINES [VARIABLE=VALUE…]
 	local columns=$1 lines=$2
 	shift 2
 	terminal kill-server 2>/dev/null
-	terminals=$((terminals + 1)) # the server that ends may still be there
+	terminals=$((terminals + 1)) # use a new socket, because the old server may still be exiting
 	terminal new-session -d -x "$columns" -y "$lines" "stty -a | tail -n +2 >'$folder/before'; env LC_ALL=C.UTF-8 $* $lockctl top; echo ended \$?
 		stty -a | tail -n +2 >'$folder/after'; sleep 1000"
 }
@@ -46,7 +45,7 @@ expect_screen 'node [123] leads in term [0-9]+ +4 locks +6 sessions'
 [ "$(screen | grep -cE '^ ● +[123]  (leader|follower) .* 127\.0\.0\.1:[0-9]+ +ok')" = 3 ] || fail "the nodes: $(screen)"
 screen | grep -A 1 '^ LOCK' | grep -qE "^ busy +$(id -un)@.* [0-9ms.]+ +[━─]+ +[0-9ms.]+ +2$" || fail "the hottest lock does not come first: $(screen)"
 expect_screen '^ ünï '
-expect_screen '^ turned\\xe2\\x80\\xaeback ' # what follows it is not written from right to left
+expect_screen '^ turned\\xe2\\x80\\xaeback ' # the right-to-left override is escaped
 terminal capture-pane -p -e | grep -q $'\e\[[0-9;]*3[1-6]m' || fail "no colours"
 
 keys s s s
@@ -76,7 +75,7 @@ expect_screen '^ LOCK'
 keys Escape
 expect_exit 0 "$lockctl" lease release named "$token"
 
-# Any size will do, also one that comes while it runs.
+# The display adapts when the terminal is resized.
 terminal resize-window -x 40 -y 9
 expect_screen '^ calm .* 0$'
 lacks LEASE || fail "a lease has no room: $(screen)"
@@ -92,7 +91,7 @@ expect_screen "^ x +$leader  unreachable" 10
 expect_screen "node [^$leader] leads" 10
 echo "the killed leader and its successor are shown after $(($(now_ms) - began)) ms"
 expect_screen '^ busy .* [━─]+ +[0-9ms.]+ +2$' 10
-# Without a majority the screen goes on, and says how old it is.
+# Without a majority, the display keeps the last data and shows its age.
 other=$((leader % 3 + 1))
 node_kill $other
 expect_screen 'NO LEADER' 15

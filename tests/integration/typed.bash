@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-# Sourced by tests that type what a document shows. Mounts, network and processes are the test's own, so the printed ports and places
-# are free and nothing is left.
+# Sourced by tests that run the commands in a document. Each test has private mount, network and PID namespaces, so the
+# document's ports and paths are free and nothing is left behind.
 #
-#   typed_alone "$0" ARGUMENTS…   starts the script anew with namespaces of its own; skips it where there are none
-#   typed_install BUILD           installs BUILD into an empty /usr/local; sets $work, the present folder, which goes away
-#   typed_commands FILE [HEADING] prints what stands in the shell fences, from that heading on
+#   typed_alone "$0" ARGUMENTS…   re-executes the script in new namespaces; skips the test if they are unavailable
+#   typed_install BUILD           installs BUILD into an empty /usr/local; enters the temporary directory $work
+#   typed_commands FILE [HEADING] prints the contents of the sh code blocks, starting at HEADING
 set -u
 
 fail() {
@@ -28,7 +28,7 @@ typed_install() {
 	LD_LIBRARY_PATH=/usr/local/lib:$(dirname "$(find /usr/local -name liblockd.so)") # ldconfig would write into the machine's /etc
 	export LD_LIBRARY_PATH PATH=/usr/local/bin:$PATH HOME=$work
 	unset LOCKD_ENDPOINTS
-	# A library with a sanitizer wants it in the program, too.
+	# A program must be compiled with the same sanitizer as the library.
 	sanitize=$(grep -oP '^LOCKD_SANITIZE:STRING=\K.+' "$1/CMakeCache.txt")
 }
 

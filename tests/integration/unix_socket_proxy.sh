@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# unix_socket_proxy.sh BUILD: all ports want TLS. A program without a certificate is served at the socket of any node, as its user, whoever
-# leads, and keeps its lock while that node is started anew.
+# unix_socket_proxy.sh BUILD: checks the Unix socket in a cluster that requires TLS on all ports. A client without a
+# certificate is served as its Unix user at the socket of any node, leader or not, and keeps its lock while that node
+# restarts.
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# unix_socket_users.sh BUILD: two users of this machine at one Unix socket. The node knows which of them did what, whatever they call
-# themselves.
+# unix_socket_users.sh BUILD: checks that a node identifies the local users of its Unix socket by their credentials, not
+# by names that they supply, and attributes their operations correctly in the audit log.
 . "$(dirname "$0")/setup.bash"
 [ "$(id -u)" -eq 0 ] && setpriv --reuid 1 --regid 1 --clear-groups true 2>/dev/null || { echo "needs root, to act as two users"; exit 77; }
 setup_begin "$1" 1
 lockctl=$folder/bin/lockctl socket=$folder/socket
-# Other users see neither the build nor a folder of mktemp.
+# Other users cannot access the build directory or a directory created by mktemp.
 chmod 711 "$folder"
 install -D "$bin/cli/lockctl" "$lockctl"
 install -D "$bin"/client-lib/liblockd.so.0 -t "$folder/lib"
@@ -28,20 +28,20 @@ eventually 20 as 54321 "$lockctl" break deploy --now || fail "deploy is not brok
 expect_text "$folder/node1.log" 'event=audit who="user:54321" from=pid:[0-9]+ did=break lock="deploy" token=[0-9]+ revision=[0-9]+( group=[0-9]+)?$'
 wait $!
 
-# What a name may hold does not pass for another field.
+# A lock name cannot inject a field into the audit record.
 as 1 "$lockctl" lock 'a" who="root' -- sleep 60 2>/dev/null &
 eventually 10 as 1 "$lockctl" recall 'a" who="root' || fail "not recalled"
 expect_text "$folder/node1.log" "event=audit who=\"user:$daemon\" from=pid:[0-9]+ did=recall lock=\"a\\\\\" who=\\\\\"root\" "
 wait $!
 
-# Over TCP nobody knows who it is.
+# A TCP client is anonymous.
 LOCKD_ENDPOINTS=127.0.0.1:${client_port[1]} as 1 "$lockctl" lock deploy -- sleep 60 2>/dev/null &
 eventually 10 "$lockctl" show deploy || fail "deploy is not held"
 LOCKD_ENDPOINTS=127.0.0.1:${client_port[1]} expect_exit 0 as 1 "$lockctl" recall deploy
 expect_text "$folder/node1.log" 'event=audit who=anybody from=127.0.0.1:[0-9]+ did=recall lock="deploy" '
 wait $!
 
-# A node that was killed leaves its socket behind; the next one takes its place, and programs find it.
+# A killed node leaves its socket file behind. The restarted node replaces it, and clients reconnect.
 as 1 "$lockctl" lock kept --ttl 30s -- sleep 60 2>/dev/null &
 holder=$!
 eventually 10 as 1 "$lockctl" show kept || fail "kept is not held"

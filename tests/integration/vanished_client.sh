@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A machine is cut off with two clients: one that was silent anyway, and one that is sent its lock behind the cut. The node
-# gives their places back within a minute. A client on another machine that is just as silent keeps its connection. Needs
-# root; elsewhere the case is skipped (exit 77) and says so.
+# Checks that a node closes the connections of an unreachable host within a minute. That host has two clients: an idle
+# one, and one whose grant is sent after the link goes down. An idle client on another host keeps its connection.
+# Skipped (exit 77) without root.
 . "$(dirname "$0")/test.bash"
 cluster_begin "$1" 1
 lockctl=$bin/cli/lockctl
@@ -18,7 +18,7 @@ ip netns add "$net-node" 2>/dev/null || {
 	exit 77
 }
 ip -n "$net-node" link set lo up
-# machine NAME N: a namespace with a link of its own to the node, who is 10.77.N.1 there
+# machine NAME N: creates a namespace with its own link to the node, whose address on that link is 10.77.N.1.
 machine() {
 	ip netns add "$net-$1"
 	ip -n "$net-node" link add "to-$1" type veth peer name eth0 netns "$net-$1" || fail "no veth pair"
@@ -35,17 +35,17 @@ node_pid[1]=$!
 
 serves() { ip netns exec "$net-gone" "$lockctl" --endpoints 10.77.1.1 --timeout 2s lock ready --try -- true; }
 eventually 10 serves || fail "the node does not serve"
-# Other machines reach it without TLS, and it says so.
+# The node warns that other hosts can reach it without TLS.
 [ "$(grep -c 'any host that can reach these ports' "$folder/node1.log")" -eq 1 ] || fail "the node does not warn once of its open ports"
 expect_exit 0 ip netns exec "$net-stays" "$lockctl" --endpoints 10.77.2.1 status
 expect_text "$folder/out" 'off: open to unauthenticated clients'
-# on NAME N ARGUMENTS…: a lockctl in the background of that machine
+# on NAME N ARGUMENTS…: runs lockctl in the background on that host.
 on() {
 	local name=$1 node=10.77.$2.1
 	shift 2
 	ip netns exec "$net-$name" "$lockctl" --endpoints "$node" "$@" >/dev/null 2>&1 &
 }
-# connected N COUNT: so many connections does the node have with that machine
+# connected N COUNT: succeeds if the node has COUNT connections to that host.
 connected() { [ "$(ip netns exec "$net-node" ss -Htn state established "dst 10.77.$1.2" | wc -l)" -eq "$2" ]; }
 waits() { ip netns exec "$net-stays" "$lockctl" --endpoints 10.77.2.1 show queue --json | jq -e '.waiters | length == 1'; }
 

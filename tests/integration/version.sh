@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# version.sh BUILD SOURCE: all programs and `lockctl status` report the same version. The version follows the commit,
-# also in an archive, and a tree without Git gets the release alone.
+# version.sh BUILD SOURCE: checks that all programs and `lockctl status` report the same version. The version includes
+# the commit, also in a Git archive; without Git, it is only the release number.
 # shellcheck source=tests/integration/test.bash
 . "$(dirname "$0")/test.bash"
 source=$2

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# How long lockctl waits, for a lock and for a cluster: as --wait says, whatever becomes of the leader meanwhile.
+# Checks that --wait determines how long lockctl waits for a lock and for the cluster, even across a leader change.
 . "$(dirname "$0")/setup.bash"
 setup_begin "$1" 3
 lockctl=$bin/cli/lockctl
 
-# A cluster that is not up yet is waited for, longer than the five seconds that it gets otherwise.
+# With --wait, lockctl waits for a cluster that is not up yet, beyond the default timeout of five seconds.
 $lockctl lock early --wait 60s -- true 2>"$folder/early.err" &
 early=$!
 # A signal ends that wait, too.
@@ -19,7 +19,7 @@ code=$?
 for i in 1 2 3; do node_start $i; done
 wait $early || fail "no patience with a cluster that starts late: $(cat "$folder/early.err")"
 
-# The cluster counts a wait anew after a change of leader; lockctl does not.
+# The cluster restarts a wait timer after a leader change, but lockctl keeps its original deadline.
 $lockctl lock busy >/dev/null &
 holder=$!
 eventually 10 "$lockctl" show busy || fail "busy was not acquired"
