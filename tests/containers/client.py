@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Takes locks with the image's lockctl, from containers of its own."""
+"""Acquires locks with the image's lockctl, which runs in separate client containers."""
 import re
 import time
 

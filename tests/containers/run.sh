@@ -18,7 +18,7 @@ if [ -z "$work" ]; then
 	}
 	work=$(mktemp -d)
 	trap 'rm -rf "$work"' EXIT
-	# The end of these namespaces removes every process and mount of the test.
+	# When these namespaces are destroyed, every process and mount of the test goes with them.
 	unshare --mount --pid --fork --kill-child --mount-proc "$0" "$source" "$tree" "$work"
 	exit
 fi

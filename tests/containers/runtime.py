@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the image without a container engine: each container gets its own namespaces, an address on a bridge and a
-read-only root. The caller must be root in private network, mount and PID namespaces, whose end cleans up everything."""
+read-only root. The caller must be root in private network, mount and PID namespaces; destroying them cleans up."""
 import itertools
 import json
 import os

@@ -25,7 +25,7 @@ def eventually(holds: Callable[[], object]) -> None:
 
 
 def freeze(pid: int) -> None:
-    """kill() returns before the threads have stopped, and one that still runs would answer."""
+    """Stops the process and waits for all its threads: kill() returns earlier, and a running thread could reply."""
     os.kill(pid, signal.SIGSTOP)
     threads = pathlib.Path(f"/proc/{pid}/task")
     eventually(lambda: all("State:\tT" in status.read_text() for status in threads.glob("*/status")))

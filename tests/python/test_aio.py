@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The asyncio API."""
+"""Tests of the asyncio API."""
 
 import asyncio
 import contextlib

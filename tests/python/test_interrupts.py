@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Signal handlers at every point of a call. A trace function acts as the handler before each bytecode in turn."""
+"""Tests signal handlers at every point of a call. A trace function acts as the handler before each bytecode in turn."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The blocking API."""
+"""Tests of the blocking API."""
 
 import asyncio
 import os

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Whole programs: interpreter exit, fork and green threads."""
+"""Tests that run whole programs: interpreter exit, fork and green threads."""
 
 import subprocess
 import sys

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# What released programs wrote opens, and released programs work with present ones (released.bash says what there is).
+# Compatibility tests: data written by earlier releases still opens, and their programs work with the current ones.
+# released.bash describes the fixture of the first release.
 foreach(program calls work)
   add_executable(released-${program} ${program}.c)
   set_target_properties(released-${program} PROPERTIES OUTPUT_NAME ${program})

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A backup of the first release becomes a cluster: tokens are greater than those that the old one gave, and locks are free.
-# The first release takes a present backup of one group, and neither makes nor restores a part of several.
+# Checks that a backup of the first release can be restored: all locks are free, and fencing tokens are greater than
+# those of the old cluster. The first release accepts a current backup of one group, but refuses to create or restore a
+# backup of a cluster with several groups.
 . "$(dirname "$0")/released.bash"
 cluster_begin "$1" 1
 lockctl=$bin/cli/lockctl

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Data folders of the first release open whole: locks with their holders and queues, sessions, members, results for retries;
-# tokens go on growing.
+# Checks that data directories of the first release open without loss: locks with their holders and queues, sessions,
+# members, and the stored results for retries. Fencing tokens keep increasing.
 . "$(dirname "$0")/released.bash"
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl replay=$bin/tests/released/replay
 unpack ./log ./checkpoint ./three
 
-# opened NAME LEADER: the nodes that run have all that stands in folder NAME
+# opened NAME LEADER: checks that the running nodes have all the state recorded for fixture NAME.
 opened() {
 	local name=$1 leader=$2 before free
 	facts "$lockctl" >"$folder/facts"
@@ -34,7 +34,7 @@ for name in log checkpoint; do
 done
 
 all_have() { $lockctl status --json | jq -e '[.nodes[] | select(.status == "OK") | "\(.applied) \(.state_hash)"] | length == 3 and (unique | length == 1)'; }
-three() { # the third has to catch up by a snapshot
+three() { # the third node needs a snapshot to catch up
 	local leader i
 	cp -r "$folder"/three/node? "$folder/"
 	for i in 1 2 3; do node_start $i; done
@@ -44,7 +44,8 @@ three() { # the third has to catch up by a snapshot
 	for i in 1 2 3; do node_kill $i TERM || fail "three: node $i: status $? on SIGTERM"; done
 	rm -rf "$folder"/node[123]
 }
-# At other addresses, which the nodes know from their configuration; then where they were, with none in it.
+# Start the nodes first at new addresses from their configuration, then at their stored addresses with no peers
+# configured.
 peers_are 1 2 3
 endpoints_are 1 2 3
 three

@@ -1,13 +1,18 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Made 0.1.0.tar.xz: programs of the first release, commit 0ae62ab, and what they wrote. Whatever comes later must open it and
-# work with it, so the archive stays as it is; this file says what is in it.
+# Created 0.1.0.tar.xz, which contains the programs of the first release (commit 0ae62ab) and data that they wrote. All
+# later releases must be compatible with it, so do not regenerate the archive; this script documents its contents.
 #   make_fixture.sh TREE ARCHIVE      TREE: a checkout of that commit with its release build
 #
-# Folders: `log` has everything in its log and was left by a node that was killed; `checkpoint` has a checkpoint and little
-# log, and was closed. `three` are three nodes that were killed; the third had been gone for so long that it needs a
-# snapshot. In each, sessions of a dead program hold and wait (populate.c). Beside the data: `facts`, what the old lockctl said
-# of it, `asked`, requests with their answers (replay.c), and `last-token`, the latest of the lock work/file, which is free.
+# Data directories:
+#   log          a killed node whose whole state is in its log
+#   checkpoint   a cleanly stopped node with a checkpoint and a short log
+#   three        three killed nodes; the third was down for so long that it needs a snapshot
+#
+# In each, the sessions of a killed client hold and wait for locks (populate.c). Each also comes with these files:
+#   facts        the state as the old lockctl reported it
+#   asked        recorded requests and their replies (replay.c)
+#   last-token   the last fencing token of the lock work/file, which is free
 set -eo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 tree=$(cd "${1:?usage: make_fixture.sh TREE ARCHIVE}" && pwd) target=$(realpath "${2:?usage: make_fixture.sh TREE ARCHIVE}")
@@ -22,7 +27,8 @@ DESTDIR=$folder/installed cmake --install "$build" --strip --prefix /usr >/dev/n
 cp "$folder"/installed/usr/sbin/lockd "$old/lockd/"
 cp "$folder"/installed/usr/bin/lockctl "$old/cli/"
 cp "$folder"/installed/usr/lib*/liblockd.so.0 "$old/client-lib/"
-compile() { # OUTPUT SOURCE FLAGS…: nothing of this machine's paths stays in it
+# compile OUTPUT SOURCE FLAGS…: the result contains no paths of this machine.
+compile() {
 	local output=$1 source=$2
 	shift 2
 	(cd "$here" && cc -O2 -s -I "$tree/client-lib/include" -I "$tree/api/include" "$source" -o "$output" "$@")
@@ -35,7 +41,7 @@ done
 compile "$folder/leave" populate.c -L "$build/client-lib" -llockd
 compile "$folder/replay" replay.c -I "$tree" -I "$build/api" "$build/api/libapi.a" -lprotobuf-c -lxxhash
 
-# A restore refuses a backup of the future, and epochs follow the clock: all of it happened on 2 January 2025.
+# A restore rejects a backup from the future, and epochs follow the clock, so set the date to 2 January 2025.
 cat >"$folder/clock.c" <<'END'
 #define _GNU_SOURCE
 #include <sys/syscall.h>
@@ -53,7 +59,7 @@ export LD_LIBRARY_PATH=$old/client-lib
 node_under=(env "LD_PRELOAD=$folder/clock.so")
 often=(--checkpoint-log-entries 64 --trailing-log-entries 16 --reserve-mib 1)
 
-# Gives the log some length, and the lock work/file a past.
+# Runs `work` for a second to fill the log, and records the last fencing token of work/file.
 worked() { # FOLDER
 	touch "$folder/go-on"
 	"$old/work" "$folder/go-on" &
@@ -64,7 +70,8 @@ worked() { # FOLDER
 	od -An -tu8 "$folder/fence" | tr -d ' ' >"$out/$1/last-token"
 	rm "$folder/fence"
 }
-leave() { # FOLDER: what the nodes that run shall remember, and what they say
+# leave FOLDER: creates the fixture's state on the running nodes, and records how they report it.
+leave() {
 	local leader
 	leader=$(cluster_wait_leader 20)
 	worked "$1"
@@ -75,7 +82,7 @@ leave() { # FOLDER: what the nodes that run shall remember, and what they say
 	eventually 60 only_the_left
 	facts old_lockctl >"$out/$1/facts"
 }
-# What `work` kept has been given back, and its sessions are closed.
+# Succeeds when `work` has released its locks and closed its sessions, so that only the fixture's sessions remain.
 only_the_left() { [ "$(old_lockctl session ls --json | jq '.sessions | length')" -eq 4 ]; }
 
 # single FOLDER SIGNAL FLAGS…

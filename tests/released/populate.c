@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Leaves sessions, held locks, waiters and elections behind: what make_fixture.sh puts into the data folders.
+/* Creates the sessions, held locks, waiters and elections for the data directories of make_fixture.sh.
  *
- *   leave PREFIX      against the cluster of LOCKD_ENDPOINTS; prints "left" and waits to be killed
+ *   leave PREFIX      connects to LOCKD_ENDPOINTS; prints "left" and waits to be killed
  *
- * Three sessions that live as long as a session may. "holder" has PREFIX/one, PREFIX/two and leads PREFIX/leader;
- * "second" and "third" wait for PREFIX/one in this order, "third" stands for election too. */
+ * Opens three sessions with the maximum TTL. "holder" holds PREFIX/one and PREFIX/two, and leads PREFIX/leader.
+ * "second" and "third" wait for PREFIX/one in this order, and "third" also campaigns for PREFIX/leader. */
 #include <lockd/lockd.h>
 
 #include <stdio.h>
@@ -28,7 +28,7 @@ static int take(struct lockd_session *session, const char *prefix, const char *n
 	return lockd_acquire(session, path, value, LOCKD_TRY, ANSWER_MS, &grant) == LOCKD_OK ? 0 : -1;
 }
 
-/* Returns when the session stands in the queue as number `place`. */
+/* Returns when the session is in the queue at position `place`. */
 static int queue(struct lockd_session *session, const char *prefix, const char *name, const char *value,
 		 uint32_t place) {
 	struct lockd_lock_list *list;

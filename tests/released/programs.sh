@@ -1,20 +1,20 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Programs that were built with the first release go on working: with the present library, with their own against present
-# nodes; and present programs work with old nodes.
+# Checks that programs built with the first release work with current nodes, using either their own or the current
+# library, and that current programs work with old nodes.
 . "$(dirname "$0")/released.bash"
 cluster_begin "$1" 3
 unpack ./old
 present=$bin
 
-# serve WHAT COMMAND…: the cluster serves it, and has nothing left of it
+# serve WHAT COMMAND…: the command must succeed within a minute. Prints its last line of output.
 serve() {
 	local what=$1
 	shift
 	timeout 60 "$@" >"$folder/out" 2>&1 || fail "$what: status $?: $(cat "$folder/out")"
 	echo "$what: $(tail -n 1 "$folder/out")"
 }
-# lockctl_works WHAT COMMAND…: lockctl under its old flags, and the fields that scripts read
+# lockctl_works WHAT COMMAND…: checks the first release's lockctl flags, and the JSON fields that scripts read.
 lockctl_works() {
 	local what=$1
 	shift
@@ -35,7 +35,7 @@ start_all node_start
 lockctl_works "old lockctl" env "LD_LIBRARY_PATH=$old/client-lib" "$old/cli/lockctl"
 serve "old program with its library" env "LD_LIBRARY_PATH=$old/client-lib" "$old/calls"
 serve "old program, linked statically" "$old/calls-static"
-# The runtime of a sanitizer cannot come into a program that was built without.
+# A program built without a sanitizer cannot load a library built with one.
 if grep -q '^LOCKD_SANITIZE:STRING=.' "$present/CMakeCache.txt"; then
 	echo "skipped: old programs with a library that is built with a sanitizer"
 else

@@ -1,16 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-# Sourced by make_fixture.sh and by the tests of what it made. 0.1.0.tar.xz holds:
+# Sourced by make_fixture.sh and by the tests that use its archive. 0.1.0.tar.xz contains:
 #
-#   old/lockd/lockd  old/cli/lockctl  old/client-lib/liblockd.so.0    the first release, in the places of a build folder
-#   old/calls  old/work  old/calls-static  old/work-static            programs of users, linked with its library
-#   log  checkpoint  three                                            data folders, each with facts and asked (see make_fixture.sh)
-#   backup  backup.facts                                              a file of `lockctl backup`
+#   old/lockd/lockd  old/cli/lockctl  old/client-lib/liblockd.so.0    the first release, laid out as a build directory
+#   old/calls  old/work  old/calls-static  old/work-static            client programs linked with its library
+#   log  checkpoint  three                                            data directories (see make_fixture.sh)
+#   backup  backup.facts                                              the output of `lockctl backup`
 . "$(dirname "${BASH_SOURCE[0]}")/../integration/test.bash"
 archive=$(dirname "${BASH_SOURCE[0]}")/0.1.0.tar.xz
 
 skip() { echo "skipped: $*"; exit 77; }
 
-# unpack MEMBER…: into $folder; sets $old
+# unpack MEMBER…: extracts these members of the archive into $folder, and sets $old.
 unpack() {
 	[ "$(uname -m)" = x86_64 ] || skip "the old programs are for x86-64"
 	tar -C "$folder" -xJf "$archive" "$@" || fail "cannot unpack $archive"
@@ -23,8 +23,7 @@ unpack() {
 old_node_start() { bin=$old node_start "$@"; }
 old_lockctl() { LD_LIBRARY_PATH=$old/client-lib "$old/cli/lockctl" "$@"; }
 
-# What must outlive the program that wrote it, as LOCKCTL sees it: locks with holder and queue, sessions, members.
-# facts LOCKCTL
+# facts LOCKCTL: prints the state that must survive an upgrade: locks with holders and queues, sessions and members.
 facts() {
 	local lockctl=$1 name
 	local session='{id, owner, host, pid, "label": .label, ttl_ms, held, waiting}'
@@ -37,8 +36,8 @@ facts() {
 	$lockctl status --json | jq '[.nodes[] | select(.status == "OK") | {epoch, incarnation}] | unique[]'
 }
 
-# The nodes of the folder `three` know each other at these ports. Two tests that need them take turns: each port is claimed
-# like those of scripts/cluster.bash, which chooses among greater ones.
+# The nodes of the fixture `three` have these ports stored as their addresses. Tests that need the ports take turns,
+# using the port claims of scripts/cluster.bash, which itself allocates only higher ports.
 fixed_ports=(19611 19612 19613 19614 19615 19616)
 take_fixed_ports() {
 	local port i

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Asks a node again what it was asked before, byte by byte, and compares the answers.
+/* Resends recorded requests to a node byte for byte, and compares the replies.
  *
- *   replay record HOST PORT FILE    opens a session, takes locks, and writes down each request and its answer
- *   replay again HOST PORT FILE     sends the same requests: as retries they must get the same answers, and change
- *                                   nothing. Then the session gives back the lock "retried/kept" that it still holds
+ *   replay record HOST PORT FILE    opens a session, takes locks, and records each request and its reply
+ *   replay again HOST PORT FILE     sends the same requests, which as retries must get the same replies and change
+ *                                   nothing; then releases the lock "retried/kept", which the session still holds
  *
- * HOST is a number, and the node leads. Exit status: 0 as it should be, 1 another answer, 2 for what has nothing to do
- * with the answers. */
+ * HOST is the IPv4 address of the leader. Exit status: 0 on success, 1 for an unexpected reply, 2 for any other
+ * error. */
 #include "api/client.pb-c.h"
 #include "api/frame.h"
 #include "lockd/status.h"
@@ -29,7 +29,7 @@ struct transcript {
 	struct message request, reply; /* the last ones */
 };
 
-/* Sends `request`, and takes from the answer what later requests need. */
+/* Sends `request`, and saves the session ID and the token of the reply for later requests. */
 static enum lockd_status ask_again(struct transcript *t) {
 	Client__Reply *reply;
 	enum lockd_status status;
@@ -49,7 +49,7 @@ static enum lockd_status ask_again(struct transcript *t) {
 	return status;
 }
 
-/* Makes it the next request of the session. */
+/* Sends the request with the session's next sequence number. */
 static enum lockd_status ask(struct transcript *t, Client__Request *request) {
 	size_t n;
 
@@ -57,7 +57,7 @@ static enum lockd_status ask(struct transcript *t, Client__Request *request) {
 	if (t->session.opened > 0) {
 		request->session = &t->session;
 		request->sequence = t->id;
-		request->floor = 1; /* no result may be forgotten */
+		request->floor = 1; /* the server must keep all results */
 	}
 	n = client__request__pack(request, t->request.bytes + FRAME_HEADER_BYTES);
 	frame_seal(FRAME_CLIENT, FRAME_REQUEST, t->id, n, t->request.bytes);

@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Three nodes of the first release are replaced by present ones, one after the other, while old and present programs hold and
-# take locks: no request fails, no lock is lost, no token goes back. Half-way the cluster serves under an old and under a
-# present leader, and a node returns to the old program.
+# Checks a rolling upgrade of three nodes from the first release while old and current clients hold and take locks: no
+# request fails, no lock is lost, and no fencing token decreases. The mixed cluster serves under both an old and a
+# current leader, and one node is downgraded again.
 . "$(dirname "$0")/released.bash"
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl
 unpack ./old
-often=(--checkpoint-log-entries 64 --trailing-log-entries 16) # who was away for a moment gets a snapshot
+# Keep the log short, so that a node needs a snapshot after even a brief restart.
+often=(--checkpoint-log-entries 64 --trailing-log-entries 16)
 for i in 1 2 3; do old_node_start $i "${often[@]}"; done
 cluster_wait_leader 20 >/dev/null || fail "no leader"
 
@@ -24,12 +25,13 @@ stop_work() {
 	rm "$folder/at-work"
 	for pid in "${workers[@]}"; do wait "$pid" || fail "$1: a program failed: $(cat "$folder"/{present,static,dynamic})"; done
 }
-at_work() { # each of them, since a node was replaced
+at_work() { # fails if a worker has exited
 	local pid
 	for pid in "${workers[@]}"; do kill -0 "$pid" 2>/dev/null || fail "$1: a program has ended: $(cat "$folder"/{present,static,dynamic})"; done
 }
 follows() { $lockctl cluster members --json | jq -e --argjson n "$1" '[.members[] | select(.caught_up and .fit)] | length == 3 and any(.node == $n)'; }
-serves() { # WHAT: each node comes to know what is answered from here on
+# serves WHAT: checks that the cluster grants a lock, and that every node reaches the resulting revision.
+serves() {
 	local revision i
 	at_work "$1"
 	expect_exit 0 "$lockctl" lock halfway --wait 10s -- true
@@ -37,7 +39,7 @@ serves() { # WHAT: each node comes to know what is answered from here on
 	for i in 1 2 3; do expect_exit 0 "$lockctl" ls --read session --at-least "$revision" --node $i; done
 }
 
-# replace NODE HOW: stops it, and starts it with the other program on the same folder
+# replace NODE START_FUNCTION: stops the node, and starts the other release on the same data directory.
 replace() {
 	node_kill "$1" TERM || fail "node $1: status $? on SIGTERM"
 	"$2" "$1" "${often[@]}" || fail "node $1 does not start"

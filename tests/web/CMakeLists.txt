@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# lockd-web beside a real cluster: its API held against its own description and its documentation.
+# Tests of lockd-web against a real cluster, including its API against the OpenAPI description and the documentation.
 add_executable(web-workload workload.c)
 target_link_libraries(web-workload PRIVATE lockd-shared Threads::Threads)
 target_compile_definitions(web-workload PRIVATE _GNU_SOURCE)

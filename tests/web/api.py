@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""api.py URL ROOT LOCKCTL: holds a running lockd-web against web/openapi.json, and tries what it promises."""
+"""api.py URL ROOT LOCKCTL: validates a running lockd-web against web/openapi.json, and tests its behaviour."""
 import http.client
 import json
 import re
@@ -20,7 +20,7 @@ spec: dict[str, Any] = json.loads((root / "web/openapi.json").read_text())
 
 
 def strict(schema: Any) -> Any:
-    """Other fields may come later; here none is left undescribed."""
+    """Forbids undocumented fields, which the published schema allows for future extensions."""
     if isinstance(schema, list):
         return [strict(part) for part in schema]
     if not isinstance(schema, dict):
@@ -55,7 +55,7 @@ def raw(method: str, path: str, body: bytes | None = None,
 
 
 def ask(path: str, status: int = 200, **fields: Any) -> Any:
-    """One request; the answer must have this status and the form that the description has for it."""
+    """Sends one request. The response must have this status and match its schema."""
     method, found = operation(path)
     if method == "GET":
         got, text, headers = raw(method, f"{path}?{urlencode(fields)}")
@@ -97,7 +97,7 @@ def required_of(found: dict[str, Any]) -> list[str]:
 
 
 def example(schema: dict[str, Any]) -> Any:
-    """Something that the field takes."""
+    """Returns a valid value for the field."""
     if schema["type"] == "integer":
         return schema.get("minimum", 1)
     return {"boolean": True, "array": ["a"], "string": schema.get("enum", ["1"])[0]}[schema["type"]]
@@ -173,7 +173,7 @@ def test_looking() -> None:
 
 
 def test_lease() -> None:
-    """What is told may be counted from the beginning of the request: nobody else gets the lock before that is over."""
+    """No other client gets the lock until lease_ms has passed, counted from the start of the request."""
     session = ask("/v1/open", ttl_ms=3000, label="dies")["session"]
     ask("/v1/acquire", session=session, name="lease")
     time.sleep(0.7)
@@ -203,7 +203,7 @@ def test_locks() -> None:
     row = ask("/v1/locks", prefix="x/", order="name")["locks"][0]
     assert row["name"] == name and row["waiters"][0]["owner"]
 
-    # Asked back by an operator; the holder hears of it with his next sign of life.
+    # An operator recalls the lock, and the holder learns of it with its next renewal.
     ask("/v1/recall", name=name, token=lock["token"])
     eventually(5, lambda: ask("/v1/renew", session=session)["holds"][0]["recall"] == "wanted", "no recall")
     refused("/v1/recall", 409, "NOT_HOLDER", "token", name=name, token="1")
@@ -216,7 +216,7 @@ def test_locks() -> None:
     assert [each["event"] for each in ask("/v1/history", name=name)["events"]][:2] == ["broken", "granted"]
     ask("/v1/close", session=other)
 
-    # Shared, several, counted, resting.
+    # Shared locks, multi-lock requests, semaphores and cooldowns.
     one, two = ask("/v1/open")["session"], ask("/v1/open")["session"]
     ask("/v1/acquire", session=one, name="s", hold="s")
     ask("/v1/share", session=one, hold="s")
@@ -242,7 +242,7 @@ def test_locks() -> None:
 
 
 def events(path: str, headers: dict[str, str] | None = None, **fields: str) -> Iterator[dict[str, str]]:
-    """Server-sent events as a browser reads them."""
+    """Yields server-sent events, parsed as a browser does."""
     connection = http.client.HTTPConnection(place.hostname or "", place.port, timeout=20)
     connection.request("GET", f"{path}?{urlencode(fields)}", headers=headers or {})
     response = connection.getresponse()

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# api.sh BIN ROOT: every path and field of openapi.json exists in the running program and the other way round, every answer
-# fits its schema, and sessions, locks, elections and streams do what they say.
+# api.sh BIN ROOT: checks that lockd-web has exactly the paths and fields of openapi.json, that every response matches
+# its schema, and that sessions, locks, elections and streams behave as documented.
 . "$(dirname "$0")/web.bash"
 root=$2
 python3 -c 'import jsonschema' 2>/dev/null || { echo "python3-jsonschema is missing: scripts/packages.sh" >&2; exit 77; }
@@ -21,7 +21,7 @@ expect_exit 64 "$bin/web/lockd-web" --timeout 1h && expect_text "$folder/err" '1
 expect_exit 64 "$bin/web/lockd-web" --endpoints 'a b' && expect_text "$folder/err" "endpoints 'a b'"
 expect_exit 70 "$bin/web/lockd-web" --listen "127.0.0.1:${client_port[1]}" && expect_text "$folder/err" 'cannot listen .*in use'
 
-# Who was not started to act refuses it, with a sentence.
+# Without --act, lockd-web rejects writes and explains why.
 web_start
 curl -s "$url/v1/open" -H 'Content-Type: application/json' -d '{}' >"$folder/out"
 expect_text "$folder/out" 'writes are disabled; .*--act'
@@ -29,7 +29,7 @@ web_stop || fail "exit $? on SIGTERM"
 
 web_start --act
 timeout 120 python3 "$root/tests/web/api.py" "$url" "$root" "$bin/cli/lockctl" || fail "the API differs from what is written: $(cat "$folder/web.log")"
-curl -sN "$url/v1/watch" >"$folder/stream" & # a stream does not hold up the end
+curl -sN "$url/v1/watch" >"$folder/stream" & # an open stream must not delay the shutdown
 eventually 5 grep -q retry "$folder/stream" || fail "no stream"
 began=$(now_ms)
 web_stop || fail "exit $? on SIGTERM"

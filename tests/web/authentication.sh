@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# authentication.sh BIN: a cluster that wants TLS, and visitors who act in it through lockd-web, each behind a certificate of his own, known
-# by token or by that certificate.
+# authentication.sh BIN: checks lockd-web's users against a cluster that requires TLS. A user authenticates with a
+# bearer token or a client certificate, and lockd-web connects to the cluster with that user's own certificate.
 . "$(dirname "$0")/web.bash"
 cluster_begin "$(realpath "$1")" 1
 cd "$folder" || exit 1
@@ -11,7 +11,7 @@ certs=$folder/lockd-certs node=$folder/lockd-certs/nodes/1
 node_start 1 --tls require --tls-ca "$node/ca.crt" --tls-cert "$node/node.crt" --tls-key "$node/node.key" \
 	--tls-crl "$node/ca.crl" || fail "the node"
 
-# The file of visitors, as it should not be.
+# Invalid user files are rejected.
 mkdir who
 line() { echo "visitor = $1 0123456789abcdef-$1 $2/$1/user.crt $2/$1/user.key"; }
 { line maria ../lockd-certs/users && line bob ../lockd-certs/users; } >who/visitors
@@ -27,7 +27,7 @@ refused_line 'visitor = eve 0123456789abcdef eve.crt' 'expected visitor = NAME T
 refused_line 'visitor = eve 0123456789abcdef eve.crt eve.key' 'who/eve.crt: cannot be read'
 refused_line 'guest = eve' 'guest: unknown key'
 
-# Mallory's certificate is signed by herself: the cluster does not take her, whatever token she has.
+# Mallory's certificate is self-signed, so the cluster rejects her although her bearer token is valid.
 mkdir -p who/mallory
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -keyout who/mallory/user.key -out who/mallory/user.crt \
 	-subj /CN=maria -addext extendedKeyUsage=clientAuth 2>/dev/null || fail "openssl"
@@ -49,7 +49,8 @@ as maria acquire "{\"session\": \"$session\", \"name\": \"hers\"}" && expect_tex
 as bob renew "{\"session\": \"$session\"}" && expect_text out 'SESSION_EXPIRED'
 as bob 'lock?name=hers' && expect_text out '"owner":"maria"'
 
-# The rules of the cluster decide about each: Bob may look and lock, but takes nothing from others and does not see what is hers alone.
+# The cluster's access rules apply to each user. Bob may read and lock, but cannot recall or revoke the locks of others,
+# or see the prefix that only Maria may use.
 rule() { expect_exit 0 "$bin/cli/lockctl" rule set "$@" "${own[@]}"; }
 rule anybody all && rule user:web all && rule anybody see,lock && rule user:maria all && rule user:maria all payroll/
 as maria acquire "{\"session\": \"$session\", \"name\": \"payroll/december\"}" && expect_text out '"held":true'
@@ -108,7 +109,8 @@ as maria lease/acquire '{"name": "afterwards"}'
 eventually 10 grep -q afterwards kept || fail "Maria's stream has ended: $(cat kept)"
 web_stop || fail "exit $? on SIGTERM"
 
-# Over HTTPS the certificate does instead of the token, if it is that of the visitor and the authority vouches for it.
+# Over HTTPS, a client certificate replaces the bearer token if it belongs to a configured user and the CA has signed
+# it.
 expect_exit 64 "$bin/web/lockd-web" --https-cert "$node/node.crt" && expect_text err 'must be used together'
 expect_exit 64 "$bin/web/lockd-web" --listen 127.0.0.1:0 --https-cert "$node/node.crt" --https-key who/mallory/user.key &&
 	expect_text err 'check that the key matches the certificate'

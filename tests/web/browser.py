@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A real Chromium without a window, by the protocol of its driver."""
+"""Controls a headless Chromium through the WebDriver protocol."""
 import base64
 import json
 import re
@@ -50,7 +50,7 @@ class Browser:
         self.call("POST", "/url", {"url": url})
 
     def run(self, script: str, *arguments: Any) -> Any:
-        """The value of a JavaScript function's body, run in the page."""
+        """Runs a JavaScript function body in the page, and returns its result."""
         return self.call("POST", "/execute/sync", {"script": script, "args": list(arguments)})
 
     def devtools(self, command: str, **params: Any) -> Any:
@@ -77,7 +77,7 @@ class Browser:
         self.call("POST", f"/element/{self.element(selector)}/value", {"text": text})
 
     def press(self, key: str) -> None:
-        """To whatever has the focus."""
+        """Sends the key to the element that has the focus."""
         actions = [{"type": "keyDown", "value": key}, {"type": "keyUp", "value": key}]
         self.call("POST", "/actions", {"actions": [{"type": "key", "id": "keys", "actions": actions}]})
 
@@ -85,12 +85,12 @@ class Browser:
         return self.run("return document.querySelector(arguments[0])?.textContent ?? ''", selector)
 
     def complaints(self) -> list[str]:
-        """What the browser has written into its console."""
+        """Returns the messages in the browser's console."""
         return [each["message"] for each in self.call("POST", "/se/log", {"type": "browser"})]
 
 
 def wait(seconds: float, true: Callable[[], Any], what: Callable[[], str]) -> float:
-    """Until it is true; how long that took."""
+    """Waits until the condition is true, and returns the elapsed seconds."""
     began = time.monotonic()
     while not true():
         assert time.monotonic() < began + seconds, what()

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# default_ttl.sh BUILD: where the minimum TTL exceeds 10 s, it is the default of lockctl, Python and HTTP.
+# default_ttl.sh BUILD: checks that a minimum TTL above 10 s becomes the default TTL of lockctl, Python and HTTP.
 . "$(dirname "$0")/web.bash"
 source=$(realpath "$(dirname "$0")/../..")
 cluster_begin "$1" 1

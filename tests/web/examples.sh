@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# examples.sh BUILD SOURCE: types what docs/HTTP.md shows, in its order, beside a cluster of one node.
+# examples.sh BUILD SOURCE: runs the commands in docs/HTTP.md in order against a single node.
 . "$(dirname "$0")/../integration/typed.bash"
 build=$(realpath "$1") source=$(realpath "$2")
 typed_alone "$(realpath "$0")" "$build" "$source"
@@ -10,7 +10,7 @@ typed_install "$build"
 lockctl lock ready --wait 10s -- true || fail "no cluster"
 typed_commands "$source/docs/HTTP.md" >typed
 [ "$(grep -c . typed)" -ge 20 ] || fail "HTTP.md shows no commands"
-# The first block leaves a program behind; what follows wants it to listen.
+# The first block starts lockd-web in the background. Wait until it listens before the next command runs.
 sed -i 's/^lockd-web .*&$/&\nuntil curl -s http:\/\/127.0.0.1:7680 >\/dev\/null; do sleep 0.05; done/' typed
 timeout 60 bash -e -o pipefail -x typed >out 2>&1 </dev/null || fail "a command of HTTP.md ends with $?"
 grep -qE '^node 1: leader, 0 entries behind$' out || fail "the nodes"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# gateway.sh BUILD: lockd-web under overload, beside a second instance, and with the requests that proxies send.
+# gateway.sh BUILD: tests lockd-web under overload, with a second instance, and with the requests that proxies send.
 . "$(dirname "$0")/web.bash"
 cluster_begin "$1" 1
 node_start 1 || fail "the node does not start"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# leases.sh BUILD: the lease routes, through two instances of lockd-web.
+# leases.sh BUILD: tests the lease routes through two instances of lockd-web.
 . "$(dirname "$0")/web.bash"
 setup_begin "$1" 3
 for i in 1 2 3; do node_start $i || fail "node $i does not start"; done

@@ -16,7 +16,7 @@ acting, looking, folder, locks = sys.argv[1], sys.argv[2], Path(sys.argv[3]), in
 pids = [int(pid) for pid in sys.argv[5].split()]
 picture = Path(sys.argv[6]) if len(sys.argv) > 6 and sys.argv[6] else None
 SCRIPT = "mail/<script>alert('lockd')</script>"
-TURNED = "turned\u202eback"  # from there on a browser writes from right to left
+TURNED = "turned\u202eback"  # U+202E makes a browser render the rest from right to left
 
 
 def ask(path: str) -> Any:
@@ -29,7 +29,7 @@ def shown(browser: Browser) -> list[str]:
 
 
 def test_list(browser: Browser) -> None:
-    """However many locks there are, the page has a screen full of them."""
+    """The page renders only about one screen of locks, however many there are."""
     wait(10, lambda: len(shown(browser)) > 5, lambda: "no locks are shown")
     count = browser.text("#count")
     assert int(count.replace(",", "").split()[0]) >= locks, count
@@ -97,7 +97,7 @@ return [...document.querySelectorAll('p, h1, h2, h3, strong, span, small, button
 
 
 def test_looks(browser: Browser) -> None:
-    """Readable by day and by night, and on a phone without scrolling sideways."""
+    """The page is readable in the light and dark themes, and on a phone without horizontal scrolling."""
     backs = []
     for scheme in ("light", "dark"):
         browser.scheme(scheme)
@@ -120,7 +120,7 @@ def test_looks(browser: Browser) -> None:
 
 
 def test_leader_killed(browser: Browser) -> None:
-    """A leader that is killed with -9 shows within a second."""
+    """The page shows within a second that the leader was killed with SIGKILL."""
     leader = ask("nodes")["leader"]
     browser.run("""
         const card = [...document.querySelectorAll('.node')]
@@ -145,7 +145,7 @@ def test_leader_killed(browser: Browser) -> None:
 
 
 def test_orders(browser: Browser) -> None:
-    """Taken from its holder by two clicks; Cancel takes nothing."""
+    """Revoking a lock takes two clicks, and Cancel leaves it held. A read-only page has no actions before sign-in."""
     name = f"orders/{10000000 + 37}"
     browser.open(f"{acting}/#lock={quote(name, safe='')}")
     wait(10, lambda: "Revoke now" in browser.text("#lock .actions"), lambda: browser.text("#lock"))
@@ -163,7 +163,7 @@ def test_orders(browser: Browser) -> None:
     wait(10, lambda: "Read-only" in browser.text("#lock .actions"), lambda: browser.text("#lock"))
     assert browser.run("return document.querySelectorAll('#lock .actions button').length") == 0
 
-    # Signed in she acts as herself.
+    # After sign-in, the user can perform admin operations.
     for token, sign in (("0123456789abcdeX", "Sign in"), ("0123456789abcdef", "maria · sign out")):
         browser.click("#visitor")
         browser.type("#ask input", token + ENTER)
@@ -193,8 +193,8 @@ try:
     test_orders(browser)
     faults = [each for each in browser.complaints()
               if "Failed to load resource" not in each and not each.startswith("chrome://")]
-    assert not faults, faults  # nothing was refused by the policy, nothing failed in a script
-except AssertionError:  # KEEP_FOLDER=1 keeps it
+    assert not faults, faults  # no Content Security Policy violations and no script errors
+except AssertionError:  # set KEEP_FOLDER=1 to keep the screenshot
     browser.screenshot(folder / "failed.png")
     raise
 finally:

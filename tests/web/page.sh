@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# page.sh BIN ROOT [LOCKS [PICTURE]]: the page in a real Chromium beside a cluster at work: looked at, typed and clicked, while the
-# leader is killed. With PICTURE it also leaves a screenshot there.
+# page.sh BIN ROOT [LOCKS [PICTURE]]: tests the web page in Chromium against a cluster under load: display, keyboard,
+# clicks and the loss of the leader. With PICTURE, it also saves a screenshot there.
 . "$(dirname "$0")/web.bash"
 root=$2 locks=${3:-3000}
 for program in chromium chromedriver; do

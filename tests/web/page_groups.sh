@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# page_groups.sh BIN ROOT [PICTURES]: the page in Chromium with three Raft groups, and then without a quorum. Saves
-# screenshots in the directory PICTURES.
+# page_groups.sh BIN ROOT [PICTURES]: tests the web page in Chromium with three Raft groups, and then without a quorum.
+# Saves screenshots in the directory PICTURES.
 . "$(dirname "$0")/web.bash"
 for program in chromium chromedriver; do
 	command -v $program >/dev/null || { echo "skipped: $program is missing"; exit 77; }
@@ -14,7 +14,7 @@ prefix=customers/europe/invoices/2025/december/reconciliation/with-the-general-l
 $lockctl lock "$prefix"-{1..9} --label 'monthly close' --ttl 1m -- sleep 600 &
 eventually 30 "$lockctl" show "$prefix-9" || fail "the locks were not granted"
 for i in 1 2 3 4; do $lockctl lock "$prefix-$i" --ttl 1m >/dev/null & done
-# The page must not take the leader of group 1 for that of every group.
+# The page must not mistake the leader of group 1 for the leader of every group.
 third=$($lockctl health --json | jq '.groups[2].leader')
 eventually 30 "$lockctl" cluster transfer $((third % 3 + 1)) || fail "no transfer"
 web_start --act

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# reload.sh BIN: SIGHUP makes lockd-web read its visitors and its certificate anew. Who stays keeps his session, who is gone is refused,
-# and files with a fault change nothing.
+# reload.sh BIN: checks that SIGHUP makes lockd-web reload its user file and its certificate. Remaining users keep their
+# sessions, removed users are rejected, and an invalid file changes nothing.
 . "$(dirname "$0")/web.bash"
 cluster_begin "$(realpath "$1")" 1
 cd "$folder" || exit 1
@@ -19,7 +19,8 @@ shown() { openssl s_client -connect "${url#https://}" </dev/null 2>/dev/null | o
 as() { # TOKEN PATH [BODY]
 	curl -sk "$url/v1/$2" -H "Authorization: Bearer $1-0123456789abcdef" ${3:+-H 'Content-Type: application/json' -d "$3"} >out
 }
-hangup() { # PATTERN: what it says then
+# hangup PATTERN: sends SIGHUP, and waits for a new log line that matches.
+hangup() {
 	local before
 	before=$(wc -l <web.log)
 	kill -HUP "$web_pid"
@@ -39,7 +40,7 @@ for name in maria bob; do
 done
 stream=$!
 
-# A connection that stands goes on, and ends with its next answer.
+# An open connection survives the reload, and is closed after its next response.
 visitors maria other cyd cyd
 put new
 timeout 20 python3 - "${url#https://}" "$web_pid" web.log <<'END' || fail "a connection of before: $(cat web.log)"
@@ -62,7 +63,7 @@ for gone in maria bob; do as $gone nodes && expect_text out 'unknown bearer toke
 as other renew "{\"session\": \"$session\"}" && expect_text out '"name":"hers"'
 as cyd visitor && expect_text out '"name":"cyd"'
 
-# What has a fault stays as it was, and the other is read.
+# If the user file or the certificate is invalid, its previous version stays in effect, and the other is still reloaded.
 visitors maria other maria third
 hangup "visitors:2: maria: duplicate name or bearer token"
 as cyd visitor && expect_text out '"name":"cyd"'

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-# Sourced by the tests of lockd-web: those functions that start and stop it beside the cluster of setup.bash.
+# Sourced by the tests of lockd-web. Adds functions that start and stop lockd-web to those of setup.bash.
 . "$(dirname "${BASH_SOURCE[0]}")/../integration/setup.bash"
 
-# web_start [OPTION…]: sets $url; its words are in $folder/web.log
+# web_start [OPTION…]: starts lockd-web, sets $url, and logs to $folder/web.log.
 web_start() {
 	"$bin/web/lockd-web" --listen 127.0.0.1:0 "$@" 2>"$folder/web.log" &
 	web_pid=$!

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* web-workload QUIET: users at work, for pages that show them. Forty programs of eight people take locks of a few names for some
- * seconds each, so that queues form; one program holds QUIET more that nobody wants. Runs until it is killed. */
+/* web-workload QUIET: a sample load for the web page. Forty clients of eight users hold a few locks for some seconds
+ * each, so that queues form. One more client holds QUIET uncontended locks. Runs until it is killed. */
 #include <lockd/lockd.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -14,7 +14,7 @@ static const struct person {
 } people[] = {{"maria", "build-1"}, {"deploy", "ci-eu-2"},    {"billing", "app-07"}, {"søren", "laptop"},
 	      {"etl", "data-3"},    {"<b>bob</b>", "app-01"}, {"backup", "store-2"}, {"Олег", "build-2"}};
 
-/* The first ones are wanted most. */
+/* The first entries have the most contention. */
 static const struct work {
 	const char *name, *label;
 	int hold_ms, shared;
@@ -58,7 +58,7 @@ static struct lockd_session *open_session(const struct person *person, const cha
 
 static void *program(void *user) {
 	const size_t i = *(const size_t *)user;
-	/* Two dice: the first works come up more often. */
+	/* The minimum of two random indexes favours the first entries. */
 	unsigned seed = (unsigned)i * 7919 + 1, a = (unsigned)rand_r(&seed) % N_WORKS,
 		 b = (unsigned)rand_r(&seed) % N_WORKS;
 	const struct work *work = &works[a < b ? a : b];
