@@ -82,7 +82,7 @@ void checker_move_compare(const struct sim *sim, uint32_t node, const struct sta
 			     sim->group, open ? open->stage : MODEL_ENDED);
 }
 
-/* A client that has not heard of the move counts on what the source has told it. */
+/* A client that has not learned of the move still relies on the lease that the source group confirmed. */
 void checker_move_expiry(const struct sim *sim, const struct model_session *session) {
 	for (uint32_t i = 0; i < sim_parts(sim) && session->guest.is; i++) {
 		const struct client *client = &sim->clients[i];

@@ -216,7 +216,7 @@ static bool check_lock(const struct recovery *recovery, uint32_t lock) {
 	return source != NULL;
 }
 
-/* No move may be left over, and the next one must have a number that no group takes for a late duplicate. */
+/* No move may remain open, and no group may mistake the next move's number for a late duplicate. */
 static void check_moves(const struct recovery *recovery) {
 	uint32_t number = state_get_moves(node_state(recovery->after.node, SIM_GROUP))->number;
 	struct state_move open;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Groups on some of the voters. All other checkers take a bystander for a learner that lags; this one says which voters a group
- * has once the faults are over, and what a bystander knows by then. */
+/* Checks groups that are replicated on only some of the voters. The other checkers treat a standby replica as a lagging
+ * learner. This one checks each group's voters and each standby replica's state after the faults have ended. */
 #ifndef TESTS_SIM_CHECKER_REPLICATION_FACTOR_H
 #define TESTS_SIM_CHECKER_REPLICATION_FACTOR_H
 
@@ -8,16 +8,16 @@
 
 struct sim;
 
-/* The members that a further group must come to have. The world has turned to the first one. */
+/* Returns the configuration that a group other than group 1 must reach. Group 1 must be the current group. */
 struct raft_configuration checker_copies_place(const struct sim *sim, uint32_t group);
 
-/* The rest is about the group that the world has turned to. */
+/* The remaining functions apply to the current group (groups.h). */
 
-/* The model has come to a configuration. */
+/* Call when the model applies a configuration entry. */
 void checker_copies_note(struct sim *sim, const struct node_entry *entry);
-/* By what is committed. */
+/* Whether the node is a standby replica in the committed configuration. */
 bool checker_copies_stands_by(struct sim *sim, uint32_t node);
-/* NULL, or what that bystander lacks. */
+/* Returns a description of what the standby replica is missing, or NULL. */
 const char *checker_copies_look(struct sim *sim, uint32_t node);
 
 #endif

@@ -41,13 +41,13 @@ void client_terms_draw(struct sim *sim, struct client *client, struct client_req
 	}
 }
 
-/* What is kept stays until somebody wants it, and what is held for a time until that is said to be over: so it shows
- * whether they are asked. */
+/* The client keeps a cached lock until another client wants it, and a lock with max-hold until that time is reported to
+ * be over. A missing recall therefore shows up as a lack of progress. */
 bool client_terms_are_over(const struct sim *sim, const struct client *client, const struct client_hold *hold) {
 	const struct model_lock *lock = &sim->model.locks[hold->lock];
 	bool held = model_grant_of(lock, model_find(&sim->model, client->session), hold->sequence) != NULL;
 
-	/* It is told that a lock has moved; it does not guess. */
+	/* The client must learn of a move from the cluster, not from the model. */
 	if (client->follows && lock->place.stay != client->places[hold->lock].stay)
 		held = true;
 	if (!held || hold->recalled)
@@ -58,7 +58,7 @@ bool client_terms_are_over(const struct sim *sim, const struct client *client, c
 	       (hold->release_at <= sim->now || sim->healed);
 }
 
-/* ---- What it does beside taking and giving back -------------------------------------------------------------------- */
+/* ---- Operations other than acquire and release ------------------------------------------------------------------ */
 
 static struct client_hold *draw_hold(struct client *client) {
 	struct client_hold *hold = &client->holds[prng_range(&client->prng, 0, CLIENT_HOLDS_MAX - 1)];
@@ -74,7 +74,7 @@ static void ask_about(struct sim *sim, struct client *client, enum client_kind k
 	request->terms.more = hold->terms.more;
 }
 
-/* It believes in what is left of its hold from the moment on in which it asks. */
+/* As soon as the client sends the request, it relies on shared access only. */
 static void downgrade(struct sim *sim, struct client *client, struct client_hold *hold) {
 	if (!hold->terms.take || hold->terms.of > 0 || hold->terms.more)
 		return;
@@ -111,7 +111,7 @@ static void detach(struct sim *sim, struct client *client) {
 		client->holds[i].believed = false;
 }
 
-/* Whose grant it is may have changed by the time that it comes to the cluster. */
+/* Sends an admin operation. The lock's holder may change before the cluster receives it. */
 static void order(struct sim *sim, struct client *client) {
 	struct client_request *request = client_request_new(sim, client, CLIENT_ORDER);
 	if (!request)
@@ -150,7 +150,7 @@ void client_terms_work(struct sim *sim, struct client *client) {
 		order(sim, client);
 }
 
-/* ---- Heirs --------------------------------------------------------------------------------------------------------- */
+/* ---- Session handover ------------------------------------------------------------------------------------------- */
 
 void client_terms_make_heir(struct sim *sim, struct client *client, struct client_request *request) {
 	const struct client *from = &sim->clients[prng_range(&client->prng, 0, sim->plan.clients - 1)];
@@ -213,9 +213,9 @@ void client_terms_inherited(struct sim *sim, struct client *client, const Client
 	}
 }
 
-/* ---- What it is told ----------------------------------------------------------------------------------------------- */
+/* ---- Recall events ---------------------------------------------------------------------------------------------- */
 
-/* The word may come before the answer that it is about. */
+/* The event can arrive before the reply to the ACQUIRE that it refers to. */
 static void note_early(struct client *client, const Client__Event *event) {
 	for (size_t i = 0; i < CLIENT_REQUESTS_MAX; i++) {
 		struct client_request *request = &client->requests[i];
@@ -224,7 +224,8 @@ static void note_early(struct client *client, const Client__Event *event) {
 	}
 }
 
-/* Of what was taken, the rest is given back: one lock of several may be gone. */
+/* A revocation is handled like a recall: it may affect only one of the hold's locks, and the others must be
+ * released. */
 void client_terms_event(struct client *client, const Client__Event *event) {
 	TRACE("c%u event %d about seq=%" PRIu64, client->id, (int)event->kind, event->sequence);
 	note_early(client, event);

@@ -1,28 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What simulated programs do since machine version 4: they share locks, take several, keep them between uses, are asked
- * for them, leave them to each other; and operators give orders. */
+/* Simulated client behaviour that needs state machine version 4: shared, multi-lock and cached locks, recalls, session
+ * handover and admin operations. */
 #ifndef TESTS_SIM_CLIENT_LOCK_OPTIONS_H
 #define TESTS_SIM_CLIENT_LOCK_OPTIONS_H
 
 #include "api/client.pb-c.h"
 #include "tests/sim/client.h"
 
-/* Makes more of an ACQUIRE than one lock alone. */
+/* Adds random options, and possibly more locks, to an ACQUIRE. */
 void client_terms_draw(struct sim *sim, struct client *client, struct client_request *request);
-/* Whether a hold that is bound to terms is to be given back. */
+/* Whether the client should now release a hold that was acquired with options. */
 bool client_terms_are_over(const struct sim *sim, const struct client *client, const struct client_hold *hold);
 void client_terms_work(struct sim *sim, struct client *client);
-/* Asks for what another session left, instead of OPEN. */
+/* Sometimes turns an OPEN into a request to inherit another client's session. */
 void client_terms_make_heir(struct sim *sim, struct client *client, struct client_request *request);
 void client_terms_inherited(struct sim *sim, struct client *client, const Client__Reply *reply);
-/* Somebody waits for what is granted here. */
+/* Whether the grant in this reply has already been recalled. */
 bool client_terms_recalled(const struct client_request *request, const Client__Reply *reply);
-/* To an ATTEND. */
+/* Handles an event of the recall subscription (ATTEND). */
 void client_terms_event(struct client *client, const Client__Event *event);
-/* The session is not renewed until what an operator wants is given back. */
+/* Marks all holds as recalled. The leader refuses to renew the session until it releases what an operator has
+ * revoked. */
 void client_terms_recall_all(struct client *client);
 
-/* Also of others than `lock`. */
+/* Whether a request for the lock `first` with these options includes `lock`. */
 static inline bool client_terms_name(const struct client_terms *terms, uint32_t first, uint32_t lock) {
 	return first == lock || terms->more >> lock & 1;
 }

@@ -32,7 +32,7 @@ static bool is_about(uint32_t slot, const struct client *client, const struct cl
 	       lies_in(slot, request->lock, &request->terms);
 }
 
-/* A guest that has no room for its OPEN is lost, as with a program that dies. */
+/* If no request entry is free for the OPEN, the migrated session is abandoned, as if its client had crashed. */
 static void ask_for(struct sim *sim, struct client *guest, Command__Guest__Wish wish) {
 	struct client_request *request = client_request_new(sim, guest, CLIENT_OPEN);
 
@@ -55,7 +55,8 @@ void client_move_leave(struct sim *sim, struct client *client, Command__Guest__W
 	ask_for(sim, client, wish);
 }
 
-/* Keeps what it has in its slot, and looks for itself where that lies now. */
+/* Keeps only the holds and requests in the migrated session's slot, and looks the session up in the slot's new
+ * group. */
 static void follow(struct sim *sim, struct client *guest, struct model_place place) {
 	uint32_t slot = guest->guest.slot;
 	bool holds = false, detaches = false;
@@ -83,7 +84,8 @@ static void follow(struct sim *sim, struct client *guest, struct model_place pla
 		ask_for(sim, guest, holds ? COMMAND__GUEST__WISH__FIND : COMMAND__GUEST__WISH__HAVE);
 }
 
-/* A copy of the client without its connection; NULL: there are too many, and what it would have had expires. */
+/* Returns a copy of the client without its connection. Returns NULL if there are too many clients, in which case the
+ * migrated session expires. */
 static struct client *new_guest(struct sim *sim, struct client copy) {
 	uint32_t at = sim->plan.clients;
 
@@ -107,7 +109,7 @@ static struct client *new_guest(struct sim *sim, struct client copy) {
 	return guest;
 }
 
-/* Whether it had anything there. */
+/* Drops the client's holds and requests in the slot. Returns whether there were any. */
 static bool forget_slot(struct client *client, uint32_t slot) {
 	bool had = false;
 
@@ -228,7 +230,7 @@ bool client_move_is_refused(const struct client_request *request) {
 void client_move_send_late(struct sim *sim, struct client *client) {
 	struct client_request *late = &client->late;
 
-	/* Once the slot is served here again: before that, any stay is refused. */
+	/* Wait until this group serves the slot again. Until then it refuses requests of every generation. */
 	if (!late->kind || late->session != client->session ||
 	    sim->model.locks[late->lock].place.group != client->group)
 		return;

@@ -5,7 +5,7 @@
 #include "tests/sim/sim.h"
 
 enum {
-	WINDOW_ACQUIRE = 40, /* sequences above the floor that new requests may use; the rest is for giving back */
+	WINDOW_ACQUIRE = 40, /* sequence numbers above the low-water mark for acquires; the rest is for releases */
 	WINDOW_RELEASE = 60,
 };
 

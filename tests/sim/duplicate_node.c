@@ -7,13 +7,13 @@
 #include <string.h>
 
 enum {
-	EVERY_US = 1500000,  /* from the end of one copy to the next, on average */
-	RUNS_US = 3000000,   /* at most */
-	PAUSE_US_MIN = 1000, /* between two of its calls */
+	EVERY_US = 1500000,  /* mean time from the end of one duplicate to the start of the next */
+	RUNS_US = 3000000,   /* maximum lifetime of a duplicate */
+	PAUSE_US_MIN = 1000, /* between two connection attempts */
 	PAUSE_US_MAX = 150000,
 };
 
-/* No process of a host has such a number. */
+/* The boot IDs of duplicates start above this value, so they differ from those of all regular processes. */
 static const uint64_t BOOTS = UINT64_C(1) << 32;
 
 static void copy(struct sim *sim, void *item);
@@ -50,7 +50,7 @@ static void copy(struct sim *sim, void *item) {
 	call_later(sim);
 }
 
-/* Until it is told, or somebody else looks after it. */
+/* The duplicate connects to random peers until one rejects it or its lifetime ends. */
 static void call(struct sim *sim, void *item) {
 	struct clone *clone = &sim->clone;
 	uint32_t host = (uint32_t)prng_range(&clone->prng, 1, sim->plan.nodes);

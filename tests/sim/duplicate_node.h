@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A node's data folder is copied while the node runs, and the copy is started beside it. The copy calls the others as a
- * node does that was started again. Whatever they make of it, nobody may tell the node itself that its disk is an old
- * copy (old_copy_tell()): it serves, is started again, is cut off and comes back as if there were no copy. */
+/* Copies the data directory of a running node and starts a duplicate node from the copy. The duplicate connects to the
+ * peers like a restarted node. However the peers react, none may report a rolled-back data directory to the original
+ * node (old_copy_tell()). The original serves, restarts, is partitioned and rejoins as if there were no duplicate. */
 #ifndef TESTS_SIM_DUPLICATE_NODE_H
 #define TESTS_SIM_DUPLICATE_NODE_H
 
@@ -14,7 +14,7 @@ struct sim;
 struct clone {
 	struct prng prng;
 	uint64_t copies;
-	uint32_t node; /* 0: no copy runs */
+	uint32_t node; /* 0: no duplicate is running */
 	struct node_uuid store;
 	struct node_memory memory;
 	sim_usec until;

@@ -70,7 +70,7 @@ uint32_t groups_find_lock(const struct model_place *places, uint32_t group, uint
 /* ---- Members -------------------------------------------------------------------------------------------------------
  */
 
-/* Of the first group, to which the world has turned. */
+/* Looks the voter up in the configuration of group 1, which must be the current group. */
 static const struct raft_member *find_member(const struct sim *sim, const struct raft_member *voter) {
 	const struct raft_configuration *members = &sim->checker_raft.members;
 
@@ -97,7 +97,7 @@ void groups_check_voters(struct sim *sim) {
 	(void)groups_turn_to(sim, before);
 }
 
-/* Entry by entry they differ in what they follow. */
+/* Compares only the members, because the configuration entries of different groups differ in their `follows` field. */
 static bool has_same_members(const struct raft_configuration *a, const struct raft_configuration *b) {
 	bool same = a->n == b->n;
 

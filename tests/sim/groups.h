@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Clusters of several groups. Each group has a log on every disk, a model and checkers of its own, and they are written as
- * if there were one: what `sim` and its disks hold is always of the group that the world has turned to, the first one
- * between two events. Whoever deals with another turns to it and back. */
+/* Clusters with several groups. Each group has its own log on every disk, its own model and its own checkers, but that
+ * code is written for a single group: `sim` and its disks always hold the state of the current group. Between events,
+ * the current group is group 1. Code that works on another group switches to it with groups_turn_to() and switches
+ * back. */
 #ifndef TESTS_SIM_GROUPS_H
 #define TESTS_SIM_GROUPS_H
 
@@ -12,7 +13,7 @@
 
 struct sim;
 
-/* What stands in `sim` itself while the world has turned to the group. */
+/* The per-group fields of `sim`, saved here while another group is current. */
 struct groups_part {
 	struct model model;
 	struct checker_lease checker_lease;
@@ -22,21 +23,22 @@ struct groups_part {
 	uint64_t acknowledged;
 };
 
-/* Returns the group to turn back to. */
+/* Makes `group` the current group, and returns the previous one. */
 uint32_t groups_turn_to(struct sim *sim, uint32_t group);
-/* Calls it once for each group, having turned there. */
+/* Calls `call` once for each group, with that group as the current one. */
 void groups_each(struct sim *sim, void (*call)(struct sim *sim, uint32_t node), uint32_t node);
 
 const struct model *groups_model(const struct sim *sim, uint32_t group);
 
-/* The group that has the lock at the founding: slots lie in the groups in turn. */
+/* Returns the group that owns the lock at bootstrap, when slots are assigned round-robin. */
 uint32_t groups_of_lock(const struct sim *sim, uint32_t lock);
-/* That lock, or the next one that lies in the group, if any does. */
+/* Returns `lock` if it is in the group, otherwise the next lock that is. Returns `lock` if the group has none. */
 uint32_t groups_find_lock(const struct model_place *places, uint32_t group, uint32_t lock);
 
-/* Whoever votes in a further group must be a member of the first: all others reach it, and it hears what comes next. */
+/* Checks that every voter of another group is a member of group 1. Only such a node is reachable by all others and
+ * learns of later changes. */
 void groups_check_voters(struct sim *sim);
-/* NULL, or what is not yet as it should be once all faults are over. */
+/* Returns a description of what has not yet converged after the faults have ended, or NULL. */
 const char *groups_look(struct sim *sim);
 
 #endif

@@ -15,7 +15,7 @@ void model_answer(struct model *model, struct model_result *result, int status, 
 	result->answers[result->n++] = (struct model_answer){status, token, model->revision};
 }
 
-/* The seat's request has its result. What it is answered within its own command is its only answer. */
+/* Sets the result of a waiter's request. It replaces an answer given earlier in the same command. */
 static void resolve(struct model *model, const struct model_seat *seat, int status, uint64_t token) {
 	struct model_result *result = model_result(seat->session, seat->sequence);
 	if (result->n > 0 && result->answers[result->n - 1].revision == model->revision)
@@ -78,7 +78,7 @@ static void grant(struct sim *sim, const struct model_seat *seat) {
 	sim->totals.grants_shared += want->of > 0;
 }
 
-/* ---- Who comes next ------------------------------------------------------------------------------------------------ */
+/* ---- Granting to waiters ---------------------------------------------------------------------------------------- */
 
 static void disturb(struct model *model, uint32_t lock) {
 	model->disturbed =
@@ -88,7 +88,7 @@ static void disturb(struct model *model, uint32_t lock) {
 
 static void rest(struct sim *sim, uint32_t at, uint32_t rest_ms);
 
-/* What the session holds of the lock by that request goes back. */
+/* Releases the grant of lock `at` to this request of the session, if there is one. */
 static void let_go(struct sim *sim, uint32_t at, const struct model_session *session, uint64_t sequence,
 		   uint32_t rest_ms) {
 	struct model_lock *lock = &sim->model.locks[at];
@@ -103,7 +103,7 @@ static void let_go(struct sim *sim, uint32_t at, const struct model_session *ses
 	}
 }
 
-/* One name after the other, each with all that follows from it. */
+/* Releases the request's locks in name order, and serves the waiters after each release. */
 static void let_go_all(struct sim *sim, const struct model_session *session, uint64_t sequence, uint32_t rest_ms) {
 	for (uint32_t l = 0; l < SIM_LOCKS_MAX; l++) {
 		let_go(sim, l, session, sequence, rest_ms);
@@ -111,7 +111,7 @@ static void let_go_all(struct sim *sim, const struct model_session *session, uin
 	}
 }
 
-/* Together: what a request had reached when it fails. */
+/* Releases all locks that a failed request had acquired, without serving the waiters in between. */
 static void abandon(struct sim *sim, const struct model_session *session, uint64_t sequence) {
 	for (uint32_t l = 0; l < SIM_LOCKS_MAX; l++)
 		let_go(sim, l, session, sequence, 0);
@@ -138,7 +138,7 @@ static void fail(struct sim *sim, uint32_t at, size_t i, int status) {
 	model_settle_disturbed(sim);
 }
 
-/* Whether the session would wait for itself at that lock: through who holds it, and what they wait for. */
+/* Whether waiting for the lock would deadlock: follows the wait-for graph from its holders back to the session. */
 static bool closes_circle(const struct model *model, uint32_t at, const struct model_session *session) {
 	const struct model_session *reached[256];
 	size_t n = 0;
@@ -167,7 +167,7 @@ static bool closes_circle(const struct model *model, uint32_t at, const struct m
 	return false;
 }
 
-/* The seat comes to the queue of the lock that it wants now, at its place by `enqueued`. */
+/* Inserts the waiter into the queue of the next lock that it needs, in order of `enqueued`. */
 static void arrive(struct sim *sim, struct model_seat seat) {
 	struct model *model = &sim->model;
 	const struct model_want *want = &seat.wants[seat.at];
@@ -243,7 +243,7 @@ void model_settle_disturbed(struct sim *sim) {
 	model->settling = false;
 }
 
-/* ---- Rests --------------------------------------------------------------------------------------------------------- */
+/* ---- Cooldowns -------------------------------------------------------------------------------------------------- */
 
 static void rest(struct sim *sim, uint32_t at, uint32_t rest_ms) {
 	struct model_lock *lock = &sim->model.locks[at];
@@ -321,7 +321,7 @@ void model_acquire(struct sim *sim, struct model_session *session, uint64_t sequ
 	model_settle_disturbed(sim);
 }
 
-/* What stands in the way of a Take that does not wait; OK: nothing. */
+/* Returns the status that prevents an immediate grant of a non-waiting Take, or OK if there is none. */
 static int try_all(const struct model *model, const struct model_seat *seat) {
 	for (uint32_t i = 0; i < seat->n_wants; i++) {
 		const struct model_lock *lock = &model->locks[seat->wants[i].lock];
@@ -403,7 +403,7 @@ static bool find_seat(const struct model *model, const struct model_session *ses
 	return false;
 }
 
-/* By name: the first lock that the request holds, all of it granted; NULL: none. */
+/* Returns the request's first grant in name order. Returns NULL if the request holds nothing or is still waiting. */
 static struct model_grant *find_grant(struct model *model, const struct model_session *session, uint64_t sequence,
 				      uint32_t *ret_lock) {
 	uint32_t lock;
@@ -523,7 +523,7 @@ void model_leave_queues(struct sim *sim, struct model_session *session) {
 	}
 }
 
-/* One after the other in the order in which it asked for them, and of their names. */
+/* Releases the locks one at a time, ordered by request and then by name. */
 void model_leave_locks(struct sim *sim, struct model_session *session) {
 	for (;;) {
 		const struct model_grant *first = NULL;
@@ -632,7 +632,7 @@ void model_overdue(struct sim *sim, const Command__Overdue *overdue) {
 	}
 }
 
-/* What is taken from a request that still waits for another lock ends the request. */
+/* Revokes the grant. If its request is still waiting for another lock, the whole request is cancelled. */
 static void take_away(struct sim *sim, uint32_t at, const struct model_grant *held) {
 	struct model_session *session = held->session;
 	uint64_t sequence = held->sequence;
@@ -685,7 +685,7 @@ bool model_is_barred(const struct model *model, const struct model_session *sess
 	return session->evicted;
 }
 
-/* ---- Whom observers see -------------------------------------------------------------------------------------------- */
+/* ---- Holder changes for observers ------------------------------------------------------------------------------- */
 
 static const struct model_grant *leader_of(const struct model_lock *lock) {
 	const struct model_grant *first = NULL;

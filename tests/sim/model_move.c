@@ -169,7 +169,8 @@ static uint32_t mask_of_open(const Command__Open *open) {
 	return open->guest ? model_locks_in(open->guest->slot) : 0;
 }
 
-/* The locks that it names, or those of the guest that it does. */
+/* Returns a mask of the locks that the command names. For the Open of a migrated session, these are the locks of its
+ * slot. */
 static uint32_t named_by(const Command__Command *command) {
 	uint32_t locks = 0;
 

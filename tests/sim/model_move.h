@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Moves in the reference model. It sees all logs at once, and never looks into a parcel: what leaves the model of one group is put into that of another, and the nodes' tables are compared with both. A step that comes before its turn is a violation. */
+/* Slot moves in the reference model. The model sees the logs of all groups and never decodes a chunk: it transfers the
+ * slot's contents directly from one group's model to the other's, and the nodes' tables are compared with both. A step
+ * that is applied out of order is a violation. */
 #ifndef TESTS_SIM_MODEL_MOVE_H
 #define TESTS_SIM_MODEL_MOVE_H
 
@@ -20,7 +22,7 @@ enum { MODEL_MOVES_MAX = SIM_GROUPS_MAX / 2 };
 
 struct model_moves {
 	uint32_t groups;
-	struct model_place places[SIM_LOCKS_MAX]; /* from the departure on */
+	struct model_place places[SIM_LOCKS_MAX]; /* updated at the export */
 	uint32_t visited[SIM_LOCKS_MAX];          /* mask of groups */
 	uint8_t aims[LIMIT_SLOTS];
 
@@ -29,7 +31,7 @@ struct model_moves {
 	struct model_move open[MODEL_MOVES_MAX];
 };
 
-/* For each group, at the founding. */
+/* Call for each group at bootstrap. */
 void model_move_begin(struct sim *sim);
 void model_move_deinit(struct model_moves *moves);
 
@@ -38,11 +40,12 @@ const struct model_move *model_move_of_group(const struct model_moves *moves, ui
 uint32_t model_move_count_open(const struct model_moves *moves);
 
 void model_move_apply(struct sim *sim, const Command__Move *move);
-/* It is for another stay, or another group: it does nothing. */
+/* Whether the command is for another slot generation or another group. Such a command has no effect. */
 bool model_move_has_left(const struct sim *sim, const Command__Command *command);
-/* It names several slots, and one of them has moved. */
+/* Whether the command names locks in several slots, one of which has moved. */
 bool model_move_is_scattered(const struct sim *sim, const Command__Command *command);
-/* The slot that the result of a request goes along with, before it runs; 0: none. */
+/* Returns the slot with which the request's stored result migrates, or 0 if there is none. Call before the request
+ * runs. */
 uint32_t model_move_slot_of(const struct sim *sim, const struct model_session *session,
 			    const Command__Command *command);
 

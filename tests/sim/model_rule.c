@@ -36,7 +36,7 @@ const struct model_rules *model_rules_at(const struct model *model, uint64_t ind
 	return &none;
 }
 
-/* ---- Who may do what ---- */
+/* ---- Permissions ---- */
 
 static bool is_meant(const char *meant, const char *principal) {
 	size_t n = strlen(meant);
@@ -46,7 +46,7 @@ static bool is_meant(const char *meant, const char *principal) {
 	return meant[n - 1] == '*' ? strncmp(meant, principal, n - 1) == 0 : strcmp(meant, principal) == 0;
 }
 
-/* The longest prefix of the name, of at most `most` bytes, that has rules; -1: none has. */
+/* Returns the length of the name's longest prefix that has rules and at most `most` bytes, or -1 if there is none. */
 static int longest(const struct model_rules *rules, const char *name, int most) {
 	int found = -1;
 
@@ -59,7 +59,7 @@ static int longest(const struct model_rules *rules, const char *name, int most) 
 	return found;
 }
 
-/* All that the rules of that prefix give the principal, in one. */
+/* Combines the principal's rules for the first `n` bytes of the name into one rule. */
 static struct model_rule sum(const struct model_rules *rules, const char *principal, const char *name, int n) {
 	struct model_rule all = {0};
 
@@ -100,7 +100,7 @@ bool model_may_rule(const struct model_rules *rules, const char *principal, cons
 	return rules->n == 0;
 }
 
-/* ---- What a command is answered ---- */
+/* ---- Checking commands ---- */
 
 int model_judge_open(const struct model *model, const char *principal, const Command__Open *open) {
 	const struct model_rules *rules = model_rules(model);

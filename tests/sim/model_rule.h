@@ -1,31 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rules of the reference model: who may do what, told by looking at every rule each time. It keeps all that ever held, so
- * that what was read can be judged by the rules of its revision. */
+/* Access rules in the reference model. Each decision scans all rules. The model keeps every earlier rule set, so that a
+ * read can be checked against the rules of its revision. */
 #ifndef TESTS_SIM_MODEL_RULE_H
 #define TESTS_SIM_MODEL_RULE_H
 
 #include "api/command.pb-c.h"
 #include "tests/sim/model.h"
 
-/* What the nodes are told of who is behind a connection; "" is anybody. Some programs are known from a certain time on, as
- * in a cluster that moves to TLS. */
+/* Returns the principal that the nodes see for a connection; "" is an anonymous client. Some clients authenticate only
+ * after a certain time, as in a cluster that migrates to TLS. */
 const char *model_principal_of(const struct sim *sim, uint32_t owner);
 
 bool model_may(const struct model_rules *rules, const char *principal, uint32_t right, const char *name);
-/* All that the request wants, by the rules that hold. */
+/* Whether the current rules allow the request to acquire all its locks. */
 bool model_may_lock(const struct model *model, const struct model_seat *seat);
 bool model_may_rule(const struct model_rules *rules, const char *principal, const char *prefix);
-/* Those that hold, and those that held behind that entry. */
+/* Return the current rules, and the rules that were in force after the entry at `index`. */
 const struct model_rules *model_rules(const struct model *model);
 const struct model_rules *model_rules_at(const struct model *model, uint64_t index);
 
-/* What a command is answered before anything is done about it; LOCKD_OK: it may run. */
+/* These functions return the status with which the rules reject a command, or LOCKD_OK if it may run. */
 int model_judge_open(const struct model *model, const char *principal, const Command__Open *open);
 int model_judge_names(const struct model *model, const struct model_session *session, const struct model_want *wants,
 		      uint32_t n, uint32_t wait_ms);
 int model_judge_order(const struct model *model, const char *principal, const Command__Order *order);
 int model_judge_heir(const struct model *model, const char *principal, const struct model_session *from);
-/* The shortest time for which the rules let one of these locks be held; 0: for ever. */
+/* Returns the shortest max-hold time that the rules impose on any of these locks, or 0 if there is no limit. */
 uint32_t model_hold_ms(const struct model *model, const char *principal, const struct model_want *wants, uint32_t n);
 
 void model_set_rule(struct sim *sim, const char *principal, const Command__SetRule *set);

@@ -24,7 +24,7 @@ bool model_holds_or_waits(const struct model *model, uint32_t locks, const struc
 	return found;
 }
 
-/* Whether a request that holds that lock, or waits for it, is about some of these locks and some others. */
+/* Whether a request that holds or waits for `lock` includes locks both inside and outside the mask `locks`. */
 static bool would_tear(const struct model *model, const struct model_lock *lock, uint32_t locks) {
 	for (size_t i = 0; i < lock->n_grants; i++) {
 		uint32_t held = 0;
@@ -76,7 +76,8 @@ bool model_slot_contents_is_bound(struct sim *sim, const struct model_move *move
 	return false;
 }
 
-/* If it has something in the slot, a guest goes whole, and of any other session a copy does. No guest stays. */
+/* Exports a session that has state in the slot. An already migrated session moves entirely, and any other session is
+ * copied. No migrated session of this slot remains in the source. */
 static void load_session(struct sim *sim, struct model_move *move, struct model_session *session, uint32_t locks) {
 	struct model_session guest = *session;
 	uint32_t slot = move->slot, results = 0;
@@ -110,7 +111,7 @@ static void load_session(struct sim *sim, struct model_move *move, struct model_
 	model_add_session(&move->cargo, memory_copy(&guest, sizeof(guest)));
 }
 
-/* The group's lock and that of the cargo change places; what observers of the group have seen stays. */
+/* Swaps the group's lock with the one in `cargo`. The change history for observers stays with the group. */
 static void exchange(struct sim *sim, struct model_move *move, uint32_t l) {
 	struct model_lock *lock = &sim->model.locks[l], *other = &move->cargo.locks[l], was = *lock;
 
@@ -168,7 +169,7 @@ void model_slot_contents_load(struct sim *sim, struct model_move *move) {
 	}
 }
 
-/* In their old order, through all queues. */
+/* Renumbers the waiters of all queues, preserving their order. */
 static void number_seats(struct model *cargo, uint64_t next) {
 	size_t done[SIM_LOCKS_MAX] = {0};
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Takes the quorum from one group in the middle of its move, by dropping the group's messages. The outage outlasts all
- * other faults. It ends only when every move that does not depend on the group has finished. */
+/* Makes one group lose its quorum during its move, by dropping the group's messages. The outage outlasts all other
+ * faults. It ends only when every move that does not depend on the group has finished. */
 #ifndef TESTS_SIM_OUTAGE_H
 #define TESTS_SIM_OUTAGE_H
 

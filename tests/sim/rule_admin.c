@@ -33,7 +33,7 @@ static uint32_t sometimes(struct prng *prng, uint32_t max) {
 	return prng_chance(prng, 200000) ? (uint32_t)prng_range(prng, 1, max) : 0;
 }
 
-/* Programs are mostly let alone: who may do nothing meets no other fault. */
+/* Most rules are permissive, because a client that is denied everything exercises no other fault. */
 static void draw(struct sim *sim) {
 	static const char *const prefixes[] = {"", "", "lock-", "lock-0", "lock-1", "lock-2", "lock-3"};
 	static const char *const principals[] = {"anybody", "anybody", "user:*", "user:1", "user:2", "root"};
@@ -52,7 +52,7 @@ static void draw(struct sim *sim) {
 	ask(sim, &rule, prng_chance(prng, 300000));
 }
 
-/* How long a rule is needed by the one who removes them all. */
+/* Ranks a rule by how long the administrator needs it while removing all rules. Higher ranks are removed later. */
 static int need(const struct model_rule *rule) {
 	if (*rule->prefix)
 		return 0;
@@ -63,7 +63,7 @@ static int need(const struct model_rule *rule) {
 	return strcmp(rule->principal, "anybody") == 0 ? 3 : 2;
 }
 
-/* The last one to go is that by which he may. */
+/* Removes one rule. The rule that authorises the administrator is removed last. */
 static void clear(struct sim *sim) {
 	const struct model_rules *rules = model_rules(&sim->model);
 	Record__Rule rule = RECORD__RULE__INIT;
@@ -81,7 +81,8 @@ static void tick(struct sim *sim, void *item) {
 	struct ruler *ruler = &sim->ruler;
 
 	(void)item;
-	/* Before the groups follow group 1, one that was added has its own copy. */
+	/* Before STATE_MACHINE_VERSION_SYNC, an added group has its own copy of the rules, which must be cleared
+	 * too. */
 	while (sim->healed && sim->model.version < STATE_MACHINE_VERSION_SYNC && model_rules(&sim->model)->n == 0 &&
 	       sim->group < plan_groups(&sim->plan))
 		(void)groups_turn_to(sim, sim->group + 1);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The administrator who changes rules, well and badly, while programs work. In the end there are none, as at first. */
+/* An administrator who makes valid and invalid rule changes while the clients work, and removes all rules at the
+ * end. */
 #ifndef TESTS_SIM_RULE_ADMIN_H
 #define TESTS_SIM_RULE_ADMIN_H
 
@@ -7,7 +8,7 @@
 
 struct ruler {
 	struct caller caller;
-	sim_usec next; /* when another rule is due */
+	sim_usec next; /* when the next change is due */
 };
 
 void ruler_start(struct sim *sim, struct prng prng);

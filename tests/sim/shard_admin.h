@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who adds groups, sets their copies and sends the slots of the locks back and forth, through the same wire as everybody; and shows the nemesis the leaders that are in the middle of a step. */
+/* An administrator who adds groups, sets the replication factor and moves the locks' slots back and forth, using the
+ * normal client protocol. This module also tells the nemesis when a leader is in the middle of a move step. */
 #ifndef TESTS_SIM_SHARD_ADMIN_H
 #define TESTS_SIM_SHARD_ADMIN_H
 
@@ -12,7 +13,7 @@ struct mover {
 
 void mover_start(struct sim *sim, struct prng prng);
 void mover_answered(struct sim *sim, const Client__Reply *reply);
-/* The node writes that to its disk, in the group that the world has turned to. */
+/* Call when the node writes `save` to its disk, with the save's group as the current group. */
 void mover_see_save(struct sim *sim, uint32_t node, const struct node_save *save);
 
 #endif

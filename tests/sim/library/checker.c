@@ -29,7 +29,7 @@ static uint64_t token_max(const struct model_grant *grant) {
 	return grant->token + (grant->terms.keep ? LIMIT_TOKENS_PER_KEEP - 1 : 0);
 }
 
-/* The cluster's token is ahead of the program's if it has reserved more spans, or completed a downgrade. */
+/* The cluster's token is ahead of the program's if it has reserved more token ranges, or completed a downgrade. */
 static bool is_grant_of(const struct model_grant *grant, const struct claim *claim, uint32_t lock) {
 	uint64_t token = claim->tokens[lock];
 
@@ -207,7 +207,7 @@ static void check_token(const struct claim *claim, uint32_t lock, bool inherited
 		*greatest = token;
 }
 
-/* Without faults, the library hears of a revocation well within this time. */
+/* Without faults, the library learns of a revocation well within this time. */
 enum { NOTIFICATION_US = 400000 };
 
 /* A multi-lock request must fail if one lock is revoked, immediately or not, while it waited for another. */

@@ -39,7 +39,7 @@ void checker_inherited(const struct handover *handover, const struct program_ses
 bool checker_is_revoked(const struct claim *claim);
 /* The lock in the model, in whichever group it is. */
 const struct model_lock *checker_model_lock(const struct sim *sim, uint32_t lock);
-/* The grant behind a lock of the claim, or NULL. */
+/* Returns the model's grant for one lock of the claim, or NULL. */
 const struct model_grant *checker_model_grant(const struct claim *claim, uint32_t lock);
 
 /* Returns how the cluster differs from what the programs believe, or NULL. No request may be outstanding. */

@@ -37,7 +37,7 @@ struct wake_up {
 	uint64_t wait;
 };
 
-/* The code that is running. The I/O thread is no fiber: it runs with `running_thread` NULL. */
+/* The code that is running. The I/O thread is not a fiber: it runs with `running_thread` NULL. */
 static struct process *running;
 static struct thread *running_thread;
 

@@ -89,7 +89,7 @@ struct named_lease {
 struct revocation {
 	uint64_t client_hash;
 	uint32_t lock;
-	uint64_t token_max; /* a cached lock covers a span of tokens */
+	uint64_t token_max; /* a cached lock covers a range of tokens */
 	bool immediate;
 	sim_usec at;
 };
