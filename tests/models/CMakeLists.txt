@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Protocols that are searched state by state.
+# Protocol models, checked by exhaustive state search.
 add_executable(model-moves lock.c move.c moves.c node.c client.c search.c)
 target_include_directories(model-moves PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(model-moves PRIVATE PkgConfig::XXHASH)

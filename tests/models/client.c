@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A program and its library. What it sends follows from where it stands: an Open while it seeks its guest, else its request, a
- * keep-alive, a release or a CLOSE. Its lease may run out and be renewed later. */
+/* A client and its library. Its state determines what it sends: an Open while it looks up its migrated session,
+ * otherwise its lock request, a keep-alive, a release or a CLOSE. Its lease may run out and be renewed later. */
 #include "world.h"
 
 static void forget_call(struct program *program) {
@@ -13,7 +13,7 @@ static void enter(struct program *program, unsigned phase) {
 	program->lease = 0;
 }
 
-/* It gives up on the message before, and on its answer. */
+/* Sends a message. The client abandons its previous message and any reply to it. */
 bool program_call(struct world *world, unsigned who) {
 	struct program *program = &world->programs[who];
 
@@ -41,7 +41,7 @@ static void split(struct program *program, unsigned stay) {
 		program->lease = search_for.bounds.ttl;
 }
 
-/* From any node, which may be behind. */
+/* The client can learn of a move from any node, including one that lags. */
 bool program_hear_of_move(struct world *world, unsigned who) {
 	struct program *program = &world->programs[who];
 
@@ -69,7 +69,7 @@ bool program_hear_answer(struct world *world, unsigned who) {
 		program->seeks = 0;
 	if (program->answer == GRANTED)
 		program->phase = HAS;
-	/* The answer with the grant is worth more than all before it. */
+	/* The reply that carries the grant extends the lease beyond all earlier replies. */
 	if (program->phase == HAS && program->answer != MOVED && program->worth > program->lease)
 		program->lease = program->worth;
 	forget_call(program);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The lock and its queue, beside the record of what really happened to them. */
+/* The lock and its queue, and the ground truth (`struct truth`) against which they are checked. */
 #include "world.h"
 
 #include <stddef.h>
@@ -28,7 +28,7 @@ static void grant_if_free(struct truth *truth, struct rows *rows) {
 			truth->fault = TOKEN_NOT_GREATER;
 		if (truth->line[i] != 1)
 			truth->fault = OVERTAKEN;
-		/* Only whether there has been a token matters: states that differ in how many are one. */
+		/* Record only that a token has been issued, so that states that differ only in the count are merged. */
 		truth->token = rows->counter = 1;
 	}
 }
@@ -91,7 +91,7 @@ bool lock_end_wait(struct world *world, unsigned who) {
 	return true;
 }
 
-/* A leader need not do it when the time has come. That covers a new leader, who begins every lease anew. */
+/* A leader need not expire a session as soon as it may. This also models a new leader, which restarts every lease. */
 bool lock_expire(struct world *world, unsigned who) {
 	struct group *group = lock_server(world);
 

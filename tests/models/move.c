@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The commands of a move. Each can be applied at any time after a leader could have seen the reason for it: that covers a
- * node whose view of the other groups is old, and a leader that proposes what the one before it has proposed. */
+/* The commands of a move. Each can be applied at any time after a leader could have seen the reason for it. This models
+ * a node with a stale view of the other groups, and a leader that repeats its predecessor's proposal. */
 #include "world.h"
 
 enum { FIRST_PARCEL = 1, LAST_PARCEL = 2 };
@@ -61,7 +61,7 @@ bool move_decline(struct world *world, unsigned number) {
 	return true;
 }
 
-/* Seats are in the last parcel, all else is in the first. */
+/* Waiters are in the last chunk, and everything else is in the first. */
 static void unpack(struct group *target, const struct rows *parcels, unsigned number) {
 	struct rows rows = {.counter = target->incoming & FIRST_PARCEL ? parcels->counter : 0};
 	unsigned seats = 0;
@@ -81,10 +81,10 @@ static void unpack(struct group *target, const struct rows *parcels, unsigned nu
 
 static bool take_parcel(struct world *world, unsigned number, unsigned parcel) {
 	struct group *target = target_of(world, number);
-	/* Whatever has not arrived may have been lost, and must be read from the source again. */
+	/* A chunk that has not been imported may have been lost, and must be read from the source again. */
 	bool exists = source_of(world, number)->outgoing == number || target->done >= number;
 
-	/* A group has one table of parcels, for those that go and those that come. */
+	/* A group has a single table for both outgoing and incoming chunks. */
 	if (!exists || is_late(target, number) || target->outgoing)
 		return false;
 	if (rule(RULE_SEQUENCE) && target->incoming != parcel - 1)
@@ -93,7 +93,7 @@ static bool take_parcel(struct world *world, unsigned number, unsigned parcel) {
 	if (parcel != LAST_PARCEL && rule(RULE_WHOLE))
 		return true;
 	unpack(target, &world->parcels[number - 1], number);
-	/* Nobody reads them again: states that differ only in them are one. */
+	/* The chunks are never read again. Clearing them merges states that differ only in the chunks. */
 	if (rule(RULE_NUMBER))
 		world->parcels[number - 1] = (struct rows){0};
 	return true;
@@ -110,7 +110,7 @@ bool move_last_parcel(struct world *world, unsigned number) {
 bool move_discard(struct world *world, unsigned number) {
 	struct group *source = source_of(world, number);
 
-	/* A leader proposes it only for the move that is under way. */
+	/* A leader proposes DISCARD only for the move that is in progress. */
 	if (source->outgoing != number || world->ended >= number ||
 	    (rule(RULE_KEPT) && target_of(world, number)->done < number))
 		return false;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* model-moves: searches the protocol by which a slot moves, whole and without each of its rules. */
+/* model-moves: checks the slot migration protocol, first with all its rules and then with each rule omitted. */
 #include "search.h"
 #include "world.h"
 
@@ -10,7 +10,7 @@
 
 struct search_for search_for;
 
-/* Clocks are at their worst: a leader may end a session in the tick in which its program stops believing. */
+/* Assumes the worst clocks: a leader may expire a session in the same tick in which the client's lease ends. */
 static bool tick(struct world *world, unsigned nobody) {
 	(void)nobody;
 	for (unsigned i = 0; i < PROGRAMS_MAX; i++) {
@@ -48,7 +48,7 @@ static const struct {
 	{OF_PROGRAM, lock_expire, "a leader ends it for its silence"},
 };
 
-/* Steps of each kind: one for each program or move. */
+/* The number of steps of each kind: one for each client or move. */
 enum { EACH = PROGRAMS_MAX };
 static_assert((int)MOVES_MAX <= (int)EACH, "every move has its steps");
 
@@ -149,7 +149,7 @@ static const struct bounds longer[] = {
 	{.programs = 3, .groups = 2, .moves = 1, .closes = true, .waits_end = true},
 };
 
-/* By what fault each rule is missed, within bounds that are enough to show it. */
+/* For each rule, the violation that its omission causes, and bounds that are large enough to show it. */
 static const struct {
 	const char *name, *fault;
 	struct bounds bounds;

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# moves.sh PROGRAM: the protocol has no fault within the everyday bounds, and without each rule the one that README.md names.
+# moves.sh PROGRAM: checks that the protocol has no violation within the default bounds, and that omitting each rule
+# causes the violation that README.md lists.
 set -uo pipefail
 found=$("$1")
 status=$?

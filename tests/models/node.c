@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the leader of a group does with a program's messages. */
+/* How the leader of a group handles a client's messages. */
 #include "world.h"
 
 static bool serves(const struct group *group, unsigned stay) {
@@ -52,7 +52,8 @@ static unsigned answer_with_slot(struct world *world, struct group *group, unsig
 	return FINISHED;
 }
 
-/* A keep-alive and a CLOSE name no lock, and so no stay. A session lives on where it was opened; a guest has gone along. */
+/* A keep-alive or a CLOSE names no lock, and therefore no slot generation. An ordinary session remains in the group
+ * where it was opened, but a migrated session has moved with the slot. */
 static unsigned answer_without_slot(const struct group *group, const struct program *program) {
 	if (program->seeks && group->stay < program->stay)
 		return rule(RULE_ARRIVED) ? SILENCE : GONE;
@@ -67,7 +68,7 @@ bool node_answer(struct world *world, unsigned who) {
 	struct program *program = &world->programs[who];
 	struct group *group = &world->groups[group_of(program->stay)];
 
-	/* A session that is closed before the slot has come to its group has nothing to do with the slot. */
+	/* A session that is closed before the slot is imported into its group does not affect the slot. */
 	if (!program->calls || program->answer || (group->stay < program->stay && !program->seeks))
 		return false;
 	program->answer = serves(group, program->stay) ? answer_with_slot(world, group, who)
@@ -78,7 +79,7 @@ bool node_answer(struct world *world, unsigned who) {
 	return true;
 }
 
-/* In the name of the session that the program opened itself. */
+/* A delayed duplicate of the request, sent in the session that the client originally opened. */
 bool node_late_first_request(struct world *world, unsigned who) {
 	const struct program *program = &world->programs[who];
 	struct group *group = &world->groups[group_of(program->born)];
@@ -89,12 +90,13 @@ bool node_late_first_request(struct world *world, unsigned who) {
 		return request(world, group, who) != GONE;
 	if (rule(RULE_STAY) || !(world->truth.done & 1U << who))
 		return false;
-	/* The slot has come back. The result is the guest's, and the session has none. */
+	/* The slot has moved back. The result is stored under the migrated session, not under the original one. */
 	world->truth.fault = DONE_TWICE;
 	return true;
 }
 
-/* In the name of its guest. Those of earlier stays name an id that nobody has any more. */
+/* A delayed duplicate of the request, sent in the migrated session. Duplicates from earlier slot generations are not
+ * modelled, because their session ID no longer exists. */
 bool node_late_request(struct world *world, unsigned who) {
 	const struct program *program = &world->programs[who];
 	struct group *group = &world->groups[group_of(program->stay)];

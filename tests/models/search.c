@@ -7,7 +7,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-/* By what step, and from where, a state was reached first. */
+/* The predecessor and the step by which a state was first reached. */
 struct origin {
 	uint32_t from;
 	uint8_t step;
@@ -15,10 +15,10 @@ struct origin {
 
 struct search {
 	const struct search_model *model;
-	uint8_t *states; /* in the order in which they were found, which is that in which they are looked at */
+	uint8_t *states; /* in order of discovery, which is also the order of expansion */
 	struct origin *origins;
 	uint32_t n, room;
-	uint32_t *table; /* number of a state + 1, by hash; 0: free. Twice as large as there is room for states */
+	uint32_t *table; /* hash table of state index + 1, with 2 * `room` buckets; 0: empty */
 };
 
 static void *memory_for(void *old, size_t n, size_t each) {
@@ -35,7 +35,7 @@ static uint8_t *state_at(const struct search *search, uint32_t i) {
 	return search->states + (size_t)i * search->model->state_bytes;
 }
 
-/* Where the state stands in the table, or would. */
+/* Returns the bucket that holds the state, or the empty bucket where it belongs. */
 static uint32_t *place_of(const struct search *search, const uint8_t *state) {
 	size_t bytes = search->model->state_bytes, mask = (size_t)search->room * 2 - 1;
 	size_t at = XXH3_64bits(state, bytes) & mask;
@@ -56,7 +56,7 @@ static void grow(struct search *search) {
 		*place_of(search, state_at(search, i)) = i + 1;
 }
 
-/* The state that stands behind the last one becomes one of them, unless it is known. */
+/* Adds the candidate state at index `n` to the set, unless it is already known. */
 static void keep_last(struct search *search, uint32_t from, unsigned step) {
 	uint32_t *place = place_of(search, state_at(search, search->n));
 
@@ -76,7 +76,7 @@ static void tell_way(const struct search *search, uint32_t to, struct search_res
 		result->way[--n] = search->origins[i].step;
 }
 
-/* Finds what follows the state. false: what is under way there cannot come nearer to its end. */
+/* Adds the successors of state `i`. Returns false if its distance is above 0 and no step reduces it. */
 static bool look_at(struct search *search, uint32_t i) {
 	const struct search_model *model = search->model;
 	unsigned distance = model->distance(state_at(search, i));
