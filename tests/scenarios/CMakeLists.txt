@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The question book as stories (scenario.h), part of the simulator. Each is a test: its story must be the one in golden/.
+# Scenarios (scenario.h) that each answer one design question. They are built into the simulator. Each scenario is a
+# test whose output must match its file in golden/.
 target_sources(sim PRIVATE
   ${CMAKE_CURRENT_SOURCE_DIR}/commit.c
   ${CMAKE_CURRENT_SOURCE_DIR}/corruption.c

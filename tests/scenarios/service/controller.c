@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who says where slots lie, and how the groups share the nodes. */
+/* Scenarios for the controller, which assigns slots to groups, and for the distribution of leaders over the nodes. */
 #include "lockd/state/move.h"
 #include "tests/scenarios/scenario.h"
 #include "tests/scenarios/service/slots_harness.h"
@@ -7,7 +7,8 @@
 
 #include <lockd/status.h>
 
-/* In a cluster that was founded with one group. */
+/* Requests a rebalance and checks that it takes `needed` moves. The cluster must have been bootstrapped with one
+ * group. */
 static void balance(struct world *world, uint32_t groups, uint32_t needed) {
 	uint32_t counts[SIM_GROUPS_MAX + 1] = {0}, moved = world->sim->moves.number;
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Leaders that come and go faster than checkpoints: each leaves a term in the log, and only a checkpoint takes terms
- * out of it. */
+/* Leaders change more often than checkpoints are taken. Each leader adds a term to the log, and only a checkpoint
+ * removes terms from it. */
 #include "tests/scenarios/scenario.h"
 #include "tests/scenarios/service/world.h"
 #include "tests/scenarios/story.h"
@@ -28,7 +28,7 @@ static void tell_log(struct world *world) {
 		  status.last - status.first + 1, terms_of(world, leader), status.commit - status.first + 1);
 }
 
-/* The leader dies as soon as it is ready, and comes back as soon as there is another. */
+/* Each leader crashes as soon as it is ready, and restarts once its successor is elected. */
 static void take_turns(uint32_t nodes, uint32_t checkpoint_entries) {
 	struct world *world = world_new(&(struct world_setup){
 		.nodes = nodes, .seed = 9, .checkpoint_entries = checkpoint_entries, .trailing_entries = 8});
@@ -52,7 +52,7 @@ static bool somebody_leads(struct world *world) {
 	return world_leader(world) != 0;
 }
 
-/* The follower never gets the entry that a leader begins with. */
+/* Each leader crashes before the follower receives the first entry of its term. */
 static void die_in_office(void) {
 	struct world *world = world_new(&(struct world_setup){.nodes = 3, .seed = 9});
 	raft_index committed = world_status(world, 1).commit;

@@ -40,12 +40,12 @@ static void expect_moved(const struct program *program, uint64_t frame) {
 		     program->client->id);
 }
 
-/* lock-0 lies in group 2, and c1 to c3 have sessions there. */
+/* Returns a cluster in which group 2 owns lock-0 and has sessions of c1 to c3. */
 static struct world *prepare(void) {
 	struct world *world =
 		world_new(&(struct world_setup){.nodes = 3, .programs = 4, .groups = 3, .seed = 229, .ttl_ms = 60000});
 
-	world_run(world, 20 * SECOND); /* the leaders spread */
+	world_run(world, 20 * SECOND); /* let the leaders spread over the nodes */
 	slots_arrange(world, CLIENT__ARRANGE__KIND__MOVE, 2, model_slot_of(0));
 	slots_settle(world);
 	for (uint32_t i = 0; i < 3; i++)
@@ -154,7 +154,7 @@ static void q22i_lost_holder(void) {
 	world_free(world);
 }
 
-/* c1 holds lock-0, and what waits behind it does not fit into one entry. */
+/* Makes c1 hold lock-0, and queues more waiters than fit into one log entry. Returns c1's token. */
 static uint64_t crowd(struct world *world) {
 	uint64_t token = await_token(&world->programs[0], program_acquire(&world->programs[0], 0, 0));
 
@@ -171,7 +171,8 @@ static bool has_some_parcels(struct world *world) {
 	return world->sim->moves.open[0].parcels > 0;
 }
 
-/* How long the move takes from then on. `halfway`: some of the parcels have come. */
+/* Crashes the group's leader at `stage`, and returns how long the rest of the move takes. With `halfway`, the crash
+ * comes after some of the chunks have arrived. */
 static sim_usec crash_at(enum model_stage stage, bool halfway, uint32_t group) {
 	struct world *world = prepare();
 	struct program *c1 = &world->programs[0];
@@ -231,7 +232,7 @@ static void apply(struct state *state, const struct node_entry *entry) {
 		state_skip(state, state_applied(state) + 1, term);
 }
 
-/* It holds nothing but steps of moves. */
+/* Whether the entry contains only move steps. */
 static bool is_step(const struct node_entry *entry) {
 	Command__Batch *batch =
 		entry->type == RAFT_ENTRY_COMMANDS ? command__batch__unpack(NULL, entry->n, entry->data) : NULL;
@@ -245,7 +246,8 @@ static bool is_step(const struct node_entry *entry) {
 	return is;
 }
 
-/* Applies the first n entries of the log, then the steps among them once more; returns how many those are. */
+/* Applies the first n entries of the log, then applies the move steps among them again. Returns the number of
+ * repeats. */
 static uint32_t repeat_steps(const struct sim *sim, const struct node_entry *entries, size_t n) {
 	struct state *state = state_new(&(struct state_config){.group = sim->group, .epoch = sim->epoch});
 	uint32_t repeated = 0;
@@ -302,7 +304,7 @@ static void apply_command(struct state *state, Command__Command *command) {
 					  .n = command__batch__pack(&batch, packed)});
 }
 
-/* One session holds so many locks in the slot of "a". */
+/* Opens one session that holds `locks` locks in the slot of "a". */
 static void fill(struct state *state, uint32_t locks, size_t value_bytes) {
 	static uint8_t value[LIMIT_VALUE_BYTES_MAX];
 	Command__Command command = COMMAND__COMMAND__INIT;

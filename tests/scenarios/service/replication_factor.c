@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Groups on some of the nodes: what the others are spared, and what they can do all the same. Of six nodes group 2 has n2 to n4,
- * and group 3 has n3 to n5. */
+/* Groups that are replicated on only some of the nodes: which work the other nodes avoid, and what they can still
+ * serve. Of six nodes, group 2 has n2 to n4 and group 3 has n3 to n5. */
 #include "lockd/state/move.h"
 #include "tests/scenarios/scenario.h"
 #include "tests/scenarios/service/slots_harness.h"
@@ -13,7 +13,7 @@ static bool is_at_home(struct world *world) {
 	return !groups_look(world->sim) && slots_leader(world, 2) == 2 && slots_leader(world, 3) == 3;
 }
 
-/* Bystanders have fallen asleep, and c1 has a session in group 2, where lock-0 lies. */
+/* Returns a cluster whose standby replicas have stopped following. c1 has a session in group 2, which owns lock-0. */
 static struct world *narrowed(uint64_t seed) {
 	struct world *world = world_new(&(struct world_setup){.nodes = 6,
 							      .programs = 3,
@@ -53,7 +53,7 @@ static uint64_t lag(struct world *world, uint32_t node, uint32_t group) {
 	       state_applied(node_state(sim_host(world->sim, node)->node, group));
 }
 
-/* By c2, of lock-0. */
+/* Makes c2 read lock-0 from the node. */
 static struct program_answer read_at(struct world *world, uint32_t node, Client__ReadLevel level) {
 	struct program *c2 = &world->programs[1];
 	const struct program_answer *answer;
