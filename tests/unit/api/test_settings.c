@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Configuration files as people type them, and as editors save them. */
+/* Tests the parsing of configuration files, including typing mistakes and the encodings that editors produce. */
 #include "api/settings.h"
 
 #include <setjmp.h>
@@ -14,7 +14,7 @@
 static char text[256], told[512];
 static struct settings settings;
 
-/* Every pair as "line:key=value;", then what is wrong. */
+/* Returns every pair as "line:key=value;", followed by the error, if any. */
 static const char *read_bytes(const char *bytes, size_t n, bool wraps) {
 	struct settings_pair pair;
 	size_t at = 0;

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The whole lockctl, with a client library that answers as the test says. It is called lockctl, since `resign` looks at the
-# name of the process.
+# The complete lockctl, linked with a fake client library whose replies the test controls. The binary must be named
+# lockctl, because `resign` checks the process name.
 add_executable(lockctl-fake fake_lockd.c fake_lease.c)
 target_link_libraries(lockctl-fake PRIVATE cli-main cli api)
 target_compile_definitions(lockctl-fake PRIVATE _GNU_SOURCE)

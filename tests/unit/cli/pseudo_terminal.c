@@ -15,7 +15,7 @@
 
 #include <cmocka.h>
 
-/* So that a test that waits in vain says for what. */
+/* A timeout lets a failing test report which text it was waiting for. */
 enum { PATIENCE_MS = 20000 };
 
 void console_start(struct console *console, const char *const *words, const char *input) {
@@ -31,7 +31,7 @@ void console_start(struct console *console, const char *const *words, const char
 	posix_spawnattr_init(&attributes);
 	posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
 	posix_spawn_file_actions_init(&actions);
-	/* The first terminal that the leader of a session opens becomes the session's. */
+	/* The first terminal that a session leader opens becomes its controlling terminal. */
 	posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, path, O_RDWR, 0);
 	posix_spawn_file_actions_adddup2(&actions, STDOUT_FILENO, STDERR_FILENO);
 	posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, input ? input : path, O_RDWR, 0);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A pseudo-terminal with somebody who types. */
+/* Runs a program on a pseudo-terminal and simulates a user who types. */
 #ifndef TESTS_CLI_PSEUDO_TERMINAL_H
 #define TESTS_CLI_PSEUDO_TERMINAL_H
 
@@ -7,19 +7,19 @@
 
 struct console {
 	int master;
-	pid_t pid; /* of the program, which leads the session */
+	pid_t pid; /* of the program, which is the session leader */
 	char said[4096];
 	size_t n;
 };
 
-/* `words` end with NULL; the first is searched for in PATH.
- *   input  of the program; NULL: the terminal */
+/* Starts the NULL-terminated command `words`, searching PATH. Its standard input is the file `input`, or the terminal
+ * if `input` is NULL. */
 void console_start(struct console *console, const char *const *words, const char *input);
 
-/* Keys of a US keyboard: "\003" is ^C, "\032" ^Z. */
+/* Types the keys. "\003" is ^C, and "\032" is ^Z. */
 void console_type(struct console *console, const char *keys);
 
-/* Reads on until `text` has come behind what was awaited before. */
+/* Reads until `text` appears after the previously awaited text. */
 void console_await(struct console *console, const char *text);
 
 /* Like console_await(), and fails if `unwanted` comes first. */

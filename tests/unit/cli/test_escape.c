@@ -25,8 +25,8 @@ static void test_escape__text_that_shows_stays_as_it_is(void **state) {
 		"jobs/nightly build",
 		"C:\\xampp",
 		"\u00fcn\u00ef \u6771\u4eac \u05e9\u05dc\u05d5\u05dd e\u0301",
-		"\u0645\u06cc\u200c\u062e\u0648\u0627\u0647\u0645", /* Persian joins or parts its letters by a character */
-		"\u2764\ufe0f\u200d\U0001f525 \U0001f469\u200d\U0001f4bb", /* and so do emoji */
+		"\u0645\u06cc\u200c\u062e\u0648\u0627\u0647\u0645",        /* Persian needs the zero-width non-joiner */
+		"\u2764\ufe0f\u200d\U0001f525 \U0001f469\u200d\U0001f4bb", /* emoji need the joiner */
 	};
 
 	(void)state;
@@ -35,7 +35,7 @@ static void test_escape__text_that_shows_stays_as_it_is(void **state) {
 }
 
 static void test_escape__what_would_not_show_does(void **state) {
-	/* One of each kind: what turns the direction, what is empty, what other programs hide messages in. */
+	/* Samples of bidirectional controls, invisible characters, and tag characters, which can hide text. */
 	static const uint32_t hidden[] = {0x202a, 0x202e, 0x2066, 0x2069, 0x200e, 0x200f, 0x061c,
 					  0x200b, 0x2060, 0xfeff, 0x00ad, 0x3164, 0x2028, 0xe0041};
 
@@ -44,7 +44,7 @@ static void test_escape__what_would_not_show_does(void **state) {
 		assert_false(visible_is(hidden[i], 'a') || visible_is(hidden[i], 0x6771));
 	expect("\u200ba\U000e0041b", "\\xe2\\x80\\x8ba\\xf3\\xa0\\x81\\x81b");
 	expect("\x1b[2J\n\xc2\x9b", "\\x1b[2J\\x0a\\xc2\\x9b");
-	/* Behind letters without other shapes, and twice, joiners are as empty. */
+	/* A joiner is escaped after a letter that has no joining forms, and after another joiner. */
 	expect("a\u200db", "a\\xe2\\x80\\x8db");
 	expect("\u6771\u200d\u200d", "\u6771\u200d\\xe2\\x80\\x8d");
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl as a job of an interactive shell, on a pseudo-terminal: what a user types, and what the shell then says. */
+/* Tests job control: lockctl runs as a job of an interactive shell on a pseudo-terminal. */
 #include "process.h"
 #include "pseudo_terminal.h"
 
@@ -18,7 +18,7 @@ static int setup(void **state) {
 	const char *before = getenv("PATH");
 	char path[4096];
 
-	/* The test's lockctl is found first. */
+	/* Put the test's lockctl first in PATH. */
 	snprintf(path, sizeof path, "%s", LOCKCTL_PATH);
 	*strrchr(path, '/') = '\0';
 	if (before && !strstr(before, path)) {
@@ -34,7 +34,7 @@ static void start_shell(struct console *console) {
 	console_await(console, "> ");
 }
 
-/* What is typed is echoed; awaiting the line's end makes sure that what is awaited next is an answer. */
+/* The terminal echoes input. Waiting for the end of the line ensures that the next awaited text is real output. */
 static void enter(struct console *console, const char *line) {
 	console_type(console, line);
 	console_type(console, "\n");
@@ -46,7 +46,7 @@ static void leave_shell(struct console *console) {
 	console_expect_exit(console, 0);
 }
 
-/* What the shell says of the command's process: its letter in /proc, T when it is stopped. */
+/* Checks the state letter of the command's process in /proc, which is T if the process is stopped. */
 static void expect_state(struct console *console, const char *said) {
 	enter(console, "sed 's/.*) \\(.\\).*/state \\1/' /proc/$(cat $FOLDER/pid)/stat");
 	console_await(console, said);
@@ -54,9 +54,10 @@ static void expect_state(struct console *console, const char *said) {
 
 /* `line` runs $FOLDER/job under a lock, and `foreground`, if any, brings it to the foreground. */
 static void stop_and_continue(const char *line, const char *foreground) {
-	/* Ready once the terminal is with lockctl or with the command: fields 5 and 8 of /proc/PID/stat. Starts nothing
-	 * behind that: a key that hits sh between vfork() and exec() gets lost. Nor does it sleep: the trap of a signal that
-	 * comes just before would wait for the end of that. */
+	/* The job is ready once lockctl or the command is in the foreground (fields 5 and 8 of /proc/PID/stat). After
+	 * that it starts no process, because a key's signal is lost if it reaches sh between vfork() and exec(). It
+	 * does not sleep either, because the trap for a signal that arrives just before would be delayed until the
+	 * sleep ends. */
 	static const char job[] = "echo $$ >$FOLDER/pid\n"
 				  "trap 'echo going >/dev/tty' CONT\n"
 				  "group=0\n"

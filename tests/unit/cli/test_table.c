@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tables on a terminal fit it, or say what they left out; --output chooses columns, there and in a pipe. */
+/* A table fits the terminal and reports any omitted columns. --output selects columns, on a terminal and in a pipe. */
 #include "process.h"
 #include "pseudo_terminal.h"
 
@@ -24,7 +24,7 @@ static void expect(const char *line, int status, const char *out, const char *er
 	process_free(&process);
 }
 
-/* On a terminal with so many columns. */
+/* Runs lockctl on a terminal that is `columns` wide. */
 static void expect_shown(int columns, const char *line, const char *const *shown, size_t n) {
 	char script[256];
 	const char *const words[] = {"sh", "-c", script, NULL};
@@ -50,7 +50,7 @@ static void test_table__fits_the_terminal_and_says_what_is_missing(void **state)
 	expect_shown(200, "ls", wide, 1);
 }
 
-/* Columns that stay are wrapped where even they are too wide: nothing is cut. */
+/* If even the mandatory columns are too wide, they are wrapped, never truncated. */
 static void test_table__wraps_what_cannot_be_left_out(void **state) {
 	static const char *const shown[] = {"batch/", "import", "\r\n"};
 
@@ -88,7 +88,7 @@ static void test_table__prints_the_columns_asked_for(void **state) {
 	       "                 41 db/primary\n",
 	       "");
 	expect("leader db/primary --output value", 0, "VALUE\n10.0.0.1:5432\n", "");
-	/* Also those that are seen only where there is something to see, and by the names of JSON. */
+	/* Columns that are normally shown only when relevant can be selected too, and JSON field names are accepted. */
 	expect("status -o node,disk,machine_version", 0,
 	       "NODE DISK MACHINE\n"
 	       "   1 ok         2\n"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* top without a terminal: which locks come first, and what becomes of users' text. */
+/* Tests `lockctl top` without a terminal: the order of the locks, and the escaping of user-supplied text. */
 #include "cli/top/draw_text.h"
 #include "cli/top/ranking.h"
 
@@ -53,9 +53,9 @@ static void test_top__shows_the_hottest_locks_first(void **state) {
 	expect_order(&ranking, BY_LEASE, "", "b a c");
 	expect_order(&ranking, BY_NAME, "", "a b c");
 	expect_order(&ranking, BY_NAME, "ALI", "a c");
-	look(&ranking, second, 3); /* b has changed hands */
+	look(&ranking, second, 3); /* b has a new holder */
 	expect_order(&ranking, BY_HEAT, "", "c b a");
-	look(&ranking, third, 2); /* and is free: it stays for a while */
+	look(&ranking, third, 2); /* b is free, but stays listed for a while */
 	expect_order(&ranking, BY_HEAT, "", "c b a");
 	assert_null(ranking.rows[1].view);
 	for (int i = 0; i < 20; i++)
@@ -72,8 +72,7 @@ static void expect_cells(const char *text, size_t width, const wchar_t *wanted, 
 }
 
 static void test_top__users_text_stays_text(void **state) {
-	const char leftwards[] = {(char)0xe2, (char)0x80, (char)0xae,
-				  0}; /* what follows is written from right to left */
+	const char leftwards[] = {(char)0xe2, (char)0x80, (char)0xae, 0}; /* U+202E, right-to-left override */
 
 	(void)state;
 	assert_non_null(setlocale(LC_ALL, "C.UTF-8"));

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cluster groups, grow, move, balance and copies: what is refused, what is asked for, how long they wait and what they say then. */
+/* Tests `cluster groups`, `grow`, `move`, `balance` and `copies`: argument errors, requests, waiting and output. */
 #include "process.h"
 
 #include "cli/base/report.h"
@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-/* `out` and `err` are parts of what it prints. */
+/* `out` and `err` are substrings of the expected output. */
 static void expect(const char *line, int status, const char *out, const char *err) {
 	struct process process;
 

@@ -21,20 +21,20 @@ if(NOT LOCKD_SANITIZE MATCHES thread)
   endforeach()
 endif()
 
-# Those who may come, and who may not. It runs where the library finds its plug-in.
+# Tests which TLS peers are accepted and rejected. LD_LIBRARY_PATH lets the library find its TLS plug-in.
 unit_test(client-tls_stream test_tls_stream.c fake.c ../tls/certificate_generator.c LIBS lockd-parts tls)
 target_compile_definitions(test-client-tls_stream PRIVATE _GNU_SOURCE)
 set_tests_properties(unit.client-tls_stream PROPERTIES
   ENVIRONMENT "LD_LIBRARY_PATH=$<TARGET_FILE_DIR:lockd-tls>")
 
-# The same as above over TLS.
+# Runs the tests above again over TLS.
 foreach(noun client session request lock observe endpoint keepalive hold look backup threads)
   add_test(NAME unit.client-${noun}-secured
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_tls.sh ${PROJECT_BINARY_DIR} $<TARGET_FILE:test-client-${noun}>)
   set_tests_properties(unit.client-${noun}-secured PROPERTIES TIMEOUT 120)
 endforeach()
 
-# The public header serves C++ programs, and all that they need is in the shared library.
+# The public header works in C++, and the shared library exports the functions that it declares.
 add_executable(test-client-cplusplus test_cplusplus.cc)
 target_link_libraries(test-client-cplusplus PRIVATE lockd-shared)
 add_test(NAME unit.client-cplusplus COMMAND test-client-cplusplus)
@@ -45,7 +45,7 @@ target_link_libraries(test-client-unload PRIVATE ${CMAKE_DL_LIBS})
 add_dependencies(test-client-unload lockd-shared)
 add_test(NAME unit.client-unload COMMAND test-client-unload $<TARGET_FILE:lockd-shared>)
 
-# The static library carries all it needs, and takes no names from the program that links it.
+# The static library is self-contained, and its symbols do not collide with those of the program that links it.
 add_executable(test-client-names test_names.c)
 target_link_libraries(test-client-names PRIVATE lockd-static)
 add_test(NAME unit.client-names COMMAND test-client-names)

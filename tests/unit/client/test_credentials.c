@@ -15,7 +15,7 @@
 
 static char folder[] = "/tmp/lockd.XXXXXX";
 
-/* The user's lockctl.conf; NULL: there is none. */
+/* Writes the user's lockctl.conf, or removes it if `text` is NULL. */
 static void write_file(const char *text) {
 	char path[128];
 	FILE *stream;
@@ -61,7 +61,7 @@ static int forget(void **state) {
 	return 0;
 }
 
-/* "CA CERTIFICATE KEY" as they are found, "plain", or what is wrong. */
+/* Returns the resolved paths as "CA CERTIFICATE KEY [CRL]", or "plain", or the error message. */
 static const char *found(const struct lockd_access *access) {
 	struct lockd__credentials credentials = {0};
 	static char text[512];
@@ -143,7 +143,7 @@ static void test_credentials__may_be_switched_off(void **state) {
 	assert_string_equal(found(NULL), "plain");
 }
 
-/* Plain connections would be the wrong answer to a slip. */
+/* An incomplete TLS configuration must be an error, not a fallback to plain connections. */
 static void test_credentials__say_what_is_missing(void **state) {
 	struct lockd_access access = {.size = sizeof access, .tls_ca = "/ca"};
 

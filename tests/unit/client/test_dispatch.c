@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Callbacks in the loop of the program: they come on its thread, when it dispatches, and never otherwise. */
+/* With lockd_poll_fd(), callbacks run on the program's own thread, and only when it dispatches them. */
 #include "fake.h"
 
 #include "client-lib/src/client.h"
@@ -19,9 +19,9 @@ struct scene {
 };
 
 static struct {
-	pthread_t thread; /* that may be called back */
+	pthread_t thread; /* the only thread on which callbacks may run */
 	unsigned n;
-	enum lockd_status status, inside; /* inside: what a callback was told that dispatches */
+	enum lockd_status status, inside; /* inside: result of lockd_dispatch() within a callback */
 	struct lockd_client *client;
 } heard;
 
@@ -52,7 +52,7 @@ static bool is_readable(const struct scene *scene, int wait_ms) {
 	return poll(&ready, 1, wait_ms) == 1;
 }
 
-/* Asks for n locks, which the node grants if it is to answer. */
+/* Requests n locks. The node grants them if `answered` is set. */
 static void acquire(struct scene *scene, unsigned n, bool answered) {
 	struct fake_request request;
 
@@ -89,7 +89,7 @@ static void test_dispatch__runs_callbacks_and_nothing_else_does(void **test) {
 	(void)test;
 	assert_int_equal(lockd_poll_fd(scene.client, &again), LOCKD_OK);
 	assert_int_equal(again, scene.fd);
-	while (is_readable(&scene, 0)) /* what opening the session may have left */
+	while (is_readable(&scene, 0)) /* drain any events from opening the session */
 		assert_int_equal(lockd_dispatch(scene.client), LOCKD_OK);
 
 	acquire(&scene, 1, true);
@@ -107,7 +107,7 @@ static void test_dispatch__runs_callbacks_and_nothing_else_does(void **test) {
 	fake_free(scene.fake);
 }
 
-/* Nobody dispatches while the program waits for the end. */
+/* The program cannot dispatch while it is blocked in a close, so the close runs the pending callbacks itself. */
 static void test_dispatch__is_not_needed_for_what_a_call_ends(void **test) {
 	struct scene scene = begin();
 

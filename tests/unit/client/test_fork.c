@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Handles in processes that fork. The process of the tests plays the node and opens none itself. */
+/* Tests client handles in processes that fork. The test process acts as the node and opens no handle itself. */
 #include "fake.h"
 
 #include <setjmp.h>
@@ -11,9 +11,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { BROKEN = 100 }; /* above all statuses of these stories */
+enum { BROKEN = 100 }; /* greater than any status that these tests return */
 
-/* Opens a handle and a session, and closes them again, or leaves them open; the first status that is not OK. */
+/* Opens a handle and a session, and closes them unless `leave` is set. Returns the first status that is not OK. */
 static int use(const char *endpoints, bool leave) {
 	struct lockd_options options = {.endpoints = endpoints};
 	struct lockd_session *session;
@@ -37,7 +37,7 @@ static int wait_for(pid_t pid) {
 	return WEXITSTATUS(status);
 }
 
-/* What `story` comes to in a child. */
+/* Runs `story` in a child process and returns its result. */
 static int tell(int (*story)(const char *endpoints), const char *endpoints) {
 	pid_t pid = fork();
 
@@ -58,14 +58,14 @@ static int use_and_let_a_child_use(const char *endpoints) {
 	return status == LOCKD_OK ? use(endpoints, false) : status;
 }
 
-/* A server whose workers fork in their turn. */
+/* Like a server whose workers also fork. */
 static int use_in_three_generations(const char *endpoints) {
 	int status = use(endpoints, true);
 
 	return status == LOCKD_OK ? tell(use_and_let_a_child_use, endpoints) : status;
 }
 
-/* A service that looks whether there is a cluster before it goes into the background. */
+/* Like a service that checks for the cluster before it daemonises. */
 static int use_and_become_a_daemon(const char *endpoints) {
 	char result = BROKEN;
 	int pipes[2];
@@ -108,7 +108,7 @@ static int close_in_a_child(const char *endpoints) {
 	return close_at_once(endpoints) == 0 ? tell(close_at_once, endpoints) : BROKEN;
 }
 
-/* Whatever the dial has come to by then: the name is being looked up, or nobody listens. */
+/* Closing must work at any stage of connecting: during the name lookup, or after the connection was refused. */
 static void test_fork__closes_while_dialling(void **test) {
 	(void)test;
 	for (unsigned i = 0; i < 20; i++) {

@@ -15,11 +15,11 @@
 #include <string.h>
 #include <unistd.h>
 
-/* A cluster of two nodes and two groups: node 1 leads the first group, node 2 the second one. */
+/* Tests with two nodes and two groups: node 1 leads group 1, and node 2 leads group 2. */
 struct scene {
 	struct fake *nodes[2];
 	struct lockd_client *client;
-	char names[2][16]; /* of locks, one in each group, in order of name */
+	char names[2][16]; /* one lock name per group, in name order */
 };
 
 static void find_names(struct scene *scene) {
@@ -66,7 +66,7 @@ static void count(void *user, const struct lockd_event *event) {
 	(void)event;
 }
 
-/* Asked for before any node has said which groups there are. */
+/* The observations start before the client has learned which groups exist. */
 static void test_group__of_a_name_is_asked_at_its_leader(void **test) {
 	struct lockd_observation *observations[2];
 	struct scene scene;
@@ -88,7 +88,7 @@ static void test_group__of_a_name_is_asked_at_its_leader(void **test) {
 	end(&scene);
 }
 
-/* The second group loses its leader and gets the other node; what concerns the first one stays where it is. */
+/* The leadership of group 2 moves to node 1. Requests for group 1 must not be sent again. */
 static void test_group__follows_a_leader_of_its_own(void **test) {
 	struct lockd_observation *observations[2];
 	struct fake_request observe;
@@ -123,7 +123,7 @@ static void test_group__without_a_leader_holds_up_no_other(void **test) {
 	(void)test;
 	begin(&scene);
 	session = fake_session(scene.client, 0);
-	/* Both have greeted: a late greeting would name the leader again. */
+	/* Wait for both handshakes, because a late one would report the old leader again. */
 	assert_int_equal(lockd_nodes(scene.client, FAKE_PATIENCE_MS, &nodes), LOCKD_OK);
 	lockd_node_list_free(nodes);
 	lead(&scene, 1, 0);
@@ -151,7 +151,7 @@ static void grant(struct fake *fake, const struct fake_request *request, uint64_
 	fake_reply(fake, request, &reply);
 }
 
-/* The lock of that group; the request that came for it. */
+/* Starts to acquire the group's lock, and returns the request that the node received. */
 static struct fake_request acquire(struct scene *scene, struct lockd_session *session, unsigned group,
 				   struct fake_result *result, uint64_t *sequence) {
 	*result = (struct fake_result){0};
@@ -195,7 +195,7 @@ static void test_group__gets_a_session_of_its_own_when_it_is_needed(void **test)
 	end(&scene);
 }
 
-/* Closing the session waits for both. */
+/* Closing the session waits for the replies of both groups. */
 static void test_group__is_told_of_the_end(void **test) {
 	struct fake_manner manner = fake_leader;
 	struct lockd_session *session;
@@ -233,7 +233,7 @@ static void note_state(void *user, struct lockd_session *session, enum lockd_ses
 	__atomic_add_fetch(&states->n, 1, __ATOMIC_SEQ_CST);
 }
 
-/* The second group says that it has ended its session. */
+/* Makes group 2 report that its sub-session has expired. */
 static void expire_second(struct scene *scene) {
 	struct fake_manner manner = fake_leader;
 	uint32_t statuses[1] = {LOCKD_SESSION_EXPIRED};
@@ -298,7 +298,7 @@ static void test_group__that_loses_nothing_is_begun_anew(void **test) {
 	fake_request_free(&request);
 	expire_second(&scene);
 	lead(&scene, 1, 2);
-	/* What the node answers now comes behind that. */
+	/* This round trip ensures that the client has processed the expiry. */
 	assert_int_equal(lockd_nodes(scene.client, FAKE_PATIENCE_MS, &nodes), LOCKD_OK);
 	lockd_node_list_free(nodes);
 	request = acquire(&scene, session, 1, &result, NULL);
@@ -331,7 +331,7 @@ static void note_recall(void *user, struct lockd_hold *hold, enum lockd_recall r
 		__atomic_store_n(&held->recalled, hold, __ATOMIC_SEQ_CST);
 }
 
-/* Somebody waits for the lock already. */
+/* Grants the lock as already recalled. */
 static void grant_for_a_while(struct fake *fake, const struct fake_request *request, uint64_t token) {
 	Client__Held held = CLIENT__HELD__INIT, *all = &held;
 	Record__Terms terms = RECORD__TERMS__INIT;
@@ -397,7 +397,7 @@ static void test_group__by_group_several_locks_are_taken(void **test) {
 	grant_for_a_while(scene.nodes[0], &requests[0], 7);
 	requests[1] = take_kind_of_several(scene.nodes[1], CLIENT__REQUEST__BODY_TAKE);
 	assert_int_equal(requests[1].message->session->group, 2);
-	/* The program has nothing yet that it could give back. */
+	/* The hold is incomplete, so the program must see neither the hold nor its recall. */
 	assert_null(lockd_session_next_hold(session, NULL));
 	assert_null(__atomic_load_n(&held.recalled, __ATOMIC_SEQ_CST));
 	grant(scene.nodes[1], &requests[1], 8);
@@ -407,7 +407,7 @@ static void test_group__by_group_several_locks_are_taken(void **test) {
 		assert_int_equal(lockd_hold_token(held.hold, scene.names[i]), 7 + i);
 		fake_request_free(&requests[i]);
 	}
-	/* In their order, whatever the groups. */
+	/* The names are sorted, regardless of their groups. */
 	assert_true(strcmp(lockd_hold_name(held.hold, 0), lockd_hold_name(held.hold, 1)) < 0);
 	assert_int_equal(lockd_hold_token(held.hold, NULL), lockd_hold_token(held.hold, lockd_hold_name(held.hold, 0)));
 	assert_null(lockd_hold_name(held.hold, 2));
@@ -449,7 +449,7 @@ static void test_group__that_refuses_one_of_several_locks_gives_back_the_others(
 
 /* ---- All groups together ---------------------------------------------------------------------------------------- */
 
-/* A call that waits, on a thread of its own. */
+/* A blocking call that runs on its own thread. */
 struct call {
 	struct lockd_client *client;
 	enum lockd_status status;
@@ -518,7 +518,7 @@ static void await_news(struct news *news, unsigned n) {
 	assert_int_equal(news->n, n);
 }
 
-/* Both groups are asked, and answer that they have come to these revisions; 0: no answer. */
+/* Takes the Watch request of each group and replies with the given revision. For revision 0, sends no reply. */
 static void follow(struct scene *scene, uint64_t first, uint64_t second, struct fake_request watches[2]) {
 	uint64_t revisions[] = {first, second};
 	Client__Reply reply = CLIENT__REPLY__INIT;
@@ -532,7 +532,7 @@ static void follow(struct scene *scene, uint64_t first, uint64_t second, struct 
 	}
 }
 
-/* What a group has not said before the stream broke off, nobody knows: whoever goes on hears of a gap. */
+/* If a group had not replied when the watch stopped, its position is unknown, so the resumed watch reports a gap. */
 static void test_group__by_group_a_watch_goes_on(void **test) {
 	Client__Event event = CLIENT__EVENT__INIT;
 	struct fake_request watches[2];
@@ -577,7 +577,7 @@ static void *end_session(void *arg) {
 	return NULL;
 }
 
-/* Given before any node has said which groups there are. */
+/* The admin operation starts before the client has learned which groups exist. */
 static void test_group__of_a_session_gets_its_orders(void **test) {
 	struct fake_request request;
 	struct scene scene;

@@ -18,9 +18,9 @@ struct scene {
 	struct fake *fake;
 	struct lockd_client *client;
 	struct lockd_session *session;
-	struct fake_request attend; /* of the session, once it has acquired something */
-	struct lockd_hold *hold;    /* what the last lockd_acquire_with_async() got … */
-	enum lockd_status status;   /* … and how it ended; MISUSE: not yet */
+	struct fake_request attend; /* the session's recall subscription, once it has acquired a lock */
+	struct lockd_hold *hold;    /* the hold from the last lockd_acquire_with_async() */
+	enum lockd_status status;   /* the status of that call; MISUSE: still pending */
 };
 
 static void begin(struct scene *scene) {
@@ -55,7 +55,8 @@ static struct lockd_with with(const char *const *name, unsigned flags) {
 	return (struct lockd_with){.size = sizeof(struct lockd_with), .names = name, .n_names = 1, .flags = flags};
 }
 
-/* The next request, which is of that kind. When the session asks to hear what concerns it is left open. */
+/* Returns the next request, which must be of this kind. The recall subscription can arrive at any time, and is
+ * skipped. */
 static struct fake_request take(struct scene *scene, Client__Request__BodyCase kind) {
 	struct fake_request request = fake_take(scene->fake);
 
@@ -68,7 +69,7 @@ static struct fake_request take(struct scene *scene, Client__Request__BodyCase k
 	return request;
 }
 
-/* Grants the next Take: `tokens` of them from TOKEN on. */
+/* Grants the next Take, with a range of `tokens` tokens that starts at TOKEN. */
 static void grant(struct scene *scene, uint32_t tokens, bool recalled) {
 	struct fake_request asked = take(scene, CLIENT__REQUEST__BODY_TAKE);
 	Client__Reply reply = CLIENT__REPLY__INIT;
@@ -88,7 +89,7 @@ static void grant(struct scene *scene, uint32_t tokens, bool recalled) {
 	fake_request_free(&asked);
 }
 
-/* Answers the next request, which is of that kind. */
+/* Replies OK to the next request, which must be of this kind. */
 static void expect(struct scene *scene, Client__Request__BodyCase kind) {
 	struct fake_request request = take(scene, kind);
 
@@ -130,7 +131,7 @@ static void test_hold__refuses_bad_arguments(void **test) {
 	(void)test;
 	begin(&scene);
 	assert_int_equal(lockd_acquire_with(scene.session, NULL, 0, &hold), LOCKD_MISUSE);
-	asked.n_names = 2; /* twice the same */
+	asked.n_names = 2; /* the same name twice */
 	assert_int_equal(lockd_acquire_with(scene.session, &asked, 0, &hold), LOCKD_MISUSE);
 	asked = with(names, LOCKD_KEEP | LOCKD_SHARED);
 	assert_int_equal(lockd_acquire_with(scene.session, &asked, 0, &hold), LOCKD_MISUSE);
@@ -168,7 +169,7 @@ static void test_hold__that_is_kept_needs_no_message(void **test) {
 	if (!scene.attend.message)
 		expect(&scene, CLIENT__REQUEST__BODY_ATTEND);
 	assert_false(fake_has(scene.fake, 20));
-	/* One that it cannot hand out so goes back before it is asked for. */
+	/* A cached lock that cannot satisfy a request is released before that request is sent. */
 	assert_int_equal(lockd_hold_release(scene.hold, 0, 0), LOCKD_OK);
 	asked.flags = 0;
 	assert_int_equal(lockd_acquire_with(scene.session, &asked, 1, &hold), LOCKD_DEADLINE);
@@ -176,7 +177,7 @@ static void test_hold__that_is_kept_needs_no_message(void **test) {
 	end(&scene);
 }
 
-/* Long before the last one is used: the cluster needs as long to answer as a busy thread to use them up. */
+/* More tokens are requested long before they run out, because a busy thread can use them up within one round trip. */
 static void test_hold__that_is_kept_draws_tokens_early(void **test) {
 	const char *name = "lock";
 	struct lockd_with asked = with(&name, LOCKD_KEEP);
@@ -193,7 +194,7 @@ static void test_hold__that_is_kept_draws_tokens_early(void **test) {
 	end(&scene);
 }
 
-/* Acquires and releases; the token that it had. */
+/* Acquires and releases the cached lock, and returns the token that it got. */
 static uint64_t use(struct scene *scene, const char *name) {
 	struct lockd_with asked = with(&name, LOCKD_KEEP);
 	uint64_t token;
@@ -221,8 +222,8 @@ static void *answer_late(void *user) {
 	return NULL;
 }
 
-/* Who is faster than the cluster waits for it, and has more drawn ahead from there on. Where answers overtake each other,
- * tokens grow all the same. */
+/* A caller that runs out of tokens waits for the cluster, and the library then prefetches more. Tokens must increase
+ * even if the replies are reordered. */
 static void test_hold__that_is_kept_waits_for_tokens(void **test) {
 	struct fake_request first, second;
 	struct scene scene;
@@ -260,7 +261,7 @@ static void test_hold__that_is_kept_goes_back_when_somebody_wants_it(void **test
 	tell(&scene, CLIENT__EVENT__KIND__RECALLED, 1);
 	expect(&scene, CLIENT__REQUEST__BODY_GIVE);
 
-	/* In use, it says so, and gives back what is released then. */
+	/* If the lock is in use, the library reports that (USE), and returns the lock when the program releases it. */
 	acquire(&scene, "lock", LOCKD_KEEP, LIMIT_TOKENS_PER_KEEP, false);
 	tell(&scene, CLIENT__EVENT__KIND__RECALLED, 3);
 	expect(&scene, CLIENT__REQUEST__BODY_USE);
@@ -270,8 +271,7 @@ static void test_hold__that_is_kept_goes_back_when_somebody_wants_it(void **test
 	end(&scene);
 }
 
-/* Others have waited for it already: nobody says that again. */
-/* The program has released it: it must not stand in anybody's way for as long as the cluster knows the session. */
+/* The program has released the lock, so it must not block other clients until the cluster expires the session. */
 static void test_hold__that_is_kept_goes_back_with_the_lease(void **test) {
 	struct fake_manner manner = fake_leader;
 	struct scene scene;
@@ -293,7 +293,8 @@ static void *close_session(void *arg) {
 	return NULL;
 }
 
-/* Somebody asks for it, and for one in use, while the session is being closed: that gives back both. */
+/* Recalls of an idle and a used cached lock arrive while the session is closing. The CLOSE releases both locks, so the
+ * library sends nothing else. */
 static void test_hold__is_asked_back_in_vain_when_its_session_ends(void **test) {
 	struct fake_manner manner = fake_leader;
 	struct fake_request close;
@@ -334,6 +335,7 @@ static void test_hold__that_is_kept_goes_back_with_the_handle(void **test) {
 	end(&scene);
 }
 
+/* The grant is already marked as recalled, so no separate recall event follows. */
 static void test_hold__that_is_wanted_at_once_is_not_kept(void **test) {
 	struct scene scene;
 

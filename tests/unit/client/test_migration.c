@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The slot of the lock "a" goes between two groups, each led by a node of its own, at moments that the tests choose. */
+/* The slot of lock "a" moves between two groups, each led by its own node, at moments that the tests choose. */
 #include "fake.h"
 
 #include "api/slot.h"
@@ -27,7 +27,7 @@ struct scene {
 	struct fake_request last;
 };
 
-/* With one group. */
+/* Starts with a single group. */
 static int begin(void **test) {
 	struct scene *scene = *test = calloc(1, sizeof *scene);
 	char endpoints[80];
@@ -59,7 +59,7 @@ static int end(void **test) {
 	return 0;
 }
 
-/* The node that it leaves says so. */
+/* Moves the slot to `group`. The source group's node notifies the client. */
 static void move_to(struct scene *scene, uint32_t group) {
 	for (uint32_t node = 1; node <= 2; node++) {
 		struct fake_manner *manner = &scene->manners[node];
@@ -74,7 +74,7 @@ static void move_to(struct scene *scene, uint32_t group) {
 	fake_greet_again(scene->nodes[3 - group], 0);
 }
 
-/* Good until the next call. */
+/* Returns the group's next request, which must be of this kind. It is valid until the next call. */
 static const Client__Request *expect(struct scene *scene, uint32_t group, Client__Request__BodyCase kind) {
 	do {
 		if (scene->last.message)
@@ -229,7 +229,7 @@ static void test_migration__is_none_for_a_request_of_several_slots(void **test) 
 	assert_int_equal(scene->result.grant.token, TOKEN + 1);
 }
 
-/* Against a plain table, by a fixed stream of additions, removals and moves. */
+/* Compares the grant table with a plain array, over a fixed sequence of additions, removals and moves. */
 static void test_migration__gets_all_grants_of_its_slot_and_no_other(void **test) {
 	enum { SLOTS = 8, TOKENS = 32 };
 	bool held[SLOTS][TOKENS + 1] = {0};

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Nodes that cannot be reached at their own address, and others that pass connections on to them. Node 1 can be reached; node 2
- * leads. */
+/* Tests connections that are proxied to a node whose own address is unreachable. Node 1 is reachable, and node 2 is the
+ * leader. */
 #include "fake.h"
 
 #include <setjmp.h>
@@ -20,7 +20,7 @@ struct scene {
 	struct fake_result result;
 };
 
-/* What node 1 does for those who ask for another. */
+/* How node 1 handles a request to proxy a connection. */
 enum manners { KNOWS_NOTHING, PASSES, REACHES_NOBODY };
 
 static void begin(struct scene *scene, enum manners manners) {
@@ -83,7 +83,7 @@ static void test_proxy__is_not_asked_for_where_nobody_knows_of_it(void **test) {
 	end(&scene);
 }
 
-/* Whoever answers at its own address is asked there again, as soon as the other way breaks off. */
+/* When the proxied connection breaks, the client tries the node's own address again. */
 static void test_proxy__is_left_for_the_straight_one(void **test) {
 	struct scene scene;
 
@@ -112,7 +112,7 @@ static void test_proxy__shows_nodes_that_are_out_of_reach(void **test) {
 	end(&scene);
 }
 
-/* A leader that dies is named by the others until there is a new one: they are not to be asked for it by all its clients. */
+/* The other nodes report a dead leader until a new one is elected. Its clients must not all ask them to proxy to it. */
 static void test_proxy__is_not_looked_for_at_once_when_a_node_dies(void **test) {
 	struct scene scene;
 
@@ -129,7 +129,8 @@ static void test_proxy__is_not_looked_for_at_once_when_a_node_dies(void **test) 
 	end(&scene);
 }
 
-/* Of two machines that go by one number the one that refuses us is there, and is not to be taken for the other one. */
+/* Two machines use the same node ID. The one at the address rejects the client, so it is reachable, and the client must
+ * not substitute the other one through a proxy. */
 static void test_proxy__is_not_looked_for_where_the_node_refuses(void **test) {
 	struct fake_manner far = fake_leader;
 	struct lockd_node_list *nodes;

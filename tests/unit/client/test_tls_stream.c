@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who is let through, and what a program hears when nobody is. That all else works the same is shown by the other tests, which run
- * over TLS as well (with_tls.sh). */
+/* Tests which TLS peers are accepted, and which errors a rejected client reports. The other client tests also run over
+ * TLS (with_tls.sh), and cover the remaining behaviour. */
 #include "fake.h"
 
 #include "client-lib/src/base/clock.h"
@@ -54,7 +54,7 @@ static struct lockd_client *client_of(const struct fake *fake, const struct cert
 	return client;
 }
 
-/* No session comes about, and the last error says why. */
+/* Checks that no session can be opened, and that the last error contains `why`. */
 static void expect_failure(const struct fake *fake, const struct certificate *own, const struct certificate *trusted,
 			   const char *why) {
 	struct lockd_client *client = client_of(fake, own, trusted);
@@ -99,7 +99,7 @@ static void test_tls_stream__says_who_refused_whom(void **state) {
 	fake_free(fake);
 }
 
-/* As nodes do that take none: they close. */
+/* A node without TLS simply closes the connection. */
 static void test_tls_stream__says_that_a_node_may_not_take_it(void **state) {
 	struct fake *fake = fake_new(&fake_leader);
 
@@ -137,7 +137,7 @@ static void test_tls_stream__takes_renewed_files_with_its_next_connection(void *
 
 	(void)state;
 	await_principal(fake, "user:ann-before");
-	/* The certificate is there, and its key is not yet. */
+	/* The certificate has been replaced, but its key has not yet. */
 	copy(next->file, used->file);
 	hellos = fake_hellos(fake);
 	fake_cut(fake);

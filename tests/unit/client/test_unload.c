@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* usage: test_unload LIBRARY. Its code stays in memory behind dlclose(). */
+/* Usage: test_unload LIBRARY. Checks that the library stays loaded after dlclose(). */
 #include <dlfcn.h>
 #include <stdio.h>
 

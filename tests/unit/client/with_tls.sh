@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# with_tls.sh BUILD PROGRAM…: runs a test of the client library whose nodes take TLS alone. It says nothing of TLS itself: like any
-# older program it takes its certificates from the environment.
+# with_tls.sh BUILD PROGRAM…: runs a client library test against fake nodes that accept only TLS. The test does not
+# configure TLS itself. Like a program written before TLS support, it gets its certificates from the environment.
 set -eu
 build=$1
 shift

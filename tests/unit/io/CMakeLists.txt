@@ -6,7 +6,7 @@ unit_test(io-connection_tls test_connection_tls.c ../tls/certificate_generator.c
 set_tests_properties(unit.io-connection unit.io-connection_tls PROPERTIES
   ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/nng.supp)
 
-# These files alone: the test plays the store, or the connections.
+# These tests link only the listed files, and provide a fake store or fake connections.
 set(io ${PROJECT_SOURCE_DIR}/lockd/io)
 set(beneath ${io}/inbox.c ${io}/blocks.c ${io}/fatal.c ${io}/log.c ${io}/log_json.c ${io}/clock.c ${io}/metrics.c ${PROJECT_SOURCE_DIR}/lockd/node/base/latency.c)
 unit_test(io-storage test_storage.c ${io}/storage.c ${io}/write_time.c ${beneath} LIBS raft api Threads::Threads)

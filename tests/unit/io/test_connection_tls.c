@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Connections over loopback with TLS between them: two of ours against each other, as nodes have them. */
+/* Tests TLS between two lockd connections over loopback, as used between nodes. */
 #include "api/limits.h"
 #include "lockd/io/clock.h"
 #include "lockd/io/connection.h"
@@ -20,7 +20,7 @@ enum { LARGE = 1 << 20, MANY = 12 };
 static struct inbox inbox;
 static struct inbox_list pending;
 static struct listener listener;
-static struct security called, caller; /* of the two nodes */
+static struct security called, caller; /* of the accepting and the connecting node */
 static const struct certificate *authority, *node, *user;
 
 static struct inbox_item *expect(enum inbox_kind kind) {
@@ -32,7 +32,7 @@ static struct inbox_item *expect(enum inbox_kind kind) {
 		inbox_take(&inbox, &pending, &overfull);
 	}
 	item = STAILQ_FIRST(&pending);
-	assert_non_null(item); /* nothing for ten seconds */
+	assert_non_null(item); /* fails after ten seconds without an item */
 	STAILQ_REMOVE_HEAD(&pending, next);
 	assert_int_equal(item->kind, kind);
 	return item;
@@ -119,7 +119,7 @@ static struct pair meet(void) {
 	return pair;
 }
 
-/* The next frame of any connection; its id and size. */
+/* Takes the next frame, checks its connection and size, and returns its ID. */
 static uint64_t take_frame(const struct connection *from, size_t bytes) {
 	struct connection_batch *batch = (struct connection_batch *)expect(INBOX_FRAMES);
 	uint64_t id = batch->frames[0].id;
@@ -132,7 +132,7 @@ static uint64_t take_frame(const struct connection *from, size_t bytes) {
 	return id;
 }
 
-/* In any order. */
+/* Expects both connections to close, in any order, with these reasons. */
 static void expect_ends(struct pair *pair, const char *at_caller, const char *at_called) {
 	for (int i = 0; i < 2; i++) {
 		struct connection *ended = connection_of_closed(expect(INBOX_CLOSED));
@@ -166,7 +166,7 @@ static void test_connection_tls__carries_frames_both_ways(void **state) {
 	part(&pair);
 }
 
-/* More than the socket takes at once: each send is cancelled somewhere, in the middle of a record. */
+/* Sends more than the socket accepts at once, so each send is cancelled in the middle of a TLS record. */
 static void test_connection_tls__survives_cancelled_sends(void **state) {
 	struct pair pair = meet();
 	uint8_t *body = calloc(1, LARGE);
@@ -188,7 +188,7 @@ static void test_connection_tls__tells_both_why_one_is_refused(void **state) {
 	(void)state;
 	secure(&called, SECURITY_ACCEPT, node, certificates_revoke(authority, node, DAY));
 	pair = meet();
-	connection_send(pair.caller, 3, 7, "hello", 5); /* what it says meanwhile must not keep it from hearing */
+	connection_send(pair.caller, 3, 7, "hello", 5); /* sending data must not keep it from reading the alert */
 	connection_flush(pair.caller);
 	expect_ends(&pair, "the peer rejected our certificate, which has been revoked",
 		    "the peer's certificate has been revoked");
@@ -212,7 +212,7 @@ static void test_connection_tls__takes_plain_ones_on_the_same_port(void **state)
 	struct pair pair;
 
 	(void)state;
-	secure(&caller, SECURITY_ACCEPT, node, NULL); /* calls others plain */
+	secure(&caller, SECURITY_ACCEPT, node, NULL); /* its outgoing connections are plain */
 	pair = meet();
 	connection_send(pair.caller, 3, 7, "hello", 5);
 	connection_flush(pair.caller);
@@ -224,7 +224,7 @@ static void test_connection_tls__takes_plain_ones_on_the_same_port(void **state)
 	part(&pair);
 }
 
-/* It takes the first bytes for the length of a frame, as every node without TLS does. */
+/* A node without TLS interprets the first bytes of the handshake as a frame length. */
 static void test_connection_tls__says_that_the_other_end_has_none(void **state) {
 	struct pair pair;
 

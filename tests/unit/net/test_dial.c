@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Against plain sockets on loopback, some of which take no connection and say nothing. */
+/* Tests connecting to plain loopback sockets, some of which silently drop connection attempts. */
 #include "net/dial.h"
 
 #include "fake_resolver.h"
@@ -37,7 +37,7 @@ static struct sockaddr_storage loopback(int family, uint16_t port) {
 	return address;
 }
 
-/* A listening socket, on that port of network order or a free one; -1: it cannot be had. */
+/* Listens on `*port` (network byte order), or on a free port if it is 0. Returns the socket, or -1 on failure. */
 static int listen_at(int family, uint16_t *port, int backlog) {
 	struct sockaddr_storage address = loopback(family, *port);
 	socklen_t n = sizeof address;
@@ -48,13 +48,13 @@ static int listen_at(int family, uint16_t *port, int backlog) {
 		return -1;
 	}
 	getsockname(fd, (struct sockaddr *)&address, &n);
-	*port = ((struct sockaddr_in *)&address)->sin_port; /* stands at the same place for both */
+	*port = ((struct sockaddr_in *)&address)->sin_port; /* same offset for IPv4 and IPv6 */
 	return fd;
 }
 
 enum { CROWD = 4 };
 
-/* Nobody accepts there, and the kernel has no room for more: it drops what comes, without a word. */
+/* Listens and fills the accept queue, so that the kernel silently drops further connection attempts. */
 static int listen_in_silence(int family, uint16_t *port, int crowd[CROWD]) {
 	int fd = listen_at(family, port, 0);
 	struct sockaddr_storage address = loopback(family, *port);
@@ -83,7 +83,7 @@ static struct dial *begin(const char *host, uint16_t port, nng_aio **ret_aio) {
 	return begin_at(address, ret_aio);
 }
 
-/* The result; where the connection leads to, if there is one. */
+/* Waits for the dial and returns its result. On success, stores the remote address. */
 static int end(struct dial *dial, nng_aio *aio, char ret_remote[URL_BYTES_MAX]) {
 	nng_stream *stream;
 	nng_sockaddr remote;
@@ -122,7 +122,7 @@ static void test_dial__says_why_it_failed(void **state) {
 	struct dial *dial;
 
 	(void)state;
-	close(listen_at(AF_INET, &port, 1)); /* nobody listens there any more */
+	close(listen_at(AF_INET, &port, 1)); /* leaves a port with no listener */
 	dial = begin("127.0.0.1", port, &aio);
 	assert_int_equal(end(dial, aio, remote), NNG_ECONNREFUSED);
 	dial = begin("nobody", port, &aio);

@@ -45,7 +45,8 @@ static void test_lookup__keeps_the_order_of_addresses(void **state) {
 	assert_int_equal(answer.error, EAI_NONAME);
 }
 
-/* Who gives up waits for nobody; who asks again takes the answer that came meanwhile, and only one thread has asked. */
+/* A caller that cancels does not block. A later caller gets the result that arrived meanwhile, without a second
+ * query. */
 static void test_lookup__an_answer_that_came_late_is_kept_for_the_next(void **state) {
 	_Atomic unsigned answers = 0;
 	struct lookup_answer answer;
@@ -64,7 +65,7 @@ static void test_lookup__an_answer_that_came_late_is_kept_for_the_next(void **st
 		sched_yield();
 	} while (r == 0 && lookup_cancel(&lookup));
 	assert_int_equal(names_asked(), 1);
-	while (r == 0 && answers == 0) /* it came just then */
+	while (r == 0 && answers == 0) /* the result arrived just before the cancellation */
 		sched_yield();
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every request that a client can make × everything that a rule can give × where the rule stands. The requests are those of
- * the schema: one that is added there fails this test until it is said here what it takes. */
+/* Tests every combination of client request, permission set and rule prefix. The requests are taken from the schema, so
+ * a new request type fails this test until fill() specifies the permission that it needs. */
 #include "cluster.h"
 
 #include <stdio.h>
@@ -11,7 +11,7 @@ enum {
 	HOLDER,
 	PROBE,
 	LEADER = 1,
-	SESSIONS = 40, /* that the probe has: some requests end theirs */
+	SESSIONS = 40, /* one per request of the probe, because some requests end their session */
 };
 
 static const char hidden[] = "hidden/", name[] = "hidden/secret";
@@ -61,7 +61,7 @@ static int set_rule(struct scene *scene, node_connection connection, const char 
 	return ask(scene, connection, &request);
 }
 
-/* The probe may do what `rights` say, by a rule for `prefix`; somebody else holds the hidden lock. */
+/* Gives the probe `rights` through a rule for `prefix`. Another user holds the hidden lock. */
 static void begin(struct scene *scene, uint32_t rights, const char *prefix) {
 	static const struct node_visitor root = {"user:root", "a", false}, holder = {"user:holder", "b", false},
 					 probe = {"user:probe", "c", false};
@@ -88,7 +88,7 @@ static void begin(struct scene *scene, uint32_t rights, const char *prefix) {
 	assert_int_equal(set_rule(scene, ROOT, "user:probe", rights, prefix), LOCKD_OK);
 }
 
-/* All that a request may point to. */
+/* Storage for every message that a request can point to. */
 struct body {
 	Client__Request request;
 	Client__SessionId session;
@@ -133,15 +133,15 @@ struct body {
 };
 
 enum need {
-	NOTHING,     /* what gives something back, or tells nothing */
-	SEE,         /* the name */
-	LOCK,        /* it */
-	LOCK_ANY,    /* any name at all */
-	BREAK,       /* it */
-	RULE,        /* to administer its prefix */
-	SEE_ALL,     /* every name */
-	ADMINISTER,  /* everything */
-	BE_SOMEBODY, /* else: the session is another's */
+	NOTHING,     /* the request only releases something, or reveals nothing */
+	SEE,         /* see the name */
+	LOCK,        /* lock the name */
+	LOCK_ANY,    /* lock at least one name */
+	BREAK,       /* break the lock */
+	RULE,        /* administer the name's prefix */
+	SEE_ALL,     /* see all names */
+	ADMINISTER,  /* administer all names */
+	BE_SOMEBODY, /* be the principal that owns the session */
 };
 
 #define FILL(field, type, ...)                                                                                         \
@@ -151,7 +151,8 @@ enum need {
 		__VA_ARGS__;                                                                                           \
 	} while (0)
 
-/* The request that has that number in the schema, about the hidden lock where it names one. */
+/* Builds the request with this field number in the schema, and returns the permission that it needs. A request that
+ * takes a name refers to the hidden lock. */
 static enum need fill(const struct scene *scene, unsigned number, uint64_t own, struct body *body) {
 	const uint64_t target = 77;
 
@@ -261,7 +262,8 @@ static enum need fill(const struct scene *scene, unsigned number, uint64_t own, 
 	return NOTHING;
 }
 
-/* `everywhere`: the rule is one for all names. But the holder's rule for the hidden ones decides there then. */
+/* With `everywhere`, the probe's rule has the empty prefix. The holder's longer prefix then overrides it for the hidden
+ * names. */
 static bool is_allowed(enum need need, uint32_t rights, bool everywhere) {
 	uint32_t here = everywhere ? 0 : rights, all = everywhere ? rights : 0;
 
@@ -278,7 +280,7 @@ static bool is_allowed(enum need need, uint32_t rights, bool everywhere) {
 	}
 }
 
-/* Whether the name stands in anything that was ever sent there. What the probe itself said of it does not come back. */
+/* Whether any frame ever sent on the connection contains the hidden name. Replies do not echo the names in requests. */
 static bool was_told(const struct cluster *cluster, node_connection connection) {
 	for (size_t i = 0; i < cluster->n_frames; i++) {
 		const struct cluster_frame *frame = &cluster->frames[i];
@@ -289,7 +291,7 @@ static bool was_told(const struct cluster *cluster, node_connection connection) 
 	return false;
 }
 
-/* Somebody comes and goes while the probe watches whatever it may. */
+/* The holder releases and reacquires the lock, which produces events for any watch that the probe was allowed. */
 static void use_lock(struct scene *scene) {
 	struct cluster *cluster = &scene->cluster;
 
@@ -444,7 +446,7 @@ static void test_access__denials_are_logged_at_a_limited_rate(void **test) {
 	cluster_deinit(&scene.cluster);
 }
 
-/* Somebody who holds a lock that the probe may see waits for one that it may not. */
+/* The holder of a lock that the probe may see waits for a lock that the probe may not see. */
 static void test_access__a_circle_hides_what_one_may_not_see(void **test) {
 	Client__Reply *reply;
 	struct scene scene;
@@ -466,7 +468,7 @@ static void test_access__a_circle_hides_what_one_may_not_see(void **test) {
 	cluster_deinit(&scene.cluster);
 }
 
-/* It could not know whether its request was done by a status that it does not know. */
+/* An older client could not tell from an unknown status whether its request took effect. */
 static void test_access__an_older_program_hears_invalid(void **test) {
 	struct scene scene;
 
@@ -507,7 +509,7 @@ static void test_access__a_session_is_kept_by_its_own_principal(void **test) {
 	cluster_deinit(&scene.cluster);
 }
 
-/* As where a cluster moves to TLS: the program is known from some day on, and its session goes on. */
+/* As in a migration to TLS: an anonymous client starts to authenticate, and keeps its session. */
 static void test_access__a_session_of_anybody_goes_on_when_its_program_is_known(void **test) {
 	static const struct node_visitor later = {"user:later", "d", false};
 	struct state_session session;

@@ -29,7 +29,7 @@ static struct raft_status status_of(struct cluster *cluster, uint32_t node, uint
 	return status;
 }
 
-/* "1v,2v,3l": nodes with their roles, as that node knows them to be committed. */
+/* Checks the committed configuration on the node. `expected` lists node IDs with their roles, as in "1v,2v,3l". */
 static void assert_members(struct cluster *cluster, uint32_t node, uint32_t group, const char *expected) {
 	const struct raft *raft = node_raft(cluster_node(cluster, node)->node, group);
 	const struct raft_configuration *members;
@@ -45,7 +45,7 @@ static void assert_members(struct cluster *cluster, uint32_t node, uint32_t grou
 		fail_msg("node %u, group %u: members are %s, should be %s", node, group, text, expected);
 }
 
-/* ---- Founding -----------------------------------------------------------------------------------------------------
+/* ---- Bootstrap --------------------------------------------------------------------------------------------------
  */
 
 static void test_groups__begin_with_the_same_entry(void **unused) {
@@ -62,7 +62,7 @@ static void test_groups__begin_with_the_same_entry(void **unused) {
 	cluster_deinit(&cluster);
 }
 
-/* The founder's disk has written the first group and no other when the power fails. */
+/* The power fails when the bootstrapping node has written group 1 but no other group. */
 static void test_groups__that_a_crash_has_left_out_are_founded_at_the_next_start(void **unused) {
 	const struct node_config config = {0};
 	struct cluster cluster;
@@ -84,7 +84,7 @@ static void test_groups__that_a_crash_has_left_out_are_founded_at_the_next_start
 	cluster_advance(&cluster, 3 * SECOND);
 	for (uint32_t group = 1; group <= GROUPS; group++)
 		assert_true(cluster_leader_of(&cluster, group) > 0);
-	/* Nothing is missing the next time. */
+	/* The next restart has nothing left to complete. */
 	cluster_node(&cluster, 1)->traces[0] = 0;
 	cluster_restart(&cluster, 1);
 	cluster_advance(&cluster, SECOND);
@@ -92,7 +92,7 @@ static void test_groups__that_a_crash_has_left_out_are_founded_at_the_next_start
 	cluster_deinit(&cluster);
 }
 
-/* A program that knows of one group finds no entry where it looks for it. */
+/* A node without multi-group support must not find the bootstrap entry in the field where it expects it. */
 static void test_groups__are_not_joined_by_who_knows_of_one_only(void **unused) {
 	struct node_uuid store = {{2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2}};
 	struct cluster cluster;
@@ -171,7 +171,7 @@ static struct node *restore(struct cluster *cluster, uint32_t skip, int *ret) {
 	return node;
 }
 
-/* One that has voted and lost its log is not blank. */
+/* A group that has voted but lost its log must not be treated as uninitialised. */
 static void test_groups__without_their_log_are_damage(void **unused) {
 	struct cluster cluster;
 	struct node *node;
@@ -193,7 +193,7 @@ static void test_groups__without_their_log_are_damage(void **unused) {
 	cluster_deinit(&cluster);
 }
 
-/* A folder is put back to a copy, and since that was made one group alone has moved on. */
+/* A data directory is rolled back to a copy, and only one group has advanced since the copy was made. */
 static void test_groups__all_tell_an_older_copy(void **unused) {
 	struct node_memory first = {.boot_count = 1, .boot = 11}, second;
 	struct cluster cluster;
@@ -264,7 +264,8 @@ static void test_groups__have_the_members_of_the_first_one(void **unused) {
 	cluster_deinit(&cluster);
 }
 
-/* Whoever is still a voter of another group must stay a member: without it that group could not follow. */
+/* A node that is still a voter of another group must remain a member of group 1. Otherwise that group could not apply
+ * the membership change. */
 static void test_groups__are_waited_for_by_the_first_one(void **unused) {
 	const struct cluster_change changes[] = {{CLIENT__MEMBER_CHANGE__KIND__ABSENT, 3, -1}};
 	struct cluster cluster;
@@ -273,7 +274,7 @@ static void test_groups__are_waited_for_by_the_first_one(void **unused) {
 	(void)unused;
 	begin(&cluster, 3, 3);
 	leader = cluster_leader(&cluster);
-	/* The leader of group 2 is another node, which learns of nothing for a while. */
+	/* Another node leads group 2, and its disk writes are held back for a while. */
 	other = leader == 2 ? 1 : 2;
 	for (int i = 0; i < 200 && cluster_leader_of(&cluster, 2) != other; i++)
 		cluster_advance(&cluster, SECOND);
@@ -307,7 +308,8 @@ static void test_groups__all_take_a_damaged_node_back(void **unused) {
 	cluster_deinit(&cluster);
 }
 
-/* After the others are lost for good one node leads all groups, and who is added joins all of them. */
+/* After the other nodes are lost permanently, the recovered node leads all groups, and a new member joins all of
+ * them. */
 static void test_groups__are_recovered_together(void **unused) {
 	const struct node_recovery recovery = {
 		.incarnation = {{9}}, .epoch = 900, .peer_address = "p2:1", .client_address = "c2:1"};
@@ -375,7 +377,7 @@ static void assert_invalid(struct cluster *cluster, uint32_t node, Client__Reque
 	client__reply__free_unpacked(reply, NULL);
 }
 
-/* The first of "a", "b", … that lies in the group. */
+/* Returns the first of "a", "b", … that belongs to the group. */
 static const char *name_in(struct cluster *cluster, uint32_t group) {
 	static char name[2];
 
@@ -427,7 +429,7 @@ static void test_groups__serve_sessions_and_locks_of_their_own(void **unused) {
 	request.sequence = 2;
 	acquire.name = cluster_bytes(name_in(&cluster, 3));
 	reply = ask(&cluster, leader, &request);
-	assert_int_equal(reply->status, LOCKD_BUSY); /* MOVED, in words that this client knows */
+	assert_int_equal(reply->status, LOCKD_BUSY); /* replaces MOVED, which this client lacks */
 	client__reply__free_unpacked(reply, NULL);
 	assert_int_equal(state_get_counts(node_state(cluster_node(&cluster, 3)->node, 2)).locks, 1);
 	cluster_deinit(&cluster);
@@ -480,7 +482,7 @@ static void test_groups__tell_clients_their_leaders(void **unused) {
 		assert_int_equal(news->groups[i]->leader, cluster_leader_of(&cluster, i + 2));
 	}
 	client__hello_reply__free_unpacked(news, NULL);
-	/* The spreading of leaders is news, too. */
+	/* Clients are also notified when the leaders are rebalanced. */
 	cluster_advance(&cluster, 60 * SECOND);
 	news = cluster_take_news(&cluster, 3, &n);
 	assert_non_null(news);

@@ -182,7 +182,7 @@ static void test_limits__drops_a_long_unused_field(void **unused) {
 	assert_int_equal(ask(CLIENT__REQUEST__BODY_ORDER, &order)->status, LOCKD_OK);
 }
 
-/* A successor's floor would wrap to 0, and a checkpoint with that session cannot be loaded. */
+/* A successor's low-water mark would wrap to 0, and a checkpoint with that session cannot be loaded. */
 static void test_limits__rejects_the_last_sequence(void **unused) {
 	(void)unused;
 	sequence = UINT64_MAX - 1;

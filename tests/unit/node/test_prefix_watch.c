@@ -54,7 +54,8 @@ static void test_prefix_watch__reports_events_under_the_prefix(void **unused) {
 	close_session(&cluster, session, 4);
 	first = expect(&cluster, 6, CLIENT__EVENT__KIND__GRANTED, "job/a", true);
 	(void)expect(&cluster, 6, CLIENT__EVENT__KIND__GRANTED, "job/b", true);
-	/* One command that ends two grants: whoever goes on behind the first of them would miss the second. */
+	/* One command ends two grants. The first event is not `whole`, because resuming after it would skip the
+	 * second. */
 	(void)expect(&cluster, 6, CLIENT__EVENT__KIND__RELEASED, "job/a", false);
 	(void)expect(&cluster, 6, CLIENT__EVENT__KIND__RELEASED, "job/b", true);
 	assert_null(cluster_take_event(&cluster, 6, 1));

@@ -3,7 +3,7 @@ foreach(unit hello snapshot_receive)
   unit_test(peers-${unit} test_${unit}.c LIBS peers PkgConfig::XXHASH)
 endforeach()
 
-# These files alone: the test plays the connections.
+# These tests link only the listed files, and provide fake connections.
 set(io ${PROJECT_SOURCE_DIR}/lockd/io)
 set(peers ${PROJECT_SOURCE_DIR}/lockd/peers)
 set(table ${peers}/peer_table.c ${io}/address.c)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The configuration is tested in a working directory of its own, where it writes files.
+# The configuration tests write files in their own working directory.
 unit_test(server-config test_config.c LIBS config)
 unit_test(server-config_environment test_config_environment.c LIBS config)
 foreach(unit survey systemd_watchdog web)
@@ -9,7 +9,7 @@ unit_test(server-tls_setup test_tls_setup.c ../tls/certificate_generator.c LIBS 
 unit_test(server-exposition test_exposition.c exposition_fault.c LIBS server)
 target_compile_definitions(test-server-exposition PRIVATE SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
-# This file alone: the test plays the connections.
+# This test links only the listed files, and provides fake connections.
 set(io ${PROJECT_SOURCE_DIR}/lockd/io)
 unit_test(server-client_connections test_client_connections.c ${PROJECT_SOURCE_DIR}/lockd/server/client_connections.c
           ${io}/events.c ${io}/fatal.c ${io}/log.c ${io}/log_json.c ${io}/throttle.c LIBS raft api)

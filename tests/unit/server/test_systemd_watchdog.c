@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How long the service manager goes without a report, whatever the disk does. */
+/* Tests the longest interval between notifications to the service manager, with fast, slow and stuck disks. */
 #include "lockd/server/systemd_watchdog.h"
 
 #include <setjmp.h>
@@ -11,8 +11,8 @@
 
 enum { SECOND = 1000000, ALLOWED = 4 * SECOND, TURN = 1000 };
 
-/* Turns every millisecond and at the deadlines, with one write that takes from `from` to `to`. Returns the longest time
- * without a report, until `end`. */
+/* Runs the event loop every millisecond until `end`, with one disk write that lasts from `from` to `to`. Returns the
+ * longest interval without a notification. */
 static raft_usec longest_gap(raft_usec from, raft_usec to, raft_usec end) {
 	struct watchdog watchdog = {.allowed = ALLOWED};
 	raft_usec last = 0, longest = 0;

@@ -39,7 +39,7 @@ static void test_admin_operation__break_takes_the_grant_that_it_names(void **tes
 	assert_int_equal(order(&t.replica, COMMAND__ORDER__KIND__BREAK, token, 0), LOCKD_OK);
 	assert_int_equal(replica_only(&t.replica, STATE_TAKEN)->session, t.a);
 	replica_resolved(&t.replica, t.b, 1, LOCKD_OK);
-	/* Sent again it meets nobody who came later. */
+	/* A retry does not affect a later holder. */
 	assert_int_equal(order(&t.replica, COMMAND__ORDER__KIND__BREAK, token, 0), LOCKD_NOT_HOLDER);
 	assert_int_equal(replica_holder(&t.replica, "lock"), t.b);
 	replica_deinit(&t.replica);

@@ -28,7 +28,7 @@ static void rested(struct replica *replica, state_revision began, uint32_t sixte
 	replica_apply(replica, &script, 1);
 }
 
-/* a has held it and given it back for `rest_ms`. */
+/* Session a acquires the lock and releases it with a cooldown of `rest_ms`. */
 static void put_to_rest(struct two *t, uint32_t rest_ms) {
 	struct script script;
 
@@ -50,7 +50,7 @@ static void test_cooldown__nobody_is_granted_the_lock_until_it_is_over(void **te
 	assert_int_equal(replica_acquire(&t.replica, t.b, 2, "job", 900), LOCKD_QUEUED);
 	rested(&t.replica, began, 15);
 	assert_int_equal(replica_count(&t.replica, STATE_RESOLVED), 0);
-	/* What is said of another rest is about another rest. */
+	/* Progress that is reported for a different cooldown has no effect. */
 	rested(&t.replica, began + 1, 16);
 	assert_int_equal(replica_count(&t.replica, STATE_RESOLVED), 0);
 	rested(&t.replica, began, 16);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "replica.h"
 
-/* Waits unless that would close a circle. */
+/* Waits for the lock unless that would deadlock. */
 static int wait_for(struct replica *replica, state_session_id session, uint64_t sequence, const char *name) {
 	struct script script;
 
@@ -26,7 +26,7 @@ static void test_deadlock__is_refused_however_long_it_is(void **test) {
 	for (int i = 0; i + 1 < N; i++)
 		assert_int_equal(wait_for(&replica, sessions[i], 2, names[i + 1]), LOCKD_QUEUED);
 	assert_int_equal(wait_for(&replica, sessions[N - 1], 2, names[0]), LOCKD_DEADLOCK);
-	/* A wait that closes none is one like any other. */
+	/* A wait that closes no cycle is queued normally. */
 	assert_int_equal(wait_for(&replica, replica_open(&replica, N + 1), 1, names[0]), LOCKD_QUEUED);
 	replica_deinit(&replica);
 }

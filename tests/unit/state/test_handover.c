@@ -10,7 +10,7 @@ struct two {
 	uint8_t digest[SHA256_DIGEST_LENGTH], nonce[16];
 };
 
-/* a holds a lock, for which b waits, and is entrusted to whoever knows "secret". */
+/* Session a holds a lock for which b waits, and has enabled handover with the secret "secret". */
 static void two_init(struct two *two) {
 	struct script script;
 	SHA2_CTX context;
@@ -62,7 +62,7 @@ static void test_handover__takes_over_once_the_lease_is_over(void **test) {
 	assert_false(state_get_session(t.replica.state, t.a, &session));
 	assert_true(state_get_session(t.replica.state, heir, &session));
 	assert_int_equal(session.floor, 6);
-	/* Asked again, as after a lost answer, it is the same session. */
+	/* A retry, as after a lost reply, returns the same session. */
 	assert_int_equal(inherit(&t, "secret"), LOCKD_OK);
 	assert_int_equal(replica_only(&t.replica, STATE_ANSWERED)->session, heir);
 	replica_deinit(&t.replica);
@@ -82,7 +82,7 @@ static void test_handover__that_does_not_come_leaves_the_lock_to_others(void **t
 	replica_deinit(&t.replica);
 }
 
-/* The leader may have proposed them before it knew that the program had stopped. */
+/* The leader may have proposed these Late and Expire commands before it knew that the session was detached. */
 static void test_handover__keeps_its_time_whatever_was_said_of_the_lease(void **test) {
 	struct state_session session;
 	struct script script;

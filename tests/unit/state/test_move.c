@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Two groups, of which the first has all slots at first. The simulator has moves under faults; here stands what it does not
- * meet: bounds, damaged parcels, and groups that are recovered from different moments. */
+/* Tests slot moves between two groups. Group 1 initially owns all slots. The simulator covers moves under faults, so
+ * these tests cover what it does not reach: size limits, corrupt chunks, and groups recovered from different points in
+ * time. */
 #include "replica.h"
 
 #include "api/slot.h"
@@ -93,7 +94,7 @@ static void step(struct group *group, Command__Move *move) {
 	apply(group, &script);
 }
 
-/* To the other group. */
+/* Exports the slot to the other group. Returns the reason if the move is blocked. */
 static uint32_t depart(struct group *from, uint32_t number, uint32_t slot) {
 	Command__Move move = COMMAND__MOVE__INIT;
 
@@ -132,7 +133,7 @@ static void move_slot(struct group *from, struct group *to, uint32_t number, uin
 	step(from, &move);
 }
 
-/* "a" has a holder and a waiter; the holder has "b", too. Returns the token of "a". */
+/* Gives "a" a holder and a waiter. The holder also holds "b". Returns the token of "a". */
 static uint64_t populate(struct group *group) {
 	state_session_id holder = open_following(group, 1), waiter = open_following(group, 2);
 
@@ -172,7 +173,7 @@ static void test_move__is_hindered_by_an_older_library(void **test) {
 }
 
 static void test_move__tears_no_request_for_several_slots(void **test) {
-	static const char *const names[] = {"0", "a", "c"}; /* held, waited for, still to come */
+	static const char *const names[] = {"0", "a", "c"}; /* held, waited for, not yet reached */
 	struct group *a = *test;
 	state_session_id wide = open_following(a, 3);
 	struct script script;
@@ -192,7 +193,7 @@ static void test_move__tears_no_request_for_several_slots(void **test) {
 	assert_int_equal(replica_token(&a->replica, "0"), 0);
 }
 
-/* So many locks of the slot of "a"; one result stays. */
+/* Acquires n locks in the slot of "a". Only the last result remains stored. */
 static void fill(struct group *group, state_session_id session, uint32_t n, const char *value) {
 	enum { AT_ONCE = 2048 };
 	struct script *scripts = calloc(AT_ONCE, sizeof *scripts);
@@ -233,7 +234,7 @@ static void test_move__is_hindered_by_too_many_bytes(void **test) {
 	assert_int_not_equal(replica_token(&a->replica, "{a}0"), 0);
 }
 
-/* Some damage leaves a slot that could be; the audit behind each entry judges those. */
+/* Some bit flips still yield a valid slot. The consistency check after each entry covers those cases. */
 static void test_move__takes_all_of_a_damaged_parcel_or_nothing(void **test) {
 	struct group *a = *test;
 	struct state_parcel parcel;
@@ -272,7 +273,7 @@ static struct state *replay(const struct group *group, uint64_t entries) {
 	return state;
 }
 
-/* Whether the slot, as it is in the latest stay that either knows of, stands in the rows or parcels of one. */
+/* Whether either state contains the newest generation of the slot, as rows or as chunks. */
 static bool is_at_hand(struct state *const *states, uint32_t slot) {
 	uint32_t stays[] = {state_get_place(states[0], slot)->stay, state_get_place(states[1], slot)->stay};
 	struct state_lock lock;

@@ -15,7 +15,7 @@ static void three_init(struct three *three) {
 	three->c = replica_open(&three->replica, 3);
 }
 
-/* One lock, waited for up to `wait_ms`. */
+/* Requests one lock and waits for up to `wait_ms`. */
 static int take(struct replica *replica, state_session_id session, uint64_t sequence, const char *name,
 		uint32_t permits, uint32_t of, uint32_t wait_ms) {
 	struct script script;
@@ -56,7 +56,7 @@ static void test_multi_lock__shared_locks_stand_beside_each_other(void **test) {
 	assert_int_equal(take_shared(&t.replica, t.b, 1, "lock", 0), LOCKD_OK);
 	assert_int_equal(token_of(&t.replica, t.a, "lock"), token_of(&t.replica, t.b, "lock"));
 	assert_int_equal(replica_acquire(&t.replica, t.c, 1, "lock", 0), LOCKD_HELD);
-	/* Whoever wants it alone is not overtaken by those who would fit. */
+	/* Later shared requests do not overtake an exclusive waiter. */
 	assert_int_equal(replica_acquire(&t.replica, t.c, 2, "lock", 900), LOCKD_QUEUED);
 	assert_int_equal(take_shared(&t.replica, t.a, 2, "lock", 0), LOCKD_HELD);
 	assert_int_equal(give(&t.replica, t.a, 3, 1), LOCKD_OK);
@@ -75,7 +75,7 @@ static void test_multi_lock__permits_are_counted(void **test) {
 	assert_int_equal(take(&t.replica, t.b, 1, "pool", 2, 3, 0), LOCKD_HELD);
 	assert_int_equal(take(&t.replica, t.b, 2, "pool", 1, 3, 0), LOCKD_OK);
 	assert_int_not_equal(token_of(&t.replica, t.a, "pool"), token_of(&t.replica, t.b, "pool"));
-	/* Another size waits until nobody holds the old one. */
+	/* A request with a different semaphore size waits until the lock is free. */
 	assert_int_equal(take(&t.replica, t.c, 1, "pool", 1, 9, 900), LOCKD_QUEUED);
 	assert_int_equal(give(&t.replica, t.a, 2, 1), LOCKD_OK);
 	assert_int_equal(replica_count(&t.replica, STATE_RESOLVED), 0);
@@ -108,7 +108,7 @@ static void test_multi_lock__several_are_held_together_or_not_at_all(void **test
 	replica_resolved(&t.replica, t.b, 2, LOCKD_OK);
 	assert_int_equal(replica_holder(&t.replica, "c"), t.b);
 
-	/* The end of a wait gives back what it had reached. */
+	/* When the wait times out, the locks acquired so far are released. */
 	script_take(&script, t.c, 1, 900);
 	script_part(&script, "0", 0, 0);
 	script_part(&script, "c", 0, 0);
@@ -129,10 +129,10 @@ static void test_multi_lock__what_is_kept_is_asked_for(void **test) {
 	script_part(&script, "lock", 0, 0);
 	script.body.take.keep = true;
 	assert_int_equal(replica_request(&t.replica, &script), LOCKD_OK);
-	/* A try waits for the holder's word … */
+	/* A try-lock waits for the holder to respond to the recall. */
 	assert_int_equal(replica_acquire(&t.replica, t.b, 1, "lock", 0), LOCKD_QUEUED);
 	assert_int_equal(replica_only(&t.replica, STATE_WANTED)->session, t.a);
-	/* … which is that it needs the lock. */
+	/* The holder responds that it is using the lock. */
 	script_use(&script, t.a, 2, 1);
 	assert_int_equal(replica_request(&t.replica, &script), LOCKD_OK);
 	replica_resolved(&t.replica, t.b, 1, LOCKD_HELD);
@@ -158,7 +158,7 @@ static void test_multi_lock__tokens_of_a_kept_lock_are_its_own(void **test) {
 	assert_int_equal(give(&t.replica, t.a, 3, 1), LOCKD_OK);
 	assert_int_equal(replica_acquire(&t.replica, t.b, 1, "lock", 0), LOCKD_OK);
 	assert_int_equal(replica_token(&t.replica, "lock"), first + 2 * LIMIT_TOKENS_PER_KEEP);
-	/* Of a plain lock there are no more to draw. */
+	/* A lock that is not cached has no token range to extend. */
 	script_draw(&script, t.b, 2, 1);
 	assert_int_equal(replica_request(&t.replica, &script), LOCKD_NOT_HOLDER);
 	replica_deinit(&t.replica);
@@ -184,7 +184,7 @@ static void test_multi_lock__downgrade_lets_others_in_under_a_new_token(void **t
 	replica_deinit(&t.replica);
 }
 
-/* More than one command may let in: the leader is told, and its SETTLE goes on. */
+/* There are more waiters than one command may grant. The leader is notified, and its SETTLE command grants the rest. */
 static void test_multi_lock__a_crowd_comes_in_portions(void **test) {
 	struct replica replica;
 	struct script script;

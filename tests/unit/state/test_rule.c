@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who may do what, and how much of it. */
+/* Tests access rules: permissions and limits. */
 #include "replica.h"
 
 #include <stdio.h>
@@ -27,7 +27,7 @@ static int unset(struct replica *replica, const char *principal, const char *pre
 	return replica_request(replica, &script);
 }
 
-/* 0, or the status of the refusal in *ret_status. */
+/* Returns the session, or 0 if it is refused. Stores the status in *ret_status. */
 static state_session_id open_as(struct replica *replica, const char *principal, uint8_t id, int *ret_status) {
 	uint8_t nonce[16];
 	struct script script;
@@ -47,7 +47,7 @@ static state_session_id open_session(struct replica *replica, const char *princi
 	return session;
 }
 
-/* Ann administers everything, and everybody else may do as before. */
+/* Ann gets all permissions. All other clients may see and lock. */
 static void init_ruled(struct replica *replica) {
 	replica_init_latest(replica);
 	assert_int_equal(set(replica, ann, "", "anybody", STATE_MAY_ALL), LOCKD_OK);
@@ -73,7 +73,8 @@ static void test_rule__whoever_changes_rules_can_undo_it(void **test) {
 
 	(void)test;
 	replica_init_latest(&replica);
-	/* A slip in one's own name, a first rule without an administrator of everything, a client that nobody knows. */
+	/* Rejected: a typo in the caller's own name, a first rule without a global administrator, and an anonymous
+	 * caller. */
 	assert_int_equal(set(&replica, ann, "", "user:anne", STATE_MAY_ALL), LOCKD_LOCKED_OUT);
 	assert_int_equal(set(&replica, ann, "", ann, STATE_MAY_LOCK), LOCKD_LOCKED_OUT);
 	assert_int_equal(set(&replica, ann, "team/", ann, STATE_MAY_ALL), LOCKD_LOCKED_OUT);
@@ -84,11 +85,12 @@ static void test_rule__whoever_changes_rules_can_undo_it(void **test) {
 	assert_int_equal(set(&replica, ann, "", bob, STATE_MAY_ADMINISTER), LOCKD_OK);
 	assert_int_equal(set(&replica, ann, "", ann, STATE_MAY_LOCK), LOCKD_LOCKED_OUT);
 	assert_int_equal(unset(&replica, ann, "", ann), LOCKD_LOCKED_OUT);
-	/* The other one may. */
+	/* The other administrator may remove Ann's rule. */
 	assert_int_equal(unset(&replica, bob, "", ann), LOCKD_OK);
 	assert_int_equal(set(&replica, ann, "", ann, STATE_MAY_ALL), LOCKD_DENIED);
 	assert_int_equal(set(&replica, bob, "team/", ann, STATE_MAY_LOCK), LOCKD_OK);
-	/* While there are others the last administrator stays; without any the cluster is open again. */
+	/* The last administrator's rule cannot be removed while other rules exist. Without any rules, access is open
+	 * again. */
 	assert_int_equal(unset(&replica, bob, "", bob), LOCKD_LOCKED_OUT);
 	assert_int_equal(unset(&replica, bob, "team/", ann), LOCKD_OK);
 	assert_int_equal(unset(&replica, bob, "team/", ann), LOCKD_NOT_FOUND);
@@ -106,13 +108,13 @@ static void test_rule__an_administrator_of_a_prefix_rules_below_it(void **test) 
 	assert_int_equal(set(&replica, bob, "team/a/", "user:*", STATE_MAY_LOCK), LOCKD_OK);
 	assert_int_equal(set(&replica, bob, "tea", bob, STATE_MAY_ALL), LOCKD_DENIED);
 	assert_int_equal(set(&replica, bob, "team/", bob, STATE_MAY_SEE), LOCKD_LOCKED_OUT);
-	/* Whoever administers more can always mend it, though he may not lock there. */
+	/* An administrator of a shorter prefix can always change these rules, even without permission to lock there. */
 	assert_false(state_may(replica.state, text(ann), STATE_MAY_LOCK, text("team/x")));
 	assert_int_equal(unset(&replica, ann, "team/", bob), LOCKD_OK);
 	replica_deinit(&replica);
 }
 
-/* ---- Against a judge that looks at every rule ---- */
+/* ---- Comparison with an oracle that scans every rule ---- */
 
 enum { RULES_MAX = 40 };
 
@@ -154,7 +156,7 @@ static const char *draw(unsigned *seed, const char *const *of, size_t n) {
 	return of[(size_t)rand_r(seed) % n];
 }
 
-/* Names and prefixes over two letters, so that they nest and lie side by side in all ways. */
+/* Names and prefixes use only two letters, so that they nest and overlap in every way. */
 static void draw_name(unsigned *seed, size_t n_max, char ret[8]) {
 	size_t n = (size_t)rand_r(seed) % (n_max + 1);
 
@@ -175,7 +177,7 @@ static void oracle_set(struct oracle *oracle, const char *prefix, const char *pr
 	oracle->n += i == oracle->n;
 }
 
-/* A list shows what may be seen, in order and nothing else. */
+/* Checks that a listing contains exactly the locks that the principal may see, in order. */
 static void compare_list(const struct replica *replica, const struct oracle *oracle, const char *principal) {
 	struct state_lock every = {0}, seen = {0};
 	bool more = state_next_lock(replica->state, NULL, 0, &every);
@@ -245,7 +247,7 @@ static void test_rule__the_longest_prefix_decides(void **test) {
 	}
 }
 
-/* ---- What a replica does by them ---- */
+/* ---- Enforcement ---- */
 
 static void test_rule__a_refusal_stands(void **test) {
 	struct replica replica, copy;
@@ -262,11 +264,11 @@ static void test_rule__a_refusal_stands(void **test) {
 	script_part(&script, "team/x", 0, 0);
 	assert_int_equal(replica_request(&replica, &script), LOCKD_DENIED);
 	assert_int_equal(replica_holder(&replica, "a"), 0);
-	/* It was told that it never will be done: so it is not when the same request comes again. */
+	/* A denial is final: a retry of the same request is denied even after the rule has been removed. */
 	assert_int_equal(unset(&replica, ann, "team/", ann), LOCKD_OK);
 	assert_int_equal(replica_acquire(&replica, session, 1, "team/x", 0), LOCKD_DENIED);
 	assert_int_equal(replica_acquire(&replica, session, 3, "team/x", 0), LOCKD_OK);
-	/* What it holds it may always give back. */
+	/* A session may always release a lock that it holds. */
 	assert_int_equal(set(&replica, ann, "team/", ann, STATE_MAY_ALL), LOCKD_OK);
 	replica_copy(&replica, REPLICA_KEEP_IDS, &copy);
 	replica_deinit(&copy);
@@ -277,7 +279,7 @@ static void test_rule__a_refusal_stands(void **test) {
 	replica_deinit(&replica);
 }
 
-/* Whoever loses the right to a lock while he waits does not get it. */
+/* A waiter that loses its permission is not granted the lock. */
 static void test_rule__a_waiter_is_judged_when_its_turn_comes(void **test) {
 	struct replica replica;
 	state_session_id a, b, c;
@@ -292,7 +294,7 @@ static void test_rule__a_waiter_is_judged_when_its_turn_comes(void **test) {
 	assert_int_equal(replica_acquire(&replica, b, 1, "team/x", 1000), LOCKD_QUEUED);
 	assert_int_equal(replica_acquire(&replica, b, 2, "team/x", 1000), LOCKD_QUEUED);
 	assert_int_equal(replica_acquire(&replica, c, 1, "team/x", 1000), LOCKD_QUEUED);
-	/* Of several locks one is enough: what he has reached goes back with it. */
+	/* One denied lock fails a multi-lock request, and the locks acquired so far are released. */
 	script_take(&script, b, 3, 1000);
 	script_part(&script, "a", 0, 0);
 	script_part(&script, "b", 0, 0);
@@ -311,7 +313,7 @@ static void test_rule__a_waiter_is_judged_when_its_turn_comes(void **test) {
 	(void)replica_resolved(&replica, b, 3, LOCKD_DENIED);
 	assert_int_equal(replica_token(&replica, "a") + replica_token(&replica, "b"), 0);
 
-	/* Nobody is left who may have it. */
+	/* No remaining waiter has permission, so the lock becomes free. */
 	assert_int_equal(replica_acquire(&replica, b, 4, "z", 0), LOCKD_OK);
 	assert_int_equal(replica_acquire(&replica, c, 2, "z", 1000), LOCKD_QUEUED);
 	assert_int_equal(set(&replica, ann, "z", ann, STATE_MAY_LOCK), LOCKD_OK);
@@ -321,7 +323,7 @@ static void test_rule__a_waiter_is_judged_when_its_turn_comes(void **test) {
 	replica_deinit(&replica);
 }
 
-/* What a log of an older version says stays what it was. */
+/* A log from an older state machine version must replay with its original results. */
 static void test_rule__a_waiter_of_an_older_log_is_judged_once(void **test) {
 	struct replica replica;
 	state_session_id a, b;
@@ -356,12 +358,12 @@ static void test_rule__orders_need_the_right_to_break(void **test) {
 		script_order(&script, (Command__Order__Kind)kind, "lock", replica_token(&replica, "lock"), a);
 		script_sign(&script, bob);
 		assert_int_equal(replica_request(&replica, &script), LOCKD_DENIED);
-		/* Bare, it is anybody's. */
+		/* A command without a principal counts as anonymous. */
 		script_order(&script, (Command__Order__Kind)kind, "lock", replica_token(&replica, "lock"), a);
 		assert_int_equal(replica_request(&replica, &script), LOCKD_DENIED);
 	}
 	script_order(&script, COMMAND__ORDER__KIND__END, "", 0, b);
-	script_sign(&script, bob); /* its own */
+	script_sign(&script, bob); /* Bob may end his own session */
 	assert_int_equal(replica_request(&replica, &script), LOCKD_OK);
 	assert_int_equal(set(&replica, ann, "lo", bob, STATE_MAY_BREAK), LOCKD_OK);
 	script_order(&script, COMMAND__ORDER__KIND__BREAK, "lock", replica_token(&replica, "lock"), 0);
@@ -396,7 +398,7 @@ static void test_rule__limits_hold_one_principal_and_no_other(void **test) {
 	assert_int_equal(open_session(&replica, bob, 1), a); /* a repeated request */
 	c = open_session(&replica, "user:cyd", 4);
 
-	/* Three names, held or waited for, in whatever session. */
+	/* The limit of three locks counts held and awaited names across all of the principal's sessions. */
 	assert_int_equal(replica_acquire(&replica, c, 1, "c", 0), LOCKD_OK);
 	assert_int_equal(replica_acquire(&replica, a, 1, "a", 0), LOCKD_OK);
 	script_take(&script, b, 1, 1000);
@@ -406,7 +408,7 @@ static void test_rule__limits_hold_one_principal_and_no_other(void **test) {
 	assert_int_equal(replica_acquire(&replica, a, 2, "d", 0), LOCKD_LIMIT);
 	assert_int_equal(replica_acquire(&replica, c, 2, "d", 0), LOCKD_OK);
 	assert_int_equal(replica_release(&replica, a, 3, "a", replica_token(&replica, "a")), LOCKD_OK);
-	/* One waits already. */
+	/* The principal already has one waiter, which is its limit. */
 	assert_int_equal(replica_acquire(&replica, a, 4, "c", 1000), LOCKD_LIMIT);
 	assert_int_equal(replica_acquire(&replica, a, 5, "free", 1000), LOCKD_OK);
 	assert_int_equal(replica_close(&replica, b, 2), LOCKD_OK);
@@ -440,7 +442,7 @@ static void test_rule__what_is_held_for_too_long_is_taken_back(void **test) {
 	replica_resolved(&replica, b, 1, LOCKD_OK);
 	assert_true(state_get_lock(replica.state, "short/x", 7, &lock));
 	assert_int_equal(lock.terms.hold_ms, 5000);
-	/* The request's own time, if that is shorter. */
+	/* The request's own max-hold applies if it is shorter. */
 	script_take(&script, b, 2, 0);
 	script_part(&script, "short/y", 0, 0);
 	script.body.take.hold_ms = 1000;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Processes that end, or fork, while other threads of theirs use TLS. */
+/* Tests processes that exit or fork while their other threads are using TLS. */
 #include "certificate_generator.h"
 
 #include <pthread.h>

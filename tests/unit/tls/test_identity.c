@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every mistake with files gets a sentence that names the file. */
+/* Every problem with a TLS file produces an error message that names the file. */
 #include "certificate_generator.h"
 
 #include <openssl/pem.h>

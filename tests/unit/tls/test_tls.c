@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Two ends in one process, without a socket: who gets in, who does not, and what each hears of it. */
+/* Runs both ends of a TLS connection in one process, without a socket. Tests which peers are accepted, and which error
+ * each end reports. */
 #include "certificate_generator.h"
 
 #include <openssl/err.h>
@@ -17,7 +18,7 @@
 static const struct certificate *authority, *node, *user;
 static struct tls_identity *node_identity, *user_identity;
 
-/* The clock of OpenSSL in this program. */
+/* Shifts the time that OpenSSL sees in this program. */
 static time_t clock_offset;
 
 __attribute__((visibility("default"))) time_t shifted_time(time_t *ret) __asm__("time");
@@ -34,11 +35,11 @@ time_t shifted_time(time_t *ret) {
 
 struct pair {
 	struct tls *caller, *called;
-	struct tls_buffer to_caller, to_called; /* plain, as it arrived */
-	size_t proof; /* what the caller sent in its second flight: its certificate, unless it resumed */
+	struct tls_buffer to_caller, to_called; /* received plaintext */
+	size_t proof; /* size of the caller's second flight, which has its certificate unless it resumed */
 };
 
-/* Carries what `from` has to say, in parts of at most `part` bytes. */
+/* Delivers the pending output of `from` to `to`, in pieces of at most `part` bytes. */
 static size_t carry(struct tls *from, struct tls *to, struct tls_buffer *plain, size_t part) {
 	struct tls_buffer wire = {0};
 
@@ -82,7 +83,7 @@ static void expect_in(struct pair pair) {
 	part(&pair);
 }
 
-/* Both hear why, each from its side. */
+/* Checks that the handshake failed, and that each end reports its expected reason. */
 static void expect_out(struct pair pair, const char *at_caller, const char *at_called) {
 	if (tls_is_ready(pair.called) || tls_is_ready(pair.caller) || !strstr(tls_reason(pair.caller), at_caller) ||
 	    !strstr(tls_reason(pair.called), at_called))
@@ -114,7 +115,7 @@ static void test_tls__refuses_callers_and_tells_them_why(void **state) {
 	expect_caller_out(certificate_make(&spec, authority), authority, "rejected our certificate",
 			  "not valid before 20");
 	spec.from = -600;
-	/* Another authority, which has the same name. */
+	/* A different CA with the same name. */
 	expect_caller_out(certificate_make(&spec, foreign), authority, "does not trust the issuing CA",
 			  "not signed by a trusted CA");
 	expect_caller_out(make(NULL, "DNS:n9", USER_KEY_USAGE), authority, "rejected our certificate",
@@ -162,7 +163,7 @@ static void test_tls__dials_only_a_node_and_the_one_it_means(void **state) {
 			fail_msg("%s, %s, dialled as %s: %s", cases[i].name, cases[i].names, cases[i].address,
 				 tls_reason(pair.caller));
 		part(&pair);
-		/* The same for a node that calls and says who it is. */
+		/* The same host check applies to a node that connects and states its address. */
 		pair = meet(identity, node_identity, "n1:1", TLS_NODES_ONLY);
 		assert_true(tls_is_ready(pair.called));
 		assert_int_equal(tls_peer_is_at(pair.called, cases[i].address), cases[i].is);
@@ -171,7 +172,7 @@ static void test_tls__dials_only_a_node_and_the_one_it_means(void **state) {
 	}
 }
 
-/* Somebody with a user's certificate who waits where a node should be. */
+/* A server at a node's address presents a client certificate. */
 static void test_tls__does_not_take_a_user_for_a_node(void **state) {
 	struct tls_identity *identity = identity_of(TLS_USER, make("n1", "DNS:n1", USER_KEY_USAGE), authority, NULL);
 
@@ -209,7 +210,7 @@ static void test_tls__refuses_the_revoked(void **state) {
 	struct tls_identity *bobs = identity_of(TLS_USER, bob, authority, NULL);
 
 	(void)state;
-	/* An outdated list refuses those that it names, and nobody else. */
+	/* An expired CRL still rejects the certificates that it lists, and no others. */
 	for (int days = -1; days <= 1; days += 2) {
 		const char *list = certificates_revoke(authority, bob, days * DAY / 2);
 		struct tls_identity *strict = identity_of(TLS_NODE, node, authority, list);
@@ -313,7 +314,7 @@ static void test_tls__resumes_while_the_certificate_is_valid(void **state) {
 	assert_false(resumes(caller, called));
 	for (int i = 0; i < 5; i++)
 		assert_true(resumes(caller, called));
-	/* A ticket is for one address, and no way to the nodes' port. */
+	/* A session ticket is valid for one address, and gives no access to the peer port. */
 	expect_out(meet(caller, called, "n1:1", TLS_NODES_ONLY), "extended key usage", "requires a node certificate");
 	assert_false(resumes(caller, called));
 	assert_true(resumes(caller, called));
@@ -336,7 +337,7 @@ static void test_tls__looks_at_the_authorities_again_after_an_hour(void **state)
 	tls_identity_free(caller);
 }
 
-/* Certificates are renewed while connections stand. */
+/* Certificates can be renewed while connections are open. */
 static void test_tls__lives_on_without_its_identity(void **state) {
 	struct tls_identity *caller = identity_of(TLS_USER, user, authority, NULL);
 	struct tls_identity *called = identity_of(TLS_NODE, node, authority, NULL);
@@ -395,7 +396,7 @@ static void test_tls__notices_a_changed_byte(void **state) {
 	part(&pair);
 }
 
-/* What another library left in the thread's queue is no failure of ours, and ours is none of theirs. */
+/* An error that another library left in the thread's OpenSSL error queue is ignored, and lockd leaves none there. */
 static void test_tls__keeps_out_of_others_errors(void **state) {
 	struct pair pair = meet(user_identity, node_identity, "n1:1", TLS_ANY_CALLER);
 
@@ -407,7 +408,7 @@ static void test_tls__keeps_out_of_others_errors(void **state) {
 	part(&pair);
 }
 
-/* ---- Strangers, played by OpenSSL itself ---- */
+/* ---- Third-party peers, using OpenSSL directly ---- */
 
 static SSL *stranger(const struct certificate *own) {
 	SSL_CTX *context = SSL_CTX_new(TLS_client_method());
@@ -470,7 +471,7 @@ static void test_tls__speaks_nothing_older(void **state) {
 	tls_free(called);
 }
 
-/* Each wish for new keys must be answered; whoever reads no answer must not fill our memory. */
+/* Every key update request needs a reply. A peer that never reads the replies must not exhaust our memory. */
 static void test_tls__ends_one_who_asks_and_never_reads(void **state) {
 	struct tls *called = tls_accept(node_identity, TLS_ANY_CALLER);
 	struct tls_buffer plain = {0};
@@ -504,7 +505,7 @@ static void test_tls__is_told_by_three_bytes(void **state) {
 	(void)state;
 	assert_int_equal(tls_send(caller, NULL, 0, &wire), 0);
 	assert_true(tls_is_hello(wire.bytes));
-	/* Lengths of plain first frames, least byte first. */
+	/* No little-endian length of a plain first frame looks like a ClientHello. */
 	for (uint32_t length = 0; length <= 64 << 10; length++)
 		assert_false(
 			tls_is_hello((uint8_t[]){(uint8_t)length, (uint8_t)(length >> 8), (uint8_t)(length >> 16)}));
