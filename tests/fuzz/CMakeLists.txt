@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The parsers of what strangers send. Every target is a test of some seconds, and with LOCKD_FUZZ (run.sh) a program of
-# libFuzzer's.
+# Fuzz targets for the parsers of untrusted input. Each target is a test that takes a few seconds. With LOCKD_FUZZ
+# (run.sh), it is also built as a libFuzzer program.
 
 add_library(fuzz-common STATIC target.c random_message.c ${PROJECT_SOURCE_DIR}/tests/sim/prng.c)
 target_link_libraries(fuzz-common PUBLIC api)
@@ -26,7 +26,7 @@ function(fuzz_target name)
   endforeach()
   add_test(NAME fuzz.${name} COMMAND fuzz-${name})
   set_tests_properties(fuzz.${name} PROPERTIES TIMEOUT 120)
-  # What searches have kept, and what has failed once.
+  # Replay the saved corpus (kept/) and the inputs of past failures (found/).
   file(GLOB kept CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/kept/${name})
   file(GLOB found CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/found/${name}/*)
   if(kept OR found)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A backup, from the first byte of the file to the state that is made of it. Its sums are made right first: they keep out
- * accidents, and not whoever can compute them. */
+/* Fuzzes backup files, from parsing to the restored state. The checksums are corrected first, because they protect only
+ * against accidental corruption, not against crafted input. */
 #include "tests/fuzz/target.h"
 
 #include "api/archive.h"
@@ -34,7 +34,7 @@ static void put_sums(uint8_t *bytes, size_t n) {
 		put_digest(bytes + ARCHIVE_LEAD_BYTES + inside, bytes + ARCHIVE_LEAD_BYTES, inside);
 }
 
-/* In pieces of that size; how it ended. */
+/* Reads the archive in pieces of `piece` bytes, and returns the result. */
 static int read_in(struct archive *archive, const uint8_t *bytes, size_t n, size_t piece) {
 	int r = 0;
 
@@ -78,7 +78,7 @@ size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
 	header.epoch = header.group = 1;
 	header.index = header.term = 1;
 	header.machine_version = STATE_MACHINE_VERSION_MAX;
-	header.rows = UINT32_MAX; /* the longest there is */
+	header.rows = UINT32_MAX; /* the longest encoding */
 	if (room < TARGET_BYTES_MAX / 2)
 		return 0;
 	n = ARCHIVE_LEAD_BYTES + record__header__get_packed_size(&header);

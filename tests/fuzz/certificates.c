@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A certificate as whoever connects shows it, before anybody has looked at who signed it: its names, dates and uses. */
+/* Fuzzes the code that reads a peer certificate's names, dates and key usages before its signature is verified. */
 #include "tests/fuzz/target.h"
 
 #include "api/text.h"
@@ -51,7 +51,7 @@ static void add(X509 *certificate, int kind, const char *value) {
 	X509_EXTENSION_free(extension);
 }
 
-/* The key is always the same, and its kind signs the same bytes alike: a seed gives the same certificate. */
+/* The key is fixed and Ed25519 signatures are deterministic, so a seed always produces the same certificate. */
 static size_t sign(X509 *certificate, uint8_t *out, size_t room) {
 	static const uint8_t secret[32] = {1};
 	EVP_PKEY *key = EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, secret, sizeof secret);

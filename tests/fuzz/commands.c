@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* An entry of the log as a replica applies it: refused as a whole, or applied alike by everybody. */
+/* Fuzzes the application of a log entry. It must be rejected as a whole, or have the same effect on every replica. */
 #include "tests/fuzz/target.h"
 
 #include "api/command.pb-c.h"
@@ -28,7 +28,7 @@ static void apply_one(struct state *state, Command__Command *command) {
 	REQUIRE(apply(state, packed, command__batch__pack(&batch, packed)) == 0);
 }
 
-/* At the latest machine version, with two sessions: what an entry may name. */
+/* Returns a state at the latest state machine version, with two sessions that an entry can refer to. */
 static struct state *begin(void) {
 	struct state *state = state_new(&(struct state_config){.group = GROUP, .epoch = EPOCH});
 	Command__Version version = COMMAND__VERSION__INIT;
@@ -63,7 +63,7 @@ void target_run(const uint8_t *bytes, size_t n) {
 	same = r == 0 ? state_get_hash(other) : before;
 	REQUIRE(after.low == same.low && after.high == same.high);
 	state_check(state);
-	/* What stays behind bears the next entry, too. */
+	/* The resulting state must also stay consistent under a further entry. */
 	if (r == 0 && apply(state, bytes, n) == 0)
 		state_check(state);
 	state_free(state);
@@ -96,7 +96,7 @@ size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
 	uint8_t command[1000];
 	size_t n = 0, bytes;
 
-	/* As in a batch: the field's tag, the length in two bytes, the command. */
+	/* Encode each command as in a batch: the field's tag, a two-byte length, then the command. */
 	for (uint64_t i = 1; i <= commands && room - n > sizeof command + 3; i++) {
 		bytes = make_command(prng, i, command, sizeof command);
 		out[n++] = 1 << 3 | 2;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Configuration files as anybody may write them: a node's and lockctl's. Nothing is opened or dialled that they name. */
+/* Fuzzes the configuration files of lockd and lockctl. No path or address in them is opened. */
 #include "tests/fuzz/target.h"
 
 #include "cli/base/endpoints.h"
@@ -15,7 +15,7 @@
 
 static char said[4096];
 
-/* lockctl's own would fill the screen. */
+/* Replaces lockctl's report(), which would flood the terminal. */
 void report(const char *format, ...) {
 	va_list arguments;
 
@@ -24,7 +24,7 @@ void report(const char *format, ...) {
 	va_end(arguments);
 }
 
-/* Whoever is refused reads where and why. */
+/* A rejected file must produce an error message. */
 static void read_as_node(char *path) {
 	char program[] = "lockd", key[] = "--config", check[] = "--check-config";
 	char *argv[] = {program, key, path, check, NULL};

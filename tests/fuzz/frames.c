@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The bytes of a connection, cut into frames. The first byte says of which kind. */
+/* Fuzzes the splitting of a byte stream into frames. The first input byte selects client or peer framing. */
 #include "tests/fuzz/target.h"
 
 #include "api/frame.h"
@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Whoever writes the frame again writes the same bytes. */
+/* Encoding the parsed frame again must produce the same bytes. */
 static void require_same(enum frame_kind kind, const struct frame *frame, const uint8_t *bytes, size_t taken) {
 	uint8_t *again = malloc(taken);
 

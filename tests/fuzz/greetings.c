@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* HELLO between nodes: read, judged, answered. */
+/* Fuzzes the parsing, encoding and validation of the HELLO message between nodes. */
 #include "tests/fuzz/target.h"
 
 #include "api/peer.pb-c.h"
@@ -28,7 +28,7 @@ static const struct raft_configuration members = {
 		     .store = {.bytes = {2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2}}}},
 };
 
-/* A refusal says why, in words that fit into a line of the log. */
+/* A refusal must have a reason, NUL-terminated within its buffer. */
 static void judge(const struct hello *hello, bool blank, enum hello_standing standing) {
 	const struct hello_view view = {
 		.members = blank ? NULL : &members, .listed = true, .standing = standing, .leader = 2};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A target for libFuzzer, which changes inputs and keeps those that reach new code. */
+/* Entry points for libFuzzer, which mutates inputs and keeps those that reach new code. */
 #include "tests/fuzz/target.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n);
@@ -11,7 +11,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n) {
 	return 0;
 }
 
-/* Now and then something honest follows: frames, messages of protobuf and lines may all stand behind one another, and what
+/* Sometimes appends a well-formed input. Frames, protobuf messages and lines can all be concatenated, and code that
  * depends on two of them is hard to reach by flipping bits. */
 size_t LLVMFuzzerCustomMutator(uint8_t *bytes, size_t n, size_t room, unsigned seed) {
 	struct prng prng;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The founding entry, as a node without a cluster takes it from whoever calls: a configuration of members. What it takes it
- * lives with, through elections that nobody answers. */
+/* Fuzzes the bootstrap entry, a membership configuration that an uninitialised node accepts from any peer. If the node
+ * accepts it, the node must keep running through elections in which no peer responds. */
 #include "tests/fuzz/target.h"
 
 #include "api/checksum.h"
@@ -34,7 +34,7 @@ static struct node *begin(void) {
 	return node;
 }
 
-/* Writes what is to be saved at once, until nothing is left to do. */
+/* Steps the node, and completes its saves immediately until none is left. */
 static void step(struct node *node, raft_usec now, const struct node_event *event) {
 	const struct raft_clocks clocks = {.mono = now, .boot = now};
 	struct node_event saved = {.kind = NODE_SAVED};

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A target in the everyday run: honest inputs from seeds, the same ones damaged, and whatever was kept in files.
+/* Runs a fuzz target as a regular test, on well-formed inputs from seeds, on corrupted copies of them, and on files.
  *
- *	fuzz-NAME [FROM..TO]      inputs of these seeds; a failure names its seed
- *	fuzz-NAME FILE…           inputs as they stand in files
- *	fuzz-NAME --kept FILE …   all that a search has kept: each with its length before it, 4 bytes, little-endian; then
- *	                          inputs as above
- *	fuzz-NAME --keep FILE…    writes such a file to stdout
- *	fuzz-NAME --make DIR      writes inputs for a search to begin with; with --kept FILE also those */
+ *   fuzz-NAME [FROM..TO]     run the inputs of these seeds; a failure reports its seed
+ *   fuzz-NAME FILE…          run each file as one input
+ *   fuzz-NAME --kept FILE …  run a corpus file, in which each input follows its length (4 bytes, little-endian), and
+ *                            then any further files as above
+ *   fuzz-NAME --keep FILE…   write a corpus file of these inputs to stdout
+ *   fuzz-NAME --make DIR     write initial inputs for a search; with --kept FILE, also those of that corpus file
+ */
 #include "tests/fuzz/target.h"
 
 #include "api/bytes.h"
@@ -21,7 +22,7 @@
 
 enum { SEEDS = 300, MADE = 200, DAMAGES = 4, SPLICES_MAX = 4 };
 
-/* What to say when it ends badly. */
+/* The message to print on a crash. */
 static char current[256];
 
 static void tell_current(int number) {
@@ -37,7 +38,7 @@ static void set_current(const char *what, uint64_t seed) {
 		(void)snprintf(current, sizeof current, "failed with seed %" PRIu64 "\n", seed);
 }
 
-/* A copy of exactly that size, so that a sanitizer sees who reads beyond it. */
+/* Runs the target on a copy of the exact size, so that a sanitizer detects reads past the end. */
 static void run(const uint8_t *bytes, size_t n) {
 	uint8_t *copy = malloc(n > 0 ? n : 1);
 
@@ -57,7 +58,7 @@ static size_t make(struct prng *prng, uint8_t out[TARGET_BYTES_MAX]) {
 	return n;
 }
 
-/* Flips, cuts, repeats and overwrites, as lines and disks do, and whoever tries what happens. */
+/* Flips, overwrites, repeats and truncates bytes, as a faulty network, a faulty disk or an attacker might. */
 static size_t damage(struct prng *prng, uint8_t *bytes, size_t n) {
 	static const uint8_t telling[] = {0, 1, 0x7f, 0x80, 0xff};
 	size_t at, from;
@@ -123,7 +124,7 @@ static void write_file(const char *folder, unsigned number, const uint8_t *bytes
 		fail(path);
 }
 
-/* Into the folder, or through the target if there is none. */
+/* Writes the inputs of a corpus file into `folder`, or runs the target on them if `folder` is NULL. */
 static void use_kept(const char *path, const char *folder) {
 	size_t n, at = 0, bytes;
 	uint8_t *kept = read_file(path, &n);
@@ -183,7 +184,7 @@ static void run_files(char *const *paths) {
 	}
 }
 
-/* "FROM..TO"; false: it is none. */
+/* Parses "FROM..TO". Returns false if the text has another form. */
 static bool read_seeds(const char *text, uint64_t *ret_from, uint64_t *ret_to) {
 	char *end;
 

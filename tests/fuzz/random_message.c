@@ -61,7 +61,7 @@ static bool put_bytes(struct maker *maker, struct output *output) {
 
 static void make(struct maker *maker, const ProtobufCMessageDescriptor *schema, unsigned depth, struct output *output);
 
-/* Length first: what is inside is made elsewhere. */
+/* The length precedes the contents, so the nested message is built in a separate buffer. */
 static bool put_message(struct maker *maker, const ProtobufCMessageDescriptor *schema, unsigned depth,
 			struct output *output) {
 	uint8_t bytes[2048];
@@ -96,7 +96,7 @@ static bool put_field(struct maker *maker, const ProtobufCFieldDescriptor *field
 	}
 }
 
-/* What does not fit is taken back. */
+/* A field that does not fit is omitted. */
 static void add_field(struct maker *maker, const ProtobufCFieldDescriptor *field, unsigned depth,
 		      struct output *output) {
 	size_t before = output->n;
@@ -109,7 +109,7 @@ static bool is_body(const ProtobufCFieldDescriptor *field) {
 	return (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0;
 }
 
-/* NULL: no fields of this message exclude each other. */
+/* Returns a random field of the message's oneof, or NULL if it has none. */
 static const ProtobufCFieldDescriptor *any_body(struct maker *maker, const ProtobufCMessageDescriptor *schema) {
 	uint64_t n = 0, chosen;
 

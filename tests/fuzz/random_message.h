@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Messages of api/proto with chance in their fields. They come from the schemas themselves, so that a field or a message
- * that is added is tried without a word here. */
+/* Generates messages of api/proto with random field values. The generator reads the schemas, so it covers new fields
+ * and messages automatically. */
 #ifndef TESTS_FUZZ_RANDOM_MESSAGE_H
 #define TESTS_FUZZ_RANDOM_MESSAGE_H
 
@@ -10,16 +10,17 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* What means something to the parser, such as the number of a session that exists: half of all numbers are of these. */
+/* Values that are meaningful to the parser, such as existing session IDs. Half of all generated numbers come from this
+ * list. */
 struct schema_numbers {
 	const uint64_t *numbers;
 	size_t n;
 };
 
-/* Packed, in order of the fields; returns its size. One that would not fit has fewer fields. */
+/* Writes an encoded message in field order, and returns its size. Fields that do not fit are omitted. */
 size_t schema_make(struct prng *prng, const ProtobufCMessageDescriptor *schema, const struct schema_numbers *numbers,
 		   uint8_t *out, size_t room);
-/* Only one of the fields that exclude each other: the body of a request or a command. */
+/* Writes only one field of the message's oneof, which is the body of a request or command. */
 size_t schema_make_body(struct prng *prng, const ProtobufCMessageDescriptor *schema,
 			const struct schema_numbers *numbers, uint8_t *out, size_t room);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a program's library reads from whoever answers at an address: greetings, replies, events. The answers belong to
- * requests that the library has made: the frame id in the input chooses one of the latest. */
+/* Fuzzes the client library's handling of handshakes, replies and events from an untrusted server. The frame ID in the
+ * input selects one of the library's recent requests, so that replies match real requests. */
 #include "tests/fuzz/target.h"
 
 #include "api/client.pb-c.h"
@@ -18,12 +18,12 @@
 
 enum { TIMEOUT_MS = 10000, QUESTIONS = 9 };
 
-/* Reads all of a text, so that a sanitizer sees where it ends. */
+/* Reads the whole string, so that a sanitizer detects a missing terminator. */
 static void see(const char *text) {
 	REQUIRE(!text || strlen(text) < LIMIT_FRAME_BYTES_MAX);
 }
 
-/* ---- What a program does ---------------------------------------------------------------------------------------- */
+/* ---- Callbacks -------------------------------------------------------------------------------------------------- */
 
 static void on_grant(void *user, enum lockd_status status, const struct lockd_grant *grant) {
 	(void)user;
@@ -74,7 +74,7 @@ static int on_backup(void *user, const struct lockd_backup_part *part) {
 	return 0;
 }
 
-/* ---- What somebody asks ----------------------------------------------------------------------------------------- */
+/* ---- Blocking calls --------------------------------------------------------------------------------------------- */
 
 struct asker {
 	struct lockd_client *client;
@@ -166,7 +166,7 @@ static void *ask(void *user) {
 	return NULL;
 }
 
-/* Until the call is inside the library. */
+/* Starts a blocking call on another thread, and waits until it has entered the library. */
 static void begin_asking(struct asker *asker, struct lockd_client *client, unsigned question) {
 	unsigned callers = 0;
 
@@ -181,7 +181,7 @@ static void begin_asking(struct asker *asker, struct lockd_client *client, unsig
 	}
 }
 
-/* ---- What comes back -------------------------------------------------------------------------------------------- */
+/* ---- Server responses ------------------------------------------------------------------------------------------- */
 
 static bool deliver(struct lockd_client *client, const uint8_t *bytes, const struct frame *frame, size_t taken) {
 	uint8_t *copy = malloc(taken);
@@ -239,7 +239,7 @@ static size_t make_greeting(uint8_t *out) {
 	return seal(out, FRAME_HELLO_REPLY, 0, client__hello_reply__pack(&hello, out + FRAME_HEADER_BYTES));
 }
 
-/* OK more often than chance would have it; what comes later overrides it. */
+/* Often appends the status OK, which overrides the random status because the last value of a protobuf field wins. */
 static size_t make_reply(struct prng *prng, uint8_t *out, size_t room) {
 	static const struct schema_numbers numbers;
 	bool event = prng_chance(prng, 300000);

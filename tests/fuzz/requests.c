@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* All that a client may send to a node that leads: its greeting, requests, and what they make of locks and sessions.
- * Whatever it was, the node goes on serving others. A frame of the type TIME lets so many milliseconds pass. */
+/* Fuzzes everything that a client can send to a leader: the handshake, requests, and their effects on locks and
+ * sessions. Afterwards the node must still serve other clients. A frame of type TIME advances the clock by its ID, in
+ * milliseconds. */
 #include "tests/fuzz/target.h"
 
 #include "tests/fuzz/random_message.h"
@@ -10,7 +11,8 @@
 
 enum { STRANGER = 1, POLITE = 1000000, TIME = 250, TIME_MS_MAX = 100000, CONNECTIONS_MAX = 4 };
 
-/* What the node closed is gone, and the stranger comes back on another connection. */
+/* Returns whether the node closed the connection, and if so tells the node that it is gone. The input then continues on
+ * a new connection. */
 static bool was_closed(struct cluster *cluster, node_connection connection) {
 	bool closed = false;
 
@@ -60,13 +62,13 @@ struct stream {
 	uint64_t id;
 };
 
-/* The body stands where it belongs already. */
+/* The body must already be in place after the header. */
 static void seal(struct stream *stream, uint8_t type, uint64_t id, size_t body_bytes) {
 	frame_seal(FRAME_CLIENT, type, id, body_bytes, stream->bytes + stream->n);
 	stream->n += frame_bytes(FRAME_CLIENT, body_bytes);
 }
 
-/* The revisions that the next entries will have: sessions are named by them. */
+/* Returns the revisions of the next log entries, which become the IDs of new sessions. */
 static struct schema_numbers likely_sessions(void) {
 	static uint64_t numbers[12];
 	struct cluster cluster;
@@ -97,7 +99,7 @@ static size_t make_open(uint8_t *out, uint8_t nonce) {
 	return client__request__pack(&request, out);
 }
 
-/* Whose session it is, and then anything. */
+/* Writes a request with a plausible session and a random body. */
 static size_t make_request(struct prng *prng, uint64_t sequence, uint8_t *out, size_t room) {
 	struct schema_numbers sessions = likely_sessions();
 	Client__Request request = CLIENT__REQUEST__INIT;

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Searches for inputs on which a parser of strangers' bytes fails: libFuzzer, one target after the other, on one core.
-#   tests/fuzz/run.sh [SECONDS [TARGET…]]      default: 600 in all, every target
-# Ends with 1 at the first failure, and says how to see it again. What was learnt stays in build/fuzz/corpus, and the next
-# run goes on from there.
+# Fuzzes the parsers of untrusted input with libFuzzer, one target at a time, on one core.
+#   tests/fuzz/run.sh [SECONDS [TARGET…]]   default: 600 seconds in total, all targets
+# Exits with 1 at the first failure, and prints how to reproduce it. The corpus is kept in build/fuzz/corpus, and the
+# next run continues from it.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 seconds=${1:-600}
@@ -25,8 +25,8 @@ scripts/packages.sh
 cmake --preset fuzz >/dev/null
 cmake --build --preset fuzz --target "${targets[@]/#/search-}" "${targets[@]/#/fuzz-}" | tail -n 1
 
-# The sanitizer's books about the heap cost nine tenths of the time, most of it for the large tables of a state. The search
-# does without, and then everything that it has kept is read once more with them.
+# AddressSanitizer's heap bookkeeping takes nine tenths of the time, mostly for the state's large tables. The search
+# runs without it, and the resulting corpus is then replayed with it.
 light=poison_heap=0:quarantine_size_mb=0:thread_local_quarantine_size_kb=0:max_malloc_fill_size=0
 each=$((seconds / ${#targets[@]}))
 [ "$each" -gt 0 ] || each=1

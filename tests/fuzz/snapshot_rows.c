@@ -28,7 +28,7 @@ static void apply(struct state *state, Command__Command *command) {
 			    &outcomes, &n) == 0);
 }
 
-/* ---- Taking ----------------------------------------------------------------------------------------------------- */
+/* ---- Restoring -------------------------------------------------------------------------------------------------- */
 
 static bool restore(struct state *state, const uint8_t *run, size_t n) {
 	struct state_cut cut = {.index = INDEX, .term = TERM, .machine_version = STATE_MACHINE_VERSION_MAX};
@@ -42,7 +42,7 @@ static bool restore(struct state *state, const uint8_t *run, size_t n) {
 			return false;
 		cut.rows++;
 	}
-	/* Whoever makes a file can compute its hash as well. */
+	/* Use the correct hash, because the author of a crafted file can compute it too. */
 	cut.hash = state_get_hash(state);
 	return state_restored(state, &cut) == 0;
 }
@@ -72,7 +72,7 @@ void rows_take(const uint8_t *run, size_t n) {
 	state_free(state);
 }
 
-/* ---- Making ----------------------------------------------------------------------------------------------------- */
+/* ---- Generating ------------------------------------------------------------------------------------------------- */
 
 static void raise_version(struct state *state) {
 	Command__Command command = COMMAND__COMMAND__INIT;
@@ -99,7 +99,7 @@ static state_session_id open_session(struct state *state, int number) {
 	return state_find_nonce(state, nonce);
 }
 
-/* Alone, shared, counted, kept, several at once; some are held, some waited for. */
+/* Requests random exclusive, semaphore, cached or multiple locks. Some requests are granted, and some wait. */
 static void take(struct prng *prng, struct state *state, state_session_id id, uint64_t sequence) {
 	static const char *const names[] = {"a", "b", "c", "jobs/nightly"};
 	Command__Command command = COMMAND__COMMAND__INIT;

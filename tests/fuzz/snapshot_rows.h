@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rows of a backup or snapshot, as a replica takes them over. */
+/* Restores and generates the rows of a backup or snapshot. */
 #ifndef TESTS_FUZZ_SNAPSHOT_ROWS_H
 #define TESTS_FUZZ_SNAPSHOT_ROWS_H
 
@@ -8,11 +8,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Takes a run of (u32 length, record). What is accepted is a state like any other: it passes its audit, and its sessions
- * can end. */
+/* Restores a sequence of (u32 length, record) pairs. If the rows are accepted, the state must pass its consistency
+ * check, and its sessions must be able to expire. */
 void rows_take(const uint8_t *run, size_t n);
 
-/* Writes the run of a state in which a few things have happened; returns its size, 0 if it does not fit. */
+/* Writes the rows of a small random state, as many as fit, and returns their size in bytes. */
 size_t rows_make(struct prng *prng, uint8_t *out, size_t room, uint64_t *ret_rows);
 
 #endif

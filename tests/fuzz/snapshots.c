@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A snapshot as it comes from another node, frame by frame. The digests are those of what has come: they keep out
- * accidents, and not whoever can compute them. */
+/* Fuzzes the frames of a snapshot from another node. The digests are computed from the received data, because they
+ * protect only against accidental corruption, not against crafted input. */
 #include "tests/fuzz/target.h"
 
 #include "api/limits.h"
@@ -28,7 +28,7 @@ static struct snapshot_digest digest_of(const struct snapshot_receive *receive) 
 	return digest;
 }
 
-/* An END with the digest that it should have. */
+/* Delivers an END frame with the correct digest. */
 static int end(struct snapshot_receive *receive, struct arena *arena) {
 	Peer__SnapshotEnd message = PEER__SNAPSHOT_END__INIT;
 	struct frame frame = {.type = FRAME_PEER_SNAPSHOT_END};
@@ -41,7 +41,7 @@ static int end(struct snapshot_receive *receive, struct arena *arena) {
 	return snapshot_receive_frame(receive, &frame, arena);
 }
 
-/* Whoever is refused has lost his connection, and what he sent. */
+/* Passes one frame to the receiver. After an error, the sender's connection and data are dropped. */
 static int take(struct snapshot_receive **receive, const struct frame *frame, struct arena *arena) {
 	if (!*receive || frame->type == FRAME_PEER_SNAPSHOT_HEADER)
 		return snapshot_receive_begin(frame, &incarnation, arena, receive);
@@ -72,7 +72,7 @@ void target_run(const uint8_t *bytes, size_t n) {
 	arena_deinit(&arena);
 }
 
-/* The checksums of frames between nodes are another target's. */
+/* Uses client framing, because frames.c already covers the checksums of peer frames. */
 static size_t seal(uint8_t *out, uint8_t type, const ProtobufCMessage *message) {
 	size_t n = protobuf_c_message_pack(message, out + FRAME_HEADER_BYTES);
 
