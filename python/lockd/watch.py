@@ -76,7 +76,7 @@ _on_start = callback(StartFunction, lambda stream, resume: partial(stream.starte
 class PrefixSubscription(Subscription[News]):
     def __init__(self, engine: Engine, prefix: str, resume: str | None, timeout: float | None) -> None:
         super().__init__(engine, f"watching {prefix!r}", _RULE, library.lockd_watch_stop)
-        # A caller that has waited for start_timeout in vain can rely on a gap.
+        # If the watch starts later than start_timeout, the library reports a gap.
         late_ms = 0 if timeout is None else max(1, to_ms(timeout, "timeout"))
         self.start_timeout = late_ms / 1000 if late_ms else None
         self._options = WatchOptions(
@@ -105,7 +105,7 @@ class PrefixSubscription(Subscription[News]):
         return status
 
     def received(self, event: News) -> None:
-        self._has_cursor = True  # the cursor of the start would skip this event
+        self._has_cursor = True  # keep the earlier cursor: the start cursor would skip this event
         super().received(event)
 
     def started(self, resume: str) -> None:

@@ -162,7 +162,7 @@ class Engine:
         return os.getpid() != self._pid
 
     def has_ended(self) -> bool:
-        """Whether new jobs may never run."""
+        """Whether the engine is closed or forked, so that new jobs might never run."""
         return self.closed.status is not None or self.is_forked()
 
     def check_may_wait(self, doing: str) -> None:

@@ -70,7 +70,7 @@ class HoldClaim(Claim):
         self._tokens_may_change = False  # a downgrade was requested, and it can take effect after its timeout
         self._handle = ctypes.c_void_p()
         self._sent_release: Operation | None = None  # receives the library's result
-        self._last_release: Operation | None = None  # the same, or the latest repetition
+        self._last_release: Operation | None = None  # _sent_release, or the latest repeated release
         self._deferred: list[Job] | None = None  # jobs that wait for a downgrade; None: no downgrade is running
 
     def new_downgrade(self) -> Operation:

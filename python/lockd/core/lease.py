@@ -168,7 +168,7 @@ class Lease(Operation, Part):
         return self.engine, self.ttl_ms, self._label
 
 
-# Numbers of unanswered requests of open_async() for which no caller is waiting.
+# The numbers of pending open_async() requests for which no caller is waiting.
 _abandoned: dict[tuple[Engine, int, bytes | None], set[int]] = {}
 
 _on_open = callback(SessionFunction, lambda lease, status, handle: partial(lease.opened, status, handle))
