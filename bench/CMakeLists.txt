@@ -2,7 +2,7 @@
 add_subdirectory(load)
 add_subdirectory(counts)
 
-# Statistics, table, picture, order of the runner and what disturbs it, on figures that are made up.
+# Tests the runner's statistics, tables, plots, run order and background load detection on synthetic data.
 add_test(NAME bench.runner COMMAND python3 -B -m unittest sidebyside/test_sample.py sidebyside/test_background_load.py
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-# What `bench/bench --check` runs; check.py drives it.
+# The programs for `bench/bench --check`. check.py runs them.
 add_executable(counts-load load.c)
 target_link_libraries(counts-load PRIVATE lockd-shared Threads::Threads)
 
-# counts-core counts instructions, so it is compiled the same way in every build: optimised, assertions on, without
-# sanitizers. The pure rooms are compiled once more for it.
+# counts-core counts instructions, so it is compiled the same way in every build: optimised, with assertions and without
+# sanitizers. The deterministic modules are compiled again for it.
 set(pure)
 foreach(room api raft state node)
   get_target_property(folder ${room} SOURCE_DIR)
@@ -30,7 +30,8 @@ target_compile_options(counts-core PRIVATE -O2 -g -fno-sanitize=all)
 target_link_libraries(counts-core PRIVATE PkgConfig::PROTOBUF_C PkgConfig::XXHASH PkgConfig::LIBBSD)
 target_link_options(counts-core PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc)
 
-# Of the parsers and the judgement, on planted counts; and the counts themselves. Sanitizers would count their own.
+# The first test checks the parsers and the pass/fail logic on synthetic counts. The second checks the real counts,
+# except with sanitizers, whose overhead would be counted too.
 add_test(NAME bench.counts_planted COMMAND python3 -B -m unittest test_counts
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 if(NOT LOCKD_SANITIZE)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Load generators. Those for lockd and for the floor are part of every build; those for a peer only where its client
-# library is installed (bench/packages.sh).
+# Load generators. Those for lockd and for the baseline (load-floor) are always available. The generator for another
+# service requires its client library (bench/packages.sh).
 add_library(load-parts STATIC blocking_client.c latency.c options.c report.c)
 target_include_directories(load-parts PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(load-parts PUBLIC m)
@@ -25,7 +25,7 @@ add_executable(load-floor floor.c floor_disk.c floor_nng.c)
 target_link_libraries(load-floor PRIVATE load-parts nng::nng Threads::Threads)
 target_compile_definitions(load-floor PRIVATE _GNU_SOURCE)
 
-# EXCLUDE_FROM_ALL: the everyday build and its tests do not need the peers.
+# EXCLUDE_FROM_ALL: the default build and its tests do not need the other services.
 pkg_check_modules(HIREDIS IMPORTED_TARGET hiredis)
 if(HIREDIS_FOUND)
   add_executable(load-redis EXCLUDE_FROM_ALL redis.c)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Locks that their sessions keep between uses. kept: each session, on a thread of its own, takes and releases its lock over
- * and over. recall: one such lock goes round, from a session that has it and does not use it to the next one that asks. */
+/* Workloads for cached locks. In `kept`, each session repeatedly acquires and releases its own lock on its own thread.
+ * In `recall`, the sessions take turns to acquire one lock, which is idle in the previous session's cache. */
 #include "bench/load/lockd_fleet.h"
 #include "bench/load/lockd_workloads.h"
 #include "bench/load/report.h"
@@ -17,7 +17,7 @@ struct keeper {
 	uint64_t done;
 };
 
-/* Returns the token, as a user of the lock would read it. */
+/* Acquires and releases the lock. Reads the fencing token, as a real client would, and returns it. */
 static uint64_t use(struct lockd_session *session, const char *name, uint64_t last_token, int64_t *ret_granted_ns) {
 	const struct lockd_with with = {
 		.size = sizeof with,
@@ -93,7 +93,7 @@ struct round {
 	struct latency recall, acquire;
 };
 
-/* The same session takes a free lock first: what the recall is compared with is measured beside it. */
+/* Measures an uncontended acquire in the same session, as the baseline for the recall. */
 static void acquire_plain(struct round *round, struct lockd_session *session, bool counts) {
 	int64_t asked = latency_now_ns();
 	struct lockd_grant grant;

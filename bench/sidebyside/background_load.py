@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What else uses the processor while figures are taken: programs that are neither the runner nor started by it."""
+"""Measures the CPU use of programs other than the runner and its descendants during a benchmark."""
 
 import os
 import time
@@ -10,14 +10,14 @@ from typing import Iterable, NamedTuple
 # Results are marked if other processes used more CPU than this. For scale, 82 idle clients that kept reconnecting
 # used 0.39 cores and reduced throughput by a quarter.
 DISTURBING_CORES = 0.1
-NAMED_CORES = 0.01  # Below it a program is not named.
-SHOWN = 3  # The busiest programs, in a line of text.
-KERNEL_THREAD = 0x00200000  # PF_KTHREAD: they also work for the disks of what is measured.
+NAMED_CORES = 0.01  # Programs that use less are not listed by name.
+SHOWN = 3  # Number of programs in the one-line summary.
+KERNEL_THREAD = 0x00200000  # PF_KTHREAD. Excluded, because they also do the benchmark's disk I/O.
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 
 
 class Process(NamedTuple):
-    """One process at one moment; `seconds` are its own and those of children that it has waited for."""
+    """A snapshot of one process. `seconds` is its CPU time plus that of the children that it has reaped."""
 
     pid: int
     parent: int
@@ -28,13 +28,13 @@ class Process(NamedTuple):
 
 @dataclass(frozen=True)
 class Company:
-    """Cores that other programs kept busy, on average: all of them, and by name, the busiest first."""
+    """The average number of cores used by other programs: in total, and by name with the busiest first."""
 
     cores: float
     programs: dict[str, float]
 
     def disturbs(self) -> bool:
-        """Whether a figure that was taken meanwhile says less than it seems to."""
+        """Whether the load was high enough to make a measurement unreliable."""
         return self.cores > DISTURBING_CORES
 
     def __str__(self) -> str:
@@ -43,7 +43,7 @@ class Company:
 
 
 class Watch:
-    """Counts from when it is made until end()."""
+    """Measures the background load from its creation until end()."""
 
     def __init__(self) -> None:
         self._began = time.monotonic()
@@ -51,7 +51,7 @@ class Watch:
         self._stolen = _stolen_seconds()
 
     def end(self) -> Company:
-        """What the others did meanwhile."""
+        """Returns the load of other programs since the start."""
         elapsed = time.monotonic() - self._began
         used = compare(self._before, list(_processes()), os.getpid())
         used["other virtual machines"] = _stolen_seconds() - self._stolen
@@ -61,12 +61,12 @@ class Watch:
 
 
 def compare(before: list[Process], after: list[Process], runner: int) -> dict[str, float]:
-    """Seconds that programs other than the runner and its descendants used between two moments, by name."""
+    """Returns the CPU seconds used between two snapshots by name, excluding the runner and its descendants."""
     used = {process.pid: process.seconds for process in after}
     alive = {(process.pid, process.began) for process in after}
     parents = {process.pid: process.parent for process in before}
     for process in before:
-        # What a process that has ended used earlier is in the sum of who has waited for it.
+        # The CPU time of an exited process is now included in that of the ancestor that reaped it.
         pid = process.pid
         if (pid, process.began) not in alive:
             pid = parents.get(pid, 0)
@@ -83,7 +83,7 @@ def compare(before: list[Process], after: list[Process], runner: int) -> dict[st
 
 
 def _family(processes: Iterable[Process], head: int) -> set[int]:
-    """A process and all that descend from it."""
+    """Returns the PIDs of a process and its descendants."""
     children: dict[int, list[int]] = {}
     for process in processes:
         children.setdefault(process.parent, []).append(process.pid)
@@ -96,14 +96,14 @@ def _family(processes: Iterable[Process], head: int) -> set[int]:
 
 
 def _processes() -> Iterable[Process]:
-    """All that can be seen from here, without threads of the kernel."""
+    """Yields all visible processes except kernel threads."""
     for folder in Path("/proc").iterdir():
         if not folder.name.isdigit():
             continue
         try:
             head, _, rest = (folder / "stat").read_text(errors="replace").rpartition(")")
         except OSError:
-            continue  # It has ended.
+            continue  # The process has exited.
         fields = rest.split()
         if not int(fields[6]) & KERNEL_THREAD:
             ticks = sum(int(field) for field in fields[11:15])
@@ -112,6 +112,6 @@ def _processes() -> Iterable[Process]:
 
 
 def _stolen_seconds() -> float:
-    """What the hypervisor gave to others while somebody here wanted to run, of all cores; 0 where it does not tell."""
+    """Returns the steal time of all cores, or 0 if the hypervisor does not report it."""
     fields = Path("/proc/stat").read_text().split("\n", 1)[0].split()
     return int(fields[8]) / TICKS_PER_SECOND

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A lock that its session keeps between uses."""
+"""Throughput and recall latency of cached locks."""
 
 from typing import Any
 
@@ -7,7 +7,7 @@ from sidebyside.workload import Stage, Workload, count
 
 
 class Kept(Workload):
-    """Taken again without a message, until another session asks for it. The other services have no such lock."""
+    """A cached lock is reacquired without a message until it is recalled. The other services have no such lock."""
 
     name = "kept"
     about = "lockd: takes and releases locks that are kept between uses; the others: plain pairs at 1 session"

@@ -1,18 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A share of a core for one process, by a cgroup that is made for it and removed again."""
+"""Limits a process to a fraction of a core, using a temporary cgroup."""
 
 import os
 from pathlib import Path
 
 from sidebyside.process import Failure
 
-# Who has used its share stands still for the rest of a period: that must be short beside a heartbeat.
+# A process that has used its quota is stopped until the period ends, so the period must be much shorter than the
+# heartbeat interval.
 PERIOD_US = 20_000
-LEAST_SHARE = 1000 / PERIOD_US  # The kernel takes no quota below 1 ms.
+LEAST_SHARE = 1000 / PERIOD_US  # The kernel's minimum quota is 1 ms.
 
 
 def default_parent() -> Path:
-    """In version 1 the cgroup of this process. In version 2 the root: no other has both processes and children."""
+    """Returns this process's cgroup (v1) or the root (v2), where no other cgroup has both processes and children."""
     for line in Path("/proc/self/cgroup").read_text().splitlines():
         _, controllers, path = line.split(":", 2)
         if "cpu" in controllers.split(","):
@@ -21,7 +22,7 @@ def default_parent() -> Path:
 
 
 class Quota:
-    """A context manager; the process must have ended before it is left."""
+    """A context manager for one cgroup. The process must exit before the context does."""
 
     def __init__(self, parent: Path, name: str) -> None:
         self._folder = parent / f"lockd-bench.{os.getpid()}.{name}"
@@ -37,7 +38,7 @@ class Quota:
         self._folder.rmdir()
 
     def limit(self, pid: int, share: float) -> None:
-        """From now on all threads of the process together get no more."""
+        """Limits all threads of the process together to `share` cores."""
         quota = round(share * PERIOD_US)
         if (self._folder / "cpu.max").exists():
             (self._folder / "cpu.max").write_text(f"{quota} {PERIOD_US}")

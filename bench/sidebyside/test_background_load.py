@@ -18,12 +18,12 @@ PAIRS = Key("pairs", "64 sessions", "pairs")
 
 
 def runner(seconds: float) -> Process:
-    """The benchmark itself."""
+    """Returns the process of the benchmark runner."""
     return Process(RUNNER, 1, 50, "bench", seconds)
 
 
 class CompareTest(unittest.TestCase):
-    """Time is counted once, and only that of others."""
+    """CPU time is counted once, and only for other programs."""
 
     def test_runner_and_its_descendants_are_excluded(self) -> None:
         node = Process(101, RUNNER, 60, "lockd", 7)
@@ -49,7 +49,7 @@ class CompareTest(unittest.TestCase):
 
 
 class WatchTest(unittest.TestCase):
-    """The real /proc: two shells at work, each under a name of its own."""
+    """Uses the real /proc, with two busy shells that have different names."""
 
     WORK = "i=0; while [ $i -lt 300000 ]; do i=$((i + 1)); done"
 
@@ -61,7 +61,7 @@ class WatchTest(unittest.TestCase):
             child.symlink_to("/bin/sh")
             stranger.symlink_to("/bin/sh")
             watch = Watch()
-            # Its parent ends at once, so it belongs to nobody here; it lives until it has been looked at.
+            # This shell is orphaned at once, so it is not a descendant. It runs until it has been measured.
             work = f"{self.WORK}; echo >&{tell_done}; read line <&{until}"
             subprocess.run(["sh", "-c", '"$0" -c "$1" &', stranger, work], check=True, pass_fds=(tell_done, until))
             subprocess.run([child, "-c", self.WORK], check=True)
@@ -75,7 +75,7 @@ class WatchTest(unittest.TestCase):
 
 
 class MarkTest(unittest.TestCase):
-    """Figures that were taken beside other programs."""
+    """Results are marked if they were measured under background load."""
 
     def setUp(self) -> None:
         self.samples = Samples(Sample(PAIRS, "lockd", number, 100, "1/s") for number in (1, 2))
