@@ -19,7 +19,7 @@ add_library(lockd::lockd ALIAS lockd)
 set_target_properties(lockd PROPERTIES
   C_STANDARD 11 C_EXTENSIONS ON C_VISIBILITY_PRESET hidden POSITION_INDEPENDENT_CODE ON LINKER_LANGUAGE C
   VERSION ${PROJECT_VERSION} SOVERSION 0)
-# As in our own builds; assertions stay on, and our warnings are nobody else's.
+# The same options as in lockd's own builds. Assertions stay on, and warnings are hidden from the embedding project.
 target_compile_definitions(lockd PRIVATE _GNU_SOURCE)
 target_compile_options(lockd PRIVATE -fno-strict-aliasing -UNDEBUG -w)
 target_include_directories(lockd
@@ -33,7 +33,8 @@ get_target_property(type lockd TYPE)
 if(type STREQUAL SHARED_LIBRARY)
   target_link_options(lockd PRIVATE -Wl,--version-script=${PROJECT_SOURCE_DIR}/client-lib/liblockd.map -Wl,-z,nodelete)
 else()
-  # One object whose hidden names are local: a program with a frame_parse() of its own must not collide with ours.
+  # Link a single object and localize its hidden symbols, so that internal names such as frame_parse() cannot collide
+  # with those of the program.
   add_custom_command(TARGET lockd POST_BUILD
     COMMAND ${CMAKE_LINKER} -r -o lockd.o $<TARGET_OBJECTS:lockd>
     COMMAND ${CMAKE_OBJCOPY} --localize-hidden lockd.o

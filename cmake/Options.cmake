@@ -21,11 +21,11 @@ if(LOCKD_SANITIZE)
   add_compile_options(-fsanitize=${LOCKD_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${LOCKD_SANITIZE})
 endif()
-# To C, NULL has no place behind it, not even 0 bytes on; to every compiler that is there it has.
+# NULL + 0 is undefined in C, and UBSan reports it, but all existing compilers handle it correctly.
 if(LOCKD_FUZZ)
   add_compile_options(-fno-sanitize=pointer-overflow)
 endif()
-# Assertions stay on in every build: better to stop than to be wrong.
+# Assertions stay on in every build, because a crash is safer than a wrong result.
 foreach(config RELEASE RELWITHDEBINFO MINSIZEREL)
   string(REPLACE "-DNDEBUG" "" CMAKE_C_FLAGS_${config} "${CMAKE_C_FLAGS_${config}}")
 endforeach()
