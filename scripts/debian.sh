@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Builds Debian packages of this tree, as it stands, into a folder, and prints their names. Installs what building them needs.
-#   scripts/debian.sh [FOLDER]      default build/debian
+# Builds Debian packages from the working tree and prints their names. Installs the build dependencies.
+#   scripts/debian.sh [FOLDER]   output directory; default build/debian
 set -euo pipefail
 [ $# -le 1 ] && [[ ${1:-} != -* ]] || {
 	echo "usage: scripts/debian.sh [FOLDER]" >&2
@@ -11,7 +11,7 @@ mkdir -p "${1:-$(dirname "$0")/../build/debian}"
 folder=$(realpath "${1:-$(dirname "$0")/../build/debian}")
 cd "$(dirname "$0")/.."
 
-# In a copy, so that neither the tree nor the folder above it is written to.
+# Build in a copy, so that nothing is written to the source tree or its parent directory.
 exec {lock}<"$folder"
 flock "$lock"
 source=$folder/source
@@ -20,7 +20,7 @@ rm -rf "$source" "$folder"/*.deb
 mkdir "$source"
 tar -c --exclude=./build --exclude=./.git --exclude=./bench/out --exclude=./python/lockd/lib --exclude=__pycache__ . | tar -x -C "$source"
 
-# Each commit is a version above the one before, or apt would take them for the same package.
+# Each commit gets a higher version, or apt would treat the packages as identical.
 commit=$(TZ=UTC git log -1 --format=%cd --date=format-local:%Y%m%d.%H%M%S 2>/dev/null || true)
 sed -i "1s/)/${commit:++$commit})/" "$source/debian/changelog"
 # The copy has no repository, so the programs get their commit from this file.
@@ -34,7 +34,7 @@ dpkg-checkbuilddeps 2>/dev/null || {
 	apt_get update
 	apt_get build-dep --no-install-recommends ./
 }
-# What is unchanged comes from the compiler cache, which debhelper would have in a home of its own.
+# Use the caller's compiler cache. debhelper changes HOME, which would give ccache an empty one.
 export CCACHE_DIR=${CCACHE_DIR:-$HOME/.cache/ccache}
 dpkg-buildpackage -b -us -uc >"$folder/build.log" 2>&1 || {
 	tail -n 40 "$folder/build.log" >&2
