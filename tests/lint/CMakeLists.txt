@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The house rules of the tree, as ctest cases. Each script takes the root of a tree, so that planted.sh can show on a small
-# tree of its own that every rule fails where it should.
+# The project's lint rules, as ctest cases. Each script takes the root of a source tree, so that planted.sh can verify
+# on a small tree with deliberate violations that every rule fails.
 add_test(NAME lint.includes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/includes.sh ${PROJECT_SOURCE_DIR})
 add_test(NAME lint.leftovers COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/leftovers.sh ${PROJECT_SOURCE_DIR})
 add_test(NAME lint.headers COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/headers.sh ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}
@@ -18,7 +18,7 @@ add_test(NAME lint.runners COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/runners.sh ${PROJ
 add_test(NAME lint.planted COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted.sh ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_C_COMPILER}
                                    ${CMAKE_CXX_COMPILER})
 
-# Sanitizers add symbols of their own; the plain builds are the ones that count.
+# Sanitizers add their own symbols, so only uninstrumented builds are checked.
 if(NOT LOCKD_SANITIZE)
   add_test(NAME lint.symbols COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/symbols.sh $<TARGET_FILE:raft> $<TARGET_FILE:state>
                                      $<TARGET_FILE:node> $<TARGET_FILE:api> $<TARGET_OBJECTS:node>

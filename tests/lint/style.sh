@@ -26,7 +26,8 @@ failed=0
 
 clang-format --style="file:$here/../../.clang-format" --dry-run -Werror "${files[@]}" || { echo "^ clang-format -i FILE"; failed=1; }
 [ ${#sources[@]} -gt 0 ] || exit $failed
-# What clang-tidy would read of a file, as one number: its text with all headers in it, comments too, for they may hold NOLINT.
+# Prints a hash of clang-tidy's input: its configuration and the preprocessed file. Comments are included, because they
+# may contain NOLINT.
 reading() { # FILE
 	local command=${compile[$1]:-}
 	[ -n "$command" ] && { cat "$here/../../.clang-tidy" && eval "($command -E -P -CC)"; } 2>/dev/null | sha256sum | cut -c1-32
@@ -47,7 +48,7 @@ for path in "${sources[@]}"; do
 	[ -z "$reading" ] || readings+=("$build/tidy/$reading")
 done
 [ ${#unread[@]} -gt 0 ] || exit $failed
-# Standard error counts what was suppressed; notes tell the way to each error, and are many.
+# Print only the errors: stderr just counts suppressed warnings, and each error has many notes.
 set -o pipefail
 if printf '%s\0' "${unread[@]}" |
 	xargs -0 -n 4 -P "$(nproc)" clang-tidy --quiet --config-file="$here/../../.clang-tidy" --header-filter="/($headers)$" \
