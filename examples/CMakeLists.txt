@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# What README.md and the manual show, built like a user's program.
+# The examples from README.md and the manual, built like a user's program.
 foreach(example lock election counter successor loop)
   add_executable(${example} ${example}.c)
   target_link_libraries(${example} PRIVATE lockd-shared)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One thread, one loop: answers each line of its input by whether it holds the lock NAME, for which it stands in the queue
- * meanwhile. The callbacks run in lockd_dispatch(), so they need no mutex.
+/* A single-threaded event loop. It waits for the lock NAME, and meanwhile answers each line of input with whether it
+ * holds the lock. Callbacks run inside lockd_dispatch(), so they need no mutex.
  *
- *   loop NAME       the cluster is that of LOCKD_ENDPOINTS; the end of the input ends it */
+ *   loop NAME       connects to LOCKD_ENDPOINTS; exits at the end of the input */
 #include <lockd/lockd.h>
 #include <poll.h>
 #include <stdbool.h>
@@ -12,7 +12,7 @@
 struct program {
 	const char *name;
 	struct lockd_session *session;
-	uint64_t token; /* 0: the lock is not ours */
+	uint64_t token; /* 0: the lock is not held */
 	enum lockd_status failed;
 };
 
@@ -40,7 +40,7 @@ static void on_state(void *user, struct lockd_session *session, enum lockd_sessi
 		program->failed = LOCKD_SESSION_EXPIRED;
 }
 
-/* false: the input has ended. */
+/* Returns false at the end of the input. */
 static bool answer(const struct program *program) {
 	char input[256];
 
@@ -76,7 +76,7 @@ int main(int argc, char **argv) {
 			more = answer(&program);
 	}
 
-	failed = program.failed != LOCKD_OK; /* the end calls back, too */
+	failed = program.failed != LOCKD_OK; /* saved first, because closing runs callbacks too */
 	if (failed)
 		fprintf(stderr, "loop: %s: %s\n", program.name, lockd_status_text(program.failed));
 	(void)lockd_session_close(program.session, 5000);

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Leads an election, and hands its office to the next version of itself: nobody else is elected in between.
+/* Leads an election and hands the leadership to its next version, so that no other candidate is elected in between.
  *
  *   successor NAME VALUE WILL
  *
- * WILL is a file that only its owner can read. It says which session holds the office, and the secret that lets a successor
- * go on with it. SIGTERM ends the program and leaves the office to whoever is started with the same file within half a
- * minute; after a crash that one waits until the old lease is over. */
+ * WILL is a handover file that only its owner can read. It contains the leader's session ID and the secret with which a
+ * successor inherits the session. On SIGTERM, the program exits and reserves the leadership for a process that is
+ * started with the same file within 30 seconds. After a crash, the successor waits until the old lease has expired. */
 #include <errno.h>
 #include <fcntl.h>
 #include <lockd/lockd.h>
@@ -33,7 +33,7 @@ static bool read_will(const char *path, struct will *ret) {
 	return whole;
 }
 
-/* Replaced as a whole: a successor reads the old will or the new one. */
+/* The file is replaced atomically, so a successor reads either the old or the new contents. */
 static bool write_will(const char *path, const struct will *will) {
 	char partial[4096];
 	int fd;
@@ -60,7 +60,7 @@ static bool invent_secret(char ret[2 * SECRET_BYTES + 1]) {
 	return true;
 }
 
-/* The office of the predecessor, if it left one. */
+/* Inherits the predecessor's leadership. Returns NULL if there is none. */
 static struct lockd_hold *succeed(struct lockd_client *client, const char *path, struct lockd_session **ret_session) {
 	struct will will;
 	enum lockd_status status;
@@ -83,7 +83,7 @@ static struct lockd_hold *campaign(struct lockd_session *session, const char *na
 	return lockd_acquire_with(session, &with, LOCKD_FOREVER, &hold) == LOCKD_OK ? hold : NULL;
 }
 
-/* Whoever is started with this file is the heir from now on. */
+/* Enables session handover to any process that is started with this file. */
 static bool make_will(struct lockd_session *session, const char *path) {
 	struct will will;
 
@@ -101,7 +101,7 @@ int main(int argc, char **argv) {
 
 	if (argc != 4)
 		return fprintf(stderr, "usage: successor NAME VALUE WILL\n"), 2;
-	/* Blocked before the first call of the library, whose threads inherit it. */
+	/* Block SIGTERM before the first library call, so that the library's threads inherit the mask. */
 	sigemptyset(&signals);
 	sigaddset(&signals, SIGTERM);
 	(void)pthread_sigmask(SIG_BLOCK, &signals, NULL);
@@ -118,7 +118,7 @@ int main(int argc, char **argv) {
 
 	printf("leading with token %llu\n", (unsigned long long)lockd_hold_token(hold, NULL));
 	(void)fflush(stdout);
-	/* A real leader works here, for as long as its lease runs. */
+	/* A real leader does its work here, while its lease is valid. */
 	while (lockd_session_remaining_ms(session) > 0 && sigtimedwait(&signals, NULL, &moment) != SIGTERM)
 		;
 	(void)lockd_session_detach(session, TIMEOUT_MS);

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs a command under the token of a lock, unless a greater token of that lock has been here before.
+/* Runs a command under a lock's fencing token, unless a higher token for that lock has already been seen.
  *
  *   lockctl lock NAME -- fenced FENCE COMMAND…
  *
- * FENCE is a file beside those that the command reads and changes, one for each lock. It keeps the greatest token, and
- * stays locked until the command has ended, so that nobody comes between the check and the change. Exit status: the
- * command's; 79 refused, as lockctl says that a lock is lost; 64 usage; 1 FENCE cannot be used. */
+ * FENCE is a file, one per lock, stored with the files that the command reads and changes. It records the highest
+ * token. It stays locked until the command exits, so that no other holder can run between the check and the change. The
+ * exit status is the command's, or 79 if the token is refused (as lockctl reports a lost lock), 64 for a usage error,
+ * and 1 if FENCE cannot be used. */
 #include <fcntl.h>
 #include <lockd/fence.h>
 #include <stdio.h>
@@ -25,7 +26,7 @@ int main(int argc, char **argv) {
 		fprintf(stderr, "usage: lockctl lock NAME -- fenced FENCE COMMAND…\n");
 		return 64;
 	}
-	/* Without O_CLOEXEC: the command inherits the open file, and the lock with it. */
+	/* O_CLOEXEC is omitted, so that the command inherits the descriptor and its flock() lock. */
 	fd = open(argv[1], O_RDWR | O_CREAT, 0666);
 	if (fd < 0 || flock(fd, LOCK_EX) != 0 || (size = pread(fd, &fence, sizeof fence, 0)) < 0) {
 		perror(argv[1]);
@@ -40,7 +41,7 @@ int main(int argc, char **argv) {
 		fprintf(stderr, "fenced: refused: a greater token than %s has been seen\n", token);
 		return 79;
 	}
-	/* Before the command begins: should it fail half-way, older holders stay out all the same. */
+	/* Store the token first, so that older holders are refused even if the command fails partway. */
 	if (pwrite(fd, &fence, sizeof fence, 0) != sizeof fence || fdatasync(fd) != 0) {
 		perror(argv[1]);
 		return 1;
