@@ -21,8 +21,8 @@ struct lockd__held {
 };
 
 struct lockd_hold {
-	TAILQ_ENTRY(lockd_hold)
-	link;                             /* session->holds by sequence; while idle, session->kept in LRU order */
+	/* In session->holds, in sequence order; while idle, in session->kept, least recently used first. */
+	TAILQ_ENTRY(lockd_hold) link;
 	RB_ENTRY(lockd_hold) by_name;     /* session->kept_names, while it is idle */
 	RB_ENTRY(lockd_hold) by_sequence; /* session->by_sequence, once it is granted */
 	struct lockd_client *client;
