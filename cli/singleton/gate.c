@@ -82,6 +82,17 @@ static int find_cgroup(struct systemd *systemd, const char *unit, char ret_direc
 	return found ? 0 : EXIT_OTHER;
 }
 
+/* systemd queues a start job even for an active unit. If the holder finished its run before that job ran, the job would
+ * start another holder, and the service would run a second time. */
+static int start_existing_holder(struct systemd *systemd, const char *holder_unit) {
+	struct unit_status status;
+	int r = systemd_get_status(systemd, holder_unit, &status);
+
+	if (r < 0 || (status.active && !status.has_job))
+		return r;
+	return systemd_start(systemd, holder_unit);
+}
+
 static int start_holder(struct systemd *systemd, const struct runtime *runtime, bool restart) {
 	char program[PATH_MAX] = "";
 	int r = -ENOENT;
@@ -94,7 +105,7 @@ static int start_holder(struct systemd *systemd, const struct runtime *runtime, 
 	for (int attempt = 0; attempt < 2 && r == -ENOENT; attempt++) {
 		r = systemd_create_holder(systemd, runtime->holder_unit, runtime->unit, program);
 		if (r == -EEXIST)
-			r = (restart ? systemd_restart : systemd_start)(systemd, runtime->holder_unit);
+			r = (restart ? systemd_restart : start_existing_holder)(systemd, runtime->holder_unit);
 	}
 	if (r == 0)
 		return 0;

@@ -9,7 +9,7 @@ build=$(realpath "$1")
 hosts_begin "$build"
 host_create 1
 root=$work/1/root units=$work/1/root/etc/systemd/system shared=$work/shared
-checks=(boot edited leftovers crash timer socket tls released environment)
+checks=(boot edited leftovers crash timer busy socket tls released environment)
 
 for service in nginx haproxy redis-server cron; do
 	if [ -e "/lib/systemd/system/$service.service" ]; then
@@ -201,6 +201,24 @@ check_timer() {
 	done
 	lines_are job.runs 2 || fail "two starts ran the job $(wc -l <"$shared/job.runs") times"
 	lines_are nightly.runs 1 || fail "the job ran during its cooldown"
+}
+
+# A busy systemd runs queued jobs late. A unit that is ordered before the holder has the same effect.
+prepare_busy() {
+	unit single.service '[Service]' "ExecStart=sh -c 'echo ran >>/shared/single.runs'"
+	unit blocker.service '[Unit]' 'Before=lockd-singleton-single.service' '[Service]' 'Type=oneshot' \
+		"ExecStart=sh -c 'until [ -e /shared/blocker.end ]; do sleep 0.1; done'"
+	singleton single
+}
+check_busy() {
+	rival single true && rival_holds single
+	there systemctl start single && eventually 10 waiters_are single 1 || fail "the job does not wait"
+	there systemctl start --no-block blocker && rival_leaves single
+	eventually 20 lines_are single.runs 1 && eventually 20 is lockd-singleton-single ActiveState inactive ||
+		fail "the job does not run and finish"
+	touch "$shared/blocker.end"
+	eventually 20 is lockd-singleton-single LoadState not-found || fail "the holder of the job remains"
+	lines_are single.runs 1 || fail "one start ran the job $(wc -l <"$shared/single.runs") times"
 }
 
 # A connection to a standby host waits until the host has the lock.
