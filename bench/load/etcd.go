@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command load-etcd drives etcd as bench/README.md asks of a load generator: with etcd's own client and its own lock,
-// the Mutex of the package concurrency. A session is a lease with its keep-alive; sessions are spread over clients,
-// each of which has one connection to every endpoint and sends its calls to them in turn, as etcd's client does unless
-// told otherwise.
+// Command load-etcd is the load generator for etcd (see bench/README.md). It uses etcd's own client and lock,
+// concurrency.Mutex. A session is a lease with its keep-alive. Sessions are spread over clients. Each client connects
+// to every endpoint and sends its calls round-robin, which is the default of etcd's client.
 package main
 
 import (
@@ -31,10 +30,10 @@ const (
 	exitFailed = 1
 	exitUsage  = 64
 
-	// Whoever cannot be reached for this long while the stage is set is not there.
+	// During setup, an endpoint that is unreachable for this long counts as down.
 	stageTimeout = 30 * time.Second
 
-	// So many calls open sessions at the same time: enough for group commit, few enough for etcd's queue of proposals.
+	// Concurrent calls that open sessions: enough for group commit, but few enough for etcd's proposal queue.
 	openersMax = 256
 )
 
@@ -50,19 +49,19 @@ type options struct {
 	locks     int
 }
 
-// load is what the workloads share: the clients, the sessions, and when to measure.
+// load is the state that all workloads use: the clients, the sessions and the measurement interval.
 type load struct {
 	options
 	clients  []*v3.Client
 	sessions []*concurrency.Session
-	leases   []v3.LeaseID // of keepalive, which has no sessions
+	leases   []v3.LeaseID // for keepalive, which uses no sessions
 	begin    time.Time    // operations that end in [begin, end) count
 	end      time.Time
 }
 
 type fields map[string]interface{}
 
-// worker is what one goroutine has counted; nobody else touches it before the goroutine is done.
+// worker holds the results of one goroutine. No other goroutine accesses it until that one has finished.
 type worker struct {
 	done    int
 	acquire []float64 // microseconds
@@ -156,7 +155,7 @@ func run(o options) error {
 	return nil
 }
 
-// logging leaves out the warnings: the client writes one for every attempt that fails, hundreds in a gap.
+// logging suppresses warnings: the client logs one per failed attempt, which means hundreds during a failover.
 var logging = zap.Config{
 	Level:       zap.NewAtomicLevelAt(zap.ErrorLevel),
 	Encoding:    "console",
@@ -168,7 +167,7 @@ func (l *load) connect(endpoints []string) error {
 		client, err := v3.New(v3.Config{
 			Endpoints:   endpoints,
 			DialTimeout: stageTimeout,
-			DialOptions: []grpc.DialOption{grpc.WithBlock()}, // without it DialTimeout means nothing
+			DialOptions: []grpc.DialOption{grpc.WithBlock()}, // DialTimeout has no effect without it
 			LogConfig:   &logging,
 		})
 		if err != nil {
@@ -181,12 +180,12 @@ func (l *load) connect(endpoints []string) error {
 
 func (l *load) close() {
 	for _, client := range l.clients {
-		_ = client.Close() // Nothing is lost with a connection.
+		_ = client.Close() // A failure to close loses no data.
 	}
 }
 
-// leave ends the leases, so that their expiry does not disturb whoever measures next. One that cannot be ended expires
-// after all.
+// leave revokes the leases, so that their expiry does not disturb the next measurement. A lease that cannot be revoked
+// is left to expire.
 func (l *load) leave() {
 	_ = parallel(len(l.sessions), openersMax, func(i int) error {
 		_ = l.sessions[i].Close()
@@ -243,7 +242,7 @@ func (l *load) sharedMutex(i int) *concurrency.Mutex {
 	return concurrency.NewMutex(l.sessions[i], l.prefix+"/shared")
 }
 
-// startClock is called when the stage is set: warm-up and measurement begin.
+// startClock starts the warm-up and the measurement. Call it when the setup is complete.
 func (l *load) startClock() {
 	l.begin = time.Now().Add(toDuration(l.warmup))
 	l.end = l.begin.Add(toDuration(l.seconds))
@@ -253,7 +252,7 @@ func (l *load) counts(at time.Time) bool {
 	return !at.Before(l.begin) && at.Before(l.end)
 }
 
-// each runs one goroutine per session until it returns, and adds up what they have counted.
+// each runs body in one goroutine per session, waits for them, and sums their results.
 func (l *load) each(body func(i int, w *worker) error) (worker, error) {
 	workers := make([]worker, len(l.sessions))
 	err := parallel(len(workers), len(workers), func(i int) error { return body(i, &workers[i]) })
@@ -306,11 +305,11 @@ func (l *load) idle() (fields, error) {
 	if err := l.report(fields{"done": len(l.sessions)}); err != nil {
 		return nil, err
 	}
-	select {} // Until killed; the sessions are kept alive meanwhile.
+	select {} // The sessions are kept alive until the process is killed.
 }
 
-// parallel calls body for 0 … count-1, at most `width` at a time, and returns the first error at once: the others may
-// never return.
+// parallel calls body for 0 … count-1, at most `width` at a time. It returns the first error immediately, because the
+// other calls may never return.
 func parallel(count, width int, body func(i int) error) error {
 	var next int64
 	results := make(chan error, width)
@@ -337,7 +336,7 @@ func parallel(count, width int, body func(i int) error) error {
 	return nil
 }
 
-// percentiles leaves its input sorted; of nothing they are null.
+// percentiles sorts its input in place. It returns nil for an empty input.
 func percentiles(us []float64) fields {
 	if len(us) == 0 {
 		return nil
@@ -357,8 +356,8 @@ func toDuration(seconds float64) time.Duration {
 	return time.Duration(seconds * float64(time.Second))
 }
 
-// monotonicSeconds reads the clock that other processes on this machine can compare with; Go keeps its own reading of
-// it to itself.
+// monotonicSeconds reads CLOCK_MONOTONIC, which is comparable between processes on this machine. Go does not expose its
+// own monotonic reading.
 func monotonicSeconds() float64 {
 	var now unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &now); err != nil {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Pairs that go on through a change of leader, and the longest time without any.
+// The workload `gap`: runs lock/unlock pairs across a leader change, and measures the longest time without a completed
+// pair.
 
 package main
 
@@ -14,18 +15,17 @@ import (
 )
 
 const (
-	// A call that got no answer during an election is never answered before etcd's own limit of several seconds. Asking
-	// again after this long keeps that limit out of the gap; it is far above the time of a call while a leader is
-	// there.
+	// A call that is lost in an election fails only after etcd's own timeout of several seconds. Retrying after
+	// this time keeps that timeout out of the result. It is far longer than a call takes while there is a leader.
 	retryTimeout = 250 * time.Millisecond
 
-	// Between two attempts, because some fail at once. The pause differs from session to session, so that they do not
-	// all ask just before the service is back and then wait for the time-out together.
+	// The pause between attempts, some of which fail immediately. It differs between sessions, so that they do not
+	// all retry just before the service recovers and then wait for the timeout together.
 	retryPause  = 5 * time.Millisecond
 	retryPhases = 16
 )
 
-// finishes finds the longest time in which no pair was finished.
+// finishes tracks the longest interval in which no pair completed.
 type finishes struct {
 	mutex       sync.Mutex
 	done        int
@@ -69,7 +69,7 @@ func (l *load) gap() (fields, error) {
 	if err != nil {
 		return nil, err
 	}
-	finished.until(l.end) // If the service has not come back, that is the gap.
+	finished.until(l.end) // If the service has not recovered, the gap lasts until the end.
 	return fields{
 		"done":   finished.done,
 		"gap_ms": float64(finished.longest.Microseconds()) / 1000,
@@ -78,8 +78,8 @@ func (l *load) gap() (fields, error) {
 	}, nil
 }
 
-// pairWithRetries repeats what failed until it is done or time is up. A pair begins anew as a whole: Lock takes the key
-// that an earlier attempt has left for its own.
+// pairWithRetries retries until a pair succeeds or the measurement ends. A retry repeats the whole pair, which is safe
+// because Lock reuses the key that an earlier attempt has left.
 func (l *load) pairWithRetries(i int, failed *int64) bool {
 	for time.Now().Before(l.end) {
 		if err := l.attemptPair(i); err == nil {

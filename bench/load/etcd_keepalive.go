@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Renewal of leases as fast as it goes.
+// The workload `keepalive`: renews leases as fast as possible.
 
 package main
 
@@ -13,9 +13,9 @@ import (
 	pb "go.etcd.io/etcd/etcdserver/etcdserverpb"
 )
 
-// keepalive renews leases as the client library does, over one stream per client, but without its pause of a third of
-// the TTL. The streams go to the leader alone: a follower passes every renewal on with an HTTP request of its own, which
-// costs many times as much.
+// keepalive renews leases like the client library, over one stream per client, but without its pause of a third of the
+// TTL. The streams connect only to the leader, because a follower forwards each renewal in a separate HTTP request,
+// which is many times more expensive.
 func (l *load) keepalive() (fields, error) {
 	leader, err := l.leader()
 	if err != nil {
@@ -78,13 +78,13 @@ func (l *load) grantLeases() error {
 	})
 }
 
-// renewals are one client's leases, and what came of them.
+// renewals holds one client's leases and their results.
 type renewals struct {
 	leases        []int64
 	done, expired int
 }
 
-// renew keeps one request per lease under way on one stream: each answer is followed by the next request for its lease.
+// renew keeps one request per lease in flight on one stream: each response triggers the next request for its lease.
 func (l *load) renew(i int, r *renewals) error {
 	ctx, cancel := context.WithCancel(l.client(i).Ctx())
 	defer cancel()
@@ -102,7 +102,7 @@ func (l *load) renew(i int, r *renewals) error {
 	go func() {
 		for id := range next {
 			if stream.Send(&pb.LeaseKeepAliveRequest{ID: id}) != nil {
-				return // Recv has the reason.
+				return // Recv reports the error.
 			}
 		}
 	}()

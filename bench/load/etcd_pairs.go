@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Each session with a lock of its own.
+// The workload `pairs`: each session acquires and releases its own lock.
 
 package main
 

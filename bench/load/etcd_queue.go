@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// One lock that all want: handoff, where who had it queues again, and wait, where nobody does.
+// Workloads on one contended lock. In `handoff`, a session queues again after its release; in `wait`, it does not.
 
 package main
 
@@ -21,7 +21,7 @@ func (l *load) handoff() (fields, error) {
 		return nil, err
 	}
 	l.startClock()
-	var releasing atomic.Value // time.Time of the last release; only the holder stores
+	var releasing atomic.Value // time.Time of the last release; written only by the holder
 	sum, err := l.each(func(i int, w *worker) error {
 		for time.Now().Before(l.end) {
 			if err := l.takeAndPass(i, &releasing, w); err != nil {
@@ -57,15 +57,15 @@ func (l *load) takeAndPass(i int, releasing *atomic.Value, w *worker) error {
 	return mutex.Unlock(ctx)
 }
 
-// queue is the line of waiters behind the one lock of wait. Whoever is granted it sends how long the hand-off took, and
-// releases.
+// queue is shared by the waiters of the workload `wait`. Each waiter reports its hand-off time when it is granted the
+// lock, and then releases it.
 type queue struct {
-	releasing atomic.Value // time.Time at which the last release began; only the holder stores
+	releasing atomic.Value // time.Time at which the last release began; written only by the holder
 	handoffs  chan float64
 	failures  chan error
 }
 
-// wait has one session more than it is asked for: the holder.
+// wait opens one more session than requested, for the initial holder.
 func (l *load) wait() (fields, error) {
 	if err := l.openSessions(l.options.sessions + 1); err != nil {
 		return nil, err
@@ -94,8 +94,8 @@ func (l *load) wait() (fields, error) {
 	return l.drain(q, began)
 }
 
-// lineUp starts the waiters and returns when all have their key in the queue. It watches for the keys because Lock does
-// not say when it has begun to wait.
+// lineUp starts the waiters and returns when all their keys are in the queue. It watches the keys because Lock does not
+// report when it starts waiting.
 func (l *load) lineUp(ctx context.Context, q *queue) error {
 	arrivals := l.client(0).Watch(ctx, l.prefix+"/shared/", v3.WithPrefix(), v3.WithFilterDelete(), v3.WithCreatedNotify())
 	if created, ok := <-arrivals; !ok || created.Err() != nil {
@@ -133,7 +133,7 @@ func (l *load) waitAndPass(i int, q *queue) error {
 	return mutex.Unlock(ctx)
 }
 
-// drain collects the hand-offs until every waiter had the lock or time is up.
+// drain collects hand-off times until every waiter has held the lock or the measurement ends.
 func (l *load) drain(q *queue, began time.Time) (fields, error) {
 	timeUp := time.After(time.Until(began.Add(toDuration(l.seconds))))
 	var handoffs []float64

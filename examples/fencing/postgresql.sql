@@ -1,6 +1,6 @@
 -- SPDX-License-Identifier: Apache-2.0
--- The greatest token of each lock that this database has seen. fence_admit() remembers it, or fails if it has seen a greater one;
--- either way no other holder of the lock gets past it until the transaction ends.
+-- Stores the highest fencing token seen for each lock. fence_admit() records a token, or fails if a higher one has been
+-- seen. In both cases, other holders of the lock block in fence_admit() until the transaction ends.
 CREATE TABLE fence (lock text PRIMARY KEY, token bigint NOT NULL);
 CREATE PROCEDURE fence_admit(text, bigint) LANGUAGE plpgsql AS $$
 BEGIN
