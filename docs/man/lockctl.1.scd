@@ -130,8 +130,8 @@ regardless of the locale.
 	Exits with status 0 if the lock is held with this fencing token, and 1 otherwise. The lock can be lost right
 	after the check. For safety, make the protected resource reject tokens lower than the highest it has seen.
 
-	A client that caches a lock (*LOCKD_KEEP*) generates a new token for each use without contacting the cluster.
-	The cluster does not know those tokens, so checking one gives status 1.
+	A client that caches a lock (*LOCKD_KEEP*) receives a range of tokens with the grant, and takes the next one for
+	each use. The cluster does not know which of them is current, so checking such a token gives status 1.
 
 *singleton* _SERVICE_
 	Prints a systemd drop-in that makes a service run on one host at a time; see *SINGLETONS*. The options *--ttl*,
@@ -142,11 +142,14 @@ regardless of the locale.
 ## Monitoring
 
 *status*
-	Shows each node's own view of its role, term and leader. Further columns give the time left on the leader's
-	lease, the heartbeat round-trip time, the commit and applied indexes, the first and last log index, the last
-	checkpoint index, and the numbers of sessions and locks. _LOCKS_ covers all Raft groups and counts a lock once per
-	holder. With *--json*, each node's member list is included too, a node's own counts refer to group 1, and
-	_cluster_ contains the totals and the result of *health*. A lost quorum is reported on standard error.
+	Shows each node's own view of its role, term and leader. Further columns give the heartbeat round-trip time, the
+	commit and applied indexes, the first and last log index, the index of the last checkpoint (the state on disk),
+	and the numbers of sessions and locks. _LOCKS_ covers all Raft groups and counts a lock once per holder. _LEASE_
+	is the time left on the Raft leader's lease, during which it can answer reads without contacting a majority. A
+	lost quorum is reported on standard error.
+
+	JSON output also includes each node's member list. Unlike in the table, a node's counts cover only group 1. The
+	totals of all groups are in the field _cluster_, together with the result of *health*.
 
 	If a node does not respond, its row shows the reason. *lockctl* stops waiting for such a node one second after
 	the other nodes have responded. Two machines that use the same node ID by mistake get separate rows. Exits with
@@ -187,8 +190,8 @@ regardless of the locale.
 	*lockctl* first waits for up to two election timeouts.
 
 	The exit status is 0 if there is no problem. It is 1 if the cluster grants locks, but a member is unreachable,
-	takes no part, has a full disk, is being restored or is more than 10000 log entries behind. It is 69 if no node
-	responds, or if any Raft group has no leader or is being recovered or in its waiting period.
+	is not replicating, has a full disk, is being repaired or is more than 10000 log entries behind. It is 69 if no
+	node responds, or if any Raft group has no leader, is being recovered or is in its waiting period.
 
 *top* [_PREFIX_]
 	Shows a live view of the nodes, with their roles and replication lag, and of the locks, with their holders, hold
@@ -243,8 +246,8 @@ A lease has no process, so text output shows _lease_ in place of the pid. In JSO
 
 *lease acquire* _NAME_ [_VALUE_]
 	Waits for the lock and prints the fencing token. *leader* and *observe* show _VALUE_. The options *--ttl*,
-	*--try*, *--wait*, *--label*, *-E*, *-q* and *--delay* work as for *lock*. After *--max-hold*, the lease counts
-	as recalled.
+	*--try*, *--wait*, *--label*, *-E*, *-q* and *--delay* work as for *lock*. After *--max-hold*, the lock stays
+	held, but each renewal prints a warning that asks you to release it.
 
 *lease renew* _NAME_ _TOKEN_
 	Restarts the TTL. Exits with status 79 if the lease has ended or was revoked. If the lock has been recalled, the
@@ -315,8 +318,9 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 *session ls*
 	Lists the sessions, with the numbers of locks that each holds and waits for.
-	A client with an older liblockd appears as a separate session in each Raft group that it uses. To end its
-	session, run *session end* for each of these rows.
+
+	In a cluster with several Raft groups, a client built with liblockd 0.1.0 can appear once for each group that it
+	uses. To end its session, run *session end* for each of these rows.
 
 ## Cluster administration
 
@@ -327,7 +331,8 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 	The leader produces the backup, unless *--node* selects another node. That node needs disk space for a copy of
 	the state. *lockctl* verifies the data as it arrives, and shows the progress of a long backup on a terminal. At
-	the end it prints the index, revision, size, digest, cluster ID and epoch (the high bits of the fencing tokens).
+	the end it prints the snapshot's log index, the revision of its last change, its size and digest, the cluster ID
+	and the epoch (the high bits of the fencing tokens).
 
 	The data is written to _FILE.partial_, which is renamed when it is complete and synced to disk. An existing
 	_FILE_ is overwritten only with *--force*, and a second concurrent backup to the same file fails. Only the owner
@@ -384,9 +389,12 @@ applications and are unrelated to the Raft leadership of the cluster.
 	leader.
 
 *cluster transfer* [_ID_]
-	Transfers Raft leadership to the given voter, or by default to the voter that can take over soonest. With
-	several Raft groups, this applies to group 1, and the cluster then rebalances the leaders. A node that is shut
-	down transfers all its leaderships automatically. Prints the new leader.
+	Transfers Raft leadership to the given voter, or by default to the voter that can take over soonest. Prints the
+	new leader.
+
+	With several Raft groups, only the leadership of group 1 is transferred. The cluster keeps spreading the leaders
+	evenly over all nodes, so the old leader can still lead other groups or regain group 1. To take a node out of
+	service, stop it: it then transfers all its leaderships.
 
 Subcommands that change membership or leadership wait for the change to complete, even if the leader fails meanwhile.
 They are safe to repeat: a change that is already in effect is not applied again.
@@ -483,9 +491,9 @@ rule that matches its principal. If no rule matches, the client can neither use 
 	_admin_ permission allows changing the rules for the prefix and for longer prefixes under it. In a rule without
 	a prefix, it also allows changing membership, making backups and ending other clients' sessions.
 
-	_PREFIX_ is not a pattern, and a new one that ends in _\*_ is refused with status 64. A warning is printed for a
-	rule that cannot have the intended effect, such as _none_ for a principal that has access through _anybody_.
-	*rule ls* also warns about such rules.
+	_PREFIX_ is matched literally, so a prefix that ends in _\*_ is refused with status 64, unless the rule already
+	exists. A warning is printed for a rule that cannot have the intended effect, such as _none_ for a principal
+	that has access through _anybody_. *rule ls* also warns about such rules.
 
 	Status 77 means that you lack permission or that the change would lock you out. To introduce rules safely, run
 	*rule set anybody all*, then grant _all_ to your own principal. These two rules restrict no client. Then reduce
@@ -582,9 +590,10 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	Fail immediately if the lock is held or has waiters.
 
 *-w*, *--wait* _DURATION_
-	The maximum wait for the lock. By default there is no limit. Unless *--timeout* is given, *lockctl* also waits
-	this long for an unavailable cluster; an outage longer than the TTL costs its position in the queue. Cannot be
-	combined with *--try*.
+	The maximum wait for the lock. By default there is no limit. Cannot be combined with *--try*.
+
+	If you give *--wait* without *--timeout*, *lockctl* also waits up to _DURATION_ for an unavailable cluster. After
+	an outage that is longer than the TTL, *lockctl* goes to the back of the queue.
 
 *--label* _TEXT_
 	A label shown with the session. The default is the command's name, without its arguments.
@@ -630,9 +639,12 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	clocks differ.
 
 	The cooldown also applies if the command fails, or is stopped by *--max-hold* or *recall*. If the command runs
-	for longer than _DURATION_, the waiters exit in the same way when it ends, and the lock is then free. There is
-	no cooldown if the command cannot be started, the session expires or the lock is revoked; another host can then
-	run the job, after any lock-delay. All hosts must use the same *--delay*. *singleton* also accepts this option.
+	for longer than _DURATION_, the lock is free when it ends, but waiters that use *--once-per* still exit with
+	status 75.
+
+	There is no cooldown if the command cannot be started, the session expires or the lock is revoked. Another host
+	can then run the job. If you also use *--delay*, give it the same value on every host; otherwise a host can
+	mistake the lock-delay for a cooldown and skip the job.
 
 ## Options for lease release
 
@@ -846,8 +858,10 @@ replaced only when they are reissued.
 
 To use an existing CA, put its certificate and key in a directory as _ca.crt_ and _ca.key_, and pass that directory to
 *--dir*. If it is an intermediate CA, add the CAs above it to _ca.crt_. Each issued certificate file then contains the
-chain. The _ca.crt_ for nodes contains only the issuing CA; to accept certificates from other CAs under the same root,
-give the nodes the root as *tls-ca*. Only its own issuer can renew an intermediate CA.
+chain. *lockctl* cannot renew an intermediate CA; ask its issuer to do so.
+
+Each node's directory receives its own file named _ca.crt_, which contains only the issuing CA. To accept certificates
+from other CAs under the same root, set the nodes' *tls-ca* to the root certificate instead.
 
 Alternatively, issue the certificates with another tool, such as *openssl*(1). A node certificate needs the
 extended key usages _serverAuth_ and _clientAuth_. It must list every host name and address that *peer* lines or clients
@@ -903,7 +917,8 @@ service's control group, whatever *KillMode=* says.
 |  The service exits or crashes
 :  The lock passes to the next host. This host queues again if the service's *Restart=* restarts it.
 |  The cluster is unreachable
-:  The service is stopped when a fifth of the TTL is left (at most 5s), and killed after three quarters of that time.
+:  The service is stopped 2s before the lease expires, and killed 0.5s before, if the TTL is 10s. These margins grow
+   with the TTL, up to 5s and 1.25s.
 |  The companion is frozen or killed
 :  A watchdog in a separate unit kills the service's control group before the lease ends.
 
@@ -937,8 +952,13 @@ settings take effect when the service is restarted.
 - A service with *RemainAfterExit=yes* keeps the lock after its processes have exited.
 - Another drop-in must not reset *ExecCondition=*; the service then fails to start. If *ExecStartPre=* is reset as
   well, the service is no longer a singleton.
-- *singleton* refuses a service that has *Type=oneshot* with *RemainAfterExit=yes*, a root directory without
-  *RootDirectoryStartOnly=yes*, *RefuseManualStart=*, *RefuseManualStop=*, or 199 in *SuccessExitStatus=*.
+
+*singleton* refuses a service that has any of these settings:
+
+- both *Type=oneshot* and *RemainAfterExit=yes*
+- *RootDirectory=* or *RootImage=*, unless it also has *RootDirectoryStartOnly=yes*
+- *RefuseManualStart=yes* or *RefuseManualStop=yes*
+- 199 in *SuccessExitStatus=*, because the drop-in uses this status to skip a start
 
 A drop-in from an earlier release, which runs the command under *lockctl lock*, keeps working and uses the same lock.
 Regenerate it on one host after another, because it does not protect a service whose *ExecStart=* is overridden later.
@@ -951,9 +971,9 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 |[ *0*
 :< Success.
 |  *1*
-:  The result is negative. The lock is not held (*show*, *why*, *leader*, *resign*, *recall*, *break*), the token is not
-   current (*check*), access would be denied (*rule test*), or the target does not exist (*wake*, *session end*, *rule
-   remove*, *cert revoke*). For *health*, the cluster is degraded.
+:  The result is negative. The lock is not held (*show*, *leader*, *resign*, *recall*, *break*), the lock is free
+   (*why*), the token is not current (*check*), access would be denied (*rule test*), or the target does not exist
+   (*wake*, *session end*, *rule remove*, *cert revoke*). For *health*, the cluster is degraded.
 |  *64*
 :  The arguments or a configuration file are invalid, or a membership change is impossible, for example because the node
    does not exist. The message gives the invalid argument and the expected values.
