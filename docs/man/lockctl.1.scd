@@ -148,7 +148,7 @@ regardless of the locale.
 	is the time left on the Raft leader's lease, during which it can answer reads without contacting a majority. A
 	lost quorum is reported on standard error.
 
-	JSON output also includes each node's member list. Unlike in the table, a node's counts cover only group 1. The
+	JSON output also includes each node's member list. In JSON, a node's lock count covers only group 1. The
 	totals of all groups are in the field _cluster_, together with the result of *health*.
 
 	If a node does not respond, its row shows the reason. *lockctl* stops waiting for such a node one second after
@@ -181,9 +181,9 @@ regardless of the locale.
 	clients on other hosts can use the cluster.
 
 	_LEADS_ appears if the cluster has several Raft groups, and lists the groups that the node leads (see *Sharding
-	across Raft groups*). The other columns then describe group 1. JSON output describes the remaining groups in
-	the field _groups_, which is absent if there is only one group. Without *--json*, groups that have no leader are
-	reported on standard error.
+	across Raft groups*). The role, term, leader, lease, indexes and session count then describe group 1. JSON
+	output describes the remaining groups in the field _groups_, which is absent if there is only one group. Without
+	*--json*, groups that have no leader are reported on standard error.
 
 *health*
 	Prints _ok_, _degraded_ or _unavailable_, and each problem with its remedy. If an election is in progress,
@@ -491,9 +491,11 @@ rule that matches its principal. If no rule matches, the client can neither use 
 	_admin_ permission allows changing the rules for the prefix and for longer prefixes under it. In a rule without
 	a prefix, it also allows changing membership, making backups and ending other clients' sessions.
 
-	_PREFIX_ is matched literally, so a prefix that ends in _\*_ is refused with status 64, unless the rule already
-	exists. A warning is printed for a rule that cannot have the intended effect, such as _none_ for a principal
-	that has access through _anybody_. *rule ls* also warns about such rules.
+	_PREFIX_ is matched literally, so a prefix that ends in _\*_ is refused with status 64. If an earlier
+	release or the library has created such a rule, you can still change it.
+
+	A warning is printed for a rule that cannot have the intended effect, such as _none_ for a principal that has
+	access through _anybody_. *rule ls* also warns about such rules.
 
 	Status 77 means that you lack permission or that the change would lock you out. To introduce rules safely, run
 	*rule set anybody all*, then grant _all_ to your own principal. These two rules restrict no client. Then reduce
@@ -593,7 +595,8 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	The maximum wait for the lock. By default there is no limit. Cannot be combined with *--try*.
 
 	If you give *--wait* without *--timeout*, *lockctl* also waits up to _DURATION_ for an unavailable cluster. After
-	an outage that is longer than the TTL, *lockctl* goes to the back of the queue.
+	an outage that is longer than the TTL, *lockctl* opens a new session and goes to the back of the queue. Without
+	*--wait*, or with *--timeout*, such an outage ends the wait with status 69.
 
 *--label* _TEXT_
 	A label shown with the session. The default is the command's name, without its arguments.
@@ -639,12 +642,12 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	clocks differ.
 
 	The cooldown also applies if the command fails, or is stopped by *--max-hold* or *recall*. If the command runs
-	for longer than _DURATION_, the lock is free when it ends, but waiters that use *--once-per* still exit with
-	status 75.
+	for longer than _DURATION_, no cooldown follows. Clients that queued with *--once-per* during the run still exit
+	with status 75, and later clients can acquire the lock.
 
 	There is no cooldown if the command cannot be started, the session expires or the lock is revoked. Another host
-	can then run the job. If you also use *--delay*, give it the same value on every host; otherwise a host can
-	mistake the lock-delay for a cooldown and skip the job.
+	can then run the job. If you also use *--delay*, give it the same value on every host. *lockctl* tells a
+	lock-delay from a cooldown by its length, and would otherwise skip the job.
 
 ## Options for lease release
 
@@ -682,7 +685,8 @@ JSON output always includes this information in _answer_.
 	node's local state immediately, however old it is, and works without a quorum.
 
 *--at-least* _REVISION_
-	Wait until the node has applied this revision. Requires *--read session*.
+	Wait until the node has applied this revision. Requires *--read session*. Each Raft group has its own revisions,
+	so this option is refused for a list that spans several groups.
 
 *--partial*
 	If a Raft group does not respond within *--timeout*, *ls --json* and *session ls --json* normally print no list.
@@ -950,8 +954,8 @@ settings take effect when the service is restarted.
 - Processes outside the service's control group are not killed. Examples are a container that the service starts
   through a daemon, and a session of *pam_systemd*(8).
 - A service with *RemainAfterExit=yes* keeps the lock after its processes have exited.
-- Another drop-in must not reset *ExecCondition=*; the service then fails to start. If *ExecStartPre=* is reset as
-  well, the service is no longer a singleton.
+- The drop-in relies on *ExecCondition=* and *ExecStartPre=*. If another drop-in resets *ExecCondition=*, the service
+  fails to start. If it resets both settings, the service runs without the lock.
 
 *singleton* refuses a service that has any of these settings:
 
@@ -961,7 +965,8 @@ settings take effect when the service is restarted.
 - 199 in *SuccessExitStatus=*, because the drop-in uses this status to skip a start
 
 A drop-in from an earlier release, which runs the command under *lockctl lock*, keeps working and uses the same lock.
-Regenerate it on one host after another, because it does not protect a service whose *ExecStart=* is overridden later.
+Regenerate such a drop-in, because it stops protecting the service if *ExecStart=* is overridden. You can do this one
+host at a time.
 
 # EXIT STATUS
 
