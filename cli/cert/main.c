@@ -7,6 +7,7 @@
 #include "cli/cert/authority.h"
 #include "cli/output/table.h"
 
+#include <errno.h>
 #include <locale.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -190,9 +191,11 @@ static int cert_user(const struct arguments *arguments) {
 /* ---- cert renew ------------------------------------------------------------------------------------------------- */
 
 static int check_who(const struct arguments *arguments, const char *who, bool authority_too) {
-	if (strlen(who) < WHO_BYTES_MAX && !strchr(who, '/') && who[0] && who[5] != '.' &&
-	    ((strncmp(who, "node:", 5) == 0 && who[5]) || (strncmp(who, "user:", 5) == 0 && who[5]) ||
-	     (authority_too && strcmp(who, "authority") == 0)))
+	const char *name = strncmp(who, "node:", 5) == 0 || strncmp(who, "user:", 5) == 0 ? who + 5 : "";
+
+	if (*name && *name != '.' && !strchr(name, '/') && strlen(who) < WHO_BYTES_MAX)
+		return 0;
+	if (authority_too && strcmp(who, "authority") == 0)
 		return 0;
 	report("%s: '%s': expected node:ID%s user:NAME%s; see 'lockctl cert ls'", arguments->verb->name, who,
 	       authority_too ? "," : " or", authority_too ? " or authority" : "");
@@ -380,8 +383,10 @@ static int cert_ls(const struct arguments *arguments) {
 				put_row(&table, &authority, &rows[i]);
 		r = table_print(&table);
 		free(rows);
-		issued_free(&issued);
+	} else if (r == 0) {
+		r = report_resource_error("list the certificates", ENOMEM);
 	}
+	issued_free(&issued);
 	authority_close(&authority);
 	return r;
 }

@@ -89,6 +89,18 @@ good sslclient "${by_list[@]}" $alice
 expect_exit 0 "$lockctl" cert revoke node:2
 listed alice.crt
 
+for who in '' n node: user: user:.a authority; do expect_exit 64 "$lockctl" cert revoke "$who"; done
+
+# `cert ls` does not succeed without output when an allocation fails. A sanitizer's allocator cannot be replaced.
+if ! ldd "$lockctl" | grep -q 'lib[at]san'; then
+	scarce=${lockctl%/cli/lockctl}/tests/integration/libfailing_malloc.so
+	for n in $(seq 0 40); do
+		LD_PRELOAD=$scarce SCARCE_CALLOC_ONLY=1 SCARCE_AFTER=$n SCARCE_TIMES=1 "$lockctl" cert ls >out 2>>errors &&
+			expect_text out '^node:1 '
+	done
+	expect_text errors 'cannot list the certificates: .*memory'
+fi
+
 # An external CA needs only ca.crt and ca.key.
 mkdir other
 openssl req -x509 -newkey rsa:2048 -nodes -keyout other/ca.key -out other/ca.crt -subj '/O=Example/CN=Old authority' -days 30 -addext keyUsage=keyCertSign,cRLSign 2>/dev/null

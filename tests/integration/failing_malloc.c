@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* An LD_PRELOAD library that makes allocations fail. The first SCARCE_AFTER allocations succeed, counted from the start
- * or, if SCARCE_ON_SIGNAL is set, from SIGUSR1. The next SCARCE_TIMES allocations fail (default: all). */
+ * or, if SCARCE_ON_SIGNAL is set, from SIGUSR1. The next SCARCE_TIMES allocations fail (default: all). If
+ * SCARCE_CALLOC_ONLY is set, only calloc() is counted and fails. */
 #include <errno.h>
 #include <limits.h>
 #include <signal.h>
@@ -18,6 +19,7 @@ extern void *__libc_realloc(void *p, size_t bytes);
 static atomic_bool counting;
 static atomic_long count;
 static long after, times;
+static bool calloc_only;
 
 static long number(const char *name, long standard) {
 	const char *text = getenv(name);
@@ -33,6 +35,7 @@ static void begin(int signal_number) {
 __attribute__((constructor)) static void set_up(void) {
 	after = number("SCARCE_AFTER", 0);
 	times = number("SCARCE_TIMES", LONG_MAX);
+	calloc_only = getenv("SCARCE_CALLOC_ONLY") != NULL;
 	if (getenv("SCARCE_ON_SIGNAL"))
 		signal(SIGUSR1, begin);
 	else
@@ -51,7 +54,7 @@ static bool fails(void) {
 #pragma GCC visibility push(default)
 
 void *malloc(size_t bytes) {
-	return fails() ? NULL : __libc_malloc(bytes);
+	return !calloc_only && fails() ? NULL : __libc_malloc(bytes);
 }
 
 void *calloc(size_t n, size_t bytes) {
@@ -59,6 +62,6 @@ void *calloc(size_t n, size_t bytes) {
 }
 
 void *realloc(void *p, size_t bytes) {
-	return fails() ? NULL : __libc_realloc(p, bytes);
+	return !calloc_only && fails() ? NULL : __libc_realloc(p, bytes);
 }
 /* NOLINTEND(bugprone-reserved-identifier,readability-inconsistent-declaration-parameter-name) */
