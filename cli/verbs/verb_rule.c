@@ -170,6 +170,14 @@ static const struct column columns[] = {
 
 const struct sheet rule_sheet = {"rules", columns, sizeof columns / sizeof *columns};
 
+/* A limit of 0 means that there is none. JSON keeps the 0. */
+static void put_limit(struct table *table, uint32_t limit) {
+	if (limit == 0 && !table->json)
+		table_put_text(table, NULL);
+	else
+		table_put_number(table, limit);
+}
+
 static int print_rules(const struct lockd_rules *rules, const char *output, bool json) {
 	char text[RIGHTS_TEXT_BYTES];
 	struct table table;
@@ -182,10 +190,10 @@ static int print_rules(const struct lockd_rules *rules, const char *output, bool
 		table_put_text(&table, rule->prefix);
 		table_put_text(&table, rule->principal);
 		table_put_text(&table, rights_text(rule->rights, text));
-		table_put_number(&table, rule->sessions);
-		table_put_number(&table, rule->locks);
-		table_put_number(&table, rule->waiters);
-		table_put_number(&table, rule->hold_ms);
+		put_limit(&table, rule->sessions);
+		put_limit(&table, rule->locks);
+		put_limit(&table, rule->waiters);
+		put_limit(&table, rule->hold_ms);
 	}
 	return table_print(&table);
 }
