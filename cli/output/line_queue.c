@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/output/line_queue.h"
+#include "cli/args/connection.h"
 #include "cli/base/report.h"
 
 #include <errno.h>
@@ -57,7 +58,8 @@ void line_queue_add(struct line_queue *lines, char *line, const char *cursor) {
 	(void)!write(lines->wake_fd, &one, sizeof one);
 }
 
-int line_queue_print(struct line_queue *lines, struct signals *signals, uint64_t count, const char *verb) {
+int line_queue_print(struct line_queue *lines, struct lockd_client *client, struct signals *signals, uint64_t count,
+		     const char *verb) {
 	bool overrun;
 
 	for (uint64_t printed = 0;;) {
@@ -80,6 +82,8 @@ int line_queue_print(struct line_queue *lines, struct signals *signals, uint64_t
 			       verb, lines->cursor);
 			return EXIT_OTHER;
 		}
-		signals_wait(signals, lines->wake_fd, -1);
+		if (lockd_is_rejected(client))
+			return report_status(client, verb, LOCKD_UNREACHABLE);
+		signals_wait(signals, lines->wake_fd, CONNECTION_CHECK_MS);
 	}
 }

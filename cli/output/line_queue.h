@@ -6,6 +6,7 @@
 
 #include "cli/base/signals.h"
 
+#include <lockd/lockd.h>
 #include <pthread.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -30,7 +31,9 @@ void line_queue_deinit(struct line_queue *lines);
 void line_queue_add(struct line_queue *lines, char *line, const char *cursor);
 
 /* Prints lines until a terminating signal arrives or `count` lines are printed (0: no limit). Returns the exit
- * status. The overflow error contains `verb` and the cursor of the last line printed. */
-int line_queue_print(struct line_queue *lines, struct signals *signals, uint64_t count, const char *verb);
+ * status. The overflow error contains `verb` and the cursor of the last line printed. Also fails when the queue is
+ * empty and the nodes reject the certificate of `client`. */
+int line_queue_print(struct line_queue *lines, struct lockd_client *client, struct signals *signals, uint64_t count,
+		     const char *verb);
 
 #endif

@@ -185,15 +185,22 @@ static int open_timeout(const struct hold *hold) {
 static int open_session(struct hold *hold) {
 	enum lockd_status status;
 	pthread_t thread;
-	int r;
+	int64_t check_ms;
+	int r, exit_status = 0;
 
 	hold->answered = hold->signals.continued = false; /* what was said of an earlier session */
 	hold->timeout_ms = open_timeout(hold);
 	r = pthread_create(&thread, NULL, run_open, hold);
 	if (r)
 		return report_resource_error("start a thread to open the session", r);
-	r = await_answer(hold, NULL, INT64_MAX, &status);
-	if (r == EINTR) {
+	/* --wait outlasts an outage, but a rejected certificate fails after --timeout, as for other subcommands. */
+	check_ms = clock_ms() + hold->arguments->timeout_ms;
+	do {
+		check_ms += CONNECTION_CHECK_MS;
+		r = await_answer(hold, NULL, check_ms, &status);
+	} while (r == ETIMEDOUT && !lockd_is_rejected(hold->client));
+	if (r) {
+		exit_status = r == EINTR ? EXIT_SIGNALLED + hold->signal : fail(hold, LOCKD_UNREACHABLE);
 		lockd_close(hold->client); /* makes the call return */
 		hold->client = NULL;
 	}
@@ -209,7 +216,7 @@ static int open_session(struct hold *hold) {
 	if (r == 0)
 		return status ? fail(hold, status) : 0;
 	hold->session = NULL; /* went with the client */
-	return EXIT_SIGNALLED + hold->signal;
+	return exit_status;
 }
 
 enum { SHOW_MS = 1000 };

@@ -111,27 +111,32 @@ static void take_answers(struct top *top) {
 		model_take_lock(&top->model, answer);
 }
 
-static void watch(struct top *top) {
+/* Returns when the user quits (OK) or the nodes reject the client's certificate (UNREACHABLE). */
+static enum lockd_status watch(struct top *top, struct lockd_client *client) {
 	int key = ERR;
 
 	timeout(REDRAW_MS);
 	do {
 		/* New replies are taken only when no key is pending. */
 		if (key == ERR) {
+			if (lockd_is_rejected(client))
+				return LOCKD_UNREACHABLE;
 			take_answers(top);
 			screen_draw(&top->model);
 		}
 		key = getch();
 		if (key != ERR && !press(top, key))
-			return;
+			break;
 		if (key != ERR)
 			screen_draw(&top->model);
 	} while (!ended);
+	return LOCKD_OK;
 }
 
-/* The pollers run until the process exits. */
+/* Ends the screen before it reports an error. */
 static int run(struct lockd_client *client, const struct arguments *arguments) {
-	struct top top = {0};
+	static struct top top; /* the pollers run until the process exits */
+	enum lockd_status status;
 	int r = poller_begin(&top.nodes, POLLER_NODES, client, arguments->timeout_ms, NULL);
 
 	if (r == 0)
@@ -142,8 +147,9 @@ static int run(struct lockd_client *client, const struct arguments *arguments) {
 		screen_end();
 		return report_resource_error("start a thread to poll the cluster", r);
 	}
-	watch(&top);
-	return 0;
+	status = watch(&top, client);
+	screen_end();
+	return status ? report_status(client, "top", status) : 0;
 }
 
 int main(int argc, char **argv) {
@@ -166,10 +172,8 @@ int main(int argc, char **argv) {
 	if (r)
 		return r;
 	r = screen_begin();
-	if (r == 0) {
+	if (r == 0)
 		r = run(client, &arguments);
-		screen_end();
-	}
 	/* Skip lockd_close(), which would wait for queries that no leader answers. There are no locks to release. */
 	_exit(r);
 }

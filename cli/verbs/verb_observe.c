@@ -184,7 +184,9 @@ static int follow(struct observer *observer, struct lockd_client *client) {
 			       observer->revision);
 			return EXIT_OTHER;
 		}
-		signals_wait(&observer->signals, observer->wake_fd, -1);
+		if (lockd_is_rejected(client))
+			return report_status(client, "observe", LOCKD_UNREACHABLE);
+		signals_wait(&observer->signals, observer->wake_fd, CONNECTION_CHECK_MS);
 	}
 }
 

@@ -83,7 +83,7 @@ static int follow(const struct arguments *arguments, struct watch *watch, struct
 	} else if (status) {
 		r = report_status(client, "watch", status);
 	} else {
-		r = line_queue_print(&watch->lines, signals, arguments->count, "watch");
+		r = line_queue_print(&watch->lines, client, signals, arguments->count, "watch");
 		lockd_watch_stop(watcher);
 	}
 	lockd_close(client);

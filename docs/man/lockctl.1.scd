@@ -201,7 +201,7 @@ regardless of the locale.
 
 	The arrow keys select a lock. _Enter_ shows its holders, queue and history, and _Esc_ goes back. Press _s_ to
 	change the sort order, _/_ to search names and holders, and _q_ to quit. Set *NO_COLOR* in the environment to
-	disable colour.
+	disable colour. If the nodes reject your certificate, *top* reports the cause and exits with status 69.
 
 *watch* [_PREFIX_]
 	Prints a line for each event on a lock whose name begins with _PREFIX_. The watch survives node failures. Each
@@ -215,7 +215,8 @@ regardless of the locale.
 	The events are listed under *history*. A _gap_ means that events before this cursor were missed. To continue
 	after a line, pass its cursor to *--resume*. The watch runs until SIGINT, SIGTERM, SIGHUP or SIGQUIT, or until
 	it has printed *--count* lines. If the reader falls more than 1024 events behind, *lockctl* reports the cursor
-	to resume from and exits with status 70.
+	to resume from and exits with status 70. If the nodes reject your certificate, it reports the cause and exits
+	with status 69.
 
 	The watch starts when every Raft group has confirmed it. If this takes 2 seconds or more and *--resume* is not
 	given, *lockctl* prints a _gap_, because it may have missed events in the meantime.
@@ -284,7 +285,8 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 	*lockctl* runs until SIGINT, SIGTERM, SIGHUP or SIGQUIT, or until it has printed *--count* lines. If the reader
 	falls more than 1024 changes behind, *lockctl* reports the revision to resume from and exits with status 70. It
-	exits with status 77 if you lack or lose permission to see the election.
+	exits with status 77 if you lack or lose permission to see the election, and with status 69 if the nodes reject
+	your certificate.
 
 *resign* _NAME_
 	Makes the election's leader resign. The leader must be a *lockctl* process on this host. It receives SIGTERM and
@@ -507,6 +509,7 @@ rule that matches its principal. If no rule matches, the client can neither use 
 
 *rule ls*
 	Lists the rules that apply to you or that you may change. The _LOCKS_ and _WAITERS_ limits apply per Raft group.
+	A limit that is not set appears as _-_ in the table and as 0 in JSON.
 
 *rule test* _PRINCIPAL_ _RIGHTS_ _NAME_
 	Reports whether the principal has these permissions on the lock, and shows the deciding rules. Use _me_ to test
@@ -596,7 +599,8 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 
 	If you give *--wait* without *--timeout*, *lockctl* also waits up to _DURATION_ for an unavailable cluster. After
 	an outage that is longer than the TTL, *lockctl* opens a new session and goes to the back of the queue. Without
-	*--wait*, or with *--timeout*, such an outage ends the wait with status 69.
+	*--wait*, or with *--timeout*, such an outage ends the wait with status 69. If the nodes reject your
+	certificate, the wait ends with status 69 even with *--wait*.
 
 *--label* _TEXT_
 	A label shown with the session. The default is the command's name, without its arguments.
@@ -814,7 +818,8 @@ SIGTSTP (^Z)
 
 SIGCONT (*fg*, *bg*)
 	*lockctl* checks the lease, then resumes the command, or kills it if the lock was lost. If *lockctl* was waiting
-	for the lock and its session has expired, it goes to the back of the queue.
+	for the lock and its session has expired, it goes to the back of the queue. *--wait* does not extend the
+	wait if the nodes reject your certificate.
 
 SIGUSR1, SIGUSR2
 	The signal is forwarded to the command, or ignored if no command is running.
@@ -985,8 +990,8 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 |  *65*
 :  The backup is corrupt.
 |  *69*
-:  The cluster is unreachable or unavailable (no quorum, overload or a full disk), or the session expired during the
-   wait.
+:  The cluster is unreachable or unavailable (no quorum, overload or a full disk), the nodes reject your
+   certificate, or the session expired during the wait.
 |  *70*
 :  Any other failure, including an invalid session ID or cursor, a TTL below the cluster's minimum, and an exceeded
    limit.

@@ -16,6 +16,7 @@ The objects belong to one event loop and are not thread-safe. Callbacks run on t
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Coroutine, Generator
 from functools import partial
 from types import TracebackType
@@ -27,7 +28,7 @@ from lockd.core.hold_claim import HoldBase, HoldClaim
 from lockd.core.lease import DEFAULT_TIMEOUT, Lease, SessionBase, SessionState
 from lockd.core.loop import LoopEngine, run, wait_for
 from lockd.core.read import Holder, HolderRead
-from lockd.core.subscription import Item, Subscription
+from lockd.core.subscription import Item, Subscription, until_next_check
 from lockd.library import check_timeout, to_ms
 from lockd.observation import ElectionSubscription, Event
 from lockd.watch import News, PrefixSubscription
@@ -292,11 +293,20 @@ class Stream(_Scope, Generic[Item]):
         self._subscription = subscription
 
     async def next_event(self, timeout: float | None = None) -> Item | None:
-        """Return the next event, or None if `timeout` seconds pass or the stream is closed."""
-        subscription = self._subscription
+        """Return the next event, or None if `timeout` seconds pass or the stream is closed.
+
+        Raises Denied and Unreachable as the blocking interface does.
+        """
+        subscription, left = self._subscription, check_timeout(timeout)
         subscription.engine.check_may_wait(subscription.doing)
-        await wait_for(subscription, subscription.is_readable, check_timeout(timeout))
-        return subscription.pop()
+        started = time.monotonic()
+        while True:
+            is_last = subscription.has_ended() or left == 0
+            event = subscription.pop()
+            if event is not None or is_last:
+                return event
+            await wait_for(subscription, subscription.is_readable, until_next_check(left))
+            left = None if timeout is None else max(0, started + timeout - time.monotonic())
 
     def __aiter__(self: _Stream) -> _Stream:
         return self

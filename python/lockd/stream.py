@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import Generic
 
 from lockd.core.scope import Scope
-from lockd.core.subscription import Item, Subscription
+from lockd.core.subscription import Item, Subscription, until_next_check
 from lockd.library import check_timeout
 
 
@@ -31,7 +31,8 @@ class Stream(Scope, Generic[Item]):
     def next_event(self, timeout: float | None = None) -> Item | None:
         """Return the next event, or None if `timeout` seconds pass or the stream is closed.
 
-        Raises Denied if the access rules do not allow, or no longer allow, observing the election.
+        Raises Denied if the access rules do not allow, or no longer allow, observing the election. Raises Unreachable
+        while the nodes reject the client's certificate.
         """
         subscription, left = self._subscription, check_timeout(timeout)
         started = time.monotonic()
@@ -41,7 +42,7 @@ class Stream(Scope, Generic[Item]):
             if event is not None or is_last:
                 return event
             subscription.engine.check_may_wait(subscription.doing)
-            subscription.wait_for(subscription.is_readable, left)
+            subscription.wait_for(subscription.is_readable, until_next_check(left))
             left = None if timeout is None else max(0, started + timeout - time.monotonic())
 
     def __iter__(self) -> Iterator[Item]:

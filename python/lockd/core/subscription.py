@@ -10,10 +10,17 @@ from typing import Generic, TypeVar
 
 from lockd.core.callbacks import receivers
 from lockd.core.engine import Engine, Operation, Part
-from lockd.errors import Closed, Forked, error_of
-from lockd.library import take
+from lockd.errors import Closed, Forked, Unreachable, error_of
+from lockd.library import atomic, take
 
 Item = TypeVar("Item")
+
+_CHECK_SECONDS = 0.5  # the C library has no callback for a rejected certificate, so readers poll
+
+
+def until_next_check(left: float | None) -> float:
+    """Return how long a reader with `left` seconds to wait may sleep before it calls Subscription.pop() again."""
+    return _CHECK_SECONDS if left is None else min(left, _CHECK_SECONDS)
 
 
 class Subscription(Operation, Part, Generic[Item]):
@@ -34,7 +41,10 @@ class Subscription(Operation, Part, Generic[Item]):
         return self._refusal is not None or self.closed.is_done() or self.engine.has_ended()
 
     def pop(self) -> Item | None:
-        """Return the next buffered event, if any. After the last one, raise the error that has ended the stream."""
+        """Return the next buffered event, if any. After the last one, raise the error that has ended the stream.
+
+        A rejected certificate raises Unreachable but does not end the stream, because it can be replaced.
+        """
         if self.engine.is_forked():
             raise Forked(self.doing)
         refusal = self._refusal  # read first, because no event follows it
@@ -44,6 +54,8 @@ class Subscription(Operation, Part, Generic[Item]):
             pass
         if refusal:
             raise error_of(refusal[0], self.doing, refusal[1])
+        if not self.has_ended() and atomic.lockd_is_rejected(self.engine.handle):
+            raise error_of(Unreachable.number, self.doing, self.engine.last_error())
         return None
 
     # ---- Jobs ----

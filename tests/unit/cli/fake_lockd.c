@@ -122,6 +122,11 @@ void lockd_close(struct lockd_client *client) {
 	free(client);
 }
 
+int lockd_is_rejected(struct lockd_client *client) {
+	(void)client;
+	return 0;
+}
+
 void lockd_last_error(struct lockd_client *client, char *text, size_t n) {
 	const char *error = getenv("FAKE_ERROR");
 
