@@ -209,7 +209,8 @@ not replace the current one if it has expired, is not valid yet, or has none of 
 
 Credentials are checked for each request, also on an open connection. An event stream ends within a second when its
 bearer token or client certificate is no longer valid. If the nodes reject the user's certificate, the stream is aborted
-after a comment line that begins with _: error:_, and new streams get status 403.
+after a comment line that begins with _: error:_, and new streams get status 403. Other requests to the cluster fail
+with status 503 or 504, and the message gives the cause.
 
 All users share one cached list of locks, of which each sees the part that the access rules allow. A user loses access
 to it within five seconds when the user's rules change or the nodes reject the user's certificate. A rule for another

@@ -36,9 +36,10 @@ line mallory . >>who/visitors
 own=(--tls-ca "$certs/ca.crt" --tls-cert "$certs/users/web/user.crt" --tls-key "$certs/users/web/user.key")
 web_start "${own[@]}" --visitors who/visitors --timeout 2s
 as() { # TOKEN PATH [BODY]
-	curl -s "$url/v1/$2" ${1:+-H "Authorization: Bearer 0123456789abcdef-$1"} ${3:+-H 'Content-Type: application/json' -d "$3"} >out
+	curl -s "$url/v1/$2" ${1:+-H "Authorization: Bearer 0123456789abcdef-$1"} ${3:+-H 'Content-Type: application/json' -d "$3"} >out ||
+		fail "curl exits with status $? on $2"
 }
-serves() { as '' nodes && grep -q '"leader":1' out; }
+serves() { curl -s "$url/v1/nodes" >out && grep -q '"leader":1' out; }
 eventually 10 serves || fail "no nodes: $(cat out)"
 as '' open '{}' && expect_text out 'authentication required: send a bearer token'
 as eve nodes && expect_text out 'unknown bearer token'
@@ -54,11 +55,11 @@ as bob 'lock?name=hers' && expect_text out '"owner":"maria"'
 rule() { expect_exit 0 "$bin/cli/lockctl" rule set "$@" "${own[@]}"; }
 rule anybody all && rule user:web all && rule anybody see,lock && rule user:maria all && rule user:maria all payroll/
 as maria acquire "{\"session\": \"$session\", \"name\": \"payroll/december\"}" && expect_text out '"held":true'
-token=$(as maria 'lock?name=hers'; jq .token out)
+as maria 'lock?name=hers' && token=$(jq .token out)
 for order in recall break; do
 	as bob $order "{\"name\": \"hers\", \"token\": $token}" && expect_text out '"DENIED".*permission denied by the access rules'
 done
-sees() { as "$1" 'locks?order=name' && [ "$(jq -r '[.locks[].name] | join(" ")' out)" = "$2" ]; }
+sees() { (as "$1" 'locks?order=name') && [ "$(jq -r '[.locks[].name] | join(" ")' out)" = "$2" ]; }
 eventually 10 sees maria 'hers payroll/december' || fail "Maria sees $(cat out)"
 eventually 10 sees bob hers || fail "Bob sees $(cat out)"
 as bob 'observe?name=payroll/december' && expect_text out '"DENIED"'
@@ -105,6 +106,7 @@ for pid in $watched $observed; do
 done
 for file in watched observed; do expect_text $file "^: error: the nodes reject this user's certificate"; done
 as bob watch && expect_text out '"DENIED".*the nodes reject'
+as bob lease/renew "$lease" && expect_text out '"UNREACHABLE".*rejected our certificate, which has been revoked'
 as maria lease/acquire '{"name": "afterwards"}'
 eventually 10 grep -q afterwards kept || fail "Maria's stream has ended: $(cat kept)"
 web_stop || fail "exit $? on SIGTERM"

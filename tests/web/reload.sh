@@ -17,7 +17,8 @@ visitors() { # NAME TOKEN…
 put() { cp "$1/nodes/1/node.crt" "$1/nodes/1/node.key" .; }
 shown() { openssl s_client -connect "${url#https://}" </dev/null 2>/dev/null | openssl x509 -noout -fingerprint; }
 as() { # TOKEN PATH [BODY]
-	curl -sk "$url/v1/$2" -H "Authorization: Bearer $1-0123456789abcdef" ${3:+-H 'Content-Type: application/json' -d "$3"} >out
+	curl -sk "$url/v1/$2" -H "Authorization: Bearer $1-0123456789abcdef" ${3:+-H 'Content-Type: application/json' -d "$3"} >out ||
+		fail "curl exits with status $? on $2"
 }
 # hangup PATTERN: sends SIGHUP, and waits for a new log line that matches.
 hangup() {
