@@ -12,6 +12,7 @@
 #include <lockd/admin.h>
 #include <lockd/lockd.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -25,9 +26,17 @@ static void see(const char *text) {
 
 /* ---- Callbacks -------------------------------------------------------------------------------------------------- */
 
+/* Accepted calls of lockd_acquire_async() whose callback has not run yet. */
+static atomic_int open_acquires;
+
+/* The library passes on any token that the server sends, but calls back exactly once, whatever the replies are. */
 static void on_grant(void *user, enum lockd_status status, const struct lockd_grant *grant) {
+	const int open_before = atomic_fetch_sub(&open_acquires, 1);
+
 	(void)user;
-	REQUIRE(status != LOCKD_OK || grant->token > 0 || !grant->token);
+	(void)status;
+	(void)grant;
+	REQUIRE(open_before == 1);
 }
 
 static void on_hold(void *user, enum lockd_status status, struct lockd_hold *hold) {
@@ -46,7 +55,8 @@ static void on_session(void *user, enum lockd_status status, struct lockd_sessio
 	if (status != LOCKD_OK)
 		return;
 	see(lockd_session_id(session));
-	(void)lockd_acquire_async(session, "a", NULL, LOCKD_FOREVER, on_grant, NULL, NULL);
+	if (lockd_acquire_async(session, "a", NULL, LOCKD_FOREVER, on_grant, NULL, NULL) == LOCKD_OK)
+		atomic_fetch_add(&open_acquires, 1);
 	(void)lockd_acquire_with_async(session, &with, on_hold, NULL, NULL);
 	with.n_names = 2;
 	with.flags = 0;
@@ -221,6 +231,7 @@ void target_run(const uint8_t *bytes, size_t n) {
 			break;
 	lockd_close(client);
 	(void)pthread_join(asker.thread, NULL);
+	REQUIRE(open_acquires == 0);
 }
 
 static size_t seal(uint8_t *out, uint8_t type, uint64_t id, size_t body_bytes) {

@@ -39,8 +39,14 @@ shows "$shown" -- lock "$name" --try
 shows "$shown" -- show "$name$name"
 shows "$shown" -- "$name"
 shows "$shown" -- rule test user:ann lock "$name"
-resume=$($lockctl watch '' --json --count 1 --timeout 5s 2>/dev/null & watch=$!; sleep 0.3; $lockctl lock "$name/2" -- true; wait $watch) || fail "no event"
-shows "$shown/2" -- watch '' --resume "$(jq -r .resume <<<"$resume")" --count 1
+
+# The first watch only provides a cursor. Events are repeated until it has started and printed one.
+$lockctl watch '' --json --count 1 >"$folder/event" &
+watch=$!
+has_event() { $lockctl lock "$name/2" -- true && [ -s "$folder/event" ]; }
+eventually 10 has_event && wait $watch || fail "no event"
+expect_exit 0 "$lockctl" lock "$name/2" -- true
+shows "$shown/2" -- watch '' --resume "$(jq -r .resume "$folder/event")" --count 1
 
 # The service status that `systemctl status` would show is escaped too.
 python3 -c 'import socket, sys
