@@ -7,9 +7,9 @@ set(CMAKE_C_VISIBILITY_PRESET hidden)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
-option(LOCKD_TESTS "Have targets for tests and benchmarks; they need cmocka and a C++ compiler" ON)
-option(LOCKD_WERROR "Treat warnings as errors (developers' builds)" OFF)
-option(LOCKD_FUZZ "Have libFuzzer's programs of tests/fuzz; needs clang" OFF)
+option(LOCKD_TESTS "Enable the test and benchmark targets (requires cmocka and a C++ compiler)" ON)
+option(LOCKD_WERROR "Treat warnings as errors (for development builds)" OFF)
+option(LOCKD_FUZZ "Enable the libFuzzer targets in tests/fuzz (requires clang)" OFF)
 set(LOCKD_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,undefined or thread")
 
 add_compile_options(-Wall -Wextra -Wshadow -Wundef -Wpointer-arith -Wwrite-strings -Wvla -fno-strict-aliasing)

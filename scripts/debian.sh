@@ -38,7 +38,7 @@ dpkg-checkbuilddeps 2>/dev/null || {
 export CCACHE_DIR=${CCACHE_DIR:-$HOME/.cache/ccache}
 dpkg-buildpackage -b -us -uc >"$folder/build.log" 2>&1 || {
 	tail -n 40 "$folder/build.log" >&2
-	echo "$0: the build failed; all that it said is in $folder/build.log" >&2
+	echo "$0: the build failed; the full log is in $folder/build.log" >&2
 	exit 1
 }
 rm -f "$folder"/*.changes "$folder"/*.buildinfo

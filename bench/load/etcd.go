@@ -103,14 +103,14 @@ func parse(args []string) (options, error) {
 		o.workload, args = args[0], args[1:]
 	}
 	f := flag.NewFlagSet("load-etcd", flag.ContinueOnError)
-	f.StringVar(&endpoints, "endpoints", "", "HOST:PORT,… of every node")
-	f.IntVar(&o.sessions, "sessions", 1, "sessions, each with one outstanding operation")
-	f.IntVar(&o.handles, "handles", 0, "clients over which they are spread (default min(sessions, 16))")
-	f.Float64Var(&o.seconds, "seconds", 5, "how long to measure")
-	f.Float64Var(&o.warmup, "warmup", 1, "seconds before that which are not counted")
-	f.IntVar(&ttlMs, "ttl-ms", 10000, "of leases; etcd counts in whole seconds, so it is rounded up")
-	f.StringVar(&o.prefix, "prefix", "bench", "of every name")
-	f.IntVar(&o.locks, "locks", 1000, "of hold")
+	f.StringVar(&endpoints, "endpoints", "", "comma-separated HOST:PORT addresses of all nodes")
+	f.IntVar(&o.sessions, "sessions", 1, "number of sessions, each with one outstanding operation")
+	f.IntVar(&o.handles, "handles", 0, "number of clients that share the sessions (default min(sessions, 16))")
+	f.Float64Var(&o.seconds, "seconds", 5, "duration of the measurement, in seconds")
+	f.Float64Var(&o.warmup, "warmup", 1, "duration of the warm-up before the measurement, in seconds")
+	f.IntVar(&ttlMs, "ttl-ms", 10000, "lease TTL in milliseconds, rounded up to whole seconds for etcd")
+	f.StringVar(&o.prefix, "prefix", "bench", "prefix of all lock names")
+	f.IntVar(&o.locks, "locks", 1000, "number of locks in the hold workload")
 	if err := f.Parse(args); err != nil {
 		return o, err
 	}
@@ -133,7 +133,7 @@ func parse(args []string) (options, error) {
 	case o.sessions < 1 || o.handles < 1 || o.locks < 1 || ttlMs < 1:
 		return o, errors.New("--sessions, --handles, --locks and --ttl-ms must be at least 1")
 	case o.seconds <= 0 || o.warmup < 0:
-		return o, errors.New("--seconds must be above 0, --warmup at least 0")
+		return o, errors.New("--seconds must be positive, and --warmup must not be negative")
 	}
 	return o, nil
 }

@@ -36,7 +36,7 @@ static uint64_t use(struct lockd_session *session, const char *name, uint64_t la
 		*ret_granted_ns = latency_now_ns();
 	token = lockd_hold_token(hold, NULL);
 	if (token <= last_token)
-		fleet_fail_because(name, "it was granted under a token that is not greater than the last one");
+		fleet_fail_because(name, "the fencing token did not increase");
 	status = lockd_hold_release(hold, 0, LOCKD_FOREVER);
 	if (status != LOCKD_OK)
 		fleet_fail(NULL, "release", status);
@@ -131,7 +131,7 @@ static void *run_round(void *user) {
 static void refuse_one_session(const struct options *options) {
 	if (options->sessions > 1)
 		return;
-	fprintf(stderr, "load-lockd: --sessions: recall wants 2 or more, since one asks for what another one keeps\n");
+	fprintf(stderr, "load-lockd: --sessions: the recall workload requires at least 2 sessions\n");
 	exit(OPTIONS_EXIT_USAGE);
 }
 

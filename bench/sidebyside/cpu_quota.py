@@ -31,7 +31,8 @@ class Quota:
         try:
             self._folder.mkdir()
         except OSError as error:
-            raise Failure(f"cannot make {self._folder}: {error.strerror}; run as root, or give --cgroup") from error
+            raise Failure(f"cannot create {self._folder}: {error.strerror}; "
+                          "run as root, or select a writable cgroup with --cgroup") from error
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -46,5 +47,6 @@ class Quota:
             (self._folder / "cpu.cfs_period_us").write_text(str(PERIOD_US))
             (self._folder / "cpu.cfs_quota_us").write_text(str(quota))
         else:
-            raise Failure(f"{self._folder.parent} does not let its children be limited in processor time")
+            raise Failure(f"the cpu controller is not enabled for the children of {self._folder.parent}; "
+                          "add it to cgroup.subtree_control, or select another cgroup with --cgroup")
         (self._folder / "cgroup.procs").write_text(str(pid))
