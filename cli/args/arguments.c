@@ -222,7 +222,7 @@ static bool has_control(const char *text) {
 /* Names, values and labels go to the cluster, which refuses them; here the message can name the argument. */
 static int check_text(const struct verb *verb, const char *what, const char *text, size_t bytes_max) {
 	if (strlen(text) > bytes_max)
-		return usage(verb, "%s has %zu bytes, at most %zu are allowed", what, strlen(text), bytes_max);
+		return usage(verb, "%s is too long: %zu bytes; the maximum is %zu", what, strlen(text), bytes_max);
 	if (!is_utf8(text))
 		return usage(verb, "%s is not UTF-8", what);
 	if (has_control(text))
@@ -529,8 +529,8 @@ static int take_address(const struct parse *parse, enum option_id id, const char
 	if (!text)
 		return 0;
 	if (strlen(text) > ARGUMENT_ADDRESS_BYTES_MAX)
-		return usage(parse->arguments.verb, "--%s has %zu bytes, at most %d are allowed", name, strlen(text),
-			     ARGUMENT_ADDRESS_BYTES_MAX);
+		return usage(parse->arguments.verb, "--%s is too long: %zu bytes; the maximum is %d", name,
+			     strlen(text), ARGUMENT_ADDRESS_BYTES_MAX);
 	if (!strncmp(text, "0.0.0.0:", strlen("0.0.0.0:")) || !strncmp(text, "[::]:", strlen("[::]:")))
 		return usage(parse->arguments.verb,
 			     "--%s '%s': other hosts cannot connect to a wildcard address; use the node's IP address or host name",

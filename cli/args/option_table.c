@@ -18,7 +18,7 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_PERMITS] = {"permits", 0, "K/N", "acquire K permits of a semaphore of size N"},
 	[OPTION_ONCE_PER] = {"once-per", 0, "DURATION",
 			     "cooldown: grant the lock at most once per DURATION\n"
-			     "(waiters exit as if it was not acquired)"},
+			     "(during the cooldown, waiters exit without the lock)"},
 	[OPTION_DELAY] = {"delay", 0, "DURATION",
 			  "lock-delay: keep the lock unavailable for DURATION if the session expires"},
 	[OPTION_MAX_HOLD] = {"max-hold", 0, "DURATION", "maximum time that a lock may be held"},

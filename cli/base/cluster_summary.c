@@ -147,7 +147,8 @@ static void check_groups(const struct lockd_node_list *list, const struct lockd_
 		if (lockd_node_recovery(list, (size_t)(source - list->nodes), group, &recovery) == LOCKD_OK)
 			add_problem(summary, PROBLEM_RECOVERY, 0,
 				    "group %" PRIu32 " grants no locks %s; see 'lockctl status'", group,
-				    recovery.running ? "while it is being recovered" : "during its waiting period");
+				    recovery.running ? "while it is being recovered"
+						     : "during the waiting period after a recovery");
 	}
 }
 
@@ -170,13 +171,14 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 			    node ? node->reason : "no response");
 	else if (!up && is_empty && member->voter)
 		add_problem(summary, PROBLEM_MEMBER, id,
-			    "node %" PRIu32 " is running but takes no part, because its data directory is empty; run "
+			    "node %" PRIu32
+			    " is running but not participating, because its data directory is empty; run "
 			    "'lockctl cluster remove %" PRIu32 "', then 'lockctl cluster add %" PRIu32 "'",
 			    id, id, id);
 	else if (!up)
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32
-			    " is running but takes no part, because the leader has no contact with it at "
+			    " is running but not participating, because the leader has no contact with it at "
 			    "%.127s; check that address, the network and the node's log",
 			    id, member->peer_address);
 	else if (source->leader == source->node && id != source->node && member->contact_ms >= 0 &&

@@ -32,8 +32,9 @@ static const struct {
 				       "a client without multi-group support holds or waits for a lock in the slot; "
 				       "upgrade its liblockd, or retry after it releases the lock"},
 	[LOCKD_HINDERED_BY_REQUEST] =
-		{"request", "an active multi-lock request in the slot dates from when the cluster had one group, "
-			    "or a session handover is in progress; retry after the request or the handover has ended"},
+		{"request",
+		 "the slot has an active multi-lock request that was made while the cluster had only one group, or a "
+		 "session handover is in progress; retry after the request or the handover has ended"},
 	[LOCKD_HINDERED_BY_SIZE] =
 		{"size",
 		 "the slot exceeds 32,768 rows or 16 MiB; move other slots, or use the same {tag} in fewer names"},

@@ -87,9 +87,9 @@ static void warn_of_overlap(const char *verb, const struct lockd_rule *rule, con
 	if (has_same_key(rule, other) || !covers(other, rule))
 		return;
 	if (same_prefix && !has_limits && rule->rights != other->rights && (rule->rights & ~other->rights) == 0)
-		report("%s: warning: the rule for %s%s%s does not restrict it, because rules only add permissions and "
-		       "the rule for %s grants more; reduce that rule, and grant the permissions to the other "
-		       "principals by name",
+		report("%s: warning: the rule for %s%s%s does not restrict that principal, because rules only add "
+		       "permissions and the rule for %s grants more; reduce that rule, and grant the permissions to "
+		       "the other principals by name",
 		       verb, rule->principal, *prefix ? " under " : "", prefix, other->principal);
 	if (!same_prefix && !has_limits && rule->rights == 0 && other->rights != 0 && !is_anybody(rule) &&
 	    strcmp(rule->principal, other->principal) != 0 && starts_with(other_prefix, prefix, strlen(prefix)))

@@ -31,7 +31,7 @@ int singleton_unit_name(const char *given, char ret_unit[SINGLETON_UNIT_BYTES]) 
 	size_t n = (size_t)snprintf(ret_unit, SINGLETON_UNIT_BYTES, "%s%s", given, strchr(given, '.') ? "" : SUFFIX);
 
 	if (n + strlen(SINGLETON_HOLDER_PREFIX) >= SINGLETON_UNIT_BYTES) {
-		report("singleton: SERVICE has %zu bytes, at most %zu are allowed", n,
+		report("singleton: SERVICE is too long: %zu bytes; the maximum is %zu", n,
 		       SINGLETON_UNIT_BYTES - sizeof SINGLETON_HOLDER_PREFIX);
 		return EXIT_USAGE;
 	}

@@ -290,7 +290,8 @@ int verb_cluster_replace(const struct arguments *arguments) {
 	};
 
 	if (both[0].node == both[1].node) {
-		report("cluster replace: OLD and NEW are both node %" PRIu32, both[0].node);
+		report("cluster replace: OLD and NEW are both node %" PRIu32 "; give the new node a different ID",
+		       both[0].node);
 		return EXIT_USAGE;
 	}
 	return change(arguments, both, 2);

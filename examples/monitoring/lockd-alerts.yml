@@ -33,7 +33,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is running but takes no part in the cluster"
+          summary: "{{ $labels.instance }} is running but not participating in the cluster"
           description: With one more failure the cluster may lose its majority. Run lockctl health for the cause.
 
       # Also detects a member that is not scraped, or that reports itself ready because it leads a cluster of its own.

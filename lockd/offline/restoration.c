@@ -129,8 +129,8 @@ static int check_clock(struct restoration *restoration, uint32_t least, uint32_t
 	if (least > now + RESTORATION_AHEAD_MAX)
 		return recovery_fail(
 			restoration->error, EX_USAGE,
-			"%s has epoch %u, which is ahead of the epoch that the system clock gives (%u), so a second "
-			"restore could reuse fencing tokens: specify --epoch, and increase it with each restore",
+			"%s has epoch %u, which is higher than the epoch derived from the system clock (%u), so a "
+			"second restore could reuse fencing tokens: specify --epoch, and increase it with each restore",
 			restoration->backup, restoration->archive.info.epoch, now);
 	return 0;
 }
@@ -149,8 +149,8 @@ static int choose_epoch(struct restoration *restoration) {
 	if (given > 0 && given < least)
 		return recovery_fail(restoration->error, EX_USAGE,
 				     "--epoch %u: must be at least %u, so that fencing tokens keep increasing (%s has "
-				     "epoch %u, and the system clock gives epoch %u)", given,
-				     least, restoration->backup, old, now);
+				     "epoch %u, and the epoch derived from the system clock is %u)",
+				     given, least, restoration->backup, old, now);
 	restoration->epoch = given > 0 ? given : least;
 	return given > 0 ? 0 : check_clock(restoration, least, now);
 }

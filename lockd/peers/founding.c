@@ -72,7 +72,7 @@ static void report_orphaned(struct founding *founding, const struct peers *peers
 	founding->orphaned = true;
 	log_error("not bootstrapping a cluster: reason=\"the data directories of all listed nodes were corrupt, and "
 		  "a new cluster would grant their locks again\" next=\"on one node, run lockd restore with a "
-		  "backup, or lockd recover on a damaged-<n> that passes lockd check; then empty the data "
+		  "backup, or lockd recover on a damaged-<n> subdirectory that passes lockd check; then empty the data "
 		  "directories of the other nodes and add them\"");
 }
 

@@ -286,8 +286,9 @@ void greeting_refuse_copy(struct peers *peers, struct link *link, const struct p
 	struct hello_verdict verdict = {.status = LOCKD_WRONG_CLUSTER, .copied = true};
 
 	metrics_add(METRICS_OLD_COPIES, 1);
-	snprintf(verdict.text, sizeof verdict.text, "node %u runs at %.80s, and this is a copy of its data directory",
-		 peer->node, peer_table_address(peer));
+	snprintf(verdict.text, sizeof verdict.text,
+		 "node %u already runs at %.80s; this data directory is a copy of that node's", peer->node,
+		 peer_table_address(peer));
 	refuse(peers, link, hello, &verdict);
 }
 

@@ -230,7 +230,8 @@ static int judge_basics(const struct hello *own, const struct hello *theirs, cha
 		snprintf(text, 160, "both ends are configured as node %u: check the node IDs and peer addresses",
 			 own->node);
 	else if (theirs->to != 0 && theirs->to != own->node)
-		snprintf(text, 160, "node %u answers at the address of node %u", own->node, theirs->to);
+		snprintf(text, 160, "node %u answers at the address of node %u: check the peer addresses", own->node,
+			 theirs->to);
 	else if (!own->blank && !theirs->blank && !same_cluster(own, theirs))
 		snprintf(text, 160,
 			 "node %u and node %u belong to different clusters: one of the data directories is wrong or "

@@ -38,7 +38,7 @@ bool passport_is_good(const struct peers *peers, const struct link *link, const 
 		snprintf(ret_verdict->text, sizeof ret_verdict->text, "%s", fault);
 	else
 		snprintf(ret_verdict->text, sizeof ret_verdict->text,
-			 "the certificate does not match the known host of node %u", hello->node);
+			 "the certificate does not match the host in the peer address of node %u", hello->node);
 	return false;
 }
 

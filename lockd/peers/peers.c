@@ -243,7 +243,8 @@ static void inbound_closed(struct link *link, struct events *events) {
 static const char *why_not_greeted(const struct connection *connection) {
 	if (connection_cover(connection) == CONNECTION_TLS)
 		return connection_reason(connection);
-	return "the peer closed the connection before its HELLO; check that this is its peer port and that it does not hang";
+	return "the peer closed the connection before its handshake (HELLO); check that this is its peer port and that "
+	       "the node is responsive";
 }
 
 void peers_closed(struct peers *peers, struct connection *connection, struct events *events) {

@@ -63,8 +63,8 @@ const char *address_check_remedy(const struct config *config, const char *addres
 	if (error == NNG_EPERM)
 		return "choose a port above 1023, or grant the capability CAP_NET_BIND_SERVICE";
 	if (error == NNG_EADDRINVAL)
-		return "no interface of this machine has this address: check the node ID and its peer line, or behind "
-		       "NAT listen on a local address";
+		return "no interface of this machine has this address: check the node ID and its peer line, or listen "
+		       "on a local address if the node is behind NAT";
 	return error > ERROR_LOOKUP ? "correct the host name, or use an IP address"
 				    : "specify a local address as host:port";
 }

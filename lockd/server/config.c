@@ -51,15 +51,16 @@ static const char *const profile_names[] = {[CONFIG_LAN] = "lan", [CONFIG_WAN] =
 #define MEBIBYTES(name, field, min, max, standard, help) ROW(name, KEY_MEBIBYTES, field, min, max, standard, help)
 
 static const struct key keys[] = {
-	NUMBER("node", node.node, 1, 65535, 1, "unique ID of this node; or ordinal: 1 on host NAME-0, 2 on NAME-1, and so on"),
+	NUMBER("node", node.node, 1, 65535, 1,
+	       "unique ID of this node; 'ordinal' means 1 on host NAME-0, 2 on NAME-1, etc."),
 	{"data", KEY_FOLDER, offsetof(struct config, data), 0, 0, 0, "$STATE_DIRECTORY or ./lockd-data",
 	 "data directory for the Raft log and the state"},
 	{"listen-client", KEY_ADDRESS, offsetof(struct config, listen_client), 0, 0, 0,
 	 "this node's entry in peer, or 127.0.0.1:7600", "host:port for clients; port 0 selects a free port"},
 	{"listen-peer", KEY_ADDRESS, offsetof(struct config, listen_peer), 0, 0, 0,
 	 "this node's entry in peer, or 127.0.0.1:7601", "host:port for the other nodes"},
-	{"listen-local", KEY_SOCKET_OR_OFF, offsetof(struct config, listen_local), 0, 0, 0, "$RUNTIME_DIRECTORY/socket or off",
-	 "Unix socket for local clients, which are identified by user ID; or off"},
+	{"listen-local", KEY_SOCKET_OR_OFF, offsetof(struct config, listen_local), 0, 0, 0,
+	 "$RUNTIME_DIRECTORY/socket or off", "Unix socket for local clients, which are identified by user ID; or off"},
 	{"listen-metrics", KEY_ADDRESS_OR_OFF, offsetof(struct config, listen_metrics), 0, 0, 0, "off",
 	 "host:port for /metrics, /healthz and /readyz (unauthenticated); or off"},
 	{"peer", KEY_PEER, 0, 0, 0, 0, "none (a single-node cluster)",
@@ -69,20 +70,17 @@ static const struct key keys[] = {
 	{"profile", KEY_PROFILE, offsetof(struct config, profile), 0, 0, CONFIG_LAN, "lan",
 	 "timing preset: lan, or wan for round trips of 50 ms or more"},
 	MILLISECONDS("heartbeat-ms", node.timing.heartbeat, 1, 60000, 50, "interval between the leader's heartbeats"),
-	NUMBER("promise-ms", promise_ms, 2, 120000, 200,
-	       "leader stickiness period; fixed at bootstrap"),
+	NUMBER("promise-ms", promise_ms, 2, 120000, 200, "leader stickiness period; fixed at bootstrap"),
 	MILLISECONDS("check-quorum-ms", node.timing.check_quorum, 2, 120000, 400,
 		     "time without contact with a majority after which a leader steps down"),
-	MILLISECONDS("election-ms-min", node.timing.election_min, 2, 120000, 400,
-		     "minimum election timeout"),
-	MILLISECONDS("election-ms-max", node.timing.election_max, 3, 240000, 800,
-		     "maximum election timeout"),
+	MILLISECONDS("election-ms-min", node.timing.election_min, 2, 120000, 400, "minimum election timeout"),
+	MILLISECONDS("election-ms-max", node.timing.election_max, 3, 240000, 800, "maximum election timeout"),
 	MILLISECONDS("stall-ms", node.stall, 0, 240000, 0,
-		     "write latency at which a leader transfers leadership; 0: election-ms-max"),
+		     "write latency at which a leader transfers leadership; 0 uses election-ms-max"),
 	{"leader-lease", KEY_SWITCH, offsetof(struct config, node.leader_lease), 0, 0, true, "yes",
 	 "yes or no: serve reads under the leader lease, without a quorum round trip"},
 	MEBIBYTES("reserve-mib", reserve_bytes, 0, 1024, 16,
-		  "disk space reserved for use when the disk is full; 0: none"),
+		  "disk space reserved for use when the disk is full; 0 disables the reserve"),
 	{"repair", KEY_SWITCH, offsetof(struct config, repair), 0, 0, true, "yes",
 	 "yes or no: set a corrupt data directory aside and restore it from peers"},
 	NUMBER("drift-ppm", drift_ppm, 0, 300000, 100000,
@@ -99,9 +97,12 @@ static const struct key keys[] = {
 	 "off, accept (TLS optional), dial (also use TLS to peers) or require"},
 	{"tls-ca", KEY_FILE, offsetof(struct config, tls_ca), 0, 0, 0, "$CREDENTIALS_DIRECTORY/lockd.ca.crt or none",
 	 "CA certificates for verifying nodes and users"},
-	{"tls-cert", KEY_FILE, offsetof(struct config, tls_cert), 0, 0, 0, "$CREDENTIALS_DIRECTORY/lockd.node.crt or none", "certificate of this node"},
-	{"tls-key", KEY_FILE, offsetof(struct config, tls_key), 0, 0, 0, "$CREDENTIALS_DIRECTORY/lockd.node.key or none", "private key of this node"},
-	{"tls-crl", KEY_FILE, offsetof(struct config, tls_crl), 0, 0, 0, "$CREDENTIALS_DIRECTORY/lockd.ca.crl or none", "certificate revocation lists"},
+	{"tls-cert", KEY_FILE, offsetof(struct config, tls_cert), 0, 0, 0,
+	 "$CREDENTIALS_DIRECTORY/lockd.node.crt or none", "certificate of this node"},
+	{"tls-key", KEY_FILE, offsetof(struct config, tls_key), 0, 0, 0,
+	 "$CREDENTIALS_DIRECTORY/lockd.node.key or none", "private key of this node"},
+	{"tls-crl", KEY_FILE, offsetof(struct config, tls_crl), 0, 0, 0, "$CREDENTIALS_DIRECTORY/lockd.ca.crl or none",
+	 "certificate revocation lists"},
 	{"log-level", KEY_LEVEL, offsetof(struct config, log_level), 0, 0, LOG_LEVEL_INFO, "info",
 	 "error, warning, info or debug"},
 	{"log-format", KEY_LOG_FORMAT, offsetof(struct config, log_format), 0, 0, LOG_FORMAT_TEXT, "text",
@@ -297,7 +298,8 @@ static int set_file(struct parse *parse, const struct key *key, const char *valu
 		return set_text(parse, key, value);
 	if (snprintf(beside, sizeof beside, "%.*s/%s", (int)(slash - parse->file), parse->file, value) >=
 	    (int)sizeof beside)
-		return fail_value(parse, key, value, "must be at most 255 bytes long, with the directory of this file");
+		return fail_value(parse, key, value,
+				  "must be at most 255 bytes long, including the directory of the configuration file");
 	return set_text(parse, key, beside);
 }
 
@@ -546,7 +548,9 @@ static int check_peers(struct parse *parse) {
 	}
 	if (config->n_peers > 0 && !self) {
 		snprintf(node, sizeof node, parse->node_from_ordinal ? "ordinal (ID %u)" : "%u", config->node.node);
-		return fail_value(parse, config_find_key("node"), node, "the list of peers does not include this node");
+		return fail_value(
+			parse, config_find_key("node"), node,
+			"the list of peers does not include this node; add a peer line for it, or correct the node ID");
 	}
 	if (!*config->listen_client)
 		snprintf(config->listen_client, CONFIG_TEXT_BYTES_MAX, "%s",

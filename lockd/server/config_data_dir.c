@@ -85,14 +85,13 @@ int config_check_former_folder(struct parse *parse) {
 	if (!*parse->former || strcmp(parse->former, data) == 0 || !holds_data(parse->former))
 		return 0;
 	if (holds_data(data))
-		return config_fail(
-			parse,
-			"there is data in both %s and '%s', because an earlier version read the comment as part of "
-			"the name: keep the most recently used data in %s, and move the other directory away",
-			data, parse->former, data);
-	return config_fail(
-		parse,
-		"the node's data is in '%s': an earlier version read the comment as part of the name. Stop the node "
-		"and move the directory: mv -T '%s' '%s'",
-		parse->former, parse->former, data);
+		return config_fail(parse,
+				   "there is data in both %s and '%s', because an earlier version read the comment on "
+				   "the data line as part of the name: keep the most recently used data in %s, and "
+				   "move the other directory away",
+				   data, parse->former, data);
+	return config_fail(parse,
+			   "the node's data is in '%s': an earlier version read the comment on the data line as part "
+			   "of the name. Stop the node and move the directory: mv -T '%s' '%s'",
+			   parse->former, parse->former, data);
 }

@@ -117,7 +117,7 @@ static void reload_trust(const struct config *config, struct security *security)
 		return;
 	}
 	security_change(security, security_get_mode(security), identity);
-	log_info("TLS: applied the changed trust with the previous certificate: keys=\"%s\"",
+	log_info("TLS: applied the changed CA or revocation lists, but kept the previous certificate: keys=\"%s\"",
 		 files.ca ? "tls-ca tls-crl" : "tls-crl");
 }
 

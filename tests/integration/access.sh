@@ -125,7 +125,7 @@ warns() {
 	expect_text "$folder/err" "$1"
 	expect_exit 0 ann rule remove "$2" "${@:4}"
 }
-warns 'the rule for user:50002 does not restrict it.* the rule for anybody grants more' user:50002 none
+warns 'the rule for user:50002 does not restrict that principal.* the rule for anybody grants more' user:50002 none
 warns "a literal '\*'" user:50001 all 'a/*/b'
 warns "only a final '\*' is a wildcard" 'user:*-prod' all
 warns "use 'user:bob'" bob all

@@ -82,7 +82,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: lockd, instance: c, severity: warning}
             exp_annotations:
-              summary: c is running but takes no part in the cluster
+              summary: c is running but not participating in the cluster
               description: With one more failure the cluster may lose its majority. Run lockctl health for the cause.
       - eval_time: 8m
         alertname: LockdMemberDisconnected

@@ -45,13 +45,13 @@ node_kill 3
 cp -a "$data" "$folder/kept"
 : >"$data/raft.db"
 expect_exit 1 timeout 20 "$lockd" "${flags[@]}" --data "$data" --repair no
-expect_text "$folder/err" "^lockd: $data/raft.db is corrupt: it is empty; nothing was moved because of .repair = no."
+expect_text "$folder/err" "^lockd: $data/raft.db is corrupt: it is empty; the data directory was left unchanged because of .repair = no."
 [ ! -e "$data/damaged-1" ] && [ -s "$data/raft.db-wal" ] || fail "files were moved: $(ls -R "$data")"
 
 # Not for the ninth time, unless somebody has looked.
 mkdir "$data"/damaged-{1..8}
 expect_exit 1 timeout 20 "$lockd" "${flags[@]}" --data "$data"
-expect_text "$folder/err" "^lockd: $data/raft.db is corrupt: it is empty; nothing was moved, because $data already contains 8 corrupt directories"
+expect_text "$folder/err" "^lockd: $data/raft.db is corrupt: it is empty; no repair was started, because $data already contains 8 corrupt directories"
 [ ! -e "$data/past" ] && [ -s "$data/raft.db-wal" ] || fail "files were moved: $(ls -R "$data")"
 expect_exit 65 "$lockd" check "$data"
 expect_text "$folder/out" 'already contains 8 corrupt directories'

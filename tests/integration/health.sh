@@ -41,8 +41,8 @@ node_kill 3
 await_health 1 '^node 3 is unreachable .*refused'
 rm -r "$folder/node3"
 node_start 3
-await_health 1 "^node 3 is running but takes no part.*'lockctl cluster remove 3'"
-LOCKD_ENDPOINTS=127.0.0.1:${client_port[1]} await_health 1 '^node 3 is running but takes no part'
+await_health 1 "^node 3 is running but not participating.*'lockctl cluster remove 3'"
+LOCKD_ENDPOINTS=127.0.0.1:${client_port[1]} await_health 1 '^node 3 is running but not participating'
 
 # --wait covers an outage that outlasts the waiter's session.
 lease=$($lockctl lease acquire outage --ttl 10m) || fail "no lease"

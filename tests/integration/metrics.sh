@@ -121,7 +121,7 @@ expect_answer $hurt /healthz 503 '^the data directory was corrupt'
 expect_answer $hurt /readyz 503 '^the data directory was corrupt'
 [ "$(figure $hurt lockd_restoring)" = 1 ] || fail "node $hurt does not count as being restored"
 expect_exit 0 $lockctl status --endpoints "127.0.0.1:${client_port[hurt]}" --timeout 3s
-expect_text "$folder/out" "DISK" && expect_text "$folder/out" "restoring from the others: .*raft.db"
+expect_text "$folder/out" "DISK" && expect_text "$folder/out" "restoring from the other nodes: .*raft.db"
 kill -CONT "${away[@]}"
 eventually 15 answers $hurt /readyz 200 '^ok$' || fail "node $hurt is not ready again: $(cat "$folder/body")"
 expect_answer $hurt /healthz 200 '^ok$'

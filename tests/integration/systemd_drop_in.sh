@@ -49,7 +49,7 @@ refuses 64 'invalid service name' a.timer
 refuses 64 'invalid service name' "a'; touch harm; '"
 refuses 64 'invalid service name' 'a%n'
 refuses 64 'invalid service name' ''
-refuses 64 'at most 239' "$(printf %0240d 0)"
+refuses 64 'the maximum is 239' "$(printf %0240d 0)"
 refuses 70 'does not exist' another
 refuses 70 'systemctl show. failed' broken
 

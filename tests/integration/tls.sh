@@ -109,7 +109,7 @@ sed -i 's/127\.0\.0\.1/127.0.0.9/g' lockd.conf
 expect_exit 0 "$lockctl" cert nodes lockd.conf
 printf 'tls = dial\ntls-ca = %s/ca.crt\ntls-cert = %s/nodes/3/node.crt\ntls-key = %s/nodes/3/node.key\n' "$certs" "$certs" "$certs" >node3.conf
 node_start 3 --config node3.conf
-eventually 10 grep -q 'the certificate does not match the known host of node 3' node2.log || fail "node 3 comes from nowhere"
+eventually 10 grep -q 'the certificate does not match the host in the peer address of node 3' node2.log || fail "node 3 comes from nowhere"
 
 [ "$(state)" = "$before" ] || fail "changed by strangers: $before, then $(state)"
 rm secure

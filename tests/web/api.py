@@ -320,7 +320,7 @@ def test_leases() -> None:
     ask("/v1/lease/release", name="lease", token=token)
     for path in ("/v1/lease/renew", "/v1/lease/release"):
         refused(path, 409, "NOT_HOLDER", "token", "no lease holds", name="lease", token=token)
-        refused(path, 400, "MISUSE", "token", "not 0", name="lease", token="0")
+        refused(path, 400, "MISUSE", "token", "must not be 0", name="lease", token="0")
 
 
 def test_all_answers_were_seen() -> None:

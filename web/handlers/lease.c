@@ -66,7 +66,8 @@ static void await_result(struct request *request, enum lockd_status status, void
 		return;
 	}
 	if (status == LOCKD_MISUSE && request_text(request, "token") && request_id(request, "token") == 0)
-		request_refuse(request, MHD_HTTP_BAD_REQUEST, "token", "token must be the token of a lease, not 0");
+		request_refuse(request, MHD_HTTP_BAD_REQUEST, "token",
+			       "token must not be 0; use the fencing token that the acquire returned");
 	else
 		request_fail(request, status, NULL);
 	request_unref(request);

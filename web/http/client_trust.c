@@ -70,7 +70,8 @@ static bool read_crls(struct client_trust *trust, const char *path) {
 		known = known || is_from_known_ca(trust, trust->crls[i]);
 	if (!known)
 		web_log(LOG_LEVEL_WARNING,
-			"no list in %s was issued by a CA in --https-ca; check that it is the right file", path);
+			"no revocation list in %s was issued by a CA in --https-ca; check that it is the right file",
+			path);
 	return true;
 }
 

@@ -102,7 +102,8 @@ bool https_may_replace(const struct https *old, const struct https *new, const c
 	else if (before && is_current(before) && !is_current(after))
 		fault = "it has expired or is not valid yet; check its dates and the clock";
 	else if (before && !covers_a_name(after, before) && !covers_a_name(before, after))
-		fault = "it has none of the host names of the current certificate; restart lockd-web to change them";
+		fault = "it has none of the host names of the current certificate; restart lockd-web to change the "
+			"host names";
 	if (fault)
 		report("cannot use %s: %s", path, fault);
 	gnutls_x509_crt_deinit(before);

@@ -10,7 +10,7 @@ const capitalize = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
 /** Describes the node's problem, or returns null if it is healthy. */
 function ailment(node) {
-	if (node.status !== "OK" && node.problem?.includes(" takes no part")) return node.problem.replace(/^node \d+ is /, "");
+	if (node.status !== "OK" && node.problem?.includes(" not participating")) return node.problem.replace(/^node \d+ is /, "");
 	if (node.status !== "OK") return node.reason || "not responding";
 	if (node.restoring) return "restoring its data from other nodes";
 	if (node.disk_full) return "disk full";

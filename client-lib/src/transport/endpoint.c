@@ -467,7 +467,7 @@ static bool refuses(struct lockd_client *client, const Client__HelloReply *reply
 	}
 	if (reply->protocol < PROTOCOL_VERSION_MIN || reply->protocol > PROTOCOL_VERSION_MAX) {
 		(void)snprintf(reason, LOCKD__ERROR_BYTES_MAX,
-			       "%s: the node chose version %u, which this library does not support",
+			       "%s: the node chose protocol version %u, which this library does not support",
 			       lockd_status_text(LOCKD_PROTOCOL), reply->protocol);
 		return true;
 	}

@@ -190,10 +190,12 @@ static bool membership_check(const struct configuration *from, const struct conf
 	for (uint16_t i = 0; i < from->core.n; i++)
 		together += !configuration_find(&to->core, from->core.members[i].node);
 	if (configuration_count(&to->core, RAFT_ROLE_VOTER) == 0)
-		return MEMBERSHIP_FAULT(fault, LOCKD_NOT_READY, "no voter would be left");
+		return MEMBERSHIP_FAULT(
+			fault, LOCKD_NOT_READY,
+			"the change would leave the cluster without a voter; add or promote another node first");
 	if (to->core.n > LIMIT_NODES_MAX)
-		return MEMBERSHIP_FAULT(fault, LOCKD_LIMIT, "%u members exceed the limit of %d", to->core.n,
-					LIMIT_NODES_MAX);
+		return MEMBERSHIP_FAULT(fault, LOCKD_LIMIT, "the cluster would have %u members; the maximum is %d",
+					to->core.n, LIMIT_NODES_MAX);
 	if (together > RAFT_MEMBERS_MAX)
 		return MEMBERSHIP_FAULT(
 			fault, LOCKD_LIMIT,
@@ -390,8 +392,9 @@ static bool membership_has_majority_in(const struct replica *replica, uint32_t g
 		return false;
 	if (group != NODE_GROUP_MEMBERS)
 		(void)snprintf(of, sizeof of, " of group %u", group);
-	return MEMBERSHIP_FAULT(fault, LOCKD_NOT_READY, "only %u of the %u %s voters%s %s", heard, voters, when, of,
-				heard == 1 ? "responds" : "respond");
+	return MEMBERSHIP_FAULT(fault, LOCKD_NOT_READY,
+				"the change needs a majority of the %s voters%s, but only %u of %u %s", when, of, heard,
+				voters, heard == 1 ? "responds" : "respond");
 }
 
 /* The first group speaks for the others, too: it waits for them, and they have nobody to tell. */

@@ -106,9 +106,9 @@ static const char *testimony_find_loss(const struct node *node, const struct tes
 	if (memory->term < heard->term)
 		return "its stored term is older than a term that it reported earlier";
 	if (heard->vote_term > 0 && memory->term == heard->vote_term && memory->vote != node->id)
-		return "it has cast a vote that is not stored";
+		return "a vote that it cast earlier is missing from its disk";
 	if (memory->term == heard->match_term && memory->last < heard->match)
-		return "it has acknowledged entries that are not stored";
+		return "log entries that it acknowledged earlier are missing from its disk";
 	return NULL;
 }
 

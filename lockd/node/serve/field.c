@@ -14,7 +14,7 @@
 static bool field_size(const char *name, size_t n, size_t min, size_t max, struct field_fault *ret) {
 	if (n >= min && n <= max)
 		return false;
-	return FIELD_FAULT(ret, "%s: %zu bytes, must be %zu to %zu", name, n, min, max);
+	return FIELD_FAULT(ret, "%s: must be %zu to %zu bytes long, but is %zu", name, min, max, n);
 }
 
 static bool field_text(const char *name, const ProtobufCBinaryData *text, size_t min, size_t max,
@@ -30,7 +30,7 @@ static bool field_name(const ProtobufCBinaryData *name, struct field_fault *ret)
 }
 
 static bool field_positive(const char *name, uint64_t value, struct field_fault *ret) {
-	return value == 0 && FIELD_FAULT(ret, "%s: 0, must be 1 or more", name);
+	return value == 0 && FIELD_FAULT(ret, "%s: must be greater than 0", name);
 }
 
 /* What every command of a session carries. */
@@ -59,7 +59,7 @@ static bool field_ttl(uint32_t ttl_ms, const struct raft_timing *timing, struct 
 	if (ttl_ms < min)
 		return FIELD_FAULT(ret, "ttl_ms: %u is below this cluster's minimum TTL of %u ms", ttl_ms, min);
 	return ttl_ms > LIMIT_TTL_MS_MAX &&
-	       FIELD_FAULT(ret, "ttl_ms: %u, must be %u to %d", ttl_ms, min, LIMIT_TTL_MS_MAX);
+	       FIELD_FAULT(ret, "ttl_ms: %u is out of range; expected %u to %d", ttl_ms, min, LIMIT_TTL_MS_MAX);
 }
 
 static bool field_persona(const ProtobufCBinaryData *nonce, const ProtobufCBinaryData *owner,
@@ -71,28 +71,32 @@ static bool field_persona(const ProtobufCBinaryData *nonce, const ProtobufCBinar
 }
 
 static bool field_slot(uint32_t slot, struct field_fault *ret) {
-	return slot >= LIMIT_SLOTS && FIELD_FAULT(ret, "slot: %u, must be 0 to %d", slot, LIMIT_SLOTS - 1);
+	return slot >= LIMIT_SLOTS &&
+	       FIELD_FAULT(ret, "slot: %u is out of range; expected 0 to %d", slot, LIMIT_SLOTS - 1);
 }
 
 static bool field_guest(const Command__Guest *guest, uint32_t stay, struct field_fault *ret) {
 	if ((unsigned)guest->wish > COMMAND__GUEST__WISH__DETACH || guest->base.n_unknown_fields > 0)
 		return FIELD_FAULT(ret, "guest: uses a feature that is unknown to this version");
 	return field_slot(guest->slot, ret) ||
-	       (guest->stay >= stay && FIELD_FAULT(ret, "guest: slot generation %u, must be less than %u", guest->stay, stay));
+	       (guest->stay >= stay &&
+		FIELD_FAULT(ret, "guest: slot generation %u is out of range; expected less than %u", guest->stay,
+			    stay));
 }
 
 static bool field_arrange(const Client__Arrange *arrange, struct field_fault *ret) {
 	if (arrange->kind == CLIENT__ARRANGE__KIND__COPIES)
 		return arrange->group > 0 && (arrange->group < LIMIT_COPIES_MIN || arrange->group > LIMIT_NODES_MAX) &&
-		       FIELD_FAULT(ret, "copies: %u, must be %d to %d, or 0 for all", arrange->group, LIMIT_COPIES_MIN,
-				   LIMIT_NODES_MAX);
+		       FIELD_FAULT(ret, "copies: %u is out of range; expected %d to %d, or 0 for all nodes",
+				   arrange->group, LIMIT_COPIES_MIN, LIMIT_NODES_MAX);
 	if ((unsigned)arrange->kind > CLIENT__ARRANGE__KIND__BALANCE)
 		return FIELD_FAULT(ret, "kind: %d is unknown to this version", (int)arrange->kind);
 	for (size_t i = 0; i < arrange->n_slots; i++)
 		if (field_slot(arrange->slots[i], ret))
 			return true;
-	return arrange->kind != CLIENT__ARRANGE__KIND__BALANCE && (arrange->group == 0 || arrange->group > LIMIT_GROUPS_MAX) &&
-	       FIELD_FAULT(ret, "group: %u, must be 1 to %d", arrange->group, LIMIT_GROUPS_MAX);
+	return arrange->kind != CLIENT__ARRANGE__KIND__BALANCE &&
+	       (arrange->group == 0 || arrange->group > LIMIT_GROUPS_MAX) &&
+	       FIELD_FAULT(ret, "group: %u is out of range; expected 1 to %d", arrange->group, LIMIT_GROUPS_MAX);
 }
 
 static bool field_open(const Client__Open *open, const struct raft_timing *timing, struct field_fault *ret) {
@@ -104,7 +108,8 @@ static bool field_keep_alive(const Client__KeepAlive *keep_alive, struct field_f
 	size_t n = keep_alive->n_sessions;
 
 	return (n == 0 || n > LIMIT_SESSIONS_PER_KEEP_ALIVE) &&
-	       FIELD_FAULT(ret, "sessions: %zu, must be 1 to %d", n, LIMIT_SESSIONS_PER_KEEP_ALIVE);
+	       FIELD_FAULT(ret, "sessions: the request lists %zu sessions; expected 1 to %d", n,
+			   LIMIT_SESSIONS_PER_KEEP_ALIVE);
 }
 
 static bool field_acquire(const Client__Request *request, struct field_fault *ret) {
@@ -138,7 +143,7 @@ static bool field_is_read(const Client__Request *request) {
 
 static bool field_ms(const char *name, uint32_t ms, struct field_fault *ret) {
 	return ms / (24 * 60 * 60 * 1000) >= LIMIT_REST_DAYS_MAX &&
-	       FIELD_FAULT(ret, "%s: %u, must be less than %d days", name, ms, LIMIT_REST_DAYS_MAX);
+	       FIELD_FAULT(ret, "%s: %u ms is too long; expected less than %d days", name, ms, LIMIT_REST_DAYS_MAX);
 }
 
 static bool field_target(const Client__Request *request, uint64_t target, struct field_fault *ret) {
@@ -157,7 +162,9 @@ static bool field_part(const Command__Part *part, const Command__Part *before, s
 	if (field_name(&part->name, ret))
 		return true;
 	if (part->permits > part->of || (part->permits == 0 && part->of > 0))
-		return FIELD_FAULT(ret, "permits: %u of %u, must be 1 to %u", part->permits, part->of, part->of);
+		return FIELD_FAULT(
+			ret, "permits: cannot acquire %u permits of a semaphore of size %u; expected 1 to its size",
+			part->permits, part->of);
 	if (!before || field_compare(&before->name, &part->name) < 0)
 		return false;
 	return FIELD_FAULT(ret, "parts: the lock names of a request must be sorted and distinct");
@@ -171,14 +178,15 @@ static bool field_take(const Client__Request *request, struct field_fault *ret) 
 	    field_ms("delay_ms", take->delay_ms, ret) || field_ms("hold_ms", take->hold_ms, ret))
 		return true;
 	if (take->n_parts == 0 || take->n_parts > LIMIT_NAMES_MAX)
-		return FIELD_FAULT(ret, "parts: %zu, must be 1 to %d", take->n_parts, LIMIT_NAMES_MAX);
+		return FIELD_FAULT(ret, "parts: the request lists %zu locks; expected 1 to %d", take->n_parts,
+				   LIMIT_NAMES_MAX);
 	for (size_t i = 0; i < take->n_parts; i++) {
 		if (field_part(take->parts[i], i > 0 ? take->parts[i - 1] : NULL, ret))
 			return true;
 		bytes += take->parts[i]->name.len;
 	}
 	if (bytes > LIMIT_NAMES_BYTES_MAX)
-		return FIELD_FAULT(ret, "parts: names total %zu bytes, must be at most %d", bytes,
+		return FIELD_FAULT(ret, "parts: the lock names total %zu bytes; the maximum is %d", bytes,
 				   LIMIT_NAMES_BYTES_MAX);
 	return take->keep && (take->n_parts > 1 || take->parts[0]->of > 1) &&
 	       FIELD_FAULT(ret, "keep: only a single exclusive lock can be cached");
@@ -192,8 +200,8 @@ static bool field_entrust(const Client__Request *request, struct field_fault *re
 	if (entrust->digest.len == 0)
 		return entrust->linger_ms > 0 && FIELD_FAULT(ret, "linger_ms: must be 0 unless the digest field is set");
 	if (entrust->linger_ms < LIMIT_TTL_MS_MIN || entrust->linger_ms > LIMIT_TTL_MS_MAX)
-		return FIELD_FAULT(ret, "linger_ms: %u, must be %d to %d", entrust->linger_ms, LIMIT_TTL_MS_MIN,
-				   LIMIT_TTL_MS_MAX);
+		return FIELD_FAULT(ret, "linger_ms: %u is out of range; expected %d to %d", entrust->linger_ms,
+				   LIMIT_TTL_MS_MIN, LIMIT_TTL_MS_MAX);
 	return field_size("digest", entrust->digest.len, 32, 32, ret);
 }
 
@@ -234,9 +242,9 @@ static bool field_rule(const Record__Rule *rule, struct field_fault *ret) {
 	    field_ms("hold_ms", rule->hold_ms, ret))
 		return true;
 	if (rule->principal.len == 1 && rule->principal.data[0] == '*')
-		return FIELD_FAULT(ret, "principal: * is not allowed; use anybody to match all clients");
+		return FIELD_FAULT(ret, "principal: '*' is not allowed; use 'anybody' to match all clients");
 	if (rule->rights > STATE_MAY_ALL)
-		return FIELD_FAULT(ret, "rights: %u, must be 0 to %d", rule->rights, STATE_MAY_ALL);
+		return FIELD_FAULT(ret, "rights: %u is out of range; expected 0 to %d", rule->rights, STATE_MAY_ALL);
 	return rule->prefix.len > 0 && (rule->sessions > 0 || rule->locks > 0 || rule->waiters > 0) &&
 	       FIELD_FAULT(ret, "sessions, locks, waiters: these limits apply per principal, so the prefix must be "
 				"empty");
@@ -305,8 +313,9 @@ static bool field_read_level(const Client__Request *request, struct field_fault 
 	if (level == CLIENT__READ_LEVEL__LINEARIZABLE)
 		return false;
 	if (!field_is_read(request))
-		return FIELD_FAULT(ret, "read_level: %d, must be 0 except for List, Show and Sessions", level);
-	return (level < 0 || level > max) && FIELD_FAULT(ret, "read_level: %d, must be 0 to %d", level, max);
+		return FIELD_FAULT(ret, "read_level: %d is allowed only in read requests; expected 0", level);
+	return (level < 0 || level > max) &&
+	       FIELD_FAULT(ret, "read_level: %d is out of range; expected 0 to %d", level, max);
 }
 
 /* "host:port", or nothing. */
@@ -330,7 +339,7 @@ static bool field_member_change(const Client__MemberChange *change, struct field
 	if (change->kind < CLIENT__MEMBER_CHANGE__KIND__VOTER || change->kind > CLIENT__MEMBER_CHANGE__KIND__SAME)
 		return FIELD_FAULT(ret, "kind: %d is unknown to this version", (int)change->kind);
 	if (change->priority > UINT8_MAX)
-		return FIELD_FAULT(ret, "priority: %u, must be 0 to %d", change->priority, UINT8_MAX);
+		return FIELD_FAULT(ret, "priority: %u is out of range; expected 0 to %d", change->priority, UINT8_MAX);
 	return field_positive("node", change->node, ret) || field_address("peer_address", &change->peer_address, ret) ||
 	       field_address("client_address", &change->client_address, ret);
 }
@@ -339,7 +348,8 @@ static bool field_change_members(const Client__ChangeMembers *change, struct fie
 	size_t n = change->n_changes;
 
 	if (n == 0 || n > RAFT_MEMBERS_MAX)
-		return FIELD_FAULT(ret, "changes: %zu, must be 1 to %d", n, RAFT_MEMBERS_MAX);
+		return FIELD_FAULT(ret, "changes: the request lists %zu changes; expected 1 to %d", n,
+				   RAFT_MEMBERS_MAX);
 	for (size_t i = 0; i < n; i++) {
 		if (field_member_change(change->changes[i], ret))
 			return true;
@@ -353,7 +363,7 @@ static bool field_change_members(const Client__ChangeMembers *change, struct fie
 
 static bool field_backup(const Client__Backup *backup, struct field_fault *ret) {
 	return backup->backup == 0 && backup->offset > 0 &&
-	       FIELD_FAULT(ret, "offset: %llu, must be 0 for a new backup", (unsigned long long)backup->offset);
+	       FIELD_FAULT(ret, "offset: must be 0 for a new backup, but is %llu", (unsigned long long)backup->offset);
 }
 
 bool field_find_fault(const Client__Request *request, const struct raft_timing *timing, struct field_fault *ret) {

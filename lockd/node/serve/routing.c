@@ -56,10 +56,11 @@ int destination_find(const struct node *node, const struct client *client, const
 	if (!replica && node->n_replicas == 1 && (request->group <= NODE_GROUP_MEMBERS || node_is_blank(node)))
 		replica = node->replicas[0];
 	if (!replica)
-		return ROUTING_FAULT(ret_fault, LOCKD_INVALID, "group: %u, must be 1 to %zu", group, node->n_replicas);
+		return ROUTING_FAULT(ret_fault, LOCKD_INVALID, "group: %u does not exist; expected 1 to %zu", group,
+				     node->n_replicas);
 	if (replica->group != NODE_GROUP_MEMBERS && routing_is_first(request))
 		return ROUTING_FAULT(ret_fault, LOCKD_INVALID,
-				     "group: %u, must be 1: only group 1 accepts this request", group);
+				     "group: only group 1 accepts this request, but it was sent to group %u", group);
 	/* This client would back up only group 1, and a restore from its file would lose the other groups. */
 	if (request->body_case == CLIENT__REQUEST__BODY_BACKUP && node->n_replicas > 1 && !client->follows)
 		return ROUTING_FAULT(ret_fault, LOCKD_INVALID,

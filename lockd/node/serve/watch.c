@@ -212,7 +212,7 @@ static void watch_replay(struct replica *replica, const struct asker *asker, con
 static bool watch_is_refused(struct replica *replica, const struct asker *asker) {
 	if (watch_exists(replica, asker->connection, asker->id)) {
 		client_reply_status(replica->node, asker->connection, asker->id, LOCKD_INVALID,
-				    "this frame id is in use by another observation");
+				    "another watch or observe request on this connection uses the same frame ID");
 		return true;
 	}
 	if (replica->watches.n >= LIMIT_OBSERVERS_MAX) {

@@ -107,8 +107,8 @@ int controller_arrange(struct replica *replica, const Client__Arrange *arrange, 
 	case CLIENT__ARRANGE__KIND__GROW: return controller_grow(replica, arrange->group, ret, ret_fault);
 	case CLIENT__ARRANGE__KIND__MOVE:
 		if (arrange->group > node->n_replicas)
-			return CONTROLLER_FAULT(ret_fault, LOCKD_INVALID, "group: %u, must be 1 to %zu", arrange->group,
-						node->n_replicas);
+			return CONTROLLER_FAULT(ret_fault, LOCKD_INVALID, "group: %u does not exist; expected 1 to %zu",
+						arrange->group, node->n_replicas);
 		for (size_t i = 0; i < arrange->n_slots; i++)
 			groups[arrange->slots[i]] = arrange->group;
 		break;

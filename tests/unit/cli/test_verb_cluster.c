@@ -62,7 +62,8 @@ static void test_verb_cluster__refusals_have_their_exit_status(void **state) {
 
 static void test_verb_cluster__replacing_a_node_by_itself_is_refused(void **state) {
 	(void)state;
-	expect("cluster replace 3 3", EXIT_USAGE, "", "lockctl: cluster replace: OLD and NEW are both node 3\n");
+	expect("cluster replace 3 3", EXIT_USAGE, "",
+	       "lockctl: cluster replace: OLD and NEW are both node 3; give the new node a different ID\n");
 }
 
 static void test_verb_cluster__asks_for_what_the_line_says(void **state) {

@@ -269,8 +269,8 @@ static void test_verb_list__status_shows_what_ails_the_disks(void **state) {
 	expect_disks(" VERSION DISK ", " 0.1.0   ok ", " -       ok, repaired 2 times, last: raft.db is damaged -\n");
 	setenv("FAKE_RESTORING", "1", 1);
 	setenv("FAKE_DISK_FULL", "1", 1);
-	expect_disks(" VERSION DISK ", " 0.1.0   full: requests are refused until there is space -\n",
-		     " -       restoring from the others: raft.db is damaged ");
+	expect_disks(" VERSION DISK ", " 0.1.0   full: requests are refused until there is space    -\n",
+		     " -       restoring from the other nodes: raft.db is damaged ");
 	document = run_json("status --json");
 	nodes = json_object_get(document, "nodes");
 	assert_true(json_is_true(json_object_get(json_array_get(nodes, 0), "disk_full")));

@@ -110,7 +110,7 @@ static void test_endpoint__refuses_another_protocol(void **test) {
 	assert_non_null(strstr(refusal(&manner), "refused: no common protocol version"));
 	manner.hello_status = LOCKD_OK;
 	manner.protocol = 9;
-	assert_non_null(strstr(refusal(&manner), "no common protocol version: the node chose version 9"));
+	assert_non_null(strstr(refusal(&manner), "no common protocol version: the node chose protocol version 9"));
 }
 
 static void test_endpoint__refuses_a_node_that_says_wrong_cluster(void **test) {

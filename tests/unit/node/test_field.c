@@ -28,7 +28,8 @@ static void test_field__asks_for_a_ttl_that_outlives_elections(void **unused) {
 	assert_string_equal(fault_of_open(2999, &usual), "ttl_ms: 2999 is below this cluster's minimum TTL of 3000 ms");
 	assert_string_equal(fault_of_open(3000, &usual), "");
 	assert_string_equal(fault_of_open(LIMIT_TTL_MS_MAX, &usual), "");
-	assert_string_equal(fault_of_open(LIMIT_TTL_MS_MAX + 1, &usual), "ttl_ms: 86400001, must be 3000 to 86400000");
+	assert_string_equal(fault_of_open(LIMIT_TTL_MS_MAX + 1, &usual),
+			    "ttl_ms: 86400001 is out of range; expected 3000 to 86400000");
 
 	/* 3 · (2 · 3000 + 300) */
 	assert_string_equal(fault_of_open(18899, &wide), "ttl_ms: 18899 is below this cluster's minimum TTL of 18900 ms");
@@ -67,15 +68,15 @@ static void test_field__takes_a_read_level_for_reads_only(void **unused) {
 
 	(void)unused;
 	for (size_t i = 0; i < 3; i++) {
-		assert_string_equal(fault_of_level(3, reads[i]), "read_level: 3, must be 0 to 2");
-		assert_string_equal(fault_of_level(-1, reads[i]), "read_level: -1, must be 0 to 2");
+		assert_string_equal(fault_of_level(3, reads[i]), "read_level: 3 is out of range; expected 0 to 2");
+		assert_string_equal(fault_of_level(-1, reads[i]), "read_level: -1 is out of range; expected 0 to 2");
 		for (int level = 0; level <= 2; level++)
 			assert_string_equal(fault_of_level(level, reads[i]), "");
 	}
 	assert_string_equal(fault_of_level(1, CLIENT__REQUEST__BODY_OBSERVE),
-			    "read_level: 1, must be 0 except for List, Show and Sessions");
+			    "read_level: 1 is allowed only in read requests; expected 0");
 	assert_string_equal(fault_of_level(2, CLIENT__REQUEST__BODY_STATUS),
-			    "read_level: 2, must be 0 except for List, Show and Sessions");
+			    "read_level: 2 is allowed only in read requests; expected 0");
 	assert_string_equal(fault_of_level(0, CLIENT__REQUEST__BODY_OBSERVE), "");
 }
 

@@ -217,7 +217,7 @@ static void test_groups__all_tell_an_older_copy(void **unused) {
 	assert_null(node_judge_memory(judge, peer, &store, &second));
 	second.further[0].last--;
 	assert_string_equal(node_judge_memory(judge, peer, &store, &second),
-			    "it has acknowledged entries that are not stored");
+			    "log entries that it acknowledged earlier are missing from its disk");
 	second.n_further = 0;
 	assert_string_equal(node_judge_memory(judge, peer, &store, &second),
 			    "its stored term is older than a term that it reported earlier");
@@ -448,14 +448,14 @@ static void test_groups__that_do_not_exist_are_refused(void **unused) {
 	request.body_case = CLIENT__REQUEST__BODY_SESSIONS;
 	request.sessions = &sessions;
 	request.group = GROUPS + 1;
-	assert_invalid(&cluster, 1, &request, "group: 4, must be 1 to 3");
+	assert_invalid(&cluster, 1, &request, "group: 4 does not exist; expected 1 to 3");
 	one.node = 2;
 	change.n_changes = 1;
 	change.changes = list;
 	request.body_case = CLIENT__REQUEST__BODY_CHANGE_MEMBERS;
 	request.change_members = &change;
 	request.group = 2;
-	assert_invalid(&cluster, 1, &request, "group: 2, must be 1: only group 1 accepts this request");
+	assert_invalid(&cluster, 1, &request, "group: only group 1 accepts this request, but it was sent to group 2");
 	request.group = 0;
 	request.body_case = CLIENT__REQUEST__BODY_BACKUP;
 	request.backup = &backup;

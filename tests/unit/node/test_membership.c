@@ -96,10 +96,10 @@ static void test_membership__refuses_fields_that_make_no_sense(void **unused) {
 	CHANGE(&cluster, leader, 6, PRIORITY(1, 256));
 	CHANGE(&cluster, leader, 7, PRIORITY(9, 1));
 	cluster_settle(&cluster);
-	assert_refused(&cluster, leader, 1, LOCKD_INVALID, "changes: 0");
-	assert_refused(&cluster, leader, 2, LOCKD_INVALID, "changes: 17");
+	assert_refused(&cluster, leader, 1, LOCKD_INVALID, "changes: the request lists 0 changes");
+	assert_refused(&cluster, leader, 2, LOCKD_INVALID, "changes: the request lists 17 changes");
 	assert_refused(&cluster, leader, 3, LOCKD_INVALID, "node 1 is listed twice");
-	assert_refused(&cluster, leader, 4, LOCKD_INVALID, "node: 0");
+	assert_refused(&cluster, leader, 4, LOCKD_INVALID, "node: must be greater than 0");
 	assert_refused(&cluster, leader, 5, LOCKD_INVALID, "kind: 4");
 	assert_refused(&cluster, leader, 6, LOCKD_INVALID, "priority: 256");
 	assert_refused(&cluster, leader, 7, LOCKD_INVALID, "node 9 is not a member");
@@ -146,7 +146,7 @@ static void test_membership__leaves_at_least_one_voter(void **unused) {
 	CHANGE(&cluster, leader, 2, ABSENT(1));
 	cluster_settle(&cluster);
 	assert_refused(&cluster, leader, 2, LOCKD_UNSETTLED, "");
-	assert_refused(&cluster, leader, 1, LOCKD_NOT_READY, "no voter would be left");
+	assert_refused(&cluster, leader, 1, LOCKD_NOT_READY, "the change would leave the cluster without a voter");
 	cluster_deinit(&cluster);
 }
 
@@ -162,7 +162,8 @@ static void test_membership__needs_a_majority_of_the_voters_to_be(void **unused)
 	cluster_advance(&cluster, SECOND);
 	CHANGE(&cluster, leader, 1, ABSENT(other));
 	cluster_advance(&cluster, 2 * SECOND);
-	assert_refused(&cluster, leader, 1, LOCKD_NOT_READY, "only 1 of the 2 future voters responds");
+	assert_refused(&cluster, leader, 1, LOCKD_NOT_READY,
+		       "the change needs a majority of the future voters, but only 1 of 2 responds");
 	cluster_deinit(&cluster);
 }
 
@@ -203,7 +204,7 @@ static void test_membership__has_a_largest_cluster(void **unused) {
 	}
 	cluster_send_change(&cluster, leader, leader, 1, changes, LIMIT_NODES_MAX - 3 + 1);
 	cluster_settle(&cluster);
-	assert_refused(&cluster, leader, 1, LOCKD_LIMIT, "10 members exceed the limit of 9");
+	assert_refused(&cluster, leader, 1, LOCKD_LIMIT, "the cluster would have 10 members; the maximum is 9");
 	cluster_send_change(&cluster, leader, leader, 2, changes, RAFT_MEMBERS_MAX);
 	cluster_settle(&cluster);
 	assert_refused(&cluster, leader, 2, LOCKD_LIMIT, "more than 9 members");

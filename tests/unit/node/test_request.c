@@ -152,8 +152,8 @@ static void test_request__names_the_field_that_is_out_of_range(void **unused) {
 	cluster_request(&cluster, 1, 5, 9, &empty);
 	cluster_settle(&cluster);
 	assert_refused(&cluster, 5, 1, "ttl_ms: 2999 is below this cluster's minimum TTL of 3000 ms");
-	assert_refused(&cluster, 5, 2, "name: 0 bytes, must be 1 to 512");
-	assert_refused(&cluster, 5, 3, "name: 513 bytes");
+	assert_refused(&cluster, 5, 2, "name: must be 1 to 512 bytes long, but is 0");
+	assert_refused(&cluster, 5, 3, "name: must be 1 to 512 bytes long, but is 513");
 	assert_refused(&cluster, 5, 4, "name: must be UTF-8");
 	assert_refused(&cluster, 5, 5, "sequence");
 	assert_refused(&cluster, 5, 6, "session: missing");

@@ -84,12 +84,12 @@ static void test_testimony__a_disk_that_lost_entries_is_found_out(void **unused)
 	assert_true(memory.last > 1);
 	memory.last--;
 	assert_string_equal(judge(&cluster, &memory, follower(&cluster)),
-			    "it has acknowledged entries that are not stored");
+			    "log entries that it acknowledged earlier are missing from its disk");
 	/* It stays so, however often it is started. */
 	memory.boot_count = 9;
 	memory.boot = 209;
 	assert_string_equal(judge(&cluster, &memory, follower(&cluster)),
-			    "it has acknowledged entries that are not stored");
+			    "log entries that it acknowledged earlier are missing from its disk");
 	cluster_deinit(&cluster);
 }
 
@@ -103,10 +103,10 @@ static void test_testimony__a_disk_that_lost_its_vote_or_term_is_found_out(void 
 	assert_int_equal(memory.vote, cluster_leader(&cluster));
 	memory.vote = 0;
 	assert_string_equal(judge(&cluster, &memory, follower(&cluster)),
-			    "it has cast a vote that is not stored");
+			    "a vote that it cast earlier is missing from its disk");
 	memory.vote = follower(&cluster);
 	assert_string_equal(judge(&cluster, &memory, follower(&cluster)),
-			    "it has cast a vote that is not stored");
+			    "a vote that it cast earlier is missing from its disk");
 	memory.vote = cluster_leader(&cluster);
 	memory.term--;
 	assert_string_equal(judge(&cluster, &memory, follower(&cluster)),

@@ -66,7 +66,7 @@ static void test_hello__refuses_its_own_number(void **state) {
 static void test_hello__refuses_a_call_for_somebody_else(void **state) {
 	(void)state;
 	theirs.to = 3;
-	assert_refused(true, LOCKD_WRONG_CLUSTER, "node 1 answers at the address of node 3");
+	assert_refused(true, LOCKD_WRONG_CLUSTER, "node 1 answers at the address of node 3: check the peer addresses");
 }
 
 static void test_hello__refuses_an_unknown_node_while_nobody_is_founded(void **state) {

@@ -148,7 +148,8 @@ static void test_config__rejects_peers(void **state) {
 	assert_file_error("peer = 1 a:1 b:2\npeer = 2 a:1 d:2\n",
 			  FILE_NAME ":2: peer = 2 a:1 d:2: this peer address is listed twice");
 	assert_file_error("node = 3\npeer = 1 a:1 b:2\npeer = 2 c:1 d:2\n",
-			  FILE_NAME ":1: node = 3: the list of peers does not include this node");
+			  FILE_NAME ":1: node = 3: the list of peers does not include this node; add a peer line for "
+				    "it, or correct the node ID");
 }
 
 static void test_config__rejects_more_peers_than_a_cluster_has(void **state) {

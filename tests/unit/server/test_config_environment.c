@@ -123,8 +123,8 @@ static void test_config_environment__takes_the_node_id_from_the_host_name(void *
 	assert_int_equal(parse(LIST("LOCKD_CONF_NODE=ordinal"), NULL), 0);
 	assert_int_equal(config.node.node, 12);
 	assert_int_equal(parse(LIST("LOCKD_CONF_NODE=ordinal"), LIST("--peer", "11 a:1 a:2")), -1);
-	assert_string_equal(error.text,
-			    "LOCKD_CONF_NODE=ordinal (ID 12): the list of peers does not include this node");
+	assert_string_equal(error.text, "LOCKD_CONF_NODE=ordinal (ID 12): the list of peers does not include this "
+					"node; add a peer line for it, or correct the node ID");
 }
 
 int main(void) {
