@@ -28,7 +28,7 @@ install(FILES completion/_lockctl DESTINATION ${LOCKD_ZSH_COMPLETION_DIR})
 install(FILES completion/lockctl.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)
 
 # lockctl cert is a separate program, so that lockctl starts without loading OpenSSL.
-add_executable(lockctl-cert cert/authority.c cert/certificate.c cert/files.c cert/hosts.c cert/main.c)
+add_executable(lockctl-cert cert/authority.c cert/certificate.c cert/pem_files.c cert/hosts.c cert/main.c)
 target_compile_definitions(lockctl-cert PRIVATE _GNU_SOURCE)
 target_link_libraries(lockctl-cert PRIVATE cli lockd-client PkgConfig::OPENSSL)
 file(RELATIVE_PATH libexec_to_lib ${CMAKE_INSTALL_FULL_LIBEXECDIR}/lockd ${CMAKE_INSTALL_FULL_LIBDIR})
@@ -37,7 +37,7 @@ set_target_properties(lockctl-cert PROPERTIES
 install(TARGETS lockctl-cert RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/lockd)
 
 # lockctl top is a separate program, so that lockctl starts without loading ncurses.
-add_library(top OBJECT top/draw_text.c top/poller.c top/ranking.c top/model.c top/screen.c)
+add_library(top OBJECT top/display_text.c top/poller.c top/ranking.c top/model.c top/screen.c)
 target_compile_definitions(top PRIVATE _GNU_SOURCE)
 target_link_libraries(top PUBLIC cli PkgConfig::NCURSES)
 add_executable(lockctl-top top/main.c)
@@ -52,12 +52,12 @@ install(TARGETS lockctl-top RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/lock
 # not support static programs.
 if(SYSTEMD_FOUND)
   add_executable(lockctl-singleton singleton/cgroup.c singleton/fence.c singleton/gate.c singleton/holder.c
-                                   singleton/main.c singleton/runtime.c singleton/systemd.c)
+                                   singleton/main.c singleton/runtime_files.c singleton/systemd.c)
   target_compile_definitions(lockctl-singleton PRIVATE _GNU_SOURCE)
   target_link_libraries(lockctl-singleton PRIVATE cli lockd-client PkgConfig::SYSTEMD)
   set_target_properties(lockctl-singleton PROPERTIES INSTALL_RPATH "$ORIGIN/${libexec_to_lib}")
 
-  add_executable(lockctl-gate singleton/launcher.c)
+  add_executable(lockctl-gate singleton/gate_launcher.c)
   target_compile_definitions(lockctl-gate PRIVATE _GNU_SOURCE)
   target_include_directories(lockctl-gate PRIVATE ${PROJECT_SOURCE_DIR})
   if(NOT LOCKD_SANITIZE)

@@ -21,11 +21,11 @@ for release in bookworm trixie; do run_test tests/platforms/debian.sh $release; 
 run_test tests/integration/packages.sh .
 run_test tests/containers/run.sh .
 run_test tests/integration/pip.sh build/release .
-run_test tests/integration/client_dependencies.sh build/release . bookworm
-run_test tests/integration/client_dependencies.sh build/release . trixie
-run_test tests/integration/singletons.sh build/release . 20
-run_test tests/web/lists.sh build/release 200000
-run_test tests/web/election.sh build/release . node go java
+run_test tests/integration/minimal_client_build.sh build/release . bookworm
+run_test tests/integration/minimal_client_build.sh build/release . trixie
+run_test tests/integration/singleton_failover.sh build/release . 20
+run_test tests/web/lock_cache.sh build/release 200000
+run_test tests/web/election_examples.sh build/release . node go java
 tests/integration/tls_connection_storm.sh "$PWD/build/release" 3000
 tests/integration/groups_move.sh "$PWD/build/release" 6
 build release tests

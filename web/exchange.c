@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/exchange.h"
 #include "web/base/asset.h"
-#include "web/base/bounds.h"
+#include "web/base/limits.h"
 #include "web/http/connections.h"
 #include "web/http/origin_check.h"
 #include "web/http/request.h"
-#include "web/http/user.h"
+#include "web/http/user_auth.h"
 #include "web/route.h"
 #include "web/scheduler.h"
 

@@ -9,7 +9,7 @@
 #include "web/cache/node_poller.h"
 #include "web/handlers/session.h"
 #include "web/http/connections.h"
-#include "web/http/user.h"
+#include "web/http/user_auth.h"
 #include "web/scheduler.h"
 #include "web/server.h"
 

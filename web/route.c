@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/route.h"
-#include "web/base/bounds.h"
+#include "web/base/limits.h"
 #include "web/handlers/events.h"
 #include "web/handlers/lease.h"
 #include "web/handlers/read.h"

@@ -3,7 +3,7 @@
 #ifndef WEB_ROUTE_H
 #define WEB_ROUTE_H
 
-#include "web/http/schema.h"
+#include "web/http/route_schema.h"
 
 /* Returns NULL if no route has this path. */
 const struct route *route_find(const char *path);

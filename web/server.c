@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/server.h"
 #include "cli/base/report.h"
-#include "web/base/bounds.h"
 #include "web/base/file_watch.h"
+#include "web/base/limits.h"
 #include "web/base/log.h"
 #include "web/base/options.h"
 #include "web/exchange.h"
 #include "web/http/connections.h"
-#include "web/http/https.h"
+#include "web/http/https_files.h"
 #include "web/http/listen_socket.h"
 #include "web/scheduler.h"
 

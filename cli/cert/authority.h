@@ -17,7 +17,7 @@
 #define CLI_CERT_AUTHORITY_H
 
 #include "cli/cert/certificate.h"
-#include "cli/cert/files.h"
+#include "cli/cert/pem_files.h"
 
 struct authority {
 	char folder[PATH_BYTES_MAX];

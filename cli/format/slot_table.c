@@ -109,7 +109,7 @@ static json_t *rest_document(const struct lockd_layout *layout, const char *name
 			(void)json_array_append_new(hindered, slot_document(layout, i));
 	return json_pack("{s:b, s:I, s:I, s:I, s:o, s:s*, s:o*}", "settled", layout->settled, "copies",
 			 (json_int_t)layout->copies, "moves", (json_int_t)layout->moves, "due",
-			 (json_int_t)layout_count_due(layout), "hindered", hindered, "name", name, "place",
+			 (json_int_t)slot_table_count_due(layout), "hindered", hindered, "name", name, "place",
 			 name ? slot_document(layout, lockd_slot_of(name)) : NULL);
 }
 
@@ -122,7 +122,7 @@ static bool has_same_voters(const struct lockd_layout *layout) {
 	return true;
 }
 
-int layout_print(const struct lockd_layout *layout, const char *name, const struct arguments *arguments) {
+int slot_table_print(const struct lockd_layout *layout, const char *name, const struct arguments *arguments) {
 	const struct lockd_slot *slot = name ? layout->slots[lockd_slot_of(name)] : NULL;
 	bool json = arguments_given(arguments, OPTION_JSON);
 	struct table table;
@@ -141,7 +141,7 @@ int layout_print(const struct lockd_layout *layout, const char *name, const stru
 	table_hide(&table, "ranges");
 	if (has_same_voters(layout))
 		table_hide(&table, "voters");
-	if (layout_count_due(layout) == 0) {
+	if (slot_table_count_due(layout) == 0) {
 		table_hide(&table, "coming");
 		table_hide(&table, "going");
 	}
@@ -150,7 +150,7 @@ int layout_print(const struct lockd_layout *layout, const char *name, const stru
 	return table_print(&table);
 }
 
-size_t layout_count_due(const struct lockd_layout *layout) {
+size_t slot_table_count_due(const struct lockd_layout *layout) {
 	size_t n = 0;
 
 	for (size_t i = 0; i < LOCKD_SLOTS; i++)
@@ -158,7 +158,7 @@ size_t layout_count_due(const struct lockd_layout *layout) {
 	return n;
 }
 
-size_t layout_report_hindered(const struct lockd_layout *layout, const struct slots *among, const char *verb) {
+size_t slot_table_report_hindered(const struct lockd_layout *layout, const struct slots *among, const char *verb) {
 	bool needs_quorum = false;
 	size_t all = 0;
 

@@ -6,12 +6,12 @@
 #include "cli/args/arguments.h"
 
 /* Prints one row per group, or only that of the named lock's group. Returns 0 or an exit status. */
-int layout_print(const struct lockd_layout *layout, const char *name, const struct arguments *arguments);
+int slot_table_print(const struct lockd_layout *layout, const char *name, const struct arguments *arguments);
 
 /* Returns the number of slots that still have to move. */
-size_t layout_count_due(const struct lockd_layout *layout);
+size_t slot_table_count_due(const struct lockd_layout *layout);
 
 /* Reports the slots that could not be moved, with cause and remedy, and returns their number. NULL: all slots. */
-size_t layout_report_hindered(const struct lockd_layout *layout, const struct slots *among, const char *verb);
+size_t slot_table_report_hindered(const struct lockd_layout *layout, const struct slots *among, const char *verb);
 
 #endif

@@ -13,7 +13,7 @@
 #include "cli/output/document.h"
 #include "cli/base/duration.h"
 #include "cli/base/escape.h"
-#include "cli/run/notify.h"
+#include "cli/run/systemd_notify.h"
 #include "cli/base/report.h"
 #include "cli/format/recovery_status.h"
 

@@ -21,7 +21,7 @@
 #define CLI_RUN_JOB_H
 
 #include "cli/run/child.h"
-#include "cli/run/lease.h"
+#include "cli/run/lease_monitor.h"
 
 /* Runs the command under the lease. `wake_fd` becomes readable when the lease needs checking. Returns lockctl's exit
  * status, and sets *ret_signal to the signal that killed the command, or 0. */

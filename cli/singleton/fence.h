@@ -3,7 +3,7 @@
 #ifndef CLI_SINGLETON_FENCE_H
 #define CLI_SINGLETON_FENCE_H
 
-#include "cli/singleton/runtime.h"
+#include "cli/singleton/runtime_files.h"
 
 #include <sys/types.h>
 

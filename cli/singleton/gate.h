@@ -3,7 +3,7 @@
 #ifndef CLI_SINGLETON_GATE_H
 #define CLI_SINGLETON_GATE_H
 
-#include "cli/singleton/runtime.h"
+#include "cli/singleton/runtime_files.h"
 
 /* ExecCondition=: starts the holder if necessary, and waits briefly for the lock. Without the lock, systemd skips the
  * start, and the holder repeats it later. `options` are those of `lockctl singleton`, followed by NULL. */

@@ -5,7 +5,7 @@
 #include "cli/base/report.h"
 #include "cli/base/signals.h"
 #include "cli/run/hold.h"
-#include "cli/run/lease.h"
+#include "cli/run/lease_monitor.h"
 #include "cli/singleton/cgroup.h"
 #include "cli/singleton/fence.h"
 #include "cli/singleton/systemd.h"

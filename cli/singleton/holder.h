@@ -4,7 +4,7 @@
 #ifndef CLI_SINGLETON_HOLDER_H
 #define CLI_SINGLETON_HOLDER_H
 
-#include "cli/singleton/runtime.h"
+#include "cli/singleton/runtime_files.h"
 
 /* Returns 0 if the service has ended by itself or was stopped through systemd; its own Restart= then decides whether
  * this host queues again. With any other status, systemd restarts the holder. */

@@ -7,8 +7,8 @@
 #include "cli/base/duration.h"
 #include "cli/base/holder_process.h"
 #include "cli/base/report.h"
-#include "cli/output/partial.h"
-#include "cli/top/draw_text.h"
+#include "cli/output/partial_list.h"
+#include "cli/top/display_text.h"
 
 #include <inttypes.h>
 #include <langinfo.h>

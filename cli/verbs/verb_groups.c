@@ -34,11 +34,11 @@ int verb_cluster_groups(const struct arguments *arguments) {
 	if (status) {
 		r = report_status(client, arguments->verb->name, status);
 	} else {
-		r = layout_print(layout, name, arguments);
+		r = slot_table_print(layout, name, arguments);
 		if (name)
 			one.has[lockd_slot_of(name)] = true;
 		if (!arguments_given(arguments, OPTION_JSON))
-			(void)layout_report_hindered(layout, name ? &one : NULL, arguments->verb->name);
+			(void)slot_table_report_hindered(layout, name ? &one : NULL, arguments->verb->name);
 		lockd_layout_free(layout);
 	}
 	lockd_close(client);
@@ -128,12 +128,12 @@ static int arrange(const struct arguments *arguments, const struct slots *named,
 		return r;
 	}
 
-	r = layout_print(layout, NULL, arguments);
+	r = slot_table_print(layout, NULL, arguments);
 	if (!r && !is_complete(layout, named)) {
-		(void)layout_report_hindered(layout, named, verb);
+		(void)slot_table_report_hindered(layout, named, verb);
 		report("%s: timed out without progress (pending moves: %zu); the change continues when every group has "
 		       "a leader; see 'lockctl status'",
-		       verb, layout_count_due(layout));
+		       verb, slot_table_count_due(layout));
 		r = EXIT_UNREACHABLE;
 	}
 	if (!r && judge)
@@ -171,7 +171,7 @@ static int judge_move(const struct lockd_layout *layout, const struct arguments 
 		elsewhere.has[i] &= layout->slots[i]->group != arguments->to;
 		unhindered.has[i] = elsewhere.has[i] && !layout->slots[i]->hindrance;
 	}
-	hindered = layout_report_hindered(layout, &elsewhere, arguments->verb->name);
+	hindered = slot_table_report_hindered(layout, &elsewhere, arguments->verb->name);
 	n = slots_format(&unhindered, text, sizeof text);
 	if (n > 0)
 		report("cluster move: slot%s %s ended up in another group: either another move ran concurrently, "
@@ -192,7 +192,7 @@ static enum lockd_status ask_balance(struct lockd_client *client, const struct a
 }
 
 static int judge_balance(const struct lockd_layout *layout, const struct arguments *arguments) {
-	return layout_report_hindered(layout, NULL, arguments->verb->name) > 0 ? EXIT_NOT_ACQUIRED : 0;
+	return slot_table_report_hindered(layout, NULL, arguments->verb->name) > 0 ? EXIT_NOT_ACQUIRED : 0;
 }
 
 int verb_cluster_balance(const struct arguments *arguments) {

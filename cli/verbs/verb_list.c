@@ -8,7 +8,7 @@
 #include "cli/base/duration.h"
 #include "cli/base/report.h"
 #include "cli/format/show.h"
-#include "cli/output/partial.h"
+#include "cli/output/partial_list.h"
 #include "cli/output/table.h"
 #include "cli/base/escape.h"
 

@@ -4,7 +4,7 @@
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
 #include "cli/base/report.h"
-#include "cli/output/partial.h"
+#include "cli/output/partial_list.h"
 #include "cli/output/table.h"
 
 static const struct column columns[] = {

@@ -7,7 +7,7 @@
 #include "cli/base/escape.h"
 #include "cli/base/report.h"
 #include "cli/base/singleton_names.h"
-#include "cli/verbs/singleton_unit.h"
+#include "cli/verbs/singleton_unit_check.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -5,7 +5,7 @@
 #include "cli/format/tls_status.h"
 #include "cli/format/disk.h"
 #include "cli/output/document.h"
-#include "cli/format/group_status.h"
+#include "cli/format/status_groups.h"
 #include "cli/format/machine.h"
 #include "cli/format/recovery_status.h"
 #include "cli/base/cluster_summary.h"

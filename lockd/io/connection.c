@@ -5,7 +5,7 @@
 #include "clock.h"
 #include "metrics.h"
 #include "net/url.h"
-#include "user.h"
+#include "local_user.h"
 
 #include <assert.h>
 #include <errno.h>

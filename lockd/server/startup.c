@@ -3,12 +3,12 @@
 #include "address_check.h"
 #include "api/limits.h"
 #include "cluster_check.h"
+#include "hostname_wait.h"
 #include "lockd/io/clock.h"
 #include "lockd/io/fatal.h"
 #include "lockd/io/log.h"
 #include "lockd/io/notify.h"
 #include "loop_state.h"
-#include "name_wait.h"
 #include "repair.h"
 #include "tls_setup.h"
 
@@ -54,7 +54,7 @@ static int bind_listener(struct loop *loop, struct listener *listener, const cha
 		return loop_fail(error,
 				 "cannot listen on %s: the path exists and is not a socket; choose another path (%s)",
 				 address, key);
-	r = *address ? name_wait_listen(&loop->config, listener, address, &loop->inbox) : 0;
+	r = *address ? hostname_wait_listen(&loop->config, listener, address, &loop->inbox) : 0;
 	if (r == 0 || r == -EINTR)
 		return r;
 	return loop_fail(error, "cannot listen on %s: %s; %s (%s)", address, error_text(r),

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Applies the manifests to a real API server on loopback. The real controllers create, update and protect the pods,
-and kubelet.py runs them."""
+and fake_kubelet.py runs them."""
 import os
 import re
 import secrets
@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Callable
 
 from client import Client
-from kubelet import API, Kubelet, search_path
+from fake_kubelet import API, Kubelet, search_path
 from runtime import GATEWAY, Runtime, eventually, run
 
 NAMESPACE = "locks"

@@ -74,7 +74,8 @@ void target_run(const uint8_t *bytes, size_t n) {
 
 static size_t make_command(struct prng *prng, uint64_t sequence, uint8_t *out, size_t room) {
 	static const uint64_t revisions[] = {2 << 16, 3 << 16, 4 << 16, (4 << 16) + 1, (4 << 16) + 2, TERM};
-	static const struct schema_numbers numbers = {.numbers = revisions, .n = sizeof revisions / sizeof *revisions};
+	static const struct random_message_numbers numbers = {.numbers = revisions,
+							      .n = sizeof revisions / sizeof *revisions};
 	Command__Command command = COMMAND__COMMAND__INIT;
 	Command__SessionId session = COMMAND__SESSION_ID__INIT;
 	size_t n;
@@ -88,7 +89,7 @@ static size_t make_command(struct prng *prng, uint64_t sequence, uint8_t *out, s
 		command.floor = 1;
 	}
 	n = command__command__pack(&command, out);
-	return n + schema_make_body(prng, &command__command__descriptor, &numbers, out + n, room - n);
+	return n + random_message_make_body(prng, &command__command__descriptor, &numbers, out + n, room - n);
 }
 
 size_t target_make(struct prng *prng, uint8_t *out, size_t room) {

@@ -10,7 +10,7 @@ enum { DEPTH_MAX = 6, VARINT_BYTES_MAX = 10 };
 
 struct maker {
 	struct prng *prng;
-	const struct schema_numbers *numbers;
+	const struct random_message_numbers *numbers;
 };
 
 struct output {
@@ -138,8 +138,8 @@ static void make(struct maker *maker, const ProtobufCMessageDescriptor *schema, 
 	}
 }
 
-size_t schema_make(struct prng *prng, const ProtobufCMessageDescriptor *schema, const struct schema_numbers *numbers,
-		   uint8_t *out, size_t room) {
+size_t random_message_make(struct prng *prng, const ProtobufCMessageDescriptor *schema,
+			   const struct random_message_numbers *numbers, uint8_t *out, size_t room) {
 	struct maker maker = {.prng = prng, .numbers = numbers};
 	struct output output = {.bytes = out, .room = room};
 
@@ -147,8 +147,8 @@ size_t schema_make(struct prng *prng, const ProtobufCMessageDescriptor *schema, 
 	return output.n;
 }
 
-size_t schema_make_body(struct prng *prng, const ProtobufCMessageDescriptor *schema,
-			const struct schema_numbers *numbers, uint8_t *out, size_t room) {
+size_t random_message_make_body(struct prng *prng, const ProtobufCMessageDescriptor *schema,
+				const struct random_message_numbers *numbers, uint8_t *out, size_t room) {
 	struct maker maker = {.prng = prng, .numbers = numbers};
 	struct output output = {.bytes = out, .room = room};
 

@@ -252,10 +252,10 @@ static size_t make_greeting(uint8_t *out) {
 
 /* Often appends the status OK, which overrides the random status because the last value of a protobuf field wins. */
 static size_t make_reply(struct prng *prng, uint8_t *out, size_t room) {
-	static const struct schema_numbers numbers;
+	static const struct random_message_numbers numbers;
 	bool event = prng_chance(prng, 300000);
-	size_t n = schema_make(prng, event ? &client__event__descriptor : &client__reply__descriptor, &numbers,
-			       out + FRAME_HEADER_BYTES, room);
+	size_t n = random_message_make(prng, event ? &client__event__descriptor : &client__reply__descriptor, &numbers,
+				       out + FRAME_HEADER_BYTES, room);
 
 	if (!event && prng_chance(prng, 600000)) {
 		out[FRAME_HEADER_BYTES + n++] = 1 << 3;

@@ -69,7 +69,7 @@ static void seal(struct stream *stream, uint8_t type, uint64_t id, size_t body_b
 }
 
 /* Returns the revisions of the next log entries, which become the IDs of new sessions. */
-static struct schema_numbers likely_sessions(void) {
+static struct random_message_numbers likely_sessions(void) {
 	static uint64_t numbers[12];
 	struct cluster cluster;
 	uint64_t first;
@@ -83,7 +83,7 @@ static struct schema_numbers likely_sessions(void) {
 		for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
 			numbers[i] = first + ((uint64_t)i << 16);
 	}
-	return (struct schema_numbers){.numbers = numbers, .n = sizeof numbers / sizeof *numbers};
+	return (struct random_message_numbers){.numbers = numbers, .n = sizeof numbers / sizeof *numbers};
 }
 
 static size_t make_open(uint8_t *out, uint8_t nonce) {
@@ -101,7 +101,7 @@ static size_t make_open(uint8_t *out, uint8_t nonce) {
 
 /* Writes a request with a plausible session and a random body. */
 static size_t make_request(struct prng *prng, uint64_t sequence, uint8_t *out, size_t room) {
-	struct schema_numbers sessions = likely_sessions();
+	struct random_message_numbers sessions = likely_sessions();
 	Client__Request request = CLIENT__REQUEST__INIT;
 	Client__SessionId session = CLIENT__SESSION_ID__INIT;
 	size_t n;
@@ -113,7 +113,7 @@ static size_t make_request(struct prng *prng, uint64_t sequence, uint8_t *out, s
 	request.sequence = sequence;
 	request.floor = 1;
 	n = client__request__pack(&request, out);
-	return n + schema_make_body(prng, &client__request__descriptor, &sessions, out + n, room - n);
+	return n + random_message_make_body(prng, &client__request__descriptor, &sessions, out + n, room - n);
 }
 
 size_t target_make(struct prng *prng, uint8_t *out, size_t room) {

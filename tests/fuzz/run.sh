@@ -11,7 +11,7 @@ seconds=${1:-600}
 	echo "usage: tests/fuzz/run.sh [SECONDS [TARGET…]]" >&2
 	exit 64
 }
-known=$(sed -n 's/^fuzz_target(\([a-z]*\).*/\1/p' tests/fuzz/CMakeLists.txt)
+known=$(sed -n 's/^fuzz_target(\([a-z_]*\).*/\1/p' tests/fuzz/CMakeLists.txt)
 targets=("${@:2}")
 [ ${#targets[@]} -gt 0 ] || mapfile -t targets <<<"$known"
 for target in "${targets[@]}"; do

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # readme.sh BUILD SOURCE: installs BUILD and runs the commands in README.md in order, starting at "A first lock".
-. "$(dirname "$0")/typed.bash"
+. "$(dirname "$0")/doc_commands.bash"
 build=$(realpath "$1") source=$(realpath "$2")
-typed_alone "$(realpath "$0")" "$build" "$source"
-typed_install "$build"
+doc_isolate "$(realpath "$0")" "$build" "$source"
+doc_install "$build"
 
-typed_commands "$source/README.md" "## A first lock" >typed
+doc_commands "$source/README.md" "## A first lock" >typed
 [ "$(grep -c . typed)" -ge 10 ] || fail "README.md shows no commands"
 ln -s "$source/examples" examples
 timeout 60 bash -ex typed >out 2>&1 </dev/null || fail "a command of README.md ends with $?"

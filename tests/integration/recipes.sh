@@ -2,10 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 # recipes.sh BUILD SOURCE: runs the commands of each page in docs/recipes against a single node, and checks that the
 # output is as the page describes.
-. "$(dirname "$0")/typed.bash"
+. "$(dirname "$0")/doc_commands.bash"
 build=$(realpath "$1") source=$(realpath "$2")
-typed_alone "$(realpath "$0")" "$build" "$source"
-typed_install "$build"
+doc_isolate "$(realpath "$0")" "$build" "$source"
+doc_install "$build"
 
 /usr/local/sbin/lockd 2>lockd.log &
 lockctl lock ready --wait 10s -- true || fail "no cluster"
@@ -13,7 +13,7 @@ ln -s "$source/examples" examples
 
 # follow PAGE: runs the page's commands in order, and writes their output to ./out.
 follow() {
-	typed_commands "$source/docs/recipes/$1.md" >"$1.typed"
+	doc_commands "$source/docs/recipes/$1.md" >"$1.typed"
 	[ "$(grep -c . "$1.typed")" -ge 3 ] || fail "$1 shows no commands"
 	echo wait >>"$1.typed"
 	timeout 60 bash -e -o pipefail "$1.typed" >out 2>&1 </dev/null || fail "a command of $1 ends with $?"

@@ -2,12 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # security_manual.sh BUILD SOURCE: runs the commands in docs/SECURITY.md, which enable TLS in a running cluster. Checks
 # that no lock is lost, and that a client without a certificate is rejected afterwards.
-. "$(dirname "$0")/typed.bash"
+. "$(dirname "$0")/doc_commands.bash"
 build=$(realpath "$1") source=$(realpath "$2")
-typed_alone "$(realpath "$0")" "$build" "$source"
-typed_install "$build"
+doc_isolate "$(realpath "$0")" "$build" "$source"
+doc_install "$build"
 
-typed_commands "$source/docs/SECURITY.md" >typed
+doc_commands "$source/docs/SECURITY.md" >typed
 [ "$(grep -c . typed)" -ge 30 ] || fail "SECURITY.md shows no commands"
 timeout 200 bash -ex typed >out 2>&1 </dev/null || fail "a command of SECURITY.md ends with $?"
 for line in 'a program without TLS kept its lock' 'a program with TLS kept its lock' \

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# soak_options.sh BUILD [NODES [GROUPS [PHASES]]]: checks that no lock option or admin operation (lock_options.c) leaks
-# memory in a node. A warm-up fills the bounded history and caches; after that, memory must not grow.
+# soak_options.sh BUILD [NODES [GROUPS [PHASES]]]: checks that no lock option or admin operation
+# (soak_options_workload.c) leaks memory in a node. A warm-up fills the bounded history and caches; after that, memory
+# must not grow.
 . "$(dirname "$0")/test.bash"
 nodes=${2:-1} groups=${3:-1} phases=${4:-1}
 tolerance_bytes=$((512 * 1024)) # per group, for the retained log and the page caches; independent of PHASES
@@ -16,7 +17,7 @@ done
 eventually 30 "$lockctl" rule set anybody all || fail "cannot set the first rule"
 expect_exit 0 "$lockctl" rule set anybody all ruled/ --max-hold 1h
 
-coproc "$bin/tests/integration/lock-options" 64
+coproc "$bin/tests/integration/soak_options_workload" 64
 workload=$COPROC_PID
 run_phase() { echo >&"${COPROC[1]}" && read -r rounds <&"${COPROC[0]}"; }
 

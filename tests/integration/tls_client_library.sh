@@ -24,17 +24,17 @@ cluster_wait_leader 20 >/dev/null || fail "no leader"
 # Programs that were written for unencrypted connections.
 expect_exit 0 "$programs/pairs" 2000 8
 expect_exit 0 "$programs/lock_modes"
-expect_exit 0 "$programs/other_openssl"
+expect_exit 0 "$programs/tls_plugin_isolation"
 # Other allocators, also together with another OpenSSL. A sanitizer has its own allocator, which cannot be replaced.
-if ldd "$programs/other_allocator" | grep -q 'lib[at]san'; then
+if ldd "$programs/tls_plugin_allocator" | grep -q 'lib[at]san'; then
 	:
 elif [ -n "$(LD_PRELOAD='libjemalloc.so.2 libtcmalloc_minimal.so.4' env true 2>&1)" ]; then
 	echo "skipped: libjemalloc2 or libtcmalloc-minimal4 is not installed"
 else
-	expect_exit 0 env LD_PRELOAD=libjemalloc.so.2 "$programs/other_allocator"
+	expect_exit 0 env LD_PRELOAD=libjemalloc.so.2 "$programs/tls_plugin_allocator"
 	expect_exit 0 env LD_PRELOAD=libtcmalloc_minimal.so.4 "$lockctl" lock tcmalloc -- true
 	expect_exit 0 "$lockctl" break other-openssl --now
-	expect_exit 0 env LD_PRELOAD=libjemalloc.so.2 "$programs/other_openssl"
+	expect_exit 0 env LD_PRELOAD=libjemalloc.so.2 "$programs/tls_plugin_isolation"
 fi
 # Connections that end during exit() cannot return their memory to OpenSSL.
 for i in $(seq 40); do

@@ -130,7 +130,7 @@ bool lock_expire(struct world *world, unsigned who);
 /* Returns the group that serves the slot, or NULL while the slot is in transit. */
 struct group *lock_server(struct world *world);
 
-/* move.c: the steps of move `number`. */
+/* move_commands.c: the steps of move `number`. */
 bool move_begin(struct world *world, unsigned number);
 bool move_depart(struct world *world, unsigned number);
 bool move_decline(struct world *world, unsigned number);

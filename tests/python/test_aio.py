@@ -10,7 +10,7 @@ from unittest import mock
 
 import lockd
 import lockd.aio
-from cluster import Cluster, frozen_node, lockctl
+from fixtures import Cluster, frozen_node, lockctl
 
 
 def with_session(test: Callable[..., Awaitable[None]]) -> Callable[[Cluster], None]:

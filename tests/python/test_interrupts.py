@@ -18,7 +18,7 @@ from types import FrameType
 
 import lockd
 import lockd.aio
-from cluster import Cluster, eventually
+from fixtures import Cluster, eventually
 
 PACKAGE = os.path.dirname(lockd.__file__)
 # An exception at a return instruction is equivalent to one in the caller, before its `with` statement has the result.

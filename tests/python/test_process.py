@@ -5,7 +5,7 @@ import subprocess
 import sys
 import unittest
 
-from cluster import Cluster
+from fixtures import Cluster
 
 
 class Exit(Cluster):

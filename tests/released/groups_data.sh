@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # groups_data.sh BUILD: checks that a data directory and a backup that 27a7588 wrote with three groups open without
-# loss. See groups_fixture.sh for their contents.
+# loss. See make_groups_fixture.sh for their contents.
 . "$(dirname "$0")/groups.bash"
 cluster_begin "$1" 1
 tar -C "$folder" -xJf "$(dirname "$0")/27a7588.tar.xz" || fail "cannot unpack the fixture"

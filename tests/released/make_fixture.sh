@@ -33,10 +33,11 @@ compile() {
 	shift 2
 	(cd "$here" && cc -O2 -s -I "$tree/client-lib/include" -I "$tree/api/include" "$source" -o "$output" "$@")
 }
+declare -A program_source=([calls]=abi_client.c [work]=upgrade_workload.c)
 for program in calls work; do
-	compile "$old/$program" $program.c -L "$build/client-lib" -llockd
-	compile "$old/$program-static" $program.c -L "$build/client-lib" -Wl,-Bstatic -llockd -lnng -lmbedtls -lmbedx509 -lmbedcrypto \
-		-lprotobuf-c -lxxhash -Wl,-Bdynamic
+	compile "$old/$program" "${program_source[$program]}" -L "$build/client-lib" -llockd
+	compile "$old/$program-static" "${program_source[$program]}" -L "$build/client-lib" -Wl,-Bstatic -llockd -lnng \
+		-lmbedtls -lmbedx509 -lmbedcrypto -lprotobuf-c -lxxhash -Wl,-Bdynamic
 done
 compile "$folder/leave" populate.c -L "$build/client-lib" -llockd
 compile "$folder/replay" replay.c -I "$tree" -I "$build/api" "$build/api/libapi.a" -lprotobuf-c -lxxhash

@@ -3,7 +3,7 @@
 # failover.sh BUILD SOURCE: with two gateways behind nginx, a leader keeps its lease and token through kill -9 of each
 # gateway and of the Raft leader. A frozen leader is replaced, and the fencing example refuses its token.
 examples=$(realpath "$2")/examples
-. "$(dirname "$0")/election.bash"
+. "$(dirname "$0")/election_examples.bash"
 require node nginx
 election_begin "$1" 3
 trap candidates_end EXIT

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # leader_routing.sh BUILD SOURCE: with examples/election/haproxy.cfg, HAProxy routes only to the current leader.
 examples=$(realpath "$2")/examples
-. "$(dirname "$0")/election.bash"
+. "$(dirname "$0")/election_examples.bash"
 require node haproxy
 election_begin "$1" 1
 trap candidates_end EXIT

@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from instance import Instance, eventually, receive, run_tests
+from harness import Instance, eventually, receive, run_tests
 
 build, directory = sys.argv[1], Path(sys.argv[2])
 files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]

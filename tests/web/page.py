@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-from browser import DOWN, ENTER, ESCAPE, Browser, wait
+from webdriver import DOWN, ENTER, ESCAPE, Browser, wait
 
 acting, looking, folder, locks = sys.argv[1], sys.argv[2], Path(sys.argv[3]), int(sys.argv[4])
 pids = [int(pid) for pid in sys.argv[5].split()]

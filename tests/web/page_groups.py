@@ -8,7 +8,7 @@ import urllib.request
 from pathlib import Path
 from typing import Any
 
-from browser import Browser, wait
+from webdriver import Browser, wait
 
 url, folder, pictures = sys.argv[1].rstrip("/"), Path(sys.argv[2]), Path(sys.argv[4])
 pids = [int(pid) for pid in sys.argv[3].split()]

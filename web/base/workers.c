@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/base/workers.h"
-#include "web/base/bounds.h"
+#include "web/base/limits.h"
 
 #include <bsd/sys/queue.h>
 #include <pthread.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/cache/node_poller.h"
 #include "cli/base/cluster_summary.h"
-#include "web/base/bounds.h"
 #include "web/base/clock.h"
+#include "web/base/limits.h"
 #include "web/base/to_json.h"
 
 #include <pthread.h>

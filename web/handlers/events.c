@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/handlers/events.h"
 #include "cli/base/event_name.h"
-#include "web/base/bounds.h"
 #include "web/base/clock.h"
+#include "web/base/limits.h"
 #include "web/base/to_json.h"
 #include "web/http/connections.h"
 #include "web/http/request.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/handlers/lease.h"
-#include "web/base/bounds.h"
+#include "web/base/limits.h"
 #include "web/base/options.h"
 #include "web/base/to_json.h"
 #include "web/http/request.h"

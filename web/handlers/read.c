@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/handlers/read.h"
-#include "web/base/bounds.h"
 #include "web/base/clock.h"
+#include "web/base/limits.h"
 #include "web/base/options.h"
 #include "web/base/to_json.h"
 #include "web/base/version.h"
 #include "web/cache/lock_cache.h"
 #include "web/cache/node_poller.h"
 #include "web/http/request.h"
-#include "web/http/user.h"
+#include "web/http/user_auth.h"
 
 #include <lockd/groups.h>
 #include <string.h>

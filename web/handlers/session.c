@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/handlers/session.h"
-#include "web/base/bounds.h"
 #include "web/base/clock.h"
+#include "web/base/limits.h"
 #include "web/base/to_json.h"
 #include "web/http/request.h"
-#include "web/http/user.h"
+#include "web/http/user_auth.h"
 
 #include <assert.h>
 #include <bsd/sys/queue.h>

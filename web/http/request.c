@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/http/request.h"
-#include "web/base/bounds.h"
 #include "web/base/clock.h"
+#include "web/base/limits.h"
 #include "web/base/options.h"
 
 #include <assert.h>

@@ -3,7 +3,7 @@
 #ifndef WEB_HTTP_REQUEST_H
 #define WEB_HTTP_REQUEST_H
 
-#include "web/http/schema.h"
+#include "web/http/route_schema.h"
 #include "web/http/suspension.h"
 #include "web/http/web.h"
 

@@ -3,7 +3,7 @@
 #ifndef WEB_HTTP_WEB_H
 #define WEB_HTTP_WEB_H
 
-#include "web/http/user.h"
+#include "web/http/user_auth.h"
 
 #include <stdatomic.h>
 

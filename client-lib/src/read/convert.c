@@ -23,7 +23,7 @@ struct view_list {
 
 /* ---- Rows ------------------------------------------------------------------------------------------------------- */
 
-const char *lockd__view_session(struct lockd__pool *pool, const Client__SessionId *id) {
+const char *lockd__convert_session(struct lockd__pool *pool, const Client__SessionId *id) {
 	char *text = lockd__pool_alloc(pool, LOCKD__SESSION_ID_BYTES);
 
 	if (!text)
@@ -48,7 +48,7 @@ static const struct lockd_person *person_of(struct lockd__pool *pool, const Clie
 	if (!person)
 		return NULL;
 	*person = (struct lockd_person){
-		.session = lockd__view_session(pool, session->parent ? session->parent : session->id),
+		.session = lockd__convert_session(pool, session->parent ? session->parent : session->id),
 		.owner = lockd__pool_text(pool, &session->owner),
 		.host = lockd__pool_text(pool, &session->host),
 		.label = lockd__pool_text(pool, &session->label),
@@ -260,7 +260,7 @@ struct history {
 	struct lockd__pool pool;
 };
 
-void lockd__view_news(struct lockd__pool *pool, const Client__Event *event, struct lockd_news *ret) {
+void lockd__convert_news(struct lockd__pool *pool, const Client__Event *event, struct lockd_news *ret) {
 	const Client__Session *holder = event->holder;
 
 	*ret = (struct lockd_news){
@@ -268,9 +268,9 @@ void lockd__view_news(struct lockd__pool *pool, const Client__Event *event, stru
 		.name = lockd__pool_text(pool, &event->name),
 		.value = lockd__pool_text(pool, &event->value),
 		.token = event->token,
-		.session = lockd__view_session(pool, !holder          ? NULL
-						     : holder->parent ? holder->parent
-								      : holder->id),
+		.session = lockd__convert_session(pool, !holder          ? NULL
+							: holder->parent ? holder->parent
+									 : holder->id),
 		.owner = holder ? lockd__pool_text(pool, &holder->owner) : "",
 		.host = holder ? lockd__pool_text(pool, &holder->host) : "",
 		.pid = holder ? holder->pid : 0,
@@ -288,7 +288,7 @@ static enum lockd_status fill_history(struct history *whole, const Client__Reply
 	const struct lockd_news **pointers = lockd__pool_alloc(&whole->pool, (reply->n_events + 1) * sizeof *pointers);
 
 	for (size_t i = 0; rows && pointers && i < reply->n_events; i++) {
-		lockd__view_news(&whole->pool, reply->events[i], &rows[i]);
+		lockd__convert_news(&whole->pool, reply->events[i], &rows[i]);
 		pointers[i] = &rows[i];
 	}
 	whole->history = (struct lockd_history){

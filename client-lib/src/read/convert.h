@@ -12,7 +12,7 @@
 enum { LOCKD__SESSION_ID_BYTES = 48 };
 
 /* Formats the ID as "epoch.group.opened". Returns an empty string if `id` is NULL. */
-const char *lockd__view_session(struct lockd__pool *pool, const Client__SessionId *id);
-void lockd__view_news(struct lockd__pool *pool, const Client__Event *event, struct lockd_news *ret);
+const char *lockd__convert_session(struct lockd__pool *pool, const Client__SessionId *id);
+void lockd__convert_news(struct lockd__pool *pool, const Client__Event *event, struct lockd_news *ret);
 
 #endif

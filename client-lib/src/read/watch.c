@@ -193,7 +193,7 @@ static struct lockd__news *news_new(const struct lockd_watcher *watch, const Cli
 
 	if (!news)
 		return NULL;
-	lockd__view_news(&news->pool, event, &news->news);
+	lockd__convert_news(&news->pool, event, &news->news);
 	news->news.resume = print_resume(&news->pool, watch);
 	if (!news->pool.failed)
 		return news;

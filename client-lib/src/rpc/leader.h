@@ -10,7 +10,7 @@
 #ifndef CLIENT_LEADER_H
 #define CLIENT_LEADER_H
 
-#include "client-lib/src/rpc/quorum.h"
+#include "client-lib/src/rpc/quorum_diagnosis.h"
 
 #include "api/client.pb-c.h"
 

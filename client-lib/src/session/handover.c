@@ -4,7 +4,7 @@
  * has all of them and confirms. An attempt that fails at any point can therefore be repeated. */
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
-#include "client-lib/src/session/handover_search.h"
+#include "client-lib/src/session/legacy_handover.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -199,19 +199,19 @@ static enum lockd_status inherit_by_search(struct attempt *attempt) {
 
 	if (status != LOCKD_OK)
 		return status;
-	status = lockd__predecessor_find(attempt->client, attempt->from, attempt->deadline_us, &predecessor);
+	status = lockd__legacy_handover_find(attempt->client, attempt->from, attempt->deadline_us, &predecessor);
 	lockd__client_leave_blocking(attempt->client);
 	if (status == LOCKD_OK)
 		status = open_successor(attempt, COMMAND__INHERIT__SCOPE__EXACT);
 	if (status == LOCKD_OK && (status = lockd__client_enter_blocking(attempt->client)) == LOCKD_OK) {
 		if (predecessor.identity)
-			status = lockd__predecessor_inherit(&predecessor, attempt->session, attempt->secret,
-							    attempt->deadline_us);
+			status = lockd__legacy_handover_inherit(&predecessor, attempt->session, attempt->secret,
+								attempt->deadline_us);
 		if (status == LOCKD_OK)
 			status = complete(attempt);
 		lockd__client_leave_blocking(attempt->client);
 	}
-	lockd__predecessor_deinit(&predecessor);
+	lockd__legacy_handover_deinit(&predecessor);
 	return status;
 }
 

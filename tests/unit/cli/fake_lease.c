@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The fake library's cluster does not support leases by name. tests/integration/lease.sh tests them on real nodes. */
+/* The fake library does not support leases by name. tests/integration/named_lease.sh tests them on real nodes. */
 #include <lockd/lease.h>
 
 enum lockd_status lockd_poll_fd(struct lockd_client *client, int *ret_fd) {

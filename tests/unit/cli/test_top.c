@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests `lockctl top` without a terminal: the order of the locks, and the escaping of user-supplied text. */
-#include "cli/top/draw_text.h"
+#include "cli/top/display_text.h"
 #include "cli/top/ranking.h"
 
 #include <locale.h>

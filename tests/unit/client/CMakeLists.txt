@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(noun admin backup clock credentials endpoint proxy pool client fork session request leader group migration keepalive roll lock observe watch look hold dispatch threads)
+foreach(noun admin backup clock credentials endpoint proxy pool client fork session request leader group migration keepalive roll lock observe watch look hold poll_fd threads)
   unit_test(client-${noun} test_${noun}.c fake.c LIBS lockd-parts tls)
 endforeach()
 target_compile_definitions(test-client-threads PRIVATE _GNU_SOURCE)
@@ -10,8 +10,8 @@ unit_test(client-connector test_connector.c fake.c ../net/fake_resolver.c LIBS l
 target_compile_definitions(test-client-connector PRIVATE _GNU_SOURCE)
 
 # The core alone, with simulated time.
-unit_test(client-balancer test_balancer.c virtual_cluster.c LIBS lockd-core api)
-target_compile_definitions(test-client-balancer PRIVATE _GNU_SOURCE)
+unit_test(client-load_balancer test_load_balancer.c virtual_cluster.c LIBS lockd-core api)
+target_compile_definitions(test-client-load_balancer PRIVATE _GNU_SOURCE)
 
 # A forked child runs the same code. ThreadSanitizer ends a child that starts threads.
 if(NOT LOCKD_SANITIZE MATCHES thread)

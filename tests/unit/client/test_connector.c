@@ -47,13 +47,13 @@ static void test_connector__does_not_wait_for_dns_when_closing(void **test) {
 	struct lockd_client *closed, *client;
 
 	(void)test;
-	names_hold();
+	fake_resolver_hold();
 	closed = open_by_name("stuck", fake);
 	client = open_by_name("stuck", fake);
-	while (names_asked() == 0)
+	while (fake_resolver_asked() == 0)
 		(void)usleep(1000);
 	lockd_close(closed);
-	names_release();
+	fake_resolver_release();
 	assert_int_equal(lockd_session_close(fake_session(client, 0), FAKE_PATIENCE_MS), LOCKD_OK);
 	lockd_close(client);
 	fake_free(fake);

@@ -39,7 +39,7 @@ int getaddrinfo(const char *host, const char *service, const struct addrinfo *hi
 	return real("127.0.0.1", service, hints, ret);
 }
 
-unsigned names_asked(void) {
+unsigned fake_resolver_asked(void) {
 	unsigned n;
 
 	pthread_mutex_lock(&lock);
@@ -48,14 +48,14 @@ unsigned names_asked(void) {
 	return n;
 }
 
-void names_hold(void) {
+void fake_resolver_hold(void) {
 	pthread_mutex_lock(&lock);
 	held = true;
 	asked = 0;
 	pthread_mutex_unlock(&lock);
 }
 
-void names_release(void) {
+void fake_resolver_release(void) {
 	pthread_mutex_lock(&lock);
 	held = false;
 	pthread_cond_broadcast(&released);

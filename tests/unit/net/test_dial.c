@@ -190,12 +190,12 @@ static void test_dial__is_given_up_at_once(void **state) {
 	dial_close(dial);
 	assert_int_equal(end(dial, aio, remote), NNG_ECLOSED);
 
-	names_hold();
+	fake_resolver_hold();
 	dial = begin("stuck", port, &aio);
 	assert_true(dial_is_looking_up(dial));
 	dial_close(dial);
 	assert_non_null(strstr(error_text(end(dial, aio, remote)), "no DNS server responded"));
-	names_release();
+	fake_resolver_release();
 	for (int i = 0; i < CROWD; i++)
 		close(crowd[i]);
 	close(fd);

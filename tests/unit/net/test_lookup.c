@@ -54,17 +54,17 @@ static void test_lookup__an_answer_that_came_late_is_kept_for_the_next(void **st
 	int r;
 
 	(void)state;
-	names_hold();
+	fake_resolver_hold();
 	lookup_wait("stuck", 0, &answer);
 	assert_int_equal(answer.error, EAI_AGAIN);
 	assert_int_equal(lookup_begin(&lookup, "stuck", count_answer, &answers, &answer), 0);
 	assert_true(lookup_cancel(&lookup));
-	names_release();
+	fake_resolver_release();
 	do {
 		r = lookup_begin(&lookup, "stuck", count_answer, &answers, &answer);
 		sched_yield();
 	} while (r == 0 && lookup_cancel(&lookup));
-	assert_int_equal(names_asked(), 1);
+	assert_int_equal(fake_resolver_asked(), 1);
 	while (r == 0 && answers == 0) /* the result arrived just before the cancellation */
 		sched_yield();
 }
@@ -77,18 +77,18 @@ static void test_lookup__has_a_bounded_number_of_threads(void **state) {
 	char host[16];
 
 	(void)state;
-	names_hold();
+	fake_resolver_hold();
 	for (unsigned i = 0; i < n; i++) {
 		(void)snprintf(host, sizeof host, "stuck-%u", i);
 		assert_int_equal(lookup_begin(&lookups[i], host, count_answer, &answers, &answer), 0);
 	}
-	while (names_asked() < LOOKUP_THREADS_MAX)
+	while (fake_resolver_asked() < LOOKUP_THREADS_MAX)
 		sched_yield();
-	assert_int_equal(names_asked(), LOOKUP_THREADS_MAX);
-	names_release();
+	assert_int_equal(fake_resolver_asked(), LOOKUP_THREADS_MAX);
+	fake_resolver_release();
 	while (answers < n)
 		sched_yield();
-	assert_int_equal(names_asked(), n);
+	assert_int_equal(fake_resolver_asked(), n);
 }
 
 int main(void) {

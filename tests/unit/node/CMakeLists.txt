@@ -2,7 +2,7 @@
 foreach(unit access audit backup boot cache candidate checkpoint churn configuration field found groups hello keepalive leadership lease lease_table members membership outbox peer pending query read recover replacement request seat sighting snapshot tally testimony upgrade watch)
   unit_test(node-${unit} test_${unit}.c cluster.c LIBS node)
 endforeach()
-foreach(unit limits prefix_watch recall)
+foreach(unit message_limits prefix_watch recall)
   unit_test(node-${unit} test_${unit}.c cluster.c lock_request_senders.c LIBS node)
 endforeach()
 foreach(unit group_sync timers)

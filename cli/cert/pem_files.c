@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cert/pem_files.h"
+
+#include "cli/base/report.h"
+#include "cli/cert/certificate.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { MODE_SECRET = 0600, MODE_PUBLIC = 0644 };
+
+static int fail(const char *path) {
+	report("cert: %s: %s", path, strerror(errno));
+	return EXIT_OTHER;
+}
+
+int files_path(char ret[PATH_BYTES_MAX], const char *folder, const char *a, const char *b) {
+	int n = snprintf(ret, PATH_BYTES_MAX, "%s/%s%s%s", folder, a, b ? "/" : "", b ? b : "");
+
+	if (n > 0 && n < PATH_BYTES_MAX)
+		return 0;
+	errno = ENAMETOOLONG;
+	return fail(folder);
+}
+
+bool files_are_there(const char *path) {
+	return access(path, F_OK) == 0;
+}
+
+/* ---- Writing ---------------------------------------------------------------------------------------------------- */
+
+static BIO *memory(void) {
+	BIO *bio = BIO_new(BIO_s_mem());
+
+	if (!bio)
+		certificate_fail("cannot allocate an output buffer");
+	return bio;
+}
+
+/* Writes the contents of `bio` to a new file and syncs it. Removes the file if writing fails. Always frees `bio`. */
+static int write_new(const char *path, mode_t mode, BIO *bio) {
+	char *bytes;
+	long n = BIO_get_mem_data(bio, &bytes);
+	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode), r = 0;
+
+	if (fd < 0) {
+		r = fail(path);
+	} else if (fchmod(fd, mode) < 0 || write(fd, bytes, (size_t)n) != n || fsync(fd) < 0) {
+		r = fail(path);
+		(void)unlink(path);
+	}
+	if (fd >= 0)
+		(void)close(fd);
+	BIO_free(bio);
+	return r;
+}
+
+static int replace(const char *folder, const char *name, BIO *bio) {
+	char path[PATH_BYTES_MAX], next[PATH_BYTES_MAX], other[64];
+	int r;
+
+	(void)snprintf(other, sizeof other, ".%s.%d", name, (int)getpid());
+	r = files_path(path, folder, name, NULL);
+	if (r == 0)
+		r = files_path(next, folder, other, NULL);
+	if (r) {
+		BIO_free(bio);
+		return r;
+	}
+	r = write_new(next, MODE_PUBLIC, bio);
+	if (r == 0 && rename(next, path) < 0) {
+		r = fail(path);
+		(void)unlink(next);
+	}
+	return r;
+}
+
+static BIO *certificate_text(X509 *cert, const STACK_OF(X509) * chain) {
+	BIO *bio = memory();
+
+	if (PEM_write_bio_X509(bio, cert) != 1)
+		certificate_fail("cannot encode a certificate");
+	for (int i = 0; i < sk_X509_num(chain); i++)
+		if (PEM_write_bio_X509(bio, sk_X509_value(chain, i)) != 1)
+			certificate_fail("cannot encode a certificate");
+	return bio;
+}
+
+int files_write_key(const char *folder, const char *name, EVP_PKEY *key) {
+	char path[PATH_BYTES_MAX];
+	BIO *bio;
+	int r = files_path(path, folder, name, NULL);
+
+	if (r)
+		return r;
+	bio = memory();
+	if (PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL) != 1)
+		certificate_fail("cannot encode a key");
+	return write_new(path, MODE_SECRET, bio);
+}
+
+int files_write_certificate(const char *folder, const char *name, X509 *cert, const STACK_OF(X509) * chain) {
+	char path[PATH_BYTES_MAX];
+	int r = files_path(path, folder, name, NULL);
+
+	return r ? r : write_new(path, MODE_PUBLIC, certificate_text(cert, chain));
+}
+
+int files_replace_certificate(const char *folder, const char *name, X509 *cert, const STACK_OF(X509) * chain) {
+	return replace(folder, name, certificate_text(cert, chain));
+}
+
+int files_replace_list(const char *folder, const char *name, X509_CRL *list) {
+	BIO *bio = memory();
+
+	if (PEM_write_bio_X509_CRL(bio, list) != 1)
+		certificate_fail("cannot encode a revocation list");
+	return replace(folder, name, bio);
+}
+
+/* ---- Reading ---------------------------------------------------------------------------------------------------- */
+
+enum what { KEY, CERTIFICATE, LIST };
+
+/* Returns NULL after printing an error. With `may_lack`, a missing file returns NULL without a message. */
+static void *read_pem(const char *path, enum what what, bool may_lack) {
+	static const char *const names[] = {[KEY] = "key", [CERTIFICATE] = "certificate", [LIST] = "revocation list"};
+	FILE *stream = fopen(path, "re");
+	void *found;
+
+	if (!stream) {
+		if (errno != ENOENT || !may_lack)
+			(void)fail(path);
+		return NULL;
+	}
+	found = what == KEY           ? (void *)PEM_read_PrivateKey(stream, NULL, NULL, NULL)
+		: what == CERTIFICATE ? (void *)PEM_read_X509(stream, NULL, NULL, NULL)
+				      : (void *)PEM_read_X509_CRL(stream, NULL, NULL, NULL);
+	(void)fclose(stream);
+	if (!found)
+		report("cert: %s: contains no %s in PEM format", path, names[what]);
+	return found;
+}
+
+int files_read_key(const char *path, EVP_PKEY **ret) {
+	*ret = read_pem(path, KEY, false);
+	return *ret ? 0 : EXIT_OTHER;
+}
+
+int files_read_certificate(const char *path, X509 **ret) {
+	*ret = read_pem(path, CERTIFICATE, false);
+	return *ret ? 0 : EXIT_OTHER;
+}
+
+int files_read_certificates(const char *path, STACK_OF(X509) * *ret) {
+	FILE *stream = fopen(path, "re");
+	STACK_OF(X509) * all;
+	X509 *cert;
+
+	if (!stream)
+		return fail(path);
+	all = sk_X509_new_null();
+	while ((cert = PEM_read_X509(stream, NULL, NULL, NULL)))
+		if (!all || sk_X509_push(all, cert) == 0)
+			certificate_fail("cannot read the certificates");
+	(void)fclose(stream);
+	if (sk_X509_num(all) > 0 && ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE) {
+		ERR_clear_error();
+		*ret = all;
+		return 0;
+	}
+	if (sk_X509_num(all) > 0)
+		report("cert: %s: certificate number %d cannot be read", path, sk_X509_num(all) + 1);
+	else
+		report("cert: %s: contains no certificate in PEM format", path);
+	sk_X509_pop_free(all, X509_free);
+	return EXIT_OTHER;
+}
+
+int files_read_list(const char *path, X509_CRL **ret) {
+	*ret = read_pem(path, LIST, true);
+	return *ret || access(path, F_OK) < 0 ? 0 : EXIT_OTHER;
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads and writes keys, certificates and revocation lists as PEM files. Functions that can fail return 0, or print an
+ * error and return an exit status. */
+#ifndef CLI_CERT_PEM_FILES_H
+#define CLI_CERT_PEM_FILES_H
+
+#include <openssl/x509.h>
+#include <stdbool.h>
+
+enum { PATH_BYTES_MAX = 4096 };
+
+/* Writes "folder/a", or "folder/a/b" if b is not NULL. */
+int files_path(char ret[PATH_BYTES_MAX], const char *folder, const char *a, const char *b);
+
+/* Whether the path exists. */
+bool files_are_there(const char *path);
+
+/* The files_write functions fail if the file exists. A key file is readable only by its owner. */
+int files_write_key(const char *folder, const char *name, EVP_PKEY *key);
+/* `chain` is appended to the certificate, and may be NULL. */
+int files_write_certificate(const char *folder, const char *name, X509 *cert, const STACK_OF(X509) * chain);
+
+/* The files_replace functions replace any existing file atomically. */
+int files_replace_certificate(const char *folder, const char *name, X509 *cert, const STACK_OF(X509) * chain);
+int files_replace_list(const char *folder, const char *name, X509_CRL *list);
+
+int files_read_key(const char *path, EVP_PKEY **ret);
+int files_read_certificate(const char *path, X509 **ret);
+/* Reads all certificates of the file, of which there must be at least one. */
+int files_read_certificates(const char *path, STACK_OF(X509) * *ret);
+/* Sets *ret to NULL if the file does not exist. */
+int files_read_list(const char *path, X509_CRL **ret);
+
+#endif

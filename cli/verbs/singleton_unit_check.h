@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks whether a systemd service can be made a singleton. The functions return 0, or report the reason and return an
+ * exit status. */
+#ifndef CLI_VERBS_SINGLETON_UNIT_CHECK_H
+#define CLI_VERBS_SINGLETON_UNIT_CHECK_H
+
+struct arguments;
+
+enum { SINGLETON_UNIT_BYTES = 256 }; /* systemd's limit on a name, with the NUL */
+
+/* Validates the name that the user gave, and appends ".service" if it has no suffix. */
+int singleton_unit_name(const char *given, char ret_unit[SINGLETON_UNIT_BYTES]);
+
+/* Refuses a service that the lock cannot protect, and warns about settings that have surprising effects. */
+int singleton_unit_check(const char *unit, const struct arguments *arguments);
+
+#endif

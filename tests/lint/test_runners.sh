@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# test_runners.sh ROOT: verifies that test scripts fail when they have nothing to check, and that skipped tests are
+# listed.
+set -euo pipefail
+cd "${1:?usage: test_runners.sh ROOT}"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+must_fail() {
+	[ -x "$(command -v "$1")" ] && ! "$@" >/dev/null 2>&1 </dev/null || {
+		echo "missing, or succeeded unexpectedly: $*"
+		exit 1
+	}
+}
+for rule in includes leftovers documents style; do must_fail "tests/lint/$rule.sh" "$work"; done
+for tool in shellcheck flake8 mypy eslint; do must_fail tests/lint/scripts.sh "$work" $tool; done
+must_fail tests/sim/regressions.sh false "$work/missing"
+must_fail tests/sim/regressions.sh true /dev/null
+must_fail tests/sim/regressions.sh false tests/sim/seeds.txt
+must_fail tests/fault/calls.sh tests/fault/calls.list "$work/missing"
+must_fail tests/fault/same_world.sh false false
+printf '#!/bin/sh\necho "1.000000 crash"\nexit 1\n' >"$work/simulator"
+chmod +x "$work/simulator"
+must_fail tests/fault/same_world.sh "$work/simulator" "$work/simulator" 1
+
+ln -s "$PWD/scripts" "$work/scripts"
+cd "$work"
+mkdir -p build/dev
+cat >build/dev/CTestTestfile.cmake <<'END'
+add_test(passes true)
+add_test(whole sh -c "echo needs root; exit 77")
+set_tests_properties(whole PROPERTIES SKIP_RETURN_CODE 77)
+add_test(part sh -c "seq 2000; echo '[ RUN      ] test_a'; echo skipped: no IPv6; echo '[  SKIPPED ] test_a'")
+END
+unset LOCKD_TEST_REPORTS
+must_fail bash -eo pipefail -c '. scripts/ctest.bash; run_ctest dev -R misspelt'
+must_fail bash -eo pipefail -c '. scripts/ctest.bash; run_test false'
+bash -eo pipefail -c '. scripts/ctest.bash; run_ctest dev; run_test sh -c "echo skipped: no systemd; exit 77"' >out
+diff <(tail -n 4 out) - <<'END'
+== skipped: 3
+part (dev): test_a: no IPv6
+sh: no systemd
+whole (dev): needs root
+END

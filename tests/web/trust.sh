@@ -1,9 +1,0 @@
-#!/usr/bin/env bash
-# SPDX-License-Identifier: Apache-2.0
-# trust.sh BUILD: HTTPS follows changes of certificates and revocation lists, and users never use a Unix socket.
-. "$(dirname "$0")/web.bash"
-cluster_begin "$1" 1
-node_start 1 --listen-local "$folder/socket" || fail "the node does not start"
-cluster_wait_leader 10 >/dev/null || fail "no leader"
-timeout 200 python3 -B "$(dirname "$0")/trust.py" "$bin" "$folder" || fail "$(tail -n 8 "$folder/web.log")"
-echo ok

@@ -1,0 +1,530 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "web/http/user_auth.h"
+#include "cli/base/report.h"
+#include "web/base/clock.h"
+#include "web/base/file_watch.h"
+#include "web/base/log.h"
+#include "web/base/options.h"
+#include "web/cache/lock_cache.h"
+#include "web/http/client_trust.h"
+#include "web/http/https_files.h"
+#include "web/http/request.h"
+#include "web/http/user_file.h"
+
+#include <arpa/inet.h>
+#include <bsd/sys/queue.h>
+#include <errno.h>
+#include <netinet/in.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { VERIFIED_MS = 1000 }; /* how long a verified client certificate is accepted without another verification */
+
+/* A reload can replace a user's credentials without closing the user's client handle. */
+struct credentials {
+	char *token;
+	struct certificate certificate;
+	struct file_watch certificate_watch;
+	int64_t verified_until_ms;
+};
+
+struct record {
+	struct user user;
+	TAILQ_ENTRY(record) next;
+	struct user_file_entry entry; /* its token has moved to `credentials` */
+	struct credentials credentials;
+};
+
+TAILQ_HEAD(record_list, record);
+
+struct users {
+	const struct options *options;
+	struct lock_cache *cache;
+	char *endpoints;            /* NULL: the library's default */
+	char *tcp_endpoints;        /* `endpoints` without Unix sockets; can be empty */
+	struct record *anonymous;   /* not in either list */
+	pthread_mutex_t mutex;      /* protects the lists, the credentials and `trust` */
+	struct client_trust *trust; /* NULL without --https-ca */
+	struct record_list active, removed;
+};
+
+/* ---- Handles ---------------------------------------------------------------------------------------------------- */
+
+static void credentials_free(struct credentials *credentials) {
+	free(credentials->token);
+	certificate_free(&credentials->certificate);
+}
+
+/* Returns 0, or an exit status after printing an error. */
+static int credentials_make(const struct user_file_entry *entry, struct credentials *ret) {
+	*ret = (struct credentials){.token = strdup(entry->token)};
+	file_watch_reset(&ret->certificate_watch, (const char *[]){entry->cert}, 1);
+	if (ret->token)
+		return entry->cert ? certificate_read(entry->cert, &ret->certificate) : 0;
+	report("cannot store a user's bearer token: out of memory");
+	return EXIT_OTHER;
+}
+
+static void record_free(struct record *record) {
+	lock_viewer_free(record->user.viewer);
+	lockd_close(record->user.client);
+	user_file_entry_free(&record->entry);
+	credentials_free(&record->credentials);
+	free(record);
+}
+
+static void records_free(struct record_list *list) {
+	struct record *record;
+
+	while ((record = TAILQ_FIRST(list))) {
+		TAILQ_REMOVE(list, record, next);
+		record_free(record);
+	}
+}
+
+static bool has_own_certificate(const struct options *options) {
+	const char *path = options->tls_cert ? options->tls_cert : getenv("LOCKD_TLS_CERT");
+
+	return path && *path;
+}
+
+/* A client with both kinds of endpoints has one principal on the Unix socket and another on TCP. */
+static enum lock_viewer_kind viewer_kind(const struct users *users, const struct user_file_entry *entry) {
+	return !entry->name && users->endpoints && strchr(users->endpoints, '/') && *users->tcp_endpoints
+		       ? LOCK_VIEWER_PRIVATE
+		       : LOCK_VIEWER_SHARED;
+}
+
+static int open_handle(const struct users *users, struct record *record) {
+	const struct user_file_entry *entry = &record->entry;
+	const struct options *options = users->options;
+	const struct lockd_access access = {.size = sizeof access,
+					    .endpoints = entry->name ? users->tcp_endpoints : users->endpoints,
+					    .owner = entry->name,
+					    .tls_ca = options->tls_ca,
+					    .tls_crl = options->tls_crl,
+					    .tls_cert = entry->cert ? entry->cert : options->tls_cert,
+					    .tls_key = entry->cert ? entry->key : options->tls_key};
+	enum lockd_status status;
+
+	if (entry->name && users->endpoints && *users->endpoints && !*users->tcp_endpoints) {
+		report("cannot use --visitors with only a Unix socket as endpoint: the node would give every user the "
+		       "permissions of lockd-web's own account; add the nodes' HOST:PORT addresses to --endpoints");
+		return EXIT_USAGE;
+	}
+	if (entry->name && !entry->cert && has_own_certificate(options))
+		web_log(LOG_LEVEL_WARNING,
+			"user %s has the permissions of lockd-web's own certificate; add the user's certificate "
+			"and key to %s",
+			entry->name, options->user_file);
+	status = lockd_open_with(&access, &record->user.client);
+	if (status == LOCKD_MISUSE) {
+		report("invalid endpoints '%s': expected HOST:PORT,HOST:PORT",
+		       users->endpoints ? users->endpoints : "");
+		return EXIT_USAGE;
+	}
+	if (status) {
+		report("cannot create a cluster client: %s", lockd_status_text(status));
+		return EXIT_OTHER;
+	}
+	record->user.viewer = lock_viewer_new(users->cache, record->user.client, viewer_kind(users, entry));
+	if (record->user.viewer)
+		return 0;
+	report("cannot add a user: out of memory");
+	return EXIT_OTHER;
+}
+
+/* Takes ownership of the strings in `entry`, which is NULL for the anonymous user. Returns 0, or an exit status after
+ * printing an error. */
+static int record_new(const struct users *users, struct user_file_entry *entry, struct record **ret) {
+	struct record *record = calloc(1, sizeof *record);
+	int r;
+
+	if (!record) {
+		report("cannot add a user: out of memory");
+		return EXIT_OTHER;
+	}
+	r = entry ? credentials_make(entry, &record->credentials) : 0;
+	if (entry) {
+		free(entry->token);
+		entry->token = NULL;
+		record->entry = *entry;
+		*entry = (struct user_file_entry){0};
+	}
+	record->user.name = record->entry.name;
+	if (r == 0)
+		r = open_handle(users, record);
+	if (r == 0)
+		*ret = record;
+	else
+		record_free(record);
+	return r;
+}
+
+/* ---- User table -------------------------------------------------------------------------------------------------- */
+
+static bool is_equal(const char *a, const char *b) {
+	return a && b ? !strcmp(a, b) : a == b;
+}
+
+/* Finds the user with the same name and the same certificate and key paths. */
+static struct record *find(const struct users *users, const struct user_file_entry *entry) {
+	struct record *record;
+
+	TAILQ_FOREACH (record, &users->active, next)
+		if (is_equal(record->entry.name, entry->name) && is_equal(record->entry.cert, entry->cert) &&
+		    is_equal(record->entry.key, entry->key))
+			return record;
+	return NULL;
+}
+
+/* A prepared reload: the users to add, and new credentials for the existing users. */
+struct change {
+	struct record_list added;
+	struct record *known[USER_FILE_ENTRIES_MAX];
+	struct credentials credentials[USER_FILE_ENTRIES_MAX];
+	size_t n_known;
+};
+
+/* Returns 0, or an exit status after printing an error. Runs on the only thread that changes the list, so it needs no
+ * mutex. */
+static int prepare(const struct users *users, struct user_file *file, struct change *change) {
+	int r = 0;
+
+	for (size_t i = 0; i < file->n && r == 0; i++) {
+		struct record *record = find(users, &file->entries[i]);
+
+		if (record) {
+			change->known[change->n_known] = record;
+			r = credentials_make(&file->entries[i], &change->credentials[change->n_known++]);
+			continue;
+		}
+		r = record_new(users, &file->entries[i], &record);
+		if (r == 0)
+			TAILQ_INSERT_TAIL(&change->added, record, next);
+	}
+	return r;
+}
+
+/* Removes users that are no longer in the file. Their pending requests complete, and their streams end immediately. */
+static void apply_change(struct users *users, struct change *change) {
+	struct record_list stay = TAILQ_HEAD_INITIALIZER(stay);
+
+	(void)pthread_mutex_lock(&users->mutex);
+	for (size_t i = 0; i < change->n_known; i++) {
+		struct credentials old = change->known[i]->credentials;
+
+		change->known[i]->credentials = change->credentials[i];
+		change->credentials[i] = old;
+		TAILQ_REMOVE(&users->active, change->known[i], next);
+		TAILQ_INSERT_TAIL(&stay, change->known[i], next);
+	}
+	TAILQ_CONCAT(&users->removed, &users->active, next);
+	TAILQ_CONCAT(&users->active, &stay, next);
+	TAILQ_CONCAT(&users->active, &change->added, next);
+	(void)pthread_mutex_unlock(&users->mutex);
+}
+
+static int read_users(struct users *users, bool reloading) {
+	struct change *change = calloc(1, sizeof *change);
+	struct user_file file = {0};
+	int r = EXIT_OTHER;
+
+	if (!change) {
+		report("cannot read the user file: out of memory");
+		return r;
+	}
+	TAILQ_INIT(&change->added);
+	r = user_file_read(users->options->user_file, reloading, &file);
+	if (r == 0)
+		r = prepare(users, &file, change);
+	if (r == 0)
+		apply_change(users, change);
+	records_free(&change->added);
+	for (size_t i = 0; i < change->n_known; i++)
+		credentials_free(&change->credentials[i]);
+	user_file_free(&file);
+	free(change);
+	return r;
+}
+
+/* On a Unix socket, the node identifies a client by its user ID and ignores certificates. Returns NULL if out of
+ * memory. */
+static char *remove_sockets(const char *endpoints) {
+	char *kept = calloc(strlen(endpoints) + 1, 1), *end = kept;
+
+	for (const char *at = endpoints; kept && *(at += strspn(at, ", \t")); at += strcspn(at, ",")) {
+		if (*at == '/')
+			continue;
+		if (end > kept)
+			*end++ = ',';
+		end = mempcpy(end, at, strcspn(at, ","));
+	}
+	return kept;
+}
+
+int users_open(const struct options *options, const char *endpoints, struct users **ret) {
+	struct users *users = calloc(1, sizeof *users);
+	int r;
+
+	if (users && endpoints) {
+		users->endpoints = strdup(endpoints);
+		users->tcp_endpoints = remove_sockets(endpoints);
+	}
+	if (!users || (endpoints && (!users->endpoints || !users->tcp_endpoints))) {
+		report("cannot create the user table: out of memory");
+		if (users) {
+			free(users->endpoints);
+			free(users->tcp_endpoints);
+		}
+		free(users);
+		return EXIT_OTHER;
+	}
+	users->options = options;
+	(void)pthread_mutex_init(&users->mutex, NULL);
+	TAILQ_INIT(&users->active);
+	TAILQ_INIT(&users->removed);
+	users->cache = lock_cache_start();
+	if (!users->cache)
+		report("cannot start the lock cache: out of memory or threads");
+	r = users->cache ? record_new(users, NULL, &users->anonymous) : EXIT_OTHER;
+	if (r == 0 && options->user_file)
+		r = read_users(users, false);
+	if (r == 0)
+		*ret = users;
+	else
+		users_close(users);
+	return r;
+}
+
+bool users_reload(struct users *users) {
+	return !users->options->user_file || read_users(users, true) == 0;
+}
+
+bool users_reload_trust(struct users *users) {
+	struct client_trust *trust, *old = users->trust;
+	struct record *record;
+
+	if (!users->options->https_ca)
+		return true;
+	if (client_trust_read(users->options->https_ca, users->options->https_crl, &trust))
+		return false;
+	(void)pthread_mutex_lock(&users->mutex);
+	users->trust = trust;
+	TAILQ_FOREACH (record, &users->active, next)
+		record->credentials.verified_until_ms = 0;
+	(void)pthread_mutex_unlock(&users->mutex);
+	client_trust_free(old);
+	return true;
+}
+
+void users_poll_certificates(struct users *users) {
+	struct record *record;
+
+	TAILQ_FOREACH (record, &users->active, next) {
+		struct credentials *credentials = &record->credentials;
+		struct certificate certificate, old = credentials->certificate;
+
+		if (!file_watch_poll(&credentials->certificate_watch, (const char *[]){record->entry.cert}, 1) ||
+		    certificate_read(record->entry.cert, &certificate))
+			continue;
+		(void)pthread_mutex_lock(&users->mutex);
+		credentials->certificate = certificate;
+		credentials->verified_until_ms = 0;
+		(void)pthread_mutex_unlock(&users->mutex);
+		certificate_free(&old);
+		web_log(LOG_LEVEL_INFO, "reloaded the certificate of user %s", record->entry.name);
+	}
+}
+
+void users_sweep(struct users *users) {
+	struct record_list referenced = TAILQ_HEAD_INITIALIZER(referenced);
+	struct record *record;
+
+	/* Lookups cannot reach removed users, and only this thread changes the list. */
+	while ((record = TAILQ_FIRST(&users->removed))) {
+		TAILQ_REMOVE(&users->removed, record, next);
+		if (record->user.refs > 0)
+			TAILQ_INSERT_TAIL(&referenced, record, next);
+		else
+			record_free(record);
+	}
+	TAILQ_CONCAT(&users->removed, &referenced, next);
+}
+
+void users_close(struct users *users) {
+	if (!users)
+		return;
+	records_free(&users->active);
+	records_free(&users->removed);
+	if (users->anonymous)
+		record_free(users->anonymous);
+	lock_cache_stop(users->cache);
+	client_trust_free(users->trust);
+	(void)pthread_mutex_destroy(&users->mutex);
+	free(users->endpoints);
+	free(users->tcp_endpoints);
+	free(users);
+}
+
+struct user *users_anonymous(struct users *users) {
+	return &users->anonymous->user;
+}
+
+bool users_configured(struct users *users) {
+	bool known;
+
+	(void)pthread_mutex_lock(&users->mutex);
+	known = !TAILQ_EMPTY(&users->active);
+	(void)pthread_mutex_unlock(&users->mutex);
+	return known;
+}
+
+struct user *user_ref(struct user *user) {
+	user->refs++;
+	return user;
+}
+
+void user_unref(struct user *user) {
+	user->refs--;
+}
+
+/* ---- Requests --------------------------------------------------------------------------------------------------- */
+
+static bool is_local(struct MHD_Connection *connection) {
+	const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
+	const struct sockaddr *address = info ? info->client_addr : NULL;
+	const struct in6_addr *six;
+
+	if (address && address->sa_family == AF_INET)
+		return ntohl(((const struct sockaddr_in *)address)->sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
+	if (!address || address->sa_family != AF_INET6)
+		return false;
+	six = &((const struct sockaddr_in6 *)address)->sin6_addr;
+	return IN6_IS_ADDR_LOOPBACK(six) || (IN6_IS_ADDR_V4MAPPED(six) && six->s6_addr[12] == IN_LOOPBACKNET);
+}
+
+/* Compares strings of equal length in constant time. */
+static bool token_equal(const char *a, const char *b) {
+	size_t n = strlen(a);
+	unsigned differs = 0;
+
+	if (strlen(b) != n)
+		return false;
+	for (size_t i = 0; i < n; i++)
+		differs |= (unsigned char)a[i] ^ (unsigned char)b[i];
+	return differs == 0;
+}
+
+static bool refuse(struct request *request, const char *why) {
+	request_refuse(request, MHD_HTTP_UNAUTHORIZED, NULL, "%s", why);
+	if (request->response)
+		(void)MHD_add_response_header(request->response, MHD_HTTP_HEADER_WWW_AUTHENTICATE, "Bearer");
+	return false;
+}
+
+static enum client_verdict verify(const struct users *users, struct credentials *credentials,
+				  const gnutls_datum_t *chain, unsigned n) {
+	enum client_verdict verdict;
+
+	if (clock_ms() < credentials->verified_until_ms)
+		return CLIENT_TRUSTED;
+	verdict = users->trust ? client_trust_verify(users->trust, chain, n) : CLIENT_UNTRUSTED;
+	if (verdict == CLIENT_TRUSTED)
+		credentials->verified_until_ms = clock_ms() + VERIFIED_MS;
+	return verdict;
+}
+
+/* Finds the user by bearer token or, if `token` is NULL, by client certificate. Returns a new reference or NULL. */
+static struct user *find_by_credentials(struct users *users, struct MHD_Connection *connection, const char *token,
+					bool *ret_revoked) {
+	unsigned n = 0;
+	const gnutls_datum_t *chain = token ? NULL : https_client_chain(connection, &n);
+	enum client_verdict verdict = CLIENT_UNTRUSTED;
+	struct user *found = NULL;
+	struct record *record;
+
+	(void)pthread_mutex_lock(&users->mutex);
+	TAILQ_FOREACH (record, &users->active, next)
+		if (token ? token_equal(record->credentials.token, token)
+			  : chain && certificate_equals(&record->credentials.certificate, chain))
+			break;
+	if (record)
+		verdict = token ? CLIENT_TRUSTED : verify(users, &record->credentials, chain, n);
+	if (verdict == CLIENT_TRUSTED)
+		found = user_ref(&record->user);
+	(void)pthread_mutex_unlock(&users->mutex);
+	*ret_revoked = verdict == CLIENT_REVOKED;
+	return found;
+}
+
+/* A reverse proxy forwards the credentials that it has checked itself. They do not identify a user of lockd-web. */
+static bool is_for_proxy(const char *authorization) {
+	static const char *const schemes[] = {"Basic ", "Digest ", "Negotiate "};
+
+	for (size_t i = 0; i < sizeof schemes / sizeof *schemes; i++)
+		if (!strncasecmp(authorization, schemes[i], strlen(schemes[i])))
+			return true;
+	return false;
+}
+
+/* Stores a new reference to the user in *ret, or NULL for an anonymous client. Returns NULL, or the reason why the
+ * credentials are rejected. */
+static const char *identify(const struct request *request, struct user **ret) {
+	static const char scheme[] = "Bearer ";
+	const char *given =
+		MHD_lookup_connection_value(request->connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_AUTHORIZATION);
+	bool has_bearer = given && !strncasecmp(given, scheme, sizeof scheme - 1), revoked = false;
+
+	*ret = NULL;
+	if (given && is_for_proxy(given))
+		given = NULL;
+	if (!given || has_bearer)
+		*ret = find_by_credentials(request->web->users, request->connection,
+					   has_bearer ? given + sizeof scheme - 1 : NULL, &revoked);
+	if (revoked)
+		return "authentication failed: the client certificate or its CA is revoked";
+	return given && !*ret ? "authentication failed: unknown bearer token" : NULL;
+}
+
+bool user_is_still_authenticated(const struct request *request) {
+	struct user *found;
+
+	if (!request->user->name)
+		return true;
+	(void)identify(request, &found);
+	if (found)
+		user_unref(found);
+	return found == request->user;
+}
+
+bool user_authenticate(struct request *request) {
+	struct web *web = request->web;
+	struct user *found;
+	const char *why_not = identify(request, &found);
+
+	if (why_not)
+		return refuse(request, why_not);
+	if (found) {
+		user_unref(request->user);
+		request->user = found;
+		return true;
+	}
+	if (web->options->open || is_local(request->connection))
+		return true;
+	return refuse(request,
+		      "authentication required for remote clients: send a bearer token or a client certificate");
+}
+
+const char *user_write_denial(const struct request *request) {
+	const struct web *web = request->web;
+
+	if (request->user->name || (web->options->act && is_local(request->connection)))
+		return NULL;
+	if (users_configured(web->users))
+		return "authentication required: send a bearer token or a client certificate";
+	return web->options->act ? "remote writes are disabled; configure users with --visitors"
+				 : "writes are disabled; start lockd-web with --visitors (authenticated users) "
+				   "or --act (all local clients)";
+}
