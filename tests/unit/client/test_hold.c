@@ -2,6 +2,7 @@
 #include "fake.h"
 
 #include "client-lib/src/client.h"
+#include "client-lib/src/session/session.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -213,11 +214,22 @@ static void answer_draw(struct scene *scene, struct fake_request *asked, uint64_
 	fake_request_free(asked);
 }
 
+static bool caller_waits(struct scene *scene) {
+	bool waits;
+
+	lockd__driver_lock(scene->client);
+	waits = scene->session->resolving > 0;
+	lockd__driver_unlock(scene->client);
+	return waits;
+}
+
+/* Answers the request for tokens only after the caller has run out of them. */
 static void *answer_late(void *user) {
 	struct scene *scene = user;
 	struct fake_request asked = take(scene, CLIENT__REQUEST__BODY_DRAW);
 
-	usleep(20000);
+	for (int ms = 0; ms < FAKE_PATIENCE_MS && !caller_waits(scene); ms++)
+		usleep(1000);
 	answer_draw(scene, &asked, 2 * TOKEN);
 	return NULL;
 }
