@@ -149,12 +149,20 @@ export function showLocks(choose) {
 	find("orders").append(choice.group);
 
 	let typing = 0;
+	function applySearch() {
+		clearTimeout(typing);
+		typing = 0;
+		fromTop();
+	}
 	search.addEventListener("input", () => {
 		clearTimeout(typing);
-		typing = setTimeout(fromTop, 120);
+		typing = setTimeout(applySearch, 120);
 	});
 	search.addEventListener("keydown", (event) => {
-		if (event.key === "ArrowDown" || event.key === "Enter") list.focus();
+		if (event.key !== "ArrowDown" && event.key !== "Enter") return;
+		// A search that is applied later would reset the position that the next keys select.
+		if (typing) applySearch();
+		list.focus();
 	});
 
 	let scrolling = 0;
