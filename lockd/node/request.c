@@ -491,7 +491,7 @@ static void request_dispatch(const struct request *request) {
 }
 
 /* Which version the log has come to, a new leader knows once it has applied all of it. */
-static int request_status_ahead(const struct replica *replica) {
+static int request_status_ahead(struct replica *replica) {
 	const struct state *first = replica->node->replicas[0]->state;
 
 	if (!replica->leading)
@@ -499,7 +499,7 @@ static int request_status_ahead(const struct replica *replica) {
 	/* All members support the version of group 1, so another group is about to reach it. */
 	if (first && state_get_version(replica->state).current < state_get_version(first).current)
 		return LOCKD_BUSY;
-	return replica->ready && groups_serves(replica) ? LOCKD_TOO_OLD : LOCKD_BUSY;
+	return replica->ready && groups_serves(replica) && !upgrade_is_expected(replica) ? LOCKD_TOO_OLD : LOCKD_BUSY;
 }
 
 static void request_handle(struct node *node, struct client *client, const struct node_event *event) {

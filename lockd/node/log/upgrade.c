@@ -6,11 +6,14 @@
 
 #include <errno.h>
 
+/* For this many election timeouts, a new leader expects a silent member to report its version. */
+enum { UPGRADE_REPORT_ELECTIONS = 2 };
+
 /* ---- What the members know ----------------------------------------------------------------------------------------
  */
 
 void upgrade_begin(struct replica *replica) {
-	replica->upgrade = (struct upgrade){0};
+	replica->upgrade = (struct upgrade){.began = replica->node->clocks.mono};
 }
 
 static bool upgrade_is_of_store(const struct upgrade_word *word, const struct raft_member *member) {
@@ -103,6 +106,24 @@ void upgrade_advance(struct replica *replica) {
 	common = upgrade_find_common(replica);
 	if (common > current && common > replica->upgrade.proposed)
 		upgrade_propose(replica, common);
+}
+
+bool upgrade_is_expected(struct replica *replica) {
+	const struct raft_configuration *members = raft_members(replica->raft, NULL);
+	const struct node *node = replica->node;
+	uint32_t current = state_get_version(replica->state).current;
+
+	if (current == node->config.machine_version_max)
+		return false;
+	if (replica->upgrade.proposed > current || upgrade_find_common(replica) > current)
+		return true;
+	for (uint16_t i = 0; i < members->n; i++) {
+		const struct upgrade_word *word = upgrade_find(&replica->upgrade, &members->members[i]);
+
+		if (word && word->version <= current)
+			return false;
+	}
+	return node->clocks.mono - replica->upgrade.began < UPGRADE_REPORT_ELECTIONS * node->config.timing.election_max;
 }
 
 /* ---- Refusing -----------------------------------------------------------------------------------------------------

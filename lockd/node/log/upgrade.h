@@ -19,6 +19,7 @@ struct upgrade {
 		uint32_t version;
 	} words[RAFT_MEMBERS_MAX];
 	uint32_t proposed; /* in this term; 0: nothing */
+	raft_usec began;   /* when this node became the leader */
 };
 
 /* This node has become the leader. */
@@ -27,6 +28,9 @@ void upgrade_begin(struct replica *replica);
 void upgrade_hear(struct replica *replica, uint32_t node, const struct node_uuid *store, uint32_t version);
 /* Leader: proposes the version that all members know, if it is a later one. */
 void upgrade_advance(struct replica *replica);
+/* Leader: whether the version is about to rise, or may rise as soon as the remaining members have reported theirs. Every
+ * new group starts at version 1, so this is also true just after bootstrap. */
+bool upgrade_is_expected(struct replica *replica);
 
 /* Writes why an entry, for which state_apply() gave `r`, ends this process. */
 void upgrade_explain(const struct replica *replica, raft_index index, int r, char *text, size_t n);

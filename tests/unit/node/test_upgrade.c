@@ -96,6 +96,45 @@ static void test_upgrade__parks_a_request_that_already_waits(void **unused) {
 	cluster_deinit(&cluster);
 }
 
+static int list_rules(struct cluster *cluster, uint32_t leader, node_connection connection) {
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Client__Rules rules = CLIENT__RULES__INIT;
+
+	request.body_case = CLIENT__REQUEST__BODY_RULES;
+	request.rules = &rules;
+	cluster_hello(cluster, leader, connection);
+	cluster_request(cluster, leader, connection, 7, &request);
+	cluster_settle(cluster);
+	return cluster_take_status(cluster, connection, 7);
+}
+
+/* A new leader must not call a member too old before that member has had time to report its version. */
+static void test_upgrade__is_busy_until_the_members_can_have_answered(void **unused) {
+	struct cluster cluster;
+	uint32_t leader;
+
+	(void)unused;
+	cluster_init_with(&cluster, 3, &(struct node_config){.machine_version_max = STATE_MACHINE_VERSION_RULES - 1});
+	cluster_found(&cluster);
+	cluster_node(&cluster, 3)->cut = true;
+	for (uint32_t id = 1; id <= 2; id++) {
+		cluster_node(&cluster, id)->machine_version_max = STATE_MACHINE_VERSION_RULES;
+		cluster_restart(&cluster, id);
+	}
+	leader = cluster_await_leader(&cluster, 3);
+	assert_int_equal(list_rules(&cluster, leader, 5), LOCKD_BUSY);
+	cluster_advance(&cluster, 3 * SECOND);
+	assert_int_equal(list_rules(&cluster, leader, 6), LOCKD_TOO_OLD);
+
+	/* A member that reports an old version ends the wait. */
+	cluster_node(&cluster, 3)->cut = false;
+	cluster_advance(&cluster, SECOND);
+	cluster_restart(&cluster, leader);
+	leader = cluster_await_leader(&cluster, 0);
+	assert_int_equal(list_rules(&cluster, leader, 7), LOCKD_TOO_OLD);
+	cluster_deinit(&cluster);
+}
+
 static void test_upgrade__waits_for_a_member_that_is_silent(void **unused) {
 	struct cluster cluster;
 	uint32_t leader, other;
@@ -323,6 +362,7 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_upgrade__waits_for_the_last_member),
 		cmocka_unit_test(test_upgrade__parks_a_request_that_already_waits),
+		cmocka_unit_test(test_upgrade__is_busy_until_the_members_can_have_answered),
 		cmocka_unit_test(test_upgrade__waits_for_a_member_that_is_silent),
 		cmocka_unit_test(test_upgrade__takes_a_member_at_its_latest_word),
 		cmocka_unit_test(test_upgrade__waits_for_a_learner),
