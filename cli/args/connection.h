@@ -7,9 +7,6 @@
 
 struct arguments;
 
-/* Interval at which a subcommand that waits indefinitely polls lockd_is_rejected(). */
-enum { CONNECTION_CHECK_MS = 500 };
-
 /* 0, or an exit status after a message. lockd_close() ends it. */
 int connection_open(const struct arguments *arguments, struct lockd_client **ret);
 

@@ -21,6 +21,9 @@ enum exit_status {
 	EXIT_SIGNALLED = 128, /* plus the number of the signal */
 };
 
+/* Interval at which a subcommand that waits indefinitely polls lockd_is_rejected(). */
+enum { REJECTION_CHECK_MS = 500 };
+
 void report(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Says why `what` came to nothing, with the library's own sentence about the cluster when there is one, and returns the

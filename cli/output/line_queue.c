@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/output/line_queue.h"
-#include "cli/args/connection.h"
 #include "cli/base/report.h"
 
 #include <errno.h>
@@ -84,6 +83,6 @@ int line_queue_print(struct line_queue *lines, struct lockd_client *client, stru
 		}
 		if (lockd_is_rejected(client))
 			return report_status(client, verb, LOCKD_UNREACHABLE);
-		signals_wait(signals, lines->wake_fd, CONNECTION_CHECK_MS);
+		signals_wait(signals, lines->wake_fd, REJECTION_CHECK_MS);
 	}
 }

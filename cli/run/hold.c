@@ -196,7 +196,7 @@ static int open_session(struct hold *hold) {
 	/* --wait outlasts an outage, but a rejected certificate fails after --timeout, as for other subcommands. */
 	check_ms = clock_ms() + hold->arguments->timeout_ms;
 	do {
-		check_ms += CONNECTION_CHECK_MS;
+		check_ms += REJECTION_CHECK_MS;
 		r = await_answer(hold, NULL, check_ms, &status);
 	} while (r == ETIMEDOUT && !lockd_is_rejected(hold->client));
 	if (r) {

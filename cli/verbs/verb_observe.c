@@ -186,7 +186,7 @@ static int follow(struct observer *observer, struct lockd_client *client) {
 		}
 		if (lockd_is_rejected(client))
 			return report_status(client, "observe", LOCKD_UNREACHABLE);
-		signals_wait(&observer->signals, observer->wake_fd, CONNECTION_CHECK_MS);
+		signals_wait(&observer->signals, observer->wake_fd, REJECTION_CHECK_MS);
 	}
 }
 
