@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Leads an election and hands the leadership to its next version, so that no other candidate is elected in between.
  *
- *   successor NAME VALUE WILL
+ *   successor NAME VALUE FILE
  *
- * WILL is a handover file that only its owner can read. It contains the leader's session ID and the secret with which a
+ * FILE is a handover file that only its owner can read. It contains the leader's session ID and the secret with which a
  * successor inherits the session. On SIGTERM, the program exits and reserves the leadership for a process that is
  * started with the same file within 30 seconds. After a crash, the successor waits until the old lease has expired. */
 #include <errno.h>
@@ -69,7 +69,7 @@ static struct lockd_hold *succeed(struct lockd_client *client, const char *path,
 		return NULL;
 	status = lockd_session_inherit(client, NULL, will.session, will.secret, LINGER_MS, ret_session);
 	if (status != LOCKD_OK) {
-		fprintf(stderr, "successor: nothing to go on with: %s\n", lockd_status_text(status));
+		fprintf(stderr, "successor: cannot inherit the previous session: %s\n", lockd_status_text(status));
 		return NULL;
 	}
 	return lockd_session_next_hold(*ret_session, NULL);
@@ -100,7 +100,7 @@ int main(int argc, char **argv) {
 	sigset_t signals;
 
 	if (argc != 4)
-		return fprintf(stderr, "usage: successor NAME VALUE WILL\n"), 2;
+		return fprintf(stderr, "usage: successor NAME VALUE FILE\n"), 2;
 	/* Block SIGTERM before the first library call, so that the library's threads inherit the mask. */
 	sigemptyset(&signals);
 	sigaddset(&signals, SIGTERM);
@@ -110,11 +110,11 @@ int main(int argc, char **argv) {
 		return 1;
 	hold = succeed(client, argv[3], &session);
 	if (!session && lockd_session_open(client, NULL, TIMEOUT_MS, &session) != LOCKD_OK)
-		return fprintf(stderr, "successor: no session\n"), 1;
+		return fprintf(stderr, "successor: cannot open a session\n"), 1;
 	if (!hold)
 		hold = campaign(session, argv[1], argv[2]);
 	if (!hold || !make_will(session, argv[3]))
-		return fprintf(stderr, "successor: not elected, or cannot prepare the session handover\n"), 1;
+		return fprintf(stderr, "successor: the campaign or the handover setup failed\n"), 1;
 
 	printf("leading with token %llu\n", (unsigned long long)lockd_hold_token(hold, NULL));
 	(void)fflush(stdout);

@@ -33,8 +33,7 @@ int main(int argc, char **argv) {
 		return 1;
 	}
 	if (size != 0 && size != sizeof fence) {
-		fprintf(stderr, "fenced: %s is something else than a fence: name a file that does not exist yet\n",
-			argv[1]);
+		fprintf(stderr, "fenced: %s is not a fence file; specify a file that does not exist yet\n", argv[1]);
 		return 1;
 	}
 	if (!lockd_fence_admit(&fence, mine)) {

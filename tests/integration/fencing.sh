@@ -67,7 +67,7 @@ cluster_wait_leader 20 >/dev/null || fail "no leader"
 # `fenced` refuses to overwrite a file that is not a fence file, and to run a command without a lock.
 if [ -e "$folder/balance" ]; then
 	expect_exit 1 "$bin/cli/lockctl" lock "$lock" -- "$bin/examples/fenced" "$folder/balance" true
-	expect_text "$folder/err" 'balance is something else than a fence'
+	expect_text "$folder/err" 'balance is not a fence file'
 	expect_exit 64 "$bin/examples/fenced" "$folder/balance.fence" rm "$folder/balance"
 fi
 
