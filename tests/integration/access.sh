@@ -147,7 +147,8 @@ expect_exit 0 ann rule set 'user:5000*' none --limit sessions=3,locks=2
 expect_exit 0 ann rule ls
 expect_text "$folder/out" ' user:5000\* +none +3 +2 +- +-$'
 expect_exit 0 ann rule ls --json
-[ "$(jq -c '.rules[] | select(.sessions == 3) | [.waiters, .max_hold_ms]' "$folder/out")" = '[0,0]' ] || fail "$(cat "$folder/out")"
+[ "$(jq -c '.rules[] | select(.sessions == 3) | [.waiters, .max_hold_ms]' "$folder/out")" = '[0,0]' ] ||
+	fail "$(cat "$folder/out")"
 bob lock '{g}1' -- sleep 60 2>/dev/null &
 bob lock '{g}2' -- sleep 60 2>/dev/null &
 eventually 10 ann show '{g}1' && eventually 10 ann show '{g}2' || fail "g1 and g2 are not held"

@@ -95,8 +95,8 @@ for who in '' n node: user: user:.a authority; do expect_exit 64 "$lockctl" cert
 if ! ldd "$lockctl" | grep -q 'lib[at]san'; then
 	scarce=${lockctl%/cli/lockctl}/tests/integration/libfailing_malloc.so
 	for n in $(seq 0 40); do
-		LD_PRELOAD=$scarce SCARCE_CALLOC_ONLY=1 SCARCE_AFTER=$n SCARCE_TIMES=1 "$lockctl" cert ls >out 2>>errors &&
-			expect_text out '^node:1 '
+		LD_PRELOAD=$scarce SCARCE_CALLOC_ONLY=1 SCARCE_AFTER=$n SCARCE_TIMES=1 \
+			"$lockctl" cert ls >out 2>>errors && expect_text out '^node:1 '
 	done
 	expect_text errors 'cannot list the certificates: .*memory'
 fi
