@@ -46,8 +46,7 @@ def test_list(browser: Browser) -> None:
 def test_search_and_keys(browser: Browser) -> None:
     browser.press("/")
     browser.type("#find", "alert(")
-    wait(5, lambda: shown(browser) == [SCRIPT] or browser.text("#empty"),
-         lambda: f"found: {shown(browser)}")
+    wait(10, lambda: shown(browser) == [SCRIPT], lambda: f"found: {shown(browser)}")
     browser.run("document.querySelector('#find').value = ''")
     browser.type("#find", "Checkout")
     wait(5, lambda: shown(browser) and all("orders/" in name for name in shown(browser)),
@@ -149,14 +148,16 @@ def test_orders(browser: Browser) -> None:
     name = f"orders/{10000000 + 37}"
     browser.open(f"{acting}/#lock={quote(name, safe='')}")
     wait(10, lambda: "Revoke now" in browser.text("#lock .actions"), lambda: browser.text("#lock"))
-    for button, event in (("", "granted"), (".danger", "broken")):
-        browser.click("#lock .actions .danger")
-        assert "may still be running" in browser.text("#ask")
-        browser.click(f"#ask button{button or ':not(.danger)'}")
-        if event == "granted":
-            time.sleep(0.3)
-        wait(5, lambda: ask(f"history?name={name}")["events"][:1] == []
-             or ask(f"history?name={name}")["events"][0]["event"] == event, lambda: str(ask(f"history?name={name}")))
+    token = ask(f"lock?name={name}")["token"]
+    browser.click("#lock .actions .danger")
+    assert "may still be running" in browser.text("#ask")
+    browser.click("#ask button:not(.danger)")
+    time.sleep(0.3)  # gives a wrongly sent request time to take effect
+    assert ask(f"lock?name={name}")["token"] == token
+    browser.click("#lock .actions .danger")
+    browser.click("#ask button.danger")
+    wait(5, lambda: [each["event"] for each in ask(f"history?name={name}")["events"][:1]] == ["broken"],
+         lambda: str(ask(f"history?name={name}")))
     wait(5, lambda: browser.text("#lock .state") == "Free", lambda: browser.text("#lock"))
 
     browser.open(f"{looking}/#lock=orders%2F10000074")

@@ -12,6 +12,7 @@ for i in 1 2 3; do node_start $i || fail "node $i"; done
 cluster_wait_leader 10 >/dev/null || fail "no leader"
 "$bin/tests/web/web-workload" "$locks" >"$folder/workload" 2>&1 &
 "$bin/cli/lockctl" lock $'turned\xe2\x80\xaeback' --ttl 5m >/dev/null &
+"$bin/cli/lockctl" lock "mail/<script>alert('lockd')</script>" --ttl 5m >/dev/null &
 web_start --act
 acting=$url acting_pid=$web_pid
 echo 'visitor = maria 0123456789abcdef' >"$folder/visitors"
