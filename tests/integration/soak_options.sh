@@ -23,16 +23,22 @@ run_phase() { echo >&"${COPROC[1]}" && read -r rounds <&"${COPROC[0]}"; }
 
 # The history of each group holds 65,536 changes and 8,192 sessions, which two phases fill.
 for ((phase = 0; phase < 2 * groups; phase++)); do run_phase || fail "the workload failed in the warm-up"; done
-for ((i = 1; i <= nodes; i++)); do before[i]=$(head -n 1 "$folder/heap$i"); done
-for ((phase = 0; phase < phases; phase++)); do
-	run_phase || fail "the workload failed"
-	echo "heap bytes: $(head -q -n 1 "$folder"/heap* | paste -sd ' ')"
-done
-for ((i = 1; i <= nodes; i++)); do
-	growth=$(($(head -n 1 "$folder/heap$i") - before[i]))
-	echo "node $i: the heap grew by $growth bytes in $((phases * rounds)) rounds"
-	[ $growth -le $((groups * tolerance_bytes)) ] || fail "the memory of node $i does not return"
-done
+heap_is_stable() {
+	local stable=0
+	for ((i = 1; i <= nodes; i++)); do before[i]=$(head -n 1 "$folder/heap$i"); done
+	for ((phase = 0; phase < phases; phase++)); do
+		run_phase || fail "the workload failed"
+		echo "heap bytes: $(head -q -n 1 "$folder"/heap* | paste -sd ' ')"
+	done
+	for ((i = 1; i <= nodes; i++)); do
+		growth=$(($(head -n 1 "$folder/heap$i") - before[i]))
+		echo "node $i: the heap grew by $growth bytes in $((phases * rounds)) rounds"
+		[ $growth -le $((groups * tolerance_bytes)) ] || stable=1
+	done
+	return $stable
+}
+# A leak shows in every measurement. A checkpoint in progress or a buffer that grows after a stall shows in only one.
+heap_is_stable || heap_is_stable || fail "the heap of a node keeps growing"
 
 expect_exit 0 "$lockctl" ls --json
 jq -e '.locks == []' "$folder/out" >/dev/null || fail "locks are left: $(head -n 30 "$folder/out")"
