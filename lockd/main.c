@@ -110,7 +110,8 @@ static int check(const struct config *config) {
 		return EX_USAGE;
 	}
 	if (address_check_peer_lines(config, &error) < 0)
-		fprintf(stderr, "lockd: warning: %s\n", error.text);
+		fprintf(stderr, "lockd: warning: %s; a new node that has peers refuses to start with this line\n",
+			error.text);
 	printf("the configuration is valid\n");
 	return EXIT_SUCCESS;
 }

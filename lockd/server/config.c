@@ -269,7 +269,8 @@ static int set_number(struct parse *parse, const struct key *key, const char *va
 			return 0;
 	}
 	if (!config_parse_number(value, key->max, &n) || n < key->min) {
-		snprintf(allowed, sizeof allowed, "must be a whole number from %u to %u", key->min, key->max);
+		snprintf(allowed, sizeof allowed, "must be a whole number from %u to %u%s", key->min, key->max,
+			 key == config_find_key("node") ? ", or ordinal" : "");
 		return fail_value(parse, key, value, allowed);
 	}
 	put_number(parse->config, key, n);
@@ -370,8 +371,14 @@ static int add_peer(struct parse *parse, const struct key *key, const char *valu
 	    !config_parse_number(id, 65535, &peer.node) || peer.node == 0)
 		return fail_value(parse, key, value,
 				  "must be ID PEER_ADDRESS CLIENT_ADDRESS, such as 2 10.0.0.2:7601 10.0.0.2:7600");
-	if (!address_is_valid(peer.peer_address) || !address_is_valid(peer.client_address))
-		return fail_value(parse, key, value, "must have two addresses of the form host:port");
+	if (!address_is_valid(peer.peer_address) || !address_is_valid(peer.client_address)) {
+		char allowed[160];
+
+		snprintf(allowed, sizeof allowed,
+			 "the %s address must be HOST:PORT, with a host name or IP address and a port of at most 65535",
+			 address_is_valid(peer.peer_address) ? "client" : "peer");
+		return fail_value(parse, key, value, allowed);
+	}
 	for (uint32_t i = 0; i < config->n_peers; i++) {
 		if (config->peers[i].node == peer.node)
 			return fail_value(parse, key, value, "this id is listed twice");

@@ -13,7 +13,8 @@
 enum { PREFIX_BYTES = sizeof CONFIG_VARIABLE_PREFIX - 1 };
 
 const char *config_variable_name(const char *name, char out[CONFIG_VARIABLE_BYTES_MAX]) {
-	snprintf(out, CONFIG_VARIABLE_BYTES_MAX, CONFIG_VARIABLE_PREFIX "%s", name);
+	snprintf(out, CONFIG_VARIABLE_BYTES_MAX, CONFIG_VARIABLE_PREFIX "%.*s",
+		 CONFIG_VARIABLE_BYTES_MAX - PREFIX_BYTES - 1, name);
 	for (char *c = out; *c; c++)
 		*c = (char)(*c == '-' ? '_' : toupper((unsigned char)*c));
 	return out;

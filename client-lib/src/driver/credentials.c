@@ -27,9 +27,11 @@ struct named {
 /* ---- Sources of the settings ------------------------------------------------------------------------------------ */
 
 static void find_fault(struct lockd__credentials *credentials, const char *where, const char *what) {
+	const int part = (int)(sizeof credentials->fault - sizeof ": ") / 2; /* A long path must not hide the reason. */
+
 	if (!credentials->fault[0])
-		(void)snprintf(credentials->fault, sizeof credentials->fault, "%s%s%s", where, *where ? ": " : "",
-			       what);
+		(void)snprintf(credentials->fault, sizeof credentials->fault, "%.*s%s%.*s", part, where,
+			       *where ? ": " : "", part, what);
 }
 
 /* Makes the path absolute, because the program may change its working directory later. */

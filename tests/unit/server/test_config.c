@@ -75,13 +75,13 @@ static void test_config__rejects_what_is_no_flag(void **state) {
 
 static void test_config__rejects_numbers_out_of_range(void **state) {
 	(void)state;
-	assert_flag_error("--node", "0", "--node 0: must be a whole number from 1 to 65535");
-	assert_flag_error("--node", "65536", "--node 65536: must be a whole number from 1 to 65535");
-	assert_flag_error("--node", "-1", "--node -1: must be a whole number from 1 to 65535");
-	assert_flag_error("--node", "1x", "--node 1x: must be a whole number from 1 to 65535");
-	assert_flag_error("--node", "", "--node : must be a whole number from 1 to 65535");
+	assert_flag_error("--node", "0", "--node 0: must be a whole number from 1 to 65535, or ordinal");
+	assert_flag_error("--node", "65536", "--node 65536: must be a whole number from 1 to 65535, or ordinal");
+	assert_flag_error("--node", "-1", "--node -1: must be a whole number from 1 to 65535, or ordinal");
+	assert_flag_error("--node", "1x", "--node 1x: must be a whole number from 1 to 65535, or ordinal");
+	assert_flag_error("--node", "", "--node : must be a whole number from 1 to 65535, or ordinal");
 	assert_flag_error("--node", "18446744073709551617",
-			  "--node 18446744073709551617: must be a whole number from 1 to 65535");
+			  "--node 18446744073709551617: must be a whole number from 1 to 65535, or ordinal");
 	assert_file_error("\n\ndrift-ppm = 300001\n",
 			  FILE_NAME ":3: drift-ppm = 300001: must be a whole number from 0 to 300000");
 }
@@ -142,7 +142,14 @@ static void test_config__rejects_peers(void **state) {
 	assert_flag_error(
 		"--peer", "0 a:1 b:2",
 		"--peer 0 a:1 b:2: must be ID PEER_ADDRESS CLIENT_ADDRESS, such as 2 10.0.0.2:7601 10.0.0.2:7600");
-	assert_flag_error("--peer", "1 a b:2", "--peer 1 a b:2: must have two addresses of the form host:port");
+	assert_flag_error(
+		"--peer", "1 a b:2",
+		"--peer 1 a b:2: the peer address must be HOST:PORT, with a host name or IP address and a port "
+		"of at most 65535");
+	assert_flag_error(
+		"--peer", "1 a:1 b:99999",
+		"--peer 1 a:1 b:99999: the client address must be HOST:PORT, with a host name or IP address and "
+		"a port of at most 65535");
 	assert_file_error("peer = 1 a:1 b:2\npeer = 1 c:1 d:2\n",
 			  FILE_NAME ":2: peer = 1 c:1 d:2: this id is listed twice");
 	assert_file_error("peer = 1 a:1 b:2\npeer = 2 a:1 d:2\n",
