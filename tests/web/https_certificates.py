@@ -113,7 +113,8 @@ def test_log_formats() -> None:
     text, plain = log(), log("--log-format", "plain")
     records = [json.loads(line) for line in log("--log-format", "json").splitlines()]
     assert all(re.fullmatch(time, record["time"]) for record in records), records
-    for level, message in ("warning", "no revocation list in"), ("info", "listening on"), ("error", "cannot read foreign.crl"):
+    expected = ("warning", "no revocation list in"), ("info", "listening on"), ("error", "cannot read foreign.crl")
+    for level, message in expected:
         assert re.search(f"^{time} {level} lockd-web: {message}", text, re.M), text
         assert re.search(f"^lockd-web: {'warning: ' if level == 'warning' else ''}{message}", plain, re.M), plain
         assert any(each["level"] == level and each["message"].startswith(message) for each in records), records
