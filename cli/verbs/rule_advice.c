@@ -98,14 +98,15 @@ static void warn_of_overlap(const char *verb, const struct lockd_rule *rule, con
 		       verb, rule->principal, other_prefix, other->principal);
 	if (strcmp(verb, "rule set") == 0 && !same_prefix && other->hold_ms > 0 && rule->hold_ms == 0 &&
 	    (rule->rights & LOCKD_MAY_LOCK) && starts_with(prefix, other_prefix, strlen(other_prefix)))
-		report("%s: warning: the maximum hold time for %s does not apply under %s, because only the longest prefix applies; add --max-hold to this rule to keep it",
-		       verb, rule->principal, prefix);
+		report("%s: warning: the maximum hold time of the rule on '%s' does not apply under %s for %s, because "
+		       "only the longest prefix counts; repeat --max-hold in the new rule",
+		       verb, other_prefix, prefix, rule->principal);
 	if (same_prefix &&
 	    (is_overridden(rule->sessions, other->sessions) || is_overridden(rule->locks, other->locks) ||
 	     is_overridden(rule->waiters, other->waiters) || is_overridden(rule->hold_ms, other->hold_ms)))
-		report("%s: warning: a limit for %s%s%s has no effect, because the larger one for %s applies; lower or "
-		       "remove that limit",
-		       verb, rule->principal, *prefix ? " under " : "", prefix, other->principal);
+		report("%s: warning: a --limit or --max-hold for %s%s%s has no effect, because the rule for %s has a "
+		       "higher value and the highest applies; lower or remove the value for %s",
+		       verb, rule->principal, *prefix ? " under " : "", prefix, other->principal, other->principal);
 }
 
 void rule_advice_warn(const char *verb, const struct lockd_rule *rule, const struct lockd_rules *stored) {

@@ -106,7 +106,8 @@ static const char *find_obstacle(const struct properties *service) {
 	    !property_is(service, "RootDirectoryStartOnly", "yes"))
 		return "has its own root directory, in which the lock cannot be checked; set RootDirectoryStartOnly=yes";
 	if (property_is(service, "RefuseManualStart", "yes") || property_is(service, "RefuseManualStop", "yes"))
-		return "cannot be started and stopped by the lock holder; remove RefuseManualStart= and RefuseManualStop=";
+		return "cannot be started and stopped by its companion unit; remove RefuseManualStart= and "
+		       "RefuseManualStop=";
 	if (accepts_gate_status(service))
 		return "would start without the lock, because SuccessExitStatus= lists 199; remove that status";
 	return NULL;

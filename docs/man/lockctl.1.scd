@@ -247,8 +247,10 @@ A lease has no process, so text output shows _lease_ in place of the pid. In JSO
 
 *lease acquire* _NAME_ [_VALUE_]
 	Waits for the lock and prints the fencing token. *leader* and *observe* show _VALUE_. The options *--ttl*,
-	*--try*, *--wait*, *--label*, *-E*, *-q* and *--delay* work as for *lock*. After *--max-hold*, the lock stays
-	held, but each renewal prints a warning that asks you to release it.
+	*--try*, *--wait*, *--label*, *-E*, *-q* and *--delay* work as for *lock*.
+
+	*--max-hold* _DURATION_ does not end the lease. Once that time has passed, each renewal succeeds but prints a
+	warning that asks you to release the lock.
 
 *lease renew* _NAME_ _TOKEN_
 	Restarts the TTL. Exits with status 79 if the lease has ended or was revoked. If the lock has been recalled, the
@@ -303,8 +305,10 @@ applications and are unrelated to the Raft leadership of the cluster.
 *break* _NAME_
 	Revokes the lock. The cluster asks the holder to release the lock, and rejects the holder's lease renewals in
 	the meantime. The lock becomes free when the holder releases it or the lease expires, so mutual exclusion is
-	preserved. Session handover (*lockd_session_entrust*(3)) does not apply to a revoked lock: the holder's
-	successor does not inherit it.
+	preserved. If the lease expires, the holder loses the other locks of its session too.
+
+	Session handover (*lockd_session_entrust*(3)) does not apply to a revoked lock: the holder's successor does not
+	inherit it.
 
 	With *--now*, the lock is freed immediately. Until the holder learns of this, two clients can use the protected
 	resource at the same time, unless it checks fencing tokens.
@@ -597,10 +601,10 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 *-w*, *--wait* _DURATION_
 	The maximum wait for the lock. By default there is no limit. Cannot be combined with *--try*.
 
-	If you give *--wait* without *--timeout*, *lockctl* also waits up to _DURATION_ for an unavailable cluster. After
-	an outage that is longer than the TTL, *lockctl* opens a new session and goes to the back of the queue. Without
-	*--wait*, or with *--timeout*, such an outage ends the wait with status 69. If the nodes reject your
-	certificate, the wait ends with status 69 even with *--wait*.
+	If the cluster is unavailable for longer than the TTL, the session expires and *lockctl* normally exits with
+	status 69. If you give *--wait* and no *--timeout*, it instead keeps trying until _DURATION_ has passed. When the
+	cluster returns, it opens a new session and goes to the back of the queue. A rejected certificate always ends the
+	wait with status 69.
 
 *--label* _TEXT_
 	A label shown with the session. The default is the command's name, without its arguments.
@@ -650,8 +654,8 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	with status 75, and later clients can acquire the lock.
 
 	There is no cooldown if the command cannot be started, the session expires or the lock is revoked. Another host
-	can then run the job. If you also use *--delay*, give it the same value on every host. *lockctl* tells a
-	lock-delay from a cooldown by its length, and would otherwise skip the job.
+	can then run the job. If you also use *--delay*, give it the same value on every host. A host with a
+	different value can mistake the lock-delay for a cooldown and skip the job.
 
 ## Options for lease release
 
@@ -818,8 +822,7 @@ SIGTSTP (^Z)
 
 SIGCONT (*fg*, *bg*)
 	*lockctl* checks the lease, then resumes the command, or kills it if the lock was lost. If *lockctl* was waiting
-	for the lock and its session has expired, it goes to the back of the queue. *--wait* does not extend the
-	wait if the nodes reject your certificate.
+	for the lock and its session has expired, it goes to the back of the queue.
 
 SIGUSR1, SIGUSR2
 	The signal is forwarded to the command, or ignored if no command is running.
@@ -985,8 +988,8 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
    (*why*), the token is not current (*check*), access would be denied (*rule test*), or the target does not exist
    (*wake*, *session end*, *rule remove*, *cert revoke*). For *health*, the cluster is degraded.
 |  *64*
-:  The arguments or a configuration file are invalid, or a membership change is impossible, for example because the node
-   does not exist. The message gives the invalid argument and the expected values.
+:  The arguments or a configuration file are invalid, or a membership change is impossible, such as *cluster prefer* for
+   a node that is not a member. The message gives the invalid argument and the expected values.
 |  *65*
 :  The backup is corrupt.
 |  *69*

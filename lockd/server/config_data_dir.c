@@ -85,11 +85,12 @@ int config_check_former_folder(struct parse *parse) {
 	if (!*parse->former || strcmp(parse->former, data) == 0 || !holds_data(parse->former))
 		return 0;
 	if (holds_data(data))
-		return config_fail(parse,
-				   "there is data in both %s and '%s', because an earlier version read the comment on "
-				   "the data line as part of the name: keep the most recently used data in %s, and "
-				   "move the other directory away",
-				   data, parse->former, data);
+		return config_fail(
+			parse,
+			"there is data in both %s and '%s', because an earlier version treated the comment "
+			"after 'data =' as part of the path; put the directory that was used last at %s, and "
+			"move the other away",
+			data, parse->former, data);
 	return config_fail(parse,
 			   "the node's data is in '%s': an earlier version read the comment on the data line as part "
 			   "of the name. Stop the node and move the directory: mv -T '%s' '%s'",

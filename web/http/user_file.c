@@ -51,7 +51,7 @@ static int parse_user(struct user_file *file, const char *path, unsigned line, c
 	for (char *rest = value, *word; n < 5 && (word = strtok_r(rest, " \t", &rest));)
 		words[n++] = word;
 	if (n != 2 && n != 4)
-		return refuse(path, line, "expected visitor = NAME TOKEN CERT KEY (CERT KEY may be omitted)", "");
+		return refuse(path, line, "expected a line of the form 'visitor = NAME BEARER_TOKEN [CERT KEY]'", "");
 	if (file->n == USER_FILE_ENTRIES_MAX)
 		return refuse(path, line, "too many users; the maximum is 64", "");
 	*entry = (struct user_file_entry){.name = strdup(words[0]), .token = strdup(words[1])};
