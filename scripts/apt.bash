@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Sourced by the scripts that install Debian packages.
 
-# shellcheck source=scripts/probes.bash
-. "$(dirname "${BASH_SOURCE[0]}")/probes.bash"
+# shellcheck source=scripts/package_detection.bash
+. "$(dirname "${BASH_SOURCE[0]}")/package_detection.bash"
 
 as_root() {
 	if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi

@@ -31,8 +31,8 @@ tests/integration/groups_move.sh "$PWD/build/release" 6
 build release tests
 tests/integration/topology_matrix.sh build/release
 tests/integration/soak_options.sh "$PWD/build/release" 3 2 10
-run_test tests/released/groups_programs.sh build/release
-build/release/tests/unit/state/test-state-dense_entries 300
+run_test tests/released/groups_build_and_run.sh build/release
+build/release/tests/unit/state/test-state-max_size_entries 300
 build/release/tests/models/model-moves --long
 build/release/tests/sim/lockd-sim --seeds "$seeds" --jobs "$(nproc)" --progress
 build/release/tests/sim/lockd-sim --seeds 1000000..1001999 --jobs "$(nproc)" --progress # of several groups

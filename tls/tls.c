@@ -8,9 +8,9 @@
 #include "tls.h"
 
 #include "certificate.h"
+#include "credential_files.h"
 #include "error_text.h"
 #include "exit_guard.h"
-#include "identity.h"
 
 #include <assert.h>
 #include <openssl/err.h>

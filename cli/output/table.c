@@ -3,7 +3,7 @@
 #include "cli/output/document.h"
 #include "cli/base/duration.h"
 #include "cli/base/report.h"
-#include "cli/base/terminal.h"
+#include "cli/base/tty_foreground.h"
 #include "cli/base/escape.h"
 
 #include <assert.h>

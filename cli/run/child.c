@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/run/child.h"
 #include "cli/base/report.h"
-#include "cli/base/terminal.h"
+#include "cli/base/tty_foreground.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -2,7 +2,7 @@
 #include "cli/run/job.h"
 #include "cli/base/clock.h"
 #include "cli/base/report.h"
-#include "cli/base/terminal.h"
+#include "cli/base/tty_foreground.h"
 
 #include <sys/wait.h>
 #include <unistd.h>

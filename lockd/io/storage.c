@@ -5,7 +5,7 @@
 #include "fatal.h"
 #include "log.h"
 #include "metrics.h"
-#include "write_time.h"
+#include "last_write_time.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "examination.h"
 
-#include "administrators.h"
+#include "list_admins.h"
 #include "lockd/state/state.h"
 #include "lockd/store/failure.h"
 #include "lockd/store/relations.h"

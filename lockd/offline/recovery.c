@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "recovery.h"
 
-#include "administrators.h"
+#include "list_admins.h"
 #include "lockd/io/address.h"
 #include "lockd/io/clock.h"
 #include "lockd/state/state.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "restoration.h"
 
-#include "administrators.h"
+#include "list_admins.h"
 #include "lockd/io/clock.h"
 #include "lockd/state/state.h"
 

@@ -13,7 +13,7 @@
 #include "recovery.h"
 #include "roster.h"
 #include "state.h"
-#include "session_termination.h"
+#include "session_end_sync.h"
 #include "timer.h"
 #include "value.h"
 
@@ -482,7 +482,7 @@ bool session_insert(struct state *state, struct session *session);
 void session_seize(struct state *state, struct session *session, int more);
 void session_free_all(struct state *state);
 
-/* grant.c */
+/* session_grants.c */
 struct lock *grant_lock(const struct grant *grant);
 struct state_terms grant_terms(const struct grant *grant);
 struct grant *grant_find(const struct session *session, uint64_t sequence);
@@ -566,7 +566,7 @@ void rest_pass(struct state *state, const Command__Rested *rested);
 void rest_insert(struct state *state, struct lock *lock, struct rest *cooldown);
 void rest_describe(const struct rest *cooldown, struct state_rest *ret);
 
-/* admin_operation.c */
+/* recall_revoke.c */
 void order_run(struct state *state, const Command__Order *order);
 void order_overdue(struct state *state, const Command__Overdue *overdue);
 
@@ -606,7 +606,7 @@ void rules_sync(struct state *state, const Command__SyncRules *sync);
 void rules_count_change(struct state *state);
 void rules_upgrade(struct state *state);
 
-/* session_termination.c */
+/* session_end_sync.c */
 void termination_end_session(struct state *state, struct session *session, bool immediate);
 void termination_record(struct state *state, state_session_id session, bool immediate);
 void termination_apply(struct state *state, const Record__Termination *termination);

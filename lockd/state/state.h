@@ -121,7 +121,7 @@ enum state_outcome_kind {
 	STATE_SPLIT,    /* what `session` had in a slot has left with it */
 	STATE_SEATED,   /* the seat of `session` and `sequence` has come with a slot, and wants to wait for `wait_ms` */
 	STATE_STEPPED,  /* move `index` of `slot` has made the step `status` (command.Move.Step) */
-	STATE_TERMINATED, /* the group has applied a further termination (session_termination.h) */
+	STATE_TERMINATED, /* the group has applied a further termination (session_end_sync.h) */
 };
 
 struct state_outcome {

@@ -24,9 +24,9 @@ from typing import Any, Generic, TypeVar
 
 from lockd.core.claim import Claim, ClaimBase, GrantClaim, Recall
 from lockd.core.engine import GRACE, with_grace
-from lockd.core.hold_claim import HoldBase, HoldClaim
-from lockd.core.lease import DEFAULT_TIMEOUT, Lease, SessionBase, SessionState
-from lockd.core.loop import LoopEngine, run, wait_for
+from lockd.core.claim_with_options import HoldBase, HoldClaim
+from lockd.core.session_state import DEFAULT_TIMEOUT, Lease, SessionBase, SessionState
+from lockd.core.asyncio_engine import LoopEngine, run, wait_for
 from lockd.core.read import Holder, HolderRead
 from lockd.core.subscription import Item, Subscription, until_next_check
 from lockd.library import check_timeout, to_ms

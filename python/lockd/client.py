@@ -8,7 +8,7 @@ from collections.abc import Callable
 from lockd.core.engine import Engine, with_grace
 from lockd.core.read import Holder as Holder
 from lockd.core.read import HolderRead
-from lockd.core.scope import Scope
+from lockd.core.signal_safe_context import Scope
 from lockd.library import check_timeout
 from lockd.observation import Observation
 from lockd.session import Session, SessionState

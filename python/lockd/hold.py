@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 from lockd.core.claim import Claim, ClaimBase, GrantClaim
 from lockd.core.claim import Recall as Recall
 from lockd.core.engine import GRACE, with_grace
-from lockd.core.hold_claim import Flag as Flag  # noqa: F401
-from lockd.core.hold_claim import HoldBase, HoldClaim
-from lockd.core.lease import DEFAULT_TIMEOUT
-from lockd.core.scope import Scope
+from lockd.core.claim_with_options import Flag as Flag  # noqa: F401
+from lockd.core.claim_with_options import HoldBase, HoldClaim
+from lockd.core.session_state import DEFAULT_TIMEOUT
+from lockd.core.signal_safe_context import Scope
 from lockd.library import check_timeout, to_ms
 
 if TYPE_CHECKING:

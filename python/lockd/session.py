@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 
 from lockd.core.claim import Claim, GrantClaim, Recall
 from lockd.core.engine import GRACE, with_grace
-from lockd.core.hold_claim import HoldClaim
-from lockd.core.lease import DEFAULT_TIMEOUT, Lease, SessionBase
-from lockd.core.lease import SessionState as SessionState
-from lockd.core.scope import Scope
+from lockd.core.claim_with_options import HoldClaim
+from lockd.core.session_state import DEFAULT_TIMEOUT, Lease, SessionBase
+from lockd.core.session_state import SessionState as SessionState
+from lockd.core.signal_safe_context import Scope
 from lockd.errors import Error
 from lockd.hold import Hold
 from lockd.hold import Lock as Lock

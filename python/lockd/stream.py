@@ -7,7 +7,7 @@ import time
 from collections.abc import Iterator
 from typing import Generic
 
-from lockd.core.scope import Scope
+from lockd.core.signal_safe_context import Scope
 from lockd.core.subscription import Item, Subscription, until_next_check
 from lockd.library import check_timeout
 

@@ -7,7 +7,7 @@
 #include "api/bytes.h"
 #include "api/record.pb-c.h"
 #include "lockd/state/state.h"
-#include "tests/fuzz/snapshot_rows.h"
+#include "tests/fuzz/snapshot_helpers.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include "api/limits.h"
 #include "api/peer.pb-c.h"
 #include "lockd/peers/snapshot_receive.h"
-#include "tests/fuzz/snapshot_rows.h"
+#include "tests/fuzz/snapshot_helpers.h"
 
 #include <errno.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Checks that a wait or a lock which a client abandoned while the node was paused or down does not block other clients.
 # See abandoned_requests.c.
-. "$(dirname "$0")/setup.bash"
+. "$(dirname "$0")/topology_setup.bash"
 setup_begin "$1" 1
 
 # story NAME: runs one scenario, and pauses, resumes, kills or starts the node when the program asks.

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # access.sh BUILD: checks access rules on three nodes, which identify users by their Unix socket credentials. The first
 # rules are set in the same order as in docs/ACCESS.md.
-. "$(dirname "$0")/setup.bash"
+. "$(dirname "$0")/topology_setup.bash"
 [ "$(id -u)" -eq 0 ] && setpriv --reuid 1 --regid 1 --clear-groups true 2>/dev/null || { echo "needs root, to act as several users"; exit 77; }
 setup_begin "$1" 3
 lockctl=$folder/bin/lockctl

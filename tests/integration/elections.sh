@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Elections by lockctl over a change of the cluster's own leader: campaign, leader, observe with resume, resign.
-. "$(dirname "$0")/setup.bash"
+. "$(dirname "$0")/topology_setup.bash"
 setup_begin "$1" 3
 lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i; done

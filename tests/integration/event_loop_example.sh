@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # event_loop_example.sh BUILD: checks that the single-threaded examples/loop.c responds to input while it waits for a
 # lock and while it holds it, and that it exits when it loses its session.
-. "$(dirname "$0")/setup.bash"
+. "$(dirname "$0")/topology_setup.bash"
 setup_begin "$1" 1
 node_start 1
 lockctl=$bin/cli/lockctl

@@ -4,7 +4,7 @@
 # SQLite or in PostgreSQL. A holder reads the balance and is paused until a second client has the lock. The first
 # holder's writes must then be rejected, both after the second has read and after it has written, so that no update is
 # lost.
-. "$(dirname "$0")/setup.bash"
+. "$(dirname "$0")/topology_setup.bash"
 setup_begin "$1" 1
 export bin folder recipes=$2/examples/fencing
 shift 2

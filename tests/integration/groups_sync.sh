@@ -8,7 +8,7 @@ lockctl=$bin/cli/lockctl
 for i in 1 2 3 4 5; do node_start "$i" --groups 2; done
 eventually 30 "$lockctl" cluster copies 3 || fail "no cluster"
 expect_exit 0 "$lockctl" cluster move one two pay/june --to 2
-expect_exit 0 "$bin/tests/integration/session-identity"
+expect_exit 0 "$bin/tests/integration/sessions-across-groups"
 
 # Nodes 2, 3 and 4 are the voters of group 2.
 expect_exit 0 "$lockctl" rule set anybody all

@@ -3,8 +3,8 @@
 # library_stress.sh BUILD: runs library_stress.c on three nodes while leadership is transferred and leaders are killed.
 # STRESS_SECONDS sets the duration (default: 5). The default set-up has three groups.
 : "${TEST_SETUP:=groups}"
-# shellcheck source=tests/integration/setup.bash
-. "$(dirname "$0")/setup.bash"
+# shellcheck source=tests/integration/topology_setup.bash
+. "$(dirname "$0")/topology_setup.bash"
 setup_begin "$1" 3
 lockctl=$bin/cli/lockctl seconds=${STRESS_SECONDS:-5} seed=$RANDOM
 for i in 1 2 3; do node_start "$i"; done

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # lock_modes.sh BUILD: runs lock_modes.c on three nodes, first without faults, then while leaders are killed with
 # SIGKILL.
-. "$(dirname "$0")/setup.bash"
+. "$(dirname "$0")/topology_setup.bash"
 setup_begin "$1" 3
 for i in 1 2 3; do node_start $i; done
 cluster_wait_leader 20 >/dev/null || fail "no leader"

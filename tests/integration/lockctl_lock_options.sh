@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # lockctl_lock_options.sh BUILD: checks lockctl with shared locks, semaphores, multi-lock requests, cooldowns, recalls
 # and revocations, and the verbs that report on them.
-. "$(dirname "$0")/setup.bash"
+. "$(dirname "$0")/topology_setup.bash"
 setup_begin "$1" 3
 for i in 1 2 3; do node_start $i; done
 cluster_wait_leader 20 >/dev/null || fail "no leader"

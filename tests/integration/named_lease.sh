@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # named_lease.sh BUILD: checks leases by name, with a separate lockctl process for every step.
-. "$(dirname "$0")/setup.bash"
+. "$(dirname "$0")/topology_setup.bash"
 setup_begin "$1" 3
 export LOCKD_ENDPOINTS=$endpoints
 lockctl=$bin/cli/lockctl

@@ -3,7 +3,7 @@
 # The leader is stopped for three seconds under load, as a virtual machine that is moved would be, and goes on. Nothing is
 # lost, no token is given twice, it comes back as a follower, and clients that were alive all the time keep sessions and
 # locks, even with a TTL no longer than the pause.
-. "$(dirname "$0")/setup.bash"
+. "$(dirname "$0")/topology_setup.bash"
 setup_begin "$1" 3
 workers=4 lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i; done

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # python.sh BUILD SOURCE: runs the Python package's tests, and every example program in docs/PYTHON.md, against one
 # node.
-. "$(dirname "$0")/setup.bash"
+. "$(dirname "$0")/topology_setup.bash"
 source=$2
 setup_begin "$1" 1
 node_start 1

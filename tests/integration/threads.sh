@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # threads.sh BUILD SECONDS: three processes; eight threads on one handle with 256 sessions make every call there is while
 # leaders are killed with -9. threads.c says what must hold. Under TSan it looks for races of the library besides.
-. "$(dirname "$0")/setup.bash"
+. "$(dirname "$0")/topology_setup.bash"
 setup_begin "$1" 3
 seconds=${2:-15}
 for i in 1 2 3; do node_start $i; done

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# topology_matrix.sh BUILD [SETUP…]: runs all tests of lock features in each set-up of setup.bash, or in the given ones.
+# topology_matrix.sh BUILD [SETUP…]: runs all tests of lock features in each set-up of topology_setup.bash, or in the
+# given ones.
 set -u
 build=$1
 shift

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # unix_socket_users.sh BUILD: checks that a node identifies the local users of its Unix socket by their credentials, not
 # by names that they supply, and attributes their operations correctly in the audit log.
-. "$(dirname "$0")/setup.bash"
+. "$(dirname "$0")/topology_setup.bash"
 [ "$(id -u)" -eq 0 ] && setpriv --reuid 1 --regid 1 --clear-groups true 2>/dev/null || { echo "needs root, to act as two users"; exit 77; }
 setup_begin "$1" 1
 lockctl=$folder/bin/lockctl socket=$folder/socket

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Checks that --wait determines how long lockctl waits for a lock and for the cluster, even across a leader change.
-. "$(dirname "$0")/setup.bash"
+. "$(dirname "$0")/topology_setup.bash"
 setup_begin "$1" 3
 lockctl=$bin/cli/lockctl
 

@@ -133,12 +133,12 @@ class Cancellation(Cluster):
             for label in "aaab":
                 with self.assertRaises(lockd.Deadline):
                     await client.session(label=label, timeout=0.01)
-            self.assertEqual(sum(map(len, lockd.core.lease._abandoned.values())), 2)
+            self.assertEqual(sum(map(len, lockd.core.session_state._abandoned.values())), 2)
             reusing = asyncio.create_task(client.session(label="a"))
             await asyncio.sleep(0)
         async with await reusing as reused, reused.acquire(self.name):
             self.assertEqual(self.client.holder(self.name).label, "a")
-        while lockd.core.lease._abandoned or len(client._engine.parts) > 1:
+        while lockd.core.session_state._abandoned or len(client._engine.parts) > 1:
             await asyncio.sleep(0.01)
 
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Sourced by the tests of compatibility with 27a7588, the first release with several Raft groups. $old is the build
-# directory of that release (see groups_programs.sh). The tag {gN} in a lock name selects a slot in group N.
+# directory of that release (see groups_build_and_run.sh). The tag {gN} in a lock name selects a slot in group N.
 . "$(dirname "${BASH_SOURCE[0]}")/released.bash"
 
 lockctl() { "$bin/cli/lockctl" "$@"; }

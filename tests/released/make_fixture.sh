@@ -11,7 +11,7 @@
 #
 # In each, the sessions of a killed client hold and wait for locks (populate.c). Each also comes with these files:
 #   facts        the state as the old lockctl reported it
-#   asked        recorded requests and their replies (replay.c)
+#   asked        recorded requests and their replies (resend_requests.c)
 #   last-token   the last fencing token of the lock work/file, which is free
 set -eo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -40,7 +40,7 @@ for program in calls work; do
 		-lmbedtls -lmbedx509 -lmbedcrypto -lprotobuf-c -lxxhash -Wl,-Bdynamic
 done
 compile "$folder/leave" populate.c -L "$build/client-lib" -llockd
-compile "$folder/replay" replay.c -I "$tree" -I "$build/api" "$build/api/libapi.a" -lprotobuf-c -lxxhash
+compile "$folder/replay" resend_requests.c -I "$tree" -I "$build/api" "$build/api/libapi.a" -lprotobuf-c -lxxhash
 
 # A restore rejects a backup from the future, and epochs follow the clock, so set the date to 2 January 2025.
 cat >"$folder/clock.c" <<'END'

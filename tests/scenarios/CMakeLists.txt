@@ -20,7 +20,7 @@ target_sources(sim PRIVATE
   ${CMAKE_CURRENT_SOURCE_DIR}/service/replication_factor.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/crash.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/distance.c
-  ${CMAKE_CURRENT_SOURCE_DIR}/service/grant_probe.c
+  ${CMAKE_CURRENT_SOURCE_DIR}/service/split_brain_checker.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/group_recovery.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/leaders.c
   ${CMAKE_CURRENT_SOURCE_DIR}/service/load.c

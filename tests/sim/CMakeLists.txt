@@ -2,7 +2,7 @@
 # lockd-sim: whole clusters of node_step() under virtual time, with faults, from one seed.
 add_library(sim OBJECT
   admin.c archivist.c backup_files.c caller.c checker_lease.c checker_lock.c checker_raft.c checker_session.c client.c
-  client_request.c client_lock_options.c client_wire.c duplicate_node.c damage.c disk.c groups.c host.c liveness.c main.c memory.c model.c model_lock.c model_rule.c nemesis.c network.c old_copy.c plan.c prng.c
+  client_pending_requests.c client_lock_options.c client_wire.c duplicate_node.c damage.c disk.c groups.c host.c liveness.c main.c memory.c model.c model_lock.c model_rule.c nemesis.c network.c old_copy.c plan.c prng.c
   checker_recovery.c outage.c single_node.c
   checker_replication_factor.c checker_move.c client_move.c model_slot_contents.c model_move.c shard_admin.c queue.c reader.c rule_admin.c sim.c totals.c verdict.c)
 target_sources(sim PRIVATE

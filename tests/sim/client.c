@@ -5,7 +5,7 @@
 #include "api/frame.h"
 #include "api/slot.h"
 #include "tests/sim/client_move.h"
-#include "tests/sim/client_request.h"
+#include "tests/sim/client_pending_requests.h"
 #include "tests/sim/client_lock_options.h"
 #include "tests/sim/client_wire.h"
 #include "tests/sim/memory.h"

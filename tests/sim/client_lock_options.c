@@ -2,7 +2,7 @@
 #include "tests/sim/client_lock_options.h"
 
 #include "tests/sim/client_move.h"
-#include "tests/sim/client_request.h"
+#include "tests/sim/client_pending_requests.h"
 #include "tests/sim/client_wire.h"
 #include "tests/sim/model_lock.h"
 #include "tests/sim/sim.h"

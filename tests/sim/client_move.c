@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/client_move.h"
 
-#include "tests/sim/client_request.h"
+#include "tests/sim/client_pending_requests.h"
 #include "tests/sim/client_wire.h"
 #include "tests/sim/sim.h"
 

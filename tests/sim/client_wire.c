@@ -4,7 +4,7 @@
 #include "api/client.pb-c.h"
 #include "api/frame.h"
 #include "tests/sim/client_move.h"
-#include "tests/sim/client_request.h"
+#include "tests/sim/client_pending_requests.h"
 #include "tests/sim/client_lock_options.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/model.h"

@@ -14,7 +14,7 @@ set_tests_properties(web.page web.page_groups PROPERTIES TIMEOUT 240 LABELS inte
 add_test(NAME web.authentication COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/authentication.sh ${PROJECT_BINARY_DIR})
 add_test(NAME web.reload COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/reload.sh ${PROJECT_BINARY_DIR})
 set_tests_properties(web.authentication web.reload PROPERTIES TIMEOUT 90 LABELS integration)
-foreach(name default_ttl partial_lists http_edge_cases https_certificates lock_cache)
+foreach(name default_ttl partial_lists overload_and_proxies https_certificates lock_cache)
   add_test(NAME web.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}.sh ${PROJECT_BINARY_DIR})
   set_tests_properties(web.${name} PROPERTIES TIMEOUT 240 LABELS integration)
 endforeach()
@@ -22,8 +22,8 @@ endforeach()
 add_test(NAME web.leases COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/leases.sh ${PROJECT_BINARY_DIR})
 # scripts/search.sh also runs election_examples.sh with Go and Java.
 add_test(NAME web.election_examples COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/election_examples.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR} node)
-foreach(name failover leader_routing)
+foreach(name failover election_haproxy)
   add_test(NAME web.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 endforeach()
-set_tests_properties(web.leases web.election_examples web.failover web.leader_routing PROPERTIES
+set_tests_properties(web.leases web.election_examples web.failover web.election_haproxy PROPERTIES
   TIMEOUT 240 LABELS integration SKIP_RETURN_CODE 77)

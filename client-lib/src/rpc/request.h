@@ -15,7 +15,7 @@
 #define CLIENT_REQUEST_H
 
 #include "client-lib/src/base/driver.h"
-#include "client-lib/src/rpc/command.h"
+#include "client-lib/src/rpc/command_builder.h"
 
 #include "api/client.pb-c.h"
 #include "api/limits.h"

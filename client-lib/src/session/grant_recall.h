@@ -23,7 +23,7 @@ void lockd__grant_begin(struct lockd_session *session, const struct lockd__reque
 /* Returns false if the event concerns no such lock of the sub-session. */
 bool lockd__grant_notify(struct lockd_session *session, const Client__Event *event, enum lockd_recall recall);
 
-/* The two steps of a listing (recall.h): for each page, and after the last one. */
+/* The two steps of a listing (recall_subscription.h): for each page, and after the last one. */
 void lockd__grants_confirm(struct lockd_session *session, const Client__Reply *page);
 void lockd__grants_revoke_unlisted(struct lockd_session *session);
 

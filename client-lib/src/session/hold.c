@@ -5,7 +5,7 @@
 #include "client-lib/src/client.h"
 #include "client-lib/src/session/lock_cache.h"
 #include "client-lib/src/session/multi_lock.h"
-#include "client-lib/src/session/recall.h"
+#include "client-lib/src/session/recall_subscription.h"
 
 #include "api/text.h"
 

@@ -34,7 +34,7 @@ struct lockd_hold {
 	struct lockd__request *request;     /* the multi-lock request that is acquiring further stages, or NULL */
 	struct lockd__request *downgrade;   /* the unfinished downgrade, or NULL */
 	uint64_t unreported_from;           /* the token before a downgrade that succeeded after its timeout, or 0 */
-	uint64_t listing;                   /* the latest listing of grants that did not omit it (recall.h) */
+	uint64_t listing;                   /* the latest listing that included it (recall_subscription.h) */
 	uint64_t sequence;                  /* the request's sequence on the wire; 0: not granted yet */
 	uint64_t revision;                  /* of the grant */
 	int64_t granted_us, idle_us;
@@ -90,7 +90,7 @@ void lockd__hold_release_by_name(struct lockd__request *release);
 bool lockd__hold_notify(struct lockd_session *session, uint64_t sequence, enum lockd_recall kind);
 /* Returns 0, LOCKD_WANTED or LOCKD_TAKEN, for all stages together. */
 int lockd__hold_get_recall(const struct lockd_hold *hold);
-/* The two steps of a listing (recall.h): for each page, and after the last one. */
+/* The two steps of a listing (recall_subscription.h): for each page, and after the last one. */
 void lockd__holds_confirm(struct lockd_session *session, const Client__Reply *page);
 void lockd__holds_revoke_unlisted(struct lockd_session *session);
 

@@ -9,7 +9,7 @@
 #ifndef CLIENT_SESSION_H
 #define CLIENT_SESSION_H
 
-#include "client-lib/src/session/recall.h"
+#include "client-lib/src/session/recall_subscription.h"
 #include "client-lib/src/session/grant_recall.h"
 #include "client-lib/src/session/grants.h"
 #include "client-lib/src/session/hold.h"

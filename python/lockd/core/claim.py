@@ -10,8 +10,8 @@ from functools import partial
 
 from lockd.core.callbacks import callback, receivers
 from lockd.core.engine import Operation
-from lockd.core.lease import DEFAULT_TIMEOUT, Lease
-from lockd.core.threads import get_native_id
+from lockd.core.session_state import DEFAULT_TIMEOUT, Lease
+from lockd.core.green_threads import get_native_id
 from lockd.errors import Cancelled, Closed
 from lockd.library import NAME_RULE, GrantFunction, atomic, check_timeout, to_bytes, to_ms
 

@@ -15,7 +15,7 @@ from collections.abc import Callable
 from typing import Any, NoReturn, TypeVar
 
 from lockd.core.callbacks import Job, numbers, receivers
-from lockd.core.threads import NATIVE, Scheduler, SimpleQueue, current_scheduler, get_native_id, start_thread
+from lockd.core.green_threads import NATIVE, Scheduler, SimpleQueue, current_scheduler, get_native_id, start_thread
 from lockd.errors import Closed, Deadline, Forked, Misuse, Unreachable, check, error_of
 from lockd.library import Options, atomic, library, take, to_bytes
 

@@ -5,8 +5,8 @@
 #include "lockd/state/move.h"
 #include "lockd/state/recovery.h"
 #include "tests/scenarios/scenario.h"
-#include "tests/scenarios/service/grant_probe.h"
 #include "tests/scenarios/service/slots_harness.h"
+#include "tests/scenarios/service/split_brain_checker.h"
 #include "tests/scenarios/story.h"
 
 #include <lockd/status.h>

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(noun admin backup clock credentials endpoint proxy pool client fork session request leader group migration keepalive roll lock observe watch look hold poll_fd threads)
+foreach(noun admin backup clock credentials endpoint proxy_via_node pool client fork session request leader group migration keepalive roll lock observe watch look lock_options poll_fd threads)
   unit_test(client-${noun} test_${noun}.c fake.c LIBS lockd-parts tls)
 endforeach()
 target_compile_definitions(test-client-threads PRIVATE _GNU_SOURCE)
@@ -28,7 +28,7 @@ set_tests_properties(unit.client-tls_stream PROPERTIES
   ENVIRONMENT "LD_LIBRARY_PATH=$<TARGET_FILE_DIR:lockd-tls>")
 
 # Runs the tests above again over TLS.
-foreach(noun client session request lock observe endpoint keepalive hold look backup threads)
+foreach(noun client session request lock observe endpoint keepalive lock_options look backup threads)
   add_test(NAME unit.client-${noun}-secured
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_tls.sh ${PROJECT_BINARY_DIR} $<TARGET_FILE:test-client-${noun}>)
   set_tests_properties(unit.client-${noun}-secured PROPERTIES TIMEOUT 120)

@@ -26,7 +26,7 @@ static void expect(enum tls_role role, struct tls_files files, const char *file,
 		fail_msg("\"%s\" should begin with %s and say \"%s\"", why, file, words);
 }
 
-static void test_identity__names_the_file_that_is_wrong(void **state) {
+static void test_credential_files__names_the_file_that_is_wrong(void **state) {
 	const char *empty = certificates_write("");
 
 	(void)state;
@@ -43,7 +43,7 @@ static void test_identity__names_the_file_that_is_wrong(void **state) {
 	expect(TLS_NODE, (struct tls_files){.ca = empty}, empty, "number 1 cannot be read");
 }
 
-static void test_identity__tells_files_that_do_not_fit_together(void **state) {
+static void test_credential_files__tells_files_that_do_not_fit_together(void **state) {
 	const struct certificate *other = certificate_make(&(struct certificate_spec){.name = "ca"}, NULL);
 	const char *list = certificates_revoke(other, NULL, DAY);
 
@@ -54,7 +54,7 @@ static void test_identity__tells_files_that_do_not_fit_together(void **state) {
 	expect(TLS_NODE, (struct tls_files){.crl = list}, list, "was not signed by a CA in");
 }
 
-static void test_identity__wants_a_node_to_have_a_nodes_certificate(void **state) {
+static void test_credential_files__wants_a_node_to_have_a_nodes_certificate(void **state) {
 	const struct certificate *unmarked =
 		certificate_make(&(struct certificate_spec){.name = "n1", .names = "DNS:n1"}, authority);
 
@@ -65,7 +65,7 @@ static void test_identity__wants_a_node_to_have_a_nodes_certificate(void **state
 	expect(TLS_USER, (struct tls_files){.certificate = unmarked->file}, unmarked->file, "must include clientAuth");
 }
 
-static void test_identity__asks_nobody_for_a_passphrase(void **state) {
+static void test_credential_files__asks_nobody_for_a_passphrase(void **state) {
 	const char *path = certificates_write("");
 	FILE *file = fopen(path, "w");
 
@@ -77,7 +77,7 @@ static void test_identity__asks_nobody_for_a_passphrase(void **state) {
 	expect(TLS_NODE, (struct tls_files){.key = path}, path, "passphrase");
 }
 
-static void test_identity__refuses_a_key_that_all_can_read(void **state) {
+static void test_credential_files__refuses_a_key_that_all_can_read(void **state) {
 	(void)state;
 	assert_int_equal(chmod(node->key_file, 0644), 0);
 	expect(TLS_NODE, (struct tls_files){0}, node->key_file, "chmod o=");
@@ -85,7 +85,7 @@ static void test_identity__refuses_a_key_that_all_can_read(void **state) {
 	tls_identity_free(identity_of(TLS_NODE, node, authority, NULL));
 }
 
-static void test_identity__tells_when_it_ends(void **state) {
+static void test_credential_files__tells_when_it_ends(void **state) {
 	struct tls_identity *identity = identity_of(TLS_NODE, node, authority, NULL);
 
 	(void)state;
@@ -97,7 +97,7 @@ static void test_identity__tells_when_it_ends(void **state) {
 	tls_identity_free(identity);
 }
 
-static void test_identity__ends_with_the_first_ca_of_its_chain(void **state) {
+static void test_credential_files__ends_with_the_first_ca_of_its_chain(void **state) {
 	const struct certificate *issuing = certificate_make(
 		&(struct certificate_spec){.name = "issuing", .is_ca = true, .from = -60, .to = 3600}, authority);
 	struct certificate own =
@@ -121,13 +121,13 @@ static void test_identity__ends_with_the_first_ca_of_its_chain(void **state) {
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_identity__names_the_file_that_is_wrong),
-		cmocka_unit_test(test_identity__tells_files_that_do_not_fit_together),
-		cmocka_unit_test(test_identity__wants_a_node_to_have_a_nodes_certificate),
-		cmocka_unit_test(test_identity__asks_nobody_for_a_passphrase),
-		cmocka_unit_test(test_identity__refuses_a_key_that_all_can_read),
-		cmocka_unit_test(test_identity__tells_when_it_ends),
-		cmocka_unit_test(test_identity__ends_with_the_first_ca_of_its_chain),
+		cmocka_unit_test(test_credential_files__names_the_file_that_is_wrong),
+		cmocka_unit_test(test_credential_files__tells_files_that_do_not_fit_together),
+		cmocka_unit_test(test_credential_files__wants_a_node_to_have_a_nodes_certificate),
+		cmocka_unit_test(test_credential_files__asks_nobody_for_a_passphrase),
+		cmocka_unit_test(test_credential_files__refuses_a_key_that_all_can_read),
+		cmocka_unit_test(test_credential_files__tells_when_it_ends),
+		cmocka_unit_test(test_credential_files__ends_with_the_first_ca_of_its_chain),
 	};
 	int failed;
 

@@ -142,7 +142,7 @@ static void expect_covered(const ProtobufCMessageDescriptor *schema) {
 			fail_msg("%s.%s is not covered: add a row to forms[]", schema->name, schema->fields[i].name);
 }
 
-static void test_dense_entries__cover_the_schema(void **unused) {
+static void test_max_size_entries__cover_the_schema(void **unused) {
 	(void)unused;
 	expect_covered(&command__command__descriptor);
 	expect_covered(&command__as__descriptor);
@@ -166,7 +166,7 @@ static void apply_and_restore(size_t form, unsigned long seed) {
 	replica_deinit(&replica);
 }
 
-static void test_dense_entries__apply_and_restore(void **unused) {
+static void test_max_size_entries__apply_and_restore(void **unused) {
 	(void)unused;
 	for (unsigned long seed = 0; seed < seeds; seed++)
 		for (size_t form = 0; form <= MIXED; form++)
@@ -175,7 +175,7 @@ static void test_dense_entries__apply_and_restore(void **unused) {
 
 /* A node without version 9 adds 128 KiB to the entry's length to size its arena. Structs only grow between releases, so
  * the current decoder needs at least as much memory as that node. */
-static void test_dense_entries__fit_the_arena_of_older_nodes(void **unused) {
+static void test_max_size_entries__fit_the_arena_of_older_nodes(void **unused) {
 	static const struct entry_limits limits = {STATE_MACHINE_VERSION_DENSE_ENTRIES - 1,
 						   LIMIT_ENTRY_BYTES_MAX_LEGACY, PENDING_AHEAD_MAX};
 	struct replica replica;
@@ -199,9 +199,9 @@ static void test_dense_entries__fit_the_arena_of_older_nodes(void **unused) {
 
 int main(int argc, char **argv) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_dense_entries__cover_the_schema),
-		cmocka_unit_test(test_dense_entries__apply_and_restore),
-		cmocka_unit_test(test_dense_entries__fit_the_arena_of_older_nodes),
+		cmocka_unit_test(test_max_size_entries__cover_the_schema),
+		cmocka_unit_test(test_max_size_entries__apply_and_restore),
+		cmocka_unit_test(test_max_size_entries__fit_the_arena_of_older_nodes),
 	};
 
 	if (argc > 1)

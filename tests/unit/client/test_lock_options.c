@@ -123,7 +123,7 @@ static void tell(struct scene *scene, Client__Event__Kind kind, uint64_t sequenc
 	fake_event(scene->fake, &scene->attend, &event);
 }
 
-static void test_hold__refuses_bad_arguments(void **test) {
+static void test_lock_options__refuses_bad_arguments(void **test) {
 	const char *names[] = {"a", "a"};
 	struct lockd_with asked = with(names, 0);
 	struct lockd_hold *hold;
@@ -149,7 +149,7 @@ static void test_hold__refuses_bad_arguments(void **test) {
 	end(&scene);
 }
 
-static void test_hold__that_is_kept_needs_no_message(void **test) {
+static void test_lock_options__that_is_kept_needs_no_message(void **test) {
 	const char *name = "lock";
 	struct lockd_with asked = with(&name, LOCKD_KEEP);
 	struct lockd_hold *hold;
@@ -179,7 +179,7 @@ static void test_hold__that_is_kept_needs_no_message(void **test) {
 }
 
 /* More tokens are requested long before they run out, because a busy thread can use them up within one round trip. */
-static void test_hold__that_is_kept_draws_tokens_early(void **test) {
+static void test_lock_options__that_is_kept_draws_tokens_early(void **test) {
 	const char *name = "lock";
 	struct lockd_with asked = with(&name, LOCKD_KEEP);
 	struct scene scene;
@@ -236,7 +236,7 @@ static void *answer_late(void *user) {
 
 /* A caller that runs out of tokens waits for the cluster, and the library then prefetches more. Tokens must increase
  * even if the replies are reordered. */
-static void test_hold__that_is_kept_waits_for_tokens(void **test) {
+static void test_lock_options__that_is_kept_waits_for_tokens(void **test) {
 	struct fake_request first, second;
 	struct scene scene;
 	pthread_t thread;
@@ -263,7 +263,7 @@ static void test_hold__that_is_kept_waits_for_tokens(void **test) {
 	end(&scene);
 }
 
-static void test_hold__that_is_kept_goes_back_when_somebody_wants_it(void **test) {
+static void test_lock_options__that_is_kept_goes_back_when_somebody_wants_it(void **test) {
 	struct scene scene;
 
 	(void)test;
@@ -284,7 +284,7 @@ static void test_hold__that_is_kept_goes_back_when_somebody_wants_it(void **test
 }
 
 /* The program has released the lock, so it must not block other clients until the cluster expires the session. */
-static void test_hold__that_is_kept_goes_back_with_the_lease(void **test) {
+static void test_lock_options__that_is_kept_goes_back_with_the_lease(void **test) {
 	struct fake_manner manner = fake_leader;
 	struct scene scene;
 
@@ -307,7 +307,7 @@ static void *close_session(void *arg) {
 
 /* Recalls of an idle and a used cached lock arrive while the session is closing. The CLOSE releases both locks, so the
  * library sends nothing else. */
-static void test_hold__is_asked_back_in_vain_when_its_session_ends(void **test) {
+static void test_lock_options__is_asked_back_in_vain_when_its_session_ends(void **test) {
 	struct fake_manner manner = fake_leader;
 	struct fake_request close;
 	struct scene scene;
@@ -332,7 +332,7 @@ static void test_hold__is_asked_back_in_vain_when_its_session_ends(void **test) 
 	end(&scene);
 }
 
-static void test_hold__that_is_kept_goes_back_with_the_handle(void **test) {
+static void test_lock_options__that_is_kept_goes_back_with_the_handle(void **test) {
 	struct fake_request give;
 	struct scene scene;
 
@@ -348,7 +348,7 @@ static void test_hold__that_is_kept_goes_back_with_the_handle(void **test) {
 }
 
 /* The grant is already marked as recalled, so no separate recall event follows. */
-static void test_hold__that_is_wanted_at_once_is_not_kept(void **test) {
+static void test_lock_options__that_is_wanted_at_once_is_not_kept(void **test) {
 	struct scene scene;
 
 	(void)test;
@@ -361,7 +361,7 @@ static void test_hold__that_is_wanted_at_once_is_not_kept(void **test) {
 	end(&scene);
 }
 
-static void test_hold__says_that_it_was_taken(void **test) {
+static void test_lock_options__says_that_it_was_taken(void **test) {
 	struct scene scene;
 
 	(void)test;
@@ -378,16 +378,16 @@ static void test_hold__says_that_it_was_taken(void **test) {
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_hold__refuses_bad_arguments),
-		cmocka_unit_test(test_hold__that_is_kept_needs_no_message),
-		cmocka_unit_test(test_hold__that_is_kept_draws_tokens_early),
-		cmocka_unit_test(test_hold__that_is_kept_waits_for_tokens),
-		cmocka_unit_test(test_hold__that_is_kept_goes_back_when_somebody_wants_it),
-		cmocka_unit_test(test_hold__that_is_kept_goes_back_with_the_lease),
-		cmocka_unit_test(test_hold__is_asked_back_in_vain_when_its_session_ends),
-		cmocka_unit_test(test_hold__that_is_kept_goes_back_with_the_handle),
-		cmocka_unit_test(test_hold__that_is_wanted_at_once_is_not_kept),
-		cmocka_unit_test(test_hold__says_that_it_was_taken),
+		cmocka_unit_test(test_lock_options__refuses_bad_arguments),
+		cmocka_unit_test(test_lock_options__that_is_kept_needs_no_message),
+		cmocka_unit_test(test_lock_options__that_is_kept_draws_tokens_early),
+		cmocka_unit_test(test_lock_options__that_is_kept_waits_for_tokens),
+		cmocka_unit_test(test_lock_options__that_is_kept_goes_back_when_somebody_wants_it),
+		cmocka_unit_test(test_lock_options__that_is_kept_goes_back_with_the_lease),
+		cmocka_unit_test(test_lock_options__is_asked_back_in_vain_when_its_session_ends),
+		cmocka_unit_test(test_lock_options__that_is_kept_goes_back_with_the_handle),
+		cmocka_unit_test(test_lock_options__that_is_wanted_at_once_is_not_kept),
+		cmocka_unit_test(test_lock_options__says_that_it_was_taken),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

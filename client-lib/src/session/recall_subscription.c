@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client-lib/src/session/recall.h"
+#include "client-lib/src/session/recall_subscription.h"
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "administrators.h"
+#include "list_admins.h"
 
 #include "lockd/state/state.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/sim/client_request.h"
+#include "tests/sim/client_pending_requests.h"
 
 #include "tests/sim/client_lock_options.h"
 #include "tests/sim/sim.h"

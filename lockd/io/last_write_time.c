@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "write_time.h"
+#include "last_write_time.h"
 
 #include "api/bytes.h"
 

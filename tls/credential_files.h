@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The internals of struct tls_identity, for the connections that were created from it. */
-#ifndef TLS_IDENTITY_H
-#define TLS_IDENTITY_H
+#ifndef TLS_CREDENTIAL_FILES_H
+#define TLS_CREDENTIAL_FILES_H
 
 #include "ticket.h"
 #include "tls.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client-lib/src/rpc/command.h"
+#include "client-lib/src/rpc/command_builder.h"
 
 #include "api/limits.h"
 

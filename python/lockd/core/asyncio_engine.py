@@ -12,7 +12,7 @@ from typing import Any
 
 from lockd.core.callbacks import Job, dispatch
 from lockd.core.engine import Engine, Notifier, Operation, open_engines
-from lockd.core.threads import start_thread
+from lockd.core.green_threads import start_thread
 from lockd.errors import Forked, Misuse, check
 from lockd.library import library
 

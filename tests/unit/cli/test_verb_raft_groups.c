@@ -24,7 +24,7 @@ static void expect(const char *line, int status, const char *out, const char *er
 	process_free(&process);
 }
 
-static void test_verb_groups__bad_arguments_are_named(void **state) {
+static void test_verb_raft_groups__bad_arguments_are_named(void **state) {
 	static const char *const lists[] = {"",   "1024",  "5-4", "1,", ",1", "1-",
 					    "-1", "1-2-3", "x",   "1x", "+1", "18446744073709551617"};
 	char line[128];
@@ -45,7 +45,7 @@ static void test_verb_groups__bad_arguments_are_named(void **state) {
 	expect("cluster balance 2", EXIT_USAGE, "", "unexpected argument '2'");
 }
 
-static void test_verb_groups__a_long_list_of_slots_is_cut(void **state) {
+static void test_verb_raft_groups__a_long_list_of_slots_is_cut(void **state) {
 	struct slots slots;
 	char text[24];
 
@@ -55,7 +55,7 @@ static void test_verb_groups__a_long_list_of_slots_is_cut(void **state) {
 	assert_string_equal(text, "0-3,7,100-200,…");
 }
 
-static void test_verb_groups__each_group_has_a_row(void **state) {
+static void test_verb_raft_groups__each_group_has_a_row(void **state) {
 	(void)state;
 	expect("cluster groups", 0,
 	       "GROUP LEADER SLOTS LOCKS LOAD\n"
@@ -69,7 +69,7 @@ static void test_verb_groups__each_group_has_a_row(void **state) {
 	expect("complete -- cluster move job --to 2", 0, "2\n", "");
 }
 
-static void test_verb_groups__slots_that_stayed_are_named(void **state) {
+static void test_verb_raft_groups__slots_that_stayed_are_named(void **state) {
 	(void)state;
 	setenv("FAKE_HINDRANCE", "3", 1);
 	expect("cluster move job --slots 1-3,9 --to 1", 0, "GROUP", "");
@@ -84,7 +84,7 @@ static void test_verb_groups__slots_that_stayed_are_named(void **state) {
 	unsetenv("FAKE_HINDRANCE");
 }
 
-static void test_verb_groups__waits_as_long_as_slots_move(void **state) {
+static void test_verb_raft_groups__waits_as_long_as_slots_move(void **state) {
 	(void)state;
 	setenv("FAKE_UNSETTLED", "8", 1);
 	expect("cluster balance --timeout 300ms", EXIT_UNREACHABLE, "COMING GOING",
@@ -101,7 +101,7 @@ static void test_verb_groups__waits_as_long_as_slots_move(void **state) {
 	unsetenv("FAKE_ARRANGE");
 }
 
-static void test_verb_groups__a_move_without_quorum_delays_only_its_own_command(void **state) {
+static void test_verb_raft_groups__a_move_without_quorum_delays_only_its_own_command(void **state) {
 	(void)state;
 	setenv("FAKE_UNSETTLED", "1000", 1);
 	setenv("FAKE_PROGRESS", "", 1);
@@ -114,7 +114,7 @@ static void test_verb_groups__a_move_without_quorum_delays_only_its_own_command(
 	unsetenv("FAKE_NO_QUORUM");
 }
 
-static void test_verb_groups__reports_an_incomplete_recovery(void **state) {
+static void test_verb_raft_groups__reports_an_incomplete_recovery(void **state) {
 	(void)state;
 	setenv("FAKE_BLOCKED_BY", "3", 1);
 	expect("cluster recover 2 --yes", EXIT_NOT_ACQUIRED, "", "run 'lockctl cluster recover 3'");
@@ -123,7 +123,7 @@ static void test_verb_groups__reports_an_incomplete_recovery(void **state) {
 	unsetenv("FAKE_BLOCKED_BY");
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(test_verb_groups__##name, process_setup, process_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(test_verb_raft_groups__##name, process_setup, process_teardown)
 
 int main(void) {
 	const struct CMUnitTest tests[] = {

@@ -4,8 +4,8 @@
  * The simulator's reference model requires that no committed entry is lost, so it cannot follow a recovery. The probe
  * checks invariant I16 from the replies alone: a lock is not granted while an earlier holder's lease runs, and fencing
  * tokens and revisions increase. */
-#ifndef TESTS_SCENARIOS_SERVICE_GRANT_PROBE_H
-#define TESTS_SCENARIOS_SERVICE_GRANT_PROBE_H
+#ifndef TESTS_SCENARIOS_SERVICE_SPLIT_BRAIN_CHECKER_H
+#define TESTS_SCENARIOS_SERVICE_SPLIT_BRAIN_CHECKER_H
 
 #include "tests/scenarios/service/world.h"
 

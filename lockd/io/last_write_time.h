@@ -2,8 +2,8 @@
 /* The file `write-time` in the data directory holds an upper bound on the time of the last log write, on the monotonic
  * clock. After a process restart, it provides node_config.log_written_by. The file is never synced, because it is valid
  * only until the machine reboots. If it is missing or invalid, timers do not count the downtime. */
-#ifndef LOCKD_IO_WRITE_TIME_H
-#define LOCKD_IO_WRITE_TIME_H
+#ifndef LOCKD_IO_LAST_WRITE_TIME_H
+#define LOCKD_IO_LAST_WRITE_TIME_H
 
 #include <limits.h>
 #include <raft/raft.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "lockd/io/write_time.h"
+#include "lockd/io/last_write_time.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,7 +16,7 @@ static raft_usec load(const char *directory) {
 	return file.until;
 }
 
-static void test_write_time__is_valid_only_if_whole_and_of_this_boot(void **unused) {
+static void test_last_write_time__is_valid_only_if_whole_and_of_this_boot(void **unused) {
 	char directory[] = "/tmp/lockd-write-time-XXXXXX";
 	struct write_time file;
 
@@ -44,7 +44,7 @@ static void test_write_time__is_valid_only_if_whole_and_of_this_boot(void **unus
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_write_time__is_valid_only_if_whole_and_of_this_boot),
+		cmocka_unit_test(test_last_write_time__is_valid_only_if_whole_and_of_this_boot),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -3,8 +3,8 @@
  * id as its parent. When an operator ends the session, group 1 records a numbered termination, which the leaders of the
  * other groups copy into their logs. Group 1 keeps the last LIMIT_TERMINATIONS_KEPT of them for sub-sessions that are
  * being moved or whose group is unavailable. */
-#ifndef LOCKD_STATE_SESSION_TERMINATION_H
-#define LOCKD_STATE_SESSION_TERMINATION_H
+#ifndef LOCKD_STATE_SESSION_END_SYNC_H
+#define LOCKD_STATE_SESSION_END_SYNC_H
 
 #include "state.h"
 

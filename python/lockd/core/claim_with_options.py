@@ -11,7 +11,7 @@ from functools import partial
 from lockd.core.callbacks import Job, callback
 from lockd.core.claim import Claim, ClaimBase, Recall, on_release
 from lockd.core.engine import Operation
-from lockd.core.lease import Lease
+from lockd.core.session_state import Lease
 from lockd.errors import Closed
 from lockd.library import NAME_RULE, HoldFunction, RecallFunction, With, atomic, library, take, to_bytes, to_ms
 

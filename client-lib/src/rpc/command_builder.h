@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Builds requests whose body is logged unchanged (api/proto/command.proto). Each request owns one block with all its
  * data. */
-#ifndef CLIENT_LIB_RPC_COMMAND_H
-#define CLIENT_LIB_RPC_COMMAND_H
+#ifndef CLIENT_LIB_RPC_COMMAND_BUILDER_H
+#define CLIENT_LIB_RPC_COMMAND_BUILDER_H
 
 #include "api/client.pb-c.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Restores and generates the rows of a backup or snapshot. */
-#ifndef TESTS_FUZZ_SNAPSHOT_ROWS_H
-#define TESTS_FUZZ_SNAPSHOT_ROWS_H
+#ifndef TESTS_FUZZ_SNAPSHOT_HELPERS_H
+#define TESTS_FUZZ_SNAPSHOT_HELPERS_H
 
 #include "tests/sim/prng.h"
 

@@ -2,8 +2,8 @@
 /* Recall subscriptions. The leader notifies a subscribed session when one of its locks is recalled or revoked (Attend in
  * api/proto/client.proto). Notifications can be lost with a connection, so every subscription starts with a paged listing
  * of the session's grants. A lock that the listing omits has been revoked. */
-#ifndef CLIENT_LIB_SESSION_RECALL_H
-#define CLIENT_LIB_SESSION_RECALL_H
+#ifndef CLIENT_LIB_SESSION_RECALL_SUBSCRIPTION_H
+#define CLIENT_LIB_SESSION_RECALL_SUBSCRIPTION_H
 
 #include "api/client.pb-c.h"
 

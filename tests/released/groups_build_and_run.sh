@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# groups_programs.sh BUILD: builds release 27a7588 from Git history in BUILD/27a7588, and runs the tests that need its
-# programs. Exits 77 if the history is not available, as in a shallow clone or a source archive.
+# groups_build_and_run.sh BUILD: builds release 27a7588 from Git history in BUILD/27a7588, and runs the tests that need
+# its programs. Exits 77 if the history is not available, as in a shallow clone or a source archive.
 set -euo pipefail
 here=$(dirname "$0") commit=27a7588 build=$(realpath "$1")
 source=$build/$commit

@@ -61,7 +61,7 @@ static void acquire_at(struct scene *scene, struct fake *node) {
 	fake_request_free(&request);
 }
 
-static void test_proxy__leads_through_a_node_that_passes_connections_on(void **test) {
+static void test_proxy_via_node__leads_through_a_node_that_passes_connections_on(void **test) {
 	struct scene scene;
 
 	(void)test;
@@ -72,7 +72,7 @@ static void test_proxy__leads_through_a_node_that_passes_connections_on(void **t
 	end(&scene);
 }
 
-static void test_proxy__is_not_asked_for_where_nobody_knows_of_it(void **test) {
+static void test_proxy_via_node__is_not_asked_for_where_nobody_knows_of_it(void **test) {
 	struct lockd_session *session;
 	struct scene scene;
 
@@ -84,7 +84,7 @@ static void test_proxy__is_not_asked_for_where_nobody_knows_of_it(void **test) {
 }
 
 /* When the proxied connection breaks, the client tries the node's own address again. */
-static void test_proxy__is_left_for_the_straight_one(void **test) {
+static void test_proxy_via_node__is_left_for_the_straight_one(void **test) {
 	struct scene scene;
 
 	(void)test;
@@ -97,7 +97,7 @@ static void test_proxy__is_left_for_the_straight_one(void **test) {
 	end(&scene);
 }
 
-static void test_proxy__shows_nodes_that_are_out_of_reach(void **test) {
+static void test_proxy_via_node__shows_nodes_that_are_out_of_reach(void **test) {
 	struct lockd_node_list *nodes;
 	struct scene scene;
 
@@ -113,7 +113,7 @@ static void test_proxy__shows_nodes_that_are_out_of_reach(void **test) {
 }
 
 /* The other nodes report a dead leader until a new one is elected. Its clients must not all ask them to proxy to it. */
-static void test_proxy__is_not_looked_for_at_once_when_a_node_dies(void **test) {
+static void test_proxy_via_node__is_not_looked_for_at_once_when_a_node_dies(void **test) {
 	struct scene scene;
 
 	(void)test;
@@ -131,7 +131,7 @@ static void test_proxy__is_not_looked_for_at_once_when_a_node_dies(void **test) 
 
 /* Two machines use the same node ID. The one at the address rejects the client, so it is reachable, and the client must
  * not substitute the other one through a proxy. */
-static void test_proxy__is_not_looked_for_where_the_node_refuses(void **test) {
+static void test_proxy_via_node__is_not_looked_for_where_the_node_refuses(void **test) {
 	struct fake_manner far = fake_leader;
 	struct lockd_node_list *nodes;
 	struct scene scene;
@@ -150,7 +150,7 @@ static void test_proxy__is_not_looked_for_where_the_node_refuses(void **test) {
 	end(&scene);
 }
 
-static void test_proxy__that_leads_nowhere_hides_no_reason(void **test) {
+static void test_proxy_via_node__that_leads_nowhere_hides_no_reason(void **test) {
 	struct lockd_node_list *nodes;
 	struct scene scene;
 
@@ -167,13 +167,13 @@ static void test_proxy__that_leads_nowhere_hides_no_reason(void **test) {
 
 int main(void) {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_proxy__leads_through_a_node_that_passes_connections_on),
-		cmocka_unit_test(test_proxy__is_not_asked_for_where_nobody_knows_of_it),
-		cmocka_unit_test(test_proxy__is_left_for_the_straight_one),
-		cmocka_unit_test(test_proxy__shows_nodes_that_are_out_of_reach),
-		cmocka_unit_test(test_proxy__is_not_looked_for_at_once_when_a_node_dies),
-		cmocka_unit_test(test_proxy__is_not_looked_for_where_the_node_refuses),
-		cmocka_unit_test(test_proxy__that_leads_nowhere_hides_no_reason),
+		cmocka_unit_test(test_proxy_via_node__leads_through_a_node_that_passes_connections_on),
+		cmocka_unit_test(test_proxy_via_node__is_not_asked_for_where_nobody_knows_of_it),
+		cmocka_unit_test(test_proxy_via_node__is_left_for_the_straight_one),
+		cmocka_unit_test(test_proxy_via_node__shows_nodes_that_are_out_of_reach),
+		cmocka_unit_test(test_proxy_via_node__is_not_looked_for_at_once_when_a_node_dies),
+		cmocka_unit_test(test_proxy_via_node__is_not_looked_for_where_the_node_refuses),
+		cmocka_unit_test(test_proxy_via_node__that_leads_nowhere_hides_no_reason),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The outstanding requests of a simulated client. */
-#ifndef TESTS_SIM_CLIENT_REQUEST_H
-#define TESTS_SIM_CLIENT_REQUEST_H
+#ifndef TESTS_SIM_CLIENT_PENDING_REQUESTS_H
+#define TESTS_SIM_CLIENT_PENDING_REQUESTS_H
 
 #include "tests/sim/client.h"
 

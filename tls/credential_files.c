@@ -2,7 +2,7 @@
 /* Loads a TLS identity from its CA, certificate and key files. Most certificate mistakes are detected here, often in
  * files that the user has just created with another tool. Each mistake therefore has its own error message, which names
  * the file. */
-#include "identity.h"
+#include "credential_files.h"
 
 #include "certificate.h"
 #include "exit_guard.h"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""http_edge_cases.py BUILD DIRECTORY: the checks of http_edge_cases.sh."""
+"""overload_and_proxies.py BUILD DIRECTORY: the checks of overload_and_proxies.sh."""
 import resource
 import select
 import socket

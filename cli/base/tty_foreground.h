@@ -2,8 +2,8 @@
 /* Control of the terminal that lockctl shares with its command. Only one process group at a time is in the foreground.
  * That group can read from the terminal and set its modes, and receives the signals for ^C, ^\ and ^Z. A `terminal`
  * parameter is a file descriptor of the terminal, or -1 if there is no terminal. */
-#ifndef CLI_BASE_TERMINAL_H
-#define CLI_BASE_TERMINAL_H
+#ifndef CLI_BASE_TTY_FOREGROUND_H
+#define CLI_BASE_TTY_FOREGROUND_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# leader_routing.sh BUILD SOURCE: with examples/election/haproxy.cfg, HAProxy routes only to the current leader.
+# election_haproxy.sh BUILD SOURCE: with examples/election/haproxy.cfg, HAProxy routes only to the current leader.
 examples=$(realpath "$2")/examples
 . "$(dirname "$0")/election_examples.bash"
 require node haproxy

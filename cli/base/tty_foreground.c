@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/base/terminal.h"
+#include "cli/base/tty_foreground.h"
 
 #include <errno.h>
 #include <fcntl.h>

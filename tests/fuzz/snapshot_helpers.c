@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/fuzz/snapshot_rows.h"
+#include "tests/fuzz/snapshot_helpers.h"
 
 #include "api/bytes.h"
 #include "api/command.pb-c.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/scenarios/service/grant_probe.h"
+#include "tests/scenarios/service/split_brain_checker.h"
 
 #include "api/bytes.h"
 #include "api/slot.h"

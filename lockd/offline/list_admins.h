@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Names the principals that may administer a cluster, for operators who have only its data directory or a backup. */
-#ifndef LOCKD_OFFLINE_ADMINISTRATORS_H
-#define LOCKD_OFFLINE_ADMINISTRATORS_H
+#ifndef LOCKD_OFFLINE_LIST_ADMINS_H
+#define LOCKD_OFFLINE_LIST_ADMINS_H
 
 #include "lockd/node/node.h"
 
