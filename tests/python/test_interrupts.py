@@ -144,12 +144,12 @@ class Exceptions(Cluster):
         for number in range(200):
             remaining = delays.randint(1, 3)
             signal.setitimer(signal.ITIMER_REAL, delays.uniform(0.0001, 0.002), 0.0001)
-            try:
-                while True:
+            with contextlib.suppress(Interrupt):
+                # Python discards an exception that is raised in a finalizer, so the loop cannot rely on Interrupt.
+                while remaining:
                     with self.victim.acquire_with(self.name, keep=number % 2 == 0):
                         pass
-            except Interrupt:
-                signal.setitimer(signal.ITIMER_REAL, 0)
+            signal.setitimer(signal.ITIMER_REAL, 0)
             self.assert_released(number)
 
 
