@@ -195,6 +195,17 @@ static void test_migration__is_closed_behind_a_close_that_has_missed_it(void **t
 	expect_guest(scene, 2, COMMAND__GUEST__WISH__CLOSE);
 }
 
+/* The waiter has moved to group 2, which never answers, so it may still be granted the lock. */
+static void test_migration__reports_an_unconfirmed_close(void **test) {
+	struct scene *scene = *test;
+
+	scene->manners[1].takes_close = false;
+	ask(scene);
+	move_to(scene, 2);
+	expect_guest(scene, 2, COMMAND__GUEST__WISH__HAVE);
+	assert_int_equal(lockd_session_close(scene->session, LOCKD_FOREVER), LOCKD_SESSION_EXPIRED);
+}
+
 static void test_migration__is_closed_if_it_expires_during_a_release(void **test) {
 	struct scene *scene = *test;
 
@@ -267,6 +278,7 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_migration__keeps_its_name_until_it_is_empty, begin, end),
 		cmocka_unit_test_setup_teardown(test_migration__is_closed_behind_a_close_that_has_missed_it, begin,
 						end),
+		cmocka_unit_test_setup_teardown(test_migration__reports_an_unconfirmed_close, begin, end),
 		cmocka_unit_test_setup_teardown(test_migration__is_closed_if_it_expires_during_a_release, begin, end),
 		cmocka_unit_test_setup_teardown(test_migration__is_none_for_a_request_of_several_slots, begin, end),
 		cmocka_unit_test_setup_teardown(test_migration__gets_all_grants_of_its_slot_and_no_other, begin, end),

@@ -23,7 +23,7 @@ struct scene {
 /* How node 1 handles a request to proxy a connection. */
 enum manners { KNOWS_NOTHING, PASSES, REACHES_NOBODY };
 
-static void begin(struct scene *scene, enum manners manners) {
+static void begin_nodes(struct scene *scene, enum manners manners) {
 	struct fake_manner far = fake_leader, near;
 
 	*scene = (struct scene){0};
@@ -39,6 +39,10 @@ static void begin(struct scene *scene, enum manners manners) {
 	near.nodes[0] = 2;
 	near.addresses[0] = fake_address(scene->far);
 	scene->near = fake_new(&near);
+}
+
+static void begin(struct scene *scene, enum manners manners) {
+	begin_nodes(scene, manners);
 	scene->client = fake_client(fake_address(scene->near));
 }
 
@@ -117,8 +121,9 @@ static void test_proxy_via_node__is_not_looked_for_at_once_when_a_node_dies(void
 	struct scene scene;
 
 	(void)test;
-	begin(&scene, PASSES);
+	begin_nodes(&scene, PASSES);
 	fake_start(scene.far);
+	scene.client = fake_client(fake_address(scene.near));
 	scene.session = fake_session(scene.client, 0);
 	acquire_at(&scene, scene.far);
 	fake_stop(scene.far);
@@ -137,12 +142,13 @@ static void test_proxy_via_node__is_not_looked_for_where_the_node_refuses(void *
 	struct scene scene;
 
 	(void)test;
-	begin(&scene, PASSES);
+	begin_nodes(&scene, PASSES);
 	far.node = far.leader = 2;
 	far.cluster = 9;
 	far.process = 201;
 	fake_set(scene.far, &far);
 	fake_start(scene.far);
+	scene.client = fake_client(fake_address(scene.near));
 	assert_int_equal(lockd_nodes(scene.client, FAKE_PATIENCE_MS, &nodes), LOCKD_OK);
 	assert_int_equal(nodes->n, 2);
 	assert_int_equal(fake_passed(scene.near), 0);
