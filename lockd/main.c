@@ -110,7 +110,10 @@ static int check(const struct config *config) {
 		return EX_USAGE;
 	}
 	if (address_check_peer_lines(config, &error) < 0)
-		fprintf(stderr, "lockd: warning: %s; a new node that has peers refuses to start with this line\n",
+		fprintf(stderr,
+			"lockd: warning: %s\n"
+			"lockd: warning: until then, a node of a multi-node cluster cannot start with an empty data "
+			"directory\n",
 			error.text);
 	printf("the configuration is valid\n");
 	return EXIT_SUCCESS;

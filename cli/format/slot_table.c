@@ -36,8 +36,7 @@ static const struct {
 		 "the slot has an active multi-lock request that was made while the cluster had only one group, or a "
 		 "session handover is in progress; retry after the request or the handover has ended"},
 	[LOCKD_HINDERED_BY_SIZE] =
-		{"size",
-		 "the slot exceeds 32,768 rows or 16 MiB; move other slots, or use the same {tag} in fewer names"},
+		{"size", "the slot exceeds 32,768 rows or 16 MiB; leave it in its group, or use more than one {tag}"},
 	[LOCKD_HINDERED_BY_TARGET] =
 		{"target", "the target group is full; choose another group, or add one with 'lockctl cluster grow'"},
 	[LOCKD_HINDERED_BY_QUORUM] = {"quorum", "the source or target group has no quorum; "

@@ -171,9 +171,8 @@ regardless of the locale.
 
 	_DISK_ appears if a disk is full or a data directory was found corrupt. Its normal value is _ok_. The value
 	_full_ means that the node refuses requests until space is freed. After corruption, the value is _restoring from
-	the others_ until the node has caught up, and then _repaired_ with the number of repairs. In these two states,
-	the column also describes the latest corruption. The JSON fields are _disk_full_, _restoring_, _repairs_ and
-	_damage_.
+	the other nodes_ until the node has caught up, and then _ok, repaired N times_. Both are followed by a
+	description of the latest corruption. The JSON fields are _disk_full_, _restoring_, _repairs_ and _damage_.
 
 	_TLS_ appears if any node uses TLS or accepts connections from other hosts. It shows the *tls* setting of
 	*lockd.conf*(5), the numbers of nodes and clients connected without TLS, and the first few addresses of such
@@ -240,8 +239,8 @@ lockctl lease renew deploy "$token" && make deploy
 lockctl lease release deploy "$token"
 ```
 
-Any process on any host can renew or release the lease with its token. With access rules, that process must also have
-the same principal; an operator uses *break* instead.
+Any process on any host can renew or release the lease with its token. With access rules, that process must have the
+same principal as the one that acquired the lease. To end another principal's lease, use *break*.
 
 A lease has no process, so text output shows _lease_ in place of the pid. In JSON, the pid is 0.
 
@@ -929,8 +928,8 @@ service's control group, whatever *KillMode=* says.
 |  The service exits or crashes
 :  The lock passes to the next host. This host queues again if the service's *Restart=* restarts it.
 |  The cluster is unreachable
-:  The service is stopped 2s before the lease expires, and killed 0.5s before, if the TTL is 10s. These margins grow
-   with the TTL, up to 5s and 1.25s.
+:  With a TTL of 10s, the service is asked to stop 2s before the lease expires. If it is still running 0.5s before
+   expiry, it is killed. These margins grow with the TTL, up to 5s and 1.25s.
 |  The companion is frozen or killed
 :  A watchdog in a separate unit kills the service's control group before the lease ends.
 
@@ -1057,7 +1056,8 @@ _~/.config/lockd/lockctl.conf_, _/etc/lockd/lockctl.conf_
 	The keys *tls-ca*, *tls-cert*, *tls-key* and *tls-crl* give the TLS files, relative to this file's directory.
 	If both configuration files have one of these settings, the user's file takes precedence. However, *tls-cert*
 	and *tls-key* are always taken as a pair from one file. Every program that uses the client library reads these
-	keys, so files named in the system-wide configuration must be readable by all users of the cluster.
+	keys, and must be able to read the files. Put *tls-cert* and *tls-key* in each user's own file, unless all users
+	of the host are meant to share one identity.
 
 	```
 	tls-ca = ca.crt

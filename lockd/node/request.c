@@ -242,7 +242,8 @@ static void request_propose(const struct request *request) {
 		status = request_fill_parking(request, &command.command);
 	bytes = pending_pack(&command.command, batch);
 	if (bytes == 0) {
-		request_reply(request, LOCKD_INVALID, "the request is too long; omit the fields that it does not use");
+		request_reply(request, LOCKD_INVALID,
+			      "the request is too long for a log entry; send only the fields of its request type");
 		return;
 	}
 	if (status == LOCKD_OK)
