@@ -130,8 +130,8 @@ regardless of the locale.
 	Exits with status 0 if the lock is held with this fencing token, and 1 otherwise. The lock can be lost right
 	after the check. For safety, make the protected resource reject tokens lower than the highest it has seen.
 
-	A client that caches a lock (*LOCKD_KEEP*) receives a range of tokens with the grant, and takes the next one for
-	each use. The cluster does not know which of them is current, so checking such a token gives status 1.
+	Do not use *check* for cached locks (*LOCKD_KEEP*). Their client reserves a range of tokens and takes the next
+	one for each use, without telling the cluster. *check* can therefore report a current token as invalid.
 
 *singleton* _SERVICE_
 	Prints a systemd drop-in that makes a service run on one host at a time; see *SINGLETONS*. The options *--ttl*,
@@ -171,8 +171,9 @@ regardless of the locale.
 
 	_DISK_ appears if a disk is full or a data directory was found corrupt. Its normal value is _ok_. The value
 	_full_ means that the node refuses requests until space is freed. After corruption, the value is _restoring from
-	the other nodes_ until the node has caught up, and then _ok, repaired N times_. Both are followed by a
-	description of the latest corruption. The JSON fields are _disk_full_, _restoring_, _repairs_ and _damage_.
+	the other nodes_ until the node has caught up, and then _ok, repaired N times_. These last two values
+	are followed by a description of the corruption. The JSON fields are _disk_full_, _restoring_, _repairs_ and
+	_damage_.
 
 	_TLS_ appears if any node uses TLS or accepts connections from other hosts. It shows the *tls* setting of
 	*lockd.conf*(5), the numbers of nodes and clients connected without TLS, and the first few addresses of such
@@ -324,8 +325,8 @@ applications and are unrelated to the Raft leadership of the cluster.
 *session ls*
 	Lists the sessions, with the numbers of locks that each holds and waits for.
 
-	In a cluster with several Raft groups, a client built with liblockd 0.1.0 can appear once for each group that it
-	uses. To end its session, run *session end* for each of these rows.
+	In a cluster with several Raft groups, a client with a liblockd older than 0.2.0 can appear in several rows. To
+	end its session, run *session end* for each of these rows.
 
 ## Cluster administration
 
@@ -391,7 +392,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 *cluster prefer* _ID_ _PRIORITY_
 	Sets a node's leadership priority, from 0 to 255. The eligible voter with the highest priority becomes the
-	leader.
+	leader. This applies to every Raft group, so leaders are spread only among the voters with the highest priority.
 
 *cluster transfer* [_ID_]
 	Transfers Raft leadership to the given voter, or by default to the voter that can take over soonest. Prints the

@@ -134,6 +134,9 @@ check-quorum-ms ≤ election-ms-min < election-ms-max
 	The leader stickiness period. After hearing from the leader, a voter does not vote for another node during this
 	time. The leader lease depends on it. The value cannot be changed after bootstrap.
 
+	With a reduced replication factor, a group's leader steps down if it cannot reach group 1 for 25 times this
+	period, but at least 5 seconds.
+
 *check-quorum-ms* (2 to 120000, default 400)
 	A leader steps down if it has not heard from a majority within this time.
 

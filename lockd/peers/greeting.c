@@ -272,8 +272,8 @@ static struct peer *seat(struct peers *peers, const struct hello *hello) {
 static void refuse_unseated(const struct hello *hello, struct hello_verdict *verdict) {
 	verdict->status = LOCKD_PROTOCOL;
 	snprintf(verdict->text, sizeof verdict->text,
-		 "node %u cannot be admitted: its handshake has no peer address or an unknown connection type, or too "
-		 "many non-members are connected",
+		 "node %u cannot be admitted: too many non-members are connected, or its handshake lacks a peer "
+		 "address or a known connection type",
 		 hello->node);
 }
 
