@@ -31,7 +31,8 @@ jobs=${3:-2}
 # All of it anew: by their times, objects of the last mutant of a run before would pass for built from these sources.
 rm -rf "${work:?}/tree" "${work:?}/build"
 for path in cmake api net tls raft lockd client-lib cli bench/counts bench/bounds.json scripts/cluster.bash tests/sim tests/fault \
-	tests/scenarios tests/unit/CMakeLists.txt tests/unit/io tests/unit/node tests/unit/raft tests/unit/state tests/unit/tls; do
+	tests/scenarios tests/unit/CMakeLists.txt tests/unit/client tests/unit/io tests/unit/net tests/unit/node tests/unit/raft \
+	tests/unit/state tests/unit/tls; do
 	mkdir -p "$work/tree/$(dirname "$path")"
 	cp -Rp "$source/$path" "$work/tree/$path"
 done
