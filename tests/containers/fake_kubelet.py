@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Stands in for the scheduler, the kubelet and the cluster DNS of one namespace. It runs the pods that the real
+"""Replaces the scheduler, the kubelet and the cluster DNS of one namespace. It runs the pods that the real
 controllers create, reports their probes to the API server, and publishes the ready addresses of the EndpointSlices."""
 import collections
 import json
