@@ -54,7 +54,7 @@ enum {
 	LIMIT_SEQUENCE_WINDOW = 64,
 	/* Waiting requests of one session in one group. Beyond it: LIMIT. */
 	LIMIT_WAITERS_PER_SESSION = 4096,
-	/* Parked results (lockd/state/parking.c), including final ones that the client has not acknowledged. Beyond
+	/* Parked results (lockd/state/sessions/parking.c), including final ones that the client has not acknowledged. Beyond
 	 * either maximum, a request that would be parked fails with LIMIT. */
 	LIMIT_PARKED_PER_SESSION = 3 * LIMIT_WAITERS_PER_SESSION,
 	LIMIT_PARKED_MAX = 4 << 20,
@@ -157,7 +157,7 @@ enum {
 };
 
 /* A snapshot or backup that announces more is rejected. With 64-bit addresses, this exceeds the largest state that the
- * other limits allow (lockd/state/record.c). */
+ * other limits allow (lockd/state/checkpoint/record.c). */
 #define LIMIT_SNAPSHOT_BYTES_MAX (SIZE_MAX > UINT32_MAX ? 128ULL << 30 : 1ULL << 30)
 /* A request with a higher sequence is INVALID. A successor session continues after it, which must not wrap to 0. */
 #define LIMIT_SEQUENCE_MAX ((uint64_t)INT64_MAX)

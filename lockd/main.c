@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Set-up and reverse teardown of the daemon: configuration, signals, the loop. */
-#include "lockd/io/log.h"
-#include "lockd/offline/examination.h"
+#include "lockd/io/logging/log.h"
+#include "lockd/offline/check/examination.h"
 #include "lockd/offline/recovery.h"
 #include "lockd/offline/restoration.h"
-#include "lockd/server/address_check.h"
-#include "lockd/server/config.h"
+#include "lockd/server/startup/address_check.h"
+#include "lockd/server/config/config.h"
 #include "lockd/server/loop.h"
 #include "lockd/server/reload.h"
 #include "lockd/server/tls_setup.h"

@@ -42,7 +42,8 @@ check_all() {
 case ${1:-} in
 sample)
 	units=()
-	for source in tests/unit/client/test_*.c; do
+	shopt -s globstar
+	for source in tests/unit/client/**/test_*.c; do
 		name=${source##*/test_}
 		units+=("client-${name%.c}")
 	done

@@ -18,19 +18,19 @@ build release all tests
 run_ctest release -j "$(nproc)" -R '^(lint.symbols|unit\.)'
 for libc in glibc-2.34 musl; do run_test tests/platforms/libc.sh build/release $libc; done
 for release in bookworm trixie; do run_test tests/platforms/debian.sh $release; done
-run_test tests/integration/packages.sh .
+run_test tests/integration/packaging/packages.sh .
 run_test tests/containers/run.sh .
-run_test tests/integration/pip.sh build/release .
-run_test tests/integration/minimal_client_build.sh build/release . bookworm
-run_test tests/integration/minimal_client_build.sh build/release . trixie
-run_test tests/integration/singleton_failover.sh build/release . 20
+run_test tests/integration/packaging/pip.sh build/release .
+run_test tests/integration/packaging/minimal_client_build.sh build/release . bookworm
+run_test tests/integration/packaging/minimal_client_build.sh build/release . trixie
+run_test tests/integration/singleton/singleton_failover.sh build/release . 20
 run_test tests/web/lock_cache.sh build/release 200000
 run_test tests/web/election_examples.sh build/release . node go java
-tests/integration/tls_connection_storm.sh "$PWD/build/release" 3000
-tests/integration/groups_move.sh "$PWD/build/release" 6
+tests/integration/security/tls_connection_storm.sh "$PWD/build/release" 3000
+tests/integration/groups/groups_move.sh "$PWD/build/release" 6
 build release tests
 tests/integration/topology_matrix.sh build/release
-tests/integration/soak_options.sh "$PWD/build/release" 3 2 10
+tests/integration/server/soak_options.sh "$PWD/build/release" 3 2 10
 run_test tests/released/groups_build_and_run.sh build/release
 build/release/tests/unit/state/test-state-max_size_entries 300
 build/release/tests/models/model-moves --long

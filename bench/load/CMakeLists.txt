@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 # Load generators. Those for lockd and for the baseline (load-floor) are always available. The generator for another
 # service requires its client library (bench/packages.sh).
-add_library(load-parts STATIC blocking_client.c latency.c options.c report.c)
+add_library(load-parts STATIC common/blocking_client.c common/latency.c common/options.c common/report.c)
 target_include_directories(load-parts PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(load-parts PUBLIC m)
 
 add_executable(load-lockd
-  lockd.c lockd_fleet.c lockd_flood.c lockd_gap.c lockd_handoff.c lockd_hold.c lockd_keepalive.c lockd_pairs.c
-  lockd_blocking_client.c lockd_cached.c scrape.c)
+  lockd/lockd.c lockd/lockd_fleet.c lockd/lockd_flood.c lockd/lockd_gap.c lockd/lockd_handoff.c lockd/lockd_hold.c
+  lockd/lockd_keepalive.c lockd/lockd_pairs.c
+  lockd/lockd_blocking_client.c lockd/lockd_cached.c lockd/scrape.c)
 target_link_libraries(load-lockd PRIVATE load-parts lockd-shared Threads::Threads)
 # bench --compare selects another liblockd with LD_LIBRARY_PATH, which overrides DT_RUNPATH but not DT_RPATH.
 target_link_options(load-lockd PRIVATE LINKER:--enable-new-dtags)
@@ -21,7 +22,7 @@ add_executable(delay-relay delay_relay.c)
 target_link_libraries(delay-relay PRIVATE load-parts)
 target_compile_definitions(delay-relay PRIVATE _GNU_SOURCE)
 
-add_executable(load-floor floor.c floor_disk.c floor_nng.c)
+add_executable(load-floor baseline/floor.c baseline/floor_disk.c baseline/floor_nng.c)
 target_link_libraries(load-floor PRIVATE load-parts nng::nng Threads::Threads)
 target_compile_definitions(load-floor PRIVATE _GNU_SOURCE)
 
@@ -35,7 +36,7 @@ endif()
 
 find_library(ZOOKEEPER_MT zookeeper_mt)
 if(ZOOKEEPER_MT)
-  add_executable(load-zookeeper EXCLUDE_FROM_ALL zookeeper.c zookeeper_lock.c)
+  add_executable(load-zookeeper EXCLUDE_FROM_ALL zookeeper/zookeeper.c zookeeper/zookeeper_lock.c)
   target_link_libraries(load-zookeeper PRIVATE load-parts ${ZOOKEEPER_MT} Threads::Threads)
   target_compile_definitions(load-zookeeper PRIVATE _GNU_SOURCE)
 endif()

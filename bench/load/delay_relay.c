@@ -4,8 +4,8 @@
  *
  * The delay is constant, so one queue in arrival order serves all connections. Writes block: a receiver that stops
  * reading stalls the whole relay, which is therefore unsuitable for failure tests. */
-#include "bench/load/latency.h"
-#include "bench/load/options.h"
+#include "bench/load/common/latency.h"
+#include "bench/load/common/options.h"
 
 #include <bsd/sys/queue.h>
 #include <err.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* load-http: locks and unlocks through lockd-web or etcd's JSON gateway. One thread drives all connections with the
  * same code for both services. Each connection is persistent, has its own lock and has one request outstanding. */
-#include "bench/load/report.h"
+#include "bench/load/common/report.h"
 
 #include <arpa/inet.h>
 #include <err.h>

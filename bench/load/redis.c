@@ -13,9 +13,9 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-#include "bench/load/blocking_client.h"
-#include "bench/load/options.h"
-#include "bench/load/report.h"
+#include "bench/load/common/blocking_client.h"
+#include "bench/load/common/options.h"
+#include "bench/load/common/report.h"
 
 static const char release_script[] = "if redis.call('get', KEYS[1]) == ARGV[1] then "
 				     "return redis.call('del', KEYS[1]) else return 0 end";

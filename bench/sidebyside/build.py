@@ -5,7 +5,7 @@ import subprocess
 from pathlib import Path
 from typing import Sequence
 
-from sidebyside.process import Failure
+from sidebyside.system.process import Failure
 
 ROOT = Path(__file__).resolve().parents[2]
 # Service, target of its load generator. That of etcd is no CMake target: Go builds it.
@@ -43,7 +43,7 @@ def build(folder: Path, services: Sequence[str], log: Path) -> None:
     if "lockd-tls" in services:
         _build_targets(folder, ["lockctl-cert", "lockd-tls"], log)
     if "etcd" in services:
-        run(["bench/load/build-etcd.sh", str(folder / "bench/load/load-etcd")], log)
+        run(["bench/load/etcd/build-etcd.sh", str(folder / "bench/load/load-etcd")], log)
 
 
 def build_counts(folder: Path, log: Path) -> None:

@@ -8,7 +8,7 @@ import time
 from pathlib import Path
 from typing import Any, Callable
 
-from sidebyside.process import Failure, end, spawn
+from sidebyside.system.process import Failure, end, spawn
 
 # Opening sessions, warming up and closing again, besides the seconds that are measured.
 OVERHEAD_S = 600

@@ -12,32 +12,32 @@ from pathlib import Path
 from typing import Any, NamedTuple, Sequence
 
 from sidebyside import build
-from sidebyside.client_processes import Clients, DelayedClients
-from sidebyside.background_load import Company, Watch
-from sidebyside.crowd import Crowd
-from sidebyside.etcd import Etcd
-from sidebyside.expiry import Expiry
-from sidebyside.floor import Floor, FloorWorkload
-from sidebyside.gap import Gap
+from sidebyside.workloads.client_processes import Clients, DelayedClients
+from sidebyside.system.background_load import Company, Watch
+from sidebyside.workloads.crowd import Crowd
+from sidebyside.services.etcd import Etcd
+from sidebyside.workloads.expiry import Expiry
+from sidebyside.workloads.floor import Floor, FloorWorkload
+from sidebyside.workloads.gap import Gap
 from sidebyside.generator import Generator
-from sidebyside.handoff import Handoff
-from sidebyside.hold import Hold, Million
-from sidebyside.http_pairs import HttpPairs
-from sidebyside.keepalive import Keepalive
-from sidebyside.cached_locks import Kept
-from sidebyside.lockd import Lockd, LockdTls
-from sidebyside.other_build import OtherLockd, OtherLockdTls
-from sidebyside.overload import Overload
-from sidebyside.pairs import Pairs
-from sidebyside.ports import Ports
-from sidebyside.process import Failure
-from sidebyside.redis import Redis
-from sidebyside.sample import Samples
-from sidebyside.service import START_S, Service
-from sidebyside.tls_overhead import TlsOverhead
-from sidebyside.waiters import Waiters
-from sidebyside.workload import Scale, Stage, Workload
-from sidebyside.zookeeper import ZooKeeper
+from sidebyside.workloads.handoff import Handoff
+from sidebyside.workloads.hold import Hold, Million
+from sidebyside.workloads.http_pairs import HttpPairs
+from sidebyside.workloads.keepalive import Keepalive
+from sidebyside.workloads.cached_locks import Kept
+from sidebyside.services.lockd import Lockd, LockdTls
+from sidebyside.services.other_build import OtherLockd, OtherLockdTls
+from sidebyside.workloads.overload import Overload
+from sidebyside.workloads.pairs import Pairs
+from sidebyside.system.ports import Ports
+from sidebyside.system.process import Failure
+from sidebyside.services.redis import Redis
+from sidebyside.results.sample import Samples
+from sidebyside.services.service import START_S, Service
+from sidebyside.workloads.tls_overhead import TlsOverhead
+from sidebyside.workloads.waiters import Waiters
+from sidebyside.workloads.workload import Scale, Stage, Workload
+from sidebyside.services.zookeeper import ZooKeeper
 
 SERVICES: dict[str, type[Service]] = {
     service.label(): service for service in (Lockd, OtherLockd, LockdTls, OtherLockdTls, Etcd, ZooKeeper, Redis, Floor)

@@ -10,7 +10,7 @@ from contextlib import closing
 from pathlib import Path
 
 from sidebyside.generator import Generator
-from sidebyside.ports import Ports
+from sidebyside.system.ports import Ports
 
 DELAY_US = 30_000
 

@@ -15,7 +15,7 @@
 #include "cli/base/escape.h"
 #include "cli/run/systemd_notify.h"
 #include "cli/base/report.h"
-#include "cli/format/recovery_status.h"
+#include "cli/format/status/recovery_status.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -3,7 +3,7 @@
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
 #include "cli/output/document.h"
-#include "cli/format/machine.h"
+#include "cli/format/status/machine.h"
 #include "cli/base/cluster_summary.h"
 #include "cli/base/report.h"
 #include "cli/output/table.h"

@@ -8,7 +8,7 @@
 #include "cli/base/holder_process.h"
 #include "cli/base/report.h"
 #include "cli/format/answer.h"
-#include "cli/format/recovery_status.h"
+#include "cli/format/status/recovery_status.h"
 #include "cli/output/document.h"
 #include "cli/output/table.h"
 

@@ -4,7 +4,7 @@
 #include "cli/args/connection.h"
 #include "cli/base/clock.h"
 #include "cli/base/report.h"
-#include "cli/format/recovery_status.h"
+#include "cli/format/status/recovery_status.h"
 
 #include <poll.h>
 

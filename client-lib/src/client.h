@@ -9,7 +9,7 @@
 #include "client-lib/src/transport/endpoint.h"
 #include "client-lib/src/rpc/group.h"
 #include "client-lib/src/session/migration.h"
-#include "client-lib/src/session/keepalive.h"
+#include "client-lib/src/session/keepalive/keepalive.h"
 #include "client-lib/src/session/named_lease.h"
 #include "client-lib/src/read/observe.h"
 #include "client-lib/src/session/subsession.h"

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Threads and streams.
-file(GLOB sources CONFIGURE_DEPENDS *.c)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.c)
 add_library(io STATIC ${sources})
 target_include_directories(io PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(io PUBLIC node raft api net store tls nng::nng Threads::Threads)

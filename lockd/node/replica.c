@@ -7,7 +7,7 @@
 #include "lockd/node/base/memory.h"
 #include "lockd/node/base/tally.h"
 #include "lockd/node/shard/group_rebuild.h"
-#include "lockd/state/recovery.h"
+#include "lockd/state/shard/recovery.h"
 #include "lockd/node/serve/keepalive.h"
 
 #include <assert.h>

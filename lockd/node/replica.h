@@ -24,7 +24,7 @@
 #include "lockd/node/members/leadership.h"
 #include "lockd/node/write/lease.h"
 #include "lockd/node/node.h"
-#include "lockd/state/move.h"
+#include "lockd/state/shard/move.h"
 #include "lockd/state/state.h"
 #include "lockd/node/base/slot_map.h"
 #include "lockd/node/members/members.h"

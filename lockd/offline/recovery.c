@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "recovery.h"
 
-#include "list_admins.h"
-#include "lockd/io/address.h"
-#include "lockd/io/clock.h"
+#include "lockd/offline/check/list_admins.h"
+#include "lockd/io/network/address.h"
+#include "lockd/io/system/clock.h"
 #include "lockd/state/state.h"
 
 #include <errno.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "restoration.h"
 
-#include "list_admins.h"
-#include "lockd/io/clock.h"
+#include "lockd/offline/check/list_admins.h"
+#include "lockd/io/system/clock.h"
 #include "lockd/state/state.h"
 
 #include "api/archive.h"

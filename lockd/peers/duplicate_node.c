@@ -2,8 +2,8 @@
 #include "duplicate_node.h"
 
 #include "greeting.h"
-#include "lockd/io/fatal.h"
-#include "lockd/io/log.h"
+#include "lockd/io/logging/fatal.h"
+#include "lockd/io/logging/log.h"
 
 #include <stdlib.h>
 #include <string.h>

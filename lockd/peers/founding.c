@@ -2,9 +2,9 @@
 #include "founding.h"
 
 #include "api/command.pb-c.h"
-#include "lockd/io/clock.h"
-#include "lockd/io/fatal.h"
-#include "lockd/io/log.h"
+#include "lockd/io/system/clock.h"
+#include "lockd/io/logging/fatal.h"
+#include "lockd/io/logging/log.h"
 
 #include <stdlib.h>
 #include <string.h>

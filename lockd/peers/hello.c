@@ -5,7 +5,7 @@
 #include "api/limits.h"
 #include "api/peer.pb-c.h"
 #include "api/text.h"
-#include "lockd/io/log.h"
+#include "lockd/io/logging/log.h"
 
 #include <assert.h>
 #include <errno.h>

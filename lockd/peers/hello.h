@@ -5,7 +5,7 @@
 
 #include "api/arena.h"
 #include "api/limits.h"
-#include "lockd/io/address.h"
+#include "lockd/io/network/address.h"
 #include "lockd/peers/snapshot_receive.h"
 
 /* What the dialler sends on a connection. On the wire: frozen. */

@@ -3,8 +3,8 @@
 
 #include "api/limits.h"
 #include "duplicate_node.h"
-#include "lockd/io/fatal.h"
-#include "lockd/io/log.h"
+#include "lockd/io/logging/fatal.h"
+#include "lockd/io/logging/log.h"
 #include "proxy.h"
 #include "peer_snapshots.h"
 

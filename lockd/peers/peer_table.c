@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "peer_table.h"
 
-#include "lockd/io/fatal.h"
+#include "lockd/io/logging/fatal.h"
 
 #include <stdio.h>
 #include <stdlib.h>

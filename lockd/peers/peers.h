@@ -17,11 +17,11 @@
 #define LOCKD_PEERS_PEERS_H
 
 #include "api/arena.h"
-#include "lockd/io/checkpointer.h"
-#include "lockd/io/connection.h"
-#include "lockd/io/dialler.h"
-#include "lockd/io/events.h"
-#include "lockd/io/throttle.h"
+#include "lockd/io/disk/checkpointer.h"
+#include "lockd/io/network/connection.h"
+#include "lockd/io/network/dialler.h"
+#include "lockd/io/event_loop/events.h"
+#include "lockd/io/logging/throttle.h"
 #include "lockd/peers/peer_table.h"
 #include "lockd/peers/snapshot_send.h"
 

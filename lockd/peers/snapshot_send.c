@@ -3,7 +3,7 @@
 
 #include "api/limits.h"
 #include "api/peer.pb-c.h"
-#include "lockd/io/fatal.h"
+#include "lockd/io/logging/fatal.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -7,8 +7,8 @@
 #ifndef LOCKD_PEERS_SNAPSHOT_SEND_H
 #define LOCKD_PEERS_SNAPSHOT_SEND_H
 
-#include "lockd/io/checkpointer.h"
-#include "lockd/io/connection.h"
+#include "lockd/io/disk/checkpointer.h"
+#include "lockd/io/network/connection.h"
 #include "lockd/peers/hello.h"
 
 struct snapshot_cut {

@@ -5,7 +5,7 @@
 #define LOCKD_PEERS_URGENT_H
 
 #include "api/arena.h"
-#include "lockd/io/connection.h"
+#include "lockd/io/network/connection.h"
 
 enum { URGENT_KINDS = 8 }; /* enum raft_message_type */
 

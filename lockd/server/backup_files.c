@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "backup_files.h"
 
-#include "lockd/io/fatal.h"
+#include "lockd/io/logging/fatal.h"
 
 #include <assert.h>
 #include <stdlib.h>

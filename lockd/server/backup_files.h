@@ -6,8 +6,8 @@
 #define LOCKD_SERVER_BACKUP_FILES_H
 
 #include "api/limits.h"
-#include "lockd/io/checkpointer.h"
-#include "lockd/io/events.h"
+#include "lockd/io/disk/checkpointer.h"
+#include "lockd/io/event_loop/events.h"
 
 struct backup_file {
 	uint64_t number;                /* 0: free */

@@ -3,8 +3,8 @@
 
 #include "api/client.pb-c.h"
 #include "api/limits.h"
-#include "lockd/io/fatal.h"
-#include "lockd/io/log.h"
+#include "lockd/io/logging/fatal.h"
+#include "lockd/io/logging/log.h"
 
 #include <assert.h>
 #include <lockd/status.h>

@@ -15,9 +15,9 @@
 #ifndef LOCKD_SERVER_CLIENT_CONNECTIONS_H
 #define LOCKD_SERVER_CLIENT_CONNECTIONS_H
 
-#include "lockd/io/connection.h"
-#include "lockd/io/events.h"
-#include "lockd/io/throttle.h"
+#include "lockd/io/network/connection.h"
+#include "lockd/io/event_loop/events.h"
+#include "lockd/io/logging/throttle.h"
 #include "lockd/node/node.h"
 #include "lockd/peers/proxy.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cluster_check.h"
 
-#include "lockd/io/log.h"
+#include "lockd/io/logging/log.h"
 #include "loop_state.h"
 
 #include <string.h>

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cluster_check.h"
-#include "lockd/io/clock.h"
-#include "lockd/io/fatal.h"
-#include "lockd/io/log.h"
-#include "lockd/io/notify.h"
+#include "lockd/io/system/clock.h"
+#include "lockd/io/logging/fatal.h"
+#include "lockd/io/logging/log.h"
+#include "lockd/io/system/notify.h"
 #include "lockd/peers/proxy.h"
 #include "lockd/peers/peer_auth.h"
 #include "loop_state.h"
-#include "survey.h"
+#include "lockd/server/monitoring/survey.h"
 
 #include <stdlib.h>
 

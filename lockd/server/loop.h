@@ -4,7 +4,7 @@
 #ifndef LOCKD_SERVER_LOOP_H
 #define LOCKD_SERVER_LOOP_H
 
-#include "config.h"
+#include "lockd/server/config/config.h"
 
 enum {
 	LOOP_STOP_MS_MAX = 2000, /* a graceful stop gives up waiting after this long */

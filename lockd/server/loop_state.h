@@ -6,16 +6,16 @@
 
 #include "backup_files.h"
 #include "client_connections.h"
-#include "lockd/io/checkpointer.h"
-#include "lockd/io/last_write_time.h"
-#include "lockd/io/listener.h"
-#include "lockd/io/storage.h"
+#include "lockd/io/disk/checkpointer.h"
+#include "lockd/io/disk/last_write_time.h"
+#include "lockd/io/disk/storage.h"
+#include "lockd/io/network/listener.h"
 #include "lockd/peers/founding.h"
 #include "lockd/peers/peers.h"
+#include "lockd/server/monitoring/quorum_log.h"
+#include "lockd/server/monitoring/systemd_watchdog.h"
+#include "lockd/server/monitoring/web.h"
 #include "loop.h"
-#include "quorum_log.h"
-#include "systemd_watchdog.h"
-#include "web.h"
 
 #include <pthread.h>
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "reload.h"
 
-#include "lockd/io/clock.h"
-#include "lockd/io/log.h"
+#include "lockd/io/logging/log.h"
+#include "lockd/io/system/clock.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,9 +3,9 @@
 #ifndef LOCKD_SERVER_RELOAD_H
 #define LOCKD_SERVER_RELOAD_H
 
-#include "config.h"
+#include "lockd/server/config/config.h"
+#include "lockd/server/monitoring/tls_expiry.h"
 #include "loop.h"
-#include "tls_expiry.h"
 
 #include <sys/stat.h>
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tls_setup.h"
 
-#include "lockd/io/address.h"
-#include "lockd/io/clock.h"
+#include "lockd/io/network/address.h"
+#include "lockd/io/system/clock.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #ifndef LOCKD_SERVER_TLS_SETUP_H
 #define LOCKD_SERVER_TLS_SETUP_H
 
-#include "config.h"
+#include "lockd/server/config/config.h"
 
 enum { TLS_SETUP_REASON_BYTES_MAX = 704 };
 

@@ -7,15 +7,15 @@
 #ifndef LOCKD_STATE_MACHINE_H
 #define LOCKD_STATE_MACHINE_H
 
-#include "chunk.h"
-#include "move.h"
-#include "pool.h"
-#include "recovery.h"
-#include "roster.h"
+#include "lockd/state/alloc/chunk.h"
+#include "lockd/state/shard/move.h"
+#include "lockd/state/alloc/pool.h"
+#include "lockd/state/shard/recovery.h"
+#include "lockd/state/sessions/roster.h"
 #include "state.h"
-#include "session_end_sync.h"
-#include "timer.h"
-#include "value.h"
+#include "lockd/state/sessions/session_end_sync.h"
+#include "lockd/state/locks/timer.h"
+#include "lockd/state/locks/value.h"
 
 #include "api/arena.h"
 #include "api/command.pb-c.h"

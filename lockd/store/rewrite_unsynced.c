@@ -2,7 +2,7 @@
 #include "rewrite_unsynced.h"
 
 #include "failure.h"
-#include "wal.h"
+#include "lockd/store/corruption/wal.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -57,5 +57,5 @@ int renewal_write_wal(const struct folder *folder, const char *name, struct stor
 
 	if (r == 0 && facts.latest_from < facts.latest_to)
 		r = renewal_write(folder, name, facts.latest_from, facts.latest_to, error);
-	return r == -ELOOP ? 0 : r; /* a symlink marks a file that must not change (lockd/offline/twin.h) */
+	return r == -ELOOP ? 0 : r; /* a symlink marks a file that must not change (lockd/offline/dry_run/twin.h) */
 }

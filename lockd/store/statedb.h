@@ -7,7 +7,7 @@
 #ifndef LOCKD_STORE_STATEDB_H
 #define LOCKD_STORE_STATEDB_H
 
-#include "lockd/store/audit.h"
+#include "lockd/store/corruption/audit.h"
 #include "lockd/store/database.h"
 #include "lockd/store/folder.h"
 

@@ -1,16 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
-# An in-memory disk (medium.h). In a program that links it, SQLite and the calls in calls.list can access mounted media.
-file(STRINGS calls.list calls REGEX "^[^#]")
+# An in-memory disk (memory_disk/medium.h). In a program that links it, SQLite and the calls in memory_disk/calls.list can access mounted media.
+file(STRINGS memory_disk/calls.list calls REGEX "^[^#]")
 list(TRANSFORM calls PREPEND "-Wl,--wrap=")
-add_library(medium STATIC calls.c content.c cut.c harm.c medium.c mount.c names.c vfs.c ${PROJECT_SOURCE_DIR}/tests/sim/prng.c)
+add_library(medium STATIC memory_disk/calls.c memory_disk/content.c memory_disk/cut.c memory_disk/harm.c
+  memory_disk/medium.c memory_disk/mount.c memory_disk/names.c memory_disk/vfs.c
+  ${PROJECT_SOURCE_DIR}/tests/sim/util/prng.c)
 target_include_directories(medium PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(medium PUBLIC PkgConfig::SQLITE PkgConfig::XXHASH)
 target_compile_definitions(medium PRIVATE _GNU_SOURCE)
 target_link_options(medium INTERFACE ${calls})
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS calls.list)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS memory_disk/calls.list)
 
 # lockd-fault: the real store on that disk.
-add_executable(lockd-fault cuts.c damage.c errors.c judge.c ledger.c main.c report.c run.c stories.c)
+add_executable(lockd-fault fault_sweeps/cuts.c fault_sweeps/damage.c fault_sweeps/errors.c oracle/judge.c
+  oracle/ledger.c main.c report.c workloads/run.c workloads/stories.c)
 target_include_directories(lockd-fault PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(lockd-fault PRIVATE store medium PkgConfig::XXHASH)
 target_compile_definitions(lockd-fault PRIVATE _GNU_SOURCE)
@@ -18,14 +21,14 @@ add_test(NAME fault.sample COMMAND lockd-fault --sample)
 set_tests_properties(fault.sample PROPERTIES TIMEOUT 1500)
 
 # Checks that the store makes the same calls on that disk and on a real one.
-add_executable(same-calls same_calls.c ledger.c)
+add_executable(same-calls memory_disk/same_calls.c oracle/ledger.c)
 target_link_libraries(same-calls PRIVATE store medium)
-add_test(NAME fault.same_calls COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/same_calls.sh $<TARGET_FILE:same-calls>)
+add_test(NAME fault.same_calls COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/memory_disk/same_calls.sh $<TARGET_FILE:same-calls>)
 set_tests_properties(fault.same_calls PROPERTIES SKIP_RETURN_CODE 77)
 
 # lockd-sim-store: the simulator with the real store backing each simulated disk. The store's node_restore_*() calls go
 # through feed.c.
-add_executable(lockd-sim-store backing.c feed.c scene.c)
+add_executable(lockd-sim-store sim_with_real_store/backing.c sim_with_real_store/feed.c sim_with_real_store/scene.c)
 target_include_directories(lockd-sim-store PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(lockd-sim-store PRIVATE sim store medium node PkgConfig::XXHASH)
 foreach(piece identity hard header row base entry)
@@ -34,11 +37,12 @@ endforeach()
 
 # Sanitizers add symbols of their own, so only plain builds are checked.
 if(NOT LOCKD_SANITIZE)
-  add_test(NAME fault.calls COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/calls.sh ${CMAKE_CURRENT_SOURCE_DIR}/calls.list
+  add_test(NAME fault.calls COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/memory_disk/calls.sh
+    ${CMAKE_CURRENT_SOURCE_DIR}/memory_disk/calls.list
            $<TARGET_FILE:store> $<TARGET_FILE:api> $<TARGET_FILE:node>)
 endif()
 
-add_executable(test-fault-medium test_medium.c)
+add_executable(test-fault-medium memory_disk/test_medium.c)
 target_link_libraries(test-fault-medium PRIVATE medium PkgConfig::CMOCKA)
 target_compile_definitions(test-fault-medium PRIVATE _GNU_SOURCE)
 add_test(NAME fault.medium COMMAND test-fault-medium)
@@ -50,6 +54,7 @@ else()
   set(cluster_seeds 141..180)
 endif()
 add_test(NAME fault.cluster COMMAND lockd-sim-store --seeds ${cluster_seeds} --points 50 --jobs 2)
-add_test(NAME fault.same_world COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/same_world.sh $<TARGET_FILE:lockd-sim>
+add_test(NAME fault.same_world COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/sim_with_real_store/same_world.sh
+  $<TARGET_FILE:lockd-sim>
          $<TARGET_FILE:lockd-sim-store> 2 3 5 8 1000001)
 set_tests_properties(fault.cluster PROPERTIES TIMEOUT 1500 PROCESSORS 2)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lockd-fault: the data folder of lockd on a disk that fails in every way, at every operation. */
-#include "cuts.h"
-#include "damage.h"
-#include "errors.h"
-#include "stories.h"
+#include "tests/fault/fault_sweeps/cuts.h"
+#include "tests/fault/fault_sweeps/damage.h"
+#include "tests/fault/fault_sweeps/errors.h"
+#include "tests/fault/workloads/stories.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -3,7 +3,7 @@
 #ifndef TESTS_FAULT_REPORT_H
 #define TESTS_FAULT_REPORT_H
 
-#include "run.h"
+#include "tests/fault/workloads/run.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
 # Fuzz targets for the parsers of untrusted input. Each target is a test that takes a few seconds. With LOCKD_FUZZ
 # (run.sh), it is also built as a libFuzzer program.
 
-add_library(fuzz-common STATIC target.c random_message.c ${PROJECT_SOURCE_DIR}/tests/sim/prng.c)
+add_library(fuzz-common STATIC target.c random_message.c ${PROJECT_SOURCE_DIR}/tests/sim/util/prng.c)
 target_link_libraries(fuzz-common PUBLIC api)
 
 # The library without a network: fake_socket.c takes precedence over the archive's socket.c.
@@ -36,7 +36,7 @@ function(fuzz_target name)
   endif()
 endfunction()
 
-set(node ${PROJECT_SOURCE_DIR}/tests/unit/node/cluster.c)
+set(node ${PROJECT_SOURCE_DIR}/tests/unit/node/harness/cluster.c)
 fuzz_target(frames LIBS api)
 fuzz_target(peer_hello LIBS peers)
 fuzz_target(requests SOURCES ${node} LIBS node PkgConfig::CMOCKA)

@@ -4,7 +4,7 @@
 
 #include "cli/base/endpoints.h"
 #include "cli/base/report.h"
-#include "lockd/server/config.h"
+#include "lockd/server/config/config.h"
 
 #include <stdarg.h>
 #include <stdio.h>

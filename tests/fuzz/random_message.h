@@ -4,7 +4,7 @@
 #ifndef TESTS_FUZZ_RANDOM_MESSAGE_H
 #define TESTS_FUZZ_RANDOM_MESSAGE_H
 
-#include "tests/sim/prng.h"
+#include "tests/sim/util/prng.h"
 
 #include <protobuf-c/protobuf-c.h>
 #include <stddef.h>

@@ -5,7 +5,7 @@
 #include "tests/fuzz/target.h"
 
 #include "tests/fuzz/random_message.h"
-#include "tests/unit/node/cluster.h"
+#include "tests/unit/node/harness/cluster.h"
 
 #include <string.h>
 

@@ -3,7 +3,7 @@
 #ifndef TESTS_FUZZ_SNAPSHOT_HELPERS_H
 #define TESTS_FUZZ_SNAPSHOT_HELPERS_H
 
-#include "tests/sim/prng.h"
+#include "tests/sim/util/prng.h"
 
 #include <stddef.h>
 #include <stdint.h>

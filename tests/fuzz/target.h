@@ -6,7 +6,7 @@
 #ifndef TESTS_FUZZ_TARGET_H
 #define TESTS_FUZZ_TARGET_H
 
-#include "tests/sim/prng.h"
+#include "tests/sim/util/prng.h"
 
 #include <stddef.h>
 #include <stdint.h>

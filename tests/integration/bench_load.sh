@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # bench_load.sh BUILD: every workload of load-lockd and load-floor does what bench/README.md says, on a real cluster; what is
 # asked wrongly is refused. How fast they are is not looked at.
-. "$(dirname "$0")/test.bash"
+. "$(dirname "$0")/harness/test.bash"
 cluster_begin "$1" 3
 free_ports 4
 lockd=$bin/bench/load/load-lockd floor=$bin/bench/load/load-floor

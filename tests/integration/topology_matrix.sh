@@ -6,7 +6,8 @@ set -u
 build=$1
 shift
 [ $# -gt 0 ] || set -- single groups moving
-tests=$(cd "$(dirname "$0")/.." && grep -l '^setup_begin ' -- */*.sh | sed 's/\.sh$//; s|/|.|' | paste -sd '|')
+tests=$(cd "$(dirname "$0")/.." && grep -l '^setup_begin ' -- */*.sh integration/*/*.sh |
+	sed -E 's/\.sh$//; s|/(.*/)?|.|' | paste -sd '|')
 status=0
 for setup; do
 	echo "== set-up: $setup"

@@ -21,8 +21,12 @@ function order(component, names,    layer, n, i, j) {
 	}
 }
 
-function directory(path) {
+# Returns the layer of a file. The subdirectories of a layer belong to that layer.
+function directory(path,    prefix) {
 	sub(/\/[^\/]*$/, "", path)
+	for (prefix in components)
+		if (match(path, "^" prefix "[^/]+"))
+			return substr(path, 1, RLENGTH)
 	return path
 }
 

@@ -33,11 +33,11 @@ expect() {
 }
 expect includes.sh raft/src/a.c '#include <stdio.h>'
 expect includes.sh raft/src/a.c '#include "api/frame.h"'
-expect includes.sh tls/a.c '#include "lockd/io/log.h"'
+expect includes.sh tls/a.c '#include "lockd/io/logging/log.h"'
 expect includes.sh lockd/state/a.c '#include <raft/raft.h>'
 expect includes.sh lockd/node/a.c '#include <nng/nng.h>'
 expect includes.sh lockd/node/a.c '#include "lockd/store/store.h"'
-expect includes.sh lockd/store/a.c '#include "lockd/io/log.h"'
+expect includes.sh lockd/store/a.c '#include "lockd/io/logging/log.h"'
 expect includes.sh lockd/io/a.c '#include "lockd/peers/peers.h"'
 expect includes.sh lockd/peers/a.c '#include "lockd/server/loop.h"'
 expect includes.sh lockd/offline/a.c '#include "lockd/server/loop.h"'

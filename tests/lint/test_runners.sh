@@ -18,11 +18,11 @@ for tool in shellcheck flake8 mypy eslint; do must_fail tests/lint/scripts.sh "$
 must_fail tests/sim/regressions.sh false "$work/missing"
 must_fail tests/sim/regressions.sh true /dev/null
 must_fail tests/sim/regressions.sh false tests/sim/seeds.txt
-must_fail tests/fault/calls.sh tests/fault/calls.list "$work/missing"
-must_fail tests/fault/same_world.sh false false
+must_fail tests/fault/memory_disk/calls.sh tests/fault/memory_disk/calls.list "$work/missing"
+must_fail tests/fault/sim_with_real_store/same_world.sh false false
 printf '#!/bin/sh\necho "1.000000 crash"\nexit 1\n' >"$work/simulator"
 chmod +x "$work/simulator"
-must_fail tests/fault/same_world.sh "$work/simulator" "$work/simulator" 1
+must_fail tests/fault/sim_with_real_store/same_world.sh "$work/simulator" "$work/simulator" 1
 
 ln -s "$PWD/scripts" "$work/scripts"
 cd "$work"

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # packages_script.sh: tests scripts/packages.sh on a system without apt, and its waiting for apt's lock. The script
 # runs with a PATH that contains neither the real apt nor the real dpkg.
-. "$(dirname "$0")/../integration/test.bash"
+. "$(dirname "$0")/../integration/harness/test.bash"
 scripts=$(realpath "$(dirname "$0")/../../scripts")
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Fixtures for tests against one node: $LOCKD_ENDPOINTS, whose process is $LOCKD_NODE_PID.
 
-A test that waits forever is ended by the timeout of tests/integration/python.sh.
+A test that waits forever is ended by the timeout of tests/integration/library/python.sh.
 """
 
 import contextlib

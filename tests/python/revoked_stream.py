@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""revoked_stream.py [aio_]watch|observe: a client for tests/integration/tls_revoked_client.sh.
+"""revoked_stream.py [aio_]watch|observe: a client for tests/integration/security/tls_revoked_client.sh.
 
 Iterates until the stream raises Unreachable, prints the error, and then waits for the next event on the same stream.
 """

@@ -24,7 +24,7 @@ combine old-nodes "$build" lockd "$source/build"
 "$here/groups_upgrade.sh" "$build" "$source/build"
 "$here/groups_clients.sh" "$build" "$source/build"
 "$here/groups_clients.sh" "$source/build" "$build"
-"$here/../integration/library_stress.sh" "$source/old-nodes"
+"$here/../integration/library/library_stress.sh" "$source/old-nodes"
 
 # The old binaries with the present library, on nodes of each release.
 export LD_LIBRARY_PATH=$build/client-lib

@@ -5,7 +5,7 @@
 #   old/calls  old/work  old/calls-static  old/work-static            client programs linked with its library
 #   log  checkpoint  three                                            data directories (see make_fixture.sh)
 #   backup  backup.facts                                              the output of `lockctl backup`
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/test.bash"
+. "$(dirname "${BASH_SOURCE[0]}")/../integration/harness/test.bash"
 archive=$(dirname "${BASH_SOURCE[0]}")/0.1.0.tar.xz
 
 skip() { echo "skipped: $*"; exit 77; }

@@ -1,20 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 # lockd-sim: whole clusters of node_step() under virtual time, with faults, from one seed.
-add_library(sim OBJECT
-  admin.c archivist.c backup_files.c caller.c checker_lease.c checker_lock.c checker_raft.c checker_session.c client.c
-  client_pending_requests.c client_lock_options.c client_wire.c duplicate_node.c damage.c disk.c groups.c host.c liveness.c main.c memory.c model.c model_lock.c model_rule.c nemesis.c network.c old_copy.c plan.c prng.c
-  checker_recovery.c outage.c single_node.c
-  checker_replication_factor.c checker_move.c client_move.c model_slot_contents.c model_move.c shard_admin.c queue.c reader.c rule_admin.c sim.c totals.c verdict.c)
-target_sources(sim PRIVATE
-  library/checker.c library/fiber.c library/library.c library/locks.c library/operator.c library/process.c library/reads.c
-  library/leases.c library/sessions.c library/socket.c model_lease.c)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.c)
+list(REMOVE_ITEM sources disk/unbacked.c)
+add_library(sim OBJECT ${sources})
 target_include_directories(sim PUBLIC ${PROJECT_SOURCE_DIR})
 # The core of the client library, without its driver.
 add_library(sim-client STATIC $<TARGET_OBJECTS:lockd-core>)
 target_include_directories(sim-client INTERFACE ${PROJECT_SOURCE_DIR}/client-lib/include)
 target_link_libraries(sim-client PUBLIC api PkgConfig::LIBMD)
 target_link_libraries(sim PUBLIC node sim-client)
-add_executable(lockd-sim unbacked.c)
+add_executable(lockd-sim disk/unbacked.c)
 target_link_libraries(lockd-sim PRIVATE sim)
 
 # Sanitizers make a step ten times slower: fewer seeds there, and no mutants.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lockd-sim: runs seeds, in several processes if asked to, and adds up what happened. */
-#include "tests/scenarios/scenario.h"
-#include "tests/sim/backing.h"
+#include "tests/scenarios/runner/scenario.h"
+#include "tests/sim/disk/backing.h"
 #include "tests/sim/sim.h"
 
 #include <errno.h>

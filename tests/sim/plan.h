@@ -4,8 +4,8 @@
 #ifndef TESTS_SIM_PLAN_H
 #define TESTS_SIM_PLAN_H
 
-#include "tests/sim/prng.h"
-#include "tests/sim/queue.h"
+#include "tests/sim/util/prng.h"
+#include "tests/sim/environment/queue.h"
 
 #include <raft/raft.h>
 #include <stdbool.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/sim.h"
 
-#include "tests/sim/client_move.h"
-#include "tests/sim/memory.h"
+#include "tests/sim/clients/client_move.h"
+#include "tests/sim/util/memory.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,8 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
 # unit_test(name sources… LIBS libraries…): one cmocka program, one ctest case.
+# The subdirectories of a component's tests mirror those of its source. A source that is given without a directory may
+# be in any of them.
 function(unit_test name)
   cmake_parse_arguments(arg "" "" "LIBS" ${ARGN})
-  add_executable(test-${name} ${arg_UNPARSED_ARGUMENTS})
+  set(sources)
+  foreach(source ${arg_UNPARSED_ARGUMENTS})
+    if(NOT source MATCHES /)
+      file(GLOB_RECURSE found ${source})
+      if(NOT found)
+        message(FATAL_ERROR "${source} does not exist in or below ${CMAKE_CURRENT_SOURCE_DIR}")
+      endif()
+      set(source ${found})
+    endif()
+    list(APPEND sources ${source})
+  endforeach()
+  add_executable(test-${name} ${sources})
   target_include_directories(test-${name} PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(test-${name} PRIVATE ${arg_LIBS} PkgConfig::CMOCKA)
   add_test(NAME unit.${name} COMMAND test-${name})

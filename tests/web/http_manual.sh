@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # http_manual.sh BUILD SOURCE: runs the commands in docs/HTTP.md in order against a single node.
-. "$(dirname "$0")/../integration/doc_commands.bash"
+. "$(dirname "$0")/../integration/harness/doc_commands.bash"
 build=$(realpath "$1") source=$(realpath "$2")
 doc_isolate "$(realpath "$0")" "$build" "$source"
 doc_install "$build"

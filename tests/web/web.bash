@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Sourced by the tests of lockd-web. Adds functions that start and stop lockd-web to those of topology_setup.bash.
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/topology_setup.bash"
+. "$(dirname "${BASH_SOURCE[0]}")/../integration/harness/topology_setup.bash"
 
 # web_start [OPTION…]: starts lockd-web, sets $url, and logs to $folder/web.log.
 web_start() {

@@ -3,7 +3,7 @@
 #ifndef WEB_BASE_LOG_H
 #define WEB_BASE_LOG_H
 
-#include "lockd/io/log.h"
+#include "lockd/io/logging/log.h"
 
 /* Call before the first line, and while no other threads exist. A later call changes the format. */
 void web_log_start(enum log_format format);

@@ -3,7 +3,7 @@
 #ifndef WEB_BASE_OPTIONS_H
 #define WEB_BASE_OPTIONS_H
 
-#include "lockd/io/log.h"
+#include "lockd/io/logging/log.h"
 
 #include <stdbool.h>
 #include <stddef.h>

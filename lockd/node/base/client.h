@@ -6,7 +6,7 @@
 #include "api/client.pb-c.h"
 #include "lockd/node/base/denial_log.h"
 #include "lockd/node/node.h"
-#include "lockd/state/oom.h"
+#include "lockd/state/alloc/oom.h"
 
 #include <bsd/sys/queue.h>
 

@@ -4,7 +4,7 @@
 #ifndef LOCKD_NODE_MEMORY_H
 #define LOCKD_NODE_MEMORY_H
 
-#include "lockd/state/oom.h"
+#include "lockd/state/alloc/oom.h"
 
 #include <raft/raft.h>
 #include <stdlib.h>

@@ -17,7 +17,7 @@
 #include "lockd/node/base/memory.h"
 #include "lockd/node/replica.h"
 #include "lockd/node/members/generation.h"
-#include "lockd/state/recovery.h"
+#include "lockd/state/shard/recovery.h"
 
 #include <errno.h>
 

@@ -2,7 +2,7 @@
 #include "lockd/node/members/generation.h"
 
 #include "lockd/node/replica.h"
-#include "lockd/state/recovery.h"
+#include "lockd/state/shard/recovery.h"
 
 static const struct state_recovery *generation_plan(const struct replica *replica) {
 	return state_get_recovery(replica->node->replicas[0]->state, replica->group);

@@ -4,7 +4,7 @@
 #include "lockd/node/base/configuration.h"
 #include "lockd/node/members/generation.h"
 #include "lockd/node/replica.h"
-#include "lockd/state/recovery.h"
+#include "lockd/state/shard/recovery.h"
 
 #include <lockd/status.h>
 #include <stdio.h>

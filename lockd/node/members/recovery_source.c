@@ -3,7 +3,7 @@
 
 #include "lockd/node/base/configuration.h"
 #include "lockd/node/replica.h"
-#include "lockd/state/recovery.h"
+#include "lockd/state/shard/recovery.h"
 
 const struct raft_member *survivor_find_builder(const struct replica *first, uint32_t node) {
 	const struct raft_member *member = configuration_find(raft_members(first->raft, NULL), node);

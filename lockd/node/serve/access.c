@@ -3,7 +3,7 @@
 
 #include "lockd/node/replica.h"
 #include "lockd/node/serve/read.h"
-#include "lockd/state/authorize.h"
+#include "lockd/state/access/authorize.h"
 
 #include <lockd/status.h>
 #include <stdio.h>

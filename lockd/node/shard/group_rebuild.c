@@ -4,7 +4,7 @@
 #include "lockd/node/base/configuration.h"
 #include "lockd/node/members/generation.h"
 #include "lockd/node/replica.h"
-#include "lockd/state/recovery.h"
+#include "lockd/state/shard/recovery.h"
 
 /* Each generation skips this many log indexes, so that no revision or session ID of the lost voters is used again. */
 #define GENERATION_INDEX_GAP (UINT64_C(1) << 40)

@@ -3,7 +3,7 @@
 
 #include "lockd/node/members/generation.h"
 #include "lockd/node/replica.h"
-#include "lockd/state/recovery.h"
+#include "lockd/state/shard/recovery.h"
 
 enum {
 	/* A leader change extends the waiting period by at most this much, plus the time without a leader. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reading and advancing the group clock (lockd/state/timer.h).
+/* Reading and advancing the group clock (lockd/state/locks/timer.h).
  *
  * The leader reads the clock before it proposes a Tick, so every replica receives the Tick later than that. A replica
  * can therefore add the time since it received the last Tick, measured on its own monotonic clock, and never be ahead.
@@ -7,7 +7,7 @@
 #ifndef LOCKD_NODE_WRITE_GROUP_CLOCK_H
 #define LOCKD_NODE_WRITE_GROUP_CLOCK_H
 
-#include "lockd/state/timer.h"
+#include "lockd/state/locks/timer.h"
 
 #include <raft/raft.h>
 

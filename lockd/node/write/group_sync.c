@@ -5,7 +5,7 @@
 #include "lockd/node/base/reply_fields.h"
 #include "lockd/node/boot/groups.h"
 #include "lockd/node/replica.h"
-#include "lockd/state/session_end_sync.h"
+#include "lockd/state/sessions/session_end_sync.h"
 
 #include <lockd/status.h>
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Scenarios for the controller, which assigns slots to groups, and for the distribution of leaders over the nodes. */
-#include "lockd/state/move.h"
-#include "tests/scenarios/scenario.h"
-#include "tests/scenarios/service/slots_harness.h"
-#include "tests/scenarios/story.h"
+#include "lockd/state/shard/move.h"
+#include "tests/scenarios/runner/scenario.h"
+#include "tests/scenarios/runner/story.h"
+#include "tests/scenarios/service/harness/slots_harness.h"
 
 #include <lockd/status.h>
 

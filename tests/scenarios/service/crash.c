@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The leader dies while it commits; nodes die at every step of their disks; all lose power at once. What was answered
  * stays, and what was not is asked again under its own sequence. */
-#include "tests/scenarios/scenario.h"
-#include "tests/scenarios/service/world.h"
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/runner/scenario.h"
+#include "tests/scenarios/service/harness/world.h"
+#include "tests/scenarios/runner/story.h"
 
 #include <inttypes.h>
 #include <lockd/status.h>

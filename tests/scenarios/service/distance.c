@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Nodes far from each other: which times suit them, and what a commit costs. */
-#include "tests/scenarios/scenario.h"
-#include "tests/scenarios/service/world.h"
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/runner/scenario.h"
+#include "tests/scenarios/service/harness/world.h"
+#include "tests/scenarios/runner/story.h"
 
 #include <inttypes.h>
 #include <lockd/status.h>

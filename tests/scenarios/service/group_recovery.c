@@ -2,12 +2,12 @@
 /* Recovery of single groups under seeded faults. Of seven nodes, group 2 has n2 to n4 and group 3 has n3 to n5.
  * LOCKD_RECOVERY_SEEDS sets the number of seeds for a longer search. */
 #include "lockd/node/members/generation.h"
-#include "lockd/state/move.h"
-#include "lockd/state/recovery.h"
-#include "tests/scenarios/scenario.h"
-#include "tests/scenarios/service/slots_harness.h"
-#include "tests/scenarios/service/split_brain_checker.h"
-#include "tests/scenarios/story.h"
+#include "lockd/state/shard/move.h"
+#include "lockd/state/shard/recovery.h"
+#include "tests/scenarios/runner/scenario.h"
+#include "tests/scenarios/runner/story.h"
+#include "tests/scenarios/service/harness/slots_harness.h"
+#include "tests/scenarios/service/harness/split_brain_checker.h"
 
 #include <lockd/status.h>
 #include <stdlib.h>

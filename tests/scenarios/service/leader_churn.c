@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Leaders change more often than checkpoints are taken. Each leader adds a term to the log, and only a checkpoint
  * removes terms from it. */
-#include "tests/scenarios/scenario.h"
-#include "tests/scenarios/service/world.h"
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/runner/scenario.h"
+#include "tests/scenarios/runner/story.h"
+#include "tests/scenarios/service/harness/world.h"
 
 #include <inttypes.h>
 

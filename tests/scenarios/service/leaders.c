@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Two leaders at once, and what is left of it when all can talk again. */
-#include "tests/scenarios/scenario.h"
-#include "tests/scenarios/service/world.h"
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/runner/scenario.h"
+#include "tests/scenarios/service/harness/world.h"
+#include "tests/scenarios/runner/story.h"
 
 #include <inttypes.h>
 #include <lockd/status.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What one leader and one order of entries cost. */
-#include "tests/scenarios/scenario.h"
-#include "tests/scenarios/service/world.h"
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/runner/scenario.h"
+#include "tests/scenarios/service/harness/world.h"
+#include "tests/scenarios/runner/story.h"
 
 #include "api/frame.h"
 

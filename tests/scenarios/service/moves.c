@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A slot moves while its locks are held. */
 #include "api/slot.h"
-#include "lockd/state/move.h"
-#include "tests/scenarios/scenario.h"
-#include "tests/scenarios/service/slots_harness.h"
-#include "tests/scenarios/story.h"
+#include "lockd/state/shard/move.h"
+#include "tests/scenarios/runner/scenario.h"
+#include "tests/scenarios/runner/story.h"
+#include "tests/scenarios/service/harness/slots_harness.h"
 
 #include <inttypes.h>
 #include <lockd/status.h>

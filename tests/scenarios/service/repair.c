@@ -3,9 +3,9 @@
 #include "api/checksum.h"
 #include "api/frame.h"
 #include "api/peer.pb-c.h"
-#include "tests/scenarios/scenario.h"
-#include "tests/scenarios/service/world.h"
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/runner/scenario.h"
+#include "tests/scenarios/service/harness/world.h"
+#include "tests/scenarios/runner/story.h"
 
 #include <lockd/status.h>
 #include <stdio.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Groups that are replicated on only some of the nodes: which work the other nodes avoid, and what they can still
  * serve. Of six nodes, group 2 has n2 to n4 and group 3 has n3 to n5. */
-#include "lockd/state/move.h"
-#include "tests/scenarios/scenario.h"
-#include "tests/scenarios/service/slots_harness.h"
-#include "tests/scenarios/story.h"
+#include "lockd/state/shard/move.h"
+#include "tests/scenarios/runner/scenario.h"
+#include "tests/scenarios/runner/story.h"
+#include "tests/scenarios/service/harness/slots_harness.h"
 
 #include <inttypes.h>
 #include <lockd/status.h>

@@ -2,8 +2,8 @@
 #include "tests/sim/library/checker.h"
 
 #include "tests/sim/library/library.h"
-#include "tests/sim/memory.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/util/memory.h"
 
 #include <inttypes.h>
 #include <stdio.h>

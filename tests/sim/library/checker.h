@@ -6,7 +6,7 @@
 #define TESTS_SIM_LIBRARY_CHECKER_H
 
 #include "tests/sim/library/program.h"
-#include "tests/sim/model.h"
+#include "tests/sim/reference_model/model.h"
 
 /* A set of statuses, for checker_status(). The numbers of the library's own statuses start at 64. */
 #define STATUS(name) (UINT64_C(1) << (LOCKD_##name < 64 ? LOCKD_##name : LOCKD_##name - 32))

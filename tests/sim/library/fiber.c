@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/library/fiber.h"
 
-#include "tests/sim/memory.h"
+#include "tests/sim/util/memory.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -3,8 +3,8 @@
  * the leases, so one program acquires a lease and any other renews or releases it, like gateways behind a load balancer. */
 #include "tests/sim/library/checker.h"
 #include "tests/sim/library/program.h"
-#include "tests/sim/memory.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/util/memory.h"
 
 #include <inttypes.h>
 #include <lockd/lease.h>

@@ -5,8 +5,8 @@
 #include "tests/sim/library/checker.h"
 #include "tests/sim/library/program.h"
 #include "tests/sim/library/socket.h"
-#include "tests/sim/memory.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/util/memory.h"
 
 #include <stdlib.h>
 

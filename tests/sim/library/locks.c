@@ -3,8 +3,8 @@
  * for it. Any worker may act on any claim of its program. */
 #include "tests/sim/library/checker.h"
 #include "tests/sim/library/program.h"
-#include "tests/sim/memory.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/util/memory.h"
 
 #include <string.h>
 

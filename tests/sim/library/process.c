@@ -5,8 +5,8 @@
 #include "client-lib/src/client.h"
 #include "tests/sim/library/fiber.h"
 #include "tests/sim/library/socket.h"
-#include "tests/sim/memory.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/util/memory.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -5,8 +5,8 @@
 #define TESTS_SIM_LIBRARY_PROCESS_H
 
 #include "client-lib/src/base/driver.h"
-#include "tests/sim/prng.h"
-#include "tests/sim/queue.h"
+#include "tests/sim/environment/queue.h"
+#include "tests/sim/util/prng.h"
 
 #include <lockd/lockd.h>
 

@@ -2,8 +2,8 @@
 /* The thread of a program that reads, watches and observes, with the checks of what it receives (P6, P11). */
 #include "tests/sim/library/checker.h"
 #include "tests/sim/library/program.h"
-#include "tests/sim/memory.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/util/memory.h"
 
 #include <inttypes.h>
 #include <lockd/groups.h>

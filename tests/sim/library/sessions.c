@@ -3,8 +3,8 @@
  * other threads may be using it. */
 #include "tests/sim/library/checker.h"
 #include "tests/sim/library/program.h"
-#include "tests/sim/memory.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/util/memory.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -3,8 +3,8 @@
 
 #include "api/frame.h"
 #include "client-lib/src/client.h"
-#include "tests/sim/memory.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/util/memory.h"
 
 #include <assert.h>
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What comes out of the buckets is what went in, within the error that the header states. */
-#include "bench/load/latency.h"
+#include "bench/load/common/latency.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A wrong command line is refused with a sentence that names the argument; the defaults are those of bench/README.md.
  */
-#include "bench/load/options.h"
+#include "bench/load/common/options.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 # The complete lockctl, linked with a fake client library whose replies the test controls. The binary must be named
 # lockctl, because `resign` checks the process name.
-add_executable(lockctl-fake fake_lockd.c fake_lease.c)
+add_executable(lockctl-fake harness/fake_lockd.c harness/fake_lease.c)
 target_link_libraries(lockctl-fake PRIVATE cli-main cli api)
 target_compile_definitions(lockctl-fake PRIVATE _GNU_SOURCE)
 set_target_properties(lockctl-fake PROPERTIES OUTPUT_NAME lockctl)
 
 function(cli_test name)
-  unit_test(cli-${name} test_${name}.c pseudo_terminal.c process.c fake_lockd.c fake_lease.c LIBS cli api PkgConfig::JANSSON)
+  unit_test(cli-${name} test_${name}.c harness/pseudo_terminal.c harness/process.c harness/fake_lockd.c
+    harness/fake_lease.c LIBS cli api PkgConfig::JANSSON)
   target_compile_definitions(test-cli-${name} PRIVATE
     _GNU_SOURCE LOCKCTL_PATH="$<TARGET_FILE:lockctl-fake>" SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   add_dependencies(test-cli-${name} lockctl-fake)

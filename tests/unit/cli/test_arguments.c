@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/limits.h"
-#include "lockd/io/address.h"
-#include "process.h"
+#include "lockd/io/network/address.h"
+#include "tests/unit/cli/harness/process.h"
 
 #include "cli/args/arguments.h"
 #include "cli/base/report.h"

@@ -1,16 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach(noun admin backup clock credentials endpoint proxy_via_node pool client fork session request leader group migration keepalive roll lock observe watch look lock_options named_lease poll_fd threads)
-  unit_test(client-${noun} test_${noun}.c fake.c LIBS lockd-parts tls)
+  unit_test(client-${noun} test_${noun}.c harness/fake.c LIBS lockd-parts tls)
 endforeach()
 target_compile_definitions(test-client-threads PRIVATE _GNU_SOURCE)
 target_link_options(test-client-threads PRIVATE -Wl,--wrap=recv)
 set_tests_properties(unit.client-fork PROPERTIES SKIP_RETURN_CODE 77)
 
-unit_test(client-connector test_connector.c fake.c ../net/fake_resolver.c LIBS lockd-parts tls ${CMAKE_DL_LIBS})
+unit_test(client-connector driver/test_connector.c harness/fake.c ../net/fake_resolver.c LIBS lockd-parts tls
+  ${CMAKE_DL_LIBS})
 target_compile_definitions(test-client-connector PRIVATE _GNU_SOURCE)
 
 # The core alone, with simulated time.
-unit_test(client-load_balancer test_load_balancer.c virtual_cluster.c LIBS lockd-core api)
+unit_test(client-load_balancer transport/test_load_balancer.c harness/virtual_cluster.c LIBS lockd-core api)
 target_compile_definitions(test-client-load_balancer PRIVATE _GNU_SOURCE)
 
 # A forked child runs the same code. ThreadSanitizer ends a child that starts threads.
@@ -22,7 +23,7 @@ if(NOT LOCKD_SANITIZE MATCHES thread)
 endif()
 
 # Tests which TLS peers are accepted and rejected. LD_LIBRARY_PATH lets the library find its TLS plug-in.
-unit_test(client-tls_stream test_tls_stream.c fake.c ../tls/certificate_generator.c LIBS lockd-parts tls)
+unit_test(client-tls_stream driver/test_tls_stream.c harness/fake.c ../tls/certificate_generator.c LIBS lockd-parts tls)
 target_compile_definitions(test-client-tls_stream PRIVATE _GNU_SOURCE)
 set_tests_properties(unit.client-tls_stream PROPERTIES
   ENVIRONMENT "LD_LIBRARY_PATH=$<TARGET_FILE_DIR:lockd-tls>")
@@ -30,22 +31,23 @@ set_tests_properties(unit.client-tls_stream PROPERTIES
 # Runs the tests above again over TLS.
 foreach(noun client session request lock observe endpoint keepalive lock_options look backup threads)
   add_test(NAME unit.client-${noun}-secured
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_tls.sh ${PROJECT_BINARY_DIR} $<TARGET_FILE:test-client-${noun}>)
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/harness/with_tls.sh ${PROJECT_BINARY_DIR}
+           $<TARGET_FILE:test-client-${noun}>)
   set_tests_properties(unit.client-${noun}-secured PROPERTIES TIMEOUT 120)
 endforeach()
 
 # The public header works in C++, and the shared library exports the functions that it declares.
-add_executable(test-client-cplusplus test_cplusplus.cc)
+add_executable(test-client-cplusplus linking/test_cplusplus.cc)
 target_link_libraries(test-client-cplusplus PRIVATE lockd-shared)
 add_test(NAME unit.client-cplusplus COMMAND test-client-cplusplus)
 
 # A thread may still wait for a name server when a program unloads the library.
-add_executable(test-client-unload test_unload.c)
+add_executable(test-client-unload linking/test_unload.c)
 target_link_libraries(test-client-unload PRIVATE ${CMAKE_DL_LIBS})
 add_dependencies(test-client-unload lockd-shared)
 add_test(NAME unit.client-unload COMMAND test-client-unload $<TARGET_FILE:lockd-shared>)
 
 # The static library is self-contained, and its symbols do not collide with those of the program that links it.
-add_executable(test-client-names test_names.c)
+add_executable(test-client-names linking/test_names.c)
 target_link_libraries(test-client-names PRIVATE lockd-static)
 add_test(NAME unit.client-names COMMAND test-client-names)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fake.h"
+#include "tests/unit/client/harness/fake.h"
 
 #include "client-lib/src/client.h"
 

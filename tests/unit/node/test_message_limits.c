@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Everything that a node writes fits the limits of its reader: a follower, a client library or a connection. */
-#include "lock_request_senders.h"
+#include "tests/unit/node/harness/lock_request_senders.h"
 
 #include "api/arena.h"
-#include "lockd/state/batch.h"
+#include "lockd/state/apply/batch.h"
 
 #include <sha2.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cluster.h"
+#include "tests/unit/node/harness/cluster.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `lockd check` on folders that a real node has written: what it says agrees with what a node does, and nothing
  * changes. */
-#include "lockd/offline/examination.h"
+#include "lockd/offline/check/examination.h"
 
 #include "lockd/offline/recovery.h"
-#include "lockd/offline/twin.h"
+#include "lockd/offline/dry_run/twin.h"
 #include "lockd/peers/founding.h"
 
 #include <dirent.h>

@@ -2,7 +2,7 @@
 /* Forced recovery of a folder that a real node has written: what is refused, what is said, what is there afterwards. */
 #include "lockd/offline/recovery.h"
 
-#include "lockd/io/clock.h"
+#include "lockd/io/system/clock.h"
 #include "lockd/peers/founding.h"
 
 #include <setjmp.h>

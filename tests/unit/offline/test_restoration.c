@@ -7,7 +7,7 @@
 #include "api/bytes.h"
 #include "api/command.pb-c.h"
 #include "api/record.pb-c.h"
-#include "lockd/io/clock.h"
+#include "lockd/io/system/clock.h"
 #include "lockd/peers/peers.h"
 #include "lockd/state/state.h"
 

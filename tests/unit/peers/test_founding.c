@@ -3,7 +3,7 @@
 #include "lockd/peers/founding.h"
 
 #include "api/command.pb-c.h"
-#include "lockd/io/clock.h"
+#include "lockd/io/system/clock.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

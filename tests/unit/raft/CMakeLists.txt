@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach(unit trail configuration history save progress)
-  unit_test(raft-${unit} test_${unit}.c panic.c LIBS raft)
+  unit_test(raft-${unit} test_${unit}.c harness/panic.c LIBS raft)
 endforeach()
 foreach(unit raft election replication snapshot lease transfer read)
-  unit_test(raft-${unit} test_${unit}.c replica.c panic.c LIBS raft)
+  unit_test(raft-${unit} test_${unit}.c harness/replica.c harness/panic.c LIBS raft)
 endforeach()
 foreach(unit cluster)
-  unit_test(raft-${unit} test_${unit}.c cluster.c witness.c panic.c LIBS raft)
+  unit_test(raft-${unit} test_${unit}.c harness/cluster.c harness/witness.c harness/panic.c LIBS raft)
 endforeach()

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Whole clusters under random faults: what witness.h names must hold in every step, and once the faults end a
  * leader must commit and all logs must become equal. */
-#include "cluster.h"
-#include "witness.h"
+#include "tests/unit/raft/harness/cluster.h"
+#include "tests/unit/raft/harness/witness.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

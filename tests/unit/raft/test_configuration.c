@@ -2,7 +2,7 @@
 #include "raft/src/configuration.h"
 #include "raft/src/random.h"
 
-#include "panic.h"
+#include "tests/unit/raft/harness/panic.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Votes, pre-votes, promises and campaigns (paper §5.2, §5.4.1; dissertation §4.2.3, §9.6). */
-#include "panic.h"
-#include "replica.h"
+#include "tests/unit/raft/harness/panic.h"
+#include "tests/unit/raft/harness/replica.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The leader lease (dissertation §6.4.1): from when, until when, and by whose promises. */
-#include "replica.h"
+#include "tests/unit/raft/harness/replica.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "panic.h"
+#include "tests/unit/raft/harness/panic.h"
 #include "raft/src/progress.h"
 
 #include <setjmp.h>

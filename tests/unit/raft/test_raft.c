@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Life and the edges of a step. */
-#include "panic.h"
-#include "replica.h"
+#include "tests/unit/raft/harness/panic.h"
+#include "tests/unit/raft/harness/replica.h"
 
 #include <stdlib.h>
 #include <string.h>

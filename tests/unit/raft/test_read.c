@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Read index for followers (dissertation §6.4). */
-#include "replica.h"
+#include "tests/unit/raft/harness/replica.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Appends, commit, heartbeats and configurations at one node (paper §5.3, §5.4.2). */
-#include "panic.h"
-#include "replica.h"
+#include "tests/unit/raft/harness/panic.h"
+#include "tests/unit/raft/harness/replica.h"
 
 #include <string.h>
 

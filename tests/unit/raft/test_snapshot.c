@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "panic.h"
-#include "replica.h"
+#include "tests/unit/raft/harness/panic.h"
+#include "tests/unit/raft/harness/replica.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Leadership transfer (dissertation §3.10): the leader, the target, the voters, and what comes too late. */
-#include "replica.h"
+#include "tests/unit/raft/harness/replica.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,18 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 # The configuration tests write files in their own working directory.
-unit_test(server-config test_config.c LIBS config)
-unit_test(server-config_environment test_config_environment.c LIBS config)
+unit_test(server-config config/test_config.c LIBS config)
+unit_test(server-config_environment config/test_config_environment.c LIBS config)
 foreach(unit survey systemd_watchdog web)
   unit_test(server-${unit} test_${unit}.c LIBS server)
 endforeach()
 unit_test(server-tls_setup test_tls_setup.c ../tls/certificate_generator.c LIBS server)
-unit_test(server-exposition test_exposition.c exposition_fault.c LIBS server)
+unit_test(server-exposition monitoring/test_exposition.c monitoring/exposition_fault.c LIBS server)
 target_compile_definitions(test-server-exposition PRIVATE SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
 # This test links only the listed files, and provides fake connections.
 set(io ${PROJECT_SOURCE_DIR}/lockd/io)
 unit_test(server-client_connections test_client_connections.c ${PROJECT_SOURCE_DIR}/lockd/server/client_connections.c
-          ${io}/events.c ${io}/fatal.c ${io}/log.c ${io}/log_json.c ${io}/throttle.c LIBS raft api)
+          ${io}/event_loop/events.c ${io}/logging/fatal.c ${io}/logging/log.c ${io}/logging/log_json.c
+          ${io}/logging/throttle.c LIBS raft api)
 
 foreach(unit client_connections config config_environment exposition survey tls_setup web)
   target_compile_definitions(test-server-${unit} PRIVATE _GNU_SOURCE)

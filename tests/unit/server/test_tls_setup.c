@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which certificates a node accepts at startup and on a reload, and when it warns of their expiry. */
-#include "lockd/server/tls_expiry.h"
+#include "lockd/server/monitoring/tls_expiry.h"
 #include "lockd/server/tls_setup.h"
 #include "tests/unit/tls/certificate_generator.h"
 

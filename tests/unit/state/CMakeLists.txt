@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach(noun batch checkpoint command cooldown counter deadlock handover history lock move multi_lock admin_operation record
              named_lease parking recovery restore result row rule seat session state)
-  unit_test(state-${noun} test_${noun}.c replica.c LIBS state)
+  unit_test(state-${noun} test_${noun}.c harness/replica.c LIBS state)
 endforeach()
 foreach(noun pool roster)
   unit_test(state-${noun} test_${noun}.c LIBS state)
 endforeach()
-unit_test(state-max_size_entries test_max_size_entries.c command_generator.c replica.c LIBS node)
+unit_test(state-max_size_entries apply/test_max_size_entries.c harness/command_generator.c harness/replica.c LIBS node)

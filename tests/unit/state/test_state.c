@@ -3,7 +3,7 @@
  * them failing; a store keeps their rows as state.db would. Another machine applies the same log without any. From time
  * to time a third is built from the stored rows and the log behind them, and then replaces the first: all must be
  * equal. The reader is asked for its hash after every entry, the writer now and then only. */
-#include "replica.h"
+#include "tests/unit/state/harness/replica.h"
 
 #include <stdlib.h>
 #include <string.h>

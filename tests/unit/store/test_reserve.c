@@ -3,7 +3,7 @@
  * and on one that cannot allocate. */
 #include "lockd/store/reserve.h"
 
-#include "scene.h"
+#include "tests/unit/store/harness/scene.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Every write that SQLite makes fails once, with a full disk and with a broken one. */
-#include "scene.h"
+#include "tests/unit/store/harness/scene.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Installing a snapshot, and every crash on the way. */
-#include "scene.h"
+#include "tests/unit/store/harness/scene.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -2,7 +2,7 @@
 /* What is short or out of reach for a moment is no damage: memory, descriptors, a look-up or a read that the kernel
  * refuses. A sound folder that were set aside for that would cost the cluster a vote. Each call in turn fails, and the
  * folder opens afterwards as it was. SQLite reports these transient errors and real read errors alike, as IOERR_READ. */
-#include "scene.h"
+#include "tests/unit/store/harness/scene.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "scene.h"
+#include "tests/unit/store/harness/scene.h"
 
 #include "api/bytes.h"
 

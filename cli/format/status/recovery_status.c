@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/format/status/recovery_status.h"
+
+#include "cli/base/duration.h"
+#include "cli/base/report.h"
+
+#include <stdio.h>
+
+static bool leads(const struct lockd_node_info *node) {
+	return node->status == LOCKD_OK && node->leader != 0 && node->leader == node->node;
+}
+
+static size_t best_row(const struct lockd_node_list *list) {
+	size_t best = 0;
+
+	for (size_t i = 1; i < list->n; i++) {
+		const struct lockd_node_info *node = &list->nodes[i], *other = &list->nodes[best];
+
+		if (leads(node) != leads(other) ? leads(node) : node->applied > other->applied)
+			best = i;
+	}
+	return best;
+}
+
+bool recovery_status_is_current(const struct lockd_node_list *list) {
+	return list->n > 0 && leads(&list->nodes[best_row(list)]);
+}
+
+bool recovery_status_find(const struct lockd_node_list *list, uint32_t group, struct lockd_recovery *ret) {
+	*ret = (struct lockd_recovery){.size = sizeof *ret};
+	return lockd_node_recovery(list, best_row(list), group, ret) == LOCKD_OK;
+}
+
+void recovery_status_report(const struct lockd_node_list *list, const char *verb) {
+	struct lockd_recovery recovery;
+	char left[16];
+
+	(void)fflush(stdout); /* Print the table first. A write error stays set on the stream. */
+	for (uint32_t group = 1; group <= LOCKD_GROUPS_MAX; group++) {
+		if (!recovery_status_find(list, group, &recovery))
+			continue;
+		duration_format(recovery.wait_ms, left, sizeof left);
+		if (recovery.blocked_by > 0)
+			report("%s: the recovery of group %u is blocked by an unfinished slot move: "
+			       "group %u has no quorum either; "
+			       "start its nodes or run 'lockctl cluster recover %u'",
+			       verb, group, recovery.blocked_by, recovery.blocked_by);
+		else if (recovery.running)
+			report("%s: group %u is being recovered", verb, group);
+		else
+			report("%s: group %u grants no locks for another %s (waiting period after a recovery); see "
+			       "'lockctl cluster resume --help'",
+			       verb, group, left);
+	}
+}
+
+bool recovery_status_explain(struct lockd_client *client, const char *verb, const char *const *names, size_t n) {
+	enum { TIMEOUT_MS = 300 };
+	struct lockd_layout *layout = NULL;
+	struct lockd_recovery recovery;
+	struct lockd_node_list *list;
+	bool found = false;
+	char left[16];
+
+	if (lockd_nodes(client, TIMEOUT_MS, &list) != LOCKD_OK)
+		return false;
+	for (uint32_t group = 1; group <= LOCKD_GROUPS_MAX && !found; group++)
+		found = recovery_status_find(list, group, &recovery);
+	if (found)
+		(void)lockd_get_layout(client, TIMEOUT_MS, &layout); /* An error leaves it NULL. */
+	found = false;
+	for (size_t i = 0; layout && i < n && !found; i++) {
+		found = recovery_status_find(list, layout->slots[lockd_slot_of(names[i])]->group, &recovery) &&
+			!recovery.running;
+		if (!found)
+			continue;
+		duration_format(recovery.wait_ms, left, sizeof left);
+		report("%s: %s: the lock cannot be granted for another %s (waiting period after a recovery); see "
+		       "'lockctl cluster resume --help'",
+		       verb, names[i], left);
+	}
+	lockd_layout_free(layout);
+	lockd_node_list_free(list);
+	return found;
+}
+
+json_t *recovery_status_add_to(json_t *document, const struct lockd_node_list *list) {
+	struct lockd_recovery recovery;
+	json_t *array = json_array();
+
+	for (uint32_t group = 1; group <= LOCKD_GROUPS_MAX; group++)
+		if (recovery_status_find(list, group, &recovery))
+			(void)json_array_append_new(array,
+						    json_pack("{s:I, s:s, s:I, s:I}", "group", (json_int_t)group,
+							      "state", recovery.running ? "recovering" : "waiting",
+							      "wait_ms", (json_int_t)recovery.wait_ms, "blocked_by",
+							      (json_int_t)recovery.blocked_by));
+	if (json_array_size(array) > 0)
+		(void)json_object_set(document, "recoveries", array);
+	json_decref(array);
+	return document;
+}

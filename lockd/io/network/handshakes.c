@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "handshakes.h"
+
+#include "lockd/io/logging/fatal.h"
+
+#include <assert.h>
+#include <string.h>
+#include <unistd.h>
+
+void handshakes_init(struct handshakes *handshakes) {
+	*handshakes = (struct handshakes){0};
+	STAILQ_INIT(&handshakes->list);
+	pthread_mutex_init(&handshakes->lock, NULL);
+	pthread_cond_init(&handshakes->wake, NULL);
+}
+
+static void *work(void *arg) {
+	struct handshakes *handshakes = arg;
+	struct handshake *handshake;
+
+	pthread_mutex_lock(&handshakes->lock);
+	while (!handshakes->ending) {
+		handshake = STAILQ_FIRST(&handshakes->list);
+		if (!handshake) {
+			pthread_cond_wait(&handshakes->wake, &handshakes->lock);
+			continue;
+		}
+		STAILQ_REMOVE_HEAD(&handshakes->list, next);
+		pthread_mutex_unlock(&handshakes->lock);
+		handshake->go_on(handshake); /* may free the handshake */
+		pthread_mutex_lock(&handshakes->lock);
+	}
+	pthread_mutex_unlock(&handshakes->lock);
+	return NULL;
+}
+
+void handshakes_start(struct handshakes *handshakes) {
+	long processors = sysconf(_SC_NPROCESSORS_ONLN);
+	int wanted = processors < 4                            ? 1
+		     : processors / 2 < HANDSHAKES_THREADS_MAX ? (int)processors / 2
+							       : HANDSHAKES_THREADS_MAX;
+
+	while (handshakes->n_threads < wanted) {
+		int r = pthread_create(&handshakes->threads[handshakes->n_threads], NULL, work, handshakes);
+
+		if (r != 0)
+			fatal_stop("reason=\"the TLS thread could not be started\" error=\"%s\"", strerror(r));
+		handshakes->n_threads++;
+	}
+}
+
+void handshakes_deinit(struct handshakes *handshakes) {
+	pthread_mutex_lock(&handshakes->lock);
+	assert(STAILQ_EMPTY(&handshakes->list));
+	handshakes->ending = true;
+	pthread_cond_broadcast(&handshakes->wake);
+	pthread_mutex_unlock(&handshakes->lock);
+	for (int i = 0; i < handshakes->n_threads; i++)
+		(void)pthread_join(handshakes->threads[i], NULL);
+	pthread_cond_destroy(&handshakes->wake);
+	pthread_mutex_destroy(&handshakes->lock);
+}
+
+void handshakes_add(struct handshakes *handshakes, struct handshake *handshake) {
+	pthread_mutex_lock(&handshakes->lock);
+	STAILQ_INSERT_TAIL(&handshakes->list, handshake, next);
+	pthread_mutex_unlock(&handshakes->lock);
+	pthread_cond_signal(&handshakes->wake);
+}

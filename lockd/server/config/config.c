@@ -1,0 +1,700 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "config_parse.h"
+
+#include "lockd/io/network/address.h"
+
+#include <assert.h>
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+enum key_kind {
+	/* Whole numbers, and what their fields hold: uint32_t, … */
+	KEY_NUMBER,
+	KEY_SIZE,         /* … size_t, … */
+	KEY_MILLISECONDS, /* … raft_usec, … */
+	KEY_MEBIBYTES,    /* … bytes in a uint64_t */
+	KEY_FOLDER,
+	KEY_ADDRESS,
+	KEY_ADDRESS_OR_OFF,
+	KEY_SOCKET_OR_OFF,
+	KEY_LEVEL,
+	KEY_LOG_FORMAT,
+	KEY_SWITCH,
+	KEY_PROFILE,
+	KEY_PEER,
+	KEY_FILE,
+	KEY_TLS,
+};
+
+struct key {
+	const char *name;
+	enum key_kind kind;
+	size_t offset; /* of the field in struct config */
+	uint32_t min, max, standard;
+	const char *standard_text;
+	const char *help;
+};
+
+static const char *const tls_names[] = {
+	[SECURITY_OFF] = "off", [SECURITY_ACCEPT] = "accept", [SECURITY_DIAL] = "dial", [SECURITY_REQUIRE] = "require"};
+static const char *const profile_names[] = {[CONFIG_LAN] = "lan", [CONFIG_WAN] = "wan"};
+
+#define ROW(name, kind, field, min, max, standard, help)                                                               \
+	{ name, kind, offsetof(struct config, field), min, max, standard, NULL, help }
+#define NUMBER(name, field, min, max, standard, help) ROW(name, KEY_NUMBER, field, min, max, standard, help)
+#define SIZE(name, field, min, max, standard, help) ROW(name, KEY_SIZE, field, min, max, standard, help)
+#define MILLISECONDS(name, field, min, max, standard, help) ROW(name, KEY_MILLISECONDS, field, min, max, standard, help)
+#define MEBIBYTES(name, field, min, max, standard, help) ROW(name, KEY_MEBIBYTES, field, min, max, standard, help)
+
+static const struct key keys[] = {
+	NUMBER("node", node.node, 1, 65535, 1,
+	       "unique ID of this node; 'ordinal' means 1 on host NAME-0, 2 on NAME-1, etc."),
+	{"data", KEY_FOLDER, offsetof(struct config, data), 0, 0, 0, "$STATE_DIRECTORY or ./lockd-data",
+	 "data directory for the Raft log and the state"},
+	{"listen-client", KEY_ADDRESS, offsetof(struct config, listen_client), 0, 0, 0,
+	 "this node's entry in peer, or 127.0.0.1:7600", "host:port for clients; port 0 selects a free port"},
+	{"listen-peer", KEY_ADDRESS, offsetof(struct config, listen_peer), 0, 0, 0,
+	 "this node's entry in peer, or 127.0.0.1:7601", "host:port for the other nodes"},
+	{"listen-local", KEY_SOCKET_OR_OFF, offsetof(struct config, listen_local), 0, 0, 0,
+	 "$RUNTIME_DIRECTORY/socket or off", "Unix socket for local clients, which are identified by user ID; or off"},
+	{"listen-metrics", KEY_ADDRESS_OR_OFF, offsetof(struct config, listen_metrics), 0, 0, 0, "off",
+	 "host:port for /metrics, /healthz and /readyz (unauthenticated); or off"},
+	{"peer", KEY_PEER, 0, 0, 0, 0, "none (a single-node cluster)",
+	 "\"ID PEER_ADDRESS CLIENT_ADDRESS\"; repeat for each node, including this one"},
+	NUMBER("groups", groups, 1, LIMIT_GROUPS_MAX, 1,
+	       "number of Raft groups at bootstrap; add more with lockctl cluster grow"),
+	{"profile", KEY_PROFILE, offsetof(struct config, profile), 0, 0, CONFIG_LAN, "lan",
+	 "timing preset: lan, or wan for round trips of 50 ms or more"},
+	MILLISECONDS("heartbeat-ms", node.timing.heartbeat, 1, 60000, 50, "interval between the leader's heartbeats"),
+	NUMBER("promise-ms", promise_ms, 2, 120000, 200, "leader stickiness period; fixed at bootstrap"),
+	MILLISECONDS("check-quorum-ms", node.timing.check_quorum, 2, 120000, 400,
+		     "time without contact with a majority after which a leader steps down"),
+	MILLISECONDS("election-ms-min", node.timing.election_min, 2, 120000, 400, "minimum election timeout"),
+	MILLISECONDS("election-ms-max", node.timing.election_max, 3, 240000, 800, "maximum election timeout"),
+	MILLISECONDS("stall-ms", node.stall, 0, 240000, 0,
+		     "write latency at which a leader transfers leadership; 0 uses election-ms-max"),
+	{"leader-lease", KEY_SWITCH, offsetof(struct config, node.leader_lease), 0, 0, true, "yes",
+	 "yes or no: serve reads under the leader lease, without a quorum round trip"},
+	MEBIBYTES("reserve-mib", reserve_bytes, 0, 1024, 16,
+		  "disk space reserved for use when the disk is full; 0 disables the reserve"),
+	{"repair", KEY_SWITCH, offsetof(struct config, repair), 0, 0, true, "yes",
+	 "yes or no: set a corrupt data directory aside and restore it from peers"},
+	NUMBER("drift-ppm", drift_ppm, 0, 300000, 100000,
+	       "maximum clock drift in parts per million; fixed at bootstrap"),
+	SIZE("checkpoint-log-bytes", node.checkpoint_log_bytes, 4096, LIMIT_RETAINED_LOG_BYTES_MAX / 2,
+	     LIMIT_CHECKPOINT_LOG_BYTES, "log growth that triggers a checkpoint"),
+	SIZE("checkpoint-log-entries", node.checkpoint_log_entries, 16, 1 << 20, LIMIT_CHECKPOINT_LOG_ENTRIES,
+	     "number of new log entries that triggers a checkpoint"),
+	SIZE("trailing-log-bytes", node.trailing_log_bytes, 1, LIMIT_RETAINED_LOG_BYTES_MAX / 2,
+	     LIMIT_TRAILING_LOG_BYTES, "amount of checkpointed log retained for lagging nodes"),
+	SIZE("trailing-log-entries", node.trailing_log_entries, 1, 1 << 20, LIMIT_TRAILING_LOG_ENTRIES,
+	     "maximum number of checkpointed log entries retained"),
+	{"tls", KEY_TLS, offsetof(struct config, tls), 0, 0, SECURITY_OFF, "off",
+	 "off, accept (TLS optional), dial (also use TLS to peers) or require"},
+	{"tls-ca", KEY_FILE, offsetof(struct config, tls_ca), 0, 0, 0, "$CREDENTIALS_DIRECTORY/lockd.ca.crt or none",
+	 "CA certificates for verifying nodes and users"},
+	{"tls-cert", KEY_FILE, offsetof(struct config, tls_cert), 0, 0, 0,
+	 "$CREDENTIALS_DIRECTORY/lockd.node.crt or none", "certificate of this node"},
+	{"tls-key", KEY_FILE, offsetof(struct config, tls_key), 0, 0, 0,
+	 "$CREDENTIALS_DIRECTORY/lockd.node.key or none", "private key of this node"},
+	{"tls-crl", KEY_FILE, offsetof(struct config, tls_crl), 0, 0, 0, "$CREDENTIALS_DIRECTORY/lockd.ca.crl or none",
+	 "certificate revocation lists"},
+	{"log-level", KEY_LEVEL, offsetof(struct config, log_level), 0, 0, LOG_LEVEL_INFO, "info",
+	 "error, warning, info or debug"},
+	{"log-format", KEY_LOG_FORMAT, offsetof(struct config, log_format), 0, 0, LOG_FORMAT_TEXT, "text",
+	 "text (with time and level), plain (without them) or json"},
+};
+
+enum { N_KEYS = sizeof keys / sizeof *keys };
+
+/* What the profile wan says instead of the table. */
+static const struct {
+	const char *name;
+	uint32_t standard;
+} wan[] = {
+	{"heartbeat-ms", 250},     {"promise-ms", 1500},      {"check-quorum-ms", 3000},
+	{"election-ms-min", 3000}, {"election-ms-max", 6000},
+};
+
+/* ---- Errors -------------------------------------------------------------------------------------------------------
+ */
+
+int config_fail(struct parse *parse, const char *format, ...) {
+	va_list args;
+
+	if (parse->failed)
+		return -1;
+	parse->failed = true;
+	va_start(args, format);
+	vsnprintf(parse->error->text, sizeof parse->error->text, format, args);
+	va_end(args);
+	return -1;
+}
+
+/* "file:12: key = value", "LOCKD_CONF_KEY=value" or "--key value", as it was given. */
+static const char *where(const struct parse *parse, const struct key *key, const char *value, char out[512]) {
+	const struct origin *origin = &parse->origins[key - keys];
+	char variable[CONFIG_VARIABLE_BYTES_MAX];
+
+	if (origin->source == SOURCE_FLAG)
+		snprintf(out, 512, "--%s %s", key->name, value);
+	else if (origin->source == SOURCE_ENVIRONMENT)
+		snprintf(out, 512, "%s=%s", config_variable_name(key->name, variable), value);
+	else if (origin->source == SOURCE_FILE)
+		snprintf(out, 512, "%s:%u: %s = %s", parse->file, origin->line, key->name, value);
+	else
+		snprintf(out, 512, "%s = %s (the default%s)", key->name, value,
+			 parse->config->profile == CONFIG_WAN ? " of the wan profile" : "");
+	return out;
+}
+
+static int fail_value(struct parse *parse, const struct key *key, const char *value, const char *allowed) {
+	char place[512];
+
+	return config_fail(parse, "%s: %s", where(parse, key, value, place), allowed);
+}
+
+/* ---- Nearest key --------------------------------------------------------------------------------------------------
+ */
+
+static unsigned smallest(unsigned a, unsigned b, unsigned c) {
+	return a < b ? (a < c ? a : c) : (b < c ? b : c);
+}
+
+/* Edits that turn one word into the other (Levenshtein). */
+static unsigned distance(const char *a, const char *b) {
+	unsigned row[64], n = (unsigned)strlen(b);
+
+	if (strlen(a) >= 64 || n >= 63)
+		return 64;
+	for (unsigned j = 0; j <= n; j++)
+		row[j] = j;
+	for (unsigned i = 1; a[i - 1]; i++) {
+		unsigned diagonal = row[0];
+
+		row[0] = i;
+		for (unsigned j = 1; j <= n; j++) {
+			unsigned above = row[j];
+
+			row[j] = smallest(above + 1, row[j - 1] + 1, diagonal + (a[i - 1] != b[j - 1]));
+			diagonal = above;
+		}
+	}
+	return row[n];
+}
+
+const char *config_nearest(const char *name) {
+	const char *best = NULL;
+	unsigned best_distance = 4;
+
+	for (int i = 0; i < N_KEYS; i++) {
+		unsigned d = distance(name, keys[i].name);
+
+		if (d < best_distance) {
+			best = keys[i].name;
+			best_distance = d;
+		}
+	}
+	return best;
+}
+
+/* ---- Values -------------------------------------------------------------------------------------------------------
+ */
+
+bool config_parse_number(const char *text, uint32_t max, uint32_t *ret) {
+	uint64_t n = 0;
+
+	if (!*text)
+		return false;
+	for (; *text; text++) {
+		if (*text < '0' || *text > '9')
+			return false;
+		n = n * 10 + (uint64_t)(*text - '0');
+		if (n > max)
+			return false;
+	}
+	*ret = (uint32_t)n;
+	return true;
+}
+
+static void *field_of(struct config *config, const struct key *key) {
+	return (char *)config + key->offset;
+}
+
+static bool is_number(const struct key *key) {
+	return key->kind <= KEY_MEBIBYTES;
+}
+
+static uint64_t unit_of(const struct key *key) {
+	return key->kind == KEY_MILLISECONDS ? 1000 : key->kind == KEY_MEBIBYTES ? 1 << 20 : 1;
+}
+
+static void put_number(struct config *config, const struct key *key, uint32_t n) {
+	uint64_t scaled = n * unit_of(key);
+	size_t size = n;
+
+	if (key->kind == KEY_NUMBER)
+		memcpy(field_of(config, key), &n, sizeof n);
+	else if (key->kind == KEY_SIZE)
+		memcpy(field_of(config, key), &size, sizeof size);
+	else
+		memcpy(field_of(config, key), &scaled, sizeof scaled);
+}
+
+/* Only numbers that other numbers are compared with are read back: none of them is a size. */
+static uint32_t get_number(struct config *config, const struct key *key) {
+	uint64_t scaled;
+	uint32_t n;
+
+	assert(key->kind != KEY_SIZE);
+	if (key->kind == KEY_NUMBER) {
+		memcpy(&n, field_of(config, key), sizeof n);
+		return n;
+	}
+	memcpy(&scaled, field_of(config, key), sizeof scaled);
+	return (uint32_t)(scaled / unit_of(key));
+}
+
+static int set_number(struct parse *parse, const struct key *key, const char *value) {
+	char allowed[96];
+	uint32_t n;
+
+	if (key == config_find_key("node")) {
+		parse->node_from_ordinal = strcmp(value, "ordinal") == 0;
+		if (parse->node_from_ordinal)
+			return 0;
+	}
+	if (!config_parse_number(value, key->max, &n) || n < key->min) {
+		snprintf(allowed, sizeof allowed, "must be a whole number from %u to %u%s", key->min, key->max,
+			 key == config_find_key("node") ? ", or ordinal" : "");
+		return fail_value(parse, key, value, allowed);
+	}
+	put_number(parse->config, key, n);
+	return 0;
+}
+
+static int set_text(struct parse *parse, const struct key *key, const char *value) {
+	const char *fault;
+
+	if (!*value || strlen(value) >= CONFIG_TEXT_BYTES_MAX)
+		return fail_value(parse, key, value, "must be 1 to 255 bytes long");
+	if (key->kind == KEY_FOLDER && (fault = config_find_folder_fault(parse, value)))
+		return fail_value(parse, key, value, fault);
+	if (key->kind == KEY_ADDRESS && !address_is_valid(value))
+		return fail_value(parse, key, value, "must be host:port with a port from 0 to 65535");
+	snprintf(field_of(parse->config, key), CONFIG_TEXT_BYTES_MAX, "%s", value);
+	return 0;
+}
+
+/* A relative path in the configuration file is looked up in the working directory, and then beside that file. */
+static int set_file(struct parse *parse, const struct key *key, const char *value) {
+	const char *slash = parse->source == SOURCE_FILE ? strrchr(parse->file, '/') : NULL;
+	char beside[CONFIG_TEXT_BYTES_MAX];
+
+	if (!slash || !*value || *value == '/' || access(value, F_OK) == 0)
+		return set_text(parse, key, value);
+	if (snprintf(beside, sizeof beside, "%.*s/%s", (int)(slash - parse->file), parse->file, value) >=
+	    (int)sizeof beside)
+		return fail_value(parse, key, value,
+				  "must be at most 255 bytes long, including the directory of the configuration file");
+	return set_text(parse, key, beside);
+}
+
+static int set_address_or_off(struct parse *parse, const struct key *key, const char *value) {
+	if (strcmp(value, "off") != 0 && !address_is_valid(value))
+		return fail_value(parse, key, value, "must be off, or host:port with a port from 0 to 65535");
+	snprintf(field_of(parse->config, key), CONFIG_TEXT_BYTES_MAX, "%s", strcmp(value, "off") == 0 ? "" : value);
+	return 0;
+}
+
+/* What the kernel takes as the address of a socket. */
+static int set_socket_or_off(struct parse *parse, const struct key *key, const char *value) {
+	bool off = strcmp(value, "off") == 0;
+
+	if (!off && (*value != '/' || strlen(value) >= sizeof((struct sockaddr_un *)0)->sun_path))
+		return fail_value(parse, key, value, "must be off, or an absolute path of at most 107 bytes");
+	snprintf(field_of(parse->config, key), CONFIG_TEXT_BYTES_MAX, "%s", off ? "" : value);
+	return 0;
+}
+
+static int set_level(struct parse *parse, const struct key *key, const char *value) {
+	if (!log_level_parse(value, &parse->config->log_level))
+		return fail_value(parse, key, value, "must be error, warning, info or debug");
+	return 0;
+}
+
+static int set_log_format(struct parse *parse, const struct key *key, const char *value) {
+	if (log_format_parse(value, &parse->config->log_format))
+		return 0;
+	return fail_value(parse, key, value, "must be text, plain or json");
+}
+
+static int set_switch(struct parse *parse, const struct key *key, const char *value) {
+	bool yes = strcmp(value, "yes") == 0;
+
+	if (!yes && strcmp(value, "no") != 0)
+		return fail_value(parse, key, value, "must be yes or no");
+	memcpy(field_of(parse->config, key), &yes, sizeof yes);
+	return 0;
+}
+
+static int set_profile(struct parse *parse, const struct key *key, const char *value) {
+	for (int i = CONFIG_LAN; i <= CONFIG_WAN; i++) {
+		if (strcmp(value, profile_names[i]) == 0) {
+			parse->config->profile = (enum config_profile)i;
+			return 0;
+		}
+	}
+	return fail_value(parse, key, value, "must be lan or wan");
+}
+
+static int set_tls(struct parse *parse, const struct key *key, const char *value) {
+	for (int i = SECURITY_OFF; i <= SECURITY_REQUIRE; i++) {
+		if (strcmp(value, tls_names[i]) == 0) {
+			parse->config->tls = (enum security_mode)i;
+			return 0;
+		}
+	}
+	return fail_value(parse, key, value, "must be off, accept, dial or require");
+}
+
+static int add_peer(struct parse *parse, const struct key *key, const char *value) {
+	struct config *config = parse->config;
+	struct config_peer peer;
+	char id[16], rest[2];
+
+	if (sscanf(value, "%15s %255s %255s %1s", id, peer.peer_address, peer.client_address, rest) != 3 ||
+	    !config_parse_number(id, 65535, &peer.node) || peer.node == 0)
+		return fail_value(parse, key, value,
+				  "must be ID PEER_ADDRESS CLIENT_ADDRESS, such as 2 10.0.0.2:7601 10.0.0.2:7600");
+	if (!address_is_valid(peer.peer_address) || !address_is_valid(peer.client_address)) {
+		char allowed[160];
+
+		snprintf(allowed, sizeof allowed,
+			 "the %s address must be HOST:PORT, with a host name or IP address and a port of at most 65535",
+			 address_is_valid(peer.peer_address) ? "client" : "peer");
+		return fail_value(parse, key, value, allowed);
+	}
+	for (uint32_t i = 0; i < config->n_peers; i++) {
+		if (config->peers[i].node == peer.node)
+			return fail_value(parse, key, value, "this id is listed twice");
+		if (strcmp(config->peers[i].peer_address, peer.peer_address) == 0)
+			return fail_value(parse, key, value, "this peer address is listed twice");
+	}
+	if (config->n_peers == LIMIT_NODES_MAX) {
+		char allowed[64];
+
+		snprintf(allowed, sizeof allowed, "a cluster has at most %d nodes", LIMIT_NODES_MAX);
+		return fail_value(parse, key, value, allowed);
+	}
+	config->peers[config->n_peers++] = peer;
+	return 0;
+}
+
+int config_set(struct parse *parse, const struct key *key, const char *value) {
+	struct origin *origin = &parse->origins[key - keys];
+	bool repeated = origin->source == parse->source;
+
+	/* Each source replaces the whole peer list, because a mixture would describe a different cluster. */
+	if (key->kind == KEY_PEER && !repeated)
+		parse->config->n_peers = 0;
+	*origin = (struct origin){.source = parse->source, .line = parse->line};
+	if (repeated && key->kind != KEY_PEER)
+		return fail_value(parse, key, value, "is given twice");
+	if (key->kind != KEY_FOLDER && config_begins_with_quote(value))
+		return fail_value(parse, key, value, "values must not be quoted");
+
+	switch (key->kind) {
+	case KEY_NUMBER:
+	case KEY_SIZE:
+	case KEY_MILLISECONDS:
+	case KEY_MEBIBYTES: return set_number(parse, key, value);
+	case KEY_FILE: return set_file(parse, key, value);
+	case KEY_FOLDER:
+	case KEY_ADDRESS: return set_text(parse, key, value);
+	case KEY_ADDRESS_OR_OFF: return set_address_or_off(parse, key, value);
+	case KEY_SOCKET_OR_OFF: return set_socket_or_off(parse, key, value);
+	case KEY_LEVEL: return set_level(parse, key, value);
+	case KEY_LOG_FORMAT: return set_log_format(parse, key, value);
+	case KEY_SWITCH: return set_switch(parse, key, value);
+	case KEY_PROFILE: return set_profile(parse, key, value);
+	case KEY_PEER: return add_peer(parse, key, value);
+	case KEY_TLS: return set_tls(parse, key, value);
+	}
+	return 0;
+}
+
+const struct key *config_find_key(const char *name) {
+	for (int i = 0; i < N_KEYS; i++) {
+		if (strcmp(keys[i].name, name) == 0)
+			return &keys[i];
+	}
+	return NULL;
+}
+
+/* ---- Defaults and relations ---------------------------------------------------------------------------------------
+ */
+
+/* The service reads copies of files that only root can read. LoadCredential= in lockd.service makes them at startup,
+ * and ExecReload= puts newer ones into the runtime directory. */
+static void take_credentials(struct config *config, const char *folder) {
+	const struct {
+		char *field;
+		const char *name;
+	} credentials[] = {{config->tls_ca, "lockd.ca.crt"},
+			   {config->tls_cert, "lockd.node.crt"},
+			   {config->tls_key, "lockd.node.key"},
+			   {config->tls_crl, "lockd.ca.crl"}};
+	char path[CONFIG_TEXT_BYTES_MAX];
+
+	for (size_t i = 0; folder && i < sizeof credentials / sizeof *credentials; i++) {
+		int n = snprintf(path, sizeof path, "%s/%s", folder, credentials[i].name);
+
+		if (n < CONFIG_TEXT_BYTES_MAX && access(path, F_OK) == 0)
+			memcpy(credentials[i].field, path, (size_t)n + 1);
+	}
+}
+
+static void set_defaults(struct config *config) {
+	const char *state = getenv("STATE_DIRECTORY"), *runtime = getenv("RUNTIME_DIRECTORY");
+
+	*config = (struct config){.log_level = LOG_LEVEL_INFO, .node.leader_lease = true, .repair = true};
+	for (int i = 0; i < N_KEYS; i++) {
+		if (is_number(&keys[i]))
+			put_number(config, &keys[i], keys[i].standard);
+	}
+	/* systemd separates several directories by colons; the unit names one of each. */
+	snprintf(config->data, sizeof config->data, "%s", state && *state ? state : "./lockd-data");
+	if (runtime && *runtime)
+		snprintf(config->listen_local, sizeof config->listen_local, "%s/socket", runtime);
+	take_credentials(config, getenv("CREDENTIALS_DIRECTORY"));
+	take_credentials(config, runtime && *runtime ? runtime : NULL);
+}
+
+static void apply_profile(struct parse *parse) {
+	if (parse->config->profile != CONFIG_WAN)
+		return;
+	for (size_t i = 0; i < sizeof wan / sizeof *wan; i++) {
+		const struct key *key = config_find_key(wan[i].name);
+		const struct origin *origin = &parse->origins[key - keys];
+
+		if (origin->source == SOURCE_DEFAULT)
+			put_number(parse->config, key, wan[i].standard);
+	}
+}
+
+/* "key = value" of a related key for a message, with where it stands if that was given. */
+static int fail_relation(struct parse *parse, const char *name, const char *rule, const char *other) {
+	const struct key *key = config_find_key(name), *other_key = config_find_key(other);
+	char value[16], other_value[16], place[512], other_place[512];
+
+	snprintf(value, sizeof value, "%u", get_number(parse->config, key));
+	snprintf(other_value, sizeof other_value, "%u", get_number(parse->config, other_key));
+	return config_fail(parse, "%s: %s; it conflicts with %s", where(parse, key, value, place), rule,
+		    where(parse, other_key, other_value, other_place));
+}
+
+/* The lease rests on these (struct raft_timing): a promise measured by a slow clock must have ended before a leader
+ * with a fast one stops believing in its quorum. */
+static int check_timing(struct parse *parse) {
+	const struct raft_timing *timing = &parse->config->node.timing;
+	const uint64_t million = 1000000, drift_ppm = parse->config->drift_ppm;
+	const raft_usec promise = parse->config->promise_ms * 1000ull;
+
+	if (2 * timing->heartbeat > promise)
+		return fail_relation(parse, "heartbeat-ms", "must be at most half of promise-ms", "promise-ms");
+	if (promise * (million + drift_ppm) > timing->check_quorum * (million - drift_ppm))
+		return fail_relation(parse, "promise-ms", "must be at most check-quorum-ms × (1 − drift) / (1 + drift)",
+				     "check-quorum-ms");
+	if (timing->check_quorum > timing->election_min)
+		return fail_relation(parse, "check-quorum-ms", "must be at most election-ms-min", "election-ms-min");
+	if (timing->election_min >= timing->election_max)
+		return fail_relation(parse, "election-ms-min", "must be less than election-ms-max", "election-ms-max");
+	/* A few heartbeats may be lost or late before anybody campaigns. */
+	if (5 * timing->heartbeat > timing->election_min)
+		return fail_relation(parse, "heartbeat-ms", "must be at most a fifth of election-ms-min",
+				     "election-ms-min");
+	return 0;
+}
+
+/* Ordinals start at 0 and node IDs at 1. This runs after all sources are read, because a later one can set a number. */
+static int apply_ordinal(struct parse *parse) {
+	const struct key *key = config_find_key("node");
+	char host[CONFIG_TEXT_BYTES_MAX] = "", allowed[CONFIG_TEXT_BYTES_MAX + 128];
+	const char *dash;
+	uint32_t ordinal;
+
+	if (!parse->node_from_ordinal)
+		return 0;
+	(void)gethostname(host, sizeof host - 1); /* A failure leaves the name empty, which is reported below. */
+	host[strcspn(host, ".")] = '\0';
+	dash = strrchr(host, '-');
+	if (dash && config_parse_number(dash + 1, key->max - 1, &ordinal)) {
+		put_number(parse->config, key, ordinal + 1);
+		return 0;
+	}
+	snprintf(allowed, sizeof allowed,
+		 "the host name '%s' does not end in -N with N from 0 to %u; rename the host, or specify the node ID",
+		 host, key->max - 1);
+	return fail_value(parse, key, "ordinal", allowed);
+}
+
+/* What this node listens on follows from its own entry, unless it is given. */
+static int check_peers(struct parse *parse) {
+	struct config *config = parse->config;
+	const struct config_peer *self = NULL;
+	char node[32];
+
+	for (uint32_t i = 0; i < config->n_peers; i++) {
+		if (config->peers[i].node == config->node.node)
+			self = &config->peers[i];
+	}
+	if (config->n_peers > 0 && !self) {
+		snprintf(node, sizeof node, parse->node_from_ordinal ? "ordinal (ID %u)" : "%u", config->node.node);
+		return fail_value(
+			parse, config_find_key("node"), node,
+			"the list of peers does not include this node; add a peer line for it, or correct the node ID");
+	}
+	if (!*config->listen_client)
+		snprintf(config->listen_client, CONFIG_TEXT_BYTES_MAX, "%s",
+			 self ? self->client_address : "127.0.0.1:7600");
+	if (!*config->listen_peer)
+		snprintf(config->listen_peer, CONFIG_TEXT_BYTES_MAX, "%s",
+			 self ? self->peer_address : "127.0.0.1:7601");
+	return 0;
+}
+
+static int check_tls(struct parse *parse) {
+	static const char *const needed[] = {"tls-ca", "tls-cert", "tls-key"};
+	const struct config *config = parse->config;
+
+	for (size_t i = 0; config->tls != SECURITY_OFF && i < sizeof needed / sizeof *needed; i++) {
+		if (!*(const char *)field_of(parse->config, config_find_key(needed[i])))
+			return config_fail(parse, "tls = %s: also requires %s = FILE; create the files with lockctl "
+						  "cert",
+					   tls_names[config->tls], needed[i]);
+	}
+	return 0;
+}
+
+int config_parse(int argc, char *const argv[], struct config *ret, struct config_error *ret_error) {
+	struct config config;
+	struct origin origins[N_KEYS] = {0};
+	struct parse parse = {.config = &config, .error = ret_error, .origins = origins};
+	int outcome;
+
+	set_defaults(&config);
+	if (argc > 1 && strcmp(argv[1], "check") == 0) {
+		outcome = config_read_examination(&parse, argc, argv);
+		if (outcome == CONFIG_EXAMINE)
+			*ret = config;
+		return outcome;
+	}
+	if (config_read_arguments(&parse, argc, argv, &outcome) < 0)
+		return -1;
+	if (outcome == CONFIG_HELP || outcome == CONFIG_VERSION)
+		return outcome;
+	apply_profile(&parse);
+	if (apply_ordinal(&parse) < 0 || check_timing(&parse) < 0 || check_peers(&parse) < 0 || check_tls(&parse) < 0 ||
+	    config_check_former_folder(&parse) < 0)
+		return -1;
+	/* Longer than a round trip with its fsync, by the same margin as the heartbeat. */
+	config.node.timing.stagger = config.node.timing.heartbeat / 2;
+	*ret = config;
+	return outcome;
+}
+
+const char *config_tls_name(enum security_mode mode) {
+	return tls_names[mode];
+}
+
+static bool peers_are_equal(const struct config *a, const struct config *b) {
+	for (uint32_t i = 0; i < a->n_peers && i < b->n_peers; i++) {
+		if (a->peers[i].node != b->peers[i].node ||
+		    strcmp(a->peers[i].peer_address, b->peers[i].peer_address) != 0 ||
+		    strcmp(a->peers[i].client_address, b->peers[i].client_address) != 0)
+			return false;
+	}
+	return a->n_peers == b->n_peers;
+}
+
+static bool is_equal(const struct key *key, const struct config *a, const struct config *b) {
+	const char *x = (const char *)a + key->offset, *y = (const char *)b + key->offset;
+
+	switch (key->kind) {
+	case KEY_NUMBER: return memcmp(x, y, sizeof(uint32_t)) == 0;
+	case KEY_SIZE: return memcmp(x, y, sizeof(size_t)) == 0;
+	case KEY_MILLISECONDS:
+	case KEY_MEBIBYTES: return memcmp(x, y, sizeof(uint64_t)) == 0;
+	case KEY_FOLDER:
+	case KEY_FILE:
+	case KEY_ADDRESS:
+	case KEY_ADDRESS_OR_OFF:
+	case KEY_SOCKET_OR_OFF: return strcmp(x, y) == 0;
+	case KEY_LEVEL: return a->log_level == b->log_level;
+	case KEY_LOG_FORMAT: return a->log_format == b->log_format;
+	case KEY_SWITCH: return memcmp(x, y, sizeof(bool)) == 0;
+	case KEY_PROFILE: return a->profile == b->profile;
+	case KEY_PEER: return peers_are_equal(a, b);
+	case KEY_TLS: return a->tls == b->tls;
+	}
+	return true;
+}
+
+int config_list_changes(const struct config *a, const struct config *b, char *out, size_t out_bytes) {
+	size_t at = 0;
+	int n = 0;
+
+	*out = '\0';
+	for (int i = 0; i < N_KEYS; i++) {
+		if (is_equal(&keys[i], a, b))
+			continue;
+		if (at + strlen(keys[i].name) + 3 < out_bytes)
+			at += (size_t)snprintf(out + at, out_bytes - at, "%s%s", n > 0 ? ", " : "", keys[i].name);
+		n++;
+	}
+	return n;
+}
+
+void config_print_help(void) {
+	printf("lockd: a lock and lease service, replicated by Raft\n\n"
+	       "usage: lockd [--config FILE] [--KEY VALUE]...\n"
+	       "       lockd --check-config [...] | --version | --help\n"
+	       "       lockd recover [--config FILE] [--KEY VALUE]... [--epoch E] --yes\n"
+	       "       lockd restore BACKUP [--config FILE] [--KEY VALUE]... [--epoch E] --yes\n"
+	       "       lockd check [--json] DIR\n\n"
+	       "Without arguments, lockd runs a single-node cluster on the loopback interface.\n"
+	       "FILE contains KEY = VALUE lines. A # or ; at the start of a line or after a\n"
+	       "space begins a comment. The variable LOCKD_CONF_LOG_LEVEL sets log-level, and\n"
+	       "likewise for every key. Variables override the file, and flags override both.\n\n");
+	for (int i = 0; i < N_KEYS; i++) {
+		const struct key *key = &keys[i];
+
+		printf("  --%s\n      %s\n", key->name, key->help);
+		if (is_number(key))
+			printf("      %u to %u, default %u\n", key->min, key->max, key->standard);
+		else
+			printf("      default: %s\n", key->standard_text);
+	}
+	printf("\nSee lockd.conf(5) for the constraints between the timing settings.\n"
+	       "The wan profile changes these defaults:\n");
+	for (size_t i = 0; i < sizeof wan / sizeof *wan; i++)
+		printf("  %s = %u\n", wan[i].name, wan[i].standard);
+	printf("\nFor three nodes, use the same file on each and add --node 1, 2 or 3:\n"
+	       "  peer = 1 10.0.0.1:7601 10.0.0.1:7600\n"
+	       "  peer = 2 10.0.0.2:7601 10.0.0.2:7600\n"
+	       "  peer = 3 10.0.0.3:7601 10.0.0.3:7600\n"
+	       "The node with the lowest ID bootstraps the cluster once all nodes are connected.\n"
+	       "To add a node later, list it and some members as its peers, start it, and run\n"
+	       "lockctl cluster add ID.\n\n"
+	       "Offline commands (see lockd(8)):\n"
+	       "  recover  force a single-node cluster after the permanent loss of a majority\n"
+	       "  restore  create a single-node cluster from a backup, in an empty directory\n"
+	       "  check    verify the data directory of a stopped node without changing it\n\n"
+	       "SIGTERM and SIGINT stop the node gracefully. SIGHUP reloads log-level and the\n"
+	       "TLS settings. Changed certificate files are reloaded without a signal.\n");
+}

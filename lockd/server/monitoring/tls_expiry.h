@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Logs warnings about TLS files that expire soon or have expired, and about a revoked node certificate. */
+#ifndef LOCKD_SERVER_TLS_EXPIRY_H
+#define LOCKD_SERVER_TLS_EXPIRY_H
+
+#include "lockd/server/config/config.h"
+
+/* The last warning about each file. Starts zeroed. */
+struct tls_expiry {
+	struct tls_warning {
+		int64_t end; /* the expiry that it was about */
+		int64_t due; /* when it is repeated */
+	} certificate, ca, crl, revocation;
+};
+
+/* Call regularly. Each warning is repeated daily. `now` is in seconds since the Unix epoch. */
+void tls_expiry_warn(struct tls_expiry *expiry, const struct config *config, const struct tls_validity *validity,
+		     int64_t now);
+
+#endif

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "repair.h"
+
+#include "lockd/io/logging/log.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+static bool knows_others(const struct config *config) {
+	for (uint32_t i = 0; i < config->n_peers; i++) {
+		if (config->peers[i].node != config->node.node)
+			return true;
+	}
+	return false;
+}
+
+/* NULL: it may be set aside. */
+static const char *why_not(const struct config *config) {
+	if (!knows_others(config))
+		return "the data directory was left unchanged, because no peer is configured to repair it from: "
+		       "restore a backup with `lockd restore`, or, if the cluster has other members, add `peer` "
+		       "lines for them and restart the node";
+	if (!config->repair)
+		return "the data directory was left unchanged because of `repair = no`: start the node with "
+		       "`repair = yes`, or move the directory away, run `lockctl cluster remove` and add the node "
+		       "again";
+	return NULL;
+}
+
+static int refuse(struct loop_error *error, const char *found, const char *advice) {
+	(void)snprintf(error->text, sizeof error->text, "%s; %s", found, advice);
+	return -1;
+}
+
+int repair_folder(const struct config *config, const char *found, struct store **ret, struct loop_error *error) {
+	const char *obstacle = why_not(config);
+	struct store_error cause;
+	struct store_past past;
+	int r;
+
+	if (obstacle)
+		return refuse(error, found, obstacle);
+	log_error("damaged: node=%u data=%s reason=\"%s\"", config->node.node, config->data, found);
+	r = store_set_aside(config->data, found, &cause);
+	if (r != 0)
+		return refuse(error,
+			      r == -ENODATA || r == -EDQUOT ? found : "the corrupt data directory could not be set aside",
+			      cause.text);
+	r = store_open(config->data, ret, &cause);
+	if (r < 0)
+		return refuse(error, "the corrupt data directory was set aside, but a new one could not be created", cause.text);
+	store_get_past(*ret, &past);
+	log_warning("set aside: node=%u files=%s/damaged-%u next=\"the node starts empty and restores its data from "
+		    "its peers\"",
+		    config->node.node, config->data, past.repairs);
+	return 0;
+}

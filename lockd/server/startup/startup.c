@@ -1,0 +1,355 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Server startup and shutdown: opens the store and the listeners, and starts and stops the threads. */
+#include "address_check.h"
+#include "api/limits.h"
+#include "hostname_wait.h"
+#include "lockd/io/logging/fatal.h"
+#include "lockd/io/logging/log.h"
+#include "lockd/io/system/clock.h"
+#include "lockd/io/system/notify.h"
+#include "lockd/server/cluster_check.h"
+#include "lockd/server/loop_state.h"
+#include "lockd/server/tls_setup.h"
+#include "repair.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+
+enum {
+	/* For peers, databases, snapshots, nng and metrics clients. */
+	DESCRIPTORS_RESERVED = 256 + 2 * WEB_CONNECTIONS_MAX,
+};
+
+int loop_fail(struct loop_error *error, const char *format, ...) {
+	va_list args;
+
+	va_start(args, format);
+	vsnprintf(error->text, sizeof error->text, format, args);
+	va_end(args);
+	return -1;
+}
+
+static uint64_t random_seed(void) {
+	uint64_t seed;
+
+	if (getrandom(&seed, sizeof seed, 0) != sizeof seed)
+		fatal_stop("reason=\"cannot obtain random numbers\"");
+	return seed;
+}
+
+/* A socket file left by a killed process is replaced. */
+static int bind_listener(struct loop *loop, struct listener *listener, const char *address, const char *key,
+			 struct loop_error *error) {
+	struct stat file;
+	int r;
+
+	/* nng would delete the file. */
+	if (*address == '/' && stat(address, &file) == 0 && !S_ISSOCK(file.st_mode))
+		return loop_fail(error,
+				 "cannot listen on %s: the path exists and is not a socket; choose another path (%s)",
+				 address, key);
+	r = *address ? hostname_wait_listen(&loop->config, listener, address, &loop->inbox) : 0;
+	if (r == 0 || r == -EINTR)
+		return r;
+	return loop_fail(error, "cannot listen on %s: %s; %s (%s)", address, error_text(r),
+			 address_check_remedy(&loop->config, address, r), key);
+}
+
+static int open_web(struct loop *loop, struct loop_error *error) {
+	struct web_config web = {.address = loop->config.listen_metrics,
+				 .version = loop->config.node.version,
+				 .data = loop->config.data,
+				 .store = loop->store};
+	const char *why;
+
+	if (!*web.address || web_open(&web, &loop->web, &why) == 0)
+		return 0;
+	return loop_fail(error, "cannot listen on %s: %s; specify a free local address as host:port (listen-metrics)",
+			 web.address, why);
+}
+
+static void start_web(struct loop *loop) {
+	int r;
+
+	if (!loop->web)
+		return;
+	loop_publish_survey(loop);
+	r = web_start(loop->web);
+	if (r < 0)
+		fatal_stop("reason=\"the metrics could not be served\" error=\"%s\"", strerror(-r));
+	log_info("listening metrics=%s", web_address(loop->web));
+}
+
+/* Without a peer list, the cluster consists of this node at its listening addresses. */
+static void complete_addresses(struct loop *loop) {
+	struct config *config = &loop->config;
+
+	for (uint32_t i = 0; i < config->n_peers; i++)
+		loop->addresses[i] = (struct node_address){.node = config->peers[i].node,
+							   .peer_address = config->peers[i].peer_address,
+							   .client_address = config->peers[i].client_address};
+	if (config->n_peers == 0)
+		loop->addresses[0] = (struct node_address){.node = config->node.node,
+							   .peer_address = loop->peer_listener.address,
+							   .client_address = loop->client_listener.address};
+	config->node.addresses = loop->addresses;
+	config->node.n_addresses = config->n_peers > 0 ? config->n_peers : 1;
+}
+
+/* An initialised node can start as a follower on a full disk. A new node must be able to write. */
+static int check_disk_space(const struct loop *loop, struct loop_error *error) {
+	if (store_has_reserve(loop->store) || !node_is_blank(loop->node))
+		return 0;
+	return loop_fail(error,
+			 "the disk is full: a new node in %s needs %llu MiB for its reserve; free some space, or set a "
+			 "smaller reserve-mib",
+			 loop->config.data, (unsigned long long)loop->config.reserve_bytes >> 20);
+}
+
+static int open_store(struct loop *loop, struct loop_error *error) {
+	struct store_error found;
+	int r = store_open(loop->config.data, &loop->store, &found);
+
+	if (r == -EBADMSG)
+		return repair_folder(&loop->config, found.text, &loop->store, error);
+	return r < 0 ? loop_fail(error, "%s", found.text) : 0;
+}
+
+/* Returns 0 or a negative value. -EBADMSG means that the data directory is corrupt. */
+static int restore_node(struct loop *loop, struct loop_error *error) {
+	const struct config *config = &loop->config;
+	struct node_config node_config = config->node;
+	struct store_error store_error;
+	struct store_past past;
+	int r;
+
+	node_config.seed = random_seed();
+	write_time_load(&loop->write_time, config->data);
+	node_config.log_written_by = loop->write_time.until;
+	if (clock_wall() > clock_epoch_begins(1))
+		node_config.epoch_clock_s = (clock_wall() - clock_epoch_begins(0)) / 1000000;
+	store_get_uuid(loop->store, &node_config.store);
+	store_get_past(loop->store, &past);
+	node_config.past_incarnation = past.incarnation;
+	node_config.repairs = past.repairs;
+	node_config.damage = past.n > 0 ? past.reason : NULL;
+	if (node_new(&node_config, &loop->node) < 0)
+		return loop_fail(error, "not enough memory to start");
+	r = store_keep_reserve(loop->store, config->reserve_bytes, &store_error);
+	if (r == 0)
+		r = store_load(loop->store, loop->node, &store_error);
+	if (r < 0) {
+		(void)loop_fail(error, "%s", store_error.text);
+		return r;
+	}
+	clock_read(&loop->clocks);
+	r = node_start(loop->node, &loop->clocks);
+	if (r < 0) {
+		(void)loop_fail(error, "data directory %s: %s", config->data, node_error(loop->node));
+		return r;
+	}
+	loop->restoring = past.n > 0 && (node_is_blank(loop->node) || !fit_find_self(loop, NULL));
+	return check_disk_space(loop, error);
+}
+
+static int restore(struct loop *loop, struct loop_error *error) {
+	struct loop_error found;
+	int r = restore_node(loop, error);
+
+	if (r != -EBADMSG)
+		return r;
+	found = *error;
+	loop->node = node_free(loop->node);
+	loop->store = store_close(loop->store, false);
+	r = repair_folder(&loop->config, found.text, &loop->store, error);
+	return r == 0 ? restore_node(loop, error) : r;
+}
+
+/* Raises the file descriptor limit and returns the number of client connections that it allows. */
+static uint32_t clients_max(void) {
+	struct rlimit limit;
+
+	if (getrlimit(RLIMIT_NOFILE, &limit) < 0)
+		return LIMIT_CONNECTIONS_MAX;
+	limit.rlim_cur = limit.rlim_max;
+	(void)setrlimit(RLIMIT_NOFILE, &limit); /* The next line reads the effective limit. */
+	(void)getrlimit(RLIMIT_NOFILE, &limit);
+	if (limit.rlim_cur >= LIMIT_CONNECTIONS_MAX + DESCRIPTORS_RESERVED)
+		return LIMIT_CONNECTIONS_MAX;
+	return limit.rlim_cur > 2 * DESCRIPTORS_RESERVED ? (uint32_t)limit.rlim_cur - DESCRIPTORS_RESERVED
+							 : DESCRIPTORS_RESERVED;
+}
+
+int loop_open(const struct config *config, struct loop **ret, struct loop_error *error) {
+	struct loop *loop = fatal_alloc(sizeof *loop);
+	struct store_sizes sizes;
+	char why[TLS_SETUP_REASON_BYTES_MAX];
+	int r = 0;
+
+	loop->config = *config;
+	loop->stop.kind = INBOX_STOP;
+	STAILQ_INIT(&loop->items);
+	pthread_mutex_init(&loop->state_db, NULL);
+	inbox_init(&loop->inbox, LIMIT_INBOX_BYTES_MAX);
+	security_init(&loop->security);
+	client_connections_init(&loop->clients, &loop->inbox, &loop->security, clients_max());
+	founding_init(&loop->founding, config->promise_ms, config->drift_ppm);
+	loop->founding.groups = config->groups;
+
+	if (tls_setup_start(config, &loop->security, why) < 0) {
+		(void)loop_fail(error, "%s", why);
+		goto fail;
+	}
+	if (open_store(loop, error) < 0)
+		goto fail;
+	r = bind_listener(loop, &loop->peer_listener, config->listen_peer, "listen-peer", error);
+	if (r == 0)
+		r = bind_listener(loop, &loop->client_listener, config->listen_client, "listen-client", error);
+	if (r == 0)
+		r = bind_listener(loop, &loop->local_listener, config->listen_local, "listen-local", error);
+	if (r < 0)
+		goto fail;
+	complete_addresses(loop);
+	if (restore(loop, error) < 0 || fit_identity(loop, error) < 0 || fit_timing(loop, error) < 0)
+		goto fail;
+	if (address_check_advertised(config, loop->node, error) < 0 || open_web(loop, error) < 0)
+		goto fail;
+
+	store_get_sizes(loop->store, &sizes);
+	log_info("opened: node=%u data=%s boot=%llu log_bytes=%llu state_bytes=%llu", config->node.node, config->data,
+		 (unsigned long long)store_get_boot_count(loop->store), (unsigned long long)sizes.log_bytes,
+		 (unsigned long long)sizes.state_bytes);
+	*ret = loop;
+	return 0;
+fail:
+	loop_close(loop);
+	return r == -EINTR ? r : -1;
+}
+
+/* Logs the address that a host name resolved to. Many systems map their own host name to a loopback address. */
+static void log_resolved_address(const struct listener *listener, const char *key) {
+	if (strcmp(listener->address, listener->bound) == 0 || listener->address[0] == '*')
+		return;
+	log_info("%s %s is %s", key, listener->address, listener->bound);
+	if (listener_is_loopback(listener) && strncmp(listener->address, "localhost", strlen("localhost")) != 0)
+		log_warning("%s %s resolves to a loopback address, which other hosts cannot reach; specify an IP "
+			    "address, or correct /etc/hosts",
+			    key, listener->address);
+}
+
+void loop_start(struct loop *loop) {
+	struct peers_config peers_config = {.inbox = &loop->inbox,
+					    .security = &loop->security,
+					    .node = loop->node,
+					    .self = loop->config.node.node,
+					    .addresses = loop->config.node.addresses,
+					    .n_addresses = loop->config.node.n_addresses};
+	int r;
+
+	loop->storage = storage_start(loop->store, &loop->inbox, &loop->state_db);
+	storage_track_write_time(loop->storage, &loop->write_time);
+	loop->checkpointer = checkpointer_start(loop->store, loop->storage, &loop->inbox, &loop->state_db);
+	backup_files_init(&loop->backups, loop->checkpointer);
+	store_get_uuid(loop->store, &peers_config.store);
+	store_get_past(loop->store, &peers_config.past);
+	peers_config.boot_count = store_get_boot_count(loop->store);
+	peers_config.checkpointer = loop->checkpointer;
+	peers_init(&loop->peers, &peers_config);
+	loop->watchdog.allowed = notify_watchdog();
+	listener_start(&loop->peer_listener);
+	listener_start(&loop->client_listener);
+	log_info("listening client=%s peer=%s", loop->client_listener.address, loop->peer_listener.address);
+	log_resolved_address(&loop->client_listener, "listen-client");
+	log_resolved_address(&loop->peer_listener, "listen-peer");
+	loop->reachable = !listener_is_loopback(&loop->client_listener) || !listener_is_loopback(&loop->peer_listener);
+	if (loop->reachable && loop->config.tls != SECURITY_REQUIRE)
+		log_warning("TLS is not required, so any host that can reach these ports can acquire locks and "
+			    "change the membership: see SECURITY in lockd(8)");
+	if (loop->local_listener.listener) {
+		listener_start(&loop->local_listener);
+		log_info("listening local=%s", loop->local_listener.address);
+	}
+	start_web(loop);
+
+	r = pthread_create(&loop->thread, NULL, loop_run, loop);
+	if (r != 0)
+		fatal_stop("reason=\"the loop thread could not be started\" error=\"%s\"", strerror(r));
+	loop->started = true;
+}
+
+int loop_secure(struct loop *loop, const struct config *config, struct loop_error *error) {
+	struct inbox_item *item;
+	char why[TLS_SETUP_REASON_BYTES_MAX];
+	uintptr_t before = (uintptr_t)loop->security.identity;
+	int r = tls_setup_reload(config, &loop->security, why);
+
+	loop->security.reload_failed = r < 0;
+	if (r == 0 || (uintptr_t)loop->security.identity != before) {
+		item = fatal_alloc(sizeof *item);
+		item->kind = INBOX_SECURED;
+		inbox_post(&loop->inbox, item);
+	}
+	return r < 0 ? loop_fail(error, "%s", why) : 0;
+}
+
+bool loop_get_tls_validity(struct loop *loop, struct tls_validity *ret) {
+	return security_get_validity(&loop->security, ret);
+}
+
+void loop_stop(struct loop *loop) {
+	inbox_post(&loop->inbox, &loop->stop);
+}
+
+/* Frees the reports that worker threads posted after the last loop iteration. */
+static void drop_reports(struct loop *loop) {
+	struct inbox_item *item;
+
+	while ((item = STAILQ_FIRST(&loop->inbox.list))) {
+		STAILQ_REMOVE_HEAD(&loop->inbox.list, next);
+		if (item->kind == INBOX_SECURED)
+			free(item);
+		else if (item->kind == INBOX_SAVED)
+			free(storage_report_of(item));
+		else if (item->kind == INBOX_CHECKPOINTED)
+			free(checkpointer_job_of(item));
+		else if (item->kind == INBOX_BACKUP_CUT || item->kind == INBOX_BACKUP_READ)
+			backup_files_drop(checkpointer_job_of(item));
+	}
+}
+
+void loop_close(struct loop *loop) {
+	bool clean = false;
+
+	if (loop->started) {
+		pthread_join(loop->thread, NULL);
+		checkpointer_stop(loop->checkpointer);
+		clean = storage_stop(loop->storage);
+		drop_reports(loop);
+		backup_files_deinit(&loop->backups);
+		peers_deinit(&loop->peers);
+	}
+	if (loop->peer_listener.listener)
+		listener_deinit(&loop->peer_listener);
+	if (loop->client_listener.listener)
+		listener_deinit(&loop->client_listener);
+	if (loop->local_listener.listener)
+		listener_deinit(&loop->local_listener);
+	nng_fini();                       /* Joins nng's threads, which may still be in inbox_serve(). */
+	security_deinit(&loop->security); /* The TLS threads also call inbox_serve(). */
+	web_close(loop->web);
+	founding_deinit(&loop->founding);
+	client_connections_deinit(&loop->clients);
+	events_deinit(&loop->events);
+	inbox_deinit(&loop->inbox);
+	loop->node = loop->node ? node_free(loop->node) : NULL;
+	if (loop->store)
+		store_close(loop->store, clean);
+	pthread_mutex_destroy(&loop->state_db);
+	free(loop);
+}

@@ -1,0 +1,464 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Rows come back in the order of their kinds, so that whatever a row names is there already. A record is the world's:
+ * what it says is checked before it is believed, and whatever the hash cannot show (rows that contradict each other,
+ * made by somebody who can compute it) must not make an assertion fail later. */
+#include "lockd/state/machine.h"
+#include "lockd/state/alloc/memory.h"
+
+#include "api/record.pb-c.h"
+#include "api/slot.h"
+
+#include <errno.h>
+#include <lockd/status.h>
+
+static int restore_counter(struct state *state, state_row_id id, const Record__Slot *r, struct row **ret_row) {
+	struct counter *counter;
+
+	if (r->slot >= LIMIT_SLOTS || r->counter == 0 || r->counter > INT64_MAX || r->group > LIMIT_GROUPS_MAX ||
+	    r->aim > LIMIT_GROUPS_MAX || (r->group > 0) != (r->stay > 0))
+		return -EBADMSG;
+	counter = &state->counters[r->slot];
+	if (counter->last)
+		return -EBADMSG;
+	counter->last = r->counter;
+	counter->place = (struct state_place){.group = r->group, .stay = r->stay, .aim = r->aim, .hindrance = r->hindrance};
+	*ret_row = &counter->row;
+	return row_restore(state, STATE_SLOT, id, &counter->row);
+}
+
+static int restore_moves(struct state *state, state_row_id id, const Record__Moves *r, struct row **ret_row) {
+	if (state->moves.row.id || r->slot > STATE_SLOT_OF_RULES || r->from > LIMIT_GROUPS_MAX || r->to > LIMIT_GROUPS_MAX)
+		return -EBADMSG;
+	state->moves.moves = (struct state_moves){
+		.done = r->done, .hindrance = r->hindrance, .number = r->number, .slot = r->slot, .from = r->from, .to = r->to};
+	state->moves.moves.prepared = r->prepared;
+	for (size_t i = 0; i < r->n_earlier; i++)
+		if (!moves_restore_earlier(state, r->earlier[i]))
+			return -EBADMSG;
+	*ret_row = &state->moves.row;
+	return row_restore(state, STATE_MOVES, id, *ret_row);
+}
+
+static int restore_parcel(struct state *state, state_row_id id, const Record__Parcel *r, struct row **ret_row) {
+	struct state_parcel from = parcel_of(r);
+	struct parcel *parcel = parcel_insert(state, &from);
+
+	if (!parcel)
+		return -EBADMSG;
+	*ret_row = &parcel->row;
+	return row_restore(state, STATE_PARCEL, id, *ret_row);
+}
+
+static int restore_added(struct state *state, state_row_id id, const Record__Added *r, struct row **ret_row) {
+	struct added *added = added_insert(state, r->group, text_of(r->founding));
+
+	if (!added)
+		return -EBADMSG;
+	*ret_row = &added->row;
+	return row_restore(state, STATE_ADDED, id, *ret_row);
+}
+
+static int restore_group(struct state *state, state_row_id id, const Record__Group *r, struct row **ret_row) {
+	if (state->group.row.id || r->clock_us > INT64_MAX)
+		return -EBADMSG;
+	state->group.values =
+		(struct state_group){r->clock_us, r->tick, r->rules_version, r->terminations, r->longest_lease_ms};
+	*ret_row = &state->group.row;
+	return row_restore(state, STATE_GROUP, id, *ret_row);
+}
+
+static int restore_termination(struct state *state, state_row_id id, const Record__Termination *r, struct row **ret_row) {
+	struct termination *place = termination_place(state, r->number);
+
+	if (place->row.id)
+		return -EBADMSG;
+	place->values = (struct state_termination){r->number, r->session, r->immediate};
+	*ret_row = &place->row;
+	return row_restore(state, STATE_TERMINATION, id, *ret_row);
+}
+
+/* A grant, a rest or a result. */
+static int restore_placed(struct state *state, enum state_row_kind kind, state_row_id id, struct row *row, uint32_t slot) {
+	int r = row_restore(state, kind, id, row);
+
+	if (r == 0)
+		row_place(state, row, slot);
+	return r;
+}
+
+/* A guest has nothing outside of its slot, and nobody has anything in a slot that has left. */
+static bool restore_may_have(const struct state *state, const struct session *session, ProtobufCBinaryData name) {
+	uint32_t slot = slot_of_name(name.data, name.len), group = state->counters[slot].place.group;
+
+	return (group == 0 || group == state->config.group) && (!session || !session->guest || session->guest == 1 + slot);
+}
+
+static bool restore_session_is_valid(const Record__Session *r) {
+	return r->opened > 0 && r->nonce.len == LIMIT_NONCE_BYTES && r->owner.len <= LIMIT_OWNER_BYTES_MAX &&
+	       r->host.len <= LIMIT_HOST_BYTES_MAX && r->label.len <= LIMIT_LABEL_BYTES_MAX && r->floor > 0 &&
+	       r->late_quarters <= 3 && r->principal.len <= LIMIT_PRINCIPAL_BYTES_MAX && (r->heir.len == HEIR_DIGEST_BYTES || r->heir.len == 0) &&
+	       (r->heir.len > 0 || (!r->detached && r->linger_ms == 0)) && r->guest <= LIMIT_SLOTS &&
+	       (r->guest > 0 || r->stay == 0) && (r->heir.len > 0 || (r->predecessor == 0 && r->client_hash == 0));
+}
+
+static int restore_session(struct state *state, state_row_id id, const Record__Session *r, struct row **ret_row) {
+	struct session *session;
+
+	if (!restore_session_is_valid(r))
+		return -EBADMSG;
+	session = session_new(r->nonce.data, text_of(r->owner), text_of(r->host), text_of(r->label));
+	session->id = r->opened;
+	session->epoch = r->epoch;
+	session->group = r->group;
+	session->ttl_ms = r->ttl_ms;
+	session->pid = r->pid;
+	session->floor = r->floor;
+	session->late_quarters = r->late_quarters;
+	session->heir = r->heir.len > 0 ? heir_new(text_of(r->heir), r->linger_ms) : NULL;
+	if (session->heir) {
+		session->heir->predecessor = r->predecessor;
+		session->heir->client_hash = r->client_hash;
+	}
+	session->detached = r->detached;
+	session->evicted = r->evicted;
+	session->guest = r->guest;
+	session->stay = r->stay;
+	session->parent = r->parent;
+	session->undelivered = r->undelivered;
+	if (!session_insert(state, session)) {
+		free(session->heir);
+		free(session);
+		return -EBADMSG;
+	}
+	principal_join(principal_have(state, text_of(r->principal)), session);
+	*ret_row = &session->row;
+	return row_restore(state, STATE_SESSION, id, &session->row);
+}
+
+static int restore_rule(struct state *state, enum state_row_kind kind, state_row_id id, const Record__Rule *r,
+			struct row **ret_row) {
+	struct rules *rules = kind == STATE_RULE ? &state->rules : &state->staged_rules;
+	struct state_rule from = rule_of(r);
+	struct rule *rule = rule_is_valid(r) ? rule_insert(rules, &from) : NULL;
+
+	if (!rule)
+		return -EBADMSG;
+	*ret_row = &rule->row;
+	return row_restore(state, kind, id, &rule->row);
+}
+
+static bool restore_grant_is_valid(const struct state *state, const Record__Lock *r) {
+	return session_find(state, r->holder) && r->sequence > 0 && r->name.len > 0 &&
+	       r->name.len <= LIMIT_NAME_BYTES_MAX && r->value.len <= LIMIT_VALUE_BYTES_MAX && r->token > 0 &&
+	       r->token <= state->counters[slot_of_name(r->name.data, r->name.len)].last &&
+	       restore_may_have(state, session_find(state, r->holder), r->name);
+}
+
+static void restore_grant(const struct state *state, const Record__Lock *r, struct grant *grant) {
+	grant->holder = session_find(state, r->holder);
+	grant->sequence = r->sequence;
+	grant->token = r->token;
+	grant->granted = r->granted;
+	grant->value = value_new(text_of(r->value));
+}
+
+/* What the failed restore leaves behind is freed with the state. */
+static int restore_lock(struct state *state, state_row_id id, const Record__Lock *r, struct row **ret_row) {
+	struct lock *lock;
+
+	if (!restore_grant_is_valid(state, r) || lock_find(state, text_of(r->name)))
+		return -EBADMSG;
+	lock = lock_have(state, text_of(r->name));
+	lock->sole = (struct grant){0};
+	lock->crowded = false;
+	restore_grant(state, r, &lock->sole);
+	if (!grant_join(lock->sole.holder, &lock->sole))
+		return -EBADMSG;
+	*ret_row = &lock->sole.row;
+	return restore_placed(state, STATE_LOCK, id, &lock->sole.row, lock_slot(lock));
+}
+
+static struct state_terms restore_terms(const Record__Terms *r) {
+	return (struct state_terms){
+		.permits = r->permits,
+		.of = r->of,
+		.delay_ms = r->delay_ms,
+		.hold_ms = r->hold_ms,
+		.keep = r->keep,
+		.used = r->used,
+		.recalled = r->recalled,
+		.seized = r->seized,
+		.staged = r->staged,
+		.overdue = r->overdue,
+	};
+}
+
+static bool restore_part_is_valid(uint32_t permits, uint32_t of) {
+	return permits <= of && (permits > 0) == (of > 0) && of != 1;
+}
+
+static bool restore_terms_are_valid(const Record__Terms *r) {
+	return r && r->base.n_unknown_fields == 0 && restore_part_is_valid(r->permits, r->of) && (!r->keep || r->of == 0);
+}
+
+static int restore_share(struct state *state, state_row_id id, const Record__Share *r, struct row **ret_row) {
+	struct lock *lock;
+	struct share *share;
+
+	if (!r->lock || r->lock->base.n_unknown_fields > 0 || !restore_grant_is_valid(state, r->lock) ||
+	    !restore_terms_are_valid(r->terms))
+		return -EBADMSG;
+	lock = lock_have(state, text_of(r->lock->name));
+	if (!lock_fits(lock, r->terms->permits, r->terms->of))
+		return -EBADMSG;
+	share = memory_new(sizeof(*share));
+	share->terms = restore_terms(r->terms);
+	restore_grant(state, r->lock, &share->grant);
+	if (!crowd_insert(state, lock, share)) {
+		free(share->grant.value);
+		free(share);
+		return -EBADMSG;
+	}
+	*ret_row = &share->grant.row;
+	return restore_placed(state, STATE_SHARE, id, &share->grant.row, lock_slot(lock));
+}
+
+static int restore_rest(struct state *state, state_row_id id, const Record__Rest *r, struct row **ret_row) {
+	struct lock *lock;
+	struct rest *rest;
+
+	if (r->name.len == 0 || r->name.len > LIMIT_NAME_BYTES_MAX || r->rest_ms == 0 ||
+	    r->sixteenths >= STATE_REST_PARTS || !restore_may_have(state, NULL, r->name))
+		return -EBADMSG;
+	lock = lock_have(state, text_of(r->name));
+	if (!lock->crowded || lock->crowd.rest)
+		return -EBADMSG;
+	rest = memory_new(sizeof(*rest));
+	rest->began = r->began;
+	rest->rest_ms = r->rest_ms;
+	rest->sixteenths = r->sixteenths;
+	rest_insert(state, lock, rest);
+	*ret_row = &rest->row;
+	return restore_placed(state, STATE_REST, id, &rest->row, lock_slot(lock));
+}
+
+/* NULL with true: a plain seat has none. */
+static bool restore_claim(const Record__Seat *r, struct claim **ret) {
+	struct part parts[LIMIT_NAMES_MAX];
+	size_t bytes = 0;
+
+	*ret = NULL;
+	if (!r->terms)
+		return r->n_ahead == 0 && !r->decline_rest && !r->decline_circle && !r->tries;
+	if (!restore_terms_are_valid(r->terms) || r->n_ahead >= LIMIT_NAMES_MAX)
+		return false;
+	for (size_t i = 0; i < r->n_ahead; i++) {
+		const Record__Part *part = r->ahead[i];
+		const struct part *before = i > 0 ? &parts[i - 1] : NULL;
+
+		parts[i] = (struct part){.name = text_of(part->name), .permits = part->permits, .of = part->of};
+		bytes += part->name.len;
+		if (part->base.n_unknown_fields > 0 || part->name.len == 0 || bytes > LIMIT_NAMES_BYTES_MAX ||
+		    !restore_part_is_valid(part->permits, part->of) ||
+		    text_compare(before ? before->name : text_of(r->name), parts[i].name) >= 0)
+			return false;
+	}
+	*ret = claim_of_parts(parts, r->n_ahead);
+	(*ret)->terms = restore_terms(r->terms);
+	(*ret)->decline_rest = r->decline_rest;
+	(*ret)->decline_circle = r->decline_circle;
+	(*ret)->tries = r->tries;
+	return true;
+}
+
+/* Who waits for a lock that many may hold comes before those who hold it: whether anybody does shows at the end. */
+static int restore_seat(struct state *state, state_row_id id, const Record__Seat *r, struct row **ret_row) {
+	struct session *session = session_find(state, r->session);
+	struct claim *claim;
+	struct seat *seat;
+
+	if (!session || r->name.len == 0 || r->name.len > LIMIT_NAME_BYTES_MAX ||
+	    r->value.len > LIMIT_VALUE_BYTES_MAX || (!r->terms && grant_find(session, r->sequence)) ||
+	    !restore_may_have(state, session, r->name) || !restore_claim(r, &claim))
+		return -EBADMSG;
+	seat = memory_new(sizeof(*seat));
+	seat->lock = lock_have(state, text_of(r->name));
+	seat->session = session;
+	seat->sequence = r->sequence;
+	seat->enqueued = r->enqueued;
+	seat->wait_ms = r->wait_ms;
+	seat->value = value_new(text_of(r->value));
+	seat->claim = claim;
+	if (!seat_insert(state, seat)) {
+		seat_free(seat);
+		return -EBADMSG;
+	}
+	*ret_row = &seat->row;
+	return row_restore(state, STATE_SEAT, id, &seat->row);
+}
+
+static bool restore_status_is_stored(uint32_t status) {
+	switch (status) {
+	case LOCKD_OK:
+	case LOCKD_QUEUED:
+	case LOCKD_HELD:
+	case LOCKD_WAIT_EXPIRED:
+	case LOCKD_CANCELLED:
+	case LOCKD_NOT_HOLDER:
+	case LOCKD_LIMIT:
+	case LOCKD_RESTING:
+	case LOCKD_DEADLOCK:
+	case LOCKD_MOVED:
+	case LOCKD_DENIED: return true;
+	default: return false;
+	}
+}
+
+static int restore_result(struct state *state, state_row_id id, const Record__Result *r, struct row **ret_row) {
+	struct session *session = session_find(state, r->session);
+	struct result *result;
+
+	if (!session || !restore_status_is_stored(r->status) || r->slot >= LIMIT_SLOTS || r->sequence == 0)
+		return -EBADMSG;
+	if (r->sequence < session->floor ? !r->parked : r->sequence - session->floor >= LIMIT_SEQUENCE_WINDOW)
+		return -EBADMSG;
+	if (r->parked && session->n_parked == LIMIT_PARKED_PER_SESSION)
+		return -EBADMSG;
+	if ((r->status == LOCKD_QUEUED) != (seat_find(session, r->sequence) != NULL))
+		return -EBADMSG;
+
+	result = memory_new(sizeof(*result));
+	result->session = session;
+	result->sequence = r->sequence;
+	result->digest = r->digest;
+	result->status = (int)r->status;
+	result->token = r->token;
+	result->revision = r->revision;
+	result->slot = (uint16_t)r->slot;
+	if (!result_insert(result)) {
+		free(result);
+		return -EBADMSG;
+	}
+	parking_mark(state, result, r->parked);
+	*ret_row = &result->row;
+	return restore_placed(state, STATE_RESULT, id, &result->row, result->slot);
+}
+
+static int restore_row(struct state *state, state_row_id id, const Record__Record *record, struct row **ret_row) {
+	const ProtobufCMessage *body = (const ProtobufCMessage *)record->slot;
+
+	if (record->row_case == RECORD__RECORD__ROW__NOT_SET)
+		return -EBADMSG;
+	if (record->base.n_unknown_fields > 0 || body->n_unknown_fields > 0)
+		return -EBADMSG;
+	switch (record->row_case) {
+	case RECORD__RECORD__ROW_SLOT: return restore_counter(state, id, record->slot, ret_row);
+	case RECORD__RECORD__ROW_SESSION: return restore_session(state, id, record->session, ret_row);
+	case RECORD__RECORD__ROW_LOCK: return restore_lock(state, id, record->lock, ret_row);
+	case RECORD__RECORD__ROW_SEAT: return restore_seat(state, id, record->seat, ret_row);
+	case RECORD__RECORD__ROW_RESULT: return restore_result(state, id, record->result, ret_row);
+	case RECORD__RECORD__ROW_SHARE: return restore_share(state, id, record->share, ret_row);
+	case RECORD__RECORD__ROW_REST: return restore_rest(state, id, record->rest, ret_row);
+	case RECORD__RECORD__ROW_RULE: return restore_rule(state, STATE_RULE, id, record->rule, ret_row);
+	case RECORD__RECORD__ROW_MOVES: return restore_moves(state, id, record->moves, ret_row);
+	case RECORD__RECORD__ROW_PARCEL: return restore_parcel(state, id, record->parcel, ret_row);
+	case RECORD__RECORD__ROW_ADDED: return restore_added(state, id, record->added, ret_row);
+	case RECORD__RECORD__ROW_RECOVERY: return recovery_restore(state, id, record->recovery, ret_row);
+	case RECORD__RECORD__ROW_GROUP: return restore_group(state, id, record->group, ret_row);
+	case RECORD__RECORD__ROW_STAGED_RULE:
+		return restore_rule(state, STATE_STAGED_RULE, id, record->staged_rule, ret_row);
+	case RECORD__RECORD__ROW_TERMINATION: return restore_termination(state, id, record->termination, ret_row);
+	default: return -EBADMSG;
+	}
+}
+
+static const Record__Timer *restore_find_timer(const Record__Record *record) {
+	switch (record->row_case) {
+	case RECORD__RECORD__ROW_SESSION: return record->session->timer;
+	case RECORD__RECORD__ROW_SEAT: return record->seat->timer;
+	case RECORD__RECORD__ROW_SHARE: return record->share->timer;
+	case RECORD__RECORD__ROW_REST: return record->rest->timer;
+	default: return NULL;
+	}
+}
+
+int restore_record(struct state *state, state_row_id id, const Record__Record *record, struct row **ret_row) {
+	const Record__Timer *timer = restore_find_timer(record);
+	int r = restore_row(state, id, record, ret_row);
+
+	return r == 0 && timer && !timer_restore(state, *ret_row, timer) ? -EBADMSG : r;
+}
+
+int state_restore(struct state *state, state_row_id id, const void *record, size_t n, state_row_id *ret_id) {
+	Record__Record *decoded;
+	struct row *row;
+	int r;
+
+	assert(state->index == 0);
+	r = arena_reset(&state->arena, n);
+	if (r < 0)
+		memory_exhausted();
+	decoded = record__record__unpack(&state->arena.allocator, n, record);
+	if (!decoded)
+		return -EBADMSG;
+	r = restore_record(state, id, decoded, &row);
+	if (r < 0)
+		return r;
+	*ret_id = row->id;
+	return 0;
+}
+
+/* A request takes its locks in the order of their names: all that it holds stands before the one that it waits for. */
+static bool restore_is_ahead(const struct seat *seat) {
+	struct grant *grant = grant_find(seat->session, seat->sequence);
+
+	if (!seat->claim)
+		return !grant;
+	while (grant && text_compare(lock_name(grant_lock(grant)), lock_name(seat->lock)) < 0)
+		grant = grant_next(grant);
+	return !grant;
+}
+
+/* Its rows contradict each other where nobody holds a lock that somebody waits for, where a request for a lock has a
+ * seat and the lock, and where nobody may change the rules. */
+bool restore_is_whole(const struct state *state) {
+	struct session *session;
+	struct seat *seat;
+	struct lock *lock;
+
+	RB_FOREACH (session, session_ids, (struct session_ids *)&state->sessions)
+		if (session_is_named_lease(session) && !named_lease_is_whole(session))
+			return false;
+	RB_FOREACH (seat, seat_all, (struct seat_all *)&state->seats) {
+		if (!result_find(seat->session, seat->sequence) || !restore_is_ahead(seat))
+			return false;
+	}
+	RB_FOREACH (lock, lock_names, (struct lock_names *)&state->locks)
+		if (lock->crowded && lock->crowd.n == 0 && !lock->crowd.rest && !state->grants_suspended)
+			return false;
+	return rules_have_administrator(&state->rules) && parcels_are_whole(state);
+}
+
+int state_restored(struct state *state, const struct state_cut *cut) {
+	struct state_hash hash;
+	uint64_t rows = 0;
+
+	assert(state->index == 0);
+	assert(cut->machine_version >= 1);
+	assert(cut->machine_version <= state->config.machine_version_max);
+	if (!restore_is_whole(state))
+		return -EBADMSG;
+	for (int kind = STATE_SLOT; kind < STATE_ROW_KINDS; kind++)
+		rows += state->tables[kind].n_rows;
+	hash = state_get_hash(state);
+	if (rows != cut->rows || hash.low != cut->hash.low || hash.high != cut->hash.high)
+		return -EBADMSG;
+
+	row_restored(state);
+	lock_find_unsettled(state);
+	state->index = cut->index;
+	state->term = cut->term;
+	state->version = cut->machine_version;
+	history_begin(&state->history, cut->index << 16 | 0xffff);
+	return 0;
+}

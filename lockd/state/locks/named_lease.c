@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Leases by name (docs/adr/0032-leases-by-name.md). A lease is a session with exactly one request, and it ends when
+ * that request neither holds nor waits. It is stored like a migrated session, so it moves with the slot of its lock and
+ * leaves nothing behind. Clients address it through the lock, never by its session ID. */
+#include "lockd/state/alloc/memory.h"
+#include "lockd/state/machine.h"
+
+#include <lockd/status.h>
+
+enum { LEASE_SEQUENCE = 1 };
+
+static Command__Guest named_lease_key(const Command__Lease *lease) {
+	Command__Guest key = COMMAND__GUEST__INIT;
+
+	key.slot = slot_of_name(lease->name.data, lease->name.len);
+	key.stay = NAMED_LEASE_GENERATION;
+	return key;
+}
+
+/* Finds the lease by its nonce, or by its fencing token if the command has no nonce. */
+struct session *named_lease_find(const struct state *state, const Command__Lease *lease) {
+	const struct lock *lock;
+	const struct grant *grant;
+
+	if (lease->nonce.len == LIMIT_NONCE_BYTES) {
+		Command__Guest key = named_lease_key(lease);
+
+		return guest_find(state, lease->nonce.data, &key);
+	}
+	lock = lock_find(state, text_of(lease->name));
+	grant = lock ? lock_leader(lock) : NULL;
+	return grant && grant->token == lease->token && session_is_named_lease(grant->holder) ? grant->holder : NULL;
+}
+
+bool named_lease_is_whole(const struct session *session) {
+	return session->n_held + session->n_waiting == 1 && result_find(session, LEASE_SEQUENCE) && !session->heir &&
+	       (grant_find(session, LEASE_SEQUENCE) || seat_find(session, LEASE_SEQUENCE));
+}
+
+static bool named_lease_is_for(const struct session *session, ProtobufCBinaryData name) {
+	const struct grant *grant = grant_find(session, LEASE_SEQUENCE);
+	const struct lock *lock = grant ? grant_lock(grant) : seat_find(session, LEASE_SEQUENCE)->lock;
+
+	return text_compare(lock_name(lock), text_of(name)) == 0;
+}
+
+/* Group 1 records the longest TTL, because the waiting period after a recovery must outlast leases of lost groups. */
+static void named_lease_declare(struct state *state, uint32_t ttl_ms) {
+	if (state->config.group == 1 && ttl_ms > state->group.values.longest_lease_ms)
+		group_change(state)->longest_lease_ms = ttl_ms;
+}
+
+/* The caller is about to learn of the grant, so the full TTL and the lock-delay apply from now on. */
+static void named_lease_deliver(struct state *state, struct session *session, uint32_t ttl_ms) {
+	if (session->n_held == 0 || session->evicted || session->n_seized > 0 ||
+	    (!session->undelivered && ttl_ms <= session->ttl_ms))
+		return;
+	row_change(state, &session->row);
+	session->undelivered = false;
+	if (ttl_ms > session->ttl_ms)
+		session->ttl_ms = ttl_ms;
+}
+
+/* The leader restarts the session's timer when it sees this answer. */
+static void named_lease_renew(struct state *state, struct session *session, uint32_t ttl_ms) {
+	named_lease_deliver(state, session, ttl_ms);
+	timer_update(state, &session->row); /* stops the timer that a slot import has started */
+	outcome_answer_result(state, result_find(session, LEASE_SEQUENCE));
+}
+
+static void named_lease_open(struct state *state, struct state_text principal, const Command__Lease *lease) {
+	Command__Guest key = named_lease_key(lease);
+	Command__Open open = COMMAND__OPEN__INIT;
+	Command__Part part = COMMAND__PART__INIT, *parts[] = {&part};
+	Command__Take take = COMMAND__TAKE__INIT;
+	struct session *session;
+
+	open.nonce = lease->nonce;
+	open.ttl_ms = lease->queue_ttl_ms;
+	open.owner = lease->owner;
+	open.host = lease->host;
+	open.label = lease->label;
+	open.guest = &key;
+	session = session_open_new(state, principal, &open);
+	if (!session) {
+		outcome_answer(state, 0, 0, LOCKD_LIMIT, state->revision);
+		return;
+	}
+	row_change(state, &session->row);
+	session->undelivered = true;
+	outcome_session(state, STATE_OPENED, session);
+
+	part.name = lease->name;
+	take.n_parts = 1;
+	take.parts = parts;
+	take.wait_ms = lease->wait ? STATE_WAIT_FOREVER : 0;
+	take.value = lease->value;
+	take.delay_ms = lease->delay_ms;
+	take.hold_ms = lease->hold_ms;
+	take.decline_rest = lease->decline_rest;
+	take_run(state, session, LEASE_SEQUENCE, RESULT_DIGEST_ANY, &take);
+	named_lease_deliver(state, session, lease->ttl_ms);
+	named_lease_note_end(state, session);
+}
+
+static void named_lease_release(struct state *state, struct session *session, uint32_t rest_ms) {
+	outcome_answer(state, session->id, 0, LOCKD_OK, state->revision);
+	lock_let_go_all(state, session, LEASE_SEQUENCE, rest_ms);
+	session_end_now(state, session);
+}
+
+/* The caller has validated the command and checked the permissions and the slot. */
+void named_lease_apply(struct state *state, struct state_text principal, const Command__Lease *lease) {
+	struct session *session = named_lease_find(state, lease);
+
+	if (lease->action == COMMAND__LEASE__ACTION__ACQUIRE || lease->action == COMMAND__LEASE__ACTION__DECLARE)
+		named_lease_declare(state, lease->ttl_ms);
+	if (lease->action == COMMAND__LEASE__ACTION__DECLARE)
+		outcome_answer(state, 0, 0, LOCKD_OK, state->revision);
+	else if (!session && lease->action == COMMAND__LEASE__ACTION__ACQUIRE)
+		named_lease_open(state, principal, lease);
+	else if (!session)
+		outcome_answer(state, 0, 0, LOCKD_NOT_HOLDER, state->revision);
+	else if (!named_lease_is_for(session, lease->name))
+		outcome_answer(state, 0, 0, LOCKD_MISMATCH, state->revision);
+	else if (lease->action == COMMAND__LEASE__ACTION__RELEASE)
+		named_lease_release(state, session, lease->rest_ms);
+	else
+		named_lease_renew(state, session, lease->action == COMMAND__LEASE__ACTION__ACQUIRE ? lease->ttl_ms : 0);
+}
+
+/* Notes that the lease's request may be over. Callers still use the session, so it ends after the command. */
+void named_lease_note_end(struct state *state, const struct session *session) {
+	if (state->n_ending_leases == state->ending_leases_max) {
+		state->ending_leases_max = state->ending_leases_max ? 2 * state->ending_leases_max : 16;
+		state->ending_leases =
+			memory_grow(state->ending_leases, state->ending_leases_max * sizeof(*state->ending_leases));
+	}
+	state->ending_leases[state->n_ending_leases++] = session->id;
+}
+
+void named_leases_end(struct state *state) {
+	for (size_t i = 0; i < state->n_ending_leases; i++) {
+		struct session *session = session_find(state, state->ending_leases[i]);
+
+		if (session && session->n_held == 0 && session->n_waiting == 0)
+			session_end_now(state, session);
+	}
+	state->n_ending_leases = 0;
+}
+
+/* After a forced recovery, a lease on record may have had a successor whose grant was lost. It must not be renewed. */
+void named_leases_revoke(struct state *state) {
+	struct session *session;
+
+	RB_FOREACH (session, session_ids, &state->sessions)
+		if (session_is_named_lease(session))
+			termination_end_session(state, session, false);
+}

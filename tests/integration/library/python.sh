@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# python.sh BUILD SOURCE: runs the Python package's tests, and every example program in docs/PYTHON.md, against one
+# node.
+. "$(dirname "$0")/../harness/topology_setup.bash"
+source=$2
+setup_begin "$1" 1
+node_start 1
+cluster_wait_leader 20 >/dev/null || fail "no leader"
+eventually 20 "$bin/cli/lockctl" rule set anybody all && "$bin/cli/lockctl" rule set anybody admin hidden/ || fail "no rules"
+export LOCKD_NODE_PID=${node_pid[1]} LD_LIBRARY_PATH=$bin/client-lib PYTHONPATH=$source/python PYTHONDONTWRITEBYTECODE=1
+export LOCKCTL=$bin/cli/lockctl
+
+timeout -s ABRT 360 python3 -X dev -m unittest discover -s "$source/tests/python" >"$folder/out" 2>&1 || fail "$(cat "$folder/out")"
+grep -o 'skipped: .*' "$folder/out" || true
+
+awk -v out="$folder/shown" '/^```$/ {on = 0} on {print > (out n ".py")} /^```python$/ {on = 1; n++}' "$source/docs/PYTHON.md"
+[ -s "$folder/shown1.py" ] || fail "docs/PYTHON.md shows no programs"
+for program in "$folder"/shown*.py; do
+	expect_exit 0 timeout 30 python3 -W always "$program"
+	[ ! -s "$folder/err" ] || fail "$(cat "$program" "$folder/err")"
+done
+setup_verify

@@ -1,0 +1,102 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# lockctl_lock_options.sh BUILD: checks lockctl with shared locks, semaphores, multi-lock requests, cooldowns, recalls
+# and revocations, and the verbs that report on them.
+. "$(dirname "$0")/../harness/topology_setup.bash"
+setup_begin "$1" 3
+for i in 1 2 3; do node_start $i; done
+cluster_wait_leader 20 >/dev/null || fail "no leader"
+lockctl=$bin/cli/lockctl
+eventually 20 "$lockctl" lock ready --shared -- true || fail "the cluster does not come to know such requests"
+is_held() { "$lockctl" show "$1"; }
+
+# A multi-lock request accepts its names in any order.
+expect_exit 0 "$lockctl" lock b a -- sh -c 'echo "$LOCKD_TOKENS"; test "${LOCKD_TOKENS%%"
+"*}" = "b $LOCKD_TOKEN"'
+expect_text "$folder/out" '^a [0-9]+$'
+expect_exit 64 "$lockctl" lock a make all
+expect_text "$folder/err" 'put -- before the command'
+expect_exit 64 "$lockctl" lock a a -- true
+
+# Shared locks and semaphores.
+"$lockctl" lock shared --shared -- sleep 60 &
+"$lockctl" lock pool --permits 2/3 -- sleep 60 &
+eventually 10 is_held shared && eventually 10 is_held pool || fail "not held"
+expect_exit 0 "$lockctl" lock shared --shared --try -- true
+expect_exit 75 "$lockctl" lock shared --try -- true
+expect_exit 0 "$lockctl" lock pool --permits 1/3 --try -- true
+expect_exit 75 "$lockctl" lock pool --permits 2/3 --try -- true
+expect_exit 64 "$lockctl" lock pool --permits 4/3 -- true
+expect_exit 0 "$lockctl" why pool
+expect_text "$folder/out" '2 of 3 permits'
+
+# With --once-per, the first holder runs the command and starts the cooldown even if it fails. The waiter does not run
+# it.
+"$lockctl" lock nightly --once-per 1h -- sh -c "echo ran >>$folder/ran; sleep 1; exit 3" &
+first=$!
+eventually 10 is_held nightly || fail "nightly is not held"
+"$lockctl" lock nightly --once-per 1h -E 9 -- sh -c "echo ran >>$folder/ran" 2>/dev/null &
+second=$!
+wait $first; [ $? -eq 3 ] || fail "the command's status is lost"
+wait $second; [ $? -eq 9 ] || fail "who waited did not hear that the lock rests"
+[ "$(cat "$folder/ran")" = ran ] || fail "it ran more than once"
+expect_exit 0 "$lockctl" why nightly
+expect_text "$folder/out" 'is in cooldown'
+expect_exit 0 "$lockctl" wake nightly
+expect_exit 1 "$lockctl" wake nightly
+expect_exit 0 "$lockctl" lock nightly --try -- true
+# No cooldown starts if the command cannot be executed or the holder is killed.
+expect_exit 127 "$lockctl" lock nightly --once-per 1h -- /nonexistent
+expect_exit 0 "$lockctl" lock nightly --try -- true
+"$lockctl" lock nightly --once-per 1h --ttl 3s -- sleep 60 &
+eventually 10 is_held nightly || fail "nightly is not held"
+kill -9 $!
+# A lock-delay is the opposite: it starts after the holder is killed, but not after a release.
+expect_exit 0 "$lockctl" lock delayed --delay 1h -- true
+"$lockctl" lock delayed --delay 1h --ttl 3s -- sleep 60 &
+eventually 10 is_held delayed || fail "delayed is not held"
+kill -9 $!
+expect_exit 0 "$lockctl" lock nightly --wait 20s -- true
+eventually 20 sh -c "'$lockctl' why delayed | grep -q 'is in cooldown'" || fail "no delay: $("$lockctl" why delayed)"
+expect_exit 75 "$lockctl" lock delayed --try -- true
+
+# The value of a candidate is visible while it waits.
+"$lockctl" campaign service 10.0.0.1:5432 &
+leader=$!
+eventually 10 is_held service || fail "nobody leads"
+"$lockctl" campaign service 10.0.0.2:5432 &
+standby=$!
+eventually 10 sh -c "'$lockctl' why service | grep -q '1. in the queue: .* 10.0.0.2:5432'" || fail "$("$lockctl" why service)"
+kill $leader $standby
+
+# Recall, revocation, max-hold and session termination.
+for how in recall break "break --now"; do
+	"$lockctl" lock deploy -- sleep 60 2>"$folder/deploy" &
+	eventually 10 is_held deploy || fail "deploy is not held"
+	# shellcheck disable=SC2086 # The variable holds several arguments.
+	expect_exit 0 "$lockctl" $how deploy
+	wait $!; [ $? -eq 79 ] || fail "$how: $(cat "$folder/deploy")"
+	expect_text "$folder/deploy" 'stopping sleep'
+done
+expect_exit 79 "$lockctl" lock deploy --max-hold 300ms -- sleep 60
+expect_exit 1 "$lockctl" recall deploy
+"$lockctl" lock deploy >"$folder/holder" &
+eventually 10 is_held deploy || fail "deploy is not held"
+kill -STOP $!
+expect_exit 0 "$lockctl" session end "$("$lockctl" show deploy --json | jq -r .holder.id)" --now
+expect_exit 0 "$lockctl" lock deploy --try -- true
+kill -9 $!
+
+# History, token checks and watches.
+expect_exit 0 "$lockctl" history deploy --json
+[ "$(jq -r '[.history[].event] | .[0:3] | join(" ")' "$folder/out")" = "released granted broken" ] || fail "$(cat "$folder/out")"
+expect_exit 0 "$lockctl" lock checked -- sh -c "$lockctl check checked \$LOCKD_TOKEN"
+expect_exit 1 "$lockctl" lock checked -- "$lockctl" check checked 1
+"$lockctl" watch seen/ --count 3 >"$folder/seen" &
+watch=$!
+while kill -0 $watch 2>/dev/null; do "$lockctl" lock seen/x -- true; done
+wait $watch || fail "watch failed"
+expect_text "$folder/seen" '^[0-9a-f]+(-[0-9a-f]+)* granted seen/x [0-9]+ '
+expect_exit 0 "$lockctl" watch seen/ --resume "$(awk '$2 == "granted" {print $1; exit}' "$folder/seen")" --count 1
+expect_text "$folder/out" '^[0-9a-f]+(-[0-9a-f]+)* released seen/x '
+setup_verify

@@ -1,0 +1,33 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# cooldown_max_hold.sh BUILD: a cooldown counts the downtime of a restart, and max-hold starts when all names are held.
+# shellcheck source=tests/integration/harness/test.bash
+. "$(dirname "$0")/../harness/test.bash"
+cluster_begin "$1" 1
+lockctl=$bin/cli/lockctl
+node_start 1 --groups 2
+eventually 20 "$lockctl" cluster move a --to 1 || fail "no cluster"
+expect_exit 0 "$lockctl" cluster move z --to 2
+
+left_ms() { "$lockctl" why nightly --json | jq -e '[.. | .rest_left_ms? | numbers][0]'; }
+expect_exit 64 "$lockctl" lock nightly --once-per 720h -- true
+expect_text "$folder/err" 'out of range.*576h'
+began=$(now_ms)
+expect_exit 0 "$lockctl" lock nightly --once-per 1h -- true
+sleep 0.5
+before=$(left_ms) || fail "no cooldown"
+node_kill 1
+sleep 3
+node_start 1 --groups 2
+eventually 20 left_ms || fail "no cooldown after the restart"
+after=$(left_ms)
+[ $((before - after)) -ge 2000 ] || fail "the downtime is not counted: $before ms before, $after ms after"
+[ $((3600000 - after)) -le $(($(now_ms) - began + 20)) ] || fail "the cooldown runs too fast: $after ms are left"
+
+# The request holds `a` for longer than the rule allows while it waits for `z` in the other group.
+expect_exit 0 "$lockctl" rule set anybody all
+expect_exit 0 "$lockctl" rule set anybody all a --max-hold 2s
+expect_exit 0 "$lockctl" lock z --once-per 3s -- true
+expect_exit 79 "$lockctl" lock a z -- sh -c "sleep 0.5; touch '$folder/ran'; exec sleep 30"
+[ -e "$folder/ran" ] || fail "max-hold ran while the request was waiting"
+echo ok

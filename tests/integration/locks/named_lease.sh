@@ -1,0 +1,97 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# named_lease.sh BUILD: checks leases by name, with a separate lockctl process for every step.
+. "$(dirname "$0")/../harness/topology_setup.bash"
+setup_begin "$1" 3
+export LOCKD_ENDPOINTS=$endpoints
+lockctl=$bin/cli/lockctl
+for i in 1 2 3; do node_start $i; done
+cluster_wait_leader 20 >/dev/null || fail "no leader"
+
+has_waiters() { [ "$("$lockctl" show "$1" --json | jq .waiting)" = "$2" ]; }
+is_free() { ! "$lockctl" show "$1" >/dev/null 2>&1; }
+acquire() {
+	expect_exit 0 "$lockctl" lease acquire "$@"
+	token=$(cat "$folder/out")
+}
+eventually 20 "$lockctl" lock first -- true || fail "the cluster does not serve"
+
+# A lease excludes sessions and other leases, carries a value, and survives the loss of the Raft leader.
+acquire deploy 10.0.0.7:80 --ttl 1m
+first=$token
+expect_exit 75 "$lockctl" lock deploy --try -- true
+expect_text "$folder/err" 'held by [^,]*, lease, for '
+for verb in 'show deploy' 'why deploy' 'history deploy' ls 'session ls'; do
+	read -ra words <<<"$verb"
+	expect_exit 0 "$lockctl" "${words[@]}"
+	expect_text "$folder/out" '\blease\b'
+	! grep -E "pid 0|\(lease\)|$(hostname) +0 " "$folder/out" || fail "$verb gives a lease a pid"
+	expect_exit 0 "$lockctl" "${words[@]}" --json
+	expect_text "$folder/out" '"pid": ?0\b'
+done
+expect_exit 75 "$lockctl" lease acquire deploy --try
+expect_exit 3 "$lockctl" lease acquire deploy --wait 200ms -q -E 3
+[ ! -s "$folder/err" ] || fail "-q prints $(cat "$folder/err")"
+has_waiters deploy 0 || fail "a request stays in the queue after its wait has expired"
+expect_exit 0 "$lockctl" leader deploy
+expect_text "$folder/out" 10.0.0.7:80
+expect_exit 70 "$lockctl" resign deploy
+expect_text "$folder/err" "holds a lease by name"
+setup_await_move
+leader=$(cluster_wait_leader 20)
+node_kill "$leader"
+expect_exit 0 "$lockctl" lease renew deploy "$first" --json --timeout 20s
+jq -e --arg token "$first" '.token == $token and .ttl_ms == 60000 and .lease_ms > 30000 and .lease_ms < 60000 and
+	.recalled == false' "$folder/out" >/dev/null || fail "the renewal reports $(cat "$folder/out")"
+node_start "$leader"
+expect_exit 79 "$lockctl" lease renew deploy $((first + 1))
+expect_exit 79 "$lockctl" lease release deploy $((first + 1))
+
+# Leases and sessions share one queue. A waiting lease outlasts its TTL, and an interrupted one leaves the queue.
+"$lockctl" lease acquire deploy --ttl 3s >"$folder/second" &
+second=$!
+eventually 10 has_waiters deploy 1 || fail "the lease does not wait"
+"$lockctl" lock deploy -- printenv LOCKD_TOKEN >"$folder/third" &
+third=$!
+eventually 10 has_waiters deploy 2 || fail "the session does not wait"
+"$lockctl" lease acquire deploy --ttl 1h &
+interrupted=$!
+eventually 10 has_waiters deploy 3 || fail "the second lease does not wait"
+kill $interrupted
+wait $interrupted
+[ $? -eq 143 ] || fail "SIGTERM does not end lease acquire"
+eventually 15 has_waiters deploy 2 || fail "the interrupted request stays in the queue"
+sleep 4
+expect_exit 0 "$lockctl" lease release deploy "$first"
+wait $second || fail "the waiting lease is not granted"
+# The second lease is never renewed, so the session gets the lock after its TTL.
+wait $third || fail "the session is not granted the lock"
+[ "$(cat "$folder/second")" -gt "$first" ] || fail "the token does not increase"
+[ "$(cat "$folder/third")" -gt "$(cat "$folder/second")" ] || fail "the session has overtaken the lease"
+expect_exit 79 "$lockctl" lease renew deploy "$(cat "$folder/second")"
+expect_text "$folder/err" "no lease holds this lock"
+
+expect_exit 64 "$lockctl" lease acquire deploy -- make
+
+# The token of a session's lock is not a lease.
+# shellcheck disable=SC2016 # the command expands the token
+expect_exit 79 "$lockctl" lock native -- sh -c '"$0" lease release native "$LOCKD_TOKEN"' "$lockctl"
+
+# Recall, revocation and cooldown.
+acquire job --ttl 1m
+expect_exit 0 "$lockctl" recall job
+expect_exit 0 "$lockctl" lease renew job "$token"
+expect_text "$folder/err" "has been recalled"
+expect_exit 0 "$lockctl" break job --now
+expect_exit 79 "$lockctl" lease renew job "$token"
+acquire job --ttl 1m
+expect_exit 0 "$lockctl" lease release job "$token" --cooldown 1h
+expect_exit 75 "$lockctl" lease acquire job --try
+expect_text "$folder/err" cooldown
+
+# A token that cannot be printed leaves no lease behind.
+"$lockctl" lease acquire unseen --ttl 1h >/dev/full 2>"$folder/err" && fail "a full output counts as success"
+is_free unseen || fail "the lease stays although its token was not printed"
+no_sessions() { [ "$("$lockctl" session ls --json | jq '[.sessions[] | select(.label == "lease")] | length')" = 0 ]; }
+eventually 5 no_sessions || fail "a lease has outlived its lock: $("$lockctl" session ls)"
+setup_verify

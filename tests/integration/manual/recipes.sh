@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# recipes.sh BUILD SOURCE: runs the commands of each page in docs/recipes against a single node, and checks that the
+# output is as the page describes.
+. "$(dirname "$0")/../harness/doc_commands.bash"
+build=$(realpath "$1") source=$(realpath "$2")
+doc_isolate "$(realpath "$0")" "$build" "$source"
+doc_install "$build"
+
+/usr/local/sbin/lockd 2>lockd.log &
+lockctl lock ready --wait 10s -- true || fail "no cluster"
+ln -s "$source/examples" examples
+
+# follow PAGE: runs the page's commands in order, and writes their output to ./out.
+follow() {
+	doc_commands "$source/docs/recipes/$1.md" >"$1.typed"
+	[ "$(grep -c . "$1.typed")" -ge 3 ] || fail "$1 shows no commands"
+	echo wait >>"$1.typed"
+	timeout 60 bash -e -o pipefail "$1.typed" >out 2>&1 </dev/null || fail "a command of $1 ends with $?"
+	told=" $1"
+}
+# says N PATTERN: exactly N lines of the output must match PATTERN.
+says() {
+	local n
+	n=$(grep -cE -- "$2" out)
+	[ "$n" -eq "$1" ] || fail "$told: $n times instead of $1: $2"
+}
+
+follow nightly
+says 1 '^made on '
+says 1 ' granted '
+says 1 ' woken '
+
+follow active
+says 1 '^first host serves$'
+says 1 '^second host serves$'
+says 3 '10\.0\.0\.1:5432'
+
+follow workers
+says 1 '^convert has 3 of 3 permits taken$'
+says 2 'in the queue'
+says 5 '^end '
+
+follow rolling-restart
+says 3 ' is healthy$'
+[ "$(sed -n 'n;p' out | grep -c healthy)" -eq 3 ] || fail "two hosts at once"
+
+follow fenced-writer
+says 1 '^exit status 79$'
+says 1 '^10$'
+
+follow leader-upgrade
+says 2 '^leading with token '
+[ "$(grep '^leading' out | sort -u | wc -l)" -eq 1 ] || fail "the successor has another token"
+says 1 ' granted '
+
+[ "$(compgen -G "$source/docs/recipes/*.md" | wc -l)" -eq "$((1 + $(compgen -G '*.typed' | wc -l)))" ] || fail "a page was not followed"
+echo ok

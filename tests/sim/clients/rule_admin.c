@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/clients/rule_admin.h"
+
+#include "lockd/state/state.h"
+#include "tests/sim/reference_model/model_rule.h"
+#include "tests/sim/sim.h"
+
+#include <lockd/status.h>
+#include <string.h>
+
+enum { TICK_US = 100000 };
+
+static ProtobufCBinaryData text(const char *bytes) {
+	return (ProtobufCBinaryData){.len = strlen(bytes), .data = (uint8_t *)bytes};
+}
+
+static void ask(struct sim *sim, Record__Rule *rule, bool remove) {
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Command__SetRule set = COMMAND__SET_RULE__INIT;
+
+	request.group = sim->group == SIM_GROUP ? 0 : sim->group;
+	set.rule = rule;
+	set.remove = remove;
+	request.body_case = CLIENT__REQUEST__BODY_SET_RULE;
+	request.set_rule = &set;
+	TRACE("ruler > n%u %s \"%.*s\" %.*s rights=%u", sim->ruler.caller.node, remove ? "remove" : "set",
+	      (int)rule->prefix.len, (const char *)rule->prefix.data, (int)rule->principal.len,
+	      (const char *)rule->principal.data, rule->rights);
+	caller_ask(sim, &sim->ruler.caller, &request);
+}
+
+static uint32_t sometimes(struct prng *prng, uint32_t max) {
+	return prng_chance(prng, 200000) ? (uint32_t)prng_range(prng, 1, max) : 0;
+}
+
+/* Most rules are permissive, because a client that is denied everything exercises no other fault. */
+static void draw(struct sim *sim) {
+	static const char *const prefixes[] = {"", "", "lock-", "lock-0", "lock-1", "lock-2", "lock-3"};
+	static const char *const principals[] = {"anybody", "anybody", "user:*", "user:1", "user:2", "root"};
+	struct prng *prng = &sim->ruler.caller.prng;
+	Record__Rule rule = RECORD__RULE__INIT;
+
+	rule.prefix = text(prefixes[prng_range(prng, 0, sizeof(prefixes) / sizeof(*prefixes) - 1)]);
+	rule.principal = text(principals[prng_range(prng, 0, sizeof(principals) / sizeof(*principals) - 1)]);
+	rule.rights = prng_chance(prng, 700000) ? STATE_MAY_ALL : (uint32_t)prng_range(prng, 0, STATE_MAY_ALL);
+	rule.hold_ms = sometimes(prng, 2000);
+	if (rule.prefix.len == 0) {
+		rule.sessions = sometimes(prng, 4);
+		rule.locks = sometimes(prng, 6);
+		rule.waiters = sometimes(prng, 3);
+	}
+	ask(sim, &rule, prng_chance(prng, 300000));
+}
+
+/* Ranks a rule by how long the administrator needs it while removing all rules. Higher ranks are removed later. */
+static int need(const struct model_rule *rule) {
+	if (*rule->prefix)
+		return 0;
+	if (!(rule->rights & STATE_MAY_ADMINISTER))
+		return 1;
+	if (strcmp(rule->principal, "root") == 0)
+		return 4;
+	return strcmp(rule->principal, "anybody") == 0 ? 3 : 2;
+}
+
+/* Removes one rule. The rule that authorises the administrator is removed last. */
+static void clear(struct sim *sim) {
+	const struct model_rules *rules = model_rules(&sim->model);
+	Record__Rule rule = RECORD__RULE__INIT;
+	size_t first = 0;
+
+	for (size_t i = 1; i < rules->n; i++)
+		if (need(&rules->rules[i]) < need(&rules->rules[first]))
+			first = i;
+	rule.prefix = text(rules->rules[first].prefix);
+	rule.principal = text(rules->rules[first].principal);
+	ask(sim, &rule, true);
+}
+
+static void tick(struct sim *sim, void *item) {
+	struct ruler *ruler = &sim->ruler;
+
+	(void)item;
+	/* Before STATE_MACHINE_VERSION_SYNC, an added group has its own copy of the rules, which must be cleared
+	 * too. */
+	while (sim->healed && sim->model.version < STATE_MACHINE_VERSION_SYNC && model_rules(&sim->model)->n == 0 &&
+	       sim->group < plan_groups(&sim->plan))
+		(void)groups_turn_to(sim, sim->group + 1);
+	bool due = sim->healed ? model_rules(&sim->model)->n > 0 : sim->now >= ruler->next;
+	if (due && sim->checker_raft.members.n > 0 && caller_is_ready(sim, &ruler->caller, CALLER_PATIENCE_US)) {
+		if (sim->healed)
+			clear(sim);
+		else
+			draw(sim);
+		ruler->next = sim->now + prng_exponential(&ruler->caller.prng, sim->plan.rules_every);
+	}
+	(void)groups_turn_to(sim, SIM_GROUP);
+	queue_push(&sim->queue, sim->now + TICK_US, tick, NULL);
+}
+
+void ruler_start(struct sim *sim, struct prng prng) {
+	sim->ruler.caller = (struct caller){.id = CALLER_RULER, .prng = prng};
+	if (sim->plan.rules_every)
+		tick(sim, NULL);
+}
+
+void ruler_answered(struct sim *sim, const Client__Reply *reply) {
+	TRACE("ruler < n%u %s", sim->ruler.caller.node, lockd_status_name((int)reply->status));
+	if (reply->status == LOCKD_NOT_LEADER)
+		caller_hang_up(sim, &sim->ruler.caller);
+	if (reply->status == LOCKD_DENIED)
+		verdict_fail(VERDICT_SAFETY, "P15 administrator-shut-out",
+			     "n%u denies a change of rules to the only one who has made any", sim->ruler.caller.node);
+}
+
+bool ruler_is_done(const struct sim *sim) {
+	return model_rules(&sim->model)->n == 0 && !sim->ruler.caller.waiting;
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/reports/totals.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+void totals_add(struct totals *sum, const struct totals *more) {
+#define TOTALS_ADD(name, text) sum->name += more->name;
+	TOTALS_MAP(TOTALS_ADD)
+	TOTALS_MOVE_MAP(TOTALS_ADD)
+	TOTALS_COPIES_MAP(TOTALS_ADD)
+	TOTALS_RECOVERY_MAP(TOTALS_ADD)
+	TOTALS_LIBRARY_MAP(TOTALS_ADD)
+	TOTALS_LEASE_MAP(TOTALS_ADD)
+	TOTALS_STORE_MAP(TOTALS_ADD)
+#undef TOTALS_ADD
+	sum->seeds += more->seeds;
+	sum->seeds_of_groups += more->seeds_of_groups;
+	sum->seeds_of_moves += more->seeds_of_moves;
+	sum->seeds_of_copies += more->seeds_of_copies;
+	sum->seeds_of_recovery += more->seeds_of_recovery;
+	sum->seeds_of_library += more->seeds_of_library;
+	sum->seeds_of_leases += more->seeds_of_leases;
+	sum->virtual_us += more->virtual_us;
+}
+
+void totals_print(const struct totals *totals) {
+#define TOTALS_PRINT(name, text) printf("  %12" PRIu64 "  %s\n", totals->name, text);
+	TOTALS_MAP(TOTALS_PRINT)
+	if (totals->seeds_of_moves) {
+		printf("  of slots that move:\n");
+		TOTALS_MOVE_MAP(TOTALS_PRINT)
+	}
+	if (totals->seeds_of_copies) {
+		printf("  of groups on some of the voters:\n");
+		TOTALS_COPIES_MAP(TOTALS_PRINT)
+	}
+	if (totals->seeds_of_recovery) {
+		printf("  of up to eight groups:\n");
+		TOTALS_RECOVERY_MAP(TOTALS_PRINT)
+	}
+	if (totals->seeds_of_library) {
+		printf("  of programs that use the client library:\n");
+		TOTALS_LIBRARY_MAP(TOTALS_PRINT)
+	}
+	if (totals->seeds_of_leases) {
+		printf("  of leases by name:\n");
+		TOTALS_LEASE_MAP(TOTALS_PRINT)
+	}
+	if (totals->store_boots) {
+		printf("  on the store:\n");
+		TOTALS_STORE_MAP(TOTALS_PRINT)
+	}
+#undef TOTALS_PRINT
+}
+
+const char *totals_find_zero(const struct totals *totals) {
+#define TOTALS_ZERO(name, text)                                                                                        \
+	if (totals->name == 0)                                                                                         \
+		return text;
+	if (totals->seeds_of_leases == totals->seeds) {
+		TOTALS_LEASE_MAP(TOTALS_ZERO)
+		return NULL;
+	}
+	if (totals->seeds_of_library == totals->seeds) {
+		TOTALS_LIBRARY_MAP(TOTALS_ZERO)
+		return NULL;
+	}
+	/* Clusters of several groups leave some faults out. */
+	if (totals->seeds_of_groups < totals->seeds) {
+		TOTALS_MAP(TOTALS_ZERO)
+	}
+	if (totals->seeds_of_recovery == totals->seeds) {
+		TOTALS_RECOVERY_MAP(TOTALS_ZERO)
+	} else if (totals->seeds_of_copies == totals->seeds) {
+		TOTALS_COPIES_MAP(TOTALS_ZERO)
+	} else if (totals->seeds_of_moves == totals->seeds) {
+		TOTALS_MOVE_MAP(TOTALS_ZERO)
+	}
+#undef TOTALS_ZERO
+	return NULL;
+}

@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/unit/node/harness/two_group_cluster.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { TTL_MS = 3600000 };
+
+static const Record__Rule all = {.rights = STATE_MAY_ALL}, see = {.rights = STATE_MAY_SEE};
+
+static void expect_same_rules(size_t count) {
+	for (uint32_t group = 1; group <= 2; group++) {
+		struct state_rule rule;
+		size_t n = 0;
+
+		for (; state_next_rule(state_of(group), n > 0 ? &rule : NULL, &rule); n++)
+			assert_true(state_has_rule(state_of(3 - group), &rule));
+		assert_int_equal(n, count);
+		state_check(state_of(group));
+	}
+}
+
+static bool is_logged(const char *text) {
+	bool found = false;
+
+	for (uint32_t node = 1; node <= 3; node++)
+		found = found || strstr(cluster_node(&cluster, node)->traces, text);
+	return found;
+}
+
+static void test_group_sync__only_the_first_group_changes_rules(void **unused) {
+	(void)unused;
+	two_groups_begin(0);
+	assert_int_equal(set_rule(2, "", all), LOCKD_OK);
+	expect_same_rules(0);
+	assert_int_equal(set_rule(1, "", all), LOCKD_OK);
+	assert_true(reply->propagated);
+	assert_int_equal(set_rule(1, "pay/", see), LOCKD_OK);
+	assert_int_equal(set_rule(2, "pay/", all), LOCKD_OK);
+	expect_same_rules(2);
+	assert_false(is_logged("rule-reconciled"));
+	two_groups_end();
+}
+
+static void test_group_sync__the_reply_waits_for_an_election(void **unused) {
+	int status;
+
+	(void)unused;
+	two_groups_begin(0);
+	assert_int_not_equal(leader_of(1), leader_of(2));
+	cluster_node(&cluster, leader_of(2))->cut = true;
+	assert_int_equal(set_rule(1, "", all), -1);
+	for (int i = 0; (status = poll_reply()) < 0 && i < 500; i++)
+		cluster_advance(&cluster, 10 * CLUSTER_MS);
+	assert_int_equal(status, LOCKD_OK);
+	assert_int_not_equal(cluster_leader_of(&cluster, 2), 0);
+	expect_same_rules(1);
+	two_groups_end();
+}
+
+static void test_group_sync__the_upgrade_reconciles_and_logs_differences(void **unused) {
+	(void)unused;
+	two_groups_begin(STATE_MACHINE_VERSION_COPIES);
+	assert_int_equal(set_rule(1, "", all), LOCKD_OK);
+	assert_false(reply->propagated);
+	assert_int_equal(set_rule(2, "", all), LOCKD_OK);
+	assert_int_equal(set_rule(1, "pay/", see), LOCKD_OK);
+	assert_int_equal(set_rule(2, "pay/", all), LOCKD_OK);
+	two_groups_upgrade();
+	expect_same_rules(2);
+	assert_true(is_logged("did=removed prefix=\"pay/\" principal=\"anybody\" rights=see,lock,break,admin"));
+	assert_true(is_logged("did=added prefix=\"pay/\" principal=\"anybody\" rights=see"));
+	assert_false(is_logged("did=added prefix=\"\""));
+	two_groups_end();
+
+	two_groups_begin(STATE_MACHINE_VERSION_COPIES);
+	assert_int_equal(set_rule(2, "", all), LOCKD_OK);
+	two_groups_upgrade();
+	expect_same_rules(0);
+	two_groups_end();
+}
+
+static void test_group_sync__copies_more_rules_than_fit_into_an_entry(void **unused) {
+	char prefix[LIMIT_NAME_BYTES_MAX + 1];
+
+	(void)unused;
+	two_groups_begin(STATE_MACHINE_VERSION_COPIES);
+	assert_int_equal(set_rule(1, "", all), LOCKD_OK);
+	for (int i = 1; i < LIMIT_RULES_MAX; i++) {
+		(void)snprintf(prefix, sizeof prefix, "%0*d", LIMIT_NAME_BYTES_MAX, i);
+		assert_int_equal(set_rule(1, prefix, see), LOCKD_OK);
+	}
+	two_groups_upgrade();
+	expect_same_rules(LIMIT_RULES_MAX);
+	two_groups_end();
+}
+
+/* One lock is held by a sub-session that the client opened, the other by one that a move created. */
+static void begin_with_subsessions(struct test_session *root, struct test_session *unrelated) {
+	struct test_session part;
+
+	two_groups_begin(0);
+	assert_int_equal(open_session(1, TTL_MS, 0, root), LOCKD_OK);
+	assert_int_equal(open_session(2, TTL_MS, root->id, &part), LOCKD_OK);
+	assert_int_equal(open_session(2, TTL_MS, 0, unrelated), LOCKD_OK);
+	assert_int_equal(acquire(root, name_in(1, 0), NULL, (Command__Take){0}), LOCKD_OK);
+	assert_int_equal(acquire(&part, name_in(2, 0), NULL, (Command__Take){0}), LOCKD_OK);
+	move(name_in(1, 0));
+	assert_int_equal(state_get_counts(state_of(2)).locks, 2);
+}
+
+static void test_group_sync__a_session_ends_in_every_group(void **unused) {
+	struct test_session root, unrelated, late;
+
+	(void)unused;
+	begin_with_subsessions(&root, &unrelated);
+	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__END, "", root.id), LOCKD_OK);
+	assert_int_equal(state_get_counts(state_of(2)).locks, 0);
+	assert_int_equal(open_session(2, TTL_MS, root.id, &late), LOCKD_OK);
+	assert_int_equal(state_get_counts(state_of(2)).sessions, 1);
+	cluster_advance(&cluster, SECOND);
+	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__END, "", root.id), LOCKD_SESSION_EXPIRED);
+	two_groups_end();
+}
+
+static void test_group_sync__subsessions_that_outlived_their_session_can_be_ended(void **unused) {
+	struct test_session root, unrelated;
+
+	(void)unused;
+	begin_with_subsessions(&root, &unrelated);
+	detach(&root);
+	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__END, "", root.id), LOCKD_OK);
+	assert_int_equal(state_get_counts(state_of(2)).locks, 0);
+	two_groups_end();
+}
+
+/* The name belongs to another group, and must be ignored. */
+static void test_group_sync__an_eviction_blocks_renewal_in_every_group(void **unused) {
+	struct test_session root, unrelated;
+	struct state_session session = {0};
+
+	(void)unused;
+	begin_with_subsessions(&root, &unrelated);
+	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__EVICT, name_in(2, 0), root.id), LOCKD_OK);
+	assert_int_equal(state_get_counts(state_of(2)).locks, 2);
+	while (state_next_session(state_of(2), session.id, &session))
+		assert_int_equal(session.renewable, session.id == unrelated.id);
+	two_groups_end();
+}
+
+static void test_group_sync__old_terminations_are_forgotten(void **unused) {
+	struct test_session root, unrelated;
+
+	(void)unused;
+	begin_with_subsessions(&root, &unrelated);
+	for (uint64_t id = 1; id <= LIMIT_TERMINATIONS_KEPT + 1; id++)
+		assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__END, "", id), LOCKD_SESSION_EXPIRED);
+	two_groups_upgrade();
+	assert_int_equal(admin_operation(1, COMMAND__ORDER__KIND__END, "", root.id), LOCKD_OK);
+	assert_int_equal(state_get_counts(state_of(2)).locks, 0);
+	two_groups_end();
+}
+
+static void test_group_sync__a_session_counts_once_towards_the_limit(void **unused) {
+	struct test_session root, unrelated;
+
+	(void)unused;
+	begin_with_subsessions(&root, &unrelated);
+	assert_int_equal(set_rule(1, "", (Record__Rule){.rights = STATE_MAY_ALL, .sessions = 2}), LOCKD_OK);
+	move(name_in(1, 0));
+	move(name_in(2, 0));
+	assert_int_equal(open_session(1, TTL_MS, 0, &unrelated), LOCKD_OK);
+	assert_int_equal(open_session(1, TTL_MS, 0, &unrelated), LOCKD_LIMIT);
+	two_groups_end();
+}
+
+static uint32_t version_on(uint32_t node, uint32_t group) {
+	return state_get_version(node_state(cluster_node(&cluster, node)->node, group)).current;
+}
+
+static int entrust_with_confirmation(struct test_session *session) {
+	static uint8_t digest[32];
+	Command__Entrust body = COMMAND__ENTRUST__INIT;
+
+	body.digest = (ProtobufCBinaryData){sizeof digest, digest};
+	body.linger_ms = LIMIT_TTL_MS_MIN;
+	body.confirm = true;
+	return send_in_session(session,
+			       &(Client__Request){.body_case = CLIENT__REQUEST__BODY_ENTRUST, .entrust = &body});
+}
+
+/* A client that found a feature in group 1 must not be told that the cluster lacks it. */
+static void test_group_sync__a_group_that_upgrades_later_is_busy(void **unused) {
+	struct test_session root, part;
+	uint32_t first, second;
+
+	(void)unused;
+	two_groups_begin(STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER - 1);
+	assert_int_equal(open_session(1, TTL_MS, 0, &root), LOCKD_OK);
+	assert_int_equal(open_session(2, TTL_MS, root.id, &part), LOCKD_OK);
+	assert_int_equal(entrust_with_confirmation(&part), LOCKD_TOO_OLD);
+
+	cluster.config.machine_version_max = 0;
+	/* Node 3 restarts last and is still old, so it leads no group. */
+	cluster_node(&cluster, 3)->machine_version_max = STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER - 1;
+	for (uint32_t node = 1; node <= 3; node++) {
+		cluster_restart(&cluster, node);
+		cluster_advance(&cluster, 10 * SECOND);
+	}
+	first = leader_of(1);
+	second = leader_of(2);
+	assert_true(first != second && first != 3 && second != 3);
+
+	/* Group 1 raises its version while the leader of group 2 is paused. Slow disks then delay group 2. */
+	cluster_node(&cluster, second)->paused = true;
+	cluster_node(&cluster, 3)->machine_version_max = 0;
+	cluster_restart(&cluster, 3);
+	for (int i = 0; i < 100 && version_on(first, 1) < STATE_MACHINE_VERSION_MAX; i++)
+		cluster_advance(&cluster, CLUSTER_MS);
+	cluster_node(&cluster, first)->hold_saves = cluster_node(&cluster, 3)->hold_saves = true;
+	cluster_node(&cluster, second)->paused = false;
+	cluster_advance(&cluster, 60 * CLUSTER_MS);
+	assert_true(version_on(second, 2) < version_on(second, 1));
+	assert_int_equal(entrust_with_confirmation(&part), LOCKD_BUSY);
+
+	cluster_node(&cluster, first)->hold_saves = cluster_node(&cluster, 3)->hold_saves = false;
+	cluster_advance(&cluster, 3 * SECOND);
+	assert_int_equal(entrust_with_confirmation(&part), LOCKD_OK);
+	two_groups_end();
+}
+
+int main(void) {
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_group_sync__only_the_first_group_changes_rules),
+		cmocka_unit_test(test_group_sync__the_reply_waits_for_an_election),
+		cmocka_unit_test(test_group_sync__the_upgrade_reconciles_and_logs_differences),
+		cmocka_unit_test(test_group_sync__copies_more_rules_than_fit_into_an_entry),
+		cmocka_unit_test(test_group_sync__a_session_ends_in_every_group),
+		cmocka_unit_test(test_group_sync__subsessions_that_outlived_their_session_can_be_ended),
+		cmocka_unit_test(test_group_sync__an_eviction_blocks_renewal_in_every_group),
+		cmocka_unit_test(test_group_sync__old_terminations_are_forgotten),
+		cmocka_unit_test(test_group_sync__a_session_counts_once_towards_the_limit),
+		cmocka_unit_test(test_group_sync__a_group_that_upgrades_later_is_busy),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
