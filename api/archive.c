@@ -165,7 +165,8 @@ static int take_run(struct archive *archive, const uint8_t *bytes, size_t n) {
 				return 0;
 			archive->record_left = bytes_get_u32(archive->piece);
 			if (archive->record_left == 0 || ++archive->n_rows > archive->lead.rows)
-				return refuse(archive, "the rows do not match the declared count or size");
+				return refuse(archive,
+					      "a group's data does not match the row count or size in its header");
 			continue;
 		}
 		archive->record_left -= (uint32_t)take;
@@ -177,7 +178,7 @@ static int take_run(struct archive *archive, const uint8_t *bytes, size_t n) {
 
 static int end_run(struct archive *archive) {
 	if (archive->record_left > 0 || archive->n_piece > 0 || archive->n_rows != archive->lead.rows)
-		return refuse(archive, "the rows do not match the declared count or size");
+		return refuse(archive, "a group's data does not match the row count or size in its header");
 	archive->stage = ARCHIVE_DIGEST;
 	return 0;
 }

@@ -135,7 +135,7 @@ static int add_list(const struct reading *reading, X509_CRL *list, struct tls_id
 	if (!signer)
 		return fail(reading,
 			    "%s: a certificate revocation list was not signed by a CA in %s; add the certificate of "
-			    "its CA to that file, or remove the list",
+			    "the list's issuer to the CA file, or remove the list",
 			    path, reading->files->ca);
 	if (!trust_add_crl(&identity->trust, list, signer))
 		return fail(reading, "%s: out of memory", path);

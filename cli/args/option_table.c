@@ -31,10 +31,12 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_RESUME] = {"resume", 0, "CURSOR",
 			   "resume after the event with this cursor\n"
 			   "(default: print new events only)"},
-	[OPTION_NOW] = {"now", 0, NULL, "do not wait for a release or for lease expiry"},
+	[OPTION_NOW] = {"now", 0, NULL,
+			"take effect immediately, without waiting for the holder to release the lock or for its "
+			"lease to expire"},
 	[OPTION_LIMIT] = {"limit", 0, "LIST",
 			  "limits per principal: sessions=N,locks=N,waiters=N\n"
-			  "(locks counts both held and awaited locks; lock and waiter limits apply per Raft group)"},
+			  "(locks=N counts both held and awaited locks; lock and waiter limits apply per Raft group)"},
 	[OPTION_LEARNER] = {"learner", 0, NULL, "add the node as a non-voting member"},
 	[OPTION_PRIORITY] = {"priority", 0, "N", "leadership priority, 0 to 255 (default 0)"},
 	[OPTION_PEER_ADDRESS] = {"peer-address", 0, "HOST:PORT",

@@ -115,9 +115,9 @@ static void check_quorum(const struct lockd_node_list *list, const struct lockd_
 	if (summary->groups[0].leader != 0)
 		return;
 	if (summary->voters == 0)
-		add_problem(
-			summary, PROBLEM_NO_LEADER, 0,
-			"no responding node belongs to a cluster; start all nodes in the peer lines, or check the endpoints");
+		add_problem(summary, PROBLEM_NO_LEADER, 0,
+			    "no responding node belongs to a cluster; start every node that has a peer line in "
+			    "lockd.conf, or check the endpoints");
 	else if (summary->voters_up <= summary->voters / 2)
 		add_problem(summary, PROBLEM_NO_LEADER, 0,
 			    "no quorum: %" PRIu32 " of %" PRIu32

@@ -33,10 +33,11 @@ static const struct {
 				       "upgrade its liblockd, or retry after it releases the lock"},
 	[LOCKD_HINDERED_BY_REQUEST] =
 		{"request",
-		 "the slot has an active multi-lock request that was made while the cluster had only one group, or a "
-		 "session handover is in progress; retry after the request or the handover has ended"},
+		 "a session handover is in progress, or the slot has an active multi-lock request that was made "
+		 "while the cluster had only one group; retry after the handover or the request has ended"},
 	[LOCKD_HINDERED_BY_SIZE] =
-		{"size", "the slot exceeds 32,768 rows or 16 MiB; leave it in its group, or use more than one {tag}"},
+		{"size", "the slot exceeds 32,768 rows or 16 MiB; leave it in its group, or, if many lock names "
+			 "share one {tag}, spread them over several tags"},
 	[LOCKD_HINDERED_BY_TARGET] =
 		{"target", "the target group is full; choose another group, or add one with 'lockctl cluster grow'"},
 	[LOCKD_HINDERED_BY_QUORUM] = {"quorum", "the source or target group has no quorum; "

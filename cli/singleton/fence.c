@@ -35,7 +35,7 @@ void fence(struct runtime *runtime) {
 			cgroup_kill(state->cgroup);
 		systemd_close(&systemd);
 		state->phase = PHASE_ENDED;
-		report("singleton: killed %s, because this host cannot keep its lock", runtime->unit);
+		report("singleton: killed %s, because this host cannot keep the service's lock", runtime->unit);
 	}
 	runtime_remove_environment(runtime);
 }

@@ -76,7 +76,8 @@ static int64_t check_lease(struct holder *holder) {
 	while (lease_look(lease, &wake_ms) != LADDER_NONE)
 		continue;
 	if (!lease->ladder.stopping && (state->killed || !watchdog_is_alive(&holder->watchdog))) {
-		report("singleton: %s: the watchdog has ended: stopping %s", lease->name, lease->command);
+		report("singleton: %s: the watchdog process that enforces the lease has exited: stopping %s",
+		       lease->name, lease->command);
 		ladder_stop(&lease->ladder, now_ms, &wake_ms);
 	}
 	if (lease->held && lockd_hold_recall(lease->held) == LOCKD_TAKEN)
@@ -101,8 +102,8 @@ static void request_start(struct holder *holder) {
 		if (r != -ETIMEDOUT)
 			holder->starts++;
 	} else if (runtime_advance(runtime, PHASE_OFFERED, PHASE_ENDED)) {
-		report("singleton: %s did not start under the lock, so this host releases %s and leaves the queue; check "
-		       "'systemctl status %s', then restart the service",
+		report("singleton: %s did not start after this host acquired the lock %s, so the host releases the "
+		       "lock and does not wait for it again; check 'systemctl status %s', then restart the service",
 		       runtime->unit, runtime->lock, runtime->unit);
 	}
 }

@@ -88,24 +88,25 @@ static void warn_of_overlap(const char *verb, const struct lockd_rule *rule, con
 		return;
 	if (same_prefix && !has_limits && rule->rights != other->rights && (rule->rights & ~other->rights) == 0)
 		report("%s: warning: the rule for %s%s%s does not restrict that principal, because rules only add "
-		       "permissions and the rule for %s grants more; reduce that rule, and grant the permissions to "
-		       "the other principals by name",
+		       "permissions and the rule for %s grants more; remove the extra permissions from the broader "
+		       "rule, and grant them by name to the principals that need them",
 		       verb, rule->principal, *prefix ? " under " : "", prefix, other->principal);
 	if (!same_prefix && !has_limits && rule->rights == 0 && other->rights != 0 && !is_anybody(rule) &&
 	    strcmp(rule->principal, other->principal) != 0 && starts_with(other_prefix, prefix, strlen(prefix)))
-		report("%s: warning: %s keeps access under %s through the rule for %s, because only the longest prefix "
-		       "applies; reduce that rule",
+		report("%s: warning: %s keeps access under %s through the rule for %s, because only the rules with "
+		       "the longest matching prefix apply; remove the permissions from that rule",
 		       verb, rule->principal, other_prefix, other->principal);
 	if (strcmp(verb, "rule set") == 0 && !same_prefix && other->hold_ms > 0 && rule->hold_ms == 0 &&
 	    (rule->rights & LOCKD_MAY_LOCK) && starts_with(prefix, other_prefix, strlen(other_prefix)))
-		report("%s: warning: the maximum hold time of the rule on '%s' does not apply under %s for %s, because "
-		       "only the longest prefix counts; repeat --max-hold in the new rule",
+		report("%s: warning: the maximum hold time of the rule on '%s' does not apply under %s for %s, "
+		       "because only the rules with the longest matching prefix apply; repeat --max-hold in the new "
+		       "rule",
 		       verb, other_prefix, prefix, rule->principal);
 	if (same_prefix &&
 	    (is_overridden(rule->sessions, other->sessions) || is_overridden(rule->locks, other->locks) ||
 	     is_overridden(rule->waiters, other->waiters) || is_overridden(rule->hold_ms, other->hold_ms)))
 		report("%s: warning: a --limit or --max-hold for %s%s%s has no effect, because the rule for %s has a "
-		       "higher value and the highest applies; lower or remove the value for %s",
+		       "higher value, and the highest value applies; lower or remove the value for %s",
 		       verb, rule->principal, *prefix ? " under " : "", prefix, other->principal, other->principal);
 }
 
@@ -123,7 +124,8 @@ void rule_advice_warn_of_closed_prefix(const struct lockd_rule *rule, const stru
 		if (strcmp(prefix_of(stored->rules[i]), prefix) == 0)
 			granted |= stored->rules[i]->rights;
 	if (granted == 0 && *prefix && !is_anybody(rule))
-		report("rule set: warning: the rule for %s under %s denies access to every principal, because only the "
-		       "longest prefix applies; add rules with this prefix for the principals that need access",
+		report("rule set: warning: the rule for %s under %s denies access to every principal, because only "
+		       "the rules with the longest matching prefix apply and none of them grants a permission; add "
+		       "rules with this prefix for the principals that need access",
 		       rule->principal, prefix);
 }

@@ -104,12 +104,14 @@ static const char *find_obstacle(const struct properties *service) {
 		       "lease ends; name the service that runs the daemon instead";
 	if ((*property(service, "RootDirectory") || *property(service, "RootImage")) &&
 	    !property_is(service, "RootDirectoryStartOnly", "yes"))
-		return "has its own root directory, in which the lock cannot be checked; set RootDirectoryStartOnly=yes";
+		return "has its own root directory (RootDirectory= or RootImage=), in which lockctl cannot check the "
+		       "lock before the service starts; set RootDirectoryStartOnly=yes";
 	if (property_is(service, "RefuseManualStart", "yes") || property_is(service, "RefuseManualStop", "yes"))
-		return "cannot be started and stopped by its companion unit; remove RefuseManualStart= and "
-		       "RefuseManualStop=";
+		return "refuses manual starts or stops, so the unit that holds its lock could not start and stop it; "
+		       "remove RefuseManualStart= and RefuseManualStop=";
 	if (accepts_gate_status(service))
-		return "would start without the lock, because SuccessExitStatus= lists 199; remove that status";
+		return "would start without the lock, because SuccessExitStatus= lists 199, the exit status that "
+		       "lockctl uses to prevent a start; remove that status";
 	return NULL;
 }
 
@@ -147,12 +149,12 @@ static void warn(const char *unit, const struct properties *service, const struc
 	bool is_job = scheduled || property_is(service, "Type", "oneshot") || arguments->once_per_ms > 0;
 
 	if (scheduled && arguments->once_per_ms == 0)
-		report("singleton: warning: a timer starts %s, so the hosts will run it one after another; to run it on "
-		       "only one host, add --once-per with a little less than the timer's interval",
+		report("singleton: warning: a timer starts %s, so the hosts will run it one after another; to run it "
+		       "on only one host, add --once-per with a duration slightly shorter than the timer's interval",
 		       unit);
 	if (!is_job && property_is(service, "Restart", "no"))
-		report("singleton: warning: %s has Restart=no, so a host on which it crashes does not wait for the lock "
-		       "again; consider Restart=on-failure",
+		report("singleton: warning: %s has Restart=no, so if the service crashes, its host does not wait for "
+		       "the lock again; consider Restart=on-failure",
 		       unit);
 	if (property_is(service, "RemainAfterExit", "yes"))
 		report("singleton: warning: %s has RemainAfterExit=yes, so its host keeps the lock after its processes "

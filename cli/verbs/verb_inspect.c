@@ -163,7 +163,7 @@ int verb_check(const struct arguments *arguments) {
 	if (views && views->views[0]->token != arguments->token) {
 		if (views->views[0]->kept)
 			report("check: %s: cannot check a cached lock, because its client issues tokens locally; "
-			       "compare the token with the highest that the resource has seen",
+			       "compare the token with the highest token that the resource has seen",
 			       name);
 		else
 			report("check: %s: token is not current; the current token is %" PRIu64, name,

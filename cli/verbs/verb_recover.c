@@ -80,6 +80,6 @@ int verb_cluster_recover(const struct arguments *arguments) {
 
 int verb_cluster_resume(const struct arguments *arguments) {
 	return run(arguments, true,
-		   "if a holder from before the recovery is still running, ending the waiting period can give its "
-		   "lock two holders");
+		   "if a client that held a lock before the recovery is still running, ending the waiting period can "
+		   "let a second client hold that lock at the same time");
 }

@@ -103,7 +103,8 @@ static int check_member(struct recovery *recovery, const struct node *node) {
 	}
 	return recovery_fail(
 		recovery->error, EX_DATAERR,
-		"data directory %s is not listed as a member by its cluster: it was copied, or the node was removed",
+		"data directory %s is not in its cluster's member list: the directory was copied, or the node was "
+		"removed",
 		config->data);
 }
 

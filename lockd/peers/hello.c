@@ -293,11 +293,12 @@ static void judge_double(const struct hello *theirs, const struct raft_member *m
 	ret->candidate = theirs->blank && theirs->peer_address[0] != '\0';
 	if (stands_in_place_of(theirs, member))
 		snprintf(ret->text, sizeof ret->text,
-			 "node %u is replacing its corrupt data directory: it rejoins after the old replica has "
-			 "timed out",
+			 "node %u is replacing its corrupt data directory: it rejoins automatically when the leader "
+			 "has registered the new directory",
 			 theirs->node);
 	else
-		snprintf(ret->text, sizeof ret->text, "node %u joined the cluster with a different data directory", theirs->node);
+		snprintf(ret->text, sizeof ret->text,
+			 "node %u has a different data directory than when it joined the cluster", theirs->node);
 }
 
 /* As far as it knows. Who has no vote counts nobody's, so it may hear whoever knows more: what a node that has just

@@ -219,7 +219,8 @@ static void execute(struct loop *loop, const struct node_effects *effects) {
 
 /* The folder is left as it is: if the node that runs is gone one day, this copy may be all there is. */
 static void stop_as_copy(const struct loop *loop) {
-	fatal_stop("reason=\"%s; delete %s here. To add this machine to the cluster, give it a new node ID\"",
+	fatal_stop("reason=\"%s; delete %s on this machine. To add this machine to the cluster, give it a new node "
+		   "ID\"",
 		   loop->peers.accusation, loop->config.data);
 }
 

@@ -653,10 +653,11 @@ int logdb_load(struct logdb *log, const struct logdb_group *group, raft_index ma
 	logdb_begin_load(log, group, place.index);
 	for (;;) {
 		if (mark_index && place.index == mark_index && place.chain != mark_chain) {
-			r = audit_pass(
-				log->audit,
-				logdb_damaged(log, group, mark_index, "differs from the acknowledged entry", error),
-				error);
+			r = audit_pass(log->audit,
+				       logdb_damaged(log, group, mark_index,
+						     "differs from the entry that this node acknowledged at that index",
+						     error),
+				       error);
 			if (r != 0)
 				break;
 		}

@@ -84,7 +84,8 @@ static int store_check_unused(struct store *store, struct store_error *error) {
 
 	if (!logdb_salvage(&store->folder, &log) || (log.boot_count <= 1 && !is_set(&log.incarnation)))
 		return 0;
-	return failure(error, -EBADMSG, "%s is corrupt: it is marked as unused, but raft.db has been used",
+	return failure(error, -EBADMSG,
+		       "%s is corrupt: it records that the node has never started, but raft.db has been used",
 		       store->superblock.path);
 }
 
@@ -176,8 +177,8 @@ static int store_check_age(struct store *store, struct store_error *error) {
 	folder_read_line(&store->folder, old_copy, sentence, sizeof sentence);
 	return failure(error, -ESTALE,
 		       "data directory %s is an outdated copy and must not be used (%s): delete it, run lockctl "
-		       "cluster remove, start the node and run lockctl cluster add. If no other copy exists, delete "
-		       "only %s/%s and run lockd recover",
+		       "cluster remove, start the node and run lockctl cluster add. If no other node has the data, "
+		       "delete only the file %s/%s and run lockd recover",
 		       store->folder.path, sentence, store->folder.path, old_copy);
 }
 

@@ -117,7 +117,8 @@ static void finish_acquire(struct request *request) {
 				  "lockd-web is shutting down; repeat the request through another instance");
 	} else if (call->status == LOCKD_RECALLED) {
 		request_fail_with(request, call->status, NULL,
-				  "the lease of this request was revoked; try again with a new request_id");
+				  "the lease that was granted for this request_id was revoked; try again with a new "
+				  "request_id");
 	} else {
 		request_fail(request, call->status, NULL);
 	}

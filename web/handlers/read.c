@@ -206,7 +206,8 @@ void get_election(struct request *request) {
 	if (expected && !is_led_by(views, expected)) {
 		json_decref(candidates);
 		lockd_views_free(views);
-		request_fail_with(request, LOCKD_NOT_HOLDER, "leader", "the election has no leader with this value");
+		request_fail_with(request, LOCKD_NOT_HOLDER, "leader",
+				  "the election has no leader, or its leader has a different value");
 		return;
 	}
 	if (views && views->views[0]->n_holders > 0) {

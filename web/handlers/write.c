@@ -159,8 +159,8 @@ void post_acquire(struct request *request) {
 	}
 	if (status == LOCKD_MISMATCH)
 		request_fail_with(request, status, "hold",
-				  "the hold key is in use for other names, another mode or other options; "
-				  "release that hold first, or choose another key");
+				  "the key in 'hold' already identifies a hold with different names, mode or "
+				  "options; release that hold first, or choose another key");
 	else
 		request_fail(request, status, NULL);
 	http_session_unpin(session);

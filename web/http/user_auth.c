@@ -115,8 +115,8 @@ static int open_handle(const struct users *users, struct record *record) {
 	}
 	if (entry->name && !entry->cert && has_own_certificate(options))
 		web_log(LOG_LEVEL_WARNING,
-			"user %s has the permissions of lockd-web's own certificate; add the user's certificate "
-			"and key to %s",
+			"user %s has no certificate and therefore has the permissions of lockd-web's own certificate; "
+			"add the user's certificate and key to %s",
 			entry->name, options->user_file);
 	status = lockd_open_with(&access, &record->user.client);
 	if (status == LOCKD_MISUSE) {

@@ -143,7 +143,9 @@ int node_restore_base(struct node *node, uint32_t group, raft_index index, raft_
 
 	checkpoint = replica->boot->have_header ? replica->boot->header.cut.index : 0;
 	if (index > checkpoint)
-		return BOOT_FAIL(node, "the log of group %u begins after entry %llu but its checkpoint ends at %llu",
+		return BOOT_FAIL(node,
+				 "the log of group %u begins after entry %llu but its checkpoint ends at %llu: "
+				 "the entries in between are missing",
 				 group, (unsigned long long)index, (unsigned long long)checkpoint);
 	replica->boot->have_base = true;
 	replica->boot->last = index;
@@ -252,7 +254,7 @@ static int boot_restore_entry(struct replica *replica, const struct node_entry *
 	raft_get_status(replica->raft, &replica->status);
 	replica_make_room(replica);
 	if (raft_restore(replica->raft, &entry) != 0)
-		return BOOT_FAIL(node, "the log of group %u holds more configurations than the limits allow",
+		return BOOT_FAIL(node, "the log of group %u contains too many terms or membership entries",
 				 replica->group);
 	return 0;
 }

@@ -53,7 +53,7 @@ static const char *found_take(struct node *node, const struct node_uuid *incarna
 	if (configuration_unpack(node, incoming->data, incoming->n, &configuration) < 0)
 		return "the configuration cannot be decoded";
 	if (!added && !members_name_us(node, &configuration))
-		return "the member list has a different data directory for this node";
+		return "the member list does not contain this node with its current data directory";
 
 	node->identified = true;
 	node->incarnation = *incarnation;

@@ -131,7 +131,8 @@ static int recover_end_sessions(struct replica *replica) {
 	while (r == 0 && state_next_session(replica->state, left.id, &left))
 		r = recover_disinherit(replica, left.id, term);
 	if (r != 0 || state_get_counts(replica->state).sessions > 0)
-		return RECOVER_FAIL(replica->node, -EBADMSG, "the sessions of the backup cannot be ended");
+		return RECOVER_FAIL(replica->node, -EBADMSG,
+				    "the client sessions stored in the backup cannot be ended");
 	return 0;
 }
 

@@ -139,7 +139,8 @@ static void backup_take_cut(struct backup *backup, const struct node_backup_repo
 	backup->index = report->index;
 	backup->bytes = report->bytes;
 	if (report->bytes > LIMIT_SNAPSHOT_BYTES_MAX) {
-		backup_answer(backup, LOCKD_LIMIT, "the state exceeds the maximum size that can be restored");
+		backup_answer(backup, LOCKD_LIMIT,
+			      "the group's data is too large: a backup of it could not be restored");
 		backup_drop(backup);
 		return;
 	}

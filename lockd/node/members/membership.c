@@ -162,7 +162,8 @@ static bool membership_change(struct replica *replica, const Client__MemberChang
 	if (position >= 0 && membership_is_replaced(replica, &to->core.members[position]))
 		return MEMBERSHIP_FAULT(
 			fault, LOCKD_NOT_READY,
-			"node %u has a different data directory than when it joined: remove it first, then add it",
+			"node %u has a different data directory than when it joined: remove the node first, then add "
+			"it again",
 			change->node);
 	if (position < 0) {
 		if (to->core.n == RAFT_MEMBERS_MAX)
@@ -199,7 +200,8 @@ static bool membership_check(const struct configuration *from, const struct conf
 	if (together > RAFT_MEMBERS_MAX)
 		return MEMBERSHIP_FAULT(
 			fault, LOCKD_LIMIT,
-			"the old and new members total %u, above the limit of %d: split the change in two",
+			"the cluster would have %u members during the change, above the limit of %d: split the change "
+			"in two",
 			together, RAFT_MEMBERS_MAX);
 	return true;
 }
@@ -354,7 +356,9 @@ static bool membership_follows(struct replica *replica, uint32_t node, struct me
 	if (peer.catch_up_rounds - wait->rounds >= MEMBERSHIP_ROUNDS_MAX)
 		return MEMBERSHIP_FAULT(
 			fault, LOCKD_NOT_READY,
-			"node %u is not catching up: the log grows faster than it replicates; it stays a learner", node);
+			"node %u is not catching up: the log grows faster than the node can replicate it; the node "
+			"stays a learner",
+			node);
 	return false;
 }
 

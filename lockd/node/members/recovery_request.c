@@ -111,8 +111,9 @@ int recovery_request_prepare(struct replica *first, const Client__Recover *reque
 		return REFUSE(LOCKD_INVALID, text, n, "group %u has a quorum and needs no recovery", group);
 	if (generation >= LIMIT_RECOVERIES_MAX)
 		return REFUSE(LOCKD_LIMIT, text, n,
-			      "group %u has reached the limit of %d recoveries; use 'lockd recover'", group,
-			      LIMIT_RECOVERIES_MAX);
+			      "group %u has reached the limit of %d recoveries; recover the whole cluster with 'lockd "
+			      "recover'",
+			      group, LIMIT_RECOVERIES_MAX);
 	step->record = turn_alloc(&node->turn, sizeof *step->record);
 	record__recovery__init(step->record);
 	step->record->group = group;

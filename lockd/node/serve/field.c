@@ -148,7 +148,8 @@ static bool field_ms(const char *name, uint32_t ms, struct field_fault *ret) {
 
 static bool field_target(const Client__Request *request, uint64_t target, struct field_fault *ret) {
 	return field_session(request, ret) || field_positive("target", target, ret) ||
-	       (target == request->sequence && FIELD_FAULT(ret, "target: a request cannot refer to itself"));
+	       (target == request->sequence &&
+		FIELD_FAULT(ret, "target: must differ from the request's own sequence number"));
 }
 
 static int field_compare(const ProtobufCBinaryData *a, const ProtobufCBinaryData *b) {
@@ -401,7 +402,7 @@ bool field_find_fault(const Client__Request *request, const struct raft_timing *
 	case CLIENT__REQUEST__BODY_SET_RULE: return field_rule(request->set_rule->rule, ret);
 	case CLIENT__REQUEST__BODY_RULES:
 		return request->rules->after && request->rules->after->principal.len == 0 &&
-		       FIELD_FAULT(ret, "after: must include the principal of a rule");
+		       FIELD_FAULT(ret, "after: the principal must not be empty");
 	case CLIENT__REQUEST__BODY_ACCESS: return field_access(request->access, ret);
 	case CLIENT__REQUEST__BODY_LEASE: return field_lease(request->lease, timing, ret);
 	case CLIENT__REQUEST__BODY_ARRANGE: return field_arrange(request->arrange, ret);

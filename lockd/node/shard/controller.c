@@ -65,8 +65,8 @@ static int controller_grow(struct replica *replica, uint32_t groups, Command__Mo
 
 	if (groups < node->n_replicas)
 		return CONTROLLER_FAULT(ret_fault, LOCKD_INVALID,
-					"the cluster has %zu groups, and groups cannot be removed: move their slots "
-					"away instead",
+					"the cluster has %zu groups, and groups cannot be removed: to empty a group, "
+					"move its slots to other groups",
 					node->n_replicas);
 	r = configuration_read(node, members_latest(&replica->members), members);
 	assert(r == 0);

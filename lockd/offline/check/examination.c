@@ -123,8 +123,8 @@ static void look_at_mark(struct examiner *examiner, size_t position, const struc
 		return;
 	if (twin->state == SUPERBLOCK_VALID) {
 		note(examiner,
-		     "watermark %zu: one sector has no valid checksum; the second copy records that entries up to "
-		     "%llu of group %u were acknowledged",
+		     "one of the two copies of watermark %zu has no valid checksum; the other copy records that "
+		     "entries up to %llu of group %u were acknowledged",
 		     position, (unsigned long long)twin->mark.index, twin->mark.group);
 		return;
 	}
@@ -148,7 +148,8 @@ static void look_at_marks(struct examiner *examiner) {
 			look_at_mark(examiner, i, &pair[0], &pair[1]);
 			look_at_mark(examiner, i, &pair[1], &pair[0]);
 		} else if (pair[0].state != SUPERBLOCK_EMPTY || pair[1].state != SUPERBLOCK_EMPTY) {
-			note(examiner, "watermark %zu belongs to no group and is not empty: it is ignored", i);
+			note(examiner,
+			     "watermark %zu in the superblock is ignored: it contains data but belongs to no group", i);
 		}
 	}
 }
@@ -219,7 +220,8 @@ static void examine_state_wal(struct examiner *examiner) {
 		note(examiner, "state.db-wal has no valid header: changes not yet copied to state.db are lost");
 	else if (wal->damaged)
 		note(examiner,
-		     "frame %llu of %llu in state.db-wal has no valid checksum: the checkpoints after it are lost",
+		     "frame %llu of %llu in state.db-wal has no valid checksum: the checkpoints written after that "
+		     "frame are lost",
 		     (unsigned long long)wal->damaged, (unsigned long long)wal->frames);
 }
 

@@ -381,7 +381,7 @@ static int add_peer(struct parse *parse, const struct key *key, const char *valu
 	}
 	for (uint32_t i = 0; i < config->n_peers; i++) {
 		if (config->peers[i].node == peer.node)
-			return fail_value(parse, key, value, "this id is listed twice");
+			return fail_value(parse, key, value, "this node ID is listed twice");
 		if (strcmp(config->peers[i].peer_address, peer.peer_address) == 0)
 			return fail_value(parse, key, value, "this peer address is listed twice");
 	}

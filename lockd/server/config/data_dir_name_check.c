@@ -59,7 +59,7 @@ const char *config_find_folder_fault(struct parse *parse, const char *name) {
 		return slip;
 	snprintf(parse->advice, sizeof parse->advice,
 		 "%s. An earlier version used this value literally, and a directory of that name contains a node's "
-		 "data: move it to the intended path before the next start",
+		 "data: move that directory to the intended path before the next start",
 		 slip);
 	return parse->advice;
 }
@@ -92,7 +92,7 @@ int config_check_former_folder(struct parse *parse) {
 			"move the other away",
 			data, parse->former, data);
 	return config_fail(parse,
-			   "the node's data is in '%s': an earlier version read the comment on the data line as part "
-			   "of the name. Stop the node and move the directory: mv -T '%s' '%s'",
+			   "the node's data is in '%s': an earlier version read the comment after 'data =' as part of "
+			   "the path. Stop the node and move the directory: mv -T '%s' '%s'",
 			   parse->former, parse->former, data);
 }

@@ -75,6 +75,6 @@ const char *survey_why_not_ready(const struct survey *survey, raft_usec now) {
 	if (raft->leader == 0)
 		return "no leader is known";
 	if (raft->role == RAFT_LEADER && raft->commit < raft->term_start)
-		return "the leader has not committed anything yet";
+		return "the leader has not yet committed an entry in its term";
 	return NULL;
 }

@@ -15,8 +15,9 @@ int address_check_peer_lines(const struct config *config, struct loop_error *err
 		if (!is_peer_address && !address_is_wildcard(peer->client_address))
 			continue;
 		return loop_fail(error,
-				 "the peer line of node %u advertises %s, to which other hosts cannot connect; use the "
-				 "node's IP address or host name there, and set %s to listen on all interfaces",
+				 "the peer line of node %u advertises %s, to which other hosts cannot connect; use "
+				 "the node's IP address or host name in that line; to listen on all interfaces, put "
+				 "the wildcard address in %s",
 				 peer->node, is_peer_address ? peer->peer_address : peer->client_address,
 				 is_peer_address ? "listen-peer" : "listen-client");
 	}
@@ -36,8 +37,8 @@ int address_check_advertised(const struct config *config, const struct node *nod
 		    !address_is_wildcard(member.peer_address))
 			continue;
 		log_warning(
-			"the membership has a wildcard address for this node, to which new nodes cannot connect; run "
-			"'lockctl cluster add %u --peer-address HOST:PORT --client-address HOST:PORT': address=%s",
+			"new nodes cannot connect to this node, because the membership has a wildcard address for it; "
+			"run 'lockctl cluster add %u --peer-address HOST:PORT --client-address HOST:PORT': address=%s",
 			member.node, member.peer_address);
 	}
 	return 0;

@@ -17,9 +17,9 @@ static bool knows_others(const struct config *config) {
 /* NULL: it may be set aside. */
 static const char *why_not(const struct config *config) {
 	if (!knows_others(config))
-		return "the data directory was left unchanged, because no peer is configured to repair it from: "
-		       "restore a backup with `lockd restore`, or, if the cluster has other members, add `peer` "
-		       "lines for them and restart the node";
+		return "the data directory was left unchanged, because no peer is configured from which it could be "
+		       "repaired: restore a backup with `lockd restore`, or, if the cluster has other members, add "
+		       "`peer` lines for them and restart the node";
 	if (!config->repair)
 		return "the data directory was left unchanged because of `repair = no`: start the node with "
 		       "`repair = yes`, or move the directory away, run `lockctl cluster remove` and add the node "

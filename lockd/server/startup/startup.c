@@ -107,8 +107,8 @@ static int check_disk_space(const struct loop *loop, struct loop_error *error) {
 	if (store_has_reserve(loop->store) || !node_is_blank(loop->node))
 		return 0;
 	return loop_fail(error,
-			 "the disk is full: a new node in %s needs %llu MiB for its reserve; free some space, or set a "
-			 "smaller reserve-mib",
+			 "the disk is full: a new node in %s must reserve %llu MiB of disk space; free some space, or "
+			 "set a smaller reserve-mib",
 			 loop->config.data, (unsigned long long)loop->config.reserve_bytes >> 20);
 }
 

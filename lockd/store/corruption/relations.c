@@ -33,8 +33,9 @@ int relations_check_identity(const struct relations *relations, struct store_err
 	if (memcmp(&superblock->uuid, &log->uuid, sizeof log->uuid) != 0)
 		return failure(error, -EBADMSG, "%s belongs to another data directory", path);
 	if (log->boot_count != superblock->boot_count && log->boot_count != superblock->boot_count + 1)
-		return failure(error, -EBADMSG, "%s and %s are from different points in time: their start counts are "
-						"%llu and %llu",
+		return failure(error, -EBADMSG,
+			       "%s and %s are from different points in time: they record %llu and %llu starts of the "
+			       "node",
 			       superblock->path, path, (unsigned long long)superblock->boot_count,
 			       (unsigned long long)log->boot_count);
 	if (log->epoch > superblock->epoch ||
@@ -94,7 +95,8 @@ int relations_check_checkpoint(const struct relations *relations, const struct l
 
 	if (log->base.index > index)
 		return failure(error, -EBADMSG,
-			       "the log of group %u in %s begins after %llu, but the checkpoint in %s ends at %llu",
+			       "the log of group %u in %s begins after %llu, but the checkpoint in %s ends at %llu: "
+			       "the entries in between are missing",
 			       log->group, log_path, (unsigned long long)log->base.index, state_path,
 			       (unsigned long long)index);
 	if (log->last.index < index)

@@ -47,7 +47,8 @@ eventually 20 candidates_are "4 5" || fail "candidates: $($lockctl cluster membe
 is_silent() { $lockctl cluster members --json | jq -e '.members[] | select(.node == 4) | .contact_ms > 1000'; }
 eventually 10 is_silent || fail "node 4 is heard: $($lockctl cluster members)"
 expect_exit 75 $lockctl cluster promote 4
-expect_text "$folder/err" 'node 4 has a different data directory than when it joined: remove it first, then add it'
+expect_text "$folder/err" \
+	'node 4 has a different data directory than when it joined: remove the node first, then add it again'
 expect_exit 0 $lockctl cluster remove 4
 began=$(now_ms)
 expect_exit 0 $lockctl cluster change +4 +5 -1 -2

@@ -61,7 +61,7 @@ wait $node
 wild=(--peer "1 0.0.0.0:${peer_port[1]} 127.0.0.1:${client_port[1]}" --peer '2 127.0.0.1:1 127.0.0.1:2'
 	--listen-peer "127.0.0.1:${peer_port[1]}")
 expect_exit 1 timeout 10 "$lockd" --data "$folder/new" "${wild[@]}"
-expect_text "$folder/err" 'peer line of node 1 advertises 0.0.0.0:.*set listen-peer'
+expect_text "$folder/err" 'peer line of node 1 advertises 0.0.0.0:.*wildcard address in listen-peer'
 "$lockd" --data "$folder/data" "${wild[@]}" --log-format json >"$folder/node1.log" 2>&1 &
 node=$!
 eventually 10 logged '"message":"ready","node":"1"' || fail "an existing node does not start"

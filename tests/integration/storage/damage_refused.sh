@@ -30,7 +30,7 @@ stranger() { # DATA WORDS
 	kill $pid
 	wait $pid
 }
-stranger "$folder/empty" 'node 3 joined the cluster with a different data directory'
+stranger "$folder/empty" 'node 3 has a different data directory than when it joined'
 node_kill 3
 cp -a "$data" "$folder/copy"
 node_start 3
@@ -51,10 +51,10 @@ expect_text "$folder/err" "^lockd: $data/raft.db is corrupt: it is empty; the da
 # Not for the ninth time, unless somebody has looked.
 mkdir "$data"/damaged-{1..8}
 expect_exit 1 timeout 20 "$lockd" "${flags[@]}" --data "$data"
-expect_text "$folder/err" "^lockd: $data/raft.db is corrupt: it is empty; no repair was started, because $data already contains 8 corrupt directories"
+expect_text "$folder/err" "^lockd: $data/raft.db is corrupt: it is empty; no repair was started, because $data already contains the corrupt files of 8 earlier repairs"
 [ ! -e "$data/past" ] && [ -s "$data/raft.db-wal" ] || fail "files were moved: $(ls -R "$data")"
 expect_exit 65 "$lockd" check "$data"
-expect_text "$folder/out" 'already contains 8 corrupt directories'
+expect_text "$folder/out" 'already contains the corrupt files of 8 earlier repairs'
 
 # A damaged folder of another cluster joins neither that one, which is not here, nor this one.
 rm -rf "$data"
@@ -84,7 +84,8 @@ node_kill 3
 rm -rf "$data"
 : >"$data.log"
 node_start 3
-eventually 10 says "$data.log" 'node 3 joined the cluster with a different data directory' || fail "node 3 is not told: $(cat "$data.log")"
+eventually 10 says "$data.log" 'node 3 has a different data directory than when it joined' ||
+	fail "node 3 is not told: $(cat "$data.log")"
 votes_not "an empty folder"
 
 # What was moved away has lost nothing.

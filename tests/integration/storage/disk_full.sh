@@ -113,7 +113,7 @@ small_file_system 1 12
 fill 1
 new 'No space left on device'
 truncate -s -1M "$folder/node1/ballast"
-new 'the disk is full: a new node in .*/node1 needs 2 MiB for its reserve; free some space, or set a smaller reserve-mib'
+new 'the disk is full: a new node in .*/node1 must reserve 2 MiB of disk space; free some space, or set a smaller reserve-mib'
 new 'the disk is full: a new node'
 unmount 1
 

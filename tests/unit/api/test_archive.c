@@ -261,16 +261,16 @@ static void test_archive__refuses_rows_that_do_not_add_up(void **state) {
 		make(&backup);
 		bytes_put_u32(backup.run, lengths[i]); /* was 10 */
 		seal(&backup);
-		expect_refusal(&backup, "the rows do not match the declared count or size");
+		expect_refusal(&backup, "a group's data does not match the row count or size in its header");
 	}
 	make(&backup);
 	backup.lead.bytes += 3; /* the beginning of a length */
 	seal(&backup);
-	expect_refusal(&backup, "the rows do not match the declared count or size");
+	expect_refusal(&backup, "a group's data does not match the row count or size in its header");
 	make(&backup);
 	backup.lead.bytes -= 34; /* one row fewer than announced */
 	seal(&backup);
-	expect_refusal(&backup, "the rows do not match the declared count or size");
+	expect_refusal(&backup, "a group's data does not match the row count or size in its header");
 }
 
 static void test_archive__stays_refused(void **state) {

@@ -369,7 +369,7 @@ static void test_restoration__refuses_what_contradicts_itself(void **unused) {
 	lead.bytes = (uint64_t)2 << 30;
 	archive_pack_lead(&lead, backup);
 	write_file(backup, backup_bytes);
-	assert_refused(EX_DATAERR, "declared count or size");
+	assert_refused(EX_DATAERR, "row count or size in its header");
 	assert_nothing_there();
 }
 

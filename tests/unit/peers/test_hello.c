@@ -153,13 +153,15 @@ static void test_hello__hears_a_member_with_another_data_folder_while_nobody_els
 	assert_welcome(true);
 	view.standing = HELLO_LEADS;
 	view.leader = 1;
-	assert_refused(true, LOCKD_WRONG_CLUSTER, "node 2 joined the cluster with a different data directory");
+	assert_refused(true, LOCKD_WRONG_CLUSTER,
+		       "node 2 has a different data directory than when it joined the cluster");
 }
 
 static void test_hello__refuses_a_member_with_another_data_folder(void **state) {
 	(void)state;
 	theirs.store.bytes[15] = 1;
-	assert_refused(true, LOCKD_WRONG_CLUSTER, "node 2 joined the cluster with a different data directory");
+	assert_refused(true, LOCKD_WRONG_CLUSTER,
+		       "node 2 has a different data directory than when it joined the cluster");
 }
 
 /* The leader gives it the place of that one by itself: it has to be told whom to call. */
@@ -171,7 +173,9 @@ static void test_hello__tells_a_damaged_member_that_it_is_being_replaced(void **
 	theirs.replaces[0].bytes[0] = 8;
 	theirs.n_replaces = 1;
 	judge(true);
-	assert_string_equal(verdict.text, "node 2 joined the cluster with a different data directory"); /* and with none of its own */
+	assert_string_equal(
+		verdict.text,
+		"node 2 has a different data directory than when it joined the cluster"); /* and with none of its own */
 	theirs.replaces[1].bytes[0] = 2;
 	theirs.n_replaces = 2;
 	for (int standing = HELLO_LOST; standing <= HELLO_LEADS; standing++) {
@@ -180,8 +184,8 @@ static void test_hello__tells_a_damaged_member_that_it_is_being_replaced(void **
 		assert_int_equal(verdict.status, LOCKD_WRONG_CLUSTER);
 		assert_string_equal(
 			verdict.text,
-			"node 2 is replacing its corrupt data directory: it rejoins after the old replica has timed "
-			"out");
+			"node 2 is replacing its corrupt data directory: it rejoins automatically when the leader "
+			"has registered the new directory");
 		assert_true(verdict.candidate);
 	}
 }
@@ -238,11 +242,13 @@ static void test_hello__a_member_that_lost_its_data_folder_is_a_candidate(void *
 		own.store.bytes[15] = !voting;
 		judge(true);
 		assert_int_equal(verdict.status, LOCKD_WRONG_CLUSTER);
-		assert_string_equal(verdict.text, "node 2 joined the cluster with a different data directory");
+		assert_string_equal(verdict.text,
+				    "node 2 has a different data directory than when it joined the cluster");
 		assert_true(verdict.candidate);
 	}
 	theirs.peer_address[0] = '\0';
-	assert_refused(true, LOCKD_WRONG_CLUSTER, "node 2 joined the cluster with a different data directory");
+	assert_refused(true, LOCKD_WRONG_CLUSTER,
+		       "node 2 has a different data directory than when it joined the cluster");
 }
 
 static void test_hello__welcomes_members_and_listed_blanks(void **state) {

@@ -383,7 +383,7 @@ static void test_membership__replaces_a_node_that_lost_its_disk(void **unused) {
 	assert_true(node_is_blank(cluster_node(&cluster, other)->node));
 	CHANGE(&cluster, leader, 1, VOTER(other));
 	cluster_advance(&cluster, SECOND);
-	assert_refused(&cluster, leader, 1, LOCKD_NOT_READY, "remove it first");
+	assert_refused(&cluster, leader, 1, LOCKD_NOT_READY, "remove the node first");
 	CHANGE(&cluster, leader, 2, ABSENT(other));
 	cluster_advance(&cluster, SECOND);
 	assert_int_equal(cluster_take_status(&cluster, leader, 2), LOCKD_OK);

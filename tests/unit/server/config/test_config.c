@@ -151,7 +151,7 @@ static void test_config__rejects_peers(void **state) {
 		"--peer 1 a:1 b:99999: the client address must be HOST:PORT, with a host name or IP address and "
 		"a port of at most 65535");
 	assert_file_error("peer = 1 a:1 b:2\npeer = 1 c:1 d:2\n",
-			  FILE_NAME ":2: peer = 1 c:1 d:2: this id is listed twice");
+			  FILE_NAME ":2: peer = 1 c:1 d:2: this node ID is listed twice");
 	assert_file_error("peer = 1 a:1 b:2\npeer = 2 a:1 d:2\n",
 			  FILE_NAME ":2: peer = 2 a:1 d:2: this peer address is listed twice");
 	assert_file_error("node = 3\npeer = 1 a:1 b:2\npeer = 2 c:1 d:2\n",
@@ -303,7 +303,7 @@ static void test_config__finds_the_folder_that_was_named_with_quotes(void **stat
 	(void)state;
 	make_folder("'quoted'");
 	assert_int_equal(PARSE("--data", "'quoted'"), -1);
-	assert_non_null(strstr(error.text, "contains a node's data: move it"));
+	assert_non_null(strstr(error.text, "contains a node's data: move that directory"));
 }
 
 static void test_config__rejects_a_flag_given_twice(void **state) {

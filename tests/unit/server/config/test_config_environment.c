@@ -55,7 +55,8 @@ static void test_config_environment__rejects_bad_variables(void **state) {
 	assert_rejected(
 		"LOCKD_CONF_PEER= ,\n",
 		"LOCKD_CONF_PEER=: must be ID PEER_ADDRESS CLIENT_ADDRESS, such as 2 10.0.0.2:7601 10.0.0.2:7600");
-	assert_rejected("LOCKD_CONF_PEER=1 a:1 a:2, 1 b:1 b:2", "LOCKD_CONF_PEER=1 b:1 b:2: this id is listed twice");
+	assert_rejected("LOCKD_CONF_PEER=1 a:1 a:2, 1 b:1 b:2",
+			"LOCKD_CONF_PEER=1 b:1 b:2: this node ID is listed twice");
 	assert_int_equal(parse(LIST("LOCKD_CONF_PEERS="), LIST("--help")), CONFIG_HELP);
 }
 

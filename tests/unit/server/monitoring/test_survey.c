@@ -31,7 +31,8 @@ static void test_survey__finds_a_leader_unready_before_its_first_commit(void **s
 
 	(void)state;
 	survey.raft = (struct raft_status){.role = RAFT_LEADER, .term = 4, .leader = 2, .commit = 9, .term_start = 10};
-	assert_string_equal(survey_why_not_ready(&survey, NOW), "the leader has not committed anything yet");
+	assert_string_equal(survey_why_not_ready(&survey, NOW),
+			    "the leader has not yet committed an entry in its term");
 	survey.raft.commit = 10;
 	assert_null(survey_why_not_ready(&survey, NOW));
 }

@@ -383,7 +383,7 @@ static void test_past__waits_for_somebody_who_looks_when_enough_is_kept(void **s
 	}
 	damage_next(scene);
 	assert_int_equal(set_aside(scene, "once too often"), -EDQUOT);
-	assert_non_null(strstr(scene->error.text, "already contains 8 corrupt directories"));
+	assert_non_null(strstr(scene->error.text, "already contains the corrupt files of 8 earlier repairs"));
 	assert_true(has(scene, "superblock"));
 	assert_int_equal(scene_open(scene), -EBADMSG);
 

@@ -218,7 +218,8 @@ static void test_store__notices_another_history_of_the_same_length(void **state)
 			       scene->folder);
 		assert_int_equal(system(command), 0);
 	}
-	expect_refusal(scene, -EBADMSG, "entry 10 of group 1 differs from the acknowledged entry");
+	expect_refusal(scene, -EBADMSG,
+		       "entry 10 of group 1 differs from the entry that this node acknowledged at that index");
 }
 
 static void test_store__notices_a_flipped_bit_in_a_log_row(void **state) {
