@@ -74,13 +74,14 @@ static json_t *person_document(const struct lockd_person *person) {
 
 	for (size_t i = 0; i < person->n_waits_for; i++)
 		(void)json_array_append_new(waits_for, document_text(person->waits_for[i]));
-	return json_pack("{s:o, s:o, s:o, s:I, s:o, s:I, s:I, s:b, s:b, s:o, s:o, s:o}", "session",
+	return json_pack("{s:o, s:o, s:o, s:I, s:o, s:I, s:I, s:b, s:b, s:o, s:o, s:o, s:o}", "session",
 			 document_text(person->session), "owner", document_text(person->owner), "host",
 			 document_text(person->host), "pid", (json_int_t)person->pid, "label",
 			 document_text(person->label), "ttl_ms", (json_int_t)person->ttl_ms, "lease_ms",
 			 (json_int_t)person->lease_ms, "detached", person->detached, "barred", person->barred,
 			 "waits_for", waits_for, "value", document_text(person->value), "principal",
-			 document_text(person->principal));
+			 document_text(person->principal), "token",
+			 person->token ? document_id(person->token) : json_null());
 }
 
 static json_t *people_document(const struct lockd_person *const *people, size_t n) {
@@ -151,8 +152,39 @@ int verb_why(const struct arguments *arguments) {
 	return r;
 }
 
+/* Returns true if a holder has the token. Otherwise, prints the reason. */
+static bool check_token(const struct lockd_view *view, uint64_t token) {
+	size_t known = 0;
+
+	if (view->token == token)
+		return true;
+	for (size_t i = 0; i < view->n_holders; i++) {
+		if (view->holders[i]->token == token)
+			return true;
+		known += view->holders[i]->token != 0;
+	}
+	if (view->n_holders == 0)
+		report("check: %s: not held", view->name);
+	else if (view->kept)
+		report("check: %s: cannot check a cached lock, because its client issues tokens locally; "
+		       "compare the token with the highest that the resource has seen",
+		       view->name);
+	else if (view->shared || view->grants == 1)
+		report("check: %s: token is not current; the current token is %" PRIu64, view->name, view->token);
+	else if (known == view->grants)
+		report("check: %s: token is not current; none of the %zu holders has this token", view->name, known);
+	else if (known == 0)
+		report("check: %s: cannot check a semaphore, because the node is too old to report its tokens; "
+		       "upgrade the nodes",
+		       view->name);
+	else
+		report("check: %s: cannot check the token, because the node reports only %zu of the %" PRIu32
+		       " holders",
+		       view->name, known, view->grants);
+	return false;
+}
+
 int verb_check(const struct arguments *arguments) {
-	const char *name = arguments->operands[0];
 	struct lockd_client *client;
 	struct lockd_views *views;
 	int r = connection_open(arguments, &client);
@@ -160,16 +192,8 @@ int verb_check(const struct arguments *arguments) {
 	if (r)
 		return r;
 	views = look(arguments, client, &r);
-	if (views && views->views[0]->token != arguments->token) {
-		if (views->views[0]->kept)
-			report("check: %s: cannot check a cached lock, because its client issues tokens locally; "
-			       "compare the token with the highest token that the resource has seen",
-			       name);
-		else
-			report("check: %s: token is not current; the current token is %" PRIu64, name,
-			       views->views[0]->token);
+	if (views && !check_token(views->views[0], arguments->token))
 		r = EXIT_NOTHING;
-	}
 	lockd_views_free(views);
 	lockd_close(client);
 	return r;

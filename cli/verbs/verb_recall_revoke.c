@@ -4,6 +4,7 @@
 #include "cli/args/connection.h"
 #include "cli/base/report.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 /* Gets the fencing token of the current holder. Returns 0, or prints an error and returns an exit status. */
@@ -16,6 +17,10 @@ static int find_token(struct lockd_client *client, const struct arguments *argum
 	if (status && status != LOCKD_NOT_FOUND)
 		return report_status(client, verb, status);
 	*ret_token = status ? 0 : views->views[0]->token;
+	if (!status && views->views[0]->grants > 1 && !views->views[0]->shared)
+		report("%s: %s: this affects only the first of the %" PRIu32 " holders of the semaphore; "
+		       "to remove another holder, use 'lockctl session end'",
+		       verb, name, views->views[0]->grants);
 	if (!status)
 		lockd_views_free(views);
 	if (*ret_token)

@@ -28,7 +28,8 @@ enum lockd_status lockd_give_order(struct lockd_client *client, const struct loc
 ## Operations on a grant
 
 Set _name_ to the lock and _token_ to its fencing token, as returned by *lockd_look*(3). The operation applies only to
-the grant with this token, so a retry never affects a later holder.
+the grant with this token, so a retry never affects a later holder. The holders of a shared lock have one token, so
+the operation applies to all of them. Each holder of a semaphore has its own token, in _holders[i]->token_.
 
 *LOCKD_ORDER_RECALL*
 	Asks the holder to release the lock.

@@ -92,7 +92,7 @@ before a slot move if that node still has them from the previous group.
 
 *lockd_look*() returns the full state of one lock:
 
-- the holders, their remaining leases and how long the lock has been held;
+- up to 1000 holders, with their fencing tokens and remaining leases, and how long the lock has been held;
 - the locks that the first holder is itself waiting for;
 - the waiters and their values, in queue order;
 - the remaining cooldown.

@@ -106,7 +106,8 @@ static void decode(const struct lock_record *record, struct lock_row *row) {
 					    .ttl_ms = record->ttl_ms,
 					    .lease_ms = record->lease_ms,
 					    .detached = record->detached,
-					    .barred = record->barred};
+					    .barred = record->barred,
+					    .token = record->token};
 	row->view = (struct lockd_view){.name = texts[TEXT_NAME],
 					.value = texts[TEXT_VALUE],
 					.token = record->token,

@@ -96,6 +96,7 @@ struct lockd_person {
 	const char *value;      /* waiter only: the value that it will publish as holder */
 	const char *principal;  /* authenticated identity, such as "user:app"; empty if anonymous */
 	uint32_t held, waiting; /* grants and waiting requests of the session in the lock's Raft group */
+	uint64_t token;         /* holder only: its fencing token; 0: the node is too old to report it */
 };
 
 /* A lock that is held or in cooldown. */

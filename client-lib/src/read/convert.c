@@ -42,7 +42,7 @@ static const char *const *texts_of(struct lockd__pool *pool, const ProtobufCBina
 	return copy;
 }
 
-static const struct lockd_person *person_of(struct lockd__pool *pool, const Client__Session *session) {
+static const struct lockd_person *person_of(struct lockd__pool *pool, const Client__Session *session, uint64_t token) {
 	struct lockd_person *person = lockd__pool_alloc(pool, sizeof *person);
 
 	if (!person)
@@ -63,16 +63,18 @@ static const struct lockd_person *person_of(struct lockd__pool *pool, const Clie
 		.principal = lockd__pool_text(pool, &session->principal),
 		.held = session->held,
 		.waiting = session->waiting,
+		.token = session->token ? session->token : token,
 	};
 	return person;
 }
 
+/* `token` applies to the sessions for which the node reports none. */
 static const struct lockd_person *const *persons_of(struct lockd__pool *pool, Client__Session *const *sessions,
-						    size_t n) {
+						    size_t n, uint64_t token) {
 	const struct lockd_person **persons = lockd__pool_alloc(pool, (n + 1) * sizeof *persons);
 
 	for (size_t i = 0; persons && i < n; i++)
-		persons[i] = person_of(pool, sessions[i]);
+		persons[i] = person_of(pool, sessions[i], token);
 	return persons;
 }
 
@@ -90,7 +92,7 @@ static const struct lockd_view *view_of(struct lockd__pool *pool, const Client__
 		.grants = lock->grants > 0 ? lock->grants : lock->holder != NULL,
 		.waiting = lock->waiting,
 		.n_waiters = lock->n_waiters,
-		.waiters = persons_of(pool, lock->waiters, lock->n_waiters),
+		.waiters = persons_of(pool, lock->waiters, lock->n_waiters, 0),
 		.shared = terms && terms->of == UINT32_MAX,
 		.kept = terms && terms->keep,
 		.recalled = terms && terms->recalled,
@@ -103,10 +105,10 @@ static const struct lockd_view *view_of(struct lockd__pool *pool, const Client__
 	/* A reply has either a list of holders or only the first holder. */
 	if (lock->n_holders > 0) {
 		view->n_holders = lock->n_holders;
-		view->holders = persons_of(pool, lock->holders, lock->n_holders);
+		view->holders = persons_of(pool, lock->holders, lock->n_holders, view->shared ? lock->token : 0);
 	} else {
 		view->n_holders = lock->holder != NULL;
-		view->holders = persons_of(pool, &lock->holder, view->n_holders);
+		view->holders = persons_of(pool, &lock->holder, view->n_holders, lock->token);
 	}
 	return view;
 }

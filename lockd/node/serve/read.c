@@ -253,6 +253,7 @@ static void read_fill_holders(struct replica *replica, const Client__Show *show,
 		Client__Session *holder = read_fill_session(replica, grant.session, &rows[lock->n_holders]);
 
 		holder->lease_ms = lease_left_ms(replica, grant.session);
+		holder->token = lock->terms && lock->terms->of != UINT32_MAX ? grant.token : 0;
 		bytes += read_session_bytes(holder);
 		lock->holders[lock->n_holders++] = holder;
 	}

@@ -30,6 +30,25 @@ expect_exit 64 "$lockctl" lock pool --permits 4/3 -- true
 expect_exit 0 "$lockctl" why pool
 expect_text "$folder/out" '2 of 3 permits'
 
+# Each holder of a semaphore has its own token. A recall applies to one holder, and says so.
+"$lockctl" lock pool --permits 1/3 >"$folder/second" &
+second=$!
+eventually 10 grep -q '^pool ' "$folder/second" || fail "the second holder has no permit"
+token=$(cut -d ' ' -f 2 "$folder/second")
+expect_exit 0 "$lockctl" check pool "$token"
+expect_exit 0 "$lockctl" check pool "$("$lockctl" show pool --json | jq -r .token)"
+expect_exit 1 "$lockctl" check pool $((token + 1))
+expect_text "$folder/err" 'none of the 2 holders has this token'
+for verb in show why; do
+	[ "$("$lockctl" $verb pool --json | jq -r ".holders[] | select(.pid == $second) | .token")" = "$token" ] ||
+		fail "$verb does not report the token of the second holder"
+done
+expect_exit 0 "$lockctl" recall pool
+expect_text "$folder/err" 'only the first of the 2 holders'
+kill $second
+wait $second
+expect_exit 1 "$lockctl" check pool "$token"
+
 # With --once-per, the first holder runs the command and starts the cooldown even if it fails. The waiter does not run
 # it.
 "$lockctl" lock nightly --once-per 1h -- sh -c "echo ran >>$folder/ran; sleep 1; exit 3" &
@@ -42,6 +61,8 @@ wait $second; [ $? -eq 9 ] || fail "who waited did not hear that the lock rests"
 [ "$(cat "$folder/ran")" = ran ] || fail "it ran more than once"
 expect_exit 0 "$lockctl" why nightly
 expect_text "$folder/out" 'is in cooldown'
+expect_exit 1 "$lockctl" check nightly 1
+expect_text "$folder/err" 'nightly: not held'
 expect_exit 0 "$lockctl" wake nightly
 expect_exit 1 "$lockctl" wake nightly
 expect_exit 0 "$lockctl" lock nightly --try -- true
