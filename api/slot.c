@@ -10,7 +10,7 @@ uint32_t slot_of_name(const void *name, size_t bytes) {
 	const uint8_t *tag = name, *open, *close;
 	size_t tag_bytes = bytes;
 
-	open = memchr(name, '{', bytes);
+	open = bytes > 0 ? memchr(name, '{', bytes) : NULL;
 	if (open) {
 		size_t rest = bytes - (size_t)(open + 1 - tag);
 		close = memchr(open + 1, '}', rest);

@@ -1,4 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
+set(timeout 120)
+if(LOCKD_SANITIZE)
+  set(timeout 900)
+endif()
+
 # unit_test(name sources… LIBS libraries…): one cmocka program, one ctest case.
 # The subdirectories of a component's tests mirror those of its source. A source that is given without a directory may
 # be in any of them.
@@ -19,7 +24,7 @@ function(unit_test name)
   target_include_directories(test-${name} PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(test-${name} PRIVATE ${arg_LIBS} PkgConfig::CMOCKA)
   add_test(NAME unit.${name} COMMAND test-${name})
-  set_tests_properties(unit.${name} PROPERTIES TIMEOUT 120)
+  set_tests_properties(unit.${name} PROPERTIES TIMEOUT ${timeout})
 endfunction()
 
 foreach(room api net raft tls state node store io peers offline server client cli bench)

@@ -143,7 +143,8 @@ struct medium *medium_copy(const struct medium *medium) {
 	image_names_copy(&medium->durable, &copy->durable);
 	copy->renamings = calloc(medium->n_renamings + 1, sizeof *copy->renamings);
 	assert(copy->renamings);
-	memcpy(copy->renamings, medium->renamings, medium->n_renamings * sizeof *copy->renamings);
+	if (medium->n_renamings > 0)
+		memcpy(copy->renamings, medium->renamings, medium->n_renamings * sizeof *copy->renamings);
 	copy->n_renamings = medium->n_renamings;
 	copy->capacity = medium->capacity;
 	copy->latency = medium->latency;

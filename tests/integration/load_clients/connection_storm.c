@@ -154,6 +154,7 @@ int main(int argc, char **argv) {
 	struct caller *callers;
 	char why[TLS_REASON_BYTES_MAX];
 	double begun, end;
+	bool failed;
 	long n;
 
 	if (argc != 4 && argc != 7) {
@@ -183,5 +184,10 @@ int main(int argc, char **argv) {
 	while (now() < end && (!identity || in < n))
 		serve(callers, n);
 	printf("%ld of %ld in after %.1f s, %ld dials\n", in, n, now() - begun, dials);
-	return identity && in < n;
+	failed = identity && in < n;
+	for (long i = 0; i < n; i++)
+		if (callers[i].fd >= 0)
+			hang_up(&callers[i]);
+	free(callers);
+	return failed;
 }

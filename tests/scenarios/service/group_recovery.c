@@ -72,10 +72,6 @@ static void observe_group(struct run *run, const struct state *first, uint32_t g
 			run->builder_crashes = run->world->sim->now + run->builder_delay;
 		run->builder_delay = 0;
 	}
-	if (plan->node > 0 && run->builder_crashes > 0 && run->world->sim->now >= run->builder_crashes) {
-		run->builder_crashes = 0;
-		crash_victim(run, plan->node);
-	}
 	for (uint32_t node = 1; plan->generation > 0 && node <= NODES; node++) {
 		const struct state *state = probe_leader_state(run->world, node, group);
 		uint32_t generation = state ? generation_of(state_applied_term(state)) : plan->generation;
@@ -84,6 +80,11 @@ static void observe_group(struct run *run, const struct state *first, uint32_t g
 		if (state && generation < run->built[group])
 			verdict_fail(VERDICT_SAFETY, "I16 old-group-revived", "n%u leads generation %u of group %u",
 				     node, generation, group);
+	}
+	/* This comes last, because a crash can free the state that `plan` points into. */
+	if (plan->node > 0 && run->builder_crashes > 0 && run->world->sim->now >= run->builder_crashes) {
+		run->builder_crashes = 0;
+		crash_victim(run, plan->node);
 	}
 }
 

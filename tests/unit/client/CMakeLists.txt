@@ -14,8 +14,9 @@ target_compile_definitions(test-client-connector PRIVATE _GNU_SOURCE)
 unit_test(client-load_balancer transport/test_load_balancer.c harness/virtual_cluster.c LIBS lockd-core api)
 target_compile_definitions(test-client-load_balancer PRIVATE _GNU_SOURCE)
 
-# A forked child runs the same code. ThreadSanitizer ends a child that starts threads.
-if(NOT LOCKD_SANITIZE MATCHES thread)
+# A forked child runs the same code. TSan terminates a child that starts threads, and a child can inherit ASan's
+# allocator in a locked state.
+if(NOT LOCKD_SANITIZE)
   foreach(noun client observe threads)
     add_test(NAME unit.client-${noun}-inherited COMMAND test-client-${noun})
     set_tests_properties(unit.client-${noun}-inherited PROPERTIES TIMEOUT 120 ENVIRONMENT FAKE_INHERITED=1)

@@ -18,6 +18,14 @@ enum { THREADS = 2, LEAVERS = 40, FORKS = 40 };
 static struct tls_identity *node, *user;
 static atomic_int rounds;
 
+#ifdef __SANITIZE_ADDRESS__
+/* The tests abandon threads in the middle of a TLS exchange, so the memory of those threads is never freed. */
+__attribute__((visibility("default"))) int __lsan_is_turned_off(void);
+int __lsan_is_turned_off(void) {
+	return 1;
+}
+#endif
+
 static void carry(struct tls *from, struct tls *to, const void *plain, size_t n) {
 	struct tls_buffer wire = {0}, arrived = {0};
 
@@ -87,9 +95,14 @@ static void test_exit_guard__exits_while_others_talk(void **state) {
 }
 
 static void test_exit_guard__forks_while_others_talk(void **state) {
-	pid_t crowd = fork();
+	pid_t crowd;
 
 	(void)state;
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+	print_message("skipped: the sanitizers do not support fork() while other threads are running\n");
+	skip();
+#endif
+	crowd = fork();
 	if (crowd == 0) {
 		alarm(60);
 		start_threads();

@@ -479,7 +479,8 @@ void cluster_post(struct cluster *cluster, uint32_t node, const struct node_even
 	kept->event = *event;
 	kept->body = copy(event->body, event->body_bytes);
 	if (event->met)
-		kept->event.met = copy(event->met, sizeof *event->met);
+		kept->event.met =
+			copy(event->met, event->kind == NODE_CLIENT_MET ? sizeof *event->visitor : sizeof *event->met);
 	if (event->backup)
 		kept->event.backup = copy(event->backup, sizeof *event->backup);
 }
