@@ -87,9 +87,9 @@ static void warn_of_overlap(const char *verb, const struct lockd_rule *rule, con
 	if (has_same_key(rule, other) || !covers(other, rule))
 		return;
 	if (same_prefix && !has_limits && rule->rights != other->rights && (rule->rights & ~other->rights) == 0)
-		report("%s: warning: the rule for %s%s%s does not restrict that principal, because rules only add "
-		       "permissions and the rule for %s grants more; remove the extra permissions from the broader "
-		       "rule, and grant them by name to the principals that need them",
+		report("%s: warning: the rule for %s%s%s does not restrict that principal, because the rule for %s "
+		       "grants more and also applies; remove the extra permissions from that rule, and grant them to "
+		       "each principal that needs them",
 		       verb, rule->principal, *prefix ? " under " : "", prefix, other->principal);
 	if (!same_prefix && !has_limits && rule->rights == 0 && other->rights != 0 && !is_anybody(rule) &&
 	    strcmp(rule->principal, other->principal) != 0 && starts_with(other_prefix, prefix, strlen(prefix)))
@@ -124,8 +124,8 @@ void rule_advice_warn_of_closed_prefix(const struct lockd_rule *rule, const stru
 		if (strcmp(prefix_of(stored->rules[i]), prefix) == 0)
 			granted |= stored->rules[i]->rights;
 	if (granted == 0 && *prefix && !is_anybody(rule))
-		report("rule set: warning: the rule for %s under %s denies access to every principal, because only "
-		       "the rules with the longest matching prefix apply and none of them grants a permission; add "
-		       "rules with this prefix for the principals that need access",
-		       rule->principal, prefix);
+		report("rule set: warning: no principal can now access names under %s: the rule for %s grants "
+		       "nothing and overrides all rules with shorter prefixes; add rules with this prefix for the "
+		       "principals that need access",
+		       prefix, rule->principal);
 }

@@ -74,8 +74,8 @@ Locks are held by *sessions*. A session has a *lease*, which its client renews i
 renewed within its time to live (TTL), the session expires and its locks are released. Each grant of a lock carries a
 *fencing token*, an increasing number that lets the protected resource reject a former holder.
 
-Options may appear anywhere before *--*. The words after *--* are the command to run, and are passed on unchanged. If a
-lock name begins with a dash, put an additional *--* before it. These commands use the lock _-x_:
+Options may appear anywhere before *--*. The words after *--* are the command to run, and are passed on unchanged. A
+lock name that begins with a dash must also follow *--*. For example, for a lock named "-x":
 
 ```
 lockctl lock -- -x -- make
@@ -110,8 +110,8 @@ regardless of the locale.
 	Lists the held locks, sorted by name. With _PREFIX_, only names that begin with it are listed. The output is
 	empty if no lock is held. If a Raft group is unavailable, the list is incomplete; see *--partial*.
 
-	A _HOW_ column appears if any listed lock is not a plain exclusive lock. It reads _shared by 3_ for a shared
-	lock (the first holder is shown), _2 of 5 permits_ for a semaphore, and _kept_ for a lock that its client caches
+	A _HOW_ column appears if any listed lock is not a plain exclusive lock. It reads "shared by 3" for a shared
+	lock (the first holder is shown), "2 of 5 permits" for a semaphore, and "kept" for a lock that its client caches
 	between uses.
 
 	A long list is printed as it is read, and *--timeout* applies to each page. A list of more than 4096 locks always
@@ -129,6 +129,8 @@ regardless of the locale.
 *check* _NAME_ _TOKEN_
 	Exits with status 0 if the lock is held with this fencing token, and 1 otherwise. The lock can be lost right
 	after the check. For safety, make the protected resource reject tokens lower than the highest it has seen.
+
+	For a semaphore, the token of any holder is accepted, but only the first 1000 holders can be checked.
 
 	Do not use *check* for cached locks (*LOCKD_KEEP*). Their client reserves a range of tokens and takes the next
 	one for each use, without telling the cluster. *check* can therefore report a current token as invalid.
@@ -149,14 +151,14 @@ regardless of the locale.
 	lost quorum is reported on standard error.
 
 	JSON output also includes each node's member list. In JSON, a node's lock count covers only group 1. The
-	totals of all groups are in the field _cluster_, together with the result of *health*.
+	totals of all groups are in the field "cluster", together with the result of *lockctl health*.
 
 	If a node does not respond, its row shows the reason. *lockctl* stops waiting for such a node one second after
 	the other nodes have responded. Two machines that use the same node ID by mistake get separate rows. Exits with
 	status 69 if no node responds.
 
 	Recoveries are reported on standard error. After a recovery, a group grants no locks for a *waiting period*, and
-	the report shows the remaining time. With *--json*, these groups are listed in _recoveries_.
+	the report shows the remaining time. With *--json*, these groups are listed in the field "recoveries".
 
 	_VERSION_ is the node's release and the commit that it was built from, such as _0.2.0+g1a2b3c4_. While the nodes
 	have different versions, this column is shown even on a narrow terminal.
@@ -167,26 +169,25 @@ regardless of the locale.
 	_MACHINE_ and _KNOWN_ appear during an upgrade; see UPGRADING in *lockd*(8). _MACHINE_ is the state machine
 	version in use, and _KNOWN_ is the highest version that the node supports. The cluster switches to a new version
 	when every member supports it. The columns disappear when all responding nodes use the latest version. The JSON
-	fields are _machine_version_ and _machine_version_max_; they are null for a node that is too old to report them.
+	fields are "machine_version" and "machine_version_max"; they are null for a node that is too old to report them.
 
-	_DISK_ appears if a disk is full or a data directory was found corrupt. Its normal value is _ok_. The value
-	_full_ means that the node refuses requests until space is freed. After corruption, the value is _restoring from
-	the other nodes_ until the node has caught up, and then _ok, repaired N times_. These last two values
-	are followed by a description of the corruption. The JSON fields are _disk_full_, _restoring_, _repairs_ and
-	_damage_.
+	_DISK_ appears if a disk is full or a data directory was found corrupt. Its normal value is "ok". The value
+	"full" means that the node refuses requests until space is freed. During a repair, the column shows "restoring
+	from the other nodes". Afterwards it shows "ok, repaired N times". In both cases, a description of the
+	corruption follows. The JSON fields are "disk_full", "restoring", "repairs" and "damage".
 
 	_TLS_ appears if any node uses TLS or accepts connections from other hosts. It shows the *tls* setting of
 	*lockd.conf*(5), the numbers of nodes and clients connected without TLS, and the first few addresses of such
-	clients. The JSON fields are _tls_, _plain_nodes_, _plain_clients_ and _open_, which is true if unauthenticated
-	clients on other hosts can use the cluster.
+	clients. The JSON fields are "tls", "plain_nodes" and "plain_clients". The field "open" is true if
+	unauthenticated clients on other hosts can use the cluster.
 
 	_LEADS_ appears if the cluster has several Raft groups, and lists the groups that the node leads (see *Sharding
 	across Raft groups*). The role, term, leader, lease, indexes and session count then describe group 1. JSON
-	output describes the remaining groups in the field _groups_, which is absent if there is only one group. Without
+	output describes the remaining groups in the field "groups", which is absent if there is only one group. Without
 	*--json*, groups that have no leader are reported on standard error.
 
 *health*
-	Prints _ok_, _degraded_ or _unavailable_, and each problem with its remedy. If an election is in progress,
+	Prints "ok", "degraded" or "unavailable", and each problem with its remedy. If an election is in progress,
 	*lockctl* first waits for up to two election timeouts.
 
 	The exit status is 0 if there is no problem. It is 1 if the cluster grants locks, but a member is unreachable,
@@ -212,19 +213,19 @@ regardless of the locale.
 	CURSOR gap
 	```
 
-	The events are listed under *history*. A _gap_ means that events before this cursor were missed. To continue
-	after a line, pass its cursor to *--resume*. The watch runs until SIGINT, SIGTERM, SIGHUP or SIGQUIT, or until
-	it has printed *--count* lines. If the reader falls more than 1024 events behind, *lockctl* reports the cursor
-	to resume from and exits with status 70. If the nodes reject your certificate, it reports the cause and exits
-	with status 69.
+	The events are listed under *history*. A "gap" line means that events before this cursor were missed. To
+	continue after a line, pass its cursor to *--resume*. The watch runs until SIGINT, SIGTERM, SIGHUP or SIGQUIT,
+	or until it has printed *--count* lines. If the reader falls more than 1024 events behind, *lockctl* reports the
+	cursor to resume from and exits with status 70. If the nodes reject your certificate, it reports the cause and
+	exits with status 69.
 
 	The watch starts when every Raft group has confirmed it. If this takes 2 seconds or more and *--resume* is not
-	given, *lockctl* prints a _gap_, because it may have missed events in the meantime.
+	given, *lockctl* prints a "gap" line, because it may have missed events in the meantime.
 
 *history* _NAME_
-	Shows a lock's recent events, newest first, up to *--count* lines. The events are _granted_, _released_, _lost_
-	(the session expired), _broken_ (an administrator revoked the lock), _recalled_, _resting_ (a cooldown or
-	lock-delay began) and _woken_ (it ended). The history comes from the Raft leader's memory, so it contains no
+	Shows a lock's recent events, newest first, up to *--count* lines. The events are "granted", "released", "lost"
+	(the session expired), "broken" (an administrator revoked the lock), "recalled", "resting" (a cooldown or
+	lock-delay began) and "woken" (it ended). The history comes from the Raft leader's memory, so it contains no
 	events from before that node started.
 
 ## Leases by name
@@ -241,13 +242,13 @@ lockctl lease release deploy "$token"
 ```
 
 Any process on any host can renew or release the lease with its token. With access rules, that process must have the
-same principal as the one that acquired the lease. To end another principal's lease, use *break*.
+same principal as the one that acquired the lease. To end another principal's lease, use *break --now*.
 
-A lease has no process, so text output shows _lease_ in place of the pid. In JSON, the pid is 0.
+A lease has no process, so text output shows "lease" in place of the pid. In JSON, the pid is 0.
 
 *lease acquire* _NAME_ [_VALUE_]
-	Waits for the lock and prints the fencing token. *leader* and *observe* show _VALUE_. The options *--ttl*,
-	*--try*, *--wait*, *--label*, *-E*, *-q* and *--delay* work as for *lock*.
+	Waits for the lock and prints the fencing token. _VALUE_ is published with the lock, as in an election. The
+	options *--ttl*, *--try*, *--wait*, *--label*, *-E*, *-q* and *--delay* work as for *lock*.
 
 	*--max-hold* _DURATION_ does not end the lease. Once that time has passed, each renewal succeeds but prints a
 	warning that asks you to release the lock.
@@ -281,9 +282,9 @@ applications and are unrelated to the Raft leadership of the cluster.
 	REVISION gap
 	```
 
-	_REVISION_ is the position of the change in the Raft log. The first line shows the current leader, unless
-	*--since* is given. A _gap_ means that changes up to this revision were missed; the next line shows the current
-	leader.
+	_REVISION_ is an increasing number that identifies the change within its Raft group. The first line shows the
+	current leader, unless *--since* is given. A "gap" line means that changes up to this revision were missed; the
+	next line shows the current leader.
 
 	*lockctl* runs until SIGINT, SIGTERM, SIGHUP or SIGQUIT, or until it has printed *--count* lines. If the reader
 	falls more than 1024 changes behind, *lockctl* reports the revision to resume from and exits with status 70. It
@@ -300,7 +301,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 *recall* _NAME_
 	Asks the holder to release the lock. If the holder is *lockctl*, it stops its command as it would on lease
-	expiry, and exits with status 79.
+	expiry, and exits with status 79. Other clients may ignore the request.
 
 *break* _NAME_
 	Revokes the lock. The cluster asks the holder to release the lock, and rejects the holder's lease renewals in
@@ -312,6 +313,9 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 	With *--now*, the lock is freed immediately. Until the holder learns of this, two clients can use the protected
 	resource at the same time, unless it checks fencing tokens.
+
+	For a shared lock, *break* and *recall* affect all holders. For a semaphore, they affect only the first holder
+	that *show* lists. To remove another holder, use *session end*.
 
 *wake* _NAME_
 	Ends a lock's cooldown (*--once-per*) or lock-delay (*--delay*). Exits with status 1 if neither is in effect.
@@ -356,10 +360,10 @@ applications and are unrelated to the Raft leadership of the cluster.
 	round-trip time, time since the last response, and eligibility to lead (_FIT_). An unresponsive member is not
 	eligible.
 
-	The role is _leader_, _voter_ or _learner_. During a membership change it can be _joining_ or _leaving_. It is
-	_returning_ while a node is readmitted after its data directory was found corrupt. _MACHINE_ and _KNOWN_ are
-	reported by each member, as for *status*. An upgrade cannot finish while a member shows _-_ or an older version
-	under _KNOWN_.
+	The role is "leader", "voter" or "learner". During a membership change it can be "joining" or "leaving". The
+	role "returning" marks a node that is being repaired after corruption. _MACHINE_ and _KNOWN_ are reported by
+	each member, as for *status*. An upgrade cannot finish while a member shows "-" or an older version under
+	_KNOWN_.
 
 	A second table lists nodes that have connected and are waiting to be added. A member that lost its data
 	directory appears in both tables; remove it, then add it again. This is not necessary after corruption: the
@@ -375,8 +379,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 *cluster remove* _ID_
 	Removes a node. A leader that is being removed steps down when the change is complete. Stop the node afterwards;
-	it cannot rejoin with the same ID and data directory. Removing a node that is not a member succeeds and has no
-	effect.
+	to rejoin, it needs an empty data directory. Removing a node that is not a member succeeds and has no effect.
 
 *cluster promote* _ID_
 	Makes a learner a voter once it has caught up. A node that is not a member is added, as with *cluster add*.
@@ -445,10 +448,10 @@ detection apply per Raft group.
 	groups have similar numbers of slots.
 
 *cluster copies* _COPIES_
-	Sets the replication factor, which is the number of voters per group: 3 to 9, or _all_ (the initial setting).
+	Sets the replication factor, which is the number of voters per group: 3 to 9, or "all" (the initial setting).
 	Group 1 always uses all nodes. In the other groups, the nodes that are not chosen as voters are standby
 	replicas. A standby proxies client connections, but normally receives no log entries. It catches up on demand,
-	for example to serve a read. *status --json* shows its role as _bystander_.
+	for example to serve a read. *status --json* shows its role as "bystander".
 
 	*A group is unavailable if a majority of its own voters are down*, however large the cluster is. *cluster
 	groups* lists them under _VOTERS_. Each group's voters are chosen again whenever the cluster's voters change.
@@ -490,22 +493,28 @@ rule that matches its principal. If no rule matches, the client can neither use 
 	names.
 
 	_PRINCIPAL_ is an identity such as _user:ann_, which a node takes from the client's certificate or Unix socket
-	connection. A trailing _\*_ matches any suffix. The principal _anybody_ matches every client, including
+	connection. A trailing _\*_ matches any suffix. The special principal "anybody" matches every client, including
 	anonymous ones.
 
-	_RIGHTS_ is _all_, _none_, or a comma-separated list of the permissions _see_, _lock_, _break_ and _admin_. The
-	_admin_ permission allows changing the rules for the prefix and for longer prefixes under it. In a rule without
-	a prefix, it also allows changing membership, making backups and ending other clients' sessions.
+	_RIGHTS_ is "all", "none", or a comma-separated list of the permissions "see", "lock", "break" and "admin". The
+	admin permission allows changing the rules for the prefix and for longer prefixes under it. In a rule without a
+	prefix, it also allows changing membership, making backups and ending other clients' sessions.
 
-	_PREFIX_ is matched literally, so a prefix that ends in _\*_ is refused with status 64. If an earlier
-	release or the library has created such a rule, you can still change it.
+	_PREFIX_ is matched literally and has no wildcards. A new rule whose prefix ends in an asterisk is therefore
+	refused with status 64.
 
-	A warning is printed for a rule that cannot have the intended effect, such as _none_ for a principal that has
-	access through _anybody_. *rule ls* also warns about such rules.
+	*rule set* and *rule ls* warn about rules that have no effect. For example, giving a user the rights "none" does
+	not block that user if a rule for "anybody" grants access to the same prefix.
 
-	Status 77 means that you lack permission or that the change would lock you out. To introduce rules safely, run
-	*rule set anybody all*, then grant _all_ to your own principal. These two rules restrict no client. Then reduce
-	the permissions of _anybody_.
+	Status 77 means that you lack permission or that the change would lock you out. To introduce rules safely,
+	connect with a certificate or through the Unix socket, and run these commands in order. Only the last one
+	restricts any client:
+
+	```
+	lockctl rule set anybody all
+	lockctl rule set user:YOUR_NAME all
+	lockctl rule set anybody see
+	```
 
 *rule remove* _PRINCIPAL_ [_PREFIX_]
 	Removes a rule. Removing the last rule gives every client full access. Exits with status 1 if the rule does not
@@ -513,11 +522,11 @@ rule that matches its principal. If no rule matches, the client can neither use 
 
 *rule ls*
 	Lists the rules that apply to you or that you may change. The _LOCKS_ and _WAITERS_ limits apply per Raft group.
-	A limit that is not set appears as _-_ in the table and as 0 in JSON.
+	A limit that is not set appears as "-" in the table and as 0 in JSON.
 
 *rule test* _PRINCIPAL_ _RIGHTS_ _NAME_
-	Reports whether the principal has these permissions on the lock, and shows the deciding rules. Use _me_ to test
-	your own identity. Exits with status 1 if access is denied.
+	Reports whether the principal has these permissions on the lock, and shows the deciding rules. To test your own
+	identity, give "me" as the principal. Exits with status 1 if access is denied.
 
 ## TLS certificates
 
@@ -528,7 +537,7 @@ rule that matches its principal. If no rule matches, the client can neither use 
 	Issues a client certificate for each _NAME_.
 
 *cert renew* [_HOLDER_...]
-	Renews certificates without changing their keys. _HOLDER_ is _node:ID_, _user:NAME_, or _authority_ for the
+	Renews certificates without changing their keys. _HOLDER_ is _node:ID_, _user:NAME_, or "authority" for the
 	certificate authority (CA). Without _HOLDER_, all node and user certificates in the last third of their validity
 	period are renewed. Nothing is printed if none is due, so this form is suitable for *cron*(8).
 
@@ -548,7 +557,7 @@ rule that matches its principal. If no rule matches, the client can neither use 
 	itself.
 
 	Subcommands, options, columns, lock names, sessions and nodes can be completed. If more than 100 lock names
-	match, they are completed only up to the next slash. Of a very long list, about 500 completions are printed.
+	match, they are completed only up to the next slash. The output is limited to about 500 lines.
 
 # OPTIONS
 
@@ -571,7 +580,7 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	several addresses, all are tried.
 
 *--tls-ca* _FILE_
-	The CA certificate used to verify the nodes, in PEM format. The value _off_ disables TLS, overriding the
+	The CA certificate used to verify the nodes, in PEM format. The value "off" disables TLS, overriding the
 	environment and the configuration files.
 
 *--tls-cert* _FILE_
@@ -582,7 +591,7 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 
 *--tls-crl* _FILE_
 	Certificate revocation lists, in PEM format. Nodes whose certificate chain is revoked are refused. The value
-	_off_ overrides the environment and the configuration files.
+	"off" disables this check, overriding the environment and the configuration files.
 
 *--timeout* _DURATION_
 	The maximum wait for the cluster to respond. The default is 60s for changes to membership, leadership or groups,
@@ -601,10 +610,11 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 *-w*, *--wait* _DURATION_
 	The maximum wait for the lock. By default there is no limit. Cannot be combined with *--try*.
 
-	If the cluster is unavailable for longer than the TTL, the session expires and *lockctl* normally exits with
-	status 69. If you give *--wait* and no *--timeout*, it instead keeps trying until _DURATION_ has passed. When the
-	cluster returns, it opens a new session and goes to the back of the queue. A rejected certificate always ends the
-	wait with status 69.
+	With this option, *lockctl* also keeps waiting while the cluster is unavailable. If its session expires
+	meanwhile, it opens a new one and goes to the back of the queue.
+
+	Without this option, or if you also give *--timeout*, an outage longer than the TTL ends the wait with status
+	69. A rejected certificate always ends the wait with status 69.
 
 *--label* _TEXT_
 	A label shown with the session. The default is the command's name, without its arguments.
@@ -636,7 +646,7 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 
 *--shared*
 	Acquire the lock in shared mode. An exclusive request waits for all shared holders, and later shared requests
-	queue behind it.
+	queue behind it. Concurrent shared holders have the same fencing token.
 
 *--permits* _K/N_
 	Use the lock as a semaphore of size _N_, and acquire _K_ permits. All clients must use the same _N_. Each holder
@@ -649,12 +659,14 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	*--once-per* exit with status 75. A nightly job scheduled on every host therefore runs once, even if the hosts'
 	clocks differ.
 
-	The cooldown also applies if the command fails, or is stopped by *--max-hold* or *recall*. If the command runs
-	for longer than _DURATION_, no cooldown follows. Clients that queued with *--once-per* during the run still exit
-	with status 75, and later clients can acquire the lock.
+	The cooldown also applies if the command fails, or is stopped by *--max-hold* or *recall*.
 
-	There is no cooldown if the command cannot be started, the session expires or the lock is revoked. Another host
-	can then run the job. If you also use *--delay*, give it the same value on every host. A host with a
+	If the command runs for longer than _DURATION_, there is no cooldown. In that case, clients that were already
+	waiting with *--once-per* exit with status 75, because the job has just run. A client that arrives after the
+	release acquires the lock.
+
+	Nor is there a cooldown if the command cannot be started, the session expires or the lock is revoked. Another
+	host can then run the job. If you also use *--delay*, give it the same value on every host. A host with a
 	different value can mistake the lock-delay for a cooldown and skip the job.
 
 ## Options for lease release
@@ -675,9 +687,9 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	_share/doc/lockd/lockctl.schema.json_.
 
 *-o*, *--output* _COLUMNS_
-	Print the given columns in the given order, such as _name,holder,token_, or _all_ columns. Use the names shown
-	by the subcommand's *--help*, or the JSON field names. Without this option, columns that do not fit the terminal
-	are omitted, and a message lists them. Output to a pipe has no width limit.
+	Print the given columns in the given order, such as "name,holder,token". The value "all" selects every column.
+	Use the names shown by the subcommand's *--help*, or the JSON field names. Without this option, columns that do
+	not fit the terminal are omitted, and a message lists them. Output to a pipe has no width limit.
 
 	Supported by *ls*, *history*, *session ls*, *rule ls*, *status*, *leader*, *cluster members* and the sharding
 	subcommands.
@@ -685,11 +697,11 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 ## Options for ls, show and session ls
 
 With any of these options, a line on standard error gives the consistency level, node, revision and age of the result.
-JSON output always includes this information in _answer_.
+JSON output always includes this information, in the field "answer".
 
 *--read* _LEVEL_
-	The consistency level. A _linearizable_ read, the default, reflects every acknowledged write. A _session_ read
-	reflects at least the revision given by *--at-least*, which allows monotonic reads. A _stale_ read returns a
+	The consistency level. A "linearizable" read, the default, reflects every acknowledged write. A "session" read
+	reflects at least the revision given by *--at-least*, which allows monotonic reads. A "stale" read returns a
 	node's local state immediately, however old it is, and works without a quorum.
 
 *--at-least* _REVISION_
@@ -698,7 +710,7 @@ JSON output always includes this information in _answer_.
 
 *--partial*
 	If a Raft group does not respond within *--timeout*, *ls --json* and *session ls --json* normally print no list.
-	With this option, they print the rows of the other groups and add the field _missing_groups_. Text output does
+	With this option, they print the rows of the other groups and add the field "missing_groups". Text output does
 	not need this option: it shows the rows of the other groups, and names the missing group on standard error. In
 	all cases, a missing group makes the exit status 69.
 
@@ -791,9 +803,9 @@ status.
 ## Fencing
 
 No lock service can prevent a process that was paused beyond its lease from acting when it resumes. To protect a
-resource against this, send it *LOCKD_TOKEN*, which is higher than every earlier token of the lock. The resource must
-reject tokens lower than the highest it has seen. Scripts that do this for files, SQLite and PostgreSQL are installed in
-_share/doc/lockd/fencing_.
+resource against this, send it *LOCKD_TOKEN*, which is higher than the tokens of the lock's previous holders. The
+resource must reject tokens lower than the highest it has seen. Scripts that do this for files, SQLite and PostgreSQL
+are installed in _share/doc/lockd/fencing_.
 
 ## Lease expiry
 
@@ -804,9 +816,10 @@ the command. If the cluster stops responding, *lockctl* takes these steps:
 . When the remaining time reaches *--kill-after*, it sends SIGTERM and SIGCONT to the command.
 . When the lease expires, it sends SIGKILL.
 
-The command has therefore stopped before the cluster can grant the lock to another client. If the lease is lost without
-warning, for example while the machine is suspended, SIGTERM is sent immediately and SIGKILL follows after
-*--kill-after*. Once SIGTERM has been sent, the exit status is 79, even if a later renewal succeeds.
+These steps stop the command before the cluster can grant the lock to another client. However, the lease can also be
+lost without warning, for example while the machine is suspended. SIGTERM is then sent immediately, and SIGKILL follows
+after *--kill-after*. Until then, only fencing protects the resource. Once SIGTERM has been sent, the exit status is 79,
+even if a later renewal succeeds.
 
 ## Signals
 
@@ -872,8 +885,8 @@ To use an existing CA, put its certificate and key in a directory as _ca.crt_ an
 *--dir*. If it is an intermediate CA, add the CAs above it to _ca.crt_. Each issued certificate file then contains the
 chain. *lockctl* cannot renew an intermediate CA; ask its issuer to do so.
 
-Each node's directory receives its own file named _ca.crt_, which contains only the issuing CA. To accept certificates
-from other CAs under the same root, set the nodes' *tls-ca* to the root certificate instead.
+Nodes are set up to trust only the issuing CA. To accept certificates from other CAs under the same root, set the nodes'
+*tls-ca* to the root certificate.
 
 Alternatively, issue the certificates with another tool, such as *openssl*(1). A node certificate needs the
 extended key usages _serverAuth_ and _clientAuth_. It must list every host name and address that *peer* lines or clients
@@ -940,7 +953,7 @@ it again.
 ## Timers and sockets
 
 If a timer starts the service on every host, the hosts run it one after another. To run it on only one of them, add
-*--once-per* with a little less than the timer's interval:
+*--once-per* with a duration slightly shorter than the timer's interval:
 
 ```
 lockctl singleton report --once-per 20h
@@ -957,8 +970,8 @@ settings take effect when the service is restarted.
 
 ## Limits
 
-- On a standby host, *systemctl is-active* and *systemctl reload* fail, units that depend on the service still start,
-  and *ExecStopPost=* runs after the skipped start.
+- On a standby host, *systemctl is-active* and *systemctl reload* fail.
+- When systemd skips a start, it still runs *ExecStopPost=* and starts the units that depend on the service.
 - Processes outside the service's control group are not killed. Examples are a container that the service starts
   through a daemon, and a session of *pam_systemd*(8).
 - A service with *RemainAfterExit=yes* keeps the lock after its processes have exited.
@@ -984,9 +997,9 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 |[ *0*
 :< Success.
 |  *1*
-:  The result is negative. The lock is not held (*show*, *leader*, *resign*, *recall*, *break*), the lock is free
-   (*why*), the token is not current (*check*), access would be denied (*rule test*), or the target does not exist
-   (*wake*, *session end*, *rule remove*, *cert revoke*). For *health*, the cluster is degraded.
+:  The result is negative. The lock is not held (*show*, *leader*, *resign*, *recall*, *break*), the lock is neither
+   held nor in cooldown (*why*), the token is not current (*check*), access would be denied (*rule test*), or the target
+   does not exist (*wake*, *session end*, *rule remove*, *cert revoke*). For *health*, the cluster is degraded.
 |  *64*
 :  The arguments or a configuration file are invalid, or a membership change is impossible, such as *cluster prefer* for
    a node that is not a member. The message gives the invalid argument and the expected values.
@@ -1004,8 +1017,8 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 |  *77*
 :  The access rules deny the operation. The message shows your principal.
 |  *79*
-:  The command was stopped because the lease was lost or the lock was recalled or revoked. For *lease*: the lease has
-   ended or was revoked.
+:  The command was stopped because the lease was lost, the lock was recalled or revoked, or *--max-hold* was reached.
+   For *lease*: the lease has ended or was revoked.
 |  *126*
 :  The command could not be executed.
 |  *127*
@@ -1030,10 +1043,10 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 *lockctl* also sets these variables for the command:
 
 *LOCKD_LOCK*
-	The name of the lock.
+	The name of the lock. With several locks, this is the first name on the command line.
 
 *LOCKD_TOKEN*
-	The fencing token, in decimal.
+	The fencing token of that lock, in decimal.
 
 *LOCKD_TOKENS*
 	One line for each lock held, with its name and fencing token.

@@ -204,8 +204,8 @@ static int marks_read(struct superblock *superblock, const uint8_t *file, struct
 			break;
 		if (valid == 0)
 			return failure(error, -EBADMSG,
-				       "%s is corrupt: watermark %zu has no valid checksum, so the last acknowledged "
-				       "entry is unknown and the log cannot be verified",
+				       "%s is corrupt: the record of the last acknowledged log entry (record %zu) has no "
+				       "valid checksum, so the log cannot be verified",
 				       superblock->path, position);
 		superblock->marks[superblock->n_marks++] = newest;
 	}

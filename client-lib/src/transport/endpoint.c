@@ -673,7 +673,7 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 	redirect_pinned(client, endpoint, previous);
 	if (lockd__endpoint_is_covered(client, endpoint)) {
 		endpoint->failures = 0;
-		lockd__connection_fail(endpoint->connection, "the same node is connected at another address");
+		lockd__connection_fail(endpoint->connection, "already connected to this node through another address");
 		endpoint->error[0] = '\0'; /* nothing is wrong with it */
 		return;
 	}

@@ -520,7 +520,7 @@ static void go_on(struct handshake *handshake) {
 	if (distrust) {
 		die(c, distrust);
 	} else if (!c->tls) {
-		die(c, "cannot start TLS: it was disabled, or memory is exhausted");
+		die(c, "cannot start the TLS handshake: TLS has just been disabled, or the node is out of memory");
 	} else if (r < 0) {
 		part_with(c);
 	} else if (!c->dead && tls_is_ready(c->tls)) {

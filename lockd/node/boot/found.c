@@ -139,7 +139,7 @@ static const char *found_find_fault(const struct node *node, const Peer__Found *
 
 	if (found->store.len != sizeof node->config.store.bytes ||
 	    memcmp(found->store.data, node->config.store.bytes, sizeof node->config.store.bytes) != 0)
-		return "the message is addressed to a node with a different data directory";
+		return "the bootstrap entry was meant for an earlier data directory of this node";
 	if (found->incarnation.len != LIMIT_UUID_BYTES)
 		return "the cluster ID has the wrong size";
 	if (!entry || entry->term != 1 || entry->type != RAFT_ENTRY_CONFIGURATION)

@@ -132,7 +132,7 @@ static int recover_end_sessions(struct replica *replica) {
 		r = recover_disinherit(replica, left.id, term);
 	if (r != 0 || state_get_counts(replica->state).sessions > 0)
 		return RECOVER_FAIL(replica->node, -EBADMSG,
-				    "the client sessions stored in the backup cannot be ended");
+				    "the backup is corrupt: its sessions could not be expired to free their locks");
 	return 0;
 }
 

@@ -190,7 +190,7 @@ static bool field_take(const Client__Request *request, struct field_fault *ret) 
 		return FIELD_FAULT(ret, "parts: the lock names total %zu bytes; the maximum is %d", bytes,
 				   LIMIT_NAMES_BYTES_MAX);
 	return take->keep && (take->n_parts > 1 || take->parts[0]->of > 1) &&
-	       FIELD_FAULT(ret, "keep: only a single exclusive lock can be cached");
+	       FIELD_FAULT(ret, "keep: caching requires a request for a single exclusive lock");
 }
 
 static bool field_entrust(const Client__Request *request, struct field_fault *ret) {

@@ -123,15 +123,15 @@ static void look_at_mark(struct examiner *examiner, size_t position, const struc
 		return;
 	if (twin->state == SUPERBLOCK_VALID) {
 		note(examiner,
-		     "one of the two copies of watermark %zu has no valid checksum; the other copy records that "
-		     "entries up to %llu of group %u were acknowledged",
+		     "one of the two copies of acknowledgement record %zu has no valid checksum; the other copy shows "
+		     "that entries up to %llu of group %u were acknowledged",
 		     position, (unsigned long long)twin->mark.index, twin->mark.group);
 		return;
 	}
 	/* In the words of superblock_open(), which ends at the first one. */
 	(void)snprintf(sentence, sizeof sentence,
-		       "%s/superblock is corrupt: watermark %zu has no valid checksum, so the last acknowledged entry "
-		       "is unknown and the log cannot be verified",
+		       "%s/superblock is corrupt: the record of the last acknowledged log entry (record %zu) has no "
+		       "valid checksum, so the log cannot be verified",
 		       examiner->twin.of, position);
 	find(examiner, true, sentence);
 }
@@ -149,7 +149,7 @@ static void look_at_marks(struct examiner *examiner) {
 			look_at_mark(examiner, i, &pair[1], &pair[0]);
 		} else if (pair[0].state != SUPERBLOCK_EMPTY || pair[1].state != SUPERBLOCK_EMPTY) {
 			note(examiner,
-			     "watermark %zu in the superblock is ignored: it contains data but belongs to no group", i);
+			     "acknowledgement record %zu in the superblock is ignored, because it belongs to no group", i);
 		}
 	}
 }

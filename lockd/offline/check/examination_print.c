@@ -126,7 +126,7 @@ static void print_database(const char *name, const struct examination_database *
 	else if (wal->bad_header)
 		row(out, "WAL", "%llu bytes, no valid header", number(wal->bytes));
 	else
-		row(out, "WAL", "%llu bytes: %llu frames, %llu current, %llu of them in %llu complete transactions",
+		row(out, "WAL", "%llu bytes, %llu frames (%llu in use, %llu committed), %llu complete transactions",
 		    number(wal->bytes), number(wal->frames), number(wal->current), number(wal->committed),
 		    number(wal->commits));
 }

@@ -34,8 +34,7 @@ int relations_check_identity(const struct relations *relations, struct store_err
 		return failure(error, -EBADMSG, "%s belongs to another data directory", path);
 	if (log->boot_count != superblock->boot_count && log->boot_count != superblock->boot_count + 1)
 		return failure(error, -EBADMSG,
-			       "%s and %s are from different points in time: they record %llu and %llu starts of the "
-			       "node",
+			       "%s and %s are from different points in time: their boot counters are %llu and %llu",
 			       superblock->path, path, (unsigned long long)superblock->boot_count,
 			       (unsigned long long)log->boot_count);
 	if (log->epoch > superblock->epoch ||

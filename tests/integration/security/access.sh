@@ -137,7 +137,7 @@ expect_text "$folder/err" 'maximum hold time .* does not apply under short/long/
 expect_exit 0 ann rule remove user:50002 short/long/
 expect_exit 0 ann rule remove user:50002 short/
 expect_exit 0 ann rule set user:50002 none secret/
-expect_text "$folder/err" 'denies access to every principal'
+expect_text "$folder/err" 'no principal can now access names under'
 expect_exit 0 ann rule remove user:50002 secret/
 expect_exit 0 ann rule ls
 [ ! -s "$folder/err" ] || fail "a warning about sound rules: $(cat "$folder/err")"

@@ -293,7 +293,7 @@ static void test_examination__finds_all_that_is_damaged(void **state) {
 	assert_int_equal(examine(), 0);
 	assert_int_equal(found.newest_slot, -1);
 	expect_finding(true, "superblock", "neither copy of its header has a valid checksum");
-	expect_finding(true, "superblock", "watermark 0 has no valid checksum");
+	expect_finding(true, "superblock", "(record 0) has no valid checksum");
 	expect_finding(true, "raft.db", "raft.db");
 	expect_finding(true, "state.db", "in the checkpoint of group 1");
 	assert_int_equal(found.verdict, EXAMINATION_REFUSED); /* nothing is left that says whose it was */

@@ -350,7 +350,7 @@ static void test_store__notices_damage_to_both_sectors_of_a_watermark(void **sta
 	scene_crash(scene);
 	scene_flip(scene, "superblock", 8192 + 3, 1);
 	scene_flip(scene, "superblock", 8192 + 32768 + 3, 1);
-	expect_refusal(scene, -EBADMSG, "watermark 0 has no valid checksum");
+	expect_refusal(scene, -EBADMSG, "(record 0) has no valid checksum");
 }
 
 #define test(name) cmocka_unit_test_setup_teardown(test_store__##name, setup, teardown)
