@@ -8,7 +8,7 @@
  * When our input and output are a terminal whose foreground group we are, the command's group becomes the foreground
  * group at once: programs look whether they are there. In a pipeline the terminal stays with the pipeline, and the
  * command gets it when it asks for it. What the terminal does to one of the two groups, lockctl does to the other
- * (command_builder.h). */
+ * (job.h). */
 #ifndef CLI_CHILD_H
 #define CLI_CHILD_H
 

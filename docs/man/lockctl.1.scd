@@ -124,7 +124,8 @@ regardless of the locale.
 *why* _NAME_
 	Explains why a lock is not free. The output shows how long the lock has been held, its holders, the time left on
 	their leases, and the locks that they are waiting for. It also shows the queue and any remaining cooldown. For
-	an election, the queue lists the candidates and their values. Exits with status 1 if the lock is free.
+	an election, the queue lists the candidates and their values. Exits with status 1 if the lock is free, that is,
+	neither held nor in a cooldown or lock-delay.
 
 *check* _NAME_ _TOKEN_
 	Exits with status 0 if the lock is held with this fencing token, and 1 otherwise. The lock can be lost right
@@ -173,8 +174,8 @@ regardless of the locale.
 
 	_DISK_ appears if a disk is full or a data directory was found corrupt. Its normal value is "ok". The value
 	"full" means that the node refuses requests until space is freed. During a repair, the column shows "restoring
-	from the other nodes". Afterwards it shows "ok, repaired N times". In both cases, a description of the
-	corruption follows. The JSON fields are "disk_full", "restoring", "repairs" and "damage".
+	from the other nodes". Afterwards it shows "ok, repaired N times". During and after a repair, the column also
+	describes the corruption. The JSON fields are "disk_full", "restoring", "repairs" and "damage".
 
 	_TLS_ appears if any node uses TLS or accepts connections from other hosts. It shows the *tls* setting of
 	*lockd.conf*(5), the numbers of nodes and clients connected without TLS, and the first few addresses of such
@@ -449,9 +450,9 @@ detection apply per Raft group.
 
 *cluster copies* _COPIES_
 	Sets the replication factor, which is the number of voters per group: 3 to 9, or "all" (the initial setting).
-	Group 1 always uses all nodes. In the other groups, the nodes that are not chosen as voters are standby
-	replicas. A standby proxies client connections, but normally receives no log entries. It catches up on demand,
-	for example to serve a read. *status --json* shows its role as "bystander".
+	Group 1 keeps all its voters. In the other groups, the nodes that are not chosen as voters are standby replicas.
+	A standby proxies client connections, but normally receives no log entries. It catches up on demand, for example
+	to serve a read. *status --json* shows its role as "bystander".
 
 	*A group is unavailable if a majority of its own voters are down*, however large the cluster is. *cluster
 	groups* lists them under _VOTERS_. Each group's voters are chosen again whenever the cluster's voters change.
@@ -462,9 +463,9 @@ detection apply per Raft group.
 	Requires *--yes* and the admin permission. Exits with status 64 if the group has a quorum. If group 1 has lost
 	its quorum, see FORCED RECOVERY in *lockd*(8).
 
-	The recovery ends every session that uses the group, including any session that holds, has held or waits for one
-	of its locks. New fencing tokens exceed all earlier ones. Recent cooldowns may be lost. The command returns when
-	the group has a quorum again and its waiting period has begun; see WAITING PERIOD in *lockd*(8). If it times out
+	The recovery ends every session that has ever used the group. Those sessions also lose their locks in other
+	groups. New fencing tokens exceed all earlier ones. Recent cooldowns may be lost. The command returns when the
+	group has a quorum again and its waiting period has begun; see WAITING PERIOD in *lockd*(8). If it times out
 	(status 69), the recovery continues in the background. Status 75 means that you must recover another group
 	first; the error names that group.
 
@@ -610,11 +611,9 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 *-w*, *--wait* _DURATION_
 	The maximum wait for the lock. By default there is no limit. Cannot be combined with *--try*.
 
-	With this option, *lockctl* also keeps waiting while the cluster is unavailable. If its session expires
-	meanwhile, it opens a new one and goes to the back of the queue.
-
-	Without this option, or if you also give *--timeout*, an outage longer than the TTL ends the wait with status
-	69. A rejected certificate always ends the wait with status 69.
+	By default, an outage that lasts longer than the TTL ends the wait with status 69. To keep waiting through
+	outages, give *--wait* and omit *--timeout*. After such an outage, *lockctl* opens a new session and goes to the
+	back of the queue. A rejected certificate always ends the wait with status 69.
 
 *--label* _TEXT_
 	A label shown with the session. The default is the command's name, without its arguments.
@@ -665,9 +664,11 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	waiting with *--once-per* exit with status 75, because the job has just run. A client that arrives after the
 	release acquires the lock.
 
-	Nor is there a cooldown if the command cannot be started, the session expires or the lock is revoked. Another
-	host can then run the job. If you also use *--delay*, give it the same value on every host. A host with a
-	different value can mistake the lock-delay for a cooldown and skip the job.
+	There is also no cooldown if the command cannot be started, if the session expires, or if the lock is revoked.
+	Another host can then run the job.
+
+	If you also use *--delay*, give it the same value on every host. *lockctl* recognizes a lock-delay by its
+	length, so a host with a different value mistakes it for a cooldown and skips the job.
 
 ## Options for lease release
 
@@ -885,8 +886,8 @@ To use an existing CA, put its certificate and key in a directory as _ca.crt_ an
 *--dir*. If it is an intermediate CA, add the CAs above it to _ca.crt_. Each issued certificate file then contains the
 chain. *lockctl* cannot renew an intermediate CA; ask its issuer to do so.
 
-Nodes are set up to trust only the issuing CA. To accept certificates from other CAs under the same root, set the nodes'
-*tls-ca* to the root certificate.
+With the files that *lockctl cert* generates, a node trusts only the issuing CA. To accept certificates from other CAs
+under the same root, set the nodes' *tls-ca* to the root certificate.
 
 Alternatively, issue the certificates with another tool, such as *openssl*(1). A node certificate needs the
 extended key usages _serverAuth_ and _clientAuth_. It must list every host name and address that *peer* lines or clients

@@ -14,7 +14,8 @@ endforeach()
 # A stale entry would exempt a future file of that name.
 add_test(NAME lint.older_files COMMAND xargs -a tests/lint/older-files.txt stat --printf=
          WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-add_test(NAME lint.test_runners COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_runners.sh ${PROJECT_SOURCE_DIR})
+add_test(NAME lint.test_scripts_can_fail
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_scripts_can_fail.sh ${PROJECT_SOURCE_DIR})
 add_test(NAME lint.planted COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted.sh ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_C_COMPILER}
                                    ${CMAKE_CXX_COMPILER})
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Protocol models, checked by exhaustive state search.
-add_executable(model-moves lock.c move_commands.c main.c node.c client.c search.c)
+add_executable(model-moves lock.c move_commands.c main.c leader.c client.c search.c)
 target_include_directories(model-moves PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(model-moves PRIVATE PkgConfig::XXHASH)
 add_test(NAME model.moves COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/moves.sh $<TARGET_FILE:model-moves>)

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# test_runners.sh ROOT: verifies that test scripts fail when they have nothing to check, and that skipped tests are
-# listed.
+# test_scripts_can_fail.sh ROOT: verifies that test scripts fail when they have nothing to check, and that skipped
+# tests are listed.
 set -euo pipefail
-cd "${1:?usage: test_runners.sh ROOT}"
+cd "${1:?usage: test_scripts_can_fail.sh ROOT}"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
