@@ -153,8 +153,8 @@ static int take_rest(struct parse *parse, char **rest) {
 	const struct verb *verb = verb_of(parse);
 
 	if (verb && verb->run == verb_lease_acquire && n_operands(parse) > 0)
-		return usage(verb, "this subcommand runs no command; use 'lockctl lock NAME -- COMMAND', or put -- before "
-				   "NAME if VALUE begins with a dash");
+		return usage(verb, "this subcommand cannot run a command (use 'lockctl lock NAME -- COMMAND'); to "
+				   "pass a VALUE that begins with a dash, put -- before NAME");
 	if (!verb || (verb->takes_command && (n_operands(parse) >= verb->operands_min || **rest != '-'))) {
 		parse->arguments.command = rest;
 		return 0;

@@ -18,7 +18,7 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_PERMITS] = {"permits", 0, "K/N", "acquire K permits of a semaphore of size N"},
 	[OPTION_ONCE_PER] = {"once-per", 0, "DURATION",
 			     "cooldown: grant the lock at most once per DURATION\n"
-			     "(during the cooldown, waiters exit without the lock)"},
+			     "(during the cooldown, exit without acquiring the lock)"},
 	[OPTION_DELAY] = {"delay", 0, "DURATION",
 			  "lock-delay: keep the lock unavailable for DURATION if the session expires"},
 	[OPTION_MAX_HOLD] = {"max-hold", 0, "DURATION", "maximum time that a lock may be held"},
@@ -65,7 +65,7 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_DIR] = {"dir", 0, "DIR", "CA directory (default lockd-certs)"},
 	[OPTION_DAYS] = {"days", 0, "N",
 			 "validity period in days\n"
-			 "(default 365; unchanged when renewing)"},
+			 "(default 365; a renewal keeps the previous period)"},
 	[OPTION_ALSO] = {"also", 0, "HOST,HOST",
 			 "additional host names and addresses that clients use for these nodes"},
 	[OPTION_OUTPUT] = {"output", 'o', "COLUMNS", "comma-separated columns to print, or 'all'"},

@@ -120,16 +120,14 @@ static void check_quorum(const struct lockd_node_list *list, const struct lockd_
 			    "lockd.conf, or check the endpoints");
 	else if (summary->voters_up <= summary->voters / 2)
 		add_problem(summary, PROBLEM_NO_LEADER, 0,
-			    "no quorum: %" PRIu32 " of %" PRIu32
-			    " voters %s up; start or reconnect node%s %s, or after a "
-			    "permanent loss see FORCED RECOVERY in lockd(8)",
+			    "no quorum: %" PRIu32 " of %" PRIu32 " voters %s up; start or reconnect node%s %s (if "
+			    "lost permanently, see FORCED RECOVERY in lockd(8))",
 			    summary->voters_up, summary->voters, summary->voters_up == 1 ? "is" : "are",
 			    summary->voters - summary->voters_up == 1 ? "" : "s", missing);
 	else
 		add_problem(summary, PROBLEM_NO_LEADER, 0,
-			    "no leader: %" PRIu32 " of %" PRIu32
-			    " voters are up but have not elected one; if this lasts, "
-			    "check their disks and the network between them",
+			    "no leader: %" PRIu32 " of %" PRIu32 " voters are up but have not elected a leader; if "
+			    "this persists, check their disks and the network between them",
 			    summary->voters_up, summary->voters);
 }
 

@@ -20,7 +20,7 @@ static const char *take_pair(const struct settings_pair *pair, char **endpoints)
 	if (strcmp(pair->key, "endpoints"))
 		return "unknown key (expected endpoints, tls-ca, tls-cert, tls-key or tls-crl): ";
 	if (!*pair->value)
-		return "endpoints is empty; expected a comma-separated list of HOST:PORT";
+		return "'endpoints' has no value; expected a comma-separated list of HOST:PORT";
 	if (asprintf(&joined, "%s%s%s", *endpoints ? *endpoints : "", *endpoints ? "," : "", pair->value) < 0)
 		return "cannot store the endpoints: out of memory";
 	free(*endpoints);

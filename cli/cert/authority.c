@@ -77,7 +77,7 @@ static void find_signer(struct authority *authority) {
 		return;
 	authority->chain = sk_X509_dup(authority->others);
 	if (!authority->chain || sk_X509_unshift(authority->chain, authority->signer.cert) == 0)
-		certificate_fail("cannot store the CA's chain");
+		certificate_fail("cannot store the CA's certificate chain");
 }
 
 static int load(struct authority *authority) {
@@ -301,8 +301,8 @@ int authority_renew(struct authority *authority, int days) {
 	int r;
 
 	if (authority->chain) {
-		report("cert renew: %s/ca.crt is an intermediate CA, which only its issuer can renew; put the renewed "
-		       "certificate into that file, then renew the nodes and users",
+		report("cert renew: %s/ca.crt is an intermediate CA, which only its issuer can renew; replace that "
+		       "file with the renewed CA certificate, then renew the node and user certificates",
 		       authority->folder);
 		return EXIT_USAGE;
 	}

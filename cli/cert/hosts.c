@@ -149,8 +149,9 @@ static int read_pairs(const char *path, struct settings *settings, struct nodes 
 	fault = add_node(ret, alone.id, alone.peer_address, alone.client_address);
 	if (!fault)
 		return 0;
-	report("%s has no peer line, and its listen-client (%s) and listen-peer (%s) cannot be used instead: %s", path,
-	       alone.client_address, alone.peer_address, fault);
+	report("%s has no peer line, and the fallback addresses listen-client (%s) and listen-peer (%s) cannot be "
+	       "used: %s",
+	       path, alone.client_address, alone.peer_address, fault);
 	return EXIT_USAGE;
 }
 

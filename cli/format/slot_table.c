@@ -33,18 +33,19 @@ static const struct {
 				       "upgrade its liblockd, or retry after it releases the lock"},
 	[LOCKD_HINDERED_BY_REQUEST] =
 		{"request",
-		 "a session handover is in progress, or the slot has an active multi-lock request that was made "
-		 "while the cluster had only one group; retry after the handover or the request has ended"},
+		 "a lock in the slot is part of a session handover, or of a multi-lock request made before groups "
+		 "were added; retry after the handover or request has ended"},
 	[LOCKD_HINDERED_BY_SIZE] =
-		{"size", "the slot exceeds 32,768 rows or 16 MiB; leave it in its group, or, if many lock names "
-			 "share one {tag}, spread them over several tags"},
+		{"size", "the slot is too large to move (over 32,768 rows or 16 MiB); if many lock names share one "
+			 "{tag}, spread them over several tags"},
 	[LOCKD_HINDERED_BY_TARGET] =
 		{"target", "the target group is full; choose another group, or add one with 'lockctl cluster grow'"},
 	[LOCKD_HINDERED_BY_QUORUM] = {"quorum", "the source or target group has no quorum; "
 						"the move continues when both have one"},
 	[LOCKD_HINDERED_BY_MOVE] =
 		{"move",
-		 "an earlier move must finish first, but one of its groups has no quorum; see 'lockctl status'"},
+		 "an earlier move cannot finish, because its source or target group has no quorum; see 'lockctl "
+		 "status'"},
 	[HINDERED_OTHERWISE] = {"other", "unrecognised reason; upgrade lockctl to see it"},
 };
 

@@ -37,6 +37,6 @@ int partial_report(struct lockd_client *client, const char *verb, uint64_t missi
 
 	lockd_last_error(client, reason, sizeof reason);
 	report("%s: %s%s%s%s; %s", verb, partial_describe(missing, text), *reason ? " (" : "", reason,
-	       *reason ? ")" : "", withheld ? "use --partial to print the other groups" : "see 'lockctl status'");
+	       *reason ? ")" : "", withheld ? "use --partial to print the incomplete list" : "see 'lockctl status'");
 	return EXIT_UNREACHABLE;
 }

@@ -525,7 +525,7 @@ static void say_not_released(struct hold *hold, enum lockd_status status) {
 
 	(void)fail(hold, status);
 	duration_format((uint64_t)hold->ttl_ms, ttl, sizeof ttl);
-	report("%s: %s: not released; the lock becomes free when the lease expires in about %s",
+	report("%s: %s: the release was not confirmed; the lock becomes free when the lease expires in about %s",
 	       hold->arguments->verb->name, hold->name, ttl);
 }
 
@@ -542,7 +542,8 @@ static void put_to_rest(struct hold *hold) {
 				    arguments->timeout_ms);
 	hold->held = NULL;
 	if (status == LOCKD_NOT_HOLDER)
-		report("%s: %s: no cooldown starts, because the lock was revoked; another host may run the job again",
+		report("%s: %s: the cooldown was not started, because the lock was revoked; another host may run the "
+		       "job again",
 		       arguments->verb->name, subject_of(hold));
 	else if (status)
 		(void)fail(hold, status);

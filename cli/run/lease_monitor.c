@@ -33,7 +33,8 @@ static bool is_recalled(struct lease *lease, int64_t *ret_wake_ms) {
 	report("%s: %s: %s%s%s", lease->verb, lease->name,
 	       recall == LOCKD_TAKEN
 		       ? "an administrator revoked the lock"
-		       : "the lock was recalled by an administrator or because its maximum hold time has passed",
+		       : "the lock was recalled, either by an administrator or because its maximum hold time has "
+			 "passed",
 	       lease->command ? ": stopping " : "", lease->command ? lease->command : "");
 	return true;
 }

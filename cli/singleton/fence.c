@@ -35,7 +35,8 @@ void fence(struct runtime *runtime) {
 			cgroup_kill(state->cgroup);
 		systemd_close(&systemd);
 		state->phase = PHASE_ENDED;
-		report("singleton: killed %s, because this host cannot keep the service's lock", runtime->unit);
+		report("singleton: killed %s, because this host is losing or has lost the service's lock",
+		       runtime->unit);
 	}
 	runtime_remove_environment(runtime);
 }

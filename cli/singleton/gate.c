@@ -75,8 +75,8 @@ static int find_cgroup(struct systemd *systemd, const char *unit, char ret_direc
 	}
 	found = cgroup_find(name, ret_directory);
 	if (!found)
-		report("singleton: the control group '%s' of %s is not in /sys/fs/cgroup, so the service could not be "
-		       "killed when its lease ends; check the unit's mount settings",
+		report("singleton: cannot find the control group '%s' of %s in /sys/fs/cgroup; lockctl needs it to "
+		       "kill the service when the lease ends, so check the unit's mount settings",
 		       name, unit);
 	free(name);
 	return found ? 0 : EXIT_OTHER;
@@ -161,8 +161,8 @@ int gate_admit(struct runtime *runtime, char **options) {
 int gate_check(const struct runtime *runtime) {
 	if (runtime->state->phase == PHASE_RUNNING && lease_allows_start(runtime->state))
 		return 0;
-	report("singleton: %s must not start, because this host does not hold the lock %s; if this persists, check that "
-	       "no drop-in resets ExecCondition=",
+	report("singleton: refusing to start %s, because this host does not hold the lock %s; if this persists, "
+	       "check whether another drop-in has cleared ExecCondition=",
 	       runtime->unit, runtime->lock);
 	return SINGLETON_EXIT_CLOSED;
 }

@@ -76,8 +76,8 @@ static int64_t check_lease(struct holder *holder) {
 	while (lease_look(lease, &wake_ms) != LADDER_NONE)
 		continue;
 	if (!lease->ladder.stopping && (state->killed || !watchdog_is_alive(&holder->watchdog))) {
-		report("singleton: %s: the watchdog process that enforces the lease has exited: stopping %s",
-		       lease->name, lease->command);
+		report("singleton: %s: the lease watchdog process has exited: stopping %s", lease->name,
+		       lease->command);
 		ladder_stop(&lease->ladder, now_ms, &wake_ms);
 	}
 	if (lease->held && lockd_hold_recall(lease->held) == LOCKD_TAKEN)
@@ -102,8 +102,8 @@ static void request_start(struct holder *holder) {
 		if (r != -ETIMEDOUT)
 			holder->starts++;
 	} else if (runtime_advance(runtime, PHASE_OFFERED, PHASE_ENDED)) {
-		report("singleton: %s did not start after this host acquired the lock %s, so the host releases the "
-		       "lock and does not wait for it again; check 'systemctl status %s', then restart the service",
+		report("singleton: %s failed to start, so this host releases the lock %s and will not request it "
+		       "again; check 'systemctl status %s', then restart the service",
 		       runtime->unit, runtime->lock, runtime->unit);
 	}
 }

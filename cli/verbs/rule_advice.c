@@ -43,9 +43,10 @@ bool rule_advice_accepts(const struct lockd_rule *rule, const struct lockd_rules
 		if (has_same_key(stored->rules[i], rule))
 			return true;
 	if (n == 0)
-		report("rule set: '%s': a prefix is not a pattern; omit PREFIX to cover all names", prefix);
+		report("rule set: '%s': a prefix does not support wildcards; omit PREFIX to cover all names", prefix);
 	else
-		report("rule set: '%s': a prefix is not a pattern; use '%.*s' to cover all names that begin with it",
+		report("rule set: '%s': a prefix does not support wildcards; use '%.*s', which covers all names that "
+		       "begin with that text",
 		       prefix, n, prefix);
 	return false;
 }
@@ -55,15 +56,16 @@ static void warn_of_spelling(const char *verb, const struct lockd_rule *rule, co
 	bool uses_user_names = false;
 
 	if (strchr(prefix, '*'))
-		report("%s: warning: the prefix '%s' covers only names that contain a literal '*'; remove the rule and "
-		       "set it for '%.*s'",
+		report("%s: warning: the '*' in the prefix '%s' is not a wildcard and matches only a literal '*'; "
+		       "replace this rule with one for the prefix '%.*s'",
 		       verb, prefix, (int)strcspn(prefix, "*"), prefix);
 	if (star && star[1])
-		report("%s: warning: in the principal '%s', only a final '*' is a wildcard; set a rule for each "
-		       "principal instead",
+		report("%s: warning: in the principal '%s', '*' is a wildcard only as the last character; set a rule "
+		       "for each principal instead",
 		       verb, rule->principal);
 	if (strstr(rule->principal, ",user:") || strstr(rule->principal, ": ") || strcmp(rule->principal, "user:") == 0)
-		report("%s: warning: the principal '%s' is taken literally; set one rule for each principal, written like user:ann",
+		report("%s: warning: '%s' is taken literally as the name of one principal; set a separate rule for "
+		       "each principal, in the form user:NAME",
 		       verb, rule->principal);
 	/* A name without a scheme is correct for certificates that have only a common name. */
 	for (size_t i = 0; i < stored->n; i++)
@@ -87,26 +89,26 @@ static void warn_of_overlap(const char *verb, const struct lockd_rule *rule, con
 	if (has_same_key(rule, other) || !covers(other, rule))
 		return;
 	if (same_prefix && !has_limits && rule->rights != other->rights && (rule->rights & ~other->rights) == 0)
-		report("%s: warning: the rule for %s%s%s does not restrict that principal, because the rule for %s "
-		       "grants more and also applies; remove the extra permissions from that rule, and grant them to "
-		       "each principal that needs them",
+		report("%s: warning: the rule for %s%s%s does not restrict that principal, because the broader rule "
+		       "for %s also applies and grants more permissions; move the extra permissions from the broader "
+		       "rule to rules for individual principals",
 		       verb, rule->principal, *prefix ? " under " : "", prefix, other->principal);
 	if (!same_prefix && !has_limits && rule->rights == 0 && other->rights != 0 && !is_anybody(rule) &&
 	    strcmp(rule->principal, other->principal) != 0 && starts_with(other_prefix, prefix, strlen(prefix)))
-		report("%s: warning: %s keeps access under %s through the rule for %s, because only the rules with "
-		       "the longest matching prefix apply; remove the permissions from that rule",
+		report("%s: warning: %s can still access names under %s, because the rule for %s has a longer prefix "
+		       "and takes precedence; remove the permissions from the rule with the longer prefix",
 		       verb, rule->principal, other_prefix, other->principal);
 	if (strcmp(verb, "rule set") == 0 && !same_prefix && other->hold_ms > 0 && rule->hold_ms == 0 &&
 	    (rule->rights & LOCKD_MAY_LOCK) && starts_with(prefix, other_prefix, strlen(other_prefix)))
-		report("%s: warning: the maximum hold time of the rule on '%s' does not apply under %s for %s, "
-		       "because only the rules with the longest matching prefix apply; repeat --max-hold in the new "
-		       "rule",
+		report("%s: warning: the new rule has no --max-hold and overrides the rule on the shorter prefix "
+		       "'%s', so that rule's maximum hold time no longer applies under %s for %s; repeat --max-hold "
+		       "in the new rule",
 		       verb, other_prefix, prefix, rule->principal);
 	if (same_prefix &&
 	    (is_overridden(rule->sessions, other->sessions) || is_overridden(rule->locks, other->locks) ||
 	     is_overridden(rule->waiters, other->waiters) || is_overridden(rule->hold_ms, other->hold_ms)))
-		report("%s: warning: a --limit or --max-hold for %s%s%s has no effect, because the rule for %s has a "
-		       "higher value, and the highest value applies; lower or remove the value for %s",
+		report("%s: warning: a --limit or --max-hold value for %s%s%s has no effect, because the higher "
+		       "value in the rule for %s takes precedence; lower or remove the value for %s",
 		       verb, rule->principal, *prefix ? " under " : "", prefix, other->principal, other->principal);
 }
 

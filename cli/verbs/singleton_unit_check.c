@@ -100,18 +100,18 @@ static const char *find_obstacle(const struct properties *service) {
 	if (!property_is(service, "LoadState", "loaded"))
 		return "is masked or has an invalid setting; 'systemctl status' shows the reason";
 	if (property_is(service, "Type", "oneshot") && property_is(service, "RemainAfterExit", "yes"))
-		return "has Type=oneshot and RemainAfterExit=yes, so it has no process that could be killed when the "
-		       "lease ends; name the service that runs the daemon instead";
+		return "has Type=oneshot and RemainAfterExit=yes, so it leaves no process for lockctl to kill when "
+		       "the lease ends; specify the service that runs the daemon instead";
 	if ((*property(service, "RootDirectory") || *property(service, "RootImage")) &&
 	    !property_is(service, "RootDirectoryStartOnly", "yes"))
-		return "has its own root directory (RootDirectory= or RootImage=), in which lockctl cannot check the "
-		       "lock before the service starts; set RootDirectoryStartOnly=yes";
+		return "has its own root directory (RootDirectory= or RootImage=), which prevents lockctl from "
+		       "checking the lock before the service starts; set RootDirectoryStartOnly=yes";
 	if (property_is(service, "RefuseManualStart", "yes") || property_is(service, "RefuseManualStop", "yes"))
-		return "refuses manual starts or stops, so the unit that holds its lock could not start and stop it; "
-		       "remove RefuseManualStart= and RefuseManualStop=";
+		return "cannot be started or stopped manually, but lockctl must be able to do both; remove "
+		       "RefuseManualStart= and RefuseManualStop=";
 	if (accepts_gate_status(service))
-		return "would start without the lock, because SuccessExitStatus= lists 199, the exit status that "
-		       "lockctl uses to prevent a start; remove that status";
+		return "could start without the lock: lockctl blocks a start by exiting with status 199, which this "
+		       "service treats as success; remove 199 from SuccessExitStatus=";
 	return NULL;
 }
 
@@ -131,8 +131,8 @@ static int check_files(const char *unit, const char *paths) {
 			text[n] = '\0';
 		locks = text && strstr(text, "lockctl lock " SINGLETON_LOCK_PREFIX "%N");
 		if (locks)
-			report("singleton: %s already runs %s under 'lockctl lock'; remove that ExecStart=, run "
-			       "'systemctl daemon-reload', and try again",
+			report("singleton: the file %s already wraps %s in 'lockctl lock'; remove that ExecStart= "
+			       "line, run 'systemctl daemon-reload', and try again",
 			       path, unit);
 		free(text);
 		free(path);
@@ -149,20 +149,21 @@ static void warn(const char *unit, const struct properties *service, const struc
 	bool is_job = scheduled || property_is(service, "Type", "oneshot") || arguments->once_per_ms > 0;
 
 	if (scheduled && arguments->once_per_ms == 0)
-		report("singleton: warning: a timer starts %s, so the hosts will run it one after another; to run it "
-		       "on only one host, add --once-per with a duration slightly shorter than the timer's interval",
+		report("singleton: warning: %s is started by a timer, so every host will run the job in turn; to run "
+		       "it on only one host, add --once-per with a duration slightly shorter than the timer's "
+		       "interval",
 		       unit);
 	if (!is_job && property_is(service, "Restart", "no"))
-		report("singleton: warning: %s has Restart=no, so if the service crashes, its host does not wait for "
-		       "the lock again; consider Restart=on-failure",
+		report("singleton: warning: %s has Restart=no, so a host on which the service crashes will not "
+		       "request the lock again; consider Restart=on-failure",
 		       unit);
 	if (property_is(service, "RemainAfterExit", "yes"))
-		report("singleton: warning: %s has RemainAfterExit=yes, so its host keeps the lock after its processes "
-		       "have exited; consider RemainAfterExit=no",
+		report("singleton: warning: %s has RemainAfterExit=yes, so the host keeps the lock after the "
+		       "service's processes have exited; consider RemainAfterExit=no",
 		       unit);
 	if (*property(service, "PAMName"))
-		report("singleton: warning: %s has PAMName=; processes that pam_systemd moves to a login session are not "
-		       "killed when the lease ends, so use a PAM service without that module",
+		report("singleton: warning: %s has PAMName=, so pam_systemd may move its processes to a login "
+		       "session, where they are not killed when the lease ends; use a PAM service without pam_systemd",
 		       unit);
 }
 

@@ -131,8 +131,8 @@ static int arrange(const struct arguments *arguments, const struct slots *named,
 	r = slot_table_print(layout, NULL, arguments);
 	if (!r && !is_complete(layout, named)) {
 		(void)slot_table_report_hindered(layout, named, verb);
-		report("%s: timed out without progress (pending moves: %zu); the change continues when every group has "
-		       "a leader; see 'lockctl status'",
+		report("%s: timed out without progress (pending moves: %zu); the change will continue once every "
+		       "group has a leader (see 'lockctl status')",
 		       verb, slot_table_count_due(layout));
 		r = EXIT_UNREACHABLE;
 	}
@@ -174,9 +174,9 @@ static int judge_move(const struct lockd_layout *layout, const struct arguments 
 	hindered = slot_table_report_hindered(layout, &elsewhere, arguments->verb->name);
 	n = slots_format(&unhindered, text, sizeof text);
 	if (n > 0)
-		report("cluster move: slot%s %s ended up in another group: either another move ran concurrently, "
-		       "or a client without multi-group support forced a move to group 1; "
-		       "see 'lockctl cluster groups'",
+		report("cluster move: slot%s %s ended up outside the target group, because of a concurrent move or "
+		       "because a client without multi-group support forced a move to group 1; see 'lockctl cluster "
+		       "groups'",
 		       n > 1 ? "s" : "", text);
 	return hindered + n > 0 ? EXIT_NOT_ACQUIRED : 0;
 }
@@ -205,8 +205,8 @@ static enum lockd_status ask_copies(struct lockd_client *client, const struct ar
 
 static int judge_copies(const struct lockd_layout *layout, const struct arguments *arguments) {
 	if (layout->groups == 1 && arguments->numbers[0] > 0)
-		report("cluster copies: no effect yet: group 1 is the only group and always uses all nodes; add groups "
-		       "with 'lockctl cluster grow'");
+		report("cluster copies: the setting has no effect yet, because it does not apply to group 1, the "
+		       "only group; add groups with 'lockctl cluster grow'");
 	return 0;
 }
 

@@ -166,8 +166,8 @@ static bool check_token(const struct lockd_view *view, uint64_t token) {
 	if (view->n_holders == 0)
 		report("check: %s: not held", view->name);
 	else if (view->kept)
-		report("check: %s: cannot check a cached lock, because its client issues tokens locally; "
-		       "compare the token with the highest that the resource has seen",
+		report("check: %s: cannot check a cached lock, because its client issues tokens locally; instead, "
+		       "compare the token with the highest token that the protected resource has seen",
 		       view->name);
 	else if (view->shared || view->grants == 1)
 		report("check: %s: token is not current; the current token is %" PRIu64, view->name, view->token);

@@ -18,8 +18,8 @@ static int find_token(struct lockd_client *client, const struct arguments *argum
 		return report_status(client, verb, status);
 	*ret_token = status ? 0 : views->views[0]->token;
 	if (!status && views->views[0]->grants > 1 && !views->views[0]->shared)
-		report("%s: %s: this affects only the first of the %" PRIu32 " holders of the semaphore; "
-		       "to remove another holder, use 'lockctl session end'",
+		report("%s: %s: this command affects only the first of the semaphore's %" PRIu32 " holders; to "
+		       "remove another holder, use 'lockctl session end'",
 		       verb, name, views->views[0]->grants);
 	if (!status)
 		lockd_views_free(views);

@@ -75,11 +75,12 @@ static int run(const struct arguments *arguments, bool resumes, const char *warn
 
 int verb_cluster_recover(const struct arguments *arguments) {
 	return run(arguments, false,
-		   "a recovery cannot be undone: it ends all sessions that use the group and may lose cooldowns");
+		   "a recovery cannot be undone, ends all sessions that use the group, and may lose the group's "
+		   "cooldowns");
 }
 
 int verb_cluster_resume(const struct arguments *arguments) {
 	return run(arguments, true,
-		   "if a client that held a lock before the recovery is still running, ending the waiting period can "
-		   "let a second client hold that lock at the same time");
+		   "ending the waiting period can give a lock two holders if a holder from before the recovery is "
+		   "still running");
 }

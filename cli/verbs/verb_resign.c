@@ -63,7 +63,9 @@ static int find_process(const char *election, const struct lockd_session_info *h
 	int fd;
 
 	if (holder->pid == 0) {
-		report("resign: %s: the leader holds a lease by name; use 'lockctl recall' or 'lockctl break'", election);
+		report("resign: %s: the leader has no process to signal, because it holds a lease by name; use "
+		       "'lockctl recall' or 'lockctl break'",
+		       election);
 		return EXIT_OTHER;
 	}
 	if (!is_this_host(holder->host)) {

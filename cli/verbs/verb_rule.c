@@ -74,8 +74,8 @@ static int refuse(struct lockd_client *client, const struct arguments *arguments
 	}
 	if (status == LOCKD_LOCKED_OUT)
 		report("%s: refused: the change would lock you out or leave the cluster without an administrator; "
-		       "first run 'lockctl rule set PRINCIPAL all' for your own principal (to find its name, run "
-		       "'lockctl rule test me see x')",
+		       "first run 'lockctl rule set PRINCIPAL all' for your own principal, which 'lockctl rule test "
+		       "me see x' prints",
 		       verb);
 	return status == LOCKD_LOCKED_OUT ? EXIT_DENIED : report_status(client, verb, status);
 }

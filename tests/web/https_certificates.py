@@ -152,7 +152,7 @@ def test_changed_certificates() -> None:
         web.await_log("reloaded the HTTPS certificate")
         web.await_log("reloaded the certificate of user ann")
         assert served() and web.get("visitor", tls=client("ann"))["name"] == "ann"
-        for name, error in ("foreign", "none of the host names"), ("expired", "has expired"):
+        for name, error in ("foreign", "shares no host name"), ("expired", "has expired"):
             install(name)
             web.process.send_signal(signal.SIGHUP)
             web.await_log(error)
@@ -218,7 +218,7 @@ def test_missing_certificate_does_not_block_a_reload() -> None:
 def test_users_avoid_the_unix_socket() -> None:
     path = str(directory / "socket")
     write_users(f"ann {TOKEN}")
-    assert "only a Unix socket" in refusal("--endpoints", path, "--visitors", "users")
+    assert "requires a TCP endpoint" in refusal("--endpoints", path, "--visitors", "users")
     for words in "anybody all", f"user:{pwd.getpwuid(os.getuid()).pw_name} all":
         subprocess.run([f"{build}/cli/lockctl", "--endpoints", path, "rule", "set", *words.split()], check=True)
     subprocess.run([f"{build}/cli/lockctl", "--endpoints", path, "rule", "remove", "anybody"], check=True)

@@ -60,7 +60,7 @@ def test_4096_waiters() -> None:
 
 def test_idle_connections_make_room() -> None:
     with start(files=256) as web:
-        web.await_log("allows only 128 of 8192 connections")
+        web.await_log("allows only 128 connections instead of 8192")
         stream = web.send("GET /v1/watch?prefix=crowded HTTP/1.1")
         read_until(stream, b"id: ")
         idle = [web.connect() for _ in range(150)]
@@ -77,7 +77,7 @@ def test_session_of_another_instance() -> None:
         session = first.post("open")["session"]
         for path, fields in ("renew", {}), ("close", {}), ("acquire", {"name": "a"}), ("release", {"hold": "a"}):
             error = second.post(path, 404, session=session, **fields)["error"]
-            assert error["status"] == "NOT_FOUND" and "did not open the session" in error["message"], error
+            assert error["status"] == "NOT_FOUND" and "does not know the session" in error["message"], error
         first.post("close", session=session)
         assert first.post("renew", 404, session=session)["error"]["status"] == "SESSION_EXPIRED"
 

@@ -207,7 +207,8 @@ void get_election(struct request *request) {
 		json_decref(candidates);
 		lockd_views_free(views);
 		request_fail_with(request, LOCKD_NOT_HOLDER, "leader",
-				  "the election has no leader, or its leader has a different value");
+				  "the election has no leader, or the leader's value differs from the 'leader' "
+				  "parameter");
 		return;
 	}
 	if (views && views->views[0]->n_holders > 0) {

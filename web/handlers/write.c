@@ -21,9 +21,9 @@ static struct http_session *find_session(struct request *request) {
 		request_fail(request, LOCKD_SESSION_EXPIRED, "session");
 	else if (!session)
 		request_fail_with(request, LOCKD_NOT_FOUND, "session",
-				  "this lockd-web instance did not open the session, which may still hold its locks; "
-				  "send all requests of a session to one instance, or open a new session if that "
-				  "instance was restarted");
+				  "this lockd-web instance does not know the session, which may still hold locks; "
+				  "send the request to the instance that opened the session, or open a new session "
+				  "if that instance has restarted");
 	return session;
 }
 
@@ -159,8 +159,8 @@ void post_acquire(struct request *request) {
 	}
 	if (status == LOCKD_MISMATCH)
 		request_fail_with(request, status, "hold",
-				  "the key in 'hold' already identifies a hold with different names, mode or "
-				  "options; release that hold first, or choose another key");
+				  "the key in 'hold' is already used by a request with different names, mode or "
+				  "options; release that request's locks first, or choose another key");
 	else
 		request_fail(request, status, NULL);
 	http_session_unpin(session);

@@ -49,7 +49,7 @@ static unsigned raise_file_limit(void) {
 		return WEB_CONNECTIONS_MAX;
 	max = (unsigned)(files.rlim_cur / 2 > FILES_RESERVED ? files.rlim_cur - FILES_RESERVED : files.rlim_cur / 2);
 	web_log(LOG_LEVEL_WARNING,
-		"the limit of %u open files allows only %u of %d connections; raise it to %d (ulimit -n)",
+		"the open file limit (%u) allows only %u connections instead of %d; raise the limit to %d (ulimit -n)",
 		(unsigned)files.rlim_cur, max, WEB_CONNECTIONS_MAX, WEB_CONNECTIONS_MAX + FILES_RESERVED);
 	return max;
 }

@@ -100,10 +100,10 @@ bool https_may_replace(const struct https *old, const struct https *new, const c
 	if (!after)
 		fault = "expected a certificate in PEM format";
 	else if (before && is_current(before) && !is_current(after))
-		fault = "it has expired or is not valid yet; check its dates and the clock";
+		fault = "the certificate has expired or is not valid yet; check its dates and the clock";
 	else if (before && !covers_a_name(after, before) && !covers_a_name(before, after))
-		fault = "it has none of the host names of the current certificate; restart lockd-web to change the "
-			"host names";
+		fault = "the new certificate shares no host name with the current one; restart lockd-web to change "
+			"the host names";
 	if (fault)
 		report("cannot use %s: %s", path, fault);
 	gnutls_x509_crt_deinit(before);

@@ -109,7 +109,7 @@ static int open_handle(const struct users *users, struct record *record) {
 	enum lockd_status status;
 
 	if (entry->name && users->endpoints && *users->endpoints && !*users->tcp_endpoints) {
-		report("cannot use --visitors with only a Unix socket as endpoint: the node would give every user the "
+		report("--visitors requires a TCP endpoint, because over a Unix socket every user would get the "
 		       "permissions of lockd-web's own account; add the nodes' HOST:PORT addresses to --endpoints");
 		return EXIT_USAGE;
 	}

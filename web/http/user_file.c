@@ -30,13 +30,16 @@ static int check_entry(const struct user_file *file, const struct user_file_entr
 		       unsigned line) {
 	for (size_t i = 0; i < file->n; i++)
 		if (!strcmp(file->entries[i].name, entry->name) || !strcmp(file->entries[i].token, entry->token))
-			return refuse(path, line, entry->name, ": duplicate name or bearer token; both must be unique");
+			return refuse(path, line, entry->name,
+				      ": another user has the same name or bearer token; "
+				      "both must be unique");
 	if (strlen(entry->token) < USER_FILE_TOKEN_BYTES_MIN)
 		return refuse(path, line, entry->name,
 			      ": the token is shorter than 16 bytes; generate one with 'openssl rand -hex 16'");
 	if (entry->cert && access(entry->cert, R_OK) < 0)
 		return refuse(path, line, entry->cert,
-			      ": cannot be read; check the path and permissions, or remove the line of a revoked user");
+			      ": cannot be read; check the path and permissions, or remove this line if the user's "
+			      "certificate was revoked");
 	return entry->key && access(entry->key, R_OK) < 0
 		       ? refuse(path, line, entry->key, ": cannot be read; check the path and permissions")
 		       : 0;

@@ -41,8 +41,8 @@ void recovery_status_report(const struct lockd_node_list *list, const char *verb
 			continue;
 		duration_format(recovery.wait_ms, left, sizeof left);
 		if (recovery.blocked_by > 0)
-			report("%s: the recovery of group %u is blocked by an unfinished slot move that involves "
-			       "group %u, which also has no quorum; start that group's nodes or run 'lockctl cluster "
+			report("%s: the recovery of group %u is blocked by an unfinished slot move: the other group "
+			       "in the move, group %u, also has no quorum; start its nodes or run 'lockctl cluster "
 			       "recover %u'",
 			       verb, group, recovery.blocked_by, recovery.blocked_by);
 		else if (recovery.running)

@@ -49,8 +49,8 @@ enum lockd_status lockd__page_aim(struct lockd_client *client, struct lockd__req
 		return LOCKD_OK;
 	if (read->at_least > 0 && client->n_groups > 1 && request->kind != LOCKD__SHOW) {
 		(void)snprintf(client->error, sizeof client->error,
-			       "a minimum revision cannot be used to list several Raft groups, because each group has "
-			       "its own revisions; use a linearizable read");
+			       "a listing of several Raft groups cannot require a minimum revision, because each "
+			       "group has its own revisions; use a linearizable read");
 		return LOCKD_INVALID;
 	}
 	request->level = read->level;

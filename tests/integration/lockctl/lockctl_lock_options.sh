@@ -44,7 +44,7 @@ for verb in show why; do
 		fail "$verb does not report the token of the second holder"
 done
 expect_exit 0 "$lockctl" recall pool
-expect_text "$folder/err" 'only the first of the 2 holders'
+expect_text "$folder/err" "only the first of the semaphore's 2 holders"
 kill $second
 wait $second
 expect_exit 1 "$lockctl" check pool "$token"

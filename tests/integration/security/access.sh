@@ -116,7 +116,7 @@ expect_exit 0 ann rule remove user:50001 desk
 
 # Misleading rules cause an error or a warning.
 expect_exit 64 ann rule set user:50001 all 'deploy/*'
-expect_text "$folder/err" "a prefix is not a pattern; use 'deploy/'"
+expect_text "$folder/err" "a prefix does not support wildcards; use 'deploy/'"
 # warns PATTERN PRINCIPAL RIGHTS PREFIX
 warns() {
 	expect_exit 0 ann rule set "${@:2}"
@@ -125,15 +125,15 @@ warns() {
 	expect_text "$folder/err" "$1"
 	expect_exit 0 ann rule remove "$2" "${@:4}"
 }
-warns 'the rule for user:50002 does not restrict that principal.* the rule for anybody grants more' user:50002 none
+warns 'the rule for user:50002 does not restrict that principal.* rule for anybody .* grants more' user:50002 none
 warns "a literal '\*'" user:50001 all 'a/*/b'
-warns "only a final '\*' is a wildcard" 'user:*-prod' all
+warns "'\*' is a wildcard only as the last character" 'user:*-prod' all
 warns "use 'user:bob'" bob all
 warns 'is taken literally' user:50001,user:50002 all
 expect_exit 64 ann rule set '*' see
 expect_exit 0 ann rule set user:50002 lock short/ --max-hold 1s
 expect_exit 0 ann rule set user:50002 lock short/long/
-expect_text "$folder/err" 'maximum hold time .* does not apply under short/long/'
+expect_text "$folder/err" 'maximum hold time no longer applies under short/long/'
 expect_exit 0 ann rule remove user:50002 short/long/
 expect_exit 0 ann rule remove user:50002 short/
 expect_exit 0 ann rule set user:50002 none secret/

@@ -55,13 +55,14 @@ refuses 70 'systemctl show. failed' broken
 
 refuses_unit() { unit a.service "${@:2}" && refuses 70 "$1" a; }
 refuses_unit masked LoadState=masked
-refuses_unit 'no process that could be killed' Type=oneshot RemainAfterExit=yes
+refuses_unit 'no process for lockctl to kill' Type=oneshot RemainAfterExit=yes
 refuses_unit RootDirectoryStartOnly RootDirectory=/jail
 refuses_unit RefuseManualStart RefuseManualStop=yes
 refuses_unit SuccessExitStatus 'SuccessExitStatus=143 199'
 mkdir a.service.d
 echo 'ExecStart=/usr/bin/lockctl lock services/%N --notify -- /a' | tee a.service.d/lockd.conf >a.service.d/override.conf
-refuses_unit 'override.conf already runs' "DropInPaths=$folder/a.service.d/lockd.conf $folder/a.service.d/override.conf"
+refuses_unit 'override.conf already wraps' \
+	"DropInPaths=$folder/a.service.d/lockd.conf $folder/a.service.d/override.conf"
 unit a.service "DropInPaths=$folder/a.service.d/lockd.conf"
 expect_exit 0 "$lockctl" singleton a
 

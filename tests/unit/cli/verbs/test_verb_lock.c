@@ -199,7 +199,8 @@ static void test_verb_lock__an_unconfirmed_release_is_told_and_keeps_the_status(
 	setenv("FAKE_CLOSE", "DEADLINE", 1);
 	expect("lock deploy -- sh -c 'exit 7'", 7, "",
 	       "lockctl: lock: deploy: the request timed out before a reply arrived\n"
-	       "lockctl: lock: deploy: not released; the lock becomes free when the lease expires in about 10.0s\n");
+	       "lockctl: lock: deploy: the release was not confirmed; the lock becomes free when the lease "
+	       "expires in about 10.0s\n");
 	setenv("FAKE_ACQUIRE", "HELD", 1);
 	expect("lock deploy", EXIT_NOT_ACQUIRED, "",
 	       "lockctl: lock: deploy: the lock is held or has waiters" HELD_BY "\n");

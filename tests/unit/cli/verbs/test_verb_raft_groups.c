@@ -75,8 +75,8 @@ static void test_verb_raft_groups__slots_that_stayed_are_named(void **state) {
 	expect("cluster move job --slots 1-3,9 --to 1", 0, "GROUP", "");
 	process_await_log("move 4 slots, 1 to 9, to 1 timeout 60000");
 	expect("cluster move --slots 2 --to 2", EXIT_NOT_ACQUIRED, "GROUP",
-	       "slot 2 not moved: the slot exceeds 32,768 rows");
-	expect("cluster move job --to 2", EXIT_NOT_ACQUIRED, "GROUP", "slot 3 ended up in another group");
+	       "slot 2 not moved: the slot is too large to move");
+	expect("cluster move job --to 2", EXIT_NOT_ACQUIRED, "GROUP", "slot 3 ended up outside the target group");
 	expect("cluster balance --json", EXIT_NOT_ACQUIRED, "\"size\"", "slots 1-2 not moved");
 	expect("cluster grow 2", 0, "GROUP", "");
 	setenv("FAKE_HINDRANCE", "99", 1);
