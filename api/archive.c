@@ -136,7 +136,7 @@ static int take_header(struct archive *archive) {
 	if (!good)
 		return refuse(archive, "the checkpoint header is invalid");
 	if (!is_in_place(archive))
-		return refuse(archive, "the groups are out of order or belong to different clusters");
+		return refuse(archive, "the backup's Raft groups are out of order or come from different clusters");
 	archive->stage = archive->lead.bytes > 0 ? ARCHIVE_RUN : ARCHIVE_DIGEST;
 	return 0;
 }

@@ -103,8 +103,8 @@ static int take_pair(struct settings *settings, char *line, bool indented, struc
 	ret->key = settings->key;
 	ret->value = line;
 	if (has_odd_blank(ret->key) || has_odd_blank(ret->value))
-		return fail(settings, settings->line, "no-break space next to the =: replace it with an ordinary space",
-			    "");
+		return fail(settings, settings->line,
+			    "the line contains a no-break space (U+00A0): replace it with an ordinary space", "");
 	return 1;
 }
 

@@ -134,8 +134,8 @@ static int add_list(const struct reading *reading, X509_CRL *list, struct tls_id
 
 	if (!signer)
 		return fail(reading,
-			    "%s: a certificate revocation list was not signed by a CA in %s; add the certificate of "
-			    "the list's issuer to the CA file, or remove the list",
+			    "%s: a certificate revocation list was not signed by a CA in %s; add the CA that signed "
+			    "the list to the CA file, or remove the list",
 			    path, reading->files->ca);
 	if (!trust_add_crl(&identity->trust, list, signer))
 		return fail(reading, "%s: out of memory", path);
@@ -226,10 +226,10 @@ static int check_use(const struct reading *reading, enum tls_role role, X509 *ow
 		return fail(reading, "%s: the extended key usage must include clientAuth%s", path,
 			    role == TLS_NODE ? " and serverAuth" : "");
 	if (role == TLS_NODE && !certificate_is_for(own, CERTIFICATE_SERVER))
-		return fail(
-			reading,
-			"%s: is a client certificate; a node certificate also needs the extended key usage serverAuth",
-			path);
+		return fail(reading,
+			    "%s: this is a client certificate; a node certificate also needs the extended key usage "
+			    "serverAuth",
+			    path);
 	return 0;
 }
 
@@ -247,7 +247,8 @@ static int check_authority(const struct reading *reading, X509 *own, struct tls_
 		r = set_validity(reading, X509_STORE_CTX_get0_chain(check), identity);
 	else
 		r = fail(reading,
-			 "%s: was not signed by a CA in %s: %s; append any intermediate CAs to the certificate",
+			 "%s: the certificate was not signed by a CA in %s: %s; append any intermediate CAs to the "
+			 "certificate file",
 			 reading->files->certificate, reading->files->ca,
 			 X509_verify_cert_error_string(X509_STORE_CTX_get_error(check)));
 	X509_STORE_CTX_free(check);
@@ -287,7 +288,7 @@ static int check_secrecy(const struct reading *reading, BIO *file) {
 
 	BIO_get_fp(file, &stream);
 	if (fstat(fileno(stream), &stat) == 0 && stat.st_mode & (S_IROTH | S_IWOTH))
-		return fail(reading, "%s: the private key is accessible to all users; restrict it with chmod o=",
+		return fail(reading, "%s: the private key is accessible to all users; run 'chmod o=' on the file",
 			    reading->files->key);
 	return 0;
 }

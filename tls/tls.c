@@ -347,7 +347,8 @@ static int explain(struct tls *tls, int result) {
 	else if (error == SSL_ERROR_SSL)
 		error_text_of_error(ERR_peek_error(), tls->reason, sizeof tls->reason);
 	else
-		snprintf(tls->reason, sizeof tls->reason, "out of memory, or the peer is not reading");
+		snprintf(tls->reason, sizeof tls->reason,
+			 "TLS cannot buffer more data: out of memory, or the peer has stopped reading");
 	return -1;
 }
 

@@ -27,14 +27,14 @@ SIGHUP reloads *log-level* and the TLS keys. All other keys require a restart.
 	The directory for the Raft log and the state, on a local disk. It is created if necessary. The path is not
 	expanded, so quotes, backslashes, a leading _~_ and variables such as _$HOME_ are rejected.
 
-*listen-client* (default: this node's entry in *peer*, or 127.0.0.1:7600)
+*listen-client* (default: the address in this node's *peer* line, or 127.0.0.1:7600)
 	The _HOST:PORT_ for client connections. Port 0 selects a free port. Enclose an IPv6 address in brackets. If a
 	host name has several addresses, the node uses the first local one and logs it.
 
 	The node closes a connection when the client's host has been unreachable for 30 s. The client's sessions remain
 	valid until their TTL expires.
 
-*listen-peer* (default: this node's entry in *peer*, or 127.0.0.1:7601)
+*listen-peer* (default: the address in this node's *peer* line, or 127.0.0.1:7601)
 	The _HOST:PORT_ for connections from other nodes. Unless *tls* is *require*, both this port and the client port
 	accept unauthenticated connections, so restrict them to a trusted network. See SECURITY in *lockd*(8).
 

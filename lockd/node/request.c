@@ -243,7 +243,8 @@ static void request_propose(const struct request *request) {
 	bytes = pending_pack(&command.command, batch);
 	if (bytes == 0) {
 		request_reply(request, LOCKD_INVALID,
-			      "the request is too long for a log entry; send only the fields of its request type");
+			      "the request is too long for a log entry; omit any fields that this type of request does "
+			      "not use");
 		return;
 	}
 	if (status == LOCKD_OK)
@@ -487,7 +488,7 @@ static void request_dispatch(const struct request *request) {
 		break;
 	case CLIENT__REQUEST__BODY_RECOVER: request_arrange(request); break;
 	case CLIENT__REQUEST__BODY_TRANSFER_LEADER: request_transfer_leader(request); break;
-	default: request_reply(request, LOCKD_INVALID, "body: missing, or unknown to this version"); break;
+	default: request_reply(request, LOCKD_INVALID, "body: the request type is missing or unknown"); break;
 	}
 }
 
@@ -543,5 +544,5 @@ void request_recv(struct node *node, const struct node_event *event) {
 	else if (event->type == FRAME_REQUEST)
 		request_handle(node, client, event);
 	else
-		client_refuse(node, client, event->id, "a frame of this type is not expected here");
+		client_refuse(node, client, event->id, "only request frames are allowed after the handshake");
 }

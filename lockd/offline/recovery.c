@@ -42,8 +42,8 @@ int recovery_check_addresses(const struct recovery_config *config, struct recove
 	if (address_is_dialable(config->peer_address) && address_is_dialable(config->client_address))
 		return 0;
 	return recovery_fail(ret_error, EX_USAGE,
-			     "other nodes cannot reach %s and %s: specify reachable addresses with --listen-peer and "
-			     "--listen-client, or with --peer",
+			     "other hosts cannot connect to one or both of %s and %s: specify reachable addresses with "
+			     "--listen-peer and --listen-client, or with --peer",
 			     config->peer_address, config->client_address);
 }
 
@@ -103,8 +103,8 @@ static int check_member(struct recovery *recovery, const struct node *node) {
 	}
 	return recovery_fail(
 		recovery->error, EX_DATAERR,
-		"data directory %s is not in its cluster's member list: the directory was copied, or the node was "
-		"removed",
+		"data directory %s does not belong to any current member of its cluster: the directory was copied, or "
+		"the node was removed",
 		config->data);
 }
 
@@ -258,7 +258,7 @@ static int recover(struct recovery *recovery) {
 	r = recovery_draw(&change.incarnation, recovery->error);
 	if (r == 0 && change.epoch <= recovery->spent) {
 		r = recovery_fail(recovery->error, EX_USAGE,
-				  "--epoch %u: an earlier recovery used epoch %u: specify a larger epoch", change.epoch,
+				  "--epoch %u: must be greater than %u, which an earlier recovery used", change.epoch,
 				  recovery->spent);
 	} else if (r == 0) {
 		r = node_recover(node, &change, &saves, &n);

@@ -124,13 +124,14 @@ static int check_clock(struct restoration *restoration, uint32_t least, uint32_t
 		return recovery_fail(
 			restoration->error, EX_USAGE,
 			"the system clock is earlier than the creation time of %s, so new fencing tokens could be "
-			"lower than old ones: set the clock, or specify --epoch",
+			"lower than old ones: correct the clock, or specify --epoch",
 			restoration->backup);
 	if (least > now + RESTORATION_AHEAD_MAX)
 		return recovery_fail(
 			restoration->error, EX_USAGE,
-			"%s has epoch %u, which is higher than the epoch derived from the system clock (%u), so a "
-			"second restore could reuse fencing tokens: specify --epoch, and increase it with each restore",
+			"%s has epoch %u, which is ahead of the epoch derived from the system clock (%u). Restoring "
+			"this backup twice could therefore issue the same fencing tokens twice: specify a higher "
+			"--epoch for each restore",
 			restoration->backup, restoration->archive.info.epoch, now);
 	return 0;
 }

@@ -70,10 +70,10 @@ static void report_orphaned(struct founding *founding, const struct peers *peers
 	if (founding->orphaned || !is_orphaned(peers))
 		return;
 	founding->orphaned = true;
-	log_error("not bootstrapping a cluster: reason=\"the data directories of all listed nodes were corrupt, and "
-		  "a new cluster would grant their locks again\" next=\"on one node, run lockd restore with a "
-		  "backup, or lockd recover on a damaged-<n> subdirectory that passes lockd check; then empty the data "
-		  "directories of the other nodes and add them\"");
+	log_error("not bootstrapping a cluster: reason=\"the data directories of all listed nodes were corrupt, and a "
+		  "new cluster could grant locks that clients still hold\" next=\"on one node, either restore a backup "
+		  "with 'lockd restore', or run 'lockd recover' on a damaged-<n> subdirectory that passes 'lockd "
+		  "check'. Then empty the data directories of the other nodes and add those nodes to the cluster\"");
 }
 
 static ProtobufCBinaryData text_of(const char *text) {

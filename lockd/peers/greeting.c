@@ -272,8 +272,8 @@ static struct peer *seat(struct peers *peers, const struct hello *hello) {
 static void refuse_unseated(const struct hello *hello, struct hello_verdict *verdict) {
 	verdict->status = LOCKD_PROTOCOL;
 	snprintf(verdict->text, sizeof verdict->text,
-		 "node %u cannot be admitted: too many non-members are connected, or its handshake lacks a peer "
-		 "address or a known connection type",
+		 "node %u cannot be admitted: either too many non-members are connected, or its handshake has no valid "
+		 "peer address or connection type",
 		 hello->node);
 }
 
@@ -372,9 +372,9 @@ static void take_address(struct peers *peers, struct peer *peer) {
 		node_prefer_configured(peers->node, peers->own.node, false);
 	else if (!peer->reachable)
 		log_warning(
-			"peer responds at a new address: peer=%u address=%s agreed=%s; the membership still has the "
-			"old (agreed) address; to update it, run 'lockctl cluster add %u --peer-address %s "
-			"--client-address HOST:PORT'",
+			"peer responds at a new address: peer=%u address=%s agreed=%s; to replace the old (agreed) "
+			"address in the member list, run 'lockctl cluster add %u --peer-address %s --client-address "
+			"HOST:PORT'",
 			peer->node, peer->other_address, peer->peer_address, peer->node, peer->other_address);
 	peer_table_reach(peer);
 }

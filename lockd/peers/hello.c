@@ -293,8 +293,8 @@ static void judge_double(const struct hello *theirs, const struct raft_member *m
 	ret->candidate = theirs->blank && theirs->peer_address[0] != '\0';
 	if (stands_in_place_of(theirs, member))
 		snprintf(ret->text, sizeof ret->text,
-			 "node %u is replacing its corrupt data directory: it rejoins automatically when the leader "
-			 "has registered the new directory",
+			 "node %u is replacing its corrupt data directory: the node rejoins automatically when the "
+			 "leader has registered the new directory",
 			 theirs->node);
 	else
 		snprintf(ret->text, sizeof ret->text,

@@ -200,7 +200,9 @@ static void on_frame(struct peers *peers, struct link *link, const struct frame 
 	case LINK_INBOUND: on_raft_frame(peers, link, frame, events); break;
 	case LINK_INBOUND_SNAPSHOT: peer_snapshots_frame(peers, link, frame, events); break;
 	case LINK_OUTBOUND:
-	case LINK_OUTBOUND_SNAPSHOT: link_violate(link, "unexpected frame after HELLO on an outbound connection"); break;
+	case LINK_OUTBOUND_SNAPSHOT:
+		link_violate(link, "the peer sent data on a connection that this node uses only for sending");
+		break;
 	case LINK_PASSED: link_violate(link, "a proxied frame arrived before the handshake completed"); break;
 	case LINK_DIALLING: /* has no connection */
 	case LINK_REPLACED: break;
@@ -243,8 +245,8 @@ static void inbound_closed(struct link *link, struct events *events) {
 static const char *why_not_greeted(const struct connection *connection) {
 	if (connection_cover(connection) == CONNECTION_TLS)
 		return connection_reason(connection);
-	return "the peer closed the connection before its handshake (HELLO); check that this is its peer port and that "
-	       "the node is responsive";
+	return "the peer closed the connection before its handshake (HELLO); check that the address has the peer port, "
+	       "not the client port, and that the peer is responsive";
 }
 
 void peers_closed(struct peers *peers, struct connection *connection, struct events *events) {
@@ -289,7 +291,7 @@ static void drop_silent_strangers(struct peers *peers) {
 			continue;
 		link->deadline = UINT64_MAX;
 		link->deaf = true;
-		connection_close(link->connection, "no handshake received; closed to admit other connections");
+		connection_close(link->connection, "no handshake was received, and too many connections are pending");
 	}
 }
 

@@ -77,7 +77,7 @@ static void drop_silent_strangers(struct client_connections *clients) {
 		next = TAILQ_NEXT(client, stranger_next);
 		if (connection_silent_since(client->connection) > clients->now - CLIENT_CONNECTIONS_QUIET_MS * 1000)
 			continue;
-		connection_close(client->connection, "no handshake received; closed to admit other connections");
+		connection_close(client->connection, "no handshake was received, and too many connections are pending");
 		forget_stranger(clients, client);
 	}
 }

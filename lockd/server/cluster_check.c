@@ -22,8 +22,8 @@ int fit_timing(const struct loop *loop, struct loop_error *error) {
 		return 0;
 	return loop_fail(
 		error,
-		"the cluster was bootstrapped with promise-ms = %u and drift-ppm = %u: heartbeat-ms must be at most "
-		"%u and check-quorum-ms at least %llu",
+		"the cluster was bootstrapped with promise-ms = %u and drift-ppm = %u, so heartbeat-ms must be at most "
+		"%u and check-quorum-ms must be at least %llu",
 		members->promise_ms, members->drift_ppm, members->promise_ms / 2,
 		(unsigned long long)(members->promise_ms * (million + members->drift_ppm) /
 					     (million - members->drift_ppm) +
@@ -60,10 +60,9 @@ static void warn_of_nonmember_peers(const struct loop *loop, const struct raft_c
 	for (uint32_t i = 0; i < config->n_peers; i++) {
 		if (is_member(members, config->peers[i].node))
 			continue;
-		log_warning("data directory %s contains a single-node cluster that does not include node %u: "
-			    "if lockd was first started without its configuration by mistake, "
-			    "stop the node, delete the directory and "
-			    "start again; otherwise run lockctl cluster add %u",
+		log_warning("data directory %s contains a single-node cluster that does not include node %u. If that "
+			    "cluster was created by mistake (by starting lockd without its configuration), stop lockd, "
+			    "delete the directory and start again. Otherwise run lockctl cluster add %u",
 			    config->data, config->peers[i].node, config->peers[i].node);
 		return;
 	}
@@ -76,9 +75,9 @@ static int refuse_directory(const struct loop *loop, const struct raft_configura
 	if (members->n == 1)
 		return loop_fail(
 			error,
-			"data directory %s contains the single-node cluster of node %u, but this is node %u: if lockd "
-			"was first started without its configuration by mistake, delete the directory and start again; "
-			"otherwise specify another directory",
+			"data directory %s contains the single-node cluster of node %u, but this is node %u. If that "
+			"cluster was created by mistake (by starting lockd without its configuration), delete the "
+			"directory and start again. Otherwise specify another directory",
 			config->data, owner, config->node.node);
 	return loop_fail(error,
 			 "data directory %s belongs to node %u, but this is node %u: set `node = %u` or specify "
@@ -100,8 +99,8 @@ int fit_identity(struct loop *loop, struct loop_error *error) {
 		warn_of_nonmember_peers(loop, members);
 	else
 		/* The leader will either replicate a newer membership or add this node. */
-		log_warning("this node is not a member according to its own log: it is being added, or was removed: "
-			    "node=%u",
+		log_warning("this node is not a member according to its own log: either the node is still being added, "
+			    "or it was removed: node=%u",
 			    loop->config.node.node);
 	return 0;
 }

@@ -229,8 +229,8 @@ static void stop_as_old_copy(const struct loop *loop) {
 	struct store_error error;
 
 	if (store_condemn(loop->store, loop->peers.accusation, &error) != 0)
-		log_error("the data directory was rolled back, but this could not be recorded in it; "
-			  "do not restart the node with this directory: reason=\"%s\"",
+		log_error("cannot mark the data directory as rolled back; do not restart the node with this directory: "
+			  "reason=\"%s\"",
 			  error.text);
 	fatal_stop(
 		"reason=\"%s; delete %s. Unless node %u is running on another machine, run lockctl cluster remove %u, "

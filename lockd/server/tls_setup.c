@@ -30,8 +30,8 @@ static int fail_host(const struct config *config, const struct tls_identity *ide
 	const char *hosts = tls_identity_hosts(identity);
 
 	(void)snprintf(ret_why, TLS_SETUP_REASON_BYTES_MAX,
-		       "%s: the certificate is for %s, but this node is reached at %.127s; issue a certificate with "
-		       "that host among its subject alternative names%s",
+		       "%s: the certificate is for %s, but this node is reached at %.127s; issue a certificate that "
+		       "lists this host as a subject alternative name%s",
 		       config->tls_cert, *hosts ? hosts : "no host", wanted,
 		       strchr(hosts, '*') ? " (wildcards are not supported)" : "");
 	return -1;

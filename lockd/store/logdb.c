@@ -135,7 +135,7 @@ static int logdb_read_identity(struct logdb *log, struct store_error *error) {
 	}
 	(void)sqlite3_finalize(select); /* repeats the failure of the step */
 	if (r == 0 && !whole)
-		return failure(error, -EBADMSG, "%s is corrupt: its identity has no valid checksum",
+		return failure(error, -EBADMSG, "%s is corrupt: its identity record has no valid checksum",
 			       log->database.path);
 	return r;
 }

@@ -50,7 +50,7 @@ static uint64_t header_sum(const struct statedb_group *group, const void *record
 }
 
 static int statedb_damaged(const struct statedb *state, uint32_t group, const char *what, struct store_error *error) {
-	return failure(error, -EBADMSG, "%s is corrupt: in the checkpoint of group %u %s", state->database.path, group,
+	return failure(error, -EBADMSG, "%s is corrupt: in the checkpoint of group %u, %s", state->database.path, group,
 		       what);
 }
 

@@ -147,7 +147,8 @@ static int store_open_superblock(struct store *store, struct store_error *error)
 		if (r != -EBADMSG || database)
 			return r;
 	} else if (database) {
-		return failure(error, -EBADMSG, "%s is corrupt: it holds a %s but no superblock", store->folder.path,
+		return failure(error, -EBADMSG, "%s is corrupt: it contains the file %s but no superblock file",
+						store->folder.path,
 			       database);
 	}
 	return superblock_create(&store->superblock, &store->folder, error);
@@ -176,9 +177,9 @@ static int store_check_age(struct store *store, struct store_error *error) {
 	(void)folder_sync(&store->folder, error);
 	folder_read_line(&store->folder, old_copy, sentence, sizeof sentence);
 	return failure(error, -ESTALE,
-		       "data directory %s is an outdated copy and must not be used (%s): delete it, run lockctl "
-		       "cluster remove, start the node and run lockctl cluster add. If no other node has the data, "
-		       "delete only the file %s/%s and run lockd recover",
+		       "data directory %s was rolled back and must not be used (%s). If another node has the data, "
+		       "delete the directory, run lockctl cluster remove, start the node and run lockctl cluster add. "
+		       "Otherwise delete only the file %s/%s and run lockd recover",
 		       store->folder.path, sentence, store->folder.path, old_copy);
 }
 

@@ -31,7 +31,7 @@ static void report_full(struct checkpointer *checkpointer, bool full) {
 	if (full && !checkpointer->full)
 		log_error("the disk is full: no snapshots can be sent to other nodes until there is space");
 	else if (!full && checkpointer->full)
-		log_warning("the disk has space again: snapshots for other nodes resume");
+		log_warning("the disk has space again: snapshots can be sent to other nodes");
 	checkpointer->full = full;
 }
 

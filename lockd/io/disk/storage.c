@@ -364,8 +364,8 @@ static bool execute_batch(struct storage *storage, size_t n) {
 		storage_note_checkpoint(storage, false);
 	report_saved(storage, n);
 	if (!store_has_reserve(storage->store))
-		block(storage, "the disk is full: the node is using its reserved space, and requests are refused until "
-			       "there is space");
+		block(storage, "the disk is full: the node is using its reserved space and refuses requests until "
+			       "more space is freed");
 	return true;
 }
 

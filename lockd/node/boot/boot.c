@@ -80,7 +80,8 @@ int node_restore_header(struct node *node, uint32_t group, const void *header, s
 		return BOOT_FAIL(node, "the checkpoint of group %u cannot be used: %s", group, fault);
 	if (!node->identified || found->group != group || found->epoch != node->epoch ||
 	    memcmp(found->incarnation.bytes, node->incarnation.bytes, sizeof node->incarnation.bytes) != 0)
-		return BOOT_FAIL(node, "the checkpoint of group %u belongs to another cluster, epoch or group", group);
+		return BOOT_FAIL(node, "the checkpoint of group %u has the wrong cluster ID, epoch or group number",
+				       group);
 	if (!upgrade_check_checkpoint(replica, found->cut.machine_version, node->error, sizeof node->error))
 		return -ENOTSUP;
 	replica_keep_founding(replica, found->founding);
@@ -124,7 +125,8 @@ static int boot_check_seam(struct replica *replica, raft_index index, raft_term 
 
 	if (boot->have_header && index == boot->header.cut.index && term != boot->header.cut.term)
 		return BOOT_FAIL(replica->node,
-				 "entry %llu of group %u has term %llu in the log and %llu in the checkpoint",
+				 "entry %llu of group %u has term %llu in the log but a different term, %llu, in the "
+				 "checkpoint",
 				 (unsigned long long)index, replica->group, (unsigned long long)term,
 				 (unsigned long long)boot->header.cut.term);
 	return 0;
@@ -191,7 +193,8 @@ static int boot_check(struct replica *replica) {
 		return BOOT_FAIL(node, "the log of group %u ends at entry %llu, before its checkpoint at %llu",
 				 replica->group, (unsigned long long)boot->last, (unsigned long long)checkpoint);
 	if (boot->last_term > boot->hard.term || (boot->have_header && boot->header.cut.term > boot->hard.term))
-		return BOOT_FAIL(node, "the log of group %u contains term %llu, but the stored current term is %llu",
+		return BOOT_FAIL(node, "the log of group %u contains term %llu, but the group's saved current term is "
+				       "only %llu",
 				 replica->group, (unsigned long long)boot->last_term,
 				 (unsigned long long)boot->hard.term);
 	return 0;
@@ -244,7 +247,8 @@ static int boot_restore_entry(struct replica *replica, const struct node_entry *
 		}
 		if (r < 0)
 			return BOOT_TOO_NEW(node,
-					    "entry %llu of group %u is not a configuration that this version supports",
+					    "entry %llu of group %u is a membership entry that this version of lockd "
+					    "cannot read",
 					    (unsigned long long)from->index, replica->group);
 		entry.configuration = &configuration;
 		members_append(&replica->members, from->index, (struct node_bytes){.bytes = from->data, .n = from->n});
@@ -254,7 +258,8 @@ static int boot_restore_entry(struct replica *replica, const struct node_entry *
 	raft_get_status(replica->raft, &replica->status);
 	replica_make_room(replica);
 	if (raft_restore(replica->raft, &entry) != 0)
-		return BOOT_FAIL(node, "the log of group %u contains too many terms or membership entries",
+		return BOOT_FAIL(node, "the log of group %u contains more leader changes or membership changes than "
+				       "lockd can load",
 				 replica->group);
 	return 0;
 }

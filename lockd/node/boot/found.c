@@ -51,9 +51,9 @@ static const char *found_take(struct node *node, const struct node_uuid *incarna
 	if (found_is_elsewhere(node, incarnation))
 		return "this node is being repaired and can only rejoin its original cluster";
 	if (configuration_unpack(node, incoming->data, incoming->n, &configuration) < 0)
-		return "the configuration cannot be decoded";
+		return "the member list cannot be decoded";
 	if (!added && !members_name_us(node, &configuration))
-		return "the member list does not contain this node with its current data directory";
+		return "the member list omits this node, or lists it with another data directory";
 
 	node->identified = true;
 	node->incarnation = *incarnation;
@@ -143,7 +143,7 @@ static const char *found_find_fault(const struct node *node, const Peer__Found *
 	if (found->incarnation.len != LIMIT_UUID_BYTES)
 		return "the cluster ID has the wrong size";
 	if (!entry || entry->term != 1 || entry->type != RAFT_ENTRY_CONFIGURATION)
-		return "the first entry is not a configuration";
+		return "the bootstrap entry is not a member list";
 	if (checksum_entry(NODE_GROUP_MEMBERS, 1, 1, entry->type, entry->data.data, entry->data.len) != entry->checksum)
 		return "the entry does not match its checksum";
 	return NULL;

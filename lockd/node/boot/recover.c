@@ -132,7 +132,7 @@ static int recover_end_sessions(struct replica *replica) {
 		r = recover_disinherit(replica, left.id, term);
 	if (r != 0 || state_get_counts(replica->state).sessions > 0)
 		return RECOVER_FAIL(replica->node, -EBADMSG,
-				    "the backup is corrupt: its sessions could not be expired to free their locks");
+				    "the backup is corrupt: the restore could not release the locks recorded in it");
 	return 0;
 }
 

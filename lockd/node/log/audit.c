@@ -54,8 +54,8 @@ void audit_judge(struct replica *replica, const struct state_outcome *outcome) {
 	if (!own || audit_hash_is_equal(own->hash, outcome->hash))
 		return;
 	(void)snprintf(text, sizeof text,
-		       "state at index %llu differs from the majority's: its hash is %016llx%016llx on this node and "
-		       "%016llx%016llx on the majority; this data directory must not be used any more",
+		       "this node's state at index %llu differs from the majority's (hash %016llx%016llx, expected "
+		       "%016llx%016llx); this data directory must not be used any more",
 		       (unsigned long long)outcome->index, (unsigned long long)own->hash.high,
 		       (unsigned long long)own->hash.low, (unsigned long long)outcome->hash.high,
 		       (unsigned long long)outcome->hash.low);

@@ -140,7 +140,7 @@ static void backup_take_cut(struct backup *backup, const struct node_backup_repo
 	backup->bytes = report->bytes;
 	if (report->bytes > LIMIT_SNAPSHOT_BYTES_MAX) {
 		backup_answer(backup, LOCKD_LIMIT,
-			      "the group's data is too large: a backup of it could not be restored");
+			      "the group's data exceeds the size limit for a backup");
 		backup_drop(backup);
 		return;
 	}

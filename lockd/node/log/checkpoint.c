@@ -64,13 +64,13 @@ int checkpoint_unpack_header(struct node *node, const uint8_t *bytes, size_t n, 
 	node_arena_reset(&node->arena, n);
 	header = record__header__unpack(&node->arena.allocator, n, bytes);
 	if (header && header->format > CHECKPOINT_FORMAT) {
-		*ret_fault = "it has a later format: upgrade this node";
+		*ret_fault = "upgrade this node to read its format";
 		return -ENOTSUP;
 	}
 	fault = header ? checkpoint_find_fault(header) : "its header cannot be decoded";
 	if (!fault && configuration_unpack(node, header->configuration.data, header->configuration.len,
 					   &ret->configuration) < 0) {
-		*ret_fault = "its configuration cannot be decoded";
+		*ret_fault = "its member list cannot be decoded";
 		return header->machine_version > node->config.machine_version_max ? -ENOTSUP : -EBADMSG;
 	}
 	if (fault) {

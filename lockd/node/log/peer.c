@@ -88,11 +88,11 @@ static const char *peer_find_fault(const struct node *node, uint32_t peer, const
 	if (in->type < RAFT_PREVOTE || in->type > RAFT_READ_REPLY || in->flags > UINT8_MAX)
 		return "the message is of an unknown type";
 	if (in->n_entries > 0 && in->type != RAFT_APPEND)
-		return "the message carries entries but is not an append";
+		return "a Raft message other than AppendEntries carries log entries";
 	if (in->n_entries > LIMIT_APPEND_ENTRIES_MAX)
-		return "the append carries too many entries";
+		return "an AppendEntries message carries too many entries";
 	if (in->index > UINT64_MAX - LIMIT_APPEND_ENTRIES_MAX)
-		return "the index is out of range";
+		return "the log index is out of range";
 	return NULL;
 }
 
@@ -124,7 +124,7 @@ static const char *peer_take_configuration(struct replica *replica, const Peer__
 		upgrade_explain_configuration(replica, index, text, sizeof text);
 		node_fail(node, text);
 		return "a membership entry has a newer format than this node supports";
-	default: return "a configuration cannot be decoded";
+	default: return "a membership entry cannot be decoded";
 	}
 }
 

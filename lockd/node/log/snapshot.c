@@ -224,7 +224,7 @@ static void snapshot_offer(struct replica *replica, const struct node_event *eve
 	if (replica_raft(replica, &step, NULL) == 0 && replica->effects.save.install)
 		return;
 	replica->snapshot.staged = NULL;
-	snapshot_drop(replica, event, staged, "the snapshot or its sender's term is out of date");
+	snapshot_drop(replica, event, staged, "the snapshot is out of date, or its sender is no longer the leader");
 }
 
 void snapshot_stage(struct replica *replica, const struct node_event *event) {

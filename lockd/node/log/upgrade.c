@@ -137,22 +137,22 @@ void upgrade_explain(const struct replica *replica, raft_index index, int r, cha
 		(void)snprintf(text, n, "entry %llu of group %u is corrupt", at, replica->group);
 	else if (version.refused > 0)
 		(void)snprintf(text, n,
-			       "entry %llu of group %u raises the state machine version to %u, and this node "
-			       "supports up to %u: upgrade this node",
+			       "entry %llu of group %u raises the state machine version to %u, but this node supports "
+			       "only versions up to %u: upgrade this node",
 			       at, replica->group, version.refused, version.max);
 	else
 		(void)snprintf(
 			text, n,
-			"entry %llu of group %u contains a command that is unknown in state machine version %u; this "
-			"node supports up to %u: upgrade this node",
+			"entry %llu of group %u contains an unknown command (the group uses state machine version %u, "
+			"and this node supports up to %u): upgrade this node",
 			at, replica->group, version.current, version.max);
 }
 
 void upgrade_explain_configuration(const struct replica *replica, raft_index index, char *text, size_t n) {
 	(void)snprintf(
 		text, n,
-		"entry %llu of group %u has an unknown membership format; this node supports state machine versions "
-		"up to %u: upgrade this node",
+		"entry %llu of group %u is a membership entry in an unknown format (this node supports state machine "
+		"versions up to %u): upgrade this node",
 		(unsigned long long)index, replica->group, replica->node->config.machine_version_max);
 }
 
@@ -160,8 +160,8 @@ bool upgrade_check_checkpoint(const struct replica *replica, uint32_t version, c
 	if (version <= replica->node->config.machine_version_max)
 		return true;
 	(void)snprintf(text, n,
-		       "a checkpoint of group %u requires state machine version %u, and this node supports up to %u: "
-		       "upgrade this node",
+		       "a checkpoint of group %u requires state machine version %u, but this node supports only "
+		       "versions up to %u: upgrade this node",
 		       replica->group, version, replica->node->config.machine_version_max);
 	return false;
 }

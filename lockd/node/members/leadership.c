@@ -73,7 +73,7 @@ static void leadership_begin_asked(struct replica *replica) {
 
 static void leadership_end_asked(struct replica *replica) {
 	if (replica->leadership.ask == LEADERSHIP_ASK_RUNNING && replica->status.transfer_to == 0)
-		leadership_answer(replica, LOCKD_NOT_READY, "the target node did not take over in time");
+		leadership_answer(replica, LOCKD_NOT_READY, "the target node did not become the leader in time");
 }
 
 void leadership_resign(struct replica *replica) {

@@ -101,8 +101,8 @@ static bool membership_admit(const struct replica *replica, uint32_t node, struc
 	if (!candidate)
 		return MEMBERSHIP_FAULT(
 			fault, LOCKD_NOT_READY,
-			"node %u has not connected: start it first, with an empty data directory and with this "
-			"cluster's nodes as its peers",
+			"node %u has not connected: start it first, with an empty data directory and peer lines for "
+			"this cluster's nodes",
 			node);
 	memcpy(member.store.bytes, candidate->store.bytes, sizeof member.store.bytes);
 	configuration_add(to, &member);
@@ -349,8 +349,8 @@ static bool membership_follows(struct replica *replica, uint32_t node, struct me
 	heard = peer.contact > wait->since ? peer.contact : wait->since;
 	if (replica->node->clocks.mono - heard >= silence)
 		return MEMBERSHIP_FAULT(fault, LOCKD_NOT_READY,
-					"node %u is not catching up: no response for %llu ms at %.127s; it stays a learner; "
-					"start it, or repeat the command with the correct --peer-address",
+					"node %u is not catching up: no response for %llu ms at %.127s. The node stays "
+					"a learner. Start it, or repeat the command with the correct --peer-address",
 					node, (unsigned long long)(silence / 1000),
 					address && address->peer_address ? address->peer_address : "its peer address");
 	if (peer.catch_up_rounds - wait->rounds >= MEMBERSHIP_ROUNDS_MAX)

@@ -104,11 +104,11 @@ static struct node_memory_group testimony_memory(const struct node_memory *memor
 static const char *testimony_find_loss(const struct node *node, const struct testimony_words *heard,
 				       const struct node_memory_group *memory) {
 	if (memory->term < heard->term)
-		return "its stored term is older than a term that it reported earlier";
+		return "its Raft term is lower than it was before";
 	if (heard->vote_term > 0 && memory->term == heard->vote_term && memory->vote != node->id)
-		return "a vote that it cast earlier is missing from its disk";
+		return "a vote that the node cast earlier is missing";
 	if (memory->term == heard->match_term && memory->last < heard->match)
-		return "log entries that it acknowledged earlier are missing from its disk";
+		return "log entries that the node acknowledged earlier are missing";
 	return NULL;
 }
 
@@ -120,7 +120,7 @@ const char *node_judge_memory(const struct node *node, uint32_t peer, const stru
 	if (!testimony || !testimony_is_of(testimony, store) || testimony_knows(testimony, memory->boot))
 		return NULL;
 	if (memory->boot_count <= testimony->boot_count)
-		return "its stored restart count is lower than one that it reported earlier";
+		return "the node restarted, but its boot counter did not increase";
 	for (size_t i = 0; !loss && i < node->n_replicas; i++) {
 		struct node_memory_group of_group = testimony_memory(memory, i);
 

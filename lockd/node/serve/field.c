@@ -77,7 +77,7 @@ static bool field_slot(uint32_t slot, struct field_fault *ret) {
 
 static bool field_guest(const Command__Guest *guest, uint32_t stay, struct field_fault *ret) {
 	if ((unsigned)guest->wish > COMMAND__GUEST__WISH__DETACH || guest->base.n_unknown_fields > 0)
-		return FIELD_FAULT(ret, "guest: uses a feature that is unknown to this version");
+		return FIELD_FAULT(ret, "guest: this field contains an option that is unknown to this version");
 	return field_slot(guest->slot, ret) ||
 	       (guest->stay >= stay &&
 		FIELD_FAULT(ret, "guest: slot generation %u is out of range; expected less than %u", guest->stay,
@@ -149,7 +149,7 @@ static bool field_ms(const char *name, uint32_t ms, struct field_fault *ret) {
 static bool field_target(const Client__Request *request, uint64_t target, struct field_fault *ret) {
 	return field_session(request, ret) || field_positive("target", target, ret) ||
 	       (target == request->sequence &&
-		FIELD_FAULT(ret, "target: must differ from the request's own sequence number"));
+		FIELD_FAULT(ret, "target: must be the sequence number of another request, not of this one"));
 }
 
 static int field_compare(const ProtobufCBinaryData *a, const ProtobufCBinaryData *b) {
@@ -164,7 +164,7 @@ static bool field_part(const Command__Part *part, const Command__Part *before, s
 		return true;
 	if (part->permits > part->of || (part->permits == 0 && part->of > 0))
 		return FIELD_FAULT(
-			ret, "permits: cannot acquire %u permits of a semaphore of size %u; expected 1 to its size",
+			ret, "permits: %u is out of range; expected 1 to the semaphore's size (%u)",
 			part->permits, part->of);
 	if (!before || field_compare(&before->name, &part->name) < 0)
 		return false;
@@ -190,7 +190,8 @@ static bool field_take(const Client__Request *request, struct field_fault *ret) 
 		return FIELD_FAULT(ret, "parts: the lock names total %zu bytes; the maximum is %d", bytes,
 				   LIMIT_NAMES_BYTES_MAX);
 	return take->keep && (take->n_parts > 1 || take->parts[0]->of > 1) &&
-	       FIELD_FAULT(ret, "keep: caching requires a request for a single exclusive lock");
+	       FIELD_FAULT(ret, "keep: this flag (lock caching) is allowed only when acquiring a single exclusive "
+				"lock");
 }
 
 static bool field_entrust(const Client__Request *request, struct field_fault *ret) {
@@ -212,7 +213,7 @@ static bool field_inherit(const Command__Inherit *inherit, const struct raft_tim
 	if (!open)
 		return FIELD_FAULT(ret, "open: missing");
 	if (open->guest)
-		return FIELD_FAULT(ret, "guest: a session handover request must not set this field");
+		return FIELD_FAULT(ret, "guest: this field is not allowed in a session handover request");
 	return field_ttl(open->ttl_ms, timing, ret) ||
 	       field_persona(&open->nonce, &open->owner, &open->host, &open->label, ret) ||
 	       field_positive("from", inherit->from, ret) ||
@@ -247,8 +248,8 @@ static bool field_rule(const Record__Rule *rule, struct field_fault *ret) {
 	if (rule->rights > STATE_MAY_ALL)
 		return FIELD_FAULT(ret, "rights: %u is out of range; expected 0 to %d", rule->rights, STATE_MAY_ALL);
 	return rule->prefix.len > 0 && (rule->sessions > 0 || rule->locks > 0 || rule->waiters > 0) &&
-	       FIELD_FAULT(ret, "sessions, locks, waiters: these limits apply per principal, so the prefix must be "
-				"empty");
+	       FIELD_FAULT(ret, "sessions, locks, waiters: these limits apply per principal, so a rule that sets them "
+				"must have an empty prefix");
 }
 
 static bool field_access(const Client__Access *access, struct field_fault *ret) {
@@ -314,7 +315,7 @@ static bool field_read_level(const Client__Request *request, struct field_fault 
 	if (level == CLIENT__READ_LEVEL__LINEARIZABLE)
 		return false;
 	if (!field_is_read(request))
-		return FIELD_FAULT(ret, "read_level: %d is allowed only in read requests; expected 0", level);
+		return FIELD_FAULT(ret, "read_level: must be 0 in a request that is not a read, but is %d", level);
 	return (level < 0 || level > max) &&
 	       FIELD_FAULT(ret, "read_level: %d is out of range; expected 0 to %d", level, max);
 }
@@ -402,7 +403,7 @@ bool field_find_fault(const Client__Request *request, const struct raft_timing *
 	case CLIENT__REQUEST__BODY_SET_RULE: return field_rule(request->set_rule->rule, ret);
 	case CLIENT__REQUEST__BODY_RULES:
 		return request->rules->after && request->rules->after->principal.len == 0 &&
-		       FIELD_FAULT(ret, "after: the principal must not be empty");
+		       FIELD_FAULT(ret, "after: the principal in this pagination cursor must not be empty");
 	case CLIENT__REQUEST__BODY_ACCESS: return field_access(request->access, ret);
 	case CLIENT__REQUEST__BODY_LEASE: return field_lease(request->lease, timing, ret);
 	case CLIENT__REQUEST__BODY_ARRANGE: return field_arrange(request->arrange, ret);

@@ -172,7 +172,7 @@ static bool sync_try_reply(struct replica *replica, const struct sync_reply *wai
 	for (uint32_t i = 0; i < n_missing; i++)
 		TURN_TRACE(&node->turn, missing[i], "event=sync-deferred revision=%llu reason=\"%s\"",
 			   (unsigned long long)waiting->revision,
-			   "the group has no reachable leader and will apply the change when it is available");
+			   "the group has no reachable leader, so it will apply the change later");
 	reply.status = (uint32_t)waiting->status;
 	reply.revision = waiting->revision;
 	asker_settle(node, &waiting->asker);

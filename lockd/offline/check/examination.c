@@ -109,8 +109,8 @@ static void look_at_slots(struct examiner *examiner) {
 	for (int i = 0; i < 2 && result->newest_slot >= 0; i++)
 		if (slots[i].state == SUPERBLOCK_INVALID)
 			note(examiner,
-			     "superblock slot %d has no valid checksum, possibly after a power failure; the other slot "
-			     "is used and is checked against the log",
+			     "superblock slot %d (one of two copies of the header) has no valid checksum, possibly "
+			     "after a power failure; lockd uses the other slot and checks it against the log",
 			     i);
 }
 
@@ -123,8 +123,8 @@ static void look_at_mark(struct examiner *examiner, size_t position, const struc
 		return;
 	if (twin->state == SUPERBLOCK_VALID) {
 		note(examiner,
-		     "one of the two copies of acknowledgement record %zu has no valid checksum; the other copy shows "
-		     "that entries up to %llu of group %u were acknowledged",
+		     "one of the two copies of superblock record %zu has no valid checksum; the other copy shows that "
+		     "this node acknowledged entries up to %llu of group %u",
 		     position, (unsigned long long)twin->mark.index, twin->mark.group);
 		return;
 	}
@@ -149,7 +149,8 @@ static void look_at_marks(struct examiner *examiner) {
 			look_at_mark(examiner, i, &pair[1], &pair[0]);
 		} else if (pair[0].state != SUPERBLOCK_EMPTY || pair[1].state != SUPERBLOCK_EMPTY) {
 			note(examiner,
-			     "acknowledgement record %zu in the superblock is ignored, because it belongs to no group", i);
+			     "superblock record %zu (a last acknowledged log entry) is ignored, because it belongs to "
+			     "no group", i);
 		}
 	}
 }
@@ -184,8 +185,8 @@ static uint64_t bytes_of(const struct examiner *examiner, const char *name) {
 static void describe_wal_tail(struct examiner *examiner, const char *name, const struct wal_facts *wal) {
 	if (wal->current > wal->committed && !wal->damaged)
 		note(examiner,
-		     "%s ends in a transaction that was never completed (%llu frames): it was not acknowledged, and "
-		     "the next start drops it",
+		     "%s ends in an incomplete transaction (%llu frames) that was never acknowledged; lockd discards "
+		     "the transaction when it next starts",
 		     name, (unsigned long long)(wal->current - wal->committed));
 }
 
@@ -271,8 +272,8 @@ static void examine_rows(struct examiner *examiner, size_t i) {
 
 	if (group->install != STATEDB_SETTLED)
 		note(examiner,
-		     "the installation of a snapshot of group %u at entry %llu was interrupted: the next start "
-		     "completes it",
+		     "the installation of a snapshot of group %u at entry %llu was interrupted: lockd completes the "
+		     "installation when it next starts",
 		     group->group, (unsigned long long)group->index);
 	(void)is_usable(examiner,
 			statedb_walk(&examiner->state, group, count_row, &examiner->result->state_rows[i], &error),
@@ -361,7 +362,8 @@ static void examine_parts(struct examiner *examiner) {
 	size_t before;
 
 	if (has_superblock && is_half_created(examiner)) {
-		note(examiner, "the creation of the directory was interrupted: the next start creates it again");
+		note(examiner, "the creation of the directory was interrupted: lockd creates the directory again when "
+			       "it next starts");
 		return;
 	}
 	if (!folder_has(&examiner->folder, "raft.db") && !folder_has(&examiner->folder, "state.db") && !has_superblock)
@@ -386,8 +388,8 @@ static void examine_names(struct examiner *examiner) {
 	while (names && (entry = readdir(names))) {
 		if (strncmp(entry->d_name, "damaged-", 8) == 0)
 			note(examiner,
-			     "%s contains corrupt files that were set aside for diagnosis; it can be deleted once "
-			     "the node is a member again",
+			     "%s contains corrupt files that were set aside for diagnosis; you can delete this "
+			     "subdirectory once the node has rejoined the cluster",
 			     entry->d_name);
 		else if (!twin_knows(entry->d_name) && strcmp(entry->d_name, ".") != 0 &&
 			 strcmp(entry->d_name, "..") != 0)

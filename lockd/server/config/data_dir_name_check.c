@@ -58,8 +58,8 @@ const char *config_find_folder_fault(struct parse *parse, const char *name) {
 	if (!slip || !holds_data(name))
 		return slip;
 	snprintf(parse->advice, sizeof parse->advice,
-		 "%s. An earlier version used this value literally, and a directory of that name contains a node's "
-		 "data: move that directory to the intended path before the next start",
+		 "%s. An earlier version of lockd used this value literally and stored a node's data there. Move that "
+		 "directory to the intended path before you start lockd again",
 		 slip);
 	return parse->advice;
 }
@@ -87,9 +87,9 @@ int config_check_former_folder(struct parse *parse) {
 	if (holds_data(data))
 		return config_fail(
 			parse,
-			"there is data in both %s and '%s', because an earlier version treated the comment "
-			"after 'data =' as part of the path; put the directory that was used last at %s, and "
-			"move the other away",
+			"there is data in both %s and '%s', because an earlier version treated the comment after 'data "
+			"=' as part of the path. Keep the most recently used directory as %s, and move the other one "
+			"elsewhere",
 			data, parse->former, data);
 	return config_fail(parse,
 			   "the node's data is in '%s': an earlier version read the comment after 'data =' as part of "

@@ -15,9 +15,9 @@ int address_check_peer_lines(const struct config *config, struct loop_error *err
 		if (!is_peer_address && !address_is_wildcard(peer->client_address))
 			continue;
 		return loop_fail(error,
-				 "the peer line of node %u advertises %s, to which other hosts cannot connect; use "
-				 "the node's IP address or host name in that line; to listen on all interfaces, put "
-				 "the wildcard address in %s",
+				 "the peer line of node %u advertises %s, a wildcard address to which other hosts "
+				 "cannot connect. Use the node's IP address or host name instead. To listen on all "
+				 "interfaces, put the wildcard address in %s",
 				 peer->node, is_peer_address ? peer->peer_address : peer->client_address,
 				 is_peer_address ? "listen-peer" : "listen-client");
 	}
@@ -37,7 +37,7 @@ int address_check_advertised(const struct config *config, const struct node *nod
 		    !address_is_wildcard(member.peer_address))
 			continue;
 		log_warning(
-			"new nodes cannot connect to this node, because the membership has a wildcard address for it; "
+			"new nodes cannot connect to this node, because its address in the member list is a wildcard; "
 			"run 'lockctl cluster add %u --peer-address HOST:PORT --client-address HOST:PORT': address=%s",
 			member.node, member.peer_address);
 	}

@@ -55,8 +55,9 @@ int hostname_wait_listen(const struct config *config, struct listener *listener,
 		    clock_mono() >= deadline)
 			return r;
 		if (r != logged)
-			log_warning("waiting for this node's host name: address=%s reason=\"%s\" limit_s=%d", address,
-				    r == NNG_EADDRINVAL ? "the name resolves to no address of this machine"
+			log_warning("waiting for this node's host name to resolve: address=%s reason=\"%s\" limit_s=%d",
+				    address,
+				    r == NNG_EADDRINVAL ? "the host name does not resolve to an address of this machine"
 							: error_text(r),
 				    HOSTNAME_WAIT_S);
 		logged = r;

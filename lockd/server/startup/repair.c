@@ -17,13 +17,13 @@ static bool knows_others(const struct config *config) {
 /* NULL: it may be set aside. */
 static const char *why_not(const struct config *config) {
 	if (!knows_others(config))
-		return "the data directory was left unchanged, because no peer is configured from which it could be "
-		       "repaired: restore a backup with `lockd restore`, or, if the cluster has other members, add "
-		       "`peer` lines for them and restart the node";
+		return "the data directory was left unchanged, because a repair needs another node and no peer is "
+		       "configured. If the cluster has other members, add `peer` lines for them and restart the node. "
+		       "Otherwise restore a backup with `lockd restore`";
 	if (!config->repair)
-		return "the data directory was left unchanged because of `repair = no`: start the node with "
-		       "`repair = yes`, or move the directory away, run `lockctl cluster remove` and add the node "
-		       "again";
+		return "the data directory was left unchanged because of `repair = no`. To repair it, start the node "
+		       "with `repair = yes`. Alternatively, move the directory away, run `lockctl cluster remove` and "
+		       "add the node again";
 	return NULL;
 }
 
@@ -50,8 +50,8 @@ int repair_folder(const struct config *config, const char *found, struct store *
 	if (r < 0)
 		return refuse(error, "the corrupt data directory was set aside, but a new one could not be created", cause.text);
 	store_get_past(*ret, &past);
-	log_warning("set aside: node=%u files=%s/damaged-%u next=\"the node starts empty and restores its data from "
-		    "its peers\"",
+	log_warning("set aside: node=%u files=%s/damaged-%u next=\"the corrupt files were moved away; the node now "
+		    "restores its data from its peers\"",
 		    config->node.node, config->data, past.repairs);
 	return 0;
 }

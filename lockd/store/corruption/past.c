@@ -306,8 +306,8 @@ static int past_check_kept(const struct folder *folder, struct store_error *erro
 	if (r != 0 || n < PAST_KEPT_MAX)
 		return r;
 	return failure(error, -EDQUOT,
-		       "no repair was started, because %s already contains the corrupt files of %d earlier repairs, "
-		       "so the disk may be failing: replace the disk, or delete %s/damaged-* to allow another repair",
+		       "no repair was started, because %s already contains the corrupt files of %d earlier repairs. "
+		       "The disk may be failing: replace the disk, or delete %s/damaged-* to allow another repair",
 		       folder->path, n, folder->path);
 }
 

@@ -61,8 +61,7 @@ int relations_check_hard(const struct relations *relations, const struct logdb_g
 			       (unsigned long long)log->term);
 	if (log->promise_ms > (hard ? hard->promise_ms : 0))
 		return failure(error, -EBADMSG,
-			       "%s is corrupt: it has lost the leader stickiness period of group %u, which %s "
-			       "records as %u ms",
+			       "%s is corrupt: it has lost the promise-ms value of group %u, which %s records as %u ms",
 			       superblock->path, log->group, path, log->promise_ms);
 	if (log->term == term && log->vote && log->vote != vote)
 		return failure(error, -EBADMSG,

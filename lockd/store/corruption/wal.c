@@ -202,7 +202,8 @@ int wal_scan(const struct folder *folder, const char *name, uint64_t *ret_frames
 			       folder->path, name);
 	if (facts.damaged)
 		return failure(error, -EBADMSG,
-			       "%s/%s is corrupt: frame %llu of %llu has no valid checksum, but commits follow it",
+			       "%s/%s is corrupt: frame %llu of %llu has no valid checksum, but later frames contain "
+			       "committed transactions",
 			       folder->path, name, (unsigned long long)facts.damaged, (unsigned long long)facts.frames);
 	*ret_frames = facts.valid;
 	return 0;

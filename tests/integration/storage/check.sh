@@ -82,7 +82,7 @@ cp -a "$data" "$folder/copy"
 echo 'node 1 has said more than this' >"$folder/copy/old-copy"
 check 65 "$folder/copy"
 expect_text "$folder/text" ': REFUSED$'
-expect_text "$folder/text" 'outdated copy and must not be used \(node 1 has said more than this\)'
+expect_text "$folder/text" 'was rolled back and must not be used \(node 1 has said more than this\)'
 jq -e '.verdict == "refused" and (.damaged | not)' "$folder/out" >/dev/null || fail "$(cat "$folder/out")"
 
 # Several parts at once: all are named.

@@ -83,7 +83,7 @@ comes_back "$node" 'raft.db is corrupt: it is empty'
 node=$(follower)
 node_kill "$node"
 rm "$folder/node$node/superblock"
-comes_back "$node" 'it holds a raft.db but no superblock'
+comes_back "$node" 'it contains the file raft.db but no superblock'
 
 node=$(cluster_wait_leader 20)
 for i in 1 2 3 4 5; do use "with the old leader"; done

@@ -48,9 +48,9 @@ told=$(cat "$folder/node1.log" "$folder/node2.log")
 
 # It stays so, with nobody there to tell it, and by whatever way the folder is opened.
 expect_exit 1 node3
-expect_text "$folder/err" "is an outdated copy and must not be used \(node 3's data directory was rolled back: .*delete only the file $data/old-copy and run lockd recover"
+expect_text "$folder/err" "was rolled back and must not be used \(node 3's data directory was rolled back: .*delete only the file $data/old-copy and run lockd recover"
 expect_exit 65 "$lockd" recover --data "$data" --node 3 --listen-peer "127.0.0.1:${peer_port[3]}" --listen-client "127.0.0.1:${client_port[3]}" --yes
-expect_text "$folder/err" 'is an outdated copy and must not be used'
+expect_text "$folder/err" 'was rolled back and must not be used'
 rm "$data/old-copy"
 is_told
 

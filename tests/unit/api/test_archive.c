@@ -390,7 +390,7 @@ static void test_archive__refuses_groups_that_do_not_belong_together(void **stat
 
 	headers[1].incarnation = headers[1].hash;
 	join(&backup, headers, 2, 2);
-	expect_refusal(&backup, "belong to different clusters");
+	expect_refusal(&backup, "come from different clusters");
 }
 
 int main(void) {

@@ -39,7 +39,7 @@ static void test_settings__names_what_is_wrong(void **state) {
 	assert_string_equal(READ("\n[part]\na = 1\n"), "2! sections are not supported; remove [part]");
 	assert_string_equal(READ("a =\xc2\xa0"
 				 "1\n"),
-			    "1! no-break space next to the =: replace it with an ordinary space");
+			    "1! the line contains a no-break space (U+00A0): replace it with an ordinary space");
 	assert_string_equal(READ("a = 1\nb\0 = 2\n"), "1:a=1;2! the line contains a NUL byte");
 }
 

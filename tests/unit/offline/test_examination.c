@@ -434,7 +434,7 @@ static void test_examination__names_a_transaction_that_was_never_completed(void 
 	assert_int_equal(examine(), 0);
 	assert_int_equal(found.n_damages, 0);
 	assert_int_equal(found.verdict, EXAMINATION_STARTS);
-	expect_finding(false, "raft.db-wal", "was not acknowledged, and the next start drops it");
+	expect_finding(false, "raft.db-wal", "was never acknowledged; lockd discards the transaction");
 }
 
 /* The superblock has the identity of a recovery that got no further. */

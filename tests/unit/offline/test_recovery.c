@@ -171,10 +171,10 @@ static void test_recovery__refuses_a_folder_that_a_process_has(void **state) {
 static void test_recovery__refuses_addresses_that_nobody_can_dial(void **state) {
 	(void)state;
 	config.peer_address = "0.0.0.0:7601";
-	assert_refused(EX_USAGE, "other nodes cannot reach 0.0.0.0:7601");
+	assert_refused(EX_USAGE, "cannot connect to one or both of 0.0.0.0:7601");
 	config.peer_address = "a:9";
 	config.client_address = "b:0";
-	assert_refused(EX_USAGE, "other nodes cannot reach");
+	assert_refused(EX_USAGE, "cannot connect to one or both of");
 }
 
 static void test_recovery__refuses_an_epoch_that_is_not_larger(void **state) {
@@ -281,7 +281,7 @@ static void test_recovery__goes_on_where_one_was_interrupted(void **state) {
 	store_close(store, false);
 
 	config.epoch = 7000000;
-	assert_refused(EX_USAGE, "an earlier recovery used epoch 7000000");
+	assert_refused(EX_USAGE, "greater than 7000000, which an earlier recovery used");
 	config.epoch = 0;
 	assert_int_equal(run(), 0);
 	assert_folder(1, 7000001);

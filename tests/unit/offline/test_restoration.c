@@ -427,7 +427,7 @@ static void test_restoration__touches_no_folder_that_holds_something(void **unus
 	assert_int_equal(rmdir(folder), 0); /* empty still */
 	config.confirmed = true;
 	config.peer_address = "a:0";
-	assert_refused(EX_USAGE, "other nodes cannot reach");
+	assert_refused(EX_USAGE, "cannot connect to one or both of");
 }
 
 static void test_restoration__tokens_grow_with_time(void **unused) {

@@ -184,8 +184,8 @@ static void test_hello__tells_a_damaged_member_that_it_is_being_replaced(void **
 		assert_int_equal(verdict.status, LOCKD_WRONG_CLUSTER);
 		assert_string_equal(
 			verdict.text,
-			"node 2 is replacing its corrupt data directory: it rejoins automatically when the leader "
-			"has registered the new directory");
+			"node 2 is replacing its corrupt data directory: the node rejoins automatically when the "
+			"leader has registered the new directory");
 		assert_true(verdict.candidate);
 	}
 }

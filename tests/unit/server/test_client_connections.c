@@ -362,7 +362,7 @@ static void test_client_connections__drops_silent_strangers_when_there_are_too_m
 	all[1]->silent_since = UINT64_MAX; /* we owe it the next step */
 	all[2]->silent_since = SECOND + quiet;
 	client_connections_tick(&clients, SECOND + quiet + 1);
-	assert_string_equal(all[0]->closed, "no handshake received; closed to admit other connections");
+	assert_string_equal(all[0]->closed, "no handshake was received, and too many connections are pending");
 	assert_null(all[1]->closed);
 	assert_null(all[2]->closed);
 	assert_null(all[LIMIT_UNGREETED_CONNECTIONS_MAX - 1]->closed);

@@ -85,7 +85,7 @@ static void test_boot__tells_a_later_checkpoint_from_damage(void **unused) {
 	header->configuration.data[header->configuration.len - 1] ^= 0xff;
 	assert_true(record__header__get_packed_size(header) <= sizeof bytes);
 	n = record__header__pack(header, bytes);
-	assert_error(node, node_restore_header(node, CLUSTER_GROUP, bytes, n), "configuration cannot be decoded");
+	assert_error(node, node_restore_header(node, CLUSTER_GROUP, bytes, n), "member list cannot be decoded");
 	header->machine_version = 99;
 	n = record__header__pack(header, bytes);
 	assert_int_equal(node_restore_header(node, CLUSTER_GROUP, bytes, n), -ENOTSUP);
@@ -95,7 +95,7 @@ static void test_boot__tells_a_later_checkpoint_from_damage(void **unused) {
 	header->format++;
 	n = record__header__pack(header, bytes);
 	assert_int_equal(node_restore_header(node, CLUSTER_GROUP, bytes, n), -ENOTSUP);
-	assert_non_null(strstr(node_error(node), "later format: upgrade this node"));
+	assert_non_null(strstr(node_error(node), "upgrade this node to read its format"));
 	header->format = 0;
 	n = record__header__pack(header, bytes);
 	assert_error(node, node_restore_header(node, CLUSTER_GROUP, bytes, n), "field is missing");
@@ -113,7 +113,7 @@ static void test_boot__refuses_a_log_of_a_term_that_was_never_stored(void **unus
 	assert_int_equal(node_restore_hard(node, &(struct node_hard){.group = 1, .term = 2}), 0);
 	assert_int_equal(node_restore_base(node, 1, 0, 0), 0);
 	assert_int_equal(node_restore_entry(node, 1, &entry), 0);
-	assert_error(node, node_start(node, &clocks), "current term is 2");
+	assert_error(node, node_start(node, &clocks), "current term is only 2");
 	node_free(node);
 }
 

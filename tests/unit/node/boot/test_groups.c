@@ -217,10 +217,10 @@ static void test_groups__all_tell_an_older_copy(void **unused) {
 	assert_null(node_judge_memory(judge, peer, &store, &second));
 	second.further[0].last--;
 	assert_string_equal(node_judge_memory(judge, peer, &store, &second),
-			    "log entries that it acknowledged earlier are missing from its disk");
+			    "log entries that the node acknowledged earlier are missing");
 	second.n_further = 0;
 	assert_string_equal(node_judge_memory(judge, peer, &store, &second),
-			    "its stored term is older than a term that it reported earlier");
+			    "its Raft term is lower than it was before");
 	cluster_deinit(&cluster);
 }
 

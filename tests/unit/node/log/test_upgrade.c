@@ -264,8 +264,8 @@ static void test_upgrade__stops_a_node_that_joins_too_old(void **unused) {
 	change(&cluster, leader, 1, &learner, 1);
 	cluster_advance(&cluster, SECOND);
 	assert_non_null(
-		strstr(late->fatal, "raises the state machine version to 2, and this node supports up to 1: upgrade "
-				    "this node"));
+		strstr(late->fatal, "raises the state machine version to 2, but this node supports only versions up to "
+				    "1: upgrade this node"));
 	/* With the right program it goes on from where it stopped. */
 	upgrade(&cluster, 4);
 	cluster_advance(&cluster, 2 * SECOND);
@@ -295,8 +295,8 @@ static void test_upgrade__stops_a_node_that_a_later_configuration_reaches(void *
 	cluster_advance(&cluster, SECOND);
 	change(&cluster, leader, 1, &learner, 1);
 	cluster_advance(&cluster, SECOND);
-	assert_non_null(strstr(late->fatal, "has an unknown membership format; this node supports "
-					    "state machine versions up to 2: upgrade this node"));
+	assert_non_null(strstr(late->fatal, "is a membership entry in an unknown format (this node supports state "
+					    "machine versions up to 2): upgrade this node"));
 	late->machine_version_max = SWAPPING;
 	cluster_restart(&cluster, 4);
 	cluster_advance(&cluster, 2 * SECOND);
@@ -326,8 +326,8 @@ static void test_upgrade__does_not_open_a_later_checkpoint(void **unused) {
 	assert_int_equal(node_new(&config, &node), 0);
 	assert_int_equal(node_restore_identity(node, &disk->incarnation, disk->epoch), 0);
 	assert_int_equal(node_restore_header(node, CLUSTER_GROUP, disk->header, disk->header_bytes), -ENOTSUP);
-	assert_non_null(strstr(node_error(node), "machine version 2, and this node supports up to 1: upgrade this "
-						 "node"));
+	assert_non_null(strstr(node_error(node), "machine version 2, but this node supports only versions up to 1: "
+						 "upgrade this node"));
 	(void)node_free(node);
 
 	/* The version came from the checkpoint, not from the log. */

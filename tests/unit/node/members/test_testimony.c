@@ -84,12 +84,12 @@ static void test_testimony__a_disk_that_lost_entries_is_found_out(void **unused)
 	assert_true(memory.last > 1);
 	memory.last--;
 	assert_string_equal(judge(&cluster, &memory, follower(&cluster)),
-			    "log entries that it acknowledged earlier are missing from its disk");
+			    "log entries that the node acknowledged earlier are missing");
 	/* It stays so, however often it is started. */
 	memory.boot_count = 9;
 	memory.boot = 209;
 	assert_string_equal(judge(&cluster, &memory, follower(&cluster)),
-			    "log entries that it acknowledged earlier are missing from its disk");
+			    "log entries that the node acknowledged earlier are missing");
 	cluster_deinit(&cluster);
 }
 
@@ -103,14 +103,14 @@ static void test_testimony__a_disk_that_lost_its_vote_or_term_is_found_out(void 
 	assert_int_equal(memory.vote, cluster_leader(&cluster));
 	memory.vote = 0;
 	assert_string_equal(judge(&cluster, &memory, follower(&cluster)),
-			    "a vote that it cast earlier is missing from its disk");
+			    "a vote that the node cast earlier is missing");
 	memory.vote = follower(&cluster);
 	assert_string_equal(judge(&cluster, &memory, follower(&cluster)),
-			    "a vote that it cast earlier is missing from its disk");
+			    "a vote that the node cast earlier is missing");
 	memory.vote = cluster_leader(&cluster);
 	memory.term--;
 	assert_string_equal(judge(&cluster, &memory, follower(&cluster)),
-			    "its stored term is older than a term that it reported earlier");
+			    "its Raft term is lower than it was before");
 	cluster_deinit(&cluster);
 }
 
@@ -123,7 +123,7 @@ static void test_testimony__a_boot_count_that_went_back_is_found_out(void **unus
 	memory = sound(&cluster);
 	memory.boot_count = 1;
 	assert_string_equal(judge(&cluster, &memory, follower(&cluster)),
-			    "its stored restart count is lower than one that it reported earlier");
+			    "the node restarted, but its boot counter did not increase");
 	cluster_deinit(&cluster);
 }
 

@@ -74,9 +74,9 @@ static void test_field__takes_a_read_level_for_reads_only(void **unused) {
 			assert_string_equal(fault_of_level(level, reads[i]), "");
 	}
 	assert_string_equal(fault_of_level(1, CLIENT__REQUEST__BODY_OBSERVE),
-			    "read_level: 1 is allowed only in read requests; expected 0");
+			    "read_level: must be 0 in a request that is not a read, but is 1");
 	assert_string_equal(fault_of_level(2, CLIENT__REQUEST__BODY_STATUS),
-			    "read_level: 2 is allowed only in read requests; expected 0");
+			    "read_level: must be 0 in a request that is not a read, but is 2");
 	assert_string_equal(fault_of_level(0, CLIENT__REQUEST__BODY_OBSERVE), "");
 }
 

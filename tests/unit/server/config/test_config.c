@@ -303,7 +303,7 @@ static void test_config__finds_the_folder_that_was_named_with_quotes(void **stat
 	(void)state;
 	make_folder("'quoted'");
 	assert_int_equal(PARSE("--data", "'quoted'"), -1);
-	assert_non_null(strstr(error.text, "contains a node's data: move that directory"));
+	assert_non_null(strstr(error.text, "stored a node's data there. Move that directory"));
 }
 
 static void test_config__rejects_a_flag_given_twice(void **state) {

@@ -119,7 +119,7 @@ static void test_store__notices_a_missing_database(void **state) {
 	scene_remove(scene, "raft.db");
 	expect_refusal(scene, -EBADMSG, "raft.db is missing");
 	scene_remove(scene, "superblock"); /* nothing says that this is a new folder */
-	expect_refusal(scene, -EBADMSG, "holds a state.db but no superblock");
+	expect_refusal(scene, -EBADMSG, "contains the file state.db but no superblock");
 }
 
 /* SQLite would take it for a new database, and remove the WAL that holds everything. */
@@ -139,7 +139,7 @@ static void test_store__notices_a_missing_superblock(void **state) {
 
 	scene_stop(scene);
 	scene_remove(scene, "superblock");
-	expect_refusal(scene, -EBADMSG, "holds a raft.db but no superblock");
+	expect_refusal(scene, -EBADMSG, "contains the file raft.db but no superblock");
 }
 
 static void test_store__notices_a_missing_wal(void **state) {
@@ -165,7 +165,7 @@ static void test_store__notices_a_flipped_bit_in_the_middle_of_the_wal(void **st
 
 	scene_crash(scene);
 	scene_flip(scene, "raft.db-wal", scene_file_bytes(scene, "raft.db-wal") / 2, 4);
-	expect_refusal(scene, -EBADMSG, "has no valid checksum, but commits follow it");
+	expect_refusal(scene, -EBADMSG, "has no valid checksum, but later frames contain committed transactions");
 }
 
 static void test_store__notices_a_lost_last_commit_by_the_watermark(void **state) {
@@ -269,7 +269,7 @@ static void test_store__notices_a_flipped_bit_in_a_state_row(void **state) {
 	scene_stop(scene);
 	scene_remove(scene, "state.db-wal");
 	scene_flip_text(scene, "state.db", "row-two");
-	expect_refusal(scene, -EBADMSG, "in the checkpoint of group 1 row 2 does not match its checksum");
+	expect_refusal(scene, -EBADMSG, "in the checkpoint of group 1, row 2 does not match its checksum");
 }
 
 static void test_store__notices_a_missing_state_row(void **state) {
@@ -277,7 +277,7 @@ static void test_store__notices_a_missing_state_row(void **state) {
 
 	scene_stop(scene);
 	sql(scene, "state.db", "DELETE FROM row WHERE id = (1 << 48) + 2");
-	expect_refusal(scene, -EBADMSG, "in the checkpoint of group 1 the row count is wrong");
+	expect_refusal(scene, -EBADMSG, "in the checkpoint of group 1, the row count is wrong");
 }
 
 static void test_store__notices_a_changed_state_header(void **state) {
