@@ -27,7 +27,7 @@ static const char *words(const struct lockd_node_info *node, char out[WORDS_BYTE
 	if (node->restoring)
 		(void)snprintf(out, WORDS_BYTES_MAX, "restoring from the other nodes: %s", damage);
 	else if (node->repairs)
-		(void)snprintf(out, WORDS_BYTES_MAX, "ok, repaired %" PRIu32 " time%s, last cause: %s", node->repairs,
+		(void)snprintf(out, WORDS_BYTES_MAX, "ok, repaired %" PRIu32 " time%s, last: %s", node->repairs,
 			       node->repairs == 1 ? "" : "s", damage);
 	else
 		return "ok";

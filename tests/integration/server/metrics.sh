@@ -128,7 +128,7 @@ expect_answer $hurt /healthz 200 '^ok$'
 [ "$(figure $hurt lockd_restoring)" = 0 ] || fail "node $hurt counts as being restored for ever"
 [ "$(figure $hurt lockd_repairs_total)" = 1 ] || fail "node $hurt counts $(figure $hurt lockd_repairs_total) repairs instead of 1"
 expect_exit 0 $lockctl status
-expect_text "$folder/out" "ok, repaired 1 time, last cause: .*raft.db"
+expect_text "$folder/out" "ok, repaired 1 time, last: .*raft.db"
 [ "$($lockctl status --json | jq "[.nodes[] | .repairs] | add")" = 1 ] || fail "lockctl status --json counts no repair"
 eventually 10 members_are "1:voter 2:voter 3:voter" || fail "members: $($lockctl cluster members)"
 leader=$(cluster_wait_leader 10) || fail "no leader"

@@ -265,10 +265,10 @@ static void test_verb_list__status_shows_what_ails_the_disks(void **state) {
 	(void)state;
 	setenv("FAKE_DAMAGE", "1", 1);
 	expect_disks(" VERSION DISK ", " 0.1.0   ok ",
-		     " -       ok, repaired 1 time, last cause: raft.db is damaged -\n");
+		     " -       ok, repaired 1 time, last: raft.db is damaged -\n");
 	setenv("FAKE_DAMAGE", "2", 1);
 	expect_disks(" VERSION DISK ", " 0.1.0   ok ",
-		     " -       ok, repaired 2 times, last cause: raft.db is damaged -\n");
+		     " -       ok, repaired 2 times, last: raft.db is damaged -\n");
 	setenv("FAKE_RESTORING", "1", 1);
 	setenv("FAKE_DISK_FULL", "1", 1);
 	expect_disks(" VERSION DISK ", " 0.1.0   full: requests are refused until there is space    -\n",
