@@ -114,9 +114,9 @@ regardless of the locale.
 	lock (the first holder is shown), "2 of 5 permits" for a semaphore, and "kept" for a lock that its client caches
 	between uses.
 
-	A long list is printed as it is read, and *--timeout* applies to each page. A list of more than 4096 locks always
-	has the _HOW_ column. If the cluster fails partway through, the exit status is 69 and JSON output is left
-	unterminated.
+	A long list is printed as it is read, and *--timeout* applies to each page. A list of more than 4096 locks
+	always has the _HOW_ column, because its header is printed before all rows are known. If the cluster fails
+	partway through, the exit status is 69 and JSON output is left unterminated.
 
 *show* _NAME_
 	Shows a lock's holders and waiters. Exits with status 1 if the lock is not held.
@@ -251,8 +251,8 @@ A lease has no process, so text output shows "lease" in place of the pid. In JSO
 	Waits for the lock and prints the fencing token. _VALUE_ is published with the lock, as in an election. The
 	options *--ttl*, *--try*, *--wait*, *--label*, *-E*, *-q* and *--delay* work as for *lock*.
 
-	*--max-hold* _DURATION_ does not end the lease. Once that time has passed, each renewal succeeds but prints a
-	warning that asks you to release the lock.
+	The option *--max-hold* sets an advisory limit on how long the lock is held. After that time, renewals still
+	succeed but print a warning.
 
 *lease renew* _NAME_ _TOKEN_
 	Restarts the TTL. Exits with status 79 if the lease has ended or was revoked. If the lock has been recalled, the
@@ -610,10 +610,7 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 
 *-w*, *--wait* _DURATION_
 	The maximum wait for the lock. By default there is no limit. Cannot be combined with *--try*.
-
-	By default, an outage that lasts longer than the TTL ends the wait with status 69. To keep waiting through
-	outages, give *--wait* and omit *--timeout*. After such an outage, *lockctl* opens a new session and goes to the
-	back of the queue. A rejected certificate always ends the wait with status 69.
+	See also *Waiting during an outage*.
 
 *--label* _TEXT_
 	A label shown with the session. The default is the command's name, without its arguments.
@@ -667,8 +664,8 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	There is also no cooldown if the command cannot be started, if the session expires, or if the lock is revoked.
 	Another host can then run the job.
 
-	If you also use *--delay*, give it the same value on every host. *lockctl* recognizes a lock-delay by its
-	length, so a host with a different value mistakes it for a cooldown and skips the job.
+	If you also use *--delay*, give it the same value on every host. Otherwise, a host may skip the job after the
+	holder has crashed, instead of waiting for the lock-delay to end.
 
 ## Options for lease release
 
@@ -808,13 +805,22 @@ resource against this, send it *LOCKD_TOKEN*, which is higher than the tokens of
 resource must reject tokens lower than the highest it has seen. Scripts that do this for files, SQLite and PostgreSQL
 are installed in _share/doc/lockd/fencing_.
 
+## Waiting during an outage
+
+If the cluster is down for longer than the TTL, the session of a waiting *lockctl* expires, and *lockctl* exits with
+status 69.
+
+The option *--wait* changes this: *lockctl* keeps retrying until the given time is up. When the cluster returns,
+*lockctl* opens a new session and goes to the back of the queue. It does not retry if you have also given *--timeout*,
+or if the nodes reject your certificate.
+
 ## Lease expiry
 
 *lockctl* renews the lease in the background, independently of the command. A Raft leader election does not interrupt
 the command. If the cluster stops responding, *lockctl* takes these steps:
 
 . When about half of the TTL has passed without a renewal, it prints a warning.
-. When the remaining time reaches *--kill-after*, it sends SIGTERM and SIGCONT to the command.
+. Shortly before the lease expires (2s by default; see *--kill-after*), it sends SIGTERM and SIGCONT to the command.
 . When the lease expires, it sends SIGKILL.
 
 These steps stop the command before the cluster can grant the lock to another client. However, the lease can also be
@@ -986,9 +992,8 @@ settings take effect when the service is restarted.
 - *RefuseManualStart=yes* or *RefuseManualStop=yes*
 - 199 in *SuccessExitStatus=*, because the drop-in uses this status to skip a start
 
-A drop-in from an earlier release, which runs the command under *lockctl lock*, keeps working and uses the same lock.
-Regenerate such a drop-in, because it stops protecting the service if *ExecStart=* is overridden. You can do this one
-host at a time.
+Drop-ins from earlier versions wrap *ExecStart=* in *lockctl lock*. Regenerate them, because overriding *ExecStart=*
+makes such a service run without the lock. Old and new drop-ins use the same lock, so you can update one host at a time.
 
 # EXIT STATUS
 
@@ -998,8 +1003,8 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 |[ *0*
 :< Success.
 |  *1*
-:  The result is negative. The lock is not held (*show*, *leader*, *resign*, *recall*, *break*), the lock is neither
-   held nor in cooldown (*why*), the token is not current (*check*), access would be denied (*rule test*), or the target
+:  The result is negative. The lock is not held (*show*, *leader*, *resign*, *recall*, *break*), nothing prevents it
+   from being acquired (*why*), the token is not current (*check*), access would be denied (*rule test*), or the target
    does not exist (*wake*, *session end*, *rule remove*, *cert revoke*). For *health*, the cluster is degraded.
 |  *64*
 :  The arguments or a configuration file are invalid, or a membership change is impossible, such as *cluster prefer* for

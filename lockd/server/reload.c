@@ -58,8 +58,8 @@ static void warn_of_credentials(const struct config *config) {
 
 	for (int i = 0; n > 0 && config->tls != SECURITY_OFF && i < RELOAD_FILES; i++)
 		if (strncmp(paths[i], directory, n) == 0 && paths[i][n] == '/')
-			log_warning("lockd reads a copy of this TLS file that systemd made at startup; if the original "
-				    "has changed, restart the service: file=%s",
+			log_warning("changes to this TLS file take effect only after a restart, because systemd "
+				    "copies the file at startup: file=%s",
 				    paths[i]);
 }
 

@@ -233,7 +233,7 @@ static int database_identify(struct database *database, const struct database_ki
 	if (r != 0)
 		return r;
 	if (strtol(answer, NULL, 10) != FOLDER_FORMAT)
-		return failure(error, -EBADMSG, "%s is corrupt: it has format %s, but the data directory has format %d",
+		return failure(error, -EBADMSG, "%s is corrupt: its format version is %s instead of %d",
 			       database->path, answer, FOLDER_FORMAT);
 	return 0;
 }

@@ -16,7 +16,7 @@ static const struct row {
 } rows[] = {
 	{"listen", 0, "HOST:PORT", "listen address (default 127.0.0.1:7680)"},
 	{"open", 0, NULL, "allow anonymous reads from other hosts"},
-	{"act", 0, NULL, "allow anonymous writes from this host"},
+	{"act", 0, NULL, "let anonymous local clients acquire and revoke locks"},
 	{"visitors", 0, "FILE", "user file with bearer tokens and certificates"},
 	{"https-cert", 0, "FILE", "serve HTTPS with this certificate"},
 	{"https-key", 0, "FILE", "private key for --https-cert"},

@@ -158,8 +158,10 @@ static bool has_succeeded(struct request *request) {
 	enum lockd_status status = call->state == CALL_FINISHED ? call->status : LOCKD_DEADLINE;
 
 	if (status == LOCKD_NOT_HOLDER)
-		request_fail_with(request, status, "token",
-				  "no lease holds the lock with this token; it may have expired or been released");
+		request_fail_with(
+			request, status, "token",
+			"this token does not match a current lease on the lock; the lease may have expired or "
+			"been released");
 	else if (status == LOCKD_RECALLED)
 		request_fail_with(request, status, "token",
 				  "the lease was revoked; stop using the lock and release it");

@@ -93,8 +93,8 @@ int relations_check_checkpoint(const struct relations *relations, const struct l
 
 	if (log->base.index > index)
 		return failure(error, -EBADMSG,
-			       "the log of group %u in %s begins after %llu, but the checkpoint in %s ends at %llu: "
-			       "the entries in between are missing",
+			       "the log of group %u in %s begins after entry %llu, but the checkpoint in %s ends at "
+			       "entry %llu: the entries in between are missing",
 			       log->group, log_path, (unsigned long long)log->base.index, state_path,
 			       (unsigned long long)index);
 	if (log->last.index < index)

@@ -89,9 +89,9 @@ static void test_store__refuses_a_database_of_another_format(void **state) {
 
 	scene_stop(scene);
 	sql(scene, "state.db", "PRAGMA user_version=2");
-	expect_refusal(scene, -EBADMSG, "state.db is corrupt: it has format 2, but the data directory has format 1");
+	expect_refusal(scene, -EBADMSG, "state.db is corrupt: its format version is 2 instead of 1");
 	sql(scene, "raft.db", "PRAGMA user_version=3");
-	expect_refusal(scene, -EBADMSG, "raft.db is corrupt: it has format 3, but the data directory has format 1");
+	expect_refusal(scene, -EBADMSG, "raft.db is corrupt: its format version is 3 instead of 1");
 }
 
 static void test_store__refuses_databases_that_changed_places(void **state) {
@@ -293,7 +293,7 @@ static void test_store__notices_a_missing_checkpoint(void **state) {
 
 	scene_stop(scene);
 	sql(scene, "state.db", "DELETE FROM header; DELETE FROM row");
-	expect_refusal(scene, -EBADMSG, "begins after 3, but the checkpoint");
+	expect_refusal(scene, -EBADMSG, "begins after entry 3, but the checkpoint");
 }
 
 static void test_store__notices_a_state_of_another_folder(void **state) {
