@@ -48,7 +48,7 @@ int signals_block(struct signals *signals) {
 	signals->fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 	if (signals->fd >= 0)
 		return 0;
-	(void)report_resource_error("create a descriptor to receive signals", errno);
+	(void)report_resource_error("create a file descriptor to receive signals", errno);
 	(void)sigprocmask(SIG_SETMASK, &signals->mask_before, NULL);
 	return EXIT_OTHER;
 }

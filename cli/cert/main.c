@@ -416,6 +416,6 @@ int main(int argc, char **argv) {
 		r = own[i].run(&arguments);
 		return r ? r : report_stdout();
 	}
-	report("this helper program is run by lockctl; try 'lockctl cert ls'");
+	report("do not run this helper program directly; use 'lockctl cert'");
 	return EXIT_USAGE;
 }

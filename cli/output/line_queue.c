@@ -13,7 +13,7 @@ int line_queue_init(struct line_queue *lines) {
 				     .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
 	if (lines->wake_fd >= 0)
 		return 0;
-	return report_resource_error("create a descriptor to wait for events", errno);
+	return report_resource_error("create a file descriptor to wait for events", errno);
 }
 
 static char *pop(struct line_queue *lines, bool *ret_overrun) {

@@ -576,7 +576,7 @@ static int run_with_signals(struct hold *hold) {
 
 	hold->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (hold->wake_fd < 0)
-		return report_resource_error("create a descriptor to wait for the lock", errno);
+		return report_resource_error("create a file descriptor to wait for the lock", errno);
 	r = connection_open(hold->arguments, &hold->client);
 	if (r == 0) {
 		do {

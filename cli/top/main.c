@@ -163,7 +163,7 @@ int main(int argc, char **argv) {
 	if (r)
 		return r;
 	if (!arguments.verb || strcmp(arguments.verb->name, "top") != 0) {
-		report("this helper program is run by lockctl; try 'lockctl top'");
+		report("do not run this helper program directly; use 'lockctl top'");
 		return EXIT_USAGE;
 	}
 	for (size_t i = 0; i < 3; i++)

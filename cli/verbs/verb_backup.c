@@ -268,7 +268,7 @@ static int verify(const struct arguments *arguments) {
 	if (!input)
 		(void)close(fd);
 	if (status == LOCKD_DAMAGED) {
-		report("backup: %s must not be used: %s", path, fault);
+		report("backup: %s is not a usable backup: %s", path, fault);
 		return exit_status_of(status);
 	}
 	return status ? report_status(NULL, "backup", status) : print_info(arguments, &info);

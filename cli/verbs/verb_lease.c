@@ -149,7 +149,7 @@ int verb_lease_acquire(const struct arguments *arguments) {
 		return r;
 	if (lockd_poll_fd(attempt.client, &attempt.poll_fd) != LOCKD_OK) {
 		lockd_close(attempt.client);
-		return report_resource_error("create a descriptor to wait for the lease", EMFILE);
+		return report_resource_error("create a file descriptor to wait for the lease", EMFILE);
 	}
 	status = acquire(arguments, &attempt);
 	r = report_attempt(arguments, &attempt, status);

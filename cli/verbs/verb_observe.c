@@ -226,7 +226,7 @@ static int observe_with_signals(struct observer *observer) {
 
 	observer->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (observer->wake_fd < 0)
-		return report_resource_error("create a descriptor to wait for leader changes", errno);
+		return report_resource_error("create a file descriptor to wait for leader changes", errno);
 	r = connection_open(observer->arguments, &client);
 	if (r == 0) {
 		r = observe(observer, client);

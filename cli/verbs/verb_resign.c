@@ -118,7 +118,7 @@ static int ask(const struct arguments *arguments, struct lockd_client *client, c
 	int r = 0;
 
 	if (resignation.over_fd < 0)
-		return report_resource_error("create a descriptor to wait for the leader to resign", errno);
+		return report_resource_error("create a file descriptor to wait for the leader to resign", errno);
 	status = lockd_observe(client, election, 0, on_event, &resignation, &observation);
 	if (status) {
 		(void)close(resignation.over_fd);

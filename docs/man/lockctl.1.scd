@@ -74,8 +74,9 @@ Locks are held by *sessions*. A session has a *lease*, which its client renews i
 renewed within its time to live (TTL), the session expires and its locks are released. Each grant of a lock carries a
 *fencing token*, an increasing number that lets the protected resource reject a former holder.
 
-Options may appear anywhere before *--*. The words after *--* are the command to run, and are passed on unchanged. A
-lock name that begins with a dash must also follow *--*. For example, for a lock named "-x":
+Options may appear anywhere before *--*. The words after *--* are the command to run, and are passed on unchanged. If a
+lock name begins with a dash, put *--* before the name, and a second *--* before the command. For example, for a lock
+named "-x":
 
 ```
 lockctl lock -- -x -- make
@@ -220,8 +221,8 @@ regardless of the locale.
 	cursor to resume from and exits with status 70. If the nodes reject your certificate, it reports the cause and
 	exits with status 69.
 
-	The watch starts when every Raft group has confirmed it. If this takes 2 seconds or more and *--resume* is not
-	given, *lockctl* prints a "gap" line, because it may have missed events in the meantime.
+	Without *--resume*, events are reported only from the moment when every Raft group has accepted the watch. If
+	that takes 2 seconds or more, the first line of output is a "gap" line.
 
 *history* _NAME_
 	Shows a lock's recent events, newest first, up to *--count* lines. The events are "granted", "released", "lost"
@@ -396,7 +397,8 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 *cluster prefer* _ID_ _PRIORITY_
 	Sets a node's leadership priority, from 0 to 255. The eligible voter with the highest priority becomes the
-	leader. This applies to every Raft group, so leaders are spread only among the voters with the highest priority.
+	leader. Priorities apply to every Raft group. If several voters share the highest priority, the leaderships are
+	spread among them.
 
 *cluster transfer* [_ID_]
 	Transfers Raft leadership to the given voter, or by default to the voter that can take over soonest. Prints the
@@ -469,8 +471,8 @@ detection apply per Raft group.
 	(status 69), the recovery continues in the background. Status 75 means that you must recover another group
 	first; the error names that group.
 
-	After the recovery, every voting node of the cluster is a voter of the group. The replication factor applies
-	again from the next membership change. If a lost node returns, it discards its old replica of the group.
+	The recovered group ignores the replication factor until the next membership change. Until then, all voters of
+	the cluster are its voters. If a lost node returns, it discards its old replica of the group.
 
 *cluster resume* [_GROUP_]
 	Ends the waiting period of _GROUP_, or of all groups, early. Requires *--yes* and the admin permission. *A lock
@@ -577,8 +579,8 @@ The maximum for *--once-per*, *--delay* and *--max-hold* is 576h (24 days).
 All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *FILES*.
 
 *--endpoints* _LIST_
-	The nodes to connect to, as a comma-separated list of _HOST:PORT_. The default port is 7600. If a host name has
-	several addresses, all are tried.
+	The nodes to connect to, as a comma-separated list of _HOST:PORT_. The default port is 7600. An entry can also
+	be the path of a local node's Unix socket. If a host name has several addresses, all are tried.
 
 *--tls-ca* _FILE_
 	The CA certificate used to verify the nodes, in PEM format. The value "off" disables TLS, overriding the
@@ -664,8 +666,8 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	There is also no cooldown if the command cannot be started, if the session expires, or if the lock is revoked.
 	Another host can then run the job.
 
-	If you also use *--delay*, give it the same value on every host. Otherwise, a host may skip the job after the
-	holder has crashed, instead of waiting for the lock-delay to end.
+	If you also use *--delay*, give it the same value on every host. Otherwise, after the holder crashes, another
+	host may mistake the lock-delay for a cooldown and skip the job.
 
 ## Options for lease release
 
@@ -811,8 +813,10 @@ If the cluster is down for longer than the TTL, the session of a waiting *lockct
 status 69.
 
 The option *--wait* changes this: *lockctl* keeps retrying until the given time is up. When the cluster returns,
-*lockctl* opens a new session and goes to the back of the queue. It does not retry if you have also given *--timeout*,
-or if the nodes reject your certificate.
+*lockctl* opens a new session and goes to the back of the queue.
+
+An explicit *--timeout* takes precedence over *--wait*: *lockctl* then exits with status 69 during the outage, even if
+the wait has time left. It also exits if the nodes reject your certificate.
 
 ## Lease expiry
 
@@ -992,8 +996,9 @@ settings take effect when the service is restarted.
 - *RefuseManualStart=yes* or *RefuseManualStop=yes*
 - 199 in *SuccessExitStatus=*, because the drop-in uses this status to skip a start
 
-Drop-ins from earlier versions wrap *ExecStart=* in *lockctl lock*. Regenerate them, because overriding *ExecStart=*
-makes such a service run without the lock. Old and new drop-ins use the same lock, so you can update one host at a time.
+Drop-ins from earlier versions wrap *ExecStart=* in *lockctl lock*. Regenerate them: if another drop-in replaces
+*ExecStart=*, the wrapper is lost and the service runs without the lock. Old and new drop-ins use the same lock, so you
+can update one host at a time.
 
 # EXIT STATUS
 

@@ -95,7 +95,7 @@ static int check_file(struct restoration *restoration) {
 	if (r == -ENOMEM)
 		return recovery_fail(restoration->error, EX_OSERR, "not enough memory to verify the backup");
 	if (r < 0)
-		return recovery_fail(restoration->error, EX_DATAERR, "%s must not be used: %s", restoration->backup,
+		return recovery_fail(restoration->error, EX_DATAERR, "%s is not a usable backup: %s", restoration->backup,
 				     archive->fault);
 	return 0;
 }
@@ -259,7 +259,7 @@ static int rehearse(struct restoration *restoration) {
 	if (node_new(&node_config, &node) < 0)
 		return recovery_fail(restoration->error, EX_OSERR, "not enough memory to load the backup");
 	if (feed_node(restoration, node) < 0 || node_start(node, &clocks) < 0)
-		r = recovery_fail(restoration->error, EX_DATAERR, "%s must not be used: %s", restoration->backup,
+		r = recovery_fail(restoration->error, EX_DATAERR, "%s is not a usable backup: %s", restoration->backup,
 				  node_error(node));
 	if (r == 0) {
 		describe_backup(restoration, node);

@@ -230,7 +230,7 @@ def test_locks() -> None:
     refused("/v1/acquire", 400, "MISUSE", "permits", "must be given together", session=two, name="p", permits=2)
     permit = ask("/v1/acquire", session=two, name="p", permits=1, of=3)
     first, second = [each["token"] for each in ask("/v1/lock", name="p")["holders"]]
-    assert first != second and second == permit["token"]
+    assert first != second and second == permit["locks"][0]["token"]
     ask("/v1/release", session=one, hold=both["hold"], rest_ms=60000)
     refused("/v1/acquire", 409, "RESTING", None, session=two, name="a", unless_resting=True, wait_ms=0)
     ask("/v1/wake", name="a")

@@ -32,7 +32,7 @@ static int recover_check(struct node *node, const struct node_recovery *recovery
 	if (recovery->epoch > STATE_EPOCH_MAX)
 		return RECOVER_FAIL(node, -EINVAL, "the new epoch %u exceeds the maximum of %d", recovery->epoch, STATE_EPOCH_MAX);
 	if (memcmp(recovery->incarnation.bytes, node->incarnation.bytes, sizeof node->incarnation.bytes) == 0)
-		return RECOVER_FAIL(node, -EINVAL, "the new cluster ID equals the current one");
+		return RECOVER_FAIL(node, -EINVAL, "the new cluster ID must differ from the current one");
 	return 0;
 }
 

@@ -64,7 +64,7 @@ int checkpoint_unpack_header(struct node *node, const uint8_t *bytes, size_t n, 
 	node_arena_reset(&node->arena, n);
 	header = record__header__unpack(&node->arena.allocator, n, bytes);
 	if (header && header->format > CHECKPOINT_FORMAT) {
-		*ret_fault = "upgrade this node to read its format";
+		*ret_fault = "upgrade this node to read the newer format";
 		return -ENOTSUP;
 	}
 	fault = header ? checkpoint_find_fault(header) : "its header cannot be decoded";

@@ -114,7 +114,7 @@ int config_read_arguments(struct parse *parse, int argc, char *const argv[], int
 			return -1;
 	}
 	if (*ret_outcome == CONFIG_RESTORE && !parse->config->backup)
-		return config_fail(parse, "restore: expected restore FILE --data DIR [--node ID]");
+		return config_fail(parse, "restore: usage: lockd restore FILE --data DIR [--node ID]");
 	return parse->failed ? -1 : 0;
 }
 

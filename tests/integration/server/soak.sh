@@ -26,9 +26,12 @@ sizes | tee "$folder/before"
 echo "after $pairs pairs:"
 sizes | tee "$folder/after"
 
+sanitized=$(grep -c '^LOCKD_SANITIZE:STRING=.' "$bin/CMakeCache.txt")
+[ "$sanitized" -eq 0 ] || echo "skipped: the memory limit does not apply under a sanitizer"
 for i in 1 2 3; do
 	[ "$(du -ck "$folder/node$i"/raft.db* | tail -n 1 | cut -f 1)" -le 32768 ] || fail "raft.db of node $i is above 32 MiB"
-	[ "$(awk '/VmRSS/ {print $2}' "/proc/${node_pid[$i]}/status")" -le 131072 ] || fail "node $i takes more than 128 MiB"
+	[ "$sanitized" -ne 0 ] || [ "$(awk '/VmRSS/ {print $2}' "/proc/${node_pid[$i]}/status")" -le 131072 ] ||
+		fail "node $i takes more than 128 MiB"
 done
 $lockctl status --json | jq -e '[.nodes[] | .log_bytes] | max <= 4194304' >/dev/null || fail "a retained log is above 4 MiB: $($lockctl status)"
 [ "$($lockctl status --json | jq '[.nodes[] | .checkpoint] | min')" -gt 0 ] || fail "a node has made no checkpoint"

@@ -73,7 +73,7 @@ eventually 10 has_checkpoint || fail "node $node has no checkpoint"
 node_kill "$node" TERM
 rm "$folder/node$node/state.db-wal" # its pages are in the file as well
 for at in $(grep -abo kept-through "$folder/node$node/state.db"); do flip "$folder/node$node/state.db" "${at%%:*}"; done
-comes_back "$node" 'state.db is corrupt: in the checkpoint of group 1 .*row .*does not match its checksum'
+comes_back "$node" 'state.db is corrupt: in the checkpoint of group 1, .*row .*does not match its checksum'
 
 node=$(follower)
 node_kill "$node"

@@ -359,7 +359,7 @@ static void test_restoration__refuses_what_contradicts_itself(void **unused) {
 	backup[row] ^= 1;
 	finish_backup(&lead);
 	write_file(backup, backup_bytes);
-	assert_refused(EX_DATAERR, "must not be used");
+	assert_refused(EX_DATAERR, "is not a usable backup");
 	backup[row] ^= 1;
 	lead.rows--;
 	finish_backup(&lead);

@@ -62,7 +62,7 @@ static void test_store__refuses_a_folder_that_was_condemned(void **state) {
 	for (int i = 0; i < 2; i++) {
 		assert_int_equal(scene_open(scene), -ESTALE);
 		assert_non_null(
-			strstr(scene->error.text, "was rolled back and must not be used (node 3's folder is old): "));
+			strstr(scene->error.text, "was rolled back and must not be used (node 3's folder is old). "));
 		assert_non_null(strstr(scene->error.text, scene->folder));
 		scene_return(scene, "copy");
 	}

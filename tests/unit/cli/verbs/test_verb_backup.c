@@ -139,7 +139,7 @@ static void test_verb_backup__verifies_without_a_cluster(void **state) {
 	setenv("FAKE_OPEN", "NO_MEMORY", 1);
 	expect("backup --verify %s", 0, "cluster   000102030405060708090a0b0c0d0e0f\nepoch     7\n", "");
 	setenv("FAKE_CHECK", "DAMAGED", 1);
-	snprintf(err, sizeof err, "lockctl: backup: %s must not be used: the file is truncated\n", file);
+	snprintf(err, sizeof err, "lockctl: backup: %s is not a usable backup: the file is truncated\n", file);
 	expect("backup --verify %s", EXIT_DAMAGED, "", err);
 	unsetenv("FAKE_CHECK");
 	unsetenv("FAKE_OPEN");

@@ -95,7 +95,7 @@ static void test_boot__tells_a_later_checkpoint_from_damage(void **unused) {
 	header->format++;
 	n = record__header__pack(header, bytes);
 	assert_int_equal(node_restore_header(node, CLUSTER_GROUP, bytes, n), -ENOTSUP);
-	assert_non_null(strstr(node_error(node), "upgrade this node to read its format"));
+	assert_non_null(strstr(node_error(node), "upgrade this node to read the newer format"));
 	header->format = 0;
 	n = record__header__pack(header, bytes);
 	assert_error(node, node_restore_header(node, CLUSTER_GROUP, bytes, n), "field is missing");
