@@ -322,7 +322,7 @@ def test_leases() -> None:
     refused("/v1/election", 409, "NOT_HOLDER", "leader", name="lease/free", leader="10.0.0.4:80")
     ask("/v1/lease/release", name="lease", token=token)
     for path in ("/v1/lease/renew", "/v1/lease/release"):
-        refused(path, 409, "NOT_HOLDER", "token", "no lease holds", name="lease", token=token)
+        refused(path, 409, "NOT_HOLDER", "token", "does not match a current lease", name="lease", token=token)
         refused(path, 400, "MISUSE", "token", "must not be 0", name="lease", token="0")
 
 
