@@ -134,8 +134,9 @@ regardless of the locale.
 
 	For a semaphore, the token of any holder is accepted, but only the first 1000 holders can be checked.
 
-	Do not use *check* for cached locks (*LOCKD_KEEP*). Their client reserves a range of tokens and takes the next
-	one for each use, without telling the cluster. *check* can therefore report a current token as invalid.
+	Do not use *check* for cached locks (*LOCKD_KEEP*). A client that caches a lock reserves a range of tokens. It
+	takes the next token for each acquire, without telling the cluster. *check* can therefore report a current token
+	as invalid.
 
 *singleton* _SERVICE_
 	Prints a systemd drop-in that makes a service run on one host at a time; see *SINGLETONS*. The options *--ttl*,
@@ -168,25 +169,26 @@ regardless of the locale.
 	The following columns appear only when they are relevant. Their JSON fields are always present, unless noted
 	otherwise.
 
-	_MACHINE_ and _KNOWN_ appear during an upgrade; see UPGRADING in *lockd*(8). _MACHINE_ is the state machine
-	version in use, and _KNOWN_ is the highest version that the node supports. The cluster switches to a new version
-	when every member supports it. The columns disappear when all responding nodes use the latest version. The JSON
-	fields are "machine_version" and "machine_version_max"; they are null for a node that is too old to report them.
+	The _MACHINE_ and _KNOWN_ columns appear during an upgrade; see UPGRADING in *lockd*(8). _MACHINE_ is the state
+	machine version in use, and _KNOWN_ is the highest version that the node supports. The cluster switches to a new
+	version when every member supports it. The columns disappear when all responding nodes use the latest version.
+	The JSON fields are "machine_version" and "machine_version_max"; they are null for a node that is too old to
+	report them.
 
-	_DISK_ appears if a disk is full or a data directory was found corrupt. Its normal value is "ok". The value
-	"full" means that the node refuses requests until space is freed. During a repair, the column shows "restoring
-	from the other nodes". Afterwards it shows "ok, repaired N times". During and after a repair, the column also
-	describes the corruption. The JSON fields are "disk_full", "restoring", "repairs" and "damage".
+	The _DISK_ column appears if a disk is full or a data directory was found corrupt. Its normal value is "ok". The
+	value "full" means that the node refuses requests until space is freed. During a repair, the column shows
+	"restoring from the other nodes". Afterwards it shows "ok, repaired N times". During and after a repair, the
+	column also describes the corruption. The JSON fields are "disk_full", "restoring", "repairs" and "damage".
 
-	_TLS_ appears if any node uses TLS or accepts connections from other hosts. It shows the *tls* setting of
-	*lockd.conf*(5), the numbers of nodes and clients connected without TLS, and the first few addresses of such
+	The _TLS_ column appears if any node uses TLS or accepts connections from other hosts. The column shows the
+	node's TLS mode, the numbers of nodes and clients connected without TLS, and the first few addresses of such
 	clients. The JSON fields are "tls", "plain_nodes" and "plain_clients". The field "open" is true if
 	unauthenticated clients on other hosts can use the cluster.
 
-	_LEADS_ appears if the cluster has several Raft groups, and lists the groups that the node leads (see *Sharding
-	across Raft groups*). The role, term, leader, lease, indexes and session count then describe group 1. JSON
-	output describes the remaining groups in the field "groups", which is absent if there is only one group. Without
-	*--json*, groups that have no leader are reported on standard error.
+	The _LEADS_ column appears if the cluster has several Raft groups, and lists the groups that the node leads (see
+	*Sharding across Raft groups*). The role, term, leader, lease, indexes and session count then describe group 1.
+	JSON output describes the remaining groups in the field "groups", which is absent if there is only one group.
+	Without *--json*, groups that have no leader are reported on standard error.
 
 *health*
 	Prints "ok", "degraded" or "unavailable", and each problem with its remedy. If an election is in progress,
@@ -215,11 +217,11 @@ regardless of the locale.
 	CURSOR gap
 	```
 
-	The events are listed under *history*. A "gap" line means that events before this cursor were missed. To
-	continue after a line, pass its cursor to *--resume*. The watch runs until SIGINT, SIGTERM, SIGHUP or SIGQUIT,
-	or until it has printed *--count* lines. If the reader falls more than 1024 events behind, *lockctl* reports the
-	cursor to resume from and exits with status 70. If the nodes reject your certificate, it reports the cause and
-	exits with status 69.
+	For the values of _EVENT_, see the *history* subcommand. A "gap" line means that events before this cursor were
+	missed. To continue after a line, pass its cursor to *--resume*. The watch runs until SIGINT, SIGTERM, SIGHUP or
+	SIGQUIT, or until it has printed *--count* lines. If the reader falls more than 1024 events behind, *lockctl*
+	reports the cursor to resume from and exits with status 70. If the nodes reject your certificate, it reports the
+	cause and exits with status 69.
 
 	Without *--resume*, events are reported only from the moment when every Raft group has accepted the watch. If
 	that takes 2 seconds or more, the first line of output is a "gap" line.
@@ -302,13 +304,15 @@ applications and are unrelated to the Raft leadership of the cluster.
 ## Lock and session administration
 
 *recall* _NAME_
-	Asks the holder to release the lock. If the holder is *lockctl*, it stops its command as it would on lease
-	expiry, and exits with status 79. Other clients may ignore the request.
+	Asks the holder to release the lock, or exits with status 1 if the lock is not held. If the holder is *lockctl*,
+	it stops its command as it would on lease expiry, and exits with status 79. Other clients may ignore the
+	request.
 
 *break* _NAME_
 	Revokes the lock. The cluster asks the holder to release the lock, and rejects the holder's lease renewals in
 	the meantime. The lock becomes free when the holder releases it or the lease expires, so mutual exclusion is
-	preserved. If the lease expires, the holder loses the other locks of its session too.
+	preserved. If the lease expires, the holder loses the other locks of its session too. Exits with status 1 if the
+	lock is not held.
 
 	Session handover (*lockd_session_entrust*(3)) does not apply to a revoked lock: the holder's successor does not
 	inherit it.
@@ -441,8 +445,8 @@ detection apply per Raft group.
 	is being recovered, or is in the waiting period that follows a recovery.
 
 	A group can also lose its quorum after the move was accepted. The command then waits for *--timeout*, reports
-	the group and exits with status 69. The move resumes when the quorum returns. To cancel the move instead, run
-	*cluster move* again with *--to* set to the slot's current group, which *cluster groups* shows. Until an
+	the group and exits with status 69. The move resumes when the quorum returns. To cancel the move instead, find
+	the group that owns the slot with *lockctl cluster groups*, then move the slot to that group. Until an
 	interrupted move finishes, its source and target groups may be unable to move other slots. Moves between other
 	groups continue.
 
@@ -471,8 +475,8 @@ detection apply per Raft group.
 	(status 69), the recovery continues in the background. Status 75 means that you must recover another group
 	first; the error names that group.
 
-	The recovered group ignores the replication factor until the next membership change. Until then, all voters of
-	the cluster are its voters. If a lost node returns, it discards its old replica of the group.
+	Until the next membership change, the recovered group ignores the replication factor: every voter of the cluster
+	votes in that group. If a lost node returns, it discards its old replica of the group.
 
 *cluster resume* [_GROUP_]
 	Ends the waiting period of _GROUP_, or of all groups, early. Requires *--yes* and the admin permission. *A lock
@@ -568,8 +572,8 @@ A _DURATION_ is a number with the unit *ms*, *s*, *m* or *h*, such as _1.5s_. Th
 The maximum for *--once-per*, *--delay* and *--max-hold* is 576h (24 days).
 
 *-h*, *--help*
-	Show the subcommand's description, options and examples. Without a subcommand, list all subcommands. After
-	*cluster*, *session*, *rule* or *cert*, list the subcommands that begin with that word.
+	Show the subcommand's description, options and examples. Without a subcommand, list all subcommands. To list
+	only the subcommands that begin with one word, give that word, as in *lockctl cluster --help*.
 
 *-V*, *--version*
 	Print the version of *lockctl*. No subcommand is needed.
@@ -636,9 +640,10 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	With several locks, the time starts when all are held.
 
 *--notify*
-	Report the state to systemd. The service counts as started while it waits, and *systemctl status* shows the
-	current holder. Once the lock is acquired, the status shows the fencing token and the remaining lease time.
-	Requires a command, *Type=notify* and *NotifyAccess=all*.
+	Report the state to systemd, for a service that runs *lockctl* as its main process. systemd considers the
+	service started even while *lockctl* waits for the lock, and *systemctl status* shows the current holder. Once
+	the lock is acquired, the status shows the fencing token and the remaining lease time. Requires a command,
+	*Type=notify* and *NotifyAccess=all*.
 
 ## Options for lock only
 
@@ -815,8 +820,7 @@ status 69.
 The option *--wait* changes this: *lockctl* keeps retrying until the given time is up. When the cluster returns,
 *lockctl* opens a new session and goes to the back of the queue.
 
-An explicit *--timeout* takes precedence over *--wait*: *lockctl* then exits with status 69 during the outage, even if
-the wait has time left. It also exits if the nodes reject your certificate.
+To disable these retries, also give *--timeout*. A rejected certificate always ends the wait with status 69.
 
 ## Lease expiry
 
@@ -1008,9 +1012,8 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 |[ *0*
 :< Success.
 |  *1*
-:  The result is negative. The lock is not held (*show*, *leader*, *resign*, *recall*, *break*), nothing prevents it
-   from being acquired (*why*), the token is not current (*check*), access would be denied (*rule test*), or the target
-   does not exist (*wake*, *session end*, *rule remove*, *cert revoke*). For *health*, the cluster is degraded.
+:  The command worked, but its answer is "no". For example, the lock is not held, the token is not current, access would
+   be denied, or the session or rule does not exist. For *lockctl health*, the cluster is degraded.
 |  *64*
 :  The arguments or a configuration file are invalid, or a membership change is impossible, such as *cluster prefer* for
    a node that is not a member. The message gives the invalid argument and the expected values.

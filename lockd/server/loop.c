@@ -233,8 +233,8 @@ static void stop_as_old_copy(const struct loop *loop) {
 			  "reason=\"%s\"",
 			  error.text);
 	fatal_stop(
-		"reason=\"%s; delete %s. Unless node %u is running on another machine, run lockctl cluster remove %u, "
-		"then add the node again\"",
+		"reason=\"%s; delete %s. If node %u now runs on another machine, do nothing more. Otherwise, run "
+		"'lockctl cluster remove %u', then add the node again\"",
 		loop->peers.accusation, loop->config.data, loop->config.node.node, loop->config.node.node);
 }
 

@@ -305,7 +305,7 @@ static void take_received(struct connection *c, size_t n) {
 /* What an older node does, too, that takes the first bytes for the length of a frame. */
 static const char *why_closed(const struct connection *c) {
 	if (c->address && !c->ready)
-		return "the peer does not accept TLS: first put 'tls = accept' in the peer's configuration";
+		return "the peer does not accept TLS: set 'tls = accept' in the peer's configuration";
 	return "the peer closed the connection";
 }
 
