@@ -98,7 +98,7 @@ static void test_exit_guard__forks_while_others_talk(void **state) {
 	pid_t crowd;
 
 	(void)state;
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#ifdef __SANITIZE_ADDRESS__
 	print_message("skipped: the sanitizers do not support fork() while other threads are running\n");
 	skip();
 #endif
@@ -129,6 +129,10 @@ int main(void) {
 	const struct certificate *authority;
 	int failed;
 
+#ifdef __SANITIZE_THREAD__
+	print_message("skipped: TSan does not notice that the guard resets its lock after fork()\n");
+	return 77;
+#endif
 	certificates_begin();
 	authority = certificate_make(&(struct certificate_spec){.name = "ca"}, NULL);
 	node = identity_of(
