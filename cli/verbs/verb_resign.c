@@ -80,8 +80,8 @@ static int find_process(const char *election, const struct lockd_session_info *h
 		return EXIT_OTHER;
 	}
 	if (!is_lockctl(holder->pid)) {
-		report("resign: %s: the leader's local process (pid %" PRIu32
-		       ") is not lockctl; stop that program or make it resign",
+		report("resign: %s: the leader runs on this host (pid %" PRIu32
+		       ") but is not lockctl; stop that program or make it resign",
 		       election, holder->pid);
 		(void)close(fd);
 		return EXIT_OTHER;

@@ -180,10 +180,10 @@ regardless of the locale.
 	"restoring from the other nodes". Afterwards it shows "ok, repaired N times". During and after a repair, the
 	column also describes the corruption. The JSON fields are "disk_full", "restoring", "repairs" and "damage".
 
-	The _TLS_ column appears if any node uses TLS or accepts connections from other hosts. The column shows the
-	node's TLS mode, the numbers of nodes and clients connected without TLS, and the first few addresses of such
-	clients. The JSON fields are "tls", "plain_nodes" and "plain_clients". The field "open" is true if
-	unauthenticated clients on other hosts can use the cluster.
+	The _TLS_ column appears if any node uses TLS. It also appears, as a warning, if a node without TLS is reachable
+	from other hosts. The column shows the node's TLS mode, the numbers of nodes and clients connected without TLS,
+	and the first few addresses of such clients. The JSON fields are "tls", "plain_nodes" and "plain_clients". The
+	field "open" is true if unauthenticated clients on other hosts can use the cluster.
 
 	The _LEADS_ column appears if the cluster has several Raft groups, and lists the groups that the node leads (see
 	*Sharding across Raft groups*). The role, term, leader, lease, indexes and session count then describe group 1.
@@ -445,10 +445,10 @@ detection apply per Raft group.
 	is being recovered, or is in the waiting period that follows a recovery.
 
 	A group can also lose its quorum after the move was accepted. The command then waits for *--timeout*, reports
-	the group and exits with status 69. The move resumes when the quorum returns. To cancel the move instead, find
-	the group that owns the slot with *lockctl cluster groups*, then move the slot to that group. Until an
-	interrupted move finishes, its source and target groups may be unable to move other slots. Moves between other
-	groups continue.
+	the group and exits with status 69. The move resumes when the quorum returns. To keep the slot in its source
+	group instead, run *lockctl cluster move* again with that group as the target. If the slot has already left, it
+	moves back. Until an interrupted move finishes, its source and target groups may be unable to move other slots.
+	Moves between other groups continue.
 
 *cluster balance*
 	Moves busy slots so that the groups have similar lock counts and loads. It then moves idle slots so that the
@@ -572,8 +572,8 @@ A _DURATION_ is a number with the unit *ms*, *s*, *m* or *h*, such as _1.5s_. Th
 The maximum for *--once-per*, *--delay* and *--max-hold* is 576h (24 days).
 
 *-h*, *--help*
-	Show the subcommand's description, options and examples. Without a subcommand, list all subcommands. To list
-	only the subcommands that begin with one word, give that word, as in *lockctl cluster --help*.
+	Show the subcommand's description, options and examples. Without a subcommand, list all subcommands. You can
+	also list one family of subcommands, as in *lockctl cluster --help*.
 
 *-V*, *--version*
 	Print the version of *lockctl*. No subcommand is needed.
@@ -820,7 +820,8 @@ status 69.
 The option *--wait* changes this: *lockctl* keeps retrying until the given time is up. When the cluster returns,
 *lockctl* opens a new session and goes to the back of the queue.
 
-To disable these retries, also give *--timeout*. A rejected certificate always ends the wait with status 69.
+If you give both *--wait* and *--timeout*, *lockctl* does not retry, and exits with status 69 when its session expires.
+A rejected certificate always ends the wait with status 69.
 
 ## Lease expiry
 

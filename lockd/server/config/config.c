@@ -361,7 +361,7 @@ static int set_tls(struct parse *parse, const struct key *key, const char *value
 			return 0;
 		}
 	}
-	return fail_value(parse, key, value, "must be off, accept, dial or require");
+	return fail_value(parse, key, value, "must be one of: off, accept, dial, require");
 }
 
 static int add_peer(struct parse *parse, const struct key *key, const char *value) {

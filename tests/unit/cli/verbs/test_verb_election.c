@@ -136,7 +136,7 @@ static void test_verb_election__resign_leaves_another_program_alone(void **state
 	(void)state;
 	lead_from_here(getpid());
 	snprintf(message, sizeof message,
-		 "lockctl: resign: db/primary: the leader's local process (pid %d) is not lockctl; stop that program "
+		 "lockctl: resign: db/primary: the leader runs on this host (pid %d) but is not lockctl; stop that program "
 		 "or make it resign\n",
 		 (int)getpid());
 	expect("resign db/primary", EXIT_OTHER, "", message);

@@ -231,7 +231,7 @@ static void test_connection_tls__says_that_the_other_end_has_none(void **state) 
 	(void)state;
 	security_change(&called, SECURITY_OFF, NULL);
 	pair = meet();
-	expect_ends(&pair, "put 'tls = accept'", "exceeds the size limit");
+	expect_ends(&pair, "set 'tls = accept'", "exceeds the size limit");
 }
 
 int main(void) {
