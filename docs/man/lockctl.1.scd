@@ -223,8 +223,8 @@ regardless of the locale.
 	reports the cursor to resume from and exits with status 70. If the nodes reject your certificate, it reports the
 	cause and exits with status 69.
 
-	Without *--resume*, events are reported only from the moment when every Raft group has accepted the watch. If
-	that takes 2 seconds or more, the first line of output is a "gap" line.
+	Without *--resume*, the watch starts once it is registered with every Raft group. If that takes 2 seconds or
+	more, *lockctl* first prints a "gap" line, to warn that events since you ran the command may be missing.
 
 *history* _NAME_
 	Shows a lock's recent events, newest first, up to *--count* lines. The events are "granted", "released", "lost"
@@ -445,10 +445,10 @@ detection apply per Raft group.
 	is being recovered, or is in the waiting period that follows a recovery.
 
 	A group can also lose its quorum after the move was accepted. The command then waits for *--timeout*, reports
-	the group and exits with status 69. The move resumes when the quorum returns. To keep the slot in its source
-	group instead, run *lockctl cluster move* again with that group as the target. If the slot has already left, it
-	moves back. Until an interrupted move finishes, its source and target groups may be unable to move other slots.
-	Moves between other groups continue.
+	the group and exits with status 69. The move resumes when the quorum returns. To cancel the move, run *lockctl
+	cluster move* again and specify the original group. If the slot has already left that group, it moves back.
+	Until an interrupted move finishes, its source and target groups may be unable to move other slots. Moves
+	between other groups continue.
 
 *cluster balance*
 	Moves busy slots so that the groups have similar lock counts and loads. It then moves idle slots so that the
@@ -475,8 +475,8 @@ detection apply per Raft group.
 	(status 69), the recovery continues in the background. Status 75 means that you must recover another group
 	first; the error names that group.
 
-	Until the next membership change, the recovered group ignores the replication factor: every voter of the cluster
-	votes in that group. If a lost node returns, it discards its old replica of the group.
+	Until the next membership change, the recovered group has the same voters as group 1, whatever the replication
+	factor. If a lost node returns, it discards its old replica of the group.
 
 *cluster resume* [_GROUP_]
 	Ends the waiting period of _GROUP_, or of all groups, early. Requires *--yes* and the admin permission. *A lock
@@ -664,15 +664,16 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 
 	The cooldown also applies if the command fails, or is stopped by *--max-hold* or *recall*.
 
-	If the command runs for longer than _DURATION_, there is no cooldown. In that case, clients that were already
-	waiting with *--once-per* exit with status 75, because the job has just run. A client that arrives after the
-	release acquires the lock.
+	If the command runs for longer than _DURATION_, there is no cooldown. Clients that were waiting with
+	*--once-per* during such a run still exit with status 75, because the job has just run. A client that arrives
+	after the release acquires the lock.
 
 	There is also no cooldown if the command cannot be started, if the session expires, or if the lock is revoked.
 	Another host can then run the job.
 
-	If you also use *--delay*, give it the same value on every host. Otherwise, after the holder crashes, another
-	host may mistake the lock-delay for a cooldown and skip the job.
+	If you also use *--delay*, all hosts must use the same delay. When a lock is free but unavailable, *lockctl*
+	compares the length of that period with its own *--delay*. If the two differ, it assumes a cooldown and skips
+	the job.
 
 ## Options for lease release
 
@@ -820,8 +821,8 @@ status 69.
 The option *--wait* changes this: *lockctl* keeps retrying until the given time is up. When the cluster returns,
 *lockctl* opens a new session and goes to the back of the queue.
 
-If you give both *--wait* and *--timeout*, *lockctl* does not retry, and exits with status 69 when its session expires.
-A rejected certificate always ends the wait with status 69.
+An explicit *--timeout*, whatever its value, turns these retries off. A rejected certificate always ends the wait with
+status 69.
 
 ## Lease expiry
 
