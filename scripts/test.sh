@@ -18,7 +18,7 @@ fi
 # at a time. A test belongs in the second list if it uses at most a fifth of a core.
 computing='^(sim|fault|model|lint)\.'
 waiting='^integration\.(access|reconnect_backoff|elections_groups|backup|duplicate_node|cluster|commands|completion_.*|damage|damage_found|damage_refused|groups_locking|abandoned_requests|named_lease_moving|lock_modes'
-waiting+='|health|address_change|name_resolution|node_id_reuse|old_copy|one_node_.*|partition|python|recover|scheduled_jobs|slow_reader|snapshot_resume|lockctl_lock_options.*|tls_renewal|tls_revoked_client|top|vanished_client|wait_timeouts)$'
+waiting+='|add_with_wrong_address|health|address_change|name_resolution|node_id_reuse|old_copy|one_node_.*|partition|python|recover|scheduled_jobs|slow_reader|snapshot_resume|lockctl_lock_options.*|tls_renewal|tls_revoked_client|top|vanished_client|wait_timeouts)$'
 waiting+='|^(docs\.recipes|docs\.secure|released\.data_directories|web\.(api|election_examples|failover|election_haproxy|lock_cache|https_certificates))$'
 # These tests need an otherwise idle machine.
 alone='^(bench\.(counts|load)|integration\.(kill_leader|soak|transfer|churn|lagging_follower|release_build|demo))$'

@@ -140,7 +140,7 @@ static void name_leader(const struct peers *peers, struct hello *answer) {
 static void answer_hello(struct peers *peers, struct link *link, const struct hello_verdict *verdict) {
 	struct hello answer = peers->own;
 
-	if (verdict->candidate)
+	if (verdict->candidate || verdict->joining)
 		name_leader(peers, &answer);
 	answer.status = (uint32_t)verdict->status;
 	answer.forgetful = verdict->forgetful;
@@ -303,9 +303,10 @@ void greeting_answer(struct peers *peers, struct link *link, const struct hello 
 		return;
 	if (verdict.status == LOCKD_OK)
 		take_process(peers, hello, NODE_HAS_CALLED, events);
+	verdict.joining = verdict.status == LOCKD_OK && hello->blank && !peers->own.blank && hello->peer_address[0];
 	if (verdict.candidate)
 		tell_of_candidate(peers, hello, false, events);
-	else if (verdict.status == LOCKD_OK && hello->blank && !peers->own.blank && hello->peer_address[0])
+	else if (verdict.joining)
 		tell_of_candidate(peers, hello, true, events);
 	if (verdict.status == LOCKD_OK) {
 		if (hello->purpose == PEER_PURPOSE_RAFT || hello->purpose == PEER_PURPOSE_SNAPSHOT ||
@@ -498,6 +499,7 @@ void greeting_on_reply(struct peers *peers, struct link *link, const struct fram
 		if (verdict.status == LOCKD_OK) {
 			take_process(peers, &hello, NODE_HAS_ANSWERED, events);
 			go_outbound(peers, link, &hello);
+			call_leader(peers, &hello);
 			return;
 		}
 		link_complain(peer, verdict.text);

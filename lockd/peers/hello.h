@@ -81,6 +81,7 @@ struct hello_verdict {
 	int status;     /* LOCKD_OK, LOCKD_PROTOCOL or LOCKD_WRONG_CLUSTER */
 	char text[160]; /* a sentence about the other node, when it is refused */
 	bool candidate; /* it is refused, and could be added to the cluster */
+	bool joining; /* an uninitialized member: the leader may have a wrong address for it, so it must dial the leader */
 	bool forgetful; /* it is refused, and must not go on */
 	bool copied;    /* likewise */
 };
