@@ -321,7 +321,7 @@ static void on_recv(void *arg) {
 		die(c, why_closed(c));
 	} else if (!c->dead && !c->finishing) {
 		take_received(c, nng_aio_count(c->recv_aio));
-		if (c->tls && !c->shaking && tls_owed_bytes(c->tls) > 0)
+		if (!c->shaking && c->tls && tls_owed_bytes(c->tls) > 0)
 			post_send(c);
 	}
 	post_recv(c);
