@@ -96,8 +96,13 @@ bool fake_socket_deliver(struct lockd_client *client, const uint8_t *bytes, size
 	return open;
 }
 
-uint64_t fake_socket_request(uint64_t number) {
-	unsigned kept = n_requests < REQUESTS ? n_requests : REQUESTS;
+uint64_t fake_socket_request(struct lockd_client *client, uint64_t number) {
+	unsigned kept;
+	uint64_t id;
 
-	return kept > 0 ? requests[number % kept] : 0;
+	lockd__driver_lock(client);
+	kept = n_requests < REQUESTS ? n_requests : REQUESTS;
+	id = kept > 0 ? requests[number % kept] : 0;
+	lockd__driver_unlock(client);
+	return id;
 }

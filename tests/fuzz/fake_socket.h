@@ -16,6 +16,6 @@ void fake_socket_connect(struct lockd_client *client);
 bool fake_socket_deliver(struct lockd_client *client, const uint8_t *bytes, size_t n);
 
 /* Returns the frame ID of a recent request, selected by `number`, or 0 if there was no request. */
-uint64_t fake_socket_request(uint64_t number);
+uint64_t fake_socket_request(struct lockd_client *client, uint64_t number);
 
 #endif

@@ -199,7 +199,7 @@ static bool deliver(struct lockd_client *client, const uint8_t *bytes, const str
 
 	memcpy(copy, bytes, taken);
 	if (frame->type != FRAME_HELLO_REPLY)
-		frame_seal(FRAME_CLIENT, frame->type, fake_socket_request(frame->id), frame->body_bytes, copy);
+		frame_seal(FRAME_CLIENT, frame->type, fake_socket_request(client, frame->id), frame->body_bytes, copy);
 	open = fake_socket_deliver(client, copy, taken);
 	free(copy);
 	return open;

@@ -243,7 +243,7 @@ static int report(const struct shared *shared, const struct options *options, do
 
 /* A run needs some ten megabytes; one that eats the machine is a bug and shall die like one. */
 static void limit_memory(void) {
-#ifndef __SANITIZE_ADDRESS__
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
 	(void)setrlimit(RLIMIT_AS, &(struct rlimit){MEMORY_BYTES_MAX, MEMORY_BYTES_MAX});
 #endif
 }

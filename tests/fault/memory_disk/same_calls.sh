@@ -18,7 +18,7 @@ sed -n -e 's/^[0-9]* *pwrite64([0-9]*<[^>]*\/\([^>\/]*\)>, .*, \([0-9]*\), \([0-
 	-e 's/^[0-9]* *ftruncate([0-9]*<[^>]*\/\([^>\/]*\)>, \([0-9]*\)) *= 0$/truncate \1 \2/p' \
 	-e 's/^[0-9]* *f[a-z]*sync([0-9]*<[^>]*\/\([^>\/]*\)>) *= 0$/sync \1/p' \
 	-e 's/^[0-9]* *unlink[at]*(\(.*[",\/]\)\([^"\/]*\)".*) *= 0$/remove \2/p' "$work/trace" |
-	sed 's/^sync top$/sync ./' >"$work/real"
+	sed -e 's/^sync top$/sync ./' -e '/^remove tsan\./d' >"$work/real"
 "$1" /medium/calls/data >"$work/medium"
 diff -u "$work/real" "$work/medium"
 [ "$(wc -l <"$work/medium")" -gt 200 ]
