@@ -58,7 +58,7 @@ int connection_open(const struct arguments *arguments, struct lockd_client **ret
 	status = lockd_open(&options, ret);
 	r = 0;
 	if (status == LOCKD_MISUSE) {
-		report("endpoints '%s': expected a comma-separated list of HOST:PORT",
+		report("endpoints '%s': expected a comma-separated list of HOST:PORT or absolute socket paths",
 		       options.endpoints ? options.endpoints : "");
 		r = EXIT_USAGE;
 	} else if (status) {

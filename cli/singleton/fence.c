@@ -80,7 +80,7 @@ int watchdog_start(struct watchdog *watchdog, struct runtime *runtime) {
 
 	*watchdog = (struct watchdog){.timer_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC)};
 	if (watchdog->timer_fd < 0 || pipe2(ends, O_CLOEXEC) < 0)
-		return report_resource_error("create the descriptors of the watchdog process", errno);
+		return report_resource_error("open the file descriptors for the watchdog process", errno);
 	watchdog->pid = fork();
 	if (watchdog->pid < 0)
 		return report_resource_error("start the watchdog process", errno);

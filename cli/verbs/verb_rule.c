@@ -74,8 +74,9 @@ static int refuse(struct lockd_client *client, const struct arguments *arguments
 	}
 	if (status == LOCKD_LOCKED_OUT)
 		report("%s: refused: the change would lock you out or leave the cluster without an administrator; "
-		       "first run 'lockctl rule set PRINCIPAL all' for your own principal, which 'lockctl rule test "
-		       "me see x' prints",
+		       "you must keep the admin permission, so connect with a certificate or through the Unix socket and "
+		       "run 'lockctl rule set PRINCIPAL all' for your own principal ('lockctl rule test me see x' "
+		       "prints it)",
 		       verb);
 	return status == LOCKD_LOCKED_OUT ? EXIT_DENIED : report_status(client, verb, status);
 }

@@ -75,7 +75,7 @@ renewed within its time to live (TTL), the session expires and its locks are rel
 *fencing token*, an increasing number that lets the protected resource reject a former holder.
 
 Options may appear anywhere before *--*. The words after *--* are the command to run, and are passed on unchanged. If a
-lock name begins with a dash, put *--* before the name, and a second *--* before the command. For example, for a lock
+lock name begins with a dash, put *--* before all names, and a second *--* before the command. For example, for a lock
 named "-x":
 
 ```
@@ -124,9 +124,9 @@ regardless of the locale.
 
 *why* _NAME_
 	Explains why a lock is not free. The output shows how long the lock has been held, its holders, the time left on
-	their leases, and the locks that they are waiting for. It also shows the queue and any remaining cooldown. For
-	an election, the queue lists the candidates and their values. Exits with status 1 if the lock is free, that is,
-	neither held nor in a cooldown or lock-delay.
+	their leases, and the locks that they are waiting for. It also shows the queue and any remaining cooldown. The
+	hold time restarts when a slot moves or a node restarts. For an election, the queue lists the candidates and
+	their values. Exits with status 1 if the lock is free, that is, neither held nor in a cooldown or lock-delay.
 
 *check* _NAME_ _TOKEN_
 	Exits with status 0 if the lock is held with this fencing token, and 1 otherwise. The lock can be lost right
@@ -584,7 +584,7 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 
 *--endpoints* _LIST_
 	The nodes to connect to, as a comma-separated list of _HOST:PORT_. The default port is 7600. An entry can also
-	be the path of a local node's Unix socket. If a host name has several addresses, all are tried.
+	be the absolute path of a local node's Unix socket. If a host name has several addresses, all are tried.
 
 *--tls-ca* _FILE_
 	The CA certificate used to verify the nodes, in PEM format. The value "off" disables TLS, overriding the
@@ -662,14 +662,15 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	*--once-per* exit with status 75. A nightly job scheduled on every host therefore runs once, even if the hosts'
 	clocks differ.
 
-	The cooldown also applies if the command fails, or is stopped by *--max-hold* or *recall*.
+	The cooldown also applies if the command fails, or is stopped by *--max-hold*, *recall* or *break*. To let
+	another host run the job, use *wake*.
 
 	If the command runs for longer than _DURATION_, there is no cooldown. Clients that were waiting with
 	*--once-per* during such a run still exit with status 75, because the job has just run. A client that arrives
 	after the release acquires the lock.
 
-	There is also no cooldown if the command cannot be started, if the session expires, or if the lock is revoked.
-	Another host can then run the job.
+	There is also no cooldown if the command cannot be started, if the session expires, or if the lock is revoked
+	with *break --now*. Another host can then run the job.
 
 	If you also use *--delay*, all hosts must use the same delay. When a lock is free but unavailable, *lockctl*
 	compares the length of that period with its own *--delay*. If the two differ, it assumes a cooldown and skips
@@ -1045,9 +1046,9 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 # ENVIRONMENT
 
 *LOCKD_ENDPOINTS*
-	The default for *--endpoints*. Each comma-separated entry is _HOST:PORT_ or the path of a local node's Unix
-	socket; see *listen-local* in *lockd.conf*(5). If endpoints are configured, *lockctl* sets this variable for the
-	command, so that a nested *lockctl* uses the same cluster.
+	The default for *--endpoints*. Each comma-separated entry is _HOST:PORT_ or the absolute path of a local node's
+	Unix socket; see *listen-local* in *lockd.conf*(5). If endpoints are configured, *lockctl* sets this variable
+	for the command, so that a nested *lockctl* uses the same cluster.
 
 *LOCKD_TLS_CA*, *LOCKD_TLS_CERT*, *LOCKD_TLS_KEY*, *LOCKD_TLS_CRL*
 	The defaults for the corresponding TLS options. Every program that uses the client library reads

@@ -240,6 +240,15 @@ static void read_fill_waiters(struct replica *replica, const Client__Show *show,
 	}
 }
 
+static void read_fill_lease(struct replica *replica, state_session_id id, Client__Session *holder) {
+	struct state_session session;
+
+	if (!state_get_session(replica->state, id, &session))
+		return;
+	holder->lease_ms = lease_left_ms(replica, id);
+	holder->barred = !session.renewable && !session.detached;
+}
+
 /* All who hold it, if there are several. */
 static void read_fill_holders(struct replica *replica, const Client__Show *show, Client__Lock *lock) {
 	size_t max = lock->grants < LIMIT_LIST_ROWS_MAX ? lock->grants : LIMIT_LIST_ROWS_MAX;
@@ -252,7 +261,11 @@ static void read_fill_holders(struct replica *replica, const Client__Show *show,
 	       state_next_grant(replica->state, show->name.data, show->name.len, grant.session, grant.sequence, &grant)) {
 		Client__Session *holder = read_fill_session(replica, grant.session, &rows[lock->n_holders]);
 
-		holder->lease_ms = lease_left_ms(replica, grant.session);
+		read_fill_lease(replica, grant.session, holder);
+		if (lock->n_holders == 0) {
+			holder->waits_for = lock->holder->waits_for;
+			holder->n_waits_for = lock->holder->n_waits_for;
+		}
 		holder->token = lock->terms && lock->terms->of != UINT32_MAX ? grant.token : 0;
 		bytes += read_session_bytes(holder);
 		lock->holders[lock->n_holders++] = holder;
@@ -262,13 +275,9 @@ static void read_fill_holders(struct replica *replica, const Client__Show *show,
 /* What the holder waits for itself: whoever asks why a lock is not free goes on from there. */
 static void read_fill_waits_for(struct replica *replica, state_session_id id, struct state_text reader,
 				Client__Session *holder) {
-	struct state_session session;
 	struct state_seat seat = {0};
 
-	if (!state_get_session(replica->state, id, &session))
-		return;
-	holder->lease_ms = lease_left_ms(replica, id);
-	holder->barred = !session.renewable && !session.detached;
+	read_fill_lease(replica, id, holder);
 	holder->waits_for = turn_alloc(&replica->node->turn, READ_WAITS_MAX * sizeof *holder->waits_for);
 	while (holder->n_waits_for < READ_WAITS_MAX && state_next_seat_of(replica->state, id, seat.sequence, &seat))
 		if (state_may(replica->state, reader, STATE_MAY_SEE, seat.name))
@@ -291,11 +300,11 @@ static void read_show(const struct replica *asked, struct replica *replica, cons
 		return;
 	}
 	read_fill_lock(replica, &lock, &row);
-	if (lock.grants > 1)
-		read_fill_holders(replica, show, &row.lock);
 	if (lock.holder > 0)
 		read_fill_waits_for(replica, lock.holder, access_principal(replica, query->asker.connection),
 				    row.lock.holder);
+	if (lock.grants > 1)
+		read_fill_holders(replica, show, &row.lock);
 	read_fill_waiters(replica, show, &row.lock);
 	locks[0] = &row.lock;
 	reply.token = lock.token;

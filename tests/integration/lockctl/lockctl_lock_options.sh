@@ -49,6 +49,33 @@ kill $second
 wait $second
 expect_exit 1 "$lockctl" check pool "$token"
 
+# `why` marks a revoked holder that has not released yet, also if the lock has several holders.
+holders=()
+for i in 0 1; do
+	"$lockctl" lock pair --permits 1/2 --ttl 30s >"$folder/pair$i" &
+	holders+=($!)
+	eventually 10 grep -q '^pair ' "$folder/pair$i" || fail "holder $i has no permit"
+done
+kill -STOP "${holders[@]}"
+expect_exit 0 "$lockctl" break pair
+expect_exit 0 "$lockctl" why pair
+expect_text "$folder/out" 'renewal blocked'
+[ "$(grep -c 'renewal blocked' "$folder/out")" -eq 1 ] || fail "both holders are marked: $(cat "$folder/out")"
+kill -9 "${holders[@]}"
+
+# `why` names the lock that the first of several holders is waiting for. A slot move can reorder the holders.
+if [ "$setup" != moving ]; then
+	"$lockctl" lock '{w}b' -- sleep 60 &
+	holders=($!)
+	eventually 10 is_held '{w}b' || fail "{w}b is not held"
+	"$lockctl" lock '{w}a' '{w}b' --shared -- true &
+	holders+=($!)
+	eventually 10 is_held '{w}a' || fail "{w}a is not held"
+	expect_exit 0 "$lockctl" lock '{w}a' --shared -- "$lockctl" why '{w}a'
+	expect_text "$folder/out" 'waiting for \{w\}b'
+	kill "${holders[@]}"
+fi
+
 # With --once-per, the first holder runs the command and starts the cooldown even if it fails. The waiter does not run
 # it.
 "$lockctl" lock nightly --once-per 1h -- sh -c "echo ran >>$folder/ran; sleep 1; exit 3" &
@@ -66,6 +93,16 @@ expect_text "$folder/err" 'nightly: not held'
 expect_exit 0 "$lockctl" wake nightly
 expect_exit 1 "$lockctl" wake nightly
 expect_exit 0 "$lockctl" lock nightly --try -- true
+# A holder that releases after `break` starts the cooldown. After `break --now`, it can no longer do so.
+for how in "75 break" "0 break --now"; do
+	read -r expected verb <<<"$how"
+	"$lockctl" lock "revoked$expected" --once-per 1h -- sh -c "touch $folder/job$expected; exec sleep 60" 2>/dev/null &
+	eventually 10 test -e "$folder/job$expected" || fail "the job has not started"
+	# shellcheck disable=SC2086 # The variable holds several arguments.
+	expect_exit 0 "$lockctl" $verb "revoked$expected"
+	wait $!
+	expect_exit "$expected" "$lockctl" lock "revoked$expected" --try -- true
+done
 # No cooldown starts if the command cannot be executed or the holder is killed.
 expect_exit 127 "$lockctl" lock nightly --once-per 1h -- /nonexistent
 expect_exit 0 "$lockctl" lock nightly --try -- true
