@@ -553,6 +553,11 @@ static bool is_being_restored(const struct folder *folder) {
 	return folder_has(folder, "restoring");
 }
 
+static int fail_for_space(const char *folder, struct store_error *error) {
+	return failure(error, -ENOSPC,
+		       "there is no space left for a temporary copy of %s: set TMPDIR to another file system", folder);
+}
+
 static int examine(struct examiner *examiner, struct store_error *error) {
 	int r = folder_open(&examiner->folder, examiner->twin.path, error);
 
@@ -570,9 +575,7 @@ static int examine(struct examiner *examiner, struct store_error *error) {
 	try_start(examiner);
 	examine_names(examiner);
 	if (examiner->failure == STORE_FULL || examiner->failure == -ENOSPC)
-		return failure(error, -ENOSPC,
-			       "there is no space left for a temporary copy of %s: set TMPDIR to another file system",
-			       examiner->twin.of);
+		return fail_for_space(examiner->twin.of, error);
 	return examiner->failure ? failure(error, examiner->failure, "out of memory") : 0;
 }
 
@@ -583,7 +586,7 @@ int examination_run(const char *folder, struct examination *ret, struct store_er
 	*ret = (struct examination){.newest_slot = -1};
 	r = twin_open(&examiner.twin, folder, error);
 	if (r != 0)
-		return r;
+		return r == STORE_FULL ? fail_for_space(folder, error) : r;
 	ret->folder = must(strdup(examiner.twin.of));
 	r = examine(&examiner, error);
 	if (r != 0) {

@@ -70,8 +70,10 @@ if unshare -m true 2>/dev/null; then
 	node_kill 1 TERM
 	cp -a "$data" "$folder/copy"
 	rm "$folder"/copy/*-wal
-	expect_exit 74 unshare -m sh -c "mount -t tmpfs -o size=76k tmp $TMPDIR && exec $lockd check $folder/copy"
-	expect_text "$folder/err" 'no space left for a temporary copy'
+	for size in 8k 76k; do
+		expect_exit 74 unshare -m sh -c "mount -t tmpfs -o size=$size tmp $TMPDIR && exec $lockd check $folder/copy"
+		expect_text "$folder/err" 'no space left for a temporary copy'
+	done
 	rm -rf "$folder/copy"
 else
 	echo "skipped: the cases with a read-only or full file system need a mount namespace"
