@@ -24,7 +24,7 @@ check() {
 	cat tests/unit/io/nng.supp >"$reports/suppressions"
 	printf '\n== tests (%s)\n' "$1"
 	ASAN_OPTIONS=$options UBSAN_OPTIONS=$options:print_stacktrace=1:print_summary=1 \
-		TSAN_OPTIONS=$options:suppressions=$reports/suppressions run_ctest "$@" || failed=1
+		TSAN_OPTIONS=$options:atexit_sleep_ms=0:suppressions=$reports/suppressions run_ctest "$@" || failed=1
 	for report in "$reports"/report.*; do
 		grep -qs '^SUMMARY: ' "$report" || continue
 		tail -v -n +1 "$report"

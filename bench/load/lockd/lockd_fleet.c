@@ -7,6 +7,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#ifdef __SANITIZE_THREAD__
+#include <sanitizer/tsan_interface.h>
+#endif
+
 enum {
 	/* An open waits for a commit, and a commit carries all that have come meanwhile. */
 	OPENERS_MAX = 256,
@@ -180,6 +184,9 @@ bool fleet_await(struct fleet *fleet, double seconds) {
 	do
 		r = sem_clockwait(&fleet->ended, CLOCK_MONOTONIC, &until);
 	while (r < 0 && errno == EINTR);
+#ifdef __SANITIZE_THREAD__
+	__tsan_acquire(&fleet->ended); /* TSan does not intercept sem_clockwait(). */
+#endif
 	return r == 0;
 }
 
