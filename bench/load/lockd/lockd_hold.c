@@ -27,13 +27,15 @@ static void acquire_next(struct hoarder *hoarder);
 
 static void on_acquired(void *user, enum lockd_status status, const struct lockd_grant *grant) {
 	struct hoarder *hoarder = user;
+	struct hoard *hoard = hoarder->hoard;
 
 	(void)grant;
 	if (status != LOCKD_OK)
 		fleet_fail(NULL, "acquire", status);
-	if (atomic_fetch_sub(&hoarder->hoard->missing, 1) == 1)
-		(void)sem_post(&hoarder->hoard->fleet.ended);
 	acquire_next(hoarder);
+	/* The last grant frees the hoarders, so nothing may use them afterwards. */
+	if (atomic_fetch_sub(&hoard->missing, 1) == 1)
+		(void)sem_post(&hoard->fleet.ended);
 }
 
 static void acquire_next(struct hoarder *hoarder) {

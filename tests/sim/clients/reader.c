@@ -61,7 +61,7 @@ static void tick(struct sim *sim, void *item) {
 void reader_start(struct sim *sim, uint32_t number, struct prng prng) {
 	sim->readers[number].caller = (struct caller){.id = CALLER_READER + number, .prng = prng};
 	sim->readers[number].group = sim->plan.copies ? plan_groups(&sim->plan) - number : SIM_GROUP;
-	tick(sim, memory_copy(&number, sizeof(number)));
+	tick(sim, &number);
 }
 
 bool reader_is_idle(const struct reader *reader) {

@@ -17,7 +17,11 @@
 enum {
 	LINES = 240,
 	LINE_BYTES = 240,
+#ifdef __SANITIZE_THREAD__
+	SEED_SECONDS_MAX = 600,
+#else
 	SEED_SECONDS_MAX = 60, /* of processor time; a seed needs less than a tenth of one */
+#endif
 };
 
 /* A process runs one simulation at a time, and an abort must find it: hence the file's own variables. */

@@ -361,6 +361,7 @@ static void test_hello__has_room_for_everything(void **state) {
 	own.text[sizeof own.text - 1] = '\0';
 	own.purpose = PEER_PURPOSE_CLIENT;
 	memset(&own.visitor, 'x', sizeof own.visitor);
+	own.visitor.plain = true;
 	own.visitor.principal[sizeof own.visitor.principal - 1] = own.visitor.address[sizeof own.visitor.address - 1] = '\0';
 	for (char *address = own.peer_address;;
 	     address = address == own.peer_address ? own.client_address : own.leader_address) {
