@@ -2,6 +2,7 @@
 """Tests of the blocking API."""
 
 import asyncio
+import dataclasses
 import os
 import pickle
 import pydoc
@@ -309,7 +310,8 @@ class Watches(Cluster):
             self.assertEqual((released.kind, released.name), (lockd.NewsKind.RELEASED, lock.name))
             self.assertIsNone(watch.next_event(timeout=0))
         with self.client.watch(self.name, resume=granted.resume) as watch:
-            self.assertEqual(watch.next_event(), released)
+            # A cursor also has the positions of the other Raft groups, which can differ between two watches.
+            self.assertEqual(dataclasses.replace(watch.next_event(), resume=released.resume), released)
 
 
 class Sessions(Cluster):
