@@ -1,22 +1,76 @@
 # SPDX-License-Identifier: Apache-2.0
-# The target `tests`: all programs that the tests run.
-function(programs_below folder list)
-  get_property(targets DIRECTORY ${folder} PROPERTY BUILDSYSTEM_TARGETS)
-  foreach(target ${targets})
-    get_target_property(by_name_only ${target} EXCLUDE_FROM_ALL)
-    if(NOT by_name_only)
-      list(APPEND ${list} ${target})
+# The functions that declare tests. docs/internals/DEVELOPING.md, "Declaring a test", describes the tiers and options.
+
+# lockd_test(NAME quick|full [WAITS|COMPUTES] [TIMEOUT seconds] [PROCESSORS n] [NEEDS target...] [LABELS label...]
+#            [ENVIRONMENT variable=value...] [WORKING_DIRECTORY directory] COMMAND program argument...)
+function(lockd_test name tier)
+  cmake_parse_arguments(PARSE_ARGV 2 arg "WAITS;COMPUTES" "TIMEOUT;PROCESSORS;WORKING_DIRECTORY"
+                        "NEEDS;LABELS;ENVIRONMENT;COMMAND")
+  if(NOT tier MATCHES "^(quick|full)$")
+    message(FATAL_ERROR "The test ${name} has no tier: its second argument must be quick or full, not '${tier}'. "
+                        "See \"Declaring a test\" in docs/internals/DEVELOPING.md.")
+  endif()
+  if(arg_UNPARSED_ARGUMENTS OR NOT arg_COMMAND OR (arg_WAITS AND arg_COMPUTES))
+    message(FATAL_ERROR "The test ${name} has wrong arguments. See cmake/Tests.cmake for the right ones.")
+  endif()
+
+  list(APPEND arg_LABELS ${tier})
+  if(arg_WAITS)
+    list(APPEND arg_LABELS waits)
+  elseif(arg_COMPUTES)
+    list(APPEND arg_LABELS computes)
+  endif()
+  add_test(NAME ${name} COMMAND ${arg_COMMAND} COMMAND_EXPAND_LISTS)
+  set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
+  foreach(property LABELS TIMEOUT PROCESSORS ENVIRONMENT WORKING_DIRECTORY)
+    if(DEFINED arg_${property})
+      set_property(TEST ${name} PROPERTY ${property} ${arg_${property}})
     endif()
   endforeach()
-  get_property(folders DIRECTORY ${folder} PROPERTY SUBDIRECTORIES)
-  foreach(below ${folders})
-    programs_below(${below} ${list})
-  endforeach()
-  set(${list} ${${list}} PARENT_SCOPE)
+  set_property(GLOBAL APPEND PROPERTY LOCKD_DECLARED_TESTS ${name})
+
+  if(tier STREQUAL quick)
+    list(GET arg_COMMAND 0 program)
+    if(TARGET ${program})
+      list(APPEND arg_NEEDS ${program})
+    endif()
+    string(REGEX MATCHALL "<TARGET_FILE:[^>]+" files "${arg_COMMAND};${arg_ENVIRONMENT}")
+    list(TRANSFORM files REPLACE "<TARGET_FILE:" "")
+    set_property(GLOBAL APPEND PROPERTY LOCKD_QUICK_TARGETS ${arg_NEEDS} ${files})
+  endif()
 endfunction()
 
-set(programs lockd lockctl lockctl-cert lockd-static manual)
-foreach(folder examples bench tests)
-  programs_below(${PROJECT_SOURCE_DIR}/${folder} programs)
-endforeach()
-add_custom_target(tests DEPENDS ${programs})
+# integration_test(SCRIPT quick|full TIMEOUT [NAME name] [ARGS argument...] [options of lockd_test()...])
+# Runs SCRIPT.sh with the build directory as its first argument. The default name consists of the current directory's
+# name and the script's name, as in web.api.
+function(integration_test script tier)
+  cmake_parse_arguments(PARSE_ARGV 3 arg "WAITS" "NAME;PROCESSORS" "ARGS;NEEDS;ENVIRONMENT")
+  if(NOT arg_NAME)
+    cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME directory)
+    cmake_path(GET script FILENAME name)
+    set(arg_NAME ${directory}.${name})
+  endif()
+  set(options ${arg_UNPARSED_ARGUMENTS})
+  if(arg_WAITS)
+    list(APPEND options WAITS)
+  endif()
+  lockd_test(${arg_NAME} ${tier} ${options} TIMEOUT ${ARGV2} PROCESSORS ${arg_PROCESSORS} LABELS integration
+             ENVIRONMENT ${arg_ENVIRONMENT} NEEDS lockd lockctl ${arg_NEEDS}
+             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script}.sh ${PROJECT_BINARY_DIR} ${arg_ARGS})
+endfunction()
+
+# Stops the configuration if a test in or below the directory was added with add_test(), and therefore has no tier.
+function(require_tiers directory)
+  get_property(declared GLOBAL PROPERTY LOCKD_DECLARED_TESTS)
+  get_property(tests DIRECTORY ${directory} PROPERTY TESTS)
+  foreach(name ${tests})
+    if(NOT name IN_LIST declared)
+      message(FATAL_ERROR "The test ${name} in ${directory} has no tier: use lockd_test() instead of add_test(). "
+                          "See \"Declaring a test\" in docs/internals/DEVELOPING.md.")
+    endif()
+  endforeach()
+  get_property(subdirectories DIRECTORY ${directory} PROPERTY SUBDIRECTORIES)
+  foreach(subdirectory ${subdirectories})
+    require_tiers(${subdirectory})
+  endforeach()
+endfunction()

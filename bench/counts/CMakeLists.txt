@@ -30,11 +30,13 @@ target_compile_options(counts-core PRIVATE -O2 -g -fno-sanitize=all)
 target_link_libraries(counts-core PRIVATE PkgConfig::PROTOBUF_C PkgConfig::XXHASH PkgConfig::LIBBSD)
 target_link_options(counts-core PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc)
 
-# The first test checks the parsers and the pass/fail logic on synthetic counts. The second checks the real counts,
-# except with sanitizers, whose overhead would be counted too.
-add_test(NAME bench.counts_planted COMMAND python3 -B -m unittest test_counts
-         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+# The first test checks the parsers and the pass/fail logic on synthetic counts. The second checks the counts of the
+# deterministic core, except with sanitizers, whose overhead would be counted too. The counts of real processes depend
+# on scheduling, so only `bench/bench --check` compares them.
+lockd_test(bench.counts_planted full WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+           COMMAND python3 -B -m unittest test_counts)
 if(NOT LOCKD_SANITIZE)
-  add_test(NAME bench.counts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check.py --build ${PROJECT_BINARY_DIR})
-  set_tests_properties(bench.counts PROPERTIES TIMEOUT 240 PROCESSORS 2 SKIP_RETURN_CODE 77 LABELS bench)
+  lockd_test(bench.counts full COMPUTES TIMEOUT 1500 LABELS bench
+             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check.py --build ${PROJECT_BINARY_DIR}
+                     --only core_one,core_many,core_keepalive,hold)
 endif()

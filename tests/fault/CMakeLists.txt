@@ -17,14 +17,13 @@ add_executable(lockd-fault fault_sweeps/cuts.c fault_sweeps/damage.c fault_sweep
 target_include_directories(lockd-fault PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(lockd-fault PRIVATE store medium PkgConfig::XXHASH)
 target_compile_definitions(lockd-fault PRIVATE _GNU_SOURCE)
-add_test(NAME fault.sample COMMAND lockd-fault --sample)
-set_tests_properties(fault.sample PROPERTIES TIMEOUT 1500)
+lockd_test(fault.sample full COMPUTES TIMEOUT 1500 COMMAND lockd-fault --sample)
 
 # Checks that the store makes the same calls on that disk and on a real one.
 add_executable(same-calls memory_disk/same_calls.c oracle/ledger.c)
 target_link_libraries(same-calls PRIVATE store medium)
-add_test(NAME fault.same_calls COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/memory_disk/same_calls.sh $<TARGET_FILE:same-calls>)
-set_tests_properties(fault.same_calls PROPERTIES SKIP_RETURN_CODE 77)
+lockd_test(fault.same_calls full COMPUTES
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/memory_disk/same_calls.sh $<TARGET_FILE:same-calls>)
 
 # lockd-sim-store: the simulator with the real store backing each simulated disk. The store's node_restore_*() calls go
 # through feed.c.
@@ -37,7 +36,7 @@ endforeach()
 
 # Sanitizers add symbols of their own, so only plain builds are checked.
 if(NOT LOCKD_SANITIZE)
-  add_test(NAME fault.calls COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/memory_disk/calls.sh
+  lockd_test(fault.calls full COMPUTES COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/memory_disk/calls.sh
     ${CMAKE_CURRENT_SOURCE_DIR}/memory_disk/calls.list
            $<TARGET_FILE:store> $<TARGET_FILE:api> $<TARGET_FILE:node>)
 endif()
@@ -45,7 +44,7 @@ endif()
 add_executable(test-fault-medium memory_disk/test_medium.c)
 target_link_libraries(test-fault-medium PRIVATE medium PkgConfig::CMOCKA)
 target_compile_definitions(test-fault-medium PRIVATE _GNU_SOURCE)
-add_test(NAME fault.medium COMMAND test-fault-medium)
+lockd_test(fault.medium full COMPUTES COMMAND test-fault-medium)
 
 # A power failure is simulated at every node crash, and at a random 1 in 50 fault points in the store's calls.
 if(LOCKD_SANITIZE)
@@ -53,8 +52,7 @@ if(LOCKD_SANITIZE)
 else()
   set(cluster_seeds 141..180)
 endif()
-add_test(NAME fault.cluster COMMAND lockd-sim-store --seeds ${cluster_seeds} --points 50 --jobs 2)
-add_test(NAME fault.same_world COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/sim_with_real_store/same_world.sh
-  $<TARGET_FILE:lockd-sim>
-         $<TARGET_FILE:lockd-sim-store> 2 3 5 8 1000001)
-set_tests_properties(fault.cluster PROPERTIES TIMEOUT 1500 PROCESSORS 2)
+lockd_test(fault.cluster full COMPUTES TIMEOUT 1500 PROCESSORS 2
+           COMMAND lockd-sim-store --seeds ${cluster_seeds} --points 50 --jobs 2)
+lockd_test(fault.same_world full COMPUTES COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/sim_with_real_store/same_world.sh
+           $<TARGET_FILE:lockd-sim> $<TARGET_FILE:lockd-sim-store> 2 3 5 8 1000001)

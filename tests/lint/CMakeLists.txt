@@ -1,27 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
 # The project's lint rules, as ctest cases. Each script takes the root of a source tree, so that planted.sh can verify
 # on a small tree with deliberate violations that every rule fails.
-add_test(NAME lint.includes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/includes.sh ${PROJECT_SOURCE_DIR})
-add_test(NAME lint.leftovers COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/leftovers.sh ${PROJECT_SOURCE_DIR})
-add_test(NAME lint.headers COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/headers.sh ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}
-                                   ${CMAKE_C_COMPILER} ${CMAKE_CXX_COMPILER})
-add_test(NAME lint.documents COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/documents.sh ${PROJECT_SOURCE_DIR})
-add_test(NAME lint.style COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/style.sh ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
-set_tests_properties(lint.style PROPERTIES SKIP_RETURN_CODE 77)
+set(here ${CMAKE_CURRENT_SOURCE_DIR})
+lockd_test(lint.includes quick COMPUTES COMMAND ${here}/includes.sh ${PROJECT_SOURCE_DIR})
+lockd_test(lint.leftovers full COMPUTES COMMAND ${here}/leftovers.sh ${PROJECT_SOURCE_DIR})
+lockd_test(lint.headers full COMPUTES
+           COMMAND ${here}/headers.sh ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR} ${CMAKE_C_COMPILER}
+                   ${CMAKE_CXX_COMPILER})
+lockd_test(lint.documents quick COMPUTES COMMAND ${here}/documents.sh ${PROJECT_SOURCE_DIR})
+lockd_test(lint.style full COMPUTES COMMAND ${here}/style.sh ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
 foreach(tool shellcheck flake8 mypy eslint)
-  add_test(NAME lint.${tool} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scripts.sh ${PROJECT_SOURCE_DIR} ${tool})
+  lockd_test(lint.${tool} full COMPUTES COMMAND ${here}/scripts.sh ${PROJECT_SOURCE_DIR} ${tool})
 endforeach()
 # A stale entry would exempt a future file of that name.
-add_test(NAME lint.older_files COMMAND xargs -a tests/lint/older-files.txt stat --printf=
-         WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-add_test(NAME lint.test_scripts_can_fail
-         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_scripts_can_fail.sh ${PROJECT_SOURCE_DIR})
-add_test(NAME lint.planted COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted.sh ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_C_COMPILER}
-                                   ${CMAKE_CXX_COMPILER})
+lockd_test(lint.older_files quick COMPUTES WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
+           COMMAND xargs -a tests/lint/older-files.txt stat --printf=)
+lockd_test(lint.test_scripts_can_fail full COMPUTES COMMAND ${here}/test_scripts_can_fail.sh ${PROJECT_SOURCE_DIR})
+lockd_test(lint.planted full COMPUTES COMMAND ${here}/planted.sh ${here} ${CMAKE_C_COMPILER} ${CMAKE_CXX_COMPILER})
 
 # Sanitizers add their own symbols, so only uninstrumented builds are checked.
 if(NOT LOCKD_SANITIZE)
-  add_test(NAME lint.symbols COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/symbols.sh $<TARGET_FILE:raft> $<TARGET_FILE:state>
-                                     $<TARGET_FILE:node> $<TARGET_FILE:api> $<TARGET_OBJECTS:node>
-                                     $<TARGET_OBJECTS:lockd-core> COMMAND_EXPAND_LISTS)
+  lockd_test(lint.symbols quick COMPUTES NEEDS lockd-core
+             COMMAND ${here}/symbols.sh $<TARGET_FILE:raft> $<TARGET_FILE:state> $<TARGET_FILE:node> $<TARGET_FILE:api>
+                     $<TARGET_OBJECTS:node> $<TARGET_OBJECTS:lockd-core>)
 endif()

@@ -7,8 +7,9 @@ target_sources(sim PRIVATE ${sources})
 file(GLOB golden CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/golden golden/*.txt)
 foreach(text ${golden})
   string(REGEX REPLACE "\\.txt$" "" name ${text})
-  add_test(NAME scenario.${name}
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/golden.sh check $<TARGET_FILE:lockd-sim> ${name})
+  lockd_test(scenario.${name} quick COMPUTES
+             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/golden.sh check $<TARGET_FILE:lockd-sim> ${name})
 endforeach()
 # Every scenario has a golden text, and every golden text a scenario.
-add_test(NAME scenario.golden COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/golden.sh names $<TARGET_FILE:lockd-sim>)
+lockd_test(scenario.golden quick COMPUTES
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/golden.sh names $<TARGET_FILE:lockd-sim>)

@@ -18,24 +18,25 @@ if(LOCKD_SANITIZE)
 else()
   set(sim_seeds 1..400)
 endif()
-add_test(NAME sim.seeds COMMAND lockd-sim --seeds ${sim_seeds} --jobs 2)
+function(seeds_test name tier seeds)
+  lockd_test(sim.${name} ${tier} COMPUTES TIMEOUT 1500 PROCESSORS 2 COMMAND lockd-sim --seeds ${seeds} --jobs 2)
+endfunction()
+seeds_test(seeds quick ${sim_seeds})
 # Clusters of several groups (plan.h).
-add_test(NAME sim.groups COMMAND lockd-sim --seeds 1000000..1000059 --jobs 2)
-add_test(NAME sim.moves COMMAND lockd-sim --seeds 2000000..2000199 --jobs 2)
-add_test(NAME sim.copies COMMAND lockd-sim --seeds 3000000..3000099 --jobs 2)
-add_test(NAME sim.recovery COMMAND lockd-sim --seeds 4000000..4000199 --jobs 2)
+seeds_test(groups full 1000000..1000059)
+seeds_test(moves full 2000000..2000199)
+seeds_test(copies full 3000000..3000099)
+seeds_test(recovery full 4000000..4000199)
 # ThreadSanitizer does not follow the fibers of the simulated programs.
 if(NOT LOCKD_SANITIZE MATCHES thread)
-  add_test(NAME sim.library COMMAND lockd-sim --seeds 5000000..5000299 --jobs 2)
-  add_test(NAME sim.leases COMMAND lockd-sim --seeds 6000000..6000149 --jobs 2)
-  set_tests_properties(sim.library sim.leases PROPERTIES TIMEOUT 1500 PROCESSORS 2)
+  seeds_test(library quick 5000000..5000299)
+  seeds_test(leases full 6000000..6000149)
 endif()
-add_test(NAME sim.regressions COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/regressions.sh $<TARGET_FILE:lockd-sim>
-         ${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt)
-set_tests_properties(sim.seeds sim.groups sim.moves sim.copies sim.recovery PROPERTIES TIMEOUT 1500 PROCESSORS 2)
-set_tests_properties(sim.regressions PROPERTIES TIMEOUT 1500)
+lockd_test(sim.regressions quick COMPUTES TIMEOUT 1500
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/regressions.sh $<TARGET_FILE:lockd-sim>
+                   ${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt)
 if(NOT LOCKD_SANITIZE)
-  add_test(NAME sim.mutants COMMAND ${PROJECT_SOURCE_DIR}/tests/mutants/run.sh --sample ${PROJECT_SOURCE_DIR}
-           ${CMAKE_CURRENT_BINARY_DIR}/mutants)
-  set_tests_properties(sim.mutants PROPERTIES TIMEOUT 1500 PROCESSORS 2)
+  lockd_test(sim.mutants full COMPUTES TIMEOUT 3000 PROCESSORS 2
+             COMMAND ${PROJECT_SOURCE_DIR}/tests/mutants/run.sh --sample ${PROJECT_SOURCE_DIR}
+                     ${CMAKE_CURRENT_BINARY_DIR}/mutants)
 endif()

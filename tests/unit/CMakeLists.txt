@@ -4,7 +4,7 @@ if(LOCKD_SANITIZE)
   set(timeout 900)
 endif()
 
-# unit_test(name sources… LIBS libraries…): one cmocka program, one ctest case.
+# unit_test(name sources… LIBS libraries…): one cmocka program, one ctest case in the quick tier.
 # The subdirectories of a component's tests mirror those of its source. A source that is given without a directory may
 # be in any of them.
 function(unit_test name)
@@ -23,8 +23,7 @@ function(unit_test name)
   add_executable(test-${name} ${sources})
   target_include_directories(test-${name} PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(test-${name} PRIVATE ${arg_LIBS} PkgConfig::CMOCKA)
-  add_test(NAME unit.${name} COMMAND test-${name})
-  set_tests_properties(unit.${name} PROPERTIES TIMEOUT ${timeout})
+  lockd_test(unit.${name} quick TIMEOUT ${timeout} COMMAND test-${name})
 endfunction()
 
 foreach(room api net raft tls state node store io peers offline server client cli bench)

@@ -18,8 +18,8 @@ foreach(name arguments child duration endpoints job_control ladder line_queue ma
   cli_test(${name})
 endforeach()
 
-add_test(NAME unit.cli-manual-conf COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual_conf.sh $<TARGET_FILE:lockd>
-                                           ${PROJECT_SOURCE_DIR}/docs/man/lockd.conf.5.scd)
+lockd_test(unit.cli-manual-conf quick COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual_conf.sh $<TARGET_FILE:lockd>
+           ${PROJECT_SOURCE_DIR}/docs/man/lockd.conf.5.scd)
 
 unit_test(cli-top test_top.c LIBS top cli lockd-client)
 target_compile_definitions(test-cli-top PRIVATE _GNU_SOURCE)

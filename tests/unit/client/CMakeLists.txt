@@ -4,7 +4,6 @@ foreach(noun admin backup clock credentials endpoint proxy_via_node pool client 
 endforeach()
 target_compile_definitions(test-client-threads PRIVATE _GNU_SOURCE)
 target_link_options(test-client-threads PRIVATE -Wl,--wrap=recv)
-set_tests_properties(unit.client-fork PROPERTIES SKIP_RETURN_CODE 77)
 
 unit_test(client-connector driver/test_connector.c harness/fake.c ../net/fake_resolver.c LIBS lockd-parts tls
   ${CMAKE_DL_LIBS})
@@ -18,8 +17,8 @@ target_compile_definitions(test-client-load_balancer PRIVATE _GNU_SOURCE)
 # allocator in a locked state.
 if(NOT LOCKD_SANITIZE)
   foreach(noun client observe threads)
-    add_test(NAME unit.client-${noun}-inherited COMMAND test-client-${noun})
-    set_tests_properties(unit.client-${noun}-inherited PROPERTIES TIMEOUT 120 ENVIRONMENT FAKE_INHERITED=1)
+    lockd_test(unit.client-${noun}-inherited quick TIMEOUT 120 ENVIRONMENT FAKE_INHERITED=1
+               COMMAND test-client-${noun})
   endforeach()
 endif()
 
@@ -31,24 +30,23 @@ set_tests_properties(unit.client-tls_stream PROPERTIES
 
 # Runs the tests above again over TLS.
 foreach(noun client session request lock observe endpoint keepalive lock_options look backup threads)
-  add_test(NAME unit.client-${noun}-secured
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/harness/with_tls.sh ${PROJECT_BINARY_DIR}
-           $<TARGET_FILE:test-client-${noun}>)
-  set_tests_properties(unit.client-${noun}-secured PROPERTIES TIMEOUT 120)
+  lockd_test(unit.client-${noun}-secured quick TIMEOUT 120 NEEDS lockctl lockctl-cert lockd-tls
+             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/harness/with_tls.sh ${PROJECT_BINARY_DIR}
+                     $<TARGET_FILE:test-client-${noun}>)
 endforeach()
 
 # The public header works in C++, and the shared library exports the functions that it declares.
 add_executable(test-client-cplusplus linking/test_cplusplus.cc)
 target_link_libraries(test-client-cplusplus PRIVATE lockd-shared)
-add_test(NAME unit.client-cplusplus COMMAND test-client-cplusplus)
+lockd_test(unit.client-cplusplus quick COMMAND test-client-cplusplus)
 
 # A thread may still wait for a name server when a program unloads the library.
 add_executable(test-client-unload linking/test_unload.c)
 target_link_libraries(test-client-unload PRIVATE ${CMAKE_DL_LIBS})
 add_dependencies(test-client-unload lockd-shared)
-add_test(NAME unit.client-unload COMMAND test-client-unload $<TARGET_FILE:lockd-shared>)
+lockd_test(unit.client-unload quick COMMAND test-client-unload $<TARGET_FILE:lockd-shared>)
 
 # The static library is self-contained, and its symbols do not collide with those of the program that links it.
 add_executable(test-client-names linking/test_names.c)
 target_link_libraries(test-client-names PRIVATE lockd-static)
-add_test(NAME unit.client-names COMMAND test-client-names)
+lockd_test(unit.client-names quick COMMAND test-client-names)

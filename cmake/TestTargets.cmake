@@ -1,0 +1,26 @@
+# SPDX-License-Identifier: Apache-2.0
+# The target `tests` builds all programs that the tests run, and `quick-tests` those of the quick tier.
+function(programs_below folder list)
+  get_property(targets DIRECTORY ${folder} PROPERTY BUILDSYSTEM_TARGETS)
+  foreach(target ${targets})
+    get_target_property(by_name_only ${target} EXCLUDE_FROM_ALL)
+    if(NOT by_name_only)
+      list(APPEND ${list} ${target})
+    endif()
+  endforeach()
+  get_property(folders DIRECTORY ${folder} PROPERTY SUBDIRECTORIES)
+  foreach(below ${folders})
+    programs_below(${below} ${list})
+  endforeach()
+  set(${list} ${${list}} PARENT_SCOPE)
+endfunction()
+
+set(programs lockd lockctl lockctl-cert lockd-static manual)
+foreach(folder examples bench tests)
+  programs_below(${PROJECT_SOURCE_DIR}/${folder} programs)
+endforeach()
+add_custom_target(tests DEPENDS ${programs})
+
+get_property(programs GLOBAL PROPERTY LOCKD_QUICK_TARGETS)
+add_custom_target(quick-tests)
+add_dependencies(quick-tests ${programs})
