@@ -2,8 +2,11 @@
 /* Set-up and reverse teardown of the daemon: configuration, signals, the loop. */
 #include "lockd/io/logging/log.h"
 #include "lockd/offline/check/examination.h"
+#include "lockd/offline/owner.h"
 #include "lockd/offline/recovery.h"
+#include "lockd/offline/reset_command.h"
 #include "lockd/offline/restoration.h"
+#include "lockd/offline/service_data.h"
 #include "lockd/server/startup/address_check.h"
 #include "lockd/server/config/config.h"
 #include "lockd/server/loop.h"
@@ -101,6 +104,24 @@ static int recover(const struct config *config) {
 	return r;
 }
 
+static int run_offline(int command, struct config *config) {
+	const struct service_data_query query = {
+		.root = "", .config = config->file, .is_default = config->data_is_default, .notes = stderr};
+	struct store_error error;
+
+	if (service_data_resolve(&query, config->data, sizeof config->data, &error) < 0) {
+		fprintf(stderr, "lockd: %s\n", error.text);
+		return EX_USAGE;
+	}
+	if (command == CONFIG_EXAMINE)
+		return examination_main(config->data, config->examination_json);
+	if (owner_adopt(config->data, &error) < 0) {
+		fprintf(stderr, "lockd: %s\n", error.text);
+		return EX_IOERR;
+	}
+	return command == CONFIG_RESET ? reset_command_run(config->data, config->recovery_confirmed) : recover(config);
+}
+
 static int check(const struct config *config) {
 	struct loop_error error;
 	char why[TLS_SETUP_REASON_BYTES_MAX];
@@ -134,9 +155,7 @@ int main(int argc, char *argv[]) {
 	case CONFIG_CHECK: return check(&config);
 	default: break;
 	}
-	if (r == CONFIG_EXAMINE)
-		return examination_main(config.data, config.examination_json);
 	log_init(config.log_level);
 	log_set_format(config.log_format);
-	return r == CONFIG_RECOVER || r == CONFIG_RESTORE ? recover(&config) : serve(&config, argc, argv);
+	return r == 0 ? serve(&config, argc, argv) : run_offline(r, &config);
 }

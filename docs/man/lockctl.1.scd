@@ -385,7 +385,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 *cluster remove* _ID_
 	Removes a node. A leader that is being removed steps down when the change is complete. Stop the node afterwards;
-	to rejoin, it needs an empty data directory. Removing a node that is not a member succeeds and has no effect.
+	to rejoin, it needs *lockd reset*. Removing a node that is not a member succeeds and has no effect.
 
 *cluster promote* _ID_
 	Makes a learner a voter once it has caught up. A node that is not a member is added, as with *cluster add*.

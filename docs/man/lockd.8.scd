@@ -10,7 +10,8 @@ lockd - node of a replicated lock and lease service
 *lockd* *--check-config* [*--config* _FILE_] [*--*_KEY_ _VALUE_]...++
 *lockd* *recover* [*--config* _FILE_] [*--*_KEY_ _VALUE_]... [*--epoch* _E_] *--yes*++
 *lockd* *restore* _BACKUP_ [*--config* _FILE_] [*--*_KEY_ _VALUE_]... [*--epoch* _E_] *--yes*++
-*lockd* *check* [*--json*] _DIR_++
+*lockd* *reset* [*--config* _FILE_] [*--*_KEY_ _VALUE_]... *--yes*++
+*lockd* *check* [*--json*] _DIR_ | *--config* _FILE_++
 *lockd* *--version*++
 *lockd* *--help*
 
@@ -43,15 +44,31 @@ By default, connections are neither authenticated nor encrypted. See *SECURITY*.
 *--help*
 	Lists every key with its range and default.
 
+# OFFLINE COMMANDS
+
+*check*, *recover*, *reset* and *restore* work on the data directory of a stopped node, and fail if it is in use. The
+procedures on this page run them as root for _lockd.service_. Replace _/etc/lockd/lockd.conf_ if the service has another
+configuration file (see *FILES*). Without systemd, pass the options with which you start the node.
+
+If *--config* names the service's file and *data* is not set, the commands use the service's data directory. They ask
+for the directory if the unit has its own *--data* or *LOCKD_CONF_DATA*, or if _./lockd-data_ also contains a node's
+data. Repeat any other flag or variable that you have added to the unit, such as *--node*.
+
+Files that the commands create belong to the owner of the data directory, even if root runs them.
+
 # BOOTSTRAPPING A CLUSTER
 
-Give every node the same *peer* list and a unique *node* ID. See EXAMPLE in *lockd.conf*(5).
+Give every node the same *peer* list and a unique *node* ID (see EXAMPLE in *lockd.conf*(5)), and start it:
+
+```
+systemctl enable --now lockd
+```
 
 The node with the lowest ID waits until it has contacted all the others and found them uninitialised. It then writes the
 initial membership. Until then, requests fail because there is no leader.
 
-A node that already belongs to a cluster never bootstraps another one. To start over, delete the data directories of all
-nodes.
+A node that already belongs to a cluster never bootstraps another one. To start over, reset all nodes before you start
+any of them again. See *RESETTING A NODE*.
 
 # JOINING A CLUSTER
 
@@ -59,33 +76,86 @@ Start the new node with an empty data directory, an unused ID, and a *peer* list
 current members. The node connects to them and logs that it is waiting to be added. Run *lockctl cluster add* _ID_ to
 make it a member. *lockctl*(1) also describes how to remove, replace and promote members.
 
-The cluster rejects a node that has been removed, and the node logs this. Stop it, and delete its data directory before
-you reuse the machine.
+The cluster rejects a node that has been removed, and the node logs this. Reset it before you reuse the machine.
 
 ## Changing addresses
 
 After bootstrap, nodes use the addresses in the replicated membership rather than those in the *peer* list. To change a
-member's addresses, run *lockctl cluster add* _ID_ with *--peer-address* and *--client-address*.
+member's addresses, update its *peer* line, restart it, and record the change:
+
+```
+lockctl cluster add 3 --peer-address 10.0.0.13:7601 --client-address 10.0.0.13:7600
+```
 
 If a member does not respond at its recorded address for 3 seconds, nodes also try its address in the *peer* list. This
 allows a cluster to restart after all its addresses have changed. Update the list on every node before you start them.
 Each node then logs the address change that you need to record.
 
+# RESETTING A NODE
+
+*lockd reset* sets a node's data aside. The node then has an empty data directory and belongs to no cluster:
+
+```
+systemctl stop lockd
+lockd reset --config /etc/lockd/lockd.conf --yes
+```
+
+The command moves the node's files to the subdirectory _previous-1_ (next time, _previous-2_), and deletes no data.
+Without *--yes*, it prints its plan and exits with status 64. If it is interrupted, run it again. The node does not
+start until the reset is complete.
+
+Do not move or delete the data directory instead. Under _lockd.service_, that removes only a symbolic link, and the node
+starts again with its old data.
+
+To undo a reset that was a mistake, set *data* to the subdirectory before you start the node. Never do so after the
+cluster has been recovered or restored. The subdirectory is otherwise unused, and you can delete it to free the space.
+
+## Rejoining with the same ID
+
+A member whose data is lost or unusable must leave the cluster and join it again. For node 3, first run:
+
+```
+lockctl cluster remove 3
+```
+
+On node 3, run the following commands. Omit *lockd reset* if the disk is new.
+
+```
+systemctl stop lockd
+lockd reset --config /etc/lockd/lockd.conf --yes
+systemctl start lockd
+```
+
+When *lockctl cluster members* lists the node as waiting, add it:
+
+```
+lockctl cluster add 3
+```
+
 # FORCED RECOVERY
 
 If a majority of the nodes is lost permanently, the remaining nodes cannot commit anything. *lockd recover* converts the
-data directory of *one* surviving node into a new single-node cluster. Stop the node, then run:
+data directory of *one* surviving node into a new single-node cluster. On every surviving node, run:
 
 ```
-lockd recover --data /var/lib/lockd --node 3 --listen-peer 10.0.0.3:7601 --listen-client 10.0.0.3:7600
+systemctl stop lockd
+lockd recover --config /etc/lockd/lockd.conf
 ```
 
 Without *--yes*, the command is a dry run: it describes the directory and the planned change, and exits with status 64.
 If several directories survive, choose the one whose last log entry has the highest term, and then the highest index.
+Reset all other nodes (see *RESETTING A NODE*). Then run on the chosen node:
+
+```
+lockd recover --config /etc/lockd/lockd.conf --yes
+systemctl start lockd
+```
+
+Finally, start the other nodes and add them, as in *JOINING A CLUSTER*.
 
 If group 1 still has a quorum, use *lockctl cluster recover* instead. It leaves the other groups running.
 
-Pass the addresses at which peers and clients reach the node. If there is a *peer* list, the node's own entry is used.
+The recovered node advertises the addresses in its own *peer* line, or else *listen-peer* and *listen-client*.
 
 - Every log entry in the directory is treated as committed. Entries that existed only on other nodes are lost, so a
   recently granted lock may be granted again.
@@ -100,7 +170,7 @@ Pass the addresses at which peers and clients reach the node. If there is a *pee
   one, or the number of 256-second intervals since 2025-01-01 UTC if that is greater.
 
 *Never start the other members with their old data directories.* They could form a quorum of the old cluster and grant
-the same locks. Delete their directories and add them as new nodes.
+the same locks. If a lost machine returns, reset its node before the node can start.
 
 If a recovery is interrupted, run it again. The node does not start until the recovery is complete.
 
@@ -126,24 +196,38 @@ Use *lockctl wake* to end one.
 # BACKUP AND RESTORE
 
 *lockctl backup* writes the state of a running cluster to a file. If no usable data directory remains, *lockd restore*
-creates a new single-node cluster from that file:
-
-```
-lockd restore /srv/backup/lockd-2026-11-22 --data /var/lib/lockd --node 1 \\
-	--listen-peer 10.0.0.1:7601 --listen-client 10.0.0.1:7600
-```
-
-The data directory must be empty or absent. The command verifies the whole file first. Without *--yes*, it writes
-nothing and exits with status 64.
+creates a new single-node cluster from that file. The data directory must be empty, absent or reset. The command
+verifies the whole file first. Without *--yes*, it writes nothing and exits with status 64.
 
 ## Procedure
 
-. Stop all old nodes. Also stop any client that may still hold a lock, unless its resource checks fencing tokens.
-. On every machine, move the old data directory to a place where no service will use it. Move the whole directory: a
-  leftover _past_ file prevents the node from joining a new cluster.
-. Run *lockd restore* with *--yes* on one machine, and start that node.
-. Start the other nodes with empty data directories and add them with *lockctl cluster add*.
-. After you have verified the new cluster, delete the old directories.
+Stop every client that may still hold a lock, unless its resource checks fencing tokens. Then stop and reset the node on
+*every* machine of the old cluster:
+
+```
+systemctl stop lockd
+lockd reset --config /etc/lockd/lockd.conf --yes
+```
+
+On one machine, here that of node 1, restore the backup and start the node:
+
+```
+lockd restore /srv/backup/lockd-2026-11-22 --config /etc/lockd/lockd.conf --yes
+systemctl start lockd
+```
+
+Start the node on each of the other machines:
+
+```
+systemctl start lockd
+```
+
+When *lockctl cluster members* lists these nodes as waiting, add them:
+
+```
+lockctl cluster add 2
+lockctl cluster add 3
+```
 
 *Never start an old member with its old data directory.* The new cluster rejects old members but cannot stop them. They
 could form a quorum of the old cluster and grant the same locks.
@@ -186,8 +270,8 @@ You can downgrade a node until the version is raised. After that, an older *lock
 and exits with a message that names both versions. A joining node must be at least as new as the members.
 
 Nodes periodically compare hashes of their state. A node whose state differs from the majority's logs this and stops. If
-it stops again after a restart, its data directory is corrupt: remove the member and add it again with an empty
-directory. If no majority agrees, the leader logs _event=states-differ_ and takes no other action.
+it stops again after a restart, its data directory is corrupt: follow *Rejoining with the same ID*. If no majority
+agrees, the leader logs _event=states-differ_ and takes no other action.
 
 # DISK FAILURES
 
@@ -258,6 +342,12 @@ _old-copy_
 _restoring_
 	Present while a restore is incomplete.
 
+_resetting_
+	Present while a reset is incomplete.
+
+_previous-1_, _previous-2_, ...
+	The node's files from before each *lockd reset*.
+
 ## Corruption and automatic repair
 
 The node verifies everything that it reads from the directory. It detects flipped bits, truncated or missing files,
@@ -284,12 +374,22 @@ In the following cases, the node leaves its files in place and exits with a mess
 - *repair = no* is set in *lockd.conf*(5).
 - The node has no known peers.
 - The identity of the directory is unreadable.
-- Eight _damaged-_ subdirectories exist, which suggests a failing disk. Replace the disk, or delete them.
+- Eight _damaged-_ subdirectories exist, which suggests a failing disk. Replace the disk or reset the node, and
+  follow *Rejoining with the same ID*.
 - The node lacks memory, file descriptors or permissions. These errors are not treated as corruption.
 
 Repair requires a healthy majority. Without one, the affected nodes log that *lockd restore* is needed and continue to
 wait for their original cluster. They never join or bootstrap another one, including a cluster created by
-*lockd recover* or *lockd restore*. To add such a node to the new cluster, stop it and delete its data directory first.
+*lockd recover* or *lockd restore*. To add such a node to the new cluster, reset it first.
+
+If there is no backup, look for a subdirectory that *lockd check* accepts:
+
+```
+systemctl stop lockd
+lockd check /var/lib/lockd/damaged-1
+```
+
+Set *data* to that subdirectory in *lockd.conf*(5), and follow *FORCED RECOVERY*.
 
 A membership change in progress also needs a majority of the new voters. If that majority depends on the corrupt node,
 as when a cluster grows from one voter to two, the change can be neither completed nor reverted. See *FORCED RECOVERY*.
@@ -297,7 +397,7 @@ as when a cluster grows from one voter to two, the change can be neither complet
 ## Empty directory
 
 The cluster rejects a node that has a member's ID but an empty data directory, because the original directory might
-still exist. If it is lost, run *lockctl cluster remove* and then *lockctl cluster add*.
+still exist. If it is lost, follow *Rejoining with the same ID*.
 
 An unmounted disk looks like an empty directory. Mount the disk and restart the node. If the disks of *all* nodes are
 unmounted, the nodes bootstrap a new, empty cluster. To prevent this, put *data* two levels below the mount point.
@@ -309,12 +409,11 @@ A directory that is rolled back, for example by restoring a virtual machine snap
 node has acknowledged. Running peers remember those acknowledgements and reject the node. The node creates the file
 _old-copy_ and exits with status 70. Neither *lockd* nor *lockd recover* opens the directory again.
 
-If the current directory still exists, put it back. Otherwise delete the rolled-back directory, run
-*lockctl cluster remove*, start the node with an empty directory, and run *lockctl cluster add*.
+If the node's current data still exists, for example on another volume, start the node with that data. Otherwise follow
+*Rejoining with the same ID*.
 
 The cluster also rejects a clone of a running member. The process that responds at the member's recorded address remains
-the member, and the clone exits with status 70. To add the cloned machine, delete its data directory and give it a new
-ID.
+the member, and the clone exits with status 70. To add the cloned machine, reset its node and give it a new ID.
 
 Do not rely on rollback detection. It fails in these cases:
 
@@ -322,14 +421,25 @@ Do not rely on rollback detection. It fails in these cases:
 - A running machine is rolled back together with its memory.
 - The node was the leader when the copy was made, and has been the leader ever since.
 
-Use an old copy only as the input to *lockd recover*, when the directories of all nodes are lost. Delete its _old-copy_
-file first, if there is one. Changes made after the copy are lost.
+Use an old copy only as the input to *lockd recover*, when the directories of all nodes are lost. Changes made after the
+copy are lost. Remove the file _old-copy_, if there is one, and then follow *FORCED RECOVERY*:
+
+```
+systemctl stop lockd
+rm -f /var/lib/lockd/old-copy
+```
 
 # CHECKING A DATA DIRECTORY
 
 *lockd check* _DIR_ reports the contents of a stopped node's data directory and all problems in it. The command changes
 neither files nor timestamps. It accepts corrupt directories, _damaged-1_ subdirectories, copies and read-only
-directories. If the directory is in use, the command fails and names the process.
+directories. If the directory is in use, the command fails and names the process. With *--config* instead of
+_DIR_, it checks the directory of the configured node:
+
+```
+systemctl stop lockd
+lockd check --config /etc/lockd/lockd.conf
+```
 
 If there are access rules, the report names the administrators (_admins_). It lists two kinds of findings:
 
@@ -380,8 +490,8 @@ The metrics port has no authentication. See *listen-metrics* in *lockd.conf*(5).
 	The node could not start. The message gives the reason.
 
 *64*
-	A flag or the configuration is invalid; the message names the key, its value and the allowed values. *recover*
-	and *restore* also exit with 64 after a dry run, and *recover* if *--node* names the wrong member.
+	A flag or the configuration is invalid; the message names the key, its value and the allowed values. *recover*,
+	*reset* and *restore* also exit with 64 after a dry run, and *recover* if *--node* names the wrong member.
 
 *65*
 	*check*: the directory is corrupt, or a node would reject it for another reason.++
@@ -390,6 +500,7 @@ The metrics port has no authentication. See *listen-metrics* in *lockd.conf*(5).
 
 *66*
 	*check*: there is no readable data directory.++
+*reset*: the directory has never contained a node's data.++
 *restore*: the file cannot be read.
 
 *70*
@@ -402,7 +513,7 @@ The metrics port has no authentication. See *listen-metrics* in *lockd.conf*(5).
 *74*
 	*check*: the directory is in use, a read failed, or *TMPDIR* is full.++
 *restore*: a write failed.++
-*recover*: the directory is in use, or a read or write failed.
+*recover*, *reset*: the directory is in use, or a read or write failed.
 
 A failed assertion terminates the process with SIGABRT.
 
@@ -671,7 +782,7 @@ _/usr/local/etc/lockd/lockd.conf_, or _/etc/lockd/lockd.conf_ if *lockd* is inst
 	The configuration file of _lockd.service_. Without *--config*, *lockd* reads no file.
 
 _/var/lib/lockd_
-	The data directory of _lockd.service_.
+	The data directory of _lockd.service_. systemd makes it a symbolic link to _/var/lib/private/lockd_.
 
 _/run/lockd/socket_
 	The Unix socket of _lockd.service_. Local clients select it with *LOCKD_ENDPOINTS=/run/lockd/socket*.

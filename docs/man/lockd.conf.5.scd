@@ -25,7 +25,8 @@ SIGHUP reloads *log-level* and the TLS keys. All other keys require a restart.
 
 *data* (default $STATE_DIRECTORY or ./lockd-data)
 	The directory for the Raft log and the state, on a local disk. It is created if necessary. The path is not
-	expanded, so quotes, backslashes, a leading _~_ and variables such as _$HOME_ are rejected.
+	expanded, so quotes, backslashes, a leading _~_ and variables such as _$HOME_ are rejected. Under
+	_lockd.service_, the default is _/var/lib/lockd_; see also OFFLINE COMMANDS in *lockd*(8).
 
 *listen-client* (default: the address in this node's *peer* line, or 127.0.0.1:7600)
 	The _HOST:PORT_ for client connections. Port 0 selects a free port. Enclose an IPv6 address in brackets. If a

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# lockd check, recover and restore: tools for the data directory of a stopped node.
+# lockd check, recover, reset and restore: tools for the data directory of a stopped node.
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.c)
 add_library(offline STATIC ${sources})
 target_link_libraries(offline PUBLIC io PRIVATE PkgConfig::SQLITE PkgConfig::XXHASH PkgConfig::JANSSON)

@@ -239,7 +239,7 @@ static void describe_plan(const struct recovery *recovery, const struct node *no
 		"tokens are larger than the old ones.\n"
 		"The other members must never be started again with their old data directories:\n"
 		"they could form a second cluster that grants the same locks. Shut them down\n"
-		"permanently, or delete their data directories and add them again.\n",
+		"permanently, or run 'lockd reset' on each and add them again.\n",
 		(unsigned long long)sessions, (unsigned long long)locks, recovery->config->node, epoch,
 		recovery->config->peer_address, recovery->config->client_address);
 }

@@ -244,7 +244,8 @@ static void describe_plan(const struct restoration *restoration) {
 		"the old ones. Changes made after the backup are lost. Clients that may still\n"
 		"hold a lock of the old cluster must be stopped, or fenced by their tokens.\n"
 		"The old nodes must not be started again with their old data directories: they\n"
-		"could form a second cluster that grants the same locks.\n",
+		"could form a second cluster that grants the same locks. Run 'lockd reset' on\n"
+		"each of them.\n",
 		config->node, config->data, restoration->epoch, config->peer_address, config->client_address);
 }
 

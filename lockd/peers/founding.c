@@ -71,9 +71,9 @@ static void report_orphaned(struct founding *founding, const struct peers *peers
 		return;
 	founding->orphaned = true;
 	log_error("not bootstrapping a cluster: reason=\"the data directories of all listed nodes were corrupt, and a "
-		  "new cluster could grant locks that clients still hold\" next=\"on one node, either restore a backup "
-		  "with 'lockd restore', or run 'lockd recover' on a damaged-<n> subdirectory that passes 'lockd "
-		  "check'. Then empty the data directories of the other nodes and add those nodes to the cluster\"");
+		  "new cluster could grant locks that clients still hold\" next=\"on one node, either run 'lockd "
+		  "reset' and 'lockd restore', or set 'data' to a damaged-<n> subdirectory that passes 'lockd check' "
+		  "and run 'lockd recover'. Then run 'lockd reset' on the other nodes and add them to the cluster\"");
 }
 
 static ProtobufCBinaryData text_of(const char *text) {

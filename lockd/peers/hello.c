@@ -267,7 +267,7 @@ static void judge_outsider(const struct hello *theirs, const struct hello_view *
 			 theirs->node, theirs->node);
 	} else if (view->standing == HELLO_LEADS) {
 		snprintf(ret->text, sizeof ret->text,
-			 "node %u is not a member of the cluster any more: stop it; its data directory can be deleted",
+			 "node %u is not a member of the cluster any more: stop it, and run lockd reset on it",
 			 theirs->node);
 	} else {
 		/* In the same words everywhere: the caller reports it once. */

@@ -62,7 +62,7 @@ static void warn_of_nonmember_peers(const struct loop *loop, const struct raft_c
 			continue;
 		log_warning("data directory %s contains a single-node cluster that does not include node %u. If that "
 			    "cluster was created by mistake (by starting lockd without its configuration), stop lockd, "
-			    "delete the directory and start again. Otherwise run lockctl cluster add %u",
+			    "run lockd reset and start again. Otherwise run lockctl cluster add %u",
 			    config->data, config->peers[i].node, config->peers[i].node);
 		return;
 	}
@@ -76,8 +76,8 @@ static int refuse_directory(const struct loop *loop, const struct raft_configura
 		return loop_fail(
 			error,
 			"data directory %s contains the single-node cluster of node %u, but this is node %u. If that "
-			"cluster was created by mistake (by starting lockd without its configuration), delete the "
-			"directory and start again. Otherwise specify another directory",
+			"cluster was created by mistake (by starting lockd without its configuration), run lockd "
+			"reset and start again. Otherwise specify another directory",
 			config->data, owner, config->node.node);
 	return loop_fail(error,
 			 "data directory %s belongs to node %u, but this is node %u: set `node = %u` or specify "

@@ -219,8 +219,8 @@ static void execute(struct loop *loop, const struct node_effects *effects) {
 
 /* The folder is left as it is: if the node that runs is gone one day, this copy may be all there is. */
 static void stop_as_copy(const struct loop *loop) {
-	fatal_stop("reason=\"%s; delete %s on this machine. To add this machine to the cluster, give it a new node "
-		   "ID\"",
+	fatal_stop("reason=\"%s; run 'lockd reset' for %s on this machine. To add this machine to the cluster, give "
+		   "it a new node ID\"",
 		   loop->peers.accusation, loop->config.data);
 }
 
@@ -233,8 +233,8 @@ static void stop_as_old_copy(const struct loop *loop) {
 			  "reason=\"%s\"",
 			  error.text);
 	fatal_stop(
-		"reason=\"%s; delete %s. If node %u now runs on another machine, do nothing more. Otherwise, run "
-		"'lockctl cluster remove %u', then add the node again\"",
+		"reason=\"%s; run 'lockd reset' for %s. If node %u now runs on another machine, do nothing more. "
+		"Otherwise, run 'lockctl cluster remove %u', then add the node again\"",
 		loop->peers.accusation, loop->config.data, loop->config.node.node, loop->config.node.node);
 }
 

@@ -170,18 +170,74 @@ int folder_remove(const struct folder *folder, const char *name, struct store_er
 	return 0;
 }
 
+bool folder_is_node_file(const char *name) {
+	static const char *const names[] = {"superblock", "raft.db",      "raft.db-wal",      "raft.db-journal",
+					    "state.db",   "state.db-wal", "state.db-journal", "lock",
+					    "past",       "past.new",     "old-copy",         "found-damaged",
+					    "restoring",  "reserve",      "write-time",       "resetting"};
+
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+		if (strcmp(name, names[i]) == 0)
+			return true;
+	return strncmp(name, "damaged-", 8) == 0;
+}
+
+bool folder_is_previous(const char *name) {
+	return strncmp(name, FOLDER_PREVIOUS_PREFIX, strlen(FOLDER_PREVIOUS_PREFIX)) == 0;
+}
+
+/* One pass over the names. A name that is moved while they are read may hide another one: hence more passes. */
+static int folder_move_some(const struct folder *folder, int into, bool (*is_moved)(const char *name), bool *ret_any,
+			    struct store_error *error) {
+	int fd = openat(folder->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC), r = 0;
+	DIR *names = fd < 0 ? NULL : fdopendir(fd);
+	struct dirent *entry;
+
+	*ret_any = false;
+	if (!names) {
+		r = failure_errno(error, "list the data directory", folder->path);
+		if (fd >= 0)
+			close(fd);
+		return r;
+	}
+	while (r == 0 && (errno = 0, entry = readdir(names))) {
+		if (!is_moved(entry->d_name))
+			continue;
+		*ret_any = true;
+		if (renameat(folder->fd, entry->d_name, into, entry->d_name) < 0)
+			r = failure_errno(error, "set aside a file of", folder->path);
+	}
+	if (r == 0 && errno != 0)
+		r = failure_errno(error, "list the data directory", folder->path);
+	closedir(names);
+	return r;
+}
+
+int folder_move_files(const struct folder *folder, int into, bool (*is_moved)(const char *name),
+		      struct store_error *error) {
+	bool any = true;
+	int r = 0;
+
+	while (r == 0 && any)
+		r = folder_move_some(folder, into, is_moved, &any, error);
+	/* The names are durable there before they are gone here. */
+	if (r == 0 && fsync(into) < 0)
+		r = failure_errno(error, "sync a directory in", folder->path);
+	return r == 0 ? folder_sync(folder, error) : r;
+}
+
 /* ---- Claiming -----------------------------------------------------------------------------------------------------
  */
 
 /* What may be in a folder that counts as empty: the lock that says whose it is, and what ext4 puts into the root of a
- * file system. */
+ * file system. The data that a reset has set aside does not count either. */
 static bool folder_is_part(const char *name, const char *mark) {
 	static const char *const parts[] = {".", "..", "lock", "lost+found"};
 
 	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
 		if (strcmp(name, parts[i]) == 0)
 			return true;
-	return strcmp(name, mark) == 0;
+	return strcmp(name, mark) == 0 || folder_is_previous(name);
 }
 
 /* A name of something else; malloc'd, NULL: there is nothing else. Takes the descriptor. */
@@ -205,6 +261,11 @@ static int folder_find_other(int fd, const char *path, const char *mark, char **
 }
 
 static int folder_refuse_other(const char *path, const char *name, struct store_error *error) {
+	if (folder_is_node_file(name))
+		return failure(error, -EEXIST,
+			       "%s is not empty: it contains a node's data; stop the node and set the data aside with "
+			       "`lockd reset`, or specify another directory",
+			       path);
 	return failure(error, -EEXIST, "%s is not empty: it contains %s; specify a directory that is empty or does "
 				       "not exist",
 		       path, name);

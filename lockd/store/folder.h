@@ -10,6 +10,9 @@ enum {
 	FOLDER_FORMAT = 1,
 };
 
+/* The subdirectories that a reset creates (reset.h). */
+#define FOLDER_PREVIOUS_PREFIX "previous-"
+
 struct folder {
 	char *path;
 	int fd;
@@ -40,6 +43,14 @@ int folder_write_line(const struct folder *folder, const char *name, const char 
 /* Its line, fit for a message; empty if it cannot be read. */
 void folder_read_line(const struct folder *folder, const char *name, char *ret, size_t ret_bytes);
 int folder_remove(const struct folder *folder, const char *name, struct store_error *error);
+
+/* Whether a file or subdirectory of this name is part of a node's current data. */
+bool folder_is_node_file(const char *name);
+/* Whether the name is that of a subdirectory with the data from before a reset. */
+bool folder_is_previous(const char *name);
+/* Durably moves the selected files into the subdirectory that is open as `into`. */
+int folder_move_files(const struct folder *folder, int into, bool (*is_moved)(const char *name),
+		      struct store_error *error);
 
 /* Whether folder_claim() would refuse the folder, which may be missing; changes nothing. */
 int folder_check_claim(const char *path, const char *mark, struct store_error *error);

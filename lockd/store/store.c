@@ -28,6 +28,7 @@
 #include "lockd/store/corruption/relations.h"
 #include "rewrite_unsynced.h"
 #include "reserve.h"
+#include "reset.h"
 #include "statedb.h"
 #include "superblock.h"
 
@@ -178,7 +179,7 @@ static int store_check_age(struct store *store, struct store_error *error) {
 	folder_read_line(&store->folder, old_copy, sentence, sizeof sentence);
 	return failure(error, -ESTALE,
 		       "data directory %s was rolled back and must not be used (%s). If another node has the data, "
-		       "delete the directory, run lockctl cluster remove, start the node and run lockctl cluster add. "
+		       "run lockd reset and lockctl cluster remove, start the node and run lockctl cluster add. "
 		       "Otherwise delete only the file %s/%s and run lockd recover",
 		       store->folder.path, sentence, store->folder.path, old_copy);
 }
@@ -223,6 +224,8 @@ static int store_check_restore(struct store *store, struct store_error *error) {
 static int store_try_open(struct store *store, const char *path, struct store_error *error) {
 	int r = folder_open(&store->folder, path, error);
 
+	if (r == 0)
+		r = reset_check_finished(&store->folder, error);
 	if (r == 0)
 		r = store_check_restore(store, error);
 	if (r == 0)
@@ -308,6 +311,8 @@ int store_set_aside(const char *path, const char *reason, struct store_error *er
 	struct store store = {0};
 	int r = folder_open(&store.folder, path, error);
 
+	if (r == 0)
+		r = reset_check_finished(&store.folder, error);
 	if (r == 0)
 		r = store_move_away(&store, reason, error);
 	folder_close(&store.folder);

@@ -158,10 +158,10 @@ if(NOT LOCKD_SANITIZE) # Python and the services' sandbox are incompatible with 
   integration_test(library/python full 420 WAITS ARGS ${PROJECT_SOURCE_DIR})
   integration_test(singleton/singleton_failover full 240 ARGS ${PROJECT_SOURCE_DIR})
   integration_test(singleton/singleton_stock_units full 240)
+  integration_test(manual/operations_manual full 600 NAME docs.operations ARGS ${PROJECT_SOURCE_DIR})
 endif()
 integration_test(manual/readme full 120 ARGS ${PROJECT_SOURCE_DIR})
 integration_test(manual/recipes full 300 WAITS NAME docs.recipes ARGS ${PROJECT_SOURCE_DIR})
-integration_test(manual/operations_manual full 300 NAME docs.operations ARGS ${PROJECT_SOURCE_DIR})
 integration_test(manual/security_manual full 300 WAITS NAME docs.secure ARGS ${PROJECT_SOURCE_DIR})
 # Builds the demo's programs as a separate test, so that the build is timed on its own and skipped when up to date.
 lockd_test(integration.release_build full TIMEOUT 900 LABELS integration WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}

@@ -484,8 +484,8 @@ static void membership_step(struct replica *replica, const struct configuration 
 		if (membership_find_step(replica, from, to, next, &fault) &&
 		    membership_propose(replica, next) == RAFT_E_MISFIT)
 			(void)MEMBERSHIP_FAULT(&fault, LOCKD_NOT_READY,
-					       "two members would have the same data directory UUID: start the new "
-					       "node with an empty directory instead of a copy");
+					       "two members would have the same data directory UUID: the new node's "
+					       "directory is a copy, so run lockd reset on that node");
 	}
 	if (fault.status != 0)
 		membership_end(replica, fault.status, fault.text);

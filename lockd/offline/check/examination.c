@@ -391,7 +391,10 @@ static void examine_names(struct examiner *examiner) {
 			     "%s contains corrupt files that were set aside for diagnosis; you can delete this "
 			     "subdirectory once the node has rejoined the cluster",
 			     entry->d_name);
-		else if (!twin_knows(entry->d_name) && strcmp(entry->d_name, ".") != 0 &&
+		else if (folder_is_previous(entry->d_name))
+			note(examiner, "%s contains data that lockd reset has set aside; the node does not use it",
+			     entry->d_name);
+		else if (!folder_is_node_file(entry->d_name) && strcmp(entry->d_name, ".") != 0 &&
 			 strcmp(entry->d_name, "..") != 0)
 			note(examiner, "%s is not a lockd file", entry->d_name);
 	}
@@ -540,7 +543,7 @@ static void try_start(struct examiner *examiner) {
  */
 
 static bool is_data_folder(const struct folder *folder) {
-	static const char *const names[] = {"superblock", "raft.db", "state.db", "past", "restoring"};
+	static const char *const names[] = {"superblock", "raft.db", "state.db", "past", "restoring", "resetting"};
 
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
 		if (folder_has(folder, names[i]))
@@ -566,7 +569,7 @@ static int examine(struct examiner *examiner, struct store_error *error) {
 	if (!is_data_folder(&examiner->folder))
 		r = failure(error, -ENOENT, "%s is not a data directory: it contains no lockd files",
 			    examiner->twin.of);
-	else if (!is_being_restored(&examiner->folder))
+	else if (!is_being_restored(&examiner->folder) && !folder_has(&examiner->folder, "resetting"))
 		examine_parts(examiner);
 	superblock_close(&examiner->superblock);
 	folder_close(&examiner->folder); /* the trial takes its lock again */

@@ -249,7 +249,7 @@ static void print_advice(const struct examination *examination, FILE *out) {
 	else
 		fprintf(out, "A node refuses to start with this directory: %s.\n", examination->reason);
 	if (examination->mark_of_old_copy)
-		fprintf(out, "To do: put the latest data directory back if it still exists, or follow the\n"
+		fprintf(out, "To do: start the node with its latest data if that still exists, or follow the\n"
 			     "instructions above.\n");
 }
 

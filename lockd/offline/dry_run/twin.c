@@ -2,6 +2,7 @@
 #include "twin.h"
 
 #include "lockd/store/failure.h"
+#include "lockd/store/folder.h"
 #include "overlay.h"
 
 #include <dirent.h>
@@ -29,18 +30,6 @@ static bool ends_with(const char *name, const char *end) {
 
 static bool is_database(const char *name) {
 	return ends_with(name, ".db") || ends_with(name, ".db-wal") || ends_with(name, ".db-journal");
-}
-
-bool twin_knows(const char *name) {
-	static const char *const names[] = {"superblock", "raft.db",      "raft.db-wal",      "raft.db-journal",
-					    "state.db",   "state.db-wal", "state.db-journal", "lock",
-					    "past",       "past.new",     "old-copy",         "found-damaged",
-					    "restoring",  "reserve",      "write-time"};
-
-	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-		if (strcmp(name, names[i]) == 0)
-			return true;
-	return strncmp(name, "damaged-", 8) == 0;
 }
 
 static char *join(const char *folder, const char *name) {
@@ -112,7 +101,7 @@ static int stand_in(const char *from, const char *to, int depth, struct store_er
 	if (!dir)
 		return failure_errno(error, "read the directory", from);
 	while (r == 0 && (errno = 0, entry = readdir(dir)))
-		if (twin_knows(entry->d_name))
+		if (folder_is_node_file(entry->d_name))
 			r = stand_in_entry(from, to, entry->d_name, depth, error);
 	if (r == 0 && errno != 0)
 		r = failure_errno(error, "read the directory", from);

@@ -22,9 +22,6 @@ int twin_open(struct twin *twin, const char *folder, struct store_error *error);
 /* Leaves nothing behind. Closing twice, or a zeroed struct, is fine. */
 void twin_close(struct twin *twin);
 
-/* Whether a node, or an administrator on its advice, gives files or folders this name. */
-bool twin_knows(const char *name);
-
 /* In a sentence about the twin, names the folder in its place. */
 void twin_rename(const struct twin *twin, char *sentence, size_t bytes);
 

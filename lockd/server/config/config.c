@@ -416,7 +416,7 @@ int config_set(struct parse *parse, const struct key *key, const char *value) {
 	case KEY_MILLISECONDS:
 	case KEY_MEBIBYTES: return set_number(parse, key, value);
 	case KEY_FILE: return set_file(parse, key, value);
-	case KEY_FOLDER:
+	case KEY_FOLDER: parse->config->data_is_default = false; return set_text(parse, key, value);
 	case KEY_ADDRESS: return set_text(parse, key, value);
 	case KEY_ADDRESS_OR_OFF: return set_address_or_off(parse, key, value);
 	case KEY_SOCKET_OR_OFF: return set_socket_or_off(parse, key, value);
@@ -471,6 +471,7 @@ static void set_defaults(struct config *config) {
 	}
 	/* systemd separates several directories by colons; the unit names one of each. */
 	snprintf(config->data, sizeof config->data, "%s", state && *state ? state : "./lockd-data");
+	config->data_is_default = !state || !*state;
 	if (runtime && *runtime)
 		snprintf(config->listen_local, sizeof config->listen_local, "%s/socket", runtime);
 	take_credentials(config, getenv("CREDENTIALS_DIRECTORY"));
@@ -574,6 +575,9 @@ static int check_tls(struct parse *parse) {
 	static const char *const needed[] = {"tls-ca", "tls-cert", "tls-key"};
 	const struct config *config = parse->config;
 
+	/* An offline command opens no connection, and does not have the service's credentials. */
+	if (parse->recovers || parse->resets)
+		return 0;
 	for (size_t i = 0; config->tls != SECURITY_OFF && i < sizeof needed / sizeof *needed; i++) {
 		if (!*(const char *)field_of(parse->config, config_find_key(needed[i])))
 			return config_fail(parse, "tls = %s: also requires %s = FILE; create the files with lockctl "
@@ -668,7 +672,8 @@ void config_print_help(void) {
 	       "       lockd --check-config [...] | --version | --help\n"
 	       "       lockd recover [--config FILE] [--KEY VALUE]... [--epoch E] --yes\n"
 	       "       lockd restore BACKUP [--config FILE] [--KEY VALUE]... [--epoch E] --yes\n"
-	       "       lockd check [--json] DIR\n\n"
+	       "       lockd reset [--config FILE] [--KEY VALUE]... --yes\n"
+	       "       lockd check [--json] DIR | --config FILE\n\n"
 	       "Without arguments, lockd runs a single-node cluster on the loopback interface.\n"
 	       "FILE contains KEY = VALUE lines. A # or ; at the start of a line or after a\n"
 	       "space begins a comment. The variable LOCKD_CONF_LOG_LEVEL sets log-level, and\n"
@@ -696,7 +701,9 @@ void config_print_help(void) {
 	       "Offline commands (see lockd(8)):\n"
 	       "  recover  force a single-node cluster after the permanent loss of a majority\n"
 	       "  restore  create a single-node cluster from a backup, in an empty directory\n"
-	       "  check    verify the data directory of a stopped node without changing it\n\n"
+	       "  reset    set a stopped node's data aside, so that it belongs to no cluster\n"
+	       "  check    verify the data directory of a stopped node without changing it\n"
+	       "With the --config of lockd.service, they use the service's data directory.\n\n"
 	       "SIGTERM and SIGINT stop the node gracefully. SIGHUP reloads log-level and the\n"
 	       "TLS settings. Changed certificate files are reloaded without a signal.\n");
 }

@@ -41,7 +41,9 @@ struct config {
 	enum security_mode tls;
 	char tls_ca[CONFIG_TEXT_BYTES_MAX], tls_cert[CONFIG_TEXT_BYTES_MAX], tls_key[CONFIG_TEXT_BYTES_MAX];
 	char tls_crl[CONFIG_TEXT_BYTES_MAX]; /* empty: none */
-	/* Of the commands recover and restore alone. */
+	const char *file;                    /* the argument of --config, or NULL; points into argv */
+	bool data_is_default;                /* neither the key nor STATE_DIRECTORY is set */
+	/* Of the commands recover, reset and restore alone. */
 	uint32_t recovery_epoch; /* 0: not given */
 	bool recovery_confirmed; /* --yes */
 	const char *backup;      /* restore: the file; points into argv */
@@ -61,6 +63,7 @@ enum {
 	CONFIG_RECOVER,  /* the first argument is the word recover */
 	CONFIG_RESTORE,  /* the first argument is the word restore */
 	CONFIG_EXAMINE,  /* the first argument is the word check: only data and what is its own are set */
+	CONFIG_RESET,    /* the first argument is the word reset */
 };
 
 /* 0, one of the outcomes above, or -1 with *ret_error filled in. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Parses lockd's command line: the flags, which have the same names as the configuration keys, and the commands
- * recover, restore and check with their own options. */
+ * recover, reset, restore and check with their own options. */
 #include "config_parse.h"
 
 #include <string.h>
@@ -77,7 +77,7 @@ static bool take_word(struct parse *parse, const char *arg, int *outcome) {
 		*outcome = CONFIG_VERSION;
 	else if (strcmp(arg, "--check-config") == 0)
 		*outcome = CONFIG_CHECK;
-	else if (parse->recovers && strcmp(arg, "--yes") == 0)
+	else if ((parse->recovers || parse->resets) && strcmp(arg, "--yes") == 0)
 		parse->config->recovery_confirmed = true;
 	else if (parse->restores && strncmp(arg, "--", 2) != 0)
 		return take_backup(parse, arg);
@@ -91,15 +91,16 @@ int config_read_arguments(struct parse *parse, int argc, char *const argv[], int
 	const char *file = NULL;
 	struct flag flag;
 
+	parse->resets = argc > 1 && strcmp(argv[1], "reset") == 0;
 	parse->restores = argc > 1 && strcmp(argv[1], "restore") == 0;
 	parse->recovers = parse->restores || (argc > 1 && strcmp(argv[1], "recover") == 0);
 	if (parse->recovers)
 		*ret_outcome = parse->restores ? CONFIG_RESTORE : CONFIG_RECOVER;
 	else
-		*ret_outcome = 0;
+		*ret_outcome = parse->resets ? CONFIG_RESET : 0;
 	for (int pass = 0; pass < 2; pass++) {
 		parse->source = SOURCE_FLAG;
-		for (int i = parse->recovers ? 2 : 1; i < argc; i++) {
+		for (int i = parse->recovers || parse->resets ? 2 : 1; i < argc; i++) {
 			if (take_word(parse, argv[i], ret_outcome)) {
 				if (*ret_outcome == CONFIG_HELP || *ret_outcome == CONFIG_VERSION)
 					return 0;
@@ -114,31 +115,42 @@ int config_read_arguments(struct parse *parse, int argc, char *const argv[], int
 			return -1;
 	}
 	if (*ret_outcome == CONFIG_RESTORE && !parse->config->backup)
-		return config_fail(parse, "restore: usage: lockd restore FILE --data DIR [--node ID]");
+		return config_fail(parse, "restore: usage: lockd restore BACKUP [--config FILE] [--KEY VALUE]...");
 	return parse->failed ? -1 : 0;
 }
 
 int config_read_examination(struct parse *parse, int argc, char *const argv[]) {
-	struct config *config = parse->config;
+	static const char usage[] = "lockd check [--json] DIR, or lockd check [--json] --config FILE";
+	const char *directory = NULL;
+	struct flag file = {0};
 
-	*config->data = '\0';
 	for (int i = 2; i < argc; i++) {
 		if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0)
 			return CONFIG_HELP;
-		if (strcmp(argv[i], "--json") == 0)
-			config->examination_json = true;
-		else if (*argv[i] == '-')
-			return config_fail(parse, "check: unknown flag %s; expected check [--json] DIR", argv[i]);
-		else if (*config->data)
-			return config_fail(parse, "check: expected one directory, but got both %s and %s", config->data,
+		if (strcmp(argv[i], "--json") == 0) {
+			parse->config->examination_json = true;
+		} else if (strcmp(argv[i], "--config") == 0 ||
+			   strncmp(argv[i], "--config=", strlen("--config=")) == 0) {
+			if (next_flag(parse, argc, argv, &i, &file) < 0)
+				return -1;
+		} else if (*argv[i] == '-') {
+			return config_fail(parse, "check: unknown flag %s; usage: %s", argv[i], usage);
+		} else if (directory) {
+			return config_fail(parse, "check: expected one directory, but got both %s and %s", directory,
 					   argv[i]);
-		else if (!*argv[i] || strlen(argv[i]) >= CONFIG_TEXT_BYTES_MAX)
-			return config_fail(parse, "check: the directory name must be 1 to %d bytes long",
-					   CONFIG_TEXT_BYTES_MAX - 1);
-		else
-			snprintf(config->data, sizeof config->data, "%s", argv[i]);
+		} else {
+			directory = argv[i];
+		}
 	}
-	return *config->data
-		       ? CONFIG_EXAMINE
-		       : config_fail(parse, "check: no data directory was given; usage: lockd check [--json] DIR");
+	if (!directory && !file.value)
+		return config_fail(parse, "check: no data directory was given; usage: %s", usage);
+	if (!directory)
+		return config_read_file(parse, file.value) < 0 || config_read_environment(parse) < 0 ? -1
+												     : CONFIG_EXAMINE;
+	if (!*directory || strlen(directory) >= CONFIG_TEXT_BYTES_MAX)
+		return config_fail(parse, "check: the directory name must be 1 to %d bytes long",
+				   CONFIG_TEXT_BYTES_MAX - 1);
+	snprintf(parse->config->data, sizeof parse->config->data, "%s", directory);
+	parse->config->data_is_default = false;
+	return CONFIG_EXAMINE;
 }

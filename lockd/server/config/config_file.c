@@ -53,7 +53,7 @@ int config_read_file(struct parse *parse, const char *file) {
 	int r;
 
 	parse->source = SOURCE_FILE;
-	parse->file = file;
+	parse->file = parse->config->file = file;
 	text = read_text(parse, &n);
 	if (!text)
 		return -1;

@@ -35,6 +35,7 @@ struct parse {
 	char advice[256];          /* message of config_find_folder_fault() */
 	enum config_source source; /* the source that is being read */
 	bool recovers;             /* the command is recover or restore */
+	bool resets;               /* the command is reset */
 	bool restores;             /* the command is restore, which takes a FILE */
 	bool node_from_ordinal;    /* node = ordinal */
 	struct origin *origins;    /* one per key */
@@ -64,8 +65,8 @@ int config_read_environment(struct parse *parse);
 const char *config_variable_name(const char *name, char out[CONFIG_VARIABLE_BYTES_MAX]);
 /* *ret_outcome receives the result for config_parse(). */
 int config_read_arguments(struct parse *parse, int argc, char *const argv[], int *ret_outcome);
-/* Parses the arguments of `lockd check DIR`. It reads no configuration, because DIR can be any node's data directory,
- * in any location. */
+/* Parses the arguments of `lockd check`. With DIR, it reads no configuration, because DIR can be any node's data
+ * directory, in any location. */
 int config_read_examination(struct parse *parse, int argc, char *const argv[]);
 
 #endif

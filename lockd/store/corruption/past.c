@@ -148,44 +148,6 @@ static bool is_moved(const char *name) {
 	return strcmp(name, "superblock") == 0 || strcmp(name, "found-damaged") == 0;
 }
 
-/* One pass over the names. A name that is moved while they are read may hide another one: hence more passes. */
-static int past_move_some(const struct folder *folder, int into, bool *ret_any, struct store_error *error) {
-	int fd = openat(folder->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC), r = 0;
-	DIR *names = fd < 0 ? NULL : fdopendir(fd);
-	struct dirent *entry;
-
-	*ret_any = false;
-	if (!names) {
-		r = failure_errno(error, "list the data directory", folder->path);
-		if (fd >= 0)
-			close(fd);
-		return r;
-	}
-	while (r == 0 && (errno = 0, entry = readdir(names))) {
-		if (!is_moved(entry->d_name))
-			continue;
-		*ret_any = true;
-		if (renameat(folder->fd, entry->d_name, into, entry->d_name) < 0)
-			r = failure_errno(error, "set aside a file of", folder->path);
-	}
-	if (r == 0 && errno != 0)
-		r = failure_errno(error, "list the data directory", folder->path);
-	closedir(names);
-	return r;
-}
-
-static int past_move_all(const struct folder *folder, int into, struct store_error *error) {
-	bool any = true;
-	int r = 0;
-
-	while (r == 0 && any)
-		r = past_move_some(folder, into, &any, error);
-	/* The names are durable there before they are gone here. */
-	if (r == 0 && fsync(into) < 0)
-		r = failure_errno(error, "sync a directory in", folder->path);
-	return r == 0 ? folder_sync(folder, error) : r;
-}
-
 static void past_name_folder(uint32_t number, char out[32]) {
 	(void)snprintf(out, 32, "damaged-%u", number);
 }
@@ -203,7 +165,7 @@ static int past_finish(const struct folder *folder, const struct store_past *pas
 	into = openat(folder->fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
 	if (into < 0)
 		return failure_errno(error, "open the directory for the corrupt files in", folder->path);
-	r = past_move_all(folder, into, error);
+	r = folder_move_files(folder, into, is_moved, error);
 	close(into);
 	return r == 0 ? past_write(folder, past, false, error) : r;
 }
@@ -261,8 +223,8 @@ static int past_identify(const struct folder *folder, const struct store_past *b
 	if (past->n == 0 || (!is_set(&past->incarnation) && !(sure && slots == 2)))
 		return failure(
 			error, -ENODATA,
-			"cannot repair %s automatically, because its UUID or cluster ID is unreadable: move the "
-			"directory away, run `lockctl cluster remove`, start the node and run `lockctl cluster add`",
+			"cannot repair %s automatically, because its UUID or cluster ID is unreadable: run "
+			"`lockd reset` and `lockctl cluster remove`, start the node and run `lockctl cluster add`",
 			folder->path);
 	return 0;
 }
@@ -307,8 +269,9 @@ static int past_check_kept(const struct folder *folder, struct store_error *erro
 		return r;
 	return failure(error, -EDQUOT,
 		       "no repair was started, because %s already contains the corrupt files of %d earlier repairs. "
-		       "The disk may be failing: replace the disk, or delete %s/damaged-* to allow another repair",
-		       folder->path, n, folder->path);
+		       "The disk may be failing: replace the disk or run `lockd reset`, then remove the node from the "
+		       "cluster and add it again",
+		       folder->path, n);
 }
 
 static int past_is_all(const struct folder *folder, bool *ret, struct store_error *error) {

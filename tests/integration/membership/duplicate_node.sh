@@ -18,8 +18,8 @@ copy_start() { # starts the copy in the background; copy_is_told waits for its e
 	copy=$!
 }
 copy_has_called() { grep -q 'peer reached: peer=[13]' "$folder/copy.log"; }
-is_a_copy="node 2 already runs at 127.0.0.1:${peer_port[2]}; this data directory is a copy of that node's; delete $folder/copy on this machine"
-is_old="node 2's data directory was rolled back: .*; delete $folder/copy. If node 2 now runs on another machine"
+is_a_copy="node 2 already runs at 127.0.0.1:${peer_port[2]}; this data directory is a copy of that node's; run 'lockd reset' for $folder/copy on this machine"
+is_old="node 2's data directory was rolled back: .*; run 'lockd reset' for $folder/copy. If node 2 now runs on another machine"
 # copy_is_told PATTERN: the copy must exit with status 70 and a reason that matches.
 copy_is_told() {
 	local status=0

@@ -39,7 +39,7 @@ cp -a "$folder/copy" "$data"
 
 is_told() {
 	expect_exit 70 node3
-	expect_text "$folder/err" "stopping at once: reason=\"node 3's data directory was rolled back: .*; delete $data. If node 3 now runs on another machine, .*lockctl cluster remove 3', then add the node again\""
+	expect_text "$folder/err" "stopping at once: reason=\"node 3's data directory was rolled back: .*; run 'lockd reset' for $data. If node 3 now runs on another machine, .*lockctl cluster remove 3', then add the node again\""
 	[ -e "$data/old-copy" ] || fail "the folder is not marked: $(ls "$data")"
 }
 is_told

@@ -95,7 +95,7 @@ static void test_hello__refuses_a_removed_node_in_the_words_of_who_knows(void **
 	theirs.node = 4;
 	view.standing = HELLO_LEADS;
 	assert_refused(true, LOCKD_WRONG_CLUSTER,
-		       "node 4 is not a member of the cluster any more: stop it; its data directory can be deleted");
+		       "node 4 is not a member of the cluster any more: stop it, and run lockd reset on it");
 	view.standing = HELLO_FOLLOWS;
 	assert_refused(true, LOCKD_WRONG_CLUSTER, "node 4 is not a member, as far as this node knows");
 }

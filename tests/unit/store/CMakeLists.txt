@@ -14,3 +14,5 @@ target_link_options(test-store-store_scarce PRIVATE -Wl,--wrap=faccessat)
 # The test intercepts the calls that change directory entries, to simulate a process that dies between them.
 unit_test(store-past corruption/test_past.c LIBS test-store-scene)
 target_link_options(test-store-past PRIVATE -Wl,--wrap=renameat,--wrap=mkdirat,--wrap=fsync)
+unit_test(store-reset test_reset.c LIBS test-store-scene)
+target_link_options(test-store-reset PRIVATE -Wl,--wrap=renameat,--wrap=mkdirat,--wrap=fsync)

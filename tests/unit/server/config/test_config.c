@@ -380,6 +380,22 @@ static void test_config__takes_the_word_check_with_a_folder(void **state) {
 	assert_true(config.examination_json);
 }
 
+static void test_config__gives_offline_commands_the_file_without_its_credentials(void **state) {
+	(void)state;
+	write_text("tls = require\n");
+	assert_int_equal(PARSE("--config", FILE_NAME), -1);
+	assert_int_equal(PARSE("recover", "--config", FILE_NAME), CONFIG_RECOVER);
+	assert_int_equal(PARSE("reset", "--config", FILE_NAME, "--epoch", "1"), -1);
+	assert_int_equal(PARSE("reset", "--config", FILE_NAME, "--yes"), CONFIG_RESET);
+	assert_true(config.recovery_confirmed);
+	assert_true(config.data_is_default);
+	assert_string_equal(config.file, FILE_NAME);
+	write_text("data = /a/b\n");
+	assert_int_equal(PARSE("check", "--config", FILE_NAME), CONFIG_EXAMINE);
+	assert_string_equal(config.data, "/a/b");
+	assert_false(config.data_is_default);
+}
+
 static void test_config__reads_a_file_and_lets_flags_override_it(void **state) {
 	(void)state;
 	write_text("# three nodes\nnode = 2\n  peer = 1 10.0.0.1:7601 10.0.0.1:7600\n"
@@ -478,6 +494,7 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_config__lets_the_profile_choose_what_is_not_given, clean, clean),
 		cmocka_unit_test_setup_teardown(test_config__takes_the_word_recover_first, clean, clean),
 		cmocka_unit_test_setup_teardown(test_config__takes_the_word_check_with_a_folder, clean, clean),
+		cmocka_unit_test_setup_teardown(test_config__gives_offline_commands_the_file_without_its_credentials, clean, clean),
 		cmocka_unit_test_setup_teardown(test_config__accepts_the_edge_of_each_relation, clean, clean),
 		cmocka_unit_test_setup_teardown(test_config__rejects_what_is_no_pair, clean, clean),
 		cmocka_unit_test_setup_teardown(test_config__rejects_a_flag_given_twice, clean, clean),

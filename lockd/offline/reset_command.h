@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The command `lockd reset`. lockd/store/reset.h describes how the files move. */
+#ifndef LOCKD_OFFLINE_RESET_COMMAND_H
+#define LOCKD_OFFLINE_RESET_COMMAND_H
+
+#include <stdbool.h>
+
+/* Prints the plan or the result, and returns the exit status. Unless `confirmed`, this is a dry run. */
+int reset_command_run(const char *data, bool confirmed);
+
+#endif
