@@ -152,6 +152,9 @@ An acquire responds within 10 seconds or a quarter of the TTL, whichever is shor
 means that it is still queued. Repeat the request with the returned *hold* key to keep its position. A client that
 chooses the key itself can also retry safely after a lost response.
 
+An acquire that is not repeated leaves the queue after one TTL. If it is granted before that, the session holds the lock
+like any other, and _/v1/renew_ lists it. To give up an acquire, release its *hold* key.
+
 A session works only through the instance that opened it, so a load balancer needs sticky routing. Any other instance
 responds with status 404 and _NOT_FOUND_, which says nothing about the session. If the instance stops, the session
 expires after its TTL and the client must open a new one.

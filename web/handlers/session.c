@@ -38,7 +38,8 @@ struct hold {
 	enum lockd_status status; /* valid in HOLD_REFUSED */
 	struct lockd_hold *held;  /* valid in HOLD_HELD */
 	uint64_t sequence;
-	bool listed, reported;
+	bool listed;
+	bool withdrawn;   /* the wait was cancelled because the client had stopped polling */
 	bool downgrading; /* http_session_share() uses `held` without the mutex */
 	LIST_HEAD(, hold_poll) polls;
 	int64_t polled_ms;
@@ -126,6 +127,8 @@ static void on_done(void *user, enum lockd_status status, struct lockd_hold *hel
 	hold->held = held;
 	if (status == LOCKD_OK && !hold->listed)
 		(void)lockd_hold_release_async(held, 0);
+	if (hold->withdrawn && hold->listed && hold->state == HOLD_REFUSED && LIST_EMPTY(&hold->polls))
+		hold_unlist(hold);
 	hold_wake(hold);
 	hold_free_if_unused(hold);
 	(void)pthread_mutex_unlock(&sessions->mutex);
@@ -235,12 +238,10 @@ enum lockd_status http_session_end_poll(struct hold_poll *poll) {
 		status = LOCKD_SESSION_EXPIRED;
 	else if (!hold->listed)
 		status = LOCKD_CANCELLED;
-	else if (hold->state == HOLD_WAITS)
-		status = LOCKD_QUEUED;
+	else if (hold->state == HOLD_WAITS || (hold->state == HOLD_REFUSED && hold->withdrawn))
+		status = LOCKD_QUEUED; /* after a withdrawal, the client's next request joins the queue again */
 	else
 		status = hold->state == HOLD_HELD ? LOCKD_OK : hold->status;
-	if (status == LOCKD_OK && !poll->request->abandoned)
-		hold->reported = true;
 	if (hold->listed && hold->state == HOLD_REFUSED && LIST_EMPTY(&hold->polls))
 		hold_unlist(hold);
 	hold_free_if_unused(hold);
@@ -295,7 +296,7 @@ enum lockd_status http_session_share(struct http_session *session, const char *k
 	} else {
 		const bool was_shared = hold->shared;
 
-		hold->downgrading = hold->reported = hold->shared = true;
+		hold->downgrading = hold->shared = true;
 		(void)pthread_mutex_unlock(&sessions->mutex);
 		status = lockd_hold_share(hold->held, timeout_ms);
 		(void)pthread_mutex_lock(&sessions->mutex);
@@ -471,14 +472,22 @@ enum lockd_status http_session_close(struct http_session *session, int timeout_m
 
 /* ---- Expiry ------------------------------------------------------------------------------------------------------ */
 
-/* Drops acquires whose result the client has not polled for one TTL. */
-static void drop_abandoned(struct http_session *session, int64_t now_ms) {
+/* Ends the acquires that the client has not polled for one TTL, unless they are granted. The client can learn of a grant
+ * from a renewal, or from any read or event stream of any instance, so a grant that overtakes the cancellation is kept
+ * as well. */
+static void end_abandoned(struct http_session *session, int64_t now_ms) {
 	struct hold *hold = TAILQ_FIRST(&session->holds), *next;
 
 	for (; hold; hold = next) {
 		next = TAILQ_NEXT(hold, next);
-		if (!hold->reported && LIST_EMPTY(&hold->polls) && now_ms - hold->polled_ms > session->ttl_ms)
+		if (!LIST_EMPTY(&hold->polls) || now_ms - hold->polled_ms <= session->ttl_ms)
+			continue;
+		if (hold->state == HOLD_REFUSED) {
 			hold_drop(hold);
+		} else if (hold->state == HOLD_WAITS && !hold->withdrawn) {
+			hold->withdrawn = true;
+			(void)lockd_cancel(session->handle, hold->sequence);
+		}
 	}
 }
 
@@ -539,7 +548,7 @@ static void *run(void *user) {
 			if (session->pins == 0 && now_ms - session->last_request_ms > session->ttl_ms)
 				expire(session, now_ms);
 			else
-				drop_abandoned(session, now_ms);
+				end_abandoned(session, now_ms);
 		}
 		close_expired(sessions, now_ms);
 		while (!sessions->stopping && clock_wait(&sessions->changed, &sessions->mutex, now_ms + TICK_MS))

@@ -13,7 +13,8 @@
  * Each hold has a key within its session, which the client may choose. An acquire with an existing key joins the
  * earlier request, so retries are idempotent. An acquire returns QUEUED after WEB_ACQUIRE_MS_MAX or a quarter of the
  * TTL, whichever is shorter. The client then repeats it and keeps its queue position. Only requests keep a session
- * alive; the state of the connection is irrelevant. */
+ * alive; the state of the connection is irrelevant. A granted hold lasts until it is released or the session ends,
+ * whether or not an acquire has returned it. */
 #ifndef WEB_HANDLERS_SESSION_H
 #define WEB_HANDLERS_SESSION_H
 
