@@ -54,6 +54,8 @@ static void handle_signals(struct web *web, struct server *server, const sigset_
 			reload(web, server);
 		server_poll_files(server);
 		users_poll_certificates(web->users);
+		if (users_follow_cluster(web->users))
+			node_poller_restart(web->poller, users_anonymous(web->users)->client);
 		server_sweep(server);
 		users_sweep(web->users);
 	} while (number != SIGTERM && number != SIGINT);

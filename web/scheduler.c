@@ -112,6 +112,7 @@ static bool start(struct scheduler *scheduler, struct task *task) {
 		return true;
 	connections_set_busy(web->connections, request->connection, true);
 	if (class == ROUTE_LONG_POLL || class == ROUTE_PRIORITY) {
+		request->suspension.interrupt = &request->user->replaced;
 		request->route->answer(request);
 		return !request->resume ||
 		       !suspension_begin(web->suspensions, &request->suspension, request->connection,

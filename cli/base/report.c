@@ -70,9 +70,19 @@ static bool is_quorum_loss(const char *reason) {
 	return strncmp(reason, "no quorum", strlen("no quorum")) == 0;
 }
 
+bool is_shut_out(struct lockd_client *client) {
+	return lockd_is_rejected(client) || lockd_is_replaced(client);
+}
+
 int report_status(struct lockd_client *client, const char *what, enum lockd_status status) {
 	char reason[512] = "";
 
+	if (client && concerns_connection(status) && lockd_is_replaced(client)) {
+		report("%s: the endpoints lead to another cluster, as after a restore or forced recovery; run the "
+		       "command again",
+		       what);
+		return exit_status_of(status);
+	}
 	if (client && concerns_connection(status))
 		lockd_last_error(client, reason, sizeof reason);
 	/* The cluster's own sentence, with whom it takes us for. */

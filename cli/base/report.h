@@ -5,6 +5,7 @@
 #define CLI_REPORT_H
 
 #include <lockd/lockd.h>
+#include <stdbool.h>
 
 enum exit_status {
 	EXIT_NOTHING = 1,       /* show, leader, resign: nobody holds it */
@@ -21,7 +22,7 @@ enum exit_status {
 	EXIT_SIGNALLED = 128, /* plus the number of the signal */
 };
 
-/* Interval at which a subcommand that waits indefinitely polls lockd_is_rejected(). */
+/* Interval at which a subcommand that waits indefinitely polls lockd_is_rejected() and lockd_is_replaced(). */
 enum { REJECTION_CHECK_MS = 500 };
 
 void report(const char *format, ...) __attribute__((format(printf, 1, 2)));
@@ -30,7 +31,12 @@ void report(const char *format, ...) __attribute__((format(printf, 1, 2)));
  * exit status for it. `client` may be NULL. */
 int report_status(struct lockd_client *client, const char *what, enum lockd_status status);
 
-/* The same for a change of the cluster, in the leader's own words where it refused. `see`: the verb that shows how things are. */
+/* Returns whether waiting for the cluster is useless, because the nodes reject the client's certificate or the cluster
+ * was replaced. report_status() with LOCKD_UNREACHABLE gives the cause. */
+bool is_shut_out(struct lockd_client *client);
+
+/* Like report_status(), for a change of the cluster, in the leader's own words where it refused. `see`: the verb
+ * that shows how things are. */
 int report_refusal(struct lockd_client *client, const char *what, const char *see, enum lockd_status status);
 
 /* Reports a lack of memory, descriptors, threads or processes, with the likely remedy for the errno value `error`.

@@ -81,7 +81,7 @@ int line_queue_print(struct line_queue *lines, struct lockd_client *client, stru
 			       verb, lines->cursor);
 			return EXIT_OTHER;
 		}
-		if (lockd_is_rejected(client))
+		if (is_shut_out(client))
 			return report_status(client, verb, LOCKD_UNREACHABLE);
 		signals_wait(signals, lines->wake_fd, REJECTION_CHECK_MS);
 	}

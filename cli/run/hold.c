@@ -26,6 +26,8 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+enum { QUEUE_AGAIN = -1 };
+
 struct hold {
 	const struct arguments *arguments;
 	const char *name, *value;
@@ -198,9 +200,12 @@ static int open_session(struct hold *hold) {
 	do {
 		check_ms += REJECTION_CHECK_MS;
 		r = await_answer(hold, NULL, check_ms, &status);
-	} while (r == ETIMEDOUT && !lockd_is_rejected(hold->client));
+	} while (r == ETIMEDOUT && !is_shut_out(hold->client));
 	if (r) {
-		exit_status = r == EINTR ? EXIT_SIGNALLED + hold->signal : fail(hold, LOCKD_UNREACHABLE);
+		if (r == EINTR)
+			exit_status = EXIT_SIGNALLED + hold->signal;
+		else
+			exit_status = lockd_is_replaced(hold->client) ? QUEUE_AGAIN : fail(hold, LOCKD_UNREACHABLE);
 		lockd_close(hold->client); /* makes the call return */
 		hold->client = NULL;
 	}
@@ -330,8 +335,6 @@ static int give_up(struct hold *hold) {
 		status = LOCKD_UNREACHABLE;
 	return status ? fail(hold, status) : refuse(hold, LOCKD_WAIT_EXPIRED);
 }
-
-enum { QUEUE_AGAIN = -1 };
 
 /* A member that is older does not know such requests; for a plain lock there is the older one. */
 static bool may_be_plain(const struct hold *hold) {
@@ -577,16 +580,16 @@ static int run_with_signals(struct hold *hold) {
 	hold->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (hold->wake_fd < 0)
 		return report_resource_error("create a file descriptor to wait for the lock", errno);
-	r = connection_open(hold->arguments, &hold->client);
-	if (r == 0) {
-		do {
+	do {
+		/* open_session() closes the client of a cluster that was replaced. */
+		r = hold->client ? 0 : connection_open(hold->arguments, &hold->client);
+		if (r == 0)
 			r = open_session(hold);
-			if (r == 0)
-				r = run_in_session(hold);
-		} while (r == QUEUE_AGAIN);
-		/* Behind this no callback runs, and the descriptor may go. */
-		lockd_close(hold->client);
-	}
+		if (r == 0)
+			r = run_in_session(hold);
+	} while (r == QUEUE_AGAIN);
+	/* Behind this no callback runs, and the descriptor may go. */
+	lockd_close(hold->client);
 	(void)close(hold->wake_fd);
 	return r;
 }

@@ -111,7 +111,7 @@ static void take_answers(struct top *top) {
 		model_take_lock(&top->model, answer);
 }
 
-/* Returns when the user quits (OK) or the nodes reject the client's certificate (UNREACHABLE). */
+/* Returns when the user quits (OK) or is_shut_out() holds (UNREACHABLE). */
 static enum lockd_status watch(struct top *top, struct lockd_client *client) {
 	int key = ERR;
 
@@ -119,7 +119,7 @@ static enum lockd_status watch(struct top *top, struct lockd_client *client) {
 	do {
 		/* New replies are taken only when no key is pending. */
 		if (key == ERR) {
-			if (lockd_is_rejected(client))
+			if (is_shut_out(client))
 				return LOCKD_UNREACHABLE;
 			take_answers(top);
 			screen_draw(&top->model);

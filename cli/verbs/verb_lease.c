@@ -84,7 +84,9 @@ static enum lockd_status run_attempt(struct attempt *attempt, const struct lockd
 	attempt->started_ms = clock_ms();
 	status = lockd_lease_acquire_async(attempt->client, request, timeout_ms, on_done, attempt, &call);
 	while (status == LOCKD_OK && !attempt->answered) {
-		(void)poll(fds, attempt->signal ? 1 : 2, -1);
+		(void)poll(fds, attempt->signal ? 1 : 2, REJECTION_CHECK_MS);
+		if (is_shut_out(attempt->client))
+			(void)lockd_lease_cancel(attempt->client, call);
 		if (!attempt->signal && (attempt->signal = signals_next_end(&attempt->signals)))
 			(void)lockd_lease_cancel(attempt->client, call);
 		status = lockd_dispatch(attempt->client);

@@ -184,7 +184,7 @@ static int follow(struct observer *observer, struct lockd_client *client) {
 			       observer->revision);
 			return EXIT_OTHER;
 		}
-		if (lockd_is_rejected(client))
+		if (is_shut_out(client))
 			return report_status(client, "observe", LOCKD_UNREACHABLE);
 		signals_wait(&observer->signals, observer->wake_fd, REJECTION_CHECK_MS);
 	}

@@ -360,6 +360,16 @@ int lockd_is_rejected(struct lockd_client *client) {
 	return rejected;
 }
 
+int lockd_is_replaced(struct lockd_client *client) {
+	bool replaced;
+
+	if (!client || lockd__client_enter(client) != LOCKD_OK)
+		return 0;
+	replaced = lockd__endpoint_is_cluster_replaced(client);
+	lockd__client_leave(client);
+	return replaced;
+}
+
 /* Only the first group without a quorum is reported, because the others usually lack the same nodes. */
 static const struct lockd__group *find_quorum_loss(const struct lockd_client *client, char *text, size_t n) {
 	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)

@@ -825,6 +825,10 @@ The option *--wait* changes this: *lockctl* keeps retrying until the given time 
 An explicit *--timeout*, whatever its value, turns these retries off. A rejected certificate always ends the wait with
 status 69.
 
+A restore or forced recovery counts as such an outage, after which *--wait* continues in the new cluster and systemd
+restarts the companion unit of a singleton. *top*, *watch*, *observe* and a waiting *lease acquire* report the new
+cluster and exit with status 69.
+
 ## Lease expiry
 
 *lockctl* renews the lease in the background, independently of the command. A Raft leader election does not interrupt

@@ -239,7 +239,8 @@ _restoring_ and cannot be opened.
 
 - Changes made after the backup are lost.
 - All sessions have ended and all locks are free. They are granted after the *WAITING PERIOD*.
-- The cluster has a new cluster ID. Clients of the old cluster receive WRONG_CLUSTER.
+- The cluster has a new cluster ID. The nodes reject clients of the old cluster, so restart your programs unless they
+  handle this; see *lockd_open*(3). *lockd-web* needs no restart.
 - The access rules are those of the backup. The command prints the administrators, who alone can add nodes.
 - The cluster has the same Raft groups as the backup, regardless of the *groups* key. Every group is replicated on all
   voters. A version of *lockd* without multi-group support rejects a backup that has several groups.

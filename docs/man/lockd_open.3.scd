@@ -2,7 +2,7 @@ lockd_open(3)
 
 # NAME
 
-lockd_open, lockd_open_with, lockd_close, lockd_last_error, lockd_is_rejected - open and close a client
+lockd_open, lockd_open_with, lockd_close, lockd_last_error, lockd_is_rejected, lockd_is_replaced - open and close a client
 
 # SYNOPSIS
 
@@ -31,6 +31,7 @@ enum lockd_status lockd_open_with(const struct lockd_access *access, struct lock
 void lockd_close(struct lockd_client *client);
 void lockd_last_error(struct lockd_client *client, char *text, size_t n);
 int lockd_is_rejected(struct lockd_client *client);
+int lockd_is_replaced(struct lockd_client *client);
 ```
 
 # DESCRIPTION
@@ -57,6 +58,15 @@ delivered. The waiter can then still be granted the lock, and keeps it until the
 
 *lockd_last_error*() copies a description of the most recent connection failure or rejected request into _text_. The
 result is truncated to _n_ bytes and always NUL-terminated. It is empty if there has been no error.
+
+# RESTORE AND FORCED RECOVERY
+
+A client stays with the first cluster in which it finds a leader. After *lockd restore* or *lockd recover*, its sessions
+expire, its calls fail with *UNREACHABLE* or *DEADLINE*, and its watches and observations get no events. A long-running
+program should poll *lockd_is_replaced*(), and open a new client when it returns 1.
+
+That function returns 1 if, for 5 s, the client's cluster has had no leader while a node at one of the _endpoints_
+belongs to another cluster that has one. Otherwise it returns 0. It does not block.
 
 # PROXYING
 

@@ -155,6 +155,7 @@ def _load(kind: type[ctypes.CDLL]) -> ctypes.CDLL:
         "lockd_close": (None, c_void_p),
         "lockd_last_error": (None, c_void_p, c_char_p, c_size_t),
         "lockd_is_rejected": (c_int, c_void_p),
+        "lockd_is_replaced": (c_int, c_void_p),
         "lockd_poll_fd": (c_int, c_void_p, POINTER(c_int)),
         "lockd_dispatch": (c_int, c_void_p),
         "lockd_session_open": (c_int, c_void_p, POINTER(SessionOptions), c_int, POINTER(c_void_p)),

@@ -32,7 +32,7 @@ class Stream(Scope, Generic[Item]):
         """Return the next event, or None if `timeout` seconds pass or the stream is closed.
 
         Raises Denied if the access rules do not allow, or no longer allow, observing the election. Raises Unreachable
-        while the nodes reject the client's certificate.
+        while the nodes reject the client's certificate, and WrongCluster after a restore or forced recovery.
         """
         subscription, left = self._subscription, check_timeout(timeout)
         started = time.monotonic()

@@ -8,6 +8,7 @@
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum {
 	POLL_MS = 250,
@@ -31,11 +32,12 @@ struct leader_history {
 };
 
 struct node_poller {
-	struct lockd_client *client;
 	pthread_t thread;
 
 	pthread_mutex_t mutex; /* protects the members below */
 	pthread_cond_t changed;
+	struct lockd_client *client;
+	struct lockd_client *polling; /* the client that the thread is using, or NULL */
 	bool stopping;
 	json_t *nodes; /* NULL before the first poll */
 	int64_t polled_ms, queried_ms;
@@ -144,9 +146,9 @@ static void note_leader(struct leader_history *history, const struct group_summa
 	history->led_ms = now_ms;
 }
 
-static void poll_nodes(struct node_poller *poller) {
+static void poll_nodes(struct node_poller *poller, struct lockd_client *client) {
 	struct lockd_node_list *list = NULL;
-	enum lockd_status status = lockd_nodes(poller->client, TIMEOUT_MS, &list);
+	enum lockd_status status = lockd_nodes(client, TIMEOUT_MS, &list);
 	struct cluster_summary summary;
 	json_t *document;
 
@@ -154,7 +156,7 @@ static void poll_nodes(struct node_poller *poller) {
 		char error[512];
 		const char *reason;
 
-		lockd_last_error(poller->client, error, sizeof error);
+		lockd_last_error(client, error, sizeof error);
 		reason = *error ? error : lockd_status_text(status);
 		cluster_summarize_failure(reason, &summary);
 		document = failure_document(status, reason);
@@ -168,7 +170,8 @@ static void poll_nodes(struct node_poller *poller) {
 	json_decref(poller->nodes);
 	poller->nodes = document;
 	poller->polled_ms = clock_ms();
-	for (size_t i = 0; i < LOCKD_GROUPS_MAX; i++)
+	poller->polling = NULL;
+	for (size_t i = 0; i < LOCKD_GROUPS_MAX && client == poller->client; i++)
 		note_leader(&poller->groups[i], &summary.groups[i], poller->polled_ms);
 	(void)pthread_cond_broadcast(&poller->changed);
 	(void)pthread_mutex_unlock(&poller->mutex);
@@ -182,10 +185,11 @@ static void *run(void *user) {
 
 	(void)pthread_mutex_lock(&poller->mutex);
 	while (!poller->stopping) {
+		struct lockd_client *client = poller->polling = poller->client;
 		int64_t until_ms;
 
 		(void)pthread_mutex_unlock(&poller->mutex);
-		poll_nodes(poller);
+		poll_nodes(poller, client);
 		(void)pthread_mutex_lock(&poller->mutex);
 		do {
 			bool idle = clock_ms() - poller->queried_ms > IDLE_MS;
@@ -209,6 +213,15 @@ struct node_poller *node_poller_start(struct lockd_client *client) {
 		return poller;
 	free(poller);
 	return NULL;
+}
+
+void node_poller_restart(struct node_poller *poller, struct lockd_client *client) {
+	(void)pthread_mutex_lock(&poller->mutex);
+	poller->client = client;
+	memset(poller->groups, 0, sizeof poller->groups);
+	while (poller->polling && poller->polling != client)
+		(void)pthread_cond_wait(&poller->changed, &poller->mutex);
+	(void)pthread_mutex_unlock(&poller->mutex);
 }
 
 void node_poller_stop(struct node_poller *poller) {
@@ -243,8 +256,11 @@ json_t *node_poller_nodes(struct node_poller *poller) {
 }
 
 static uint32_t group_of(struct node_poller *poller, const char *name) {
-	uint32_t group = lockd_group_of(poller->client, name);
+	uint32_t group;
 
+	(void)pthread_mutex_lock(&poller->mutex);
+	group = lockd_group_of(poller->client, name);
+	(void)pthread_mutex_unlock(&poller->mutex);
 	return group ? group : 1;
 }
 

@@ -11,6 +11,9 @@ struct node_poller;
 
 /* Borrows `client` until node_poller_stop(). Returns NULL if memory or a thread cannot be allocated. */
 struct node_poller *node_poller_start(struct lockd_client *client);
+/* Switches to the client of another cluster and forgets the leader changes. Returns when the previous client is no
+ * longer in use. */
+void node_poller_restart(struct node_poller *poller, struct lockd_client *client);
 void node_poller_stop(struct node_poller *poller);
 
 /* Returns the latest result, waiting for the first poll if necessary. The poller runs four times per second while this

@@ -154,7 +154,8 @@ static size_t take(struct stream *stream, char *buffer, size_t max) {
 
 /* Returns whether the stream ends once the queued events are written. */
 static bool ends(const struct stream *stream) {
-	return stream->overrun || stream->refused || stream->web->stopping || stream->web->reloads != stream->reloads;
+	return stream->overrun || stream->refused || stream->web->stopping || stream->web->reloads != stream->reloads ||
+	       stream->request->user->replaced;
 }
 
 static ssize_t write_text(struct stream *stream, char *buffer, size_t max, const char *text) {

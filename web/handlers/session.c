@@ -234,7 +234,7 @@ enum lockd_status http_session_end_poll(struct hold_poll *poll) {
 	(void)pthread_mutex_lock(&session->sessions->mutex);
 	LIST_REMOVE(poll, next);
 	hold->polled_ms = clock_ms();
-	if (session->closing)
+	if (session->closing || session->user->replaced)
 		status = LOCKD_SESSION_EXPIRED;
 	else if (!hold->listed)
 		status = LOCKD_CANCELLED;

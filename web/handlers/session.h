@@ -42,7 +42,7 @@ bool http_sessions_issued(const struct http_sessions *sessions, const char *key)
 enum lockd_status http_session_add(struct http_sessions *sessions, struct user *user, struct lockd_session *handle,
 				   uint32_t ttl_ms, struct http_session **ret);
 /* Finds a session and pins it, so that it is not freed during the request. Returns NULL if the key is unknown, the
- * lease has expired, or the session belongs to another user. */
+ * lease has expired, or the session belongs to another user or to a cluster that was replaced. */
 struct http_session *http_session_find(struct http_sessions *sessions, const struct user *user, const char *key);
 /* Drops the pin and restarts the session's TTL. */
 void http_session_unpin(struct http_session *session);

@@ -19,7 +19,7 @@ struct request *request_new(struct web *web, struct MHD_Connection *connection) 
 		return NULL;
 	request->web = web;
 	request->connection = connection;
-	request->user = user_ref(users_anonymous(web->users));
+	request->user = users_ref_anonymous(web->users);
 	return request_ref(request);
 }
 

@@ -47,6 +47,11 @@ static int64_t due_ms(const struct suspensions *suspensions, const struct suspen
 										   : suspension->until_ms;
 }
 
+static bool is_interrupted(const struct suspensions *suspensions, const struct suspension *suspension) {
+	return suspension->interruptible &&
+	       (suspensions->interrupted || (suspension->interrupt && *suspension->interrupt));
+}
+
 static void resume_due(struct suspensions *suspensions) {
 	const int64_t now_ms = clock_ms();
 	int64_t first_ms = now_ms + SCAN_MS_MAX;
@@ -57,7 +62,7 @@ static void resume_due(struct suspensions *suspensions) {
 		suspensions->watch_ms = now_ms + WATCH_MS;
 	for (struct suspension *each = TAILQ_FIRST(&suspensions->list); each; each = next) {
 		next = TAILQ_NEXT(each, next);
-		if (each->until_ms <= now_ms || (each->interruptible && suspensions->interrupted) ||
+		if (each->until_ms <= now_ms || is_interrupted(suspensions, each) ||
 		    (checks && suspension_is_disconnected(each)))
 			resume(suspensions, each);
 		else if (due_ms(suspensions, each) < first_ms)

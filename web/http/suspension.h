@@ -6,6 +6,7 @@
 
 #include <bsd/sys/queue.h>
 #include <microhttpd.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -17,6 +18,8 @@ struct suspension {
 	struct MHD_Connection *connection; /* NULL unless suspended */
 	int64_t until_ms;
 	bool interruptible;
+	/* Unless NULL, a flag that interrupts just this suspension at the next scan. Constant while suspended. */
+	const atomic_bool *interrupt;
 	bool woken;   /* suspension_wake() was called while the connection was not suspended */
 	bool watched; /* the suspension ends when the client closes `fd`; both are constant while suspended */
 	int fd;

@@ -44,7 +44,7 @@ struct users {
 	char *endpoints;            /* NULL: the library's default */
 	char *tcp_endpoints;        /* `endpoints` without Unix sockets; can be empty */
 	struct record *anonymous;   /* not in either list */
-	pthread_mutex_t mutex;      /* protects the lists, the credentials and `trust` */
+	pthread_mutex_t mutex;      /* protects the lists, `anonymous`, the credentials and `trust` */
 	struct client_trust *trust; /* NULL without --https-ca */
 	struct record_list active, removed;
 };
@@ -338,6 +338,56 @@ void users_poll_certificates(struct users *users) {
 	}
 }
 
+/* Returns a record for the same user with a new client handle and no credentials, or NULL after printing an error. */
+static struct record *record_reopen(const struct users *users, const struct record *old) {
+	struct record *record = calloc(1, sizeof *record);
+
+	if (!record || !user_file_entry_copy(&old->entry, &record->entry)) {
+		report("cannot create a cluster client: out of memory");
+		free(record);
+		return NULL;
+	}
+	record->user.name = record->entry.name;
+	if (open_handle(users, record) == 0)
+		return record;
+	record_free(record);
+	return NULL;
+}
+
+/* Each user switches separately, because a user who was added recently may already hold locks in the new cluster. */
+static bool follow_cluster(struct users *users, struct record *old) {
+	struct record *record = lockd_is_replaced(old->user.client) ? record_reopen(users, old) : NULL;
+
+	if (!record)
+		return false;
+	lock_viewer_invalidate(record->user.viewer);
+	(void)pthread_mutex_lock(&users->mutex);
+	record->credentials = old->credentials;
+	old->credentials = (struct credentials){0};
+	if (old == users->anonymous) {
+		users->anonymous = record;
+	} else {
+		TAILQ_INSERT_BEFORE(old, record, next);
+		TAILQ_REMOVE(&users->active, old, next);
+	}
+	TAILQ_INSERT_TAIL(&users->removed, old, next);
+	old->user.replaced = true;
+	(void)pthread_mutex_unlock(&users->mutex);
+	web_log(LOG_LEVEL_WARNING,
+		"the endpoints lead to another cluster, as after a restore or forced recovery; user %s now uses that "
+		"cluster and has lost all sessions",
+		record->user.name ? record->user.name : "(anonymous)");
+	return true;
+}
+
+bool users_follow_cluster(struct users *users) {
+	for (struct record *record = TAILQ_FIRST(&users->active), *following; record; record = following) {
+		following = TAILQ_NEXT(record, next);
+		(void)follow_cluster(users, record);
+	}
+	return follow_cluster(users, users->anonymous);
+}
+
 void users_sweep(struct users *users) {
 	struct record_list referenced = TAILQ_HEAD_INITIALIZER(referenced);
 	struct record *record;
@@ -370,6 +420,15 @@ void users_close(struct users *users) {
 
 struct user *users_anonymous(struct users *users) {
 	return &users->anonymous->user;
+}
+
+struct user *users_ref_anonymous(struct users *users) {
+	struct user *user;
+
+	(void)pthread_mutex_lock(&users->mutex);
+	user = user_ref(&users->anonymous->user);
+	(void)pthread_mutex_unlock(&users->mutex);
+	return user;
 }
 
 bool users_configured(struct users *users) {

@@ -20,6 +20,7 @@ struct user {
 	struct lockd_client *client;
 	struct lock_viewer *viewer; /* the locks visible to this user */
 	atomic_uint refs;           /* held by requests, streams and sessions */
+	atomic_bool replaced;       /* the cluster of `client` was replaced, and new requests get another struct user */
 };
 
 /* Opens client handles for the anonymous user and each user in the user file. Returns 0, or an exit status after
@@ -35,10 +36,17 @@ bool users_reload(struct users *users);
 bool users_reload_trust(struct users *users);
 /* Reloads the users' certificates whose files have changed. Call it periodically. */
 void users_poll_certificates(struct users *users);
+/* Gives each user whose cluster was replaced by a restore or forced recovery a new struct user with a new client handle.
+ * The old one is removed, which ends its sessions and streams. Returns whether the anonymous user was among them. Call
+ * it periodically. */
+bool users_follow_cluster(struct users *users);
 /* Frees removed users that have no references. */
 void users_sweep(struct users *users);
 
+/* The result is valid until the next users_sweep(). Other threads than its caller use users_ref_anonymous(). */
 struct user *users_anonymous(struct users *users);
+/* Returns a new reference. */
+struct user *users_ref_anonymous(struct users *users);
 /* Returns whether there is any user besides the anonymous one. */
 bool users_configured(struct users *users);
 

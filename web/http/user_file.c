@@ -109,6 +109,19 @@ int user_file_read(const char *path, bool reloading, struct user_file *ret) {
 	return r;
 }
 
+bool user_file_entry_copy(const struct user_file_entry *entry, struct user_file_entry *ret) {
+	struct user_file_entry copy = {.name = entry->name ? strdup(entry->name) : NULL,
+				       .cert = entry->cert ? strdup(entry->cert) : NULL,
+				       .key = entry->key ? strdup(entry->key) : NULL};
+
+	if ((entry->name && !copy.name) || (entry->cert && !copy.cert) || (entry->key && !copy.key)) {
+		user_file_entry_free(&copy);
+		return false;
+	}
+	*ret = copy;
+	return true;
+}
+
 void user_file_entry_free(struct user_file_entry *entry) {
 	free(entry->name);
 	free(entry->token);

@@ -23,6 +23,8 @@ struct user_file {
  * users whose certificate does not exist. */
 int user_file_read(const char *path, bool reloading, struct user_file *ret);
 void user_file_free(struct user_file *file);
+/* Copies the entry without its token. Returns false if out of memory. */
+bool user_file_entry_copy(const struct user_file_entry *entry, struct user_file_entry *ret);
 void user_file_entry_free(struct user_file_entry *entry);
 
 #endif

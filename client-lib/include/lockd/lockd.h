@@ -89,6 +89,10 @@ LOCKD_PUBLIC void lockd_last_error(struct lockd_client *client, char *text, size
  * observations then get no events. Does not block. The client keeps reconnecting. */
 LOCKD_PUBLIC int lockd_is_rejected(struct lockd_client *client);
 
+/* Returns 1 if a restore or forced recovery has replaced the client's cluster, and otherwise 0. A client never changes
+ * its cluster, so the program must open a new one. Does not block. */
+LOCKD_PUBLIC int lockd_is_replaced(struct lockd_client *client);
+
 /* For programs with an event loop of their own: *ret_fd is readable while callbacks are due, and from here on they run in
  * lockd_dispatch() alone. Poll it, for reading; it is the handle's, and goes with it. To be asked for before sessions,
  * observations and watches are opened, or MISUSE; again at any time. NO_MEMORY: no descriptor is to be had. */

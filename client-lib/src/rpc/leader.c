@@ -83,6 +83,7 @@ void lockd__leader_hint(struct lockd__group *group, uint32_t node) {
 	group->leader.node = node;
 	group->leader.expected = 0;
 	client->settled = client->incarnated;
+	client->foreign_us = 0;
 	group->prompt_max = UINT_MAX;
 	stop_asking(&group->leader);
 	lockd__client_requeue(client, group, NULL);

@@ -34,6 +34,8 @@ enum {
 	LEAVE_US = 100 * 1000,
 	/* Of a node that does not know its cluster yet, and says no ρ: leases are counted with the default. */
 	DRIFT_PPM_UNSAID = 100 * 1000,
+	/* Longer than an election, so that a stale address of another cluster does not make ours look replaced. */
+	REPLACED_US = 5 * 1000 * 1000,
 };
 
 /* ---- Addresses -------------------------------------------------------------------------------------------------- */
@@ -345,6 +347,7 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 		endpoint->backoff_us += endpoint->backoff_us / 16;
 	endpoint->connection = NULL;
 	endpoint->greeted = false;
+	endpoint->foreign = endpoint->foreign && endpoint->through[0];
 	endpoint->tried = true;
 	endpoint->failures++;
 	endpoint->dial_us = now_us + 1 + lockd__client_jitter_us(client, endpoint->backoff_us);
@@ -479,6 +482,33 @@ static bool refuses(struct lockd_client *client, const Client__HelloReply *reply
 		(void)snprintf(reason, LOCKD__ERROR_BYTES_MAX, "%s", lockd_status_text(LOCKD_WRONG_CLUSTER));
 		return true;
 	}
+	return false;
+}
+
+static bool knows_any_leader(const struct lockd_client *client) {
+	for (const struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
+		if (group->leader.node != 0)
+			return true;
+	return false;
+}
+
+/* Only an address that the user gave counts, because a new client would start from those. A node that is left over from
+ * an earlier cluster reports no leader. */
+static void note_foreign_cluster(struct lockd_client *client, struct lockd__endpoint *endpoint,
+				 const Client__HelloReply *reply) {
+	if (endpoint->learned || endpoint->through[0] || reply->status != LOCKD_WRONG_CLUSTER || reply->leader == 0)
+		return;
+	endpoint->foreign = true;
+	if (client->foreign_us == 0 && !knows_any_leader(client))
+		client->foreign_us = lockd__clock_us();
+}
+
+bool lockd__endpoint_is_cluster_replaced(const struct lockd_client *client) {
+	if (client->foreign_us == 0 || lockd__clock_us() - client->foreign_us < REPLACED_US)
+		return false;
+	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
+		if (e->used && e->foreign)
+			return true;
 	return false;
 }
 
@@ -661,8 +691,10 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 	if (refuses(client, reply, reason)) {
 		endpoint->refused = !endpoint->through[0];
 		lockd__connection_fail(endpoint->connection, reason);
+		note_foreign_cluster(client, endpoint, reply);
 		return;
 	}
+	endpoint->foreign = endpoint->foreign && endpoint->through[0];
 	endpoint->passes = reply->passes;
 	if (!endpoint->through[0])
 		endpoint->reached = true;

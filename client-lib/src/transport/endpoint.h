@@ -45,6 +45,7 @@ struct lockd__endpoint {
 	bool passes;                            /* its node passes connections on */
 	bool reached;                           /* its node has answered at this address */
 	bool refused;                           /* so it has in the last attempt, and does not want us */
+	bool foreign;                           /* given by the user, and its node is in another cluster with a leader */
 	bool timed_out;                         /* the last direct attempt timed out, and none has ever succeeded */
 	char address[LOCKD__ADDRESS_BYTES_MAX]; /* "host:port", "[v6]:port", or the path of a Unix socket */
 	char through[LOCKD__ADDRESS_BYTES_MAX]; /* of the other node that is dialled in its place; empty: none */
@@ -92,6 +93,9 @@ bool lockd__endpoint_is_covered(const struct lockd_client *client, const struct 
 
 /* Every endpoint has been dialled, well or in vain: who is not known by now is named by nobody. */
 bool lockd__endpoint_all_tried(const struct lockd_client *client);
+
+/* See lockd_is_replaced(). */
+bool lockd__endpoint_is_cluster_replaced(const struct lockd_client *client);
 
 /* Whom to ask what any member of the group can answer: `rather` if it is connected, else a follower, each in turn, else the
  * leader; NULL: no member is connected. */

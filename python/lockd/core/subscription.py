@@ -10,12 +10,12 @@ from typing import Generic, TypeVar
 
 from lockd.core.callbacks import receivers
 from lockd.core.engine import Engine, Operation, Part
-from lockd.errors import Closed, Forked, Unreachable, error_of
+from lockd.errors import Closed, Forked, Unreachable, WrongCluster, error_of
 from lockd.library import atomic, take
 
 Item = TypeVar("Item")
 
-_CHECK_SECONDS = 0.5  # the C library has no callback for a rejected certificate, so readers poll
+_CHECK_SECONDS = 0.5  # the C library has no callback for a rejected certificate or a replaced cluster, so readers poll
 
 
 def until_next_check(left: float | None) -> float:
@@ -56,6 +56,9 @@ class Subscription(Operation, Part, Generic[Item]):
             raise error_of(refusal[0], self.doing, refusal[1])
         if not self.has_ended() and atomic.lockd_is_rejected(self.engine.handle):
             raise error_of(Unreachable.number, self.doing, self.engine.last_error())
+        if not self.has_ended() and atomic.lockd_is_replaced(self.engine.handle):
+            cause = "the endpoints lead to another cluster, as after a restore or forced recovery; create a new Client"
+            raise WrongCluster(self.doing, text=cause)
         return None
 
     # ---- Jobs ----

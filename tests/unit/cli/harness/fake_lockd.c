@@ -127,6 +127,11 @@ int lockd_is_rejected(struct lockd_client *client) {
 	return 0;
 }
 
+int lockd_is_replaced(struct lockd_client *client) {
+	(void)client;
+	return 0;
+}
+
 void lockd_last_error(struct lockd_client *client, char *text, size_t n) {
 	const char *error = getenv("FAKE_ERROR");
 
