@@ -21,6 +21,7 @@ asyncio: use the module lockd.aio.
 """
 
 from lockd.client import Client, Holder
+from lockd.core.interpreter_exit import register_exit_handlers as _register_exit_handlers
 from lockd.errors import (
     Busy,
     Cancelled,
@@ -113,3 +114,5 @@ __all__ = [
     "Window",
     "WrongCluster",
 ]
+
+_register_exit_handlers()

@@ -5,7 +5,19 @@ import subprocess
 import sys
 import unittest
 
-from fixtures import Cluster
+from fixtures import Cluster, lockctl
+
+# work() cannot wait for a release that must not happen. A slow machine can only make it miss a fault.
+WORK_AT_EXIT = """
+import os, subprocess, time, warnings
+warnings.simplefilter("ignore", DeprecationWarning)
+def work():
+    time.sleep(0.5)
+    lockctl = os.environ["LOCKCTL"]
+    if subprocess.run([lockctl, "lock", name, "--try", "-q", "--", "true"]).returncode == 75:
+        subprocess.run([lockctl, "lease", "acquire", name + "/worked", "--ttl", "1m"], capture_output=True)
+"""
+ACQUIRE_FOR_LIFE = "lockd.Client().session(60).acquire(name)"
 
 
 class Exit(Cluster):
@@ -21,6 +33,73 @@ class Exit(Cluster):
             asyncio.run(main())
         """)
         self.assertIsNone(self.client.holder(self.name))
+
+    def check_held_during(self, before: str, after: str) -> None:
+        """Run the code before and after `import lockd`. It must arrange for work() to run while the program exits."""
+        self.run_program("\n".join([WORK_AT_EXIT, before, "import lockd", ACQUIRE_FOR_LIFE, after]))
+        self.assertIsNone(self.client.holder(self.name))
+        self.assertIsNotNone(self.client.holder(self.name + "/worked"))
+        lockctl("break", "--now", self.name + "/worked")
+
+    def test_keeps_the_locks_until_children_have_ended(self) -> None:
+        start = "import multiprocessing; multiprocessing.get_context('fork').Process(target=work).start()"
+        for before in ("", "import multiprocessing.util", "import concurrent.futures.process"):
+            with self.subTest(before):
+                self.check_held_during(before, start)
+
+    def test_keeps_the_locks_until_threads_and_executors_have_ended(self) -> None:
+        for after in (
+            "import threading; threading.Thread(target=work).start()",
+            "pool = futures.ThreadPoolExecutor(); pool.submit(work)",
+            "pool = futures.ProcessPoolExecutor(1, multiprocessing.get_context('fork')); pool.submit(work)",
+        ):
+            with self.subTest(after):
+                self.check_held_during("import multiprocessing.util; from concurrent import futures", after)
+
+    def test_keeps_the_locks_until_exit_handlers_have_ended(self) -> None:
+        register = "import atexit; atexit.register(work)"
+        self.check_held_during(register, "")
+        self.check_held_during("", register)
+        self.check_held_during("import weakref; weakref.finalize(work, work)", "")
+
+    def test_earlier_exit_handlers_can_use_the_clients(self) -> None:
+        self.run_program("""
+            import asyncio, atexit
+            atexit.register(lambda: session.acquire(name + "/blocking").release())
+            atexit.register(lambda: asyncio.run(finish()))
+            import lockd, lockd.aio
+            async def start():
+                session = await lockd.aio.Client().session(60)
+                return session, await session.acquire(name)
+            async def finish():
+                await async_session.acquire(name + "/async")
+                assert lock.recall is None
+            session = lockd.Client().session(60)
+            async_session, lock = asyncio.run(start())
+        """)
+        self.assertIsNone(self.client.holder(self.name))
+
+    def test_keeps_the_locks_if_the_wait_for_workers_is_interrupted(self) -> None:
+        for worker in ("threading.Thread", "multiprocessing.get_context('fork').Process"):
+            with self.subTest(worker):
+                self.name += "/next"
+                self.run_program(f"""
+                    import lockd, multiprocessing, os, signal, sys, threading, time, traceback, warnings
+                    warnings.simplefilter("ignore", DeprecationWarning)
+                    lockd.Client().session(60).acquire(name)
+                    def work(parent=os.getpid()):
+                        while os.getpid() == parent or os.getppid() == parent:
+                            time.sleep(0.01)
+                    def interrupt(_number, frame):
+                        if any(each.name in ("_shutdown", "join") for each in traceback.extract_stack(frame)):
+                            signal.setitimer(signal.ITIMER_REAL, 0)
+                            sys.stderr = open(os.devnull, "w")
+                            raise KeyboardInterrupt
+                    {worker}(target=work).start()
+                    signal.signal(signal.SIGALRM, interrupt)
+                    signal.setitimer(signal.ITIMER_REAL, 0.2, 0.2)
+                """)
+                self.assertIsNotNone(self.client.holder(self.name))
 
     def test_keeps_the_lock_of_a_running_daemon_thread(self) -> None:
         self.run_program("""

@@ -39,7 +39,7 @@ class Claim(Operation):
         self.lease, self.subject = lease, subject
         self.thread = get_native_id()
         self.sequence = ctypes.c_uint64()
-        self.abandoned = self.released = False
+        self.abandoned = self.released = self._exiting = False
         self.left = self.new_release()
         """The release by leave(). It also finishes if there is nothing to release."""
         self._on_recall = lease.engine.wrap_callback(on_recall)
@@ -76,7 +76,7 @@ class Claim(Operation):
         raise NotImplementedError
 
     def answer(self, status: int) -> None:
-        self.finish(status)
+        self.finish(Closed.number if self._exiting and status == Cancelled.number else status)
         if self.status != 0:
             self.forget()
             self.left.finish(0)
@@ -92,6 +92,11 @@ class Claim(Operation):
             atomic.lockd_cancel(self.lease.handle, self.sequence)
         else:
             self.answer(Cancelled.number)
+
+    def cancel_at_exit(self) -> None:
+        """End the acquire with Closed, unless another result comes first."""
+        self._exiting = True
+        atomic.lockd_cancel(self.lease.handle, self.sequence)
 
     def leave(self) -> None:
         """Release the lock unless that has been requested before."""

@@ -3,19 +3,17 @@
 
 from __future__ import annotations
 
-import atexit
 import contextvars
 import ctypes
 import functools
 import os
 import sys
-import threading
 import time
 from collections.abc import Callable
 from typing import Any, NoReturn, TypeVar
 
 from lockd.core.callbacks import Job, numbers, receivers
-from lockd.core.green_threads import NATIVE, Scheduler, SimpleQueue, current_scheduler, get_native_id, start_thread
+from lockd.core.green_threads import NATIVE, Scheduler, SimpleQueue, current_scheduler, start_thread
 from lockd.errors import Closed, Deadline, Forked, Misuse, Unreachable, check, error_of
 from lockd.library import Options, atomic, library, take, to_bytes
 
@@ -24,7 +22,6 @@ Result = TypeVar("Result")
 GRACE = 1.0  # seconds for which a caller waits after its timeout or an interrupt, so that cleanup can finish
 _SLEEP_MAX = 1.0  # a signal that arrives just before a sleep, or a fork in its handler, does not end the sleep
 _ATTEMPT_MS = 2000  # the longest time for which an abandoned blocking call can delay closing
-_EXIT_SECONDS = 5.0
 
 _in_callback = contextvars.ContextVar("in_callback", default=False)
 
@@ -129,6 +126,9 @@ class Part:
     def end(self) -> None:
         """Wake the remaining waiters. The last callback has been processed."""
         raise NotImplementedError
+
+    def cancel_acquires(self, threads: set[int | None]) -> None:
+        """Called at interpreter exit to end the waiting acquires of the threads with these native IDs."""
 
     def prepare_exit(self, running: set[int | None]) -> None:
         """Called at interpreter exit with the native IDs of the program's threads that are still running."""
@@ -261,6 +261,10 @@ class Engine:
         open_engines.discard(self)
         self.closed.finish(0)
 
+    def cancel_acquires(self, threads: set[int | None]) -> None:
+        for part in list(self.parts):
+            part.cancel_acquires(threads)
+
     def close_at_exit(self, running: set[int | None]) -> None:
         for part in list(self.parts):
             part.prepare_exit(running)
@@ -282,23 +286,3 @@ def _call_back(callback: Callable[[Any], None], argument: object) -> None:
 
 open_engines: set[Engine] = set()
 os.register_at_fork(after_in_child=open_engines.clear)
-
-
-def _ignore_closed(previous: Callable[[threading.ExceptHookArgs], object], uncaught: threading.ExceptHookArgs) -> None:
-    """The threading.excepthook during exit, when closing the clients ends the calls of daemon threads with Closed."""
-    if not isinstance(uncaught.exc_value, Closed):
-        previous(uncaught)
-
-
-@atexit.register
-def _close_engines() -> None:
-    """Release the locks that are no longer in use, and prevent callbacks during interpreter shutdown."""
-    running = {getattr(thread, "native_id", None) for thread in threading.enumerate()} - {get_native_id()}
-    engines = list(open_engines)
-    threading.excepthook = functools.partial(_ignore_closed, threading.excepthook)
-    for engine in engines:
-        engine.post_at_exit(functools.partial(engine.close_at_exit, running))
-    deadline = time.monotonic() + _EXIT_SECONDS
-    for engine in engines:
-        # A native wait keeps green threads from running after their locks have been released.
-        engine.closed.wait_for(engine.closed.is_done, deadline - time.monotonic(), NATIVE)

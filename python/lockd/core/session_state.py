@@ -159,6 +159,11 @@ class Lease(Operation, Part):
             claim.end()
         self.closed.finish(Closed.number)
 
+    def cancel_acquires(self, threads: set[int | None]) -> None:
+        for claim in list(self.claims):
+            if claim.status is None and claim.thread in threads:
+                claim.cancel_at_exit()
+
     def prepare_exit(self, running: set[int | None]) -> None:
         """A daemon thread may still be using its lock, which must then stay held until the lease expires."""
         if not any(claim.status == 0 and claim.thread in running for claim in self.claims):
