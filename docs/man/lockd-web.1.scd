@@ -223,8 +223,8 @@ principal that hides a longer prefix applies at the latest with the next refresh
 
 *lockd-web* needs no restart after *lockd restore* or *lockd recover*. It switches to the new cluster and logs a warning
 about 5 to 15 seconds after a node at one of its endpoints has a leader. Sessions of the old cluster then report
-_SESSION_EXPIRED_, and waiting lease requests get status 504. Event streams end; when resumed, they report a gap or the
-current leader. The cached list of locks and the recorded leader changes are discarded.
+_SESSION_EXPIRED_, and waiting lease requests get status 504. Event streams end with an _id_ from which they resume with
+a gap. The cached list of locks and the recorded leader changes are discarded.
 
 While its own cluster has no leader, *lockd-web* treats any other cluster at its endpoints in this way. Remove the
 address of a retired node from *--endpoints* before another cluster reuses it.

@@ -63,10 +63,11 @@ result is truncated to _n_ bytes and always NUL-terminated. It is empty if there
 
 A client stays with the first cluster in which it finds a leader. After *lockd restore* or *lockd recover*, its sessions
 expire, its calls fail with *UNREACHABLE* or *DEADLINE*, and its watches and observations get no events. A long-running
-program should poll *lockd_is_replaced*(), and open a new client when it returns 1.
+program should poll *lockd_is_replaced*(), and open a new client when it returns 1. Start watches and observations
+afresh: the new cluster reuses revisions, so it reports a gap for an old one only until it has reached that revision.
 
-That function returns 1 if, for 5 s, the client's cluster has had no leader while a node at one of the _endpoints_
-belongs to another cluster that has one. Otherwise it returns 0. It does not block.
+*lockd_is_replaced*() returns 1 if, for 5 s, the client's cluster has had no leader while a node at one of the
+_endpoints_ belongs to another cluster that has one. Otherwise it returns 0. It does not block.
 
 # PROXYING
 

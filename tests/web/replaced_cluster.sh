@@ -103,8 +103,8 @@ replace_cluster recover
 for name in watch observe top lease; do expect_end $name 69 "lockctl: $name.*restore or forced recovery; run the"; done
 for stream in "${streams[@]}"; do expect_end "python_$stream" 1 'WrongCluster: .*create a new Client'; done
 expect_end http_lease 0 DEADLINE
-expect_end http_watch 0 '^id: '
-expect_end http_observe 0 '^id: '
+expect_end http_watch 0 '^id: 0-0$'
+expect_end http_observe 0 '^id: 1$'
 check_sessions_lost
 for user in anonymous bob; do check .held $user lease/acquire "{\"name\": \"$user\", \"wait_ms\": 0}"; done
 
@@ -126,13 +126,13 @@ done
 check '.leader == 1' anonymous nodes
 check '.terms | length == 1' anonymous terms
 
-# Streams that are resumed with an ID of the first cluster report what they have missed.
-last_id() { sed -n 's/^id: //p' "$1" | tail -n 1 | jq -Rr @uri; }
-start resumed_watch curl -sSN "${url%/}/v1/watch?resume=$(last_id http_watch)"
-start resumed_observe curl -sSN "${url%/}/v1/observe?name=old&since=$(last_id http_observe)"
-await_text resumed_watch '^event: gap'
-await_text resumed_observe '^event: (gap|vacant)'
+# Resumed streams report a gap, with their last ID as well as with a revision that the new cluster has not reached.
+last_id() { sed -n 's/^id: //p' "$1" | tail -n 1; }
+start last_watch request bob "watch?resume=$(last_id http_watch)"
+start last_observe request bob "observe?name=old&since=$(last_id http_observe)"
+start ahead_watch request bob 'watch?resume=ffff0000%2B1'
+start ahead_observe request bob 'observe?name=old&since=4294901760'
+for name in {last,ahead}_{watch,observe}; do await_text "$name" '^event: gap'; done
 check .held bob lease/acquire '{"name": "old", "value": "new", "wait_ms": 0}'
-await_text resumed_watch '^event: granted'
-await_text resumed_observe '"value":"new"'
+for name in {last,ahead}_{watch,observe}; do await_text "$name" '"value":"new"'; done
 web_stop || fail "exit $? on SIGTERM: $(cat web.log)"

@@ -30,6 +30,7 @@ struct stream {
 	struct request *request; /* counted reference */
 	int64_t written_ms;
 	bool failed;      /* the error has been written */
+	bool reset;       /* the ID that forces a gap has been written */
 	unsigned reloads; /* web->reloads when the stream started */
 	struct lockd_watcher *watcher;
 	struct lockd_observation *observation;
@@ -154,8 +155,7 @@ static size_t take(struct stream *stream, char *buffer, size_t max) {
 
 /* Returns whether the stream ends once the queued events are written. */
 static bool ends(const struct stream *stream) {
-	return stream->overrun || stream->refused || stream->web->stopping || stream->web->reloads != stream->reloads ||
-	       stream->request->user->replaced;
+	return stream->overrun || stream->refused || stream->web->stopping || stream->web->reloads != stream->reloads;
 }
 
 static ssize_t write_text(struct stream *stream, char *buffer, size_t max, const char *text) {
@@ -163,13 +163,23 @@ static ssize_t write_text(struct stream *stream, char *buffer, size_t max, const
 	return snprintf(buffer, max, "%s", text);
 }
 
+/* The new cluster reuses the revisions of the one that it replaced. The stream therefore ends with an ID that precedes
+ * all history, so that the client's reconnect reports a gap. */
+static ssize_t end_replaced(struct stream *stream, char *buffer, size_t max) {
+	if (stream->reset || stream->sent > 0)
+		return MHD_CONTENT_READER_END_OF_STREAM;
+	stream->reset = true;
+	return write_text(stream, buffer, max, stream->watcher ? "id: " LOCKD_RESUME_UNKNOWN "\n\n" : "id: 1\n\n");
+}
+
 /* Runs on the event thread. Without data, it suspends the connection and returns 0. */
 static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t max) {
 	struct stream *stream = user;
 	struct request *request = stream->request;
 
-	if (!user_is_still_authenticated(request))
-		return MHD_CONTENT_READER_END_OF_STREAM;
+	/* Checked in this order, because a replacement also fails the authentication. */
+	if (!user_is_still_authenticated(request) || request->user->replaced)
+		return request->user->replaced ? end_replaced(stream, buffer, max) : MHD_CONTENT_READER_END_OF_STREAM;
 	if (stream->failed)
 		return MHD_CONTENT_READER_END_WITH_ERROR;
 	if (position == 0)

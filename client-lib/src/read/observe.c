@@ -141,6 +141,14 @@ bool lockd__observe_answered(struct lockd_client *client, struct lockd__connecti
 
 	if (!observation || observation->connection != connection)
 		return false;
+	/* A revision that the cluster has not reached dates from before a restore or forced recovery. As after a move,
+	 * the observation continues with a gap and the current state. */
+	if (reply->status == LOCKD_OK && reply->revision > 0 && observation->after > reply->revision) {
+		unsubscribe(client, observation);
+		observation->after = 0;
+		observation->moved = true;
+		lockd__client_kick(client);
+	}
 	if (reply->status == LOCKD_OK)
 		return true;
 	observation->connection = NULL;

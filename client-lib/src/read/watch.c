@@ -119,6 +119,11 @@ static void suspend(struct lockd_watcher *watch, struct lockd__stream *stream);
 static void confirm(struct lockd_watcher *watch, struct lockd__stream *stream, uint64_t revision) {
 	bool starts;
 
+	/* A position that the cluster has not reached dates from before a restore or forced recovery. */
+	if (revision > 0 && stream->after > revision) {
+		stream->after = stream->taken = 0;
+		stream->lost = true;
+	}
 	if (stream->after == 0)
 		stream->after = revision;
 	stream->confirmed = true;
