@@ -52,7 +52,7 @@ struct lockd_client {
 	uint8_t incarnation[LIMIT_UUID_BYTES]; /* of the cluster that was met first; all nodes must be of it */
 	bool incarnated;
 	bool settled; /* a leader of it was found: from here on it stays that one */
-	int64_t foreign_us; /* when an endpoint became `foreign` while this cluster had no leader; 0: it has had one since */
+	int64_t foreign_us; /* when an endpoint was found `foreign` with no leader here; reset to 0 by a leader */
 	struct lockd__endpoint endpoints[LOCKD__ENDPOINTS_MAX];
 	uint32_t members[LOCKD__MEMBERS_MAX]; /* as the leader last named them */
 	size_t n_members;                     /* 0: not known */

@@ -472,9 +472,9 @@ enum lockd_status http_session_close(struct http_session *session, int timeout_m
 
 /* ---- Expiry ------------------------------------------------------------------------------------------------------ */
 
-/* Ends the acquires that the client has not polled for one TTL, unless they are granted. The client can learn of a grant
- * from a renewal, or from any read or event stream of any instance, so a grant that overtakes the cancellation is kept
- * as well. */
+/* Ends the acquires that the client has not polled for one TTL, unless they are granted. The client can learn of a
+ * grant from a renewal, or from any read or event stream of any instance, so a grant that overtakes the cancellation is
+ * kept as well. */
 static void end_abandoned(struct http_session *session, int64_t now_ms) {
 	struct hold *hold = TAILQ_FIRST(&session->holds), *next;
 

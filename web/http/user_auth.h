@@ -36,9 +36,9 @@ bool users_reload(struct users *users);
 bool users_reload_trust(struct users *users);
 /* Reloads the users' certificates whose files have changed. Call it periodically. */
 void users_poll_certificates(struct users *users);
-/* Gives each user whose cluster was replaced by a restore or forced recovery a new struct user with a new client handle.
- * The old one is removed, which ends its sessions and streams. Returns whether the anonymous user was among them. Call
- * it periodically. */
+/* Gives each user whose cluster was replaced by a restore or forced recovery a new struct user with a new client
+ * handle. The old one is removed, which ends its sessions and streams. Returns whether the anonymous user was among
+ * them. Call it periodically. */
 bool users_follow_cluster(struct users *users);
 /* Frees removed users that have no references. */
 void users_sweep(struct users *users);

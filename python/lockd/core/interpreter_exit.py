@@ -60,7 +60,10 @@ def _close_engines() -> None:
     # Ctrl-C can interrupt the wait for threads and children. They may rely on any lock, so all leases must run out.
     unfinished = any(not thread.daemon for thread in threads.values()) or _has_children()
     for engine in engines:
-        engine.post_at_exit(engine.close if unfinished else functools.partial(engine.close_at_exit, set(threads)))
+        if unfinished:
+            engine.post_at_exit(engine.close)
+        else:
+            engine.post_at_exit(functools.partial(engine.close_at_exit, set(threads)))
     deadline = time.monotonic() + _EXIT_SECONDS
     for engine in engines:
         # A native wait keeps green threads from running after their locks have been released.

@@ -14,6 +14,7 @@
 #include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static const char *parsed(const char *text) {
 	static char address[LOCKD__ADDRESS_BYTES_MAX];
@@ -587,8 +588,62 @@ static void test_endpoint__ignores_another_cluster_at_a_learned_address(void **t
 	fake_free(foreign);
 }
 
+/* Returns when the client has processed a handshake with the node's current manner. */
+static void await_handshake(struct fake *fake) {
+	for (unsigned before = fake_hellos(fake); fake_hellos(fake) < before + 2;)
+		usleep(1000);
+}
+
+/* Calls lockd_is_replaced() as if a minute had passed. */
+static bool is_replaced_later(struct lockd_client *client) {
+	assert_int_equal(lockd__client_enter(client), LOCKD_OK);
+	if (client->foreign_us != 0)
+		client->foreign_us -= 60 * 1000 * 1000;
+	lockd__client_leave(client);
+	return lockd_is_replaced(client);
+}
+
+static void test_endpoint__reports_a_replaced_cluster(void **test) {
+	struct fake_manner manner = {.node = 2, .leader = 2, .cluster = 8, .hello_status = LOCKD_WRONG_CLUSTER};
+	struct fake *ours = fake_new(&fake_leader), *foreign = fake_new(&manner);
+	struct lockd_client *client;
+	char endpoints[80];
+	int64_t stopped_us;
+
+	(void)test;
+	snprintf(endpoints, sizeof endpoints, "%s,%s", fake_address(ours), fake_address(foreign));
+	client = fake_client(endpoints);
+	lockd_session_close(fake_session(client, 0), FAKE_PATIENCE_MS);
+	await_handshake(foreign);
+	assert_false(is_replaced_later(client)); /* our cluster has a leader */
+
+	stopped_us = lockd__clock_us();
+	fake_stop(ours);
+	await_handshake(foreign);
+	assert_true(!lockd_is_replaced(client) || lockd__clock_us() - stopped_us >= 5 * 1000 * 1000);
+	while (!is_replaced_later(client))
+		usleep(1000);
+
+	manner.leader = 0; /* like a node that is left over from an earlier cluster */
+	fake_set(foreign, &manner);
+	await_handshake(foreign);
+	assert_false(is_replaced_later(client));
+
+	manner.leader = 2;
+	fake_set(foreign, &manner);
+	while (!is_replaced_later(client))
+		usleep(1000);
+	fake_start(ours);
+	lockd_session_close(fake_session(client, 0), FAKE_PATIENCE_MS);
+	assert_false(is_replaced_later(client));
+	lockd_close(client);
+	fake_free(ours);
+	fake_free(foreign);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_endpoint__reports_a_replaced_cluster),
 		cmocka_unit_test(test_endpoint__ignores_another_cluster_at_a_learned_address),
 		cmocka_unit_test(test_endpoint__refuses_what_is_no_address),
 		cmocka_unit_test(test_endpoint__adds_the_default_port),
