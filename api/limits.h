@@ -50,6 +50,8 @@ enum {
 	LIMIT_SESSIONS_MAX = 1 << 20,
 	/* The default TTL of a lease by name, and the longest that it has while it waits. A higher minimum TTL replaces it. */
 	LIMIT_LEASE_QUEUE_TTL_MS = 10000,
+	/* A grant to a lease by name ends unless a caller claims it within this time. Slow timing settings lengthen it. */
+	LIMIT_LEASE_CLAIM_MS = 2000,
 	/* Sequences a session may have open above its floor. Beyond it: WINDOW. */
 	LIMIT_SEQUENCE_WINDOW = 64,
 	/* Waiting requests of one session in one group. Beyond it: LIMIT. */

@@ -2,7 +2,7 @@ lockd_lease_acquire(3)
 
 # NAME
 
-lockd_lease_acquire, lockd_lease_renew, lockd_lease_release, lockd_lease_acquire_async, lockd_lease_renew_async, lockd_lease_release_async, lockd_lease_cancel - hold a lock without a session
+lockd_lease_acquire, lockd_lease_renew, lockd_lease_update, lockd_lease_release, lockd_lease_withdraw, lockd_lease_acquire_async, lockd_lease_renew_async, lockd_lease_update_async, lockd_lease_release_async, lockd_lease_withdraw_async, lockd_lease_cancel, lockd_lease_ttl_version, lockd_lease_abandon - hold a lock without a session
 
 # SYNOPSIS
 
@@ -25,12 +25,25 @@ struct lockd_lease {
 	int recalled;
 };
 
+struct lockd_lease_change {
+	size_t size;
+	const char *name;
+	uint64_t token;
+	const char *value;
+	uint64_t ttl_version;
+	uint32_t ttl_ms;
+};
+
 enum lockd_status lockd_lease_acquire(struct lockd_client *client, const struct lockd_lease_request *request,
                                       int timeout_ms, struct lockd_lease *ret);
 enum lockd_status lockd_lease_renew(struct lockd_client *client, const char *name, uint64_t token,
                                     int timeout_ms, struct lockd_lease *ret);
+enum lockd_status lockd_lease_update(struct lockd_client *client, const struct lockd_lease_change *change,
+                                     int timeout_ms, struct lockd_lease *ret);
 enum lockd_status lockd_lease_release(struct lockd_client *client, const char *name, uint64_t token,
                                       uint32_t rest_ms, int timeout_ms);
+enum lockd_status lockd_lease_withdraw(struct lockd_client *client, const char *name, const char *request_id,
+                                       uint32_t rest_ms, int timeout_ms);
 
 typedef void lockd_lease_fn(void *user, enum lockd_status status, const struct lockd_lease *lease);
 
@@ -39,10 +52,20 @@ enum lockd_status lockd_lease_acquire_async(struct lockd_client *client,
                                             lockd_lease_fn *done, void *user, uint64_t *ret_call);
 enum lockd_status lockd_lease_renew_async(struct lockd_client *client, const char *name, uint64_t token,
                                           int timeout_ms, lockd_lease_fn *done, void *user);
+enum lockd_status lockd_lease_update_async(struct lockd_client *client,
+                                           const struct lockd_lease_change *change, int timeout_ms,
+                                           lockd_lease_fn *done, void *user);
 enum lockd_status lockd_lease_release_async(struct lockd_client *client, const char *name, uint64_t token,
                                             uint32_t rest_ms, int timeout_ms, lockd_lease_fn *done,
                                             void *user);
+enum lockd_status lockd_lease_withdraw_async(struct lockd_client *client, const char *name,
+                                             const char *request_id, uint32_t rest_ms, int timeout_ms,
+                                             lockd_lease_fn *done, void *user);
 enum lockd_status lockd_lease_cancel(struct lockd_client *client, uint64_t call);
+
+uint64_t lockd_lease_ttl_version(const struct lockd_lease *lease);
+enum lockd_status lockd_lease_abandon(struct lockd_client *client, const char *name, const char *request_id,
+                                      uint64_t call);
 ```
 
 # DESCRIPTION
@@ -60,26 +83,35 @@ lock and process ID 0, and counts as a session in the limits of access rules.
 may be 0.
 
 _ttl_ms_
-	The lease expires this long after its last renewal. The range and the default are those of a session.
+	The lease expires this long after its last renewal. The range and the default are those of a session. With a TTL
+	above the default, the acquire takes a second commit.
 
 _wait_ms_
 	The maximum time in the queue, *LOCKD_TRY* or *LOCKD_FOREVER*. Make _timeout_ms_ longer than this.
 
 _value_, _flags_, _delay_ms_, _hold_ms_
-	As in *lockd_acquire_with*(3). The only flag is *LOCKD_UNLESS_RESTING*.
+	As in *lockd_acquire_with*(3). The flags are *LOCKD_UNLESS_RESTING* and, for gateways, *LOCKD_LEASE_RELAYED*.
 
 _label_
 	A text that is shown with the holder.
 
 _request_id_
 	A string of 1 to 256 bytes that identifies this attempt. A later call with the same name and ID, on any handle,
-	finds the grant or the queue position of the earlier call. Use a new random string for each attempt. Two callers
-	with the same ID are both told that they hold the lock.
+	finds the grant or the queue position of the earlier call, and gives the grant its _value_ unless that is NULL.
+	Use a new random string for each attempt. Two callers with the same ID are both told that they hold the lock.
 
 If _wait_ms_ passes, a request without an ID leaves the queue and returns *LOCKD_WAIT_EXPIRED*. A request with an ID
-returns *LOCKD_QUEUED*. It keeps its position if the call is repeated within half of the *queue TTL*, which is the
-shorter of _ttl_ms_ and the default TTL. A waiter whose caller has gone is removed within the queue TTL. If it is
-granted the lock in the meantime, the lock is freed at that time without a lock-delay.
+returns *LOCKD_QUEUED* and stays in the queue. Repeat the call at once, or withdraw the request.
+
+## Giving up
+
+*lockd_lease_withdraw*() removes the request with this ID from the queue, or releases its lease. It also succeeds if
+there is neither. Call it whenever you give up after *LOCKD_QUEUED* or *LOCKD_DEADLINE*, and do not use the ID again.
+
+A request that is neither repeated nor withdrawn keeps its position for the *queue TTL*, which is the shorter of _ttl_ms_
+and the default TTL. If it is granted the lock, a call must claim the grant within the *claim period*: 2 s, or two thirds
+of the cluster's minimum TTL if that is longer. The period counts from the end of the last call, or from the grant if
+that call's process has failed. An unclaimed grant ends without a lock-delay, and a later call joins the end of the queue.
 
 ## Holding
 
@@ -90,17 +122,39 @@ time spent in the queue and is reduced for clock drift. Read *CLOCK_BOOTTIME* be
 fails for any reason, the previous deadline still applies. _recalled_ is nonzero if an operator or _hold_ms_ asks the
 holder to release the lock.
 
+*lockd_lease_update*() is a renewal that also changes the TTL, the value or both. A _ttl_ms_ of 0 and a NULL _value_ mean
+unchanged. The fencing token stays the same, and observers see the new value. A shorter TTL can take effect even if the
+call fails. Adopt the earlier deadline before the call, in every process that relies on the lease. The _lease_ms_ of the
+next successful renewal or update is always valid.
+
 *lockd_lease_release*() ends the lease. A nonzero _rest_ms_ starts a cooldown. If the library had to send the request
 again, it also returns *LOCKD_OK* for a lease that had already ended; in that case no cooldown may have started.
 
-Without access rules, any client that knows the token can renew or release the lease. With rules, only the principal
-that acquired it can.
+Without access rules, any client that knows the token can renew, update or release the lease. With rules, only the
+principal that acquired it can.
 
 ## Asynchronous calls
 
 The functions that end in _async_ return immediately. If they return *LOCKD_OK*, they call _done_ exactly once.
 *lockd_lease_cancel*() ends the acquire with the number from _ret_call_ as if its timeout had passed. _done_ can still
 report a grant that arrived first.
+
+## Gateways
+
+A gateway passes results to callers that have their own clocks, can leave at any time and can repeat a request through
+another gateway. Other programs do not need the following.
+
+*LOCKD_LEASE_RELAYED* also reduces _lease_ms_ for the drift between the two clocks during the wait. If that would take
+more than half of the lease, an acquire with an ID returns *LOCKD_QUEUED* early, and its repetition claims the grant.
+An acquire without an ID gets a TTL that is longer by the drift.
+
+Every successful acquire, renewal and update increments the lease's version. *lockd_lease_ttl_version*() returns it
+for the pointer that a running _done_ callback has received, and *lockd_look*(3) reports it with the holder. An update
+with a nonzero _ttl_version_ fails with *LOCKD_MISMATCH* if it would change a lease that has another version, so a
+delayed request cannot undo a later one. With 0, the library reads the version first.
+
+If the caller has left when an acquire with an ID reports its grant, call *lockd_lease_abandon*() with the number from
+_ret_call_. The grant becomes unclaimed again, unless another call has found it too.
 
 # RETURN VALUE
 
@@ -111,7 +165,7 @@ report a grant that arrived first.
 	The lock was not granted within _wait_ms_.
 
 *LOCKD_CANCELLED*
-	An operator ended the waiter, or the process was paused for longer than the queue TTL.
+	The request was withdrawn, an operator ended it, or the process was paused for longer than the queue TTL.
 
 *LOCKD_NOT_HOLDER*
 	No lease holds the lock with this token. These calls never affect a lock that a session holds.
@@ -119,13 +173,16 @@ report a grant that arrived first.
 *LOCKD_RECALLED*
 	An operator, an access rule or a forced recovery has revoked the lease. Stop using the lock and release the lease.
 
+*LOCKD_MISMATCH*
+	The _ttl_version_ of an update is outdated. The lease was not changed.
+
 *LOCKD_DEADLINE*
-	The outcome is unknown. Repeat a renewal, a release, or an acquire with an ID. The library withdraws an acquire
-	without an ID in the background for up to a minute. If that fails, or a delayed copy of the request arrives
-	later, the lock can be unavailable for one TTL.
+	The outcome is unknown, and the call can be repeated. The library withdraws an acquire without an ID in the
+	background for up to a minute. If the process exits first, the lock can be unavailable for the queue TTL, or for
+	the requested TTL if the cluster became unreachable after the grant.
 
 *LOCKD_TOO_OLD*
-	A cluster member does not support leases by name.
+	A cluster member does not support leases by name, or updates.
 
 *lockd*(3) describes the other statuses.
 

@@ -348,7 +348,12 @@ static void replica_route(struct replica *replica, const struct node_entry *entr
 			  const struct state_outcome *outcome) {
 	switch (outcome->kind) {
 	case STATE_ANSWERED: pending_answer(replica, entry, outcome); break;
-	case STATE_RESOLVED: seat_resolve(replica, outcome); break;
+	case STATE_RESOLVED:
+		/* The request of a lease by name is the first of its session. */
+		if (replica->ready && outcome->sequence == 1)
+			lease_granted(replica, outcome->session);
+		seat_resolve(replica, outcome);
+		break;
 	case STATE_OPENED:
 		if (replica->ready)
 			lease_open(replica, outcome->session);

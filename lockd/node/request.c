@@ -159,7 +159,7 @@ static void request_complete(const struct request *request, Command__Command *co
 		if (request_ends_session(request->body))
 			command->order->name.len = 0;
 		break;
-	case CLIENT__REQUEST__BODY_LEASE: named_lease_complete(request->replica, command); break;
+	case CLIENT__REQUEST__BODY_LEASE: named_lease_complete(request->replica, request->body, command); break;
 	default: break;
 	}
 }
@@ -262,13 +262,13 @@ static void request_propose(const struct request *request) {
 	}
 	if (request->body->body_case == CLIENT__REQUEST__BODY_ACQUIRE || request->body->body_case == CLIENT__REQUEST__BODY_TAKE)
 		kind = PENDING_ACQUIRE;
-	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE) {
-		if (!named_lease_admit(request->replica, request->client->connection, request->id, request->body->lease))
-			return;
-		if (request->body->lease->action <= COMMAND__LEASE__ACTION__RENEW)
-			kind = PENDING_LEASE;
-	}
+	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE &&
+	    !named_lease_admit(request->replica, request->client->connection, request->id, request->body->lease))
+		return;
 	asker = asker_admit(request->replica->node, request->client, request->id, bytes);
+	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE &&
+	    named_lease_restarts_timer(request->replica, request->body->lease, &asker))
+		kind = PENDING_LEASE;
 	asker.park_ignored = request->body->park && !command.command.park;
 	note = request_waits_for(request);
 	if (request->body->body_case == CLIENT__REQUEST__BODY_ORDER ||
@@ -426,7 +426,7 @@ static bool request_is_ahead(const struct request *request) {
 	if (request->body->body_case == CLIENT__REQUEST__BODY_RECOVER)
 		version = STATE_MACHINE_VERSION_RECOVERY;
 	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE)
-		version = STATE_MACHINE_VERSION_NAMED_LEASES;
+		version = named_lease_version(request->body->lease);
 	if ((request->body->body_case == CLIENT__REQUEST__BODY_INHERIT && request->body->inherit->scope) ||
 	    (request->body->body_case == CLIENT__REQUEST__BODY_ENTRUST && request->body->entrust->confirm))
 		version = STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER;

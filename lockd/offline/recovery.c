@@ -218,7 +218,7 @@ void recovery_describe_waiting_period(const struct node *node, FILE *out) {
 			"If all earlier holders have stopped, 'lockctl cluster resume' ends this waiting period.\n",
 			(wait_ms + 999) / 1000);
 	else
-		fprintf(out, "No session is on record, so the cluster grants locks as soon as it starts.\n");
+		fprintf(out, "No session or holder is on record, so the cluster grants locks as soon as it starts.\n");
 }
 
 static void describe_plan(const struct recovery *recovery, const struct node *node, uint32_t epoch) {

@@ -302,7 +302,8 @@ struct session {
 	bool ending; /* its seats are gone, its locks follow within the same command */
 	bool has_held;
 	bool detached, evicted;
-	bool undelivered;  /* as in record.Session */
+	bool undelivered, abandoned; /* as in record.Session, like the next two */
+	uint64_t ttl_version, call;
 	uint32_t n_seized; /* of its grants: it is not renewed until it has given them back */
 	uint32_t visit;    /* see deadlock.c */
 	struct heir *heir; /* NULL: none */
@@ -489,6 +490,7 @@ struct grant *grant_find(const struct session *session, uint64_t sequence);
 struct grant *grant_next(struct grant *grant);
 bool grant_join(struct session *session, struct grant *grant);
 void grant_part(struct session *session, struct grant *grant);
+void grant_set_value(struct state *state, struct grant *grant, struct state_text value);
 void grant_describe(const struct grant *grant, struct state_grant *ret);
 
 /* lock.c */
@@ -752,6 +754,13 @@ static inline bool session_is_named_lease(const struct session *session) {
 
 static inline bool session_is_subsession(const struct session *session) {
 	return (session->guest > 0 && !session_is_named_lease(session)) || session->parent > 0;
+}
+
+/* A restore waits for the longest TTL of any holder, because the same programs may have held locks after the backup. */
+static inline void session_note_holder(struct state *state, const struct session *session) {
+	if (session->ttl_ms > state->group.values.longest_holder_ms && state->version >= STATE_MACHINE_VERSION_UPDATES &&
+	    !session_is_named_lease(session))
+		group_change(state)->longest_holder_ms = session->ttl_ms;
 }
 
 static inline struct state_text lock_name(const struct lock *lock) {

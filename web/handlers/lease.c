@@ -133,7 +133,7 @@ void post_lease_acquire(struct request *request) {
 		.request_id = request_text(request, "request_id"),
 		.ttl_ms = (uint32_t)request_number(request, "ttl_ms", 0),
 		.wait_ms = (int)request_number(request, "wait_ms", WEB_ACQUIRE_MS_MAX),
-		.flags = request_flag(request, "unless_resting") ? LOCKD_UNLESS_RESTING : 0,
+		.flags = LOCKD_LEASE_RELAYED | (request_flag(request, "unless_resting") ? LOCKD_UNLESS_RESTING : 0),
 		.delay_ms = (uint32_t)request_number(request, "delay_ms", 0),
 		.hold_ms = (uint32_t)request_number(request, "hold_ms", 0),
 	};

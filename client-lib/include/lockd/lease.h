@@ -13,6 +13,12 @@
 extern "C" {
 #endif
 
+enum lockd_lease_flag {
+	/* For gateways: the result goes to a caller that measures `lease_ms` on another clock. After a long wait, an
+	 * acquire with an ID then returns QUEUED and must be repeated, and one without an ID gets a longer TTL. */
+	LOCKD_LEASE_RELAYED = 1 << 16,
+};
+
 /* Set `size` to sizeof(struct lockd_lease_request) and give a name. Other members may be 0. */
 struct lockd_lease_request {
 	size_t size;
@@ -20,12 +26,12 @@ struct lockd_lease_request {
 	const char *value; /* stored with the grant and shown to observers */
 	const char *label; /* shown with the holder */
 	/* Identifies one attempt to acquire the lock. A call with the same name and ID finds the grant or the queue
-	 * position of an earlier call. Use a new random string, such as a UUID, for each attempt: two callers with the
-	 * same ID are both told that they hold the lock. */
+	 * position of an earlier call, and gives the grant its value unless that is NULL. Use a new random string, such
+	 * as a UUID, for each attempt: two callers with the same ID are both told that they hold the lock. */
 	const char *request_id;
 	uint32_t ttl_ms;   /* 0: 10000, or the cluster's minimum if higher */
 	int wait_ms;       /* maximum time in the queue, or LOCKD_TRY or LOCKD_FOREVER */
-	unsigned flags;    /* 0 or LOCKD_UNLESS_RESTING */
+	unsigned flags;    /* LOCKD_UNLESS_RESTING, LOCKD_LEASE_RELAYED */
 	uint32_t delay_ms; /* lock-delay: how long the lock stays unavailable if the lease expires */
 	uint32_t hold_ms;  /* the lock is recalled after this time; 0: never */
 };
@@ -41,8 +47,8 @@ struct lockd_lease {
 };
 
 /* Acquires a lease. If wait_ms passes first, the result is WAIT_EXPIRED, or QUEUED for a request with an ID. Such a
- * request keeps its position if the call is repeated promptly. After DEADLINE, the library withdraws a request without an
- * ID in the background. */
+ * request keeps its position if the call is repeated promptly; a caller that gives up calls lockd_lease_withdraw().
+ * After DEADLINE, the library withdraws a request without an ID in the background. */
 LOCKD_PUBLIC enum lockd_status lockd_lease_acquire(struct lockd_client *client,
 						   const struct lockd_lease_request *request, int timeout_ms,
 						   struct lockd_lease *ret);
@@ -57,6 +63,30 @@ LOCKD_PUBLIC enum lockd_status lockd_lease_renew(struct lockd_client *client, co
 LOCKD_PUBLIC enum lockd_status lockd_lease_release(struct lockd_client *client, const char *name, uint64_t token,
 						   uint32_t rest_ms, int timeout_ms);
 
+/* Removes the request with this ID from the queue, or releases its lease. Returns OK also if there is neither. The ID
+ * must not be used again. A nonzero rest_ms starts a cooldown if the request holds the lock. After DEADLINE, repeat the
+ * call. */
+LOCKD_PUBLIC enum lockd_status lockd_lease_withdraw(struct lockd_client *client, const char *name,
+						    const char *request_id, uint32_t rest_ms, int timeout_ms);
+
+/* Set `size` to sizeof(struct lockd_lease_change), and give a name and a token. Other members may be 0. */
+struct lockd_lease_change {
+	size_t size;
+	const char *name;
+	uint64_t token;
+	const char *value; /* the new value; NULL: unchanged */
+	/* 0: the library reads the current version first. A gateway passes on the version that its caller saw last, and
+	 * gets MISMATCH if the lease has been renewed or changed since. */
+	uint64_t ttl_version;
+	uint32_t ttl_ms; /* the new TTL; 0: unchanged */
+};
+
+/* Renews the lease like lockd_lease_renew(), and changes its TTL, its value or both. The fencing token stays the same.
+ * A shorter TTL can take effect even if the call fails, so the caller must adopt the earlier deadline before the call.
+ * The result of the next successful renewal or update is always valid. */
+LOCKD_PUBLIC enum lockd_status lockd_lease_update(struct lockd_client *client, const struct lockd_lease_change *change,
+						  int timeout_ms, struct lockd_lease *ret);
+
 /* All members of *lease are 0 unless an acquire or a renewal has succeeded. */
 typedef void lockd_lease_fn(void *user, enum lockd_status status, const struct lockd_lease *lease);
 
@@ -70,6 +100,22 @@ LOCKD_PUBLIC enum lockd_status lockd_lease_renew_async(struct lockd_client *clie
 LOCKD_PUBLIC enum lockd_status lockd_lease_release_async(struct lockd_client *client, const char *name, uint64_t token,
 							 uint32_t rest_ms, int timeout_ms, lockd_lease_fn *done,
 							 void *user);
+LOCKD_PUBLIC enum lockd_status lockd_lease_withdraw_async(struct lockd_client *client, const char *name,
+							  const char *request_id, uint32_t rest_ms, int timeout_ms,
+							  lockd_lease_fn *done, void *user);
+LOCKD_PUBLIC enum lockd_status lockd_lease_update_async(struct lockd_client *client,
+							const struct lockd_lease_change *change, int timeout_ms,
+							lockd_lease_fn *done, void *user);
+
+/* Returns the lease's version for struct lockd_lease_change, or 0 if the cluster is too old for updates. `lease` must
+ * be the pointer that a running lockd_lease_fn has received, not a copy. */
+LOCKD_PUBLIC uint64_t lockd_lease_ttl_version(const struct lockd_lease *lease);
+
+/* For a gateway whose caller has left before it could be told of the grant that the acquire number `call` reported.
+ * Unless another call has found the same grant, the lease ends within seconds if the request is not repeated. Returns
+ * at once; the library continues in the background. */
+LOCKD_PUBLIC enum lockd_status lockd_lease_abandon(struct lockd_client *client, const char *name,
+						   const char *request_id, uint64_t call);
 
 /* Ends an asynchronous acquire as if its timeout had passed. Has no effect if the acquire has finished, so `done` can
  * still report OK. */

@@ -55,6 +55,7 @@ static const struct lockd_person *person_of(struct lockd__pool *pool, const Clie
 		.pid = session->pid,
 		.ttl_ms = session->ttl_ms,
 		.lease_ms = session->lease_ms,
+		.ttl_version = session->ttl_version,
 		.detached = session->detached,
 		.barred = session->barred,
 		.n_waits_for = session->n_waits_for,

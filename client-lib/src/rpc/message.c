@@ -58,6 +58,7 @@ static void send_open(struct lockd_client *client, const struct lockd__request *
 static void send_command(const struct lockd__request *request, Client__Request *message) {
 	message->body_case = request->command.body_case;
 	message->take = (Command__Take *)request->command.body;
+	message->call = request->call;
 	lockd__connection_send(request->connection, FRAME_REQUEST, request->frame_id, &message->base);
 }
 

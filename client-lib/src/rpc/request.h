@@ -131,6 +131,7 @@ struct lockd__request {
 
 	/* What goes over the wire in the place of its kind's own body; ACQUIRE and RELEASE say how it is treated. */
 	struct lockd__command command;
+	uint64_t call; /* LEASE: client.Request.call */
 	struct lockd_hold *hold; /* ACQUIRE: what it will hold, until it is finished */
 	struct lockd__stages *stages; /* ACQUIRE: of locks in several slots; NULL: all lie in one */
 	bool staged; /* further stages follow the current one */

@@ -8,11 +8,12 @@
 
 #include <lockd/lease.h>
 #include <sha2.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
 enum {
-	/* How long the library retries a withdrawal or a DECLARE, for which no caller waits. */
+	/* How long the library retries a withdrawal, an ABANDON or a DECLARE, for which no caller waits. */
 	BACKGROUND_MS = 60 * 1000,
 	REQUEST_ID_BYTES_MAX = 256,
 };
@@ -20,6 +21,7 @@ enum {
 /* The request owns this block as its command body. */
 struct lockd__lease_call {
 	Command__Lease body;
+	Command__Lease probe; /* while `updating`: the body that reported the version */
 	RB_ENTRY(lockd__lease_call) by_due, by_number;
 	struct lockd_client *client;
 	struct lockd__request *request;
@@ -27,10 +29,15 @@ struct lockd__lease_call {
 	int64_t started_us, deadline_us, wait_end_us;
 	int64_t poll_us; /* while request->queued: when to repeat the acquire */
 	int64_t due_us;
-	bool has_id;
+	uint32_t new_ttl_ms; /* that the call sets; 0: none */
+	bool sets_value;     /* the grant must end up with the request's value */
+	bool updating;       /* `body` is an update with a version that this call has read */
+	bool has_id, relayed;
+	bool compensated;          /* the TTL was raised to make up for the drift during the wait */
 	bool has_waited;           /* the cluster has confirmed a position in the queue */
 	enum lockd_status outcome; /* of an acquire that is being withdrawn; otherwise OK */
 	struct lockd_lease lease, *ret;
+	uint64_t ttl_version;
 	lockd_lease_fn *done;
 	void *user;
 	uint8_t nonce[SHA256_DIGEST_LENGTH];
@@ -139,25 +146,44 @@ static void call_start(struct lockd__lease_call *call, int timeout_ms) {
 	lockd__request_submit(call->client, call->request);
 }
 
-/* Ends a call whose result has not arrived. An acquire with an ID is never withdrawn, because its caller may be repeating
- * it through another handle. If a withdrawal fails, the lease expires after its TTL. */
+static uint64_t call_id(struct lockd_client *client, uint64_t number) {
+	struct lockd__leases *leases = &client->leases;
+
+	if (leases->salt == 0) {
+		lockd__driver_random((uint8_t *)&leases->salt, sizeof leases->salt);
+		leases->salt |= UINT64_C(1) << 63;
+	}
+	return leases->salt ^ number;
+}
+
+/* Ends a call that reports no grant, although its acquire may wait or hold. An acquire without an ID is withdrawn. One
+ * with an ID is only abandoned, because its caller may be repeating it through another handle. */
+static void leave(struct lockd__lease_call *call, enum lockd_status status) {
+	struct lockd__lease_call *notice =
+		call_new(call->client, call->has_id ? COMMAND__LEASE__ACTION__ABANDON : COMMAND__LEASE__ACTION__RELEASE,
+			 call->request->name, NULL, NULL);
+
+	if (notice) {
+		memcpy(notice->nonce, call->nonce, sizeof call->nonce);
+		notice->body.nonce = (ProtobufCBinaryData){LIMIT_NONCE_BYTES, notice->nonce};
+		notice->request->call = call->request->call;
+	}
+	lockd__request_finish(call->client, call->request, status, 0, 0);
+	if (notice)
+		call_start(notice, BACKGROUND_MS);
+}
+
+/* Ends a call whose result has not arrived. */
 static void give_up(struct lockd__lease_call *call, enum lockd_status status) {
 	struct lockd__request *request = call->request;
-	struct lockd_client *client = call->client;
 	bool sent = request->state == LOCKD__SENT || request->in_doubt;
-	struct lockd__lease_call *withdrawal = NULL;
 
-	if (sent && !call->has_id &&
-	    (call->body.action == COMMAND__LEASE__ACTION__ACQUIRE || call->outcome != LOCKD_OK))
-		withdrawal = call_new(client, COMMAND__LEASE__ACTION__RELEASE, request->name, NULL, NULL);
-	if (withdrawal) {
-		memcpy(withdrawal->nonce, call->nonce, sizeof call->nonce);
-		withdrawal->body.nonce = (ProtobufCBinaryData){LIMIT_NONCE_BYTES, withdrawal->nonce};
-	}
-	lockd__request_finish(client, request,
-			      sent || status != LOCKD_DEADLINE ? status : lockd__request_why_unsent(request), 0, 0);
-	if (withdrawal)
-		call_start(withdrawal, BACKGROUND_MS);
+	if (sent && (call->body.action == COMMAND__LEASE__ACTION__ACQUIRE || call->outcome != LOCKD_OK))
+		leave(call, status);
+	else
+		lockd__request_finish(call->client, request,
+				      sent || status != LOCKD_DEADLINE ? status : lockd__request_why_unsent(request), 0,
+				      0);
 }
 
 /* Ends an acquire with `outcome` once the cluster has confirmed that the request neither waits nor holds. */
@@ -181,7 +207,7 @@ int64_t lockd__leases_tick(struct lockd_client *client, int64_t now_us) {
 		bool wait_is_over = wait_can_end(call) && call->wait_end_us <= now_us;
 
 		if (wait_is_over && call->has_id) {
-			lockd__request_finish(client, call->request, LOCKD_QUEUED, 0, 0);
+			leave(call, LOCKD_QUEUED);
 		} else if (call->deadline_us <= now_us) {
 			give_up(call, LOCKD_DEADLINE);
 		} else if (wait_is_over) {
@@ -221,19 +247,83 @@ static void handle_queued(struct lockd__lease_call *call, const Client__Reply *r
 	reschedule(call);
 }
 
+/* Sends the call's body, which may have changed, as the next step of the call. */
+static void send_next(struct lockd__lease_call *call) {
+	call->request->in_doubt = true;
+	call->has_waited = false;
+	reschedule(call);
+	lockd__request_send_again(call->client, call->request, 0);
+}
+
+static bool needs_update(const struct lockd__lease_call *call, const Client__Reply *reply) {
+	ProtobufCBinaryData value = text_of(call->request->value);
+
+	if (call->body.ttl_version > 0)
+		return false;
+	/* An older cluster reports no value. An acquire then keeps the value of the grant, and an update fails. */
+	if (reply->ttl_version == 0)
+		return call->body.action == COMMAND__LEASE__ACTION__RENEW && (call->new_ttl_ms > 0 || call->sets_value);
+	return (call->new_ttl_ms > 0 && call->new_ttl_ms != reply->ttl_ms) ||
+	       (call->sets_value && (value.len != reply->value.len ||
+				     (value.len > 0 && memcmp(value.data, reply->value.data, value.len) != 0)));
+}
+
+static void set_update(struct lockd__lease_call *call, uint64_t token, uint64_t ttl_version) {
+	call->body = (Command__Lease)COMMAND__LEASE__INIT;
+	call->body.action = COMMAND__LEASE__ACTION__RENEW;
+	call->body.name = text_of(call->request->name);
+	call->body.token = token;
+	call->body.ttl_version = ttl_version;
+	call->body.ttl_ms = call->new_ttl_ms;
+	call->body.set_value = call->sets_value;
+	call->body.value = text_of(call->request->value);
+}
+
+static void begin_update(struct lockd__lease_call *call, const Client__Reply *reply) {
+	if (reply->ttl_version == 0) {
+		lockd__request_finish(call->client, call->request, LOCKD_TOO_OLD, 0, 0);
+		return;
+	}
+	call->probe = call->body;
+	call->updating = true;
+	set_update(call, reply->held[0]->token, reply->ttl_version);
+	send_next(call);
+}
+
+/* The drift during a long wait has used up most of a relayed lease. A caller with an ID repeats its request and counts
+ * from then. Any other caller needs a longer TTL. */
+static void compensate(struct lockd__lease_call *call, uint32_t ttl_ms, int64_t lease_us, int64_t drift_us) {
+	int64_t needed_ms = ttl_ms + drift_us / 1000 * ttl_ms / (lease_us / 1000 + 1);
+
+	if (call->has_id && call->body.wait) {
+		leave(call, LOCKD_QUEUED);
+		return;
+	}
+	call->compensated = true;
+	call->body.ttl_ms = needed_ms < LIMIT_TTL_MS_MAX ? (uint32_t)needed_ms : LIMIT_TTL_MS_MAX;
+	send_next(call);
+}
+
 static void handle_granted(struct lockd__lease_call *call, const Client__Reply *reply) {
 	struct lockd__request *request = call->request;
 	uint32_t drift_ppm = request->connection->endpoint->drift_ppm;
 	int64_t end_us = lockd__clock_lease_us(request->sent_us, reply->ttl_ms, drift_ppm);
 	/* A gateway passes the result to a caller whose clock may run at another rate. */
-	int64_t drift_us = ((request->sent_us - call->started_us) / 1000 + 1) * 2 * drift_ppm / 1000;
+	int64_t drift_us =
+		call->relayed ? ((request->sent_us - call->started_us) / 1000 + 1) * 2 * drift_ppm / 1000 : 0;
 
-	/* The grant of a waiter has no TTL. Repeating the acquire starts the lease. */
+	/* An unclaimed grant has no TTL. Repeating the acquire claims it. */
 	if (reply->ttl_ms == 0 || reply->n_held == 0 || end_us <= lockd__clock_us()) {
-		request->in_doubt = true;
-		call->has_waited = false;
-		reschedule(call);
-		lockd__request_send_again(call->client, request, 0);
+		send_next(call);
+		return;
+	}
+	if (call->body.action == COMMAND__LEASE__ACTION__ACQUIRE && !call->compensated &&
+	    2 * drift_us > end_us - request->sent_us) {
+		compensate(call, reply->ttl_ms, end_us - request->sent_us, drift_us);
+		return;
+	}
+	if (needs_update(call, reply)) {
+		begin_update(call, reply);
 		return;
 	}
 	call->lease = (struct lockd_lease){
@@ -243,6 +333,7 @@ static void handle_granted(struct lockd__lease_call *call, const Client__Reply *
 		.ttl_ms = reply->ttl_ms,
 		.recalled = reply->held[0]->terms && reply->held[0]->terms->recalled,
 	};
+	call->ttl_version = reply->ttl_version;
 	lockd__request_finish(call->client, request, LOCKD_OK, call->lease.token, call->lease.revision);
 }
 
@@ -269,10 +360,20 @@ bool lockd__lease_answered(struct lockd_client *client, struct lockd__request *r
 		request->in_doubt = true;
 
 	if (action == COMMAND__LEASE__ACTION__RELEASE) {
-		/* An earlier transmission may have released the lease. */
-		if (reply->status != LOCKD_OK && (reply->status != LOCKD_NOT_HOLDER || !request->in_doubt))
+		/* An earlier transmission may have released the lease, and a withdrawal may find nothing. */
+		if (reply->status != LOCKD_OK &&
+		    (reply->status != LOCKD_NOT_HOLDER || (!request->in_doubt && call->body.nonce.len == 0)))
 			return false;
 		lockd__request_finish(client, request, call->outcome, 0, reply->revision);
+	} else if (action == COMMAND__LEASE__ACTION__ABANDON) {
+		/* An older cluster refuses this action, which must not appear in lockd_last_error(). */
+		if (reply->status != LOCKD_INVALID && reply->status != LOCKD_TOO_OLD)
+			return false;
+		lockd__request_finish(client, request, reply->status, 0, 0);
+	} else if (call->updating && (reply->status == LOCKD_MISMATCH || reply->status == LOCKD_NOT_HOLDER)) {
+		call->updating = false;
+		call->body = call->probe;
+		send_next(call);
 	} else if (reply->status == LOCKD_OK && action != COMMAND__LEASE__ACTION__DECLARE) {
 		handle_granted(call, reply);
 	} else if (reply->status == LOCKD_QUEUED) {
@@ -295,6 +396,8 @@ struct arguments {
 	Command__Lease__Action action;
 	const struct lockd_lease_request *acquire;
 	const char *name;
+	const struct lockd_lease_change *change;
+	const char *request_id; /* of a withdrawal or an ABANDON */
 	uint64_t token;
 	uint32_t rest_ms;
 	int timeout_ms;
@@ -308,34 +411,58 @@ static bool is_text(const char *text, size_t bytes_max) {
 	return !text || (strlen(text) <= bytes_max && text_is_valid(text, strlen(text)));
 }
 
+static bool is_request_id(const char *text) {
+	return *text && is_text(text, REQUEST_ID_BYTES_MAX);
+}
+
 static bool is_valid(const struct arguments *arguments) {
 	const struct lockd_lease_request *acquire = arguments->acquire;
 
 	if (!arguments->name || !*arguments->name || !is_text(arguments->name, LIMIT_NAME_BYTES_MAX) ||
 	    arguments->timeout_ms < LOCKD_FOREVER)
 		return false;
+	if (arguments->request_id)
+		return is_request_id(arguments->request_id);
 	if (!acquire)
-		return arguments->token > 0;
+		return arguments->token > 0 &&
+		       (!arguments->change || is_text(arguments->change->value, LIMIT_VALUE_BYTES_MAX));
 	return is_text(acquire->value, LIMIT_VALUE_BYTES_MAX) && is_text(acquire->label, LIMIT_LABEL_BYTES_MAX) &&
-	       is_text(acquire->request_id, REQUEST_ID_BYTES_MAX) && (!acquire->request_id || *acquire->request_id) &&
-	       acquire->wait_ms >= LOCKD_FOREVER && (acquire->flags & ~(unsigned)LOCKD_UNLESS_RESTING) == 0;
+	       (!acquire->request_id || is_request_id(acquire->request_id)) && acquire->wait_ms >= LOCKD_FOREVER &&
+	       (acquire->flags & ~((unsigned)LOCKD_UNLESS_RESTING | LOCKD_LEASE_RELAYED)) == 0;
+}
+
+/* Draws a random nonce if there is no ID. */
+static void fill_nonce(struct lockd__lease_call *call, const char *request_id) {
+	const char *name = call->request->name;
+	SHA2_CTX context;
+
+	call->has_id = request_id != NULL;
+	call->body.nonce = (ProtobufCBinaryData){LIMIT_NONCE_BYTES, call->nonce};
+	if (!request_id) {
+		lockd__driver_random(call->nonce, LIMIT_NONCE_BYTES);
+		return;
+	}
+	SHA256Init(&context);
+	SHA256Update(&context, (const uint8_t *)name, strlen(name) + 1);
+	SHA256Update(&context, (const uint8_t *)request_id, strlen(request_id));
+	SHA256Final(call->nonce, &context);
+}
+
+static void fill_change(struct lockd__lease_call *call, const struct lockd_lease_change *change) {
+	call->new_ttl_ms = change->ttl_ms;
+	call->sets_value = change->value != NULL;
+	call->body.value = text_of("");
+	if (change->ttl_version > 0)
+		set_update(call, change->token, change->ttl_version);
 }
 
 static void fill_acquire(struct lockd__lease_call *call, const struct lockd_lease_request *acquire) {
-	SHA2_CTX context;
-
-	call->has_id = acquire->request_id != NULL;
-	if (call->has_id) {
-		SHA256Init(&context);
-		SHA256Update(&context, (const uint8_t *)acquire->name, strlen(acquire->name) + 1);
-		SHA256Update(&context, (const uint8_t *)acquire->request_id, strlen(acquire->request_id));
-		SHA256Final(call->nonce, &context);
-	} else {
-		lockd__driver_random(call->nonce, LIMIT_NONCE_BYTES);
-	}
+	fill_nonce(call, acquire->request_id);
+	call->relayed = (acquire->flags & LOCKD_LEASE_RELAYED) != 0;
+	call->sets_value = call->has_id && acquire->value;
+	call->request->call = call->has_id ? call_id(call->client, call->number) : 0;
 	call->wait_end_us = lockd__clock_deadline_us(call->started_us, acquire->wait_ms);
 	call->request->wait_ms = (uint32_t)acquire->wait_ms;
-	call->body.nonce = (ProtobufCBinaryData){LIMIT_NONCE_BYTES, call->nonce};
 	call->body.ttl_ms = acquire->ttl_ms;
 	call->body.owner = text_of(call->client->owner);
 	call->body.host = text_of(call->client->host);
@@ -348,16 +475,22 @@ static void fill_acquire(struct lockd__lease_call *call, const struct lockd_leas
 static enum lockd_status start(struct lockd_client *client, const struct arguments *arguments,
 			       struct lockd__waiter *waiter) {
 	const struct lockd_lease_request *acquire = arguments->acquire;
+	const char *new_value = arguments->change ? arguments->change->value : NULL;
 	struct lockd__lease_call *call;
 
 	if (acquire && client->requests >= LOCKD__REQUESTS_MAX)
 		return LOCKD_LIMIT;
-	call = call_new(client, arguments->action, arguments->name, acquire ? acquire->value : NULL,
+	call = call_new(client, arguments->action, arguments->name, acquire ? acquire->value : new_value,
 			acquire ? acquire->label : NULL);
 	if (!call)
 		return LOCKD_NO_MEMORY;
+	call->relayed = true; /* costs a renewal almost nothing */
 	if (acquire)
 		fill_acquire(call, acquire);
+	else if (arguments->change)
+		fill_change(call, arguments->change);
+	else if (arguments->request_id)
+		fill_nonce(call, arguments->request_id);
 	call->body.token = arguments->token;
 	call->body.rest_ms = arguments->rest_ms;
 	call->ret = arguments->ret;
@@ -447,6 +580,76 @@ enum lockd_status lockd_lease_release_async(struct lockd_client *client, const c
 				      .timeout_ms = timeout_ms,        .done = done, .user = user};
 
 	return run_async(client, &arguments);
+}
+
+static struct arguments arguments_of_change(const struct lockd_lease_change *change, int timeout_ms) {
+	if (!change || change->size < sizeof *change)
+		return (struct arguments){0};
+	return (struct arguments){COMMAND__LEASE__ACTION__RENEW, .name = change->name, .change = change,
+				  .token = change->token, .timeout_ms = timeout_ms};
+}
+
+enum lockd_status lockd_lease_update(struct lockd_client *client, const struct lockd_lease_change *change,
+				     int timeout_ms, struct lockd_lease *ret) {
+	struct arguments arguments = arguments_of_change(change, timeout_ms);
+
+	arguments.ret = ret;
+	return ret ? run(client, &arguments) : LOCKD_MISUSE;
+}
+
+enum lockd_status lockd_lease_update_async(struct lockd_client *client, const struct lockd_lease_change *change,
+					   int timeout_ms, lockd_lease_fn *done, void *user) {
+	struct arguments arguments = arguments_of_change(change, timeout_ms);
+
+	arguments.done = done;
+	arguments.user = user;
+	return run_async(client, &arguments);
+}
+
+uint64_t lockd_lease_ttl_version(const struct lockd_lease *lease) {
+	size_t offset = offsetof(struct lockd__lease_call, lease);
+
+	return lease ? ((const struct lockd__lease_call *)(const void *)((const char *)lease - offset))->ttl_version
+		     : 0;
+}
+
+enum lockd_status lockd_lease_withdraw(struct lockd_client *client, const char *name, const char *request_id,
+				       uint32_t rest_ms, int timeout_ms) {
+	struct arguments arguments = {COMMAND__LEASE__ACTION__RELEASE, .name = name, .request_id = request_id,
+				      .rest_ms = rest_ms, .timeout_ms = timeout_ms};
+
+	return run(client, &arguments);
+}
+
+enum lockd_status lockd_lease_withdraw_async(struct lockd_client *client, const char *name, const char *request_id,
+					     uint32_t rest_ms, int timeout_ms, lockd_lease_fn *done, void *user) {
+	struct arguments arguments = {COMMAND__LEASE__ACTION__RELEASE,
+				      .name = name,
+				      .request_id = request_id,
+				      .rest_ms = rest_ms,
+				      .timeout_ms = timeout_ms,
+				      .done = done,
+				      .user = user};
+
+	return run_async(client, &arguments);
+}
+
+enum lockd_status lockd_lease_abandon(struct lockd_client *client, const char *name, const char *request_id,
+				      uint64_t call) {
+	struct arguments arguments = {.name = name, .request_id = request_id};
+	enum lockd_status status = client && is_valid(&arguments) ? lockd__client_enter(client) : LOCKD_MISUSE;
+	struct lockd__lease_call *notice;
+
+	if (status != LOCKD_OK)
+		return status;
+	notice = call_new(client, COMMAND__LEASE__ACTION__ABANDON, name, NULL, NULL);
+	if (notice) {
+		fill_nonce(notice, request_id);
+		notice->request->call = call_id(client, call);
+		call_start(notice, BACKGROUND_MS);
+	}
+	lockd__client_leave(client);
+	return notice ? LOCKD_OK : LOCKD_NO_MEMORY;
 }
 
 enum lockd_status lockd_lease_cancel(struct lockd_client *client, uint64_t call) {

@@ -56,6 +56,9 @@ struct asker {
 	uint64_t id;
 	size_t bytes;
 	bool park_ignored; /* the request asked to be parked before the group supported it */
+	/* Of a Lease command. */
+	bool promises_nothing; /* it is deferred or an ABANDON, so the reply must not report a lease */
+	bool clears_marks;     /* applying it resets the session's LATE marks */
 };
 /* Counts the request as pending until asker_settle(), whether or not the client is still there by then. */
 struct asker asker_admit(struct node *node, struct client *client, uint64_t id, size_t bytes);

@@ -238,9 +238,11 @@ uint32_t node_find_waiting_period(const struct node *node) {
 			wait_ms = ttl_ms;
 		if (state_waiting_period_ms(state) > wait_ms)
 			wait_ms = state_waiting_period_ms(state);
-		/* This node's replica of another group may lack leases, which have no session in group 1. */
-		if (node->n_replicas > 1 && state_get_group(state)->longest_lease_ms > wait_ms)
+		/* The data may predate the grants of programs that held no lock at that moment. */
+		if (state_get_group(state)->longest_lease_ms > wait_ms)
 			wait_ms = state_get_group(state)->longest_lease_ms;
+		if (state_get_group(state)->longest_holder_ms > wait_ms)
+			wait_ms = state_get_group(state)->longest_holder_ms;
 	}
 	return wait_ms;
 }

@@ -273,7 +273,12 @@ static bool field_lease(const Command__Lease *lease, const struct raft_timing *t
 		       field_text("value", &lease->value, 0, LIMIT_VALUE_BYTES_MAX, ret) ||
 		       field_ms("delay_ms", lease->delay_ms, ret) || field_ms("hold_ms", lease->hold_ms, ret);
 	case COMMAND__LEASE__ACTION__RENEW:
-		return field_positive("token", lease->token, ret) || field_size("nonce", lease->nonce.len, 0, 0, ret);
+		return field_positive("token", lease->token, ret) || field_size("nonce", lease->nonce.len, 0, 0, ret) ||
+		       (lease->set_value && (field_positive("ttl_version", lease->ttl_version, ret) ||
+					     field_text("value", &lease->value, 0, LIMIT_VALUE_BYTES_MAX, ret))) ||
+		       (lease->ttl_version > 0 && lease->ttl_ms > 0 && field_ttl(lease->ttl_ms, timing, ret));
+	case COMMAND__LEASE__ACTION__ABANDON:
+		return field_size("nonce", lease->nonce.len, LIMIT_NONCE_BYTES, LIMIT_NONCE_BYTES, ret);
 	case COMMAND__LEASE__ACTION__RELEASE:
 		return field_ms("rest_ms", lease->rest_ms, ret) ||
 		       (lease->nonce.len > 0 ? field_size("nonce", lease->nonce.len, LIMIT_NONCE_BYTES, LIMIT_NONCE_BYTES, ret)

@@ -232,10 +232,11 @@ void keepalive_lease(struct replica *replica, const struct pending *pending, con
 		return;
 	}
 	if (!lease->barred) {
-		/* The TTL only grows, so the timer is due no earlier than its block expects. */
-		lease->ttl_us = (raft_usec)session.ttl_ms * 1000;
+		if (pending->asker.clears_marks)
+			lease_clear_marks(replica, lease);
 		keepalive_hear(replica, lease, pending->arrived, &renewals);
 		keepalive_flush(replica, &renewals);
+		lease_follow_ttl(replica, lease, &session);
 	}
 	if (outcome->status == LOCKD_QUEUED) {
 		named_lease_reply_queued(replica, &pending->asker, outcome, session.ttl_ms);

@@ -1,38 +1,89 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "lockd/node/serve/named_lease.h"
 
+#include "lockd/node/base/reply_fields.h"
 #include "lockd/node/replica.h"
 #include "lockd/node/serve/field.h"
 #include "lockd/node/write/grant_reply.h"
 #include "lockd/node/write/seat.h"
+#include "lockd/state/locks/named_lease.h"
 
 #include <lockd/status.h>
 
-void named_lease_complete(const struct replica *replica, Command__Command *command) {
+uint32_t named_lease_version(const Command__Lease *lease) {
+	return lease->action == COMMAND__LEASE__ACTION__ABANDON || lease->ttl_version > 0 || lease->set_value
+		       ? STATE_MACHINE_VERSION_UPDATES
+		       : STATE_MACHINE_VERSION_NAMED_LEASES;
+}
+
+static bool supports_updates(const struct replica *replica) {
+	return state_get_version(replica->state).current >= STATE_MACHINE_VERSION_UPDATES;
+}
+
+/* Group 1 records a TTL itself when it applies the command. */
+static bool is_declared(const struct replica *replica, uint32_t ttl_ms) {
+	return replica->group == NODE_GROUP_MEMBERS ||
+	       ttl_ms <= state_get_group(replica->node->replicas[0]->state)->longest_lease_ms;
+}
+
+static bool is_granted(const struct replica *replica, const Command__Lease *lease) {
+	struct state_session session;
+
+	return state_get_session(replica->state, state_find_lease(replica->state, lease), &session) && session.held > 0;
+}
+
+void named_lease_complete(const struct replica *replica, const Client__Request *request, Command__Command *command) {
 	uint32_t default_ms = field_ttl_ms_min(&replica->node->config.timing);
 	Command__Lease *lease = command->lease;
 
 	/* With a session, the command would bypass the permission check of admission. */
 	command->session = NULL;
-	if (lease->action != COMMAND__LEASE__ACTION__ACQUIRE)
+	lease->call = 0;
+	lease->deferred = false;
+	if (lease->action != COMMAND__LEASE__ACTION__ACQUIRE && lease->action != COMMAND__LEASE__ACTION__ABANDON)
 		return;
 	if (default_ms < LIMIT_LEASE_QUEUE_TTL_MS)
 		default_ms = LIMIT_LEASE_QUEUE_TTL_MS;
 	if (lease->ttl_ms == 0)
 		lease->ttl_ms = default_ms;
 	lease->queue_ttl_ms = lease->ttl_ms < default_ms ? lease->ttl_ms : default_ms;
+	if (!supports_updates(replica))
+		return;
+	lease->call = request->call;
+	/* A command can commit long after its caller has given up. A long TTL therefore starts only with a request that
+	 * arrives after the grant, and only such a request makes group 1 record the TTL. */
+	lease->deferred = lease->action == COMMAND__LEASE__ACTION__ACQUIRE &&
+			  (lease->ttl_ms > default_ms || !is_declared(replica, lease->ttl_ms)) &&
+			  !is_granted(replica, lease);
 }
 
 bool named_lease_admit(struct replica *replica, node_connection connection, uint64_t id, const Command__Lease *lease) {
+	bool claims = lease->action == COMMAND__LEASE__ACTION__ACQUIRE && !lease->deferred;
+	bool sets_ttl = lease->action == COMMAND__LEASE__ACTION__RENEW && lease->ttl_version > 0 && lease->ttl_ms > 0;
 	Client__Reply reply = CLIENT__REPLY__INIT;
 
-	if (lease->action != COMMAND__LEASE__ACTION__ACQUIRE || replica->group == NODE_GROUP_MEMBERS ||
-	    lease->ttl_ms <= state_get_group(replica->node->replicas[0]->state)->longest_lease_ms)
+	if (!claims && !sets_ttl)
 		return true;
+	if (claims)
+		lease_expect_claim(replica, state_find_lease(replica->state, lease));
 	reply.status = LOCKD_BUSY;
-	reply.ttl_ms = lease->ttl_ms;
-	client_reply(replica->node, connection, id, &reply);
-	return false;
+	reply.ttl_ms = is_declared(replica, lease->ttl_ms) ? 0 : lease->ttl_ms;
+	/* A leader that is not ready has no timers yet, and an update needs one. */
+	if (reply.ttl_ms > 0 || (sets_ttl && !replica->ready)) {
+		client_reply(replica->node, connection, id, &reply);
+		return false;
+	}
+	if (sets_ttl)
+		lease_expect_ttl(replica, state_find_lease(replica->state, lease));
+	return true;
+}
+
+bool named_lease_restarts_timer(const struct replica *replica, const Command__Lease *lease, struct asker *asker) {
+	if (lease->action == COMMAND__LEASE__ACTION__RELEASE || lease->action == COMMAND__LEASE__ACTION__DECLARE)
+		return false;
+	asker->promises_nothing = lease->deferred || lease->action == COMMAND__LEASE__ACTION__ABANDON;
+	asker->clears_marks = supports_updates(replica);
+	return true;
 }
 
 void named_lease_retry(struct replica *replica, const struct asker *asker) {
@@ -42,6 +93,7 @@ void named_lease_retry(struct replica *replica, const struct asker *asker) {
 void named_lease_reply(struct replica *replica, const struct asker *asker, state_session_id id) {
 	Client__Reply reply = CLIENT__REPLY__INIT;
 	struct state_session session;
+	struct state_grant grant;
 
 	if (!state_get_session(replica->state, id, &session)) {
 		named_lease_retry(replica, asker);
@@ -52,8 +104,14 @@ void named_lease_reply(struct replica *replica, const struct asker *asker, state
 		return;
 	}
 	reply.revision = replica_revision(replica);
-	reply.ttl_ms = session.ttl_ms;
-	held_fill_one(replica, id, &reply);
+	if (!asker->promises_nothing && !session.unclaimed &&
+	    state_next_held(replica->state, id, 1, (struct state_text){0}, &grant)) {
+		reply.ttl_ms = session.ttl_ms;
+		reply.ttl_version = session.ttl_version;
+		if (session.ttl_version > 0)
+			reply.value = read_text(grant.value);
+		held_fill_one(replica, id, &reply);
+	}
 	client_reply(replica->node, asker->connection, asker->id, &reply);
 }
 

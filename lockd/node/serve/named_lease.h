@@ -9,11 +9,18 @@
 
 struct replica;
 
-/* Sets the fields of a Lease command that the leader controls. */
-void named_lease_complete(const struct replica *replica, Command__Command *command);
+/* The state machine version that the request needs. */
+uint32_t named_lease_version(const Command__Lease *lease);
 
-/* Returns false, after replying, if group 1 must record the lease's TTL first. */
+/* Sets the fields of a Lease command that the leader controls. */
+void named_lease_complete(const struct replica *replica, const Client__Request *request, Command__Command *command);
+
+/* The last step before the command is queued. Returns false after replying BUSY, which happens if group 1 must record
+ * the lease's TTL first. */
 bool named_lease_admit(struct replica *replica, node_connection connection, uint64_t id, const Command__Lease *lease);
+
+/* Whether the lease's timer restarts when the command succeeds. If so, describes the command in `asker`. */
+bool named_lease_restarts_timer(const struct replica *replica, const Command__Lease *lease, struct asker *asker);
 
 /* Replies after the timer of a lease that holds its lock has been restarted. */
 void named_lease_reply(struct replica *replica, const struct asker *asker, state_session_id id);

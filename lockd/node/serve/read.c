@@ -40,6 +40,7 @@ static void read_fill(const struct node *node, const struct state_session *from,
 	ret->session.detached = from->detached;
 	ret->session.entrusted = from->entrusted;
 	ret->session.guest = from->guest;
+	ret->session.ttl_version = from->ttl_version;
 	ret->session.principal = read_text(from->principal);
 	if (from->parent == 0)
 		return;

@@ -16,6 +16,17 @@ raft_usec leases_clock(const struct replica *replica) {
 /* ---- Which sessions there are -------------------------------------------------------------------------------------
  */
 
+/* No caller relies on an unclaimed grant. It lasts just long enough for a caller to repeat its request, if necessary
+ * through another gateway or after an election. */
+static raft_usec lease_ttl_us(const struct replica *replica, const struct state_session *session) {
+	const struct raft_timing *timing = &replica->node->config.timing;
+	raft_usec claim_ms = 2 * (timing->election_max + timing->heartbeat) / 1000;
+
+	if (claim_ms < LIMIT_LEASE_CLAIM_MS)
+		claim_ms = LIMIT_LEASE_CLAIM_MS;
+	return (session->unclaimed && claim_ms < session->ttl_ms ? claim_ms : session->ttl_ms) * 1000;
+}
+
 /* A session that was silent for some quarters under the leader before keeps only the rest of its TTL. */
 static void lease_new(struct replica *replica, const struct state_session *session) {
 	struct lease *lease = lease_table_add(&replica->leases.table, session->id);
@@ -23,7 +34,7 @@ static void lease_new(struct replica *replica, const struct state_session *sessi
 
 	lease->epoch = session->epoch;
 	lease->group = session->group;
-	lease->ttl_us = (raft_usec)session->ttl_ms * 1000;
+	lease->ttl_us = lease_ttl_us(replica, session);
 	lease->quarters = (uint8_t)session->quarters;
 	lease->barred = !session->renewable;
 	lease->detached = session->detached;
@@ -117,6 +128,53 @@ void lease_renew(struct leases *leases, struct lease *lease, raft_usec arrived, 
 	lease_table_schedule(&leases->table, lease);
 }
 
+/* ---- Leases by name -----------------------------------------------------------------------------------------------
+ */
+
+void lease_clear_marks(struct replica *replica, struct lease *lease) {
+	const struct leases *leases = &replica->leases;
+
+	if (leases->marking <= replica->pendings.applied || lease->batch != leases->batch)
+		lease->quarters = 0;
+}
+
+void lease_follow_ttl(struct replica *replica, struct lease *lease, const struct state_session *session) {
+	raft_usec now = leases_clock(replica), end = lease->heard + lease->ttl_us;
+
+	lease->ttl_us = lease_ttl_us(replica, session);
+	/* The claim period of an abandoned request began when its caller left, so that several such requests in one queue
+	 * do not each block it for a whole period. Otherwise the period begins now, but does not outlast the waiter. */
+	if (session->unclaimed && !session->abandoned)
+		lease_hear(lease, end < now + lease->ttl_us ? end - lease->ttl_us : now);
+	lease_table_schedule(&replica->leases.table, lease);
+}
+
+void lease_granted(struct replica *replica, state_session_id session) {
+	struct state_session found;
+	struct lease *lease;
+
+	if (state_get_session(replica->state, session, &found) && found.unclaimed &&
+	    (lease = lease_find(&replica->leases, session)))
+		lease_follow_ttl(replica, lease, &found);
+}
+
+void lease_expect_claim(struct replica *replica, state_session_id session) {
+	struct lease *lease = lease_find(&replica->leases, session);
+	struct state_session found;
+
+	if (lease && state_get_session(replica->state, session, &found) && found.unclaimed)
+		lease->ttl_us = (raft_usec)found.ttl_ms * 1000;
+}
+
+/* A mark that follows the change in the log counts in quarters of the new TTL. If it described the silence before the
+ * change arrived, the next leader would end a shortened lease early. */
+void lease_expect_ttl(struct replica *replica, state_session_id session) {
+	struct lease *lease = lease_find(&replica->leases, session);
+
+	if (lease && !lease->barred)
+		lease_hear(lease, leases_clock(replica));
+}
+
 /* ---- Silence ------------------------------------------------------------------------------------------------------
  */
 
@@ -191,6 +249,7 @@ static void lease_mark(const struct replica *replica, struct lease *lease, raft_
 
 	assert(quarters > lease->quarters);
 	lease->quarters = quarters < LEASE_QUARTERS ? (uint8_t)quarters : LEASE_QUARTERS;
+	lease->batch = replica->leases.batch;
 	if (lease->quarters == LEASE_QUARTERS)
 		marks->rows += lease_count_rows(replica, lease->session);
 	if (lease->detached) {
@@ -245,6 +304,7 @@ void leases_mark(struct replica *replica) {
 
 	marks = turn_alloc(&replica->node->turn, sizeof *marks);
 	marks->n_expired = marks->n_late = marks->n_lingering = marks->rows = 0;
+	replica->leases.batch++;
 	leases_collect(replica, leases_clock(replica), marks);
 	replica->leases.outlived = false;
 	lease_propose_expire(replica, marks);

@@ -24,6 +24,7 @@ struct leases {
 	size_t looked;    /* the block at which the next look for silent ones begins */
 	raft_usec paused; /* all pauses of this process so far */
 	uint64_t marking; /* ticket of the last EXPIRE or LATE, 0: none */
+	uint8_t batch;    /* counts the batches of marks, of which one is outstanding at most; wraps around */
 	bool unproved;    /* after a pause: nobody expires before leadership is proved again, by its lease … */
 	uint64_t round;   /* … or by this round; 0: not started yet */
 	bool outlived;    /* the pause has ended some: they are marked before a late keep-alive of theirs is heard */
@@ -51,6 +52,19 @@ void lease_hear(struct lease *lease, raft_usec arrived);
 bool lease_is_marked(const struct lease *lease, uint64_t applied);
 /* A RENEWED with that ticket will stand behind the mark. */
 void lease_renew(struct leases *leases, struct lease *lease, raft_usec arrived, uint64_t ticket);
+
+/* ---- Leases by name ---- */
+
+/* A command has reset the marks in the state. Marks that follow it in the log still need a RENEWED. */
+void lease_clear_marks(struct replica *replica, struct lease *lease);
+/* Adopts the session's TTL, which may have changed, or the claim period if its grant is unclaimed. */
+void lease_follow_ttl(struct replica *replica, struct lease *lease, const struct state_session *session);
+/* A waiter was granted its lock. For a lease by name, this starts the claim period. */
+void lease_granted(struct replica *replica, state_session_id session);
+/* A claim was admitted, so the grant must not expire while the claim commits. */
+void lease_expect_claim(struct replica *replica, state_session_id session);
+/* A change of the TTL was admitted. */
+void lease_expect_ttl(struct replica *replica, state_session_id session);
 
 /* Proposes marks for the silent ones. */
 void leases_mark(struct replica *replica);

@@ -31,6 +31,7 @@ struct lease {
 	bool barred;      /* not renewed: by an operator, or until it has given back what was taken from it */
 	bool detached;    /* over: what it held waits for its heir */
 	uint8_t quarters; /* last mark put into the log, applied or not: LATE 1–3, EXPIRE 4, RENEWED 0 */
+	uint8_t batch;    /* leases.batch of the last LATE or EXPIRE */
 };
 
 struct lease_block {

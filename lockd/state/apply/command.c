@@ -23,6 +23,13 @@ static bool command_message_is_known(const ProtobufCMessage *message) {
 	return !message || message->n_unknown_fields == 0;
 }
 
+static uint32_t command_lease_version(const Command__Lease *lease) {
+	return lease->action == COMMAND__LEASE__ACTION__ABANDON || lease->call || lease->deferred || lease->ttl_version ||
+			       lease->set_value
+		       ? STATE_MACHINE_VERSION_UPDATES
+		       : STATE_MACHINE_VERSION_NAMED_LEASES;
+}
+
 /* The machine version that brought the command. */
 static uint32_t command_version(const Command__Command *command) {
 	if (command->body_case < COMMAND__COMMAND__BODY_VERDICT)
@@ -30,9 +37,9 @@ static uint32_t command_version(const Command__Command *command) {
 	switch (command->body_case) {
 	case COMMAND__COMMAND__BODY_VERDICT: return STATE_MACHINE_VERSION_VERDICT;
 	case COMMAND__COMMAND__BODY_AS:
-		return command->as->body_case == COMMAND__AS__BODY_LEASE ? STATE_MACHINE_VERSION_NAMED_LEASES
+		return command->as->body_case == COMMAND__AS__BODY_LEASE ? command_lease_version(command->as->lease)
 									 : STATE_MACHINE_VERSION_RULES;
-	case COMMAND__COMMAND__BODY_LEASE: return STATE_MACHINE_VERSION_NAMED_LEASES;
+	case COMMAND__COMMAND__BODY_LEASE: return command_lease_version(command->lease);
 	case COMMAND__COMMAND__BODY_MOVE: return STATE_MACHINE_VERSION_MOVES;
 	case COMMAND__COMMAND__BODY_TICK: return STATE_MACHINE_VERSION_CLOCK;
 	case COMMAND__COMMAND__BODY_SYNC_RULES:
@@ -148,7 +155,12 @@ static bool command_lease_is_valid(const Command__Lease *lease) {
 		       lease->host.len <= LIMIT_HOST_BYTES_MAX && lease->label.len <= LIMIT_LABEL_BYTES_MAX &&
 		       lease->value.len <= LIMIT_VALUE_BYTES_MAX && command_ms_is_valid(lease->delay_ms) &&
 		       command_ms_is_valid(lease->hold_ms);
-	case COMMAND__LEASE__ACTION__RENEW: return lease->nonce.len == 0;
+	case COMMAND__LEASE__ACTION__RENEW:
+		return lease->nonce.len == 0 &&
+		       (lease->ttl_version == 0 ||
+			((has_ttl || lease->ttl_ms == 0) && lease->value.len <= LIMIT_VALUE_BYTES_MAX));
+	case COMMAND__LEASE__ACTION__ABANDON:
+		return lease->nonce.len == LIMIT_NONCE_BYTES && lease->call > 0 && lease->queue_ttl_ms >= LIMIT_TTL_MS_MIN;
 	case COMMAND__LEASE__ACTION__RELEASE:
 		return (lease->nonce.len == 0 || lease->nonce.len == LIMIT_NONCE_BYTES) &&
 		       command_ms_is_valid(lease->rest_ms);

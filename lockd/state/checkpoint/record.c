@@ -86,7 +86,8 @@ static uint8_t *record_of_group(const struct state_group *group, uint8_t *out) {
 	out = varint_put_field(out, 2, group->tick);
 	out = varint_put_field(out, 3, group->rules_version);
 	out = varint_put_field(out, 4, group->terminations);
-	return varint_put_field(out, 5, group->longest_lease_ms);
+	out = varint_put_field(out, 5, group->longest_lease_ms);
+	return varint_put_field(out, 6, group->longest_holder_ms);
 }
 
 static uint8_t *record_of_termination(const struct state_termination *termination, uint8_t *out) {
@@ -164,7 +165,10 @@ static uint8_t *record_of_session(const struct session *session, uint8_t *out) {
 		out = record_late_number(out, 21, session->heir->predecessor);
 		out = record_late_number(out, 22, session->heir->client_hash);
 	}
-	return record_late_number(out, 23, session->undelivered);
+	out = record_late_number(out, 23, session->undelivered);
+	out = record_late_number(out, 24, session->ttl_version);
+	out = record_late_number(out, 25, session->call);
+	return record_late_number(out, 26, session->abandoned);
 }
 
 static uint8_t *record_of_rule(const struct state_rule *rule, uint8_t *out) {

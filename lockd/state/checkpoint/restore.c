@@ -61,8 +61,8 @@ static int restore_added(struct state *state, state_row_id id, const Record__Add
 static int restore_group(struct state *state, state_row_id id, const Record__Group *r, struct row **ret_row) {
 	if (state->group.row.id || r->clock_us > INT64_MAX)
 		return -EBADMSG;
-	state->group.values =
-		(struct state_group){r->clock_us, r->tick, r->rules_version, r->terminations, r->longest_lease_ms};
+	state->group.values = (struct state_group){r->clock_us,     r->tick,             r->rules_version,
+						   r->terminations, r->longest_lease_ms, r->longest_holder_ms};
 	*ret_row = &state->group.row;
 	return row_restore(state, STATE_GROUP, id, *ret_row);
 }
@@ -125,6 +125,9 @@ static int restore_session(struct state *state, state_row_id id, const Record__S
 	session->stay = r->stay;
 	session->parent = r->parent;
 	session->undelivered = r->undelivered;
+	session->ttl_version = r->ttl_version;
+	session->call = r->call;
+	session->abandoned = r->abandoned;
 	if (!session_insert(state, session)) {
 		free(session->heir);
 		free(session);

@@ -148,6 +148,7 @@ void lock_hold(struct state *state, struct lock *lock, struct session *session, 
 	grant->value = value;
 	joined = grant_join(session, grant);
 	assert(joined);
+	session_note_holder(state, session);
 }
 
 static void lock_announce(struct state *state, const struct lock *lock, uint64_t ended_token,

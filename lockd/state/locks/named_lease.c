@@ -2,6 +2,8 @@
 /* Leases by name (docs/adr/0032-leases-by-name.md). A lease is a session with exactly one request, and it ends when
  * that request neither holds nor waits. It is stored like a migrated session, so it moves with the slot of its lock and
  * leaves nothing behind. Clients address it through the lock, never by its session ID. */
+#include "lockd/state/locks/named_lease.h"
+
 #include "lockd/state/alloc/memory.h"
 #include "lockd/state/machine.h"
 
@@ -44,28 +46,101 @@ static bool named_lease_is_for(const struct session *session, ProtobufCBinaryDat
 	return text_compare(lock_name(lock), text_of(name)) == 0;
 }
 
-/* Group 1 records the longest TTL, because the waiting period after a recovery must outlast leases of lost groups. */
+/* Group 1 records the longest TTL, because the waiting period after a recovery must outlast leases that were lost. */
 static void named_lease_declare(struct state *state, uint32_t ttl_ms) {
 	if (state->config.group == 1 && ttl_ms > state->group.values.longest_lease_ms)
 		group_change(state)->longest_lease_ms = ttl_ms;
 }
 
-/* The caller is about to learn of the grant, so the full TTL and the lock-delay apply from now on. */
+static bool named_lease_is_revoked(const struct session *session) {
+	return session->evicted || session->n_seized > 0;
+}
+
+/* A slot can bring a lease with a version from a group that was upgraded first. */
+static bool named_lease_is_versioned(const struct state *state, const struct session *session) {
+	return state->version >= STATE_MACHINE_VERSION_UPDATES || session->ttl_version > 0;
+}
+
+/* Records which call may abandon the lease: the latest one until the grant is claimed, and then only the claimant. */
+static void named_lease_note_call(struct state *state, struct session *session, const Command__Lease *lease) {
+	if (!named_lease_is_versioned(state, session) || (lease->deferred && !session->undelivered))
+		return;
+	row_change(state, &session->row);
+	session->call = session->undelivered || session->call == lease->call ? lease->call : 0;
+	session->abandoned = false;
+}
+
+/* The caller is about to learn of the grant, so `ttl_ms` and the lock-delay apply from now on. */
 static void named_lease_deliver(struct state *state, struct session *session, uint32_t ttl_ms) {
-	if (session->n_held == 0 || session->evicted || session->n_seized > 0 ||
-	    (!session->undelivered && ttl_ms <= session->ttl_ms))
+	if (session->n_held == 0 || named_lease_is_revoked(session))
 		return;
 	row_change(state, &session->row);
 	session->undelivered = false;
-	if (ttl_ms > session->ttl_ms)
-		session->ttl_ms = ttl_ms;
+	session->ttl_ms = ttl_ms;
+	session->ttl_version += named_lease_is_versioned(state, session);
+	if (state->version >= STATE_MACHINE_VERSION_UPDATES)
+		named_lease_declare(state, ttl_ms);
 }
 
-/* The leader restarts the session's timer when it sees this answer. */
-static void named_lease_renew(struct state *state, struct session *session, uint32_t ttl_ms) {
-	named_lease_deliver(state, session, ttl_ms);
+/* An acquire can raise the TTL but never lowers it. */
+static void named_lease_claim(struct state *state, struct session *session, const Command__Lease *lease) {
+	named_lease_note_call(state, session, lease);
+	if (!lease->deferred)
+		named_lease_deliver(state, session, lease->ttl_ms > session->ttl_ms ? lease->ttl_ms : session->ttl_ms);
+}
+
+/* Restarts the TTL as far as the state records it. The leader restarts its timer when it sees the answer. */
+static void named_lease_restart(struct state *state, struct session *session) {
 	timer_update(state, &session->row); /* stops the timer that a slot import has started */
+	if (state->version >= STATE_MACHINE_VERSION_UPDATES && !named_lease_is_revoked(session))
+		session_mark(state, session->id, 0);
+}
+
+static void named_lease_repeat(struct state *state, struct session *session, const Command__Lease *lease) {
+	if (session->abandoned && session->call == lease->call) {
+		outcome_answer(state, 0, 0, LOCKD_CANCELLED, state->revision); /* a delayed copy */
+		return;
+	}
+	named_lease_claim(state, session, lease);
+	named_lease_restart(state, session);
 	outcome_answer_result(state, result_find(session, LEASE_SEQUENCE));
+}
+
+/* Every renewal increments the version, so a delayed update cannot shorten a lease that was promised after it was sent.
+ * An update that changes nothing needs no current version, which lets a caller repeat an update. */
+static void named_lease_renew(struct state *state, struct session *session, const Command__Lease *lease) {
+	struct grant *grant = grant_find(session, LEASE_SEQUENCE);
+	bool updates = lease->ttl_version > 0 && !named_lease_is_revoked(session);
+	uint32_t ttl_ms = updates && lease->ttl_ms > 0 ? lease->ttl_ms : session->ttl_ms;
+	bool new_value =
+		updates && lease->set_value && text_compare(value_text(grant->value), text_of(lease->value)) != 0;
+
+	if ((ttl_ms != session->ttl_ms || new_value) && lease->ttl_version != session->ttl_version) {
+		outcome_answer(state, 0, 0, LOCKD_MISMATCH, state->revision);
+		return;
+	}
+	named_lease_note_call(state, session, lease);
+	named_lease_deliver(state, session, ttl_ms);
+	if (new_value)
+		grant_set_value(state, grant, text_of(lease->value));
+	named_lease_restart(state, session);
+	outcome_answer_result(state, result_find(session, LEASE_SEQUENCE));
+}
+
+/* No caller relies on a grant that only this call has claimed, so the grant becomes unclaimed again. A waiter keeps its
+ * position. In both cases the leader then waits only briefly for a claim. */
+static void named_lease_abandon(struct state *state, struct session *session, const Command__Lease *lease) {
+	if (session->call != lease->call || session->abandoned || named_lease_is_revoked(session)) {
+		outcome_answer(state, 0, 0, LOCKD_NOT_HOLDER, state->revision);
+		return;
+	}
+	row_change(state, &session->row);
+	session->ttl_version += !session->undelivered;
+	session->undelivered = session->abandoned = true;
+	if (session->ttl_ms > lease->queue_ttl_ms)
+		session->ttl_ms = lease->queue_ttl_ms;
+	named_lease_restart(state, session);
+	outcome_answer(state, session->id, 0, LOCKD_OK, state->revision);
 }
 
 static void named_lease_open(struct state *state, struct state_text principal, const Command__Lease *lease) {
@@ -88,6 +163,7 @@ static void named_lease_open(struct state *state, struct state_text principal, c
 	}
 	row_change(state, &session->row);
 	session->undelivered = true;
+	session->ttl_version = state->version >= STATE_MACHINE_VERSION_UPDATES;
 	outcome_session(state, STATE_OPENED, session);
 
 	part.name = lease->name;
@@ -99,7 +175,7 @@ static void named_lease_open(struct state *state, struct state_text principal, c
 	take.hold_ms = lease->hold_ms;
 	take.decline_rest = lease->decline_rest;
 	take_run(state, session, LEASE_SEQUENCE, RESULT_DIGEST_ANY, &take);
-	named_lease_deliver(state, session, lease->ttl_ms);
+	named_lease_claim(state, session, lease);
 	named_lease_note_end(state, session);
 }
 
@@ -113,7 +189,9 @@ static void named_lease_release(struct state *state, struct session *session, ui
 void named_lease_apply(struct state *state, struct state_text principal, const Command__Lease *lease) {
 	struct session *session = named_lease_find(state, lease);
 
-	if (lease->action == COMMAND__LEASE__ACTION__ACQUIRE || lease->action == COMMAND__LEASE__ACTION__DECLARE)
+	/* Version 10 also recorded the TTL of an acquire that was never granted. */
+	if (lease->action == COMMAND__LEASE__ACTION__DECLARE ||
+	    (lease->action == COMMAND__LEASE__ACTION__ACQUIRE && state->version < STATE_MACHINE_VERSION_UPDATES))
 		named_lease_declare(state, lease->ttl_ms);
 	if (lease->action == COMMAND__LEASE__ACTION__DECLARE)
 		outcome_answer(state, 0, 0, LOCKD_OK, state->revision);
@@ -125,8 +203,18 @@ void named_lease_apply(struct state *state, struct state_text principal, const C
 		outcome_answer(state, 0, 0, LOCKD_MISMATCH, state->revision);
 	else if (lease->action == COMMAND__LEASE__ACTION__RELEASE)
 		named_lease_release(state, session, lease->rest_ms);
+	else if (lease->action == COMMAND__LEASE__ACTION__ABANDON)
+		named_lease_abandon(state, session, lease);
+	else if (lease->action == COMMAND__LEASE__ACTION__RENEW)
+		named_lease_renew(state, session, lease);
 	else
-		named_lease_renew(state, session, lease->action == COMMAND__LEASE__ACTION__ACQUIRE ? lease->ttl_ms : 0);
+		named_lease_repeat(state, session, lease);
+}
+
+state_session_id state_find_lease(const struct state *state, const Command__Lease *lease) {
+	const struct session *session = named_lease_find(state, lease);
+
+	return session ? session->id : 0;
 }
 
 /* Notes that the lease's request may be over. Callers still use the session, so it ends after the command. */

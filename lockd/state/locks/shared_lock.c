@@ -226,6 +226,7 @@ void grant_move(struct state *state, struct grant *grant, struct session *to) {
 	grant->holder = to;
 	joined = grant_join(to, grant);
 	assert(joined);
+	session_note_holder(state, to);
 	if (lock->crowded)
 		RB_INSERT(share_tree, &lock->crowd.shares, (struct share *)grant);
 }
@@ -281,6 +282,7 @@ struct grant *lock_grant_to(struct state *state, struct lock *lock, struct sessi
 	row_add(state, STATE_SHARE, &share->grant.row);
 	row_place(state, &share->grant.row, lock_slot(lock));
 	history_note(state, STATE_GRANTED, lock, &share->grant);
+	session_note_holder(state, session);
 	if (terms->hold_ms > 0)
 		outcome_grant(state, STATE_BOUNDED, &share->grant, terms->hold_ms);
 	return &share->grant;

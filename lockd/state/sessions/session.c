@@ -328,6 +328,9 @@ static void session_describe(const struct session *session, struct state_session
 		.parent = session->parent,
 		.client_hash = session->heir ? session->heir->client_hash : 0,
 		.timer = session->timer.time,
+		.ttl_version = session->ttl_version,
+		.unclaimed = session->undelivered && session->n_held > 0,
+		.abandoned = session->abandoned,
 	};
 }
 

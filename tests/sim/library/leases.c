@@ -120,7 +120,7 @@ static void check_refused(const struct call *call, const struct lockd_lease_requ
 	bool revoked = is_revoked(call->program->library, call->lease, false);
 
 	if (request->wait_ms != LOCKD_TRY)
-		allowed = STATUS_NO_REPLY | (request->flags ? STATUS(RESTING) : 0);
+		allowed = STATUS_NO_REPLY | (request->flags & LOCKD_UNLESS_RESTING ? STATUS(RESTING) : 0);
 	if (request->wait_ms > 0 && sim->now - call->begun >= (sim_usec)request->wait_ms * 800)
 		allowed |= request->request_id ? STATUS(QUEUED) : STATUS(WAIT_EXPIRED);
 	if (!sim->plan.calm)
@@ -147,7 +147,7 @@ static void acquire(struct call *call) {
 		.request_id = lease->has_id ? lease->label : NULL,
 		.ttl_ms = lease->ttl_ms,
 		.wait_ms = lease->wait_ms,
-		.flags = lease->flags,
+		.flags = lease->flags | LOCKD_LEASE_RELAYED,
 		.delay_ms = lease->delay_ms,
 		.hold_ms = lease->hold_ms,
 	};

@@ -74,6 +74,8 @@ struct model_session {
 	struct model_guest guest;
 	uint64_t parent;
 	bool undelivered; /* a lease by name whose caller has not been told of a grant */
+	bool abandoned;   /* of a lease by name: as in record.Session, like the next two */
+	uint64_t ttl_version, call;
 	bool split; /* a guest was made of it */
 	uint32_t ttl_ms;
 	bool live, expired;

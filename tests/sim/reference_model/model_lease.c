@@ -39,8 +39,47 @@ static struct model_session *open_lease(struct sim *sim, uint32_t at, const Comm
 	struct model_session *session = model_new_session(&sim->model, "", &open);
 
 	session->undelivered = true;
+	session->ttl_version = sim->model.version >= STATE_MACHINE_VERSION_UPDATES;
 	model_take(sim, session, 1, &take);
 	return session;
+}
+
+static void abandon(struct model_session *session, const Command__Lease *lease) {
+	session->ttl_version += !session->undelivered;
+	session->undelivered = session->abandoned = true;
+	if (session->ttl_ms > lease->queue_ttl_ms)
+		session->ttl_ms = lease->queue_ttl_ms;
+}
+
+/* Applies an ACQUIRE, a RENEW or an ABANDON to a lease that is not revoked. Returns false if the command is refused. */
+static bool restart(struct sim *sim, uint32_t at, struct model_session *session, const Command__Lease *lease) {
+	bool versioned = sim->model.version >= STATE_MACHINE_VERSION_UPDATES || session->ttl_version > 0;
+	uint32_t ttl_ms = session->ttl_ms;
+
+	if (session->abandoned && session->call == lease->call)
+		return false;
+	if (lease->action == COMMAND__LEASE__ACTION__ABANDON) {
+		if (session->call != lease->call)
+			return false;
+		abandon(session, lease);
+		return true;
+	}
+	if (lease->action == COMMAND__LEASE__ACTION__ACQUIRE ? lease->ttl_ms > ttl_ms
+							     : lease->ttl_version > 0 && lease->ttl_ms > 0)
+		ttl_ms = lease->ttl_ms;
+	if (lease->ttl_version > 0 && lease->ttl_version != session->ttl_version && ttl_ms != session->ttl_ms)
+		return false;
+	if (session->undelivered)
+		session->call = lease->call;
+	else if (!lease->deferred && session->call != lease->call)
+		session->call = 0;
+	session->abandoned = false;
+	if (!lease->deferred && model_grant_of(&sim->model.locks[at], session, 1)) {
+		session->undelivered = false;
+		session->ttl_ms = ttl_ms;
+		session->ttl_version += versioned;
+	}
+	return true;
 }
 
 void model_lease_apply(struct sim *sim, uint64_t term, const Command__Lease *lease) {
@@ -58,13 +97,10 @@ void model_lease_apply(struct sim *sim, uint64_t term, const Command__Lease *lea
 		model_leave_queues(sim, session);
 		return;
 	}
-	if (model_is_barred(&sim->model, session))
+	if (model_is_barred(&sim->model, session) || !restart(sim, at, session, lease))
 		return;
-	if (model_grant_of(&sim->model.locks[at], session, 1)) {
-		session->undelivered = false;
-		if (lease->ttl_ms > session->ttl_ms)
-			session->ttl_ms = lease->ttl_ms;
-	}
+	if (sim->model.version >= STATE_MACHINE_VERSION_UPDATES)
+		session->marks = 0;
 	checker_session_opened(sim, term, session->id);
 }
 

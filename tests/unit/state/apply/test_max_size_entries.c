@@ -65,6 +65,8 @@ static const struct form {
 	{10, "lease{name=1 nonce=16 ttl_ms=3000 queue_ttl_ms=3000 wait=1}"},
 	{10, "lease{action=2 name=1 token=1}"},
 	{10, "as{principal=256 lease{name=512 nonce=16 ttl_ms=3000 queue_ttl_ms=3000 value=4096 label=256}}"},
+	{11, "lease{action=1 name=1 token=1 ttl_version=1 set_value=1}"},
+	{11, "lease{action=4 name=1 nonce=16 call=1 queue_ttl_ms=3000}"},
 };
 
 enum {

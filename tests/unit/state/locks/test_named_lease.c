@@ -2,6 +2,8 @@
 /* Leases by name: what the simulator's lease seeds do not reach, such as access rules and malformed commands. */
 #include "tests/unit/state/harness/replica.h"
 
+#include "lockd/state/locks/timer.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -125,6 +127,138 @@ static void test_named_lease__full_ttl_and_lock_delay_start_when_the_caller_is_t
 	replica_deinit(&replica);
 }
 
+static struct state_session holder(void) {
+	struct state_session session;
+
+	assert_true(state_get_session(replica.state, replica_holder(&replica, "lock"), &session));
+	return session;
+}
+
+static int send_as_call(Command__Lease__Action action, uint64_t call, bool deferred) {
+	struct script script;
+
+	script_acquire_lease(&script, "lock", 1);
+	script.body.lease.action = action;
+	script.body.lease.call = call;
+	script.body.lease.deferred = deferred;
+	return run(&script, NULL);
+}
+
+static int update(uint64_t ttl_version, uint32_t ttl_ms, const char *value) {
+	struct script script;
+	Command__Lease *lease = script_lease(&script, COMMAND__LEASE__ACTION__RENEW, "lock");
+
+	lease->token = replica_token(&replica, "lock");
+	lease->ttl_version = ttl_version;
+	lease->ttl_ms = ttl_ms;
+	lease->set_value = value != NULL;
+	lease->value = text(value ? value : "");
+	return run(&script, NULL);
+}
+
+static void test_named_lease__version_10_rejects_the_fields_of_version_11(void **test) {
+	struct script script;
+	uint8_t *bytes;
+	size_t n;
+
+	(void)test;
+	replica_init(&replica);
+	script_version(&script, replica.term, STATE_MACHINE_VERSION_NAMED_LEASES);
+	replica_apply(&replica, &script, 1);
+	assert_int_equal(acquire(NULL, "lock", 1), LOCKD_OK);
+	assert_int_equal(by_token(NULL, COMMAND__LEASE__ACTION__RENEW, "lock"), LOCKD_OK);
+	assert_int_equal(holder().ttl_version, 0);
+	script_lease(&script, COMMAND__LEASE__ACTION__RENEW, "lock")->ttl_version = 1;
+	bytes = script_pack(&script, 1, &n);
+	assert_int_equal(
+		state_apply(replica.state, replica.index + 1, replica.term, bytes, n, &replica.outcomes, &replica.n),
+		-ENOTSUP);
+	free(bytes);
+	replica_deinit(&replica);
+}
+
+static void test_named_lease__records_only_the_ttl_of_a_claimed_grant(void **test) {
+	struct script script;
+
+	(void)test;
+	replica_init_latest(&replica);
+	assert_int_equal(send_as_call(COMMAND__LEASE__ACTION__ACQUIRE, 7, true), LOCKD_OK);
+	assert_true(holder().unclaimed);
+	assert_int_equal(holder().ttl_ms, QUEUE_TTL_MS);
+	script_acquire_lease(&script, "lock", 2);
+	script.body.lease.wait = false;
+	assert_int_equal(run(&script, NULL), LOCKD_HELD);
+	assert_int_equal(state_get_group(replica.state)->longest_lease_ms, 0);
+
+	assert_int_equal(send_as_call(COMMAND__LEASE__ACTION__ACQUIRE, 7, false), LOCKD_OK);
+	assert_int_equal(state_get_group(replica.state)->longest_lease_ms, TTL_MS);
+	assert_int_equal(update(holder().ttl_version, 2 * TTL_MS, NULL), LOCKD_OK);
+	assert_int_equal(state_get_group(replica.state)->longest_lease_ms, 2 * TTL_MS);
+	replica_deinit(&replica);
+}
+
+static void test_named_lease__only_the_sole_claimant_can_abandon_it(void **test) {
+	struct replica copy;
+
+	(void)test;
+	replica_init_latest(&replica);
+	assert_int_equal(send_as_call(COMMAND__LEASE__ACTION__ACQUIRE, 7, false), LOCKD_OK);
+	assert_int_equal(send_as_call(COMMAND__LEASE__ACTION__ABANDON, 8, false), LOCKD_NOT_HOLDER);
+	assert_int_equal(send_as_call(COMMAND__LEASE__ACTION__ABANDON, 7, false), LOCKD_OK);
+	assert_true(holder().unclaimed);
+	assert_int_equal(holder().ttl_ms, QUEUE_TTL_MS);
+	replica_copy(&replica, REPLICA_CHOOSE_IDS, &copy);
+	replica_deinit(&copy);
+
+	/* A delayed copy of the abandoned call claims nothing, but the caller's retry does. */
+	assert_int_equal(send_as_call(COMMAND__LEASE__ACTION__ACQUIRE, 7, false), LOCKD_CANCELLED);
+	assert_int_equal(send_as_call(COMMAND__LEASE__ACTION__ACQUIRE, 8, false), LOCKD_OK);
+	assert_int_equal(holder().ttl_ms, TTL_MS);
+
+	assert_int_equal(send_as_call(COMMAND__LEASE__ACTION__ACQUIRE, 9, false), LOCKD_OK);
+	assert_int_equal(send_as_call(COMMAND__LEASE__ACTION__ABANDON, 8, false), LOCKD_NOT_HOLDER);
+	assert_int_equal(send_as_call(COMMAND__LEASE__ACTION__ABANDON, 9, false), LOCKD_NOT_HOLDER);
+	assert_int_equal(holder().ttl_ms, TTL_MS);
+	replica_deinit(&replica);
+}
+
+static void test_named_lease__delayed_update_does_not_undo_a_renewal(void **test) {
+	uint64_t seen;
+
+	(void)test;
+	replica_init_latest(&replica);
+	assert_int_equal(acquire(NULL, "lock", 1), LOCKD_OK);
+	seen = holder().ttl_version;
+	assert_int_equal(by_token(NULL, COMMAND__LEASE__ACTION__RENEW, "lock"), LOCKD_OK);
+	assert_int_equal(update(seen, LIMIT_TTL_MS_MIN, NULL), LOCKD_MISMATCH);
+	assert_int_equal(update(seen, 0, "old"), LOCKD_MISMATCH);
+	assert_int_equal(holder().ttl_ms, TTL_MS);
+
+	seen = holder().ttl_version;
+	assert_int_equal(update(seen, LIMIT_TTL_MS_MIN, NULL), LOCKD_OK);
+	assert_int_equal(update(seen, LIMIT_TTL_MS_MIN, NULL), LOCKD_OK);
+	assert_int_equal(holder().ttl_ms, LIMIT_TTL_MS_MIN);
+	assert_int_equal(update(holder().ttl_version, LIMIT_TTL_MS_MIN - 1, NULL), LOCKD_INVALID);
+	replica_deinit(&replica);
+}
+
+static void test_named_lease__new_value_keeps_the_token(void **test) {
+	const struct state_outcome *change;
+	uint64_t token;
+
+	(void)test;
+	replica_init_latest(&replica);
+	assert_int_equal(acquire(NULL, "lock", 1), LOCKD_OK);
+	token = replica_token(&replica, "lock");
+	assert_int_equal(update(holder().ttl_version, 0, "new"), LOCKD_OK);
+	change = replica_only(&replica, STATE_CHANGED);
+	assert_int_equal(change->token, token);
+	assert_int_equal(change->value.n, strlen("new"));
+	assert_memory_equal(change->value.bytes, "new", strlen("new"));
+	assert_int_equal(holder().ttl_ms, TTL_MS);
+	replica_deinit(&replica);
+}
+
 static void test_named_lease__is_separate_from_sessions(void **test) {
 	state_session_id session;
 
@@ -213,6 +347,11 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_named_lease__needs_version_10),
 		cmocka_unit_test(test_named_lease__full_ttl_and_lock_delay_start_when_the_caller_is_told),
+		cmocka_unit_test(test_named_lease__version_10_rejects_the_fields_of_version_11),
+		cmocka_unit_test(test_named_lease__records_only_the_ttl_of_a_claimed_grant),
+		cmocka_unit_test(test_named_lease__only_the_sole_claimant_can_abandon_it),
+		cmocka_unit_test(test_named_lease__delayed_update_does_not_undo_a_renewal),
+		cmocka_unit_test(test_named_lease__new_value_keeps_the_token),
 		cmocka_unit_test(test_named_lease__is_separate_from_sessions),
 		cmocka_unit_test(test_named_lease__belongs_to_its_principal),
 		cmocka_unit_test(test_named_lease__ends_when_its_waiter_is_denied),

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Queries about leases by name (docs/adr/0032-leases-by-name.md). */
+#ifndef LOCKD_STATE_LOCKS_NAMED_LEASE_H
+#define LOCKD_STATE_LOCKS_NAMED_LEASE_H
+
+#include "api/command.pb-c.h"
+#include "lockd/state/state.h"
+
+/* Returns the session of the lease that the command addresses, or 0 if there is none. */
+state_session_id state_find_lease(const struct state *state, const Command__Lease *lease);
+
+#endif
