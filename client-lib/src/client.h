@@ -8,6 +8,7 @@
 #include "client-lib/src/base/driver.h"
 #include "client-lib/src/transport/endpoint.h"
 #include "client-lib/src/rpc/group.h"
+#include "client-lib/src/session/cooldown_release.h"
 #include "client-lib/src/session/migration.h"
 #include "client-lib/src/session/keepalive/keepalive.h"
 #include "client-lib/src/session/named_lease.h"

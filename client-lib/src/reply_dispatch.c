@@ -87,14 +87,16 @@ static void handle_open(struct lockd_client *client, struct lockd__request *requ
 /* Before this reply, the node has reported every moved slot that the session was using. */
 static void handle_close(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
 	struct lockd__leavings *leavings = request->leavings;
+	enum lockd_status status = (enum lockd_status)reply->status;
 
+	if (status == LOCKD_OK && request->cooldowns)
+		status = request->cooldowns->status;
 	if (leavings && leavings->status == LOCKD_OK)
-		leavings->status = (enum lockd_status)reply->status;
+		leavings->status = status;
 	if (lockd__leavings_next(client, request))
 		lockd__request_send_again(client, request, 0);
 	else
-		lockd__request_finish(client, request, leavings ? leavings->status : (enum lockd_status)reply->status,
-				      0, reply->revision);
+		lockd__request_finish(client, request, leavings ? leavings->status : status, 0, reply->revision);
 }
 
 /* A session's request migrates with its slot before this reply arrives, and ignores it. So either the slot's import
@@ -203,6 +205,8 @@ static void handle_result(struct lockd_client *client, struct lockd__request *re
 
 	lockd__note_error(client, reply);
 	grow_window(request->home);
+	if (lockd__cooldown_releases_answered(client, request, reply))
+		return;
 	if (is_unsupported(request, reply)) {
 		refusal.status = LOCKD_TOO_OLD;
 		reply = &refusal;

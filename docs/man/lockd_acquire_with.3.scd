@@ -100,7 +100,12 @@ _flags_ is a bitwise OR of the following:
 
 *lockd_hold_release*() releases the locks and frees the hold, whatever the result. A nonzero _rest_ms_ starts a
 *cooldown*, during which the locks are not granted. Use it to keep a completed job from running again too soon.
-After *DEADLINE*, the library retries the release until the cluster confirms it or the session ends.
+After *DEADLINE*, the library retries the release until the cluster confirms it or the session ends there.
+
+*lockd_session_close*(3) and *lockd_session_detach*() complete an unconfirmed release with a cooldown before they end
+the session, if necessary in the background. *OK* from them therefore confirms the cooldown, unless the lock was
+revoked. The cooldown is lost if the session expires on the cluster, or *lockd_close*(3) is called, before the release
+arrives. To keep the lock unavailable in these cases too, set _delay_ms_.
 
 *lockd_hold_release_async*() does the same without waiting for the result. *lockd_hold_release_async_with*() reports the
 result to _done_; if it returns an error itself, _done_ is not called and the hold is unchanged.

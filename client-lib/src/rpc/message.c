@@ -81,20 +81,43 @@ static void send_close(const struct lockd__request *request, Client__Request *me
 }
 
 /* Identifies the migrated session by nonce, slot and generation, because its ID may have changed or be unknown. */
-static void send_close_of_guest(const struct lockd__request *request, Client__Request *message) {
+static void send_to_guest(const struct lockd__request *request, Command__Guest__Wish wish, Client__Request *message) {
 	struct lockd__leavings *leavings = request->leavings;
 	Command__Guest guest = COMMAND__GUEST__INIT;
 	Client__Open open = CLIENT__OPEN__INIT;
 
 	guest.slot = request->slot;
 	guest.stay = leavings->slots[leavings->n].generation;
-	guest.wish = request->command.body ? COMMAND__GUEST__WISH__DETACH : COMMAND__GUEST__WISH__CLOSE;
+	guest.wish = wish;
 	open.nonce = (ProtobufCBinaryData){.len = sizeof leavings->nonce, .data = leavings->nonce};
 	open.ttl_ms = leavings->ttl_ms;
 	open.guest = &guest;
 	message->group = lockd__group_on_wire(request->home);
 	message->body_case = CLIENT__REQUEST__BODY_OPEN;
 	message->open = &open;
+	lockd__connection_send(request->connection, FRAME_REQUEST, request->frame_id, &message->base);
+}
+
+/* A step that precedes the close; see session/cooldown_release.h. */
+static void send_cooldown_release(const struct lockd__request *request, Client__Request *message) {
+	const struct lockd__cooldown_release *release = request->cooldowns->current;
+	Client__SessionId id = request->cooldowns->migrated;
+	Command__Give give = COMMAND__GIVE__INIT;
+
+	if (request->slot == LOCKD__NO_SLOT) {
+		id.epoch = request->epoch;
+		id.group = request->group;
+		id.opened = request->opened;
+	} else if (id.opened == 0 || id.group != request->home->number) {
+		send_to_guest(request, COMMAND__GUEST__WISH__FIND, message);
+		return;
+	}
+	give.target = release->target;
+	give.rest_ms = release->cooldown_ms;
+	message->session = &id;
+	message->sequence = message->floor = release->sequence;
+	message->body_case = CLIENT__REQUEST__BODY_GIVE;
+	message->give = &give;
 	lockd__connection_send(request->connection, FRAME_REQUEST, request->frame_id, &message->base);
 }
 
@@ -254,8 +277,12 @@ void lockd__message_send(struct lockd_client *client, const struct lockd__reques
 
 	if (request->kind == LOCKD__OPEN)
 		send_open(client, request, &message);
+	else if (request->cooldowns && request->cooldowns->current)
+		send_cooldown_release(request, &message);
 	else if (request->kind == LOCKD__CLOSE && request->slot != LOCKD__NO_SLOT)
-		send_close_of_guest(request, &message);
+		send_to_guest(request,
+			      request->command.body ? COMMAND__GUEST__WISH__DETACH : COMMAND__GUEST__WISH__CLOSE,
+			      &message);
 	else if (request->kind == LOCKD__CLOSE)
 		send_close(request, &message);
 	else if (request->session)

@@ -103,6 +103,7 @@ void lockd__request_free(struct lockd__request *request) {
 	if (request->hold && !request->hold_done && request->state != LOCKD__FINISHED)
 		lockd__hold_free(request->hold);
 	free(request->leavings);
+	free(request->cooldowns);
 	free(request->after);
 	free(request);
 }
@@ -746,8 +747,10 @@ void lockd__requests_withdraw(struct lockd_client *client, struct lockd_session 
 		if (request->kind == LOCKD__CANCEL)
 			continue;
 		errand = take_spare(request);
-		/* A handle that is being closed has no time left for another try. */
-		if (!errand && status == LOCKD_SESSION_EXPIRED && session->opened > 0)
+		/* A handle that is being closed has no time left for another try. A migrated session exists in the
+		 * cluster before the client has looked it up. */
+		if (!errand && status == LOCKD_SESSION_EXPIRED &&
+		    (session->opened > 0 || session->slot != LOCKD__NO_SLOT))
 			errand = release_again(client, request);
 		/* A waiter that is not parked holds back the cluster's window, so its cancellation goes first. */
 		if (errand)

@@ -27,6 +27,7 @@
 #include <stdint.h>
 
 struct lockd__connection;
+struct lockd__cooldown_releases;
 struct lockd__endpoint;
 struct lockd__group;
 struct lockd__leavings;
@@ -106,6 +107,8 @@ struct lockd__request {
 	uint64_t opened;
 	int64_t lease_us;                 /* CLOSE: of that session */
 	struct lockd__leavings *leavings; /* CLOSE: owned; with a slot it is at one of these */
+	/* CLOSE: owned; the releases that must precede it, or NULL */
+	struct lockd__cooldown_releases *cooldowns;
 	uint64_t after_opened;            /* SESSIONS */
 	enum lockd_read_level level;      /* LIST, SHOW, SESSIONS */
 	uint32_t limit;                   /* LIST, SESSIONS: rows per page; 0: the node's maximum */

@@ -153,6 +153,7 @@ bool lockd__leavings_next(const struct lockd_client *client, struct lockd__reque
 
 		if (client->map.stays[used->slot] > used->generation) {
 			close->slot = used->slot;
+			lockd__cooldown_releases_select(close);
 			return true;
 		}
 	}
@@ -165,11 +166,14 @@ static bool holds_nothing(const struct lockd_session *migrated) {
 }
 
 /* An expired session is not looked up, because that would renew it, so its releases and cancellations cannot be sent.
- * Once the application holds no lock in the slot, closing the session has the same effect. */
+ * Once the application holds no lock in the slot, closing the session has the same effect. The CLOSE request
+ * takes over the releases with a cooldown. */
 static void drop_unsendable_requests(struct lockd_session *migrated) {
 	struct lockd__request *request;
 
 	if (migrated->state != LOCKD_EXPIRED || migrated->opened > 0 || !holds_nothing(migrated))
+		return;
+	if (!lockd__cooldown_releases_save(migrated))
 		return;
 	migrated->whole->left_to_expire = true;
 	while ((request = TAILQ_FIRST(&migrated->requests)))
@@ -190,6 +194,8 @@ static void close_migrated(struct lockd_session *migrated) {
 
 	if (close) {
 		close->leavings = lockd__leavings_new(migrated);
+		close->cooldowns = migrated->cooldowns;
+		migrated->cooldowns = NULL;
 		if (lockd__leavings_next(client, close))
 			lockd__request_submit(client, close);
 		else

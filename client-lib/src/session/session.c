@@ -443,6 +443,7 @@ void lockd__session_free(struct lockd_session *session) {
 	lockd__grants_deinit(&session->grants);
 	lockd__window_deinit(&session->window);
 	free(session->leavings);
+	free(session->cooldowns);
 	free(session->farewell);
 	free(session->entrust.body);
 	free(session->label);
@@ -580,6 +581,8 @@ static void stop(struct lockd_session *session) {
 	if ((session->opened > 0 || session->slot != LOCKD__NO_SLOT) && !TAILQ_EMPTY(&session->requests))
 		session->granted = true;
 	session->leavings = lockd__leavings_new(session);
+	if (!lockd__cooldown_releases_save(session))
+		session->whole->left_to_expire = true;
 	lockd__roll_strike(session);
 	while ((request = TAILQ_FIRST(&session->requests)))
 		lockd__request_finish(session->client, request, LOCKD_CLOSED, 0, 0);
@@ -617,6 +620,9 @@ static void begin_farewell(struct lockd_session *session, struct lockd__command 
 	session->leavings = NULL;
 	if (session->slot != LOCKD__NO_SLOT)
 		(void)lockd__leavings_next(client, request);
+	request->cooldowns = session->cooldowns;
+	session->cooldowns = NULL;
+	lockd__cooldown_releases_select(request);
 	farewell->request = request;
 	lockd__request_submit(client, request);
 }

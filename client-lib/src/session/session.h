@@ -70,6 +70,7 @@ struct lockd_session {
 	uint32_t slot, stay;                     /* of a guest, the rest of its name (migration.h); others have LOCKD__NO_SLOT */
 	TAILQ_ENTRY(lockd_session) among_guests; /* client->guests */
 	struct lockd__leavings *leavings;        /* from its stop until its CLOSE is made */
+	struct lockd__cooldown_releases *cooldowns; /* likewise; NULL: none */
 
 	RB_ENTRY(lockd_session) node;       /* client->sessions, by `group` and `opened`, from OPEN's answer on */
 	TAILQ_ENTRY(lockd_session) changed; /* client->changed, while n_changes > 0 */

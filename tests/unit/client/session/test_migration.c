@@ -16,13 +16,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { TOKEN = 40, GUEST = 0x7000 };
+enum { TOKEN = 40, GUEST = 0x7000, COOLDOWN_MS = 60000 };
 
 struct scene {
 	struct fake *nodes[3]; /* by group */
 	struct fake_manner manners[3];
 	struct lockd_client *client;
 	struct lockd_session *session;
+	struct lockd_hold *hold;
 	struct fake_result result;
 	struct fake_request last;
 };
@@ -92,7 +93,8 @@ static void answer(struct scene *scene, uint32_t group, enum lockd_status status
 	id.epoch = 1;
 	id.group = group;
 	id.opened = GUEST;
-	reply.session = &id;
+	if (scene->last.message->body_case == CLIENT__REQUEST__BODY_OPEN)
+		reply.session = &id;
 	reply.status = status;
 	reply.token = reply.revision = token;
 	fake_reply(scene->nodes[group], &scene->last, &reply);
@@ -240,6 +242,89 @@ static void test_migration__is_none_for_a_request_of_several_slots(void **test) 
 	assert_int_equal(scene->result.grant.token, TOKEN + 1);
 }
 
+static void keep_hold(void *user, enum lockd_status status, struct lockd_hold *held) {
+	struct scene *scene = user;
+
+	scene->hold = held;
+	fake_done(&scene->result, status, &(struct lockd_grant){0});
+}
+
+static void acquire_hold(struct scene *scene) {
+	const char *name = "a";
+	const struct lockd_with with = {.size = sizeof with, .names = &name, .n_names = 1};
+
+	assert_int_equal(lockd_acquire_with_async(scene->session, &with, keep_hold, scene, NULL), LOCKD_OK);
+	(void)expect(scene, 1, CLIENT__REQUEST__BODY_TAKE);
+	answer(scene, 1, LOCKD_OK, TOKEN);
+	fake_await(&scene->result);
+}
+
+static const Client__Request *expect_cooldown(struct scene *scene, uint32_t group) {
+	const Client__Request *request = expect(scene, group, CLIENT__REQUEST__BODY_GIVE);
+
+	assert_int_equal(request->sequence, 2);
+	assert_int_equal(request->give->target, 1);
+	assert_int_equal(request->give->rest_ms, COOLDOWN_MS);
+	return request;
+}
+
+static void close_during_cooldown_release(struct scene *scene) {
+	acquire_hold(scene);
+	assert_int_equal(lockd_hold_release(scene->hold, COOLDOWN_MS, 0), LOCKD_DEADLINE);
+	(void)expect_cooldown(scene, 1);
+	assert_int_equal(lockd_session_close(scene->session, 0), LOCKD_DEADLINE);
+	(void)expect_cooldown(scene, 1);
+}
+
+/* The close would release the lock without the cooldown. */
+static void test_migration__a_close_waits_for_a_release_with_a_cooldown(void **test) {
+	struct scene *scene = *test;
+
+	close_during_cooldown_release(scene);
+	answer(scene, 1, LOCKD_BUSY, 0);
+	(void)expect_cooldown(scene, 1);
+	fake_cut(scene->nodes[1]);
+	(void)expect_cooldown(scene, 1);
+	answer(scene, 1, LOCKD_OK, TOKEN);
+	assert_int_equal(expect(scene, 1, CLIENT__REQUEST__BODY_CLOSE)->sequence, 3);
+}
+
+static void test_migration__a_cooldown_follows_its_slot_after_a_close(void **test) {
+	struct scene *scene = *test;
+
+	close_during_cooldown_release(scene);
+	move_to(scene, 2);
+	answer(scene, 1, LOCKD_NOT_HOLDER, 0);
+	(void)expect(scene, 1, CLIENT__REQUEST__BODY_CLOSE);
+	answer(scene, 1, LOCKD_OK, 0);
+	expect_guest(scene, 2, COMMAND__GUEST__WISH__FIND);
+	answer(scene, 2, LOCKD_OK, 0);
+	assert_int_equal(expect_cooldown(scene, 2)->session->group, 2);
+
+	move_to(scene, 1);
+	answer(scene, 2, LOCKD_SESSION_EXPIRED, 0);
+	expect_guest(scene, 1, COMMAND__GUEST__WISH__FIND);
+	answer(scene, 1, LOCKD_OK, 0);
+	assert_int_equal(expect_cooldown(scene, 1)->session->opened, GUEST);
+	answer(scene, 1, LOCKD_OK, TOKEN);
+	expect_guest(scene, 1, COMMAND__GUEST__WISH__CLOSE);
+}
+
+static void test_migration__a_cooldown_precedes_the_close_of_an_expired_session(void **test) {
+	struct scene *scene = *test;
+
+	acquire_hold(scene);
+	move_to(scene, 2);
+	expect_guest(scene, 2, COMMAND__GUEST__WISH__FIND);
+	assert_int_equal(lockd_hold_release_async(scene->hold, COOLDOWN_MS), LOCKD_OK);
+	await_expiry(scene);
+	expect_guest(scene, 2, COMMAND__GUEST__WISH__FIND);
+	answer(scene, 2, LOCKD_OK, 0);
+	(void)expect_cooldown(scene, 2);
+	answer(scene, 2, LOCKD_OK, TOKEN);
+	expect_guest(scene, 2, COMMAND__GUEST__WISH__CLOSE);
+}
+
 /* Compares the grant table with a plain array, over a fixed sequence of additions, removals and moves. */
 static void test_migration__gets_all_grants_of_its_slot_and_no_other(void **test) {
 	enum { SLOTS = 8, TOKENS = 32 };
@@ -281,6 +366,11 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_migration__reports_an_unconfirmed_close, begin, end),
 		cmocka_unit_test_setup_teardown(test_migration__is_closed_if_it_expires_during_a_release, begin, end),
 		cmocka_unit_test_setup_teardown(test_migration__is_none_for_a_request_of_several_slots, begin, end),
+		cmocka_unit_test_setup_teardown(test_migration__a_close_waits_for_a_release_with_a_cooldown, begin,
+						end),
+		cmocka_unit_test_setup_teardown(test_migration__a_cooldown_follows_its_slot_after_a_close, begin, end),
+		cmocka_unit_test_setup_teardown(test_migration__a_cooldown_precedes_the_close_of_an_expired_session,
+						begin, end),
 		cmocka_unit_test_setup_teardown(test_migration__gets_all_grants_of_its_slot_and_no_other, begin, end),
 	};
 
