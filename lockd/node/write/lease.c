@@ -27,6 +27,12 @@ static raft_usec lease_ttl_us(const struct replica *replica, const struct state_
 	return (session->unclaimed && claim_ms < session->ttl_ms ? claim_ms : session->ttl_ms) * 1000;
 }
 
+/* A slot move copies the handover secret to every migrated session, even to one that carries only stored results and
+ * that its client therefore never closes. Such a session has nothing to reserve for a successor. */
+static bool is_empty_reservation(const struct state_session *session) {
+	return session->guest && session->detached && session->held == 0;
+}
+
 /* A session that was silent for some quarters under the leader before keeps only the rest of its TTL. */
 static void lease_new(struct replica *replica, const struct state_session *session) {
 	struct lease *lease = lease_table_add(&replica->leases.table, session->id);
@@ -40,6 +46,8 @@ static void lease_new(struct replica *replica, const struct state_session *sessi
 	lease->detached = session->detached;
 	silent = lease->ttl_us * session->quarters / LEASE_QUARTERS;
 	silent = lease->ttl_us - group_clock_left(replica, session->timer, lease->ttl_us - silent);
+	if (is_empty_reservation(session))
+		silent = lease->ttl_us;
 	lease->heard = leases_clock(replica) - silent;
 	lease_table_schedule(&replica->leases.table, lease);
 }
@@ -96,7 +104,7 @@ void lease_detach(struct replica *replica, state_session_id session) {
 	lease->detached = lease->barred = true;
 	lease->ttl_us = (raft_usec)found.ttl_ms * 1000;
 	lease->quarters = 0;
-	lease->heard = leases_clock(replica);
+	lease->heard = leases_clock(replica) - (is_empty_reservation(&found) ? lease->ttl_us : 0);
 	lease_table_schedule(&replica->leases.table, lease);
 }
 

@@ -463,7 +463,9 @@ static void apply_linger(struct sim *sim, uint64_t term, const Command__Linger *
 		session->marks = linger->quarters[i];
 		if (session->marks < 4)
 			continue;
-		check_promise(sim, session);
+		/* An empty migrated session reserves nothing, so it need not last. */
+		if (!session->guest.is || model_holds_or_waits(&sim->model, UINT32_MAX, session))
+			check_promise(sim, session);
 		session->expired = true;
 		end_session(sim, session);
 	}

@@ -174,6 +174,39 @@ static void test_group_sync__a_session_counts_once_towards_the_limit(void **unus
 	two_groups_end();
 }
 
+static size_t count_sessions(uint32_t group) {
+	struct state_session session = {0};
+	size_t n = 0;
+
+	while (state_next_session(state_of(group), session.id, &session))
+		n++;
+	return n;
+}
+
+/* A stored result alone creates a migrated session, which no client closes. */
+static void test_group_sync__only_a_migrated_session_with_locks_is_reserved(void **unused) {
+	struct test_session holder, former_holder;
+	const char *name;
+
+	(void)unused;
+	two_groups_begin(0);
+	name = name_in(1, 0);
+	assert_int_equal(open_session(1, 10000, 0, &former_holder), LOCKD_OK);
+	enable_handover(&former_holder, TTL_MS);
+	assert_int_equal(acquire(&former_holder, name, NULL, (Command__Take){0}), LOCKD_OK);
+	assert_int_equal(release(&former_holder, former_holder.sequence, 0), LOCKD_OK);
+	assert_int_equal(open_session(1, 10000, 0, &holder), LOCKD_OK);
+	enable_handover(&holder, TTL_MS);
+	assert_int_equal(acquire(&holder, name, NULL, (Command__Take){0}), LOCKD_OK);
+	move(name);
+	assert_int_equal(count_sessions(2), 2);
+
+	cluster_advance(&cluster, 12 * SECOND);
+	assert_int_equal(count_sessions(2), 1);
+	assert_int_not_equal(lock_of(name).token, 0);
+	two_groups_end();
+}
+
 static uint32_t version_on(uint32_t node, uint32_t group) {
 	return state_get_version(node_state(cluster_node(&cluster, node)->node, group)).current;
 }
@@ -240,6 +273,7 @@ int main(void) {
 		cmocka_unit_test(test_group_sync__an_eviction_blocks_renewal_in_every_group),
 		cmocka_unit_test(test_group_sync__old_terminations_are_forgotten),
 		cmocka_unit_test(test_group_sync__a_session_counts_once_towards_the_limit),
+		cmocka_unit_test(test_group_sync__only_a_migrated_session_with_locks_is_reserved),
 		cmocka_unit_test(test_group_sync__a_group_that_upgrades_later_is_busy),
 	};
 
