@@ -242,6 +242,21 @@ void checker_granted(struct claim *claim, bool inherited) {
 
 /* ---- Other results ---------------------------------------------------------------------------------------------- */
 
+/* A multi-lock request fails if an operator revokes one of its locks while it waits for another. */
+static bool may_have_lost_a_lock(const struct claim *claim) {
+	const struct library *library = library_of(claim->session);
+
+	if (!(claim->locks & (claim->locks - 1)))
+		return false;
+	if (claim->session->ended_by_order)
+		return true;
+	for (const struct revocation *r = library->revocations; r < library->revocations + library->n_revocations; r++)
+		if (r->client_hash == claim->session->client_hash && claim->locks >> r->lock & 1 &&
+		    r->at >= claim->begun)
+			return true;
+	return false;
+}
+
 void checker_refused(struct claim *claim, enum lockd_status status) {
 	struct program_session *session = claim->session;
 	uint64_t allowed = claim->plain ? 0 : STATUS(RESTING) | STATUS(DEADLOCK);
@@ -250,7 +265,7 @@ void checker_refused(struct claim *claim, enum lockd_status status) {
 		allowed |= STATUS(HELD) | STATUS(RESTING);
 	if (claim->wait_ms > 0 && sim_of(session)->now - claim->begun >= (sim_usec)claim->wait_ms * 800)
 		allowed |= STATUS(WAIT_EXPIRED);
-	if (claim->cancelled || (session->disturbed && (claim->locks & (claim->locks - 1))))
+	if (claim->cancelled || may_have_lost_a_lock(claim))
 		allowed |= STATUS(CANCELLED);
 	/* Even without a timeout, a request fails if its group has no leader for a TTL. */
 	allowed |= claim->asynchronous ? STATUS(UNREACHABLE) : STATUS_NO_REPLY;
