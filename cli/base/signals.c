@@ -63,6 +63,8 @@ int signals_next(struct signals *signals) {
 
 	if (read(signals->fd, &info, sizeof info) != sizeof info)
 		return 0;
+	if (info.ssi_signo == SIGINT || info.ssi_signo == SIGQUIT || info.ssi_signo == SIGTERM)
+		signals->terminating = true;
 	return (int)info.ssi_signo;
 }
 

@@ -16,6 +16,7 @@ struct signals {
 	sigset_t mask_before; /* for the command */
 	bool pipe_ignored_before;
 	bool continued; /* signals_next_end() has met a SIGCONT: this process was stopped for a while */
+	bool terminating; /* SIGINT, SIGQUIT or SIGTERM has been read */
 };
 
 /* 0, or an exit status after a message. */

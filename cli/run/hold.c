@@ -8,6 +8,8 @@
 #include "cli/args/arguments.h"
 #include "cli/base/clock.h"
 #include "cli/base/holder_process.h"
+#include "cli/run/async_call.h"
+#include "cli/run/cooldown.h"
 #include "cli/run/job.h"
 #include "cli/args/connection.h"
 #include "cli/output/document.h"
@@ -19,6 +21,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,58 +40,40 @@ struct hold {
 	struct lockd_client *client;
 	struct lockd_session *session;
 	int64_t wait_end_ms; /* of --wait, by clock_ms(); INT64_MAX: none */
+	int64_t answer_end_ms; /* with --wait, the end of waiting for the cluster; otherwise INT64_MAX */
 	int timeout_ms;      /* for the opening of a session */
 	int ttl_ms;          /* of the open session */
 	int signal;          /* that has ended the command or the wait, and is to end this process; 0: none */
-	int wake_fd;         /* written by other threads */
 	bool acquired;       /* not the same as status 0: --conflict-exit-code may be that */
 	bool started;        /* the command was */
 	bool lost;           /* the lease ran out, or nearly; a recall does not count */
 	struct notice notice;
 
-	pthread_mutex_t mutex; /* for what follows, written by other threads */
-	bool answered;         /* the session is open, or not; then: the lock is granted, or not */
-	enum lockd_status status;
+	struct async_call call; /* the session is open, or not; then: the lock is granted, or not */
 	struct lockd_grant grant;
 	struct lockd_hold *held; /* NULL: granted by a cluster that knows plain locks only */
 	bool plain;              /* it is such a one */
 };
 
+enum {
+	/* The cluster gets at least this long to answer, however short --wait is. */
+	ANSWER_MS_MIN = 1000,
+	/* After the wait, the limits for a read that shows whether the cluster responds, and then for the close. */
+	GRACE_MS = 500,
+	COMMIT_MS = 1000,
+	SHOW_MS = 1000,
+};
+
 static void wake(void *user) {
 	struct hold *hold = user;
-	uint64_t one = 1;
 
-	/* EAGAIN: it is awake already. */
-	(void)!write(hold->wake_fd, &one, sizeof one);
+	async_call_wake(&hold->call);
 }
 
 static void on_state(void *user, struct lockd_session *session, enum lockd_session_state state) {
 	(void)session;
 	(void)state;
 	wake(user);
-}
-
-static void on_grant(void *user, enum lockd_status status, const struct lockd_grant *grant) {
-	struct hold *hold = user;
-
-	(void)pthread_mutex_lock(&hold->mutex);
-	hold->answered = true;
-	hold->status = status;
-	if (status == LOCKD_OK)
-		hold->grant = *grant;
-	(void)pthread_mutex_unlock(&hold->mutex);
-	wake(hold);
-}
-
-static void on_hold(void *user, enum lockd_status status, struct lockd_hold *held) {
-	struct hold *hold = user;
-
-	(void)pthread_mutex_lock(&hold->mutex);
-	hold->answered = true;
-	hold->status = status;
-	hold->held = held;
-	(void)pthread_mutex_unlock(&hold->mutex);
-	wake(hold);
 }
 
 /* The lease is looked at, and with it whether the lock is asked back. */
@@ -99,15 +84,14 @@ static void on_recall(void *user, struct lockd_hold *held, enum lockd_recall rec
 }
 
 static bool take_answer(struct hold *hold, enum lockd_status *ret_status) {
-	bool answered;
+	struct async_result result;
 
-	(void)pthread_mutex_lock(&hold->mutex);
-	answered = hold->answered;
-	hold->answered = false;
-	if (answered)
-		*ret_status = hold->status;
-	(void)pthread_mutex_unlock(&hold->mutex);
-	return answered;
+	if (!async_call_take(&hold->call, &result))
+		return false;
+	hold->grant = result.grant;
+	hold->held = result.hold;
+	*ret_status = result.status;
+	return true;
 }
 
 /* Waits for an answer. 0: *ret_status is it; ETIMEDOUT; EINTR: hold->signal has ended the wait.
@@ -130,7 +114,7 @@ static int await_answer(struct hold *hold, struct lockd_session *session, int64_
 		now = clock_ms();
 		if (now >= deadline_ms)
 			return ETIMEDOUT;
-		signals_wait(&hold->signals, hold->wake_fd, deadline_ms == INT64_MAX ? -1 : deadline_ms - now);
+		signals_wait(&hold->signals, hold->call.wake_fd, deadline_ms == INT64_MAX ? -1 : deadline_ms - now);
 	}
 }
 
@@ -157,30 +141,53 @@ static const char *label_of(const struct arguments *arguments, char escaped[ESCA
 	return strlen(escaped) <= ARGUMENT_LABEL_BYTES_MAX ? escaped : NULL;
 }
 
-static void *run_open(void *user) {
-	struct hold *hold = user;
-	char label[ESCAPED_LABEL_BYTES];
-	struct lockd_session_options options = {
+static struct lockd_session_options session_options(struct hold *hold, char label[ESCAPED_LABEL_BYTES]) {
+	return (struct lockd_session_options){
 		.ttl_ms = arguments_given(hold->arguments, OPTION_TTL) ? (uint32_t)hold->arguments->ttl_ms : 0,
 		.label = label_of(hold->arguments, label),
 		.on_state = on_state,
 		.user = hold,
 	};
-	struct lockd_grant none = {0};
+}
 
-	on_grant(hold, lockd_session_open(hold->client, &options, hold->timeout_ms, &hold->session), &none);
+static void *run_open(void *user) {
+	struct hold *hold = user;
+	char label[ESCAPED_LABEL_BYTES];
+	struct lockd_session_options options = session_options(hold, label);
+
+	async_call_on_session(&hold->call, lockd_session_open(hold->client, &options, hold->timeout_ms, &hold->session),
+			      NULL);
 	return NULL;
+}
+
+/* Shortens a timeout to the time that --wait leaves the cluster to answer. */
+static int limit_to_wait(const struct hold *hold, int timeout_ms) {
+	int64_t left_ms = hold->answer_end_ms - clock_ms();
+
+	if (left_ms < GRACE_MS)
+		left_ms = GRACE_MS;
+	return left_ms < timeout_ms ? (int)left_ms : timeout_ms;
 }
 
 /* Who says how long to wait for the lock waits as long for the cluster. */
 static int open_timeout(const struct hold *hold) {
 	const struct arguments *arguments = hold->arguments;
-	int64_t left_ms = hold->wait_end_ms - clock_ms();
 
-	if (hold->wait_end_ms == INT64_MAX || arguments_given(arguments, OPTION_TIMEOUT) ||
-	    left_ms < arguments->timeout_ms)
-		return arguments->timeout_ms;
-	return (int)left_ms;
+	if (hold->wait_end_ms == INT64_MAX || arguments_given(arguments, OPTION_TIMEOUT))
+		return limit_to_wait(hold, arguments->timeout_ms);
+	return limit_to_wait(hold, INT_MAX);
+}
+
+/* Ends a session that has not acquired the lock. If the cluster does not confirm that, the session expires. */
+static enum lockd_status leave_queue(struct hold *hold, int timeout_ms) {
+	enum lockd_status status = lockd_session_close(hold->session, timeout_ms);
+
+	hold->session = NULL;
+	return status;
+}
+
+static int leave_timeout(const struct hold *hold) {
+	return limit_to_wait(hold, hold->arguments->timeout_ms);
 }
 
 /* In a thread of its own, since a signal must be able to end it. */
@@ -190,7 +197,9 @@ static int open_session(struct hold *hold) {
 	int64_t check_ms;
 	int r, exit_status = 0;
 
-	hold->answered = hold->signals.continued = false; /* what was said of an earlier session */
+	/* What was said of an earlier session is discarded. */
+	(void)take_answer(hold, &status);
+	hold->signals.continued = false;
 	hold->timeout_ms = open_timeout(hold);
 	r = pthread_create(&thread, NULL, run_open, hold);
 	if (r)
@@ -223,8 +232,6 @@ static int open_session(struct hold *hold) {
 	hold->session = NULL; /* went with the client */
 	return exit_status;
 }
-
-enum { SHOW_MS = 1000 };
 
 /* " (held by alice on build1, pid 4242, make, for 3m12s)", or nothing when it is not known. */
 static void describe_holder(struct hold *hold, const char *name, char *text, size_t n) {
@@ -263,8 +270,7 @@ static const char *find_conflict(struct hold *hold, enum lockd_status status) {
 	if (arguments->n_names <= 1)
 		return hold->name;
 	/* Until the session is closed, it may still hold the names that were granted before the refusal. */
-	(void)lockd_session_close(hold->session, arguments->timeout_ms);
-	hold->session = NULL;
+	(void)leave_queue(hold, leave_timeout(hold));
 	for (size_t i = 0; i < arguments->n_names && !found; i++) {
 		struct lockd_views *views;
 		enum lockd_status looked = lockd_look(hold->client, arguments->names[i], NULL, SHOW_MS, &views);
@@ -306,34 +312,40 @@ static int refuse(struct hold *hold, enum lockd_status status) {
 	return hold->arguments->conflict_exit_code;
 }
 
+static int timeout_or(const struct hold *hold, int default_ms) {
+	return arguments_given(hold->arguments, OPTION_TIMEOUT) ? hold->arguments->timeout_ms : default_ms;
+}
+
 /* A session lives and closes while the group of its lock has no majority. That must not pass for a lock that was held. */
-static bool is_out_of_reach(struct hold *hold) {
+static enum lockd_status probe_locks(struct hold *hold) {
 	const struct arguments *arguments = hold->arguments;
+	int timeout_ms = timeout_or(hold, GRACE_MS);
 
 	for (size_t i = 0; i == 0 || i < arguments->n_names; i++) {
 		struct lockd_lock_list *list;
 		enum lockd_status status =
-			lockd_show(hold->client, i > 0 ? arguments->names[i] : hold->name, NULL, SHOW_MS, &list);
+			lockd_show(hold->client, i > 0 ? arguments->names[i] : hold->name, NULL, timeout_ms, &list);
 
-		if (status == LOCKD_UNREACHABLE)
-			return true;
+		if (exit_status_of(status) == EXIT_UNREACHABLE)
+			return status;
 		if (status == LOCKD_OK)
 			lockd_lock_list_free(list);
 	}
-	return false;
+	return LOCKD_OK;
 }
 
-/* The wait is over by our clock. The cluster counts it too, but anew after each change of leader. */
-static int give_up(struct hold *hold) {
-	enum lockd_status status = LOCKD_DEADLINE;
+/* The wait is over by our clock. The cluster counts it too, but not while it has no leader. Returns the outcome of the
+ * acquire. */
+static enum lockd_status give_up(struct hold *hold) {
+	enum lockd_status answer, status = hold->wait_end_ms == INT64_MAX ? LOCKD_DEADLINE : probe_locks(hold);
 
-	if (hold->wait_end_ms != INT64_MAX) {
-		status = lockd_session_close(hold->session, hold->arguments->timeout_ms);
-		hold->session = NULL;
-	}
-	if (status == LOCKD_OK && is_out_of_reach(hold))
-		status = LOCKD_UNREACHABLE;
-	return status ? fail(hold, status) : refuse(hold, LOCKD_WAIT_EXPIRED);
+	if (take_answer(hold, &answer))
+		return answer;
+	if (status)
+		(void)leave_queue(hold, 0);
+	else
+		status = leave_queue(hold, timeout_or(hold, COMMIT_MS));
+	return status ? status : LOCKD_WAIT_EXPIRED;
 }
 
 /* A member that is older does not know such requests; for a plain lock there is the older one. */
@@ -344,10 +356,11 @@ static bool may_be_plain(const struct hold *hold) {
 	       arguments->delay_ms == 0 && arguments->max_hold_ms == 0;
 }
 
-static enum lockd_status ask(struct hold *hold, int wait_ms) {
+static struct lockd_with request_of(struct hold *hold, int wait_ms) {
 	const struct arguments *arguments = hold->arguments;
-	const struct lockd_with with = {
-		.size = sizeof with,
+
+	return (struct lockd_with){
+		.size = sizeof(struct lockd_with),
 		.names = arguments->n_names > 0 ? arguments->names : &hold->name,
 		.n_names = arguments->n_names > 0 ? arguments->n_names : 1,
 		.value = hold->value,
@@ -360,11 +373,15 @@ static enum lockd_status ask(struct hold *hold, int wait_ms) {
 		.on_recall = on_recall,
 		.user = hold,
 	};
-	uint64_t sequence;
+}
+
+static enum lockd_status ask(struct hold *hold, int wait_ms) {
+	const struct lockd_with with = request_of(hold, wait_ms);
 
 	if (hold->plain)
-		return lockd_acquire_async(hold->session, hold->name, hold->value, wait_ms, on_grant, hold, &sequence);
-	return lockd_acquire_with_async(hold->session, &with, on_hold, hold, &sequence);
+		return lockd_acquire_async(hold->session, hold->name, hold->value, wait_ms, async_call_on_grant,
+					   &hold->call, NULL);
+	return lockd_acquire_with_async(hold->session, &with, async_call_on_hold, &hold->call, NULL);
 }
 
 /* Whether --wait covers the outage in which the session has expired. An operator who ends the session ends the wait. */
@@ -374,7 +391,7 @@ static bool waits_out_outage(struct hold *hold) {
 
 	if (hold->wait_end_ms == INT64_MAX || arguments_given(hold->arguments, OPTION_TIMEOUT) || clock_ms() >= hold->wait_end_ms)
 		return false;
-	status = lockd_show(hold->client, hold->name, NULL, SHOW_MS, &list);
+	status = lockd_show(hold->client, hold->name, NULL, limit_to_wait(hold, SHOW_MS), &list);
 	if (status == LOCKD_OK)
 		lockd_lock_list_free(list);
 	return exit_status_of(status) == EXIT_UNREACHABLE;
@@ -398,14 +415,14 @@ static int64_t find_lock_delay_end_ms(struct hold *hold) {
 /* Sets hold->acquired when the lock is ours. QUEUE_AGAIN, or else an exit status. */
 static int acquire(struct hold *hold) {
 	const struct arguments *arguments = hold->arguments;
-	int64_t now = clock_ms(), deadline = INT64_MAX;
+	int64_t now = clock_ms(), deadline = hold->answer_end_ms;
 	int wait_ms = arguments->wait_ms, r;
 	enum lockd_status status;
 
 	if (hold->wait_end_ms != INT64_MAX)
 		wait_ms = hold->wait_end_ms > now ? (int)(hold->wait_end_ms - now) : 1;
-	if (wait_ms != LOCKD_FOREVER)
-		deadline = now + (wait_ms > arguments->timeout_ms ? wait_ms : arguments->timeout_ms);
+	if (wait_ms == LOCKD_TRY)
+		deadline = now + arguments->timeout_ms;
 
 	status = ask(hold, wait_ms);
 	if (status)
@@ -414,11 +431,13 @@ static int acquire(struct hold *hold) {
 	if (r == EINTR)
 		return EXIT_SIGNALLED + hold->signal;
 	if (r == ETIMEDOUT)
-		return give_up(hold);
+		status = give_up(hold);
 	/* A lease that ran out while this process was stopped has cost it its place in the queue, no more. */
 	if (status == LOCKD_SESSION_EXPIRED && (hold->signal = signals_next_end(&hold->signals)))
 		return EXIT_SIGNALLED + hold->signal;
 	if (status == LOCKD_SESSION_EXPIRED && (hold->signals.continued || waits_out_outage(hold)))
+		return QUEUE_AGAIN;
+	if (status == LOCKD_UNREACHABLE && waits_out_outage(hold))
 		return QUEUE_AGAIN;
 	if (status == LOCKD_RESTING && (deadline = find_lock_delay_end_ms(hold)) > 0)
 		return await_answer(hold, NULL, deadline, &status) == EINTR ? EXIT_SIGNALLED + hold->signal : QUEUE_AGAIN;
@@ -459,7 +478,7 @@ static int hold_until_interrupted(struct hold *hold, struct lease *lease) {
 		return r;
 	while (!signals_next_end(&hold->signals)) {
 		switch (lease_look(lease, &wake_ms)) {
-		case LADDER_NONE: signals_wait(&hold->signals, hold->wake_fd, wake_ms); break;
+		case LADDER_NONE: signals_wait(&hold->signals, hold->call.wake_fd, wake_ms); break;
 		case LADDER_TERM: hold->lost = !lease->recalled; return EXIT_LEASE_LOST;
 		default: break;
 		}
@@ -514,9 +533,9 @@ static int hold_lock(struct hold *hold) {
 	if (arguments->n_names > 1 && !(lock.tokens = list_tokens(hold)))
 		return report_resource_error("pass the fencing tokens to the command", ENOMEM);
 	if (hold->task)
-		r = hold->task(hold->task_user, &lease, &hold->signals, hold->wake_fd);
+		r = hold->task(hold->task_user, &lease, &hold->signals, hold->call.wake_fd);
 	else
-		r = command_run(arguments->command, &lock, &lease, &hold->signals, hold->wake_fd, &hold->signal);
+		r = command_run(arguments->command, &lock, &lease, &hold->signals, hold->call.wake_fd, &hold->signal);
 	hold->started = lease.started;
 	hold->lost = lease.ladder.stopping && !lease.recalled;
 	free(lock.tokens);
@@ -532,24 +551,26 @@ static void say_not_released(struct hold *hold, enum lockd_status status) {
 	       hold->arguments->verb->name, hold->name, ttl);
 }
 
-/* Starts the cooldown of --once-per, unless the command never started. After a command that outlasted the period, the
- * cooldown is 1 ms: that still dismisses the waiters, which would otherwise each run the job in turn. */
-static void put_to_rest(struct hold *hold) {
-	const struct arguments *arguments = hold->arguments;
-	uint64_t held_ms = lockd_hold_age_ms(hold->held), rest_ms = (uint64_t)arguments->once_per_ms;
-	enum lockd_status status;
+/* Returns 0 or an exit status. */
+static int start_cooldown(struct hold *hold) {
+	char label[ESCAPED_LABEL_BYTES];
+	struct cooldown cooldown = {
+		.arguments = hold->arguments,
+		.subject = subject_of(hold),
+		.client = hold->client,
+		.session_options = session_options(hold, label),
+		.request = request_of(hold, LOCKD_TRY),
+		.signals = &hold->signals,
+		.call = &hold->call,
+		.session = hold->session,
+	};
+	int r = cooldown_start(&cooldown, hold->held);
 
-	if (arguments->command && !hold->started)
-		return;
-	status = lockd_hold_release(hold->held, rest_ms > held_ms ? (uint32_t)(rest_ms - held_ms) : 1,
-				    arguments->timeout_ms);
 	hold->held = NULL;
-	if (status == LOCKD_NOT_HOLDER)
-		report("%s: %s: the cooldown was not started, because the lock was revoked; another host may run the "
-		       "job again",
-		       arguments->verb->name, subject_of(hold));
-	else if (status)
-		(void)fail(hold, status);
+	hold->session = cooldown.session;
+	if (cooldown.signal)
+		hold->signal = cooldown.signal;
+	return r;
 }
 
 static int run_in_session(struct hold *hold) {
@@ -561,15 +582,25 @@ static int run_in_session(struct hold *hold) {
 		notice_begin(&hold->notice, hold->client);
 	r = acquire(hold);
 	notice_end(&hold->notice);
-	if (hold->acquired)
-		r = hold_lock(hold);
-	if (hold->acquired && !hold->lost && hold->arguments->once_per_ms > 0)
-		put_to_rest(hold);
+	if (!hold->acquired) {
+		(void)leave_queue(hold, leave_timeout(hold));
+		return r;
+	}
+	r = hold_lock(hold);
+	if (hold->arguments->once_per_ms > 0 && !hold->lost && (hold->started || !hold->arguments->command)) {
+		int failure = start_cooldown(hold);
+
+		/* The session holds nothing more, or the failure has been reported. */
+		(void)lockd_session_close(hold->session, failure ? GRACE_MS : hold->arguments->timeout_ms);
+		hold->session = NULL;
+		/* systemd restarts a singleton's companion that fails, which would run the job again. */
+		return r || hold->task ? r : failure;
+	}
 
 	status = lockd_session_close(hold->session, hold->arguments->timeout_ms);
 	hold->session = NULL;
-	/* What was not acquired, or is lost and was said to be, needs no second message. */
-	if (status && status != LOCKD_SESSION_EXPIRED && hold->acquired && r != EXIT_LEASE_LOST)
+	/* What is lost and was said to be needs no second message. */
+	if (status && status != LOCKD_SESSION_EXPIRED && r != EXIT_LEASE_LOST)
 		say_not_released(hold, status);
 	return r;
 }
@@ -577,8 +608,8 @@ static int run_in_session(struct hold *hold) {
 static int run_with_signals(struct hold *hold) {
 	int r;
 
-	hold->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	if (hold->wake_fd < 0)
+	hold->call.wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	if (hold->call.wake_fd < 0)
 		return report_resource_error("create a file descriptor to wait for the lock", errno);
 	do {
 		/* open_session() closes the client of a cluster that was replaced. */
@@ -590,8 +621,16 @@ static int run_with_signals(struct hold *hold) {
 	} while (r == QUEUE_AGAIN);
 	/* Behind this no callback runs, and the descriptor may go. */
 	lockd_close(hold->client);
-	(void)close(hold->wake_fd);
+	(void)close(hold->call.wake_fd);
 	return r;
+}
+
+static int64_t find_answer_end_ms(const struct arguments *arguments) {
+	int answer_ms = arguments_given(arguments, OPTION_TIMEOUT) ? arguments->timeout_ms : ANSWER_MS_MIN;
+
+	if (arguments->wait_ms <= 0)
+		return INT64_MAX;
+	return clock_ms() + (arguments->wait_ms > answer_ms ? arguments->wait_ms : answer_ms);
 }
 
 static int run(const struct arguments *arguments, const char *value, hold_task_fn *task, void *user) {
@@ -602,7 +641,8 @@ static int run(const struct arguments *arguments, const char *value, hold_task_f
 		.task = task,
 		.task_user = user,
 		.wait_end_ms = arguments->wait_ms > 0 ? clock_ms() + arguments->wait_ms : INT64_MAX,
-		.mutex = PTHREAD_MUTEX_INITIALIZER,
+		.answer_end_ms = find_answer_end_ms(arguments),
+		.call.mutex = PTHREAD_MUTEX_INITIALIZER,
 		.notice = {.name = arguments->operands[0], .wake = wake, .user = &hold},
 	};
 	int r;

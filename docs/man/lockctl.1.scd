@@ -669,8 +669,9 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	*--once-per* during such a run still exit with status 75, because the job has just run. A client that arrives
 	after the release acquires the lock.
 
-	There is also no cooldown if the command cannot be started, if the session expires, or if the lock is revoked
-	with *break --now*. Another host can then run the job.
+	There is also no cooldown if the command cannot be started, if the session expires or *lockctl* is killed while
+	the command runs, or if the lock is revoked with *break --now*. Another host can then run the job. See also
+	*An outage at the end of a job*.
 
 	If you also use *--delay*, all hosts must use the same delay. When a lock is free but unavailable, *lockctl*
 	compares the length of that period with its own *--delay*. If the two differ, it assumes a cooldown and skips
@@ -822,8 +823,30 @@ status 69.
 The option *--wait* changes this: *lockctl* keeps retrying until the given time is up. When the cluster returns,
 *lockctl* opens a new session and goes to the back of the queue.
 
-An explicit *--timeout*, whatever its value, turns these retries off. A rejected certificate always ends the wait with
-status 69.
+When the time is up and the cluster does not respond, *lockctl* exits with status 69, usually within half a second. The
+cluster gets at least one second to respond, however short the wait is. After the outage, the abandoned request leaves
+the queue when the rest of its wait has passed. If it is granted before that, the lock is free again after the TTL.
+
+An explicit *--timeout*, whatever its value, turns these retries off. The cluster then gets that long for each response,
+even after the end of the wait. A rejected certificate always ends the wait with status 69.
+
+## An outage at the end of a job
+
+The cooldown of *--once-per* is the cluster's only record that the job has run. If the cluster is unreachable when the
+command ends, *lockctl* retries until the cooldown is confirmed or the period is over. If its session expires
+meanwhile, it starts the cooldown in a new one. An explicit *--timeout* limits the retries to that time or the rest of
+the lease, whichever is longer. A signal ends them.
+
+*lockctl* prints a message if it gives up, or if another client has acquired the lock in the meantime. It then exits
+with status 69, unless the command has failed. Another host can also repeat the job if *lockctl* is killed before the
+cooldown is confirmed.
+
+If skipping a run is better than repeating it, add *--try* and a *--delay* as long as the period. The lock then stays
+unavailable whenever a holder's session expires, even if the job did not finish:
+
+```
+lockctl lock invoices --once-per 20h --delay 20h --try -- send-invoices
+```
 
 A restore or forced recovery counts as such an outage, after which *--wait* continues in the new cluster and systemd
 restarts the companion unit of a singleton. *top*, *watch*, *observe* and a waiting *lease acquire* report the new
@@ -1028,7 +1051,7 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 :  The backup is corrupt.
 |  *69*
 :  The cluster is unreachable or unavailable (no quorum, overload or a full disk), the nodes reject your
-   certificate, or the session expired during the wait.
+   certificate, the session expired during the wait, or the cooldown of *--once-per* was not confirmed in time.
 |  *70*
 :  Any other failure, including an invalid session ID or cursor, a TTL below the cluster's minimum, and an exceeded
    limit.

@@ -22,7 +22,7 @@ eventually 5 $lockctl show busy || fail "busy was not acquired"
 expect_exit 75 $lockctl lock busy --try -- true
 expect_text "$folder/err" '^lockctl: '
 expect_exit 9 $lockctl lock busy --try -E 9 -- true
-expect_exit 75 $lockctl lock busy --wait 300ms -- true
+expect_exit 75 $lockctl lock busy --wait 300ms --timeout 30s -- true
 expect_exit 0 $lockctl ls bu
 expect_text "$folder/out" 'NAME .*TOKEN'
 expect_text "$folder/out" '^busy '

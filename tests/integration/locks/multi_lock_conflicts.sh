@@ -14,7 +14,7 @@ for groups in 1 2; do
 	fi
 	expect_exit 75 "$lockctl" lock z --label rival -- "$lockctl" lock a z --try -- true
 	expect_text "$folder/err" 'lock: z: .*held by .*rival'
-	expect_exit 75 "$lockctl" lock z -- "$lockctl" lock a z --wait 50ms -- true
+	expect_exit 75 "$lockctl" lock z -- "$lockctl" lock a z --wait 50ms --timeout 30s -- true
 	expect_text "$folder/err" 'lock: z: '
 	# A compatible holder does not count as a conflict.
 	expect_exit 75 "$lockctl" lock a --shared -- "$lockctl" lock z -- "$lockctl" lock a z --shared --try -- true

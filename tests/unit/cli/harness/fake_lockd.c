@@ -224,7 +224,7 @@ enum lockd_status lockd_session_open(struct lockd_client *client, const struct l
 enum lockd_status lockd_session_close(struct lockd_session *session, int timeout_ms) {
 	if (!session)
 		return LOCKD_OK;
-	assert(timeout_ms > 0);
+	assert(timeout_ms >= 0);
 	note("session close");
 	if (session->has_thread) {
 		notify(session->stop);
@@ -295,7 +295,8 @@ enum lockd_status lockd_acquire_async(struct lockd_session *session, const char 
 
 	/* Some milliseconds of the wait have passed before. */
 	note("acquire %s value %s wait %d", name, or_null(value), wait_ms > 0 ? (wait_ms + 99) / 100 * 100 : wait_ms);
-	*ret_sequence = 1;
+	if (ret_sequence)
+		*ret_sequence = 1;
 	if (!leave_pending(session, done, user))
 		done(user, session->granted ? LOCKD_OK : answer("FAKE_ACQUIRE"), &grant);
 	return LOCKD_OK;
@@ -307,15 +308,28 @@ enum lockd_status lockd_acquire_with_async(struct lockd_session *session, const 
 					   lockd_hold_fn *done, void *user, uint64_t *ret_sequence) {
 	(void)session;
 	(void)with;
-	*ret_sequence = 1;
+	if (ret_sequence)
+		*ret_sequence = 1;
 	done(user, LOCKD_TOO_OLD, NULL);
 	return LOCKD_OK;
 }
 
-enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t rest_ms, int timeout_ms) {
+enum lockd_status lockd_hold_release_async_with(struct lockd_hold *hold, uint32_t rest_ms, lockd_grant_fn *done,
+						void *user) {
 	(void)hold;
 	(void)rest_ms;
-	(void)timeout_ms;
+	(void)done;
+	(void)user;
+	return LOCKD_TOO_OLD;
+}
+
+/* Only the retries of a cooldown call this. */
+enum lockd_status lockd_session_open_async(struct lockd_client *client, const struct lockd_session_options *options,
+					   lockd_session_done_fn *done, void *user) {
+	(void)client;
+	(void)options;
+	(void)done;
+	(void)user;
 	return LOCKD_TOO_OLD;
 }
 
