@@ -156,6 +156,10 @@ class Deadline(Error):
     number = 64
 
 
+class _WaitDeadline(Deadline, WaitExpired):
+    """The `wait` of an acquire has passed, and the cluster has not answered."""
+
+
 class Unreachable(Error):
     number = 65
 

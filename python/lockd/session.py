@@ -57,14 +57,16 @@ class Session(Scope, SessionBase):
         Args:
             name: Name of the lock.
             value: Text that other clients can read while the lock is held.
-            wait: Maximum seconds in the queue, as counted by the cluster. None is unlimited, and 0 does not queue.
-            timeout: Maximum seconds for the whole call. The default is `wait` plus 10, or unlimited without `wait`.
+            wait: Maximum seconds in the queue. None is unlimited, and 0 does not queue.
+            timeout: Maximum seconds for the whole call. The default is `wait` plus 0.5, but at least 1.5. It is 10 if
+                `wait` is 0, and unlimited without `wait`.
             on_recall: Called in the background when the lock is recalled or revoked. See also Lock.wait_recalled().
 
         Raises:
             Held: `wait` is 0 and the lock is not available.
             WaitExpired: The lock was not granted within `wait` seconds.
-            Deadline: There was no answer within `timeout` seconds.
+            Deadline: There was no answer within `timeout` seconds. If `wait` has passed and no `timeout` was given,
+                the exception is also a WaitExpired.
             SessionExpired: The lease ended, for example because the cluster was unreachable.
         """
         claim = GrantClaim(self._lease, name, value, wait, timeout, on_recall)

@@ -244,6 +244,16 @@ class Timeouts(Cluster):
         for suffix in ("/lock", "/hold", "/late"):
             self.session.acquire(self.name + suffix).release()
 
+    def test_wait_ends_without_an_answer(self):
+        session = self.enterContext(self.client.session(120))
+        with frozen_node(), mock.patch("lockd.core.claim._ANSWER_MIN", 0):
+            for acquire in (session.acquire, session.acquire_with):
+                with self.assertRaises(lockd.WaitExpired) as raised:
+                    acquire(self.name, wait=0.01)
+                self.assertIsInstance(raised.exception, lockd.Deadline)
+                self.assertEqual(raised.exception.name, "DEADLINE")
+        self.session.acquire(self.name).release()
+
     def test_repeated_release_waits_for_the_confirmation(self):
         hold = self.session.acquire_with(self.name)
         with frozen_node():

@@ -20,6 +20,9 @@ enum {
 	INSTANCE_BYTES = 4,
 	SECRET_BYTES = 16,
 	TICK_MS = 250,
+	/* The cluster does not time a wait during an outage, so the gateway ends it shortly after wait_ms. */
+	ANSWER_MS_MIN = 1000,
+	WAIT_GRACE_MS = 500,
 };
 
 enum hold_state { HOLD_WAITS, HOLD_HELD, HOLD_REFUSED };
@@ -40,9 +43,11 @@ struct hold {
 	uint64_t sequence;
 	bool listed;
 	bool withdrawn;   /* the wait was cancelled because the client had stopped polling */
+	bool timed_out;   /* it was dropped at give_up_ms */
 	bool downgrading; /* http_session_share() uses `held` without the mutex */
 	LIST_HEAD(, hold_poll) polls;
 	int64_t polled_ms;
+	int64_t give_up_ms; /* INT64_MAX: the wait has no limit */
 };
 
 TAILQ_HEAD(hold_list, hold);
@@ -173,6 +178,10 @@ static enum lockd_status hold_new(struct http_session *session, char *key, const
 	hold->of = with->of;
 	hold->delay_ms = with->delay_ms;
 	hold->hold_ms = with->hold_ms;
+	hold->give_up_ms = INT64_MAX;
+	if (with->wait_ms > 0)
+		hold->give_up_ms =
+			clock_ms() + (with->wait_ms > ANSWER_MS_MIN ? with->wait_ms : ANSWER_MS_MIN) + WAIT_GRACE_MS;
 	status = with->value && !hold->value
 			 ? LOCKD_NO_MEMORY
 			 : lockd_acquire_with_async(session->handle, with, on_done, hold, &hold->sequence);
@@ -214,10 +223,14 @@ enum lockd_status http_session_acquire(struct http_session *session, const struc
 	else
 		status = hold_new(session, poll->key, with, &hold);
 	if (!status) {
+		int64_t left_ms = hold->give_up_ms - clock_ms();
+
 		poll->session = session;
 		poll->hold = hold;
 		poll->wait_ms =
 			session->ttl_ms / 4 < WEB_ACQUIRE_MS_MAX ? (int)session->ttl_ms / 4 : WEB_ACQUIRE_MS_MAX;
+		if (left_ms < poll->wait_ms)
+			poll->wait_ms = left_ms > 0 ? (int)left_ms : 1;
 		LIST_INSERT_HEAD(&hold->polls, poll, next);
 		if (hold->state != HOLD_WAITS)
 			request_wake(poll->request);
@@ -232,12 +245,16 @@ enum lockd_status http_session_end_poll(struct hold_poll *poll) {
 	enum lockd_status status;
 
 	(void)pthread_mutex_lock(&session->sessions->mutex);
-	LIST_REMOVE(poll, next);
 	hold->polled_ms = clock_ms();
+	if (!session->closing && hold->listed && hold->state == HOLD_WAITS && hold->polled_ms >= hold->give_up_ms) {
+		hold->timed_out = true;
+		hold_drop(hold);
+	}
+	LIST_REMOVE(poll, next);
 	if (session->closing || session->user->replaced)
 		status = LOCKD_SESSION_EXPIRED;
 	else if (!hold->listed)
-		status = LOCKD_CANCELLED;
+		status = hold->timed_out ? LOCKD_WAIT_EXPIRED : LOCKD_CANCELLED;
 	else if (hold->state == HOLD_WAITS || (hold->state == HOLD_REFUSED && hold->withdrawn))
 		status = LOCKD_QUEUED; /* after a withdrawal, the client's next request joins the queue again */
 	else

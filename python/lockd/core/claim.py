@@ -12,8 +12,11 @@ from lockd.core.callbacks import callback, receivers
 from lockd.core.engine import Operation
 from lockd.core.session_state import DEFAULT_TIMEOUT, Lease
 from lockd.core.green_threads import get_native_id
-from lockd.errors import Cancelled, Closed
+from lockd.errors import Cancelled, Closed, _WaitDeadline
 from lockd.library import NAME_RULE, GrantFunction, atomic, check_timeout, to_bytes, to_ms
+
+_ANSWER_MIN = 1.0  # seconds that the cluster gets to answer, however short `wait` is
+_WAIT_GRACE = 0.5  # seconds for the cluster to report the end of the wait
 
 
 class Recall(enum.IntEnum):
@@ -35,7 +38,12 @@ class Claim(Operation):
     ) -> None:
         super().__init__(lease.engine, f"acquiring {subject}", misuse)
         self.wait_ms = to_ms(wait, "wait")
-        self.timeout = wait + DEFAULT_TIMEOUT if timeout is None and wait is not None else check_timeout(timeout)
+        self.timeout = check_timeout(timeout)
+        if timeout is None and wait:
+            self.timeout = max(wait, _ANSWER_MIN) + _WAIT_GRACE
+            self.deadline_error = _WaitDeadline
+        elif timeout is None and wait == 0:
+            self.timeout = DEFAULT_TIMEOUT
         self.lease, self.subject = lease, subject
         self.thread = get_native_id()
         self.sequence = ctypes.c_uint64()

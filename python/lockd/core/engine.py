@@ -64,6 +64,7 @@ class Operation(Notifier):
         self.number = next(numbers)
         self.status: int | None = None
         self.reason = ""
+        self.deadline_error = Deadline  # the class to raise after a timeout
         self.timed_out = False  # the caller has received Deadline instead of `status`
 
     def is_done(self) -> bool:
@@ -106,7 +107,7 @@ class Operation(Notifier):
         if self.engine.has_ended():
             raise error_of(Forked.number if self.engine.is_forked() else Closed.number, self.doing)
         self.timed_out = True
-        raise Deadline(self.doing, reason=self.engine.last_error())
+        raise self.deadline_error(self.doing, reason=self.engine.last_error())
 
     def run(self, job: Job, timeout: float | None) -> None:
         """Post the job that starts this operation, block until the operation ends, and raise if it has failed."""
