@@ -4,6 +4,7 @@
 #include "cli/base/report.h"
 #include "cli/base/singleton_names.h"
 #include "cli/base/text_file.h"
+#include "cli/verbs/singleton_mount_check.h"
 
 #include <errno.h>
 #include <stdbool.h>
@@ -13,100 +14,50 @@
 
 #define SUFFIX ".service"
 
-/* The output of `systemctl show`: "NAME=VALUE" strings, each followed by a NUL. */
-struct properties {
-	char *text;
-	size_t n;
-};
-
 static bool ends_with(const char *text, const char *end) {
 	size_t n = strlen(text), n_end = strlen(end);
 
 	return n >= n_end && !strcmp(text + n - n_end, end);
 }
 
-int singleton_unit_name(const char *given, char ret_unit[SINGLETON_UNIT_BYTES]) {
-	/* None of these characters is special to a shell between single quotes. */
-	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:_.@\\-";
-	size_t n = (size_t)snprintf(ret_unit, SINGLETON_UNIT_BYTES, "%s%s", given, strchr(given, '.') ? "" : SUFFIX);
+int singleton_unit_name(const char *given, char ret_unit[UNIT_NAME_BYTES]) {
+	size_t n = (size_t)snprintf(ret_unit, UNIT_NAME_BYTES, "%s%s", given, strchr(given, '.') ? "" : SUFFIX);
 
-	if (n + strlen(SINGLETON_HOLDER_PREFIX) >= SINGLETON_UNIT_BYTES) {
+	if (n + strlen(SINGLETON_HOLDER_PREFIX) >= UNIT_NAME_BYTES) {
 		report("singleton: SERVICE is too long: %zu bytes; the maximum is %zu", n,
-		       SINGLETON_UNIT_BYTES - sizeof SINGLETON_HOLDER_PREFIX);
+		       UNIT_NAME_BYTES - sizeof SINGLETON_HOLDER_PREFIX);
 		return EXIT_USAGE;
 	}
-	if (*given && *given != '-' && *given != '.' && ends_with(ret_unit, SUFFIX) && strspn(ret_unit, allowed) == n)
+	if (*given && *given != '-' && *given != '.' && ends_with(ret_unit, SUFFIX) && unit_name_is_plain(ret_unit))
 		return 0;
 	report("singleton: SERVICE '%s': invalid service name; expected a name such as worker or worker.service",
 	       given);
 	return EXIT_USAGE;
 }
 
-/* Reads the properties of the unit that has the service's name and the given suffix. */
-static int read_properties(const char *service, const char *suffix, struct properties *ret) {
-	char command[SINGLETON_UNIT_BYTES + 64], *text = NULL;
-	int n_stem = (int)(strlen(service) - strlen(SUFFIX));
-	size_t capacity = 0;
-	FILE *stream;
-	ssize_t n;
-
-	/* systemd loads a template only as an instance. */
-	(void)snprintf(command, sizeof command, "systemctl show --no-pager -- '%.*s%s%s'", n_stem, service,
-		       service[n_stem - 1] == '@' ? "i" : "", suffix);
-	stream = popen(command, "re");
-	if (!stream) {
-		report("singleton: cannot run systemctl: %s", strerror(errno));
-		return EXIT_OTHER;
-	}
-	n = getdelim(&text, &capacity, '\0', stream);
-	if (pclose(stream) != 0 || n <= 0) {
-		report("singleton: 'systemctl show' failed for %s; check that systemd is running", service);
-		free(text);
-		return EXIT_OTHER;
-	}
-	for (ssize_t i = 0; i < n; i++)
-		if (text[i] == '\n')
-			text[i] = '\0';
-	*ret = (struct properties){.text = text, .n = (size_t)n};
-	return 0;
-}
-
-/* Returns "" for a property that is not set. */
-static const char *property(const struct properties *properties, const char *name) {
-	size_t n = strlen(name);
-
-	for (const char *line = properties->text; line < properties->text + properties->n; line += strlen(line) + 1)
-		if (!strncmp(line, name, n) && line[n] == '=')
-			return line + n + 1;
-	return "";
-}
-
-static bool property_is(const struct properties *properties, const char *name, const char *value) {
-	return !strcmp(property(properties, name), value);
-}
-
-static bool accepts_gate_status(const struct properties *service) {
+static bool accepts_gate_status(const struct unit_properties *service) {
 	char status[8];
 
 	/* No other exit status or signal name contains these three digits. */
 	(void)snprintf(status, sizeof status, "%d", SINGLETON_EXIT_CLOSED);
-	return strstr(property(service, "SuccessExitStatus"), status) != NULL;
+	return strstr(unit_property(service, "SuccessExitStatus"), status) != NULL;
 }
 
 /* Returns the end of a sentence about the service, or NULL if the service can be protected. */
-static const char *find_obstacle(const struct properties *service) {
-	if (property_is(service, "LoadState", "not-found"))
+static const char *find_obstacle(const struct unit_properties *service) {
+	if (unit_property_is(service, "LoadState", "not-found"))
 		return "does not exist; check the name, and that the service is installed";
-	if (!property_is(service, "LoadState", "loaded"))
+	if (!unit_property_is(service, "LoadState", "loaded"))
 		return "is masked or has an invalid setting; 'systemctl status' shows the reason";
-	if (property_is(service, "Type", "oneshot") && property_is(service, "RemainAfterExit", "yes"))
+	if (unit_property_is(service, "Type", "oneshot") && unit_property_is(service, "RemainAfterExit", "yes"))
 		return "has Type=oneshot and RemainAfterExit=yes, so it leaves no process for lockctl to kill when "
 		       "the lease ends; specify the service that runs the daemon instead";
-	if ((*property(service, "RootDirectory") || *property(service, "RootImage")) &&
-	    !property_is(service, "RootDirectoryStartOnly", "yes"))
+	if ((*unit_property(service, "RootDirectory") || *unit_property(service, "RootImage")) &&
+	    !unit_property_is(service, "RootDirectoryStartOnly", "yes"))
 		return "has its own root directory (RootDirectory= or RootImage=), which prevents lockctl from "
 		       "checking the lock before the service starts; set RootDirectoryStartOnly=yes";
-	if (property_is(service, "RefuseManualStart", "yes") || property_is(service, "RefuseManualStop", "yes"))
+	if (unit_property_is(service, "RefuseManualStart", "yes") ||
+	    unit_property_is(service, "RefuseManualStop", "yes"))
 		return "cannot be started or stopped manually, but lockctl must be able to do both; remove "
 		       "RefuseManualStart= and RefuseManualStop=";
 	if (accepts_gate_status(service))
@@ -115,73 +66,172 @@ static const char *find_obstacle(const struct properties *service) {
 	return NULL;
 }
 
-/* A command that acquires the service's lock itself would wait for the holder forever. lockd.conf is exempt, because
- * the output replaces it. */
-static int check_files(const char *unit, const char *paths) {
-	for (size_t length; *paths; paths += length + (paths[length] == ' ')) {
-		char *path, *text = NULL;
-		bool locks;
-		size_t n;
+static bool resets_condition(const char *text) {
+	for (const char *key = text; (key = strstr(key, "ExecCondition")); key++) {
+		const char *before = key, *after = key + strlen("ExecCondition");
 
-		length = strcspn(paths, " ");
-		path = strndup(paths, length);
-		if (path && !ends_with(path, ".d/lockd.conf"))
-			text = text_file_read(path, &n);
-		if (text)
-			text[n] = '\0';
-		locks = text && strstr(text, "lockctl lock " SINGLETON_LOCK_PREFIX "%N");
-		if (locks)
-			report("singleton: the file %s already wraps %s in 'lockctl lock'; remove that ExecStart= "
-			       "line, run 'systemctl daemon-reload', and try again",
-			       path, unit);
-		free(text);
-		free(path);
-		if (locks)
-			return EXIT_OTHER;
+		while (before > text && strchr(" \t", before[-1]))
+			before--;
+		after += strspn(after, " \t");
+		if ((before == text || before[-1] == '\n') && *after == '=' &&
+		    strchr("\n", after[1 + strspn(after + 1, " \t\r")]))
+			return true;
 	}
-	return 0;
+	return false;
 }
 
-static void warn(const char *unit, const struct properties *service, const struct properties *timer,
+static int check_file(const char *unit, const char *path, bool is_drop_in) {
+	const char *slash = strrchr(path, '/');
+	/* systemd reads drop-ins in the order of their names. lockd.conf is exempt, because the output replaces it. */
+	int order = is_drop_in && slash ? strcmp(slash + 1, "lockd.conf") : -1, r = EXIT_OTHER;
+	size_t n;
+	char *text = order != 0 ? text_file_read(path, &n) : NULL;
+
+	if (!text)
+		return 0;
+	text[n] = '\0';
+	/* A command that acquires the service's lock itself would wait for the holder forever. */
+	if (strstr(text, "lockctl lock " SINGLETON_LOCK_PREFIX "%N"))
+		report("singleton: the file %s already wraps %s in 'lockctl lock'; remove that ExecStart= line, run "
+		       "'systemctl daemon-reload', and try again",
+		       path, unit);
+	else if (order > 0 && resets_condition(text))
+		report("singleton: the file %s resets ExecCondition=, which would remove the command that acquires the "
+		       "lock of %s; remove that line or give the file a name that sorts before lockd.conf, run "
+		       "'systemctl daemon-reload', and try again",
+		       path, unit);
+	else
+		r = 0;
+	free(text);
+	return r;
+}
+
+static int check_files(const char *unit, const struct unit_properties *service) {
+	char *paths = strdup(unit_property(service, "DropInPaths")), *rest = paths;
+	int r;
+
+	if (!paths)
+		return report_resource_error("list the service's drop-ins", ENOMEM);
+	r = check_file(unit, unit_property(service, "FragmentPath"), false);
+	while (r == 0 && rest)
+		r = check_file(unit, strsep(&rest, " "), true);
+	free(paths);
+	return r;
+}
+
+/* The holder starts after these units and before the service; see systemd_create_holder(). */
+static bool precedes_holder(const char *unit) {
+	return !strcmp(unit, "sysinit.target") || !strcmp(unit, "basic.target") || !strcmp(unit, "network.target") ||
+	       !strcmp(unit, "lockd.service");
+}
+
+struct order_search {
+	char (*visited)[UNIT_NAME_BYTES];
+	size_t n_visited;
+	char found[UNIT_NAME_BYTES]; /* a unit that precedes the holder, or "" */
+	char first[UNIT_NAME_BYTES]; /* the service's own dependency that leads to it */
+};
+
+/* Follows Before= from a unit until it reaches one that precedes the holder. */
+static int search_order(struct order_search *search, const struct unit_properties *from) {
+	const char *names = unit_property(from, "Before");
+	int r = 0;
+
+	while (r == 0 && *names && !*search->found) {
+		size_t length = strcspn(names, " "), i = 0;
+		struct unit_properties next = {0};
+		char name[UNIT_NAME_BYTES] = "";
+		void *visited;
+
+		/* systemctl quotes a name that has a backslash, and doubles the backslash. */
+		for (size_t j = 0, n = 0; j < length && n < sizeof name - 1; j++) {
+			if (*names == '"' && names[j] == '\\')
+				j++;
+			if (names[j] != '"')
+				name[n++] = names[j];
+		}
+		names += length + (names[length] == ' ');
+		while (i < search->n_visited && strcmp(search->visited[i], name) != 0)
+			i++;
+		if (i < search->n_visited)
+			continue;
+		visited = reallocarray(search->visited, i + 1, sizeof name);
+		if (!visited)
+			return report_resource_error("follow the service's ordering dependencies", ENOMEM);
+		search->visited = visited;
+		memcpy(search->visited[search->n_visited++], name, sizeof name);
+
+		if (precedes_holder(name))
+			memcpy(search->found, name, sizeof name);
+		else if ((r = unit_properties_read(name, &next)) == 0)
+			r = search_order(search, &next);
+		free(next.text);
+		memcpy(search->first, name, sizeof name);
+	}
+	return r;
+}
+
+/* With an ordering cycle, systemd would refuse to create the holder while the host boots. */
+static int check_order(const char *unit, const struct unit_properties *service) {
+	struct order_search search = {0};
+	int r;
+
+	if (precedes_holder(unit)) {
+		report("singleton: %s must run for the lock to be acquired; specify a service that uses the cluster",
+		       unit);
+		return EXIT_OTHER;
+	}
+	r = search_order(&search, service);
+	free(search.visited);
+	if (r || !*search.found)
+		return r;
+	report("singleton: %s could not start at boot: it is ordered before %s, but its lock is acquired after that "
+	       "unit; remove its ordering before %s",
+	       unit, search.found, search.first);
+	return EXIT_OTHER;
+}
+
+static void warn(const char *unit, const struct unit_properties *service, const struct unit_properties *timer,
 		 const struct arguments *arguments) {
-	bool scheduled =
-		property_is(timer, "LoadState", "loaded") || strstr(property(service, "TriggeredBy"), ".timer");
-	bool is_job = scheduled || property_is(service, "Type", "oneshot") || arguments->once_per_ms > 0;
+	bool scheduled = unit_property_is(timer, "LoadState", "loaded") ||
+			 strstr(unit_property(service, "TriggeredBy"), ".timer");
+	bool is_job = scheduled || unit_property_is(service, "Type", "oneshot") || arguments->once_per_ms > 0;
 
 	if (scheduled && arguments->once_per_ms == 0)
 		report("singleton: warning: %s is started by a timer, so every host will run the job in turn; to run "
 		       "it on only one host, add --once-per with a duration slightly shorter than the timer's "
 		       "interval",
 		       unit);
-	if (!is_job && property_is(service, "Restart", "no"))
+	if (!is_job && unit_property_is(service, "Restart", "no"))
 		report("singleton: warning: %s has Restart=no, so a host on which the service crashes will not "
 		       "request the lock again; consider Restart=on-failure",
 		       unit);
-	if (property_is(service, "RemainAfterExit", "yes"))
+	if (unit_property_is(service, "RemainAfterExit", "yes"))
 		report("singleton: warning: %s has RemainAfterExit=yes, so the host keeps the lock after the "
 		       "service's processes have exited; consider RemainAfterExit=no",
 		       unit);
-	if (*property(service, "PAMName"))
+	if (*unit_property(service, "PAMName"))
 		report("singleton: warning: %s has PAMName=, so pam_systemd may move its processes to a login "
 		       "session, where they are not killed when the lease ends; use a PAM service without pam_systemd",
 		       unit);
 }
 
-int singleton_unit_check(const char *unit, const struct arguments *arguments) {
-	struct properties service = {0}, timer = {0};
+int singleton_unit_check(const char *unit, const char *gate, const struct arguments *arguments) {
+	struct unit_properties service = {0}, timer = {0};
+	char timer_unit[UNIT_NAME_BYTES];
 	const char *obstacle;
 	int r;
 
-	r = read_properties(unit, SUFFIX, &service);
+	r = unit_properties_read(unit, &service);
 	if (r)
 		return r;
+	(void)snprintf(timer_unit, sizeof timer_unit, "%.*s.timer", (int)(strlen(unit) - strlen(SUFFIX)), unit);
 	obstacle = find_obstacle(&service);
 	if (obstacle) {
 		report("singleton: %s %s", unit, obstacle);
 		r = EXIT_OTHER;
-	} else if ((r = check_files(unit, property(&service, "FragmentPath"))) == 0 &&
-		   (r = check_files(unit, property(&service, "DropInPaths"))) == 0 &&
-		   (r = read_properties(unit, ".timer", &timer)) == 0) {
+	} else if ((r = check_files(unit, &service)) == 0 && (r = singleton_mount_check(unit, &service, gate)) == 0 &&
+		   (r = check_order(unit, &service)) == 0 && (r = unit_properties_read(timer_unit, &timer)) == 0) {
 		warn(unit, &service, &timer, arguments);
 	}
 	free(timer.text);

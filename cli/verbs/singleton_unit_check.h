@@ -4,14 +4,15 @@
 #ifndef CLI_VERBS_SINGLETON_UNIT_CHECK_H
 #define CLI_VERBS_SINGLETON_UNIT_CHECK_H
 
+#include "cli/verbs/unit_properties.h"
+
 struct arguments;
 
-enum { SINGLETON_UNIT_BYTES = 256 }; /* systemd's limit on a name, with the NUL */
-
 /* Validates the name that the user gave, and appends ".service" if it has no suffix. */
-int singleton_unit_name(const char *given, char ret_unit[SINGLETON_UNIT_BYTES]);
+int singleton_unit_name(const char *given, char ret_unit[UNIT_NAME_BYTES]);
 
-/* Refuses a service that the lock cannot protect, and warns about settings that have surprising effects. */
-int singleton_unit_check(const char *unit, const struct arguments *arguments);
+/* Refuses a service that the lock cannot protect or that could not start with the program `gate`, and warns about
+ * settings that have surprising effects. */
+int singleton_unit_check(const char *unit, const char *gate, const struct arguments *arguments);
 
 #endif

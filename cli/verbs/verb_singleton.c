@@ -165,7 +165,7 @@ static void print_drop_in(const char *unit, const char *gate, const char *option
 }
 
 int verb_singleton(const struct arguments *arguments) {
-	char unit[SINGLETON_UNIT_BYTES], gate[PATH_MAX], *options = NULL;
+	char unit[UNIT_NAME_BYTES], gate[PATH_MAX], *options = NULL;
 	size_t n;
 	FILE *stream;
 	int r;
@@ -180,7 +180,7 @@ int verb_singleton(const struct arguments *arguments) {
 	if (fclose(stream) != 0 && r == 0)
 		r = report_resource_error("prepare the drop-in", ENOMEM);
 	if (r == 0)
-		r = singleton_unit_check(unit, arguments);
+		r = singleton_unit_check(unit, gate, arguments);
 	if (r == 0)
 		print_drop_in(unit, gate, options);
 	free(options);

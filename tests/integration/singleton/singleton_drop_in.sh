@@ -54,6 +54,7 @@ refuses 70 'does not exist' another
 refuses 70 'systemctl show. failed' broken
 
 refuses_unit() { unit a.service "${@:2}" && refuses 70 "$1" a; }
+accepts_unit() { unit a.service "$@" && expect_exit 0 "$lockctl" singleton a; }
 refuses_unit masked LoadState=masked
 refuses_unit 'no process for lockctl to kill' Type=oneshot RemainAfterExit=yes
 refuses_unit RootDirectoryStartOnly RootDirectory=/jail
@@ -63,8 +64,27 @@ mkdir a.service.d
 echo 'ExecStart=/usr/bin/lockctl lock services/%N --notify -- /a' | tee a.service.d/lockd.conf >a.service.d/override.conf
 refuses_unit 'override.conf already wraps' \
 	"DropInPaths=$folder/a.service.d/lockd.conf $folder/a.service.d/override.conf"
-unit a.service "DropInPaths=$folder/a.service.d/lockd.conf"
-expect_exit 0 "$lockctl" singleton a
+accepts_unit "DropInPaths=$folder/a.service.d/lockd.conf"
+
+printf '[Service]\n ExecCondition = \n' | tee a.service.d/10-early.conf >a.service.d/override.conf
+printf '#ExecCondition=\nExecCondition=true' >a.service.d/other.conf
+refuses_unit 'override.conf resets ExecCondition=' "DropInPaths=$folder/a.service.d/override.conf"
+accepts_unit "DropInPaths=$folder/a.service.d/10-early.conf $folder/a.service.d/other.conf"
+
+refuses_unit 'TemporaryFileSystem= on / .* BindPaths=/run BindReadOnlyPaths=/proc' TemporaryFileSystem=/:ro
+refuses_unit 'TemporaryFileSystem= on /run .*remove that mount$' 'TemporaryFileSystem=/var:ro /run/'
+refuses_unit 'BindReadOnlyPaths= on /run ' BindReadOnlyPaths=/run:/run:rbind
+refuses_unit 'BindPaths= on /run/systemd ' BindPaths=/a:/a:rbind BindPaths=-/srv:/run/systemd:rbind
+refuses_unit 'MountImages= on /sys ' MountImages=/a.raw:/sys
+refuses_unit "BindReadOnlyPaths=${gate%/*}" "TemporaryFileSystem=${gate%/*/*}"
+accepts_unit 'TemporaryFileSystem=/var:ro /ru /run/a' 'BindPaths=/run:/run:rbind /srv:/run/b:rbind'
+
+unit 'b\x2dc.target' 'Before=d.target network.target'
+unit d.target Before=d.target
+refuses_unit 'ordered before network.target.*ordering before b.x2dc.target' 'Before=d.target "b\\x2dc.target"'
+accepts_unit 'Before=d.target shutdown.target'
+unit lockd.service
+refuses 70 'must run for the lock to be acquired' lockd
 
 warns() { unit a.service "${@:2}" && expect_exit 0 "$lockctl" singleton a && expect_text err "warning: .*$1"; }
 warns 'add --once-per' TriggeredBy=other.timer
