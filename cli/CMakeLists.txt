@@ -52,7 +52,8 @@ install(TARGETS lockctl-top RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/lock
 # not support static programs.
 if(SYSTEMD_FOUND)
   add_executable(lockctl-singleton singleton/cgroup.c singleton/fence.c singleton/gate.c singleton/holder.c
-                                   singleton/main.c singleton/runtime_files.c singleton/systemd.c)
+                                   singleton/main.c singleton/process_sessions.c singleton/runtime_files.c
+                                   singleton/standby.c singleton/systemd.c)
   target_compile_definitions(lockctl-singleton PRIVATE _GNU_SOURCE)
   target_link_libraries(lockctl-singleton PRIVATE cli lockd-client PkgConfig::SYSTEMD)
   set_target_properties(lockctl-singleton PROPERTIES INSTALL_RPATH "$ORIGIN/${libexec_to_lib}")

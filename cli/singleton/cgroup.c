@@ -34,33 +34,43 @@ static bool join(const char *directory, const char *name, char path[PATH_MAX]) {
 	return snprintf(path, PATH_MAX, "%s/%s", directory, name) < PATH_MAX;
 }
 
-/* Sends `signal`, which may be 0, to each process of the group and its subgroups. Returns whether there may be any. */
-static bool signal_processes(const char *directory, int signal) {
+bool cgroup_visit(const char *directory, cgroup_visit_fn *visit, void *user) {
 	char path[PATH_MAX], line[32];
 	FILE *processes = join(directory, "cgroup.procs", path) ? fopen(path, "re") : NULL;
 	const struct dirent *entry;
-	bool found = false;
+	bool complete = true;
 	DIR *entries;
 
 	if (!processes)
-		return errno != ENOENT && errno != ENODEV;
+		return errno == ENOENT || errno == ENODEV;
 	while (fgets(line, sizeof line, processes)) {
 		long pid = strtol(line, NULL, 10);
 
-		found = true;
-		if (pid > 0) /* A process of another PID namespace is listed as 0. */
-			(void)kill((pid_t)pid, signal);
+		if (pid > 0)
+			visit(user, (pid_t)pid);
+		else /* A process of another PID namespace is listed as 0. */
+			complete = false;
 	}
 	(void)fclose(processes);
 
 	entries = opendir(directory);
 	if (!entries)
-		return found || errno != ENOENT;
+		return complete && errno == ENOENT;
 	while ((entry = readdir(entries)))
 		if (entry->d_type == DT_DIR && strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
-			found |= !join(directory, entry->d_name, path) || signal_processes(path, signal);
+			complete &= join(directory, entry->d_name, path) && cgroup_visit(path, visit, user);
 	(void)closedir(entries);
-	return found;
+	return complete;
+}
+
+static void note_process(void *found, pid_t pid) {
+	(void)pid;
+	*(bool *)found = true;
+}
+
+static void kill_process(void *user, pid_t pid) {
+	(void)user;
+	(void)kill(pid, SIGKILL);
 }
 
 static int open_file(const char *directory, const char *name, int flags) {
@@ -73,23 +83,28 @@ bool cgroup_is_empty(const char *directory) {
 	/* Unlike cgroup.procs, this file of cgroup v2 counts an exiting process until it has closed its files. */
 	int fd = open_file(directory, "cgroup.events", O_RDONLY);
 	char events[256] = "";
+	bool found = false;
 
 	if (fd >= 0) {
 		(void)!read(fd, events, sizeof events - 1);
 		(void)close(fd);
 	}
-	return !strstr(events, "populated 1") && !signal_processes(directory, 0);
+	return !strstr(events, "populated 1") && cgroup_visit(directory, note_process, &found) && !found;
+}
+
+void cgroup_send_kill(const char *directory) {
+	/* Since Linux 5.14, one write kills the whole group, even while its processes fork. */
+	int fd = open_file(directory, "cgroup.kill", O_WRONLY);
+
+	if (fd < 0 || write(fd, "1", 1) != 1)
+		(void)cgroup_visit(directory, kill_process, NULL);
+	if (fd >= 0)
+		(void)close(fd);
 }
 
 void cgroup_kill(const char *directory) {
 	while (!cgroup_is_empty(directory)) {
-		/* Since Linux 5.14, one write kills the whole group, even while its processes fork. */
-		int fd = open_file(directory, "cgroup.kill", O_WRONLY);
-
-		if (fd < 0 || write(fd, "1", 1) != 1)
-			(void)signal_processes(directory, SIGKILL);
-		if (fd >= 0)
-			(void)close(fd);
+		cgroup_send_kill(directory);
 		(void)poll(NULL, 0, KILL_INTERVAL_MS);
 	}
 }

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/singleton/fence.h"
+#include "cli/base/clock.h"
 #include "cli/base/report.h"
 #include "cli/singleton/cgroup.h"
+#include "cli/singleton/process_sessions.h"
+#include "cli/singleton/standby.h"
 #include "cli/singleton/systemd.h"
 
 #include <errno.h>
@@ -14,30 +17,117 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { SYSTEMD_TIMEOUT_MS = 25000, SCOPE_POLL_MS = 5 };
+enum {
+	SYSTEMD_TIMEOUT_MS = 25000,
+	SCOPE_POLL_MS = 5,
+	ANSWER_MS_MIN = 10, /* The kill waits this long for systemd even if the lease has ended. */
+	KILL_INTERVAL_MS = 10,
+	/* If more passes than this find running processes, these may be forking faster than they are killed. */
+	KILL_PASSES_MAX = 20,
+};
+
+struct service_kill {
+	struct runtime *runtime;
+	struct systemd systemd;
+	int passes;        /* that have found running processes */
+	bool killed_group; /* without sparing a cleanup */
+};
+
+/* Until the service has been killed, the lease limits the wait for systemd. */
+static int64_t get_answer_timeout_ms(const struct runtime_state *state) {
+	int64_t left_ms = state->kill_by_ms - clock_ms();
+
+	if (state->kill_sent || left_ms > SYSTEMD_TIMEOUT_MS)
+		return SYSTEMD_TIMEOUT_MS;
+	return left_ms > ANSWER_MS_MIN ? left_ms : ANSWER_MS_MIN;
+}
+
+/* Sets *ret_cleanup to the process of ExecStopPost=, if that is running. Returns false if systemd does not answer in
+ * time. Calls fail at once while systemd re-executes itself, so they are repeated. */
+static bool ask_systemd(struct service_kill *job, struct unit_status *ret_status, pid_t *ret_cleanup) {
+	struct systemd *systemd = &job->systemd;
+	int r;
+
+	systemd->deadline_ms = clock_ms() + get_answer_timeout_ms(job->runtime->state);
+	for (;;) {
+		r = systemd_get_status(systemd, job->runtime->unit, ret_status);
+		if (r == 0 && ret_status->cleaning_up)
+			r = systemd_get_control_pid(systemd, job->runtime->unit, ret_cleanup);
+		if (r == 0 || clock_ms() + KILL_INTERVAL_MS >= systemd->deadline_ms)
+			break;
+		(void)poll(NULL, 0, KILL_INTERVAL_MS);
+	}
+	systemd->deadline_ms = 0;
+	return r == 0;
+}
+
+/* Kills the service's current processes except ExecStopPost=. The sessions are listed before systemd is asked, so a
+ * cleanup that starts after its answer is not among them. If the cleanup cannot be told from the rest, the whole group
+ * is killed. Returns whether another round is needed. */
+static bool kill_round(struct service_kill *job) {
+	struct runtime_state *state = job->runtime->state;
+	bool is_first = !state->kill_sent, answered, found = false;
+	struct process_sessions sessions;
+	struct unit_status status;
+	enum kill_result result;
+	pid_t cleanup = 0;
+
+	process_sessions_list(&sessions, state->cgroup);
+	answered = ask_systemd(job, &status, &cleanup);
+	if (!state->killed) /* Another process has finished the work, and a new holder has started. */
+		return false;
+	if (!answered && is_first && state->kill_sent) /* Another process has killed the service, so there is time. */
+		return true;
+
+	if (!answered || sessions.incomplete) {
+		cgroup_send_kill(state->cgroup);
+		state->kill_sent = true;
+		job->killed_group = true;
+	}
+	do {
+		result = process_sessions_kill(&sessions, cleanup);
+		found |= result != KILL_FOUND_NONE;
+		if (result == KILL_FOUND_RUNNING && ++job->passes > KILL_PASSES_MAX) {
+			cgroup_send_kill(state->cgroup);
+			job->killed_group = true;
+		}
+	} while (result == KILL_FOUND_RUNNING && job->passes <= KILL_PASSES_MAX);
+	state->kill_sent = true;
+
+	if (found || !answered)
+		return found;
+	/* A service that is starting or stopping may be between two commands. */
+	return state->phase == PHASE_RUNNING && !status.stopped && !status.cleaning_up &&
+	       (status.has_job || !status.active);
+}
+
+static void kill_service(struct runtime *runtime) {
+	struct service_kill job = {.runtime = runtime, .systemd.timeout_ms = SYSTEMD_TIMEOUT_MS};
+	struct runtime_state *state = runtime->state;
+
+	(void)kill_round(&job);
+	if (state->phase == PHASE_RUNNING && state->killed) {
+		(void)standby_enter(&job.systemd, runtime); /* The holder's restart repeats this. */
+		if (systemd_stop(&job.systemd, runtime->unit) < 0)
+			report("singleton: cannot stop %s: %s", runtime->unit, job.systemd.error);
+	}
+	while (kill_round(&job))
+		(void)poll(NULL, 0, KILL_INTERVAL_MS);
+	systemd_close(&job.systemd);
+	if (state->killed)
+		state->phase = PHASE_ENDED;
+	report("singleton: killed %s%s, because this host is losing or has lost the service's lock", runtime->unit,
+	       job.killed_group ? " and any ExecStopPost= that was already running" : "");
+}
 
 void fence(struct runtime *runtime) {
-	struct runtime_state *state = runtime->state;
-	struct systemd systemd = {.timeout_ms = SYSTEMD_TIMEOUT_MS};
-	struct unit_status status = {.starting = true};
 	int phase;
 
-	state->killed = true;
+	runtime->state->killed = true;
 	(void)runtime_advance(runtime, PHASE_OFFERED, PHASE_ENDED);
-	phase = state->phase;
-	if (phase == PHASE_RUNNING || phase == PHASE_FINISHED) {
-		cgroup_kill(state->cgroup);
-		/* A service that was starting may have been between two commands. The stop prevents the next one. */
-		(void)systemd_get_status(&systemd, runtime->unit, &status);
-		if (phase == PHASE_RUNNING && systemd_stop(&systemd, runtime->unit) < 0)
-			report("singleton: cannot stop %s: %s", runtime->unit, systemd.error);
-		if (phase == PHASE_RUNNING && (status.starting || status.active))
-			cgroup_kill(state->cgroup);
-		systemd_close(&systemd);
-		state->phase = PHASE_ENDED;
-		report("singleton: killed %s, because this host is losing or has lost the service's lock",
-		       runtime->unit);
-	}
+	phase = runtime->state->phase;
+	if (phase == PHASE_RUNNING || phase == PHASE_FINISHED)
+		kill_service(runtime);
 	runtime_remove_environment(runtime);
 }
 

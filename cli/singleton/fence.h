@@ -7,8 +7,9 @@
 
 #include <sys/types.h>
 
-/* Withdraws the offer to start, or kills the control group of the admitted service. Killing does not depend on systemd.
- * Several processes may call this function at the same time. */
+/* Withdraws the offer to start, or kills the processes of the admitted service. ExecStopPost= is left running, because
+ * it undoes what would outlast the processes, such as a floating address. Killing does not depend on systemd. Several
+ * processes may call this function at the same time. */
 void fence(struct runtime *runtime);
 
 /* The watchdog is a process that calls fence() when its timer expires or the holder dies. It runs in a scope unit of

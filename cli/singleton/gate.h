@@ -5,6 +5,8 @@
 
 #include "cli/singleton/runtime_files.h"
 
+enum { GATE_EXIT_FAILED = 255 }; /* Unlike the lower statuses of ExecCondition=, it marks the service as failed. */
+
 /* ExecCondition=: starts the holder if necessary, and waits briefly for the lock. Without the lock, systemd skips the
  * start, and the holder repeats it later. `options` are those of `lockctl singleton`, followed by NULL. */
 int gate_admit(struct runtime *runtime, char **options);

@@ -8,6 +8,7 @@
 #include "cli/run/lease_monitor.h"
 #include "cli/singleton/cgroup.h"
 #include "cli/singleton/fence.h"
+#include "cli/singleton/standby.h"
 #include "cli/singleton/systemd.h"
 
 #include <errno.h>
@@ -21,6 +22,7 @@
 enum {
 	SYSTEMD_TIMEOUT_MS = 400, /* short, because the watchdog's timer is not advanced during a call */
 	RETRY_MS = 250,
+	CLEANUP_POLL_MS = 5,
 	START_ATTEMPTS = 3, /* A start can merge with one whose gate has just given up. */
 	SETTINGS_MAX = 32,
 };
@@ -86,6 +88,7 @@ static int64_t check_lease(struct holder *holder) {
 	/* A service that is stopping may take its time while the lease is renewed. The kill comes before the end of the
 	 * lease, because processes need time to exit. */
 	holder->kill_at_ms = now_ms + left_ms - lease->ladder.kill_after_ms / 4;
+	state->kill_by_ms = holder->kill_at_ms + lease->ladder.kill_after_ms / 16;
 	state->start_by_ms = lease->ladder.stopping ? 0 : now_ms + left_ms - lease->ladder.kill_after_ms;
 	watchdog_set(&holder->watchdog, holder->kill_at_ms);
 	return wake_ms == LADDER_NO_WAKE || wake_ms > left_ms / 4 ? left_ms / 4 : wake_ms;
@@ -93,10 +96,13 @@ static int64_t check_lease(struct holder *holder) {
 
 static void request_start(struct holder *holder) {
 	struct runtime *runtime = holder->runtime;
-	int r;
+	int r = standby_check_stopped(&holder->systemd, runtime);
 
-	if (holder->starts < START_ATTEMPTS) {
-		r = systemd_start(&holder->systemd, runtime->unit);
+	if (r > 0) {
+		(void)runtime_advance(runtime, PHASE_OFFERED, PHASE_ENDED);
+	} else if (holder->starts < START_ATTEMPTS) {
+		if (r == 0)
+			r = systemd_start_for_holder(&holder->systemd, runtime->unit, runtime->holder_unit);
 		if (r < 0)
 			report("singleton: cannot start %s: %s", runtime->unit, holder->systemd.error);
 		if (r != -ETIMEDOUT)
@@ -137,8 +143,10 @@ static void step(struct holder *holder) {
 		cgroup_kill(state->cgroup);
 		state->phase = PHASE_ENDED;
 	} else if (phase == PHASE_RUNNING) {
-		if (must_stop && !holder->stop_sent)
+		if (must_stop && !holder->stop_sent) {
+			(void)standby_enter(&holder->systemd, runtime); /* The holder's restart repeats this. */
 			holder->stop_sent = systemd_stop(&holder->systemd, runtime->unit) == 0;
+		}
 		holder->retry = must_stop && !holder->stop_sent;
 	}
 }
@@ -159,6 +167,19 @@ static void await_event(struct holder *holder, const struct signals *signals, in
 		if (fds[0].revents || fds[1].revents)
 			return;
 		wait_ms = deadline_ms - clock_ms();
+	}
+}
+
+/* fence() returns while ExecStopPost= may still run. The lock is kept until that ends, or until the lease does. */
+static void await_cleanup(struct holder *holder) {
+	struct unit_status status;
+
+	while (lockd_session_remaining_ms(holder->lease->session) > 0) {
+		/* The group is also empty between two commands. */
+		if (cgroup_is_empty(holder->runtime->state->cgroup) &&
+		    (systemd_get_status(&holder->systemd, holder->runtime->unit, &status) < 0 || !status.cleaning_up))
+			return;
+		(void)poll(NULL, 0, CLEANUP_POLL_MS);
 	}
 }
 
@@ -185,8 +206,10 @@ static int run_service(void *user, struct lease *lease, struct signals *signals,
 		await_event(holder, signals, wake_fd, holder->retry && wait_ms > RETRY_MS ? RETRY_MS : wait_ms);
 	}
 	watchdog_end(&holder->watchdog);
-	runtime_remove_environment(holder->runtime);
 	lease->started = state->cgroup[0] != '\0';
+	if (lease->started && state->killed)
+		await_cleanup(holder);
+	runtime_remove_environment(holder->runtime);
 	lease->ladder.stopping |= state->killed;
 	return lease->ladder.stopping ? EXIT_LEASE_LOST : 0;
 }

@@ -19,8 +19,9 @@ int main(int argc, char **argv) {
 		return SINGLETON_EXIT_CLOSED;
 	}
 	(void)umask(0077);
+	/* The service may treat GATE_EXIT_FAILED as success, so the second check must not return it. */
 	if (runtime_open(&runtime, argv[2]))
-		return SINGLETON_EXIT_CLOSED;
+		return !strcmp(argv[1], "admit") ? GATE_EXIT_FAILED : SINGLETON_EXIT_CLOSED;
 
 	if (!strcmp(argv[1], "admit"))
 		return gate_admit(&runtime, argv + 3);

@@ -28,7 +28,9 @@ static void environment_path(const struct runtime *runtime, char path[PATH_MAX])
 }
 
 static int report_write_error(const char *path) {
-	report("singleton: cannot write %s: %s; check that /run is writable and not full", path, strerror(errno));
+	report("singleton: cannot write %s: %s; check that /run is writable and not full, and that the service's "
+	       "TemporaryFileSystem= or BindReadOnlyPaths= does not cover it",
+	       path, strerror(errno));
 	return EXIT_OTHER;
 }
 
@@ -41,6 +43,7 @@ int runtime_open(struct runtime *runtime, const char *unit) {
 	(void)snprintf(runtime->lock, sizeof runtime->lock, SINGLETON_LOCK_PREFIX "%.*s",
 		       (int)(strlen(unit) - strlen(".service")), unit);
 	(void)snprintf(runtime->holder_unit, sizeof runtime->holder_unit, SINGLETON_HOLDER_PREFIX "%s", unit);
+	(void)snprintf(runtime->standby_unit, sizeof runtime->standby_unit, "lockd-standby-%s", unit);
 
 	if (mkdir(SINGLETON_DIRECTORY, 0700) < 0 && errno != EEXIST)
 		return report_write_error(SINGLETON_DIRECTORY);

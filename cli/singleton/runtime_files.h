@@ -26,7 +26,7 @@ enum phase {
 	PHASE_OFFERED,  /* the lock is held, and the service may start */
 	PHASE_RUNNING,  /* the gate has admitted the service */
 	PHASE_FINISHED, /* systemd has begun another start; the admitted run may have left processes behind */
-	PHASE_ENDED,    /* no process of the service remains, and none is admitted */
+	PHASE_ENDED,    /* no process of the service remains except its ExecStopPost=, and none is admitted */
 };
 
 /* After a package upgrade, a running holder shares this struct with a newer gate. Only append to it. */
@@ -35,12 +35,15 @@ struct runtime_state {
 	_Atomic bool killed;         /* fence() has run */
 	_Atomic int64_t start_by_ms; /* by clock_ms(); after this time, too little of the lease is left for a start */
 	char cgroup[PATH_MAX];       /* directory of the service's control group; set before PHASE_RUNNING */
+	_Atomic int64_t kill_by_ms;  /* by clock_ms(); after this time, fence() cannot wait for systemd */
+	_Atomic bool kill_sent;      /* fence() has sent SIGKILL to the processes of the admitted run */
 };
 
 struct runtime {
-	const char *unit;                /* "worker.service" */
-	char lock[NAME_MAX + 16];        /* "services/worker" */
-	char holder_unit[NAME_MAX + 32]; /* "lockd-singleton-worker.service" */
+	const char *unit;                 /* "worker.service" */
+	char lock[NAME_MAX + 16];         /* "services/worker" */
+	char holder_unit[NAME_MAX + 32];  /* "lockd-singleton-worker.service" */
+	char standby_unit[NAME_MAX + 32]; /* "lockd-standby-worker.service" */
 	struct runtime_state *state;
 };
 

@@ -975,13 +975,13 @@ is not granted within one second, systemd skips the start without an error, so b
 On such a standby host, the service is inactive until the companion acquires the lock and starts it. *systemctl status
 lockd-singleton-worker* shows the current holder, or the fencing token and the remaining lease.
 
-The companion releases the lock when the service has stopped. It first kills any processes that remain in the
-service's control group, whatever *KillMode=* says.
+The companion releases the lock when the service has stopped and its *ExecStopPost=* has ended. It first kills any
+processes that remain in the service's control group, whatever *KillMode=* says.
 
 [[ *Event*
 :< *Effect on this host*
-|  *systemctl stop*
-:  The lock passes to the next host, and this host leaves the queue.
+|  systemd stops the service
+:  The lock passes to the next host, and this host leaves the queue until the service is started again.
 |  *systemctl restart*, *lockctl recall*
 :  The service stops normally, the lock passes to the next host, and this host queues again.
 |  The service exits or crashes
@@ -990,7 +990,26 @@ service's control group, whatever *KillMode=* says.
 :  With a TTL of 10s, the service is asked to stop 2s before the lease expires. If it is still running 0.5s before
    expiry, it is killed. These margins grow with the TTL, up to 5s and 1.25s.
 |  The companion is frozen or killed
-:  A watchdog in a separate unit kills the service's control group before the lease ends.
+:  A watchdog in a separate unit kills the service's processes before the lease ends.
+
+A standby host leaves the queue for the same reasons for which systemd stops a running service: *systemctl stop*, a stop
+that *Requires=*, *Requisite=*, *BindsTo=*, *PartOf=*, *StopPropagatedFrom=* or *Conflicts=* passes on, *systemctl
+isolate*, and shutdown. The unit _lockd-standby-worker.service_ receives these stops in place of the inactive service.
+In three cases, the host leaves only when it gets the lock, and does not start the service:
+
+- A unit in *BindsTo=* or *StopPropagatedFrom=* has ended by itself and is still inactive.
+- A conflicting unit, such as a mount, has become active without systemd starting it.
+- The service has *StopWhenUnneeded=yes*, and no active unit needs it.
+
+## Cleanup
+
+Put cleanup, such as the removal of a floating address, in *ExecStopPost=*. systemd runs it however the service ends,
+but skips *ExecStop=* if the service is killed. The companion and the watchdog let *ExecStopPost=* finish. They kill it
+only if they cannot tell it from the service's other processes in time, because systemd does not answer or these
+processes fork faster than they can be killed.
+
+*ExecStopPost=* is not protected by the lock. It can outlast a lease that was lost, and systemd also runs it on a standby
+host after a skipped start. It should therefore change only its own host, and succeed if there is nothing to undo.
 
 To turn a singleton back into an ordinary service, stop it, remove the drop-in, run *systemctl daemon-reload*, and start
 it again.
@@ -1016,7 +1035,8 @@ settings take effect when the service is restarted.
 ## Limits
 
 - On a standby host, *systemctl is-active* and *systemctl reload* fail.
-- When systemd skips a start, it still runs *ExecStopPost=* and starts the units that depend on the service.
+- When systemd skips a start, it still starts the units that depend on the service.
+- A stop with *--job-mode=ignore-dependencies* does not take a standby host out of the queue.
 - Processes outside the service's control group are not killed. Examples are a container that the service starts
   through a daemon, and a session of *pam_systemd*(8).
 - A service with *RemainAfterExit=yes* keeps the lock after its processes have exited.
@@ -1029,8 +1049,14 @@ settings take effect when the service is restarted.
 - *RootDirectory=* or *RootImage=*, unless it also has *RootDirectoryStartOnly=yes*
 - *RefuseManualStart=yes* or *RefuseManualStop=yes*
 - 199 in *SuccessExitStatus=*, because the drop-in uses this status to skip a start
+- *TemporaryFileSystem=*, *BindPaths=*, *BindReadOnlyPaths=* or *MountImages=* that hides _/run/lockd-singleton_,
+  _/run/systemd_, _/proc_, _/sys/fs/cgroup_, or lockd's helper programs or their libraries, or that makes
+  _/run/lockd-singleton_ read-only. The error lists the bind mounts that make these paths available again.
+- a direct or indirect ordering before _sysinit.target_, _basic.target_, _network.target_ or _lockd.service_, because
+  the lock is acquired after these units have started
+- an empty *ExecCondition=* in a drop-in whose name sorts after _lockd.conf_
 
-Drop-ins from earlier versions wrap *ExecStart=* in *lockctl lock*. Regenerate them: if another drop-in replaces
+Drop-ins from version 0.1.0 wrap *ExecStart=* in *lockctl lock*. Regenerate them: if another drop-in replaces
 *ExecStart=*, the wrapper is lost and the service runs without the lock. Old and new drop-ins use the same lock, so you
 can update one host at a time.
 

@@ -161,6 +161,7 @@ if(NOT LOCKD_SANITIZE) # Python and the services' sandbox are incompatible with 
   integration_test(singleton/singleton_failover full 240 ARGS ${PROJECT_SOURCE_DIR})
   integration_test(singleton/singleton_stock_units full 240)
   integration_test(manual/operations_manual full 600 NAME docs.operations ARGS ${PROJECT_SOURCE_DIR})
+  integration_test(singleton/singleton_stops full 240)
 endif()
 integration_test(manual/readme full 120 ARGS ${PROJECT_SOURCE_DIR})
 integration_test(manual/recipes full 300 WAITS NAME docs.recipes ARGS ${PROJECT_SOURCE_DIR})

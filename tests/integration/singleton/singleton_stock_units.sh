@@ -3,12 +3,9 @@
 # singleton_stock_units.sh BUILD: singletons under a booted systemd, with Debian's unmodified units of nginx,
 # haproxy, redis-server and cron, a timer, a socket, and edited units. A `lockctl lock` stands in for the other hosts.
 # The checks use separate services, so they run at the same time.
-# shellcheck source=tests/integration/harness/systemd_hosts.bash
-. "$(dirname "$0")/../harness/systemd_hosts.bash"
-build=$(realpath "$1")
-hosts_begin "$build"
-host_create 1
-root=$work/1/root units=$work/1/root/etc/systemd/system shared=$work/shared
+# shellcheck source=tests/integration/singleton/singleton_host.bash
+. "$(dirname "$0")/singleton_host.bash"
+create_host "$1"
 checks=(boot edited leftovers crash timer busy socket tls released environment)
 
 for service in nginx haproxy redis-server cron; do
@@ -20,37 +17,7 @@ for service in nginx haproxy redis-server cron; do
 done
 # The containers must not run this machine's own jobs or serve its own sites. chroot confines symbolic links.
 chroot "$root" bash -c 'rm -rf /etc/{crontab,cron.d/*,nginx/{conf.d,sites-enabled}/*} /var/{spool/cron/crontabs,lib/redis}/*'
-host_boot 1
-host_await 1
-there() { here 1 "$@"; }
-there systemctl start lockd || fail "lockd.service does not start"
-eventually 30 there lockctl lock ready --shared -- true || fail "the cluster does not start"
-
-# unit NAME LINE...: writes a unit file or a drop-in.
-unit() { mkdir -p "$(dirname "$units/$1")" && printf '%s\n' "${@:2}" >"$units/$1"; }
-append() { there tee -a "$1" >/dev/null; }
-# singleton SERVICE OPTION...
-singleton() {
-	mkdir -p "$units/$1.service.d"
-	there lockctl singleton "$@" >"$shared/$1.conf" 2>"$shared/$1.warnings" || fail "$(cat "$shared/$1.warnings")"
-	cp "$shared/$1.conf" "$units/$1.service.d/lockd.conf"
-}
-value() { there systemctl show --value --property="$2" "$1"; }
-is() { [ "$(value "$1" "$2")" = "$3" ]; }
-waiters_are() { there lockctl show "services/$1" --json | jq -e ".waiting == $2"; }
-lines_are() { [ "$(wc -l <"$shared/$1")" = "$2" ]; }
-is_free() { there lockctl lock "services/$1" --wait 10s -- true; }
-# rival SERVICE COMMAND...: another host queues for the lock. When it is granted, the command runs, and the host keeps
-# the lock until `rival_leaves`, which fails if the command did.
-rival() {
-	rm -f "$shared/$1".{held,leave}
-	there lockctl lock "services/$1" -- sh -c \
-		'"$@"; status=$?; touch "$0.held"; until [ -e "$0.leave" ]; do sleep 0.1; done; exit $status' \
-		"/shared/$1" "${@:2}" &
-	rival_pid=$!
-}
-rival_holds() { eventually 20 test -e "$shared/$1.held" || fail "$1: the lock does not pass to the other host"; }
-rival_leaves() { touch "$shared/$1.leave" && wait "$rival_pid"; }
+start_host
 
 # daemon SERVICE PROGRAM PROBE...: the life cycle of a real service, which works if the command PROBE succeeds.
 daemon() {
@@ -308,17 +275,6 @@ check_regenerate() {
 	there systemctl stop crashing && is_free crashing || fail "the lock is not released after systemd was re-executed"
 }
 
-report() {
-	there journalctl --no-pager -o short-precise -n "${JOURNAL_LINES:-150}" >&2
-	exit 1
-}
-for check in "${checks[@]}"; do "prepare_$check" || fail "cannot prepare the check '$check'"; done
-there systemctl daemon-reload
-pids=() failed=0
-for check in "${checks[@]}"; do
-	"check_$check" &
-	pids+=($!)
-done
-for pid in "${pids[@]}"; do wait "$pid" || failed=1; done
-[ $failed = 0 ] && (check_regenerate) || report
+run_checks "${checks[@]}"
+(check_regenerate) || report
 echo "ok: ${checks[*]}"
