@@ -124,8 +124,8 @@ holder to release the lock.
 
 *lockd_lease_update*() is a renewal that also changes the TTL, the value or both. A _ttl_ms_ of 0 and a NULL _value_ mean
 unchanged. The fencing token stays the same, and observers see the new value. A shorter TTL can take effect even if the
-call fails. Adopt the earlier deadline before the call, in every process that relies on the lease. The _lease_ms_ of the
-next successful renewal or update is always valid.
+call fails. Adopt the earlier deadline before the call, in every process that relies on the lease; half of the new TTL
+is safe with any drift bound. The _lease_ms_ of the next successful renewal or update is always valid.
 
 *lockd_lease_release*() ends the lease. A nonzero _rest_ms_ starts a cooldown. If the library had to send the request
 again, it also returns *LOCKD_OK* for a lease that had already ended; in that case no cooldown may have started.

@@ -48,6 +48,7 @@ from lockd.errors import (
     NotReady,
     Outcome,
     Protocol,
+    Queued,
     Recalled,
     Resting,
     SessionExpired,
@@ -60,6 +61,7 @@ from lockd.errors import (
     WrongCluster,
 )
 from lockd.hold import Hold, Recall
+from lockd.lease import Lease
 from lockd.observation import Event, EventKind, Observation
 from lockd.session import Lock, Session, SessionState
 from lockd.watch import News, NewsKind, Watch
@@ -83,6 +85,7 @@ __all__ = [
     "Holder",
     "Invalid",
     "LeaderChanged",
+    "Lease",
     "Limit",
     "Lock",
     "LockedOut",
@@ -99,6 +102,7 @@ __all__ = [
     "Observation",
     "Outcome",
     "Protocol",
+    "Queued",
     "Recall",
     "Recalled",
     "Resting",

@@ -25,15 +25,25 @@ from typing import Any, Generic, TypeVar
 from lockd.core.claim import Claim, ClaimBase, GrantClaim, Recall
 from lockd.core.engine import GRACE, with_grace
 from lockd.core.claim_with_options import HoldBase, HoldClaim
-from lockd.core.session_state import DEFAULT_TIMEOUT, Lease, SessionBase, SessionState
+from lockd.core.session_state import DEFAULT_TIMEOUT, SessionBase, SessionState
+from lockd.core.session_state import Lease as SessionLease
 from lockd.core.asyncio_engine import LoopEngine, run, wait_for
+from lockd.core.named_lease import (
+    LeaseAcquire,
+    LeaseBase,
+    LeaseOptions,
+    LeaseRelease,
+    LeaseRenewal,
+    LeaseState,
+    LeaseWithdrawal,
+)
 from lockd.core.read import Holder, HolderRead
 from lockd.core.subscription import Item, Subscription, until_next_check
 from lockd.library import check_timeout, to_ms
 from lockd.observation import ElectionSubscription, Event
 from lockd.watch import News, PrefixSubscription
 
-__all__ = ["Client", "Hold", "Lock", "Observation", "Pending", "Session", "Stream", "Watch"]
+__all__ = ["Client", "Hold", "Lease", "Lock", "Observation", "Pending", "Session", "Stream", "Watch"]
 
 _Resource = TypeVar("_Resource", bound="_Scope")
 
@@ -95,7 +105,35 @@ class Client(_Scope):
         timeout: float | None = 10.0,
     ) -> Pending[Session]:
         """Open a session. Raises Deadline if the cluster does not answer within `timeout` seconds."""
-        return Pending(Session(Lease(self._engine, ttl, label, on_state, timeout))._open(timeout))
+        return Pending(Session(SessionLease(self._engine, ttl, label, on_state, timeout))._open(timeout))
+
+    def acquire_lease(
+        self,
+        name: str,
+        value: str | None = None,
+        *,
+        ttl: float | None = None,
+        wait: float | None = None,
+        timeout: float | None = None,
+        request_id: str | None = None,
+        label: str | None = None,
+        lock_delay: float = 0,
+        max_hold: float = 0,
+        unless_cooldown: bool = False,
+    ) -> Pending[Lease]:
+        """Acquire an exclusive lock without a session. Nothing renews it in the background."""
+        options = LeaseOptions(value, ttl, wait, timeout, request_id, label, lock_delay, max_hold, unless_cooldown)
+        acquire = LeaseAcquire(LeaseState(self._engine, name, 0), options)
+        return Pending(_acquire_lease(acquire))
+
+    def lease(self, name: str, token: int) -> Lease:
+        """Return an existing lease, such as one that another process has acquired."""
+        return Lease(LeaseState(self._engine, name, token))
+
+    async def withdraw_lease(self, name: str, request_id: str, *, timeout: float | None = 10.0) -> None:
+        """Remove a request from the queue, or release its lease. Succeeds also if there is neither."""
+        withdrawal = LeaseWithdrawal(self._engine, name, request_id, timeout)
+        await run(withdrawal, withdrawal.send, withdrawal.patience)
 
     def observe(self, election: str, after: int = 0) -> Pending[Observation]:
         """Return a stream of an election's leader changes, or of a lock's holder changes."""
@@ -126,10 +164,44 @@ class Client(_Scope):
         await self.close()
 
 
+async def _acquire_lease(acquire: LeaseAcquire) -> Lease:
+    try:
+        await run(acquire, acquire.send, acquire.patience)
+        return Lease(acquire.state)
+    except BaseException:
+        acquire.engine.post(acquire.abandon)
+        raise
+
+
+class Lease(_Scope, LeaseBase):
+    """See lockd.Lease. Created by Client.acquire_lease() or Client.lease()."""
+
+    def __init__(self, state: LeaseState) -> None:
+        self._state = state
+
+    async def renew(self, *, ttl: float | None = None, value: str | None = None, timeout: float | None = 10.0) -> None:
+        """Restart the TTL. Optionally change the TTL or the published value."""
+        renewal = LeaseRenewal(self._state, ttl, value, timeout)
+        await run(renewal, renewal.send, renewal.patience)
+
+    async def release(self, *, cooldown: float = 0, timeout: float | None = 10.0) -> None:
+        """End the lease, and keep the lock unavailable for `cooldown` seconds."""
+        release = LeaseRelease(self._state, cooldown, timeout)
+        await run(release, release.send, release.patience)
+
+    async def _exit(self, error: BaseException | None) -> None:
+        release = LeaseRelease(self._state, 0, DEFAULT_TIMEOUT)
+        if error is None:
+            await run(release, release.send_unless_released, release.patience)
+        elif not release.engine.is_forked():
+            release.engine.post(release.send_unless_released)
+            await wait_for(release, release.is_done, GRACE)
+
+
 class Session(_Scope, SessionBase):
     """See lockd.Session. Created by Client.session()."""
 
-    def __init__(self, lease: Lease) -> None:
+    def __init__(self, lease: SessionLease) -> None:
         self._lease = lease
 
     def acquire(

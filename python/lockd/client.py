@@ -6,9 +6,11 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from lockd.core.engine import Engine, with_grace
+from lockd.core.named_lease import LeaseAcquire, LeaseOptions, LeaseState, LeaseWithdrawal
 from lockd.core.read import Holder as Holder
 from lockd.core.read import HolderRead
 from lockd.core.signal_safe_context import Scope
+from lockd.lease import Lease
 from lockd.library import check_timeout
 from lockd.observation import Observation
 from lockd.session import Session, SessionState
@@ -48,6 +50,54 @@ class Client(Scope):
             timeout: Seconds to wait for the cluster. None waits indefinitely.
         """
         return Session(self, ttl, label, on_state, timeout)
+
+    def acquire_lease(
+        self,
+        name: str,
+        value: str | None = None,
+        *,
+        ttl: float | None = None,
+        wait: float | None = None,
+        timeout: float | None = None,
+        request_id: str | None = None,
+        label: str | None = None,
+        lock_delay: float = 0,
+        max_hold: float = 0,
+        unless_cooldown: bool = False,
+    ) -> Lease:
+        """Acquire an exclusive lock without a session. Nothing renews it in the background.
+
+        Args:
+            name, value, wait, timeout: As for Session.acquire().
+            ttl: The lease expires this many seconds after its last renewal. The default is that of a session.
+            request_id: A new random string for each attempt. A call with the same ID, in any process, finds the same
+                grant or queue position. When `wait` ends, the call raises Queued: repeat it or call withdraw_lease().
+            label: Description shown with the holder.
+            lock_delay: Seconds for which the lock stays unavailable if the lease expires.
+            max_hold: Seconds after which the lock is recalled. 0 means never.
+            unless_cooldown: Raise Resting instead of waiting for a cooldown to end.
+        """
+        options = LeaseOptions(value, ttl, wait, timeout, request_id, label, lock_delay, max_hold, unless_cooldown)
+        acquire = LeaseAcquire(LeaseState(self._engine, name, 0), options)
+        abandon = acquire.abandon
+        try:
+            acquire.run(acquire.send, acquire.patience)
+            return Lease(acquire.state)
+        except BaseException:
+            self._engine.jobs.put(abandon)  # calls no Python function, so a signal handler cannot prevent it
+            raise
+
+    def lease(self, name: str, token: int) -> Lease:
+        """Return an existing lease, such as one that another process has acquired. `remaining` is 0 until renew()."""
+        return Lease(LeaseState(self._engine, name, token))
+
+    def withdraw_lease(self, name: str, request_id: str, *, timeout: float | None = 10.0) -> None:
+        """Remove a request from the queue, or release its lease. Succeeds also if there is neither.
+
+        The request ID must not be used again.
+        """
+        withdrawal = LeaseWithdrawal(self._engine, name, request_id, timeout)
+        withdrawal.run(withdrawal.send, withdrawal.patience)
 
     def observe(self, election: str, after: int = 0) -> Observation:
         """Return a stream of an election's leader changes, or of a lock's holder changes.

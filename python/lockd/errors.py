@@ -46,6 +46,12 @@ def _restore(kind: type[Error], status: int, args: tuple[object, ...]) -> Error:
     return error
 
 
+class Queued(Error):
+    """The wait of a lease request with an ID has ended, and the request is still in the queue."""
+
+    number = 1
+
+
 class Held(Error):
     number = 2
 

@@ -48,11 +48,48 @@ class NewsRecord(Structure):
     ]
 
 
+class LeaseRequest(Structure):
+    _fields_ = [
+        ("size", c_size_t),
+        ("name", c_char_p),
+        ("value", c_char_p),
+        ("label", c_char_p),
+        ("request_id", c_char_p),
+        ("ttl_ms", c_uint32),
+        ("wait_ms", c_int),
+        ("flags", ctypes.c_uint),
+        ("delay_ms", c_uint32),
+        ("hold_ms", c_uint32),
+    ]
+
+
+class LeaseChange(Structure):
+    _fields_ = [
+        ("size", c_size_t),
+        ("name", c_char_p),
+        ("token", c_uint64),
+        ("value", c_char_p),
+        ("ttl_version", c_uint64),
+        ("ttl_ms", c_uint32),
+    ]
+
+
+class LeaseResult(Structure):
+    _fields_ = [
+        ("token", c_uint64),
+        ("revision", c_uint64),
+        ("lease_ms", c_int64),
+        ("ttl_ms", c_uint32),
+        ("recalled", c_int),
+    ]
+
+
 # The first argument identifies the receiver; see lockd.core.callbacks.
 SessionFunction = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_void_p)
 StateFunction = ctypes.CFUNCTYPE(None, c_void_p, c_void_p, c_int)
 GrantFunction = ctypes.CFUNCTYPE(None, c_void_p, c_int, POINTER(Grant))
 HoldFunction = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_void_p)
+LeaseFunction = ctypes.CFUNCTYPE(None, c_void_p, c_int, POINTER(LeaseResult))
 RecallFunction = ctypes.CFUNCTYPE(None, c_void_p, c_void_p, c_int)
 GrantRecallFunction = ctypes.CFUNCTYPE(None, c_void_p, c_char_p, c_uint64, c_int)
 EventFunction = ctypes.CFUNCTYPE(None, c_void_p, POINTER(EventRecord))
@@ -147,6 +184,7 @@ def _load(kind: type[ctypes.CDLL]) -> ctypes.CDLL:
         loaded = kind(path)
     except OSError as error:
         raise ImportError(f"cannot load the lockd C library: {error}; {remedy}") from error
+    lease_call = c_int, LeaseFunction, c_void_p  # timeout_ms, done, user
     functions: dict[str, tuple[Any, ...]] = {  # return type, then argument types
         "lockd_status_name": (c_char_p, c_int),
         "lockd_status_text": (c_char_p, c_int),
@@ -182,6 +220,12 @@ def _load(kind: type[ctypes.CDLL]) -> ctypes.CDLL:
         "lockd_observe_stop": (None, c_void_p),
         "lockd_watch_with": (c_int, c_void_p, POINTER(WatchOptions), POINTER(c_void_p)),
         "lockd_watch_stop": (None, c_void_p),
+        "lockd_lease_acquire_async": (c_int, c_void_p, POINTER(LeaseRequest), *lease_call, POINTER(c_uint64)),
+        "lockd_lease_update_async": (c_int, c_void_p, POINTER(LeaseChange), *lease_call),
+        "lockd_lease_release_async": (c_int, c_void_p, c_char_p, c_uint64, c_uint32, *lease_call),
+        "lockd_lease_withdraw_async": (c_int, c_void_p, c_char_p, c_char_p, c_uint32, *lease_call),
+        "lockd_lease_abandon": (c_int, c_void_p, c_char_p, c_char_p, c_uint64),
+        "lockd_lease_cancel": (c_int, c_void_p, c_uint64),
         "lockd_show": (c_int, c_void_p, c_char_p, c_void_p, c_int, POINTER(POINTER(LockList))),
         "lockd_lock_list_free": (None, POINTER(LockList)),
     }
