@@ -25,5 +25,5 @@ run_ctest() {
 
 # run_test PROGRAM ARGUMENT...: runs a test without ctest. Exit status 77 means that the test was skipped.
 run_test() {
-	"$@" 2>&1 | tee "$LOCKD_TEST_REPORTS/${1//\//.}.log" || [ "${PIPESTATUS[0]}" -eq 77 ]
+	"$@" 2>&1 | tee -a "$LOCKD_TEST_REPORTS/${1//\//.}.log" || [ "${PIPESTATUS[0]}" -eq 77 ]
 }

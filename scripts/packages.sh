@@ -1,7 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Installs what building, running and testing lockd needs on Debian. On other systems, lists what is missing.
-#   scripts/packages.sh [build|search]     build: only what building and the demo need; search: also what scripts/search.sh needs
+# Each set includes the previous ones:
+#   scripts/packages.sh build    for building and the demo
+#   scripts/packages.sh quick    for scripts/test.sh
+#   scripts/packages.sh [all]    for scripts/test.sh --all
+#   scripts/packages.sh search   for scripts/search.sh
 set -euo pipefail
 
 packages=(
@@ -10,15 +14,16 @@ packages=(
 	libsmartcols-dev libncurses-dev libjansson-dev libmicrohttpd-dev libsystemd-dev libssl-dev libcmocka-dev scdoc jq ccache procps util-linux
 )
 case ${1:-} in
-'' | search) packages+=(git patch man-db iproute2 strace e2fsprogs valgrind python3 xz-utils sqlite3 openssl clang-format clang-tidy)
+'' | all | search) packages+=(git patch man-db iproute2 strace e2fsprogs valgrind sqlite3 openssl clang-format clang-tidy)
 	packages+=(systemd-container mypy shellcheck flake8 eslint nodejs)
 	packages+=(libinih1) # of the programs of the first release, which are tested against this one
 	packages+=(libjemalloc2 libtcmalloc-minimal4)
 	packages+=(clang libclang-rt-dev)
 	packages+=(bash-completion zsh fish tmux prometheus haproxy nginx redis-server cron)
-	packages+=(curl python3-jsonschema python3-gevent python3-eventlet chromium chromium-driver) ;;
+	packages+=(python3-gevent python3-eventlet chromium chromium-driver) ;&
+quick) packages+=(python3 python3-jsonschema curl xz-utils) ;;
 build) ;;
-*) echo "usage: scripts/packages.sh [build|search]" >&2; exit 64 ;;
+*) echo "usage: scripts/packages.sh [build|quick|all|search]" >&2; exit 64 ;;
 esac
 [ "${1:-}" != search ] || packages+=(python3-venv python3-setuptools python3-setuptools-whl python3-wheel-whl)
 [ "${1:-}" != search ] || packages+=(buildah dnsmasq-base)

@@ -1,54 +1,172 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The long search for bugs, behind the everyday tests: simulated clusters from many seeds on all cores, then
-# the data folder on a disk that fails at every operation, then such clusters on such disks, then every mutant. Before
-# them, the Debian packages in a clean system, 100 fail-overs of a systemd service, 3,000 programs that connect at once, and
-# the models of protocols within larger bounds. Finally, all tests run under ASan, UBSan and TSan.
-#   scripts/search.sh [FROM..TO]      default 1..10000
+# The long search for bugs. It runs the named parts, goes on after a failure, and ends with a summary.
+# shellcheck disable=SC2317 # The parts are called by name.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-seeds=${1:-1..10000}
-[[ $seeds =~ ^[0-9]+\.\.[0-9]+$ ]] || {
-	echo "usage: scripts/search.sh [FROM..TO]" >&2
-	exit 64
+
+all_parts=(release platforms packages clusters models simulator faults mutants fuzzers sanitizers counts)
+usage() {
+	cat <<'END'
+usage: scripts/search.sh [PART...] [FROM..TO]
+
+Runs the given parts, or all of them:
+  release     the unit tests in the release build
+  platforms   other C libraries; the README on a bare Debian 12 and 13
+  packages    the Debian packages, the container image, pip and FetchContent
+  clusters    long runs of real clusters, and the upgrade from older releases
+  models      the model checker and the largest log entries, with wider bounds
+  simulator   simulated clusters from many seeds
+  faults      disk faults, bit flips and a kill at every disk system call
+  mutants     every deliberate bug must be detected
+  fuzzers     libFuzzer on each parser; FUZZ_SECONDS in total (default 1800)
+  sanitizers  all tests under ASan, UBSan and TSan
+  counts      system calls per operation; needs an idle machine
+
+FROM..TO are the single-group seeds for simulator and faults (default 1..10000).
+END
 }
-scripts/packages.sh search
-. scripts/ctest.bash
-build release all tests
-run_ctest release -j "$(nproc)" -R '^(lint.symbols|unit\.)'
-for libc in glibc-2.34 musl; do run_test tests/platforms/libc.sh build/release $libc; done
-for release in bookworm trixie; do run_test tests/platforms/debian.sh $release; done
-run_test tests/integration/packaging/packages.sh .
-run_test tests/containers/run.sh .
-run_test tests/integration/packaging/pip.sh build/release .
-run_test tests/integration/packaging/minimal_client_build.sh build/release . bookworm
-run_test tests/integration/packaging/minimal_client_build.sh build/release . trixie
-run_test tests/integration/singleton/singleton_failover.sh build/release . 20
-run_test tests/web/lock_cache.sh build/release 200000
-run_test tests/web/election_examples.sh build/release . node go java
-tests/integration/security/tls_connection_storm.sh "$PWD/build/release" 3000
-tests/integration/groups/groups_move.sh "$PWD/build/release" 6
-build release tests
-tests/integration/topology_matrix.sh build/release
-tests/integration/server/soak_options.sh "$PWD/build/release" 3 2 10
-run_test tests/released/groups_build_and_run.sh build/release
-build/release/tests/unit/state/test-state-max_size_entries 300
-build/release/tests/models/model-moves --long
-build/release/tests/sim/lockd-sim --seeds "$seeds" --jobs "$(nproc)" --progress
-build/release/tests/sim/lockd-sim --seeds 1000000..1001999 --jobs "$(nproc)" --progress # of several groups
-build/release/tests/sim/lockd-sim --seeds 2000000..2009999 --jobs "$(nproc)" --progress # whose slots move
-build/release/tests/sim/lockd-sim --seeds 3000000..3004999 --jobs "$(nproc)" --progress # and that live on some of the nodes
-build/release/tests/sim/lockd-sim --seeds 4000000..4049999 --jobs "$(nproc)" --progress # recovery during moves
-build/release/tests/sim/lockd-sim --seeds 5000000..5049999 --jobs "$(nproc)" --progress # the real client library
-build/release/tests/sim/lockd-sim --seeds 6000000..6019999 --jobs "$(nproc)" --progress # leases by name
-LOCKD_RECOVERY_SEEDS=1000 build/release/tests/sim/lockd-sim --scenario q22k_lost_group
-build/release/tests/fault/lockd-fault --all
-build/release/tests/fault/lockd-sim-store --seeds "$seeds" --points 100 --jobs "$(nproc)" --progress
-build/release/tests/fault/lockd-sim-store --seeds 1000000..1000999 --points 100 --jobs "$(nproc)" --progress
-run_test tests/mutants/run.sh . "$LOCKD_TEST_REPORTS/mutants"
-scripts/sanitize.sh
-for preset in asan tsan; do
-	for setup in single groups moving; do
-		TEST_SETUP=$setup STRESS_SECONDS=120 scripts/sanitize.sh "$preset" -R '^integration\.library_stress$'
+
+release=$PWD/build/release
+jobs=$(nproc)
+seeds=1..10000
+
+# step COMMAND...: runs a command of a part, and records its failure for the summary.
+step() {
+	printf '\n== %s\n' "${*#run_test}"
+	"$@" || echo "${*#run_test}" >>"$failures"
+}
+
+# prepare PACKAGE_SET [TARGET...]: installs the packages and builds the targets. A failure ends the part.
+prepare() {
+	scripts/packages.sh "$1"
+	[ $# -eq 1 ] || build release "${@:2}"
+}
+
+part_release() {
+	prepare quick all tests
+	step run_ctest release -j "$jobs" -R '^(lint.symbols|unit\.)'
+}
+
+part_platforms() {
+	prepare search all
+	for libc in glibc-2.34 musl; do step run_test tests/platforms/libc.sh build/release "$libc"; done
+	for debian in bookworm trixie; do step run_test tests/platforms/debian.sh "$debian" --all; done
+}
+
+part_packages() {
+	prepare search all tests
+	step run_test tests/integration/packaging/packages.sh .
+	step run_test tests/containers/run.sh .
+	step run_test tests/integration/packaging/pip.sh build/release .
+	for debian in bookworm trixie; do
+		step run_test tests/integration/packaging/minimal_client_build.sh build/release . "$debian"
 	done
+}
+
+part_clusters() {
+	prepare search all tests
+	step run_test tests/integration/singleton/singleton_failover.sh build/release . 20
+	step run_test tests/web/lock_cache.sh build/release 200000
+	step run_test tests/web/election_examples.sh build/release . node go java
+	step tests/integration/security/tls_connection_storm.sh "$release" 3000
+	step tests/integration/groups/groups_move.sh "$release" 6
+	step tests/integration/topology_matrix.sh build/release
+	step tests/integration/server/soak_options.sh "$release" 3 2 10
+	step run_test tests/released/groups_build_and_run.sh build/release
+}
+
+part_models() {
+	prepare quick test-state-max_size_entries model-moves
+	step build/release/tests/unit/state/test-state-max_size_entries 300
+	step build/release/tests/models/model-moves --long
+}
+
+# docs/internals/DEVELOPING.md lists the kind of cluster that each range of seeds selects.
+part_simulator() {
+	prepare quick lockd-sim
+	for range in "$seeds" 1000000..1001999 2000000..2009999 3000000..3004999 4000000..4049999 5000000..5049999 \
+		6000000..6019999; do
+		step build/release/tests/sim/lockd-sim --seeds "$range" --jobs "$jobs" --progress
+	done
+	step env LOCKD_RECOVERY_SEEDS=1000 build/release/tests/sim/lockd-sim --scenario q22k_lost_group
+}
+
+part_faults() {
+	prepare all lockd lockctl ledger lockd-fault lockd-sim-store test-store-store_flips
+	step build/release/tests/fault/lockd-fault --all
+	for range in "$seeds" 1000000..1000999; do
+		step build/release/tests/fault/lockd-sim-store --seeds "$range" --points 100 --jobs "$jobs" --progress
+	done
+	step build/release/tests/unit/store/test-store-store_flips --places 1000
+	step run_test tests/integration/storage/kill_points.sh "$release" all
+}
+
+part_mutants() {
+	prepare all
+	step run_test tests/mutants/run.sh . "$LOCKD_TEST_REPORTS/mutants"
+}
+
+part_fuzzers() {
+	prepare all
+	step tests/fuzz/run.sh "${FUZZ_SECONDS:-1800}"
+}
+
+part_sanitizers() {
+	prepare all
+	for preset in asan tsan; do
+		step scripts/sanitize.sh "$preset"
+		for setup in single groups moving; do
+			step env TEST_SETUP="$setup" STRESS_SECONDS=120 \
+				scripts/sanitize.sh "$preset" -R '^integration\.library_stress$'
+		done
+	done
+}
+
+part_counts() {
+	prepare all lockd lockctl counts-load counts-core
+	step run_test bench/counts/check.py --build "$release"
+}
+
+parts=()
+for argument; do
+	if [[ $argument =~ ^[0-9]+\.\.[0-9]+$ ]]; then
+		seeds=$argument
+	elif declare -F -- "part_$argument" >/dev/null; then
+		parts+=("$argument")
+	elif [[ $argument == -h || $argument == --help ]]; then
+		usage
+		exit 0
+	else
+		echo "$0: '$argument' is neither a part nor a range of seeds" >&2
+		usage >&2
+		exit 64
+	fi
 done
+[ ${#parts[@]} -gt 0 ] || parts=("${all_parts[@]}")
+
+. scripts/ctest.bash
+trap 'exit 130' INT
+failures=$LOCKD_TEST_REPORTS/failures summary='' failed=0
+for part in "${parts[@]}"; do
+	printf '\n==== %s\n' "$part"
+	: >"$failures"
+	began=$SECONDS
+	# In a condition, the subshell would ignore `set -e`.
+	set +e
+	(
+		set -e
+		"part_$part"
+	)
+	status=$?
+	set -e
+	[ $status -eq 0 ] || echo "installing the packages or building" >>"$failures"
+	result=passed
+	[ ! -s "$failures" ] || result=FAILED failed=1
+	summary+=$(
+		printf '\n%-11s %s  %5d s\n' "$part" $result $((SECONDS - began))
+		sed 's/^ */    /' "$failures"
+	)
+done
+printf '\n== summary%s\n' "$summary"
+exit $failed

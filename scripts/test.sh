@@ -1,38 +1,65 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs missing packages, builds with warnings as errors and runs the regular suite. Then runs a sample
-# under ASan and UBSan, and lists the skipped tests. Arguments select tests of the dev build.
-#   scripts/test.sh [CTEST ARGUMENTS…]     e.g.  scripts/test.sh -R unit
+# Installs missing packages, builds with warnings as errors, runs tests and lists the skipped ones.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-scripts/packages.sh
-. scripts/ctest.bash
 
-build dev all tests
-if [ $# -gt 0 ]; then
-	run_ctest dev -j "$(nproc)" "$@"
-	exit
-fi
+usage() {
+	cat <<'END'
+usage: scripts/test.sh                      the quick tier
+       scripts/test.sh --all                both tiers and a sanitizer sample
+       scripts/test.sh --all --skip-quick   the same without the quick tier
+       scripts/test.sh CTEST_ARGUMENT...    tests of both tiers, as in -R unit
+END
+}
 
-# Two runs of ctest need a folder each for their records. Through the pipe, what the first one says comes whole and last.
-side_by_side() {
+# run_tests CTEST_ARGUMENT...: runs the tests with the label `computes` at the lowest priority, beside the others.
+# The pipe holds their output back until the others have finished.
+run_tests() {
+	# Each run of ctest needs its own directory for its records.
 	mkdir -p build/dev/computing
 	echo 'subdirs(..)' >build/dev/computing/CTestTestfile.cmake
+	printf '\n== tests\n'
 	{
 		renice -n 19 -p $BASHPID >/dev/null
-		run_ctest dev/computing -j "$(nproc)" -L computes
-	} 2>&1 | {
-		local status=0
-		run_ctest dev -j 3 -L waits </dev/null || status=$?
-		run_ctest dev -j "$(nproc)" -LE 'computes|waits' </dev/null || status=$?
+		output=$(run_ctest dev/computing -j "$(nproc)" -L computes "$@" 2>&1) && status=0 || status=$?
+		echo "$output"
+		exit "$status"
+	} | {
+		status=0
+		run_ctest dev -j $(($(nproc) + 1)) -L waits "$@" </dev/null || status=$?
+		run_ctest dev -j "$(nproc)" -LE 'computes|waits' "$@" </dev/null || status=$?
 		cat
-		return $status
+		exit "$status"
 	}
 }
 
-printf '\n== tests\n'
 failed=0
-side_by_side || failed=1
-scripts/sanitize.sh sample || failed=1
+case $* in
+'')
+	scripts/packages.sh quick
+	. scripts/ctest.bash
+	build dev quick-tests
+	run_tests -L quick || failed=1
+	;;
+--all | '--all --skip-quick')
+	scripts/packages.sh
+	. scripts/ctest.bash
+	build dev all tests
+	run_tests ${2:+-L full} || failed=1
+	scripts/sanitize.sh sample || failed=1
+	;;
+-h | --help) usage ;;
+*--all* | *--skip-quick*)
+	usage >&2
+	exit 64
+	;;
+*)
+	scripts/packages.sh
+	. scripts/ctest.bash
+	build dev all tests
+	run_ctest dev -j "$(nproc)" "$@"
+	;;
+esac
 [ $failed -eq 0 ] || echo "$0: tests failed: see \"The following tests FAILED\" or the sanitizer reports above" >&2
 exit $failed

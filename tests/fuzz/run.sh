@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Fuzzes the parsers of untrusted input with libFuzzer, one target at a time, on one core.
 #   tests/fuzz/run.sh [SECONDS [TARGET…]]   default: 600 seconds in total, all targets
-# Exits with 1 at the first failure, and prints how to reproduce it. The corpus is kept in build/fuzz/corpus, and the
-# next run continues from it.
+# After a failure, it prints how to reproduce it, goes on with the next target, and finally exits with 1. The corpus is
+# kept in build/fuzz/corpus, and the next run continues from it.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 seconds=${1:-600}
@@ -35,14 +35,17 @@ search() { # TARGET FLAG…
 		"$corpus" >"$failed.log" 2>&1 && return
 	tail -n 40 "$failed.log"
 	echo "$1 failed; again with: build/fuzz/tests/fuzz/fuzz-$1 $failed/FILE" >&2
-	exit 1
+	status=1
+	return 1
 }
+status=0
 for target in "${targets[@]}"; do
 	corpus=build/fuzz/corpus/$target failed=build/fuzz/failed/$target kept=tests/fuzz/kept/$target
 	mkdir -p "$corpus" "$failed"
 	# shellcheck disable=SC2046 # The option and its value are two words.
 	build/fuzz/tests/fuzz/fuzz-"$target" --make "$corpus" $([ ! -e "$kept" ] || echo --kept "$kept")
-	ASAN_OPTIONS=$light search "$target" -max_total_time="$each" -detect_leaks=0
+	ASAN_OPTIONS=$light search "$target" -max_total_time="$each" -detect_leaks=0 || continue
 	echo "$target: $(sed -n 's/^Done //p' "$failed.log"), $(sed -n 's/.*DONE *\(cov: [0-9]*\).*/\1/p' "$failed.log")"
-	search "$target" -runs=0
+	search "$target" -runs=0 || continue
 done
+exit $status

@@ -24,7 +24,7 @@ printf '#!/bin/sh\necho "1.000000 crash"\nexit 1\n' >"$work/simulator"
 chmod +x "$work/simulator"
 must_fail tests/fault/sim_with_real_store/same_world.sh "$work/simulator" "$work/simulator" 1
 
-ln -s "$PWD/scripts" "$work/scripts"
+cp -R scripts "$work/scripts"
 cd "$work"
 mkdir -p build/dev
 cat >build/dev/CTestTestfile.cmake <<'END'
@@ -43,3 +43,37 @@ part (dev): test_a: no IPv6
 sh: no systemd
 whole (dev): needs root
 END
+
+# The search goes on after a failed step and after a failed build, and its summary names both.
+stub() { mkdir -p "$(dirname "$1")" && printf '#!/bin/sh\n%s\n' "$2" >"$1" && chmod +x "$1"; }
+stub scripts/packages.sh true
+stub bin/cmake 'case $* in *lockd-sim*) exit 1 ;; esac'
+stub build/release/tests/unit/state/test-state-max_size_entries false
+stub build/release/tests/models/model-moves 'touch model-checked'
+stub tests/fuzz/run.sh true
+PATH=$work/bin:$PATH
+must_fail scripts/search.sh models
+must_fail scripts/search.sh misspelt
+scripts/search.sh fuzzers 1..5 >/dev/null
+test -e model-checked
+diff <(scripts/search.sh models simulator fuzzers | sed -En '/^== summary/,/^$/s/( +[0-9]+ s)?$//p') - <<'END'
+== summary
+models      FAILED
+    build/release/tests/unit/state/test-state-max_size_entries 300
+simulator   FAILED
+    installing the packages or building
+fuzzers     passed
+
+END
+
+# A failure in any of the three runs of ctest fails the quick tier, and a test of the full tier does not run in it.
+for failing in computes waits other full; do
+	for label in computes waits other full; do
+		echo "add_test($label test $label != $failing)"
+		echo "set_tests_properties($label PROPERTIES LABELS \"$label$([ $label = full ] || echo ';quick')\")"
+	done >build/dev/CTestTestfile.cmake
+	if [ $failing = full ]; then scripts/test.sh >/dev/null; else must_fail scripts/test.sh; fi
+done
+stub scripts/sanitize.sh true
+must_fail scripts/test.sh --all
+must_fail scripts/test.sh --all --skip-quick

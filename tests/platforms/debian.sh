@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# debian.sh RELEASE [CTEST ARGUMENT...]: follows the README in a bare Debian system, as a user with sudo. Runs the demo
-# and the tests, installs lockd, and takes a lock outside the checkout. The arguments select tests.
+# debian.sh RELEASE [--all | CTEST ARGUMENT...]: follows the README in a bare Debian system, as a user with sudo. Runs
+# the demo and the quick tests, installs lockd, and takes a lock outside the checkout. With --all, the other tests run
+# too. CTest arguments select tests instead.
 #   DEBIAN_MIRROR   the mirror; the default is the one that this host's apt uses
 #   DEBIAN_ROOT     a directory in which the system is kept for the next run; the default is a temporary one
 set -euo pipefail
-release=${1:?usage: debian.sh RELEASE [CTEST ARGUMENT...]}
+release=${1:?usage: debian.sh RELEASE [--all | CTEST ARGUMENT...]}
 shift
 here=$(dirname "$(realpath "$0")")
 source=$here/../..
