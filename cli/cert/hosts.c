@@ -50,6 +50,8 @@ const char *hosts_add(struct hosts *hosts, const char *name, size_t n) {
 		return "invalid host name or address";
 	text[strcspn(text, "%")] = '\0'; /* an IPv6 zone names an interface, not a host */
 	n = strlen(text);
+	if (n == 0)
+		return "invalid host name or address";
 	if (n > 1 && text[n - 1] == '.')
 		text[n - 1] = '\0';
 	if (hosts_have(hosts, text))

@@ -2,7 +2,7 @@
 # Fuzz targets for the parsers of untrusted input. Each target is a test that takes a few seconds. With LOCKD_FUZZ
 # (run.sh), it is also built as a libFuzzer program.
 
-add_library(fuzz-common STATIC target.c random_message.c ${PROJECT_SOURCE_DIR}/tests/sim/util/prng.c)
+add_library(fuzz-common STATIC target.c random_message.c words.c ${PROJECT_SOURCE_DIR}/tests/sim/util/prng.c)
 target_link_libraries(fuzz-common PUBLIC api)
 
 # The library without a network: fake_socket.c takes precedence over the archive's socket.c.
@@ -20,7 +20,7 @@ function(fuzz_target name)
     list(APPEND programs search-${name})
   endif()
   foreach(program ${programs})
-    target_include_directories(${program} PRIVATE ${PROJECT_SOURCE_DIR})
+    target_include_directories(${program} PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/client-lib/include)
     target_compile_definitions(${program} PRIVATE _GNU_SOURCE)
     target_link_libraries(${program} PRIVATE ${arg_LIBS} fuzz-common)
   endforeach()
@@ -42,11 +42,12 @@ fuzz_target(commands LIBS state)
 fuzz_target(bootstrap_entry LIBS node)
 fuzz_target(backups SOURCES snapshot_helpers.c LIBS state)
 fuzz_target(snapshots SOURCES snapshot_helpers.c LIBS peers)
-fuzz_target(config_files SOURCES ${PROJECT_SOURCE_DIR}/cli/base/endpoints.c ${PROJECT_SOURCE_DIR}/cli/base/text_file.c LIBS config)
-foreach(program fuzz-config_files search-config_files)
-  if(TARGET ${program})
-    target_include_directories(${program} PRIVATE ${PROJECT_SOURCE_DIR}/client-lib/include)
-  endif()
-endforeach()
+set(cli ${PROJECT_SOURCE_DIR}/cli)
+fuzz_target(config_files SOURCES ${cli}/base/endpoints.c ${cli}/base/text_file.c ${cli}/cert/hosts.c
+            ${PROJECT_SOURCE_DIR}/web/http/user_file.c LIBS config)
+fuzz_target(command_lines SOURCES ${PROJECT_SOURCE_DIR}/web/base/options.c LIBS cli io lockd-client -Wl,--wrap=report)
+fuzz_target(text_values SOURCES ${cli}/base/duration.c ${cli}/base/escape.c ${cli}/base/slots.c ${cli}/base/text_file.c
+            ${cli}/cert/hosts.c LIBS fuzz-client io PkgConfig::JANSSON)
+fuzz_target(http_requests LIBS web)
 fuzz_target(replies LIBS fuzz-client)
 fuzz_target(certificates LIBS tls)

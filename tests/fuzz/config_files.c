@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fuzzes the configuration files of lockd and lockctl. No path or address in them is opened. */
+/* Fuzzes the configuration files of lockd and lockctl, and the user file of lockd-web. No path or address in them is
+ * opened. */
 #include "tests/fuzz/target.h"
 
 #include "cli/base/endpoints.h"
 #include "cli/base/report.h"
+#include "cli/cert/hosts.h"
 #include "lockd/server/config/config.h"
+#include "web/http/user_file.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static char said[4096];
@@ -49,14 +53,37 @@ static void read_as_lockctl(const char *path) {
 	free(endpoints);
 }
 
+static void read_as_lockctl_cert(const char *path) {
+	static struct nodes nodes;
+	int r;
+
+	said[0] = '\0';
+	r = nodes_read(path, &nodes);
+	REQUIRE((r == 0 && nodes.n > 0) || (r == EXIT_USAGE && said[0]));
+}
+
+static void read_as_user_file(const char *path) {
+	struct user_file users = {0};
+	int r;
+
+	said[0] = '\0';
+	r = user_file_read(path, true, &users);
+	REQUIRE(r == 0 || (r == EXIT_USAGE && said[0]));
+	for (size_t i = 0; r == 0 && i < users.n; i++)
+		REQUIRE(strlen(users.entries[i].token) >= USER_FILE_TOKEN_BYTES_MIN);
+	user_file_free(&users);
+}
+
 void target_run(const uint8_t *bytes, size_t n) {
 	int file = memfd_create("configuration", MFD_CLOEXEC);
 	char path[64];
 
-	REQUIRE(file >= 0 && write(file, bytes, n) == (ssize_t)n);
+	REQUIRE(file >= 0 && write(file, bytes, n) == (ssize_t)n && fchmod(file, 0600) == 0);
 	(void)snprintf(path, sizeof path, "/proc/self/fd/%d", file);
 	read_as_node(path);
 	read_as_lockctl(path);
+	read_as_lockctl_cert(path);
+	read_as_user_file(path);
 	(void)close(file);
 }
 
@@ -64,7 +91,7 @@ size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
 	static const char *const keys[] = {"node",          "data",           "peer",      "listen-peer",
 					   "listen-client", "listen-metrics", "profile",   "heartbeat-ms",
 					   "election-ms",   "promise-ms",     "log-level", "reserve-mib",
-					   "endpoints",     "no-such-key",    "[section]"};
+					   "endpoints",     "no-such-key",    "[section]", "visitor"};
 	static const char *const values[] = {"1",
 					     "0",
 					     "4294967296",
@@ -77,7 +104,9 @@ size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
 					     "a:1, b:2 ,c",
 					     "\"quoted\"",
 					     "~/x",
-					     "50 ms"};
+					     "50 ms",
+					     "ann 0123456789abcdef",
+					     "bob 0123456789abcdeg b.crt b.key"};
 	static const char *const middles[] = {"=", " = ", ":", " ", "\t=\t"};
 	static const char *const ends[] = {"\n", "\r\n", " # why\n", " ;x\n", "\n\n"};
 	int n = snprintf((char *)out, room, "%s%s%s%s", keys[prng_range(prng, 0, sizeof keys / sizeof *keys - 1)],
