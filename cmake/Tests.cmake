@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # The functions that declare tests. docs/internals/DEVELOPING.md, "Declaring a test", describes the tiers and options.
 
-# lockd_test(NAME quick|full [WAITS|COMPUTES] [TIMEOUT seconds] [PROCESSORS n] [NEEDS target...] [LABELS label...]
-#            [ENVIRONMENT variable=value...] [WORKING_DIRECTORY directory] COMMAND program argument...)
+# lockd_test(NAME quick|full [WAITS|COMPUTES] [TIMED] [TIMEOUT seconds] [PROCESSORS n] [NEEDS target...]
+#            [LABELS label...] [ENVIRONMENT variable=value...] [WORKING_DIRECTORY directory]
+#            COMMAND program argument...)
 function(lockd_test name tier)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "WAITS;COMPUTES" "TIMEOUT;PROCESSORS;WORKING_DIRECTORY"
+  cmake_parse_arguments(PARSE_ARGV 2 arg "WAITS;COMPUTES;TIMED" "TIMEOUT;PROCESSORS;WORKING_DIRECTORY"
                         "NEEDS;LABELS;ENVIRONMENT;COMMAND")
   if(NOT tier MATCHES "^(quick|full)$")
     message(FATAL_ERROR "The test ${name} has no tier: its second argument must be quick or full, not '${tier}'. "
@@ -15,11 +16,12 @@ function(lockd_test name tier)
   endif()
 
   list(APPEND arg_LABELS ${tier})
-  if(arg_WAITS)
-    list(APPEND arg_LABELS waits)
-  elseif(arg_COMPUTES)
-    list(APPEND arg_LABELS computes)
-  endif()
+  foreach(option WAITS COMPUTES TIMED)
+    if(arg_${option})
+      string(TOLOWER ${option} label)
+      list(APPEND arg_LABELS ${label})
+    endif()
+  endforeach()
   add_test(NAME ${name} COMMAND ${arg_COMMAND} COMMAND_EXPAND_LISTS)
   set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
   foreach(property LABELS TIMEOUT PROCESSORS ENVIRONMENT WORKING_DIRECTORY)
@@ -44,16 +46,18 @@ endfunction()
 # Runs SCRIPT.sh with the build directory as its first argument. The default name consists of the current directory's
 # name and the script's name, as in web.api.
 function(integration_test script tier)
-  cmake_parse_arguments(PARSE_ARGV 3 arg "WAITS" "NAME;PROCESSORS" "ARGS;NEEDS;ENVIRONMENT")
+  cmake_parse_arguments(PARSE_ARGV 3 arg "WAITS;TIMED" "NAME;PROCESSORS" "ARGS;NEEDS;ENVIRONMENT")
   if(NOT arg_NAME)
     cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME directory)
     cmake_path(GET script FILENAME name)
     set(arg_NAME ${directory}.${name})
   endif()
   set(options ${arg_UNPARSED_ARGUMENTS})
-  if(arg_WAITS)
-    list(APPEND options WAITS)
-  endif()
+  foreach(option WAITS TIMED)
+    if(arg_${option})
+      list(APPEND options ${option})
+    endif()
+  endforeach()
   lockd_test(${arg_NAME} ${tier} ${options} TIMEOUT ${ARGV2} PROCESSORS ${arg_PROCESSORS} LABELS integration
              ENVIRONMENT ${arg_ENVIRONMENT} NEEDS lockd lockctl ${arg_NEEDS}
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script}.sh ${PROJECT_BINARY_DIR} ${arg_ARGS})

@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-all_parts=(release platforms packages clusters models simulator faults mutants fuzzers sanitizers counts)
+all_parts=(release platforms packages clusters models simulator faults mutants fuzzers sanitizers timing)
 usage() {
 	cat <<'END'
 usage: scripts/search.sh [PART...] [FROM..TO]
@@ -21,7 +21,7 @@ Runs the given parts, or all of them:
   mutants     every deliberate bug must be detected
   fuzzers     libFuzzer on each parser; FUZZ_SECONDS in total (default 1800)
   sanitizers  all tests under ASan, UBSan and TSan
-  counts      system calls per operation; needs an idle machine
+  timing      limits on durations and system calls; needs an idle machine
 
 FROM..TO are the single-group seeds for simulator and faults (default 1..10000).
 END
@@ -123,8 +123,9 @@ part_sanitizers() {
 	done
 }
 
-part_counts() {
-	prepare all lockd lockctl counts-load counts-core
+part_timing() {
+	prepare all all tests
+	LOCKD_TEST_TIMING=1 step run_ctest release -L timed
 	step run_test bench/counts/check.py --build "$release"
 }
 

@@ -13,21 +13,21 @@ usage: scripts/test.sh                      the quick tier
 END
 }
 
-# run_tests CTEST_ARGUMENT...: runs the tests with the label `computes` at the lowest priority, beside the others.
-# The pipe holds their output back until the others have finished.
+# run_tests CTEST_ARGUMENT...: runs the tests with the label `computes` at a lower priority, beside the others.
+# The lowest priority would starve them on a busy machine. The pipe holds their output back until the others finish.
 run_tests() {
 	# Each run of ctest needs its own directory for its records.
 	mkdir -p build/dev/computing
 	echo 'subdirs(..)' >build/dev/computing/CTestTestfile.cmake
 	printf '\n== tests\n'
 	{
-		renice -n 19 -p $BASHPID >/dev/null
+		renice -n 5 -p $BASHPID >/dev/null
 		output=$(run_ctest dev/computing -j "$(nproc)" -L computes "$@" 2>&1) && status=0 || status=$?
 		echo "$output"
 		exit "$status"
 	} | {
 		status=0
-		run_ctest dev -j $(($(nproc) + 1)) -L waits "$@" </dev/null || status=$?
+		run_ctest dev -j $((2 * $(nproc))) -L waits "$@" </dev/null || status=$?
 		run_ctest dev -j "$(nproc)" -LE 'computes|waits' "$@" </dev/null || status=$?
 		cat
 		exit "$status"

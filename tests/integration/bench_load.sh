@@ -75,10 +75,10 @@ expect_line '.done > 0 and .failed == 0 and .gap_ms > 0 and .at_s > 0'
 run flood --sessions 8 --metrics "$metrics"
 expect_line '.done > 0 and .done == .ok + .held and .other == 0 and .busy >= 0 and .try_us.p50 > 0 and .polite_us.p50 > 0 and .quiet_us.p50 > 0'
 
-# A sixth of the TTL apart: at least once in the time that is measured, and hardly more often than twice.
-expect_exit 0 "$lockd" keepalive --endpoints "$endpoints" --sessions 100 --ttl-ms 3000 --warmup 0.1 --seconds 1 \
+# A sixth of the TTL apart: at least once in the time that is measured, and hardly more often than twice a second.
+expect_exit 0 "$lockd" keepalive --endpoints "$endpoints" --sessions 100 --ttl-ms 3000 --warmup 0.1 --seconds 3 \
 	--metrics "$metrics"
-expect_line '.done >= 100 and .done <= 400 and .done % 100 == 0 and .expired == 0'
+expect_line '.done >= 100 and .done <= 200 * (.seconds + 1) and .done % 100 == 0 and .expired == 0'
 run keepalive --sessions 10
 expect_line '.done == null and .per_s == null and .expired == 0'
 expect_exit 1 "$lockd" keepalive --endpoints "$endpoints" --warmup 0 --metrics 127.0.0.1:1

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-set(timeout 120)
+set(timeout 300)
 if(LOCKD_SANITIZE)
   set(timeout 900)
 endif()
@@ -23,7 +23,11 @@ function(unit_test name)
   add_executable(test-${name} ${sources})
   target_include_directories(test-${name} PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(test-${name} PRIVATE ${arg_LIBS} PkgConfig::CMOCKA)
-  lockd_test(unit.${name} quick TIMEOUT ${timeout} COMMAND test-${name})
+  set(scheduling)
+  if(name MATCHES ^client-) # These tests wait for the library's timeouts.
+    set(scheduling WAITS)
+  endif()
+  lockd_test(unit.${name} quick ${scheduling} TIMEOUT ${timeout} COMMAND test-${name})
 endfunction()
 
 foreach(room api net raft tls state node store io peers offline server client cli bench)

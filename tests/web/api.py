@@ -6,10 +6,9 @@ import re
 import socket
 import subprocess
 import sys
-import threading
 import time
 from pathlib import Path
-from typing import Any, Iterator
+from typing import Any, Callable, Iterator
 from urllib.parse import urlencode, urlsplit
 
 import jsonschema
@@ -244,12 +243,14 @@ def test_locks() -> None:
     ask("/v1/close", session=session)
 
 
-def events(path: str, headers: dict[str, str] | None = None, **fields: str) -> Iterator[dict[str, str]]:
-    """Yields server-sent events, parsed as a browser does."""
+def events(path: str, headers: dict[str, str] | None = None, on_start: Callable[[], None] = lambda: None,
+           **fields: str) -> Iterator[dict[str, str]]:
+    """Yields server-sent events, parsed as a browser does. Calls `on_start` when the headers have arrived."""
     connection = http.client.HTTPConnection(place.hostname or "", place.port, timeout=20)
     connection.request("GET", f"{path}?{urlencode(fields)}", headers=headers or {})
     response = connection.getresponse()
     assert response.status == 200 and response.headers["Content-Type"] == "text/event-stream"
+    on_start()
     schema = operation(path)[1]["responses"]["200"]["content"]["text/event-stream"]["schema"]
     event: dict[str, str] = {}
     for line in response:
@@ -280,21 +281,16 @@ def test_stream_resumes_before_its_first_event() -> None:
 
 def test_streams() -> None:
     session = ask("/v1/open")["session"]
-    news = events("/v1/watch", prefix="stream/")
-    kinds: list[str] = []
 
     def work() -> None:
-        time.sleep(0.5)
         for value in ("10.0.0.1", "10.0.0.2"):
             ask("/v1/acquire", session=session, name="stream/leader", hold="h", value=value)
             ask("/v1/release", session=session, hold="h")
 
-    worker = threading.Thread(target=work)
-    worker.start()
+    news = events("/v1/watch", on_start=work, prefix="stream/")
     first = next(news)
     assert first["event"] == "granted" and json.loads(first["data"])["name"] == "stream/leader"
     assert json.loads(first["data"])["resume"] == first["id"]
-    worker.join()
     kinds = [next(news)["event"] for _ in range(3)]
     assert kinds == ["released", "granted", "released"], kinds
     again = events("/v1/watch", {"Last-Event-ID": first["id"]}, prefix="stream/")

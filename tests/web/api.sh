@@ -32,7 +32,9 @@ timeout 120 python3 "$root/tests/web/api.py" "$url" "$root" "$bin/cli/lockctl" |
 curl -sN "$url/v1/watch" >"$folder/stream" & # an open stream must not delay the shutdown
 eventually 5 grep -q retry "$folder/stream" || fail "no stream"
 began=$(now_ms)
-web_stop || fail "exit $? on SIGTERM"
-[ $(($(now_ms) - began)) -le 3000 ] || fail "it took $(($(now_ms) - began)) ms to stop"
+kill -TERM "$web_pid"
+eventually 30 has_ended "$web_pid" || fail "lockd-web does not stop while a stream is open"
+wait "$web_pid" || fail "exit $? on SIGTERM"
+expect_fast "the stop with an open stream" $(($(now_ms) - began)) 3000
 echo ok
 setup_verify

@@ -1,18 +1,21 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The leader is stopped for three seconds under load, as a virtual machine that is moved would be, and goes on. Nothing is
+# The leader is stopped for some seconds under load, as a virtual machine that is moved would be, and goes on. Nothing is
 # lost, no token is given twice, it comes back as a follower, and clients that were alive all the time keep sessions and
 # locks, even with a TTL no longer than the pause.
 . "$(dirname "$0")/../harness/topology_setup.bash"
 setup_begin "$1" 3
 workers=4 lockctl=$bin/cli/lockctl
+# The failover must fit into the TTL, so the shortest TTL needs an idle machine.
+pause_s=10
+[ -z "${LOCKD_TEST_TIMING:-}" ] || pause_s=3
 for i in 1 2 3; do node_start $i; done
 leader=$(cluster_wait_leader 20) || fail "no leader"
 
 declare -A token
 holders=()
 for name in kept-1 kept-2 kept-3; do
-	$lockctl lock $name --ttl 3s 2>"$folder/$name.err" >/dev/null &
+	$lockctl lock $name --ttl ${pause_s}s 2>"$folder/$name.err" >/dev/null &
 	holders+=($!)
 done
 token_of() { $lockctl show "$1" --json | jq -r .token; }
@@ -43,8 +46,8 @@ term=$($lockctl status --json | jq '[.nodes[] | .term] | max')
 kill -STOP "${node_pid[$leader]}"
 seen=$(grants)
 stopped=$(now_ms)
-eventually 3 more_than $((seen + 20)) || fail "no grants while node $leader, the leader, is stopped"
-while [ $(($(now_ms) - stopped)) -lt 3000 ]; do sleep 0.05; done
+eventually $pause_s more_than $((seen + 20)) || fail "no grants while node $leader, the leader, is stopped"
+while [ $(($(now_ms) - stopped)) -lt $((pause_s * 1000)) ]; do sleep 0.05; done
 kill -CONT "${node_pid[$leader]}"
 
 follows() {
@@ -72,5 +75,5 @@ same_state() { $lockctl status --json | jq -e '[.nodes[] | "\(.applied) \(.state
 eventually 10 same_state || fail "the nodes' states differ: $($lockctl status)"
 kill -TERM "${holders[@]}"
 wait "${holders[@]}"
-echo "$total increments over a pause of 3 s, none lost, no token twice"
+echo "$total increments over a pause of $pause_s s, none lost, no token twice"
 setup_verify

@@ -4,8 +4,14 @@
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
 rounds=${2:-5} lockctl=$bin/cli/lockctl
-for i in 1 2 3; do node_start $i; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+# After the first election, all nodes have a long election timeout. A shorter gap shows that a transfer has succeeded.
+election_ms=9000
+slow_elections=(--election-ms-min "$election_ms" --election-ms-max $((election_ms + 500)) --check-quorum-ms 8000)
+node_start 1
+for i in 2 3; do node_start $i "${slow_elections[@]}"; done
+eventually 30 members_are "1:voter 2:voter 3:voter" && eventually 30 $lockctl cluster transfer 2 || fail "no leader"
+node_kill 1 TERM
+node_start 1 "${slow_elections[@]}"
 leader_is() { [ "$(cluster_leader)" = "$1" ]; }
 
 # under_load WHAT COMMAND…: runs it while pairs are acquired and released, checks that none failed, prints the longest gap
@@ -22,6 +28,7 @@ under_load() {
 	wait $load || fail "$what: pairs ended with $?: $(cat "$folder/pairs.out" "$folder/pairs.err")"
 	echo "$what: $(cat "$folder/pairs.out")"
 	gap=$(sed 's/.*longest gap \([0-9]*\) ms.*/\1/' "$folder/pairs.out")
+	[ "$gap" -lt $((election_ms - 1000)) ] || fail "$what: the clients have waited $gap ms, as if for an election"
 }
 
 hand_over() {
@@ -33,7 +40,7 @@ hand_over() {
 			! leader_is "$before" || fail "round $round: node $before still leads"
 		else
 			expect_exit 0 $lockctl cluster transfer $((before % 3 + 1))
-			eventually 5 leader_is $((before % 3 + 1)) || fail "round $round: leadership did not go to node $((before % 3 + 1))"
+			eventually 20 leader_is $((before % 3 + 1)) || fail "round $round: leadership did not go to node $((before % 3 + 1))"
 		fi
 	done
 }
@@ -45,11 +52,11 @@ stop_leader() {
 
 under_load "nothing" true
 under_load "$rounds transfers" hand_over
-[ "$gap" -le 2000 ] || fail "a transfer took $gap ms"
+expect_fast "the longest gap during transfers" "$gap" 2000
 for round in 1 2 3; do
 	under_load "SIGTERM of the leader" stop_leader
-	[ "$gap" -le 2000 ] || fail "the hand-over of a leader that stops took $gap ms"
-	node_start "$stopped"
+	expect_fast "the longest gap during the stop" "$gap" 2000
+	node_start "$stopped" "${slow_elections[@]}"
 done
 grep -qh 'event=transfer .*reason=stop' "$folder"/node*.log || fail "no leader handed over when it stopped"
 echo ok

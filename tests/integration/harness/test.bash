@@ -36,6 +36,15 @@ eventually() {
 	done
 }
 
+# expect_fast WHAT MS LIMIT_MS: prints a duration. Only `scripts/search.sh timing`, which needs an idle machine, compares
+# it with the limit. A test that calls this function needs the option TIMED in its CMakeLists.txt.
+expect_fast() {
+	echo "$1: $2 ms"
+	[ -z "${LOCKD_TEST_TIMING:-}" ] || [ "$2" -le "$3" ] || fail "$1: $2 ms exceed the limit of $3 ms"
+}
+
+has_ended() { ! kill -0 "$1" 2>/dev/null; }
+
 # peers_are I…: the nodes that are started from here on are configured with these
 peers_are() {
 	local i

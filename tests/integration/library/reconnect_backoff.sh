@@ -17,9 +17,9 @@ done
 
 dials() { awk '/^Tcp:/ {if (!column) {for (i = 1; i <= NF; i++) if ($i == "ActiveOpens") column = i} else print $column}' /proc/net/snmp; }
 sleep 12
-before=$(dials)
+began=$(now_ms) before=$(dials)
 sleep 4
-rate=$(($(dials) - before))
+rate=$((($(dials) - before) * 4000 / ($(now_ms) - began)))
 echo "$clients clients dial $rate times in 4 s"
 [ "$rate" -gt 0 ] || fail "nobody dials any more"
 # Two attempts per second and client would give 160.
@@ -28,6 +28,4 @@ echo "$clients clients dial $rate times in 4 s"
 node_start 1
 began=$(now_ms)
 for client in "${waiting[@]}"; do wait "$client" || fail "exit $? of a client that waited: $(cat "$folder/err")"; done
-took=$(($(now_ms) - began))
-echo "all have had their lock after $took ms"
-[ "$took" -lt 8000 ] || fail "the node was found late"
+expect_fast "until all clients have had their lock" $(($(now_ms) - began)) 8000

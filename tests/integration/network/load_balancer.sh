@@ -38,8 +38,8 @@ listen lockd
 	bind $balancer
 	balance roundrobin
 	timeout connect 1s
-	timeout client 400ms
-	timeout server 400ms
+	timeout client 1s
+	timeout server 1s
 	retries 0
 	server node1 127.0.0.1:${client_port[1]}
 	server node2 127.0.0.1:${client_port[2]}
@@ -49,7 +49,7 @@ haproxy -db -f haproxy.cfg >haproxy.log 2>&1 &
 
 holders=()
 for n in 1 2 3 4 5 6; do
-	LOCKD_ENDPOINTS=$balancer "$lockctl" lock "lock$n" --ttl 5s -- \
+	LOCKD_ENDPOINTS=$balancer "$lockctl" lock "lock$n" --ttl 15s -- \
 		sh -c "touch held$n; until [ -e enough ]; do sleep 0.2; done" 2>>holders.log &
 	holders+=($!)
 done
@@ -66,10 +66,10 @@ for i in 1 2 3; do
 done
 
 # HAProxy closes the connections to a node that leads no group. That node then becomes the leader.
-sleep 2
+sleep 3
 follower=$("$lockctl" status --json | jq '[.nodes[] | select(all(.role, .groups[].role; . != "leader"))][0].node')
 eventually 10 "$lockctl" cluster transfer "$follower" || fail "node $follower does not become the leader"
-sleep 5 # one TTL
+sleep 15 # one TTL
 touch enough
 for holder in "${holders[@]}"; do wait "$holder" || fail "a holder lost its lock: $(cat holders.log)"; done
 echo ok

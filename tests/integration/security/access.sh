@@ -75,7 +75,9 @@ expect_exit 77 bob lock pay/june --try -- true
 node_start "$leader" --listen-local "$folder/socket$leader"
 expect_exit 0 ann recall pay/june
 wait $june
-sleep 0.2
+# Events arrive in order, so bob has received every earlier one when he sees this grant.
+expect_exit 0 bob lock last -- true
+eventually 20 grep -q 'granted last' "$folder/watched" || fail "bob's watch has stalled: $(cat "$folder/watched")"
 pkill -P $watch # $watch is the subshell that runs bob(); it exits when lockctl does
 wait $watch
 expect_text "$folder/watched" 'granted open'

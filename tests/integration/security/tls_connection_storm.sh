@@ -17,13 +17,14 @@ expect_exit 0 "$bin/cli/lockctl" lock ready --wait 10s -- true
 "$bin/tests/integration/connection_storm" "${client_port[1]}" "$clients" 60 "$LOCKD_TLS_CA" "$LOCKD_TLS_CERT" "$LOCKD_TLS_KEY" || fail "not all $clients clients got in"
 
 touch go
-"$bin/tests/integration/pairs" 0 4 --while go --timeout-ms 5000 >pairs.out 2>&1 &
+# The load fails if it makes no progress for most of the 10 s that the unfinished handshakes last.
+"$bin/tests/integration/pairs" 0 4 --while go --timeout-ms 9000 >pairs.out 2>&1 &
 load=$!
 eventually 10 eval '"$bin/cli/lockctl" ls --json | grep -q name' || fail "no load"
 "$bin/tests/integration/connection_storm" "${client_port[1]}" "$strangers" 10
 rm go
 wait $load || fail "strangers hurt a program that was in: $(cat pairs.out)"
 cat pairs.out
-[ "$(sed -nE 's/.*longest gap ([0-9]+) ms.*/\1/p' pairs.out)" -lt 3000 ] || fail "strangers held up a program that was in"
+expect_fast "the longest gap" "$(sed -nE 's/.*longest gap ([0-9]+) ms.*/\1/p' pairs.out)" 3000
 expect_exit 0 "$bin/cli/lockctl" lock ready --wait 10s -- true
 echo ok

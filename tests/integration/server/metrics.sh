@@ -67,7 +67,8 @@ acquires=$(total 'lockd_requests_total{verb="acquire"}') releases=$(total 'lockd
 redirects=$(total 'lockd_replies_total{status="NOT_LEADER"}') done=$(total 'lockd_replies_total{status="OK"}')
 entries=$(figure "$leader" lockd_store_entries_total) commits=$(figure "$leader" lockd_store_write_seconds_count)
 "$bin/tests/integration/pairs" 600 8 >"$folder/out" 2>"$folder/err" || fail "the load failed: $(cat "$folder/err")"
-sleep 0.2 # figures are up to 100 ms old
+all_counted() { [ $(($(total 'lockd_replies_total{status="OK"}') - done)) -ge 1216 ]; } # with 8 opens and 8 closes
+eventually 20 all_counted || fail "1216 operations were done, but fewer were counted"
 acquires=$(($(total 'lockd_requests_total{verb="acquire"}') - acquires))
 releases=$(($(total 'lockd_requests_total{verb="release"}') - releases))
 redirects=$(($(total 'lockd_replies_total{status="NOT_LEADER"}') - redirects))
@@ -75,20 +76,20 @@ done=$(($(total 'lockd_replies_total{status="OK"}') - done))
 echo "load: acquires=$acquires releases=$releases redirects=$redirects ok=$done"
 [ $acquires -ge 600 ] && [ $acquires -le $((600 + redirects)) ] || fail "600 locks were acquired, $acquires counted, $redirects redirected"
 [ $releases -ge 600 ] && [ $releases -le $((600 + redirects)) ] || fail "600 locks were released, $releases counted, $redirects redirected"
-[ $done -ge 1200 ] || fail "1200 operations were done, $done counted"
 [ $(($(figure "$leader" lockd_store_entries_total) - entries)) -ge 1 ] || fail "no entry was stored"
 [ $(($(figure "$leader" lockd_store_write_seconds_count) - commits)) -ge 1 ] || fail "no transaction was timed"
 # How long it took, and how long the locks were held: 600 short ones, one that somebody waited for, and one for more than a second.
 count() { figure "$leader" "lockd_$1_seconds_count"; }
 [ "$(count acquire)" -ge 600 ] && [ "$(count commit)" -ge 1 ] && [ "$(count hold)" -ge 600 ] ||
 	fail "counted: acquire $(count acquire), commit $(count commit), hold $(count hold)"
-waits=$(count wait) long=$(($(count hold) - $(figure "$leader" 'lockd_hold_seconds_bucket{le="1"}')))
-$lockctl lock busy -- sleep 1.2 &
+long_holds() { ask "$leader" /metrics && awk '/^lockd_hold_seconds_count / {n += $2} /^lockd_hold_seconds_bucket.le="1"/ {n -= $2} END {print n}' "$folder/body"; }
+waits=$(count wait) long=$(long_holds)
+$lockctl lock busy -- sh -c "until $lockctl show busy --json | jq -e '.waiting == 1'; do sleep 0.1; done; sleep 1.2" >/dev/null &
 eventually 5 $lockctl show busy || fail "the lock was not acquired"
 expect_exit 0 $lockctl lock busy -- true
-sleep 0.2
+eventually 20 eval '[ "$(long_holds)" -gt "$long" ]'
 [ "$(count wait)" = $((waits + 1)) ] || fail "one waited, $(($(count wait) - waits)) were counted"
-[ $(($(count hold) - $(figure "$leader" 'lockd_hold_seconds_bucket{le="1"}'))) = $((long + 1)) ] ||
+[ "$(long_holds)" = $((long + 1)) ] ||
 	fail "one lock was held for 1.2 s: $(grep lockd_hold "$folder/body")"
 if command -v promtool >/dev/null; then
 	ask "$leader" /metrics && promtool check metrics <"$folder/body" >"$folder/out" 2>&1 || fail "promtool: $(cat "$folder/out")"
@@ -100,13 +101,13 @@ $lockctl lock held --ttl 60s >"$folder/held" &
 holder=$!
 eventually 5 $lockctl show held || fail "the lock was not acquired"
 for i in 1 2 3; do
-	eventually 2 eval "[ \"\$(figure $i lockd_locks)\" = 1 ]" || fail "node $i counts $(figure $i lockd_locks) locks instead of 1"
+	eventually 20 eval "[ \"\$(figure $i lockd_locks)\" = 1 ]" || fail "node $i counts $(figure $i lockd_locks) locks instead of 1"
 done
 [ "$(figure "$leader" lockd_client_connections)" -ge 1 ] || fail "no client is connected to the leader"
 for i in 1 2 3; do
 	[ $i = "$leader" ] && continue
 	[ "$(figure "$leader" "lockd_peer_connected{peer=\"$i\"}")" = 1 ] || fail "node $i is not connected"
-	eventually 2 eval "[ \"\$(figure $leader 'lockd_peer_lag_entries{peer=\"$i\"}')\" = 0 ]" || fail "node $i lags"
+	eventually 20 eval "[ \"\$(figure $leader 'lockd_peer_lag_entries{peer=\"$i\"}')\" = 0 ]" || fail "node $i lags"
 done
 
 # A follower's folder is damaged while it is down. Until the others, which do not run for a while, have caught it up it is
@@ -159,7 +160,7 @@ done
 began=$(now_ms)
 $lockctl lock after-garbage --try -- true || fail "no lock while strangers hold the metrics"
 expect_answer "$leader" /healthz 200 '^ok$'
-[ $(($(now_ms) - began)) -le 4000 ] || fail "it took $(($(now_ms) - began)) ms while strangers were silent"
+expect_fast "two requests beside silent connections" $(($(now_ms) - began)) 4000
 [ "$(figure "$leader" process_open_fds)" -le $((descriptors + 70)) ] || fail "$(figure "$leader" process_open_fds) descriptors are open"
 for http in "${silent[@]}"; do exec {http}>&-; done
 eventually 10 eval "[ \"\$(figure $leader process_open_fds)\" -le $((descriptors + 2)) ]" || fail "connections stay"
@@ -176,7 +177,7 @@ for i in 1 2 3; do
 	[ "$(figure $i lockd_raft_is_leader)" = 0 ] || next=$i
 	eventually 5 answers $i /readyz 200 '^ok$' || fail "node $i is not ready under the next leader"
 done
-eventually 3 eval "[ \"\$(figure $next 'lockd_peer_connected{peer=\"$leader\"}')\" = 0 ]" || fail "the dead node counts as connected"
+eventually 20 eval "[ \"\$(figure $next 'lockd_peer_connected{peer=\"$leader\"}')\" = 0 ]" || fail "the dead node counts as connected"
 
 # One of three is left: it is well, and not ready.
 node_kill "$next"

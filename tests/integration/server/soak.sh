@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # soak.sh BUILD PAIRS: acquire/release pairs on three nodes leave log, files and memory bounded, and a restarted node serves
-# within a second. Sizes are printed before and after.
+# again. Sizes are printed before and after.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
 pairs=${2:-100000}
@@ -42,8 +42,6 @@ began=$(now_ms)
 node_start "$follower"
 serves() { $lockctl --endpoints "127.0.0.1:${client_port[$follower]}" status --json | jq -e --argjson n "$follower" '.nodes[] | select(.node == $n) | .leader != 0 and .applied > 0'; }
 eventually 10 serves || fail "node $follower does not serve after its restart"
-took=$(($(now_ms) - began))
-echo "node $follower, killed and restarted, serves after $took ms"
-[ $took -le 1000 ] || fail "a restart took $took ms"
+expect_fast "the restart of node $follower" $(($(now_ms) - began)) 1000
 same_state() { $lockctl status --json | jq -e '[.nodes[] | "\(.applied) \(.state_hash)"] | unique | length == 1'; }
 eventually 10 same_state || fail "the nodes' states differ: $($lockctl status --json)"

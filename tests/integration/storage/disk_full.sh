@@ -71,11 +71,12 @@ alone() {
 
 	# A stop while nothing fits ends in good time.
 	run_full
-	local began took
+	local began
 	began=$(now_ms)
-	node_kill 1 TERM || fail "exit $? on SIGTERM with a full disk"
-	took=$(($(now_ms) - began))
-	[ $took -le 6000 ] || fail "the stop took $took ms with a full disk"
+	kill -TERM "${node_pid[1]}"
+	eventually 30 has_ended "${node_pid[1]}" || fail "the node does not stop with a full disk"
+	node_kill 1 0 || fail "exit $? on SIGTERM with a full disk"
+	expect_fast "the stop with a full disk" $(($(now_ms) - began)) 6000
 	rm "$folder/node1/ballast"
 	node_start 1 "${flags[@]}"
 	eventually 10 $lockctl show kept || fail "the lock is gone after a stop with a full disk"

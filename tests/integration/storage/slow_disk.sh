@@ -92,7 +92,9 @@ slow_follower() {
 	eventually $((ms / 1000 + 15)) follows "$follower" || fail "node $follower does not catch up: $($lockctl status)"
 	nobody_expired "follower with $ms ms"
 	echo "follower $ms ms: $before/s before, $after/s meanwhile, ratio $((100 * after / before)) %, longest gap $(gap) ms"
-	[ "$(gap)" -lt 1000 ] || fail "the others waited for a follower"
+	# If every commit waited for the follower, the 4 sessions would finish at most 2 pairs per fsync.
+	[ $((after * ms)) -gt 4000 ] || fail "the others waited for a follower"
+	expect_fast "the longest gap with a slow follower" "$(gap)" 999
 }
 
 for ms in "${leader_delays[@]}"; do slow_leader "$ms"; done

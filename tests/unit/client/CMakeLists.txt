@@ -17,7 +17,7 @@ target_compile_definitions(test-client-load_balancer PRIVATE _GNU_SOURCE)
 # allocator in a locked state.
 if(NOT LOCKD_SANITIZE)
   foreach(noun client observe threads)
-    lockd_test(unit.client-${noun}-inherited quick TIMEOUT 120 ENVIRONMENT FAKE_INHERITED=1
+    lockd_test(unit.client-${noun}-inherited quick WAITS TIMEOUT 120 ENVIRONMENT FAKE_INHERITED=1
                COMMAND test-client-${noun})
   endforeach()
 endif()
@@ -30,7 +30,7 @@ set_tests_properties(unit.client-tls_stream PROPERTIES
 
 # Runs the tests above again over TLS.
 foreach(noun client session request lock observe endpoint keepalive lock_options look backup threads)
-  lockd_test(unit.client-${noun}-secured quick TIMEOUT 120 NEEDS lockctl lockctl-cert lockd-tls
+  lockd_test(unit.client-${noun}-secured quick WAITS TIMEOUT 120 NEEDS lockctl lockctl-cert lockd-tls
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/harness/with_tls.sh ${PROJECT_BINARY_DIR}
                      $<TARGET_FILE:test-client-${noun}>)
 endforeach()

@@ -451,7 +451,8 @@ static void test_endpoint__a_node_that_left_is_let_go_when_nothing_is_outstandin
 		await(fake_connections, pair.second, 0);
 		/* It is not dialled again, nor asked: one that was given is, if somebody wants just that one. */
 		if (given) {
-			assert_int_equal(lockd_list(pair.client, NULL, &at_second, 50, &list), LOCKD_DEADLINE);
+			/* The timeout includes the connection and its TLS handshake. */
+			assert_int_equal(lockd_list(pair.client, NULL, &at_second, 3000, &list), LOCKD_DEADLINE);
 			request = fake_take_kind(pair.second, CLIENT__REQUEST__BODY_LIST);
 			fake_request_free(&request);
 			await(fake_connections, pair.second, 0);
