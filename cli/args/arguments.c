@@ -100,7 +100,7 @@ static int refuse_getopt(const struct parse *parse, int code, char **argv) {
 		return usage(verb_of(parse), "%s needs a value", optopt >= LONG_BASE ? argv[optind - 1] : letter);
 	if (optopt >= LONG_BASE)
 		return usage(verb_of(parse), "--%s takes no value", option_rows[optopt - LONG_BASE].name);
-	if (optopt > 0)
+	if (optopt != 0) /* negative for a byte outside ASCII */
 		return refuse_option(parse, letter);
 	return refuse_option(parse, argv[optind - 1]);
 }

@@ -17,6 +17,7 @@ for option in $(grep -oE -- '--[a-z]+(-[a-z]+)*' "$folder/out" | sort -u); do
 	grep -qF -- "*$option*" "$root/docs/man/lockd-web.1.scd" || fail "lockd-web(1) lacks $option"
 done
 expect_exit 64 "$bin/web/lockd-web" --listne 1 && expect_text "$folder/err" 'listne: unknown option'
+expect_exit 64 "$bin/web/lockd-web" --open -xy && expect_text "$folder/err" ' -x: unknown option'
 expect_exit 64 "$bin/web/lockd-web" --timeout 1h && expect_text "$folder/err" '100ms to 20s'
 expect_exit 64 "$bin/web/lockd-web" --endpoints 'a b' && expect_text "$folder/err" "endpoints 'a b'"
 expect_exit 70 "$bin/web/lockd-web" --listen "127.0.0.1:${client_port[1]}" && expect_text "$folder/err" 'cannot listen .*in use'

@@ -129,6 +129,9 @@ int options_parse(int argc, char **argv, struct options *ret) {
 		const struct row *row = row_of(code);
 		int r;
 
+		/* Within a group of letters, optind has not yet passed the argument. */
+		if (!row && optopt != 0 && optopt < LONG_BASE)
+			return usage((char[]){'-', (char)optopt, '\0'}, "unknown option");
 		if (!row)
 			return usage(argv[optind - 1], code == ':' ? "requires a value" : "unknown option");
 		r = take(row, optarg, ret);

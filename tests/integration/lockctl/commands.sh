@@ -4,6 +4,8 @@
 . "$(dirname "$0")/../harness/topology_setup.bash"
 setup_begin "$1" 3
 lockctl=$bin/cli/lockctl
+expect_exit 64 $lockctl lock name -é
+expect_text "$folder/err" "unknown option '-"
 for i in 1 2 3; do node_start $i; done
 cluster_wait_leader 20 >/dev/null || fail "no leader"
 
