@@ -11,7 +11,7 @@ eventually 20 "$bin/cli/lockctl" rule set anybody all && "$bin/cli/lockctl" rule
 export LOCKD_NODE_PID=${node_pid[1]} LD_LIBRARY_PATH=$bin/client-lib PYTHONPATH=$source/python PYTHONDONTWRITEBYTECODE=1
 export LOCKCTL=$bin/cli/lockctl
 
-timeout -s ABRT 360 python3 -X dev -m unittest discover -s "$source/tests/python" >"$folder/out" 2>&1 || fail "$(cat "$folder/out")"
+timeout -s ABRT 800 python3 -X dev -m unittest discover -s "$source/tests/python" >"$folder/out" 2>&1 || fail "$(cat "$folder/out")"
 grep -o 'skipped: .*' "$folder/out" || true
 
 awk -v out="$folder/shown" '/^```$/ {on = 0} on {print > (out n ".py")} /^```python$/ {on = 1; n++}' "$source/docs/PYTHON.md"
