@@ -15,7 +15,8 @@ set_source_files_properties(base/asset_files.S PROPERTIES
   OBJECT_DEPENDS "${page}" COMPILE_OPTIONS "-Wa,-I${CMAKE_CURRENT_SOURCE_DIR}")
 target_compile_definitions(web PUBLIC _GNU_SOURCE)
 target_include_directories(web PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(web PUBLIC version lockd-client PkgConfig::MICROHTTPD PkgConfig::GNUTLS PkgConfig::JANSSON Threads::Threads)
+target_link_libraries(web PUBLIC version lockd-client PkgConfig::MICROHTTPD PkgConfig::GNUTLS PkgConfig::JANSSON
+  Threads::Threads)
 add_executable(lockd-web main.c)
 target_link_libraries(lockd-web PRIVATE web)
 # Find liblockd relative to the executable, like lockctl.

@@ -12,8 +12,8 @@
 static bool reported;
 
 /* The linker replaces report(), which would flood the terminal. */
-void __wrap_report(const char *format, ...);
-void __wrap_report(const char *format, ...) {
+void record_report(const char *format, ...) __asm__("__wrap_report");
+void record_report(const char *format, ...) {
 	(void)format;
 	reported = true;
 }

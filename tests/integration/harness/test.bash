@@ -36,8 +36,8 @@ eventually() {
 	done
 }
 
-# expect_fast WHAT MS LIMIT_MS: prints a duration. Only `scripts/search.sh timing`, which needs an idle machine, compares
-# it with the limit. A test that calls this function needs the option TIMED in its CMakeLists.txt.
+# expect_fast WHAT MS LIMIT_MS: prints a duration. Only `scripts/search.sh timing`, which needs an idle machine,
+# compares it with the limit. A test that calls this function needs the option TIMED in its CMakeLists.txt.
 expect_fast() {
 	echo "$1: $2 ms"
 	[ -z "${LOCKD_TEST_TIMING:-}" ] || [ "$2" -le "$3" ] || fail "$1: $2 ms exceed the limit of $3 ms"

@@ -82,9 +82,14 @@ echo "load: acquires=$acquires releases=$releases redirects=$redirects ok=$done"
 count() { figure "$leader" "lockd_$1_seconds_count"; }
 [ "$(count acquire)" -ge 600 ] && [ "$(count commit)" -ge 1 ] && [ "$(count hold)" -ge 600 ] ||
 	fail "counted: acquire $(count acquire), commit $(count commit), hold $(count hold)"
-long_holds() { ask "$leader" /metrics && awk '/^lockd_hold_seconds_count / {n += $2} /^lockd_hold_seconds_bucket.le="1"/ {n -= $2} END {print n}' "$folder/body"; }
+long_holds() {
+	ask "$leader" /metrics
+	awk '/^lockd_hold_seconds_count / {n += $2} /^lockd_hold_seconds_bucket.le="1"/ {n -= $2} END {print n}' \
+		"$folder/body"
+}
 waits=$(count wait) long=$(long_holds)
-$lockctl lock busy -- sh -c "until $lockctl show busy --json | jq -e '.waiting == 1'; do sleep 0.1; done; sleep 1.2" >/dev/null &
+$lockctl lock busy -- sh -c "until $lockctl show busy --json | jq -e '.waiting == 1'; do sleep 0.1; done
+	sleep 1.2" >/dev/null &
 eventually 5 $lockctl show busy || fail "the lock was not acquired"
 expect_exit 0 $lockctl lock busy -- true
 eventually 20 eval '[ "$(long_holds)" -gt "$long" ]'
