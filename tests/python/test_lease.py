@@ -38,6 +38,11 @@ class Blocking(Cluster):
         self.assertLessEqual(lease.remaining, 30)
         lease.release()
 
+    def test_a_wait_ends_in_an_outage_and_leaves_no_lease(self):
+        with frozen_node():
+            self.assertRaises(lockd.WaitExpired, self.client.acquire_lease, self.name, ttl=HOUR, wait=0.1)
+        self.assert_released()
+
     def test_a_request_with_an_id_stays_queued_until_it_is_withdrawn(self):
         with self.session.acquire(self.name):
             self.assertRaises(lockd.Held, self.client.acquire_lease, self.name, wait=0)

@@ -19,6 +19,11 @@ _ANSWER_MIN = 1.0  # seconds that the cluster gets to answer, however short `wai
 _WAIT_GRACE = 0.5  # seconds for the cluster to report the end of the wait
 
 
+def timeout_of_wait(wait: float) -> float:
+    """Return the default timeout of an acquire that waits for at most `wait` seconds."""
+    return max(wait, _ANSWER_MIN) + _WAIT_GRACE
+
+
 class Recall(enum.IntEnum):
     WANTED = 1  # release soon: another session or an operator wants the lock, or `longest` has passed
     TAKEN = 2  # the lock is lost, and another session may already hold it
@@ -40,7 +45,7 @@ class Claim(Operation):
         self.wait_ms = to_ms(wait, "wait")
         self.timeout = check_timeout(timeout)
         if timeout is None and wait:
-            self.timeout = max(wait, _ANSWER_MIN) + _WAIT_GRACE
+            self.timeout = timeout_of_wait(wait)
             self.deadline_error = _WaitDeadline
         elif timeout is None and wait == 0:
             self.timeout = DEFAULT_TIMEOUT

@@ -10,8 +10,9 @@ import time
 from typing import Any, NamedTuple
 
 from lockd.core.callbacks import Job, callback
-from lockd.core.engine import GRACE, Engine, Operation, with_grace
-from lockd.errors import Deadline, Denied, Invalid, NotHolder, Recalled, Unreachable
+from lockd.core.claim import timeout_of_wait
+from lockd.core.engine import Engine, Operation, with_grace
+from lockd.errors import Deadline, Denied, Invalid, NotHolder, Recalled, Unreachable, _WaitDeadline
 from lockd.library import (
     NAME_RULE,
     LeaseChange,
@@ -141,10 +142,11 @@ class LeaseAcquire(LeaseCall):
         )
         timeout = options.timeout
         if timeout is None and options.wait is not None:
-            timeout = options.wait + GRACE if options.wait > 0 else DEFAULT_TIMEOUT
+            timeout = timeout_of_wait(options.wait) if options.wait > 0 else DEFAULT_TIMEOUT
         super().__init__(state, "acquiring a lease on", timeout)
         self._call = ctypes.c_uint64()
         self._abandoned = False
+        self._ends_with_wait = options.timeout is None and bool(options.wait)
 
     def send(self) -> None:
         arguments = self._request, self.timeout_ms, _on_done, self.number, self._call
@@ -156,6 +158,11 @@ class LeaseAcquire(LeaseCall):
         super().receive(status, result)
         if self._abandoned:
             self._discard_grant()
+
+    def check(self) -> None:
+        if self._ends_with_wait and self.status in (Deadline.number, Unreachable.number):
+            raise _WaitDeadline(self.doing, reason=self.reason)
+        super().check()
 
     def abandon(self) -> None:
         """The caller has left without the result."""
