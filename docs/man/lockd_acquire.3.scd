@@ -2,7 +2,7 @@ lockd_acquire(3)
 
 # NAME
 
-lockd_acquire, lockd_acquire_async, lockd_release, lockd_release_async, lockd_cancel, lockd_resolve, lockd_campaign, lockd_resign, lockd_session_on_recall, lockd_grant_recall - acquire and release an exclusive lock
+lockd_acquire, lockd_acquire_async, lockd_release, lockd_release_async, lockd_set_value, lockd_set_value_async, lockd_cancel, lockd_resolve, lockd_campaign, lockd_resign, lockd_session_on_recall, lockd_grant_recall - acquire and release an exclusive lock
 
 # SYNOPSIS
 
@@ -30,6 +30,11 @@ enum lockd_status lockd_release(struct lockd_session *session, const char *name,
 enum lockd_status lockd_release_async(struct lockd_session *session, const char *name,
                                       uint64_t token, lockd_grant_fn *done,
                                       void *user, uint64_t *ret_sequence);
+enum lockd_status lockd_set_value(struct lockd_session *session, const char *name,
+                                  uint64_t token, const char *value, int timeout_ms);
+enum lockd_status lockd_set_value_async(struct lockd_session *session, const char *name,
+                                        uint64_t token, const char *value,
+                                        lockd_grant_fn *done, void *user);
 enum lockd_status lockd_cancel(struct lockd_session *session, uint64_t sequence);
 enum lockd_status lockd_resolve(struct lockd_session *session, uint64_t sequence,
                                 int timeout_ms, struct lockd_grant *ret_grant);
@@ -68,6 +73,18 @@ atomic step.
 
 *lockd_campaign*() and *lockd_resign*() are aliases of these two calls for leader election. An election is a lock whose
 holder is the leader and publishes a value, such as its address.
+
+## Changing the value
+
+*lockd_set_value*() replaces the value of a lock that the session holds exclusively. The fencing token stays the same,
+and observers receive the new value (*lockd_observe*(3)). Setting the current value again causes no event.
+
+The call also accepts a lock of a hold, including an inherited one: pass *lockd_hold_name*(3) and *lockd_hold_token*(3).
+Each lock of a hold has its own value. A cached lock whose value was changed is released after that use.
+
+Changes of one lock take effect in the order of the calls. After *DEADLINE*, the change continues in the background, and
+later changes wait for it. After *UNREACHABLE*, it has no effect. The call returns *TOO_OLD* until all nodes support
+state machine version 11.
 
 ## Asynchronous calls
 
@@ -138,7 +155,8 @@ into the same variable therefore preserves the token needed for the release.
 	The acquire was cancelled by *lockd_cancel*(), or by the library after *DEADLINE*.
 
 *NOT_HOLDER*
-	The session does not hold the lock with this token. The release had no effect.
+	The session does not hold the lock with this token, or tried to change the value of a shared lock or a semaphore.
+	The call had no effect.
 
 *SESSION_EXPIRED*
 	The lease has ended, so the session's locks must not be used. The library still sends cancellations and releases

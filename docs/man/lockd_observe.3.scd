@@ -40,14 +40,15 @@ void lockd_observe_stop(struct lockd_observation *observation);
 
 # DESCRIPTION
 
-*lockd_observe*() calls _on_event_ whenever the leader of _election_ changes. Each change is delivered once and in
-order, even across reconnects and Raft leader changes.
+*lockd_observe*() calls _on_event_ whenever the leader of _election_ or its value changes. Each change is delivered once
+and in order, even across reconnects and Raft leader changes.
 
 If _after_revision_ is 0, the first event reports the current state. To resume an earlier observation, pass the revision
 of its last event.
 
 *LOCKD_EVENT_LEADER*
 	The election has a leader. The event contains its fencing token, value, owner, host and process ID.
+	If the leader has only changed its value (*lockd_set_value*(3)), the token is that of the previous event.
 
 *LOCKD_EVENT_VACANT*
 	The election has no leader. The event's strings are empty.
@@ -57,7 +58,7 @@ of its last event.
 	4 MiB of it. The next event reports the current state.
 
 If the election moves to another Raft group, later events use that group's revisions. A gap is reported unless the
-election's leader is unchanged.
+election's leader and its value are unchanged.
 
 *lockd_observe_with*() also reports access errors. Set _size_ to _sizeof(struct lockd_observer)_. If the access rules
 hide the election, at the start or later, the library calls _on_refused_ with *DENIED* and delivers no more events. This

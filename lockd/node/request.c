@@ -95,6 +95,8 @@ enum { REQUEST_TO_COMMAND = COMMAND__COMMAND__BODY_TAKE - CLIENT__REQUEST__BODY_
 
 _Static_assert(CLIENT__REQUEST__BODY_ORDER + REQUEST_TO_COMMAND == COMMAND__COMMAND__BODY_ORDER, "one step for all");
 _Static_assert(CLIENT__REQUEST__BODY_LEASE + REQUEST_TO_COMMAND == COMMAND__COMMAND__BODY_LEASE, "one step for all");
+_Static_assert(CLIENT__REQUEST__BODY_SET_VALUE + REQUEST_TO_COMMAND == COMMAND__COMMAND__BODY_SET_VALUE,
+	       "one step for all");
 
 static void request_pass_on(const Client__Request *from, struct request_command *ret) {
 	ret->command.body_case = (Command__Command__BodyCase)((int)from->body_case + REQUEST_TO_COMMAND);
@@ -427,6 +429,8 @@ static bool request_is_ahead(const struct request *request) {
 		version = STATE_MACHINE_VERSION_RECOVERY;
 	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE)
 		version = named_lease_version(request->body->lease);
+	if (request->body->body_case == CLIENT__REQUEST__BODY_SET_VALUE)
+		version = STATE_MACHINE_VERSION_UPDATES;
 	if ((request->body->body_case == CLIENT__REQUEST__BODY_INHERIT && request->body->inherit->scope) ||
 	    (request->body->body_case == CLIENT__REQUEST__BODY_ENTRUST && request->body->entrust->confirm))
 		version = STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER;
@@ -451,6 +455,7 @@ static void request_dispatch(const struct request *request) {
 	case CLIENT__REQUEST__BODY_DOWNGRADE:
 	case CLIENT__REQUEST__BODY_DRAW:
 	case CLIENT__REQUEST__BODY_USE:
+	case CLIENT__REQUEST__BODY_SET_VALUE:
 	case CLIENT__REQUEST__BODY_ENTRUST:
 	case CLIENT__REQUEST__BODY_DETACH:
 	case CLIENT__REQUEST__BODY_INHERIT:

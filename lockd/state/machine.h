@@ -352,7 +352,7 @@ struct change {
 	uint16_t name_n, value_n;
 	uint8_t ended; /* enum state_event_kind: how */
 	uint8_t event; /* enum state_event_kind: what happened then; 0: nothing more */
-	bool leads;    /* observers of the one lock see it: it has another leader */
+	bool leads;    /* observers of the one lock see it: it has another leader or value */
 };
 
 struct history_page;
@@ -491,6 +491,8 @@ struct grant *grant_next(struct grant *grant);
 bool grant_join(struct session *session, struct grant *grant);
 void grant_part(struct session *session, struct grant *grant);
 void grant_set_value(struct state *state, struct grant *grant, struct state_text value);
+void value_set(struct state *state, struct session *session, uint64_t sequence, uint64_t digest,
+	       const Command__SetValue *command);
 void grant_describe(const struct grant *grant, struct state_grant *ret);
 
 /* lock.c */

@@ -107,7 +107,7 @@ enum state_outcome_kind {
 	STATE_RESOLVED, /* a request that had been QUEUED has its result */
 	STATE_OPENED,   /* `session` exists from now on */
 	STATE_ENDED,    /* `session` is gone, with all it held and waited for */
-	STATE_CHANGED,  /* the lock `name` has another holder, `session` with `sequence`; `token` 0: none */
+	STATE_CHANGED,  /* the lock `name` has another holder or value: `session` with `sequence`; `token` 0: none */
 	STATE_MARKED,   /* LATE or RENEWED named `session`, which lives: `quarters` of silence are on record */
 	STATE_RAISED,   /* the machine version is another one from the next entry on */
 	STATE_JUDGED,   /* a majority had the state hash `hash` behind entry `index` */
@@ -245,6 +245,7 @@ struct state_lock {
 	state_session_id holder;
 	uint64_t sequence, token;
 	state_revision granted;
+	state_revision value_changed; /* 0: the value is that of the grant */
 	struct state_terms terms;
 	uint32_t waiting, grants;
 	uint64_t taken;         /* permits */

@@ -198,6 +198,15 @@ LOCKD_PUBLIC enum lockd_status lockd_release(struct lockd_session *session, cons
 LOCKD_PUBLIC enum lockd_status lockd_release_async(struct lockd_session *session, const char *name, uint64_t token,
 						   lockd_grant_fn *done, void *user, uint64_t *ret_sequence);
 
+/* Changes the value of a lock that the session holds exclusively, from lockd_acquire() or as part of a hold. The token
+ * stays the same, and observers receive the new value. NULL is the empty value. Changes of one lock take effect in the
+ * order of the calls. After DEADLINE the change continues in the background; after UNREACHABLE it has no effect.
+ * Returns NOT_HOLDER unless the lock is held exclusively with this token, and TOO_OLD on an older cluster. */
+LOCKD_PUBLIC enum lockd_status lockd_set_value(struct lockd_session *session, const char *name, uint64_t token,
+					       const char *value, int timeout_ms);
+LOCKD_PUBLIC enum lockd_status lockd_set_value_async(struct lockd_session *session, const char *name, uint64_t token,
+						     const char *value, lockd_grant_fn *done, void *user);
+
 /* Gives up an acquire that was started with this sequence: once `done` of the acquire has run (CANCELLED, or any other
  * result that came first) it neither waits nor holds, unless that result was OK. */
 LOCKD_PUBLIC enum lockd_status lockd_cancel(struct lockd_session *session, uint64_t sequence);
@@ -224,7 +233,7 @@ static inline enum lockd_status lockd_resign(struct lockd_session *session, cons
 }
 
 enum lockd_event_kind {
-	LOCKD_EVENT_LEADER, /* there is a (new) leader */
+	LOCKD_EVENT_LEADER, /* there is a new leader or, if the token is unchanged, a new value */
 	LOCKD_EVENT_VACANT, /* there is none */
 	LOCKD_EVENT_GAP,    /* changes up to `revision` were lost; the state of affairs follows as the next event */
 };
@@ -239,8 +248,9 @@ struct lockd_event {
 
 typedef void lockd_event_fn(void *user, const struct lockd_event *event);
 
-/* Calls back for every change of the election's leader, in order, each once, across leader changes and reconnects of
- * the cluster; where that is not possible a GAP says so. after_revision 0: begin with the state of affairs. */
+/* Calls back for every change of the election's leader or its value, in order, each once, across leader changes and
+ * reconnects of the cluster; where that is not possible a GAP says so. after_revision 0: begin with the state of
+ * affairs. */
 LOCKD_PUBLIC enum lockd_status lockd_observe(struct lockd_client *client, const char *election, uint64_t after_revision,
 					     lockd_event_fn *on_event, void *user, struct lockd_observation **ret);
 

@@ -209,10 +209,11 @@ static bool is_repeated(const struct lockd_observation *observation, const Clien
 
 /* false: there is no room for it, and the subscription has ended. */
 static bool keep(struct lockd_client *client, struct lockd_observation *observation, const Client__Event *event) {
-	struct lockd__event *copy;
+	struct lockd__event *copy = observation->n_events < LOCKD__EVENTS_MAX ? event_new(event) : NULL;
+	char *value = copy ? strdup(copy->event.value) : NULL;
 
-	copy = observation->n_events < LOCKD__EVENTS_MAX ? event_new(event) : NULL;
-	if (!copy) {
+	if (!value) {
+		free(copy);
 		observation->retry_us = lockd__clock_us() + RETRY_US;
 		unsubscribe(client, observation);
 		return false;
@@ -220,8 +221,17 @@ static bool keep(struct lockd_client *client, struct lockd_observation *observat
 	observation->begun = true;
 	observation->after_gap = event->kind == CLIENT__EVENT__KIND__GAP;
 	observation->token = event->token;
+	free(observation->value);
+	observation->value = value;
 	push(client, observation, copy);
 	return true;
+}
+
+/* Whether the event reports the same holder and value as the previous one. */
+static bool is_unchanged(const struct lockd_observation *observation, const Client__Event *event) {
+	return event->token > 0 && event->token == observation->token &&
+	       strlen(observation->value) == event->value.len &&
+	       (event->value.len == 0 || memcmp(observation->value, event->value.data, event->value.len) == 0);
 }
 
 void lockd__observe_event(struct lockd_client *client, uint64_t frame_id, const Client__Event *event) {
@@ -235,8 +245,8 @@ void lockd__observe_event(struct lockd_client *client, uint64_t frame_id, const 
 	gap.revision = event->revision;
 	if (!observation->moved)
 		kept = keep(client, observation, event);
-	else if (event->token > 0 && event->token == observation->token)
-		kept = true; /* who led it before the move still does */
+	else if (is_unchanged(observation, event))
+		kept = true;
 	else
 		kept = keep(client, observation, &gap) && keep(client, observation, event);
 	if (!kept)
@@ -289,6 +299,7 @@ void lockd__observe_free(struct lockd_observation *observation) {
 		free(event);
 	}
 	TAILQ_REMOVE(&client->observations, observation, link);
+	free(observation->value);
 	free(observation->name);
 	free(observation);
 }

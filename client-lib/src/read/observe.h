@@ -41,6 +41,7 @@ struct lockd_observation {
 	int64_t retry_us;
 	uint64_t after; /* revision of the last event taken */
 	uint64_t token; /* of that event */
+	char *value;    /* of that event; owned; NULL: no event yet */
 	uint32_t stay;  /* of its slot, to which the revisions belong */
 	bool moved;     /* since then: the state of affairs is asked for, and follows a gap if it is news */
 	bool refused;   /* for good */

@@ -104,6 +104,21 @@ struct lockd__command lockd__command_use(uint64_t target) {
 	return command_of(CLIENT__REQUEST__BODY_USE, body);
 }
 
+struct lockd__command lockd__command_set_value(const char *name, uint64_t token, uint64_t target, const char *value) {
+	Command__SetValue *body = malloc(sizeof *body + strlen(name) + 1 + strlen(value) + 1);
+	char *at;
+
+	if (!body)
+		return (struct lockd__command){0};
+	command__set_value__init(body);
+	at = (char *)(body + 1);
+	body->name = text_of(put_text(&at, name));
+	body->value = text_of(put_text(&at, value));
+	body->token = token;
+	body->target = target;
+	return command_of(CLIENT__REQUEST__BODY_SET_VALUE, body);
+}
+
 struct entrust {
 	Command__Entrust body;
 	uint8_t digest[SHA256_DIGEST_LENGTH];

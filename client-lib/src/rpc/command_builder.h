@@ -24,6 +24,7 @@ struct lockd__command lockd__command_give(uint64_t target, uint32_t rest_ms);
 struct lockd__command lockd__command_downgrade(uint64_t target);
 struct lockd__command lockd__command_draw(uint64_t target);
 struct lockd__command lockd__command_use(uint64_t target);
+struct lockd__command lockd__command_set_value(const char *name, uint64_t token, uint64_t target, const char *value);
 struct lockd__command lockd__command_entrust(const char *secret, uint32_t linger_ms);
 struct lockd__command lockd__command_entrust_copy(const struct lockd__command *entrust);
 struct lockd__command lockd__command_confirm(void); /* ends the provisional state of a successor */

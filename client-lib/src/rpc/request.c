@@ -246,10 +246,28 @@ static bool awaits_entrust(const struct lockd__request *request) {
 	       (!request->sequence || entrust->sequence || lockd__window_admits(&request->session->window, entrust));
 }
 
+/* Returns NULL unless the request changes the value of a lock. */
+static const char *value_change_name(const struct lockd__request *request) {
+	if (request->command.body_case != CLIENT__REQUEST__BODY_SET_VALUE)
+		return NULL;
+	return (const char *)((const Command__SetValue *)request->command.body)->name.data;
+}
+
+/* The cluster runs requests in the order of arrival, which retries can change. The changes of one lock's value are
+ * therefore sent one at a time. */
+static bool awaits_value_change(const struct lockd__request *request) {
+	const char *name = value_change_name(request), *other;
+
+	while (name && (request = TAILQ_PREV(request, lockd__requests, member)))
+		if ((other = value_change_name(request)) && strcmp(other, name) == 0)
+			return true;
+	return false;
+}
+
 static bool is_admitted(const struct lockd__request *request) {
 	if (!request->session || request->kind == LOCKD__OPEN)
 		return true;
-	return request->session->opened > 0 && !awaits_entrust(request) &&
+	return request->session->opened > 0 && !awaits_entrust(request) && !awaits_value_change(request) &&
 	       (request->sequence || lockd__window_admits(&request->session->window, request));
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The calls on locks: acquire, release, cancel, resolve. */
+/* The calls on locks: acquire, release, change of value, cancel, resolve. */
 #include "client-lib/src/client.h"
 #include "client-lib/src/base/clock.h"
 
@@ -159,6 +159,63 @@ enum lockd_status lockd_release_async(struct lockd_session *session, const char 
 	status = release_status(session, name, token);
 	if (status == LOCKD_OK)
 		status = submit_async(session, release_new(session, name, token), done, user, ret_sequence);
+	lockd__client_leave(session->client);
+	return status;
+}
+
+/* ---- Values ----------------------------------------------------------------------------------------------------- */
+
+static bool may_set_value(const struct lockd_session *session, const char *name, const char *value) {
+	return session && is_name(name) && (!value || is_text(value, LIMIT_VALUE_BYTES_MAX));
+}
+
+static struct lockd__request *set_value_new(struct lockd_session *session, const char *name, uint64_t token,
+					    const char *value) {
+	struct lockd_session *part = find_holder(session, name, token);
+	struct lockd_hold *hold;
+
+	if (!part)
+		return NULL;
+	hold = lockd__hold_find(part, name, token);
+	/* The next use of a cached lock would publish the changed value in place of its own. */
+	if (hold)
+		hold->in_doubt = true;
+	return lockd__request_new_command(
+		part, lockd_slot_of(name),
+		lockd__command_set_value(name, token, hold ? hold->sequence : 0, value ? value : ""));
+}
+
+enum lockd_status lockd_set_value(struct lockd_session *session, const char *name, uint64_t token, const char *value,
+				  int timeout_ms) {
+	struct lockd__request *request;
+	enum lockd_status status;
+
+	if (!may_set_value(session, name, value) || timeout_ms < LOCKD_FOREVER)
+		return LOCKD_MISUSE;
+	status = lockd__session_enter(session);
+	if (status != LOCKD_OK)
+		return status;
+	status = lockd__session_status(session);
+	if (status == LOCKD_OK) {
+		request = set_value_new(session, name, token, value);
+		status = request ? lockd__request_run(session, request, timeout_ms, NULL, NULL) : LOCKD_NO_MEMORY;
+	}
+	lockd__session_leave(session);
+	return status;
+}
+
+enum lockd_status lockd_set_value_async(struct lockd_session *session, const char *name, uint64_t token,
+					const char *value, lockd_grant_fn *done, void *user) {
+	enum lockd_status status;
+
+	if (!may_set_value(session, name, value) || !done)
+		return LOCKD_MISUSE;
+	status = lockd__client_enter(session->client);
+	if (status != LOCKD_OK)
+		return status;
+	status = lockd__session_status(session);
+	if (status == LOCKD_OK)
+		status = submit_async(session, set_value_new(session, name, token, value), done, user, NULL);
 	lockd__client_leave(session->client);
 	return status;
 }

@@ -397,6 +397,9 @@ bool field_find_fault(const Client__Request *request, const struct raft_timing *
 	case CLIENT__REQUEST__BODY_DOWNGRADE: return field_target(request, request->downgrade->target, ret);
 	case CLIENT__REQUEST__BODY_DRAW: return field_target(request, request->draw->target, ret);
 	case CLIENT__REQUEST__BODY_USE: return field_target(request, request->use->target, ret);
+	case CLIENT__REQUEST__BODY_SET_VALUE:
+		return field_session(request, ret) || field_name(&request->set_value->name, ret) ||
+		       field_text("value", &request->set_value->value, 0, LIMIT_VALUE_BYTES_MAX, ret);
 	case CLIENT__REQUEST__BODY_ENTRUST: return field_entrust(request, ret);
 	case CLIENT__REQUEST__BODY_DETACH: return field_session(request, ret);
 	case CLIENT__REQUEST__BODY_INHERIT: return field_inherit(request->inherit, timing, ret);

@@ -26,6 +26,7 @@ static const ProtobufCBinaryData *routing_name(const Client__Request *request, s
 	switch (request->body_case) {
 	case CLIENT__REQUEST__BODY_ACQUIRE: return &request->acquire->name;
 	case CLIENT__REQUEST__BODY_RELEASE: return &request->release->name;
+	case CLIENT__REQUEST__BODY_SET_VALUE: return &request->set_value->name;
 	case CLIENT__REQUEST__BODY_SHOW: return &request->show->name;
 	case CLIENT__REQUEST__BODY_OBSERVE: return &request->observe->name;
 	case CLIENT__REQUEST__BODY_HISTORY: return &request->history->name;

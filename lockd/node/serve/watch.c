@@ -156,6 +156,8 @@ static void watch_tell(struct replica *replica, const struct asker *asker, const
 static state_revision watch_since(const struct replica *replica, const struct state_lock *lock) {
 	if (lock->holder == 0 || lock->terms.of > 0 || lock->terms.keep)
 		return replica_revision(replica);
+	if (lock->value_changed > lock->holder)
+		return lock->value_changed;
 	return lock->granted > lock->holder ? lock->granted : lock->holder;
 }
 
@@ -171,7 +173,7 @@ static struct state_change watch_affairs(struct replica *replica, const Client__
 				     .holder = lock.holder};
 }
 
-/* The history does not reach back to `after`. If the holder was granted the lock before, nothing has changed since. */
+/* The history does not reach back to `after`. If the holder and its value are older, nothing has changed. */
 static void watch_gap(struct replica *replica, const struct asker *asker, const Client__Observe *observe) {
 	struct state_change affairs = watch_affairs(replica, observe);
 	Client__Event gap = CLIENT__EVENT__INIT;

@@ -40,6 +40,7 @@ static uint32_t command_version(const Command__Command *command) {
 		return command->as->body_case == COMMAND__AS__BODY_LEASE ? command_lease_version(command->as->lease)
 									 : STATE_MACHINE_VERSION_RULES;
 	case COMMAND__COMMAND__BODY_LEASE: return command_lease_version(command->lease);
+	case COMMAND__COMMAND__BODY_SET_VALUE: return STATE_MACHINE_VERSION_UPDATES;
 	case COMMAND__COMMAND__BODY_MOVE: return STATE_MACHINE_VERSION_MOVES;
 	case COMMAND__COMMAND__BODY_TICK: return STATE_MACHINE_VERSION_CLOCK;
 	case COMMAND__COMMAND__BODY_SYNC_RULES:
@@ -190,6 +191,9 @@ static bool command_request_is_valid(const Command__Command *command) {
 	case COMMAND__COMMAND__BODY_DOWNGRADE: return command_target_is_valid(command, command->downgrade->target);
 	case COMMAND__COMMAND__BODY_DRAW: return command_target_is_valid(command, command->draw->target);
 	case COMMAND__COMMAND__BODY_USE: return command_target_is_valid(command, command->use->target);
+	case COMMAND__COMMAND__BODY_SET_VALUE:
+		return command_name_is_valid(command->set_value->name) &&
+		       command->set_value->value.len <= LIMIT_VALUE_BYTES_MAX;
 	case COMMAND__COMMAND__BODY_ENTRUST: return command_entrust_is_valid(command->entrust);
 	case COMMAND__COMMAND__BODY_DETACH: return true;
 	default: return false;
@@ -254,6 +258,12 @@ static uint64_t command_digest(const Command__Command *command) {
 	case COMMAND__COMMAND__BODY_DOWNGRADE: digest_number(&digest, command->downgrade->target); break;
 	case COMMAND__COMMAND__BODY_DRAW: digest_number(&digest, command->draw->target); break;
 	case COMMAND__COMMAND__BODY_USE: digest_number(&digest, command->use->target); break;
+	case COMMAND__COMMAND__BODY_SET_VALUE:
+		digest_number(&digest, command->set_value->token);
+		digest_number(&digest, command->set_value->target);
+		digest_text(&digest, command->set_value->name);
+		digest_text(&digest, command->set_value->value);
+		break;
 	case COMMAND__COMMAND__BODY_ENTRUST:
 		digest_text(&digest, command->entrust->digest);
 		digest_number(&digest, command->entrust->linger_ms);
@@ -294,6 +304,7 @@ static void command_run(struct state *state, struct session *session, const Comm
 		break;
 	case COMMAND__COMMAND__BODY_DRAW: take_draw(state, session, sequence, digest, command->draw->target); break;
 	case COMMAND__COMMAND__BODY_USE: take_use(state, session, sequence, digest, command->use->target); break;
+	case COMMAND__COMMAND__BODY_SET_VALUE: value_set(state, session, sequence, digest, command->set_value); break;
 	case COMMAND__COMMAND__BODY_ENTRUST: heir_entrust(state, session, sequence, digest, command->entrust); break;
 	case COMMAND__COMMAND__BODY_DETACH: session_detach(state, session, sequence); break;
 	default: assert(false);
@@ -474,6 +485,7 @@ void command_apply(struct state *state, uint64_t term, const Command__Command *c
 	case COMMAND__COMMAND__BODY_DOWNGRADE:
 	case COMMAND__COMMAND__BODY_DRAW:
 	case COMMAND__COMMAND__BODY_USE:
+	case COMMAND__COMMAND__BODY_SET_VALUE:
 	case COMMAND__COMMAND__BODY_ENTRUST:
 	case COMMAND__COMMAND__BODY_DETACH: command_request(state, command); break;
 	case COMMAND__COMMAND__BODY_MOVE: move_apply(state, command->move); break;

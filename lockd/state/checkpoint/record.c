@@ -188,7 +188,8 @@ static uint8_t *record_of_grant(const struct grant *grant, uint8_t *out) {
 	out = varint_put_field(out, 3, grant->sequence);
 	out = varint_put_field(out, 4, grant->token);
 	out = varint_put_field(out, 5, grant->granted);
-	return record_text(out, 6, value_text(grant->value));
+	out = record_text(out, 6, value_text(grant->value));
+	return varint_put_field(out, 7, value_changed_at(grant->value));
 }
 
 static uint8_t *record_of_terms(const struct state_terms *terms, uint8_t *out) {

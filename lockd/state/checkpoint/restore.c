@@ -162,7 +162,7 @@ static void restore_grant(const struct state *state, const Record__Lock *r, stru
 	grant->sequence = r->sequence;
 	grant->token = r->token;
 	grant->granted = r->granted;
-	grant->value = value_new(text_of(r->value));
+	grant->value = value_new_changed(text_of(r->value), r->value_changed);
 }
 
 /* What the failed restore leaves behind is freed with the state. */

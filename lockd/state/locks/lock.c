@@ -364,6 +364,7 @@ static void lock_describe(const struct lock *lock, struct state_lock *ret) {
 	ret->sequence = leader->sequence;
 	ret->token = leader->token;
 	ret->granted = leader->granted;
+	ret->value_changed = value_changed_at(leader->value);
 }
 
 bool state_get_lock(const struct state *state, const void *name, size_t n, struct state_lock *ret) {

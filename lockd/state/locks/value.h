@@ -7,7 +7,8 @@
 #include "lockd/state/alloc/memory.h"
 
 struct value {
-	uint32_t n;
+	uint32_t n : 31;
+	uint32_t changed : 1; /* the revision of the change follows the bytes, so other grants need no room for it */
 	uint8_t bytes[];
 };
 
@@ -17,9 +18,32 @@ static inline struct value *value_new(struct state_text text) {
 	if (text.n == 0)
 		return NULL;
 	value = memory_grow(NULL, sizeof(*value) + text.n);
-	value->n = text.n;
+	*value = (struct value){.n = (uint16_t)text.n};
 	memcpy(value->bytes, text.bytes, text.n);
 	return value;
+}
+
+/* A value that replaced another one at revision `changed`. For 0, this is value_new(). */
+static inline struct value *value_new_changed(struct state_text text, state_revision changed) {
+	struct value *value;
+
+	if (changed == 0)
+		return value_new(text);
+	value = memory_grow(NULL, sizeof(*value) + text.n + sizeof(changed));
+	*value = (struct value){.n = (uint16_t)text.n, .changed = 1};
+	if (text.n > 0)
+		memcpy(value->bytes, text.bytes, text.n);
+	memcpy(value->bytes + text.n, &changed, sizeof(changed));
+	return value;
+}
+
+/* Returns 0 for the value that the lock was granted with. */
+static inline state_revision value_changed_at(const struct value *value) {
+	state_revision changed = 0;
+
+	if (value && value->changed)
+		memcpy(&changed, value->bytes + value->n, sizeof(changed));
+	return changed;
 }
 
 static inline struct state_text value_text(const struct value *value) {

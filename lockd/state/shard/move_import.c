@@ -42,6 +42,7 @@ static bool import_has(const struct slot_import *incoming, ProtobufCBinaryData n
 }
 
 static bool import_renumber_grant(const struct slot_import *incoming, Record__Lock *grant) {
+	grant->value_changed = 0;
 	grant->holder = import_id_of(incoming, grant->holder);
 	grant->granted = incoming->now;
 	return import_has(incoming, grant->name);

@@ -85,6 +85,8 @@ bool place_is_left(const struct state *state, const struct session *session, con
 		return !owner_serves(state, session, slot_of_field(command->acquire->name), generation);
 	case COMMAND__COMMAND__BODY_RELEASE:
 		return !owner_serves(state, session, slot_of_field(command->release->name), generation);
+	case COMMAND__COMMAND__BODY_SET_VALUE:
+		return !owner_serves(state, session, slot_of_field(command->set_value->name), generation);
 	case COMMAND__COMMAND__BODY_TAKE:
 		if (request_spans_slots(command->take))
 			return !owner_serves_all(state, session, command->take);

@@ -50,6 +50,10 @@ static void compare_grant(uint32_t node, const char *name, const struct state_gr
 			     "node %u, %s: session %" PRIx64 " sequence %" PRIu64 " has token %" PRIu64
 			     ", should have %" PRIu64,
 			     node, name, grant->session, grant->sequence, grant->token, model->token);
+	if (model_value(grant->value.bytes, grant->value.n) != model->value)
+		verdict_fail(VERDICT_SAFETY, "P1 value-differs",
+			     "node %u, %s: the grant with token %" PRIu64 " has a wrong value", node, name,
+			     grant->token);
 	bool awaited = model->terms.keep && lock->n_queue > 0;
 	const struct state_terms *terms = &grant->terms;
 	if (terms->permits != model->terms.permits || terms->of != model->terms.of ||
@@ -523,6 +527,13 @@ static const struct model_change *next_change(const struct model_lock *lock, uin
 	return NULL;
 }
 
+static void check_event_value(const struct client_observation *observation, const Client__Event *event,
+			      const struct model_change *change) {
+	if (change && change->value != model_value(event->value.data, event->value.len))
+		verdict_fail(VERDICT_SAFETY, "P11 wrong-value", "lock-%u at %" PRIx64 ": the event has a wrong value",
+			     observation->lock, event->revision);
+}
+
 static void check_first_event(struct sim *sim, struct client_observation *observation, const Client__Event *event) {
 	const struct model_change *change = model_change_at(&sim->model, observation->lock, event->revision);
 	uint64_t token = change ? change->token : 0;
@@ -530,6 +541,7 @@ static void check_first_event(struct sim *sim, struct client_observation *observ
 		verdict_fail(VERDICT_SAFETY, "P11 state-of-affairs",
 			     "lock-%u at %" PRIx64 ": token %" PRIu64 " is told, should be %" PRIu64, observation->lock,
 			     event->revision, event->token, token);
+	check_event_value(observation, event, change);
 }
 
 static void check_next_event(struct sim *sim, struct client_observation *observation, const Client__Event *event) {
@@ -540,6 +552,7 @@ static void check_next_event(struct sim *sim, struct client_observation *observa
 			     " token %" PRIu64,
 			     observation->lock, observation->after, event->revision, event->token,
 			     change ? change->revision : 0, change ? change->token : 0);
+	check_event_value(observation, event, change);
 }
 
 void checker_lock_event(struct sim *sim, uint32_t id, uint64_t frame, const Client__Event *event) {

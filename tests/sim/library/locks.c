@@ -410,6 +410,8 @@ static void work(struct program *program) {
 	(void)pick(program, is_requested, &n_requested);
 	if (program_chance(program, 15) && (claim = pick(program, is_downgradable, NULL))) {
 		downgrade(claim);
+	} else if (program_chance(program, 20) && (claim = pick(program, is_usable, NULL))) {
+		values_change(claim);
 	} else if (program_chance(program, 80) && (claim = pick(program, is_due, NULL))) {
 		release(claim, true);
 		if ((claim->cached || program_chance(program, 10)) && claim->locks == 1U << first_lock(claim) &&

@@ -51,6 +51,9 @@ struct claim {
 	uint64_t sequence; /* of an asynchronous acquire */
 	bool cancelled;
 	bool downgrade_in_doubt;
+	/* Value changes are numbered from 1 in the order of the calls (values.c). */
+	uint32_t value_lock, last_change, confirmed_change;
+	uint64_t value_prefix;
 	bool busy; /* a thread is using it */
 	struct lockd_hold *hold;
 	uint64_t tokens[SIM_LOCKS_MAX];
@@ -113,6 +116,7 @@ struct library {
 	struct program **programs; /* by process ID - 1; the first is the operator */
 	size_t n_programs, programs_size;
 	uint32_t n_sessions;
+	uint64_t n_value_prefixes;
 	LIST_HEAD(, program_session) sessions;
 	LIST_HEAD(, claim) claims;
 	TAILQ_HEAD(, claim) live;
@@ -171,6 +175,13 @@ void program_session_abandon(struct program_session *session, bool hands_over);
 struct claim *claim_new(struct program_session *session, uint32_t locks);
 void claim_set_state(struct claim *claim, enum claim_state state);
 lockd_grant_recall_fn locks_on_grant_recall;
+
+/* values.c */
+
+/* Changes the value of one of the claim's locks once or several times. */
+void values_change(struct claim *claim);
+/* Fails unless `value`, as from model_value(), is that of the claim's change number `at_least` or a later one. */
+void values_check(const struct claim *claim, uint32_t at_least, uint64_t value, const char *source);
 
 /* reads.c */
 

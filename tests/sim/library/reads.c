@@ -28,7 +28,9 @@ struct subscriber {
 	struct lockd_observation *observation;
 	uint32_t observed;
 	bool has_event;
-	uint64_t observed_token;
+	uint64_t observed_token, observed_value;
+	uint64_t observed_prefix; /* of the last changed value that was reported (values.c) */
+	uint32_t observed_change;
 };
 
 static struct sim *sim_of(const struct subscriber *subscriber) {
@@ -94,7 +96,20 @@ static void watch(struct subscriber *subscriber) {
 
 static void on_event(void *user, const struct lockd_event *event) {
 	struct subscriber *subscriber = user;
+	char *end;
+	uint64_t prefix = strtoull(event->value, &end, 10);
+	uint32_t change = prefix > 0 && *end == '-' ? (uint32_t)strtoul(end + 1, NULL, 10) : 0;
 
+	/* After a gap or a handover, or with a new token, an observer may receive the same value again. */
+	if (change > 0 && prefix == subscriber->observed_prefix && change < subscriber->observed_change)
+		verdict_fail(VERDICT_SAFETY, "P11 value-out-of-order",
+			     "p%u observes value %s of lock-%u after change %u", subscriber->program->process.id,
+			     event->value, subscriber->observed, subscriber->observed_change);
+	if (change > 0) {
+		subscriber->observed_prefix = prefix;
+		subscriber->observed_change = change;
+	}
+	subscriber->observed_value = model_value(event->value, strlen(event->value));
 	subscriber->has_event = event->kind != LOCKD_EVENT_GAP;
 	subscriber->observed_token = event->token;
 }
@@ -109,6 +124,7 @@ static void observe(struct subscriber *subscriber) {
 	if (program->exiting)
 		return;
 	subscriber->has_event = false;
+	subscriber->observed_prefix = 0;
 	subscriber->observed = program_draw(program, 0, sim_of(subscriber)->plan.locks - 1);
 	observer.election = program->library->names[subscriber->observed];
 	checker_status(program, "observe",
@@ -135,6 +151,9 @@ const char *reads_look(const struct program *program) {
 	    (!subscriber->has_event ||
 	     subscriber->observed_token != checker_model_lock(sim_of(subscriber), subscriber->observed)->token))
 		return "an observer misses the current holder";
+	if (subscriber->observation && subscriber->observed_token > 0 &&
+	    subscriber->observed_value != checker_model_lock(sim_of(subscriber), subscriber->observed)->value)
+		return "an observer misses the current value";
 	if (!subscriber->watch || sim_of(subscriber)->model.version < STATE_MACHINE_VERSION_TERMS)
 		return NULL;
 	if (!subscriber->watching_since)
@@ -166,8 +185,9 @@ static const struct claim *find_plain_claim(const struct program *program) {
 	return NULL;
 }
 
-/* Returns the token of the lock in a linearizable read of one of the four kinds, or 0 if it is not held. */
-static enum lockd_status read_token(struct program *program, const char *name, uint64_t *ret_token) {
+/* Returns the token and the value of the lock in a linearizable read of one of the four kinds; 0 if it is not held. */
+static enum lockd_status read_token(struct program *program, const char *name, uint64_t *ret_token,
+				    uint64_t *ret_value) {
 	struct lockd_client *client = program->process.client;
 	int timeout_ms = program_draw_timeout_ms(program);
 	struct lockd_lock_list *list = NULL;
@@ -180,13 +200,17 @@ static enum lockd_status read_token(struct program *program, const char *name, u
 	case 2: status = lockd_look(client, name, NULL, timeout_ms, &views); break;
 	default: status = lockd_look_below(client, "lock-", NULL, timeout_ms, &views); break;
 	}
-	*ret_token = 0;
+	*ret_token = *ret_value = 0;
 	for (size_t i = 0; list && i < list->n; i++)
-		if (strcmp(list->locks[i].name, name) == 0)
+		if (strcmp(list->locks[i].name, name) == 0) {
 			*ret_token = list->locks[i].token;
+			*ret_value = model_value(list->locks[i].value, strlen(list->locks[i].value));
+		}
 	for (size_t i = 0; views && i < views->n; i++)
-		if (strcmp(views->views[i]->name, name) == 0)
+		if (strcmp(views->views[i]->name, name) == 0) {
 			*ret_token = views->views[i]->token;
+			*ret_value = model_value(views->views[i]->value, strlen(views->views[i]->value));
+		}
 	lockd_lock_list_free(list);
 	lockd_views_free(views);
 	return status;
@@ -196,8 +220,9 @@ static enum lockd_status read_token(struct program *program, const char *name, u
 static void read_held(struct program *program) {
 	const struct claim *claim = find_plain_claim(program);
 	uint32_t lock = claim ? (uint32_t)__builtin_ctz(claim->locks) : 0;
-	uint64_t token;
-	enum lockd_status status = read_token(program, program->library->names[lock], &token);
+	uint32_t confirmed_change = claim ? claim->confirmed_change : 0;
+	uint64_t token, value;
+	enum lockd_status status = read_token(program, program->library->names[lock], &token, &value);
 
 	checker_status(program, "read", status, STATUS_NO_REPLY | STATUS(NOT_FOUND));
 	if ((status != LOCKD_OK && status != LOCKD_NOT_FOUND) || !claim || claim->state != CLAIM_HELD ||
@@ -208,6 +233,7 @@ static void read_held(struct program *program) {
 		verdict_fail(VERDICT_SAFETY, "P6 held-but-not-read",
 			     "p%u reads token %" PRIx64 " for lock-%u, which s%u holds", program->process.id, token,
 			     lock, claim->session->number);
+	values_check(claim, confirmed_change, value, "a read returns");
 }
 
 static void read_other(struct program *program) {

@@ -208,12 +208,17 @@ static void leave(struct sim *sim, struct model_session *session, bool detaches)
 		end_session(sim, session);
 }
 
+uint64_t model_value(const void *bytes, size_t n) {
+	return n > 0 ? XXH3_64bits(bytes, n) : 0;
+}
+
 static struct model_request request_of(const Command__Command *command) {
 	struct model_request request = {.kind = (int)command->body_case};
 	switch (command->body_case) {
 	case COMMAND__COMMAND__BODY_ACQUIRE:
 		request.lock = model_lock_of(command->acquire->name.data, command->acquire->name.len);
 		request.wait_ms = command->acquire->wait_ms;
+		request.value = model_value(command->acquire->value.data, command->acquire->value.len);
 		break;
 	case COMMAND__COMMAND__BODY_RELEASE:
 		request.lock = model_lock_of(command->release->name.data, command->release->name.len);
@@ -317,6 +322,9 @@ static void apply_request(struct sim *sim, const Command__Command *command) {
 		break;
 	case COMMAND__COMMAND__BODY_DRAW: model_draw(sim, session, command->sequence, request.argument); break;
 	case COMMAND__COMMAND__BODY_USE: model_use(sim, session, command->sequence, request.argument); break;
+	case COMMAND__COMMAND__BODY_SET_VALUE:
+		model_set_value(sim, session, command->sequence, command->set_value);
+		break;
 	case COMMAND__COMMAND__BODY_ENTRUST:
 		model_answer(&sim->model, model_result(session, command->sequence), LOCKD_OK, 0);
 		if (command->entrust->confirm && session->predecessor == 0)
@@ -335,7 +343,8 @@ static void apply_request(struct sim *sim, const Command__Command *command) {
 	}
 	park(session, command);
 	struct model_result *result = model_result(session, command->sequence);
-	if (result->answers[0].status == LOCKD_NOT_HOLDER && command->body_case != COMMAND__COMMAND__BODY_RELEASE)
+	if (result->answers[0].status == LOCKD_NOT_HOLDER && command->body_case != COMMAND__COMMAND__BODY_RELEASE &&
+	    command->body_case != COMMAND__COMMAND__BODY_SET_VALUE)
 		result->slot = 0;
 }
 

@@ -33,6 +33,7 @@ struct model_request {
 	uint32_t lock, wait_ms;
 	uint64_t argument; /* token or target */
 	uint64_t content;  /* of a Take: all that it says, as one number */
+	uint64_t value;    /* of an Acquire: model_value() */
 };
 
 struct model_answer {
@@ -109,6 +110,7 @@ struct model_terms {
 struct model_grant {
 	struct model_session *session; /* stable: sessions are allocated one by one */
 	uint64_t sequence, token, granted;
+	uint64_t value; /* model_value() */
 	struct model_terms terms;
 	sim_usec complete_at; /* since when the request has held all its names; 0: it does not */
 };
@@ -120,6 +122,7 @@ struct model_want {
 struct model_seat {
 	struct model_session *session;
 	uint64_t sequence, enqueued;
+	uint64_t value; /* model_value() */
 	struct model_want wants[SIM_LOCKS_MAX]; /* in order of name; it waits for wants[at] */
 	uint32_t n_wants, at;
 	struct model_terms terms;
@@ -130,6 +133,7 @@ struct model_change {
 	uint64_t revision, token; /* token 0: vacant from here on */
 	uint64_t session;
 	bool away; /* the lock is in another group from here on */
+	uint64_t value; /* model_value() */
 };
 
 struct model_lock {
@@ -138,6 +142,7 @@ struct model_lock {
 	size_t n_grants, grants_size;
 	struct model_session *holder; /* who leads the lock: of several the one that was opened first; NULL: nobody … */
 	uint64_t sequence, token, granted; /* … and by which grant */
+	uint64_t value;                    /* of that grant */
 	uint64_t rest_began;               /* 0: it does not rest */
 	uint32_t rest_ms, sixteenths;
 	sim_usec rest_until; /* not over before that, unless an operator says so */
@@ -189,6 +194,9 @@ bool model_stores(const struct model_session *session, uint64_t sequence);
 uint64_t model_first_stored(const struct model_session *session);
 /* The last change of a lock not later than `revision`; NULL: none. */
 const struct model_change *model_change_at(const struct model *model, uint32_t lock, uint64_t revision);
+
+/* The model stores a hash in place of each value. That of the empty value is 0. */
+uint64_t model_value(const void *bytes, size_t n);
 
 /* Where slots move, names have tags ("lock-3{b}"), so that some lie in one slot. Holds until the next call. */
 void model_name_by(const struct plan *plan);

@@ -32,6 +32,7 @@ static struct model_session *open_lease(struct sim *sim, uint32_t at, const Comm
 	Command__Part part = {.name = lease->name}, *parts[] = {&part};
 	Command__Take take = {.n_parts = 1,
 			      .parts = parts,
+			      .value = lease->value,
 			      .wait_ms = lease->wait ? UINT32_MAX : 0,
 			      .delay_ms = lease->delay_ms,
 			      .hold_ms = lease->hold_ms,

@@ -66,6 +66,7 @@ static void grant(struct sim *sim, const struct model_seat *seat) {
 	new = &lock->grants[lock->n_grants];
 	*new = (struct model_grant){
 		.session = seat->session, .sequence = seat->sequence, .granted = model->revision, .terms = seat->terms};
+	new->value = seat->value;
 	new->terms.permits = want->permits;
 	new->terms.of = want->of;
 	new->terms.timed = model->version >= STATE_MACHINE_VERSION_CLOCK && seat->enqueued > model->raised;
@@ -299,6 +300,7 @@ void model_acquire(struct sim *sim, struct model_session *session, uint64_t sequ
 	struct model_seat seat = {.session = session,
 				  .sequence = sequence,
 				  .enqueued = sim->model.revision,
+				  .value = request->value,
 				  .wants = {{.lock = request->lock}},
 				  .n_wants = 1};
 	bool free = lock->n_grants == 0 && !lock->rest_began;
@@ -339,6 +341,7 @@ void model_take(struct sim *sim, struct model_session *session, uint64_t sequenc
 		.session = session,
 		.sequence = sequence,
 		.enqueued = sim->model.revision,
+		.value = model_value(take->value.data, take->value.len),
 		.terms = {.delay_ms = take->delay_ms, .hold_ms = take->hold_ms, .keep = take->keep},
 		.decline_rest = take->decline_rest,
 		.decline_circle = take->decline_circle,
@@ -465,6 +468,20 @@ void model_downgrade(struct sim *sim, struct model_session *session, uint64_t se
 	held->token = draw(&sim->model, lock, 1);
 	model_answer(&sim->model, model_result(session, sequence), LOCKD_OK, held->token);
 	disturb(&sim->model, lock);
+}
+
+void model_set_value(struct sim *sim, struct model_session *session, uint64_t sequence,
+		     const Command__SetValue *command) {
+	struct model_lock *lock = &sim->model.locks[model_lock_of(command->name.data, command->name.len)];
+	struct model_grant *held = lock->n_grants == 1 ? &lock->grants[0] : NULL;
+	bool holds = held && held->session == session && held->terms.of == 0 &&
+		     (command->target ? held->sequence == command->target
+				      : held->token == command->token && !held->terms.keep);
+
+	model_answer(&sim->model, model_result(session, sequence), holds ? LOCKD_OK : LOCKD_NOT_HOLDER,
+		     holds ? command->token : 0);
+	if (holds)
+		held->value = model_value(command->value.data, command->value.len);
 }
 
 void model_draw(struct sim *sim, struct model_session *session, uint64_t sequence, uint64_t target) {
@@ -703,16 +720,17 @@ void model_note_changes(struct model *model) {
 		struct model_lock *lock = &model->locks[l];
 		const struct model_grant *leader = leader_of(lock);
 		if (leader ? leader->session == lock->holder && leader->sequence == lock->sequence &&
-				     leader->token == lock->token
+				     leader->token == lock->token && leader->value == lock->value
 			   : !lock->holder)
 			continue;
 		lock->holder = leader ? leader->session : NULL;
 		lock->sequence = leader ? leader->sequence : 0;
 		lock->token = leader ? leader->token : 0;
 		lock->granted = leader ? leader->granted : 0;
+		lock->value = leader ? leader->value : 0;
 		lock->changes =
 			memory_fit(lock->changes, &lock->changes_size, lock->n_changes + 1, sizeof(*lock->changes));
-		lock->changes[lock->n_changes++] =
-			(struct model_change){model->revision, lock->token, leader ? leader->session->id : 0, false};
+		lock->changes[lock->n_changes++] = (struct model_change){
+			model->revision, lock->token, leader ? leader->session->id : 0, false, lock->value};
 	}
 }

@@ -22,6 +22,8 @@ void model_give(struct sim *sim, struct model_session *session, uint64_t sequenc
 void model_downgrade(struct sim *sim, struct model_session *session, uint64_t sequence, uint64_t target);
 void model_draw(struct sim *sim, struct model_session *session, uint64_t sequence, uint64_t target);
 void model_use(struct sim *sim, struct model_session *session, uint64_t sequence, uint64_t target);
+void model_set_value(struct sim *sim, struct model_session *session, uint64_t sequence,
+		     const Command__SetValue *command);
 
 /* Ending a session takes two steps: it leaves the queues, then releases its locks. model_inherit() transfers its grants
  * to a successor. */

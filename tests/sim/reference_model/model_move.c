@@ -177,6 +177,7 @@ static uint32_t named_by(const Command__Command *command) {
 	switch (command->body_case) {
 	case COMMAND__COMMAND__BODY_ACQUIRE: return mask_of(command->acquire->name);
 	case COMMAND__COMMAND__BODY_RELEASE: return mask_of(command->release->name);
+	case COMMAND__COMMAND__BODY_SET_VALUE: return mask_of(command->set_value->name);
 	case COMMAND__COMMAND__BODY_ORDER: return mask_of(command->order->name);
 	case COMMAND__COMMAND__BODY_LEASE:
 		return command->lease->action == COMMAND__LEASE__ACTION__DECLARE ? 0 : mask_of(command->lease->name);

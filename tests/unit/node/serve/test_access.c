@@ -114,6 +114,7 @@ struct body {
 	Command__Downgrade downgrade;
 	Command__Draw draw;
 	Command__Use use;
+	Command__SetValue set_value;
 	Command__Entrust entrust;
 	Command__Detach detach;
 	Command__Inherit inherit;
@@ -218,6 +219,10 @@ static enum need fill(const struct scene *scene, unsigned number, uint64_t own, 
 		return NOTHING;
 	case CLIENT__REQUEST__BODY_DRAW: FILL(draw, command__draw, body->draw.target = target); return NOTHING;
 	case CLIENT__REQUEST__BODY_USE: FILL(use, command__use, body->use.target = target); return NOTHING;
+	case CLIENT__REQUEST__BODY_SET_VALUE:
+		FILL(set_value, command__set_value, body->set_value.name = cluster_bytes(name),
+		     body->set_value.token = scene->token);
+		return NOTHING;
 	case CLIENT__REQUEST__BODY_ENTRUST: FILL(entrust, command__entrust, (void)0); return NOTHING;
 	case CLIENT__REQUEST__BODY_DETACH: FILL(detach, command__detach, (void)0); return NOTHING;
 	case CLIENT__REQUEST__BODY_INHERIT:

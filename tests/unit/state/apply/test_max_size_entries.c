@@ -67,6 +67,8 @@ static const struct form {
 	{10, "as{principal=256 lease{name=512 nonce=16 ttl_ms=3000 queue_ttl_ms=3000 value=4096 label=256}}"},
 	{11, "lease{action=1 name=1 token=1 ttl_version=1 set_value=1}"},
 	{11, "lease{action=4 name=1 nonce=16 call=1 queue_ttl_ms=3000}"},
+	{11, REQUEST "set_value{name=1 token=1}"},
+	{11, REQUEST "set_value{name=512 target=1 value=4096}"},
 };
 
 enum {

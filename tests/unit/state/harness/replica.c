@@ -194,6 +194,17 @@ void script_downgrade(struct script *script, state_session_id session, uint64_t 
 	script->command.downgrade = &script->body.downgrade;
 }
 
+void script_set_value(struct script *script, state_session_id session, uint64_t sequence, const char *name,
+		      uint64_t token, const char *value) {
+	script_request(script, session, sequence);
+	command__set_value__init(&script->body.set_value);
+	script->body.set_value.name = (ProtobufCBinaryData){strlen(name), (uint8_t *)name};
+	script->body.set_value.token = token;
+	script->body.set_value.value = (ProtobufCBinaryData){strlen(value), (uint8_t *)value};
+	script->command.body_case = COMMAND__COMMAND__BODY_SET_VALUE;
+	script->command.set_value = &script->body.set_value;
+}
+
 void script_draw(struct script *script, state_session_id session, uint64_t sequence, uint64_t target) {
 	script_request(script, session, sequence);
 	command__draw__init(&script->body.draw);

@@ -57,6 +57,7 @@ struct script {
 		Command__Take take;
 		Command__Give give;
 		Command__Downgrade downgrade;
+		Command__SetValue set_value;
 		Command__Draw draw;
 		Command__Use use;
 		Command__Entrust entrust;
@@ -98,6 +99,8 @@ void script_give(struct script *script, state_session_id session, uint64_t seque
 void script_downgrade(struct script *script, state_session_id session, uint64_t sequence, uint64_t target);
 void script_draw(struct script *script, state_session_id session, uint64_t sequence, uint64_t target);
 void script_use(struct script *script, state_session_id session, uint64_t sequence, uint64_t target);
+void script_set_value(struct script *script, state_session_id session, uint64_t sequence, const char *name,
+		      uint64_t token, const char *value);
 /* `digest`: 32 bytes, borrowed; NULL: to nobody. */
 void script_entrust(struct script *script, state_session_id session, uint64_t sequence, const uint8_t *digest,
 		    uint32_t linger_ms);
