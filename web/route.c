@@ -78,6 +78,7 @@ static const struct field acquire_fields[] = {
 };
 static const struct field release_fields[] = {SESSION, HOLD, {"rest_ms", FIELD_NUMBER, false, 0, WEB_COOLDOWN_MS_MAX}};
 static const struct field share_fields[] = {SESSION, HOLD};
+static const struct field value_fields[] = {SESSION, HOLD, {"value", FIELD_TEXT, true, 0, WEB_VALUE_BYTES_MAX}};
 
 static const struct field recall_fields[] = {NAME, TOKEN};
 static const struct field break_fields[] = {NAME, TOKEN, NOW};
@@ -110,6 +111,7 @@ static const struct route routes[] = {
 	POST("/v1/acquire", post_acquire, acquire_fields, ROUTE_LONG_POLL),
 	POST("/v1/release", post_release, release_fields, ROUTE_PRIORITY),
 	POST("/v1/share", post_share, share_fields, ROUTE_BLOCKING),
+	POST("/v1/value", post_value, value_fields, ROUTE_BLOCKING),
 
 	POST("/v1/recall", post_recall, recall_fields, ROUTE_BLOCKING),
 	POST("/v1/break", post_break, break_fields, ROUTE_BLOCKING),

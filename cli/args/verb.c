@@ -289,6 +289,20 @@ const struct verb verbs[] = {
 		.run = verb_observe,
 	},
 	{
+		.name = "set-value",
+		.operands = {"VALUE"},
+		.operands_min = 1,
+		.options = OPTION_BIT(OPTION_TIMEOUT) | OPTION_BIT(OPTION_HELP),
+		.summary = "change the value of the lock that a command runs under",
+		.description = "Run this inside the command of 'lockctl campaign' or 'lockctl lock'. The lock\n"
+			       "and its fencing token are kept, and observers receive the new value.\n"
+			       "\n"
+			       "Example:\n"
+			       "  lockctl campaign db/primary starting -- \\\n"
+			       "      sh -c 'warm-up && lockctl set-value 10.0.0.1:5432 && exec serve'\n",
+		.run = verb_set_value,
+	},
+	{
 		.name = "resign",
 		.operands = {"NAME"},
 		.operands_min = 1,

@@ -76,6 +76,7 @@ int verb_campaign(const struct arguments *arguments);
 int verb_leader(const struct arguments *arguments);
 int verb_observe(const struct arguments *arguments);
 int verb_resign(const struct arguments *arguments);
+int verb_set_value(const struct arguments *arguments);
 int verb_backup(const struct arguments *arguments);
 int verb_singleton(const struct arguments *arguments);
 int verb_cluster_members(const struct arguments *arguments);

@@ -21,7 +21,8 @@ static bool has_foreground(int terminal) {
 }
 
 static bool is_ours(const char *variable) {
-	static const char *const names[] = {"LOCKD_LOCK=", "LOCKD_TOKEN=", "LOCKD_SESSION=", "LOCKD_TOKENS="};
+	static const char *const names[] = {"LOCKD_LOCK=", "LOCKD_TOKEN=", "LOCKD_SESSION=", "LOCKD_TOKENS=",
+					    "LOCKD_CONTROL="};
 
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
 		if (!strncmp(variable, names[i], strlen(names[i])))
@@ -29,7 +30,7 @@ static bool is_ours(const char *variable) {
 	return false;
 }
 
-enum { VARIABLES = 4 };
+enum { VARIABLES = 5 };
 
 /* A copy of the environment rather than setenv(): threads of the library may be reading it. The first VARIABLES strings
  * are the caller's to free, then the array. */
@@ -49,6 +50,7 @@ static char **make_environment(const struct child_lock *lock) {
 	if (asprintf(&made[0], "LOCKD_LOCK=%s", lock->name) < 0 ||
 	    asprintf(&made[1], "LOCKD_TOKEN=%" PRIu64, lock->token) < 0 ||
 	    asprintf(&made[2], "LOCKD_SESSION=%s", lock->session) < 0 ||
+	    asprintf(&made[4], "LOCKD_CONTROL=%s", lock->control) < 0 ||
 	    (lock->tokens ? asprintf(&made[3], "LOCKD_TOKENS=%s", lock->tokens)
 			  : asprintf(&made[3], "LOCKD_TOKENS=%s %" PRIu64, lock->name, lock->token)) < 0) {
 		free(made);

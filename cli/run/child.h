@@ -27,6 +27,7 @@ struct child {
 /* What the command finds in its environment. */
 struct child_lock {
 	const char *name, *session;
+	const char *control; /* the key of control.h */
 	uint64_t token;
 	char *tokens; /* of several locks, a line for each; NULL: it is one */
 };

@@ -8,6 +8,7 @@
 #include "cli/args/arguments.h"
 #include "cli/base/clock.h"
 #include "cli/base/holder_process.h"
+#include "cli/run/control.h"
 #include "cli/run/async_call.h"
 #include "cli/run/cooldown.h"
 #include "cli/run/job.h"
@@ -504,6 +505,17 @@ static char *list_tokens(struct hold *hold) {
 	return NULL;
 }
 
+static int run_command(struct hold *hold, struct child_lock lock, struct lease *lease) {
+	struct control control = {.session = hold->session, .held = hold->held, .name = hold->name, .token = lock.token};
+	int r;
+
+	control_start(&control);
+	lock.control = control.key;
+	r = command_run(hold->arguments->command, &lock, lease, &hold->signals, hold->call.wake_fd, &hold->signal);
+	control_stop(&control);
+	return r;
+}
+
 static int hold_lock(struct hold *hold) {
 	const struct arguments *arguments = hold->arguments;
 	struct child_lock lock = {
@@ -535,7 +547,7 @@ static int hold_lock(struct hold *hold) {
 	if (hold->task)
 		r = hold->task(hold->task_user, &lease, &hold->signals, hold->call.wake_fd);
 	else
-		r = command_run(arguments->command, &lock, &lease, &hold->signals, hold->call.wake_fd, &hold->signal);
+		r = run_command(hold, lock, &lease);
 	hold->started = lease.started;
 	hold->lost = lease.ladder.stopping && !lease.recalled;
 	free(lock.tokens);

@@ -23,6 +23,7 @@ lockctl - run commands under distributed locks and administer a lockd cluster
 *lockctl* *campaign* _NAME_ _VALUE_ [_OPTION_...] [-- _COMMAND_...]++
 *lockctl* *leader* _NAME_ [_OPTION_...]++
 *lockctl* *observe* _NAME_ [_OPTION_...]++
+*lockctl* *set-value* _VALUE_ [_OPTION_...]++
 *lockctl* *resign* _NAME_ [_OPTION_...]++
 *lockctl* *recall* _NAME_ [_OPTION_...]++
 *lockctl* *break* _NAME_ [_OPTION_...]++
@@ -277,8 +278,8 @@ applications and are unrelated to the Raft leadership of the cluster.
 	Shows the leader's value, fencing token, owner, host and process ID. Exits with status 1 if there is no leader.
 
 *observe* _NAME_
-	Prints a line whenever the leader changes. The observation survives node failures. Each line has one of these
-	forms:
+	Prints a line whenever the leader or its value changes. The observation survives node failures. Each line has
+	one of these forms:
 
 	```
 	REVISION TOKEN VALUE
@@ -294,6 +295,12 @@ applications and are unrelated to the Raft leadership of the cluster.
 	falls more than 1024 changes behind, *lockctl* reports the revision to resume from and exits with status 70. It
 	exits with status 77 if you lack or lose permission to see the election, and with status 69 if the nodes reject
 	your certificate.
+
+*set-value* _VALUE_
+	Run inside the command of *campaign* or *lock*, this changes the value of each lock that the innermost *lockctl*
+	holds. The locks must be exclusive. They keep their fencing tokens, and *observe* prints a line with the same
+	token and the new value. If *--timeout* passes, the change continues in the background. Changes take effect in
+	the order of the calls.
 
 *resign* _NAME_
 	Makes the election's leader resign. The leader must be a *lockctl* process on this host. It receives SIGTERM and
@@ -1123,6 +1130,10 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 
 *LOCKD_SESSION*
 	The session ID, as shown by *session ls*.
+
+*LOCKD_CONTROL*
+	The name and secret of the local socket through which *set-value* reaches *lockctl*. Every process in the same
+	network namespace that knows this variable can change the value.
 
 # FILES
 

@@ -117,6 +117,8 @@ Writes use POST with a JSON object and _Content-Type: application/json_:
 :  releases locks, optionally with a cooldown
 |  /v1/share
 :  downgrades an exclusive lock to shared mode
+|  /v1/value
+:  changes the value of exclusive locks
 |  /v1/recall
 :  asks a holder to release a lock
 |  /v1/break

@@ -310,6 +310,11 @@ class _Held(_Scope, ClaimBase):
         self._claim.engine.check_may_wait(f"waiting for the loss of {self._claim.subject}")
         return await wait_for(self._claim, self._claim.is_lost, check_timeout(timeout))
 
+    async def set_value(self, value: str, *, timeout: float | None = 10.0) -> None:
+        """Publish another value for each held lock. Raises NotHolder unless the locks are held exclusively."""
+        operation, job = self._claim.new_value_change(value)
+        await run(operation, job, check_timeout(timeout))
+
     async def _release(self, rest_ms: int, timeout: float | None) -> None:
         operation = self._claim.new_release()
         await run(operation, partial(self._claim.release, operation, rest_ms), check_timeout(timeout))

@@ -38,6 +38,15 @@ class _Held(Scope, ClaimBase):
         self._claim.engine.check_may_wait(f"waiting for the loss of {self._claim.subject}")
         return self._claim.wait_for(self._claim.is_lost, check_timeout(timeout))
 
+    def set_value(self, value: str, *, timeout: float | None = 10.0) -> None:
+        """Publish another value for each held lock. The tokens stay the same, and observers receive the value.
+
+        Raises NotHolder unless the locks are held exclusively. Raises Deadline after `timeout` seconds, and the change
+        continues in the background. Changes take effect in the order of the calls.
+        """
+        operation, job = self._claim.new_value_change(value)
+        operation.run(job, check_timeout(timeout))
+
     def _release(self, rest_ms: int, timeout: float | None) -> None:
         operation = self._claim.new_release()
         operation.run(partial(self._claim.release, operation, rest_ms), check_timeout(timeout))

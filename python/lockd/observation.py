@@ -20,14 +20,14 @@ if TYPE_CHECKING:
 
 
 class EventKind(enum.IntEnum):
-    LEADER = 0  # reports the current or new leader
+    LEADER = 0  # reports the current or new leader or, if the token is unchanged, its new value
     VACANT = 1  # the election has no leader
     GAP = 2  # changes up to `revision` were missed; the next event reports the current state
 
 
 @dataclass(frozen=True)
 class Event:
-    """A change of an election's leader."""
+    """A change of an election's leader or of its value."""
 
     kind: EventKind
     revision: int  # pass as `after` to Client.observe() to resume

@@ -25,6 +25,13 @@ def with_session(test: Callable[..., Awaitable[None]]) -> Callable[[Cluster], No
 
 class Locks(Cluster):
     @with_session
+    async def test_value_changes_apply_in_order_to_every_lock_of_a_hold(self, client, session) -> None:
+        names = self.name + "/a", self.name + "/b"
+        async with session.acquire_with(*names) as hold:
+            await asyncio.gather(*(hold.set_value(str(number)) for number in range(10)))
+            self.assertEqual([(await client.holder(name)).value for name in names], ["9", "9"])
+
+    @with_session
     async def test_many_tasks_take_turns_without_a_thread(self, client, session) -> None:
         tokens = []
 

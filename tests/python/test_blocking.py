@@ -17,6 +17,18 @@ from lockd.library import library
 
 
 class Locks(Cluster):
+    def test_changes_its_value_and_keeps_its_token(self):
+        self.name += "{pinned}"
+        with self.session.campaign(self.name, "one") as lock, self.client.observe(self.name) as events:
+            self.assertEqual(events.next_event(30).value, "one")
+            lock.set_value("two")
+            event = events.next_event(30)
+            self.assertEqual((event.kind, event.token, event.value), (lockd.EventKind.LEADER, lock.token, "two"))
+            self.assertRaises(lockd.Misuse, lock.set_value, "a\nb")
+        self.assertRaises(lockd.NotHolder, lock.set_value, "late")
+        with self.session.acquire_with(self.name, shared=True) as hold:
+            self.assertRaises(lockd.NotHolder, hold.set_value, "shared")
+
     def test_is_held_within_the_block_and_free_behind_it(self):
         self.name += "{pinned}"  # A slot move would renumber the revisions.
         with self.session.acquire(self.name, "a value") as lock:

@@ -218,7 +218,13 @@ def test_locks() -> None:
     # Shared locks, multi-lock requests, semaphores and cooldowns.
     one, two = ask("/v1/open")["session"], ask("/v1/open")["session"]
     ask("/v1/acquire", session=one, name="s", hold="s")
+    token = ask("/v1/value", session=one, hold="s", value="changed")["locks"][0]["token"]
+    assert [ask("/v1/lock", name="s")[key] for key in ("token", "value")] == [token, "changed"]
+    eventually(30, lambda: [row["value"] for row in ask("/v1/locks", prefix="s")["locks"] if row["name"] == "s"]
+               == ["changed"], "the cached list keeps the old value")
+    refused("/v1/value", 409, "NOT_HOLDER", "hold", session=two, hold="s", value="other")
     ask("/v1/share", session=one, hold="s")
+    refused("/v1/value", 409, "NOT_HOLDER", "hold", session=one, hold="s", value="shared")
     ask("/v1/acquire", session=two, name="s", shared=True, wait_ms=0)
     both = ask("/v1/acquire", session=one, names=["b", "a"])
     assert [each["name"] for each in both["locks"]] == ["a", "b"]

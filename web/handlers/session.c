@@ -325,6 +325,32 @@ enum lockd_status http_session_share(struct http_session *session, const char *k
 	return status;
 }
 
+enum lockd_status http_session_set_value(struct http_session *session, const char *key, const char *value,
+					 int timeout_ms) {
+	enum lockd_status status = LOCKD_OK;
+	uint64_t tokens[WEB_NAMES_MAX];
+	json_t *names = NULL;
+	struct hold *hold;
+	size_t n = 0;
+
+	/* Another request may release the hold during the calls, so they work on a copy. */
+	(void)pthread_mutex_lock(&session->sessions->mutex);
+	hold = find_hold(session, key);
+	if (!hold || hold->state != HOLD_HELD)
+		status = LOCKD_NOT_HOLDER;
+	else if (!(names = json_deep_copy(hold->names)))
+		status = LOCKD_NO_MEMORY;
+	for (; !status && n < json_array_size(names); n++)
+		tokens[n] = lockd_hold_token(hold->held, json_string_value(json_array_get(names, n)));
+	(void)pthread_mutex_unlock(&session->sessions->mutex);
+
+	for (size_t i = 0; i < n && !status; i++)
+		status = lockd_set_value(session->handle, json_string_value(json_array_get(names, i)), tokens[i], value,
+					 timeout_ms);
+	json_decref(names);
+	return status;
+}
+
 /* ---- JSON -------------------------------------------------------------------------------------------------------- */
 
 static json_t *hold_document(const struct hold *hold) {

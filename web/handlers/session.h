@@ -80,5 +80,8 @@ enum lockd_status http_session_release(struct http_session *session, const char 
 				       lockd_grant_fn *done, void *user);
 /* Downgrades the hold to shared mode, which gives it a new fencing token. */
 enum lockd_status http_session_share(struct http_session *session, const char *key, int timeout_ms);
+/* Changes the value of each lock of the hold, and stops at the first error. */
+enum lockd_status http_session_set_value(struct http_session *session, const char *key, const char *value,
+					 int timeout_ms);
 
 #endif

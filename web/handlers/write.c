@@ -232,6 +232,22 @@ void post_share(struct request *request) {
 	http_session_unpin(session);
 }
 
+void post_value(struct request *request) {
+	const char *key = request_text(request, "hold");
+	struct http_session *session = find_session(request);
+	enum lockd_status status;
+
+	if (!session)
+		return;
+	status =
+		http_session_set_value(session, key, request_text(request, "value"), request->web->options->timeout_ms);
+	if (status)
+		request_fail(request, status, "hold");
+	else
+		reply_hold(request, session, key);
+	http_session_unpin(session);
+}
+
 /* ---- Admin operations -------------------------------------------------------------------------------------------- */
 
 static void run_admin_operation(struct request *request, enum lockd_order_kind kind) {

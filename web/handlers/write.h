@@ -11,6 +11,7 @@ void post_close(struct request *request);
 void post_acquire(struct request *request);
 void post_release(struct request *request);
 void post_share(struct request *request);
+void post_value(struct request *request);
 
 void post_recall(struct request *request);
 void post_break(struct request *request);

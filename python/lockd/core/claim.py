@@ -8,11 +8,11 @@ import enum
 from collections.abc import Callable
 from functools import partial
 
-from lockd.core.callbacks import callback, receivers
+from lockd.core.callbacks import Job, callback, receivers
 from lockd.core.engine import Operation
 from lockd.core.session_state import DEFAULT_TIMEOUT, Lease
 from lockd.core.green_threads import get_native_id
-from lockd.errors import Cancelled, Closed, _WaitDeadline
+from lockd.errors import Cancelled, Closed, NotHolder, _WaitDeadline
 from lockd.library import NAME_RULE, GrantFunction, atomic, check_timeout, to_bytes, to_ms
 
 _ANSWER_MIN = 1.0  # seconds that the cluster gets to answer, however short `wait` is
@@ -69,6 +69,14 @@ class Claim(Operation):
 
     def query_recall(self) -> int:
         raise NotImplementedError
+
+    def get_tokens(self) -> dict[str, int]:
+        raise NotImplementedError
+
+    def new_value_change(self, value: str) -> tuple[Operation, Job]:
+        """Return the operation and the job that starts it."""
+        operation = Operation(self.engine, f"changing the value of {self.subject}", NAME_RULE)
+        return operation, partial(self._set_value, operation, to_bytes(value, "value"))
 
     def check_left(self, error: BaseException | None) -> None:
         """Raise the release error of a `with` block. An exception from the block takes precedence."""
@@ -129,6 +137,24 @@ class Claim(Operation):
     def send_release(self, operation: Operation, rest_ms: int) -> None:
         raise NotImplementedError
 
+    def _set_value(self, operation: Operation, value: bytes | None) -> None:
+        if self.lease.closing or not self.lease.handle:
+            operation.finish(Closed.number)
+            return
+        if self.released:
+            operation.finish(NotHolder.number)
+            return
+        changes = {lock: Operation(self.engine, operation.doing) for lock in self.get_tokens().items()}
+
+        def finish_if_complete() -> None:
+            if all(change.is_done() for change in changes.values()):
+                operation.finish(next((change.status for change in changes.values() if change.status), 0))
+
+        for (name, token), change in changes.items():
+            change.wakers.add(finish_if_complete)
+            request = name.encode(), token, value
+            change.start(atomic.lockd_set_value_async, self.lease.handle, *request, on_release, change.number)
+
     def recalled(self, recall: int) -> None:
         if self._on_recall and not (self.released or self.abandoned or self.lease.closing):
             self._on_recall(Recall(recall))
@@ -170,6 +196,9 @@ class GrantClaim(Claim):
     def query_recall(self) -> int:
         recall: int = atomic.lockd_grant_recall(self.lease.handle, self._name, self.token)
         return recall
+
+    def get_tokens(self) -> dict[str, int]:
+        return {self.name: self.token}
 
     def send_acquire(self) -> None:
         request = self._name, self._value, self.wait_ms

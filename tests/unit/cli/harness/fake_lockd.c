@@ -333,6 +333,23 @@ enum lockd_status lockd_session_open_async(struct lockd_client *client, const st
 	return LOCKD_TOO_OLD;
 }
 
+enum lockd_status lockd_set_value_async(struct lockd_session *session, const char *name, uint64_t token,
+					const char *value, lockd_grant_fn *done, void *user) {
+	(void)session;
+	(void)name;
+	(void)token;
+	(void)value;
+	(void)done;
+	(void)user;
+	return LOCKD_TOO_OLD;
+}
+
+const char *lockd_hold_name(struct lockd_hold *hold, size_t i) {
+	(void)hold;
+	(void)i;
+	return NULL;
+}
+
 uint64_t lockd_hold_token(struct lockd_hold *hold, const char *name) {
 	(void)hold;
 	(void)name;
