@@ -201,10 +201,11 @@ void exchange_end(void *user, struct MHD_Connection *connection, void **state, e
 	const struct exchange_source *source = user;
 	struct exchange *exchange = *state;
 
-	(void)code;
 	if (!exchange)
 		return;
 	scheduler_end(&exchange->task);
+	if (code != MHD_REQUEST_TERMINATED_COMPLETED_OK && exchange->request->on_unsent)
+		exchange->request->on_unsent(exchange->request);
 	connections_set_busy(source->web->connections, connection, false);
 	if (exchange->unread)
 		connections_linger(source->web->connections, connection);

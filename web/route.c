@@ -54,9 +54,19 @@ static const struct field lease_acquire_fields[] = {
 	{"hold_ms", FIELD_NUMBER, false, 0, WEB_COOLDOWN_MS_MAX},
 	{"unless_resting", FIELD_FLAG, false, 0, 0},
 };
-static const struct field lease_renew_fields[] = {NAME, TOKEN};
+static const struct field lease_renew_fields[] = {
+	NAME,
+	TOKEN,
+	{"ttl_ms", FIELD_NUMBER, false, WEB_TTL_MS_MIN, WEB_TTL_MS_MAX},
+	{"value", FIELD_TEXT, false, 0, WEB_VALUE_BYTES_MAX},
+	{"ttl_version", FIELD_NUMBER, false, 0, (INT64_C(1) << 53) - 1},
+};
 static const struct field lease_release_fields[] = {
-	NAME, TOKEN, {"rest_ms", FIELD_NUMBER, false, 0, WEB_COOLDOWN_MS_MAX}};
+	NAME,
+	{"token", FIELD_ID, false, 0, 0},
+	{"request_id", FIELD_TEXT, false, 1, WEB_REQUEST_ID_BYTES_MAX},
+	{"rest_ms", FIELD_NUMBER, false, 0, WEB_COOLDOWN_MS_MAX},
+};
 
 static const struct field open_fields[] = {{"ttl_ms", FIELD_NUMBER, false, WEB_TTL_MS_MIN, WEB_TTL_MS_MAX},
 					   {"label", FIELD_TEXT, false, 0, WEB_LABEL_BYTES_MAX}};

@@ -646,6 +646,26 @@ static int take_terms(struct parse *parse) {
 	return 0;
 }
 
+static int take_lease(struct parse *parse) {
+	struct arguments *arguments = &parse->arguments;
+	const struct verb *verb = arguments->verb;
+	const char *id = parse->texts[OPTION_REQUEST_ID], *value = parse->texts[OPTION_VALUE];
+	int r;
+
+	if (id && !*id)
+		return usage(verb, "--request-id is empty");
+	if ((id && (r = check_text(verb, "--request-id", id, ARGUMENT_REQUEST_ID_BYTES_MAX))) ||
+	    (value && (r = check_text(verb, "--value", value, ARGUMENT_VALUE_BYTES_MAX))))
+		return r;
+	if (id && arguments->token)
+		return usage(verb, "TOKEN and --request-id cannot be combined");
+	if (verb->run == verb_lease_release && !id && !arguments->token)
+		return usage(verb, "TOKEN is missing: give the lease's token, or --request-id ID");
+	arguments->request_id = id;
+	arguments->value = value;
+	return 0;
+}
+
 static int take_output(struct parse *parse) {
 	const struct verb *verb = parse->arguments.verb;
 	const char *text = parse->texts[OPTION_OUTPUT];
@@ -671,6 +691,7 @@ static int take_values(struct parse *parse) {
 	    (r = take_duration(parse, OPTION_TIMEOUT, 1, INT_MAX, &arguments->timeout_ms)) || (r = take_read(parse)) ||
 	    (r = take_member(parse)) || (r = take_kill_after(parse)) || (r = take_waiting(parse)) ||
 	    (r = take_terms(parse)) || (r = take_output(parse)) || (r = take_move(parse)) ||
+	    (r = take_lease(parse)) ||
 	    (r = take_number(parse, OPTION_CONFLICT_EXIT_CODE, 0, 255, &conflict)) ||
 	    (r = take_number(parse, OPTION_SINCE, 0, UINT64_MAX, &arguments->since)) ||
 	    (r = take_number(parse, OPTION_COUNT, 1, UINT64_MAX, &arguments->count)) ||

@@ -15,6 +15,7 @@ enum {
 	ARGUMENT_NAME_BYTES_MAX = 512,
 	ARGUMENT_VALUE_BYTES_MAX = 4096,
 	ARGUMENT_LABEL_BYTES_MAX = 256,
+	ARGUMENT_REQUEST_ID_BYTES_MAX = 256,
 	ARGUMENT_TTL_MS_MIN = 3000,
 	ARGUMENT_TTL_MS_MAX = 24 * 60 * 60 * 1000,
 	ARGUMENT_CHANGES_MAX = 18,
@@ -62,6 +63,7 @@ struct arguments {
 	const char *label;     /* NULL: none */
 	const char *endpoints; /* NULL: see endpoints.h */
 	const char *tls_ca, *tls_cert, *tls_key, *tls_crl; /* NULL: as the library finds them */
+	const char *request_id, *value; /* of --request-id and --value; NULL: not given */
 	int conflict_exit_code;
 	uint64_t since;
 	uint64_t count; /* 0: no end */

@@ -23,6 +23,8 @@ const struct option_row option_rows[N_OPTIONS] = {
 			  "lock-delay: keep the lock unavailable for DURATION if the session expires"},
 	[OPTION_MAX_HOLD] = {"max-hold", 0, "DURATION", "maximum time that a lock may be held"},
 	[OPTION_COOLDOWN] = {"cooldown", 0, "DURATION", "keep the lock unavailable for DURATION after the release"},
+	[OPTION_REQUEST_ID] = {"request-id", 0, "ID", "unique string that identifies one attempt to acquire a lease"},
+	[OPTION_VALUE] = {"value", 0, "VALUE", "new value to publish with the lock"},
 	[OPTION_NOTIFY] = {"notify", 0, NULL, "report the holder, token and lease to systemd"},
 	[OPTION_SINCE] = {"since", 0, "REVISION",
 			  "resume after this revision\n"

@@ -202,11 +202,13 @@ const struct verb verbs[] = {
 		.operands_min = 1,
 		.options = OPTIONS_LOOKING | OPTION_BIT(OPTION_TTL) | OPTION_BIT(OPTION_TRY) | OPTION_BIT(OPTION_WAIT) |
 			   OPTION_BIT(OPTION_LABEL) | OPTION_BIT(OPTION_CONFLICT_EXIT_CODE) | OPTION_BIT(OPTION_QUIET) |
-			   OPTION_BIT(OPTION_DELAY) | OPTION_BIT(OPTION_MAX_HOLD),
+			   OPTION_BIT(OPTION_DELAY) | OPTION_BIT(OPTION_MAX_HOLD) | OPTION_BIT(OPTION_REQUEST_ID),
 		.summary = "acquire a lock for a TTL and print its fencing token",
 		.description = "The lock stays held after lockctl exits, until it is released or its TTL has\n"
 			       "passed without a renewal. Use it for jobs whose steps are separate processes.\n"
 			       "The exit status is 75 if the lock is not acquired (--try, --wait).\n"
+			       "If lockctl fails or is interrupted, it withdraws the request, or prints the\n"
+			       "command that does so.\n"
 			       "\n"
 			       "Example:\n"
 			       "  token=$(lockctl lease acquire deploy --ttl 15m --wait 1h)\n",
@@ -216,9 +218,10 @@ const struct verb verbs[] = {
 		.name = "lease renew",
 		.operands = {"NAME", "TOKEN"},
 		.operands_min = 2,
-		.options = OPTIONS_LOOKING,
-		.summary = "restart the TTL of a lease",
-		.description = "The exit status is 79 if the lease has ended or was revoked.\n"
+		.options = OPTIONS_LOOKING | OPTION_BIT(OPTION_TTL) | OPTION_BIT(OPTION_VALUE),
+		.summary = "restart the TTL of a lease, or change its TTL or value",
+		.description = "Without --ttl and --value, the lease keeps its TTL and its value.\n"
+			       "The exit status is 79 if the lease has ended or was revoked.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl lease renew deploy \"$token\" && make deploy\n",
@@ -227,10 +230,12 @@ const struct verb verbs[] = {
 	{
 		.name = "lease release",
 		.operands = {"NAME", "TOKEN"},
-		.operands_min = 2,
-		.options = OPTIONS_COMMON | OPTION_BIT(OPTION_COOLDOWN),
-		.summary = "release a lease",
-		.description = "The exit status is 79 if the lease had already ended.\n"
+		.operands_min = 1,
+		.options = OPTIONS_COMMON | OPTION_BIT(OPTION_COOLDOWN) | OPTION_BIT(OPTION_REQUEST_ID),
+		.summary = "release a lease, or withdraw a request",
+		.description = "With TOKEN, the exit status is 79 if the lease had already ended.\n"
+			       "With --request-id instead, lockctl removes that request from the queue or\n"
+			       "releases its lease, and also succeeds if there is neither.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl lease release deploy \"$token\"\n",

@@ -141,3 +141,23 @@ void visible_print(const char *format, ...) {
 	if (ends)
 		(void)putchar('\n');
 }
+
+void shell_word_print(FILE *out, const char *text) {
+	static const char plain[] = "+,-./:@_0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+	bool visible = visible_is_whole(text);
+
+	if (*text && !text[strspn(text, plain)]) {
+		(void)fputs(text, out);
+		return;
+	}
+	(void)fputs(visible ? "'" : "$'", out);
+	for (const char *c = text; *c; c++) {
+		if (!visible && !strchr(plain, *c))
+			(void)fprintf(out, "\\x%02x", (unsigned char)*c);
+		else if (*c == '\'')
+			(void)fputs("'\\''", out);
+		else
+			(void)putc(*c, out);
+	}
+	(void)putc('\'', out);
+}

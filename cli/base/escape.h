@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 /* Whether `character` is visible after `before`, which is 0 at the start of the text. Control characters never are. */
 bool visible_is(uint32_t character, uint32_t before);
@@ -24,5 +25,8 @@ char *visible_text(const char *text);
 
 /* Like printf(), but escapes up to 16 KiB of output. Only a newline at the end of the format is left unescaped. */
 void visible_print(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+/* Writes `text` as one word of a shell command. Invisible characters are written in the $'\xNN' form. */
+void shell_word_print(FILE *out, const char *text);
 
 #endif

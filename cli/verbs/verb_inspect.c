@@ -74,14 +74,15 @@ static json_t *person_document(const struct lockd_person *person) {
 
 	for (size_t i = 0; i < person->n_waits_for; i++)
 		(void)json_array_append_new(waits_for, document_text(person->waits_for[i]));
-	return json_pack("{s:o, s:o, s:o, s:I, s:o, s:I, s:I, s:b, s:b, s:o, s:o, s:o, s:o}", "session",
+	return json_pack("{s:o, s:o, s:o, s:I, s:o, s:I, s:I, s:b, s:b, s:o, s:o, s:o, s:o, s:o}", "session",
 			 document_text(person->session), "owner", document_text(person->owner), "host",
 			 document_text(person->host), "pid", (json_int_t)person->pid, "label",
 			 document_text(person->label), "ttl_ms", (json_int_t)person->ttl_ms, "lease_ms",
 			 (json_int_t)person->lease_ms, "detached", person->detached, "barred", person->barred,
 			 "waits_for", waits_for, "value", document_text(person->value), "principal",
 			 document_text(person->principal), "token",
-			 person->token ? document_id(person->token) : json_null());
+			 person->token ? document_id(person->token) : json_null(), "ttl_version",
+			 person->ttl_version ? json_integer((json_int_t)person->ttl_version) : json_null());
 }
 
 static json_t *people_document(const struct lockd_person *const *people, size_t n) {

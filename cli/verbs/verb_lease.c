@@ -3,6 +3,7 @@
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
 #include "cli/base/clock.h"
+#include "cli/base/escape.h"
 #include "cli/base/report.h"
 #include "cli/base/signals.h"
 #include "cli/output/document.h"
@@ -13,15 +14,34 @@
 #include <lockd/lease.h>
 #include <poll.h>
 #include <stdio.h>
+#include <sys/random.h>
+
+enum {
+	/* The cluster gets at least this long to answer, however short --wait is. */
+	ANSWER_MS_MIN = 1000,
+	/* The time for a withdrawal, and the shorter time if the cluster has already failed to answer. */
+	WITHDRAW_MS = 1000,
+	WITHDRAW_IN_OUTAGE_MS = 500,
+};
+
+/* One asynchronous library call. Only its callback can read the lease's version. */
+struct call {
+	int64_t started_ms;
+	bool answered;
+	enum lockd_status status;
+	struct lockd_lease lease;
+	uint64_t ttl_version;
+};
 
 struct attempt {
 	struct lockd_client *client;
 	struct signals signals;
 	int poll_fd, signal;
-	int64_t started_ms;
-	bool answered;
-	enum lockd_status status;
-	struct lockd_lease lease;
+	const char *request_id;
+	int64_t wait_end_ms; /* INT64_MAX: no limit */
+	bool contended;      /* the cluster has reported that the lock is unavailable */
+	bool outstanding;    /* the request may wait or hold */
+	struct call call;
 };
 
 static int report_failure(const struct arguments *arguments, struct lockd_client *client, enum lockd_status status) {
@@ -42,7 +62,7 @@ static int report_failure(const struct arguments *arguments, struct lockd_client
 		return EXIT_NOT_ACQUIRED;
 	case LOCKD_DENIED:
 		(void)report_status(client, what, status);
-		if (arguments->token)
+		if (arguments->verb->run != verb_lease_acquire)
 			report("%s: only the principal that acquired a lease can renew or release it; to end another principal's lease, use 'lockctl break'",
 			       what);
 		return EXIT_DENIED;
@@ -54,44 +74,65 @@ static int report_failure(const struct arguments *arguments, struct lockd_client
 	}
 }
 
-static int print_json(const char *name, const struct lockd_lease *lease, int64_t started_ms) {
-	int64_t left_ms = started_ms + lease->lease_ms - clock_ms();
+static int print_json(const char *name, const struct call *call) {
+	const struct lockd_lease *lease = &call->lease;
+	int64_t left_ms = call->started_ms + lease->lease_ms - clock_ms();
 
-	return document_print(json_pack("{s:o, s:o, s:o, s:I, s:I, s:b}", "name", document_text(name), "token",
+	return document_print(json_pack("{s:o, s:o, s:o, s:I, s:I, s:I, s:b}", "name", document_text(name), "token",
 					document_id(lease->token), "revision", document_id(lease->revision), "ttl_ms",
-					(json_int_t)lease->ttl_ms, "lease_ms", (json_int_t)(left_ms > 0 ? left_ms : 0),
-					"recalled", lease->recalled),
+					(json_int_t)lease->ttl_ms, "ttl_version", (json_int_t)call->ttl_version,
+					"lease_ms", (json_int_t)(left_ms > 0 ? left_ms : 0), "recalled",
+					lease->recalled),
 			      DOCUMENT_LINE);
 }
 
 static void on_done(void *user, enum lockd_status status, const struct lockd_lease *lease) {
-	struct attempt *attempt = user;
+	struct call *call = user;
 
-	attempt->answered = true;
-	attempt->status = status;
-	attempt->lease = *lease;
+	call->answered = true;
+	call->status = status;
+	call->lease = *lease;
+	call->ttl_version = lockd_lease_ttl_version(lease);
 }
 
-/* A signal cancels the request. The grant may still have come first. */
-static enum lockd_status run_attempt(struct attempt *attempt, const struct lockd_lease_request *request,
-				     int timeout_ms) {
+/* Opens a client whose callbacks run in lockd_dispatch(). Returns 0, or an exit status after a message. */
+static int open_polled(const struct arguments *arguments, struct lockd_client **ret_client, int *ret_fd) {
+	int r = connection_open(arguments, ret_client);
+
+	if (r || lockd_poll_fd(*ret_client, ret_fd) == LOCKD_OK)
+		return r;
+	lockd_close(*ret_client);
+	return report_resource_error("create a file descriptor to wait for the lease", EMFILE);
+}
+
+/* ---- Acquire ----------------------------------------------------------------------------------------------------- */
+
+/* A signal cancels the call. The grant may still have come first. */
+static enum lockd_status call_acquire(struct attempt *attempt, const struct lockd_lease_request *request,
+				      int64_t timeout_ms) {
 	struct pollfd fds[] = {{.fd = attempt->poll_fd, .events = POLLIN},
 			       {.fd = attempt->signals.fd, .events = POLLIN}};
 	enum lockd_status status;
-	uint64_t call;
+	uint64_t number;
 
-	attempt->answered = false;
-	attempt->started_ms = clock_ms();
-	status = lockd_lease_acquire_async(attempt->client, request, timeout_ms, on_done, attempt, &call);
-	while (status == LOCKD_OK && !attempt->answered) {
+	attempt->call = (struct call){.started_ms = clock_ms()};
+	status = lockd_lease_acquire_async(attempt->client, request,
+					   timeout_ms > INT_MAX ? LOCKD_FOREVER : (int)timeout_ms, on_done,
+					   &attempt->call, &number);
+	while (status == LOCKD_OK && !attempt->call.answered) {
 		(void)poll(fds, attempt->signal ? 1 : 2, REJECTION_CHECK_MS);
 		if (is_shut_out(attempt->client))
-			(void)lockd_lease_cancel(attempt->client, call);
+			(void)lockd_lease_cancel(attempt->client, number);
 		if (!attempt->signal && (attempt->signal = signals_next_end(&attempt->signals)))
-			(void)lockd_lease_cancel(attempt->client, call);
+			(void)lockd_lease_cancel(attempt->client, number);
 		status = lockd_dispatch(attempt->client);
 	}
-	return status == LOCKD_OK ? attempt->status : status;
+	if (status == LOCKD_OK)
+		status = attempt->call.status;
+	if (status == LOCKD_OK || status == LOCKD_QUEUED || status == LOCKD_RECALLED ||
+	    lockd_status_outcome(status) == LOCKD_OUTCOME_UNKNOWN)
+		attempt->outstanding = true;
+	return status;
 }
 
 /* A try-lock comes first, so that an unreachable cluster is reported after --timeout even if the wait has no limit. */
@@ -101,100 +142,190 @@ static enum lockd_status acquire(const struct arguments *arguments, struct attem
 		.name = arguments->operands[0],
 		.value = arguments->operands[1],
 		.label = arguments->label ? arguments->label : "lease",
+		.request_id = attempt->request_id,
 		.ttl_ms = arguments_given(arguments, OPTION_TTL) ? (uint32_t)arguments->ttl_ms : 0,
 		.delay_ms = (uint32_t)arguments->delay_ms,
 		.hold_ms = (uint32_t)arguments->max_hold_ms,
 	};
-	bool waits_for_cluster =
-		!arguments_given(arguments, OPTION_TIMEOUT) && arguments->wait_ms > arguments->timeout_ms;
-	int64_t wait_end_ms = clock_ms() + arguments->wait_ms;
-	enum lockd_status status =
-		run_attempt(attempt, &request, waits_for_cluster ? arguments->wait_ms : arguments->timeout_ms);
+	/* Without --timeout, --wait also limits the wait for the cluster. */
+	bool wait_is_timeout = arguments->wait_ms > 0 && !arguments_given(arguments, OPTION_TIMEOUT);
+	int answer_ms = arguments->wait_ms > ANSWER_MS_MIN ? arguments->wait_ms : ANSWER_MS_MIN;
+	enum lockd_status status;
 
-	if ((status != LOCKD_HELD && status != LOCKD_RESTING) || arguments->wait_ms == LOCKD_TRY || attempt->signal)
+	attempt->wait_end_ms = arguments->wait_ms == LOCKD_FOREVER ? INT64_MAX : clock_ms() + arguments->wait_ms;
+	status = call_acquire(attempt, &request, wait_is_timeout ? answer_ms : arguments->timeout_ms);
+	attempt->contended = status == LOCKD_HELD || status == LOCKD_RESTING || status == LOCKD_QUEUED;
+	if (!attempt->contended || arguments->wait_ms == LOCKD_TRY || attempt->signal)
 		return status;
-	request.wait_ms = arguments->wait_ms == LOCKD_FOREVER ? LOCKD_FOREVER : (int)(wait_end_ms - clock_ms());
-	if (arguments->wait_ms != LOCKD_FOREVER && request.wait_ms <= 0)
+	if (arguments->wait_ms == LOCKD_FOREVER) {
+		request.wait_ms = LOCKD_FOREVER;
+		return call_acquire(attempt, &request, INT64_MAX);
+	}
+	request.wait_ms = (int)(attempt->wait_end_ms - clock_ms());
+	if (request.wait_ms <= 0)
 		return LOCKD_WAIT_EXPIRED;
-	return run_attempt(attempt, &request,
-			   request.wait_ms == LOCKD_FOREVER || request.wait_ms > INT_MAX - arguments->timeout_ms
-				   ? LOCKD_FOREVER
-				   : request.wait_ms + arguments->timeout_ms);
+	return call_acquire(attempt, &request,
+			    (int64_t)request.wait_ms +
+				    (wait_is_timeout ? answer_ms - arguments->wait_ms : arguments->timeout_ms));
 }
 
-static int report_attempt(const struct arguments *arguments, const struct attempt *attempt, enum lockd_status status) {
-	int r = 0;
+static void print_release_command(const struct arguments *arguments, const char *request_id) {
+	const char *name = arguments->operands[0];
+	const char *const options[][2] = {
+		{"request-id", request_id},        {"endpoints", arguments->endpoints}, {"tls-ca", arguments->tls_ca},
+		{"tls-cert", arguments->tls_cert}, {"tls-key", arguments->tls_key},     {"tls-crl", arguments->tls_crl},
+	};
+
+	report("lease acquire: %s: the request may still hold the lock, because the cluster has not confirmed its "
+	       "withdrawal; to release the lock, run:",
+	       name);
+	(void)fputs("  lockctl lease release", stderr);
+	if (*name != '-') {
+		(void)putc(' ', stderr);
+		shell_word_print(stderr, name);
+	}
+	for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
+		if (!options[i][1])
+			continue;
+		(void)fprintf(stderr, " --%s ", options[i][0]);
+		shell_word_print(stderr, options[i][1]);
+	}
+	if (*name == '-') {
+		(void)fputs(" -- ", stderr);
+		shell_word_print(stderr, name);
+	}
+	(void)putc('\n', stderr);
+}
+
+/* `status` is the result of the acquire. Returns OK if the request neither waits nor holds. */
+static enum lockd_status withdraw(const struct arguments *arguments, struct attempt *attempt,
+				  enum lockd_status status) {
+	int timeout_ms = WITHDRAW_MS;
+
+	if (!attempt->outstanding)
+		return LOCKD_OK;
+	if (!attempt->signal && status == LOCKD_DEADLINE && !attempt->contended)
+		timeout_ms = WITHDRAW_IN_OUTAGE_MS;
+	else if (!attempt->signal && status != LOCKD_DEADLINE && arguments_given(arguments, OPTION_TIMEOUT))
+		timeout_ms = arguments->timeout_ms;
+	status = lockd_lease_withdraw(attempt->client, arguments->operands[0], attempt->request_id, 0, timeout_ms);
+	attempt->outstanding = status != LOCKD_OK;
+	return status;
+}
+
+/* Withdraws a request that has not brought a usable grant, and returns the exit status. */
+static int give_up(const struct arguments *arguments, struct attempt *attempt, enum lockd_status status) {
+	/* A call can be in flight when the wait ends. The withdrawal then shows whether the cluster responds. */
+	bool wait_is_over = status == LOCKD_QUEUED ||
+			    (status == LOCKD_DEADLINE && attempt->contended && clock_ms() >= attempt->wait_end_ms);
+	enum lockd_status withdrawn = withdraw(arguments, attempt, status);
 
 	if (attempt->signal)
 		return EXIT_SIGNALLED + attempt->signal;
-	if (exit_status_of(status) == EXIT_NOT_ACQUIRED) {
-		if (!arguments_given(arguments, OPTION_QUIET))
-			report("lease acquire: %s: %s; 'lockctl why' shows the reason", arguments->operands[0],
-			       lockd_status_text(status));
-		return arguments->conflict_exit_code;
-	}
-	if (status != LOCKD_OK)
+	if (wait_is_over)
+		status = withdrawn ? withdrawn : LOCKD_WAIT_EXPIRED;
+	if (exit_status_of(status) != EXIT_NOT_ACQUIRED)
 		return report_failure(arguments, attempt->client, status);
+	if (!arguments_given(arguments, OPTION_QUIET))
+		report("lease acquire: %s: %s; 'lockctl why' shows the reason", arguments->operands[0],
+		       lockd_status_text(status));
+	return arguments->conflict_exit_code;
+}
+
+static int deliver(const struct arguments *arguments, struct attempt *attempt) {
+	int r = 0;
+
 	if (arguments_given(arguments, OPTION_JSON))
-		r = print_json(arguments->operands[0], &attempt->lease, attempt->started_ms);
+		r = print_json(arguments->operands[0], &attempt->call);
 	else
-		printf("%" PRIu64 "\n", attempt->lease.token);
-	return r ? r : report_stdout();
+		printf("%" PRIu64 "\n", attempt->call.lease.token);
+	if (r == 0)
+		r = report_stdout();
+	if (r == 0)
+		attempt->outstanding = false;
+	else
+		(void)withdraw(arguments, attempt, LOCKD_OK); /* the caller has no token to release the lease with */
+	return r;
 }
 
 int verb_lease_acquire(const struct arguments *arguments) {
-	struct attempt attempt = {0};
+	struct attempt attempt = {.request_id = arguments->request_id};
+	uint64_t bits[2];
+	char random_id[2 * sizeof bits + 1];
 	enum lockd_status status;
 	int r;
 
-	if ((r = signals_block(&attempt.signals)) || (r = connection_open(arguments, &attempt.client)))
-		return r;
-	if (lockd_poll_fd(attempt.client, &attempt.poll_fd) != LOCKD_OK) {
-		lockd_close(attempt.client);
-		return report_resource_error("create a file descriptor to wait for the lease", EMFILE);
+	if (!attempt.request_id) {
+		if (getrandom(bits, sizeof bits, 0) != sizeof bits)
+			return report_resource_error("generate a request ID", errno);
+		(void)snprintf(random_id, sizeof random_id, "%016" PRIx64 "%016" PRIx64, bits[0], bits[1]);
+		attempt.request_id = random_id;
 	}
+	if ((r = signals_block(&attempt.signals)) || (r = open_polled(arguments, &attempt.client, &attempt.poll_fd)))
+		return r;
 	status = acquire(arguments, &attempt);
-	r = report_attempt(arguments, &attempt, status);
-	/* The caller has not received the token, so it cannot release the lease. */
-	if (status == LOCKD_OK && r != 0)
-		(void)lockd_lease_release(attempt.client, arguments->operands[0], attempt.lease.token, 0,
-					  arguments->timeout_ms);
+	r = status == LOCKD_OK && !attempt.signal ? deliver(arguments, &attempt) : give_up(arguments, &attempt, status);
+	if (attempt.outstanding)
+		print_release_command(arguments, attempt.request_id);
 	lockd_close(attempt.client);
 	if (attempt.signal)
 		signals_die(attempt.signal);
 	return r;
 }
 
+/* ---- Renew and release ------------------------------------------------------------------------------------------- */
+
 int verb_lease_renew(const struct arguments *arguments) {
 	const char *name = arguments->operands[0];
-	int64_t started_ms = clock_ms();
+	const struct lockd_lease_change change = {
+		.size = sizeof change,
+		.name = name,
+		.token = arguments->token,
+		.value = arguments->value,
+		.ttl_ms = arguments_given(arguments, OPTION_TTL) ? (uint32_t)arguments->ttl_ms : 0,
+	};
+	struct call call = {.started_ms = clock_ms()};
+	struct pollfd ready = {.events = POLLIN};
 	struct lockd_client *client;
-	struct lockd_lease lease;
 	enum lockd_status status;
-	int r = connection_open(arguments, &client);
+	int r = open_polled(arguments, &client, &ready.fd);
 
 	if (r)
 		return r;
-	status = lockd_lease_renew(client, name, arguments->token, arguments->timeout_ms, &lease);
+	/* An update without a change is a plain renewal, which older clusters support too. */
+	status = lockd_lease_update_async(client, &change, arguments->timeout_ms, on_done, &call);
+	while (status == LOCKD_OK && !call.answered) {
+		(void)poll(&ready, 1, -1);
+		status = lockd_dispatch(client);
+	}
+	if (status == LOCKD_OK)
+		status = call.status;
+
 	if (status != LOCKD_OK)
 		r = report_failure(arguments, client, status);
 	else if (arguments_given(arguments, OPTION_JSON))
-		r = print_json(name, &lease, started_ms);
-	else if (lease.recalled)
+		r = print_json(name, &call);
+	else if (call.lease.recalled)
 		report("lease renew: %s: the lease was renewed, but the lock has been recalled; release it soon", name);
+	if (change.ttl_ms > 0 && lockd_status_outcome(status) == LOCKD_OUTCOME_UNKNOWN)
+		report("lease renew: %s: the new TTL may have taken effect; rely on the shorter of the two", name);
 	lockd_close(client);
 	return r;
 }
 
 int verb_lease_release(const struct arguments *arguments) {
+	const char *name = arguments->operands[0];
+	const uint32_t cooldown_ms = (uint32_t)arguments->cooldown_ms;
 	struct lockd_client *client;
 	enum lockd_status status;
 	int r = connection_open(arguments, &client);
 
 	if (r)
 		return r;
-	status = lockd_lease_release(client, arguments->operands[0], arguments->token, (uint32_t)arguments->cooldown_ms,
-				     arguments->timeout_ms);
+	if (arguments->request_id)
+		status = lockd_lease_withdraw(client, name, arguments->request_id, cooldown_ms, arguments->timeout_ms);
+	else
+		status = lockd_lease_release(client, name, arguments->token, cooldown_ms, arguments->timeout_ms);
 	if (status != LOCKD_OK)
 		r = report_failure(arguments, client, status);
 	lockd_close(client);

@@ -128,12 +128,13 @@ int verb_ls(const struct arguments *arguments) {
 }
 
 static json_t *person_document(const struct lockd_person *person) {
-	return json_pack("{s:o, s:o, s:o, s:o, s:I, s:o, s:I, s:I, s:I, s:o, s:o}", "id", document_text(person->session),
+	return json_pack("{s:o, s:o, s:o, s:o, s:I, s:o, s:I, s:I, s:I, s:o, s:o, s:o}", "id", document_text(person->session),
 			 "session", document_text(person->session), "owner", document_text(person->owner), "host",
 			 document_text(person->host), "pid", (json_int_t)person->pid, "label",
 			 document_text(person->label), "ttl_ms", (json_int_t)person->ttl_ms, "held",
 			 (json_int_t)person->held, "waiting", (json_int_t)person->waiting, "principal",
-			 document_text(person->principal), "token", person->token ? document_id(person->token) : json_null());
+			 document_text(person->principal), "token", person->token ? document_id(person->token) : json_null(),
+			 "ttl_version", person->ttl_version ? json_integer((json_int_t)person->ttl_version) : json_null());
 }
 
 static json_t *people_document(const struct lockd_person *const *people, size_t n) {

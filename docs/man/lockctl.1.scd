@@ -19,7 +19,7 @@ lockctl - run commands under distributed locks and administer a lockd cluster
 *lockctl* *history* _NAME_ [_OPTION_...]++
 *lockctl* *lease acquire* _NAME_ [_VALUE_] [_OPTION_...]++
 *lockctl* *lease renew* _NAME_ _TOKEN_ [_OPTION_...]++
-*lockctl* *lease release* _NAME_ _TOKEN_ [_OPTION_...]++
+*lockctl* *lease release* _NAME_ [_TOKEN_] [_OPTION_...]++
 *lockctl* *campaign* _NAME_ _VALUE_ [_OPTION_...] [-- _COMMAND_...]++
 *lockctl* *leader* _NAME_ [_OPTION_...]++
 *lockctl* *observe* _NAME_ [_OPTION_...]++
@@ -258,12 +258,22 @@ A lease has no process, so text output shows "lease" in place of the pid. In JSO
 	The option *--max-hold* sets an advisory limit on how long the lock is held. After that time, renewals still
 	succeed but print a warning.
 
+	If *lockctl* fails, reaches the end of *--wait* or is interrupted by a signal, it withdraws the request. If the
+	cluster does not confirm that within about a second, *lockctl* prints the command that releases the lock, and a
+	wait that has ended gives status 69. *--wait* also limits the wait during an outage, as for *lock*.
+
 *lease renew* _NAME_ _TOKEN_
 	Restarts the TTL. Exits with status 79 if the lease has ended or was revoked. If the lock has been recalled, the
 	renewal succeeds and prints a warning.
 
-*lease release* _NAME_ _TOKEN_
+	*--ttl* and *--value* also change the TTL and the value, and the fencing token stays the same. A shorter TTL can
+	take effect even if the command fails.
+
+*lease release* _NAME_ [_TOKEN_]
 	Releases the lock. Exits with status 79 if the lease had already ended.
+
+	With *--request-id* in place of _TOKEN_, removes that request from the queue or releases its lease, and also
+	succeeds if there is neither. A cleanup step can therefore run whether or not the acquire has finished.
 
 ## Elections
 
@@ -684,10 +694,19 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	compares the length of that period with its own *--delay*. If the two differ, it assumes a cooldown and skips
 	the job.
 
-## Options for lease release
+## Options for leases
+
+*--request-id* _ID_
+	A string of 1 to 256 bytes that identifies one attempt to acquire a lease. The default for *lease acquire* is a
+	random ID. An acquire with the same name and ID finds the same grant or queue position, and withdraws it if it
+	fails. Use a new ID for each attempt: two jobs with the same ID are both told that they hold the lock, and a
+	delayed withdrawal would release a later lease with that ID.
+
+*--value* _VALUE_
+	The new value for *lease renew* to publish.
 
 *--cooldown* _DURATION_
-	Keep the lock unavailable for this long after the release.
+	Keep the lock unavailable for this long after *lease release*.
 
 ## Output options
 

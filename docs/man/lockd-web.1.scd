@@ -102,9 +102,9 @@ Writes use POST with a JSON object and _Content-Type: application/json_:
 |  /v1/lease/acquire
 :  acquires a lease on an exclusive lock, or waits for it
 |  /v1/lease/renew
-:  renews a lease
+:  renews a lease, and can change its TTL or value
 |  /v1/lease/release
-:  releases a lease, optionally with a cooldown
+:  releases a lease, optionally with a cooldown, or withdraws a request
 |  /v1/open
 :  opens a session
 |  /v1/renew
@@ -134,11 +134,19 @@ The paths under _/v1/lease/_ address a lease by lock name and fencing token, and
 semantics of *lockd_lease_acquire*(3). Count *lease_ms* from when the request was *sent*.
 
 An acquire waits for *wait_ms*, by default 10 seconds. It then responds with status 202 if it has a *request_id*, and
-with _WAIT_EXPIRED_ otherwise. If the cluster does not confirm the result, the response is status 504. A waiting acquire
+with _WAIT_EXPIRED_ otherwise. If the cluster does not confirm the result, the response is status 504. It comes half a
+second after the wait, which counts as at least one second, or after *--timeout* for a *wait_ms* of 0. A waiting acquire
 also gets that status when the instance shuts down.
 
-A client that closes the connection, or its sending side, cancels the wait. Without a *request_id*, the request leaves
-the queue at once. With one, it stays for the queue TTL, so that a retry finds it.
+If clock drift during a long wait would use up more than half of the lease, an acquire with a *request_id* gets status
+202 early, and its repetition returns the grant. An acquire without an ID gets a longer *ttl_ms* instead.
+
+A client that closes the connection, or its sending side, cancels the acquire. Without a *request_id*, the request
+leaves the queue or releases the lock at once. With one, it keeps its position for the queue TTL and a grant for the
+claim period, so that a retry finds them. A release with the *request_id* in place of the *token* ends both at once.
+
+A renewal with *ttl_ms* or *value* changes the lease. It requires the *ttl_version* of the latest response, and fails
+with _MISMATCH_ if that version is outdated.
 
 With access rules, only the principal that acquired a lease can renew or release it. Give each user a certificate for
 the same principal on all instances. Anonymous clients have the principal of the instance.

@@ -82,18 +82,31 @@ public final class Election {
         }
     }
 
+    /** Releases a lease or withdraws a request. If no gateway responds, it expires. */
+    private void release(String key, String text) throws InterruptedException {
+        for (int i = 0; i < gateways.length; i++) {
+            if (post("release", quote(key) + ":" + quote(text), requestMs).status != 0) break;
+        }
+    }
+
     /** Waits for the lease. */
     private Reply campaign() throws IOException, InterruptedException {
         UUID id = UUID.randomUUID(); // with the same ID, every gateway finds the same queue position or grant
-        while (true) {
-            String fields = "\"value\":" + quote(value) + ",\"request_id\":\"" + id + "\",\"ttl_ms\":" + ttlMs
-                    + ",\"wait_ms\":" + ttlMs;
-            Reply reply = post("acquire", fields, ttlMs + requestMs);
-            // If the response was delayed, repeating the request renews the lease.
-            if (reply.status == 200 && reply.stopAt - now() > ttlMs / 4) return reply;
-            if (reply.status == 409) id = UUID.randomUUID();
-            else if (reply.status >= 300) throw new IOException("cannot campaign: " + reply.text);
-            if (reply.status != 202) Thread.sleep(RETRY_MS);
+        try {
+            while (true) {
+                String fields = "\"value\":" + quote(value) + ",\"request_id\":\"" + id + "\",\"ttl_ms\":" + ttlMs
+                        + ",\"wait_ms\":" + ttlMs;
+                Reply reply = post("acquire", fields, ttlMs + requestMs);
+                // If the response was delayed, repeating the request renews the lease.
+                if (reply.status == 200 && reply.stopAt - now() > ttlMs / 4) return reply;
+                if (reply.status >= 300) release("request_id", id.toString());
+                if (reply.status == 409) id = UUID.randomUUID();
+                else if (reply.status >= 300) throw new IOException("cannot campaign: " + reply.text);
+                if (reply.status != 202) Thread.sleep(RETRY_MS);
+            }
+        } catch (InterruptedException shutdown) {
+            release("request_id", id.toString());
+            throw shutdown;
         }
     }
 
@@ -135,10 +148,7 @@ public final class Election {
             worker.interrupt();
             status.join(); // release only after the work has stopped
             log("stopped leading: " + reason);
-            // If no gateway responds, the lease expires.
-            for (int i = 0; i < gateways.length; i++) {
-                if (post("release", "\"token\":" + quote(lease.token), requestMs).status != 0) break;
-            }
+            release("token", lease.token);
         }
         return status.join();
     }

@@ -110,6 +110,15 @@ func send(ctx context.Context, url string, body fields) (r reply, err error) {
 	return r, err
 }
 
+// release releases a lease or withdraws a request. If no gateway responds, it expires.
+func (e *election) release(body fields) {
+	for range e.gateways {
+		if e.post(context.Background(), "release", body, e.requestTimeout()).status != 0 {
+			break
+		}
+	}
+}
+
 // campaign waits for the lease. It returns false on shutdown.
 func (e *election) campaign(ctx context.Context) (reply, bool) {
 	id := newID() // with the same ID, every gateway finds the same queue position or grant
@@ -123,12 +132,15 @@ func (e *election) campaign(ctx context.Context) (reply, bool) {
 		case r.status == http.StatusAccepted:
 			continue
 		case r.status == http.StatusConflict:
+			e.release(fields{"request_id": id})
 			id = newID()
 		case r.status >= 300:
+			e.release(fields{"request_id": id})
 			log.Fatalf("cannot campaign: %s", r.text)
 		}
 		sleep(ctx, retryPause)
 	}
+	e.release(fields{"request_id": id})
 	return reply{}, false
 }
 
@@ -171,12 +183,7 @@ func (e *election) lead(ctx context.Context, lease reply) (status int, finished 
 	end()
 	<-stopped // release only after the work has stopped
 	log.Printf("stopped leading: %s", reason)
-	// If no gateway responds, the lease expires.
-	for range e.gateways {
-		if e.post(context.Background(), "release", fields{"token": lease.Token}, e.requestTimeout()).status != 0 {
-			break
-		}
-	}
+	e.release(fields{"token": lease.Token})
 	return status, finished
 }
 

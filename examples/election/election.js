@@ -61,6 +61,12 @@ async function post(action, fields, timeoutMs, signal) {
   }
 }
 
+// Releases a lease or withdraws a request. If no gateway responds, it expires.
+async function release(fields) {
+  for (let i = 0; i < gateways.length; i++)
+    if ((await post('release', fields, requestMs)).status !== 0) break;
+}
+
 // Waits for the lease. Returns null on shutdown.
 async function campaign() {
   let id = randomUUID(); // with the same ID, every gateway finds the same queue position or grant
@@ -69,10 +75,12 @@ async function campaign() {
     const reply = await post('acquire', fields, ttlMs + requestMs, shutdown.signal);
     // If the response was delayed, repeating the request renews the lease.
     if (reply.status === 200 && reply.stopAt - now() > ttlMs / 4) return reply;
+    if (reply.status >= 300) await release({request_id: id});
     if (reply.status === 409) id = randomUUID();
     else if (reply.status >= 300) throw new Error(`cannot campaign: ${reply.text}`);
     if (reply.status !== 202) await sleep(retryMs, shutdown.signal);
   }
+  await release({request_id: id});
   return null;
 }
 
@@ -103,9 +111,7 @@ async function lead(lease) {
   const status = await working; // release only after the work has stopped
   shutdown.signal.removeEventListener('abort', end);
   log(`stopped leading: ${reason}`);
-  // If no gateway responds, the lease expires.
-  for (let i = 0; i < gateways.length; i++)
-    if ((await post('release', {token: lease.token}, requestMs)).status !== 0) break;
+  await release({token: lease.token});
   return status;
 }
 

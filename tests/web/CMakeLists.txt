@@ -18,7 +18,7 @@ integration_test(https_certificates full 240 WAITS)
 integration_test(lock_cache full 240 WAITS)
 integration_test(unpolled_acquires full 240 WAITS)
 integration_test(replaced_cluster full 240 WAITS)
-integration_test(leases full 240)
+integration_test(leases full 360)
 # scripts/search.sh also runs election_examples.sh with Go and Java.
 integration_test(election_examples full 240 WAITS ARGS ${PROJECT_SOURCE_DIR} node)
 integration_test(failover full 240 WAITS ARGS ${PROJECT_SOURCE_DIR})

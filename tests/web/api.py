@@ -322,6 +322,15 @@ def test_leases() -> None:
     assert ask("/v1/election", name="lease", leader="10.0.0.4:80")["leader"]["token"] == token
     refused("/v1/election", 409, "NOT_HOLDER", "leader", name="lease", leader="10.0.0.4:8")
     refused("/v1/election", 409, "NOT_HOLDER", "leader", name="lease/free", leader="10.0.0.4:80")
+    assert ask("/v1/lock", name="lease")["holders"][0]["ttl_version"] > 0
+    refused("/v1/lease/renew", 400, "MISUSE", "ttl_version", "is missing", name="lease", token=token, ttl_ms=5000)
+    refused("/v1/lease/renew", 400, "MISUSE", "ttl_version", "is missing", name="lease", token=token, value="")
+    refused("/v1/lease/renew", 409, "MISMATCH", "ttl_version", "then repeat", name="lease", token=token, value="",
+            ttl_version=1)
+    refused("/v1/lease/release", 400, "MISUSE", "token", "is missing", name="lease")
+    refused("/v1/lease/release", 400, "MISUSE", "token", "cannot be combined", name="lease", token=token,
+            request_id="second")
+    ask("/v1/lease/release", name="lease", request_id="second")
     ask("/v1/lease/release", name="lease", token=token)
     for path in ("/v1/lease/renew", "/v1/lease/release"):
         refused(path, 409, "NOT_HOLDER", "token", "does not match a current lease", name="lease", token=token)

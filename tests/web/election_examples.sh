@@ -64,6 +64,15 @@ done
 await_work shared last
 sort -nc shared.tokens || fail "two leaders have worked at the same time"
 
+# A candidate that is stopped while it waits withdraws its request.
+for language in "${languages[@]}"; do
+	candidate_start "$language" shared "$language-waiting" "$work"
+	await_waiters shared 1
+	kill "${candidate_pid[$language-waiting]}"
+	wait "${candidate_pid[$language-waiting]}" || fail "a waiting $language candidate exits with status $? on SIGTERM"
+	[ "$(show shared .waiting)" = 0 ] || fail "$language stays in the queue after SIGTERM"
+done
+
 # A leader keeps its lease while one gateway hangs. When both hang, it stops before its successor starts.
 for language in "${languages[@]}"; do
 	candidate_start "$language" "$language" "$language" "$work"

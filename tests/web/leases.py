@@ -4,10 +4,14 @@ import os
 import resource
 import select
 import signal
+import socket
 import sys
 import time
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
+from typing import Any, Iterator
 
 from harness import Instance, eventually, receive, run_tests
 
@@ -28,6 +32,22 @@ def error_of(document: Any) -> tuple[str, str]:
 
 def await_waiters(name: str, count: int, seconds: float = 30) -> None:
     eventually(lambda: one.get(f"lock?name={name}").get("waiting") == count, f"{name}: not {count} waiters", seconds)
+
+
+@contextmanager
+def stopped_nodes() -> Iterator[None]:
+    nodes = [int(path.read_text()) for path in directory.glob("node*.pid")]
+    for node in nodes:
+        os.kill(node, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        for node in nodes:
+            os.kill(node, signal.SIGCONT)
+
+
+def is_free(name: str) -> bool:
+    return not one.get(f"lock?name={name}").get("holders")
 
 
 def test_any_instance_serves_any_request() -> None:
@@ -99,6 +119,126 @@ def test_disconnect_cancels_a_long_poll() -> None:
         token = one.post(ACQUIRE, name="gone", ttl_ms=600000, wait_ms=30000)["token"]
 
 
+def test_disconnected_caller_never_starts_its_ttl() -> None:
+    hour: dict[str, Any] = {"request_id": "left", "ttl_ms": 3600000}
+    names = [f"left{i}" for i in range(3)]
+    for name in names:
+        token = one.post(ACQUIRE, name=name, **LONG)["token"]
+        with two.begin(ACQUIRE, name=name, wait_ms=600000, **hour):
+            await_waiters(name, 1)
+        one.post(RELEASE, name=name, token=token)
+    for name in names:
+        eventually(lambda: is_free(name), f"{name} is held for a caller that has left")
+
+
+def test_closed_connection_starts_no_acquire() -> None:
+    two.process.send_signal(signal.SIGSTOP)
+    try:
+        connection = two.begin(ACQUIRE, name="closed", request_id="a", ttl_ms=3600000, wait_ms=0)
+        connection.shutdown(socket.SHUT_WR)
+    finally:
+        two.process.send_signal(signal.SIGCONT)
+    with connection:
+        assert b" 200 " not in connection.recv(65536)
+    assert is_free("closed")
+
+
+def test_try_lock_of_a_disconnected_caller_is_given_up() -> None:
+    for name, fields in ("{try}a", {"request_id": "a"}), ("{try}b", {}):
+        with stopped_nodes(), two.begin(ACQUIRE, name=name, ttl_ms=3600000, wait_ms=0, **fields):
+            time.sleep(0.2)  # lets the request start
+        one.post(ACQUIRE, name=name + "-later", **LONG)
+        time.sleep(0.5)  # lets a claim commit
+        eventually(lambda: is_free(name), f"{name} is held for a caller that has left")
+
+
+def test_withdrawal() -> None:
+    token = one.post(ACQUIRE, name="withdrawn", request_id="holder", **LONG)["token"]
+    with one.begin(ACQUIRE, name="withdrawn", request_id="waiter", **LONG) as connection:
+        await_waiters("withdrawn", 1)
+        two.post(RELEASE, name="withdrawn", request_id="waiter")
+        status, document, _ = receive(connection)
+    assert (status, error_of(document)[0]) == (409, "CANCELLED"), document
+    two.post(RELEASE, name="withdrawn", request_id="unknown", rest_ms=600000)
+    lock = one.get("lock?name=withdrawn")
+    assert (lock["token"], lock["waiting"]) == (token, 0), lock
+    two.post(RELEASE, name="withdrawn", request_id="holder", rest_ms=600000)
+    assert error_of(one.post(ACQUIRE, 409, name="withdrawn", unless_resting=True))[0] == "RESTING"
+
+
+def test_workers_with_short_waits_keep_getting_grants() -> None:
+    tokens: list[int] = []
+    withdrawn: list[str] = []
+    end = time.monotonic() + 60
+
+    def work(web: Instance) -> None:
+        while len(tokens) < 30:
+            assert time.monotonic() < end, f"{len(tokens)} grants and {len(withdrawn)} withdrawals"
+            request_id = str(uuid.uuid4())
+            with web.begin(ACQUIRE, name="workers", request_id=request_id, wait_ms=300) as connection:
+                status, document, _ = receive(connection)
+            assert status in (200, 202, 504), document
+            if status == 200:
+                tokens.append(int(document["token"]))
+                time.sleep(0.1)
+                web.post(RELEASE, name="workers", token=document["token"])
+            else:
+                web.post(RELEASE, name="workers", request_id=request_id)
+                withdrawn.append(request_id)
+
+    with ThreadPoolExecutor(6) as pool:
+        list(pool.map(work, [one, two] * 3))
+    assert withdrawn and tokens == sorted(set(tokens)), (withdrawn, tokens)
+
+
+def test_change_of_ttl_and_value() -> None:
+    lease = one.post(ACQUIRE, name="changed", value="first", **LONG)
+    held = {"name": "changed", "token": lease["token"]}
+    longer = two.post(RENEW, **held, ttl_ms=7200000, value="second", ttl_version=lease["ttl_version"])
+    assert longer["token"] == lease["token"] and 600000 < longer["lease_ms"] < longer["ttl_ms"] == 7200000, longer
+    lock = one.get("lock?name=changed")
+    assert (lock["value"], lock["holders"][0]["ttl_version"]) == ("second", longer["ttl_version"]), lock
+
+    renewed = one.post(RENEW, **held)
+    for version in 0, lease["ttl_version"], longer["ttl_version"]:
+        error = two.post(RENEW, 409, **held, ttl_ms=3000, ttl_version=version)["error"]
+        assert (error["status"], error["field"]) == ("MISMATCH", "ttl_version"), error
+    emptied = two.post(RENEW, **held, value="", ttl_version=renewed["ttl_version"])
+    assert emptied["ttl_ms"] == 7200000 and one.get("lock?name=changed")["value"] is None, emptied
+    assert two.post(RENEW, **held, ttl_ms=3000, ttl_version=emptied["ttl_version"])["lease_ms"] < 3000
+    eventually(lambda: is_free("changed"), "the shorter TTL does not apply")
+
+
+def test_grant_after_a_long_wait_is_usable() -> None:
+    token = one.post(ACQUIRE, name="slow", **LONG)["token"]
+    other = one.post(ACQUIRE, name="slow-id", **LONG)["token"]
+    short: dict[str, Any] = {"ttl_ms": 3000, "wait_ms": 600000}
+    with two.begin(ACQUIRE, name="slow", **short) as plain, \
+            two.begin(ACQUIRE, name="slow-id", request_id="a", **short) as with_id:
+        await_waiters("slow", 1)
+        await_waiters("slow-id", 1)
+        queued = time.monotonic()
+        time.sleep(16)  # the allowance for clock drift during this time exceeds the TTL
+        waited_ms = (time.monotonic() - queued) * 1000
+        one.post(RELEASE, name="slow", token=token)
+        lease = receive(plain)[1]
+        assert lease["ttl_ms"] > 3000 and lease["lease_ms"] > waited_ms + 1000, lease
+        one.post(RELEASE, name="slow-id", token=other)
+        assert receive(with_id)[0] == 202
+    lease = one.post(ACQUIRE, name="slow-id", request_id="a", **short)
+    assert lease["ttl_ms"] == 3000 and lease["lease_ms"] > 1000, lease
+
+
+def test_wait_ends_on_time_in_an_outage() -> None:
+    one.post(ACQUIRE, name="outage", **LONG)
+    with stopped_nodes():
+        for fields in {"request_id": "a"}, {}:
+            sent = time.monotonic()
+            assert error_of(one.post(ACQUIRE, 504, name="outage", wait_ms=100, **fields))[0] == "DEADLINE"
+            assert time.monotonic() < sent + 20, "the wait lasts for the whole --timeout"
+    one.post(RELEASE, name="outage", request_id="a")
+
+
 def test_renew_and_release_beside_4096_waiters() -> None:
     if files_max < 9216:
         print("skipped: 4096 waiters need a limit of 9216 open files")
@@ -124,13 +264,10 @@ def test_renew_and_release_beside_4096_waiters() -> None:
 
 
 def test_unknown_outcome_is_an_error() -> None:
-    nodes = [int(path.read_text()) for path in directory.glob("node*.pid")]
     with start("impatient", "500ms") as web:
         token = one.post(ACQUIRE, name="{unknown}held", **LONG)["token"]
         eventually(lambda: receive(web.begin(RENEW, name="{unknown}held", token=token))[0] == 200, "no renewal")
-        for node in nodes:
-            os.kill(node, signal.SIGSTOP)
-        try:
+        with stopped_nodes():
             connections = [web.begin(ACQUIRE, name="{unknown}a", request_id="a", wait_ms=1),
                            web.begin(ACQUIRE, name="{unknown}b", wait_ms=1),
                            web.begin(ACQUIRE, name="{unknown}c", wait_ms=0),
@@ -138,9 +275,6 @@ def test_unknown_outcome_is_an_error() -> None:
             for connection in connections:
                 status, document, _ = receive(connection)
                 assert (status, error_of(document)) == (504, ("DEADLINE", "UNKNOWN")), document
-        finally:
-            for node in nodes:
-                os.kill(node, signal.SIGCONT)
     two.post(ACQUIRE, name="{unknown}a", request_id="a", wait_ms=0)
 
 

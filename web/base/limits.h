@@ -3,6 +3,8 @@
 #ifndef WEB_BASE_LIMITS_H
 #define WEB_BASE_LIMITS_H
 
+#include <stdint.h>
+
 enum {
 	/* Half of the connections can wait for locks; see scheduler.h. */
 	WEB_CONNECTIONS_MAX = 8192,
@@ -40,6 +42,9 @@ enum {
 	WEB_ACQUIRE_MS_MAX = 10000,
 	/* The acquire of a lease can wait longer. This limit ends the wait of a client whose host has vanished. */
 	WEB_LEASE_WAIT_MS_MAX = 10 * 60 * 1000,
+	/* The cluster gets at least this long to answer a wait, and then this long for a commit in flight. */
+	WEB_ANSWER_MS_MIN = 1000,
+	WEB_WAIT_GRACE_MS = 500,
 
 	/* Rows per response. */
 	WEB_ROWS_MAX = 1000,
@@ -50,5 +55,10 @@ enum {
 };
 
 _Static_assert(WEB_ACQUIRE_MS_MAX / 1000 < WEB_IDLE_S, "an acquire must return before the idle timeout");
+
+/* The cluster does not time a wait during an outage, so the gateway ends it after this time. */
+static inline int64_t web_wait_limit_ms(int64_t wait_ms) {
+	return (wait_ms > WEB_ANSWER_MS_MIN ? wait_ms : WEB_ANSWER_MS_MIN) + WEB_WAIT_GRACE_MS;
+}
 
 #endif

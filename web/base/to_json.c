@@ -21,13 +21,14 @@ static json_t *participant_document(const struct lockd_person *participant) {
 
 	for (size_t i = 0; i < participant->n_waits_for; i++)
 		(void)json_array_append_new(waits_for, to_json_text(participant->waits_for[i]));
-	return json_pack("{s:o, s:o, s:o, s:I, s:o, s:I, s:o, s:b, s:b, s:o, s:o, s:o}", "session",
+	return json_pack("{s:o, s:o, s:o, s:I, s:o, s:I, s:o, s:b, s:b, s:o, s:o, s:o, s:o}", "session",
 			 to_json_text(participant->session), "owner", to_json_text(participant->owner), "host",
 			 to_json_text(participant->host), "pid", (json_int_t)participant->pid, "label",
 			 to_json_text(participant->label), "ttl_ms", (json_int_t)participant->ttl_ms, "lease_ms",
 			 participant->lease_ms ? json_integer(participant->lease_ms) : json_null(), "detached",
 			 participant->detached, "barred", participant->barred, "waits_for", waits_for, "value",
-			 to_json_text(participant->value), "token", to_json_id(participant->token));
+			 to_json_text(participant->value), "token", to_json_id(participant->token), "ttl_version",
+			 participant->ttl_version ? json_integer((json_int_t)participant->ttl_version) : json_null());
 }
 
 static json_t *participants_document(const struct lockd_person *const *participants, size_t n) {

@@ -20,9 +20,6 @@ enum {
 	INSTANCE_BYTES = 4,
 	SECRET_BYTES = 16,
 	TICK_MS = 250,
-	/* The cluster does not time a wait during an outage, so the gateway ends it shortly after wait_ms. */
-	ANSWER_MS_MIN = 1000,
-	WAIT_GRACE_MS = 500,
 };
 
 enum hold_state { HOLD_WAITS, HOLD_HELD, HOLD_REFUSED };
@@ -180,8 +177,7 @@ static enum lockd_status hold_new(struct http_session *session, char *key, const
 	hold->hold_ms = with->hold_ms;
 	hold->give_up_ms = INT64_MAX;
 	if (with->wait_ms > 0)
-		hold->give_up_ms =
-			clock_ms() + (with->wait_ms > ANSWER_MS_MIN ? with->wait_ms : ANSWER_MS_MIN) + WAIT_GRACE_MS;
+		hold->give_up_ms = clock_ms() + web_wait_limit_ms(with->wait_ms);
 	status = with->value && !hold->value
 			 ? LOCKD_NO_MEMORY
 			 : lockd_acquire_with_async(session->handle, with, on_done, hold, &hold->sequence);

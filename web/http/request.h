@@ -24,6 +24,8 @@ struct request {
 
 	void *state;    /* for the handler; passed to free() with the last reference */
 	bool abandoned; /* the connection was closed, so the response will not be sent */
+	/* Optional. Called on the event thread if the connection ends before the whole response has been written. */
+	void (*on_unsent)(struct request *request);
 
 	atomic_uint refs;
 	struct suspension suspension;

@@ -60,7 +60,7 @@ eventually 10 has_waiters deploy 3 || fail "the second lease does not wait"
 kill $interrupted
 wait $interrupted
 [ $? -eq 143 ] || fail "SIGTERM does not end lease acquire"
-eventually 15 has_waiters deploy 2 || fail "the interrupted request stays in the queue"
+has_waiters deploy 2 || fail "the interrupted request stays in the queue"
 sleep 4
 expect_exit 0 "$lockctl" lease release deploy "$first"
 wait $second || fail "the waiting lease is not granted"
@@ -88,6 +88,33 @@ acquire job --ttl 1m
 expect_exit 0 "$lockctl" lease release job "$token" --cooldown 1h
 expect_exit 75 "$lockctl" lease acquire job --try
 expect_text "$folder/err" cooldown
+
+# A request ID finds the same grant, and releases it in place of the token.
+acquire by-id --ttl 1m --request-id 'run 1'
+expect_exit 0 "$lockctl" lease acquire by-id --try --request-id 'run 1'
+expect_text "$folder/out" "^$token$"
+expect_exit 75 "$lockctl" lease acquire by-id --try --request-id 'run 2'
+expect_exit 0 "$lockctl" lease release by-id --request-id 'run 2'
+expect_exit 64 "$lockctl" lease release by-id
+expect_exit 64 "$lockctl" lease release by-id --request-id ''
+expect_exit 64 "$lockctl" lease release by-id "$token" --request-id 'run 1'
+"$lockctl" lease acquire by-id --request-id 'run 3' 2>/dev/null &
+withdrawn=$!
+eventually 10 has_waiters by-id 1 || fail "the request does not wait"
+expect_exit 0 "$lockctl" lease release by-id --request-id 'run 3'
+expect_exit 75 wait $withdrawn
+expect_exit 0 "$lockctl" lease renew by-id "$token"
+expect_exit 0 "$lockctl" lease release by-id --request-id 'run 1'
+is_free by-id || fail "the request ID does not release the lease"
+
+# A renewal changes the TTL and the value, and keeps the token.
+acquire changed first --ttl 1m
+expect_exit 0 "$lockctl" lease renew changed "$token" --ttl 2h --value second --json
+"$lockctl" show changed --json | jq -e --arg token "$token" --slurpfile lease "$folder/out" '.token == $token and
+	.value == "second" and (.holders[0] | .ttl_ms == 7200000 and .ttl_version == $lease[0].ttl_version and
+	.ttl_version > 0)' >/dev/null || fail "after the change: $("$lockctl" show changed --json)"
+expect_exit 0 "$lockctl" lease renew changed "$token" --ttl 3s
+eventually 20 is_free changed || fail "the shorter TTL does not apply"
 
 # A token that cannot be printed leaves no lease behind.
 "$lockctl" lease acquire unseen --ttl 1h >/dev/full 2>"$folder/err" && fail "a full output counts as success"

@@ -30,13 +30,28 @@ enum lockd_status lockd_lease_cancel(struct lockd_client *client, uint64_t call)
 	return LOCKD_TOO_OLD;
 }
 
-enum lockd_status lockd_lease_renew(struct lockd_client *client, const char *name, uint64_t token, int timeout_ms,
-				    struct lockd_lease *ret) {
+enum lockd_status lockd_lease_update_async(struct lockd_client *client, const struct lockd_lease_change *change,
+					   int timeout_ms, lockd_lease_fn *done, void *user) {
+	(void)client;
+	(void)change;
+	(void)timeout_ms;
+	(void)done;
+	(void)user;
+	return LOCKD_TOO_OLD;
+}
+
+uint64_t lockd_lease_ttl_version(const struct lockd_lease *lease) {
+	(void)lease;
+	return 0;
+}
+
+enum lockd_status lockd_lease_withdraw(struct lockd_client *client, const char *name, const char *request_id,
+				       uint32_t rest_ms, int timeout_ms) {
 	(void)client;
 	(void)name;
-	(void)token;
+	(void)request_id;
+	(void)rest_ms;
 	(void)timeout_ms;
-	(void)ret;
 	return LOCKD_TOO_OLD;
 }
 

@@ -1,0 +1,47 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# failed_lease_acquire.sh BUILD: a `lockctl lease acquire` that fails in an outage ends with its wait, prints the
+# command that releases the lock, and does not start its TTL.
+. "$(dirname "$0")/../harness/test.bash"
+cluster_begin "$1" 3
+PATH=$bin/cli:$PATH
+for i in 1 2 3; do node_start $i; done
+eventually 30 lockctl lock first -- true || fail "the cluster does not serve"
+
+is_free() { lockctl lease acquire --try -- "$1"; }
+has_waiter() { [ "$(lockctl show --json -- "$1" | jq .waiting)" = 1 ]; }
+
+names=("it's \$(a) \\ name" $'-invisible\xe2\x80\x8b\'s' plain)
+id="-run \"1\" 'a'"
+waiters=()
+for i in 0 1 2; do
+	options=(--request-id "$id" --endpoints "$endpoints")
+	[ $i != 2 ] || options=()
+	expect_exit 0 lockctl lease acquire --ttl 1h --request-id holder -- "${names[i]}"
+	lockctl lease acquire "${options[@]}" -- "${names[i]}" 2>"$folder/err$i" &
+	waiters+=($!)
+	eventually 20 has_waiter "${names[i]}" || fail "request $i does not wait"
+done
+
+# The leader still accepts a request at first, and can commit it after the outage.
+leader=$(cluster_wait_leader 20) || fail "no leader"
+followers=()
+for i in 1 2 3; do [ $i = "$leader" ] || followers+=("${node_pid[$i]}"); done
+kill -STOP "${followers[@]}"
+# If the default timeout of 5 s applied instead of the wait, timeout(1) would end the command.
+expect_exit 69 timeout 4.9 lockctl lease acquire deploy --ttl 15m --wait 1s \
+	--endpoints "127.0.0.1:${client_port[leader]}"
+kill "${waiters[@]}"
+for pid in "${waiters[@]}"; do expect_exit 143 wait "$pid"; done
+expect_text "$folder/err2" '^  lockctl lease release plain --request-id [0-9a-f]{32}$'
+kill -CONT "${followers[@]}"
+eventually 30 lockctl lock first -- true || fail "the cluster does not return"
+eventually 30 is_free deploy || fail "the failed acquire holds its lock"
+
+# The printed command works for any name and ID, and includes the connection options.
+for i in 0 1; do
+	expect_exit 0 lockctl lease release --request-id holder -- "${names[i]}"
+	expect_exit 0 lockctl lease acquire --ttl 1h --request-id "$id" --wait 20s -- "${names[i]}"
+	expect_exit 0 env LOCKD_ENDPOINTS="$folder/no-socket" bash -c "$(tail -n 1 "$folder/err$i")"
+	is_free "${names[i]}" >/dev/null || fail "the lock is still held after: $(tail -n 1 "$folder/err$i")"
+done
