@@ -1062,7 +1062,7 @@ settings take effect when the service is restarted.
 
 - On a standby host, *systemctl is-active* and *systemctl reload* fail.
 - When systemd skips a start, it still starts the units that depend on the service.
-- A stop with *--job-mode=ignore-dependencies* does not take a standby host out of the queue.
+- A stop with *systemctl --job-mode=ignore-dependencies* does not take a standby host out of the queue.
 - Processes outside the service's control group are not killed. Examples are a container that the service starts
   through a daemon, and a session of *pam_systemd*(8).
 - A service with *RemainAfterExit=yes* keeps the lock after its processes have exited.
