@@ -149,6 +149,36 @@ static void test_observe__goes_on_behind_the_last_revision(void **test) {
 	end(&scene);
 }
 
+/* Makes the observation start again from the current state, as a slot move does, and sends that state. */
+static void restart_with(struct scene *scene, uint64_t after, uint64_t revision, const char *value) {
+	Client__Reply reply = CLIENT__REPLY__INIT;
+	Client__Event event = CLIENT__EVENT__INIT;
+
+	fake_cut(scene->fake);
+	take_again(scene, after);
+	reply.revision = revision;
+	fake_reply(scene->fake, &scene->observe, &reply);
+	take_again(scene, 0);
+	event.revision = revision;
+	event.token = 106;
+	event.value = (ProtobufCBinaryData){.len = strlen(value), .data = (uint8_t *)value};
+	fake_event(scene->fake, &scene->observe, &event);
+}
+
+static void test_observe__reports_a_new_value_of_the_same_leader_after_a_restart(void **test) {
+	struct scene scene = begin(0);
+
+	(void)test;
+	tell(scene.fake, &scene.observe, CLIENT__EVENT__KIND__LEADER, 6);
+	await_events(1, NULL);
+	restart_with(&scene, 6, 4, "w");
+	await_events(3, "leader 6 106 voh gap 4 0  leader 4 106 w ");
+	restart_with(&scene, 4, 2, "w");
+	tell(scene.fake, &scene.observe, CLIENT__EVENT__KIND__VACANT, 3);
+	await_events(4, "leader 6 106 voh gap 4 0  leader 4 106 w vacant 3 0  ");
+	end(&scene);
+}
+
 static void test_observe__resumes_where_the_caller_says(void **test) {
 	struct scene scene = begin(50);
 
@@ -287,6 +317,7 @@ int main(void) {
 		cmocka_unit_test(test_observe__refuses_bad_arguments),
 		cmocka_unit_test(test_observe__tells_in_order),
 		cmocka_unit_test(test_observe__goes_on_behind_the_last_revision),
+		cmocka_unit_test(test_observe__reports_a_new_value_of_the_same_leader_after_a_restart),
 		cmocka_unit_test(test_observe__resumes_where_the_caller_says),
 		cmocka_unit_test(test_observe__passes_gaps_on_with_the_state_of_affairs),
 		cmocka_unit_test(test_observe__tries_again_when_refused),
