@@ -177,8 +177,9 @@ static void leave(struct lockd__lease_call *call, enum lockd_status status) {
 static void give_up(struct lockd__lease_call *call, enum lockd_status status) {
 	struct lockd__request *request = call->request;
 	bool sent = request->state == LOCKD__SENT || request->in_doubt;
+	const Command__Lease *first = call->updating ? &call->probe : &call->body;
 
-	if (sent && (call->body.action == COMMAND__LEASE__ACTION__ACQUIRE || call->outcome != LOCKD_OK))
+	if (sent && (first->action == COMMAND__LEASE__ACTION__ACQUIRE || call->outcome != LOCKD_OK))
 		leave(call, status);
 	else
 		lockd__request_finish(call->client, request,

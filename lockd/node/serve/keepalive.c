@@ -247,15 +247,26 @@ void keepalive_lease(struct replica *replica, const struct pending *pending, con
 		query->kind = QUERY_LEASE;
 		query->asker = pending->asker;
 		query->session = outcome->session;
+		query->ttl_ms = session.ttl_ms;
 		keepalive_wait(replica, query, renewals.ticket);
 	}
+}
+
+/* Marks that follow the query's RENEWED were computed for the earlier TTL, so they would cut a longer one short. */
+static void keepalive_reply_lease(struct replica *replica, const struct query *query) {
+	struct state_session session;
+
+	if (state_get_session(replica->state, query->session, &session) && session.ttl_ms > query->ttl_ms)
+		named_lease_retry(replica, &query->asker);
+	else
+		named_lease_reply(replica, &query->asker, query->session);
 }
 
 void keepalive_answer(struct replica *replica, struct query *query) {
 	if (query->kind == QUERY_OPENED)
 		keepalive_reply_opened(replica, &query->asker, query->session);
 	else if (query->kind == QUERY_LEASE)
-		named_lease_reply(replica, &query->asker, query->session);
+		keepalive_reply_lease(replica, query);
 	else
 		keepalive_reply_renewed(replica, query);
 	query_free(replica, &replica->queries.renewing, query);

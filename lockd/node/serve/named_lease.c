@@ -38,7 +38,8 @@ void named_lease_complete(const struct replica *replica, const Client__Request *
 
 	/* With a session, the command would bypass the permission check of admission. */
 	command->session = NULL;
-	lease->call = 0;
+	/* An update with a call is the last step of an acquire, which must remain able to abandon the grant. */
+	lease->call = lease->ttl_version > 0 ? request->call : 0;
 	lease->deferred = false;
 	if (lease->action != COMMAND__LEASE__ACTION__ACQUIRE && lease->action != COMMAND__LEASE__ACTION__ABANDON)
 		return;

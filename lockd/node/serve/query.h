@@ -46,6 +46,7 @@ struct query {
 	uint64_t number;          /* session read: among those that wait for the same revision */
 	uint64_t ticket;          /* of the RENEWED that it waits for, once it does */
 	state_session_id session; /* QUERY_OPENED, QUERY_LEASE */
+	uint32_t ttl_ms;          /* QUERY_LEASE: when its command was applied */
 	uint32_t sessions;        /* named by a keep-alive */
 	size_t n;
 	uint8_t body[]; /* packed client.Request */

@@ -56,9 +56,9 @@ static bool named_lease_is_revoked(const struct session *session) {
 	return session->evicted || session->n_seized > 0;
 }
 
-/* A slot can bring a lease with a version from a group that was upgraded first. */
+/* A slot can bring a lease with a version or a call from a group that was upgraded first. */
 static bool named_lease_is_versioned(const struct state *state, const struct session *session) {
-	return state->version >= STATE_MACHINE_VERSION_UPDATES || session->ttl_version > 0;
+	return state->version >= STATE_MACHINE_VERSION_UPDATES || session->ttl_version > 0 || session->call > 0;
 }
 
 /* Records which call may abandon the lease: the latest one until the grant is claimed, and then only the claimant. */

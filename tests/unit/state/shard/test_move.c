@@ -376,6 +376,48 @@ static void test_move__copies_the_rules_to_a_new_group(void **test) {
 	assert_true(state_has_rules(b->replica.state));
 }
 
+static void upgrade(struct group *group, uint32_t version) {
+	struct script script;
+
+	script_version(&script, 1, version);
+	apply(group, &script);
+}
+
+/* Sends a command for the lease of this caller on "a", which move 1 brings to group 2. */
+static int lease(struct group *group, Command__Lease__Action action, uint8_t caller, uint64_t call) {
+	uint8_t nonce[LIMIT_NONCE_BYTES] = {caller};
+	struct script script = {.command = COMMAND__COMMAND__INIT};
+	Command__Lease body = COMMAND__LEASE__INIT;
+
+	body.action = action;
+	body.name = (ProtobufCBinaryData){1, (uint8_t *)"a"};
+	body.nonce = (ProtobufCBinaryData){sizeof nonce, nonce};
+	body.ttl_ms = body.queue_ttl_ms = 5000;
+	body.wait = true;
+	body.call = call;
+	script.command.body_case = COMMAND__COMMAND__BODY_LEASE;
+	script.command.lease = &body;
+	return ask(group, &script, group->number - 1);
+}
+
+/* The lease waits from before the upgrade, so it has no version. */
+static void test_move__claim_in_an_older_group_prevents_an_earlier_call_from_abandoning(void **test) {
+	struct group *a = *test, *b = a + 1;
+
+	upgrade(a, STATE_MACHINE_VERSION_NAMED_LEASES);
+	upgrade(b, STATE_MACHINE_VERSION_NAMED_LEASES);
+	assert_int_equal(lease(a, COMMAND__LEASE__ACTION__ACQUIRE, 1, 0), LOCKD_OK);
+	assert_int_equal(lease(a, COMMAND__LEASE__ACTION__ACQUIRE, 2, 0), LOCKD_QUEUED);
+	upgrade(a, STATE_MACHINE_VERSION_UPDATES);
+	assert_int_equal(lease(a, COMMAND__LEASE__ACTION__ACQUIRE, 2, 7), LOCKD_QUEUED);
+	assert_int_equal(lease(a, COMMAND__LEASE__ACTION__RELEASE, 1, 0), LOCKD_OK);
+
+	move_slot(a, b, 1, slot_of("a"));
+	assert_int_equal(lease(b, COMMAND__LEASE__ACTION__ACQUIRE, 2, 0), LOCKD_OK);
+	upgrade(b, STATE_MACHINE_VERSION_UPDATES);
+	assert_int_equal(lease(b, COMMAND__LEASE__ACTION__ABANDON, 2, 7), LOCKD_NOT_HOLDER);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_move__takes_holder_waiter_and_result_along, begin, end),
@@ -387,6 +429,8 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_move__is_reconciled_wherever_the_logs_end, begin, end),
 		cmocka_unit_test_setup_teardown(test_move__keeps_one_open_move_per_group, begin, end),
 		cmocka_unit_test_setup_teardown(test_move__copies_the_rules_to_a_new_group, begin, end),
+		cmocka_unit_test_setup_teardown(
+			test_move__claim_in_an_older_group_prevents_an_earlier_call_from_abandoning, begin, end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,378 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The leader's timers for leases by name, and the commands that they cost. */
+#include "tests/unit/node/harness/cluster.h"
+
+#include "api/command.pb-c.h"
+
+enum {
+	CONNECTION = 5,
+	TTL_MS = 4000,
+	LONG_TTL_MS = 60000,
+	CLAIM_MS = LIMIT_LEASE_CLAIM_MS,
+	RETRY = LOCKD_BUSY, /* MOVED, for a client that knows only one group */
+};
+
+struct result {
+	int status; /* -1: no reply yet */
+	uint32_t ttl_ms;
+	uint64_t token, ttl_version;
+};
+
+static struct cluster cluster;
+static uint32_t leader;
+static uint64_t last_id;
+
+static void advance_ms(raft_usec ms) {
+	cluster_advance(&cluster, ms * CLUSTER_MS);
+}
+
+static struct node *leader_node(void) {
+	return cluster_node(&cluster, leader)->node;
+}
+
+static void start(size_t nodes) {
+	cluster_init(&cluster, nodes);
+	cluster_found(&cluster);
+	advance_ms(1000);
+	leader = cluster_leader(&cluster);
+	assert_int_equal(state_get_version(node_state(leader_node(), 1)).current, STATE_MACHINE_VERSION_MAX);
+	cluster_hello(&cluster, leader, CONNECTION);
+}
+
+static int stop(void **unused) {
+	(void)unused;
+	cluster_deinit(&cluster);
+	return 0;
+}
+
+static bool is_held(void) {
+	struct state_lock lock;
+
+	return state_get_lock(node_state(leader_node(), 1), "lock", 4, &lock) && lock.holder;
+}
+
+static void assert_held_for_ms(raft_usec ms) {
+	advance_ms(ms - 1);
+	assert_true(is_held());
+	advance_ms(2);
+	assert_false(is_held());
+}
+
+/* Returns the ID of the request. */
+static uint64_t send_lease(Command__Lease *lease, uint64_t call) {
+	Client__Request request = CLIENT__REQUEST__INIT;
+
+	lease->name = cluster_bytes("lock");
+	request.body_case = CLIENT__REQUEST__BODY_LEASE;
+	request.lease = lease;
+	request.call = call;
+	cluster_request(&cluster, leader, CONNECTION, ++last_id, &request);
+	cluster_settle(&cluster);
+	return last_id;
+}
+
+static struct result take(uint64_t id) {
+	Client__Reply *reply = cluster_take_reply(&cluster, CONNECTION, id);
+	struct result result = {.status = -1};
+
+	if (!reply)
+		return result;
+	result = (struct result){(int)reply->status, reply->ttl_ms, reply->n_held > 0 ? reply->held[0]->token : 0,
+				 reply->ttl_version};
+	client__reply__free_unpacked(reply, NULL);
+	return result;
+}
+
+/* Each caller has one nonce, and makes one call. */
+static uint64_t send_as(uint8_t caller, Command__Lease__Action action, uint32_t ttl_ms) {
+	Command__Lease lease = COMMAND__LEASE__INIT;
+	uint8_t nonce[LIMIT_NONCE_BYTES] = {caller};
+
+	lease.action = action;
+	lease.nonce = (ProtobufCBinaryData){sizeof nonce, nonce};
+	lease.ttl_ms = ttl_ms;
+	lease.wait = true;
+	return send_lease(&lease, caller);
+}
+
+static struct result acquire(uint8_t caller, uint32_t ttl_ms) {
+	return take(send_as(caller, COMMAND__LEASE__ACTION__ACQUIRE, ttl_ms));
+}
+
+static struct result acquire_long(uint8_t caller) {
+	assert_int_equal(acquire(caller, LONG_TTL_MS).status, LOCKD_OK);
+	return acquire(caller, LONG_TTL_MS);
+}
+
+static void abandon(uint8_t caller) {
+	assert_int_equal(take(send_as(caller, COMMAND__LEASE__ACTION__ABANDON, 0)).status, LOCKD_OK);
+}
+
+static void withdraw(uint8_t caller) {
+	assert_int_equal(take(send_as(caller, COMMAND__LEASE__ACTION__RELEASE, 0)).status, LOCKD_OK);
+}
+
+/* With a `ttl_version` of 0, this is a plain renewal. */
+static uint64_t send_update(uint64_t token, uint64_t ttl_version, uint32_t ttl_ms) {
+	Command__Lease lease = COMMAND__LEASE__INIT;
+
+	lease.action = COMMAND__LEASE__ACTION__RENEW;
+	lease.token = token;
+	lease.ttl_version = ttl_version;
+	lease.ttl_ms = ttl_ms;
+	return send_lease(&lease, 0);
+}
+
+static raft_index applied(void) {
+	return state_applied(node_state(leader_node(), 1));
+}
+
+/* Counts the applied commands of this kind after the index. BODY__NOT_SET counts all commands. */
+static size_t count_commands(raft_index after, Command__Command__BodyCase kind) {
+	size_t n = 0;
+
+	for (raft_index index = after + 1; index <= applied(); index++) {
+		struct node_entry entry;
+		Command__Batch *batch;
+
+		assert_true(node_get_entry(leader_node(), 1, index, &entry));
+		batch = command__batch__unpack(NULL, entry.n, entry.data);
+		assert_non_null(batch);
+		for (size_t i = 0; i < batch->n_commands; i++)
+			n += kind == COMMAND__COMMAND__BODY__NOT_SET || batch->commands[i]->body_case == kind;
+		command__batch__free_unpacked(batch, NULL);
+	}
+	return n;
+}
+
+/* While the followers' disks are held, the leader stays in office but commits nothing. */
+static void hold_commits(bool hold) {
+	for (uint32_t node = 1; node <= cluster.n; node++)
+		cluster_node(&cluster, node)->hold_saves = hold && node != leader;
+	cluster_settle(&cluster);
+}
+
+/* Completes the saves that the followers have begun, and holds the next ones. */
+static void commit_one_round(void) {
+	for (uint32_t node = 1; node <= cluster.n; node++) {
+		struct cluster_node *follower = cluster_node(&cluster, node);
+		struct node_event saved = {.kind = NODE_SAVED, .group = CLUSTER_GROUP};
+
+		if (node == leader)
+			continue;
+		while (follower->n_saves > 0) {
+			saved.seq = follower->saves[0].save.seq;
+			cluster_write_save(&cluster, node);
+		}
+		cluster_post(&cluster, node, &saved);
+	}
+	cluster_settle(&cluster);
+}
+
+/* Returns when the new leader has taken over. */
+static void replace_leader(void) {
+	uint32_t old = leader;
+
+	cluster_stop(&cluster, old);
+	hold_commits(false);
+	leader = cluster_await_leader(&cluster, old);
+}
+
+/* ---- The claim period ------------------------------------------------------------------------------------------- */
+
+static void test_named_lease__unclaimed_grant_ends_after_the_claim_period(void **unused) {
+	(void)unused;
+	start(1);
+	acquire(1, TTL_MS);
+	assert_int_equal(acquire(2, TTL_MS).status, LOCKD_QUEUED);
+	advance_ms(500);
+	withdraw(1);
+	assert_held_for_ms(CLAIM_MS);
+}
+
+static void test_named_lease__claim_period_does_not_outlast_the_waiter(void **unused) {
+	(void)unused;
+	start(1);
+	acquire_long(1);
+	assert_int_equal(acquire(2, TTL_MS).status, LOCKD_QUEUED);
+	advance_ms(TTL_MS - 100);
+	withdraw(1);
+	assert_held_for_ms(100);
+}
+
+static void test_named_lease__abandoned_waiters_share_one_claim_period(void **unused) {
+	(void)unused;
+	start(1);
+	acquire(1, TTL_MS);
+	for (uint8_t caller = 2; caller <= 4; caller++) {
+		assert_int_equal(acquire(caller, TTL_MS).status, LOCKD_QUEUED);
+		abandon(caller);
+	}
+	advance_ms(500);
+	withdraw(1);
+	assert_held_for_ms(CLAIM_MS - 500);
+}
+
+static void test_named_lease__abandoned_grant_loses_its_long_ttl(void **unused) {
+	(void)unused;
+	start(1);
+	assert_int_equal(acquire_long(1).ttl_ms, LONG_TTL_MS);
+	abandon(1);
+	assert_held_for_ms(CLAIM_MS);
+}
+
+static void test_named_lease__long_ttl_needs_a_request_after_the_grant(void **unused) {
+	struct result first;
+
+	(void)unused;
+	start(1);
+	first = acquire(1, LONG_TTL_MS);
+	assert_int_equal(first.status, LOCKD_OK);
+	assert_int_equal(first.ttl_ms, 0);
+	assert_held_for_ms(CLAIM_MS);
+	acquire_long(2);
+	assert_held_for_ms(LONG_TTL_MS);
+}
+
+static void test_named_lease__grant_does_not_expire_while_its_claim_commits(void **unused) {
+	uint64_t claim;
+
+	(void)unused;
+	start(3);
+	acquire(1, LONG_TTL_MS);
+	advance_ms(CLAIM_MS - 10);
+	hold_commits(true);
+	claim = send_as(1, COMMAND__LEASE__ACTION__ACQUIRE, LONG_TTL_MS);
+	advance_ms(100);
+	hold_commits(false);
+	assert_int_equal(take(claim).ttl_ms, LONG_TTL_MS);
+}
+
+/* ---- Renewals and marks ----------------------------------------------------------------------------------------- */
+
+static void test_named_lease__renewal_costs_one_command(void **unused) {
+	uint64_t token;
+	raft_index before;
+
+	(void)unused;
+	start(1);
+	token = acquire(1, TTL_MS).token;
+	for (int i = 0; i < 3; i++) {
+		before = applied();
+		advance_ms(TTL_MS / 3);
+		assert_int_equal(count_commands(before, COMMAND__COMMAND__BODY_LATE), 1);
+		assert_int_equal(take(send_update(token, 0, 0)).ttl_ms, TTL_MS);
+		assert_int_equal(count_commands(before, COMMAND__COMMAND__BODY__NOT_SET), 2);
+	}
+	assert_held_for_ms(TTL_MS);
+}
+
+/* The LATE follows the renewal in the log. */
+static void test_named_lease__renewal_outlasts_a_mark_in_flight(void **unused) {
+	uint64_t token, renewal;
+	raft_index before;
+
+	(void)unused;
+	start(3);
+	token = acquire(1, TTL_MS).token;
+	advance_ms(TTL_MS * 3 / 4 - 10);
+	before = applied();
+	hold_commits(true);
+	renewal = send_update(token, 0, 0);
+	advance_ms(20);
+	hold_commits(false);
+	assert_int_equal(take(renewal).ttl_ms, TTL_MS);
+	assert_int_equal(count_commands(before, COMMAND__COMMAND__BODY_LATE), 1);
+	assert_int_equal(count_commands(before, COMMAND__COMMAND__BODY_RENEWED), 1);
+	replace_leader();
+	advance_ms(TTL_MS * 3 / 4);
+	assert_true(is_held());
+}
+
+static void test_named_lease__renewal_is_not_confirmed_before_an_expiry_in_flight(void **unused) {
+	uint64_t token, renewal;
+
+	(void)unused;
+	start(3);
+	token = acquire(1, TTL_MS).token;
+	advance_ms(TTL_MS - 10);
+	hold_commits(true);
+	renewal = send_update(token, 0, 0);
+	advance_ms(20);
+	hold_commits(false);
+	assert_false(is_held());
+	assert_int_equal(take(renewal).status, RETRY);
+}
+
+/* ---- Updates ---------------------------------------------------------------------------------------------------- */
+
+static void test_named_lease__timer_follows_an_update(void **unused) {
+	struct result lease;
+
+	(void)unused;
+	start(1);
+	lease = acquire(1, TTL_MS);
+	lease = take(send_update(lease.token, lease.ttl_version, LONG_TTL_MS));
+	advance_ms(LONG_TTL_MS - 1);
+	assert_int_equal(take(send_update(lease.token, lease.ttl_version, TTL_MS)).ttl_ms, TTL_MS);
+	assert_held_for_ms(TTL_MS);
+}
+
+/* Three quarters of the long TTL pass while the update commits. The next leader must not read that as three quarters of
+ * the short one. */
+static void test_named_lease__no_old_mark_follows_a_shorter_ttl(void **unused) {
+	struct result lease;
+	raft_index before;
+
+	(void)unused;
+	start(3);
+	lease = acquire_long(1);
+	advance_ms(LONG_TTL_MS * 3 / 4 - 10);
+	before = applied();
+	hold_commits(true);
+	send_update(lease.token, lease.ttl_version, TTL_MS);
+	advance_ms(20);
+	hold_commits(false);
+	assert_int_equal(count_commands(before, COMMAND__COMMAND__BODY_LEASE), 1);
+	assert_int_equal(count_commands(before, COMMAND__COMMAND__BODY_LATE), 0);
+}
+
+/* The update is applied while the renewal waits for its RENEWED. If the leader pipelines entries, marks for the short
+ * TTL can follow both in the log. */
+static void test_named_lease__waiting_renewal_does_not_report_a_later_longer_ttl(void **unused) {
+	struct result lease;
+	uint64_t renewal, update;
+
+	(void)unused;
+	start(3);
+	lease = acquire(1, TTL_MS);
+	advance_ms(TTL_MS / 4 - 10);
+	hold_commits(true);
+	renewal = send_update(lease.token, 0, 0);
+	advance_ms(20);
+	update = send_update(lease.token, lease.ttl_version + 1, LONG_TTL_MS);
+	commit_one_round();
+	assert_int_equal(take(renewal).status, -1);
+	hold_commits(false);
+	assert_int_equal(take(update).ttl_ms, LONG_TTL_MS);
+	assert_int_equal(take(renewal).status, RETRY);
+}
+
+int main(void) {
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_teardown(test_named_lease__unclaimed_grant_ends_after_the_claim_period, stop),
+		cmocka_unit_test_teardown(test_named_lease__claim_period_does_not_outlast_the_waiter, stop),
+		cmocka_unit_test_teardown(test_named_lease__abandoned_waiters_share_one_claim_period, stop),
+		cmocka_unit_test_teardown(test_named_lease__abandoned_grant_loses_its_long_ttl, stop),
+		cmocka_unit_test_teardown(test_named_lease__long_ttl_needs_a_request_after_the_grant, stop),
+		cmocka_unit_test_teardown(test_named_lease__grant_does_not_expire_while_its_claim_commits, stop),
+		cmocka_unit_test_teardown(test_named_lease__renewal_costs_one_command, stop),
+		cmocka_unit_test_teardown(test_named_lease__renewal_outlasts_a_mark_in_flight, stop),
+		cmocka_unit_test_teardown(test_named_lease__renewal_is_not_confirmed_before_an_expiry_in_flight, stop),
+		cmocka_unit_test_teardown(test_named_lease__timer_follows_an_update, stop),
+		cmocka_unit_test_teardown(test_named_lease__no_old_mark_follows_a_shorter_ttl, stop),
+		cmocka_unit_test_teardown(test_named_lease__waiting_renewal_does_not_report_a_later_longer_ttl, stop),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
