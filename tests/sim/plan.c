@@ -2,6 +2,7 @@
 #include "tests/sim/plan.h"
 
 #include "api/limits.h"
+#include "lockd/state/state.h"
 
 #include <string.h>
 
@@ -226,6 +227,19 @@ static void remove_faults(struct plan *plan) {
 	memset(plan->old_boots, 0, sizeof(plan->old_boots));
 }
 
+/* The checks of progress need calm runs. Some other runs begin with nodes that know leases, but not their updates. */
+static void plan_draw_leases(struct plan *plan, struct prng *prng) {
+	plan->leases = true;
+	if (prng_chance(prng, 150000)) {
+		remove_faults(plan);
+	} else if (plan->damage_every == 0 && prng_chance(prng, 200000)) {
+		plan->old_version = STATE_MACHINE_VERSION_NAMED_LEASES;
+		plan->stop_every = prng_range(prng, 1 * SECOND, 3 * SECOND);
+		for (uint32_t i = 0; i < plan_founders(plan); i++)
+			plan->old_boots[i] = i == 0 || coin(prng);
+	}
+}
+
 /* Faults of the nodes are rarer than in other seeds, so that many sessions survive them. */
 static void plan_draw_library(struct plan *plan, uint64_t seed, struct prng *prng) {
 	uint64_t layout = prng_range(prng, 0, 9);
@@ -258,7 +272,8 @@ static void plan_draw_library(struct plan *plan, uint64_t seed, struct prng *prn
 	plan->orders = coin(prng);
 	plan->handovers = prng_chance(prng, 400000);
 	plan->bursts = prng_chance(prng, 250000);
-	plan->leases = seed >= SIM_SEEDS_OF_LEASES;
+	if (seed >= SIM_SEEDS_OF_LEASES)
+		plan_draw_leases(plan, prng);
 	if (prng_chance(prng, 150000))
 		remove_faults(plan);
 }

@@ -85,8 +85,9 @@ struct plan {
 
 	sim_usec damage_every; /* a data folder is found damaged, and another one takes its place */
 
-	/* Upgrades: how many of a founder's starts run a program that knows machine version 1 only. */
+	/* Upgrades: how many of a founder's starts run a program that knows only an earlier state machine version. */
 	uint32_t old_boots[SIM_NODES_MAX];
+	uint32_t old_version; /* 0: version 1 or 8, depending on the seed */
 	uint32_t state_hash_interval;
 
 	/* Administration. */

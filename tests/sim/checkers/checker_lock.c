@@ -4,8 +4,9 @@
 #include "api/frame.h"
 #include "lockd/state/state.h"
 #include "tests/sim/checkers/checker_replication_factor.h"
-#include "tests/sim/clients/client_move.h"
 #include "tests/sim/clients/client_lock_options.h"
+#include "tests/sim/clients/client_move.h"
+#include "tests/sim/reference_model/model_lease.h"
 #include "tests/sim/reference_model/model_rule.h"
 #include "tests/sim/sim.h"
 
@@ -132,6 +133,14 @@ static void compare_sessions(const struct sim *sim, uint32_t node, const struct 
 			verdict_fail(VERDICT_SAFETY, "P5 guest-differs",
 				     "node %u, guest %" PRIx64 ": %u marks, an heir for %u ms; should be %u and %u", node,
 				     model->id, session.quarters, session.linger_ms, model->marks, model->linger_ms);
+		if (model_is_lease(model) &&
+		    (session.ttl_ms != model->ttl_ms || (session.renewable && session.abandoned != model->abandoned) ||
+		     session.ttl_version != model->ttl_version))
+			verdict_fail(VERDICT_SAFETY, "P8 lease-differs",
+				     "node %u, lease %" PRIx64 ": %u ms, version %" PRIu64
+				     ", abandoned %d; should be %u, %" PRIu64 " and %d",
+				     node, model->id, session.ttl_ms, session.ttl_version, session.abandoned,
+				     model->ttl_ms, model->ttl_version, model->abandoned);
 		if (session.floor != model->floor)
 			verdict_fail(VERDICT_SAFETY, "P8 floor-differs",
 				     "node %u, session %" PRIx64 ": %" PRIu64 ", should be %" PRIu64, node, model->id,

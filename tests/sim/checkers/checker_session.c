@@ -128,6 +128,19 @@ static void hear_barred(struct sim *sim, struct model_session *session) {
 	session->heard_barred = 0;
 }
 
+/* The leader may restart the current quarter when it grants the lock to a lease by name. */
+static void note_unclaimed(struct sim *sim, struct model_session *session) {
+	bool unclaimed = false;
+
+	for (uint32_t l = 0; l < SIM_LOCKS_MAX && session->undelivered; l++)
+		unclaimed = unclaimed || model_grant_of(&sim->model.locks[l], session, 1);
+	if (unclaimed && !session->was_unclaimed) {
+		session->silent_since = sim->checker_session.counted;
+		session->silent_marks = 0;
+	}
+	session->was_unclaimed = unclaimed;
+}
+
 static void check(struct sim *sim, const struct model_session *session) {
 	const struct checker_session *checker = &sim->checker_session;
 	sim_usec deadline = deadline_of(sim, session);
@@ -157,6 +170,7 @@ static void look_at_group(struct sim *sim, uint32_t unused) {
 		if (!sim->model.sessions[i]->live)
 			continue;
 		hear_barred(sim, sim->model.sessions[i]);
+		note_unclaimed(sim, sim->model.sessions[i]);
 		check(sim, sim->model.sessions[i]);
 	}
 }

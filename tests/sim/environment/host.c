@@ -391,6 +391,8 @@ static uint32_t known_version(const struct sim *sim, const struct host *host) {
 	bool old = !host->installed_anew && host->boot < sim->plan.old_boots[host->id - 1];
 	if (!old)
 		return STATE_MACHINE_VERSION_MAX;
+	if (sim->plan.old_version > 0)
+		return sim->plan.old_version;
 	return sim->seed % 2 ? STATE_MACHINE_VERSION_COPIES : 1;
 }
 

@@ -3,6 +3,7 @@
 #include "tests/sim/library/library.h"
 
 #include "tests/sim/library/checker.h"
+#include "tests/sim/library/lease_checker.h"
 #include "tests/sim/library/program.h"
 #include "tests/sim/library/socket.h"
 #include "tests/sim/sim.h"
@@ -70,7 +71,7 @@ static void run_startup(void *argument) {
 		process_start_thread(&program->process, locks_run, program);
 	if (program_chance(program, 40))
 		process_start_thread(&program->process, reads_run, program);
-	if (program->library->sim->plan.leases)
+	for (uint32_t n = program->library->sim->plan.leases ? 2 : 0; n > 0; n--)
 		process_start_thread(&program->process, leases_run, program);
 	run_main(program);
 }
@@ -156,6 +157,8 @@ void library_start(struct sim *sim, struct prng prng) {
 		start_program(library);
 	if (sim->plan.program_fault_every)
 		queue_push(&sim->queue, SECOND, inject_fault, NULL);
+	if (sim->plan.leases)
+		lease_checker_start(sim);
 }
 
 void library_received(struct sim *sim, uint32_t process, node_connection id, uint8_t type, uint64_t frame,

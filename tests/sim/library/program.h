@@ -74,7 +74,7 @@ struct handover {
 	LIST_ENTRY(handover) link;
 };
 
-/* An attempt to acquire a lease by name, and then the lease. */
+/* The caller of a lease by name: its attempt to acquire the lock, and then the lease. */
 struct named_lease {
 	char label[PROGRAM_NAME_BYTES]; /* also its request ID */
 	uint64_t client_hash;           /* identifies it in the model */
@@ -82,11 +82,28 @@ struct named_lease {
 	int wait_ms;
 	unsigned flags;
 	bool has_id, was_queued;
-	uint64_t token; /* 0: not granted */
+	uint32_t n_acquires;    /* calls so far */
+	uint32_t n_acquiring;   /* of them, those that are running */
+	sim_usec left_at;       /* when the last of them ended */
+	sim_usec doubt_at;      /* when one last ended with a request in flight; 0: never */
+	uint64_t token;         /* 0: the caller knows of no grant */
+	uint64_t ignored_token; /* of a grant that a blocking call reported when the caller no longer wanted it */
 	sim_usec valid_until, next_at;
+	uint64_t ttl_versions[2]; /* the latest that the caller has seen, and the one before; 0: none */
+	uint32_t n_updates;
 	uint32_t renewals; /* that remain before its release */
-	bool releasing, busy, ended;
+	bool giving_up;    /* it withdraws its request next */
+	bool releasing, ended;
+	bool busy; /* a call other than an acquire is running */
 	LIST_ENTRY(named_lease) link;
+};
+
+/* The current grant of a lock to a lease by name, as lease_checker.c has sampled it. */
+struct lease_sample {
+	uint64_t token;
+	uint64_t leadership; /* changes with every election and every move of the lock */
+	sim_usec granted_at, leadership_at;
+	uint32_t declared_ms; /* library->longest_lease_ms at the grant */
 };
 
 struct revocation {
@@ -122,6 +139,8 @@ struct library {
 	TAILQ_HEAD(, claim) live;
 	LIST_HEAD(, handover) handovers;
 	LIST_HEAD(, named_lease) leases;
+	struct lease_sample lease_samples[SIM_LOCKS_MAX];
+	uint32_t longest_lease_ms; /* of those granted, so group 1 has recorded it */
 	struct revocation *revocations;
 	size_t n_revocations, revocations_size;
 	uint64_t tokens[SIM_LOCKS_MAX]; /* the greatest that any program has received */

@@ -438,6 +438,8 @@ static void apply_expire(struct sim *sim, uint64_t term, const Command__Expire *
 		session->expired = true;
 		sim->totals.expiries++;
 		sim->totals.guests_expired += session->guest.is;
+		sim->totals.named_leases_unclaimed +=
+			session->undelivered && model_holds_or_waits(&sim->model, UINT32_MAX, session);
 		sim->totals.split_expired += session->split;
 		sim->totals.expiries_inherited += checker_raft_committed_in(sim, sim->model.revision >> 16) > term;
 		if (has_heir(session))

@@ -45,47 +45,65 @@ static struct model_session *open_lease(struct sim *sim, uint32_t at, const Comm
 	return session;
 }
 
-static void abandon(struct model_session *session, const Command__Lease *lease) {
-	session->ttl_version += !session->undelivered;
-	session->undelivered = session->abandoned = true;
-	if (session->ttl_ms > lease->queue_ttl_ms)
-		session->ttl_ms = lease->queue_ttl_ms;
+static bool is_versioned(const struct sim *sim, const struct model_session *session) {
+	return sim->model.version >= STATE_MACHINE_VERSION_UPDATES || session->ttl_version > 0 || session->call > 0;
 }
 
-/* Applies an ACQUIRE, a RENEW or an ABANDON to a lease that is not revoked. Returns false if the command is refused. */
-static bool restart(struct sim *sim, uint32_t at, struct model_session *session, const Command__Lease *lease) {
-	bool versioned = sim->model.version >= STATE_MACHINE_VERSION_UPDATES || session->ttl_version > 0;
-	uint32_t ttl_ms = session->ttl_ms;
-
-	if (session->abandoned && session->call == lease->call)
-		return false;
-	if (lease->action == COMMAND__LEASE__ACTION__ABANDON) {
-		if (session->call != lease->call)
-			return false;
-		abandon(session, lease);
-		return true;
-	}
-	if (lease->action == COMMAND__LEASE__ACTION__ACQUIRE ? lease->ttl_ms > ttl_ms
-							     : lease->ttl_version > 0 && lease->ttl_ms > 0)
-		ttl_ms = lease->ttl_ms;
-	if (lease->ttl_version > 0 && lease->ttl_version != session->ttl_version && ttl_ms != session->ttl_ms)
-		return false;
+/* The caller of this command may be told of the grant, unless the command is deferred. */
+static void claim(struct sim *sim, uint32_t at, struct model_session *session, const Command__Lease *lease,
+		  uint32_t ttl_ms) {
 	if (session->undelivered)
 		session->call = lease->call;
 	else if (!lease->deferred && session->call != lease->call)
 		session->call = 0;
 	session->abandoned = false;
-	if (!lease->deferred && model_grant_of(&sim->model.locks[at], session, 1)) {
-		session->undelivered = false;
-		session->ttl_ms = ttl_ms;
-		session->ttl_version += versioned;
-	}
+	if (lease->deferred || !model_grant_of(&sim->model.locks[at], session, 1))
+		return;
+	session->undelivered = false;
+	session->ttl_ms = ttl_ms;
+	session->ttl_version += is_versioned(sim, session);
+}
+
+/* Like the next two functions, returns false if the command is refused. */
+static bool acquire(struct sim *sim, uint32_t at, struct model_session *session, const Command__Lease *lease) {
+	if (session->abandoned && session->call == lease->call)
+		return false;
+	if (!session->undelivered && !lease->deferred && session->call != lease->call)
+		session->found_twice = true;
+	claim(sim, at, session, lease, lease->ttl_ms > session->ttl_ms ? lease->ttl_ms : session->ttl_ms);
+	return true;
+}
+
+static bool renew(struct sim *sim, uint32_t at, struct model_session *session, const Command__Lease *lease) {
+	uint32_t ttl_ms = lease->ttl_version > 0 && lease->ttl_ms > 0 ? lease->ttl_ms : session->ttl_ms;
+	struct model_grant *grant = sim->model.locks[at].grants;
+	uint64_t value = lease->set_value ? model_value(lease->value.data, lease->value.len) : grant->value;
+	bool new_value = value != grant->value;
+
+	if ((new_value || ttl_ms != session->ttl_ms) && lease->ttl_version != session->ttl_version)
+		return false;
+	sim->totals.named_leases_shortened += ttl_ms < session->ttl_ms;
+	sim->totals.named_leases_lengthened += ttl_ms > session->ttl_ms;
+	sim->totals.named_leases_values += new_value;
+	claim(sim, at, session, lease, ttl_ms);
+	grant->value = value;
+	return true;
+}
+
+static bool abandon(struct model_session *session, const Command__Lease *lease) {
+	if (session->abandoned || session->call != lease->call)
+		return false;
+	session->ttl_version += !session->undelivered;
+	session->undelivered = session->abandoned = true;
+	if (session->ttl_ms > lease->queue_ttl_ms)
+		session->ttl_ms = lease->queue_ttl_ms;
 	return true;
 }
 
 void model_lease_apply(struct sim *sim, uint64_t term, const Command__Lease *lease) {
 	uint32_t at = model_lock_of(lease->name.data, lease->name.len);
 	struct model_session *session = find_lease(&sim->model, at, lease);
+	bool accepted;
 
 	if (lease->action == COMMAND__LEASE__ACTION__DECLARE)
 		return;
@@ -98,11 +116,19 @@ void model_lease_apply(struct sim *sim, uint64_t term, const Command__Lease *lea
 		model_leave_queues(sim, session);
 		return;
 	}
-	if (model_is_barred(&sim->model, session) || !restart(sim, at, session, lease))
+	if (model_is_barred(&sim->model, session))
 		return;
-	if (sim->model.version >= STATE_MACHINE_VERSION_UPDATES)
+	if (lease->action == COMMAND__LEASE__ACTION__ABANDON)
+		accepted = abandon(session, lease);
+	else if (lease->action == COMMAND__LEASE__ACTION__RENEW)
+		accepted = renew(sim, at, session, lease);
+	else
+		accepted = acquire(sim, at, session, lease);
+	if (accepted && sim->model.version >= STATE_MACHINE_VERSION_UPDATES)
 		session->marks = 0;
-	checker_session_opened(sim, term, session->id);
+	/* The leader restarts its timer when it admits a change of the TTL. */
+	if (accepted || (lease->ttl_version > 0 && lease->ttl_ms > 0))
+		checker_session_opened(sim, term, session->id);
 }
 
 void model_leases_end(struct sim *sim) {

@@ -189,6 +189,15 @@
 	X(named_leases_granted, "leases granted")                                                                      \
 	X(named_leases_polled, "of them after a poll that ended in the queue")                                         \
 	X(named_leases_withdrawn, "waits withdrawn")                                                                   \
+	X(named_leases_withdrawn_by_id, "requests withdrawn by their callers")                                         \
+	X(named_leases_left, "requests neither repeated nor withdrawn")                                                \
+	X(named_leases_overlapped, "acquires repeated during an earlier call")                                         \
+	X(named_leases_abandoned, "grants abandoned by gateways")                                                      \
+	X(named_leases_unclaimed, "grants that expired unclaimed")                                                     \
+	X(named_leases_shortened, "TTLs shortened")                                                                    \
+	X(named_leases_lengthened, "TTLs lengthened")                                                                  \
+	X(named_leases_values, "values changed")                                                                       \
+	X(named_leases_outdated, "updates with an outdated version")                                                   \
 	X(named_leases_renewed, "renewals")                                                                            \
 	X(named_leases_lost, "renewals of leases that had ended")                                                      \
 	X(named_leases_moved, "leases moved with their slots")

@@ -1,0 +1,295 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/library/lease_checker.h"
+
+#include "tests/sim/library/checker.h"
+#include "tests/sim/sim.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+enum {
+	SAMPLE_US = 50000,
+	CALM_DELAY_US = 700000, /* without faults, every request takes effect within this time */
+};
+
+static struct library *library_of(const struct lease_call *call) {
+	return call->program->library;
+}
+
+static struct sim *sim_of(const struct lease_call *call) {
+	return call->program->library->sim;
+}
+
+static const struct model_grant *grant_of(const struct sim *sim, const struct named_lease *lease) {
+	const struct model_lock *lock = checker_model_lock(sim, lease->lock);
+
+	return lock->n_grants == 1 && lock->grants[0].session->client_hash == lease->client_hash ? lock->grants : NULL;
+}
+
+static bool holds_or_waits(const struct sim *sim, const struct named_lease *lease) {
+	const struct model_lock *lock = checker_model_lock(sim, lease->lock);
+
+	for (size_t i = 0; i < lock->n_queue; i++)
+		if (lock->queue[i].session->client_hash == lease->client_hash)
+			return true;
+	return grant_of(sim, lease) != NULL;
+}
+
+static bool is_revoked(const struct library *library, const struct named_lease *lease, bool immediate) {
+	for (const struct revocation *r = library->revocations; r < library->revocations + library->n_revocations; r++)
+		if (r->client_hash == lease->client_hash && (r->immediate || !immediate))
+			return true;
+	return false;
+}
+
+/* Whether no acquire but the call's own can have taken effect since the call began. */
+static bool is_alone(const struct lease_call *call) {
+	const struct named_lease *lease = call->lease;
+
+	return sim_of(call)->plan.calm && lease->n_acquiring == 0 &&
+	       (lease->doubt_at == 0 || lease->doubt_at + CALM_DELAY_US < call->begun);
+}
+
+/* ---- Beliefs ---------------------------------------------------------------------------------------------------- */
+
+static bool is_believed(const struct library *library, const struct named_lease *lease) {
+	return !lease->releasing && lease->valid_until > library->sim->now && !is_revoked(library, lease, true);
+}
+
+/* The model grants a lock to one holder at a time, so this also excludes a second believer. */
+static void check_belief(const struct library *library, const struct named_lease *lease) {
+	const struct model_grant *grant = grant_of(library->sim, lease);
+
+	if (!is_believed(library, lease))
+		return;
+	if (!grant || grant->token != lease->token)
+		verdict_fail(VERDICT_SAFETY, "P3 lease-not-held",
+			     "lease %s is valid for %.3f s, but does not hold lock-%u", lease->label,
+			     (double)(lease->valid_until - library->sim->now) / 1e6, lease->lock);
+	if (grant->session->undelivered)
+		verdict_fail(VERDICT_SAFETY, "P4 believed-yet-unclaimed",
+			     "lease %s is valid for %.3f s, but its grant is unclaimed", lease->label,
+			     (double)(lease->valid_until - library->sim->now) / 1e6);
+	grant->session->keep_until = lease->valid_until;
+}
+
+static sim_usec end_of(const struct lease_call *call) {
+	return call->begun + process_true_us(&call->program->process, call->result.lease_ms * 1000);
+}
+
+static void extend(const struct lease_call *call) {
+	if (call->lease->valid_until < end_of(call))
+		call->lease->valid_until = end_of(call);
+	check_belief(library_of(call), call->lease);
+}
+
+void lease_checker_shorten(const struct lease_call *call, uint32_t ttl_ms) {
+	struct sim *sim = sim_of(call);
+	sim_usec until = sim->now + (sim_usec)ttl_ms * 1000 * 1000000 / (1000000 + sim->plan.drift_ppm_real);
+	const struct model_grant *grant = grant_of(sim, call->lease);
+
+	if (call->lease->valid_until > until)
+		call->lease->valid_until = until;
+	if (grant && grant->session->keep_until > until)
+		grant->session->keep_until = until;
+}
+
+/* ---- Results ---------------------------------------------------------------------------------------------------- */
+
+/* Drift takes a fifth of the TTL, and the wait of a relayed lease at most half of the rest. The callback of an
+ * asynchronous call can be late. */
+static void check_usable(const struct lease_call *call) {
+	const struct sim *sim = sim_of(call);
+
+	if (sim->plan.calm && !call->done && end_of(call) < sim->now + (sim_usec)call->lease->ttl_ms * 1000 / 4)
+		verdict_fail(VERDICT_LIVENESS, "P12 lease-unusable", "lease %s of %u ms is granted with %.3f s left",
+			     call->lease->label, call->lease->ttl_ms, ((double)end_of(call) - (double)sim->now) / 1e6);
+}
+
+void lease_checker_granted(const struct lease_call *call) {
+	struct library *library = library_of(call);
+	struct named_lease *lease = call->lease;
+	bool known = lease->token == call->result.token;
+
+	TRACE("p%u lease %s holds lock-%u token=%" PRIx64, call->program->process.id, lease->label, lease->lock,
+	      call->result.token);
+	check_usable(call);
+	if (library->longest_lease_ms < call->result.ttl_ms)
+		library->longest_lease_ms = call->result.ttl_ms;
+	lease->token = call->result.token;
+	extend(call);
+	if (known || !is_believed(library, lease))
+		return;
+	if (lease->token <= library->tokens[lease->lock])
+		verdict_fail(VERDICT_SAFETY, "P2 token-not-greater",
+			     "lease %s receives token %" PRIx64 " after %" PRIx64, lease->label, lease->token,
+			     library->tokens[lease->lock]);
+	library->tokens[lease->lock] = lease->token;
+}
+
+/* Under faults, a delayed copy of the request can still take effect, and a waiter can expire. A relayed acquire with an
+ * ID can return QUEUED early, after a wait that is longer than its TTL. */
+void lease_checker_refused(const struct lease_call *call) {
+	const struct sim *sim = sim_of(call);
+	const struct named_lease *lease = call->lease;
+	uint64_t allowed = STATUS_NO_REPLY | STATUS(RESTING) | STATUS(HELD);
+	bool revoked = is_revoked(library_of(call), lease, false);
+	sim_usec waited = sim->now - call->begun;
+
+	if (lease->wait_ms != LOCKD_TRY)
+		allowed = STATUS_NO_REPLY | (lease->flags & LOCKD_UNLESS_RESTING ? STATUS(RESTING) : 0);
+	if (lease->wait_ms > 0 && waited >= (sim_usec)lease->wait_ms * 800)
+		allowed |= lease->has_id ? STATUS(QUEUED) : STATUS(WAIT_EXPIRED);
+	if (lease->wait_ms > 0 && lease->has_id && (lease->flags & LOCKD_LEASE_RELAYED) &&
+	    waited > (sim_usec)sim->plan.ttl_ms * 1000)
+		allowed |= STATUS(QUEUED);
+	if (!sim->plan.calm || lease->releasing || !is_alone(call))
+		allowed |= STATUS(CANCELLED);
+	checker_status(call->program, "lease_acquire", call->status, allowed | (revoked ? STATUS(RECALLED) : 0));
+	if (!is_alone(call) || revoked || lease->releasing)
+		return;
+	/* The claim period can pass before a callback runs. */
+	if (call->status == LOCKD_QUEUED && !call->done && !holds_or_waits(sim, lease))
+		verdict_fail(VERDICT_SAFETY, "P16 lease-not-queued", "lease %s is told QUEUED and is not in the queue",
+			     lease->label);
+	if ((call->status == LOCKD_WAIT_EXPIRED || call->status == LOCKD_HELD) && holds_or_waits(sim, lease))
+		verdict_fail(VERDICT_SAFETY, "P16 lease-refused-yet-there", "lease %s is refused and still has lock-%u",
+			     lease->label, lease->lock);
+}
+
+static void check_renewal(const struct lease_call *call, const char *name, uint64_t others) {
+	const struct library *library = library_of(call);
+
+	checker_status(call->program, name, call->status,
+		       others | STATUS_NO_REPLY | (is_believed(library, call->lease) ? 0 : STATUS(NOT_HOLDER)) |
+			       (is_revoked(library, call->lease, false) ? STATUS(RECALLED) : 0));
+	if (call->status != LOCKD_OK)
+		return;
+	if (call->result.token != call->lease->token)
+		verdict_fail(VERDICT_SAFETY, "P16 lease-token-changed", "%s of lease %s returns token %" PRIx64, name,
+			     call->lease->label, call->result.token);
+	extend(call);
+}
+
+void lease_checker_renewed(const struct lease_call *call) {
+	check_renewal(call, "lease_renew", 0);
+}
+
+/* An acquire that is still running can set its value again, and a delayed copy of one can raise the TTL. */
+void lease_checker_updated(const struct lease_call *call, const struct lockd_lease_change *change) {
+	const struct named_lease *lease = call->lease;
+	const struct model_grant *grant = grant_of(sim_of(call), lease);
+	bool overlapped = lease->n_acquiring > 0 || lease->left_at >= call->begun;
+
+	check_renewal(call, "lease_update", change->ttl_version > 0 ? STATUS(MISMATCH) : 0);
+	if (call->status != LOCKD_OK || !is_believed(library_of(call), lease) || overlapped)
+		return;
+	if ((change->value && grant->value != model_value(change->value, strlen(change->value))) ||
+	    (change->ttl_ms > 0 &&
+	     (grant->session->ttl_ms < change->ttl_ms || (grant->session->ttl_ms > change->ttl_ms && is_alone(call)))))
+		verdict_fail(VERDICT_SAFETY, "P16 update-not-in-force",
+			     "lease %s is updated to %u ms and '%s', but has %u ms or another value", lease->label,
+			     change->ttl_ms, change->value ? change->value : "", grant->session->ttl_ms);
+}
+
+void lease_checker_released(const struct lease_call *call, bool repeated) {
+	const struct named_lease *lease = call->lease;
+	const struct model_grant *grant = grant_of(sim_of(call), lease);
+	bool may_have_ended =
+		repeated || lease->valid_until <= sim_of(call)->now || is_revoked(library_of(call), lease, true);
+
+	checker_status(call->program, "lease_release", call->status,
+		       STATUS_NO_REPLY | (may_have_ended ? STATUS(NOT_HOLDER) : 0));
+	if ((call->status == LOCKD_OK || call->status == LOCKD_NOT_HOLDER) && grant && grant->token == lease->token)
+		verdict_fail(VERDICT_SAFETY, "P16 released-yet-held", "lease %s is released and still holds lock-%u",
+			     lease->label, lease->lock);
+}
+
+void lease_checker_withdrawn(const struct lease_call *call) {
+	const struct named_lease *lease = call->lease;
+	const struct model_grant *grant = grant_of(sim_of(call), lease);
+
+	checker_status(call->program, "lease_withdraw", call->status, STATUS_NO_REPLY);
+	if (call->status == LOCKD_OK &&
+	    ((grant && grant->token == lease->token) || (is_alone(call) && holds_or_waits(sim_of(call), lease))))
+		verdict_fail(VERDICT_SAFETY, "P16 withdrawn-yet-there", "lease %s is withdrawn and still has lock-%u",
+			     lease->label, lease->lock);
+}
+
+/* ---- Progress --------------------------------------------------------------------------------------------------- */
+
+static sim_usec later(sim_usec a, sim_usec b) {
+	return a > b ? a : b;
+}
+
+/* By the slowest clock. */
+static sim_usec claim_period(const struct plan *plan) {
+	sim_usec period = later(2 * (plan->timing.election_max + plan->timing.heartbeat), LIMIT_LEASE_CLAIM_MS * 1000);
+
+	return period * 1000000 / (1000000 - plan->drift_ppm_real);
+}
+
+/* Grants continue while callers wait, because a grant is either claimed at once or ends after the claim period. That
+ * period counts from the end of the last call, so all callers that have left block a queue for one period in total. A
+ * new leader can restart it. */
+static void check_progress(struct library *library, const struct named_lease *lease, const struct model_grant *grant) {
+	const struct sim *sim = library->sim;
+	const struct model_session *session = grant->session;
+	struct lease_sample *sample = &library->lease_samples[lease->lock];
+	sim_usec since;
+
+	if (sample->token != grant->token) {
+		sample->token = grant->token;
+		sample->granted_at = sim->now;
+		sample->declared_ms = library->longest_lease_ms;
+	}
+	since = later(sample->granted_at, lease->left_at);
+	if (lease->token == grant->token || lease->ignored_token == grant->token || is_revoked(library, lease, false) ||
+	    sim->now < since + CALM_DELAY_US)
+		return;
+	if (lease->n_acquiring > 0) {
+		/* The first claim with a longer TTL also waits for group 1. */
+		if (session->undelivered && sim->now > sample->leadership_at + CALM_DELAY_US && !lease->releasing &&
+		    lease->n_acquires == 1 && lease->ttl_ms <= sample->declared_ms)
+			verdict_fail(VERDICT_LIVENESS, "P12 grant-not-claimed",
+				     "lease %s has held lock-%u for %.3f s, and its caller still waits", lease->label,
+				     lease->lock, (double)(sim->now - sample->granted_at) / 1e6);
+		return;
+	}
+	/* No call can abandon a grant that two calls have found. */
+	if (!session->undelivered && !session->found_twice)
+		verdict_fail(VERDICT_LIVENESS, "P12 lease-without-caller",
+			     "the caller of lease %s left %.3f s ago, and lock-%u is held for %u ms", lease->label,
+			     (double)(sim->now - lease->left_at) / 1e6, lease->lock, session->ttl_ms);
+	since = later(session->abandoned ? lease->left_at : since, sample->leadership_at);
+	if (session->undelivered && sim->now > since + claim_period(&sim->plan) + CALM_DELAY_US)
+		verdict_fail(VERDICT_LIVENESS, "P12 queue-blocked",
+			     "the caller of lease %s left %.3f s ago, and its unclaimed grant still blocks lock-%u",
+			     lease->label, (double)(sim->now - lease->left_at) / 1e6, lease->lock);
+}
+
+static void look(struct sim *sim, void *item) {
+	struct library *library = sim->library;
+	const struct named_lease *lease;
+
+	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++) {
+		struct lease_sample *sample = &library->lease_samples[lock];
+		uint64_t leadership = sim->totals.elections << 32 | sim->moves.places[lock].stay;
+
+		if (sample->leadership != leadership)
+			sample->leadership_at = sim->now;
+		sample->leadership = leadership;
+	}
+	LIST_FOREACH (lease, &library->leases, link) {
+		const struct model_grant *grant = grant_of(sim, lease);
+
+		check_belief(library, lease);
+		if (grant && sim->plan.calm && library->phase < PHASE_CLOSING)
+			check_progress(library, lease, grant);
+	}
+	queue_push(&sim->queue, sim->now + SAMPLE_US, look, item);
+}
+
+void lease_checker_start(struct sim *sim) {
+	look(sim, NULL);
+}

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks what the callers of leases by name are told, against the reference model. In calm runs, it also checks that a
+ * caller that has left does not block the lock. */
+#ifndef TESTS_SIM_LIBRARY_LEASE_CHECKER_H
+#define TESTS_SIM_LIBRARY_LEASE_CHECKER_H
+
+#include "tests/sim/library/program.h"
+
+#include <lockd/lease.h>
+
+/* One call that a program makes for a caller. */
+struct lease_call {
+	struct program *program;
+	struct named_lease *lease;
+	sim_usec begun;
+	bool done;
+	enum lockd_status status;
+	struct lockd_lease result;
+	uint64_t ttl_version; /* only an asynchronous call reports it */
+};
+
+void lease_checker_start(struct sim *sim);
+
+/* Call before sending an update with this TTL. The caller adopts the earlier deadline. */
+void lease_checker_shorten(const struct lease_call *call, uint32_t ttl_ms);
+
+/* Call with the result of each call. The caller then relies on a successful acquire, renewal or update. */
+void lease_checker_granted(const struct lease_call *call);
+void lease_checker_refused(const struct lease_call *call);
+void lease_checker_renewed(const struct lease_call *call);
+void lease_checker_updated(const struct lease_call *call, const struct lockd_lease_change *change);
+void lease_checker_released(const struct lease_call *call, bool repeated);
+void lease_checker_withdrawn(const struct lease_call *call);
+
+#endif
