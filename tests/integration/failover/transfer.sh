@@ -4,7 +4,7 @@
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
 rounds=${2:-5} lockctl=$bin/cli/lockctl
-# After the first election, all nodes have a long election timeout. A shorter gap shows that a transfer has succeeded.
+# After the first election, all nodes have a long election timeout. A shorter gap shows that no client waited for it.
 election_ms=9000
 slow_elections=(--election-ms-min "$election_ms" --election-ms-max $((election_ms + 500)) --check-quorum-ms 8000)
 node_start 1

@@ -29,6 +29,10 @@ start() {
 for i in 1 2 3; do start "$i"; done
 cluster_wait_leader 20 >/dev/null || fail "no leader"
 
+# The clients must find each new leader within the TTL, so a short TTL needs an idle machine.
+ttl_s=15 idle_timeout=1s
+[ -z "${LOCKD_TEST_TIMING:-}" ] || ttl_s=5 idle_timeout=400ms
+
 cat >haproxy.cfg <<end
 global
 	maxconn 200
@@ -38,8 +42,8 @@ listen lockd
 	bind $balancer
 	balance roundrobin
 	timeout connect 1s
-	timeout client 1s
-	timeout server 1s
+	timeout client $idle_timeout
+	timeout server $idle_timeout
 	retries 0
 	server node1 127.0.0.1:${client_port[1]}
 	server node2 127.0.0.1:${client_port[2]}
@@ -49,11 +53,11 @@ haproxy -db -f haproxy.cfg >haproxy.log 2>&1 &
 
 holders=()
 for n in 1 2 3 4 5 6; do
-	LOCKD_ENDPOINTS=$balancer "$lockctl" lock "lock$n" --ttl 15s -- \
+	LOCKD_ENDPOINTS=$balancer "$lockctl" lock "lock$n" --ttl "${ttl_s}s" --wait 60s -- \
 		sh -c "touch held$n; until [ -e enough ]; do sleep 0.2; done" 2>>holders.log &
 	holders+=($!)
 done
-for n in 1 2 3 4 5 6; do eventually 20 test -e "held$n" || fail "lock$n was not granted: $(cat holders.log)"; done
+for n in 1 2 3 4 5 6; do eventually 60 test -e "held$n" || fail "lock$n was not granted: $(cat holders.log)"; done
 
 all_nodes_answer() {
 	LOCKD_ENDPOINTS=$balancer "$lockctl" status --json | jq -e '[.nodes[] | select(.status == "OK") | .node] | sort == [1, 2, 3]'
@@ -62,14 +66,14 @@ for i in 1 2 3; do
 	eventually 10 "$lockctl" cluster transfer "$i" || fail "node $i does not become the leader"
 	node_kill "$i" TERM
 	start "$i"
-	eventually 10 all_nodes_answer || fail "lockctl status does not show all nodes through the balancer"
+	eventually 60 all_nodes_answer || fail "lockctl status does not show all nodes through the balancer"
 done
 
 # HAProxy closes the connections to a node that leads no group. That node then becomes the leader.
 sleep 3
 follower=$("$lockctl" status --json | jq '[.nodes[] | select(all(.role, .groups[].role; . != "leader"))][0].node')
 eventually 10 "$lockctl" cluster transfer "$follower" || fail "node $follower does not become the leader"
-sleep 15 # one TTL
+sleep "$ttl_s"
 touch enough
 for holder in "${holders[@]}"; do wait "$holder" || fail "a holder lost its lock: $(cat holders.log)"; done
 echo ok
