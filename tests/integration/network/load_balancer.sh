@@ -29,8 +29,9 @@ start() {
 for i in 1 2 3; do start "$i"; done
 cluster_wait_leader 20 >/dev/null || fail "no leader"
 
-# The clients must find each new leader within the TTL, so a short TTL needs an idle machine.
-ttl_s=15 idle_timeout=1s
+# The idle timeout is shorter than the interval between keep-alives, but a TLS handshake must fit into it. The short
+# values therefore need an idle machine.
+ttl_s=30 idle_timeout=4s
 [ -z "${LOCKD_TEST_TIMING:-}" ] || ttl_s=5 idle_timeout=400ms
 
 cat >haproxy.cfg <<end
@@ -41,7 +42,7 @@ listen lockd
 	mode tcp
 	bind $balancer
 	balance roundrobin
-	timeout connect 1s
+	timeout connect 5s
 	timeout client $idle_timeout
 	timeout server $idle_timeout
 	retries 0
@@ -70,7 +71,7 @@ for i in 1 2 3; do
 done
 
 # HAProxy closes the connections to a node that leads no group. That node then becomes the leader.
-sleep 3
+sleep 5
 follower=$("$lockctl" status --json | jq '[.nodes[] | select(all(.role, .groups[].role; . != "leader"))][0].node')
 eventually 10 "$lockctl" cluster transfer "$follower" || fail "node $follower does not become the leader"
 sleep "$ttl_s"
