@@ -128,7 +128,7 @@ call fails. Adopt the earlier deadline before the call, in every process that re
 is safe with any drift bound. The _lease_ms_ of the next successful renewal or update is always valid.
 
 *lockd_lease_release*() ends the lease. A nonzero _rest_ms_ starts a cooldown. If the library had to send the request
-again, it also returns *LOCKD_OK* for a lease that had already ended; in that case no cooldown may have started.
+again, it also returns *LOCKD_OK* for a lease that had already ended, unless the requested cooldown is missing.
 
 Without access rules, any client that knows the token can renew, update or release the lease. With rules, only the
 principal that acquired it can.

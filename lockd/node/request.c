@@ -273,6 +273,11 @@ static void request_propose(const struct request *request) {
 		kind = PENDING_LEASE;
 	asker.park_ignored = request->body->park && !command.command.park;
 	note = request_waits_for(request);
+	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE && kind == PENDING_REQUEST &&
+	    request->body->lease->rest_ms > 0) {
+		kind = PENDING_COOLDOWN;
+		note = (struct node_bytes){.bytes = request->body->lease->name.data, .n = request->body->lease->name.len};
+	}
 	if (request->body->body_case == CLIENT__REQUEST__BODY_ORDER ||
 	    request->body->body_case == CLIENT__REQUEST__BODY_SET_RULE) {
 		kind = request->body->body_case == CLIENT__REQUEST__BODY_SET_RULE || request_ends_session(request->body)

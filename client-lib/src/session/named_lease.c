@@ -350,6 +350,19 @@ static void declare_ttl(struct lockd_client *client, const char *name, uint32_t 
 	call_start(call, BACKGROUND_MS);
 }
 
+/* Whether the reply to a release means success. A withdrawal may find nothing. An earlier transmission may have released
+ * the lease, but then its cooldown is running, unless the call has taken long enough for the cooldown to end. */
+static bool is_released(const struct lockd__lease_call *call, const Client__Reply *reply) {
+	int64_t elapsed_ms = (lockd__clock_us() - call->started_us) / 1000;
+
+	if (reply->status != LOCKD_NOT_HOLDER)
+		return reply->status == LOCKD_OK;
+	if (call->body.nonce.len > 0)
+		return true;
+	return call->request->in_doubt && (reply->cooldown_ms == 0 || reply->cooldown_ms > call->body.rest_ms ||
+					   2 * elapsed_ms >= call->body.rest_ms);
+}
+
 bool lockd__lease_answered(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
 	struct lockd__lease_call *call = call_of(request);
 	Command__Lease__Action action = call->body.action;
@@ -361,9 +374,7 @@ bool lockd__lease_answered(struct lockd_client *client, struct lockd__request *r
 		request->in_doubt = true;
 
 	if (action == COMMAND__LEASE__ACTION__RELEASE) {
-		/* An earlier transmission may have released the lease, and a withdrawal may find nothing. */
-		if (reply->status != LOCKD_OK &&
-		    (reply->status != LOCKD_NOT_HOLDER || (!request->in_doubt && call->body.nonce.len == 0)))
+		if (!is_released(call, reply))
 			return false;
 		lockd__request_finish(client, request, call->outcome, 0, reply->revision);
 	} else if (action == COMMAND__LEASE__ACTION__ABANDON) {

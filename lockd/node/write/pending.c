@@ -216,9 +216,26 @@ void pendings_propose(struct replica *replica) {
 /* ---- Out of the log -----------------------------------------------------------------------------------------------
  */
 
+/* From the cooldown, a client that has repeated its release learns whether an earlier transmission took effect. */
+static void pending_reply_with_cooldown(struct replica *replica, const struct pending *pending) {
+	Client__Reply reply = CLIENT__REPLY__INIT;
+	struct state_lock lock;
+
+	reply.status = LOCKD_NOT_HOLDER;
+	reply.revision = replica_revision(replica);
+	reply.cooldown_ms = 1;
+	if (state_get_lock(replica->state, pending->batch + pending->n, pending->note_n, &lock))
+		reply.cooldown_ms += lock.rest.rest_ms;
+	client_reply(replica->node, pending->asker.connection, pending->asker.id, &reply);
+}
+
 static void pending_reply(struct replica *replica, const struct pending *pending, const struct state_outcome *outcome) {
 	if (pending->kind == PENDING_LEASE && (outcome->status == LOCKD_OK || outcome->status == LOCKD_QUEUED)) {
 		replica_lease_renewed(replica, pending, outcome);
+		return;
+	}
+	if (pending->kind == PENDING_COOLDOWN && outcome->status == LOCKD_NOT_HOLDER) {
+		pending_reply_with_cooldown(replica, pending);
 		return;
 	}
 	if (outcome->status == LOCKD_DENIED)

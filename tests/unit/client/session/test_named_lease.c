@@ -13,7 +13,7 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-enum { TOKEN = 40, TTL_MS = 10000, REPLY_DELAY_MS = 200 };
+enum { TOKEN = 40, TTL_MS = 10000, REPLY_DELAY_MS = 200, HOUR_MS = 3600000 };
 
 struct outcome {
 	struct fake_result result;
@@ -56,9 +56,42 @@ static void test_named_lease__counts_from_the_request(void **test) {
 	fake_free(fake);
 }
 
+/* The first transmission of a release has an unknown outcome, and the second finds no lease. */
+static enum lockd_status repeat_release(uint32_t cooldown_ms, uint32_t running_cooldown_ms) {
+	struct fake *fake = fake_new(&fake_leader);
+	struct lockd_client *client = fake_client(fake_address(fake));
+	struct outcome outcome = {0};
+
+	assert_int_equal(
+		lockd_lease_release_async(client, "a", TOKEN, cooldown_ms, LOCKD_FOREVER, note_lease, &outcome),
+		LOCKD_OK);
+	for (int i = 0; i < 2; i++) {
+		struct fake_request request = fake_take_kind(fake, CLIENT__REQUEST__BODY_LEASE);
+		Client__Reply reply = CLIENT__REPLY__INIT;
+
+		reply.status = i == 0 ? LOCKD_LEADER_CHANGED : LOCKD_NOT_HOLDER;
+		reply.cooldown_ms = cooldown_ms > 0 ? 1 + running_cooldown_ms : 0;
+		fake_reply(fake, &request, &reply);
+		fake_request_free(&request);
+	}
+	fake_await(&outcome.result);
+	lockd_close(client);
+	fake_free(fake);
+	return outcome.result.status;
+}
+
+static void test_named_lease__repeated_release_fails_without_its_cooldown(void **test) {
+	(void)test;
+	assert_int_equal(repeat_release(0, 0), LOCKD_OK);
+	assert_int_equal(repeat_release(HOUR_MS, HOUR_MS), LOCKD_OK);
+	assert_int_equal(repeat_release(HOUR_MS, 0), LOCKD_NOT_HOLDER);
+	assert_int_equal(repeat_release(HOUR_MS, HOUR_MS - 1), LOCKD_NOT_HOLDER);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_named_lease__counts_from_the_request),
+		cmocka_unit_test(test_named_lease__repeated_release_fails_without_its_cooldown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
