@@ -208,7 +208,8 @@ static void release(struct lease_call *call) {
 	else
 		await(call, lockd_lease_release_async(client, name_of(call), lease->token, cooldown_ms, timeout_ms,
 						      on_done, call));
-	lease_checker_released(call, repeated);
+	/* After a retransmission, the library takes a cooldown that an operator has ended for one that never began. */
+	lease_checker_released(call, repeated || (cooldown_ms > 0 && !call->program->library->sim->plan.calm));
 	lease->ended = call->status == LOCKD_OK || call->status == LOCKD_NOT_HOLDER;
 }
 
