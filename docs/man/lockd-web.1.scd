@@ -144,6 +144,7 @@ If clock drift during a long wait would use up more than half of the lease, an a
 A client that closes the connection, or its sending side, cancels the acquire. Without a *request_id*, the request
 leaves the queue or releases the lock at once. With one, it keeps its position for the queue TTL and a grant for the
 claim period, so that a retry finds them. A release with the *request_id* in place of the *token* ends both at once.
+An acquire with a *wait_ms* of 0 is cancelled in this way only once it has taken half a second.
 
 A renewal with *ttl_ms* or *value* changes the lease. It requires the *ttl_version* of the latest response, and fails
 with _MISMATCH_ if that version is outdated.

@@ -19,6 +19,7 @@ build, directory = sys.argv[1], Path(sys.argv[2])
 files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
 resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
 ACQUIRE, RENEW, RELEASE = "lease/acquire", "lease/renew", "lease/release"
+TRY_PATIENCE = 0.6  # seconds after which a closed connection cancels a try-lock
 LONG: dict[str, Any] = {"ttl_ms": 600000, "wait_ms": 600000}
 
 
@@ -136,6 +137,7 @@ def test_closed_connection_starts_no_acquire() -> None:
     try:
         connection = two.begin(ACQUIRE, name="closed", request_id="a", ttl_ms=3600000, wait_ms=0)
         connection.shutdown(socket.SHUT_WR)
+        time.sleep(TRY_PATIENCE)
     finally:
         two.process.send_signal(signal.SIGCONT)
     with connection:
@@ -143,10 +145,20 @@ def test_closed_connection_starts_no_acquire() -> None:
     assert is_free("closed")
 
 
+def test_try_lock_serves_a_client_that_closes_its_sending_side() -> None:
+    def is_granted() -> bool:
+        with web.begin(ACQUIRE, name=f"half-closed-{uuid.uuid4()}", wait_ms=0) as connection:
+            connection.shutdown(socket.SHUT_WR)
+            return b" 200 " in connection.recv(65536)
+
+    with start("half-closed") as web:
+        eventually(is_granted, "no try-lock was granted")
+
+
 def test_try_lock_of_a_disconnected_caller_is_given_up() -> None:
     for name, fields in ("{try}a", {"request_id": "a"}), ("{try}b", {}):
         with stopped_nodes(), two.begin(ACQUIRE, name=name, ttl_ms=3600000, wait_ms=0, **fields):
-            time.sleep(0.2)  # lets the request start
+            time.sleep(TRY_PATIENCE)
         one.post(ACQUIRE, name=name + "-later", **LONG)
         time.sleep(0.5)  # lets a claim commit
         eventually(lambda: is_free(name), f"{name} is held for a caller that has left")

@@ -12,6 +12,8 @@
 /* The library reports a result by the timeout of its call, so a suspended request needs no timeout of its own. */
 enum { UNTIL_WOKEN = INT_MAX };
 
+enum { TRY_PATIENCE_MS = 500 };
+
 enum call_state { CALL_PENDING, CALL_FINISHED, CALL_ABANDONED };
 
 struct call {
@@ -96,6 +98,13 @@ static bool waits(const struct request *request) {
 	return request_number(request, "wait_ms", WEB_ACQUIRE_MS_MAX) != LOCKD_TRY;
 }
 
+/* Some clients close their sending side after the request, which looks like a closed connection. A try-lock serves them
+ * unless it has taken long enough for a caller to give up. */
+static bool caller_has_left(const struct request *request) {
+	return request_is_disconnected(request) &&
+	       (waits(request) || suspension_silent_ms(&request->suspension) >= TRY_PATIENCE_MS);
+}
+
 static void fail_disconnected(struct request *request) {
 	request_fail_with(request, LOCKD_DEADLINE, NULL,
 			  "the acquire was cancelled because the client closed the connection; "
@@ -115,7 +124,7 @@ static void abandon_acquire(struct request *request) {
 static void finish_acquire(struct request *request) {
 	struct call *call = request->state;
 
-	if (request->abandoned || request_is_disconnected(request)) {
+	if (request->abandoned || caller_has_left(request)) {
 		abandon_acquire(request);
 	} else if (call->state == CALL_PENDING) {
 		/* A shutdown has resumed the request. It waits for a try-lock, but not for a long poll. */
@@ -168,7 +177,7 @@ void post_lease_acquire(struct request *request) {
 	enum lockd_status status;
 
 	request_watch_connection(request);
-	if (request_is_disconnected(request)) {
+	if (caller_has_left(request)) {
 		fail_disconnected(request);
 		return;
 	}

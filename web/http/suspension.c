@@ -3,6 +3,8 @@
 #include "web/base/clock.h"
 
 #include <assert.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdlib.h>
 
@@ -39,6 +41,13 @@ bool suspension_is_disconnected(const struct suspension *suspension) {
 	struct pollfd socket = {.fd = suspension->fd, .events = POLLRDHUP};
 
 	return suspension->watched && poll(&socket, 1, 0) > 0;
+}
+
+int64_t suspension_silent_ms(const struct suspension *suspension) {
+	struct tcp_info info;
+	socklen_t n = sizeof info;
+
+	return getsockopt(suspension->fd, IPPROTO_TCP, TCP_INFO, &info, &n) == 0 ? info.tcpi_last_data_recv : 0;
 }
 
 /* Returns when the timer thread must next look at the suspension. */

@@ -41,6 +41,8 @@ bool suspension_begin(struct suspensions *suspensions, struct suspension *suspen
 void suspension_watch(struct suspension *suspension, struct MHD_Connection *connection);
 /* Returns whether the connection is watched, and the client has closed it. */
 bool suspension_is_disconnected(const struct suspension *suspension);
+/* Returns the time since the kernel last received data on a watched connection, or 0 if that is unknown. */
+int64_t suspension_silent_ms(const struct suspension *suspension);
 /* Ends the current suspension, or else the next one. Thread-safe. */
 void suspension_wake(struct suspensions *suspensions, struct suspension *suspension);
 
