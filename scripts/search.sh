@@ -74,6 +74,7 @@ part_clusters() {
 	step tests/integration/topology_matrix.sh build/release
 	step tests/integration/server/soak_options.sh "$release" 3 2 10
 	step run_test tests/released/groups_build_and_run.sh build/release
+	step run_test tests/released/leases_build_and_run.sh build/release
 }
 
 part_models() {

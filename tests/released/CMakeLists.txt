@@ -14,6 +14,6 @@ add_executable(group-rule group_rule_tool.c)
 target_link_libraries(group-rule PRIVATE api)
 
 integration_test(data_directories quick 180 WAITS NEEDS replay)
-foreach(name backup programs upgrade groups_data)
+foreach(name backup programs upgrade groups_data leases_data)
   integration_test(${name} full 180)
 endforeach()

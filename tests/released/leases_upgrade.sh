@@ -1,0 +1,59 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# leases_upgrade.sh BUILD OLD_BUILD: a rolling upgrade from 026181a with three groups keeps holders, waiters and leases.
+# Meanwhile, lockctl of both releases compete for one lease, and the nodes of both releases compute the same state.
+. "$(dirname "$0")/leases.bash"
+cluster_begin "$1" 3
+export old=$2
+flags=(--groups 3 --checkpoint-log-entries 64 --trailing-log-entries 16) # a restarted node needs snapshots
+for i in 1 2 3; do old_node_start $i "${flags[@]}"; done
+place_tags
+populate
+populate_leases
+group_facts old_lockctl >"$folder/facts"
+lease_facts old_lockctl >"$folder/lease-facts"
+
+# work LOCKCTL: appends a line to $folder/turns under each lease.
+work() {
+	local token
+	while [ -e "$folder/working" ]; do
+		token=$("$1" lease acquire 'contended/{g1}' --ttl 1m --wait 60s --timeout 60s) || return
+		echo "$token $1" >>"$folder/turns"
+		"$1" lease renew 'contended/{g1}' "$token" --timeout 60s || return
+		"$1" lease release 'contended/{g1}' "$token" --timeout 60s || return
+		sleep 0.1
+	done
+}
+touch "$folder/working"
+work old_lockctl 2>>"$folder/work" &
+workers=($!)
+work lockctl 2>>"$folder/work" &
+workers+=($!)
+
+all_caught_up() { lockctl cluster members --json | jq -e '[.members[] | select(.caught_up and .fit)] | length == 3'; }
+states_agree() { lockctl status --json | jq -e '[.nodes[] | {applied, state_hash}] | unique | length == 1 and .[0].state_hash'; }
+# replace NODE START_FUNCTION
+replace() {
+	node_kill "$1" TERM || fail "node $1 exits $? on SIGTERM"
+	"$2" "$1" "${flags[@]}" || fail "node $1 does not start"
+	eventually 30 all_caught_up || fail "node $1 does not catch up: $(lockctl cluster members)"
+	eventually 30 lockctl cluster transfer "$1" || fail "node $1 does not become the leader"
+	for g in 1 3; do expect_exit 0 lockctl cluster move moved-lease --to $g; done
+	expect_leases "$folder/lease-facts"
+	eventually 30 states_agree || fail "the states differ: $(lockctl status --json)"
+}
+for step in '1 node_start' '1 old_node_start' '1 node_start' '2 node_start'; do
+	replace "${step% *}" "${step#* }"
+	! lockctl lease renew 'lease/{g1}' "$(token_of 'lease/{g1}')" --ttl 3s 2>"$folder/err" || fail "an update succeeded early"
+	expect_text "$folder/err" 'upgrade'
+	expect_exit 0 lockctl lease acquire withdrawn --ttl 1h --request-id "$step" --try
+	expect_exit 0 lockctl lease release withdrawn --request-id "$step"
+done
+replace 3 node_start
+expect_populated "$folder/facts"
+update_leases
+
+rm "$folder/working"
+for pid in "${workers[@]}"; do wait "$pid" || fail "a request failed during the upgrade: $(cat "$folder/work")"; done
+sort -cnu "$folder/turns" || fail "the fencing tokens do not increase"
+[ "$(cut -d ' ' -f 2 "$folder/turns" | sort -u | wc -l)" -eq 2 ] || fail "one release never got the lease"
