@@ -78,8 +78,8 @@ int report_status(struct lockd_client *client, const char *what, enum lockd_stat
 	char reason[512] = "";
 
 	if (client && concerns_connection(status) && lockd_is_replaced(client)) {
-		report("%s: the endpoints lead to another cluster, as after a restore or forced recovery; run the "
-		       "command again",
+		report("%s: the endpoints lead to another cluster, as after a restore or forced recovery; a new "
+		       "lockctl command connects to that cluster",
 		       what);
 		return exit_status_of(status);
 	}

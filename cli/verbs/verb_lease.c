@@ -6,6 +6,7 @@
 #include "cli/base/escape.h"
 #include "cli/base/report.h"
 #include "cli/base/signals.h"
+#include "cli/format/status/recovery_status.h"
 #include "cli/output/document.h"
 
 #include <errno.h>
@@ -13,6 +14,7 @@
 #include <limits.h>
 #include <lockd/lease.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <sys/random.h>
 
@@ -38,6 +40,7 @@ struct attempt {
 	struct signals signals;
 	int poll_fd, signal;
 	const char *request_id;
+	bool has_random_id;
 	int64_t wait_end_ms; /* INT64_MAX: no limit */
 	bool contended;      /* the cluster has reported that the lock is unavailable */
 	bool outstanding;    /* the request may wait or hold */
@@ -58,7 +61,8 @@ static int report_failure(const struct arguments *arguments, struct lockd_client
 		report("%s: the lease was revoked and cannot be renewed; stop the work and release the lease", what);
 		return EXIT_LEASE_LOST;
 	case LOCKD_CANCELLED:
-		report("%s: the request was removed from the queue; run the command again", what);
+		report("%s: the request was withdrawn or removed from the queue; to try again, use a new request ID",
+		       what);
 		return EXIT_NOT_ACQUIRED;
 	case LOCKD_DENIED:
 		(void)report_status(client, what, status);
@@ -129,7 +133,8 @@ static enum lockd_status call_acquire(struct attempt *attempt, const struct lock
 	}
 	if (status == LOCKD_OK)
 		status = attempt->call.status;
-	if (status == LOCKD_OK || status == LOCKD_QUEUED || status == LOCKD_RECALLED ||
+	/* With the user's ID, a revoked lease may belong to an earlier call whose caller is still working. */
+	if (status == LOCKD_OK || status == LOCKD_QUEUED || (status == LOCKD_RECALLED && attempt->has_random_id) ||
 	    lockd_status_outcome(status) == LOCKD_OUTCOME_UNKNOWN)
 		attempt->outstanding = true;
 	return status;
@@ -219,6 +224,7 @@ static int give_up(const struct arguments *arguments, struct attempt *attempt, e
 	bool wait_is_over = status == LOCKD_QUEUED ||
 			    (status == LOCKD_DEADLINE && attempt->contended && clock_ms() >= attempt->wait_end_ms);
 	enum lockd_status withdrawn = withdraw(arguments, attempt, status);
+	const char *name = arguments->operands[0];
 
 	if (attempt->signal)
 		return EXIT_SIGNALLED + attempt->signal;
@@ -226,9 +232,9 @@ static int give_up(const struct arguments *arguments, struct attempt *attempt, e
 		status = withdrawn ? withdrawn : LOCKD_WAIT_EXPIRED;
 	if (exit_status_of(status) != EXIT_NOT_ACQUIRED)
 		return report_failure(arguments, attempt->client, status);
-	if (!arguments_given(arguments, OPTION_QUIET))
-		report("lease acquire: %s: %s; 'lockctl why' shows the reason", arguments->operands[0],
-		       lockd_status_text(status));
+	if (!arguments_given(arguments, OPTION_QUIET) &&
+	    !recovery_status_explain(attempt->client, arguments->verb->name, &name, 1))
+		report("lease acquire: %s: %s; 'lockctl why' shows the reason", name, lockd_status_text(status));
 	return arguments->conflict_exit_code;
 }
 
@@ -249,7 +255,7 @@ static int deliver(const struct arguments *arguments, struct attempt *attempt) {
 }
 
 int verb_lease_acquire(const struct arguments *arguments) {
-	struct attempt attempt = {.request_id = arguments->request_id};
+	struct attempt attempt = {.request_id = arguments->request_id, .has_random_id = !arguments->request_id};
 	uint64_t bits[2];
 	char random_id[2 * sizeof bits + 1];
 	enum lockd_status status;
@@ -263,6 +269,8 @@ int verb_lease_acquire(const struct arguments *arguments) {
 	}
 	if ((r = signals_block(&attempt.signals)) || (r = open_polled(arguments, &attempt.client, &attempt.poll_fd)))
 		return r;
+	/* If the reader of the token has gone, the write must fail, so that the lease is released. */
+	(void)signal(SIGPIPE, SIG_IGN);
 	status = acquire(arguments, &attempt);
 	r = status == LOCKD_OK && !attempt.signal ? deliver(arguments, &attempt) : give_up(arguments, &attempt, status);
 	if (attempt.outstanding)

@@ -262,6 +262,9 @@ A lease has no process, so text output shows "lease" in place of the pid. In JSO
 	cluster does not confirm that within about a second, *lockctl* prints the command that releases the lock, and a
 	wait that has ended gives status 69. *--wait* also limits the wait during an outage, as for *lock*.
 
+	If *lockctl* is killed between the grant and its output, the lock stays held for the TTL. With a long TTL, pass
+	*--request-id* and release that ID in a cleanup step.
+
 *lease renew* _NAME_ _TOKEN_
 	Restarts the TTL. Exits with status 79 if the lease has ended or was revoked. If the lock has been recalled, the
 	renewal succeeds and prints a warning.
@@ -699,8 +702,8 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 *--request-id* _ID_
 	A string of 1 to 256 bytes that identifies one attempt to acquire a lease. The default for *lease acquire* is a
 	random ID. An acquire with the same name and ID finds the same grant or queue position, and withdraws it if it
-	fails. Use a new ID for each attempt: two jobs with the same ID are both told that they hold the lock, and a
-	delayed withdrawal would release a later lease with that ID.
+	fails. Use a new ID for each attempt: two jobs with the same ID are both told that they hold the lock, and the
+	cluster refuses an ID that was withdrawn recently.
 
 *--value* _VALUE_
 	The new value for *lease renew* to publish.
@@ -856,6 +859,10 @@ the queue when the rest of its wait has passed. If it is granted before that, th
 An explicit *--timeout*, whatever its value, turns these retries off. The cluster then gets that long for each response,
 even after the end of the wait. A rejected certificate always ends the wait with status 69.
 
+A restore or forced recovery counts as such an outage, after which *--wait* continues in the new cluster and systemd
+restarts the companion unit of a singleton. *top*, *watch*, *observe* and a waiting *lease acquire* report the new
+cluster and exit with status 69.
+
 ## An outage at the end of a job
 
 The cooldown of *--once-per* is the cluster's only record that the job has run. If the cluster is unreachable when the
@@ -874,9 +881,7 @@ unavailable whenever a holder's session expires, even if the job did not finish:
 lockctl lock invoices --once-per 20h --delay 20h --try -- send-invoices
 ```
 
-A restore or forced recovery counts as such an outage, after which *--wait* continues in the new cluster and systemd
-restarts the companion unit of a singleton. *top*, *watch*, *observe* and a waiting *lease acquire* report the new
-cluster and exit with status 69.
+*lockctl* also gives up the cooldown if the cluster is replaced by a restore or forced recovery.
 
 ## Lease expiry
 

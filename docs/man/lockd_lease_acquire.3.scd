@@ -97,7 +97,8 @@ _label_
 
 _request_id_
 	A string of 1 to 256 bytes that identifies this attempt. A later call with the same name and ID, on any handle,
-	finds the grant or the queue position of the earlier call, and gives the grant its _value_ unless that is NULL.
+	finds the grant or the queue position of the earlier call. Until the first *lockd_lease_update*(), it also gives
+	the grant its _value_ unless that is NULL, and its _ttl_ms_ if that is longer.
 	Use a new random string for each attempt. Two callers with the same ID are both told that they hold the lock.
 
 If _wait_ms_ passes, a request without an ID leaves the queue and returns *LOCKD_WAIT_EXPIRED*. A request with an ID
@@ -107,6 +108,8 @@ returns *LOCKD_QUEUED* and stays in the queue. Repeat the call at once, or withd
 
 *lockd_lease_withdraw*() removes the request with this ID from the queue, or releases its lease. It also succeeds if
 there is neither. Call it whenever you give up after *LOCKD_QUEUED* or *LOCKD_DEADLINE*, and do not use the ID again.
+For one to two minutes, an acquire with that ID returns *LOCKD_CANCELLED*, even one that was sent earlier. A node forgets
+the ID sooner if it restarts or sees more than 8,192 further withdrawals.
 
 A request that is neither repeated nor withdrawn keeps its position for the *queue TTL*, which is the shorter of _ttl_ms_
 and the default TTL. If it is granted the lock, a call must claim the grant within the *claim period*: 2 s, or two thirds

@@ -142,6 +142,7 @@ struct node *node_free(struct node *node) {
 	arena_deinit(&node->configuration_arena);
 	node_free_addresses(node);
 	candidates_deinit(&node->candidates);
+	withdrawals_deinit(&node->withdrawals);
 	free((char *)node->config.version);
 	free((char *)node->config.damage);
 	free(node->found_body);

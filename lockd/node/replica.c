@@ -372,6 +372,9 @@ static void replica_route(struct replica *replica, const struct node_entry *entr
 		TURN_TRACE(&replica->node->turn, replica->group, "event=machine-version version=%u",
 			   state_get_version(replica->state).current);
 		break;
+	case STATE_WITHDRAWN:
+		withdrawals_add(&replica->node->withdrawals, outcome->value.bytes, replica->node->clocks.mono);
+		break;
 	case STATE_JUDGED: audit_judge(replica, outcome); break;
 	case STATE_WANTED:
 	case STATE_TAKEN: attend_tell(replica, outcome); break;

@@ -43,6 +43,7 @@
 #include "lockd/node/write/lock_timers.h"
 #include "lockd/node/serve/prefix_watch.h"
 #include "lockd/node/base/tally.h"
+#include "lockd/node/base/withdrawals.h"
 #include "lockd/node/members/testimony.h"
 #include "lockd/node/base/turn.h"
 #include "lockd/node/log/upgrade.h"
@@ -142,6 +143,7 @@ struct node {
 
 	struct node_cover cover;
 	struct denial_log denials;
+	struct withdrawals withdrawals;
 
 	bool blocked; /* a save is being retried: the disk is full */
 	bool stopping;

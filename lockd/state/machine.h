@@ -302,7 +302,7 @@ struct session {
 	bool ending; /* its seats are gone, its locks follow within the same command */
 	bool has_held;
 	bool detached, evicted;
-	bool undelivered, abandoned; /* as in record.Session, like the next two */
+	bool undelivered, abandoned, updated; /* as in record.Session, like the next two */
 	uint64_t ttl_version, call;
 	uint32_t n_seized; /* of its grants: it is not renewed until it has given them back */
 	uint32_t visit;    /* see deadlock.c */
@@ -670,6 +670,7 @@ void outcome_step(struct state *state, Command__Move__Step step, uint32_t move, 
 void outcome_raise(struct state *state);
 void outcome_rule(struct state *state);
 void outcome_terminate(struct state *state);
+void outcome_withdraw(struct state *state, struct state_text nonce);
 void outcome_judge(struct state *state, uint64_t index, struct state_hash hash);
 
 /* restore.c */

@@ -123,6 +123,7 @@ enum state_outcome_kind {
 	STATE_SEATED,   /* the seat of `session` and `sequence` has come with a slot, and wants to wait for `wait_ms` */
 	STATE_STEPPED,  /* move `index` of `slot` has made the step `status` (command.Move.Step) */
 	STATE_TERMINATED, /* the group has applied a further termination (session_end_sync.h) */
+	STATE_WITHDRAWN,  /* the lease request whose nonce is in `value` was withdrawn, whether or not it existed */
 };
 
 struct state_outcome {

@@ -68,18 +68,21 @@ class Blocking(Cluster):
 
     def test_a_withdrawal_ends_a_waiting_call(self):
         def withdraw():
-            while not finished.wait(0.1):
-                self.client.withdraw_lease(self.name, "a")
+            eventually(lambda: self.waiting() == 1)
+            self.client.withdraw_lease(self.name, "a")
 
-        finished = threading.Event()
         thread = threading.Thread(target=withdraw)
         with self.session.acquire(self.name):
             thread.start()
-            try:
-                self.assertRaises(lockd.Cancelled, self.client.acquire_lease, self.name, request_id="a")
-            finally:
-                finished.set()
-                thread.join()
+            self.assertRaises(lockd.Cancelled, self.client.acquire_lease, self.name, request_id="a")
+            thread.join()
+        self.assertRaises(lockd.Cancelled, self.client.acquire_lease, self.name, request_id="a")
+
+    def test_a_repeated_acquire_does_not_undo_an_update(self):
+        with self.client.acquire_lease(self.name, "one", ttl=HOUR, request_id="a") as lease:
+            lease.renew(ttl=600, value="two")
+            self.assertEqual(self.client.acquire_lease(self.name, "one", ttl=HOUR, request_id="a").ttl, 600)
+            self.assertEqual(self.client.holder(self.name).value, "two")
 
     def test_recall_revocation_and_cooldown(self):
         lease = self.client.acquire_lease(self.name, ttl=HOUR)

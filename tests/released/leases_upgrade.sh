@@ -46,8 +46,9 @@ for step in '1 node_start' '1 old_node_start' '1 node_start' '2 node_start'; do
 	replace "${step% *}" "${step#* }"
 	! lockctl lease renew 'lease/{g1}' "$(token_of 'lease/{g1}')" --ttl 3s 2>"$folder/err" || fail "an update succeeded early"
 	expect_text "$folder/err" 'upgrade'
-	expect_exit 0 lockctl lease acquire withdrawn --ttl 1h --request-id "$step" --try
-	expect_exit 0 lockctl lease release withdrawn --request-id "$step"
+	id=$(now_ms)
+	expect_exit 0 lockctl lease acquire withdrawn --ttl 1h --request-id "$id" --try
+	expect_exit 0 lockctl lease release withdrawn --request-id "$id"
 done
 replace 3 node_start
 expect_populated "$folder/facts"

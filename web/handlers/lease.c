@@ -142,6 +142,10 @@ static void finish_acquire(struct request *request) {
 	} else if (call->status == LOCKD_DEADLINE && request->web->stopping) {
 		request_fail_with(request, call->status, NULL,
 				  "lockd-web is shutting down; repeat the request through another instance");
+	} else if (call->status == LOCKD_CANCELLED) {
+		request_fail_with(
+			request, call->status, NULL,
+			"the request was withdrawn or removed from the queue; to try again, use a new request_id");
 	} else if (call->status == LOCKD_RECALLED) {
 		request_fail_with(request, call->status, NULL,
 				  "the lease that was granted for this request_id was revoked; try again with a new "

@@ -26,7 +26,7 @@ struct lockd_lease_request {
 	const char *value; /* stored with the grant and shown to observers */
 	const char *label; /* shown with the holder */
 	/* Identifies one attempt to acquire the lock. A call with the same name and ID finds the grant or the queue
-	 * position of an earlier call, and gives the grant its value unless that is NULL. Use a new random string, such
+	 * position of an earlier call, and can change its value and raise its TTL. Use a new random string, such
 	 * as a UUID, for each attempt: two callers with the same ID are both told that they hold the lock. */
 	const char *request_id;
 	uint32_t ttl_ms;   /* 0: 10000, or the cluster's minimum if higher */

@@ -52,9 +52,10 @@ void named_lease_complete(const struct replica *replica, const Client__Request *
 		return;
 	lease->call = request->call;
 	/* A command can commit long after its caller has given up. A long TTL therefore starts only with a request that
-	 * arrives after the grant, and only such a request makes group 1 record the TTL. */
+	 * arrives after the grant, and only such a request makes group 1 record the TTL. A leader that is not
+	 * ready may have yet to apply the request's withdrawal. */
 	lease->deferred = lease->action == COMMAND__LEASE__ACTION__ACQUIRE &&
-			  (lease->ttl_ms > default_ms || !is_declared(replica, lease->ttl_ms)) &&
+			  (lease->ttl_ms > default_ms || !is_declared(replica, lease->ttl_ms) || !replica->ready) &&
 			  !is_granted(replica, lease);
 }
 
@@ -63,6 +64,14 @@ bool named_lease_admit(struct replica *replica, node_connection connection, uint
 	bool sets_ttl = lease->action == COMMAND__LEASE__ACTION__RENEW && lease->ttl_version > 0 && lease->ttl_ms > 0;
 	Client__Reply reply = CLIENT__REPLY__INIT;
 
+	/* An acquire that is admitted after this withdrawal would also follow it in the log. */
+	if (lease->action == COMMAND__LEASE__ACTION__RELEASE && lease->nonce.len > 0)
+		withdrawals_add(&replica->node->withdrawals, lease->nonce.data, replica->node->clocks.mono);
+	if (lease->action == COMMAND__LEASE__ACTION__ACQUIRE &&
+	    withdrawals_contain(&replica->node->withdrawals, lease->nonce.data, replica->node->clocks.mono)) {
+		client_reply_status(replica->node, connection, id, LOCKD_CANCELLED, NULL);
+		return false;
+	}
 	if (!claims && !sets_ttl)
 		return true;
 	if (claims)

@@ -15,8 +15,8 @@ uint32_t named_lease_version(const Command__Lease *lease);
 /* Sets the fields of a Lease command that the leader controls. */
 void named_lease_complete(const struct replica *replica, const Client__Request *request, Command__Command *command);
 
-/* The last step before the command is queued. Returns false after replying BUSY, which happens if group 1 must record
- * the lease's TTL first. */
+/* The last step before the command is queued. Returns false after replying, which happens if the request was
+ * withdrawn or group 1 must record the lease's TTL first. */
 bool named_lease_admit(struct replica *replica, node_connection connection, uint64_t id, const Command__Lease *lease);
 
 /* Whether the lease's timer restarts when the command succeeds. If so, describes the command in `asker`. */

@@ -156,6 +156,12 @@ static struct state_text outcome_text(struct state *state, struct state_text tex
 	return (struct state_text){.bytes = chunk_copy(&state->outcomes.texts, text.bytes, text.n), .n = text.n};
 }
 
+void outcome_withdraw(struct state *state, struct state_text nonce) {
+	struct state_outcome *outcome = outcome_append(state, STATE_WITHDRAWN);
+
+	outcome->value = outcome_text(state, nonce);
+}
+
 void outcome_change(struct state *state, const struct lock *lock) {
 	struct state_outcome *outcome = outcome_append(state, STATE_CHANGED);
 	const struct grant *leader = lock_leader(lock);

@@ -168,7 +168,8 @@ static uint8_t *record_of_session(const struct session *session, uint8_t *out) {
 	out = record_late_number(out, 23, session->undelivered);
 	out = record_late_number(out, 24, session->ttl_version);
 	out = record_late_number(out, 25, session->call);
-	return record_late_number(out, 26, session->abandoned);
+	out = record_late_number(out, 26, session->abandoned);
+	return record_late_number(out, 27, session->updated);
 }
 
 static uint8_t *record_of_rule(const struct state_rule *rule, uint8_t *out) {

@@ -128,6 +128,7 @@ static int restore_session(struct state *state, state_row_id id, const Record__S
 	session->ttl_version = r->ttl_version;
 	session->call = r->call;
 	session->abandoned = r->abandoned;
+	session->updated = r->updated;
 	if (!session_insert(state, session)) {
 		free(session->heir);
 		free(session);

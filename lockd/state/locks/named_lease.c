@@ -82,11 +82,13 @@ static void named_lease_deliver(struct state *state, struct session *session, ui
 		named_lease_declare(state, ttl_ms);
 }
 
-/* An acquire can raise the TTL but never lowers it. */
+/* An acquire never lowers the TTL. It can raise it until the first update, which a delayed acquire must not undo. */
 static void named_lease_claim(struct state *state, struct session *session, const Command__Lease *lease) {
+	bool raises = lease->ttl_ms > session->ttl_ms && (session->undelivered || !session->updated);
+
 	named_lease_note_call(state, session, lease);
 	if (!lease->deferred)
-		named_lease_deliver(state, session, lease->ttl_ms > session->ttl_ms ? lease->ttl_ms : session->ttl_ms);
+		named_lease_deliver(state, session, raises ? lease->ttl_ms : session->ttl_ms);
 }
 
 /* Restarts the TTL as far as the state records it. The leader restarts its timer when it sees the answer. */
@@ -110,7 +112,8 @@ static void named_lease_repeat(struct state *state, struct session *session, con
  * An update that changes nothing needs no current version, which lets a caller repeat an update. */
 static void named_lease_renew(struct state *state, struct session *session, const Command__Lease *lease) {
 	struct grant *grant = grant_find(session, LEASE_SEQUENCE);
-	bool updates = lease->ttl_version > 0 && !named_lease_is_revoked(session);
+	/* An update with a call is part of an acquire. */
+	bool updates = lease->ttl_version > 0 && !named_lease_is_revoked(session) && !(lease->call && session->updated);
 	uint32_t ttl_ms = updates && lease->ttl_ms > 0 ? lease->ttl_ms : session->ttl_ms;
 	bool new_value =
 		updates && lease->set_value && text_compare(value_text(grant->value), text_of(lease->value)) != 0;
@@ -121,6 +124,10 @@ static void named_lease_renew(struct state *state, struct session *session, cons
 	}
 	named_lease_note_call(state, session, lease);
 	named_lease_deliver(state, session, ttl_ms);
+	if (updates && lease->call == 0) {
+		row_change(state, &session->row);
+		session->updated = true;
+	}
 	if (new_value)
 		grant_set_value(state, grant, text_of(lease->value));
 	named_lease_restart(state, session);
@@ -189,6 +196,8 @@ static void named_lease_release(struct state *state, struct session *session, ui
 void named_lease_apply(struct state *state, struct state_text principal, const Command__Lease *lease) {
 	struct session *session = named_lease_find(state, lease);
 
+	if (lease->action == COMMAND__LEASE__ACTION__RELEASE && lease->nonce.len > 0)
+		outcome_withdraw(state, text_of(lease->nonce));
 	/* Version 10 also recorded the TTL of an acquire that was never granted. */
 	if (lease->action == COMMAND__LEASE__ACTION__DECLARE ||
 	    (lease->action == COMMAND__LEASE__ACTION__ACQUIRE && state->version < STATE_MACHINE_VERSION_UPDATES))

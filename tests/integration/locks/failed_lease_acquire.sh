@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # failed_lease_acquire.sh BUILD: a `lockctl lease acquire` that fails in an outage ends with its wait, prints the
-# command that releases the lock, and does not start its TTL.
+# command that releases the lock, and does not start its TTL. Other failures leave no lock either.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
 PATH=$bin/cli:$PATH
@@ -45,3 +45,18 @@ for i in 0 1; do
 	expect_exit 0 env LOCKD_ENDPOINTS="$folder/no-socket" bash -c "$(tail -n 1 "$folder/err$i")"
 	is_free "${names[i]}" >/dev/null || fail "the lock is still held after: $(tail -n 1 "$folder/err$i")"
 done
+
+# The reader of the token leaves before the grant, as the shell of a cancelled job does.
+expect_exit 0 lockctl lease acquire unread --ttl 1h --request-id holder
+mkfifo "$folder/token"
+lockctl lease acquire unread --ttl 1h >"$folder/token" 2>/dev/null &
+: <"$folder/token"
+expect_exit 0 lockctl lease release unread --request-id holder
+expect_exit 70 wait $!
+eventually 30 is_free unread || fail "the lock is held although its token could not be written"
+
+# Repeating the acquire of a revoked lease does not release the lock under its holder.
+expect_exit 0 lockctl lease acquire revoked --ttl 1h --request-id job
+expect_exit 0 lockctl break revoked
+expect_exit 79 lockctl lease acquire revoked --ttl 1h --request-id job
+expect_exit 75 is_free revoked

@@ -77,6 +77,7 @@ struct model_session {
 	bool undelivered; /* a lease by name whose caller has not been told of a grant */
 	bool abandoned;   /* of a lease by name: as in record.Session, like the next two */
 	uint64_t ttl_version, call;
+	bool updated;
 	bool was_unclaimed; /* when checker_session last looked */
 	bool found_twice;   /* two acquire calls may have reported the grant of a lease by name */
 	bool split; /* a guest was made of it */

@@ -70,14 +70,17 @@ static bool acquire(struct sim *sim, uint32_t at, struct model_session *session,
 		return false;
 	if (!session->undelivered && !lease->deferred && session->call != lease->call)
 		session->found_twice = true;
-	claim(sim, at, session, lease, lease->ttl_ms > session->ttl_ms ? lease->ttl_ms : session->ttl_ms);
+	claim(sim, at, session, lease,
+	      lease->ttl_ms > session->ttl_ms && (session->undelivered || !session->updated) ? lease->ttl_ms
+											     : session->ttl_ms);
 	return true;
 }
 
 static bool renew(struct sim *sim, uint32_t at, struct model_session *session, const Command__Lease *lease) {
-	uint32_t ttl_ms = lease->ttl_version > 0 && lease->ttl_ms > 0 ? lease->ttl_ms : session->ttl_ms;
+	bool updates = lease->ttl_version > 0 && (lease->call == 0 || !session->updated);
+	uint32_t ttl_ms = updates && lease->ttl_ms > 0 ? lease->ttl_ms : session->ttl_ms;
 	struct model_grant *grant = sim->model.locks[at].grants;
-	uint64_t value = lease->set_value ? model_value(lease->value.data, lease->value.len) : grant->value;
+	uint64_t value = updates && lease->set_value ? model_value(lease->value.data, lease->value.len) : grant->value;
 	bool new_value = value != grant->value;
 
 	if ((new_value || ttl_ms != session->ttl_ms) && lease->ttl_version != session->ttl_version)
@@ -87,6 +90,7 @@ static bool renew(struct sim *sim, uint32_t at, struct model_session *session, c
 	sim->totals.named_leases_values += new_value;
 	claim(sim, at, session, lease, ttl_ms);
 	grant->value = value;
+	session->updated = session->updated || (updates && lease->call == 0);
 	return true;
 }
 

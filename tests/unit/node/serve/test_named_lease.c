@@ -3,6 +3,7 @@
 #include "tests/unit/node/harness/cluster.h"
 
 #include "api/command.pb-c.h"
+#include "lockd/node/base/withdrawals.h"
 
 enum {
 	CONNECTION = 5,
@@ -358,6 +359,40 @@ static void test_named_lease__waiting_renewal_does_not_report_a_later_longer_ttl
 	assert_int_equal(take(renewal).status, RETRY);
 }
 
+static void test_named_lease__next_leader_refuses_a_withdrawn_request(void **unused) {
+	(void)unused;
+	start(3);
+	assert_int_equal(acquire(1, TTL_MS).status, LOCKD_OK);
+	withdraw(1);
+	assert_int_equal(acquire(1, TTL_MS).status, LOCKD_CANCELLED);
+
+	advance_ms(1000);
+	cluster_stop(&cluster, leader);
+	leader = cluster_await_leader(&cluster, leader);
+	cluster_hello(&cluster, leader, CONNECTION);
+	assert_int_equal(acquire(1, TTL_MS).status, LOCKD_CANCELLED);
+	assert_false(is_held());
+	advance_ms(2 * WITHDRAWALS_KEPT_US / 1000);
+	assert_int_equal(acquire(1, TTL_MS).status, LOCKD_OK);
+}
+
+static void test_named_lease__withdrawals_are_bounded_by_number_and_time(void **unused) {
+	const raft_usec start = 5 * (raft_usec)WITHDRAWALS_KEPT_US, last = start + WITHDRAWALS_KEPT_US - 1;
+	uint32_t first[LIMIT_NONCE_BYTES / 4] = {0}, nonce[LIMIT_NONCE_BYTES / 4] = {0};
+	struct withdrawals withdrawals = {0};
+
+	(void)unused;
+	for (; nonce[0] < 2 * WITHDRAWALS_PER_GENERATION; nonce[0]++)
+		withdrawals_add(&withdrawals, (uint8_t *)nonce, start);
+	assert_true(withdrawals_contain(&withdrawals, (uint8_t *)first, start));
+	assert_false(withdrawals_contain(&withdrawals, (uint8_t *)nonce, start));
+	withdrawals_add(&withdrawals, (uint8_t *)nonce, last);
+	assert_false(withdrawals_contain(&withdrawals, (uint8_t *)first, last));
+	assert_true(withdrawals_contain(&withdrawals, (uint8_t *)nonce, last + WITHDRAWALS_KEPT_US));
+	assert_false(withdrawals_contain(&withdrawals, (uint8_t *)nonce, last + 2 * (raft_usec)WITHDRAWALS_KEPT_US));
+	withdrawals_deinit(&withdrawals);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_teardown(test_named_lease__unclaimed_grant_ends_after_the_claim_period, stop),
@@ -372,6 +407,8 @@ int main(void) {
 		cmocka_unit_test_teardown(test_named_lease__timer_follows_an_update, stop),
 		cmocka_unit_test_teardown(test_named_lease__no_old_mark_follows_a_shorter_ttl, stop),
 		cmocka_unit_test_teardown(test_named_lease__waiting_renewal_does_not_report_a_later_longer_ttl, stop),
+		cmocka_unit_test_teardown(test_named_lease__next_leader_refuses_a_withdrawn_request, stop),
+		cmocka_unit_test(test_named_lease__withdrawals_are_bounded_by_number_and_time),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

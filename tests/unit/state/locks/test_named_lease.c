@@ -242,6 +242,20 @@ static void test_named_lease__delayed_update_does_not_undo_a_renewal(void **test
 	replica_deinit(&replica);
 }
 
+static void test_named_lease__repeated_acquire_does_not_undo_an_update(void **test) {
+	struct replica copy;
+
+	(void)test;
+	replica_init_latest(&replica);
+	assert_int_equal(acquire(NULL, "lock", 1), LOCKD_OK);
+	assert_int_equal(update(holder().ttl_version, LIMIT_TTL_MS_MIN, NULL), LOCKD_OK);
+	replica_copy(&replica, REPLICA_CHOOSE_IDS, &copy);
+	replica_deinit(&copy);
+	assert_int_equal(acquire(NULL, "lock", 1), LOCKD_OK);
+	assert_int_equal(holder().ttl_ms, LIMIT_TTL_MS_MIN);
+	replica_deinit(&replica);
+}
+
 static void test_named_lease__new_value_keeps_the_token(void **test) {
 	const struct state_outcome *change;
 	uint64_t token;
@@ -351,6 +365,7 @@ int main(void) {
 		cmocka_unit_test(test_named_lease__records_only_the_ttl_of_a_claimed_grant),
 		cmocka_unit_test(test_named_lease__only_the_sole_claimant_can_abandon_it),
 		cmocka_unit_test(test_named_lease__delayed_update_does_not_undo_a_renewal),
+		cmocka_unit_test(test_named_lease__repeated_acquire_does_not_undo_an_update),
 		cmocka_unit_test(test_named_lease__new_value_keeps_the_token),
 		cmocka_unit_test(test_named_lease__is_separate_from_sessions),
 		cmocka_unit_test(test_named_lease__belongs_to_its_principal),
