@@ -74,8 +74,6 @@ bool named_lease_admit(struct replica *replica, node_connection connection, uint
 	}
 	if (!claims && !sets_ttl)
 		return true;
-	if (claims)
-		lease_expect_claim(replica, state_find_lease(replica->state, lease));
 	reply.status = LOCKD_BUSY;
 	reply.ttl_ms = is_declared(replica, lease->ttl_ms) ? 0 : lease->ttl_ms;
 	/* A leader that is not ready has no timers yet, and an update needs one. */
@@ -83,6 +81,8 @@ bool named_lease_admit(struct replica *replica, node_connection connection, uint
 		client_reply(replica->node, connection, id, &reply);
 		return false;
 	}
+	if (claims)
+		lease_expect_claim(replica, state_find_lease(replica->state, lease));
 	if (sets_ttl)
 		lease_expect_ttl(replica, state_find_lease(replica->state, lease));
 	return true;
