@@ -178,8 +178,8 @@ If a recovery is interrupted, run it again. The node does not start until the re
 
 A client whose grant was lost in a recovery may keep working until its lease ends. After *lockd recover*, *lockd
 restore* and *lockctl cluster recover*, the recovered groups therefore grant no locks for the longest TTL or handover
-period on record. The record includes every open session and every lease by name that has ever held a lock. For the two
-offline commands, it also includes every session that has ever held a lock. Tries fail as if the lock were held, other
+period on record. The record includes every open session and every lease by name that has ever held a lock. For
+*lockd restore*, it also includes every session that has ever held a lock. Tries fail as if the lock were held, other
 requests wait in order, sessions cannot be handed over, and slots do not move into or out of these groups.
 
 The period runs only while the group has a leader. Each restart or leader change adds up to one second. *lockctl status*

@@ -117,6 +117,8 @@ int node_recover(struct node *node, const struct node_recovery *recovery, const 
 		 size_t *ret_n);
 /* The waiting period that a recovery of the applied state starts, in ms: the longest TTL on record. */
 uint32_t node_find_waiting_period(const struct node *node);
+/* The same for a restore from a backup. */
+uint32_t node_find_restore_waiting_period(const struct node *node);
 
 /* Sentence about the last failure of the functions above. Valid until the next call. */
 const char *node_error(const struct node *node);

@@ -209,16 +209,14 @@ int recovery_draw(struct node_uuid *ret_incarnation, struct recovery_error *ret_
 	return recovery_fail(ret_error, EX_OSERR, "cannot obtain random numbers");
 }
 
-void recovery_describe_waiting_period(const struct node *node, FILE *out) {
-	uint32_t wait_ms = node_find_waiting_period(node);
-
+void recovery_describe_waiting_period(uint32_t wait_ms, FILE *out) {
 	if (wait_ms > 0)
 		fprintf(out,
 			"After its start, the cluster grants no locks for %u s, the longest TTL on record.\n"
 			"If all earlier holders have stopped, 'lockctl cluster resume' ends this waiting period.\n",
 			(wait_ms + 999) / 1000);
 	else
-		fprintf(out, "No session or holder is on record, so the cluster grants locks as soon as it starts.\n");
+		fprintf(out, "No session is on record, so the cluster grants locks as soon as it starts.\n");
 }
 
 static void describe_plan(const struct recovery *recovery, const struct node *node, uint32_t epoch) {
@@ -268,7 +266,7 @@ static int recover(struct recovery *recovery) {
 	}
 	if (r == 0) {
 		describe_plan(recovery, node, change.epoch);
-		recovery_describe_waiting_period(node, recovery->out);
+		recovery_describe_waiting_period(node_find_waiting_period(node), recovery->out);
 		administrators_describe(node, recovery->out);
 	}
 	if (r == 0 && recovery->config->confirmed)

@@ -40,7 +40,7 @@ int recovery_check_addresses(const struct recovery_config *config, struct recove
 int recovery_load_node(const struct recovery_config *config, struct store *store, struct node **ret,
 		       struct recovery_error *ret_error);
 int recovery_draw(struct node_uuid *ret_incarnation, struct recovery_error *ret_error);
-void recovery_describe_waiting_period(const struct node *node, FILE *out);
+void recovery_describe_waiting_period(uint32_t wait_ms, FILE *out);
 int recovery_write(const struct recovery_config *config, struct store *store, const struct node_save *saves, size_t n,
 		   struct recovery_error *ret_error);
 

@@ -265,7 +265,7 @@ static int rehearse(struct restoration *restoration) {
 	if (r == 0) {
 		describe_backup(restoration, node);
 		describe_plan(restoration);
-		recovery_describe_waiting_period(node, restoration->out);
+		recovery_describe_waiting_period(node_find_restore_waiting_period(node), restoration->out);
 		administrators_describe(node, restoration->out);
 	}
 	node_free(node);

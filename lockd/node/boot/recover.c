@@ -238,12 +238,21 @@ uint32_t node_find_waiting_period(const struct node *node) {
 			wait_ms = ttl_ms;
 		if (state_waiting_period_ms(state) > wait_ms)
 			wait_ms = state_waiting_period_ms(state);
-		/* The data may predate the grants of programs that held no lock at that moment. */
+		/* A lease has no session before its grant, which the data may lack. */
 		if (state_get_group(state)->longest_lease_ms > wait_ms)
 			wait_ms = state_get_group(state)->longest_lease_ms;
-		if (state_get_group(state)->longest_holder_ms > wait_ms)
-			wait_ms = state_get_group(state)->longest_holder_ms;
 	}
+	return wait_ms;
+}
+
+/* A backup can be hours old, so its open sessions say little about the holders since. The sessions that had held a lock
+ * before it count too. */
+uint32_t node_find_restore_waiting_period(const struct node *node) {
+	uint32_t wait_ms = node_find_waiting_period(node);
+
+	for (size_t i = 0; i < node->n_replicas; i++)
+		if (state_get_group(node->replicas[i]->state)->longest_holder_ms > wait_ms)
+			wait_ms = state_get_group(node->replicas[i]->state)->longest_holder_ms;
 	return wait_ms;
 }
 
@@ -276,7 +285,7 @@ int node_recover(struct node *node, const struct node_recovery *recovery, const 
 		r = recover_apply(node->replicas[i]);
 		states[i] = node->replicas[i]->state;
 	}
-	wait_ms = node_find_waiting_period(node);
+	wait_ms = recovery->end_sessions ? node_find_restore_waiting_period(node) : node_find_waiting_period(node);
 	if (r == 0)
 		state_reconcile(states, (uint32_t)node->n_replicas, node->map.dealt);
 	for (size_t i = 0; r == 0 && recovery->end_sessions && i < node->n_replicas; i++)
