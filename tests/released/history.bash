@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Sourced by the scripts that build an earlier release from Git history. They set $here, $commit and $build first.
+: "${here:?}" "${commit:?}" "${build:?}"
 source=$build/$commit
 
 # build_release TARGET…: builds the release in $source/build. Exits 77 if the history is not available, as in a shallow
