@@ -33,10 +33,12 @@ static int64_t retry_delay_us(struct lockd_client *client, struct lockd__request
  * replies (congestion avoidance; Jacobson 1988). Otherwise both sides would spend their time on refusals. The
  * refused request is resent when another one completes. */
 static void shrink_window(struct lockd_client *client, struct lockd__request *request) {
+	struct lockd__group *group = request->home; /* the request may follow its slot to another group */
+
 	lockd__request_send_again(client, request, 0);
-	if (request->home->prompt < request->home->prompt_max)
-		request->home->prompt_max = request->home->prompt;
-	request->home->answers = 0;
+	if (group->prompt < group->prompt_max)
+		group->prompt_max = group->prompt;
+	group->answers = 0;
 }
 
 static void grow_window(struct lockd__group *group) {
