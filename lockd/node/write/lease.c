@@ -170,7 +170,7 @@ void lease_expect_claim(struct replica *replica, state_session_id session) {
 	struct lease *lease = lease_find(&replica->leases, session);
 	struct state_session found;
 
-	if (lease && state_get_session(replica->state, session, &found) && found.unclaimed)
+	if (lease && !lease->barred && state_get_session(replica->state, session, &found) && found.unclaimed)
 		lease->ttl_us = (raft_usec)found.ttl_ms * 1000;
 }
 

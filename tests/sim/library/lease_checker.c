@@ -248,9 +248,10 @@ static void check_progress(struct library *library, const struct named_lease *le
 	    sim->now < since + CALM_DELAY_US)
 		return;
 	if (lease->n_acquiring > 0) {
-		/* The first claim with a longer TTL also waits for group 1. */
-		if (session->undelivered && sim->now > sample->leadership_at + CALM_DELAY_US && !lease->releasing &&
-		    lease->n_acquires == 1 && lease->ttl_ms <= sample->declared_ms)
+		/* The first claim with a longer TTL also waits for group 1. A call that has abandoned its request has ended,
+		 * even if its callback has yet to run. */
+		if (session->undelivered && !session->abandoned && sim->now > sample->leadership_at + CALM_DELAY_US &&
+		    !lease->releasing && lease->n_acquires == 1 && lease->ttl_ms <= sample->declared_ms)
 			verdict_fail(VERDICT_LIVENESS, "P12 grant-not-claimed",
 				     "lease %s has held lock-%u for %.3f s, and its caller still waits", lease->label,
 				     lease->lock, (double)(sim->now - sample->granted_at) / 1e6);
