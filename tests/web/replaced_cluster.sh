@@ -100,7 +100,7 @@ for name in watch observe top lease http_lease http_watch; do
 done
 
 replace_cluster recover
-for name in watch observe top lease; do expect_end $name 69 "lockctl: $name.*restore or forced recovery; run the"; done
+for name in watch observe top lease; do expect_end $name 69 "lockctl: $name.*restore or forced recovery; a new"; done
 for stream in "${streams[@]}"; do expect_end "python_$stream" 1 'WrongCluster: .*create a new Client'; done
 expect_end http_lease 0 DEADLINE
 expect_end http_watch 0 '^id: 0-0$'
