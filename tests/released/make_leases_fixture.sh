@@ -17,4 +17,6 @@ lease_facts old_lockctl >"$folder/lease-facts"
 expect_exit 0 old_lockctl backup "$folder/backup"
 for g in 1 2 3; do expect_exit 0 old_lockctl lease renew "lease/{g$g}" "$(token_of "lease/{g$g}")"; done
 node_kill 1
+# With this file, the timers would count the time since now for as long as this machine is not rebooted.
+rm "$folder/node1/write-time"
 tar -C "$folder" --owner=0 --group=0 --numeric-owner -cSJf "$(dirname "$0")/026181a.tar.xz" node1 backup facts lease-facts
