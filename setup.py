@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds liblockd and its TLS plug-in into the wheel, by means of python/CMakeLists.txt."""
+"""Builds liblockd and its TLS plug-in into the wheel, by means of sdk/python/CMakeLists.txt."""
 
 from __future__ import annotations
 
@@ -45,11 +45,11 @@ class BinaryDistribution(Distribution):
 class BuildLibrary(build_ext):
     def run(self) -> None:
         # An editable installation imports the package from the source tree.
-        packages = SOURCE / "python" if self.inplace else Path(self.build_lib).resolve()
+        packages = SOURCE / "sdk/python" if self.inplace else Path(self.build_lib).resolve()
         jobs = os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL") or str(len(os.sched_getaffinity(0)))
         generator = ["-G", "Ninja"] if shutil.which("ninja") else []
         with TemporaryDirectory() as build:
-            cmake("-S", SOURCE / "python", "-B", build, *generator)
+            cmake("-S", SOURCE / "sdk/python", "-B", build, *generator)
             cmake("--build", build, "--parallel", jobs)
             cmake("--install", build, "--prefix", packages / "lockd")
 

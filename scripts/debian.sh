@@ -18,7 +18,7 @@ source=$folder/source
 trap 'rm -rf "$source"' EXIT
 rm -rf "$source" "$folder"/*.deb
 mkdir "$source"
-tar -c --exclude=./build --exclude=./.git --exclude=./bench/out --exclude=./python/lockd/lib --exclude=__pycache__ . | tar -x -C "$source"
+tar -c --exclude=./build --exclude=./.git --exclude=./bench/out --exclude=./sdk/python/lockd/lib --exclude=__pycache__ . | tar -x -C "$source"
 
 # Each commit gets a higher version, or apt would treat the packages as identical.
 commit=$(TZ=UTC git log -1 --format=%cd --date=format-local:%Y%m%d.%H%M%S 2>/dev/null || true)

@@ -17,7 +17,7 @@ select_files() {
 		if [[ $path =~ \.($1)$ || $line =~ ^#!.*[/\ ]($2)( |$) ]]; then
 			[[ $tool == mypy && $path =~ ^tests/|/test_ ]] || files+=("$path")
 		fi
-	done < <(find .ci bench cli debian examples python scripts setup.py systemd tests web -path bench/out -prune -o \
+	done < <(find .ci bench cli debian examples scripts sdk/python setup.py systemd tests web -path bench/out -prune -o \
 		-type f -print 2>/dev/null | grep -vxFf "$here/older-files.txt" | sort)
 	echo "$tool: ${#files[@]} files"
 	[ ${#files[@]} -gt 0 ]
@@ -35,9 +35,9 @@ flake8)
 mypy)
 	select_files py python3
 	# ctypes has no types for the results of its decorators.
-	mypy --strict --allow-untyped-decorators --python-version 3.9 --cache-dir /dev/null python/lockd
+	mypy --strict --allow-untyped-decorators --python-version 3.9 --cache-dir /dev/null sdk/python/lockd
 	# The other programs import older modules, which have no annotations.
-	mapfile -t files < <(printf '%s\n' "${files[@]}" | grep -v '^python/lockd/')
+	mapfile -t files < <(printf '%s\n' "${files[@]}" | grep -v '^sdk/python/lockd/')
 	[ ${#files[@]} -eq 0 ] || mypy --check-untyped-defs --follow-imports silent --scripts-are-modules \
 		--cache-dir /dev/null "${files[@]}"
 	;;

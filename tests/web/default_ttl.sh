@@ -25,7 +25,7 @@ if ldd "$bin/client-lib/liblockd.so" | grep -q 'lib[at]san'; then
 	echo "skipped Python: it cannot load a library built with this sanitizer"
 	exit 0
 fi
-expect_exit 1 env LD_LIBRARY_PATH="$bin/client-lib" PYTHONPATH="$source/python" python3 -B -c '
+expect_exit 1 env LD_LIBRARY_PATH="$bin/client-lib" PYTHONPATH="$source/sdk/python" python3 -B -c '
 import lockd
 with lockd.Client() as client:
     print(round(client.session().ttl * 1000))

@@ -70,7 +70,7 @@ streams=()
 # Python cannot load a library that was built with a sanitizer.
 ldd "$lockctl" | grep -q 'lib[at]san' || streams=(watch observe)
 for stream in "${streams[@]}"; do
-	start "python_$stream" env PYTHONPATH="$source/python" LD_LIBRARY_PATH="$bin/client-lib" python3 -Buc "
+	start "python_$stream" env PYTHONPATH="$source/sdk/python" LD_LIBRARY_PATH="$bin/client-lib" python3 -Buc "
 import lockd
 client = lockd.Client()
 print(client.holder('old').value)

@@ -20,7 +20,7 @@ lock_is() { "$lockctl" show "$1" --json | jq -e "$2"; }
 	echo "$LOCKD_TOKEN" >"$0/lockctl.token"
 	until [ -e "$0/release" ]; do sleep 0.1; done' "$folder" &
 programs=($!)
-LD_LIBRARY_PATH=$bin/client-lib PYTHONPATH=$source/python python3 -B - "$folder" >"$folder/python.token" <<'END' &
+LD_LIBRARY_PATH=$bin/client-lib PYTHONPATH=$source/sdk/python python3 -B - "$folder" >"$folder/python.token" <<'END' &
 import os, sys, time
 import lockd
 

@@ -8,7 +8,7 @@ setup_begin "$1" 1
 node_start 1
 cluster_wait_leader 20 >/dev/null || fail "no leader"
 eventually 20 "$bin/cli/lockctl" rule set anybody all && "$bin/cli/lockctl" rule set anybody admin hidden/ || fail "no rules"
-export LOCKD_NODE_PID=${node_pid[1]} LD_LIBRARY_PATH=$bin/client-lib PYTHONPATH=$source/python PYTHONDONTWRITEBYTECODE=1
+export LOCKD_NODE_PID=${node_pid[1]} LD_LIBRARY_PATH=$bin/client-lib PYTHONPATH=$source/sdk/python PYTHONDONTWRITEBYTECODE=1
 export LOCKCTL=$bin/cli/lockctl
 
 timeout -s ABRT 800 python3 -X dev -m unittest discover -s "$source/tests/python" >"$folder/out" 2>&1 || fail "$(cat "$folder/out")"

@@ -12,7 +12,7 @@ DESTDIR=$folder/root cmake --install "$build" --prefix /usr >"$folder/log" 2>&1 
 (cd "$folder/root" && find . ! -type d -printf '%P\n' | sort) >"$folder/installed"
 # Debian installs libraries in a multiarch directory, systemd units under /lib, and zsh completions in their own
 # directory.
-grep -hv '^python/' "$source"/debian/*.install |
+grep -hv '^sdk/python/' "$source"/debian/*.install |
 	sed 's|^usr/lib/\*/|usr/lib*/|; s|^lib/systemd|usr/lib/systemd|; s|zsh/vendor-completions|zsh/site-functions|' >"$folder/lines"
 while read -r line; do
 	found=$(cd "$folder/root" && compgen -G "$line") || fail "debian/*.install: nothing is installed as $line"

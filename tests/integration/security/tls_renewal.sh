@@ -77,7 +77,7 @@ expect_exit 69 "$lockctl" ls --timeout 1s --tls-crl client.crl
 expect_text err "certificate has been revoked"
 # Python cannot load a library that was built with a sanitizer.
 if ! ldd "$lockctl" | grep -q 'lib[at]san'; then
-	expect_exit 1 env LOCKD_TLS_CRL=client.crl PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$source/python" \
+	expect_exit 1 env LOCKD_TLS_CRL=client.crl PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$source/sdk/python" \
 		LD_LIBRARY_PATH="$bin/client-lib" python3 -c 'import lockd; lockd.Client().session(timeout=1)'
 	expect_text err "certificate has been revoked"
 fi

@@ -33,7 +33,7 @@ streams=()
 # Python cannot load a library that was built with a sanitizer.
 ldd "$lockctl" | grep -q 'lib[at]san' || streams=(watch observe aio_watch aio_observe)
 for stream in "${streams[@]}"; do
-	start "python_$stream" env PYTHONPATH="$source/python" LD_LIBRARY_PATH="$bin/client-lib" \
+	start "python_$stream" env PYTHONPATH="$source/sdk/python" LD_LIBRARY_PATH="$bin/client-lib" \
 		python3 -Bu "$source/tests/python/revoked_stream.py" "$stream"
 done
 

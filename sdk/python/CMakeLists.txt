@@ -6,7 +6,7 @@ project(lockd-wheel LANGUAGES C)
 
 set(BUILD_SHARED_LIBS ON)
 set(CMAKE_BUILD_WITH_INSTALL_RPATH ON)
-add_subdirectory(.. lockd)
+add_subdirectory(../.. lockd)
 if(NOT TARGET lockd-tls)
   message(FATAL_ERROR "The wheel needs the headers of OpenSSL 3 (Debian: libssl-dev).")
 endif()
