@@ -278,9 +278,34 @@ static void plan_draw_library(struct plan *plan, uint64_t seed, struct prng *prn
 		remove_faults(plan);
 }
 
+/* A covered run has the default timing and TTL, and room for two or three disturbances in a row. */
+static void plan_draw_slow_faults(struct plan *plan, struct prng *prng) {
+	plan->disturb_every = prng_range(prng, 1 * SECOND, 5 * SECOND);
+	plan->leases = coin(prng);
+	plan->covered = coin(prng);
+	if (plan->covered) {
+		remove_faults(plan);
+		plan->transfer_every = 0;
+		plan->nodes = plan_founders(plan) == 5 ? 5 : 3;
+		plan->spares = 0;
+		plan->timing = (struct raft_timing){.heartbeat = 50 * MS,
+						    .election_min = 400 * MS,
+						    .election_max = 800 * MS,
+						    .check_quorum = 400 * MS,
+						    .stagger = plan->timing.stagger};
+		plan->ttl_ms = 10000;
+		plan->chaos = prng_range(prng, 18, 26) * SECOND;
+		plan->programs = 2;
+		plan->bursts = false;
+	}
+	plan->calm = false;
+}
+
 void plan_vary(struct plan *plan, uint64_t seed, struct prng *prng) {
 	if (seed >= SIM_SEEDS_OF_LIBRARY) {
 		plan_draw_library(plan, seed, prng);
+		if (seed >= SIM_SEEDS_OF_SLOW_FAULTS)
+			plan_draw_slow_faults(plan, prng);
 		return;
 	}
 	if (seed >= SIM_SEEDS_OF_GROUPS)

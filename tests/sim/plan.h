@@ -32,6 +32,8 @@ static const uint64_t SIM_SEEDS_OF_RECOVERY = 4000000;
 static const uint64_t SIM_SEEDS_OF_LIBRARY = 5000000;
 /* From here on those programs also use leases by name. */
 static const uint64_t SIM_SEEDS_OF_LEASES = 6000000;
+/* From here on those programs meet slow disturbances (faults/disturbance.h). */
+static const uint64_t SIM_SEEDS_OF_SLOW_FAULTS = 7000000;
 
 struct plan {
 	uint32_t nodes;    /* machines, spares included: they have the highest ids */
@@ -126,6 +128,10 @@ struct plan {
 	bool handovers; /* sessions are handed over to successors */
 	bool leases;    /* programs also use leases by name */
 	bool bursts;    /* a session sometimes has more waiters than its sequence window can hold */
+
+	/* Slow disturbances. */
+	sim_usec disturb_every; /* mean time between two of them, unless the run is covered; 0: there are none */
+	bool covered;           /* nothing happens that P17 does not cover, so no running holder may lose a lock */
 };
 
 static inline uint32_t plan_founders(const struct plan *plan) {

@@ -139,6 +139,7 @@ void sim_run(uint64_t seed, uint32_t seconds, char *const *replay, struct totals
 	ruler_start(sim, prng_fork(&sim->prng));
 	mover_start(sim, prng_fork(&sim->prng));
 	library_start(sim, prng_fork(&sim->prng));
+	disturbances_start(sim, prng_fork(&sim->prng));
 	while (!liveness_is_reached(sim))
 		sim_step(sim);
 	sim->totals.seeds = 1;
@@ -148,6 +149,8 @@ void sim_run(uint64_t seed, uint32_t seconds, char *const *replay, struct totals
 	sim->totals.seeds_of_recovery = sim->plan.recover_ppm > 0;
 	sim->totals.seeds_of_library = sim->plan.programs > 0;
 	sim->totals.seeds_of_leases = sim->plan.leases;
+	sim->totals.seeds_of_slow_faults = sim->plan.disturb_every > 0;
+	sim->totals.covered_runs = sim->plan.covered;
 	sim->totals.virtual_us = sim->now;
 	totals_add(totals, &sim->totals);
 	verdict_begin(NULL, replay);

@@ -15,6 +15,7 @@
 #include "tests/sim/clients/client.h"
 #include "tests/sim/faults/duplicate_node.h"
 #include "tests/sim/faults/damage.h"
+#include "tests/sim/faults/disturbance.h"
 #include "tests/sim/disk/disk.h"
 #include "tests/sim/environment/groups.h"
 #include "tests/sim/environment/host.h"
@@ -46,6 +47,7 @@ struct sim {
 	uint32_t epoch;
 	struct network network;
 	struct nemesis nemesis;
+	struct disturbances disturbances;
 	struct old_copy old_copy;
 	struct clone clone;
 	struct damage damage;

@@ -44,6 +44,12 @@ static void crash_one(struct sim *sim, uint32_t node) {
 	nemesis_restart(sim, node);
 }
 
+void nemesis_crash_until(struct sim *sim, uint32_t node, sim_usec until) {
+	sim->totals.crashes++;
+	host_crash(sim, node);
+	queue_push(&sim->queue, until, restart, memory_copy(&node, sizeof(node)));
+}
+
 /* One in eight is a power cut of all. */
 static void crash(struct sim *sim) {
 	if (!prng_chance(prng_of(sim), 125000)) {
@@ -167,8 +173,7 @@ static void pause(struct sim *sim) {
 /* ---- Faults that aim -----------------------------------------------------------------------------------------------
  */
 
-/* Of the newest term; 0: nobody leads. */
-static uint32_t leader(struct sim *sim) {
+uint32_t nemesis_leader(struct sim *sim) {
 	uint32_t found = 0;
 	raft_term newest = 0;
 
@@ -188,14 +193,14 @@ static uint32_t leader(struct sim *sim) {
 }
 
 static uint32_t leader_or_any(struct sim *sim) {
-	uint32_t node = prng_chance(prng_of(sim), 500000) ? leader(sim) : 0;
+	uint32_t node = prng_chance(prng_of(sim), 500000) ? nemesis_leader(sim) : 0;
 	return node ? node : any_node(sim);
 }
 
 /* The leader and half of the clients on one side, all others on the other. There a new leader may be elected as soon as
  * the promises have run out, while the old one believes in itself until the check-quorum window is over. */
 static void strand(struct sim *sim) {
-	uint32_t lost = leader(sim);
+	uint32_t lost = nemesis_leader(sim);
 	sim_usec until = sim->now + sim->plan.timing.check_quorum + prng_range(prng_of(sim), 0, 500000);
 	if (!lost || sim->plan.nodes == 1)
 		return;
@@ -260,7 +265,7 @@ static void suspend(struct sim *sim) {
 
 /* Holders and those who wait behind them die in the same moment. */
 static void desert(struct sim *sim) {
-	uint32_t lost = prng_chance(prng_of(sim), 500000) ? leader(sim) : 0;
+	uint32_t lost = prng_chance(prng_of(sim), 500000) ? nemesis_leader(sim) : 0;
 
 	for (uint32_t client = 1; client <= sim_parts(sim); client++) {
 		if (prng_chance(prng_of(sim), 500000)) {

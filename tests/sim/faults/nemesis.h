@@ -28,6 +28,10 @@ void nemesis_tempt_move(struct sim *sim, uint32_t node, uint64_t *total);
 void nemesis_disk_failed(struct sim *sim, uint32_t node);
 /* The node is down, and starts again later. */
 void nemesis_restart(struct sim *sim, uint32_t node);
+/* Crashes a running node, and starts it again at that time. */
+void nemesis_crash_until(struct sim *sim, uint32_t node, sim_usec until);
+/* The leader of the current group's newest term; 0: none. */
+uint32_t nemesis_leader(struct sim *sim);
 /* Mends the network, disks and machines, and breaks nothing for a while. */
 void nemesis_rest(struct sim *sim, sim_usec until);
 bool nemesis_is_resting(const struct sim *sim);

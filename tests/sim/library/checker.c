@@ -178,6 +178,9 @@ void checker_sample(struct program_session *session) {
 	if (expired && sim->plan.calm && !session->disturbed && !session->program->exiting)
 		verdict_fail(VERDICT_LIVENESS, "P12 expired-without-fault", "s%u expires although nothing has failed",
 			     session->number);
+	if (expired && sim->plan.covered && !session->disturbed && !session->program->exiting)
+		verdict_fail(VERDICT_LIVENESS, "P17 holder-lost-lock", "s%u expires after %s", session->number,
+			     sim->disturbances.last ? sim->disturbances.last : "no disturbance");
 	session->told_expired = expired;
 	session->valid_until = sim->now + process_true_us(&session->program->process, remaining_ms * 1000);
 	TAILQ_FOREACH (claim, &library_of(session)->live, live) {

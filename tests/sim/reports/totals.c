@@ -12,6 +12,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	TOTALS_RECOVERY_MAP(TOTALS_ADD)
 	TOTALS_LIBRARY_MAP(TOTALS_ADD)
 	TOTALS_LEASE_MAP(TOTALS_ADD)
+	TOTALS_SLOW_MAP(TOTALS_ADD)
 	TOTALS_STORE_MAP(TOTALS_ADD)
 #undef TOTALS_ADD
 	sum->seeds += more->seeds;
@@ -21,6 +22,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	sum->seeds_of_recovery += more->seeds_of_recovery;
 	sum->seeds_of_library += more->seeds_of_library;
 	sum->seeds_of_leases += more->seeds_of_leases;
+	sum->seeds_of_slow_faults += more->seeds_of_slow_faults;
 	sum->virtual_us += more->virtual_us;
 }
 
@@ -47,6 +49,10 @@ void totals_print(const struct totals *totals) {
 		printf("  of leases by name:\n");
 		TOTALS_LEASE_MAP(TOTALS_PRINT)
 	}
+	if (totals->seeds_of_slow_faults) {
+		printf("  of slow disturbances:\n");
+		TOTALS_SLOW_MAP(TOTALS_PRINT)
+	}
 	if (totals->store_boots) {
 		printf("  on the store:\n");
 		TOTALS_STORE_MAP(TOTALS_PRINT)
@@ -58,6 +64,10 @@ const char *totals_find_zero(const struct totals *totals) {
 #define TOTALS_ZERO(name, text)                                                                                        \
 	if (totals->name == 0)                                                                                         \
 		return text;
+	if (totals->seeds_of_slow_faults == totals->seeds) {
+		TOTALS_SLOW_MAP(TOTALS_ZERO)
+		return NULL;
+	}
 	if (totals->seeds_of_leases == totals->seeds) {
 		TOTALS_LEASE_MAP(TOTALS_ZERO)
 		return NULL;

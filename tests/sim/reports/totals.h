@@ -202,6 +202,12 @@
 	X(named_leases_lost, "renewals of leases that had ended")                                                      \
 	X(named_leases_moved, "leases moved with their slots")
 
+/* Of the seeds with slow disturbances. */
+#define TOTALS_SLOW_MAP(X)                                                                                             \
+	X(leaders_crashed, "leaders crashed")                                                                          \
+	X(slow_storage, "periods of slow syncs on all nodes")                                                          \
+	X(covered_runs, "runs in which no holder may lose a lock")
+
 /* Of lockd-sim-store alone. X(name, text) */
 #define TOTALS_STORE_MAP(X)                                                                                            \
 	X(store_boots, "boots compared")                                                                               \
@@ -242,10 +248,11 @@ struct totals {
 	TOTALS_RECOVERY_MAP(TOTALS_FIELD)
 	TOTALS_LIBRARY_MAP(TOTALS_FIELD)
 	TOTALS_LEASE_MAP(TOTALS_FIELD)
+	TOTALS_SLOW_MAP(TOTALS_FIELD)
 	TOTALS_STORE_MAP(TOTALS_FIELD)
 #undef TOTALS_FIELD
 	uint64_t seeds, seeds_of_groups, seeds_of_moves, seeds_of_copies, seeds_of_recovery, seeds_of_library;
-	uint64_t seeds_of_leases;
+	uint64_t seeds_of_leases, seeds_of_slow_faults;
 	uint64_t virtual_us;
 };
 

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/faults/disturbance.h"
+
+#include "tests/sim/faults/slow_disks.h"
+#include "tests/sim/sim.h"
+
+enum { RETRY_US = 100000, WARM_UP_US = 2000000 };
+
+static sim_usec crash_leader(struct sim *sim, struct prng *prng) {
+	uint32_t leader = nemesis_leader(sim);
+	sim_usec until = sim->now + prng_range(prng, 20000, 2000000);
+
+	if (!leader || sim->plan.nodes < 3)
+		return 0;
+	sim->totals.leaders_crashed++;
+	nemesis_crash_until(sim, leader, until);
+	return until;
+}
+
+static const struct kind {
+	const char *name;
+	disturbance_function *begin;
+	bool covered; /* it stays within the conditions of P17 if plan.covered is set; otherwise such runs omit it */
+} kinds[] = {
+	{"a crash of the leader", crash_leader, true},
+	{"slow syncs", slow_disks_slow_all, true},
+};
+
+enum { N_KINDS = sizeof kinds / sizeof *kinds };
+
+/* In a covered run, the cluster and the holders get time to recover before the next disturbance. */
+static sim_usec draw_next(struct sim *sim, sim_usec end) {
+	struct prng *prng = &sim->disturbances.prng;
+	sim_usec ttl = (sim_usec)sim->plan.ttl_ms * 1000;
+
+	if (sim->plan.covered)
+		return end + ttl / 2 + prng_range(prng, 0, ttl / 6);
+	return sim->now + prng_exponential(prng, sim->plan.disturb_every);
+}
+
+static void disturb(struct sim *sim, void *item) {
+	struct disturbances *disturbances = &sim->disturbances;
+	uint32_t i = (uint32_t)prng_range(&disturbances->prng, 0, N_KINDS - 1);
+	sim_usec end = 0;
+
+	if (sim->healed)
+		return;
+	if (disturbances->kinds >> i & 1 && sim->nemesis.begun && !nemesis_is_resting(sim)) {
+		(void)groups_turn_to(sim, (uint32_t)prng_range(&disturbances->prng, 1, plan_groups(&sim->plan)));
+		end = kinds[i].begin(sim, &disturbances->prng);
+		(void)groups_turn_to(sim, SIM_GROUP);
+	}
+	if (end > 0) {
+		TRACE("disturbance: %s until %.6f", kinds[i].name, (double)end / 1e6);
+		disturbances->last = kinds[i].name;
+	}
+	queue_push(&sim->queue, end > 0 ? draw_next(sim, end) : sim->now + RETRY_US, disturb, item);
+}
+
+void disturbances_start(struct sim *sim, struct prng prng) {
+	struct disturbances *disturbances = &sim->disturbances;
+
+	if (sim->plan.disturb_every == 0)
+		return;
+	disturbances->prng = prng;
+	while (disturbances->kinds == 0)
+		for (uint32_t i = 0; i < N_KINDS; i++)
+			if ((kinds[i].covered || !sim->plan.covered) && prng_chance(&disturbances->prng, 600000))
+				disturbances->kinds |= 1U << i;
+	queue_push(&sim->queue, WARM_UP_US + prng_range(&disturbances->prng, 0, WARM_UP_US), disturb, NULL);
+}
