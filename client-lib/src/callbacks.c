@@ -27,7 +27,7 @@ static bool call_done(struct lockd_client *client, const struct lockd_session *o
 	if (opened)
 		request->session_done(request->user, status, status == LOCKD_OK ? session : NULL);
 	else if (request->hold_done)
-		request->hold_done(request->user, status, request->hold);
+		request->hold_done(request->user, status, request->as.acquire.hold);
 	else
 		request->done(request->user, status, &request->grant);
 	lockd__request_free(request);

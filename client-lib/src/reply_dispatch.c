@@ -64,35 +64,47 @@ void lockd__note_error(struct lockd_client *client, const Client__Reply *reply) 
 		       reply->text.len ? ": " : "", (int)reply->text.len, (const char *)reply->text.data);
 }
 
-static void handle_open(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply,
-			uint32_t drift_ppm) {
+static void finish_with(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
+	lockd__request_finish(client, request, (enum lockd_status)reply->status, reply->token, reply->revision);
+}
+
+static bool inherits_exactly(const struct lockd__request *request) {
+	return request->kind == LOCKD__INHERIT &&
+	       lockd__request_inherit_scope(request) == COMMAND__INHERIT__SCOPE__EXACT;
+}
+
+void lockd__handle_open(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
+	uint32_t drift_ppm = request->connection->endpoint->drift_ppm;
 	struct lockd_session *session = request->session;
 
+	if (reply->status != LOCKD_OK) {
+		finish_with(client, request, reply);
+		return;
+	}
 	/* The locks that this reply lists for a successor may have moved, unless the successor is provisional. */
-	if (request->command.body && lockd__request_inherit_scope(request) == COMMAND__INHERIT__SCOPE__EXACT &&
-	    request->map_changes != client->map.changes) {
+	if (inherits_exactly(request) && request->map_changes != client->map.changes) {
 		lockd__request_send_again(client, request, 0);
 		return;
 	}
 	/* Any transmission of a retried OPEN may have opened the session, so the lease counts from the first. */
-	if (reply->session && lockd__session_begin(request->session, reply, request->nonce_us, drift_ppm)) {
-		memcpy(session->nonce, request->nonce, sizeof session->nonce);
+	if (reply->session && lockd__session_begin(request->session, reply, request->as.open.nonce_us, drift_ppm)) {
+		memcpy(session->nonce, request->as.open.nonce, sizeof session->nonce);
 		lockd__requests_resume(session);
 		lockd__request_finish(client, request, LOCKD_OK, 0, reply->revision);
 		return;
 	}
-	if (!request->command.body) /* only the same nonce finds the inherited locks */
-		request->nonce_us = 0;
+	if (request->kind == LOCKD__OPEN) /* only the same nonce finds the inherited locks */
+		request->as.open.nonce_us = 0;
 	lockd__request_send_again(client, request, 0);
 }
 
 /* Before this reply, the node has reported every moved slot that the session was using. */
-static void handle_close(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
-	struct lockd__leavings *leavings = request->leavings;
+void lockd__handle_close(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
+	struct lockd__leavings *leavings = request->as.close.leavings;
 	enum lockd_status status = (enum lockd_status)reply->status;
 
-	if (status == LOCKD_OK && request->cooldowns)
-		status = request->cooldowns->status;
+	if (status == LOCKD_OK && request->as.close.cooldowns)
+		status = request->as.close.cooldowns->status;
 	if (leavings && leavings->status == LOCKD_OK)
 		leavings->status = status;
 	if (lockd__leavings_next(client, request))
@@ -110,7 +122,8 @@ static void handle_moved(struct lockd_client *client, struct lockd__request *req
 	if (!request->session && request->map_changes != client->map.changes)
 		request->retries = 0;
 	doublings = request->retries < MOVED_DOUBLINGS_MAX ? request->retries : MOVED_DOUBLINGS_MAX;
-	if (request->stages && request->slot == LOCKD__NO_SLOT && !request->cancel && reply->revision > 0) {
+	if (request->kind == LOCKD__ACQUIRE && request->as.acquire.stages && request->slot == LOCKD__NO_SLOT &&
+	    !request->as.acquire.cancel && reply->revision > 0) {
 		lockd__multi_lock_restart(request);
 		return;
 	}
@@ -118,8 +131,8 @@ static void handle_moved(struct lockd_client *client, struct lockd__request *req
 	lockd__request_send_again(client, request, (int64_t)MOVED_US << doublings);
 }
 
-static void handle_cancel(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
-	struct lockd__request *acquire = request->target;
+void lockd__handle_cancel(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
+	struct lockd__request *acquire = request->as.cancel.target;
 
 	/* A retry would return the same status. Only OK means that the acquire was undone. */
 	if (acquire)
@@ -129,8 +142,8 @@ static void handle_cancel(struct lockd_client *client, struct lockd__request *re
 	lockd__request_finish(client, request, (enum lockd_status)reply->status, 0, reply->revision);
 }
 
-static void handle_acquire(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
-	struct lockd__request *cancel = request->cancel;
+void lockd__handle_acquire(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
+	struct lockd__request *cancel = request->as.acquire.cancel;
 
 	if (cancel && reply->status == LOCKD_OK && (cancel->sequence || !(request->done || request->hold_done))) {
 		/* The lock was granted, but the cancellation releases it, and its reply ends the acquire. The
@@ -141,18 +154,24 @@ static void handle_acquire(struct lockd_client *client, struct lockd__request *r
 	}
 	if (cancel)
 		lockd__request_finish(client, cancel, LOCKD_CANCELLED, 0, 0);
-	if (request->hold && reply->status == LOCKD_OK) {
-		lockd__hold_begin(request->hold, request, reply);
+	if (request->as.acquire.hold && reply->status == LOCKD_OK) {
+		lockd__hold_begin(request->as.acquire.hold, request, reply);
 		if (lockd__multi_lock_advance(request, cancel != NULL))
 			return;
-		if (request->hold && !lockd__hold_has_tokens(request->hold)) {
-			lockd__hold_give_back(request->hold);
-			request->hold = NULL;
+		if (request->as.acquire.hold && !lockd__hold_has_tokens(request->as.acquire.hold)) {
+			lockd__hold_give_back(request->as.acquire.hold);
+			request->as.acquire.hold = NULL;
 			lockd__request_finish(client, request, LOCKD_CANCELLED, 0, reply->revision);
 			return;
 		}
 	}
-	lockd__request_finish(client, request, (enum lockd_status)reply->status, reply->token, reply->revision);
+	finish_with(client, request, reply);
+}
+
+void lockd__handle_order(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
+	if (request->waiter)
+		request->waiter->propagated = reply->propagated;
+	finish_with(client, request, reply);
 }
 
 static void handle_read(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply,
@@ -196,18 +215,18 @@ static bool is_ordered_already(const struct lockd__request *request, const Clien
 
 /* The session has ended within its lease, so an earlier transmission of the request closed it. */
 static bool is_closed_already(const struct lockd__request *request, const Client__Reply *reply) {
-	return request->kind == LOCKD__CLOSE && request->in_doubt && reply->status == LOCKD_SESSION_EXPIRED &&
-	       lockd__clock_us() < request->lease_us;
+	return lockd__request_type(request)->closes && request->in_doubt && reply->status == LOCKD_SESSION_EXPIRED &&
+	       lockd__clock_us() < request->as.close.lease_us;
 }
 
 static void handle_result(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply,
 			  const uint8_t *body, size_t body_bytes) {
-	uint32_t drift_ppm = request->connection->endpoint->drift_ppm;
+	const struct lockd__request_type *type = lockd__request_type(request);
 	Client__Reply refusal = CLIENT__REPLY__INIT;
 
 	lockd__note_error(client, reply);
 	grow_window(request->home);
-	if (lockd__cooldown_releases_answered(client, request, reply))
+	if (type->closes && lockd__cooldown_releases_answered(client, request, reply))
 		return;
 	if (is_unsupported(request, reply)) {
 		refusal.status = LOCKD_TOO_OLD;
@@ -216,28 +235,12 @@ static void handle_result(struct lockd_client *client, struct lockd__request *re
 		   is_closed_already(request, reply)) {
 		reply = &refusal;
 	}
-	switch (request->kind) {
-	case LOCKD__OPEN:
-		if (reply->status == LOCKD_OK) {
-			handle_open(client, request, reply, drift_ppm);
-			return;
-		}
-		break;
-	case LOCKD__ORDER:
-		if (request->waiter)
-			request->waiter->propagated = reply->propagated;
-		break;
-	case LOCKD__CLOSE: handle_close(client, request, reply); return;
-	case LOCKD__CANCEL: handle_cancel(client, request, reply); return;
-	case LOCKD__ACQUIRE: handle_acquire(client, request, reply); return;
-	case LOCKD__LIST:
-	case LOCKD__SHOW:
-	case LOCKD__SESSIONS:
-	case LOCKD__STATUS:
-	case LOCKD__BACKUP: handle_read(client, request, reply, body, body_bytes); return;
-	default: break;
-	}
-	lockd__request_finish(client, request, (enum lockd_status)reply->status, reply->token, reply->revision);
+	if (type->handle)
+		type->handle(client, request, reply);
+	else if (type->returns_data)
+		handle_read(client, request, reply, body, body_bytes);
+	else
+		finish_with(client, request, reply);
 }
 
 /* Whether the refusal may be caused by this request's own effect under an earlier leader, or by a new leader that
@@ -251,21 +254,22 @@ static bool may_be_own(const struct lockd__request *request, const Client__Reply
 /* Whether an OPEN can take a new nonce after the session of an earlier transmission has ended. A new sub-session held
  * nothing, and a provisional successor can itself be inherited. */
 static bool may_open_again(const struct lockd__request *request) {
-	if (request->kind != LOCKD__OPEN || !request->session)
-		return false;
-	if (request->command.body)
-		return lockd__request_inherit_scope(request) != COMMAND__INHERIT__SCOPE__EXACT;
-	return request->session != request->session->whole && request->slot == LOCKD__NO_SLOT;
+	if (request->kind == LOCKD__INHERIT)
+		return !inherits_exactly(request);
+	return request->kind == LOCKD__OPEN && request->session != request->session->whole &&
+	       request->slot == LOCKD__NO_SLOT;
 }
 
 bool lockd__request_answered(struct lockd_client *client, struct lockd__connection *connection, uint64_t frame_id,
 			     const Client__Reply *reply, const uint8_t *body, size_t body_bytes) {
 	struct lockd__request key = {.frame_id = frame_id};
 	struct lockd__request *request = RB_FIND(lockd__sent, &client->sent, &key);
+	bool opens;
 
 	if (!request || request->connection != connection)
 		return false;
-	if (request->session && (request->kind != LOCKD__OPEN || request->session->granted)) {
+	opens = lockd__request_type(request)->opens;
+	if (request->session && (!opens || request->session->granted)) {
 		/* Never return a grant whose lease has expired. Expiry ends all of the session's requests except
 		 * cancellations. */
 		const struct lockd_session *session = request->session;
@@ -278,7 +282,7 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 		lockd__request_advance_window(request,
 					      reply->status == LOCKD_QUEUED && reply->parking && request->park);
 	/* The request waited in a migrated session that expired before this client looked it up. */
-	if (reply->status == LOCKD_STALE && request->parked && !request->cancel) {
+	if (reply->status == LOCKD_STALE && request->parked && !lockd__request_cancellation(request)) {
 		lockd__request_renumber(request);
 		return true;
 	}
@@ -325,22 +329,21 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 	case LOCKD_HELD:
 		/* For an OPEN, this means that the predecessor's lease has not yet expired. The cluster is reachable, so
 		 * a timeout must return DEADLINE. */
-		request->in_doubt = request->in_doubt || request->kind == LOCKD__OPEN;
-		if (request->kind == LOCKD__OPEN && request->command.body && request->one_group &&
-		    client->n_groups > 1 && lockd__request_inherit_scope(request) == COMMAND__INHERIT__SCOPE__EXACT)
+		request->in_doubt = request->in_doubt || opens;
+		if (inherits_exactly(request) && request->as.open.one_group && client->n_groups > 1)
 			lockd__request_finish(client, request, LOCKD_MOVED, 0, 0);
-		else if (request->kind == LOCKD__OPEN)
+		else if (opens)
 			lockd__request_send_again(client, request, retry_delay_us(client, request));
 		else
 			handle_result(client, request, reply, body, body_bytes);
 		break;
 	case LOCKD_SESSION_EXPIRED:
-		if (request->session && request->kind != LOCKD__OPEN) {
+		if (request->session && !opens) {
 			lockd__session_expire(request->session);
 			break;
 		}
 		if (may_open_again(request)) {
-			request->nonce_us = 0;
+			request->as.open.nonce_us = 0;
 			lockd__request_send_again(client, request, retry_delay_us(client, request));
 			break;
 		}

@@ -59,8 +59,8 @@ enum lockd_status lockd_change_members(struct lockd_client *client, const struct
 	request = lockd__request_new(client, NULL, LOCKD__CHANGE_MEMBERS, NULL, NULL);
 	status = LOCKD_NO_MEMORY;
 	if (request) {
-		request->changes = changes;
-		request->n_changes = n;
+		request->as.members.changes = changes;
+		request->as.members.n_changes = n;
 		status = run(client, request, deadline_us);
 	}
 	lockd__client_leave_blocking(client);
@@ -80,7 +80,7 @@ enum lockd_status lockd_transfer_leader(struct lockd_client *client, uint32_t no
 	request = lockd__request_new(client, NULL, LOCKD__TRANSFER_LEADER, NULL, NULL);
 	status = LOCKD_NO_MEMORY;
 	if (request) {
-		request->target_node = node;
+		request->as.transfer.target_node = node;
 		status = run(client, request, deadline_us);
 	}
 	lockd__client_leave_blocking(client);

@@ -224,8 +224,8 @@ static enum lockd_status fetch_part(struct backup *backup, uint64_t offset, stru
 	if (!request)
 		return LOCKD_NO_MEMORY;
 	request->group = backup->group;
-	request->backup = backup->number;
-	request->offset = offset;
+	request->as.backup.number = backup->number;
+	request->as.backup.offset = offset;
 	request->endpoint = lockd__endpoint_of_node(client, backup->node);
 	if (!request->endpoint) {
 		lockd__request_free(request);

@@ -33,7 +33,7 @@ static enum lockd_status ask(struct lockd_client *client, struct lockd__command 
 		free(command.body);
 		return status;
 	}
-	request = command.body ? lockd__request_new(client, NULL, LOCKD__SHOW, NULL, NULL) : NULL;
+	request = command.body ? lockd__request_new(client, NULL, LOCKD__QUERY, NULL, NULL) : NULL;
 	if (request) {
 		client->error[0] = '\0';
 		request->command = command;

@@ -132,7 +132,7 @@ static enum lockd_status add(struct rule_list *list, const Client__Reply *reply)
 static enum lockd_status fetch(struct lockd_client *client, struct lockd__command command, int64_t deadline_us,
 			       struct rule_list *list, struct lockd__page *page) {
 	struct lockd__request *request =
-		command.body ? lockd__request_new(client, NULL, LOCKD__SHOW, NULL, NULL) : NULL;
+		command.body ? lockd__request_new(client, NULL, LOCKD__QUERY, NULL, NULL) : NULL;
 	enum lockd_status status;
 
 	*page = (struct lockd__page){0};

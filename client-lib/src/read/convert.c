@@ -301,7 +301,7 @@ static enum lockd_status fill_history(struct history *whole, const Client__Reply
 
 static enum lockd_status fetch_history(struct lockd_client *client, const char *name, uint32_t limit,
 				       int64_t deadline_us, struct history *whole) {
-	struct lockd__request *request = lockd__request_new(client, NULL, LOCKD__SHOW, name, NULL);
+	struct lockd__request *request = lockd__request_new(client, NULL, LOCKD__QUERY, name, NULL);
 	struct lockd__page page;
 	enum lockd_status status;
 

@@ -207,7 +207,7 @@ static enum lockd_status fetch_sessions_of(struct lockd_client *client, uint32_t
 		if (!request)
 			return LOCKD_NO_MEMORY;
 		request->group = group;
-		request->after_opened = after_opened;
+		request->as.read.after_opened = after_opened;
 		status = lockd__page_aim(client, request, read, &list->list.answer, deadline_us);
 		if (status != LOCKD_OK) {
 			lockd__request_free(request);

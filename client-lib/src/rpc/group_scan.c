@@ -27,7 +27,7 @@ static enum lockd_status send_probe(struct lockd_client *client, const struct lo
 	if (!request)
 		return LOCKD_NO_MEMORY;
 	request->group = group;
-	request->limit = 1;
+	request->as.read.limit = 1;
 	/* Without a leader, a standby replica can be hours behind, and only a stale read reports its age. */
 	request->no_standby = scan->read && scan->read->level == LOCKD_READ_SESSION;
 	status = lockd__page_aim(client, request, scan->read, &(struct lockd_answer){0}, probes->until_us);

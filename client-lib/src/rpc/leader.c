@@ -236,7 +236,7 @@ static bool is_overdue(const struct lockd__group *group, int64_t now_us) {
 	RB_FOREACH (request, lockd__sent, &group->client->sent) {
 		if (now_us - request->sent_us <= OVERDUE_US)
 			return false;
-		if (request->home != group || request->connection != connection || lockd__request_is_patient(request))
+		if (request->home != group || request->connection != connection || lockd__request_type(request)->patient)
 			continue;
 		if (!request->queued && (request->kind != LOCKD__ACQUIRE || request->wait_ms == 0))
 			return true;

@@ -47,14 +47,14 @@ enum lockd_status lockd__page_aim(struct lockd_client *client, struct lockd__req
 				  int64_t deadline_us) {
 	if (!read)
 		return LOCKD_OK;
-	if (read->at_least > 0 && client->n_groups > 1 && request->kind != LOCKD__SHOW) {
+	if (read->at_least > 0 && client->n_groups > 1 && lockd__request_type(request)->spans_group) {
 		(void)snprintf(client->error, sizeof client->error,
 			       "a listing of several Raft groups cannot require a minimum revision, because each "
 			       "group has its own revisions; use a linearizable read");
 		return LOCKD_INVALID;
 	}
-	request->level = read->level;
-	request->at_least = read->at_least;
+	request->as.read.level = read->level;
+	request->as.read.at_least = read->at_least;
 	request->anywhere = read->node == 0 && read->level != LOCKD_READ_LINEARIZABLE;
 	request->rather = before->node;
 	if (read->node)
@@ -92,10 +92,10 @@ static enum lockd_status ask_locks(struct lockd_client *client, const struct loc
 		return LOCKD_NO_MEMORY;
 	}
 	request->group = group;
-	request->resting = asked->resting;
-	request->after = after;
+	request->as.read.resting = asked->resting;
+	request->as.read.after = after;
 	if (asked->range)
-		request->limit = asked->range->limit / (uint32_t)client->n_groups + 1;
+		request->as.read.limit = asked->range->limit / (uint32_t)client->n_groups + 1;
 	status = lockd__page_aim(client, request, asked->read, asked->answer, asked->deadline_us);
 	if (status == LOCKD_OK)
 		*ret = request;

@@ -49,20 +49,22 @@ struct lockd__request *lockd__request_new(struct lockd_client *client, struct lo
 		.kind = kind,
 		.session = session,
 		.order = client->next_order++,
-		.slot = name && *name && kind != LOCKD__LIST ? lockd_slot_of(name) : LOCKD__NO_SLOT,
-		.one_group = client->n_groups == 1,
+		.slot = name && *name && !lockd__request_types[kind].spans_group ? lockd_slot_of(name) : LOCKD__NO_SLOT,
 		.name = request->texts,
 		.value = request->texts + name_bytes,
 	};
+	memset(&request->as, 0, sizeof request->as); /* an initializer covers only the first member */
 	memcpy(request->texts, name ? name : "", name_bytes);
 	memcpy(request->texts + name_bytes, value ? value : "", value_bytes);
 	if (kind == LOCKD__ACQUIRE) {
-		request->spare = lockd__request_new(client, session, LOCKD__CANCEL, NULL, NULL);
-		if (!request->spare) {
+		request->as.acquire.spare = lockd__request_new(client, session, LOCKD__CANCEL, NULL, NULL);
+		if (!request->as.acquire.spare) {
 			lockd__request_free(request);
 			return NULL;
 		}
-		request->spare->slot = request->slot;
+		request->as.acquire.spare->slot = request->slot;
+	} else if (lockd__request_types[kind].opens) {
+		request->as.open.one_group = client->n_groups == 1;
 	}
 	return request;
 }
@@ -81,11 +83,15 @@ struct lockd__request *lockd__request_new_numbered(struct lockd_session *session
 	return request;
 }
 
+static enum lockd__request_kind kind_of(struct lockd__command command) {
+	return command.body_case == CLIENT__REQUEST__BODY_GIVE ? LOCKD__RELEASE : LOCKD__COMMAND;
+}
+
 struct lockd__request *lockd__request_new_command(struct lockd_session *session, uint32_t slot, struct lockd__command command) {
 	struct lockd__request *request = NULL;
 
 	if (command.body)
-		request = lockd__request_new_numbered(session, LOCKD__RELEASE, NULL, NULL);
+		request = lockd__request_new_numbered(session, kind_of(command), NULL, NULL);
 	if (!request) {
 		free(command.body);
 		return NULL;
@@ -96,15 +102,9 @@ struct lockd__request *lockd__request_new_command(struct lockd_session *session,
 }
 
 void lockd__request_free(struct lockd__request *request) {
-	if (request->spare)
-		lockd__request_free(request->spare);
+	if (lockd__request_type(request)->deinit)
+		lockd__request_type(request)->deinit(request);
 	free(request->command.body);
-	free(request->stages);
-	if (request->hold && !request->hold_done && request->state != LOCKD__FINISHED)
-		lockd__hold_free(request->hold);
-	free(request->leavings);
-	free(request->cooldowns);
-	free(request->after);
 	free(request);
 }
 
@@ -159,25 +159,14 @@ bool lockd__request_needs_leader(const struct lockd__request *request) {
 	return !request->endpoint && !request->anywhere;
 }
 
-bool lockd__request_is_release(const struct lockd__request *request) {
-	return request->kind == LOCKD__RELEASE &&
-	       (!request->command.body || request->command.body_case == CLIENT__REQUEST__BODY_GIVE);
-}
-
 Command__Inherit__Scope lockd__request_inherit_scope(const struct lockd__request *request) {
-	if (request->command.body_case != CLIENT__REQUEST__BODY_INHERIT)
+	if (request->kind != LOCKD__INHERIT)
 		return COMMAND__INHERIT__SCOPE__EXACT;
 	return ((const Command__Inherit *)request->command.body)->scope;
 }
 
-bool lockd__request_is_patient(const struct lockd__request *request) {
-	return request->kind == LOCKD__CHANGE_MEMBERS || request->kind == LOCKD__TRANSFER_LEADER ||
-	       request->kind == LOCKD__BACKUP;
-}
-
 bool lockd__request_is_prompt(const struct lockd__request *request) {
-	return lockd__request_needs_leader(request) && !lockd__request_is_patient(request) &&
-	       ((request->kind != LOCKD__ACQUIRE && request->kind != LOCKD__LEASE) || request->wait_ms == 0);
+	return lockd__request_needs_leader(request) && !lockd__request_type(request)->patient && request->wait_ms == 0;
 }
 
 /* It becomes one more, or one fewer, of what the client counts. */
@@ -185,7 +174,7 @@ static void count(struct lockd_client *client, const struct lockd__request *requ
 	client->requests += one;
 	if (!lockd__request_needs_leader(request))
 		client->leaderless += one;
-	if (lockd__request_is_patient(request))
+	if (lockd__request_type(request)->patient)
 		request->home->patient += one;
 	if (request->endpoint)
 		request->endpoint->pinned += one;
@@ -218,7 +207,7 @@ bool lockd__request_submit_own_with(struct lockd_session *session, uint32_t slot
 	struct lockd__request *request = NULL;
 
 	if (command.body)
-		request = lockd__request_new(session->client, session, LOCKD__RELEASE, NULL, NULL);
+		request = lockd__request_new(session->client, session, kind_of(command), NULL, NULL);
 	if (!request) {
 		free(command.body);
 		return false;
@@ -233,8 +222,9 @@ bool lockd__request_submit_own_with(struct lockd_session *session, uint32_t slot
 /* ---- Waiting for the window ------------------------------------------------------------------------------------- */
 /* What the window has no room for stands aside, so that sending costs no more with many requests than with few. */
 
+/* Acquires have their own queue, because the window may have room for the other requests only. */
 static struct lockd__requests *blocked_queue(struct lockd__request *request) {
-	return &request->session->blocked[request->kind != LOCKD__ACQUIRE];
+	return &request->session->blocked[request->kind == LOCKD__ACQUIRE ? 0 : 1];
 }
 
 /* A lock that is granted before its sub-session has the handover secret would not be reserved for a successor. An acquire
@@ -265,7 +255,7 @@ static bool awaits_value_change(const struct lockd__request *request) {
 }
 
 static bool is_admitted(const struct lockd__request *request) {
-	if (!request->session || request->kind == LOCKD__OPEN)
+	if (!request->session || lockd__request_type(request)->opens)
 		return true;
 	return request->session->opened > 0 && !awaits_entrust(request) && !awaits_value_change(request) &&
 	       (request->sequence || lockd__window_admits(&request->session->window, request));
@@ -329,29 +319,9 @@ void lockd__requests_resume(struct lockd_session *session) {
 
 /* ---- Sending ---------------------------------------------------------------------------------------------------- */
 
-/* A retry of OPEN finds the session that an earlier transmission opened, whose lease began as early as that one. When
- * too much of it may be gone, a session under another nonce is better; the first one expires, holding nothing. */
-static void choose_nonce(struct lockd__request *request, int64_t now_us) {
-	/* A guest has its name, and every answer renews it. */
-	if (request->slot != LOCKD__NO_SLOT) {
-		memcpy(request->nonce, request->session->nonce, sizeof request->nonce);
-		request->nonce_us = now_us;
-		return;
-	}
-	if (request->nonce_us && !request->command.body &&
-	    now_us - request->nonce_us < (int64_t)request->session->ttl_ms * 1000 / 4)
-		return;
-	/* What was taken over once is found under that nonce only, and every answer to it renews the session. */
-	if (request->nonce_us && request->command.body) {
-		request->nonce_us = now_us;
-		return;
-	}
-	request->nonce_us = now_us;
-	lockd__session_draw_nonce(request->nonce);
-}
-
 static void transmit(struct lockd_client *client, struct lockd__request *request, struct lockd__connection *connection,
 		     int64_t now_us) {
+	const struct lockd__request_type *type = lockd__request_type(request);
 	struct lockd_session *session = request->session;
 
 	RB_REMOVE(lockd__waiting, &request->home->waiting, request);
@@ -366,15 +336,10 @@ static void transmit(struct lockd_client *client, struct lockd__request *request
 	lockd__leader_watch(request->home, now_us);
 	request->home->prompt += lockd__request_is_prompt(request);
 
-	if (request->kind == LOCKD__OPEN) {
-		if (session->default_ttl && session->ttl_ms < connection->endpoint->ttl_ms_min)
-			session->ttl_ms = connection->endpoint->ttl_ms_min;
-		choose_nonce(request, now_us);
-	} else if (request->kind == LOCKD__TRANSFER_LEADER && !request->in_doubt) {
-		request->leader_node = request->home->leader.node;
-	} else if (session && request->sequence == 0) {
+	if (type->prepare)
+		type->prepare(request, now_us);
+	if (session && !type->opens && request->sequence == 0)
 		lockd__window_add(&session->window, request);
-	}
 	lockd__message_send(client, request);
 }
 
@@ -385,7 +350,7 @@ static bool has_room(const struct lockd__group *group, const struct lockd__conne
 
 static bool may_go(const struct lockd__request *request, const struct lockd__connection *connection) {
 	/* The cancellation speaks for an acquire that is being given up. */
-	if (request->kind == LOCKD__ACQUIRE && request->cancel)
+	if (lockd__request_cancellation(request))
 		return false;
 	if (!connection)
 		return false;
@@ -410,7 +375,8 @@ static bool is_transferred(const struct lockd__request *request) {
 
 	if (request->kind != LOCKD__TRANSFER_LEADER || !request->in_doubt || leader == 0)
 		return false;
-	return request->target_node ? leader == request->target_node : leader != request->leader_node;
+	return request->as.transfer.target_node ? leader == request->as.transfer.target_node
+						: leader != request->as.transfer.leader_node;
 }
 
 /* One pass. Returns whether it made others sendable. `leader` may be NULL. */
@@ -551,11 +517,11 @@ void lockd__request_move(struct lockd__request *request, struct lockd_session *p
 	count(client, request, -1U);
 	TAILQ_REMOVE(&before->requests, request, member);
 	lockd__window_remove(&before->window, request, true);
-	request->session = request->spare->session = part;
+	request->session = request->as.acquire.spare->session = part;
 	request->name = name;
 	request->sequence = 0;
 	request->retries = 0;
-	request->in_doubt = request->recalled = request->taken = false;
+	request->in_doubt = request->as.acquire.recalled = request->as.acquire.taken = false;
 	(void)unblock(client, before);
 	lockd__request_submit(client, request);
 }
@@ -579,10 +545,10 @@ void lockd__requests_hand_over(struct lockd_session *from, struct lockd_session 
 		else
 			stop_waiting(request);
 		request->session = guest;
-		if (request->spare)
-			request->spare->session = guest;
-		if (request->hold)
-			request->hold->session = guest;
+		if (request->kind == LOCKD__ACQUIRE && request->as.acquire.spare)
+			request->as.acquire.spare->session = guest;
+		if (request->kind == LOCKD__ACQUIRE && request->as.acquire.hold)
+			request->as.acquire.hold->session = guest;
 		request->home = find_home(client, request);
 		request->blocked = false;
 		request->retries = 0;
@@ -634,6 +600,20 @@ static void forget_earlier_refusal(struct lockd_client *client, const struct loc
 	client->error_order = 0;
 }
 
+static void unlink_cancellation(struct lockd__request *acquire) {
+	acquire->as.acquire.cancel->as.cancel.target = NULL;
+	acquire->as.acquire.cancel = NULL;
+}
+
+static void end_acquire(struct lockd__request *acquire) {
+	if (acquire->as.acquire.cancel)
+		unlink_cancellation(acquire);
+	if (acquire->as.acquire.hold && acquire->status != LOCKD_OK) {
+		lockd__hold_free(acquire->as.acquire.hold);
+		acquire->as.acquire.hold = NULL;
+	}
+}
+
 void lockd__request_finish(struct lockd_client *client, struct lockd__request *request, enum lockd_status status,
 			   uint64_t token, uint64_t revision) {
 	struct lockd__waiter *waiter = request->waiter;
@@ -646,19 +626,14 @@ void lockd__request_finish(struct lockd_client *client, struct lockd__request *r
 	if (status != LOCKD_OK)
 		keep_grant(request, &request->grant);
 	take_out(client, request);
-	if (request->cancel)
-		request->cancel->target = NULL;
-	if (request->target)
-		request->target->cancel = NULL;
-	request->cancel = request->target = NULL;
-	if (request->hold && status != LOCKD_OK) {
-		lockd__hold_free(request->hold);
-		request->hold = NULL;
-	}
+	if (request->kind == LOCKD__ACQUIRE)
+		end_acquire(request);
+	else if (request->kind == LOCKD__CANCEL && request->as.cancel.target)
+		unlink_cancellation(request->as.cancel.target);
 	if (request->on_end)
 		request->on_end(request, status);
 	if (waiter) {
-		waiter->hold = request->hold;
+		waiter->hold = request->kind == LOCKD__ACQUIRE ? request->as.acquire.hold : NULL;
 		waiter->status = status;
 		waiter->grant = request->grant;
 		waiter->done = true;
@@ -666,7 +641,7 @@ void lockd__request_finish(struct lockd_client *client, struct lockd__request *r
 		if (waiter->together)
 			lockd__driver_signal(waiter->together);
 	}
-	if (request->kind == LOCKD__OPEN && request->session->whole != request->session && status != LOCKD_OK)
+	if (lockd__request_type(request)->opens && request->session->whole != request->session && status != LOCKD_OK)
 		lockd__part_refused(request->session, status);
 	if (request->done || request->hold_done || request->session_done)
 		lockd__request_call_back(client, request);
@@ -714,42 +689,44 @@ void lockd__requests_redirect(struct lockd_client *client, struct lockd__endpoin
 }
 
 void lockd__request_cancel(struct lockd_client *client, struct lockd__request *acquire) {
-	struct lockd__request *cancel = acquire->spare;
+	struct lockd__request *cancel = acquire->as.acquire.spare;
 
 	assert(acquire->kind == LOCKD__ACQUIRE);
-	if (acquire->cancel)
+	if (acquire->as.acquire.cancel)
 		return;
 	if (acquire->state == LOCKD__WAITING && !acquire->in_doubt) {
 		lockd__request_finish(client, acquire, LOCKD_CANCELLED, 0, 0);
 		return;
 	}
-	acquire->spare = NULL;
-	acquire->cancel = cancel;
-	cancel->target = acquire;
-	cancel->target_sequence = acquire->sequence;
+	acquire->as.acquire.spare = NULL;
+	acquire->as.acquire.cancel = cancel;
+	cancel->as.cancel.target = acquire;
+	cancel->as.cancel.target_sequence = acquire->sequence;
 	lockd__request_submit(client, cancel);
 }
 
 /* The cancellation of an acquire that may have reached the cluster and has none yet. NULL: it needs none. */
 static struct lockd__request *take_spare(struct lockd__request *request) {
-	struct lockd__request *cancel = request->spare;
+	struct lockd__request *cancel;
 
-	if (request->kind != LOCKD__ACQUIRE || request->cancel ||
+	if (request->kind != LOCKD__ACQUIRE || request->as.acquire.cancel ||
 	    (request->state == LOCKD__WAITING && !request->in_doubt))
 		return NULL;
-	request->spare = NULL;
-	cancel->target_sequence = request->sequence;
+	cancel = request->as.acquire.spare;
+	request->as.acquire.spare = NULL;
+	cancel->as.cancel.target_sequence = request->sequence;
 	return cancel;
 }
 
 /* In the place of a release that ends before it was answered; NULL: it is none, or there is no memory. */
 static struct lockd__request *release_again(struct lockd_client *client, struct lockd__request *request) {
-	struct lockd__request *again =
-		lockd__request_is_release(request) ? lockd__request_new(client, request->session, LOCKD__RELEASE, request->name, NULL) : NULL;
+	struct lockd__request *again = NULL;
 
+	if (request->kind == LOCKD__RELEASE)
+		again = lockd__request_new(client, request->session, LOCKD__RELEASE, request->name, NULL);
 	if (!again)
 		return NULL;
-	again->token = request->token;
+	again->as.release.token = request->as.release.token;
 	again->slot = request->slot;
 	again->command = request->command;
 	request->command = (struct lockd__command){0};
@@ -792,7 +769,7 @@ void lockd__requests_drain(struct lockd_client *client, struct lockd_session *se
 		(void)lockd__request_flush(client, lockd__clock_us());
 		sent = false;
 		TAILQ_FOREACH_SAFE (request, &session->requests, member, next) {
-			if (request->state != LOCKD__SENT || request->kind == LOCKD__OPEN)
+			if (request->state != LOCKD__SENT || lockd__request_type(request)->opens)
 				continue;
 			lockd__request_finish(client, request, LOCKD_CLOSED, 0, 0);
 			sent = true;
@@ -806,21 +783,18 @@ enum lockd_status lockd__request_why_unsent(const struct lockd__request *request
 }
 
 enum lockd_status lockd__request_abandon(struct lockd_client *client, struct lockd__request *request) {
+	enum lockd__timeout_action action = lockd__request_type(request)->on_timeout;
 	bool begun = request->state == LOCKD__SENT || request->in_doubt;
 	enum lockd_status status = begun ? LOCKD_DEADLINE : lockd__request_why_unsent(request);
 
 	request->waiter = NULL;
 	forget_earlier_refusal(client, request);
-	if (request->kind == LOCKD__CLOSE)
-		return status;
-	if (lockd__request_is_release(request))
-		return LOCKD_DEADLINE;
-	if (!begun)
+	if (action == LOCKD__CONTINUE)
+		return request->kind == LOCKD__RELEASE ? LOCKD_DEADLINE : status;
+	if (!begun || action == LOCKD__DROP)
 		lockd__request_finish(client, request, status, 0, 0);
-	else if (request->kind == LOCKD__ACQUIRE)
+	else if (action == LOCKD__UNDO)
 		lockd__request_cancel(client, request);
-	else if (request->kind != LOCKD__RELEASE)
-		lockd__request_finish(client, request, LOCKD_DEADLINE, 0, 0);
 	return status;
 }
 

@@ -16,6 +16,7 @@
 
 #include "client-lib/src/base/driver.h"
 #include "client-lib/src/rpc/command_builder.h"
+#include "client-lib/src/rpc/request_kind.h"
 
 #include "api/client.pb-c.h"
 #include "api/limits.h"
@@ -27,29 +28,8 @@
 #include <stdint.h>
 
 struct lockd__connection;
-struct lockd__cooldown_releases;
 struct lockd__endpoint;
 struct lockd__group;
-struct lockd__leavings;
-struct lockd__stages;
-struct lockd_member_change;
-
-enum lockd__request_kind {
-	LOCKD__OPEN,
-	LOCKD__CLOSE, /* names its session by itself, whose handle may be gone before the answer comes */
-	LOCKD__ACQUIRE,
-	LOCKD__CANCEL,
-	LOCKD__RELEASE,
-	LOCKD__LIST,
-	LOCKD__SHOW,
-	LOCKD__SESSIONS,
-	LOCKD__STATUS, /* pinned to an endpoint */
-	LOCKD__CHANGE_MEMBERS,
-	LOCKD__TRANSFER_LEADER,
-	LOCKD__BACKUP, /* begun anywhere, its parts asked of one endpoint */
-	LOCKD__ORDER,
-	LOCKD__LEASE, /* see session/named_lease.h */
-};
 
 enum {
 	/* Requests of a handle that may be under way at once; locks are not asked for beyond it (LIMIT). */
@@ -82,7 +62,7 @@ struct lockd__request {
 	uint64_t order; /* of making, in the handle */
 
 	struct lockd__group *home;     /* from submission on: that of its session, or of the lock that it names */
-	struct lockd_session *session; /* NULL for CLOSE, and for all that concerns no session */
+	struct lockd_session *session; /* NULL for CLOSE and DETACH, and for all that concerns no session */
 	uint64_t number;               /* 0: the user does not know of it */
 	uint64_t sequence;             /* 0: not given yet */
 	uint64_t frame_id;
@@ -96,54 +76,22 @@ struct lockd__request {
 	bool queued;   /* LEASE: the last transmission was answered QUEUED */
 	bool park, parked;     /* it asks to be parked if it waits; the cluster has parked it (window.h) */
 	uint64_t acknowledges; /* sequence of a parked request whose result has arrived, or 0 */
+	uint64_t map_changes;  /* at the last transmission */
+	uint32_t wait_ms;      /* how long the cluster may keep it in a lock's queue */
 
-	const char *name, *value; /* of the lock; prefix of a list. In `texts` */
-	char *after;              /* LIST: the last name seen; NULL: none */
-	uint32_t slot;            /* that it is about, and follows; or LOCKD__NO_SLOT */
-	uint32_t wait_ms;
-	uint64_t token;
-	uint64_t target_sequence;         /* CANCEL: of the acquire, which may be gone */
-	uint32_t epoch, group;            /* CLOSE: which session; of others that name no lock: whom it is for */
-	uint64_t opened;
-	int64_t lease_us;                 /* CLOSE: of that session */
-	struct lockd__leavings *leavings; /* CLOSE: owned; with a slot it is at one of these */
-	/* CLOSE: owned; the releases that must precede it, or NULL */
-	struct lockd__cooldown_releases *cooldowns;
-	uint64_t after_opened;            /* SESSIONS */
-	enum lockd_read_level level;      /* LIST, SHOW, SESSIONS */
-	uint32_t limit;                   /* LIST, SESSIONS: rows per page; 0: the node's maximum */
-	bool resting;                     /* LIST, SHOW: also locks that only rest */
-	uint64_t at_least;                /* SESSION */
-	bool anywhere;                    /* a read that any node may answer */
-	bool no_standby;                  /* anywhere: never fall back to a standby replica */
-	uint32_t rather;                  /* anywhere: by this one while it is connected; 0: by none in particular */
-	uint8_t nonce[LIMIT_NONCE_BYTES]; /* OPEN */
-	int64_t give_up_us;               /* OPEN of a part that nobody waits for: lockd__parts_give_up(); 0: never */
-	int64_t nonce_us;                 /* OPEN: first transmission under this nonce; 0: none yet */
-	uint64_t map_changes;             /* at the last transmission */
-	bool one_group;                   /* there was no other when it was made */
-	const struct lockd_member_change *changes; /* CHANGE_MEMBERS: the caller's, who waits for the end */
-	size_t n_changes;
-	uint64_t backup, offset; /* BACKUP: 0 begins one, otherwise the part of it that is asked for */
-	uint32_t target_node;    /* TRANSFER_LEADER; 0: any */
-	uint32_t leader_node;    /* TRANSFER_LEADER: who led when it was first sent; 0: not sent yet */
+	/* Routing, besides `session` and `endpoint`. */
+	uint32_t slot;   /* that it is about, and follows; or LOCKD__NO_SLOT */
+	uint32_t group;  /* of a request without a session or a slot */
+	bool anywhere;   /* a read that any node may answer */
+	bool no_standby; /* anywhere: never fall back to a standby replica */
+	uint32_t rather; /* anywhere: by this one while it is connected; 0: by none in particular */
 
-	/* An acquire that is being given up and its cancellation know each other. The cancellation is made with the
-	 * acquire and kept as `spare`, so that giving up cannot fail. It may outlive the acquire. */
-	struct lockd__request *cancel, *target, *spare;
+	const char *name, *value;      /* of the lock; prefix of a list. In `texts` */
+	struct lockd__command command; /* owned; the prebuilt body of the kinds that have one */
+	union lockd__arguments as;
 
-	/* What goes over the wire in the place of its kind's own body; ACQUIRE and RELEASE say how it is treated. */
-	struct lockd__command command;
-	uint64_t call; /* LEASE: client.Request.call */
-	struct lockd_hold *hold; /* ACQUIRE: what it will hold, until it is finished */
-	struct lockd__stages *stages; /* ACQUIRE: of locks in several slots; NULL: all lie in one */
-	bool staged; /* further stages follow the current one */
 	/* Called when the request ends, before its outcome is reported. May be NULL. */
 	void (*on_end)(struct lockd__request *request, enum lockd_status status);
-	struct lockd__request *completion; /* RELEASE of one stage: the request that carries the callback for all stages */
-	unsigned n_stages;                 /* of that request: stages that have not ended */
-	bool recalled, taken;    /* ACQUIRE: that was said before its answer came */
-
 	/* Who wants to know: a waiting thread, or a callback, or nobody (any more). */
 	struct lockd__waiter *waiter;
 	lockd_grant_fn *done;                /* in a session only */
@@ -159,6 +107,15 @@ TAILQ_HEAD(lockd__requests, lockd__request);
 RB_HEAD(lockd__sent, lockd__request);
 RB_HEAD(lockd__waiting, lockd__request);
 
+static inline const struct lockd__request_type *lockd__request_type(const struct lockd__request *request) {
+	return &lockd__request_types[request->kind];
+}
+
+/* Returns the submitted cancellation of an acquire, and NULL for any other request. */
+static inline struct lockd__request *lockd__request_cancellation(const struct lockd__request *request) {
+	return request->kind == LOCKD__ACQUIRE ? request->as.acquire.cancel : NULL;
+}
+
 /* All with the client's mutex held. */
 
 /* NULL: out of memory. Copies the texts; NULL texts are empty. */
@@ -168,7 +125,7 @@ void lockd__request_free(struct lockd__request *request);
 /* The same with a number, for a program that may ask for its outcome. */
 struct lockd__request *lockd__request_new_numbered(struct lockd_session *session, enum lockd__request_kind kind,
 						   const char *name, const char *value);
-/* One that is treated like a release, with another body; frees that if it fails. */
+/* A RELEASE or a COMMAND, according to the body. Frees the body if it fails. */
 struct lockd__request *lockd__request_new_command(struct lockd_session *session, uint32_t slot, struct lockd__command command);
 
 /* Hands it to the client: it is sent as soon as the leader, its connection and the window allow. */
@@ -230,16 +187,12 @@ void lockd__requests_end(struct lockd_client *client, const struct lockd__endpoi
 void lockd__requests_redirect(struct lockd_client *client, struct lockd__endpoint *from, struct lockd__endpoint *to);
 
 bool lockd__request_needs_leader(const struct lockd__request *request);
-/* Whether the request releases a lock. Such a request is retried until the cluster confirms it. */
-bool lockd__request_is_release(const struct lockd__request *request);
 
 /* Returns EXACT for any request that is not an Inherit. */
 Command__Inherit__Scope lockd__request_inherit_scope(const struct lockd__request *request);
 
 /* Whether a leader that is well answers without waiting for anybody else. */
 bool lockd__request_is_prompt(const struct lockd__request *request);
-/* Whether the answer may take minutes, so that waiting for it says nothing about the leader. */
-bool lockd__request_is_patient(const struct lockd__request *request);
 
 /* The status for a request that timed out before it was sent. */
 enum lockd_status lockd__request_why_unsent(const struct lockd__request *request);

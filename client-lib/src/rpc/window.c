@@ -42,14 +42,18 @@ static uint64_t count_reserved(const struct lockd__window *window) {
 	const struct lockd__request *request;
 	uint64_t n = 0;
 
-	TAILQ_FOREACH (request, &window->open, open)
-		n += request->kind == LOCKD__ACQUIRE && !(request->cancel && request->cancel->sequence);
+	TAILQ_FOREACH (request, &window->open, open) {
+		const struct lockd__request *cancel = lockd__request_cancellation(request);
+
+		n += request->kind == LOCKD__ACQUIRE && !(cancel && cancel->sequence);
+	}
 	return n;
 }
 
 bool lockd__window_admits(const struct lockd__window *window, const struct lockd__request *request) {
 	uint64_t needed = window->next_sequence + count_reserved(window);
-	bool reserved = request->kind == LOCKD__CANCEL && request->target && !request->target->parked;
+	bool reserved =
+		request->kind == LOCKD__CANCEL && request->as.cancel.target && !request->as.cancel.target->parked;
 
 	if (request->kind == LOCKD__ACQUIRE)
 		needed += 2 + (window->parking ? RESERVE : RESERVE_WITHOUT_PARKING);
@@ -59,7 +63,7 @@ bool lockd__window_admits(const struct lockd__window *window, const struct lockd
 }
 
 static bool may_wait(const struct lockd__request *request) {
-	return request->kind == LOCKD__ACQUIRE && request->wait_ms > 0;
+	return request->wait_ms > 0;
 }
 
 /* If memory is short, the cluster keeps the result until the low-water mark passes it. */
@@ -128,7 +132,7 @@ struct lockd__request *lockd__window_take_blocker(struct lockd__window *window, 
 	TAILQ_FOREACH (request, &window->open, open) {
 		if (request->sequence + SEQUENCES_UNPARKED > answered)
 			break;
-		if (may_wait(request) && !request->park && !request->cancel) {
+		if (may_wait(request) && !request->park && !lockd__request_cancellation(request)) {
 			request->park = true;
 			return request;
 		}

@@ -41,7 +41,7 @@ bool lockd__cooldown_releases_save(struct lockd_session *part) {
 }
 
 void lockd__cooldown_releases_select(struct lockd__request *close) {
-	struct lockd__cooldown_releases *cooldowns = close->cooldowns;
+	struct lockd__cooldown_releases *cooldowns = close->as.close.cooldowns;
 
 	if (!cooldowns)
 		return;
@@ -60,7 +60,7 @@ void lockd__cooldown_releases_select(struct lockd__request *close) {
 
 /* NOT_HOLDER from the lock's current group means that an earlier copy released the lock, or that it was revoked. */
 static void take_result(struct lockd__request *close, enum lockd_status status) {
-	struct lockd__cooldown_releases *cooldowns = close->cooldowns;
+	struct lockd__cooldown_releases *cooldowns = close->as.close.cooldowns;
 
 	if (close->slot == LOCKD__NO_SLOT && (status == LOCKD_NOT_HOLDER || status == LOCKD_SESSION_EXPIRED)) {
 		cooldowns->current->missed = true;
@@ -73,7 +73,7 @@ static void take_result(struct lockd__request *close, enum lockd_status status) 
 
 bool lockd__cooldown_releases_answered(struct lockd_client *client, struct lockd__request *close,
 				       const Client__Reply *reply) {
-	struct lockd__cooldown_releases *cooldowns = close->cooldowns;
+	struct lockd__cooldown_releases *cooldowns = close->as.close.cooldowns;
 
 	if (!cooldowns || !cooldowns->current)
 		return false;

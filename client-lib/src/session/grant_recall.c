@@ -40,8 +40,8 @@ void lockd__grant_begin(struct lockd_session *session, const struct lockd__reque
 	if (session->whole->tracks_recalls)
 		lockd__recall_subscribe(session);
 	lockd__recall_check_grant(session, request->grant.revision);
-	if (request->recalled)
-		notify(session, grant, request->taken ? LOCKD_TAKEN : LOCKD_WANTED);
+	if (request->as.acquire.recalled)
+		notify(session, grant, request->as.acquire.taken ? LOCKD_TAKEN : LOCKD_WANTED);
 }
 
 static struct lockd__granted *find(struct lockd_session *session, ProtobufCBinaryData name, uint64_t token) {

@@ -109,7 +109,7 @@ static void take_tokens(struct lockd_hold *hold, const Client__Held *held) {
 static void recall(struct lockd_hold *hold, enum lockd_recall recall);
 
 void lockd__hold_begin(struct lockd_hold *hold, const struct lockd__request *request, const Client__Reply *reply) {
-	bool recalled = request->recalled;
+	bool recalled = request->as.acquire.recalled;
 
 	enter(hold, request->sequence);
 	hold->revision = reply->revision;
@@ -121,7 +121,7 @@ void lockd__hold_begin(struct lockd_hold *hold, const struct lockd__request *req
 	}
 	lockd__recall_check_grant(hold->session, reply->revision);
 	lockd__recall_retry_now(hold->session);
-	if (request->taken || !lockd__hold_has_tokens(hold))
+	if (request->as.acquire.taken || !lockd__hold_has_tokens(hold))
 		recall(hold, LOCKD_TAKEN);
 	else if (recalled)
 		recall(hold, LOCKD_WANTED);
@@ -333,12 +333,12 @@ struct lockd_hold *lockd__hold_find(struct lockd_session *session, const char *n
 }
 
 void lockd__hold_release_by_name(struct lockd__request *release) {
-	struct lockd_hold *hold = lockd__hold_find(release->session, release->name, release->token);
+	struct lockd_hold *hold = lockd__hold_find(release->session, release->name, release->as.release.token);
 
 	lockd__cache_stop(release->session, release->name);
 	if (!hold)
 		return;
-	find_lock(hold, release->name, release->token)->released = true;
+	find_lock(hold, release->name, release->as.release.token)->released = true;
 	/* The cluster does not know which token a cached lock has reached, or whether a downgrade is still in flight. */
 	if (hold->n == 1)
 		release->command = lockd__command_give(hold->sequence, 0);
@@ -435,16 +435,16 @@ bool lockd__hold_ask(struct lockd__request *request, struct lockd_session *part,
 
 	free(request->command.body);
 	request->command = lockd__command_take(with, with->names);
-	request->hold = hold;
+	request->as.acquire.hold = hold;
 	if (!request->command.body || !hold)
 		return false;
 	request->wait_ms = with->wait_ms == LOCKD_FOREVER ? UINT32_MAX : (uint32_t)with->wait_ms;
-	request->slot = request->spare->slot = hold->slot;
+	request->slot = request->as.acquire.spare->slot = hold->slot;
 	hold->keep = (with->flags & LOCKD_KEEP) != 0;
 	hold->alone = !(with->flags & LOCKD_SHARED) && with->of <= 1;
 	hold->on_recall = with->on_recall;
 	hold->user = with->user;
-	if (request->stages)
+	if (request->as.acquire.stages)
 		hold->first = NULL;
 	lockd__recall_subscribe(part);
 	return true;
@@ -502,8 +502,8 @@ enum lockd_status lockd_acquire_with(struct lockd_session *session, const struct
 
 /* Completes a request that has not been submitted. */
 static void finish_from_cache(struct lockd__request *request, struct lockd_hold *cached) {
-	lockd__hold_free(request->hold);
-	request->hold = cached;
+	lockd__hold_free(request->as.acquire.hold);
+	request->as.acquire.hold = cached;
 	request->state = LOCKD__FINISHED;
 	request->grant = (struct lockd_grant){cached->locks[0].token, cached->revision, request->number};
 	lockd__session_note(request->session, request);
@@ -759,12 +759,12 @@ enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t rest_ms, 
 static void complete_stage(struct lockd__request *completion, enum lockd_status status) {
 	if (completion->status == LOCKD_OK)
 		completion->status = status;
-	if (--completion->n_stages == 0)
+	if (--completion->as.release.n_stages == 0)
 		lockd__request_call_back(completion->session->client, completion);
 }
 
 static void end_stage_release(struct lockd__request *request, enum lockd_status status) {
-	complete_stage(request->completion, status);
+	complete_stage(request->as.release.completion, status);
 }
 
 /* `done` may be NULL. Otherwise an unsubmitted request carries the callback until all stages have ended. */
@@ -784,7 +784,7 @@ static enum lockd_status release_async(struct lockd_hold *hold, uint32_t rest_ms
 	if (completion) {
 		completion->done = done;
 		completion->user = user;
-		completion->n_stages = 1;
+		completion->as.release.n_stages = 1;
 	}
 	/* This call is allowed in callbacks, but it may also wait for one. */
 	whole->callers++;
@@ -796,9 +796,9 @@ static enum lockd_status release_async(struct lockd_hold *hold, uint32_t rest_ms
 		further = cut_off_further(hold);
 		request = release_new(hold, rest_ms, &status);
 		if (request && completion) {
-			request->completion = completion;
+			request->as.release.completion = completion;
 			request->on_end = end_stage_release;
-			completion->n_stages++;
+			completion->as.release.n_stages++;
 		}
 		if (request)
 			lockd__request_submit(client, request);

@@ -32,7 +32,7 @@ static enum lockd_status fetch(struct lockd_client *client, uint32_t group, uint
 	if (!request)
 		return LOCKD_NO_MEMORY;
 	request->group = group;
-	request->after_opened = after;
+	request->as.read.after_opened = after;
 	return lockd__page_fetch(client, request, deadline_us, page);
 }
 

@@ -98,7 +98,7 @@ static struct lockd__request *release_new(struct lockd_session *session, const c
 
 	if (!request)
 		return NULL;
-	request->token = token;
+	request->as.release.token = token;
 	grant = lockd__grants_find(&part->grants, request->slot, token);
 	if (grant && strcmp(grant->name, name) == 0)
 		grant->releasing = true;
@@ -122,7 +122,7 @@ static enum lockd_status release_status(struct lockd_session *session, const cha
 		return status;
 	request = lockd__request_new(session->client, part, LOCKD__RELEASE, name, NULL);
 	if (request) {
-		request->token = token;
+		request->as.release.token = token;
 		lockd__hold_release_by_name(request);
 		lockd__request_submit(session->client, request);
 	}

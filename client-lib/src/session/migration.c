@@ -148,8 +148,8 @@ struct lockd__leavings *lockd__leavings_new(struct lockd_session *part) {
 }
 
 bool lockd__leavings_next(const struct lockd_client *client, struct lockd__request *close) {
-	while (close->leavings && close->leavings->n > 0) {
-		const struct lockd__used_slot *used = &close->leavings->slots[--close->leavings->n];
+	while (close->as.close.leavings && close->as.close.leavings->n > 0) {
+		const struct lockd__used_slot *used = &close->as.close.leavings->slots[--close->as.close.leavings->n];
 
 		if (client->map.stays[used->slot] > used->generation) {
 			close->slot = used->slot;
@@ -193,8 +193,8 @@ static void close_migrated(struct lockd_session *migrated) {
 		migrated->ended ? NULL : lockd__request_new(client, NULL, LOCKD__CLOSE, NULL, NULL);
 
 	if (close) {
-		close->leavings = lockd__leavings_new(migrated);
-		close->cooldowns = migrated->cooldowns;
+		close->as.close.leavings = lockd__leavings_new(migrated);
+		close->as.close.cooldowns = migrated->cooldowns;
 		migrated->cooldowns = NULL;
 		if (lockd__leavings_next(client, close))
 			lockd__request_submit(client, close);

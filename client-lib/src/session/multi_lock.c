@@ -41,10 +41,10 @@ static const char *put_text(char **at, const char *text) {
 
 /* On success, joins the holds of all stages into the request's hold. Otherwise releases them. */
 static void end_stages(struct lockd__request *request, enum lockd_status status) {
-	struct lockd__stages *stages = request->stages;
+	struct lockd__stages *stages = request->as.acquire.stages;
 
 	if (status == LOCKD_OK)
-		request->hold = lockd__hold_join(stages->first);
+		request->as.acquire.hold = lockd__hold_join(stages->first);
 	else if (stages->first)
 		lockd__hold_give_up(stages->first);
 	stages->first = NULL;
@@ -68,8 +68,8 @@ bool lockd__multi_lock_begin(struct lockd__request *request, const struct lockd_
 	stages->with.value = put_text(&at, with->value ? with->value : "");
 	stages->wait_until_us = lockd__clock_deadline_us(lockd__clock_us(), with->wait_ms);
 	stages->n_requested = n_first;
-	request->staged = n_first < with->n_names;
-	request->stages = stages;
+	request->as.acquire.staged = n_first < with->n_names;
+	request->as.acquire.stages = stages;
 	request->on_end = end_stages;
 	return true;
 }
@@ -93,14 +93,14 @@ static int wait_left_ms(const struct lockd__stages *stages) {
 
 static void request_next_stage(struct lockd__request *request) {
 	struct lockd_session *whole = request->session->whole, *part;
-	struct lockd__stages *stages = request->stages;
+	struct lockd__stages *stages = request->as.acquire.stages;
 	struct lockd_with with = stages->with;
 
 	with.names += stages->n_requested;
 	with.n_names = count_in_slot(with.names, with.n_names - stages->n_requested);
 	with.wait_ms = wait_left_ms(stages);
 	stages->n_requested += with.n_names;
-	request->staged = stages->n_requested < stages->with.n_names;
+	request->as.acquire.staged = stages->n_requested < stages->with.n_names;
 	part = lockd__part_find(whole, with.names[0]);
 	if (part && lockd__hold_ask(request, part, &with))
 		lockd__request_move(request, part, with.names[0]);
@@ -109,14 +109,14 @@ static void request_next_stage(struct lockd__request *request) {
 }
 
 bool lockd__multi_lock_advance(struct lockd__request *request, bool cancelled) {
-	struct lockd__stages *stages = request->stages;
+	struct lockd__stages *stages = request->as.acquire.stages;
 	bool revoked;
 
 	if (!stages)
 		return false;
-	add(stages, request->hold);
-	request->hold->request = request;
-	request->hold = NULL;
+	add(stages, request->as.acquire.hold);
+	request->as.acquire.hold->request = request;
+	request->as.acquire.hold = NULL;
 	revoked = lockd__hold_get_recall(stages->first) == LOCKD_TAKEN;
 	if (stages->n_requested == stages->with.n_names && !revoked)
 		return false;
@@ -128,8 +128,8 @@ bool lockd__multi_lock_advance(struct lockd__request *request, bool cancelled) {
 }
 
 void lockd__multi_lock_restart(struct lockd__request *request) {
-	lockd__hold_free(request->hold);
-	request->hold = NULL;
-	request->stages->n_requested = 0;
+	lockd__hold_free(request->as.acquire.hold);
+	request->as.acquire.hold = NULL;
+	request->as.acquire.stages->n_requested = 0;
 	request_next_stage(request);
 }

@@ -166,7 +166,7 @@ static void leave(struct lockd__lease_call *call, enum lockd_status status) {
 	if (notice) {
 		memcpy(notice->nonce, call->nonce, sizeof call->nonce);
 		notice->body.nonce = (ProtobufCBinaryData){LIMIT_NONCE_BYTES, notice->nonce};
-		notice->request->call = call->request->call;
+		notice->request->as.lease.call = call->request->as.lease.call;
 	}
 	lockd__request_finish(call->client, call->request, status, 0, 0);
 	if (notice)
@@ -472,7 +472,7 @@ static void fill_acquire(struct lockd__lease_call *call, const struct lockd_leas
 	fill_nonce(call, acquire->request_id);
 	call->relayed = (acquire->flags & LOCKD_LEASE_RELAYED) != 0;
 	call->sets_value = call->has_id && acquire->value;
-	call->request->call = call->has_id ? call_id(call->client, call->number) : 0;
+	call->request->as.lease.call = call->has_id ? call_id(call->client, call->number) : 0;
 	call->wait_end_us = lockd__clock_deadline_us(call->started_us, acquire->wait_ms);
 	call->request->wait_ms = (uint32_t)acquire->wait_ms;
 	call->body.ttl_ms = acquire->ttl_ms;
@@ -657,7 +657,7 @@ enum lockd_status lockd_lease_abandon(struct lockd_client *client, const char *n
 	notice = call_new(client, COMMAND__LEASE__ACTION__ABANDON, name, NULL, NULL);
 	if (notice) {
 		fill_nonce(notice, request_id);
-		notice->request->call = call_id(client, call);
+		notice->request->as.lease.call = call_id(client, call);
 		call_start(notice, BACKGROUND_MS);
 	}
 	lockd__client_leave(client);

@@ -222,7 +222,8 @@ static void cancel_incomplete(struct lockd_session *session, uint64_t sequence) 
 	const struct lockd_hold *hold = lockd__hold_of(session, sequence);
 	struct lockd__request *request = hold ? hold->request : lockd__window_find(&session->window, sequence);
 
-	if (request && request->hold && (request->stages || request->hold->n > 1))
+	if (request && request->kind == LOCKD__ACQUIRE && request->as.acquire.hold &&
+	    (request->as.acquire.stages || request->as.acquire.hold->n > 1))
 		lockd__request_cancel(session->client, request);
 }
 
@@ -240,9 +241,9 @@ bool lockd__attend_event(struct lockd_client *client, uint64_t frame_id, const C
 		return true;
 	/* The event can overtake the reply that grants the lock. */
 	request = lockd__window_find(&session->window, event->sequence);
-	if (request) {
-		request->recalled = true;
-		request->taken = request->taken || recall == LOCKD_TAKEN;
+	if (request && request->kind == LOCKD__ACQUIRE) {
+		request->as.acquire.recalled = true;
+		request->as.acquire.taken = request->as.acquire.taken || recall == LOCKD_TAKEN;
 	}
 	return true;
 }

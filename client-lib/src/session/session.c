@@ -85,17 +85,18 @@ static uint32_t hash_of(const char *name) {
 }
 
 void lockd__session_note(struct lockd_session *session, const struct lockd__request *request) {
-	const struct lockd__granted *grant = lockd__grants_find(&session->grants, request->slot, request->token);
+	uint64_t token = request->kind == LOCKD__RELEASE ? request->as.release.token : 0;
+	const struct lockd__granted *grant = lockd__grants_find(&session->grants, request->slot, token);
 	uint32_t hash = hash_of(request->name);
 
 	*lockd__session_outcome(session, request->number) = (struct lockd__outcome){
 		.number = request->number,
 		.status = request->status,
-		.name = request->kind == LOCKD__RELEASE ? ~hash : hash,
+		.name = request->kind == LOCKD__ACQUIRE ? hash : ~hash,
 		.grant = request->grant,
 	};
 	if (grant && grant->releasing && request->status != LOCKD_CLOSED)
-		(void)lockd__grants_remove(&session->grants, request->slot, request->token);
+		(void)lockd__grants_remove(&session->grants, request->slot, token);
 	else if (request->kind == LOCKD__ACQUIRE && request->status == LOCKD_OK && !request->command.body)
 		lockd__grant_begin(session, request);
 }
@@ -476,7 +477,8 @@ bool lockd__session_is_label(const char *label) {
 /* The command is an Inherit, or none. */
 static enum lockd_status session_open(struct lockd_client *client, struct lockd_session *session,
 				      struct lockd__command command, int64_t deadline_us) {
-	struct lockd__request *request = lockd__request_new(client, session, LOCKD__OPEN, NULL, NULL);
+	struct lockd__request *request =
+		lockd__request_new(client, session, command.body ? LOCKD__INHERIT : LOCKD__OPEN, NULL, NULL);
 	struct lockd__waiter waiter = {0};
 
 	if (!request) {
@@ -603,24 +605,24 @@ static void begin_farewell(struct lockd_session *session, struct lockd__command 
 		farewell->status = session->ended ? LOCKD_SESSION_EXPIRED : LOCKD_OK;
 		return;
 	}
-	request = lockd__request_new(client, NULL, LOCKD__CLOSE, NULL, NULL);
+	request = lockd__request_new(client, NULL, command.body ? LOCKD__DETACH : LOCKD__CLOSE, NULL, NULL);
 	if (!request) {
 		free(command.body);
 		farewell->status = LOCKD_NO_MEMORY;
 		return;
 	}
-	request->epoch = session->epoch;
+	request->as.close.epoch = session->epoch;
 	request->group = session->group;
-	request->opened = session->opened;
-	request->lease_us = session->lease_us;
+	request->as.close.opened = session->opened;
+	request->as.close.lease_us = session->lease_us;
 	request->sequence = session->window.next_sequence;
 	request->command = command;
 	request->waiter = &farewell->waiter;
-	request->leavings = session->leavings;
+	request->as.close.leavings = session->leavings;
 	session->leavings = NULL;
 	if (session->slot != LOCKD__NO_SLOT)
 		(void)lockd__leavings_next(client, request);
-	request->cooldowns = session->cooldowns;
+	request->as.close.cooldowns = session->cooldowns;
 	session->cooldowns = NULL;
 	lockd__cooldown_releases_select(request);
 	farewell->request = request;

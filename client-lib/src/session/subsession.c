@@ -54,7 +54,7 @@ void lockd__subsession_open(struct lockd_session *part, struct lockd__request *o
 	struct lockd__request *entrust = NULL;
 
 	if (part->whole->entrust.body)
-		entrust = lockd__request_new(part->client, part, LOCKD__RELEASE, NULL, NULL);
+		entrust = lockd__request_new(part->client, part, LOCKD__COMMAND, NULL, NULL);
 	lockd__request_submit(part->client, open);
 	if (!entrust)
 		return;
@@ -73,7 +73,8 @@ void lockd__subsession_open(struct lockd_session *part, struct lockd__request *o
 static struct lockd_session *create_and_open(struct lockd_session *whole, uint32_t group, struct lockd__command command,
 					     struct lockd__waiter *waiter, struct lockd__request **ret_open) {
 	struct lockd_session *part = lockd__subsession_new(whole, group);
-	struct lockd__request *request = part ? lockd__request_new(whole->client, part, LOCKD__OPEN, NULL, NULL) : NULL;
+	enum lockd__request_kind kind = command.body ? LOCKD__INHERIT : LOCKD__OPEN;
+	struct lockd__request *request = part ? lockd__request_new(whole->client, part, kind, NULL, NULL) : NULL;
 
 	if (!request) {
 		free(command.body);
@@ -84,7 +85,7 @@ static struct lockd_session *create_and_open(struct lockd_session *whole, uint32
 	request->command = command;
 	request->waiter = waiter;
 	if (!waiter)
-		request->give_up_us = lockd__clock_us() + (int64_t)whole->ttl_ms * 1000;
+		request->as.open.give_up_us = lockd__clock_us() + (int64_t)whole->ttl_ms * 1000;
 	*ret_open = request;
 	lockd__subsession_open(part, request);
 	return part;
@@ -147,7 +148,8 @@ void lockd__parts_give_up(struct lockd__group *group, int64_t now_us) {
 	while (request) {
 		struct lockd__request position;
 
-		if (request->give_up_us == 0 || request->give_up_us > now_us) {
+		if (!lockd__request_type(request)->opens || request->as.open.give_up_us == 0 ||
+		    request->as.open.give_up_us > now_us) {
 			request = RB_NEXT(lockd__waiting, &group->waiting, request);
 			continue;
 		}
