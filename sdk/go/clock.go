@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package lockd
+
+import (
+	"context"
+	"time"
+)
+
+// sleepUntil returns true when now() has reached the time, or false when ctx ends. Timers stop during suspend, so it
+// reads the clock every second.
+func sleepUntil(ctx context.Context, until time.Duration) bool {
+	for left := until - now(); left > 0 && ctx.Err() == nil; left = until - now() {
+		timer := time.NewTimer(shorter(left, time.Second))
+		select {
+		case <-ctx.Done():
+		case <-timer.C:
+		}
+		timer.Stop()
+	}
+	return ctx.Err() == nil
+}
+
+// milliseconds rounds up, because 0 has a special meaning in requests.
+func milliseconds(d time.Duration) int64 {
+	if d%time.Millisecond > 0 {
+		return d.Milliseconds() + 1
+	}
+	return d.Milliseconds()
+}
+
+func shorter(a, b time.Duration) time.Duration {
+	if a < b {
+		return a
+	}
+	return b
+}
+
+func longer(a, b time.Duration) time.Duration {
+	if a > b {
+		return a
+	}
+	return b
+}

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package lockd
+
+import (
+	"errors"
+	"fmt"
+)
+
+// Test for these errors with errors.Is.
+var (
+	// ErrHeld means that a request that does not wait found the lock held, awaited or in a cooldown.
+	ErrHeld = errors.New("lockd: the lock is not available")
+	// ErrTimeout means that Options.Wait has passed without a grant.
+	ErrTimeout = errors.New("lockd: the wait ended before the lock was granted")
+	// ErrUnavailable means that no gateway served the request in time.
+	ErrUnavailable = errors.New("lockd: no gateway served the request")
+	// ErrRecalled means that an operator or Options.MaxHold asks the holder to release the lock, which is still valid.
+	ErrRecalled = errors.New("lockd: the lock was recalled")
+	// ErrLost means that the lease has ended or is about to end, so the lock must not be used.
+	ErrLost = errors.New("lockd: the lock was lost")
+	// ErrRevoked means that an operator or an access rule has revoked the lease. It also matches ErrLost.
+	ErrRevoked error = &revokedError{}
+	// ErrReleased means that the holder has released the lease.
+	ErrReleased = errors.New("lockd: the lease was released")
+	// ErrClosed means that the client was closed.
+	ErrClosed = errors.New("lockd: the client is closed")
+)
+
+// Error is an error response of a gateway or a proxy. Obtain it with errors.As.
+type Error struct {
+	// HTTPStatus is the status code of the response.
+	HTTPStatus int `json:"-"`
+	// Status is a status from lockd(3), such as "DENIED". It is empty if the response did not come from lockd-web.
+	Status string `json:"status"`
+	// Field is the field of the HTTP request that caused the error, if any.
+	Field string `json:"field"`
+	// Message describes the error.
+	Message string `json:"message"`
+}
+
+// Error returns the message with the status.
+func (e *Error) Error() string {
+	if e.Status == "" {
+		return fmt.Sprintf("%s (HTTP status %d)", e.Message, e.HTTPStatus)
+	}
+	return fmt.Sprintf("%s (%s)", e.Message, e.Status)
+}
+
+// statusOf returns the lockd status in err, or "".
+func statusOf(err error) string {
+	var response *Error
+	if errors.As(err, &response) {
+		return response.Status
+	}
+	return ""
+}
+
+type revokedError struct{}
+
+func (*revokedError) Error() string        { return "lockd: the lock was revoked" }
+func (*revokedError) Is(target error) bool { return target == ErrLost }
+
+// causedError matches both of its errors. Go 1.19 has no errors.Join.
+type causedError struct{ kind, cause error }
+
+func because(kind, cause error) error {
+	if cause == nil {
+		return kind
+	}
+	return &causedError{kind, cause}
+}
+
+func (e *causedError) Error() string        { return e.kind.Error() + ": " + e.cause.Error() }
+func (e *causedError) Is(target error) bool { return errors.Is(e.kind, target) }
+func (e *causedError) Unwrap() error        { return e.cause }

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// The conformance driver for the Go package.
+package main
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"lockd"
+)
+
+var commands = make(chan string, 1024)
+
+func say(words ...any) {
+	fmt.Println(append([]any{os.Args[1]}, words...)...)
+}
+
+func readCommands(cancel func()) {
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		if lines.Text() == "cancel" {
+			cancel()
+		} else {
+			commands <- lines.Text()
+		}
+	}
+	os.Exit(0)
+}
+
+func reason(cause error) string {
+	switch {
+	case errors.Is(cause, lockd.ErrRecalled):
+		return "recalled"
+	case errors.Is(cause, lockd.ErrRevoked):
+		return "revoked"
+	case errors.Is(cause, lockd.ErrLost):
+		return "lost"
+	}
+	return "cancelled"
+}
+
+func work(ctx context.Context, lease *lockd.Lease) error {
+	say("started", lease.Token())
+	signal := ctx.Done()
+	for {
+		select {
+		case <-signal:
+			say("signal", reason(lockd.Cause(ctx)))
+			signal = nil
+		case line := <-commands:
+			switch command, text, _ := strings.Cut(line, " "); command {
+			case "finish":
+				say("returned")
+				return nil
+			case "check":
+				say("valid", map[bool]string{true: "yes", false: "no"}[lease.Valid()])
+			case "value":
+				if err := lease.SetValue(context.Background(), text); err != nil {
+					say("unchanged", err)
+				} else {
+					say("changed")
+				}
+			}
+		}
+	}
+}
+
+func done(err error) {
+	switch {
+	case err == nil:
+		say("done ok")
+	case errors.Is(err, lockd.ErrLost):
+		say("done lost")
+	case errors.Is(err, lockd.ErrTimeout), errors.Is(err, lockd.ErrHeld), errors.Is(err, lockd.ErrUnavailable):
+		say("done timeout")
+	case errors.Is(err, context.Canceled):
+		say("done cancelled")
+	default:
+		say("done error", err)
+	}
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		log.Fatal(err)
+	}
+	return value
+}
+
+func milliseconds(text string) time.Duration {
+	return time.Duration(must(strconv.Atoi(text))) * time.Millisecond
+}
+
+func main() {
+	config := lockd.Config{
+		Gateways:    strings.Split(os.Args[2], ","),
+		BearerToken: os.Getenv("CONFORMANCE_TOKEN"),
+	}
+	if path := os.Getenv("CONFORMANCE_CA"); path != "" {
+		config.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
+		config.TLS.RootCAs.AppendCertsFromPEM(must(os.ReadFile(path)))
+	}
+	client := must(lockd.New(config))
+	defer client.Close()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go readCommands(cancel)
+
+	say("ready")
+	switch form, name, arguments := os.Args[3], os.Args[4], os.Args[5:]; form {
+	case "lock":
+		options := &lockd.Options{TTL: milliseconds(arguments[0]), Value: arguments[2]}
+		if wait := milliseconds(arguments[1]); wait == 0 {
+			options.Wait = lockd.NoWait
+		} else if wait > 0 {
+			options.Wait = wait
+		}
+		for rounds := must(strconv.Atoi(arguments[3])); rounds > 0; rounds-- {
+			if done(client.WithLock(ctx, name, options, work)); ctx.Err() != nil {
+				break
+			}
+		}
+	case "lead":
+		done(client.Lead(ctx, name, &lockd.Options{TTL: milliseconds(arguments[0]), Value: arguments[1]}, work))
+	case "observe":
+		done(client.Observe(ctx, name, func(leader *lockd.Leader) {
+			if leader == nil {
+				say("none")
+			} else {
+				say("leader", leader.Token, leader.Value)
+			}
+		}))
+	default:
+		log.Fatalf("unknown form: %s", form)
+	}
+}
