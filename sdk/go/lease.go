@@ -234,12 +234,10 @@ func (l *Lease) release(cooldown time.Duration, reason error) error {
 		if cooldown > 0 {
 			body["rest_ms"] = milliseconds(cooldown)
 		}
-		// Only a token reveals that the lease has ended, but only the ID stops a late copy of the acquire.
-		if l.waiter.mayArrive {
-			delete(body, "token")
-			body["request_id"] = l.waiter.id
-		}
 		r, err := l.client.cleanUp(body, l.ttl, wait)
+		if l.waiter.mayArrive && err != ErrUnavailable {
+			l.waiter.withdraw(0) // a late copy of the acquire would take the lock again
+		}
 		switch {
 		case lost != nil:
 			l.releaseErr = lost
