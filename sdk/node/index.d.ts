@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/** How a {@link Client} reaches the cluster. */
+export interface ClientOptions {
+  /** Base URLs of `lockd-web` instances or load balancers. Default: `http://127.0.0.1:7680`. */
+  gateways?: readonly string[] | undefined;
+  /** Authenticates a user of `lockd-web`. */
+  bearerToken?: string | undefined;
+  /** Applies to https gateways. */
+  tls?: TlsOptions | undefined;
+  /** Receives the failures that the client handles itself, such as an unreachable gateway. */
+  onError?: ((error: Error) => void) | undefined;
+}
+
+/** The options of `tls.connect()` that select certificates. Files are given by their contents. */
+export interface TlsOptions {
+  /** The CAs to trust instead of the default ones, in PEM format. */
+  ca?: string | Uint8Array | Array<string | Uint8Array> | undefined;
+  /** Certificate revocation lists in PEM format. */
+  crl?: string | Uint8Array | Array<string | Uint8Array> | undefined;
+  /** The client certificate with its chain, in PEM format. */
+  cert?: string | Uint8Array | undefined;
+  /** The private key of the client certificate, in PEM format. */
+  key?: string | Uint8Array | undefined;
+  /** The client certificate and its key in PKCS #12 format. */
+  pfx?: Uint8Array | undefined;
+  /** Decrypts `key` or `pfx`. */
+  passphrase?: string | undefined;
+  /** The name to expect in the gateways' certificates. Default: the host of each URL. */
+  servername?: string | undefined;
+}
+
+/** The options of every call that can be cancelled. */
+export interface CallOptions {
+  /** Cancels the call, which then rejects with the signal's reason. */
+  signal?: AbortSignal | undefined;
+}
+
+/** The options of a lease. Times are in milliseconds. */
+export interface LeaseOptions extends CallOptions {
+  /**
+   * How long the lease lasts without a renewal, from 3 s to 24 h. The holder learns of a recall or revocation within a
+   * fifth of the TTL. Default: 10 s, or the cluster's minimum if that is higher.
+   */
+  ttlMs?: number | undefined;
+  /** Published with the lock, for example the address of a leader. */
+  value?: string | undefined;
+  /** Shown with the holder. */
+  label?: string | undefined;
+  /**
+   * The time that the holder has to stop: the lock counts as lost when less than this remains of the lease. Default: a
+   * tenth of the TTL. Maximum: half of it.
+   */
+  marginMs?: number | undefined;
+  /** Keeps the lock unavailable for this time if the lease expires. */
+  lockDelayMs?: number | undefined;
+  /** Recalls the lock after it has been held for this time. */
+  maxHoldMs?: number | undefined;
+}
+
+/** The options of a lease, and of the wait for it. */
+export interface LockOptions extends LeaseOptions {
+  /** Limits the wait, which then fails with `TIMEOUT`. 0 fails with `HELD` instead of waiting. Default: no limit. */
+  waitMs?: number | undefined;
+  /** Fails with `HELD` instead of waiting for the end of a cooldown or lock-delay. */
+  failInCooldown?: boolean | undefined;
+}
+
+/** The options of {@link Lease.release}. */
+export interface ReleaseOptions {
+  /** Keeps the lock unavailable for this time, up to 24 h. */
+  cooldownMs?: number | undefined;
+}
+
+/** A held lock. It is renewed, and keeps the process alive, until it is released. */
+export interface Lease {
+  /** The name of the lock. */
+  readonly name: string;
+  /**
+   * The fencing token, which is higher than that of every earlier holder. Pass it to the protected resource, which must
+   * reject lower tokens: a paused process cannot stop its work in time.
+   */
+  readonly token: bigint;
+  /**
+   * Aborted when the holder should stop. The reason is a {@link LockdError} with the code `RECALLED`, `REVOKED`,
+   * `LOST`, `RELEASED` or `CLOSED`, or the reason of the signal that was passed to `withLock` or `lead`.
+   */
+  readonly signal: AbortSignal;
+  /**
+   * Aborted when the lock is lost, revoked or released. A holder that finishes its work after a recall or a
+   * cancellation must stop at once when this happens.
+   */
+  readonly ended: AbortSignal;
+  /**
+   * Whether the lock may still be used. It reads the clock, so it is correct immediately after a pause, a blocked event
+   * loop or a suspend. Once it has returned false, it never returns true.
+   */
+  isValid(): boolean;
+  /**
+   * Changes the value of the lock; the token stays the same. It retries until the call is cancelled or the lease ends,
+   * and the change may have taken effect in those cases.
+   */
+  setValue(value: string, options?: CallOptions): Promise<void>;
+  /**
+   * Ends the lease. Rejects with `LOST` if the lock was lost or revoked before. If the cluster does not confirm the
+   * release within 3 s, it rejects with `UNAVAILABLE` and continues in the background. Further calls have the same
+   * result.
+   */
+  release(options?: ReleaseOptions): Promise<void>;
+}
+
+/** The holder of a lock. */
+export interface Leader {
+  /** The holder's fencing token. */
+  readonly token: bigint;
+  /** The value that the holder has published, or an empty string. */
+  readonly value: string;
+  /** The holder's user, as recorded by the cluster. */
+  readonly owner: string;
+  /** The holder's host, as recorded by the cluster. */
+  readonly host: string;
+}
+
+/** The code that runs under a lock. */
+export type Work<T> = (lease: Lease) => T | PromiseLike<T>;
+
+/** Sends requests to the gateways and fails over between them. A client stays usable after any outage. */
+export class Client {
+  /** Throws for invalid options, and does not contact the gateways. */
+  constructor(options?: ClientOptions);
+
+  /**
+   * Acquires an exclusive lock, calls `work`, and releases the lock when its promise settles. The lease is renewed
+   * until then, also after `lease.signal` is aborted.
+   *
+   * Settles like `work`. If the lock was lost before `work` finished, it rejects with `LOST`, unless `work` has thrown
+   * an error of its own. A recall is no error, and neither is an unconfirmed release.
+   */
+  withLock<T>(name: string, options: LockOptions | undefined, work: Work<T>): Promise<T>;
+  /** Runs `work` under the lock, with the default options. */
+  withLock<T>(name: string, work: Work<T>): Promise<T>;
+
+  /**
+   * Campaigns for the lock through any outage, and calls `work` like {@link withLock} whenever it is elected.
+   *
+   * After a recall, revocation or loss, it campaigns again if `work` returns, or throws an `AbortError` or the reason
+   * of one of the lease's signals. It settles with any other result of `work`, and rejects if a request cannot succeed,
+   * such as one with an invalid name or bearer token. When `options.signal` is aborted, it waits for `work` to finish,
+   * releases the lock and rejects with the signal's reason.
+   */
+  lead<T>(name: string, options: LeaseOptions | undefined, work: Work<T>): Promise<T>;
+  /** Leads whenever elected, with the default options. */
+  lead<T>(name: string, work: Work<T>): Promise<T>;
+
+  /**
+   * Waits for an exclusive lock, also through an outage. The caller must release the lease; `options.signal` applies
+   * only to the wait. A wait that ends without a grant leaves nothing in the queue.
+   */
+  acquire(name: string, options?: LockOptions): Promise<Lease>;
+
+  /**
+   * Acquires the lock if it is free, and otherwise resolves to null. Rejects with `UNAVAILABLE` if no gateway serves
+   * the request within 3 s.
+   */
+  tryAcquire(name: string, options?: LeaseOptions): Promise<Lease | null>;
+
+  /**
+   * Resolves to the current holder of the lock, or to null if there is none. Rejects with `UNAVAILABLE` if no gateway
+   * serves the request within 10 s.
+   */
+  leader(name: string, options?: CallOptions): Promise<Leader | null>;
+
+  /**
+   * Yields the current holder of the lock, and then each change of the holder or its value; null means that there is no
+   * holder. After an outage, it resumes through any gateway; if the cluster no longer has the missed changes, it
+   * continues with the current state. It throws if it is cancelled or the request cannot succeed.
+   */
+  observe(name: string, options?: CallOptions): AsyncGenerator<Leader | null, void, undefined>;
+
+  /**
+   * Cancels all calls with `CLOSED` and releases the leases from {@link acquire} and {@link tryAcquire}. It waits for
+   * up to 2 s until the cluster has confirmed releases and withdrawals. Work that runs under {@link withLock} or
+   * {@link lead} gets its signal, but keeps its lock until it finishes. An idle client does not keep the process alive.
+   */
+  close(): Promise<void>;
+}
+
+/**
+ * - `HELD`: a request that does not wait found the lock held, awaited or in a cooldown.
+ * - `TIMEOUT`: `waitMs` has passed without a grant.
+ * - `UNAVAILABLE`: no gateway served the request in time.
+ * - `REFUSED`: the request cannot succeed, for example because of its name, the credentials or a certificate.
+ * - `RECALLED`: an operator or `maxHoldMs` asks the holder to release the lock, which is still valid.
+ * - `REVOKED`: an operator or an access rule has revoked the lease.
+ * - `LOST`: the lease has ended or is about to end.
+ * - `RELEASED`: the holder has released the lease.
+ * - `CLOSED`: the client was closed.
+ */
+export type ErrorCode =
+  'HELD' | 'TIMEOUT' | 'UNAVAILABLE' | 'REFUSED' | 'RECALLED' | 'REVOKED' | 'LOST' | 'RELEASED' | 'CLOSED';
+
+/** A failed call, or the reason of a lease's signal. An argument of the wrong type is a `TypeError` instead. */
+export class LockdError extends Error {
+  /** Creates an error, for example for a test double. */
+  constructor(code: ErrorCode, message: string, options?: {cause?: unknown});
+  /** The kind of the error. */
+  readonly code: ErrorCode;
+  /** The status code of the HTTP response, if there was one. */
+  readonly httpStatus: number | undefined;
+  /** The status from lockd(3), such as `DENIED`, if the response came from `lockd-web`. */
+  readonly status: string | undefined;
+  /** The field of the HTTP request that caused the error, if any. */
+  readonly field: string | undefined;
+}

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+// ESLint 6 mistakes private methods for duplicates.
+/* eslint-disable no-dupe-class-members */
+/* eslint-env node */
+'use strict';
+const {CALL_OPTIONS, LOCK_OPTIONS, checkOptions, checkText, checkType} = require('./arguments');
+const {Scope, throwIfAborted, wait, within} = require('./cancellation');
+const {codeOf} = require('./error');
+const {Cluster, MIN_BACKOFF_MS} = require('./failover');
+const {observeLeader, readLeader} = require('./leader');
+const {Lease} = require('./lease');
+const {Waiter} = require('./waiter');
+
+/** @typedef {import('../index').CallOptions} CallOptions */
+/** @typedef {import('../index').LockOptions} LockOptions */
+/**
+ * @template T
+ * @typedef {import('../index').Work<T>} Work
+ */
+
+/**
+ * Whether the caller's function has thrown the error because of the lease's signals.
+ * @param {any} error
+ * @param {Lease} lease
+ */
+function isCancellation(error, lease) {
+  const reasons = [lease.signal, lease.ended].filter(signal => signal.aborted).map(signal => signal.reason);
+  return reasons.some(reason => error === reason || error?.cause === reason || error?.name === 'AbortError');
+}
+
+/**
+ * Checks the arguments of withLock() and lead(), whose options are optional.
+ * @template T
+ * @param {string} name
+ * @param {LockOptions | Work<T> | undefined} options
+ * @param {Work<T> | undefined} work
+ * @returns {[LockOptions, Work<T>]}
+ */
+function formArguments(name, options = {}, work) {
+  if (typeof options === 'function' && work === undefined) return formArguments(name, {}, options);
+  checkText('name', name);
+  checkOptions(options, LOCK_OPTIONS);
+  checkType('work', work, 'function');
+  return [{...options}, /** @type {Work<T>} */ (work)];
+}
+
+/** index.d.ts documents the public members. */
+class Client {
+  #cluster;
+
+  /** @param {import('../index').ClientOptions} [options] */
+  constructor(options = {}) {
+    this.#cluster = new Cluster(options);
+  }
+
+  /**
+   * @template T
+   * @param {string} name
+   * @param {LockOptions | Work<T> | undefined} optionsOrWork
+   * @param {Work<T>} [lastArgument]
+   * @returns {Promise<T>}
+   */
+  async withLock(name, optionsOrWork, lastArgument) {
+    const [options, work] = formArguments(name, optionsOrWork, lastArgument);
+    return this.#untilClosed(options, async signal => (await this.#runTerm(name, options, signal, work)).result());
+  }
+
+  /**
+   * @template T
+   * @param {string} name
+   * @param {LockOptions | Work<T> | undefined} optionsOrWork
+   * @param {Work<T>} [lastArgument]
+   * @returns {Promise<T>}
+   */
+  async lead(name, optionsOrWork, lastArgument) {
+    const [options, work] = formArguments(name, optionsOrWork, lastArgument);
+    options.waitMs = options.failInCooldown = undefined;
+    return this.#untilClosed(options, async signal => {
+      for (;;) {
+        const term = await this.#runTerm(name, options, signal, work);
+        if (!term.interrupted) return term.result();
+        await wait(MIN_BACKOFF_MS, signal);
+        throwIfAborted(signal);
+      }
+    });
+  }
+
+  /**
+   * Acquires the lock, runs the function once and releases the lock.
+   * @template T
+   * @param {string} name
+   * @param {LockOptions} options
+   * @param {AbortSignal} signal
+   * @param {Work<T>} work
+   * @returns {Promise<{interrupted: boolean, result: () => T}>}
+   */
+  async #runTerm(name, options, signal, work) {
+    const waiter = new Waiter(this.#cluster, name, options);
+    const lease = new Lease(waiter, await this.#cluster.track(waiter.acquire(signal)), signal);
+    const [outcome] = await Promise.allSettled([(async () => work(lease))()]);
+    lease.isValid(); // aborts the signal if the timer is late
+    const failed = outcome.status === 'rejected' && !isCancellation(outcome.reason, lease);
+    const interrupted = !failed && lease.signal.aborted && codeOf(lease.signal.reason) !== 'RELEASED';
+    const releaseError = await lease.release().catch(error => error);
+    const lost = codeOf(releaseError) === 'LOST';
+    if (releaseError && !lost) this.#cluster.report(releaseError);
+    return {
+      interrupted,
+      result() {
+        if (lost && !failed) throw releaseError;
+        if (outcome.status === 'rejected') throw outcome.reason;
+        return outcome.value;
+      },
+    };
+  }
+
+  /**
+   * @param {string} name
+   * @param {LockOptions} [options]
+   * @returns {Promise<import('../index').Lease>}
+   */
+  async acquire(name, options = {}) {
+    checkText('name', name);
+    checkOptions(options, LOCK_OPTIONS);
+    const closing = this.#cluster.closing.signal;
+    const waiter = new Waiter(this.#cluster, name, {...options});
+    return this.#cluster.track(this.#untilClosed(options, async signal =>
+      new Lease(waiter, await waiter.acquire(signal), closing, {releaseWithParent: true})));
+  }
+
+  /**
+   * @param {string} name
+   * @param {LockOptions} [options]
+   */
+  async tryAcquire(name, options = {}) {
+    checkOptions(options, LOCK_OPTIONS);
+    try {
+      return await this.acquire(name, {...options, waitMs: 0});
+    } catch (error) {
+      if (codeOf(error) === 'HELD') return null;
+      throw error;
+    }
+  }
+
+  /**
+   * @param {string} name
+   * @param {CallOptions} [options]
+   */
+  async leader(name, options = {}) {
+    checkText('name', name);
+    checkOptions(options, CALL_OPTIONS);
+    return this.#untilClosed(options, signal => readLeader(this.#cluster, name, signal));
+  }
+
+  /**
+   * @param {string} name
+   * @param {CallOptions} [options]
+   * @returns {AsyncGenerator<import('../index').Leader | null, void, undefined>}
+   */
+  async* observe(name, options = {}) {
+    checkText('name', name);
+    checkOptions(options, CALL_OPTIONS);
+    const scope = new Scope([this.#cluster.closing.signal, options.signal]);
+    try {
+      yield* observeLeader(this.#cluster, name, scope.signal);
+    } finally {
+      scope.abort();
+    }
+  }
+
+  close() {
+    return this.#cluster.close();
+  }
+
+  /**
+   * Runs the function with a signal that the caller or close() can abort.
+   * @template T
+   * @param {CallOptions} options
+   * @param {(signal: AbortSignal) => Promise<T>} action
+   */
+  #untilClosed(options, action) {
+    return within([this.#cluster.closing.signal, options.signal], Infinity, action);
+  }
+}
+
+module.exports = {Client};

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+/* eslint-env node */
+'use strict';
+
+class LockdError extends Error {
+  /**
+   * @param {import('../index').ErrorCode} code
+   * @param {string} message
+   * @param {{cause?: unknown, httpStatus?: number, status?: string, field?: string}} [details]
+   */
+  constructor(code, message, details = {}) {
+    super(message, details.cause === undefined ? {} : {cause: details.cause});
+    this.name = 'LockdError';
+    this.code = code;
+    this.httpStatus = details.httpStatus;
+    this.status = details.status;
+    this.field = details.field;
+  }
+}
+
+/** @param {unknown} error */
+const codeOf = error => error instanceof LockdError ? error.code : undefined;
+
+/** @param {unknown} error */
+const statusOf = error => error instanceof LockdError ? error.status : undefined;
+
+/**
+ * Returns an error that adds its own code and message to those of its cause.
+ * @param {import('../index').ErrorCode} code
+ * @param {string} message
+ * @param {unknown} cause
+ */
+function because(code, message, cause) {
+  if (!(cause instanceof Error)) return new LockdError(code, message);
+  const {httpStatus, status, field} = /** @type {Partial<LockdError>} */ (cause);
+  // The error for a host with several addresses has no message.
+  const text = cause.message || /** @type {NodeJS.ErrnoException} */ (cause).code;
+  return new LockdError(code, `${message}: ${text}`, {cause, httpStatus, status, field});
+}
+
+module.exports = {LockdError, because, codeOf, statusOf};

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+// Reads and observes the holder of a lock.
+/* eslint-env node */
+'use strict';
+const {Scope, throwIfAborted, wait, within} = require('./cancellation');
+const {at, now} = require('./clock');
+const {Failures} = require('./failover');
+const {malformed, noResponse, parse} = require('./gateway');
+
+/** @typedef {import('./failover').Cluster} Cluster */
+/** @typedef {import('../index').Leader} Leader */
+
+const READ_TIMEOUT_MS = 10000;
+// lockd-web starts a stream within a second, and then writes at least every 5.5 s.
+const STREAM_START_TIMEOUT_MS = 2000;
+const STREAM_IDLE_TIMEOUT_MS = 7000;
+
+/** @param {any} holder */
+const isHolder = holder => typeof holder?.token === 'string' && /^\d+$/.test(holder.token);
+
+/**
+ * @param {any} holder
+ * @returns {Leader}
+ */
+const toLeader = ({token, value, owner, host}) =>
+  ({token: BigInt(token), value: value ?? '', owner: owner ?? '', host: host ?? ''});
+
+/**
+ * @param {Cluster} cluster
+ * @param {string} name
+ * @param {AbortSignal} signal
+ */
+async function readLeader(cluster, name, signal) {
+  /** @type {import('./gateway').Request} */
+  const request = {
+    path: 'election', fields: {name}, get: true, isAnswer: body => body.leader === null || isHolder(body.leader),
+  };
+  try {
+    const {body} = await within([signal], READ_TIMEOUT_MS, limited => cluster.call(request, limited));
+    return body.leader ? toLeader(body.leader) : null;
+  } catch (error) {
+    throw signal.aborted ? signal.reason : error;
+  }
+}
+
+/**
+ * Yields the server-sent events of one gateway until the stream fails.
+ * @param {import('./gateway').Gateway} gateway
+ * @param {import('./gateway').Request} request
+ * @param {number} startTimeoutMs
+ * @param {AbortSignal} signal
+ */
+async function* readEvents(gateway, request, startTimeoutMs, signal) {
+  const scope = new Scope([signal]);
+  let cancelWatchdog = at(now() + startTimeoutMs, () => scope.abort());
+  let [rest, id, data] = ['', '', ''];
+  try {
+    for await (const chunk of await gateway.open(request, scope.signal)) {
+      cancelWatchdog(); // the consumer may be slow
+      const lines = (rest + chunk).split(/\r?\n/);
+      rest = lines.pop() ?? '';
+      for (const line of lines) {
+        if (line.startsWith('id:')) id = line.slice(3).trim();
+        if (line.startsWith('data:')) data += line.slice(5);
+        if (line !== '') continue;
+        yield {id, data};
+        id = data = '';
+      }
+      cancelWatchdog = at(now() + STREAM_IDLE_TIMEOUT_MS, () => scope.abort());
+    }
+    throw new Error('the gateway has ended the stream');
+  } catch (error) {
+    throw scope.signal.aborted ? noResponse() : error;
+  } finally {
+    cancelWatchdog();
+    scope.abort();
+  }
+}
+
+/**
+ * @param {Cluster} cluster
+ * @param {string} name
+ * @param {AbortSignal} signal
+ * @returns {AsyncGenerator<Leader | null, void, undefined>}
+ */
+async function* observeLeader(cluster, name, signal) {
+  /** @type {import('./gateway').Request} */
+  const request = {path: 'observe', fields: {name}, get: true};
+  let failures = new Failures(cluster, request);
+  let lastState;
+  for (let index = cluster.preferred; ; index = (index + 1) % cluster.gateways.length) {
+    const startTimeoutMs = STREAM_START_TIMEOUT_MS + 1000 * Math.min(failures.count, 10);
+    try {
+      for await (const {id, data} of readEvents(cluster.gateways[index], request, startTimeoutMs, signal)) {
+        throwIfAborted(signal);
+        const change = data ? parse(data) : {};
+        if (!change || change.event === 'leader' && !isHolder(change)) throw malformed();
+        // The current state follows a gap, and must not be skipped after a reconnect.
+        if (id) request.fields.since = change.event === 'gap' ? undefined : id;
+        if (change.event !== 'leader' && change.event !== 'vacant') continue;
+        failures = new Failures(cluster, request);
+        const leader = change.event === 'leader' ? toLeader(change) : null;
+        const state = leader && `${leader.token} ${leader.value}`;
+        if (state !== lastState) yield leader;
+        lastState = state;
+      }
+    } catch (error) {
+      throwIfAborted(signal);
+      if (failures.add(index, error)) throw failures.last;
+    }
+    await wait(failures.backoffMs(), signal);
+  }
+}
+
+module.exports = {observeLeader, readLeader};

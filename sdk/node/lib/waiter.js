@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+/* eslint-env node */
+'use strict';
+const {randomUUID} = require('node:crypto');
+const {throwIfAborted, wait, within} = require('./cancellation');
+const {now} = require('./clock');
+const {LockdError, because, codeOf, statusOf} = require('./error');
+const {MIN_BACKOFF_MS, hedgeDelayFor} = require('./failover');
+
+const DEFAULT_TTL_MS = 10000;
+// The cluster keeps the queue position of a silent waiter for this time or the TTL, whichever is shorter.
+const QUEUE_TTL_MS = 10000;
+// A limited wait allows this long for a response that is on its way, and lasts long enough for one failover.
+const WAIT_GRACE_MS = 500;
+const MIN_WAIT_MS = 1500;
+const TRY_TIMEOUT_MS = 3000;
+const CLEAN_UP_WAIT_MS = 500; // for a withdrawal, or the release of a lost lease
+
+const TIMEOUT_TEXT = 'the wait ended before the lock was granted';
+
+/** @param {any} body */
+const isGrant = body => body.held === true && typeof body.token === 'string' && /^\d+$/.test(body.token) &&
+  Number.isFinite(body.lease_ms) && body.ttl_ms > 0;
+
+/** @param {number | undefined} ms */
+const whole = ms => ms === undefined ? undefined : Math.ceil(ms);
+
+/** A request for a lock. */
+class Waiter {
+  /**
+   * @param {import('./failover').Cluster} cluster
+   * @param {string} name
+   * @param {import('../index').LockOptions} options
+   */
+  constructor(cluster, name, options) {
+    this.cluster = cluster;
+    this.name = name;
+    this.options = options;
+    this.expectedTtlMs = Math.max(options.ttlMs ?? DEFAULT_TTL_MS, 0);
+    this.waitMs = Math.max(options.waitMs ?? Infinity, 0);
+    this.end = now() + this.waitMs;
+    this.id = ''; // with the same ID, every gateway finds the same queue position or grant
+    this.mayBeQueued = false; // the cluster may have a queue position or a grant for the ID
+    this.mayArrive = false; // a copy of the request is unanswered, and could reach the cluster later
+    const {marginMs = 0} = options;
+    if (marginMs < 0 || marginMs > this.expectedTtlMs / 2)
+      throw new RangeError(`marginMs is ${marginMs}; use at most half of the TTL`);
+  }
+
+  /** @param {number} ttlMs */
+  marginMs(ttlMs) {
+    return this.options.marginMs ?? ttlMs / 10;
+  }
+
+  /**
+   * Resolves to the grant.
+   * @param {AbortSignal} signal
+   */
+  acquire(signal) {
+    const limitMs = this.waitMs === 0 ? TRY_TIMEOUT_MS : Math.max(this.waitMs, MIN_WAIT_MS) + WAIT_GRACE_MS;
+    return within([signal], limitMs, async limited => {
+      for (;;) {
+        try {
+          const grant = await this.poll(limited);
+          throwIfAborted(signal);
+          return grant;
+        } catch (error) {
+          if (this.mayBeQueued) await this.withdraw(CLEAN_UP_WAIT_MS);
+          throwIfAborted(signal);
+          const status = statusOf(error);
+          if (codeOf(error) === 'UNAVAILABLE') throw this.waitMs > 0 ? because('TIMEOUT', TIMEOUT_TEXT, error) : error;
+          if (status === 'HELD' || status === 'RESTING') throw because('HELD', 'the lock is not available', error);
+          if (status !== 'CANCELLED' && status !== 'RECALLED') throw error;
+          // The request has lost its position or its grant, for example while this process was paused.
+          this.cluster.report(error);
+          await wait(MIN_BACKOFF_MS, limited);
+        }
+      }
+    });
+  }
+
+  /**
+   * Queues with a new ID, and polls until it has a grant.
+   * @param {AbortSignal} signal
+   */
+  async poll(signal) {
+    this.id = randomUUID();
+    this.mayBeQueued = this.mayArrive = false;
+    const hedgeDelayMs = hedgeDelayFor(this.expectedTtlMs);
+    // The first poll is short, so that a frozen gateway delays the grant of a free lock only briefly. The others leave
+    // time for a failover before the queue position expires.
+    for (let pollMs = hedgeDelayMs / 4; ; pollMs = Math.min(this.expectedTtlMs, QUEUE_TTL_MS) / 3) {
+      const waitMs = this.waitMs === 0 ? 0 : Math.ceil(Math.max(Math.min(pollMs, this.end - now()), 1));
+      const response = await this.send(waitMs, hedgeDelayMs, signal);
+      const {body, sent} = response;
+      this.mayBeQueued = true;
+      if (!body.held) {
+        if (this.waitMs > 0 && now() >= this.end) throw new LockdError('TIMEOUT', TIMEOUT_TEXT);
+        if (now() < sent + MIN_BACKOFF_MS) await wait(Math.min(waitMs, MIN_BACKOFF_MS), signal);
+        continue;
+      }
+      const marginMs = this.marginMs(body.ttl_ms);
+      const neededMs = marginMs + body.ttl_ms / 10;
+      if (sent + body.lease_ms - now() > neededMs) return response;
+      if (body.lease_ms <= neededMs)
+        throw new RangeError(`a margin of ${marginMs} ms is too long for a lease of ${body.lease_ms} ms; shorten it`);
+      // The response was delayed for most of the lease. Repeating the request renews it.
+    }
+  }
+
+  /**
+   * @param {number} waitMs
+   * @param {number} hedgeDelayMs
+   * @param {AbortSignal} signal
+   */
+  async send(waitMs, hedgeDelayMs, signal) {
+    const {ttlMs, value, label, lockDelayMs, maxHoldMs, failInCooldown} = this.options;
+    const fields = {
+      name: this.name, request_id: this.id, wait_ms: waitMs, ttl_ms: whole(ttlMs), value: value || undefined,
+      label: label || undefined, delay_ms: whole(lockDelayMs), hold_ms: whole(maxHoldMs),
+      unless_resting: failInCooldown,
+    };
+    /** @type {import('./gateway').Request} */
+    const request = {
+      path: 'lease/acquire', fields, waitMs, hedgeDelayMs, isAnswer: body => body.held === false || isGrant(body),
+    };
+    let answers = 1;
+    try {
+      return await this.cluster.call(request, signal);
+    } catch (error) {
+      if (codeOf(error) === 'UNAVAILABLE') answers = 0;
+      throw error;
+    } finally {
+      if ((request.attempts ?? 0) > answers) this.mayBeQueued = this.mayArrive = true;
+    }
+  }
+
+  /**
+   * Removes the request from the queue or releases its grant, and makes the cluster refuse late copies. After a
+   * failure, the request expires.
+   * @param {number} waitMs
+   */
+  withdraw(waitMs) {
+    return this.cluster.cleanUp({name: this.name, request_id: this.id}, this.expectedTtlMs, waitMs);
+  }
+}
+
+module.exports = {CLEAN_UP_WAIT_MS, Waiter, isGrant};
