@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+package lockd;
+
+/** The lock was lost or revoked while it was in use. The status is {@code NOT_HOLDER}. */
+public final class LockLostException extends LockdException {
+    private static final long serialVersionUID = 1;
+
+    /** Why the lease is no longer valid. */
+    private final CancelReason reason;
+
+    LockLostException(CancelReason reason, String message, Throwable cause) {
+        super("NOT_HOLDER", message, cause);
+        this.reason = reason;
+    }
+
+    /**
+     * Returns why the lease is no longer valid.
+     *
+     * @return the result of {@link Lease#onLoss}
+     */
+    public CancelReason reason() {
+        return reason;
+    }
+}

@@ -1,0 +1,8 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/** Distributed locks and leader election with fencing tokens. */
+module lockd {
+    requires java.net.http;
+
+    exports lockd;
+}
