@@ -20,6 +20,7 @@ case ${1:-} in
 	packages+=(libjemalloc2 libtcmalloc-minimal4)
 	packages+=(clang libclang-rt-dev)
 	packages+=(bash-completion zsh fish tmux prometheus haproxy nginx redis-server cron)
+	packages+=(default-jdk-headless checkstyle maven libmaven-{compiler,jar,resources}-plugin-java libsurefire-java)
 	packages+=(python3-gevent python3-eventlet chromium chromium-driver) ;&
 quick) packages+=(python3 python3-jsonschema curl xz-utils) ;;
 build) ;;
@@ -27,7 +28,7 @@ build) ;;
 esac
 [ "${1:-}" != search ] || packages+=(python3-venv python3-setuptools python3-setuptools-whl python3-wheel-whl)
 [ "${1:-}" != search ] || packages+=(buildah dnsmasq-base)
-[ "${1:-}" != search ] || packages+=(debhelper debootstrap dh-python lintian golang-go default-jdk-headless musl-tools)
+[ "${1:-}" != search ] || packages+=(debhelper debootstrap dh-python lintian golang-go musl-tools)
 
 # shellcheck source=scripts/apt.bash
 . "$(dirname "$0")/apt.bash"

@@ -17,6 +17,8 @@ final class Acquisition {
     private static final long POLL_MS_MIN = 20;
     /** How long after the end of the wait a response is still awaited. */
     private static final long GRACE_MS = 2500;
+    /** The same for a try-lock, which should outlast a Raft election. */
+    private static final long TRY_MS = 5000;
 
     private final Gateways.Attempts attempts;
     private final Releases releases;
@@ -24,6 +26,7 @@ final class Acquisition {
     private final String name;
     private final LockOptions options;
     private final long deadlineMs;
+    private final long graceEndMs;
     private String id = UUID.randomUUID().toString();
     private boolean outstanding; // the cluster may have a waiter or a grant with this ID
     private boolean answered; // the cluster has reported that the lock is unavailable
@@ -35,6 +38,7 @@ final class Acquisition {
         this.name = name;
         this.options = options;
         this.deadlineMs = Time.now() + options.maxWaitMs;
+        this.graceEndMs = deadlineMs + (options.maxWaitMs == 0 ? TRY_MS : GRACE_MS);
     }
 
     Grant run() throws LockdException, InterruptedException {
@@ -91,7 +95,7 @@ final class Acquisition {
         boolean wasOutstanding = outstanding;
         outstanding = true;
         Reply reply = attempts.post("acquire", body,
-                Math.min(waitMs + attempts.patienceMs(), deadlineMs + GRACE_MS - Time.now()), Grant::of);
+                Math.min(waitMs + attempts.patienceMs(), graceEndMs - Time.now()), Grant::of);
         if (reply.error() != null && !reply.isTransient()) {
             outstanding = wasOutstanding;
         }
@@ -100,7 +104,7 @@ final class Acquisition {
 
     /** Even the shortest wait does not end before the cluster has had a chance to grant a free lock. */
     private long limitMs() {
-        return answered || options.maxWaitMs > 0 && attempts.hasTriedAll() ? deadlineMs : deadlineMs + GRACE_MS;
+        return answered || options.maxWaitMs > 0 && attempts.hasTriedAll() ? deadlineMs : graceEndMs;
     }
 
     private void checkDeadline(Reply last) throws LockdException {

@@ -229,7 +229,7 @@ public final class Lease implements AutoCloseable {
     private boolean renewPersistently() throws InterruptedException {
         Gateways.Attempts attempts = gateways.attempts(released);
         while (!released.isDone()) {
-            long timeoutMs = Math.min(Math.min(ttlMs / 5, attempts.patienceMs()), untilLossMs());
+            long timeoutMs = Math.min(Math.min(ttlMs / 5, Gateways.ATTEMPT_MS_MAX), untilLossMs());
             Reply reply = renew(attempts, identity(), timeoutMs);
             synchronized (mutex) {
                 renewalError = loss.isDone() ? renewalError : reply.error();

@@ -46,7 +46,8 @@ public final class LockOptions {
     }
 
     /**
-     * Limits the wait for the lock. If the gateways do not respond, the call takes up to 3 s longer.
+     * Limits the wait for the lock. If the gateways do not respond, the call takes up to 3 s longer, or 6 s if the
+     * limit is zero.
      *
      * @param maxWait the limit; zero or less fails at once if the lock is unavailable
      * @return the changed options

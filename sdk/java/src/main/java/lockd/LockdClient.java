@@ -79,29 +79,37 @@ public final class LockdClient implements AutoCloseable {
      * {@link #withLock}. If the task returns or reports its interruption after a recall, a revocation or a loss, the
      * call releases the lock and campaigns again. If the task ends in any other way, so does the call.
      *
-     * <p>To cancel the call, interrupt the calling thread. This fires the signal, waits for the task and releases the
-     * lock.
+     * <p>To cancel the call, interrupt the calling thread or close the client. This fires the signal, waits for the
+     * task and releases the lock.
      *
      * @param <T> the type of the result
      * @param <E> the task's checked exception
      * @param name the name of the election
      * @param options the options; {@code maxWait} and {@code failOnCooldown} do not apply
      * @param task the leader's work
-     * @return the result of a task that returned without a signal
+     * @return the result of a task that returned without a signal, or null once the client is closed
      * @throws E if the task throws it
-     * @throws LockdException if the request is invalid or denied, or the client is closed
+     * @throws LockdException if the request is invalid or denied
      * @throws InterruptedException if the call was cancelled
      */
     public <T, E extends Exception> T lead(String name, LockOptions options, Task<T, E> task)
             throws E, LockdException, InterruptedException {
         LockOptions campaign = options.maxWait(Duration.ofMillis(Time.FOREVER_MS)).failOnCooldown(false);
         while (true) {
-            TaskRun<T, E> term = run(name, campaign, task);
+            TaskRun<T, E> term;
+            try {
+                term = run(name, campaign, task);
+            } catch (LockdException error) {
+                if (closed.isDone()) {
+                    return null;
+                }
+                throw error;
+            }
             if (term.hasStoppedCleanly() && Thread.interrupted()) {
                 throw new InterruptedException();
             }
-            if (term.hasStoppedCleanly()) {
-                checkOpen();
+            if (term.hasStoppedCleanly() && closed.isDone()) {
+                return null;
             }
             if (!term.wasDeposed()) {
                 return term.result();
@@ -220,17 +228,13 @@ public final class LockdClient implements AutoCloseable {
 
     private Lease obtain(String name, LockOptions options) throws LockdException, InterruptedException {
         Objects.requireNonNull(name, "name");
-        checkOpen();
+        if (closed.isDone()) {
+            throw new LockdException("CLOSED", "cannot acquire " + name + ": the client is closed", null);
+        }
         Grant grant = new Acquisition(gateways, releases, closed, name, options).run();
         Lease lease = new Lease(gateways, releases, name, options, grant);
         gateways.executor.execute(lease::keepAlive);
         return lease;
-    }
-
-    private void checkOpen() throws LockdException {
-        if (closed.isDone()) {
-            throw new LockdException("CLOSED", "the client is closed", null);
-        }
     }
 
     private static Optional<Leader> leaderOf(Reply reply) {

@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# java_gateway.sh BUILD: the Java package against a real gateway: extreme requests, every option, client certificates.
+. "$(dirname "$0")/java.bash"
+require java javac openssl
+election_begin "$1" 1
+
+: >lockd.conf
+expect_exit 0 "$lockctl" cert nodes lockd.conf
+expect_exit 0 "$lockctl" cert user alice
+cp lockd-certs/ca.crt lockd-certs/users/alice/user.{crt,key} .
+expect_exit 0 openssl req -x509 -newkey rsa:2048 -noenc -subj /CN=web -addext subjectAltName=IP:127.0.0.1 \
+	-keyout web.key -out web.crt
+(umask 077 && echo "visitor = alice $LOCKD_BEARER_TOKEN user.crt user.key" >https-users)
+node_kill 1
+node_start 1 --tls accept --tls-ca ca.crt --tls-cert lockd-certs/nodes/1/node.crt \
+	--tls-key lockd-certs/nodes/1/node.key || fail "the node does not start with TLS"
+web_start --visitors https-users --https-cert web.crt --https-key web.key --https-ca ca.crt --tls-ca ca.crt \
+	--tls-cert user.crt --tls-key user.key
+eventually 20 "$lockctl" lock first -- true || fail "the cluster does not serve"
+run_suite GatewayTests "$url"
+echo ok

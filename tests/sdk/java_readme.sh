@@ -1,0 +1,77 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# java_readme.sh BUILD: Maven builds the jar outside the checkout, and the examples of its README run as printed.
+. "$(dirname "$0")/java.bash"
+require java javac jar mvn
+repository=/usr/share/maven-repo
+versions=()
+for plugin in compiler jar resources surefire; do
+	installed=("$repository/org/apache/maven/plugins/maven-$plugin-plugin"/*/*.jar)
+	[ -e "${installed[0]}" ] || { echo "skipped: Debian's maven-$plugin-plugin is not installed"; exit 77; }
+	versions+=("-D$plugin.version=$(basename "$(dirname "${installed[-1]}")")")
+done
+election_begin "$1" 1
+
+cp -r "$root/sdk/java" package && rm -rf package/target
+cp -rs "$repository" repository # Maven may write to its repository
+MAVEN_OPTS=${jvm_options[*]} expect_exit 0 mvn --batch-mode --offline --file package/pom.xml \
+	-Dmaven.repo.local="$folder/repository" "${versions[@]}" package
+readme=package/README.md
+version=$(sed -n 's/^project(lockd VERSION \([0-9.]*\).*/\1/p' "$root/CMakeLists.txt")
+jar=package/target/lockd-$version.jar
+[ -e "$jar" ] || fail "pom.xml does not have the project's version, $version"
+expect_text $readme "target/lockd-$version.jar"
+expect_text $readme "<version>$version</version>"
+
+# example N: prints the README's Nth block of Java, with the addresses of the test's gateways.
+example() {
+	awk -v n="$1" '/^```/ {on = 0} on {print} /^```java$/ {on = ++i == n}' $readme |
+		sed "s/10.0.0.\(1\):7680/127.0.0.1:${gateway_port[1]}/; s/10.0.0.\(2\):7680/127.0.0.1:${gateway_port[2]}/"
+}
+[ "$(grep -c '^```java$' $readme)" = 3 ] || fail "the README has an example that this test does not run"
+mkdir -p application/demo
+echo 'module demo { requires lockd; }' >application/module-info.java
+cat >application/demo/Main.java <<end
+package demo;
+import java.time.Duration;
+import lockd.*;
+public final class Main {
+    static int backUp(long token) { System.out.println("backup " + token); return 1; }
+    static void serveOneBatch(long token) throws InterruptedException {
+        System.out.println("serving " + token);
+        Thread.sleep(100);
+    }
+    public static void main(String[] arguments) throws Exception {
+        $(example 1)
+        if (arguments[0].equals("lead")) { $(example 2) }
+        if (arguments[0].equals("other")) { $(example 3) }
+    }
+}
+end
+strict_javac --module-path "$jar" -d classes application/module-info.java application/demo/Main.java ||
+	fail "the examples do not compile"
+application=(java "${jvm_options[@]}" --module-path "$jar:classes" --module demo/demo.Main)
+
+# The program ends although it never closes the client.
+expect_exit 0 timeout 60 "${application[@]}" lock
+expect_text out '^backup [1-9][0-9]*$'
+expect_exit 0 "$lockctl" lock jobs/backup --try -- true
+
+"${application[@]}" other >other.log 2>&1 &
+eventually 60 grep -qx 'no leader' other.log || fail "the observer does not start: $(cat other.log)"
+expect_text other.log '^copying$'
+expect_exit 75 "$lockctl" lock jobs/import --try -- true
+
+"${application[@]}" lead >lead.log 2>&1 &
+leader=$!
+serves() { grep -qx "serving $(show service/api .token)" lead.log; }
+eventually 60 serves || fail "the leader does not serve: $(cat lead.log)"
+eventually 30 grep -qx '10.0.1.1:8000' other.log || fail "the observer misses the leader: $(cat other.log)"
+first=$(show service/api .token)
+expect_exit 0 "$lockctl" recall service/api
+leads_again() { [ "$(show service/api .token)" != "$first" ] && serves; }
+eventually 30 leads_again || fail "the leader does not campaign again: $(tail lead.log)"
+kill $leader
+wait $leader
+expect_exit 0 "$lockctl" lock service/api --try -- true
+echo ok
