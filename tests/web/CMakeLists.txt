@@ -22,4 +22,5 @@ integration_test(leases full 360)
 # scripts/search.sh also runs election_examples.sh with Go and Java.
 integration_test(election_examples full 240 WAITS ARGS ${PROJECT_SOURCE_DIR} node)
 integration_test(failover full 240 WAITS ARGS ${PROJECT_SOURCE_DIR})
+integration_test(election_nginx full 240 WAITS ARGS ${PROJECT_SOURCE_DIR})
 integration_test(election_haproxy full 240 WAITS ARGS ${PROJECT_SOURCE_DIR})

@@ -43,6 +43,28 @@ with_gateways() {
 		"$examples/election/$1"
 }
 
+# Starts nginx with the example's configuration, and sets $nginx_url.
+nginx_start() {
+	free_ports 1
+	with_gateways nginx.conf | sed "s/listen 8080/listen 127.0.0.1:${ports[-1]}/" >site.conf
+	cat >nginx.conf <<-end
+		daemon off;
+		master_process off;
+		pid nginx.pid;
+		events {}
+		http {
+			$(printf '%s_temp_path temporary;\n' client_body proxy fastcgi scgi uwsgi)
+			log_format short '\$uri \$status';
+			access_log access.log short;
+			include site.conf;
+		}
+	end
+	nginx -p "$folder" -c nginx.conf -e nginx.log &
+	eventually 10 is_listening "${ports[-1]}" || fail "nginx does not listen: $(cat nginx.log)"
+	# shellcheck disable=SC2034 # The caller reads it.
+	nginx_url=http://127.0.0.1:${ports[-1]}
+}
+
 # run_example LANGUAGE ARGUMENT...: replaces the shell with an example. Go and Java must have been compiled here.
 run_example() {
 	case $1 in

@@ -29,6 +29,18 @@ candidate_start node service/api app1 'exec sleep 600'
 await_route app1
 candidate_start node service/api app2 'exec sleep 600'
 await_waiters service/api 1
+
+# A hung gateway accepts connections. The route survives it, and HAProxy stops sending checks to it.
+kill -STOP "${gateway_pid[1]}"
+end=$(($(now_ms) + 30000))
+until grep -q 'gateways/web1 is DOWN' haproxy.log; do
+	routes_to app1 || fail "a hung gateway changes the route: $(cat haproxy.log)"
+	[ "$(now_ms)" -lt $end ] || fail "HAProxy does not detect a hung gateway: $(cat haproxy.log)"
+	sleep 0.1
+done
+kill -CONT "${gateway_pid[1]}"
+eventually 30 grep -q 'gateways/web1 is UP' haproxy.log || fail "the gateway stays down: $(cat haproxy.log)"
+
 kill -KILL "${gateway_pid[1]}"
 wait "${gateway_pid[1]}" 2>/dev/null
 end=$(($(now_ms) + 1500))

@@ -8,23 +8,8 @@ require node nginx
 election_begin "$1" 3
 trap candidates_end EXIT
 
-free_ports 1
-with_gateways nginx.conf | sed "s/listen 8080/listen 127.0.0.1:${ports[-1]}/" >site.conf
-cat >nginx.conf <<end
-daemon off;
-master_process off;
-pid nginx.pid;
-events {}
-http {
-	$(printf '%s_temp_path temporary;\n' client_body proxy fastcgi scgi uwsgi)
-	log_format short '\$uri \$status';
-	access_log access.log short;
-	include site.conf;
-}
-end
-nginx -p "$folder" -c nginx.conf -e nginx.log &
-eventually 10 is_listening "${ports[-1]}" || fail "nginx does not listen: $(cat nginx.log)"
-export LOCKD_GATEWAYS=http://127.0.0.1:${ports[-1]} LOCKD_TTL_MS=5000
+nginx_start
+export LOCKD_GATEWAYS=$nginx_url LOCKD_TTL_MS=5000
 
 # shellcheck disable=SC2016 # The leader's shell expands the variables.
 work='while "$FENCED" fence sh -c "echo $LOCKD_TOKEN >>written"; status=$?; [ $status = 0 ]; do sleep 0.1; done
