@@ -19,8 +19,8 @@ several instances can run at once. By default, it is read-only and listens on 12
 # OPTIONS
 
 *--listen* _HOST:PORT_
-	The address to listen on. _\*:PORT_ listens on all addresses. Port 0 selects a free port, which is printed to
-	standard error. Remote clients must authenticate unless *--open* is given.
+	The address to listen on. _\*:PORT_ listens on all IPv4 and IPv6 addresses. Port 0 selects a free port, which
+	is printed to standard error. Remote clients must authenticate unless *--open* is given.
 
 *--open*
 	Allows anonymous reads from other hosts. This exposes lock names, values, owners and hosts to every client that
@@ -269,6 +269,9 @@ Unless the cluster has access rules, read access exposes every lock, and write a
 Protect bearer tokens on the network with HTTPS, or with a TLS reverse proxy whose name is given to *--host*. Do not use
 *--act* with a proxy on the same host, because all of the proxy's clients appear to be local. The proxy's own
 credentials (_Basic_, _Digest_ or _Negotiate_) in the _Authorization_ header are ignored.
+
+A holder on another host is shown with its IP address, which a proxy can pass on in _X-Forwarded-For_. Like the host
+name that a native client reports, this address is not verified and never affects access.
 
 The _Host_ and _Origin_ headers are checked to block cross-site requests from browsers. Lock names and values are
 treated as untrusted: the API returns them only as JSON strings, never in headers, and the page displays them as plain

@@ -16,6 +16,7 @@ struct lockd_lease_request {
 	int wait_ms;
 	unsigned flags;
 	uint32_t delay_ms, hold_ms;
+	const char *host;
 };
 
 struct lockd_lease {
@@ -94,6 +95,9 @@ _value_, _flags_, _delay_ms_, _hold_ms_
 
 _label_
 	A text that is shown with the holder.
+
+_host_
+	For gateways: the host that is shown with the holder. By default, it is the host of the client handle.
 
 _request_id_
 	A string of 1 to 256 bytes that identifies this attempt. A later call with the same name and ID, on any handle,

@@ -2,7 +2,7 @@ lockd_session_open(3)
 
 # NAME
 
-lockd_session_open, lockd_session_open_async, lockd_session_close, lockd_session_get_state, lockd_session_remaining_ms, lockd_session_id, lockd_session_ttl_ms - manage a session and its lease
+lockd_session_open, lockd_session_open_for, lockd_session_open_async, lockd_session_close, lockd_session_get_state, lockd_session_remaining_ms, lockd_session_id, lockd_session_ttl_ms - manage a session and its lease
 
 # SYNOPSIS
 
@@ -22,6 +22,10 @@ struct lockd_session_options {
 enum lockd_status lockd_session_open(struct lockd_client *client,
                                      const struct lockd_session_options *options,
                                      int timeout_ms, struct lockd_session **ret);
+enum lockd_status lockd_session_open_for(struct lockd_client *client,
+                                         const struct lockd_session_options *options,
+                                         const char *host, int timeout_ms,
+                                         struct lockd_session **ret);
 
 typedef void lockd_session_done_fn(void *user, enum lockd_status status,
                                    struct lockd_session *session);
@@ -50,6 +54,9 @@ _label_
 
 _on_state_
 	An optional callback for state changes. It receives _user_ as its first argument.
+
+*lockd_session_open_for*() is for gateways. Unless _host_ is NULL, listings show the session with that host and without
+a process ID.
 
 *lockd_session_open_async*() returns immediately. If it returns *OK*, _done_ is called exactly once, with the session or
 an error. The library keeps retrying while the cluster is unreachable. _done_ may start asynchronous acquires.

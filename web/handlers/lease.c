@@ -3,6 +3,7 @@
 #include "web/base/limits.h"
 #include "web/base/options.h"
 #include "web/base/to_json.h"
+#include "web/http/client_address.h"
 #include "web/http/request.h"
 
 #include <limits.h>
@@ -164,6 +165,7 @@ static int acquire_timeout_ms(const struct request *request, int wait_ms) {
 }
 
 void post_lease_acquire(struct request *request) {
+	char address[INET6_ADDRSTRLEN];
 	const struct lockd_lease_request acquire = {
 		.size = sizeof acquire,
 		.name = request_text(request, "name"),
@@ -175,6 +177,7 @@ void post_lease_acquire(struct request *request) {
 		.flags = LOCKD_LEASE_RELAYED | (request_flag(request, "unless_resting") ? LOCKD_UNLESS_RESTING : 0),
 		.delay_ms = (uint32_t)request_number(request, "delay_ms", 0),
 		.hold_ms = (uint32_t)request_number(request, "hold_ms", 0),
+		.host = client_address(request->connection, address),
 	};
 	const int timeout_ms = acquire_timeout_ms(request, acquire.wait_ms);
 	struct call *call;

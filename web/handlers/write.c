@@ -4,6 +4,7 @@
 #include "web/base/options.h"
 #include "web/base/to_json.h"
 #include "web/handlers/session.h"
+#include "web/http/client_address.h"
 #include "web/http/request.h"
 
 #include <lockd/admin.h>
@@ -30,9 +31,11 @@ static struct http_session *find_session(struct request *request) {
 void post_open(struct request *request) {
 	uint32_t ttl_ms = (uint32_t)request_number(request, "ttl_ms", 0);
 	const struct lockd_session_options options = {.ttl_ms = ttl_ms, .label = request_text(request, "label")};
+	char address[INET6_ADDRSTRLEN];
 	struct lockd_session *handle;
 	enum lockd_status status =
-		lockd_session_open(request->user->client, &options, request->web->options->timeout_ms, &handle);
+		lockd_session_open_for(request->user->client, &options, client_address(request->connection, address),
+				       request->web->options->timeout_ms, &handle);
 	struct http_session *session;
 
 	if (status) {

@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <netdb.h>
+#include <netinet/in.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,17 +35,30 @@ static bool split(const char *address, char host[NI_MAXHOST], const char **ret_p
 	return true;
 }
 
-static int listen_on(const struct addrinfo *where) {
-	int one = 1, fd = socket(where->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), error;
+static int listen_on(const struct addrinfo *where, bool dual_stack) {
+	int zero = 0, one = 1, fd = socket(where->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), error;
 
 	if (fd < 0)
 		return -errno;
 	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one); /* allows an immediate restart */
+	if (dual_stack)
+		(void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &zero, sizeof zero);
 	if (bind(fd, where->ai_addr, where->ai_addrlen) == 0 && listen(fd, SOMAXCONN) == 0)
 		return fd;
 	error = errno;
 	(void)close(fd);
 	return -error;
+}
+
+/* Uses one IPv6 socket for both protocols, or IPv4 alone on a host without IPv6. */
+static int listen_on_all(const struct addrinfo *wildcards) {
+	const struct addrinfo *six = NULL, *four = NULL;
+	int r;
+
+	for (const struct addrinfo *each = wildcards; each; each = each->ai_next)
+		*(each->ai_family == AF_INET6 ? &six : &four) = each;
+	r = six ? listen_on(six, true) : -EAFNOSUPPORT;
+	return four && (r == -EAFNOSUPPORT || r == -EADDRNOTAVAIL) ? listen_on(four, false) : r;
 }
 
 int listen_socket_open(const char *address, int *ret_fd) {
@@ -62,7 +76,7 @@ int listen_socket_open(const char *address, int *ret_fd) {
 		report("--listen %s: %s", address, gai_strerror(r));
 		return EXIT_OTHER;
 	}
-	r = listen_on(found);
+	r = strcmp(host, "*") ? listen_on(found, false) : listen_on_all(found);
 	freeaddrinfo(found);
 	if (r < 0) {
 		report("cannot listen on %s: %s", address, strerror(-r));

@@ -34,6 +34,7 @@ struct lockd_lease_request {
 	unsigned flags;    /* LOCKD_UNLESS_RESTING, LOCKD_LEASE_RELAYED */
 	uint32_t delay_ms; /* lock-delay: how long the lock stays unavailable if the lease expires */
 	uint32_t hold_ms;  /* the lock is recalled after this time; 0: never */
+	const char *host;  /* for gateways: shown with the holder in place of the handle's host */
 };
 
 struct lockd_lease {

@@ -128,6 +128,11 @@ LOCKD_PUBLIC enum lockd_status lockd_session_open(struct lockd_client *client,
 						  const struct lockd_session_options *options, int timeout_ms,
 						  struct lockd_session **ret);
 
+/* For gateways: the same, but the session is shown with `host` and without a process ID, unless `host` is NULL. */
+LOCKD_PUBLIC enum lockd_status lockd_session_open_for(struct lockd_client *client,
+						      const struct lockd_session_options *options, const char *host,
+						      int timeout_ms, struct lockd_session **ret);
+
 /* `session` is NULL unless the status is OK. */
 typedef void lockd_session_done_fn(void *user, enum lockd_status status, struct lockd_session *session);
 

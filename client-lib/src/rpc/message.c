@@ -26,16 +26,20 @@ void lockd__send_prebuilt(const struct lockd__request *request, Client__Request 
 	send_frame(request, message);
 }
 
-/* Open of client.proto and of command.proto have these fields in common. */
-#define FILL_OPEN(body, request)                                                                                       \
-	do {                                                                                                           \
-		(body).nonce = (ProtobufCBinaryData){LIMIT_NONCE_BYTES, (uint8_t *)(request)->as.open.nonce};          \
-		(body).ttl_ms = (request)->session->ttl_ms;                                                            \
-		(body).owner = text_of((request)->session->client->owner);                                             \
-		(body).host = text_of((request)->session->client->host);                                               \
-		(body).pid = (request)->session->client->pid;                                                          \
-		(body).label = text_of((request)->session->label);                                                     \
-	} while (0)
+static Client__Open open_of(const struct lockd__request *request) {
+	const struct lockd_session *session = request->session;
+	const struct lockd_client *client = session->client;
+	const char *host = session->whole->host;
+	Client__Open open = CLIENT__OPEN__INIT;
+
+	open.nonce = (ProtobufCBinaryData){.len = LIMIT_NONCE_BYTES, .data = (uint8_t *)request->as.open.nonce};
+	open.ttl_ms = session->ttl_ms;
+	open.owner = text_of(client->owner);
+	open.host = text_of(host ? host : client->host);
+	open.pid = host ? 0 : client->pid;
+	open.label = text_of(session->label);
+	return open;
+}
 
 static void fill_parent(const struct lockd_session *session, Client__Request *message) {
 	if (session != session->whole)
@@ -43,10 +47,9 @@ static void fill_parent(const struct lockd_session *session, Client__Request *me
 }
 
 void lockd__send_open(const struct lockd__request *request, Client__Request *message) {
-	Client__Open open = CLIENT__OPEN__INIT;
+	Client__Open open = open_of(request);
 	Command__Guest guest = COMMAND__GUEST__INIT;
 
-	FILL_OPEN(open, request);
 	fill_parent(request->session, message);
 	if (request->slot != LOCKD__NO_SLOT) {
 		guest.slot = request->slot;
@@ -61,11 +64,17 @@ void lockd__send_open(const struct lockd__request *request, Client__Request *mes
 
 void lockd__send_inherit(const struct lockd__request *request, Client__Request *message) {
 	Command__Inherit inherit = *(Command__Inherit *)request->command.body;
-	Command__Open open = COMMAND__OPEN__INIT;
+	Client__Open open = open_of(request);
+	Command__Open successor = COMMAND__OPEN__INIT;
 
-	FILL_OPEN(open, request);
+	successor.nonce = open.nonce;
+	successor.ttl_ms = open.ttl_ms;
+	successor.owner = open.owner;
+	successor.host = open.host;
+	successor.pid = open.pid;
+	successor.label = open.label;
+	inherit.open = &successor;
 	fill_parent(request->session, message);
-	inherit.open = &open;
 	if (inherit.scope == COMMAND__INHERIT__SCOPE__SUBSESSION)
 		message->stay = lockd__group_stay(request->home);
 	message->body_case = CLIENT__REQUEST__BODY_INHERIT;

@@ -93,7 +93,8 @@ static enum lockd_status open_successor(struct attempt *attempt, Command__Inheri
 	command = lockd__command_inherit(&target, attempt->secret);
 	if (!command.body)
 		return LOCKD_NO_MEMORY;
-	return lockd__session_open(attempt->client, attempt->options, command, attempt->deadline_us, &attempt->session);
+	return lockd__session_open(attempt->client, attempt->options, NULL, command, attempt->deadline_us,
+				   &attempt->session);
 }
 
 static enum lockd_status wait_a_moment(const struct attempt *attempt) {

@@ -56,6 +56,12 @@ static bool is_request_id(const char *text) {
 	return *text && is_text(text, REQUEST_ID_BYTES_MAX);
 }
 
+/* The structure of an older program ends before `host`. */
+static const char *host_of(const struct lockd_lease_request *request) {
+	return request->size >= offsetof(struct lockd_lease_request, host) + sizeof request->host ? request->host
+												  : NULL;
+}
+
 static bool is_valid(const struct arguments *arguments) {
 	const struct lockd_lease_request *acquire = arguments->acquire;
 
@@ -68,6 +74,7 @@ static bool is_valid(const struct arguments *arguments) {
 		return arguments->token > 0 &&
 		       (!arguments->change || is_text(arguments->change->value, LIMIT_VALUE_BYTES_MAX));
 	return is_text(acquire->value, LIMIT_VALUE_BYTES_MAX) && is_text(acquire->label, LIMIT_LABEL_BYTES_MAX) &&
+	       is_text(host_of(acquire), LIMIT_HOST_BYTES_MAX) &&
 	       (!acquire->request_id || is_request_id(acquire->request_id)) && acquire->wait_ms >= LOCKD_FOREVER &&
 	       (acquire->flags & ~((unsigned)LOCKD_UNLESS_RESTING | LOCKD_LEASE_RELAYED)) == 0;
 }
@@ -106,7 +113,6 @@ static void fill_acquire(struct lockd__lease_call *call, const struct lockd_leas
 	call->request->wait_ms = (uint32_t)acquire->wait_ms;
 	call->body.ttl_ms = acquire->ttl_ms;
 	call->body.owner = text_of(call->client->owner);
-	call->body.host = text_of(call->client->host);
 	call->body.wait = acquire->wait_ms != LOCKD_TRY;
 	call->body.delay_ms = acquire->delay_ms;
 	call->body.hold_ms = acquire->hold_ms;
@@ -122,7 +128,7 @@ static enum lockd_status start(struct lockd_client *client, const struct argumen
 	if (acquire && client->requests >= LOCKD__REQUESTS_MAX)
 		return LOCKD_LIMIT;
 	call = lockd__lease_call_new(client, arguments->action, arguments->name, acquire ? acquire->value : new_value,
-				     acquire ? acquire->label : NULL);
+				     acquire ? acquire->label : NULL, acquire ? host_of(acquire) : NULL);
 	if (!call)
 		return LOCKD_NO_MEMORY;
 	call->relayed = true; /* costs a renewal almost nothing */
@@ -171,7 +177,7 @@ static enum lockd_status run_async(struct lockd_client *client, const struct arg
 }
 
 static const char *name_of(const struct lockd_lease_request *request) {
-	return request && request->size >= sizeof *request ? request->name : NULL;
+	return request && request->size >= offsetof(struct lockd_lease_request, host) ? request->name : NULL;
 }
 
 enum lockd_status lockd_lease_acquire(struct lockd_client *client, const struct lockd_lease_request *request,
@@ -283,7 +289,7 @@ enum lockd_status lockd_lease_abandon(struct lockd_client *client, const char *n
 
 	if (status != LOCKD_OK)
 		return status;
-	notice = lockd__lease_call_new(client, COMMAND__LEASE__ACTION__ABANDON, name, NULL, NULL);
+	notice = lockd__lease_call_new(client, COMMAND__LEASE__ACTION__ABANDON, name, NULL, NULL, NULL);
 	if (notice) {
 		fill_nonce(notice, request_id);
 		notice->request->as.lease.call = call_id(client, call);

@@ -37,12 +37,13 @@ struct lockd__lease_call {
 	lockd_lease_fn *done;
 	void *user;
 	uint8_t nonce[SHA256_DIGEST_LENGTH];
-	char label[];
+	char texts[]; /* the label and the host */
 };
 
 /* Copies the texts, which may be NULL. Returns NULL if out of memory. */
 struct lockd__lease_call *lockd__lease_call_new(struct lockd_client *client, Command__Lease__Action action,
-						const char *name, const char *value, const char *label);
+						const char *name, const char *value, const char *label,
+						const char *host);
 void lockd__lease_call_start(struct lockd__lease_call *call, int timeout_ms);
 /* Makes the body an update that sets new_ttl_ms and, with sets_value, the request's value. */
 void lockd__lease_call_set_update(struct lockd__lease_call *call, uint64_t token, uint64_t ttl_version);

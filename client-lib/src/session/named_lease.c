@@ -68,10 +68,11 @@ static void on_end(struct lockd__request *request, enum lockd_status status) {
 }
 
 struct lockd__lease_call *lockd__lease_call_new(struct lockd_client *client, Command__Lease__Action action,
-						const char *name, const char *value, const char *label) {
-	size_t label_bytes = strlen(label ? label : "") + 1;
+						const char *name, const char *value, const char *label,
+						const char *host) {
+	size_t label_bytes = strlen(label ? label : "") + 1, host_bytes = host ? strlen(host) + 1 : 0;
 	struct lockd__request *request = lockd__request_new(client, NULL, LOCKD__LEASE, name, value);
-	struct lockd__lease_call *call = request ? malloc(sizeof *call + label_bytes) : NULL;
+	struct lockd__lease_call *call = request ? malloc(sizeof *call + label_bytes + host_bytes) : NULL;
 
 	if (!call) {
 		free(request);
@@ -89,7 +90,9 @@ struct lockd__lease_call *lockd__lease_call_new(struct lockd_client *client, Com
 	call->body.action = action;
 	call->body.name = text_of(request->name);
 	call->body.value = text_of(request->value);
-	call->body.label = text_of(memcpy(call->label, label ? label : "", label_bytes));
+	call->body.label = text_of(memcpy(call->texts, label ? label : "", label_bytes));
+	if (action == COMMAND__LEASE__ACTION__ACQUIRE)
+		call->body.host = text_of(host ? memcpy(call->texts + label_bytes, host, host_bytes) : client->host);
 	request->command = (struct lockd__command){CLIENT__REQUEST__BODY_LEASE, &call->body.base};
 	request->on_end = on_end;
 	return call;
@@ -107,7 +110,7 @@ void lockd__lease_call_start(struct lockd__lease_call *call, int timeout_ms) {
 static void leave(struct lockd__lease_call *call, enum lockd_status status) {
 	struct lockd__lease_call *notice = lockd__lease_call_new(
 		call->client, call->has_id ? COMMAND__LEASE__ACTION__ABANDON : COMMAND__LEASE__ACTION__RELEASE,
-		call->request->name, NULL, NULL);
+		call->request->name, NULL, NULL, NULL);
 
 	if (notice) {
 		memcpy(notice->nonce, call->nonce, sizeof call->nonce);
@@ -293,7 +296,7 @@ static void declare_ttl(struct lockd_client *client, const char *name, uint32_t 
 	struct lockd__lease_call *call =
 		client->leases.declaring
 			? NULL
-			: lockd__lease_call_new(client, COMMAND__LEASE__ACTION__DECLARE, name, NULL, NULL);
+			: lockd__lease_call_new(client, COMMAND__LEASE__ACTION__DECLARE, name, NULL, NULL, NULL);
 
 	if (!call)
 		return;

@@ -448,6 +448,7 @@ void lockd__session_free(struct lockd_session *session) {
 	free(session->farewell);
 	free(session->entrust.body);
 	free(session->label);
+	free(session->host);
 	free(session->outcomes);
 	free(session);
 }
@@ -492,7 +493,8 @@ static enum lockd_status session_open(struct lockd_client *client, struct lockd_
 }
 
 enum lockd_status lockd__session_open(struct lockd_client *client, const struct lockd_session_options *options,
-				      struct lockd__command command, int64_t deadline_us, struct lockd_session **ret) {
+				      const char *host, struct lockd__command command, int64_t deadline_us,
+				      struct lockd_session **ret) {
 	static const struct lockd_session_options none = {0};
 	struct lockd_session *session;
 	enum lockd_status status;
@@ -504,7 +506,9 @@ enum lockd_status lockd__session_open(struct lockd_client *client, const struct 
 	}
 	session = lockd__session_new(client, options ? options : &none);
 	status = LOCKD_NO_MEMORY;
-	if (session) {
+	if (session && host)
+		session->host = strdup(host);
+	if (session && (!host || session->host)) {
 		session->awaited = command.body != NULL;
 		status = session_open(client, session, command, deadline_us);
 	} else {
@@ -548,12 +552,18 @@ enum lockd_status lockd_session_open_async(struct lockd_client *client, const st
 	return request ? LOCKD_OK : LOCKD_NO_MEMORY;
 }
 
+enum lockd_status lockd_session_open_for(struct lockd_client *client, const struct lockd_session_options *options,
+					 const char *host, int timeout_ms, struct lockd_session **ret) {
+	if (!client || !ret || timeout_ms < LOCKD_FOREVER || (options && !lockd__session_is_label(options->label)) ||
+	    (host && (strlen(host) > LIMIT_HOST_BYTES_MAX || !text_is_valid(host, strlen(host)))))
+		return LOCKD_MISUSE;
+	return lockd__session_open(client, options, host, (struct lockd__command){0},
+				   lockd__clock_deadline_us(lockd__clock_us(), timeout_ms), ret);
+}
+
 enum lockd_status lockd_session_open(struct lockd_client *client, const struct lockd_session_options *options,
 				     int timeout_ms, struct lockd_session **ret) {
-	if (!client || !ret || timeout_ms < LOCKD_FOREVER || (options && !lockd__session_is_label(options->label)))
-		return LOCKD_MISUSE;
-	return lockd__session_open(client, options, (struct lockd__command){0},
-				   lockd__clock_deadline_us(lockd__clock_us(), timeout_ms), ret);
+	return lockd_session_open_for(client, options, NULL, timeout_ms, ret);
 }
 
 uint64_t lockd__session_read_id(const char *id) {

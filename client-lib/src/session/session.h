@@ -78,6 +78,7 @@ struct lockd_session {
 	uint64_t opened;
 	char id[48];
 	char *label;
+	char *host; /* of a session that is opened for another host; otherwise NULL. Sub-sessions use that of `whole` */
 	lockd_session_fn *on_state;
 	void *user;
 
@@ -122,7 +123,8 @@ bool lockd__session_is_label(const char *label);
 /* A blocking call that opens a session, or inherits one if `command` is an Inherit. It frees the command. A successor
  * gets no callbacks before lockd__session_handed_over(). */
 enum lockd_status lockd__session_open(struct lockd_client *client, const struct lockd_session_options *options,
-				      struct lockd__command command, int64_t deadline_us, struct lockd_session **ret);
+				      const char *host, struct lockd__command command, int64_t deadline_us,
+				      struct lockd_session **ret);
 
 /* All with the client's mutex held. */
 
