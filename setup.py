@@ -52,6 +52,7 @@ class BuildLibrary(build_ext):
             cmake("-S", SOURCE / "sdk/python", "-B", build, *generator)
             cmake("--build", build, "--parallel", jobs)
             cmake("--install", build, "--prefix", packages / "lockd")
+        (packages / "lockd/version.txt").write_text(self.distribution.get_version() + "\n")
 
 
 class PlatformWheel(bdist_wheel):

@@ -12,7 +12,7 @@ usage: scripts/search.sh [PART...] [FROM..TO]
 
 Runs the given parts, or all of them:
   release     the unit tests in the release build
-  platforms   other C libraries; the README on a bare Debian 12 and 13
+  platforms   other C libraries, free-threaded Python, and bare Debian 12 and 13
   packages    the Debian packages, the container image, pip and FetchContent
   clusters    long runs of real clusters, and the upgrade from older releases
   models      the model checker and the largest log entries, with wider bounds
@@ -51,6 +51,7 @@ part_release() {
 part_platforms() {
 	prepare search all
 	for libc in glibc-2.34 musl; do step run_test tests/platforms/libc.sh build/release "$libc"; done
+	step run_test tests/platforms/python_free_threaded.sh build/release
 	for debian in bookworm trixie; do step run_test tests/platforms/debian.sh "$debian" --all; done
 }
 

@@ -112,6 +112,14 @@ class Exceptions(Cluster):
 
         self.sweep(program, ("call", "line"))
 
+    def test_lock_and_lead(self) -> None:
+        def program() -> None:
+            with self.client.lock(self.name) as guard:
+                guard.wait_stop(0)
+            self.client.lead(self.name, lambda _guard: None)
+
+        self.sweep(program, ("call", "line"))
+
     def test_timeout_that_races_with_the_grant(self) -> None:
         def program() -> None:
             with contextlib.suppress(lockd.Deadline), self.victim.acquire(self.name, timeout=0):

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests that run whole programs: interpreter exit, fork and green threads."""
 
+import os
 import subprocess
 import sys
 import unittest
+from unittest import mock
 
 from fixtures import Cluster, lockctl
 
@@ -114,6 +116,25 @@ class Exit(Cluster):
         """)
         self.assertIsNotNone(self.client.holder(self.name))
 
+    def test_keeps_the_lock_of_a_daemon_thread_that_leads(self) -> None:
+        self.run_program("""
+            import lockd, threading
+            elected = threading.Event()
+            work = lambda guard: (elected.set(), guard.wait_stop())
+            threading.Thread(target=lambda: lockd.Client().lead(name, work, ttl=60), daemon=True).start()
+            elected.wait()
+        """)
+        self.assertIsNotNone(self.client.holder(self.name))
+
+    def test_daemon_thread_that_campaigns_in_an_outage_ends_silently(self) -> None:
+        self.run_program("""
+            import atexit
+            atexit.register(lambda: thread.join())
+            import lockd, threading
+            thread = threading.Thread(target=lockd.Client("127.0.0.1:1").lead, args=(name, print), daemon=True)
+            thread.start()
+        """)
+
     def test_daemon_threads_that_wait_end_silently(self) -> None:
         self.session.acquire(self.name)
         self.run_program("""
@@ -127,6 +148,7 @@ class Exit(Cluster):
             async def main():
                 await (await lockd.aio.Client().session()).acquire(name)
             waits = lambda: client.session().acquire(name), nested, lambda: asyncio.run(main())
+            waits += (lambda: client.lead(name, print),)
             threads = [threading.Thread(target=wait, daemon=True) for wait in waits]
             for thread in threads:
                 thread.start()
@@ -156,6 +178,41 @@ class Fork(Cluster):
                     assert os.wait()[1] == 0
                     assert client.holder(name).token == lock.token and not client.holder(name + "/child")
         """)
+
+    def test_child_does_not_inherit_a_guard(self) -> None:
+        self.run_program("""
+            import lockd, os, sys, unittest, warnings
+            warnings.simplefilter("ignore", DeprecationWarning)
+            raises = unittest.TestCase().assertRaises
+            with lockd.Client() as client, client.lock(name) as guard:
+                if os.fork() == 0:
+                    assert (guard.valid, guard.stop_reason) == (False, lockd.StopReason.LOST)
+                    for call in (guard.wait_stop, lambda: client.lock(name), lambda: client.lead(name, print)):
+                        raises(lockd.Forked, call)
+                    with lockd.Client().lock(name + "/child"):
+                        sys.exit()
+                assert os.wait()[1] == 0
+                assert client.holder(name).token == guard.token and guard.stop_reason is None
+        """)
+
+
+class Parallelism(Cluster):
+    def test_handles_are_queried_while_they_are_freed(self) -> None:
+        """This needs no mutex with the GIL; see tests/platforms/python_free_threaded.sh."""
+        with mock.patch.dict(os.environ, MALLOC_PERTURB_="165"):  # makes glibc overwrite freed memory
+            self.run_program("""
+                import lockd, threading
+                def query(session, hold):
+                    while session.state != lockd.SessionState.EXPIRED:
+                        session.remaining, hold.recall
+                for _ in range(20):
+                    with lockd.Client() as client, client.session() as session, session.acquire_with(name) as hold:
+                        threads = [threading.Thread(target=query, args=(session, hold)) for _ in range(6)]
+                        for thread in threads:
+                            thread.start()
+                    for thread in threads:
+                        thread.join()
+            """)
 
 
 GREEN_PROGRAM = """
@@ -188,6 +245,21 @@ with session.acquire(name, on_recall=lambda _: (callers.append(threading.get_nat
     # The recall comes while the program waits for nothing but the callback.
     os.system(f'(sleep 0.2; "$LOCKCTL" recall {name}) >/dev/null 2>&1 &')
     assert called.wait() and lock.wait_recalled() and callers == [os.getpid()]
+
+# A leader is recalled, and then cancelled while another green thread waits for the lock.
+cancellation, reasons = lockd.Cancellation(), []
+def lead(guard):
+    if reasons:
+        try:
+            with green.Timeout(0.02):
+                client.lock(name)
+        except green.Timeout:
+            threading.Timer(0.02, cancellation.cancel).start()
+    else:
+        os.system(f'"$LOCKCTL" recall {name} >/dev/null 2>&1 &')
+    reasons.append(guard.wait_stop().name)
+client.lead(name, lead, ttl=600, cancellation=cancellation)
+assert reasons == ["RECALLED", "CANCELLED"]
 
 closed = []
 lock = session.acquire(name)

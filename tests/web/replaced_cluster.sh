@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# replaced_cluster.sh BUILD: checks that lockd-web, lockctl and Python streams continue or exit after a forced recovery
+# replaced_cluster.sh BUILD: checks that lockd-web, lockctl and Python clients continue or exit after a forced recovery
 # and a restore, but not because of a mere outage or a node of another cluster among their endpoints.
 . "$(dirname "$0")/web.bash"
 source=$(realpath "$(dirname "$0")/../..")
@@ -77,6 +77,11 @@ print(client.holder('old').value)
 list(client.$stream('old'))"
 	await_text "python_$stream" '^old$'
 done
+for client in ${streams:+lockd lockd.aio}; do
+	start "$client" env PYTHONPATH="$source/sdk/python" LD_LIBRARY_PATH="$bin/client-lib" \
+		python3 -Bu "$source/tests/python/replaced_leader.py" "$client"
+	await_text "$client" '^term 1$'
+done
 check '.waiting == 2' anonymous 'lock?name=old'
 for name in observe top http_observe; do await_text $name old; done
 await_text http_watch '^id: '
@@ -102,6 +107,7 @@ done
 replace_cluster recover
 for name in watch observe top lease; do expect_end $name 69 "lockctl: $name.*restore or forced recovery; a new"; done
 for stream in "${streams[@]}"; do expect_end "python_$stream" 1 'WrongCluster: .*create a new Client'; done
+for client in ${streams:+lockd lockd.aio}; do await_text "$client" '^term 2$'; done
 expect_end http_lease 0 DEADLINE
 expect_end http_watch 0 '^id: 0-0$'
 expect_end http_observe 0 '^id: 1$'
@@ -118,6 +124,7 @@ node_kill 1
 mv node1 node1.old
 replace_cluster restore backup
 expect_end lock 0 '^granted$'
+for client in ${streams:+lockd lockd.aio}; do expect_end "$client" 0 '^term 3$'; done
 check_sessions_lost
 for user in anonymous bob; do
 	check '.locks' $user 'locks?prefix=old'

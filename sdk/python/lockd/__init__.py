@@ -3,9 +3,11 @@
 
     import lockd
 
-    with lockd.Client() as client, client.session() as session:
-        with session.acquire("jobs/nightly") as lock:
-            print("token", lock.token)      # pass the fencing token to the protected resource
+    with lockd.Client() as client, client.lock("jobs/nightly") as guard:
+        print("token", guard.token)      # pass the fencing token to the protected resource
+
+Client.lock() runs a block under a lock, and Client.lead() runs a function whenever the process is elected. Both manage
+their sessions. Client.session() gives direct control, and offers shared locks and semaphores.
 
 Times are in seconds. Each error status of the C library has an exception class: for example, WAIT_EXPIRED raises
 lockd.WaitExpired.
@@ -22,6 +24,8 @@ asyncio: use the module lockd.aio.
 
 from lockd.client import Client, Holder
 from lockd.core.interpreter_exit import register_exit_handlers as _register_exit_handlers
+from lockd.core.read import SessionInfo
+from lockd.core.version import read_version as _read_version
 from lockd.errors import (
     Busy,
     Cancelled,
@@ -38,6 +42,7 @@ from lockd.errors import (
     LeaderChanged,
     Limit,
     LockedOut,
+    LockLost,
     Mismatch,
     Misuse,
     Moved,
@@ -56,18 +61,23 @@ from lockd.errors import (
     TooOld,
     Unreachable,
     Unsettled,
+    WaitDeadline,
     WaitExpired,
     Window,
     WrongCluster,
 )
+from lockd.guard import Cancellation, Guard, StopReason
 from lockd.hold import Hold, Recall
 from lockd.lease import Lease
 from lockd.observation import Event, EventKind, Observation
 from lockd.session import Lock, Session, SessionState
 from lockd.watch import News, NewsKind, Watch
 
+__version__ = _read_version()
+
 __all__ = [
     "Busy",
+    "Cancellation",
     "Cancelled",
     "Client",
     "Closed",
@@ -80,6 +90,7 @@ __all__ = [
     "Event",
     "EventKind",
     "Forked",
+    "Guard",
     "Held",
     "Hold",
     "Holder",
@@ -88,6 +99,7 @@ __all__ = [
     "Lease",
     "Limit",
     "Lock",
+    "LockLost",
     "LockedOut",
     "Mismatch",
     "Misuse",
@@ -108,11 +120,14 @@ __all__ = [
     "Resting",
     "Session",
     "SessionExpired",
+    "SessionInfo",
     "SessionState",
     "Stale",
+    "StopReason",
     "TooOld",
     "Unreachable",
     "Unsettled",
+    "WaitDeadline",
     "WaitExpired",
     "Watch",
     "Window",

@@ -3,31 +3,35 @@
 
     import lockd.aio
 
-    async with lockd.aio.Client() as client, client.session() as session:
-        async with session.acquire("jobs/nightly") as lock:
-            print("token", lock.token)
+    async with lockd.aio.Client() as client, client.lock("jobs/nightly") as guard:
+        print("token", guard.token)
 
 A method that creates a session, a lock or a stream can be awaited or used in `async with`. If a task is cancelled in
 such a method, the request is withdrawn and a late result is released. A release or close that has begun continues
 after a cancellation.
 
-The objects belong to one event loop and are not thread-safe. Callbacks run on that loop.
+The objects belong to one event loop and are not thread-safe. Callbacks run on that loop; an `async def` callback
+runs as a task.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Coroutine, Generator
+from collections.abc import Awaitable, Callable, Coroutine, Generator
+from contextlib import AbstractAsyncContextManager
 from functools import partial
 from types import TracebackType
 from typing import Any, Generic, TypeVar
 
+from lockd import aio_guard
+from lockd.aio_guard import Guard, GuardedBlock, Result
 from lockd.core.claim import Claim, ClaimBase, GrantClaim, Recall
-from lockd.core.engine import GRACE, with_grace
+from lockd.core.engine import GRACE, deadline_after, time_until, with_grace
 from lockd.core.claim_with_options import HoldBase, HoldClaim
 from lockd.core.session_state import DEFAULT_TIMEOUT, SessionBase, SessionState
 from lockd.core.session_state import Lease as SessionLease
 from lockd.core.asyncio_engine import LoopEngine, run, wait_for
+from lockd.core.lock_request import LockRequest
 from lockd.core.named_lease import (
     LeaseAcquire,
     LeaseBase,
@@ -37,13 +41,15 @@ from lockd.core.named_lease import (
     LeaseState,
     LeaseWithdrawal,
 )
-from lockd.core.read import Holder, HolderRead
+from lockd.core.read import Holder, HolderRead, LocksRead, Read, Row, SessionInfo, SessionsRead
+from lockd.core.session_pool import SessionPool
 from lockd.core.subscription import Item, Subscription, until_next_check
+from lockd.core.tenure import LockOptions
 from lockd.library import check_timeout, to_ms
 from lockd.observation import ElectionSubscription, Event
 from lockd.watch import News, PrefixSubscription
 
-__all__ = ["Client", "Hold", "Lease", "Lock", "Observation", "Pending", "Session", "Stream", "Watch"]
+__all__ = ["Client", "Guard", "Hold", "Lease", "Lock", "Observation", "Pending", "Session", "Stream", "Watch"]
 
 _Resource = TypeVar("_Resource", bound="_Scope")
 
@@ -95,17 +101,61 @@ class Client(_Scope):
 
     def __init__(self, endpoints: str | None = None, *, owner: str | None = None, host: str | None = None) -> None:
         self._engine = LoopEngine(endpoints, owner, host)
+        self._pool = SessionPool(self._engine)
+        self._engine.start()
+        self._engine.close_when_dropped(self)
+
+    def lock(
+        self,
+        name: str,
+        value: str | None = None,
+        *,
+        ttl: float | None = None,
+        wait: float | None = None,
+        timeout: float | None = None,
+        label: str | None = None,
+        margin: float | None = None,
+        lock_delay: float = 0,
+        max_hold: float = 0,
+    ) -> AbstractAsyncContextManager[Guard]:
+        """Hold an exclusive lock for an `async with` block, and cancel the block when it should stop.
+
+        As with asyncio.timeout(), the block receives CancelledError. If that leaves the block, it becomes Recalled or
+        LockLost. A block that catches it can drain; it is cancelled once more if the lock then ends. If the lock was
+        lost, leaving the block normally raises LockLost too.
+        """
+        options = LockOptions(name, value, ttl, label, margin, lock_delay, max_hold)
+        return GuardedBlock(self, partial(LockRequest, self._pool, options, wait, timeout))
+
+    async def lead(
+        self,
+        name: str,
+        work: Callable[[Guard], Awaitable[Result]],
+        value: str | None = None,
+        *,
+        ttl: float | None = None,
+        label: str | None = None,
+        margin: float | None = None,
+        lock_delay: float = 0,
+        max_hold: float = 0,
+    ) -> Result:
+        """Await `work(guard)` each time that this process is elected, and cancel it as lock() does.
+
+        Cancelling this call cancels `work`, waits for it and releases the lock.
+        """
+        options = LockOptions(name, value, ttl, label, margin, lock_delay, max_hold)
+        return await aio_guard.lead(self, options, work)
 
     def session(
         self,
         ttl: float | None = None,
         *,
         label: str | None = None,
-        on_state: Callable[[SessionState], None] | None = None,
+        on_state: Callable[[SessionState], object] | None = None,
         timeout: float | None = 10.0,
     ) -> Pending[Session]:
         """Open a session. Raises Deadline if the cluster does not answer within `timeout` seconds."""
-        return Pending(Session(SessionLease(self._engine, ttl, label, on_state, timeout))._open(timeout))
+        return Pending(Session(self, SessionLease(self._engine, ttl, label, on_state, timeout))._open(timeout))
 
     def acquire_lease(
         self,
@@ -124,11 +174,11 @@ class Client(_Scope):
         """Acquire an exclusive lock without a session. Nothing renews it in the background."""
         options = LeaseOptions(value, ttl, wait, timeout, request_id, label, lock_delay, max_hold, unless_cooldown)
         acquire = LeaseAcquire(LeaseState(self._engine, name, 0), options)
-        return Pending(_acquire_lease(acquire))
+        return Pending(_acquire_lease(self, acquire))
 
     def lease(self, name: str, token: int) -> Lease:
         """Return an existing lease, such as one that another process has acquired."""
-        return Lease(LeaseState(self._engine, name, token))
+        return Lease(self, LeaseState(self._engine, name, token))
 
     async def withdraw_lease(self, name: str, request_id: str, *, timeout: float | None = 10.0) -> None:
         """Remove a request from the queue, or release its lease. Succeeds also if there is neither."""
@@ -137,37 +187,50 @@ class Client(_Scope):
 
     def observe(self, election: str, after: int = 0) -> Pending[Observation]:
         """Return a stream of an election's leader changes, or of a lock's holder changes."""
-        return Pending(Observation(ElectionSubscription(self._engine, election, after))._open())
+        return Pending(Observation(self, ElectionSubscription(self._engine, election, after))._open())
 
     def watch(self, prefix: str = "", resume: str | None = None, *, timeout: float | None = 2.0) -> Pending[Watch]:
         """Return a stream of events for all locks whose names start with `prefix`."""
-        return Pending(Watch(PrefixSubscription(self._engine, prefix, resume, timeout))._open())
+        return Pending(Watch(self, PrefixSubscription(self._engine, prefix, resume, timeout))._open())
 
     async def holder(self, name: str, *, timeout: float | None = 10.0) -> Holder | None:
         """Return the holder of a lock or the leader of an election, or None if there is none."""
-        read = HolderRead(self._engine, name, timeout)
+        holders = await self._read(HolderRead(self._engine, name, timeout), timeout)
+        return holders[0] if holders else None
+
+    async def list_locks(self, prefix: str = "", *, timeout: float | None = 10.0) -> list[Holder]:
+        """Return the held locks whose names start with `prefix`, sorted by name."""
+        return await self._read(LocksRead(self._engine, prefix, timeout), timeout)
+
+    async def list_sessions(self, *, timeout: float | None = 10.0) -> list[SessionInfo]:
+        """Return the sessions of all clients."""
+        return await self._read(SessionsRead(self._engine, timeout), timeout)
+
+    async def close(self, timeout: float | None = 10.0) -> None:
+        """Close the client and its streams. Sessions that are still open keep their locks until they expire."""
+        deadline = deadline_after(timeout)
+        engines = [engine for engine in self._engine.with_successors() if not engine.has_ended()]
+        for engine in engines:
+            engine.check_may_wait(engine.closed.doing)
+            engine.post(engine.close)
+        for engine in engines:
+            await wait_for(engine.closed, engine.closed.is_done, time_until(deadline))
+
+    async def _read(self, read: Read[Row], timeout: float | None) -> list[Row]:
         try:
             await run(read, read.send, with_grace(timeout))
         finally:
             read.abandoned = True
-        return read.holder
-
-    async def close(self, timeout: float | None = 10.0) -> None:
-        """Close the client and its streams. Sessions that are still open keep their locks until they expire."""
-        engine, timeout = self._engine, check_timeout(timeout)
-        if not engine.has_ended():
-            engine.check_may_wait(engine.closed.doing)
-            engine.post(engine.close)
-            await wait_for(engine.closed, engine.closed.is_done, timeout)
+        return read.rows
 
     async def _exit(self, error: BaseException | None) -> None:
         await self.close()
 
 
-async def _acquire_lease(acquire: LeaseAcquire) -> Lease:
+async def _acquire_lease(client: Client, acquire: LeaseAcquire) -> Lease:
     try:
         await run(acquire, acquire.send, acquire.patience)
-        return Lease(acquire.state)
+        return Lease(client, acquire.state)
     except BaseException:
         acquire.engine.post(acquire.abandon)
         raise
@@ -176,8 +239,8 @@ async def _acquire_lease(acquire: LeaseAcquire) -> Lease:
 class Lease(_Scope, LeaseBase):
     """See lockd.Lease. Created by Client.acquire_lease() or Client.lease()."""
 
-    def __init__(self, state: LeaseState) -> None:
-        self._state = state
+    def __init__(self, client: Client, state: LeaseState) -> None:
+        self._client, self._state = client, state
 
     async def renew(self, *, ttl: float | None = None, value: str | None = None, timeout: float | None = 10.0) -> None:
         """Restart the TTL. Optionally change the TTL or the published value."""
@@ -201,8 +264,8 @@ class Lease(_Scope, LeaseBase):
 class Session(_Scope, SessionBase):
     """See lockd.Session. Created by Client.session()."""
 
-    def __init__(self, lease: SessionLease) -> None:
-        self._lease = lease
+    def __init__(self, client: Client, lease: SessionLease) -> None:
+        self._client, self._lease = client, lease
 
     def acquire(
         self,
@@ -211,7 +274,7 @@ class Session(_Scope, SessionBase):
         *,
         wait: float | None = None,
         timeout: float | None = None,
-        on_recall: Callable[[Recall], None] | None = None,
+        on_recall: Callable[[Recall], object] | None = None,
     ) -> Pending[Lock]:
         """Acquire an exclusive lock."""
         claim = GrantClaim(self._lease, name, value, wait, timeout, on_recall)
@@ -230,7 +293,7 @@ class Session(_Scope, SessionBase):
         unless_circle: bool = False,
         delay: float = 0,
         longest: float = 0,
-        on_recall: Callable[[Recall], None] | None = None,
+        on_recall: Callable[[Recall], object] | None = None,
     ) -> Pending[Hold]:
         """Acquire one or more locks with options. If the call fails, none of them is held."""
         claim = HoldClaim(
@@ -257,7 +320,7 @@ class Session(_Scope, SessionBase):
         *,
         wait: float | None = None,
         timeout: float | None = None,
-        on_recall: Callable[[Recall], None] | None = None,
+        on_recall: Callable[[Recall], object] | None = None,
     ) -> Pending[Lock]:
         """Wait to become leader and publish `value`, such as an address. Release the returned lock to resign."""
         return self.acquire(election, value, wait=wait, timeout=timeout, on_recall=on_recall)
@@ -366,8 +429,8 @@ class Stream(_Scope, Generic[Item]):
     Use `async for` or call next_event(). Iteration ends when the stream or its client is closed.
     """
 
-    def __init__(self, subscription: Subscription[Item]) -> None:
-        self._subscription = subscription
+    def __init__(self, client: Client, subscription: Subscription[Item]) -> None:
+        self._client, self._subscription = client, subscription
 
     async def next_event(self, timeout: float | None = None) -> Item | None:
         """Return the next event, or None if `timeout` seconds pass or the stream is closed.

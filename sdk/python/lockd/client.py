@@ -5,13 +5,17 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from lockd.core.engine import Engine, with_grace
+from lockd import guard
+from lockd.core.engine import Engine, deadline_after, time_until, with_grace
+from lockd.core.lock_request import LockRequest
 from lockd.core.named_lease import LeaseAcquire, LeaseOptions, LeaseState, LeaseWithdrawal
 from lockd.core.read import Holder as Holder
-from lockd.core.read import HolderRead
+from lockd.core.read import HolderRead, LocksRead, Read, Row, SessionInfo, SessionsRead
+from lockd.core.session_pool import SessionPool
 from lockd.core.signal_safe_context import Scope
+from lockd.core.tenure import LockOptions
+from lockd.guard import Cancellation, Guard, Result
 from lockd.lease import Lease
-from lockd.library import check_timeout
 from lockd.observation import Observation
 from lockd.session import Session, SessionState
 from lockd.watch import Watch
@@ -20,7 +24,8 @@ from lockd.watch import Watch
 class Client(Scope):
     """Keeps a connection to each node of a cluster and follows its leader.
 
-    The constructor does not wait for a connection. The first call that needs the cluster reports any failure.
+    The constructor does not wait for a connection. The first call that needs the cluster reports any failure. A
+    client that is dropped without close() causes a ResourceWarning, and is closed once it holds no lock.
 
     Args:
         endpoints: "host:port,host:port". Defaults to $LOCKD_ENDPOINTS, then to 127.0.0.1:7600.
@@ -31,14 +36,78 @@ class Client(Scope):
     def __init__(self, endpoints: str | None = None, *, owner: str | None = None, host: str | None = None) -> None:
         self._engine = Engine(endpoints, owner, host)
         super().__init__(self._engine, self._engine.close)
+        self._pool = SessionPool(self._engine)
         self._engine.start()
+        self._engine.close_when_dropped(self)
+
+    def lock(
+        self,
+        name: str,
+        value: str | None = None,
+        *,
+        ttl: float | None = None,
+        wait: float | None = None,
+        timeout: float | None = None,
+        label: str | None = None,
+        margin: float | None = None,
+        lock_delay: float = 0,
+        max_hold: float = 0,
+        cancellation: Cancellation | None = None,
+    ) -> Guard:
+        """Acquire an exclusive lock for a `with` block. The client opens, renews and replaces the session.
+
+        The block should stop when the guard has a `stop_reason`. If the lock was lost before the end of the block,
+        leaving it raises LockLost, unless the block has raised an exception. A lost lock is never acquired again.
+
+        Args:
+            name: Name of the lock.
+            value: Text that other clients can read while the lock is held.
+            ttl: Length of the lease in seconds. The default is 10, or the cluster's minimum if that is higher.
+            wait: Maximum seconds to wait. None waits through any outage, and 0 does not queue.
+            timeout: Maximum seconds for this call, as for Session.acquire().
+            label: Description shown with the holder.
+            margin: The code is asked to stop when this many seconds of the lease remain. The default is a tenth of
+                the TTL, and the maximum is half of it.
+            lock_delay: Seconds for which the lock stays unavailable if the lease expires.
+            max_hold: Seconds after which the lock is recalled. 0 means never.
+            cancellation: Ends the wait with Cancelled, or asks the block to stop.
+
+        Raises Held, WaitExpired and Deadline as Session.acquire() does. The request is then withdrawn.
+        """
+        options = LockOptions(name, value, ttl, label, margin, lock_delay, max_hold)
+        return guard.acquire(self, LockRequest(self._pool, options, wait, timeout), cancellation or Cancellation())
+
+    def lead(
+        self,
+        name: str,
+        work: Callable[[Guard], Result],
+        value: str | None = None,
+        *,
+        ttl: float | None = None,
+        label: str | None = None,
+        margin: float | None = None,
+        lock_delay: float = 0,
+        max_hold: float = 0,
+        cancellation: Cancellation | None = None,
+    ) -> Result | None:
+        """Call `work(guard)` each time that this process is elected. The other arguments are those of lock().
+
+        The campaign continues through any outage. If `work` returns or raises a lockd.Error after a recall, a
+        revocation or a loss, the lock is released and the campaign begins again. Otherwise, the result or exception of
+        `work` ends the call. After a cancellation, the call waits for `work`, releases the lock and returns the result
+        of `work`, or None if there is none.
+
+        Permanent errors end the call, such as Invalid, Denied, or Unreachable for a rejected certificate.
+        """
+        options = LockOptions(name, value, ttl, label, margin, lock_delay, max_hold)
+        return guard.lead(self, options, work, cancellation or Cancellation())
 
     def session(
         self,
         ttl: float | None = None,
         *,
         label: str | None = None,
-        on_state: Callable[[SessionState], None] | None = None,
+        on_state: Callable[[SessionState], object] | None = None,
         timeout: float | None = 10.0,
     ) -> Session:
         """Open a session, whose lease is renewed in the background until the session is closed.
@@ -82,14 +151,14 @@ class Client(Scope):
         abandon = acquire.abandon
         try:
             acquire.run(acquire.send, acquire.patience)
-            return Lease(acquire.state)
+            return Lease(self, acquire.state)
         except BaseException:
             self._engine.jobs.put(abandon)  # calls no Python function, so a signal handler cannot prevent it
             raise
 
     def lease(self, name: str, token: int) -> Lease:
         """Return an existing lease, such as one that another process has acquired. `remaining` is 0 until renew()."""
-        return Lease(LeaseState(self._engine, name, token))
+        return Lease(self, LeaseState(self._engine, name, token))
 
     def withdraw_lease(self, name: str, request_id: str, *, timeout: float | None = 10.0) -> None:
         """Remove a request from the queue, or release its lease. Succeeds also if there is neither.
@@ -118,23 +187,38 @@ class Client(Scope):
 
     def holder(self, name: str, *, timeout: float | None = 10.0) -> Holder | None:
         """Return the holder of a lock or the leader of an election, or None if there is none."""
-        read = HolderRead(self._engine, name, timeout)
-        try:
-            read.run(read.send, with_grace(timeout))
-        finally:
-            read.abandoned = True
-        return read.holder
+        holders = self._read(HolderRead(self._engine, name, timeout), timeout)
+        return holders[0] if holders else None
+
+    def list_locks(self, prefix: str = "", *, timeout: float | None = 10.0) -> list[Holder]:
+        """Return the held locks whose names start with `prefix`, sorted by name. A shared lock shows one holder.
+
+        A long list is read in pages, so it is not a snapshot of one moment.
+        """
+        return self._read(LocksRead(self._engine, prefix, timeout), timeout)
+
+    def list_sessions(self, *, timeout: float | None = 10.0) -> list[SessionInfo]:
+        """Return the sessions of all clients."""
+        return self._read(SessionsRead(self._engine, timeout), timeout)
 
     def close(self, timeout: float | None = 10.0) -> None:
         """Close the client and its streams. Sessions that are still open keep their locks until they expire.
 
         After `timeout` seconds, the call returns and closing continues in the background.
         """
-        engine, timeout = self._engine, check_timeout(timeout)
-        if not engine.has_ended():
-            engine.check_may_wait(engine.closed.doing)
-            engine.post(engine.close)
-            engine.closed.wait_for(engine.closed.is_done, timeout)
+        deadline = deadline_after(timeout)
+        for engine in self._engine.with_successors():
+            if not engine.has_ended():
+                engine.check_may_wait(engine.closed.doing)
+                engine.post(engine.close)
+                engine.closed.wait_for(engine.closed.is_done, time_until(deadline))
+
+    def _read(self, read: Read[Row], timeout: float | None) -> list[Row]:
+        try:
+            read.run(read.send, with_grace(timeout))
+        finally:
+            read.abandoned = True
+        return read.rows
 
     def _exited(self, error: BaseException | None) -> None:
         self.close()

@@ -68,6 +68,10 @@ class NotHolder(Error):
     number = 5
 
 
+class LockLost(NotHolder):
+    """The lock of Client.lock() or Client.lead() ended before the code returned. Another holder may have run since."""
+
+
 class NotFound(Error):
     number = 6
 
@@ -162,7 +166,7 @@ class Deadline(Error):
     number = 64
 
 
-class _WaitDeadline(Deadline, WaitExpired):
+class WaitDeadline(Deadline, WaitExpired):
     """The `wait` of an acquire has passed, and the cluster has not answered."""
 
 

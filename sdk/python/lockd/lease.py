@@ -3,9 +3,14 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from lockd.core.engine import GRACE
 from lockd.core.named_lease import DEFAULT_TIMEOUT, LeaseBase, LeaseRelease, LeaseRenewal, LeaseState
 from lockd.core.signal_safe_context import Scope
+
+if TYPE_CHECKING:
+    from lockd.client import Client
 
 
 class Lease(Scope, LeaseBase):
@@ -14,8 +19,8 @@ class Lease(Scope, LeaseBase):
     Nothing renews the lease in the background. Call renew() before `remaining` reaches 0.
     """
 
-    def __init__(self, state: LeaseState) -> None:
-        self._state = state
+    def __init__(self, client: Client, state: LeaseState) -> None:
+        self._client, self._state = client, state
         self._exit_release = LeaseRelease(state, 0, DEFAULT_TIMEOUT)
         super().__init__(state.engine, self._exit_release.send_unless_released)
 

@@ -3,9 +3,14 @@
 
 from __future__ import annotations
 
+import _thread
 import ctypes
+import functools
 import math
+import operator
 import os
+import sys
+from collections.abc import Callable
 from ctypes import POINTER, Structure, c_char_p, c_int, c_int64, c_size_t, c_uint32, c_uint64, c_void_p
 from typing import Any
 
@@ -173,6 +178,10 @@ class LockList(Structure):
     _fields_ = [("locks", POINTER(LockInfo)), ("n", c_size_t)]  # later members are not used
 
 
+class SessionList(Structure):
+    _fields_ = [("sessions", POINTER(SessionInfo)), ("n", c_size_t)]  # later members are not used
+
+
 def _load(kind: type[ctypes.CDLL]) -> ctypes.CDLL:
     # A wheel contains the library. Other installations use the system's.
     bundled = os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib", "liblockd.so.0")
@@ -228,7 +237,10 @@ def _load(kind: type[ctypes.CDLL]) -> ctypes.CDLL:
         "lockd_lease_abandon": (c_int, c_void_p, c_char_p, c_char_p, c_uint64),
         "lockd_lease_cancel": (c_int, c_void_p, c_uint64),
         "lockd_show": (c_int, c_void_p, c_char_p, c_void_p, c_int, POINTER(POINTER(LockList))),
+        "lockd_list": (c_int, c_void_p, c_char_p, c_void_p, c_int, POINTER(POINTER(LockList))),
         "lockd_lock_list_free": (None, POINTER(LockList)),
+        "lockd_sessions": (c_int, c_void_p, c_void_p, c_int, POINTER(POINTER(SessionList))),
+        "lockd_session_list_free": (None, POINTER(SessionList)),
     }
     for name, (result, *arguments) in functions.items():
         function = getattr(loaded, name, None)
@@ -242,9 +254,41 @@ def _load(kind: type[ctypes.CDLL]) -> ctypes.CDLL:
 library = _load(ctypes.CDLL)
 
 # The same functions, called without releasing the GIL. Use them only for calls that never wait, not even for a
-# callback. A c_void_p argument is read in the same step as the call, so any thread may query a handle, provided that
-# the owner sets the c_void_p to NULL before it frees the handle.
+# callback.
 atomic = _load(ctypes.PyDLL)
+
+_HAS_GIL = "t" not in sys.abiflags
+
+
+class _LockedQueries:
+    """Stands in for the GIL on a free-threaded interpreter."""
+
+    def __init__(self) -> None:
+        self._renew_mutex()
+        os.register_at_fork(after_in_child=self._renew_mutex)
+
+    def __getattr__(self, name: str) -> Callable[..., Any]:
+        function = self.__dict__[name] = functools.partial(self.call, getattr(atomic, name))
+        return function
+
+    def call(self, function: Callable[..., Any], *arguments: object) -> Any:
+        """No bytecode runs while the mutex is held. A signal handler there could wait for a job that needs it."""
+        mutex = self._mutex
+        steps = mutex.acquire, functools.partial(function, *arguments), mutex.release
+        try:
+            return list(map(operator.methodcaller("__call__"), steps))[1]
+        except BaseException:
+            if mutex._is_owned():
+                mutex.release()
+            raise
+
+    def _renew_mutex(self) -> None:
+        self._mutex = getattr(_thread, "RLock")()
+
+
+# The functions with which any thread may query a handle. They read their c_void_p argument in the same step as they
+# make the call, and the owner frees a handle only after take() has set that c_void_p to NULL.
+queries: Any = atomic if _HAS_GIL else _LockedQueries()
 
 
 def to_bytes(text: str | None, what: str) -> bytes | None:
@@ -260,7 +304,11 @@ def to_bytes(text: str | None, what: str) -> bytes | None:
 
 def take(handle: c_void_p) -> int | None:
     """Set a shared handle to NULL and return its value, which the caller may then free."""
-    value, handle.value = handle.value, None
+    value = handle.value
+    if _HAS_GIL:
+        handle.value = None
+    else:
+        queries.call(setattr, handle, "value", None)
     return value
 
 

@@ -71,4 +71,4 @@ class Observation(Stream[Event]):
     """Delivers each leader change once, in order. Created by Client.observe()."""
 
     def __init__(self, client: Client, election: str, after: int) -> None:
-        super().__init__(ElectionSubscription(client._engine, election, after))
+        super().__init__(client, ElectionSubscription(client._engine, election, after))

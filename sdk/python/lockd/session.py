@@ -30,9 +30,10 @@ class Session(Scope, SessionBase):
         client: Client,
         ttl: float | None,
         label: str | None,
-        on_state: Callable[[SessionState], None] | None,
+        on_state: Callable[[SessionState], object] | None,
         timeout: float | None,
     ) -> None:
+        self._client = client
         lease = self._lease = Lease(client._engine, ttl, label, on_state, timeout)
         super().__init__(lease.engine, lease.close)
         try:
@@ -48,7 +49,7 @@ class Session(Scope, SessionBase):
         *,
         wait: float | None = None,
         timeout: float | None = None,
-        on_recall: Callable[[Recall], None] | None = None,
+        on_recall: Callable[[Recall], object] | None = None,
     ) -> Lock:
         """Acquire an exclusive lock. Use the result in a `with` statement, or call its release() method.
 
@@ -91,7 +92,7 @@ class Session(Scope, SessionBase):
         unless_circle: bool = False,
         delay: float = 0,
         longest: float = 0,
-        on_recall: Callable[[Recall], None] | None = None,
+        on_recall: Callable[[Recall], object] | None = None,
     ) -> Hold:
         """Acquire one or more locks with options. If the call fails, none of them is held.
 
@@ -138,7 +139,7 @@ class Session(Scope, SessionBase):
         *,
         wait: float | None = None,
         timeout: float | None = None,
-        on_recall: Callable[[Recall], None] | None = None,
+        on_recall: Callable[[Recall], object] | None = None,
     ) -> Lock:
         """Wait to become leader and publish `value`, such as an address. The options are those of acquire().
 

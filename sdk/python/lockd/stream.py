@@ -5,11 +5,14 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
-from typing import Generic
+from typing import TYPE_CHECKING, Generic
 
 from lockd.core.signal_safe_context import Scope
 from lockd.core.subscription import Item, Subscription, until_next_check
 from lockd.library import check_timeout
+
+if TYPE_CHECKING:
+    from lockd.client import Client
 
 
 class Stream(Scope, Generic[Item]):
@@ -18,9 +21,9 @@ class Stream(Scope, Generic[Item]):
     Iterate over it or call next_event(). Iteration ends when the stream or its client is closed.
     """
 
-    def __init__(self, subscription: Subscription[Item]) -> None:
+    def __init__(self, client: Client, subscription: Subscription[Item]) -> None:
         super().__init__(subscription.engine, subscription.close)
-        self._subscription = subscription
+        self._client, self._subscription = client, subscription
         try:
             subscription.run(subscription.subscribe, None)
             self._await_start()

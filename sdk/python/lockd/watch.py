@@ -121,7 +121,7 @@ class Watch(Stream[News]):
     _subscription: PrefixSubscription
 
     def __init__(self, client: Client, prefix: str, resume: str | None, timeout: float | None = 2.0) -> None:
-        super().__init__(PrefixSubscription(client._engine, prefix, resume, timeout))
+        super().__init__(client, PrefixSubscription(client._engine, prefix, resume, timeout))
 
     @property
     def resume(self) -> str:

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# python.sh BUILD SOURCE: runs the Python package's tests, and every example program in docs/PYTHON.md, against one
-# node.
+# python.sh BUILD SOURCE [PYTHON]: runs the Python package's tests, and every example program in docs/PYTHON.md, against
+# one node.
 . "$(dirname "$0")/../harness/topology_setup.bash"
-source=$2
+source=$2 python=${3:-python3}
 setup_begin "$1" 1
 node_start 1
 cluster_wait_leader 20 >/dev/null || fail "no leader"
@@ -11,13 +11,13 @@ eventually 20 "$bin/cli/lockctl" rule set anybody all && "$bin/cli/lockctl" rule
 export LOCKD_NODE_PID=${node_pid[1]} LD_LIBRARY_PATH=$bin/client-lib PYTHONPATH=$source/sdk/python PYTHONDONTWRITEBYTECODE=1
 export LOCKCTL=$bin/cli/lockctl
 
-timeout -s ABRT 800 python3 -X dev -m unittest discover -s "$source/tests/python" >"$folder/out" 2>&1 || fail "$(cat "$folder/out")"
+timeout -s ABRT 800 "$python" -X dev -m unittest discover -s "$source/tests/python" >"$folder/out" 2>&1 || fail "$(cat "$folder/out")"
 grep -o 'skipped: .*' "$folder/out" || true
 
 awk -v out="$folder/shown" '/^```$/ {on = 0} on {print > (out n ".py")} /^```python$/ {on = 1; n++}' "$source/docs/PYTHON.md"
 [ -s "$folder/shown1.py" ] || fail "docs/PYTHON.md shows no programs"
 for program in "$folder"/shown*.py; do
-	expect_exit 0 timeout 30 python3 -W always "$program"
+	expect_exit 0 timeout 30 "$python" -W always "$program"
 	[ ! -s "$folder/err" ] || fail "$(cat "$program" "$folder/err")"
 done
 setup_verify

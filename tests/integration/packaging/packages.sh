@@ -56,6 +56,7 @@ cd /debs
 cc lock.c -o lock $(pkg-config --cflags --libs lockd)
 ./lock
 python3 -c 'import lockd
+assert not lockd.__version__.endswith("unknown")
 with lockd.Client() as client, client.session() as session, session.acquire("a") as lock:
     print("token", lock.token)'
 

@@ -45,6 +45,7 @@ import importlib.metadata, os, sys
 import lockd
 
 assert importlib.metadata.version("lockd") == sys.argv[1], importlib.metadata.version("lockd")
+assert lockd.__version__ == sys.argv[1], lockd.__version__
 with lockd.Client() as client, client.session() as session, session.acquire("pip") as lock:
     assert lock.token > 0
 with open("/proc/self/maps") as maps:

@@ -36,6 +36,8 @@ for stream in "${streams[@]}"; do
 	start "python_$stream" env PYTHONPATH="$source/sdk/python" LD_LIBRARY_PATH="$bin/client-lib" \
 		python3 -Bu "$source/tests/python/revoked_stream.py" "$stream"
 done
+[ ${#streams[@]} -eq 0 ] || start python_lead env PYTHONPATH="$source/sdk/python" LD_LIBRARY_PATH="$bin/client-lib" \
+	python3 -Bc 'import lockd; lockd.Client().lead("elected", lambda guard: guard.wait_stop(), ttl=3)'
 
 has_event() { "$lockctl" lock other -- true && [ -s watch ]; }
 has_waiters() { "$lockctl" show held --json | jq -e '.waiting == 2'; }
@@ -59,6 +61,10 @@ done
 for stream in "${streams[@]}"; do
 	eventually 10 grep -q "$cause" "python_$stream" || fail "Python's $stream reports no cause: $(cat "python_$stream")"
 done
+if [ ${#streams[@]} -gt 0 ]; then
+	wait "${pid[python_lead]}"
+	expect_text python_lead "lockd.errors.Unreachable: .*$cause"
+fi
 
 expect_exit 0 "$lockctl" cert user bob
 cp lockd-certs/users/bob/user.* bob

@@ -13,6 +13,7 @@ from typing import Any
 from lockd.core.callbacks import Job, dispatch
 from lockd.core.engine import Engine, Notifier, Operation, open_engines
 from lockd.core.green_threads import start_thread
+from lockd.core.program_callbacks import Callback, call_on_loop, check_callable
 from lockd.errors import Forked, Misuse, check
 from lockd.library import library
 
@@ -22,12 +23,15 @@ class LoopEngine(Engine):
         super().__init__(endpoints, owner, host)
         self._loop: asyncio.AbstractEventLoop | None = None
         self._busy = False  # a job or a dispatch is in progress
+        self._has_thread = False  # no loop will run the remaining jobs
         descriptor = ctypes.c_int()
         status = library.lockd_poll_fd(self.handle, descriptor)
         if status != 0:
             library.lockd_close(self.handle)
         check(status, "creating a client")
         self._descriptor = descriptor.value
+
+    def start(self) -> None:
         open_engines.add(self)
 
     def check_may_wait(self, doing: str) -> None:
@@ -57,25 +61,41 @@ class LoopEngine(Engine):
     def post_at_exit(self, job: Job) -> None:
         if self._loop is not None and self._loop.is_running():
             self.post(job)
-            return
+        else:
+            self._post_to_thread(job)
+
+    def post_from_finalizer(self, job: Job) -> None:
+        if self._loop is not None:
+            with contextlib.suppress(RuntimeError):  # the loop is closed
+                self._loop.call_soon_threadsafe(self.post, job)
+                return
+        self._post_to_thread(job)
+
+    def _post_to_thread(self, job: Job) -> None:
         self._loop = None
         self.jobs.put(job)
+        if self._has_thread:
+            return
+        self._has_thread = True
         try:
             start_thread(self.run)
         except RuntimeError:  # Python 3.12 starts no threads at exit
             self.run()
 
-    def wrap_callback(self, callback: Callable[[Any], None] | None) -> Callable[[Any], None] | None:
-        return callback and functools.partial(self._call_soon, callback)
+    def wrap_callback(self, callback: Callback | None) -> Callable[[Any], None] | None:
+        if callback is None:
+            return None
+        check_callable(callback)
+        return functools.partial(self._call_soon, callback)
 
     def detach(self) -> None:
         super().detach()
         if self._loop is not None and not self._loop.is_closed():
             self._loop.remove_reader(self._descriptor)
 
-    def _call_soon(self, callback: Callable[[Any], None], argument: object) -> None:
+    def _call_soon(self, callback: Callback, argument: object) -> None:
         if self._loop is not None:
-            self._loop.call_soon(callback, argument)
+            self._loop.call_soon(call_on_loop, self._loop, callback, argument)
 
     def _run_jobs(self, readable: bool = False) -> None:
         if self._busy or self.is_forked():

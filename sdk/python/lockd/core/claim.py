@@ -12,8 +12,8 @@ from lockd.core.callbacks import Job, callback, receivers
 from lockd.core.engine import Operation
 from lockd.core.session_state import DEFAULT_TIMEOUT, Lease
 from lockd.core.green_threads import get_native_id
-from lockd.errors import Cancelled, Closed, NotHolder, _WaitDeadline
-from lockd.library import NAME_RULE, GrantFunction, atomic, check_timeout, to_bytes, to_ms
+from lockd.errors import Cancelled, Closed, NotHolder, WaitDeadline
+from lockd.library import NAME_RULE, GrantFunction, atomic, check_timeout, queries, to_bytes, to_ms
 
 _ANSWER_MIN = 1.0  # seconds that the cluster gets to answer, however short `wait` is
 _WAIT_GRACE = 0.5  # seconds for the cluster to report the end of the wait
@@ -38,7 +38,7 @@ class Claim(Operation):
         subject: str,
         wait: float | None,
         timeout: float | None,
-        on_recall: Callable[[Recall], None] | None,
+        on_recall: Callable[[Recall], object] | None,
         misuse: str,
     ) -> None:
         super().__init__(lease.engine, f"acquiring {subject}", misuse)
@@ -46,7 +46,7 @@ class Claim(Operation):
         self.timeout = check_timeout(timeout)
         if timeout is None and wait:
             self.timeout = timeout_of_wait(wait)
-            self.deadline_error = _WaitDeadline
+            self.deadline_error = WaitDeadline
         elif timeout is None and wait == 0:
             self.timeout = DEFAULT_TIMEOUT
         self.lease, self.subject = lease, subject
@@ -66,6 +66,10 @@ class Claim(Operation):
 
     def is_lost(self) -> bool:
         return self.get_recall() is Recall.TAKEN
+
+    def is_in_use(self) -> bool:
+        """Whether the program has received the lock and may still rely on it."""
+        return self.status == 0 and not self.abandoned and not self.is_lost()
 
     def query_recall(self) -> int:
         raise NotImplementedError
@@ -159,6 +163,7 @@ class Claim(Operation):
         if self._on_recall and not (self.released or self.abandoned or self.lease.closing):
             self._on_recall(Recall(recall))
         self.notify()
+        self.engine.close_if_unused()
 
     def forget(self) -> None:
         receivers.pop(self.number, None)
@@ -186,7 +191,7 @@ class GrantClaim(Claim):
         value: str | None = None,
         wait: float | None = None,
         timeout: float | None = None,
-        on_recall: Callable[[Recall], None] | None = None,
+        on_recall: Callable[[Recall], object] | None = None,
     ) -> None:
         self._name, self._value = to_bytes(name, "a name") or b"", to_bytes(value, "value")
         super().__init__(lease, f"the lock {name!r}", wait, timeout, on_recall, NAME_RULE)
@@ -194,7 +199,7 @@ class GrantClaim(Claim):
         self.token = self.revision = 0
 
     def query_recall(self) -> int:
-        recall: int = atomic.lockd_grant_recall(self.lease.handle, self._name, self.token)
+        recall: int = queries.lockd_grant_recall(self.lease.handle, self._name, self.token)
         return recall
 
     def get_tokens(self) -> dict[str, int]:

@@ -13,7 +13,7 @@ from lockd.core.claim import Claim, ClaimBase, Recall, on_release
 from lockd.core.engine import Operation
 from lockd.core.session_state import Lease
 from lockd.errors import Closed
-from lockd.library import NAME_RULE, HoldFunction, RecallFunction, With, atomic, library, take, to_bytes, to_ms
+from lockd.library import NAME_RULE, HoldFunction, RecallFunction, With, atomic, library, queries, take, to_bytes, to_ms
 
 _RULE = (
     f"{NAME_RULE}; give 1 to 64 distinct names; permits must be (count, size); "
@@ -44,7 +44,7 @@ class HoldClaim(Claim):
         unless_circle: bool,
         delay: float,
         longest: float,
-        on_recall: Callable[[Recall], None] | None,
+        on_recall: Callable[[Recall], object] | None,
     ) -> None:
         encoded = (ctypes.c_char_p * len(names))(*[to_bytes(name, "a name") for name in names])
         count, size = permits or (0, 0)
@@ -77,7 +77,7 @@ class HoldClaim(Claim):
         return Operation(self.engine, f"downgrading {self.subject} to shared mode", "requires a single held lock")
 
     def query_recall(self) -> int:
-        recall: int = atomic.lockd_hold_recall(self._handle)
+        recall: int = queries.lockd_hold_recall(self._handle)
         return recall
 
     def get_tokens(self) -> dict[str, int]:
@@ -85,7 +85,8 @@ class HoldClaim(Claim):
 
     def _query_tokens(self) -> dict[str, int]:
         """The library returns 0 after a fork or once the handle is NULL. The saved tokens then apply."""
-        return {name: atomic.lockd_hold_token(self._handle, name.encode()) or self._tokens[name] for name in self.names}
+        query = partial(queries.lockd_hold_token, self._handle)
+        return {name: query(name.encode()) or self._tokens[name] for name in self.names}
 
     # ---- Jobs ----
 

@@ -9,26 +9,39 @@ import functools
 import os
 import sys
 import time
-from collections.abc import Callable
+import warnings
+import weakref
+from collections.abc import Callable, Iterator
 from typing import Any, NoReturn, TypeVar
 
 from lockd.core.callbacks import Job, numbers, receivers
-from lockd.core.green_threads import NATIVE, Scheduler, SimpleQueue, current_scheduler, start_thread
+from lockd.core.green_threads import NATIVE, Scheduler, SimpleQueue, current_scheduler, get_native_id, start_thread
+from lockd.core.program_callbacks import Callback, bind_to_running_loop, check_callable
 from lockd.errors import Closed, Deadline, Forked, Misuse, Unreachable, check, error_of
-from lockd.library import Options, atomic, library, take, to_bytes
+from lockd.library import Options, check_timeout, library, queries, take, to_bytes
 
 Result = TypeVar("Result")
 
 GRACE = 1.0  # seconds for which a caller waits after its timeout or an interrupt, so that cleanup can finish
 _SLEEP_MAX = 1.0  # a signal that arrives just before a sleep, or a fork in its handler, does not end the sleep
-_ATTEMPT_MS = 2000  # the longest time for which an abandoned blocking call can delay closing
+ATTEMPT_MS = 2000  # the longest time for which an abandoned blocking call can delay closing
 
-_in_callback = contextvars.ContextVar("in_callback", default=False)
+# The native ID of the thread that runs a callback. Tasks and threads that a callback starts can inherit the variable.
+_callback_thread = contextvars.ContextVar("callback_thread", default=0)
 
 
 def with_grace(timeout: float | None) -> float | None:
     """Return how long to wait for a call whose timeout the C library enforces."""
     return None if timeout is None else timeout + GRACE
+
+
+def deadline_after(timeout: float | None) -> float | None:
+    check_timeout(timeout)
+    return None if timeout is None else time.monotonic() + timeout
+
+
+def time_until(deadline: float | None) -> float | None:
+    return None if deadline is None else deadline - time.monotonic()
 
 
 class Notifier:
@@ -128,6 +141,12 @@ class Part:
         """Wake the remaining waiters. The last callback has been processed."""
         raise NotImplementedError
 
+    def holds_locks(self) -> bool:
+        return False
+
+    def prepare_close(self) -> None:
+        """Called when the client begins to close, while its handle is still usable."""
+
     def cancel_acquires(self, threads: set[int | None]) -> None:
         """Called at interpreter exit to end the waiting acquires of the threads with these native IDs."""
 
@@ -146,6 +165,11 @@ class Engine:
         self.parts: set[Part] = set()
         self.closing = False
         self.closed = Operation(self, "closing a client")
+        self.exiting_threads: set[int | None] = set()  # see cancel_acquires()
+        self.successor: Engine | None = None  # see open_successor()
+        self._arguments = endpoints, owner, host
+        self._client: weakref.ref[object] | None = None
+        self._is_dropped = False
         self._pid = os.getpid()
         self._workers = 0
         check(
@@ -159,6 +183,12 @@ class Engine:
     def post(self, job: Job) -> None:
         self.jobs.put(job)
 
+    def with_successors(self) -> Iterator[Engine]:
+        engine: Engine | None = self
+        while engine:
+            yield engine
+            engine = engine.successor
+
     def is_forked(self) -> bool:
         return os.getpid() != self._pid
 
@@ -169,26 +199,39 @@ class Engine:
     def check_may_wait(self, doing: str) -> None:
         if self.is_forked():
             raise Forked(doing)
-        if _in_callback.get():
+        if _callback_thread.get() and _callback_thread.get() == get_native_id():
             raise Misuse(doing, text="a callback cannot wait; make blocking calls from another thread")
 
     def last_error(self) -> str:
         text = ctypes.create_string_buffer(512)
-        atomic.lockd_last_error(self.handle, text, len(text))
+        queries.lockd_last_error(self.handle, text, len(text))
         return text.value.decode(errors="replace")
 
-    def wrap_callback(self, callback: Callable[[Any], None] | None) -> Callable[[Any], None] | None:
+    def wrap_callback(self, callback: Callback | None) -> Callable[[Any], None] | None:
         """Return the function with which a job calls a callback of the program."""
         if callback is None:
             return None
-        scheduler = current_scheduler()
+        check_callable(callback)
+        call, scheduler = bind_to_running_loop(callback), current_scheduler()
         scheduler.expect_callbacks()
-        return lambda argument: scheduler.run_callback(functools.partial(_call_back, callback, argument))
+        return lambda argument: scheduler.run_callback(functools.partial(_call_back, call, argument))
 
     def start(self) -> None:
         """Run the jobs on a new thread."""
         start_thread(self.run)
         open_engines.add(self)
+
+    def close_when_dropped(self, client: object) -> None:
+        """Every session, lock and stream of the program refers to `client`, so none is reachable once it is freed."""
+        self._client = weakref.ref(client, self._client_dropped)
+
+    def _client_dropped(self, _reference: object) -> None:
+        """The garbage collector calls this on any thread, between any two statements."""
+        if self.closing or self.is_forked():
+            return
+        for engine in self.with_successors():
+            engine.post_from_finalizer(engine._drop)
+        warnings.warn("unclosed lockd client; call its close() method or use a `with` statement", ResourceWarning)
 
     def run(self) -> None:
         # The queue is checked last: a caller that posts a job after that sees has_ended().
@@ -196,6 +239,9 @@ class Engine:
             _run_reporting_errors(self.jobs.get())
 
     def post_at_exit(self, job: Job) -> None:
+        self.post(job)
+
+    def post_from_finalizer(self, job: Job) -> None:
         self.post(job)
 
     # ---- For jobs ----
@@ -221,7 +267,12 @@ class Engine:
             work()
 
     def offload_in_attempts(
-        self, call: Callable[[int], Any], timeout_ms: int, abandoned: Callable[[], bool], then: Callable[[int], object]
+        self,
+        call: Callable[[int], Any],
+        timeout_ms: int,
+        abandoned: Callable[[], bool],
+        then: Callable[[int], object],
+        attempt_ms: int = ATTEMPT_MS,
     ) -> None:
         """Like offload(), for a C call that takes a timeout, may be repeated and cannot be cancelled."""
         started = time.monotonic()
@@ -230,8 +281,8 @@ class Engine:
             sleep, _wake = NATIVE.new_sleeper()
             while not self.closing:
                 left_ms = max(0, timeout_ms - int((time.monotonic() - started) * 1000))
-                is_last = timeout_ms >= 0 and left_ms <= _ATTEMPT_MS
-                status: int = call(left_ms if is_last else _ATTEMPT_MS)
+                is_last = timeout_ms >= 0 and left_ms <= attempt_ms
+                status: int = call(left_ms if is_last else attempt_ms)
                 if is_last or abandoned() or status not in (Deadline.number, Unreachable.number):
                     return status
                 sleep(0.01)  # the call can fail at once
@@ -242,9 +293,28 @@ class Engine:
         else:
             self.offload(attempts, then)
 
+    def open_successor(self) -> Engine:
+        """A handle never changes its cluster, so following a restore or forced recovery takes another engine."""
+        successor = type(self)(*self._arguments)
+        successor.start()
+        self.successor = successor
+        return successor
+
     def close(self) -> None:
         self.closing = True
+        self._client = None
+        for part in list(self.parts):
+            part.prepare_close()
         self._close_if_idle()
+
+    def _drop(self) -> None:
+        self._is_dropped = True
+        self.close_if_unused()
+
+    def close_if_unused(self) -> None:
+        """Close a dropped client, unless it holds a lock: a program may rely on a lock without keeping its object."""
+        if self._is_dropped and not self.closing and not any(part.holds_locks() for part in self.parts):
+            self.close_at_exit(set())
 
     def detach(self) -> None:
         """Stop using the client's handle, which is about to be freed."""
@@ -263,6 +333,7 @@ class Engine:
         self.closed.finish(0)
 
     def cancel_acquires(self, threads: set[int | None]) -> None:
+        self.exiting_threads = threads
         for part in list(self.parts):
             part.cancel_acquires(threads)
 
@@ -280,9 +351,9 @@ def _run_reporting_errors(function: Callable[..., object], *arguments: object) -
 
 
 def _call_back(callback: Callable[[Any], None], argument: object) -> None:
-    token = _in_callback.set(True)
+    token = _callback_thread.set(get_native_id())
     _run_reporting_errors(callback, argument)
-    _in_callback.reset(token)
+    _callback_thread.reset(token)
 
 
 open_engines: set[Engine] = set()

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from lockd.core.callbacks import Job, callback
 from lockd.core.claim import timeout_of_wait
 from lockd.core.engine import Engine, Operation, with_grace
-from lockd.errors import Deadline, Denied, Invalid, NotHolder, Recalled, Unreachable, _WaitDeadline
+from lockd.errors import Deadline, Denied, Invalid, NotHolder, Recalled, Unreachable, WaitDeadline
 from lockd.library import (
     NAME_RULE,
     LeaseChange,
@@ -161,7 +161,7 @@ class LeaseAcquire(LeaseCall):
 
     def check(self) -> None:
         if self._ends_with_wait and self.status in (Deadline.number, Unreachable.number):
-            raise _WaitDeadline(self.doing, reason=self.reason)
+            raise WaitDeadline(self.doing, reason=self.reason)
         super().check()
 
     def abandon(self) -> None:

@@ -19,6 +19,7 @@ from lockd.library import (
     StateFunction,
     atomic,
     library,
+    queries,
     take,
     to_bytes,
     to_ms,
@@ -28,7 +29,7 @@ if TYPE_CHECKING:
     from lockd.core.claim import Claim
 
 DEFAULT_TIMEOUT = 10.0
-_EXIT_MS = 2000
+CLOSE_BRIEFLY_MS = 2000  # the timeout for closing a session that the program did not ask to close
 
 
 class SessionState(enum.IntEnum):
@@ -45,7 +46,7 @@ class Lease(Operation, Part):
         engine: Engine,
         ttl: float | None,
         label: str | None,
-        on_state: Callable[[SessionState], None] | None,
+        on_state: Callable[[SessionState], object] | None,
         timeout: float | None,
     ) -> None:
         super().__init__(engine, "opening a session", "label is limited to 256 bytes")
@@ -60,6 +61,7 @@ class Lease(Operation, Part):
         self.claims: set[Claim] = set()  # waiting or granted
         self.grants: dict[tuple[bytes, int], Claim] = {}  # those of acquire(), by name and token
         self.downgrades = 0  # blocking calls that use the handle
+        self.pooled = False  # the session belongs to a SessionPool
         self.closing = False
         self.closed = Operation(engine, "closing a session")
         self._close_ms = 0
@@ -125,6 +127,7 @@ class Lease(Operation, Part):
         if state == SessionState.EXPIRED:
             for claim in list(self.claims):
                 claim.notify()
+            self.engine.close_if_unused()
 
     def grant_recalled(self, name: bytes, token: int, recall: int) -> None:
         claim = self.grants.get((name, token))
@@ -159,6 +162,13 @@ class Lease(Operation, Part):
             claim.end()
         self.closed.finish(Closed.number)
 
+    def holds_locks(self) -> bool:
+        return any(claim.is_in_use() for claim in self.claims)
+
+    def prepare_close(self) -> None:
+        if self.pooled and not self.holds_locks():
+            self.close(CLOSE_BRIEFLY_MS)
+
     def cancel_acquires(self, threads: set[int | None]) -> None:
         for claim in list(self.claims):
             if claim.status is None and claim.thread in threads:
@@ -167,7 +177,7 @@ class Lease(Operation, Part):
     def prepare_exit(self, running: set[int | None]) -> None:
         """A daemon thread may still be using its lock, which must then stay held until the lease expires."""
         if not any(claim.status == 0 and claim.thread in running for claim in self.claims):
-            self.close(_EXIT_MS)
+            self.close(CLOSE_BRIEFLY_MS)
 
     def _options_key(self) -> tuple[Engine, int, bytes | None]:
         return self.engine, self.ttl_ms, self._label
@@ -199,10 +209,10 @@ class SessionBase:
     @property
     def state(self) -> SessionState:
         """The state of the lease. A closed session reports EXPIRED."""
-        return SessionState(atomic.lockd_session_get_state(self._lease.handle))
+        return SessionState(queries.lockd_session_get_state(self._lease.handle))
 
     @property
     def remaining(self) -> float:
         """Seconds until the lease ends, or 0 if it has ended. Read it again after any blocking operation."""
-        remaining_ms: int = atomic.lockd_session_remaining_ms(self._lease.handle)
+        remaining_ms: int = queries.lockd_session_remaining_ms(self._lease.handle)
         return remaining_ms / 1000

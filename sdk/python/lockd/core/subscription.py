@@ -11,7 +11,7 @@ from typing import Generic, TypeVar
 from lockd.core.callbacks import receivers
 from lockd.core.engine import Engine, Operation, Part
 from lockd.errors import Closed, Forked, Unreachable, WrongCluster, error_of
-from lockd.library import atomic, take
+from lockd.library import queries, take
 
 Item = TypeVar("Item")
 
@@ -54,9 +54,9 @@ class Subscription(Operation, Part, Generic[Item]):
             pass
         if refusal:
             raise error_of(refusal[0], self.doing, refusal[1])
-        if not self.has_ended() and atomic.lockd_is_rejected(self.engine.handle):
+        if not self.has_ended() and queries.lockd_is_rejected(self.engine.handle):
             raise error_of(Unreachable.number, self.doing, self.engine.last_error())
-        if not self.has_ended() and atomic.lockd_is_replaced(self.engine.handle):
+        if not self.has_ended() and queries.lockd_is_replaced(self.engine.handle):
             cause = "the endpoints lead to another cluster, as after a restore or forced recovery; create a new Client"
             raise WrongCluster(self.doing, text=cause)
         return None

@@ -1,0 +1,196 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Running code under a lock in the asyncio API: Client.lock() and Client.lead(). Import Guard from lockd.aio."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import sys
+from collections.abc import Awaitable, Callable
+from types import TracebackType
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from lockd.core.asyncio_engine import run, wait_for
+from lockd.core.lock_request import LockRequest
+from lockd.core.tenure import GuardBase, LockOptions, StopReason, Tenure
+from lockd.errors import Error, LockLost, Misuse, Recalled
+from lockd.library import check_timeout
+
+if TYPE_CHECKING:
+    from lockd.aio import Client
+
+Result = TypeVar("Result")
+
+_TIMER_MAX = 1.0  # the clock of the event loop stands still while the machine is suspended
+_COUNTS_CANCELLATIONS = sys.version_info >= (3, 11)
+
+
+class Guard(GuardBase):
+    """See lockd.Guard. The task is cancelled when it should stop, and again if the lock ends while it drains."""
+
+    def __init__(self, client: Client, tenure: Tenure) -> None:
+        self._client, self._tenure = client, tenure
+        self._task: Any = asyncio.current_task()
+        self._loop = asyncio.get_running_loop()
+        self._earlier_cancellations = self._count_cancellations()
+        self._own_cancellations = 0
+        self._has_signalled_stop = self._has_signalled_ending = False
+        self._timer: asyncio.Handle | None = self._loop.call_soon(self._signal)  # None once the code has returned
+        tenure.wakers.add(self._schedule_signal)
+
+    @property
+    def stop_reason(self) -> StopReason | None:
+        """The first reason for which the code should stop, or None.
+
+        In lock(), CANCELLED needs Python 3.11 or later, and applies only while the task's cancellation is pending.
+        """
+        reason = self._tenure.stop_reason()
+        return StopReason.CANCELLED if reason is None and self._is_cancelled_by_others() else reason
+
+    async def wait_stop(self, timeout: float | None = None) -> StopReason | None:
+        """Wait until the code should stop, and return `stop_reason`. This is for tasks that the code has started."""
+        await self._wait(self._tenure.stop_reason, timeout)
+        return self.stop_reason
+
+    async def wait_ending(self, timeout: float | None = None) -> bool:
+        """Wait until the lock is lost or its lease is within the safety margin. Returns False after `timeout`."""
+        return await self._wait(self._tenure.is_ending, timeout)
+
+    async def set_value(self, value: str, *, timeout: float | None = 10.0) -> None:
+        """Publish another value. After Deadline, the change continues in the background."""
+        operation, job = self._tenure.claim.new_value_change(value)
+        await run(operation, job, check_timeout(timeout))
+
+    async def _wait(self, ready: Callable[[], object], timeout: float | None) -> bool:
+        self._tenure.engine.check_may_wait(f"waiting for the end of {self._tenure.options.subject}")
+        return await wait_for(self._tenure, ready, check_timeout(timeout))
+
+    def _count_cancellations(self) -> int:
+        count: int = self._task.cancelling() if _COUNTS_CANCELLATIONS else 0
+        return count
+
+    def _is_cancelled_by_others(self) -> bool:
+        return self._count_cancellations() > self._earlier_cancellations + self._own_cancellations
+
+    def _schedule_signal(self) -> None:
+        """A job can run inside the task. A cancellation from there could be delivered after the block has ended."""
+        if self._timer and self._loop.is_running():
+            self._timer.cancel()
+            self._timer = self._loop.call_soon(self._signal)
+
+    def _signal(self) -> None:
+        tenure = self._tenure
+        if self._has_signalled_ending or tenure.engine.is_forked():
+            return
+        self._has_signalled_ending = tenure.is_ending()
+        if self._has_signalled_ending or (tenure.stop_reason() and not self._has_signalled_stop):
+            self._has_signalled_stop = True
+            self._own_cancellations += 1
+            self._task.cancel()
+            tenure.notify()  # wakes wait_stop() and wait_ending(), and schedules the next call
+        else:
+            self._timer = self._loop.call_later(min(tenure.until_margin(), _TIMER_MAX), self._signal)
+
+    def _end_signals(self) -> bool:
+        """Take back the guard's cancellations. Return whether there were some, and no others."""
+        self._tenure.wakers.discard(self._schedule_signal)
+        if self._timer:
+            self._timer.cancel()
+        self._timer = None
+        is_sole_cause = self._own_cancellations > 0 and not self._is_cancelled_by_others()
+        for _ in range(min(self._own_cancellations, self._count_cancellations() - self._earlier_cancellations)):
+            self._task.uncancel()
+        return is_sole_cause
+
+    async def _exit(self, error: BaseException | None) -> None:
+        tenure = self._tenure
+        was_interrupted = self._end_signals() and isinstance(error, asyncio.CancelledError)
+        if tenure.engine.is_forked():
+            return
+        tenure.engine.post(tenure.leave)
+        if isinstance(error, GeneratorExit):  # a coroutine that is being destroyed cannot wait
+            return
+        await wait_for(tenure.left, tenure.left.is_done, tenure.release_timeout(error))
+        if error is None or was_interrupted:
+            tenure.check_kept()
+        if was_interrupted:
+            doing = f"holding {tenure.options.subject}"
+            if tenure.stop_reason() is StopReason.RECALLED:
+                raise Recalled(doing, text="the code was cancelled because the lock was recalled") from error
+            if tenure.stop_reason() is StopReason.LOST:
+                raise LockLost(doing, text="the code was cancelled because the lease was about to end") from error
+
+
+class GuardedBlock:
+    """The context manager that Client.lock() returns. Entering it acquires the lock."""
+
+    def __init__(self, client: Client, new_request: Callable[[], LockRequest]) -> None:
+        self._client, self._new_request = client, new_request
+        self._is_used = False
+        self.guard: Guard | None = None
+
+    async def __aenter__(self) -> Guard:
+        if self._is_used:
+            raise Misuse("entering a lock's block", text="it was entered before; call lock() for each block")
+        self._is_used = True
+        request = self._new_request()
+        try:
+            for step in request.steps():
+                await wait_for(*step)
+            self.guard = Guard(self._client, request.tenure)
+            return self.guard
+        except BaseException:
+            request.abandon()
+            raise
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        assert self.guard
+        await self.guard._exit(error)
+
+
+async def lead(client: Client, options: LockOptions, work: Callable[[Guard], Awaitable[Result]]) -> Result:
+    """Each term has its own task, so that cancelling the loop is never mistaken for the end of a term."""
+    if not callable(work):
+        raise TypeError(f"work must be an async function that takes a Guard, not {type(work).__name__}")
+    while True:
+        block = GuardedBlock(client, lambda: LockRequest(client._pool, options, is_campaign=True))
+        term = asyncio.ensure_future(_serve(block, work))
+        try:
+            await asyncio.wait([term])
+        except asyncio.CancelledError:
+            await _end_term(block, term)
+            raise
+        was_deposed = block.guard is not None and block.guard._tenure.was_deposed()
+        if not was_deposed or term.cancelled() or _has_own_error(term):
+            return term.result()
+
+
+async def _serve(block: GuardedBlock, work: Callable[[Guard], Awaitable[Result]]) -> Result:
+    async with block as guard:
+        running = work(guard)
+        if not inspect.isawaitable(running):
+            raise TypeError(f"work returned {type(running).__name__}; pass an async function, or use lockd.Client")
+        result: Result = await running
+        return result
+
+
+async def _end_term(block: GuardedBlock, term: asyncio.Future[Result]) -> None:
+    """Ask the code to stop, and wait until it has. Further cancellations interrupt the code again."""
+    if block.guard:
+        block.guard._tenure.cancel()
+    else:
+        term.cancel()
+    while not term.done():
+        try:
+            await asyncio.wait([term])
+        except asyncio.CancelledError:
+            term.cancel()
+    if not term.cancelled() and _has_own_error(term):
+        term.result()
+
+
+def _has_own_error(term: asyncio.Future[Result]) -> bool:
+    """After the signal, an error of lockd is part of the loss."""
+    return term.exception() is not None and not isinstance(term.exception(), Error)

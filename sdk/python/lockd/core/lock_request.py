@@ -1,0 +1,136 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The wait of Client.lock() and Client.lead() for a grant, which continues through outages."""
+
+from __future__ import annotations
+
+import logging
+import math
+import random
+from collections.abc import Callable, Generator, Iterator
+from typing import NamedTuple
+
+from lockd import errors
+from lockd.core.claim import timeout_of_wait
+from lockd.core.green_threads import get_native_id
+from lockd.core.session_pool import SessionPool
+from lockd.core.session_state import DEFAULT_TIMEOUT
+from lockd.core.tenure import LockOptions, Tenure, now
+from lockd.library import check_timeout, queries, to_ms
+
+_CHECK_SECONDS = 0.5  # the C library has no callback for a rejected certificate or a replaced cluster
+_RENEWAL_CHECK_SECONDS = 0.01  # nor for a renewal
+_BACKOFF_MIN, _BACKOFF_MAX = 0.02, 2.0
+_WARNING_SECONDS = 10.0
+
+# An outage causes these errors, so every request tries again.
+_TRANSIENT = (
+    errors.Busy,
+    errors.Deadline,
+    errors.LeaderChanged,
+    errors.NotLeader,
+    errors.SessionExpired,
+    errors.Stale,
+    errors.Unreachable,
+    errors.WrongCluster,
+)
+# A campaign tries again after all errors but these.
+_PERMANENT = errors.Closed, errors.Denied, errors.Forked, errors.Invalid, errors.Misuse, errors.Protocol, errors.TooOld
+
+_log = logging.getLogger("lockd")
+
+
+class Wait(NamedTuple):
+    """Asks the caller to wait until `ready()` is true or `seconds` have passed. `tenure` notifies of changes."""
+
+    tenure: Tenure
+    ready: Callable[[], object]
+    seconds: float
+
+
+class LockRequest:
+    """The caller performs the waits of steps(), and then owns `tenure`. After any exception, it posts abandon()."""
+
+    def __init__(
+        self,
+        pool: SessionPool,
+        options: LockOptions,
+        wait: float | None = None,
+        timeout: float | None = None,
+        *,
+        is_campaign: bool = False,
+    ) -> None:
+        to_ms(wait, "wait")
+        self._deadline_error = errors.WaitDeadline if wait and timeout is None else errors.Deadline
+        if check_timeout(timeout) is None and wait is not None:
+            timeout = timeout_of_wait(wait) if wait else DEFAULT_TIMEOUT
+        started = now()
+        self.engine = pool.engine
+        self._pool, self._options, self._is_campaign = pool, options, is_campaign
+        self._wait_until = wait and started + wait
+        self._deadline = math.inf if timeout is None else started + timeout
+        self._has_warned = False
+        self.tenure = self._new_attempt()
+
+    def steps(self) -> Iterator[Wait]:
+        backoff = 0.0  # the usual cause of a first failure is an idle session that has expired
+        while not (yield from self._attempt()):
+            self.tenure.engine.post(self.tenure.abandon)
+            yield Wait(self.tenure, lambda: False, self._limit(backoff * random.uniform(0.5, 1)))
+            backoff = min(max(2 * backoff, _BACKOFF_MIN), _BACKOFF_MAX)
+            self.tenure = self._new_attempt()
+
+    def abandon(self) -> None:
+        """A job of the client's first engine."""
+        self.tenure.engine.post(self.tenure.abandon)
+
+    def _new_attempt(self) -> Tenure:
+        return Tenure(self._pool.newest(), self._options, self._wait_until)
+
+    def _attempt(self) -> Generator[Wait, None, bool]:
+        """Return whether the lock is held. Raise if another attempt would not help."""
+        tenure, engine, started = self.tenure, self.tenure.engine, now()
+        engine.check_may_wait(tenure.doing)
+        engine.post(tenure.begin)
+        while True:
+            yield Wait(tenure, tenure.is_done, self._limit(_CHECK_SECONDS))
+            if tenure.is_done() or engine.has_ended():
+                break
+            if queries.lockd_is_rejected(engine.handle):
+                raise errors.Unreachable(tenure.doing, reason=engine.last_error())
+            if not tenure.has_session:
+                if get_native_id() in engine.exiting_threads:
+                    raise errors.Closed(tenure.doing)
+                if queries.lockd_is_replaced(engine.handle):
+                    return False
+                if now() - started > _WARNING_SECONDS:
+                    self._warn(f"{tenure.doing}: the cluster does not answer ({engine.last_error()})")
+        try:
+            tenure.check()
+        except errors.Error as error:
+            if isinstance(error, _TRANSIENT):
+                return False
+            if not self._is_campaign or isinstance(error, _PERMANENT):
+                raise
+            self._warn(str(error))
+            return False
+        return (yield from self._await_renewal())
+
+    def _await_renewal(self) -> Generator[Wait, None, bool]:
+        """At the end of an outage, a grant can overtake the renewal. The code would then have to stop at once."""
+        tenure = self.tenure
+        limit = now() + tenure.margin
+        while tenure.until_margin() <= 0 and not tenure.claim.is_lost() and now() < limit:
+            yield Wait(tenure, tenure.claim.is_lost, self._limit(_RENEWAL_CHECK_SECONDS))
+        return tenure.remaining() > 0
+
+    def _limit(self, seconds: float) -> float:
+        """Shorten a wait to the deadline, or raise if that has passed."""
+        left = self._deadline - now()
+        if left <= 0:
+            raise self._deadline_error(self.tenure.doing, reason=self.tenure.engine.last_error())
+        return min(seconds, left)
+
+    def _warn(self, problem: str) -> None:
+        if not self._has_warned:
+            self._has_warned = True
+            _log.warning("%s; still trying", problem)

@@ -1,0 +1,149 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Running code under a lock in the blocking API: Client.lock() and Client.lead()."""
+
+from __future__ import annotations
+
+import inspect
+import math
+from collections.abc import Callable
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
+
+from lockd.core.callbacks import Job
+from lockd.core.lock_request import LockRequest
+from lockd.core.signal_safe_context import Scope
+from lockd.core.tenure import GuardBase, LockOptions, Tenure, now
+from lockd.core.tenure import StopReason as StopReason
+from lockd.errors import Cancelled, Error
+from lockd.library import check_timeout
+
+if TYPE_CHECKING:
+    from lockd.client import Client
+
+Result = TypeVar("Result")
+
+_WITHDRAWAL_SECONDS = 0.25  # a reachable cluster confirms within this time; otherwise the withdrawal continues
+_NEEDS_ASYNCIO = "the blocking lead() cannot run a coroutine; pass a plain function, or use lockd.aio.Client.lead()"
+
+
+class Cancellation:
+    """Cancels each Client.lock() and Client.lead() to which it is passed."""
+
+    def __init__(self) -> None:
+        self._cancelled = False
+        self._wakers: set[Job] = set()
+
+    @property
+    def cancelled(self) -> bool:
+        return self._cancelled
+
+    def cancel(self) -> None:
+        """End the waits for a lock, and ask the code that holds one to stop. This is final, and it does not block.
+
+        Any thread, callback or signal handler may call this method.
+        """
+        self._cancelled = True
+        for wake in list(self._wakers):
+            wake()
+
+    def _wait(self, tenure: Tenure, ready: Callable[[], object], seconds: float) -> None:
+        """Wait for a change of `tenure`. `ready` must notice the cancellation."""
+        wake = partial(tenure.notify)  # a distinct object for each waiting thread
+        try:
+            self._wakers.add(wake)
+            tenure.wait_for(ready, seconds)
+        finally:
+            self._wakers.discard(wake)
+
+
+class Guard(Scope, GuardBase):
+    """The lock that Client.lock() or Client.lead() holds. Its lease is renewed until the code has returned."""
+
+    def __init__(self, client: Client, tenure: Tenure, cancellation: Cancellation) -> None:
+        super().__init__(tenure.engine, tenure.leave)
+        self._client, self._tenure, self._cancellation = client, tenure, cancellation
+
+    @property
+    def stop_reason(self) -> StopReason | None:
+        """The first reason for which the code should stop, or None. It never changes afterwards."""
+        if self._cancellation.cancelled:
+            self._tenure.cancel()
+        return self._tenure.stop_reason()
+
+    def wait_stop(self, timeout: float | None = None) -> StopReason | None:
+        """Wait until the code should stop, and return `stop_reason`. Returns None after `timeout` seconds."""
+        self._wait(lambda: self.stop_reason, timeout)
+        return self.stop_reason
+
+    def wait_ending(self, timeout: float | None = None) -> bool:
+        """Wait until the lock is lost or its lease is within the safety margin. Returns False after `timeout` seconds.
+
+        Code that drains after a recall or a cancellation must stop at once when this returns True.
+        """
+        self._wait(self._tenure.is_ending, timeout)
+        return self._tenure.is_ending()
+
+    def set_value(self, value: str, *, timeout: float | None = 10.0) -> None:
+        """Publish another value. After Deadline, the change continues in the background."""
+        operation, job = self._tenure.claim.new_value_change(value)
+        operation.run(job, check_timeout(timeout))
+
+    def _wait(self, ready: Callable[[], object], timeout: float | None) -> None:
+        tenure = self._tenure
+        deadline = math.inf if check_timeout(timeout) is None else now() + (timeout or 0)
+        tenure.engine.check_may_wait(f"waiting for the end of {tenure.options.subject}")
+        while not ready() and (left := deadline - now()) > 0:
+            self._cancellation._wait(tenure, ready, min(left, tenure.until_margin()))
+
+    def _exited(self, error: BaseException | None) -> None:
+        tenure = self._tenure
+        if not tenure.engine.is_forked():
+            tenure.left.wait_for(tenure.left.is_done, tenure.release_timeout(error))
+            if error is None:
+                tenure.check_kept()
+
+
+def acquire(client: Client, request: LockRequest, cancellation: Cancellation) -> Guard:
+    def check_cancellation() -> None:
+        if cancellation.cancelled:
+            raise Cancelled(request.tenure.doing)
+
+    abandon = request.abandon
+    try:
+        check_cancellation()
+        for step in request.steps():
+            cancellation._wait(step.tenure, lambda: cancellation.cancelled or step.ready(), step.seconds)
+            check_cancellation()
+        return Guard(client, request.tenure, cancellation)
+    except BaseException as error:
+        request.engine.jobs.put(abandon)  # calls no Python function, so a signal handler cannot prevent it
+        if isinstance(error, Cancelled) or not isinstance(error, Error):
+            request.tenure.left.wait_for(request.tenure.left.is_done, _WITHDRAWAL_SECONDS)
+        raise
+
+
+def lead(
+    client: Client, options: LockOptions, work: Callable[[Guard], Result], cancellation: Cancellation
+) -> Result | None:
+    if not callable(work):
+        raise TypeError(f"work must be a function that takes a Guard, not {type(work).__name__}")
+    if inspect.iscoroutinefunction(work):
+        raise TypeError(_NEEDS_ASYNCIO)
+    while not cancellation.cancelled:
+        request, guard = LockRequest(client._pool, options, is_campaign=True), None
+        abandon = request.abandon
+        try:
+            with acquire(client, request, cancellation) as guard:
+                result = work(guard)
+                if inspect.iscoroutine(result):
+                    result.close()
+                    raise TypeError(_NEEDS_ASYNCIO)
+        except Error:
+            if not cancellation.cancelled and not (guard and request.tenure.was_deposed()):
+                raise
+        else:
+            if not request.tenure.was_deposed():
+                return result
+        finally:
+            request.engine.jobs.put(abandon)  # a signal handler can raise just outside the `with` statement
+    return None

@@ -1,0 +1,218 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tests of Client.lock() and Client.lead() with threads. tests/conformance has the scenarios for a whole cluster."""
+
+import queue
+import signal
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
+
+import lockd
+from fixtures import Cluster, eventually, frozen_node, lockctl
+from lockd import StopReason
+
+
+class Lock(Cluster):
+    def sessions(self):
+        return [session for session in self.client.list_sessions() if session.label == self.name]
+
+    def test_holds_the_lock_for_the_block(self):
+        with self.client.lock(self.name, "first", label="job") as guard:
+            guard.set_value("second")
+            holder = self.client.holder(self.name)
+            self.assertEqual((holder.token, holder.value, holder.label), (guard.token, "second", "job"))
+            self.assertEqual((guard.valid, guard.wait_stop(0.01), guard.wait_ending(0)), (True, None, False))
+            self.assertRaises(lockd.Held, self.client.lock, self.name, wait=0)
+            self.assertRaises(lockd.WaitExpired, self.client.lock, self.name, wait=0.05)
+        self.assertIsNone(self.client.holder(self.name))
+        self.assertEqual((guard.valid, guard.remaining, guard.wait_stop()), (False, 0, StopReason.RELEASED))
+        self.assertRaises(lockd.NotHolder, guard.set_value, "third")
+
+    def test_exception_releases_the_lock_and_takes_precedence_over_a_loss(self):
+        with self.assertRaises(ZeroDivisionError), self.client.lock(self.name):
+            1 / 0
+        self.assert_released()
+        with self.assertRaises(ZeroDivisionError), self.client.lock(self.name):
+            lockctl("break", "--now", self.name)
+            1 / 0
+
+    def test_recall_is_no_error(self):
+        with self.client.lock(self.name, max_hold=0.05) as guard:
+            self.assertEqual((guard.wait_stop(), guard.valid, guard.wait_ending(0)), (StopReason.RECALLED, True, False))
+
+    def test_revocation_after_a_recall_ends_the_drain(self):
+        with self.assertRaisesRegex(lockd.LockLost, "revoked"), self.client.lock(self.name) as guard:
+            lockctl("recall", self.name)
+            guard.wait_stop()
+            lockctl("break", "--now", self.name)
+            self.assertEqual((guard.wait_ending(), guard.valid, guard.stop_reason), (True, False, StopReason.RECALLED))
+
+    def test_loss_is_reported_even_if_the_block_never_looks(self):
+        with self.assertRaises(lockd.LockLost), self.client.lock(self.name):
+            lockctl("break", "--now", self.name)
+        with self.assertRaises(lockd.LockLost), self.client.lock(self.name):
+            lockctl("session", "end", "--now", self.client.holder(self.name).session)
+
+    def test_signal_precedes_the_end_of_the_lease_and_the_client_works_after_the_outage(self):
+        with self.assertRaisesRegex(lockd.LockLost, "lease ended"):
+            with self.client.lock(self.name, ttl=4, margin=2) as lost, frozen_node():
+                self.assertEqual(lost.wait_stop(), StopReason.LOST)
+                self.assertTrue(lost.valid)
+                eventually(lambda: not lost.valid)
+        with self.client.lock(self.name, ttl=4) as guard:
+            self.assertGreater(guard.token, lost.token)
+            self.assertFalse(lost.valid)
+
+    def test_outage_after_the_block_is_no_loss(self):
+        guard = self.client.lock(self.name, ttl=3)
+        with frozen_node(), guard:
+            pass
+        self.assert_released()
+
+    def test_waits_end_in_an_outage_and_leave_nothing_behind(self):
+        with self.client.lock(self.name, ttl=60):
+            pass  # the first wait has a session, and the second has none
+        cancellation = lockd.Cancellation()
+        with frozen_node(), mock.patch("lockd.core.claim._ANSWER_MIN", 0):
+            for _ in range(2):
+                self.assertRaises(lockd.WaitDeadline, self.client.lock, self.name, ttl=60, wait=0.01)
+            threading.Timer(0.05, cancellation.cancel).start()
+            self.assertRaises(lockd.Cancelled, self.client.lock, self.name, ttl=60, cancellation=cancellation)
+        self.assert_released()
+
+    def test_long_wait_for_the_cluster_is_logged_once(self):
+        with lockd.Client("127.0.0.1:1") as client, mock.patch("lockd.core.lock_request._WARNING_SECONDS", 0):
+            with self.assertLogs("lockd") as logs:
+                self.assertRaisesRegex(lockd.Deadline, "127.0.0.1:1", client.lock, self.name, timeout=1.2)
+        self.assertEqual(len(logs.output), 1)
+
+    def test_interrupt_and_cancellation_leave_the_queue(self):
+        cancellation = lockd.Cancellation()
+        with self.session.acquire(self.name), ThreadPoolExecutor() as pool:
+            self.interrupt(lambda: self.client.lock(self.name))
+            eventually(lambda: self.waiting() == 0)
+            waiter = pool.submit(self.client.lock, self.name, cancellation=cancellation)
+            eventually(self.waiting)
+            cancellation.cancel()
+            self.assertRaises(lockd.Cancelled, waiter.result)
+            eventually(lambda: self.waiting() == 0)
+        self.assertRaises(lockd.Cancelled, self.client.lock, self.name, cancellation=cancellation)
+
+    def test_waiter_continues_in_a_new_session(self):
+        with ThreadPoolExecutor() as pool:
+            with self.session.acquire(self.name):
+                waiter = pool.submit(self.client.lock, self.name, label=self.name)
+                eventually(self.waiting)
+                lockctl("session", "end", "--now", self.sessions()[0].id)
+            with waiter.result() as guard:
+                self.assertTrue(guard.valid)
+
+    def test_sessions_are_reused_but_not_shared(self):
+        with lockd.Client() as client:
+            for _ in range(3):
+                with client.lock(self.name, label=self.name), client.lock(self.name + "/2", label=self.name):
+                    self.assertEqual([session.held for session in self.sessions()], [1, 1])
+            for session in self.sessions():
+                lockctl("session", "end", "--now", session.id)
+            with client.lock(self.name, label=self.name, wait=0):
+                pass
+        eventually(lambda: not self.sessions())
+
+    def test_idle_sessions_are_limited(self):
+        with mock.patch("lockd.core.session_pool._IDLE_MAX", 2):
+            for ttl in range(60, 65):
+                with self.client.lock(self.name, ttl=ttl, label=self.name):
+                    pass
+        eventually(lambda: sorted(session.ttl for session in self.sessions()) == [63, 64])
+
+    def test_closing_the_client_does_not_release_the_lock_of_running_code(self):
+        client = lockd.Client()
+        with self.assertRaises(lockd.LockLost), client.lock(self.name, ttl=60) as guard:
+            client.close()
+            self.assertEqual(guard.wait_stop(), StopReason.LOST)
+            self.assertEqual(self.client.holder(self.name).token, guard.token)
+        self.assertRaises(lockd.Closed, client.lock, self.name)
+
+    def test_bad_input_is_named(self):
+        for words, name, options in (
+            ("1 to 512 bytes", "", {}),
+            ("must be a string", b"a", {}),
+            ("TTL|ttl", "a", {"ttl": 0.001}),
+            ("ttl must be", "a", {"ttl": 0}),
+            ("label is limited", "a", {"label": "x" * 300}),
+            ("half of the TTL", "a", {"ttl": 4, "margin": 3}),
+            ("max_hold must be", "a", {"max_hold": -1}),
+            ("permission denied", "hidden/a", {}),
+        ):
+            for call in self.client.lock, lambda name, **options: self.client.lead(name, self.fail, **options):
+                with self.subTest(words), self.assertRaisesRegex((lockd.Error, ValueError, TypeError), words):
+                    call(name, **options)
+
+
+class Lead(Cluster):
+    def test_campaigns_again_until_the_work_ends_on_its_own(self):
+        tokens = []
+
+        def work(guard):
+            tokens.append(guard.token)
+            if len(tokens) == 3:
+                return "result"
+            lockctl(*[("recall",), ("break", "--now")][len(tokens) - 1], self.name)
+            guard.wait_stop()
+            guard.set_value("draining")  # raises NotHolder after the revocation
+
+        self.assertEqual(self.client.lead(self.name, work), "result")
+        self.assertEqual(tokens, sorted(set(tokens)))
+        self.assertIsNone(self.client.holder(self.name))
+
+    def test_error_of_the_work_ends_the_loop(self):
+        def fail_after_a_recall(guard):
+            guard.wait_stop()
+            1 / 0
+
+        self.assertRaises(ZeroDivisionError, self.client.lead, self.name, fail_after_a_recall, max_hold=0.05)
+        self.assertRaises(lockd.Held, self.client.lead, self.name, lambda _: self.client.lock(self.name, wait=0))
+        self.assert_released()
+
+    def test_signal_handler_cancels_the_leader_which_drains_under_the_lock(self):
+        cancellation = lockd.Cancellation()
+        self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, lambda *_: cancellation.cancel()))
+
+        def work(guard):
+            signal.setitimer(signal.ITIMER_REAL, 0.02)
+            return guard.wait_stop(), guard.valid
+
+        with mock.patch("lockd.core.engine._SLEEP_MAX", 1000):
+            result = self.client.lead(self.name, work, ttl=3600, cancellation=cancellation)
+        self.assertEqual(result, (StopReason.CANCELLED, True))
+        self.assertIsNone(self.client.holder(self.name))
+
+    def test_one_cancellation_ends_the_leader_and_the_candidates(self):
+        cancellation, terms = lockd.Cancellation(), queue.SimpleQueue()
+
+        def work(guard):
+            terms.put(guard)
+            guard.wait_stop()
+
+        with ThreadPoolExecutor(3) as pool:
+            loops = [pool.submit(self.client.lead, self.name, work, cancellation=cancellation) for _ in range(3)]
+            eventually(lambda: self.waiting() == 2 and not terms.empty())
+            cancellation.cancel()
+        self.assertEqual(([loop.result() for loop in loops], terms.qsize()), ([None] * 3, 1))
+        self.assert_released()
+
+    def test_closing_the_client_ends_the_loop(self):
+        client = lockd.Client()
+        self.assertRaises(lockd.Closed, client.lead, self.name, lambda _: client.close(), ttl=3)
+
+    def test_coroutines_are_refused(self):
+        async def work(_guard):
+            pass
+
+        for function in work, lambda guard: work(guard):
+            self.assertRaisesRegex(TypeError, "lockd.aio", self.client.lead, self.name, function)
+
+
+if __name__ == "__main__":
+    unittest.main()
