@@ -180,7 +180,7 @@ static void replica_save(struct replica *replica, const struct raft_event *event
 	replica_fill_hard(replica, out);
 	if (save->install)
 		snapshot_save(replica, out);
-	else
+	else if (save->n > 0) /* a vote must not pay for a write to the log */
 		replica_fill_trim(replica, out);
 	if (save->seq == replica->founding_seq && replica->group == NODE_GROUP_MEMBERS) {
 		out->identity = true;

@@ -496,6 +496,13 @@ static void logdb_set_hard(struct logdb_group *group, const struct node_save *sa
 	group->changed = true;
 }
 
+void logdb_note_hard(struct logdb *log, uint32_t number, raft_term term, uint32_t vote, uint32_t promise_ms) {
+	struct logdb_group *group = (struct logdb_group *)logdb_find(log, number);
+
+	if (group && (group->term != term || group->vote != vote || group->promise_ms != promise_ms))
+		logdb_set_hard(group, &(struct node_save){.term = term, .vote = vote, .promise_ms = promise_ms});
+}
+
 static int logdb_save(struct logdb *log, const struct node_save *save, struct store_error *error) {
 	struct logdb_group *group = logdb_group(log, save->group);
 	int r = 0;

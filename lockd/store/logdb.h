@@ -57,6 +57,9 @@ void logdb_close(struct logdb *log, bool tidy);
 /* Who the store is, of a file that need not be whole. false: it does not say. What it says may be old. */
 bool logdb_salvage(const struct folder *folder, struct logdb_identity *ret);
 
+/* The next logdb_write() stores this copy of a group's hard state. Does nothing if the group has no log. */
+void logdb_note_hard(struct logdb *log, uint32_t group, raft_term term, uint32_t vote, uint32_t promise_ms);
+
 int logdb_set_boot_count(struct logdb *log, uint64_t boot_count, struct store_error *error);
 
 /* All saves in one transaction. STORE_FULL: nothing has changed, in memory either. */

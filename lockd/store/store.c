@@ -4,6 +4,7 @@
  * A save: (term, vote) and lowered watermarks into the superblock, one sync; then the log, one sync; then the
  * watermarks without a sync. So the superblock is never behind the log in terms, and the watermarks are never ahead of
  * it: whichever way round it is found at the start, something that was acknowledged is gone.
+ * Saves with nothing but terms and votes need only the first sync (superblock.h); the log copies them later.
  *
  * An install: state.db with a mark, then the log's base, then the mark is taken away. A crash before the second step
  * leaves a committed state that the log does not start from; opening the folder repeats that step.
@@ -34,6 +35,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -347,6 +349,23 @@ void store_get_uuid(const struct store *store, struct node_uuid *ret) {
 	*ret = store->superblock.uuid;
 }
 
+const char *store_get_path(const struct store *store) {
+	return store->folder.path;
+}
+
+uint32_t store_peek_promise_ms(const char *path) {
+	struct folder folder = {.fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+	struct superblock superblock;
+	const struct superblock_group *first;
+
+	if (folder.fd < 0)
+		return 0;
+	(void)superblock_salvage(&superblock, &folder); /* without a readable slot, it has no groups */
+	close(folder.fd);
+	first = superblock_find_group(&superblock, NODE_GROUP_MEMBERS);
+	return first ? first->promise_ms : 0;
+}
+
 uint64_t store_get_boot_count(const struct store *store) {
 	return store->superblock.boot_count;
 }
@@ -590,8 +609,12 @@ static int store_shorten_wal(struct store *store, uint32_t frames, struct store_
 }
 
 static int store_write_log(struct store *store, const struct node_save *saves, size_t n, struct store_error *error) {
-	int r = logdb_write(&store->log, saves, n, error);
+	const struct superblock_group *hard = store->superblock.groups;
+	int r;
 
+	for (size_t i = 0; i < store->superblock.n_groups; i++)
+		logdb_note_hard(&store->log, hard[i].group, hard[i].term, hard[i].vote, hard[i].promise_ms);
+	r = logdb_write(&store->log, saves, n, error);
 	for (size_t i = 0; r == 0 && i < n; i++)
 		if (moves_end(&saves[i]))
 			r = store_mark(store, saves[i].group, error);
@@ -610,9 +633,24 @@ static int store_install(struct store *store, const struct node_save *saves, siz
 	return r == STORE_FULL ? 0 : r; /* the next checkpoint, or the next start, settles it */
 }
 
+static bool store_are_votes(const struct store *store, const struct node_save *saves, size_t n) {
+	for (const struct node_save *save = saves; save < saves + n; save++)
+		if (!save->hard || save->identity || save->trim_to || moves_end(save) ||
+		    !superblock_find_mark(&store->superblock, save->group))
+			return false;
+	return true;
+}
+
+static int store_write_votes(struct store *store, struct store_error *error) {
+	int r = superblock_copy_hard(&store->superblock, error);
+
+	return r == 0 ? superblock_write(&store->superblock, error) : r;
+}
+
 int store_write(struct store *store, const struct node_save *saves, size_t n, struct store_error *error) {
+	bool votes = store_are_votes(store, saves, n);
 	/* Before the commit, so that what is durable is reported at once. */
-	int r = store_shorten_wal(store, WAL_FRAMES_BUSY, error);
+	int r = votes ? 0 : store_shorten_wal(store, WAL_FRAMES_BUSY, error);
 
 	assert(store->loaded);
 	for (size_t i = 0; r == 0 && i < n; i++) {
@@ -620,6 +658,8 @@ int store_write(struct store *store, const struct node_save *saves, size_t n, st
 		assert(!saves[i].install || n == 1 || saves[i].identity);
 		r = store_prepare_superblock(store, &saves[i], saves + n, error);
 	}
+	if (r == 0 && votes && superblock_can_copy_hard(&store->superblock))
+		return store_write_votes(store, error);
 	if (r == 0)
 		r = superblock_write(&store->superblock, error);
 	if (r != 0)

@@ -35,6 +35,10 @@ int store_restored(const struct store *store, struct store_error *error);
 struct store *store_close(struct store *store, bool clean);
 
 void store_get_uuid(const struct store *store, struct node_uuid *ret);
+/* Of the data directory. Any thread. */
+const char *store_get_path(const struct store *store);
+/* The cluster's stickiness period, read without opening the store, which may be in use. 0: it is not known. */
+uint32_t store_peek_promise_ms(const char *path);
 /* Durable, and larger with every store_open(). */
 uint64_t store_get_boot_count(const struct store *store);
 
@@ -85,8 +89,9 @@ int store_load(struct store *store, struct node *node, struct store_error *error
  * nothing of the kind. */
 uint32_t store_take_back_identity(struct store *store);
 
-/* Executes saves in one transaction: (term, vote) synced to the superblock first, then one COMMIT of raft.db. 0: all are
- * durable. STORE_FULL: (term, vote) may be, and of the rest nothing is. Negative: the process must stop (a failed COMMIT is
+/* Executes saves in one transaction: (term, vote) synced to the superblock first, then one COMMIT of raft.db,
+ * which is omitted if the saves have nothing else. 0: all are durable.
+ * STORE_FULL: (term, vote) may be, and of the rest nothing is. Negative: the process must stop (a failed COMMIT is
  * indeterminate). A save that installs a snapshot must come alone and additionally writes state.db, before raft.db: on
  * STORE_FULL it may be half done, and is then completed by the same call or by the next start. The caller keeps the
  * checkpoint thread idle meanwhile. Those of a forced recovery, one per group, come together, and are done or not together. */

@@ -40,8 +40,11 @@ enum {
 	MARK_INDEX = 16,
 	MARK_TERM = 24,
 	MARK_CHAIN = 32,
+	MARK_COPIES = 64, /* hard states in the format of a slot, up to the first with group 0 */
 };
 
+_Static_assert(MARK_COPIES + SUPERBLOCK_COPIES_MAX * SLOT_GROUP_BYTES <= SECTOR_BYTES - CHECKSUM_BYTES, "copies fit");
+_Static_assert(LIMIT_GROUPS_MAX <= 64, "hard_due has a bit for each group");
 _Static_assert(SLOT_GROUPS + LIMIT_GROUPS_MAX * SLOT_GROUP_BYTES <= SLOT_BYTES - CHECKSUM_BYTES, "all groups fit");
 
 static const uint64_t slot_magic = 0x31626c736b636f6c; /* "lockslb1" */
@@ -75,6 +78,22 @@ static int superblock_pwrite(struct superblock *superblock, const uint8_t *bytes
 /* ---- Slots --------------------------------------------------------------------------------------------------------
  */
 
+static void group_pack(const struct superblock_group *group, uint8_t *out) {
+	bytes_put_u32(out, group->group);
+	bytes_put_u32(out + 4, group->vote);
+	bytes_put_u64(out + 8, group->term);
+	bytes_put_u32(out + 16, group->promise_ms);
+}
+
+static struct superblock_group group_unpack(const uint8_t *in) {
+	return (struct superblock_group){
+		.group = bytes_get_u32(in),
+		.vote = bytes_get_u32(in + 4),
+		.term = bytes_get_u64(in + 8),
+		.promise_ms = bytes_get_u32(in + 16),
+	};
+}
+
 static void slot_pack(const struct superblock *superblock, uint64_t generation, uint8_t *out) {
 	memset(out, 0, SLOT_BYTES);
 	bytes_put_u64(out + SLOT_MAGIC, slot_magic);
@@ -86,15 +105,8 @@ static void slot_pack(const struct superblock *superblock, uint64_t generation, 
 	bytes_put_u32(out + SLOT_EPOCH, superblock->epoch);
 	bytes_put_u32(out + SLOT_CLEAN, superblock->clean);
 	bytes_put_u64(out + SLOT_BOOT_COUNT, superblock->boot_count);
-	for (size_t i = 0; i < superblock->n_groups; i++) {
-		const struct superblock_group *group = &superblock->groups[i];
-		uint8_t *at = out + SLOT_GROUPS + i * SLOT_GROUP_BYTES;
-
-		bytes_put_u32(at, group->group);
-		bytes_put_u32(at + 4, group->vote);
-		bytes_put_u64(at + 8, group->term);
-		bytes_put_u32(at + 16, group->promise_ms);
-	}
+	for (size_t i = 0; i < superblock->n_groups; i++)
+		group_pack(&superblock->groups[i], out + SLOT_GROUPS + i * SLOT_GROUP_BYTES);
 	seal(out, SLOT_BYTES);
 }
 
@@ -106,16 +118,8 @@ static void slot_unpack(struct superblock *superblock, const uint8_t *in) {
 	superblock->epoch = bytes_get_u32(in + SLOT_EPOCH);
 	superblock->clean = bytes_get_u32(in + SLOT_CLEAN) != 0;
 	superblock->boot_count = bytes_get_u64(in + SLOT_BOOT_COUNT);
-	for (size_t i = 0; i < superblock->n_groups; i++) {
-		const uint8_t *at = in + SLOT_GROUPS + i * SLOT_GROUP_BYTES;
-
-		superblock->groups[i] = (struct superblock_group){
-			.group = bytes_get_u32(at),
-			.vote = bytes_get_u32(at + 4),
-			.term = bytes_get_u64(at + 8),
-			.promise_ms = bytes_get_u32(at + 16),
-		};
-	}
+	for (size_t i = 0; i < superblock->n_groups; i++)
+		superblock->groups[i] = group_unpack(in + SLOT_GROUPS + i * SLOT_GROUP_BYTES);
 }
 
 static bool slot_is_valid(const uint8_t *slot) {
@@ -183,6 +187,19 @@ static void sector_look(const uint8_t *sector, struct superblock_sector *ret) {
 		mark_unpack(&ret->mark, sector);
 }
 
+/* A copy is ahead of the slots if the newest slot is corrupt, or if a power failure interrupted its write. */
+static void copies_read(struct superblock *superblock, const uint8_t *sector) {
+	for (size_t i = 0; i < SUPERBLOCK_COPIES_MAX; i++) {
+		struct superblock_group copy = group_unpack(sector + MARK_COPIES + i * SLOT_GROUP_BYTES);
+		const struct superblock_group *known = superblock_find_group(superblock, copy.group);
+
+		if (!known)
+			continue;
+		if (copy.term > known->term || (copy.term == known->term && (!known->vote || known->vote == copy.vote)))
+			superblock_set_hard(superblock, &copy);
+	}
+}
+
 /* A sector is written whole or not at all, so a bad one is damage; with a good twin its loss costs one update at most.
  */
 static int marks_read(struct superblock *superblock, const uint8_t *file, struct store_error *error) {
@@ -197,6 +214,7 @@ static int marks_read(struct superblock *superblock, const uint8_t *file, struct
 			written += sector.state != SUPERBLOCK_EMPTY;
 			if (sector.state != SUPERBLOCK_VALID)
 				continue;
+			copies_read(superblock, file + mark_offset(position, parity));
 			if (!valid++ || sector.mark.generation > newest.generation)
 				newest = sector.mark;
 		}
@@ -222,6 +240,8 @@ static int mark_write(struct superblock *superblock, struct superblock_mark *mar
 	bytes_put_u64(sector + MARK_INDEX, mark->index);
 	bytes_put_u64(sector + MARK_TERM, mark->term);
 	bytes_put_u64(sector + MARK_CHAIN, mark->chain);
+	for (size_t i = 0; i < superblock->n_copies; i++)
+		group_pack(&superblock->copies[i], sector + MARK_COPIES + i * SLOT_GROUP_BYTES);
 	seal(sector, sizeof sector);
 	r = superblock_pwrite(superblock, sector, sizeof sector,
 			      mark_offset((size_t)(mark - superblock->marks), generation), error);
@@ -275,6 +295,21 @@ int superblock_lower(struct superblock *superblock, uint32_t group, raft_index i
 	}
 	superblock->sync_due = true;
 	return 0;
+}
+
+bool superblock_can_copy_hard(const struct superblock *superblock) {
+	return superblock->n_marks > 0 && __builtin_popcountll(superblock->hard_due) <= SUPERBLOCK_COPIES_MAX;
+}
+
+int superblock_copy_hard(struct superblock *superblock, struct store_error *error) {
+	assert(superblock_can_copy_hard(superblock));
+	if (superblock->hard_due == 0)
+		return 0;
+	superblock->n_copies = 0;
+	for (size_t i = 0; i < superblock->n_groups; i++)
+		if (superblock->hard_due >> i & 1)
+			superblock->copies[superblock->n_copies++] = superblock->groups[i];
+	return mark_write(superblock, &superblock->marks[0], error);
 }
 
 /* ---- The whole ----------------------------------------------------------------------------------------------------
@@ -432,6 +467,7 @@ void superblock_set_hard(struct superblock *superblock, const struct superblock_
 	group->vote = hard->vote;
 	if (hard->promise_ms > group->promise_ms)
 		group->promise_ms = hard->promise_ms;
+	superblock->hard_due |= UINT64_C(1) << (group - superblock->groups);
 	superblock->slot_due = true;
 }
 
@@ -452,6 +488,7 @@ static int superblock_write_slot(struct superblock *superblock, struct store_err
 		return r;
 	superblock->generation = generation;
 	superblock->slot_due = false;
+	superblock->hard_due = 0;
 	superblock->sync_due = true;
 	return 0;
 }

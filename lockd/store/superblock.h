@@ -12,7 +12,11 @@
  *
  * Watermarks are written after each commit without a sync, so that they cost no time: what a power cut leaves of them is a lower
  * bound of what was acknowledged, never more than the log holds. superblock_sync() makes them durable. Before entries are
- * deleted from the end of a log its mark is lowered and synced, or the mark would accuse the log after a crash. */
+ * deleted from the end of a log its mark is lowered and synced, or the mark would accuse the log after a crash.
+ *
+ * A vote needs a second copy, or a corrupt slot would silently bring back the older one. The log has that copy from its
+ * next commit on. Until then, the sector of a watermark has it, and one sync covers both that sector and the slot.
+ * Opening takes the later of the two. Earlier releases ignore this part of a sector. */
 #ifndef LOCKD_STORE_SUPERBLOCK_H
 #define LOCKD_STORE_SUPERBLOCK_H
 
@@ -36,6 +40,8 @@ struct superblock_mark {
 	uint64_t chain; /* chain value of the log at `index` */
 };
 
+enum { SUPERBLOCK_COPIES_MAX = 16 };
+
 struct superblock {
 	int fd;
 	char *path;
@@ -49,6 +55,9 @@ struct superblock {
 	size_t n_groups;
 	struct superblock_mark marks[LIMIT_GROUPS_MAX];
 	size_t n_marks;
+	uint64_t hard_due; /* one bit for each position in `groups` that has changed since the last slot */
+	struct superblock_group copies[SUPERBLOCK_COPIES_MAX]; /* of the last superblock_copy_hard(), for every sector */
+	size_t n_copies;
 	bool slot_due, sync_due;
 };
 
@@ -70,6 +79,10 @@ void superblock_take_back_identity(struct superblock *superblock, const struct n
 void superblock_set_hard(struct superblock *superblock, const struct superblock_group *hard);
 void superblock_set_boot(struct superblock *superblock, uint64_t boot_count, bool clean);
 int superblock_write(struct superblock *superblock, struct store_error *error);
+/* Whether a sector can take a copy of the hard states that wait. */
+bool superblock_can_copy_hard(const struct superblock *superblock);
+/* Writes that copy; synced by superblock_write(). */
+int superblock_copy_hard(struct superblock *superblock, struct store_error *error);
 
 /* The entry was acknowledged. */
 int superblock_mark(struct superblock *superblock, const struct superblock_mark *mark, struct store_error *error);

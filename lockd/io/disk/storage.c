@@ -34,6 +34,7 @@ struct storage {
 	size_t batch_max;
 	struct write_time *write_time; /* NULL: none */
 	bool blocked;       /* the loop was told so */
+	raft_usec warn_at;  /* the earliest time for the next warning of a slow disk */
 	raft_usec retry_at; /* while blocked: the next look for space */
 
 	pthread_mutex_t lock; /* protects all below */
@@ -295,6 +296,14 @@ static void count_durable(const struct storage *storage, size_t n, raft_usec too
 	metrics_add(METRICS_STORE_ENTRIES, entries);
 }
 
+static void warn_if_slow(struct storage *storage, raft_usec began, raft_usec now) {
+	if (now - began < STORAGE_SLOW_MS * 1000ull || now < storage->warn_at)
+		return;
+	storage->warn_at = now + STORAGE_SLOW_WARNING_EVERY_MS * 1000ull;
+	log_warning("the disk is slow, which delays requests and elections: data=%s write_ms=%llu",
+		    store_get_path(storage->store), (unsigned long long)(now - began) / 1000);
+}
+
 static _Noreturn void stop_for(const struct storage *storage, int r, const struct store_error *error) {
 	store_note_failure(storage->store, r, error);
 	fatal_stop("reason=\"the log could not be written\" error=\"%s\"", error->text);
@@ -318,7 +327,7 @@ static void advance_write_time(struct storage *storage, size_t n, raft_usec now)
 static int write_batch(struct storage *storage, size_t n) {
 	struct store_error error;
 	bool install = storage->batch[0].install;
-	raft_usec began;
+	raft_usec began, ended;
 	int r;
 
 	if (install)
@@ -326,8 +335,11 @@ static int write_batch(struct storage *storage, size_t n) {
 	began = clock_mono();
 	advance_write_time(storage, n, began);
 	r = store_write(storage->store, storage->batch, n, &error);
+	ended = clock_mono();
 	if (r == 0)
-		count_durable(storage, n, clock_mono() - began);
+		count_durable(storage, n, ended - began);
+	if (r == 0 && !install) /* a large snapshot takes long on any disk */
+		warn_if_slow(storage, began, ended);
 	if (install)
 		pthread_mutex_unlock(storage->state_db);
 	if (r < 0)

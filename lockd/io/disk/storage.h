@@ -15,6 +15,8 @@
 enum {
 	STORAGE_TRANSACTION_BYTES_MAX = 1 << 20, /* what gathers beyond goes into the next one */
 	STORAGE_RETRY_MS = 200,                  /* between two looks for space on a full disk */
+	STORAGE_SLOW_MS = 150,                   /* a write that takes this long causes a warning */
+	STORAGE_SLOW_WARNING_EVERY_MS = 60000,
 };
 
 struct storage;

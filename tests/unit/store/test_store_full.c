@@ -125,7 +125,7 @@ static void test_store_full__writes_several_votes_again_when_there_is_room(void 
 	struct scene *scene = *state;
 	struct node_save saves[3] = {{.group = G, .hard = true, .term = 2},
 				     {.group = G, .hard = true, .term = 2, .vote = 3},
-				     {.group = G, .hard = true, .term = 4}};
+				     {.group = G, .hard = true, .term = 4, .truncate_from = 6}};
 
 	begin(scene);
 	scene_fail_writes(0, ENOSPC);

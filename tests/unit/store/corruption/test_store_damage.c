@@ -305,10 +305,11 @@ static void test_store__notices_a_state_of_another_folder(void **state) {
 }
 
 /* The newest slot is damaged after its vote was given away: the older one knows term 5, the log knows better. */
+/* A vote that comes with a change of the log has its copy there. */
 static void test_store__notices_a_superblock_that_forgot_a_vote(void **state) {
 	struct scene *scene = *state;
 
-	scene_must_write(scene, &(struct node_save){.group = G, .hard = true, .term = 6, .vote = 3});
+	scene_must_write(scene, &(struct node_save){.group = G, .hard = true, .term = 6, .vote = 3, .truncate_from = 9});
 	scene_crash(scene);
 	/* Four generations so far: creation, start, identity, hard state; the vote went into the fifth, slot 1. */
 	scene_flip(scene, "superblock", 4096 + 200, 1);
@@ -319,10 +320,38 @@ static void test_store__notices_a_superblock_with_another_vote(void **state) {
 	struct scene *scene = *state;
 
 	scene_must_write(scene, &(struct node_save){.group = G, .hard = true, .term = 6, .vote = 0});
-	scene_must_write(scene, &(struct node_save){.group = G, .hard = true, .term = 6, .vote = 3});
+	scene_must_write(scene, &(struct node_save){.group = G, .hard = true, .term = 6, .vote = 3, .truncate_from = 9});
 	scene_crash(scene);
 	scene_flip(scene, "superblock", 200, 1);
 	expect_refusal(scene, -EBADMSG, "in term 6 of group 1 it records a vote for node 0");
+}
+
+static void test_store__keeps_a_vote_without_the_log_and_without_its_slot(void **state) {
+	struct scene *scene = *state;
+	size_t wal_bytes = scene_file_bytes(scene, "raft.db-wal");
+
+	scene_must_write(scene, &(struct node_save){.group = G, .hard = true, .term = 6, .vote = 3});
+	assert_int_equal(scene_file_bytes(scene, "raft.db-wal"), wal_bytes);
+	scene_crash(scene);
+	scene_flip(scene, "superblock", 4096 + 200, 1);
+	scene_must_open(scene);
+	assert_non_null(strstr(scene->node.trace, "hard 1: term 6 vote 3 promise 200\n"));
+}
+
+static void test_store__copies_a_vote_to_the_log_with_the_next_entry(void **state) {
+	struct scene *scene = *state;
+	char bytes[8192 + 2 * 64 * 512], path[160];
+	FILE *file;
+
+	(void)snprintf(path, sizeof path, "%s/superblock", scene->folder);
+	assert_non_null(file = fopen(path, "rbe"));
+	assert_int_equal(fread(bytes, 1, sizeof bytes, file), sizeof bytes);
+	(void)fclose(file);
+	scene_must_write(scene, &(struct node_save){.group = G, .hard = true, .term = 6, .vote = 3});
+	scene_must_write(scene, &(struct node_save){.group = G, .entries = scene_entries(G, 10, 1, 5), .n_entries = 1});
+	scene_crash(scene);
+	scene_overwrite(scene, "superblock", 0, bytes, sizeof bytes);
+	expect_refusal(scene, -EBADMSG, "it records term 5 for group 1");
 }
 
 static void test_store__survives_damage_to_the_older_slot(void **state) {
@@ -382,6 +411,8 @@ int main(void) {
 		test(notices_a_state_of_another_folder),
 		test(notices_a_superblock_that_forgot_a_vote),
 		test(notices_a_superblock_with_another_vote),
+		test(keeps_a_vote_without_the_log_and_without_its_slot),
+		test(copies_a_vote_to_the_log_with_the_next_entry),
 		test(survives_damage_to_the_older_slot),
 		test(notices_damage_to_both_slots),
 		test(notices_damage_to_both_sectors_of_a_watermark),
