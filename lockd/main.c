@@ -8,6 +8,7 @@
 #include "lockd/offline/restoration.h"
 #include "lockd/offline/service_data.h"
 #include "lockd/server/startup/address_check.h"
+#include "lockd/server/cluster_check.h"
 #include "lockd/server/config/config.h"
 #include "lockd/server/loop.h"
 #include "lockd/server/reload.h"
@@ -128,6 +129,10 @@ static int check(const struct config *config) {
 
 	if (tls_setup_check(config, why) < 0) {
 		fprintf(stderr, "lockd: %s\n", why);
+		return EX_USAGE;
+	}
+	if (fit_stored_timing(config, &error) < 0) {
+		fprintf(stderr, "lockd: %s\n", error.text);
 		return EX_USAGE;
 	}
 	if (address_check_peer_lines(config, &error) < 0)

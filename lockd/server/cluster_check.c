@@ -6,28 +6,30 @@
 
 #include <string.h>
 
-int fit_timing(const struct loop *loop, struct loop_error *error) {
-	const struct raft_timing *timing = &loop->config.node.timing;
-	const struct raft_configuration *members;
+/* The heartbeat interval needs no check, because a leader shortens it to half of the stickiness period. */
+static int fit_promise(const struct config *config, uint32_t promise_ms, uint32_t drift_ppm, struct loop_error *error) {
 	const uint64_t million = 1000000;
-	raft_index index;
-	uint64_t promise;
+
+	if (promise_ms * 1000ull * (million + drift_ppm) <= config->node.timing.check_quorum * (million - drift_ppm))
+		return 0;
+	return loop_fail(error,
+			 "the cluster was bootstrapped with promise-ms = %u, so with drift-ppm = %u, check-quorum-ms must "
+			 "be at least %llu; use the profile that the cluster was bootstrapped with",
+			 promise_ms, drift_ppm,
+			 (unsigned long long)(promise_ms * (million + drift_ppm) / (million - drift_ppm) + 1));
+}
+
+int fit_timing(const struct loop *loop, struct loop_error *error) {
+	const struct raft_configuration *members;
 
 	if (node_is_blank(loop->node))
 		return 0;
-	members = raft_members(node_raft(loop->node, NODE_GROUP_MEMBERS), &index);
-	promise = (uint64_t)members->promise_ms * 1000;
-	if (2 * timing->heartbeat <= promise &&
-	    promise * (million + members->drift_ppm) <= timing->check_quorum * (million - members->drift_ppm))
-		return 0;
-	return loop_fail(
-		error,
-		"the cluster was bootstrapped with promise-ms = %u and drift-ppm = %u, so heartbeat-ms must be at most "
-		"%u and check-quorum-ms must be at least %llu",
-		members->promise_ms, members->drift_ppm, members->promise_ms / 2,
-		(unsigned long long)(members->promise_ms * (million + members->drift_ppm) /
-					     (million - members->drift_ppm) +
-				     1));
+	members = raft_members(node_raft(loop->node, NODE_GROUP_MEMBERS), NULL);
+	return fit_promise(&loop->config, members->promise_ms, members->drift_ppm, error);
+}
+
+int fit_stored_timing(const struct config *config, struct loop_error *error) {
+	return fit_promise(config, store_peek_promise_ms(config->data), config->drift_ppm, error);
 }
 
 const struct raft_member *fit_find_self(const struct loop *loop, raft_index *ret_index) {

@@ -8,6 +8,8 @@
 /* Checks this node's timing against the values fixed at bootstrap (see struct raft_timing). Returns 0, or -1 with a
  * message in *error. */
 int fit_timing(const struct loop *loop, struct loop_error *error);
+/* The same for --check-config. It passes if the data directory is empty or unreadable. */
+int fit_stored_timing(const struct config *config, struct loop_error *error);
 /* Checks that the data directory belongs to the configured node ID. Returns 0, or -1 with a message in *error. */
 int fit_identity(struct loop *loop, struct loop_error *error);
 /* Returns the member with this node's store ID, or NULL if the local log lists none. */
