@@ -88,7 +88,7 @@ part_models() {
 part_simulator() {
 	prepare quick lockd-sim
 	for range in "$seeds" 1000000..1001999 2000000..2009999 3000000..3004999 4000000..4049999 5000000..5049999 \
-		6000000..6019999; do
+		6000000..6019999 7000000..7019999; do
 		step build/release/tests/sim/lockd-sim --seeds "$range" --jobs "$jobs" --progress
 	done
 	step env LOCKD_RECOVERY_SEEDS=1000 build/release/tests/sim/lockd-sim --scenario q22k_lost_group

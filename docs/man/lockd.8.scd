@@ -35,7 +35,8 @@ By default, connections are neither authenticated nor encrypted. See *SECURITY*.
 	peer list.
 
 *--check-config*
-	Validates the file, the environment and the flags, reports errors, and exits.
+	Validates the file, the environment and the flags, reports errors, and exits. If the data directory is readable,
+	it also checks the timing keys against the cluster's *promise-ms*. The node may be running.
 
 *--version*
 	Prints the release and the commit, such as _0.2.0+g1a2b3c4_. The commit is omitted if the build could not
@@ -294,8 +295,11 @@ Repair the disk and restart the node.
 
 ## Slow disk
 
-A leader transfers leadership if one write takes longer than *stall-ms*. A slow follower causes no delay as long as the
-other nodes form a majority.
+If one write takes longer than *stall-ms*, a leader transfers leadership as soon as a majority shows that it can write
+faster. If all disks stall, the leader stays: writes wait, but reads and keep-alives continue. A slow follower causes no
+delay as long as the other nodes form a majority. Elections allow for slow writes without a change of settings.
+
+A write that takes 150 ms or more causes the warning _the disk is slow_, at most once a minute.
 
 # SIGNALS
 

@@ -128,8 +128,12 @@ check-quorum-ms ≤ election-ms-min < election-ms-max
 	heartbeat-ms to 250, promise-ms to 1500, check-quorum-ms and election-ms-min to 3000, and election-ms-max to
 	6000. An explicit key overrides the profile.
 
+	A running cluster can change from *lan* to *wan*, one node at a time. It keeps its promise-ms, so heartbeats
+	come every 100 ms. Clients need a TTL that covers the longer elections. A cluster that was bootstrapped with
+	*wan* cannot change to *lan*.
+
 *heartbeat-ms* (1 to 60000, default 50)
-	The interval between the leader's heartbeats.
+	The interval between the leader's heartbeats. It is limited to half of the cluster's promise-ms.
 
 *promise-ms* (2 to 120000, default 200)
 	The leader stickiness period. After hearing from the leader, a voter does not vote for another node during this
@@ -145,10 +149,12 @@ check-quorum-ms ≤ election-ms-min < election-ms-max
 	The minimum election timeout.
 
 *election-ms-max* (3 to 240000, default 800)
-	The maximum election timeout. Each node chooses a random timeout between the minimum and the maximum.
+	The maximum election timeout. Each node chooses a random timeout between the minimum and the maximum. A
+	node that has voted waits longer if its disk is slow or earlier elections have failed.
 
 *stall-ms* (0 to 240000, default 0)
-	A leader transfers leadership if one disk write takes longer than this. 0 selects the value of election-ms-max.
+	A leader transfers leadership if one disk write takes longer than this, and a majority can write faster. 0
+	selects the value of election-ms-max.
 
 *leader-lease* (default yes)
 	With *yes*, the leader answers reads and keep-alives locally while its leader lease is valid. With *no*, it

@@ -348,6 +348,7 @@ void node_step(struct node *node, const struct raft_clocks *clocks, const struct
 	node->incomplete = false;
 	for (size_t i = 0; i < n; i++)
 		node_handle(node, &events[i]);
+	leadership_watch_disk(node);
 	for (size_t i = 0; i < node->n_replicas; i++)
 		replica_flush(node->replicas[i]);
 	hello_repeat(node);

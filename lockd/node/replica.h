@@ -146,6 +146,8 @@ struct node {
 	struct withdrawals withdrawals;
 
 	bool blocked; /* a save is being retried: the disk is full */
+	bool stalled; /* a save of some group is outstanding, and none has become durable for config.stall */
+	raft_usec saved_at; /* mono: when a save of any group last became durable */
 	bool stopping;
 
 	struct raft_clocks clocks; /* of this turn */

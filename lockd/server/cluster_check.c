@@ -12,11 +12,12 @@ static int fit_promise(const struct config *config, uint32_t promise_ms, uint32_
 
 	if (promise_ms * 1000ull * (million + drift_ppm) <= config->node.timing.check_quorum * (million - drift_ppm))
 		return 0;
-	return loop_fail(error,
-			 "the cluster was bootstrapped with promise-ms = %u, so with drift-ppm = %u, check-quorum-ms must "
-			 "be at least %llu; use the profile that the cluster was bootstrapped with",
-			 promise_ms, drift_ppm,
-			 (unsigned long long)(promise_ms * (million + drift_ppm) / (million - drift_ppm) + 1));
+	return loop_fail(
+		error,
+		"the cluster was bootstrapped with promise-ms = %u, so with drift-ppm = %u, check-quorum-ms must "
+		"be at least %llu; use the profile that the cluster was bootstrapped with",
+		promise_ms, drift_ppm,
+		(unsigned long long)(promise_ms * (million + drift_ppm) / (million - drift_ppm) + 1));
 }
 
 int fit_timing(const struct loop *loop, struct loop_error *error) {

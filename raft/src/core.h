@@ -63,7 +63,13 @@ struct raft {
 	uint64_t attempt;      /* numbers rounds of (pre-)vote requests */
 	uint32_t granted;      /* bit per member of the latest configuration */
 	uint32_t lost_leader;  /* whose loss the attempts are about, for the rank */
+	raft_usec voted_at;    /* NEVER, unless the election timer is suspended until a vote cast then is durable */
+	uint32_t empty_terms;  /* terms entered since a leader was last known; stops counting at the longest backoff */
 	bool asked_to_lead;    /* candidate: at the wish of the leader before */
+
+	/* The speed of the disk. */
+	raft_usec save_began;   /* when the disk began to work on the oldest outstanding save */
+	raft_usec save_took[2]; /* the latest two writes */
 
 	/* Questions to the leader (read.c). Those of earlier terms count as answered. */
 	uint64_t read_asked, read_answered;
@@ -106,6 +112,9 @@ uint64_t raft__after_log(const struct raft *raft, const struct raft_effects *fx)
 /* The latest configuration; NULL on a blank node. */
 const struct raft_configuration *raft__members(const struct raft *raft);
 
+/* How long a save is expected to take. A single stall does not count. */
+raft_usec raft__save_time(const struct raft *raft);
+
 /* The end of time is NEVER, so that sums of times cannot wrap. */
 raft_usec raft__later(raft_usec at, raft_usec by);
 
@@ -132,6 +141,9 @@ void raft__start_prevote(struct raft *raft, struct raft_effects *fx, uint32_t lo
 void raft__peer_down(struct raft *raft, struct raft_effects *fx, uint32_t peer);
 void raft__election_time(struct raft *raft, struct raft_effects *fx);
 raft_usec raft__election_deadline(const struct raft *raft);
+
+/* Saves have become durable. Resumes the election timer if it has waited for them. */
+void raft__election_saved(struct raft *raft);
 
 /* Takes office if a majority and our own durable vote are there. */
 void raft__count_votes(struct raft *raft, struct raft_effects *fx);

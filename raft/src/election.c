@@ -16,14 +16,50 @@
  * comes back then.
  *
  * What a promise must not do is hide a higher term for ever: it is not consulted when a leader speaks or when a leader
- * is answered, it ends by itself, and a leader without a majority falls silent and so stops renewing it. */
+ * is answered, it ends by itself, and a leader without a majority falls silent and so stops renewing it.
+ *
+ * An election takes two writes in a row, the candidate's and then the voters'. On slow disks, that is longer than the
+ * election timeout. A node that has voted therefore waits longer for the result: see await_result(). No other timeout
+ * adapts, so a lost leader is noticed as quickly as ever, and the promise and the lease are not affected. */
 #include "core.h"
 #include "invariant.h"
+
+enum { BACKOFF_DOUBLINGS_MAX = 2 };
 
 void raft__restart_election_timer(struct raft *raft) {
 	raft_usec wait = raft__random_between(&raft->random, raft->timing.election_min, raft->timing.election_max);
 
 	raft->election_at = raft__later(raft->now, wait);
+	raft->voted_at = RAFT__NEVER;
+}
+
+static bool vote_is_durable(const struct raft *raft) {
+	return raft->saves.term == raft->term && raft->saves.vote == raft->vote;
+}
+
+/* Restarts the timer of a node that has voted, for itself or for another. The timeout doubles with each election that
+ * has failed, because the disks of the other voters may be slow. It begins only when the vote is durable. */
+static void await_result(struct raft *raft) {
+	raft__restart_election_timer(raft);
+	for (uint32_t i = 1; i < raft->empty_terms; i++)
+		raft->election_at = raft__later(raft->election_at, raft->election_at - raft->now);
+	if (!vote_is_durable(raft))
+		raft->voted_at = raft->now;
+}
+
+/* The other voters probably need as long for their writes as this node did, so that time is added. */
+void raft__election_saved(struct raft *raft) {
+	raft_usec took, allowance_max = raft->timing.election_max << BACKOFF_DOUBLINGS_MAX;
+
+	if (raft->voted_at == RAFT__NEVER || !vote_is_durable(raft))
+		return;
+	took = raft->now - raft->voted_at;
+	raft->election_at = raft__later(raft->election_at, took + (took < allowance_max ? took : allowance_max));
+	raft->voted_at = RAFT__NEVER;
+}
+
+static raft_usec timeout_at(const struct raft *raft) {
+	return raft->voted_at == RAFT__NEVER ? raft->election_at : RAFT__NEVER;
 }
 
 static void follow(struct raft *raft) {
@@ -46,6 +82,7 @@ void raft__adopt(struct raft *raft, struct raft_effects *fx, raft_term term) {
 	raft->term = term;
 	raft->vote = 0;
 	raft->term_leader = 0;
+	raft->empty_terms += raft->empty_terms <= BACKOFF_DOUBLINGS_MAX;
 	raft->verified = 0;
 	raft->read_answered = raft->read_asked;
 	raft__save_hard(raft, fx);
@@ -63,6 +100,7 @@ void raft__hear(struct raft *raft, uint32_t leader, raft_usec promise) {
 	follow(raft);
 	raft->leader = raft->term_leader = leader;
 	raft->lost_leader = 0;
+	raft->empty_terms = 0;
 	raft__restart_election_timer(raft);
 
 	/* Never shortened: an older promise may rest on a larger window. */
@@ -166,8 +204,10 @@ static void ask(struct raft *raft, struct raft_effects *fx, enum raft_message_ty
 	}
 }
 
+/* The vote requests of the node one rank ahead leave only after its write. */
 static raft_usec stagger(const struct raft *raft) {
-	return raft__configuration_rank(raft__members(raft), raft->node, raft->lost_leader) * raft->timing.stagger;
+	return raft__configuration_rank(raft__members(raft), raft->node, raft->lost_leader) *
+	       (raft->timing.stagger + raft__save_time(raft));
 }
 
 static raft_usec campaign_from(const struct raft *raft) {
@@ -187,7 +227,7 @@ static void become_candidate(struct raft *raft, struct raft_effects *fx) {
 	raft->role = RAFT_CANDIDATE;
 	raft->vote = raft->node;
 	raft->attempt++;
-	raft__restart_election_timer(raft);
+	await_result(raft);
 }
 
 static void campaign(struct raft *raft, struct raft_effects *fx) {
@@ -261,7 +301,7 @@ void raft__election_time(struct raft *raft, struct raft_effects *fx) {
 		return;
 	if (may_campaign(raft) && raft->now >= campaign_from(raft)) {
 		campaign(raft, fx);
-	} else if (raft->now >= raft->election_at) {
+	} else if (raft->now >= timeout_at(raft)) {
 		raft__start_prevote(raft, fx, raft->leader);
 	} else if (raft->now >= raft->retry_at) {
 		raft->retry_at = RAFT__NEVER;
@@ -273,7 +313,7 @@ void raft__election_time(struct raft *raft, struct raft_effects *fx) {
 }
 
 raft_usec raft__election_deadline(const struct raft *raft) {
-	raft_usec at = raft->election_at;
+	raft_usec at = timeout_at(raft);
 
 	if (!raft__promotable(raft))
 		return RAFT__NEVER;
@@ -367,7 +407,7 @@ void raft__recv_vote(struct raft *raft, const struct raft_message *message, stru
 		raft__save_hard(raft, fx);
 	}
 	if (grant)
-		raft__restart_election_timer(raft);
+		await_result(raft);
 	reply_vote(raft, message, grant, 0, fx);
 }
 

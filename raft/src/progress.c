@@ -90,9 +90,9 @@ void raft__progress_heard(struct raft__progress *progress, uint64_t round, raft_
 
 	if (round > progress->round)
 		progress->round = round;
-	if (progress->state == RAFT__PROBE && progress->probing && round > progress->probe_round)
-		progress->probing = false;
 	/* An append that is held but not acknowledged waits for the member's disk; sending it again would not help. */
+	if (progress->state == RAFT__PROBE && round > progress->probe_round && held < progress->next)
+		progress->probing = false;
 	if (progress->state == RAFT__REPLICATE && progress->n > 0 && round > oldest->round && held < oldest->last)
 		probe_from(progress, progress->match + 1, base);
 }

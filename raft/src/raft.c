@@ -103,7 +103,7 @@ struct raft *raft_init(void *memory, const struct raft_boot *boot) {
 	raft->term = boot->term;
 	raft->vote = boot->vote;
 	raft->role = RAFT_FOLLOWER;
-	raft->retry_at = RAFT__NEVER;
+	raft->retry_at = raft->voted_at = RAFT__NEVER;
 	raft__random_init(&raft->random, boot->seed, boot->group, boot->node);
 	lay_out(raft);
 	raft__history_init(&raft->history, raft->history.items, history_max(&raft->limits));
@@ -180,6 +180,12 @@ const struct raft_configuration *raft__members(const struct raft *raft) {
 	const struct raft__history_item *latest = raft__history_latest(&raft->history);
 
 	return latest ? &latest->configuration : NULL;
+}
+
+raft_usec raft__save_time(const struct raft *raft) {
+	raft_usec took = raft->save_took[0] < raft->save_took[1] ? raft->save_took[0] : raft->save_took[1];
+
+	return took < raft->timing.election_max ? took : raft->timing.election_max;
 }
 
 struct raft_out *raft__emit(struct raft *raft, struct raft_effects *fx, enum raft_message_type type, uint32_t to) {
@@ -317,7 +323,13 @@ static int found(struct raft *raft, const struct raft_entry *entry, struct raft_
 }
 
 static void saved(struct raft *raft, uint64_t seq, struct raft_effects *fx) {
+	if (seq > raft->saves.saved_seq) {
+		raft->save_took[1] = raft->save_took[0];
+		raft->save_took[0] = raft->now - raft->save_began;
+		raft->save_began = raft->now;
+	}
 	raft__saves_done(&raft->saves, seq);
+	raft__election_saved(raft);
 	raft__install(raft, fx);
 	raft__count_votes(raft, fx);
 	raft__advance_commit(raft, fx);
@@ -384,6 +396,8 @@ static raft_index apply_to(const struct raft *raft) {
 static void close_save(struct raft *raft, struct raft_save *save) {
 	if (save->seq == 0)
 		return;
+	if (raft->saves.saved_seq == raft->saves.last_seq)
+		raft->save_began = raft->now;
 	save->term = raft->term;
 	save->vote = raft->vote;
 	raft__saves_push(&raft->saves, save, save->n > 0 ? raft->trail.last : 0);

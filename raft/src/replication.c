@@ -61,6 +61,7 @@ void raft__lead(struct raft *raft, struct raft_effects *fx) {
 	raft->leader = raft->term_leader = raft->node;
 	raft->asked_to_lead = false;
 	raft->retry_at = RAFT__NEVER;
+	raft->empty_terms = 0;
 	raft->n_rounds = 0;
 	for (int i = 0; i < RAFT_MEMBERS_MAX; i++)
 		raft->progress[i].node = 0;
@@ -135,15 +136,26 @@ raft_usec raft__quorum_contact_left(const struct raft *raft) {
 	return until > raft->now ? until - raft->now : 0;
 }
 
-/* Paper §5.4.2: only entries of our own term are committed by counting; those before them follow. What is not durable
- * here does not count for us. A leader that the committed configuration does not name any more has done its duty. */
+static raft_index min_index(raft_index a, raft_index b) {
+	return a < b ? a : b;
+}
+
+raft_index raft_quorum_match(const struct raft *raft) {
+	return raft->role == RAFT_LEADER ? majority(raft, MATCH, raft->saves.durable) : 0;
+}
+
+/* Paper §5.4.2: only entries of our own term are committed by counting; those before them follow. A leader that the
+ * committed configuration does not name any more has done its duty.
+ *
+ * The leader commits only what it has stored itself. It could not apply a later entry, and its reads and keep-alives
+ * wait for the commit index, so they would stop for as long as its disk stalls. */
 void raft__advance_commit(struct raft *raft, struct raft_effects *fx) {
 	const struct raft__history_item *latest = raft__history_latest(&raft->history);
 	raft_index index;
 
 	if (raft->role != RAFT_LEADER)
 		return;
-	index = majority(raft, MATCH, raft->saves.durable);
+	index = min_index(raft_quorum_match(raft), raft->saves.durable);
 	if (index <= raft->commit || raft__trail_term_at(&raft->trail, index) != raft->term)
 		return;
 	raft->commit = index;
@@ -168,13 +180,16 @@ static raft_usec promise_asked(const struct raft *raft) {
 	return (raft_usec)raft__members(raft)->promise_ms * 1000;
 }
 
-static raft_index min_index(raft_index a, raft_index b) {
-	return a < b ? a : b;
+/* The configured interval may be meant for a cluster with a longer promise, which is fixed at bootstrap. */
+static raft_usec heartbeat_interval(const struct raft *raft) {
+	raft_usec longest = promise_asked(raft) / 2;
+
+	return longest > 0 && longest < raft->timing.heartbeat ? longest : raft->timing.heartbeat;
 }
 
 void raft__start_round(struct raft *raft, struct raft_effects *fx) {
 	raft->round++;
-	raft->heartbeat_at = raft__later(raft->now, raft->timing.heartbeat);
+	raft->heartbeat_at = raft__later(raft->now, heartbeat_interval(raft));
 	raft__lease_sent(raft);
 	for (int i = 0; i < RAFT_MEMBERS_MAX; i++) {
 		const struct raft__progress *progress = &raft->progress[i];

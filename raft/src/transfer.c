@@ -5,10 +5,10 @@
  * target needs no pre-vote and its votes are cast in spite of the promises to this leader, which has given up the lease
  * for that. The request is repeated with every round of heartbeats, for it may be lost.
  *
- * Whatever ends the leadership ends the transfer. If nothing does within the shortest election time-out, the leader
- * goes on, and appends a no-op as a fence: the request may arrive even later, but the log that the target would stand
- * for election with then lacks an entry that is committed, so it is refused by a majority and the lease may come back.
- */
+ * Whatever ends the leadership ends the transfer. If nothing does within the shortest election time-out and the time
+ * of three writes, the leader goes on, and appends a no-op as a fence: the request may arrive even later, but the log
+ * that the target would stand for election with then lacks an entry that is committed, so it is refused by a majority
+ * and the lease may come back. */
 #include "core.h"
 #include "invariant.h"
 
@@ -81,7 +81,8 @@ int raft__transfer(struct raft *raft, uint32_t peer, struct raft_effects *fx) {
 		return RAFT_E_MISFIT;
 
 	raft->transfer_to = peer;
-	raft->transfer_until = raft__later(raft->now, raft->timing.election_min);
+	/* The target finishes the write in progress, stores the rest of the log, and then its vote. */
+	raft->transfer_until = raft__later(raft->now, raft->timing.election_min + 3 * raft__save_time(raft));
 	raft->transfer_asked = false;
 	raft->lease_from = RAFT__NEVER;
 	raft->fence_due = false;

@@ -80,6 +80,7 @@ void leadership_resign(struct replica *replica) {
 	struct leadership *leadership = &replica->leadership;
 
 	leadership->gave_up = false;
+	leadership->probe = (struct leadership_probe){0};
 	memset(leadership->health, 0, sizeof leadership->health);
 	if (leadership->ask == LEADERSHIP_ASK_WAITING)
 		leadership_answer(replica, LOCKD_NOT_LEADER, NULL);
@@ -128,42 +129,62 @@ void leadership_note_save(struct replica *replica) {
 
 /* What else is outstanding was queued behind what has just become durable: a busy disk is not a stalled one. */
 void leadership_note_saved(struct replica *replica) {
-	replica->leadership.disk_quiet = replica->node->clocks.mono;
-}
-
-static bool leadership_disk_is_silent(const struct replica *replica, raft_usec longer_than) {
-	return leadership_disk_is_busy(replica) &&
-	       replica->node->clocks.mono - replica->leadership.disk_quiet > longer_than;
-}
-
-static bool leadership_is_stalled(const struct replica *replica) {
-	return leadership_disk_is_silent(replica, replica->node->config.stall);
+	replica->leadership.disk_quiet = replica->node->saved_at = replica->node->clocks.mono;
 }
 
 bool leadership_disk_is_late(const struct replica *replica) {
-	return leadership_disk_is_silent(replica, 2 * replica->node->config.timing.heartbeat);
+	const struct node *node = replica->node;
+
+	return leadership_disk_is_busy(replica) &&
+	       node->clocks.mono - replica->leadership.disk_quiet > 2 * node->config.timing.heartbeat;
 }
 
-bool leadership_is_fit(const struct replica *replica) {
-	return !node_is_refusing(replica->node) && !leadership_is_stalled(replica) &&
+/* All groups share one queue of saves, so the save of another group also shows that the disk works. */
+static raft_usec leadership_waits_since(const struct replica *replica) {
+	raft_usec quiet = replica->leadership.disk_quiet;
+
+	return quiet > replica->node->saved_at ? quiet : replica->node->saved_at;
+}
+
+static bool leadership_is_stalled(const struct replica *replica) {
+	return leadership_disk_is_busy(replica) &&
+	       replica->node->clocks.mono - leadership_waits_since(replica) > replica->node->config.stall;
+}
+
+void leadership_watch_disk(struct node *node) {
+	const struct replica *waiting = NULL;
+
+	for (size_t i = 0; i < node->n_replicas && !waiting; i++)
+		if (leadership_is_stalled(node->replicas[i]))
+			waiting = node->replicas[i];
+	if (waiting && !node->stalled)
+		TURN_TRACE(&node->turn, waiting->group, "event=disk-stalled seq=%llu",
+			   (unsigned long long)waiting->saved_seq + 1);
+	node->stalled = waiting != NULL;
+}
+
+static bool leadership_is_allowed(const struct replica *replica) {
+	return !node_is_refusing(replica->node) &&
 	       (replica->group == NODE_GROUP_MEMBERS || !generation_forbids_leading(replica));
 }
 
+bool leadership_is_fit(const struct replica *replica) {
+	return leadership_is_allowed(replica) && !replica->node->stalled;
+}
+
+/* A stall does not end a candidacy. Otherwise no node would ever be elected on disks that are all that slow. */
 void leadership_tell_fitness(struct replica *replica) {
-	bool fit = leadership_is_fit(replica);
+	bool fit = replica->status.role == RAFT_CANDIDATE ? leadership_is_allowed(replica) : leadership_is_fit(replica);
 	struct raft_event event = {.kind = RAFT_FITNESS, .ok = fit};
 
 	if (replica->leadership.unfit == !fit)
 		return;
 	replica->leadership.unfit = !fit;
 	(void)replica_raft(replica, &event, NULL);
-	if (leadership_is_stalled(replica))
-		TURN_TRACE(&replica->node->turn, replica->group, "event=disk-stalled seq=%llu",
-			   (unsigned long long)replica->saved_seq + 1);
 }
 
 void leadership_get_deadline(const struct replica *replica, raft_usec *deadline) {
-	raft_usec stalled = replica->leadership.disk_quiet + replica->node->config.stall + 1;
+	raft_usec stalled = leadership_waits_since(replica) + replica->node->config.stall + 1;
 
 	if (leadership_disk_is_busy(replica) && stalled > replica->node->clocks.mono && stalled < *deadline)
 		*deadline = stalled;
@@ -186,24 +207,57 @@ static bool leadership_is_alone(const struct replica *replica) {
 	return true;
 }
 
-/* Hands over, and steps down if nobody took it. A sole voter whose disk stalls stays: nobody could replace it. */
-static void leadership_give_up(struct replica *replica) {
+/* Hands over, and steps down if nobody took it. */
+static void leadership_leave_for_stop(struct replica *replica) {
 	struct leadership *leadership = &replica->leadership;
 	struct raft_event step_down = {.kind = RAFT_STEP_DOWN};
-	bool alone = leadership_is_alone(replica);
 
-	if (!replica->node->stopping && (alone || !leadership_is_stalled(replica))) {
-		leadership->gave_up = false;
+	if (!leadership_is_alone(replica) && !leadership->gave_up && leadership_transfer(replica, 0, "stop") == 0)
+		leadership->gave_up = true;
+	else
+		(void)replica_raft(replica, &step_down, NULL);
+}
+
+/* The other voters must store the probe in half the time for which this node has waited. */
+static void leadership_send_probe(struct replica *replica) {
+	struct leadership_probe *probe = &replica->leadership.probe;
+	struct raft_entry entry = {.type = RAFT_ENTRY_NOOP};
+	struct raft_event event = {.kind = RAFT_PROPOSE, .entries = &entry, .n = 1};
+	raft_usec now = replica->node->clocks.mono;
+
+	if (replica_raft(replica, &event, &(struct node_entry){.type = RAFT_ENTRY_NOOP}) != 0)
 		return;
+	probe->index = replica->effects.appended;
+	probe->due = now + (now - leadership_waits_since(replica)) / 2;
+}
+
+/* A leader with a stalled disk still answers reads and keep-alives, and an election needs working disks on a quorum.
+ * The leader therefore hands over only when a quorum has stored a probe without it. Earlier entries prove nothing,
+ * because shared storage may have stalled just after the other voters wrote them. */
+static void leadership_leave_stalled_disk(struct replica *replica) {
+	struct leadership_probe *probe = &replica->leadership.probe;
+	raft_usec now = replica->node->clocks.mono;
+
+	if (!leadership_is_stalled(replica) || leadership_is_alone(replica)) {
+		*probe = (struct leadership_probe){0};
+	} else if (probe->index == 0) {
+		if (now >= probe->next)
+			leadership_send_probe(replica);
+	} else if (raft_quorum_match(replica->raft) >= probe->index) {
+		if (now <= probe->due)
+			(void)leadership_transfer(replica, 0, "stalled");
+		/* The interval grows with the stall, so that probes cannot fill the queue of saves. */
+		*probe = (struct leadership_probe){.next = now + (now - leadership_waits_since(replica)) / 8};
 	}
+}
+
+static void leadership_give_up(struct replica *replica) {
 	if (replica->status.transfer_to > 0)
 		return;
-	if (!alone && !leadership->gave_up &&
-	    leadership_transfer(replica, 0, replica->node->stopping ? "stop" : "stalled") == 0) {
-		leadership->gave_up = true;
-		return;
-	}
-	(void)replica_raft(replica, &step_down, NULL);
+	if (replica->node->stopping)
+		leadership_leave_for_stop(replica);
+	else
+		leadership_leave_stalled_disk(replica);
 }
 
 /* ---- Preference ---------------------------------------------------------------------------------------------------
@@ -326,6 +380,9 @@ static void leadership_prefer(struct replica *replica) {
 	uint32_t preferred;
 
 	leadership_watch_health(replica);
+	/* The other nodes may share the stalled storage, and not have noticed yet. */
+	if (replica->node->stalled || leadership_disk_is_late(replica))
+		return;
 	if (!members_are_settled(replica) || membership_is_busy(replica) || replica->status.transfer_to > 0 ||
 	    raft_configuration_is_joint(raft_members(replica->raft, NULL)))
 		return;

@@ -39,9 +39,15 @@ struct leadership {
 	raft_usec ended; /* mono */
 
 	bool unfit;           /* as the core was told */
-	bool gave_up;         /* this leader cannot stay, and has tried to hand over */
+	bool gave_up;         /* this leader stops, and has tried to hand over */
 	raft_usec disk_quiet; /* mono: a save is outstanding and none has become durable since */
 	raft_usec preferred;  /* mono: the last try to hand over to a preferred voter; 0: none */
+	/* While its disk stalls, a leader appends no-ops to learn whether the other voters' disks work. */
+	struct leadership_probe {
+		raft_index index; /* 0: none is outstanding */
+		raft_usec due;    /* mono: a quorum that stores it later is no faster than this node */
+		raft_usec next;   /* mono: the earliest time for another one */
+	} probe;
 	struct leadership_health {
 		uint32_t node;
 		raft_usec since;    /* mono; 0: not healthy */
@@ -57,6 +63,8 @@ void leadership_note_save(struct replica *replica);
 void leadership_note_saved(struct replica *replica);
 /* The disk takes longer than a turn of heartbeats: keep-alives wait for what it holds up, so silence means nothing. */
 bool leadership_disk_is_late(const struct replica *replica);
+/* Call once per turn, after its events. Updates node->stalled. */
+void leadership_watch_disk(struct node *node);
 /* Neither blocked, stalled nor stopping. */
 bool leadership_is_fit(const struct replica *replica);
 

@@ -93,6 +93,11 @@ bool named_lease_restarts_timer(const struct replica *replica, const Command__Le
 		return false;
 	asker->promises_nothing = lease->deferred || lease->action == COMMAND__LEASE__ACTION__ABANDON;
 	asker->clears_marks = supports_updates(replica);
+	if (lease->action == COMMAND__LEASE__ACTION__RENEW && lease->nonce.len == 0 && lease->ttl_version == 0) {
+		state_session_id session = state_find_lease(replica->state, lease);
+
+		asker->renews = lease_expect_renewal(replica, session) ? session : 0;
+	}
 	return true;
 }
 

@@ -183,6 +183,28 @@ void lease_expect_ttl(struct replica *replica, state_session_id session) {
 		lease_hear(lease, leases_clock(replica));
 }
 
+bool lease_expect_renewal(const struct replica *replica, state_session_id session) {
+	struct lease *lease = lease_find(&replica->leases, session);
+
+	if (!lease || lease->waiting == UINT8_MAX)
+		return false;
+	lease->waiting++;
+	return true;
+}
+
+/* After a long wait, the reply promises the caller little or nothing. The caller gets a full TTL to renew again. */
+void lease_settle_renewal(struct replica *replica, state_session_id session, raft_usec arrived) {
+	struct lease *lease = lease_find(&replica->leases, session);
+	raft_usec now = leases_clock(replica);
+
+	/* The slot may have left and returned, which gives the session a new timer. */
+	if (!lease || lease->waiting == 0)
+		return;
+	lease->waiting--;
+	if (!lease->barred && now - arrived >= lease->ttl_us / LEASE_QUARTERS)
+		lease_hear(lease, now);
+}
+
 /* ---- Silence ------------------------------------------------------------------------------------------------------
  */
 
@@ -271,6 +293,12 @@ static void lease_mark(const struct replica *replica, struct lease *lease, raft_
 	}
 }
 
+/* A mark is overdue only if commits have stalled, and then a renewal that still waits may have arrived long ago. */
+static bool lease_is_held_up(const struct replica *replica, const struct lease *lease, raft_usec now) {
+	return lease->waiting > 0 && !lease->barred && lease_due(lease) < now &&
+	       now - lease_due(lease) > 2 * replica->node->config.timing.heartbeat;
+}
+
 /* Marks those of a block that are due, as many as there is room for, and learns when the next one is. */
 static void leases_mark_block(const struct replica *replica, struct lease_block *block, raft_usec now,
 			      struct lease_marks *marks) {
@@ -281,6 +309,8 @@ static void leases_mark_block(const struct replica *replica, struct lease_block 
 
 		if (lease->session == 0)
 			continue;
+		if (lease_is_held_up(replica, lease, now))
+			lease_hear(lease, now);
 		if (lease_due(lease) <= now && !lease_marks_are_full(marks))
 			lease_mark(replica, lease, now, marks);
 		if (lease_due(lease) < next)

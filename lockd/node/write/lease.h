@@ -66,6 +66,11 @@ void lease_expect_claim(struct replica *replica, state_session_id session);
 /* A change of the TTL was admitted. */
 void lease_expect_ttl(struct replica *replica, state_session_id session);
 
+/* A renewal was admitted. The lease does not expire while the renewal waits for a stalled disk. Returns whether
+ * lease_settle_renewal() must follow. */
+bool lease_expect_renewal(const struct replica *replica, state_session_id session);
+void lease_settle_renewal(struct replica *replica, state_session_id session, raft_usec arrived);
+
 /* Proposes marks for the silent ones. */
 void leases_mark(struct replica *replica);
 /* Monotonic time before which no mark is due; false: none will be. */

@@ -28,8 +28,9 @@ struct lease {
 	raft_usec heard;  /* arrival of the last keep-alive that was acknowledged, or will be */
 	uint64_t renewal; /* ticket of the last RENEWED, 0: none */
 	uint32_t place;
-	bool barred;      /* not renewed: by an operator, or until it has given back what was taken from it */
-	bool detached;    /* over: what it held waits for its heir */
+	bool barred : 1;   /* not renewed: by an operator, or until it has given back what was taken from it */
+	bool detached : 1; /* over: what it held waits for its heir */
+	uint8_t waiting;   /* renewals of a lease by name that are admitted and not applied yet */
 	uint8_t quarters; /* last mark put into the log, applied or not: LATE 1–3, EXPIRE 4, RENEWED 0 */
 	uint8_t batch;    /* leases.batch of the last LATE or EXPIRE */
 };

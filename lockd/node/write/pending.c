@@ -266,6 +266,8 @@ static void pending_settle(struct replica *replica, const struct state_outcome *
 		pendings->applied = pending->ticket;
 	} else {
 		asker_settle(replica->node, &pending->asker);
+		if (pending->asker.renews)
+			lease_settle_renewal(replica, pending->asker.renews, pending->arrived);
 		if (pending->kind == PENDING_DEED || pending->kind == PENDING_SYNC)
 			deed_tell(replica, (struct node_bytes){.bytes = pending->batch + pending->n, .n = pending->note_n},
 				  pending->index << 16 | pending->position, outcome ? outcome->status : status);

@@ -130,8 +130,9 @@ struct raft_clocks {
 	raft_usec boot; /* CLOCK_BOOTTIME: what a holder counts on (leader lease) */
 };
 
-/* The validated relations, at drift ρ: 2·heartbeat ≤ P; P/(1−ρ) ≤ check_quorum/(1+ρ); check_quorum ≤ election_min;
- * election_min < election_max. */
+/* The validated relations, at drift ρ: P/(1−ρ) ≤ check_quorum/(1+ρ); check_quorum ≤ election_min;
+ * election_min < election_max. A leader sends heartbeats at least every P/2, whatever `heartbeat` says. A node that has
+ * voted extends its election timeout if its disk is slow or elections have failed. */
 struct raft_timing {
 	raft_usec heartbeat;
 	raft_usec election_min, election_max; /* the election time-out is drawn from [min, max) */
@@ -359,6 +360,10 @@ bool raft_get_peer(const struct raft *raft, uint32_t peer, struct raft_peer *ret
  * trips, which excludes most scheduling and queueing delay. UINT64_MAX: not leader, or no quorum has answered within
  * the minimum election timeout. */
 raft_usec raft_quorum_rtt(const struct raft *raft);
+
+/* Leader: the highest index that a quorum has stored. It exceeds the commit index while the leader's own disk is
+ * behind. 0: not leader. */
+raft_index raft_quorum_match(const struct raft *raft);
 
 /* Aborts through raft_panic() when an internal invariant is broken. Cheap enough for every step of a simulation. */
 void raft_check(const struct raft *raft);

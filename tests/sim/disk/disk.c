@@ -521,9 +521,18 @@ void disk_slow(struct sim *sim, uint32_t node, sim_usec by, sim_usec until) {
 		plan_again(sim, node, slowed(sim, node));
 }
 
+void disk_stall(struct sim *sim, uint32_t node, sim_usec until) {
+	struct disk *disk = sim_disk(sim, node);
+	disk->stalled_until = until;
+	if (disk->writing || disk->checkpointing)
+		plan_again(sim, node, write_delay(sim, disk));
+}
+
 void disk_mend(struct sim *sim, uint32_t node) {
 	struct disk *disk = sim_disk(sim, node);
 	disk->full_until = disk->slow_until = 0;
+	if (disk->stalled_until > sim->now)
+		disk->stalled_until = sim->now;
 	disk->failing = false;
 	plan_again(sim, node, write_delay(sim, disk));
 	if (disk->blocked)

@@ -107,6 +107,8 @@ void disk_boot(struct sim *sim, uint32_t node);
 
 /* Writes take that much longer for a while, the one under way included. */
 void disk_slow(struct sim *sim, uint32_t node, sim_usec by, sim_usec until);
+/* No write ends before that time, the one under way included. */
+void disk_stall(struct sim *sim, uint32_t node, sim_usec until);
 /* Takes all faults away; what is being written ends as if there had been none. */
 void disk_mend(struct sim *sim, uint32_t node);
 

@@ -24,6 +24,9 @@ static const struct kind {
 } kinds[] = {
 	{"a crash of the leader", crash_leader, true},
 	{"slow syncs", slow_disks_slow_all, true},
+	{"an election with slow syncs", slow_disks_elect, true},
+	{"a stall of all disks", slow_disks_stall_all, true},
+	{"a stall of the leader's disk", slow_disks_stall_leader, true},
 };
 
 enum { N_KINDS = sizeof kinds / sizeof *kinds };
@@ -53,6 +56,7 @@ static void disturb(struct sim *sim, void *item) {
 	if (end > 0) {
 		TRACE("disturbance: %s until %.6f", kinds[i].name, (double)end / 1e6);
 		disturbances->last = kinds[i].name;
+		disturbances->until = end;
 	}
 	queue_push(&sim->queue, end > 0 ? draw_next(sim, end) : sim->now + RETRY_US, disturb, item);
 }

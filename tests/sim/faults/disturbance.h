@@ -14,8 +14,10 @@ struct sim;
 
 struct disturbances {
 	struct prng prng;
-	uint32_t kinds;   /* one bit for each row of the table that this seed uses */
-	const char *last; /* name of the latest disturbance; NULL: none yet */
+	uint32_t kinds;                       /* one bit for each row of the table that this seed uses */
+	const char *last;                     /* name of the latest disturbance; NULL: none yet */
+	sim_usec until;                       /* its end */
+	sim_usec stalled_from, stalled_until; /* of the latest stall of all disks */
 };
 
 /* Begins a disturbance, which must end by itself or when the faults end. Returns the time of its end, or 0 if it is not

@@ -178,7 +178,9 @@ void checker_sample(struct program_session *session) {
 	if (expired && sim->plan.calm && !session->disturbed && !session->program->exiting)
 		verdict_fail(VERDICT_LIVENESS, "P12 expired-without-fault", "s%u expires although nothing has failed",
 			     session->number);
-	if (expired && sim->plan.covered && !session->disturbed && !session->program->exiting)
+	if (remaining_ms > sim->plan.ttl_ms / 2 && sim->now >= sim->disturbances.until)
+		session->established = true;
+	if (expired && sim->plan.covered && session->established && !session->disturbed && !session->program->exiting)
 		verdict_fail(VERDICT_LIVENESS, "P17 holder-lost-lock", "s%u expires after %s", session->number,
 			     sim->disturbances.last ? sim->disturbances.last : "no disturbance");
 	session->told_expired = expired;

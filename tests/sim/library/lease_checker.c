@@ -171,7 +171,32 @@ static void check_renewal(const struct lease_call *call, const char *name, uint6
 	extend(call);
 }
 
+/* Whether the renewal has reached the leader in time, and now waits for the stalled disks. */
+static bool waits_for_disks(const struct lease_call *call) {
+	const struct sim *sim = sim_of(call);
+	const struct model_grant *grant = grant_of(sim, call->lease);
+
+	return sim->plan.covered && !sim->plan.moves && call->status == LOCKD_DEADLINE &&
+	       call->begun > sim->disturbances.stalled_from && sim->now < sim->disturbances.stalled_until &&
+	       sim->now > call->begun + CALM_DELAY_US && grant &&
+	       call->begun + (sim_usec)grant->session->ttl_ms * 1000 / 3 < call->lease->valid_until;
+}
+
+static void check_retained(const struct library *library, const struct named_lease *lease) {
+	if (library->sim->now < lease->retained_until && !library->sim->healed && !lease->releasing &&
+	    lease->hold_ms == 0 && !is_revoked(library, lease, false) && !grant_of(library->sim, lease))
+		verdict_fail(VERDICT_LIVENESS, "P17 lease-lost-in-stall",
+			     "lease %s has lost lock-%u, although its renewal was waiting for the disks", lease->label,
+			     lease->lock);
+}
+
 void lease_checker_renewed(const struct lease_call *call) {
+	struct sim *sim = sim_of(call);
+
+	if (waits_for_disks(call)) {
+		sim->totals.stalled_renewals++;
+		call->lease->retained_until = sim->disturbances.stalled_until + (sim_usec)sim->plan.ttl_ms * 1000 / 2;
+	}
 	check_renewal(call, "lease_renew", 0);
 }
 
@@ -285,6 +310,7 @@ static void look(struct sim *sim, void *item) {
 		const struct model_grant *grant = grant_of(sim, lease);
 
 		check_belief(library, lease);
+		check_retained(library, lease);
 		if (grant && sim->plan.calm && library->phase < PHASE_CLOSING)
 			check_progress(library, lease, grant);
 	}

@@ -33,6 +33,7 @@ struct program_session {
 	bool told_expired, closed;
 	bool tracks_recalls;
 	bool disturbed;      /* an operator has acted on it or on one of its locks, so it may expire */
+	bool established;    /* it has had half its TTL left outside a disturbance, so P17 applies to it */
 	bool ended_by_order; /* it may have lost all its locks at once */
 	uint32_t linger_ms;  /* lockd_session_entrust() has returned OK; otherwise 0 */
 	LIST_ENTRY(program_session) link;
@@ -89,6 +90,7 @@ struct named_lease {
 	uint64_t token;         /* 0: the caller knows of no grant */
 	uint64_t ignored_token; /* of a grant that a blocking call reported when the caller no longer wanted it */
 	sim_usec valid_until, next_at;
+	sim_usec retained_until;  /* a renewal has waited for stalled disks, so the cluster must keep the grant */
 	uint64_t ttl_versions[2]; /* the latest that the caller has seen, and the one before; 0: none */
 	uint32_t n_updates;
 	uint32_t renewals; /* that remain before its release */

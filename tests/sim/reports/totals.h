@@ -206,6 +206,10 @@
 #define TOTALS_SLOW_MAP(X)                                                                                             \
 	X(leaders_crashed, "leaders crashed")                                                                          \
 	X(slow_storage, "periods of slow syncs on all nodes")                                                          \
+	X(slow_elections, "leaders crashed during slow syncs")                                                         \
+	X(stalled_storage, "stalls of all disks")                                                                      \
+	X(stalled_leaders, "stalls of the leader's disk")                                                              \
+	X(stalled_renewals, "renewals of leases by name that timed out in a stall")                                    \
 	X(covered_runs, "runs in which no holder may lose a lock")
 
 /* Of lockd-sim-store alone. X(name, text) */

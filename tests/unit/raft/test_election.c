@@ -288,10 +288,71 @@ static void test_election__candidate_asks_for_prevotes_again_after_a_time_out(vo
 	request = replica_sent(&replica, 2)->message;
 	replica_recv(&replica,
 		     (struct raft_message){.type = RAFT_PREVOTE_REPLY, .from = 2, .term = 4, .round = request.round});
+	replica_saved(&replica);
 	replica_pass(&replica, 800 * MS);
 	assert_int_equal(replica_status(&replica).role, RAFT_PRECANDIDATE);
 	assert_int_equal(replica_status(&replica).term, 4);
 	assert_int_equal(replica_status(&replica).vote, 1);
+	replica_free(&replica);
+}
+
+static raft_usec time_left(const struct replica *replica) {
+	return raft_deadline(replica->raft) - replica->clocks.mono;
+}
+
+/* Lets the election timeout pass, and grants the pre-vote. */
+static void begin_campaign(struct replica *replica) {
+	struct raft_message request;
+
+	replica_pass(replica, time_left(replica));
+	request = replica_sent(replica, 2)->message;
+	replica_recv(replica, (struct raft_message){.type = RAFT_PREVOTE_REPLY,
+						    .from = 2,
+						    .term = request.term,
+						    .round = request.round});
+	assert_int_equal(replica_status(replica).role, RAFT_CANDIDATE);
+}
+
+static void test_election__candidate_allows_for_its_write_and_that_of_the_voters(void **state) {
+	struct replica replica = replica_new((struct replica_boot){.term = 3});
+
+	(void)state;
+	begin_campaign(&replica);
+	replica_pass(&replica, 2000 * MS);
+	assert_int_equal(replica_status(&replica).role, RAFT_CANDIDATE);
+	replica_step(&replica, (struct raft_event){.kind = RAFT_SAVED, .seq = 1});
+	assert_in_range(time_left(&replica), 2400 * MS, 2800 * MS);
+	replica_free(&replica);
+}
+
+static void test_election__voter_does_not_compete_while_it_writes_its_vote(void **state) {
+	struct replica replica = replica_new((struct replica_boot){.term = 3});
+
+	(void)state;
+	replica_recv(&replica, vote_request(2, 4, 0, 0));
+	replica_pass(&replica, 900 * MS);
+	assert_int_equal(replica_status(&replica).role, RAFT_FOLLOWER);
+	replica_step(&replica, (struct raft_event){.kind = RAFT_SAVED, .seq = 1});
+	assert_in_range(time_left(&replica), 1300 * MS, 1700 * MS);
+	replica_free(&replica);
+}
+
+static void test_election__timeout_doubles_with_failed_elections_until_a_leader_is_known(void **state) {
+	static const raft_usec factors[] = {1, 2, 4, 4, 4};
+	struct replica replica = replica_new((struct replica_boot){.term = 3});
+
+	(void)state;
+	for (size_t i = 0; i < sizeof factors / sizeof *factors; i++) {
+		begin_campaign(&replica);
+		replica_saved(&replica);
+		assert_in_range(time_left(&replica), factors[i] * 400 * MS, factors[i] * 800 * MS);
+	}
+	replica_recv(&replica, heartbeat(2, replica_status(&replica).term));
+	assert_in_range(time_left(&replica), 400 * MS, 800 * MS);
+	assert_int_equal(replica_status(&replica).promise_until, replica.clocks.mono + PROMISE_MS * MS);
+	begin_campaign(&replica);
+	replica_saved(&replica);
+	assert_in_range(time_left(&replica), 400 * MS, 800 * MS);
 	replica_free(&replica);
 }
 
@@ -682,6 +743,9 @@ int main(void) {
 		cmocka_unit_test(test_election__own_vote_counts_only_when_durable),
 		cmocka_unit_test(test_election__lone_voter_leads_at_once_even_after_a_restart),
 		cmocka_unit_test(test_election__candidate_asks_for_prevotes_again_after_a_time_out),
+		cmocka_unit_test(test_election__candidate_allows_for_its_write_and_that_of_the_voters),
+		cmocka_unit_test(test_election__voter_does_not_compete_while_it_writes_its_vote),
+		cmocka_unit_test(test_election__timeout_doubles_with_failed_elections_until_a_leader_is_known),
 		cmocka_unit_test(test_election__joint_election_needs_both_halves),
 		cmocka_unit_test(test_election__lost_store_has_no_vote_in_the_old_half),
 		cmocka_unit_test(test_election__new_store_needs_the_votes_of_the_others),

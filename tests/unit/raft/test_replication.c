@@ -250,17 +250,34 @@ static void test_replication__old_terms_are_not_committed_by_counting(void **sta
 
 static void test_replication__leader_counts_itself_when_durable(void **state) {
 	struct replica replica = replica_new((struct replica_boot){.term = 3});
+	uint64_t seq;
 
 	(void)state;
 	replica_lead(&replica);
 	assert_int_equal(propose(&replica), 0);
 	assert_int_equal(replica.fx.appended, 2);
+	seq = replica.fx.save.seq;
 	replica_recv(&replica, reply(2, 4, 2));
 	assert_int_equal(replica_status(&replica).commit, 1);
-	/* A majority without the leader commits, but the leader does not apply ahead of its own disk. */
+	assert_int_equal(raft_quorum_match(replica.raft), 1);
+	/* The leader commits nothing that it could not apply, even if a majority has stored it. */
 	replica_recv(&replica, reply(3, 4, 2));
-	assert_int_equal(replica_status(&replica).commit, 2);
-	assert_int_equal(replica.fx.apply_to, 1);
+	assert_int_equal(raft_quorum_match(replica.raft), 2);
+	assert_int_equal(replica_status(&replica).commit, 1);
+	replica_step(&replica, (struct raft_event){.kind = RAFT_SAVED, .seq = seq});
+	assert_int_equal(replica.fx.apply_to, 2);
+	replica_free(&replica);
+}
+
+static void test_replication__heartbeats_come_twice_per_promise(void **state) {
+	struct raft_configuration configuration = replica_configuration(3);
+	struct replica replica;
+
+	(void)state;
+	configuration.promise_ms = 20;
+	replica = replica_new((struct replica_boot){.term = 3, .configuration = &configuration});
+	replica_lead(&replica);
+	assert_int_equal(raft_deadline(replica.raft), replica.clocks.mono + 10 * MS);
 	replica_free(&replica);
 }
 
@@ -650,6 +667,7 @@ int main(void) {
 		cmocka_unit_test(test_replication__only_leaders_propose),
 		cmocka_unit_test(test_replication__old_terms_are_not_committed_by_counting),
 		cmocka_unit_test(test_replication__leader_counts_itself_when_durable),
+		cmocka_unit_test(test_replication__heartbeats_come_twice_per_promise),
 		cmocka_unit_test(test_replication__answers_of_other_terms_do_not_count),
 		cmocka_unit_test(test_replication__pipelines_after_the_first_answer),
 		cmocka_unit_test(test_replication__heartbeats_say_no_more_than_match),

@@ -583,6 +583,7 @@ static void test_transfer__demoted_voter_votes_in_the_outgoing_half(void **state
 	joint.members[1].roles = joint.members[2].roles = RAFT_ROLE_VOTER | RAFT_ROLE_VOTER_OUTGOING;
 	replica = replica_new((struct replica_boot){.term = 3, .configuration = &joint});
 	assert_true(grants(&replica, asked_vote(2, 4, 3, 3)));
+	replica_saved(&replica);
 	replica_pass(&replica, 800 * MS);
 	assert_int_equal(replica_status(&replica).role, RAFT_PRECANDIDATE);
 	replica_free(&replica);

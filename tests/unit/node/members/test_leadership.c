@@ -270,6 +270,114 @@ static void test_leadership__leaves_a_node_whose_disk_stalls(void **unused) {
 	cluster_deinit(&cluster);
 }
 
+static void hold_all_saves(struct cluster *cluster, bool hold) {
+	for (uint32_t node = 1; node <= cluster->n; node++)
+		cluster_node(cluster, node)->hold_saves = hold;
+}
+
+/* The leader's disk stalls during an acquire. The other disks stall `later`. */
+static void stall_all_disks(raft_usec later) {
+	struct cluster cluster;
+	uint32_t leader = begin(&cluster, 3);
+	uint64_t opened = cluster_open(&cluster, leader, leader, "nonce", 6000);
+	raft_term before = term(&cluster, leader);
+
+	cluster_node(&cluster, leader)->hold_saves = true;
+	cluster_send_acquire(&cluster, leader, leader, 1, opened, 1, "lock", 0);
+	if (later > 0)
+		cluster_advance(&cluster, later);
+	hold_all_saves(&cluster, true);
+	for (uint64_t id = 100; id < 112; id++) {
+		cluster_advance(&cluster, SECOND);
+		cluster_send_keep_alive(&cluster, leader, leader, id, opened);
+		cluster_settle(&cluster);
+		assert_int_equal(cluster_take_status(&cluster, leader, id), LOCKD_OK);
+	}
+	/* The other disks come back a moment before the leader's. */
+	hold_all_saves(&cluster, false);
+	cluster_node(&cluster, leader)->hold_saves = true;
+	cluster_advance(&cluster, 200 * CLUSTER_MS);
+	hold_all_saves(&cluster, false);
+	cluster_advance(&cluster, SECOND);
+	assert_int_equal(cluster_take_status(&cluster, leader, 1), LOCKD_OK);
+	assert_int_equal(term(&cluster, leader), before);
+	cluster_deinit(&cluster);
+}
+
+static void test_leadership__stays_and_answers_keep_alives_while_all_disks_stall(void **unused) {
+	(void)unused;
+	stall_all_disks(0);
+}
+
+static void test_leadership__stays_if_the_others_stall_after_storing_the_entry(void **unused) {
+	(void)unused;
+	stall_all_disks(10 * CLUSTER_MS);
+}
+
+static void test_leadership__leaves_when_only_the_other_disks_come_back(void **unused) {
+	struct cluster cluster;
+	uint32_t leader = begin(&cluster, 3);
+	uint64_t opened = cluster_open(&cluster, leader, leader, "nonce", 60000);
+
+	(void)unused;
+	hold_all_saves(&cluster, true);
+	cluster_send_acquire(&cluster, leader, leader, 1, opened, 1, "lock", 0);
+	cluster_advance(&cluster, 8 * SECOND);
+	hold_all_saves(&cluster, false);
+	cluster_node(&cluster, leader)->hold_saves = true;
+	cluster_advance(&cluster, 2 * SECOND);
+	assert_int_not_equal(cluster_leader(&cluster), leader);
+	assert_int_not_equal(cluster_leader(&cluster), 0);
+	cluster_deinit(&cluster);
+}
+
+/* The only other voter could not be elected without the vote of the stalled node. */
+static void test_leadership__stays_on_a_stalled_disk_if_the_others_are_no_quorum(void **unused) {
+	struct cluster cluster;
+	uint32_t leader = begin(&cluster, 3);
+	uint64_t opened = cluster_open(&cluster, leader, leader, "nonce", 60000);
+
+	(void)unused;
+	cluster_stop(&cluster, leader % 3 + 1);
+	cluster_node(&cluster, leader)->hold_saves = true;
+	cluster_send_acquire(&cluster, leader, leader, 1, opened, 1, "lock", 0);
+	cluster_advance(&cluster, 5 * SECOND);
+	cluster_send_keep_alive(&cluster, leader, leader, 2, opened);
+	cluster_settle(&cluster);
+	assert_int_equal(cluster_take_status(&cluster, leader, 2), LOCKD_OK);
+	cluster_deinit(&cluster);
+}
+
+/* Every write takes 1 s, which is longer than the limit for a stall. */
+static void test_leadership__is_won_and_kept_on_disks_that_are_all_slow(void **unused) {
+	struct cluster cluster;
+	uint32_t old = begin(&cluster, 3), next;
+	int waited[4] = {0}; /* by node, in steps of 100 ms */
+
+	(void)unused;
+	hold_all_saves(&cluster, true);
+	cluster_stop(&cluster, old);
+	for (int i = 0; i < 80; i++) {
+		cluster_advance(&cluster, 100 * CLUSTER_MS);
+		for (uint32_t id = 1; id <= 3; id++) {
+			struct cluster_node *node = cluster_node(&cluster, id);
+			struct node_event saved = {.kind = NODE_SAVED, .group = CLUSTER_GROUP};
+
+			waited[id] = node->n_saves > 0 ? waited[id] + 1 : 0;
+			if (!node->node || waited[id] < 10)
+				continue;
+			waited[id] = 0;
+			saved.seq = node->saves[0].save.seq;
+			cluster_write_save(&cluster, id);
+			cluster_post(&cluster, id, &saved);
+		}
+	}
+	next = cluster_leader(&cluster);
+	assert_int_not_equal(next, 0);
+	assert_in_range(term(&cluster, next), 3, 4);
+	cluster_deinit(&cluster);
+}
+
 static void test_leadership__stays_with_a_sole_voter_whose_disk_stalls(void **unused) {
 	struct cluster cluster;
 	uint64_t opened;
@@ -363,6 +471,11 @@ int main(void) {
 		cmocka_unit_test(test_leadership__of_a_sole_voter_ends_at_once),
 		cmocka_unit_test(test_leadership__ends_when_nobody_takes_it_over),
 		cmocka_unit_test(test_leadership__leaves_a_node_whose_disk_stalls),
+		cmocka_unit_test(test_leadership__stays_and_answers_keep_alives_while_all_disks_stall),
+		cmocka_unit_test(test_leadership__stays_if_the_others_stall_after_storing_the_entry),
+		cmocka_unit_test(test_leadership__leaves_when_only_the_other_disks_come_back),
+		cmocka_unit_test(test_leadership__stays_on_a_stalled_disk_if_the_others_are_no_quorum),
+		cmocka_unit_test(test_leadership__is_won_and_kept_on_disks_that_are_all_slow),
 		cmocka_unit_test(test_leadership__stays_with_a_sole_voter_whose_disk_stalls),
 		cmocka_unit_test(test_leadership__expires_nobody_while_the_disk_stalls),
 		cmocka_unit_test(test_leadership__goes_to_a_preferred_voter_that_is_healthy),

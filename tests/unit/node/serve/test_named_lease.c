@@ -290,6 +290,34 @@ static void test_named_lease__renewal_outlasts_a_mark_in_flight(void **unused) {
 	assert_true(is_held());
 }
 
+/* The renewal waits for three TTLs, in the first stalled entry or behind it. */
+static void renew_during_stall(bool behind) {
+	uint64_t token, renewal;
+
+	start(3);
+	token = acquire(1, TTL_MS).token;
+	advance_ms(TTL_MS / 4 - 10);
+	for (uint32_t node = 1; node <= cluster.n; node++)
+		cluster_node(&cluster, node)->hold_saves = true;
+	if (behind)
+		advance_ms(20);
+	renewal = send_update(token, 0, 0);
+	advance_ms(3 * (raft_usec)TTL_MS);
+	hold_commits(false);
+	assert_int_equal(take(renewal).status, LOCKD_OK);
+	assert_held_for_ms(TTL_MS);
+}
+
+static void test_named_lease__survives_a_stall_of_its_renewal(void **unused) {
+	(void)unused;
+	renew_during_stall(false);
+}
+
+static void test_named_lease__survives_a_stall_ahead_of_its_renewal(void **unused) {
+	(void)unused;
+	renew_during_stall(true);
+}
+
 static void test_named_lease__renewal_is_not_confirmed_before_an_expiry_in_flight(void **unused) {
 	uint64_t token, renewal;
 
@@ -403,6 +431,8 @@ int main(void) {
 		cmocka_unit_test_teardown(test_named_lease__grant_does_not_expire_while_its_claim_commits, stop),
 		cmocka_unit_test_teardown(test_named_lease__renewal_costs_one_command, stop),
 		cmocka_unit_test_teardown(test_named_lease__renewal_outlasts_a_mark_in_flight, stop),
+		cmocka_unit_test_teardown(test_named_lease__survives_a_stall_of_its_renewal, stop),
+		cmocka_unit_test_teardown(test_named_lease__survives_a_stall_ahead_of_its_renewal, stop),
 		cmocka_unit_test_teardown(test_named_lease__renewal_is_not_confirmed_before_an_expiry_in_flight, stop),
 		cmocka_unit_test_teardown(test_named_lease__timer_follows_an_update, stop),
 		cmocka_unit_test_teardown(test_named_lease__no_old_mark_follows_a_shorter_ttl, stop),
