@@ -1,11 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-# A three-node cluster on one machine, for development and tests. See docs/CONTAINERS.md.
+# Three nodes and three HTTP gateways on one machine, for development and tests. See docs/CONTAINERS.md.
 name: lockd
 
-x-node: &node
+x-container: &container
   build:
     context: ..
     dockerfile: containers/Containerfile
+  restart: unless-stopped
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+x-node: &node
+  <<: *container
   environment:
     LOCKD_CONF_NODE: ordinal
     LOCKD_CONF_PEER: |
@@ -21,10 +28,30 @@ x-node: &node
       - exec 3<>/dev/tcp/127.0.0.1/7602 && printf 'GET /readyz HTTP/1.0\r\n\r\n' >&3 && grep -q '^HTTP/1.. 200' <&3
     interval: 2s
     start_period: 30s
-  restart: unless-stopped
-  read_only: true
-  cap_drop: [ALL]
-  security_opt: ["no-new-privileges:true"]
+
+x-gateway: &gateway
+  <<: *container
+  # Compose mounts a secret with its owner and mode on the host, but lockd-web needs a private file of its own user.
+  entrypoint:
+    - bash
+    - -c
+    - >-
+      umask 077 && cat /run/secrets/users >/tmp/users &&
+      exec lockd-web --listen '*:7680' --visitors /tmp/users --host "$$HOSTNAME"
+  environment:
+    LOCKD_ENDPOINTS: lockd-0,lockd-1,lockd-2
+  secrets: [users]
+  tmpfs: [/tmp]
+  healthcheck:
+    test:
+      - CMD
+      - bash
+      - -c
+      - >-
+        exec 3<>/dev/tcp/127.0.0.1/7680 && printf 'GET / HTTP/1.0\r\nHost: localhost\r\n\r\n' >&3 &&
+        grep -q '^HTTP/1.. 200' <&3
+    interval: 2s
+    start_period: 30s
 
 # No service may depend on another being healthy: a new cluster has no leader until all three nodes run.
 services:
@@ -43,6 +70,23 @@ services:
     hostname: lockd-2
     ports: ["127.0.0.1:7630:7600"]
     volumes: ["data-2:/var/lib/lockd"]
+  web-0:
+    <<: *gateway
+    hostname: web-0
+    ports: ["127.0.0.1:7618:7680"]
+  web-1:
+    <<: *gateway
+    hostname: web-1
+    ports: ["127.0.0.1:7628:7680"]
+  web-2:
+    <<: *gateway
+    hostname: web-2
+    ports: ["127.0.0.1:7638:7680"]
+
+# Without a user file, the gateways refuse every client.
+secrets:
+  users:
+    file: ${LOCKD_WEB_USERS:-/dev/null}
 
 volumes:
   data-0:

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# A three-node cluster for any namespace. Replace the image name before you apply it. See docs/CONTAINERS.md.
+# A three-node cluster with an HTTP gateway beside each node, for any namespace. Replace both image names before you
+# apply it. See docs/CONTAINERS.md.
 apiVersion: v1
 kind: Service
 metadata:
@@ -16,6 +17,7 @@ spec:
     - {name: client, port: 7600}
     - {name: peer, port: 7601}
     - {name: metrics, port: 7602}
+    - {name: http, port: 7680}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -38,6 +40,8 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: lockd
+      annotations:
+        kubectl.kubernetes.io/default-container: lockd
     spec:
       automountServiceAccountToken: false
       securityContext:
@@ -95,6 +99,49 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/lockd}
+        - name: lockd-web
+          image: registry.example.com/lockd:VERSION
+          # Without the secret, the gateway has no users and refuses every client outside the pod.
+          command:
+            - sh
+            - -c
+            - >-
+              [ ! -e /etc/lockd-web/users ] || set -- "$@" --visitors /etc/lockd-web/users;
+              exec lockd-web "$@"
+            - sh
+          args:
+            - --listen=*:7680
+            - --endpoints=127.0.0.1:7600,lockd.$(NAMESPACE).svc:7600
+            - --host=$(POD).lockd
+            - --host=$(POD).lockd.$(NAMESPACE).svc
+            - --host=$(POD).lockd.$(NAMESPACE).svc.cluster.local
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.namespace}
+            - name: POD
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+          ports:
+            - {name: http, containerPort: 7680}
+          # The sign-in page needs neither a user nor a quorum. There is no readiness probe, because the pod's
+          # readiness controls rolling updates and evictions, which must depend on the node.
+          livenessProbe:
+            httpGet: {path: /, port: http}
+            periodSeconds: 10
+            timeoutSeconds: 5
+          resources:
+            requests: {cpu: 50m, memory: 64Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: users, mountPath: /etc/lockd-web, readOnly: true}
+      volumes:
+        - name: users
+          # lockd-web refuses a user file that is world-readable. It reads this one through fsGroup.
+          secret: {secretName: lockd-web, optional: true, defaultMode: 0440}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -9,7 +9,8 @@ def check(runtime: Runtime) -> None:
     (path,) = runtime.image["Volumes"]
     owner = (runtime.root / path.lstrip("/")).stat()
 
-    node = Container(runtime, "single", {}, mount=(runtime.volume("single", owner.st_uid, owner.st_gid, 0o755), path))
+    node = Container(runtime, "single", {},
+                     mounts=[(runtime.volume("single", owner.st_uid, owner.st_gid, 0o755), path)])
     Client(runtime, f"{node.address}:7600").take()
     assert node.execute("lockd", "--version").stdout.endswith("+g0123abc\n"), "the version lacks run.sh's COMMIT"
     backup = node.execute("lockctl", "backup", f"{path}/backup")
@@ -20,6 +21,6 @@ def check(runtime: Runtime) -> None:
     assert node.remove() == 0, node.log()
 
     node = Container(runtime, "unnamed", {"LOCKD_CONF_PEER": "1 missing.test:7601 missing.test:7600"},
-                     mount=(runtime.volume("unnamed", owner.st_uid, owner.st_gid, 0o755), path))
+                     mounts=[(runtime.volume("unnamed", owner.st_uid, owner.st_gid, 0o755), path)])
     assert node.remove() == 1 and "cannot listen on missing.test:7601" in node.log(), node.log()
     print("ok: a node gives up if its name never resolves")

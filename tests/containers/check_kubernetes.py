@@ -12,6 +12,7 @@ from typing import Callable
 
 from client import Client
 from fake_kubelet import API, Kubelet, search_path
+from http_client import USER_FILE, HttpClient
 from runtime import GATEWAY, Runtime, eventually, run
 
 NAMESPACE = "locks"
@@ -156,11 +157,19 @@ def check(runtime: Runtime, directory: Path) -> None:
 
     client = Client(runtime, f"lockd.{NAMESPACE}.svc", search_path("another"))
     holder = client.hold()
+    urls = [f"http://{name}.lockd.{NAMESPACE}.svc:7680" for name in cluster.names]
+    http_client = HttpClient(runtime, directory, urls, search_path("another"))
+    http_client.verify_refusal_without_users()
+    (runtime.work / "users").write_text(USER_FILE)
+    run("kubectl", "create", "secret", "generic", "lockd-web", f"--from-file=users={runtime.work}/users")
     check_rolling_restart(cluster)
+    http_client.verify_each_gateway()
+    leader = http_client.lead()
     check_disruption_budget(cluster)
     check_volume_replacement(cluster)
     check_new_node(cluster, (directory / "kubernetes.yaml").read_text())
     client.verify_and_release(holder)
+    http_client.verify_and_resign(leader)
     token = client.take()
     check_exchanged_addresses(cluster)
     assert client.take() > token

@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Replaces the scheduler, the kubelet and the cluster DNS of one namespace. It runs the pods that the real
 controllers create, reports their probes to the API server, and publishes the ready addresses of the EndpointSlices."""
+import base64
 import collections
 import json
 import re
 import ssl
 import time
 import urllib.request
-from typing import Any
+import uuid
+from pathlib import Path
+from typing import Any, Optional
 
 from runtime import Container, Runtime
 
@@ -22,15 +25,24 @@ def search_path(namespace: str) -> str:
     return f"{namespace}.svc.cluster.local svc.cluster.local cluster.local"
 
 
+def expand(text: str, environment: dict[str, str]) -> str:
+    return re.sub(r"\$\((\w+)\)", lambda match: environment.get(match[1], match[0]), text)
+
+
 class Pod:
+    """The first container of a pod, which has the others as its `sidecars`."""
+
     def __init__(self, container: Container, spec: Json) -> None:
         self.container, self.spec = container, spec
+        self.sidecars: list[Pod] = []
         self.started = self.ready = self.terminating = False
         self.due: dict[str, float] = collections.defaultdict(float)
         self.failures: dict[str, int] = collections.Counter()
 
     def probe(self, kind: str) -> bool:
         """Runs the probe if it is due, and returns whether it ran and succeeded."""
+        if kind not in self.spec:
+            return True
         probe = self.spec[kind]
         if time.monotonic() < self.due[kind]:
             return False
@@ -46,13 +58,19 @@ class Pod:
         return self.failures[kind] == 0
 
     def has_failed(self, kind: str) -> bool:
-        return self.failures[kind] >= self.spec[kind]["failureThreshold"]
+        return kind in self.spec and self.failures[kind] >= self.spec[kind]["failureThreshold"]
+
+    def containers(self) -> list[Container]:
+        return [member.container for member in (*self.sidecars, self)]
 
     def run_probes(self) -> None:
+        for sidecar in self.sidecars:
+            sidecar.run_probes()
         self.started = self.started or self.probe("startupProbe")
         if self.started:
             self.probe("livenessProbe")
             self.ready = self.probe("readinessProbe") or (self.ready and not self.has_failed("readinessProbe"))
+            self.ready = self.ready and all(sidecar.ready for sidecar in self.sidecars)
         for kind in "startupProbe", "livenessProbe":
             assert not self.has_failed(kind), f"the {kind} would restart {self.container.log_path.stem}"
 
@@ -89,34 +107,49 @@ class Kubelet:
         self.publish()
 
     def start(self, name: str, pod: Json) -> None:
-        (spec,) = pod["spec"]["containers"]
-        (mount,) = spec["volumeMounts"]
-        (volume,) = (volume for volume in pod["spec"]["volumes"] if volume["name"] == mount["name"])
         context = pod["spec"]["securityContext"]
         assert (context["runAsUser"], context["runAsGroup"]) == (self.runtime.uid, self.runtime.gid)
+        volumes = {volume["name"]: self.provide(volume, context["fsGroup"]) for volume in pod["spec"]["volumes"]}
+        self.request("POST", f"{self.path}/{name}/binding", {"metadata": {"name": name}, "target": {"name": NODE}})
+        first, *others = pod["spec"]["containers"]
+        main = self.pods[name] = self.start_container(pod, first, volumes, None)
+        main.sidecars = [self.start_container(pod, spec, volumes, main.container) for spec in others]
+
+    def provide(self, volume: Json, group: int) -> Path:
+        """Returns the directory of a claim or a secret."""
+        path = f"/api/v1/namespaces/{self.namespace}"
+        if "persistentVolumeClaim" in volume:
+            claim = self.request("GET", f"{path}/persistentvolumeclaims/{volume['persistentVolumeClaim']['claimName']}")
+            assert "deletionTimestamp" not in claim["metadata"], f"{claim['metadata']['name']} is being deleted"
+            return self.runtime.volume(claim["metadata"]["uid"], 0, group, 0o2775)
+        source = volume["secret"]
+        secrets = self.request("GET", f"{path}/secrets?fieldSelector=metadata.name={source['secretName']}")["items"]
+        assert secrets or source.get("optional"), f"the pod would wait for the secret {source['secretName']}"
+        directory = self.runtime.volume(str(uuid.uuid4()), 0, group, 0o2755)
+        for key, data in (secrets[0]["data"] if secrets else {}).items():
+            (directory / key).write_bytes(base64.b64decode(data))
+            (directory / key).chmod(source["defaultMode"])
+        return directory
+
+    def start_container(self, pod: Json, spec: Json, volumes: dict[str, Path], main: Optional[Container]) -> Pod:
         environment: dict[str, str] = {}
         for variable in spec["env"]:
             if "valueFrom" in variable:
                 section, field = variable["valueFrom"]["fieldRef"]["fieldPath"].split(".")
-                value = pod[section][field]
+                environment[variable["name"]] = pod[section][field]
             else:
-                value = re.sub(r"\$\((\w+)\)", lambda match: environment.get(match[1], match[0]), variable["value"])
-            environment[variable["name"]] = value
-        claim = self.request("GET", f"/api/v1/namespaces/{self.namespace}/persistentvolumeclaims/" +
-                             volume["persistentVolumeClaim"]["claimName"])
-        assert "deletionTimestamp" not in claim["metadata"], f"the claim of {name} is being deleted"
-        directory = self.runtime.volume(claim["metadata"]["uid"], 0, context["fsGroup"], 0o2775)
+                environment[variable["name"]] = expand(variable["value"], environment)
+        command = spec.get("command", self.runtime.image["Entrypoint"]) + spec.get("args", [])
         hostname = pod["spec"]["hostname"]
-        self.request("POST", f"{self.path}/{name}/binding", {"metadata": {"name": name}, "target": {"name": NODE}})
-        self.pods[name] = Pod(Container(
-            self.runtime, hostname, environment, spec.get("command", self.runtime.image["Entrypoint"]) +
-            spec.get("args", []), (directory, mount["mountPath"]), search_path(self.namespace),
-            self.next_address.pop(name, None),
-            f"{hostname}.{pod['spec']['subdomain']}.{self.namespace}.svc.cluster.local"), spec)
+        return Pod(Container(
+            self.runtime, hostname, environment, [expand(word, environment) for word in command],
+            [(volumes[mount["name"]], mount["mountPath"]) for mount in spec["volumeMounts"]],
+            search_path(self.namespace), self.next_address.pop(pod["metadata"]["name"], None),
+            f"{hostname}.{pod['spec']['subdomain']}.{self.namespace}.svc.cluster.local", pod=main), spec)
 
     def report(self, name: str, stored: Json) -> None:
         pod = self.pods[name]
-        assert pod.container.process.poll() is None, f"{name} exited"
+        assert all(container.process.poll() is None for container in pod.containers()), f"{name} exited"
         pod.run_probes()
         ready = {"type": "Ready", "status": str(pod.ready)}
         if not any(ready.items() <= condition.items() for condition in stored["status"].get("conditions", [])):
@@ -129,9 +162,11 @@ class Kubelet:
         pod = self.pods[name]
         if not pod.terminating:
             pod.terminating = True
-            pod.container.terminate()
-        elif pod.container.process.poll() is not None:
-            assert self.pods.pop(name).container.remove() == 0, f"{name} did not shut down cleanly"
+            for container in pod.containers():
+                container.terminate()
+        elif all(container.process.poll() is not None for container in pod.containers()):
+            for container in self.pods.pop(name).containers():
+                assert container.remove() == 0, f"{name} did not shut down cleanly"
             self.request("DELETE", f"{self.path}/{name}?gracePeriodSeconds=0")
 
     def publish(self) -> None:

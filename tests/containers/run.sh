@@ -12,8 +12,9 @@ fail() {
 }
 
 if [ -z "$work" ]; then
-	[ "$(id -u)" -eq 0 ] && have buildah debootstrap dnsmasq ip openssl python3 && unshare --net --mount true || {
-		echo "skipped: needs root, network namespaces, buildah, debootstrap, dnsmasq, ip, openssl and python3"
+	[ "$(id -u)" -eq 0 ] && have buildah debootstrap dnsmasq ip node openssl python3 &&
+		unshare --net --mount true || {
+		echo "skipped: needs root, network namespaces, buildah, debootstrap, dnsmasq, ip, node, openssl and python3"
 		exit 77
 	}
 	work=$(mktemp -d)

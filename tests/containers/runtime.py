@@ -12,7 +12,7 @@ from typing import Callable, Optional, Sequence
 
 GATEWAY = "10.77.0.1"
 
-# The arguments are the image's root, the container's directory, the host name, the volume, its path and the command.
+# The arguments are the image's root, the container's directory, the host name and the command.
 ENTER = """set -e
 root=$2/root
 mount --bind -o ro "$1" "$root"
@@ -21,8 +21,8 @@ mount --rbind /dev "$root/dev"
 mount --bind "$2/hosts" "$root/etc/hosts"
 mount --bind "$2/resolv.conf" "$root/etc/resolv.conf"
 hostname "$3"
-[ -z "$4" ] || mount --bind "$4" "$root$5"
-shift 5
+while read -r source && read -r target; do mount --bind "$source" "$root$target"; done <"$2/mounts"
+shift 3
 exec chroot "$root" "$@"
 """
 
@@ -39,6 +39,10 @@ def eventually(what: str, condition: Callable[[], object], seconds: float = 120)
         assert time.monotonic() < deadline, f"timed out: {what}"
         time.sleep(0.2)
     print(f"ok: {what}", flush=True)
+
+
+def resolver_configuration(search: str) -> str:
+    return f"nameserver {GATEWAY}\n" + (f"search {search}\noptions ndots:5\n" if search else "")
 
 
 class Runtime:
@@ -80,36 +84,45 @@ class Runtime:
 
 
 class Container:
-    """Runs `command`, or the image's entry point, as process 1 with the image's user and without capabilities."""
+    """Runs `command`, or the image's entry point, as process 1 with the image's user and without capabilities.
+    `mounts` are pairs of source and target. With `pod`, the container shares the network of that container."""
 
     def __init__(self, runtime: Runtime, hostname: str, environment: dict[str, str], command: Sequence[str] = (),
-                 mount: tuple[object, str] = ("", ""), search: str = "", address: Optional[str] = None,
-                 aliases: str = "", dns: bool = True) -> None:
+                 mounts: Sequence[tuple[Path, str]] = (), search: str = "", address: Optional[str] = None,
+                 aliases: str = "", dns: bool = True, pod: Optional["Container"] = None) -> None:
         serial = next(runtime.serials)
-        self.name = f"c{serial}"
-        self.address = address or f"10.77.0.{serial}"
+        self.pod = pod
+        self.network: str = pod.network if pod else f"c{serial}"
+        self.address: str = pod.address if pod else address or f"10.77.0.{serial}"
         self.log_path = runtime.work / f"{hostname}.{serial}.log"
-        directory = runtime.work / self.name
+        directory = runtime.work / f"c{serial}"
         (directory / "root").mkdir(parents=True)
         (directory / "hosts").write_text(f"127.0.0.1 localhost\n{self.address} {aliases} {hostname}\n")
-        (directory / "resolv.conf").write_text(
-            f"nameserver {GATEWAY if dns else '127.0.0.1'}\n" +
-            (f"search {search}\noptions ndots:5\n" if search else ""))
-        run("ip", "netns", "add", self.name)
-        # A reused address keeps its MAC address, so that no ARP cache becomes stale.
-        mac = f"02:00:00:00:00:{int(self.address.split('.')[-1]):02x}"
-        run("ip", "link", "add", self.name, "master", "pods", "up", "type", "veth",
-            "peer", "eth0", "address", mac, "netns", self.name)
-        run("ip", "-n", self.name, "address", "add", f"{self.address}/24", "dev", "eth0")
-        for link in "lo", "eth0":
-            run("ip", "-n", self.name, "link", "set", link, "up")
+        (directory / "resolv.conf").write_text(resolver_configuration(search) if dns else "nameserver 127.0.0.1\n")
+        (directory / "mounts").write_text("".join(f"{source}\n{target}\n" for source, target in mounts))
+        for source, target in mounts:
+            point = runtime.root / target.lstrip("/")
+            (point if source.is_dir() else point.parent).mkdir(parents=True, exist_ok=True)
+            point.touch()
+        if not pod:
+            self.create_network()
         self.as_user = ["setpriv", f"--reuid={runtime.uid}", f"--regid={runtime.gid}", "--clear-groups",
                         "--no-new-privs", "--bounding-set=-all", "env", "-i", *runtime.image["Env"],
                         *(f"{name}={value}" for name, value in environment.items())]
         self.process = runtime.spawn(
-            self.log_path.stem, "ip", "netns", "exec", self.name, "unshare", "--mount", "--uts", "--pid", "--fork",
-            "sh", "-c", ENTER, "enter", str(runtime.root), str(directory), hostname, str(mount[0]), mount[1],
+            self.log_path.stem, "ip", "netns", "exec", self.network, "unshare", "--mount", "--uts", "--pid",
+            "--fork", "sh", "-c", ENTER, "enter", str(runtime.root), str(directory), hostname,
             *self.as_user, *(command or runtime.image["Entrypoint"]))
+
+    def create_network(self) -> None:
+        run("ip", "netns", "add", self.network)
+        # A reused address keeps its MAC address, so that no ARP cache becomes stale.
+        mac = f"02:00:00:00:00:{int(self.address.split('.')[-1]):02x}"
+        run("ip", "link", "add", self.network, "master", "pods", "up", "type", "veth",
+            "peer", "eth0", "address", mac, "netns", self.network)
+        run("ip", "-n", self.network, "address", "add", f"{self.address}/24", "dev", "eth0")
+        for link in "lo", "eth0":
+            run("ip", "-n", self.network, "link", "set", link, "up")
 
     def log(self) -> str:
         return self.log_path.read_text()
@@ -127,6 +140,7 @@ class Container:
     def remove(self) -> int:
         """Waits for the exit status. Afterwards, packets to the container's address are lost."""
         status = self.process.wait(timeout=90)
-        run("ip", "link", "delete", self.name)
-        run("ip", "netns", "delete", self.name)
+        if not self.pod:
+            run("ip", "link", "delete", self.network)
+            run("ip", "netns", "delete", self.network)
         return status
