@@ -50,10 +50,8 @@ static void add_https(const struct https *https, struct MHD_OptionItem *items) {
 }
 
 static struct MHD_Daemon *start_daemon(struct listener *listener, int fd) {
-	/* With epoll, libmicrohttpd treats a connection as readable throughout its TLS handshake, and never sleeps. */
 	const unsigned flags =
-		MHD_ALLOW_SUSPEND_RESUME |
-		(listener->https.cert ? MHD_USE_TLS | MHD_USE_POLL_INTERNAL_THREAD : MHD_USE_EPOLL_INTERNAL_THREAD);
+		MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME | (listener->https.cert ? MHD_USE_TLS : 0);
 	struct connections *connections = listener->source.web->connections;
 	struct MHD_OptionItem items[5];
 

@@ -4,6 +4,7 @@
 #include "web/base/limits.h"
 #include "web/base/log.h"
 #include "web/base/workers.h"
+#include "web/http/tls_transport.h"
 
 #include <bsd/sys/queue.h>
 #include <fcntl.h>
@@ -24,6 +25,7 @@ struct connection {
 	TAILQ_ENTRY(connection) next;
 	int fd;
 	enum { CONNECTION_IDLE, CONNECTION_BUSY, CONNECTION_REPLACED } state;
+	struct tls_transport transport;
 };
 
 struct connections {
@@ -111,7 +113,9 @@ void connections_notify(void *user, struct MHD_Connection *handle, void **state,
 
 	(void)pthread_mutex_lock(&connections->mutex);
 	if (code == MHD_CONNECTION_NOTIFY_STARTED) {
-		*state = add(connections, socket_of(handle));
+		*state = connection = add(connections, socket_of(handle));
+		if (connection)
+			tls_transport_attach(&connection->transport, handle);
 	} else if (connection) {
 		if (connection->state == CONNECTION_IDLE)
 			TAILQ_REMOVE(&connections->idle, connection, next);
