@@ -20,8 +20,9 @@ integration_test(lock_cache full 240 WAITS)
 integration_test(unpolled_acquires full 240 WAITS)
 integration_test(replaced_cluster full 240 WAITS)
 integration_test(leases full 360)
-# scripts/search.sh also runs election_examples.sh with Go and Java.
-integration_test(election_examples full 240 WAITS ARGS ${PROJECT_SOURCE_DIR} node)
+# scripts/search.sh also runs election_examples.sh with Java.
+integration_test(election_examples full 240 WAITS ARGS ${PROJECT_SOURCE_DIR} node go)
+integration_test(election_supervision full 240 WAITS ARGS ${PROJECT_SOURCE_DIR} node go)
 integration_test(failover full 240 WAITS ARGS ${PROJECT_SOURCE_DIR})
 integration_test(election_nginx full 240 WAITS ARGS ${PROJECT_SOURCE_DIR})
 integration_test(election_haproxy full 240 WAITS ARGS ${PROJECT_SOURCE_DIR})

@@ -65,6 +65,17 @@ nginx_start() {
 	nginx_url=http://127.0.0.1:${ports[-1]}
 }
 
+# compile_examples LANGUAGE...: compiles into the current directory.
+compile_examples() {
+	local language
+	for language; do
+		case $language in
+		go) (cd "$examples/election" && GOCACHE=$bin/go-cache go build -o "$folder/election" election.go) ;;
+		java) javac -Xlint:all -Werror -d . "$examples/election/Election.java" ;;
+		esac || fail "the $language example does not compile"
+	done
+}
+
 # run_example LANGUAGE ARGUMENT...: replaces the shell with an example. Go and Java must have been compiled here.
 run_example() {
 	case $1 in

@@ -9,12 +9,7 @@ require "${languages[@]}"
 election_begin "$1" 1
 trap candidates_end EXIT
 export LOCKD_TTL_MS=4000
-for language in "${languages[@]}"; do
-	case $language in
-	go) GOCACHE=$folder/go-cache go build -o election "$examples/election/election.go" ;;
-	java) javac -Xlint:all -Werror -d . "$examples/election/Election.java" ;;
-	esac || fail "the $language example does not compile"
-done
+compile_examples "${languages[@]}"
 
 # Leaders append their tokens to a file without a fencing check, so the file is sorted only if no two terms overlap.
 # shellcheck disable=SC2016 # The leader's shell expands the variables.
