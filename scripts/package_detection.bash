@@ -19,6 +19,8 @@ probe_of() {
 	dnsmasq-base) echo program dnsmasq ;;
 	chromium-driver) echo program chromedriver ;;
 	golang-go) echo program go ;;
+	go-staticcheck) echo program staticcheck ;;
+	node-typescript) echo program tsc ;;
 	default-jdk-headless) echo program javac ;;
 	debhelper) echo program dh ;;
 	dh-python) echo program dh_python3 ;;

@@ -16,6 +16,7 @@ packages=(
 case ${1:-} in
 '' | all | search) packages+=(git patch man-db iproute2 strace e2fsprogs valgrind sqlite3 openssl clang-format clang-tidy)
 	packages+=(systemd-container mypy shellcheck flake8 eslint nodejs)
+	packages+=(golang-go go-staticcheck npm node-typescript)
 	packages+=(libinih1) # of the programs of the first release, which are tested against this one
 	packages+=(libjemalloc2 libtcmalloc-minimal4)
 	packages+=(clang libclang-rt-dev)
@@ -28,8 +29,22 @@ build) ;;
 esac
 [ "${1:-}" != search ] || packages+=(python3-venv python3-setuptools python3-setuptools-whl python3-wheel-whl)
 [ "${1:-}" != search ] || packages+=(buildah dnsmasq-base)
-[ "${1:-}" != search ] || packages+=(debhelper debootstrap dh-python lintian golang-go musl-tools)
+[ "${1:-}" != search ] || packages+=(debhelper debootstrap dh-python lintian musl-tools)
 
 # shellcheck source=scripts/apt.bash
 . "$(dirname "$0")/apt.bash"
 install_packages "${packages[@]}"
+
+# Debian's nodejs contains the type declarations of Node.js, which tests/sdk/node_types.sh needs. If Node.js comes from
+# elsewhere, the two packages conflict, so Debian's is only unpacked.
+unpacked=$(dirname "$0")/../build/debian-nodejs
+if [[ " ${packages[*]} " == *" node-typescript "* ]] && command -v apt-get >/dev/null &&
+	[ ! -d /usr/share/nodejs/@types/node ] && [ ! -d "$unpacked/usr/share/nodejs/@types/node" ]; then
+	mkdir -p "$unpacked"
+	cd "$unpacked"
+	apt_get update
+	version=$(apt-cache madison nodejs | awk '$3 ~ /dfsg/ && !found++ {print $3}')
+	apt-get -qq download "nodejs=$version"
+	dpkg-deb --extract nodejs_*.deb .
+	rm nodejs_*.deb
+fi

@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# go.sh BUILD SOURCE: installs the Go package outside the checkout, and runs the README's examples and the tests in go/.
+. "$(dirname "$0")/go_node.bash"
+source=$(realpath "$2")
+require go
+package_begin "$1" "$source" go
+export GOCACHE=$bin/go-cache GOPATH=$folder/gopath GOPROXY=off GOFLAGS=-buildvcs=false GOWORK=off
+
+expect_exit 0 go mod init service
+expect_exit 0 sh -ec "$(readme_block sh 1)"
+expect_exit 0 go doc -all lockd
+expect_text "$folder/out" 'func \(c \*Client\) WithLock'
+mkdir lock lead
+readme_block go 1 >lock/main.go
+readme_block go 2 >lead/main.go
+[ -z "$(gofmt -l .)" ] || fail "the README's examples are not formatted"
+expect_exit 0 go vet ./...
+expect_exit 0 go build -o bin/ ./...
+verify_lock_example bin/lock
+verify_lead_example bin/lead
+
+expect_exit 0 go mod edit -droprequire lockd -dropreplace lockd
+export GOWORK=$PWD/go.work
+expect_exit 0 go work init .
+expect_exit 0 go work use ../lockd/sdk/go
+expect_exit 0 go build ./...
+
+cd "$source/tests/sdk/go" || exit 1
+GOWORK=off go test -race -count 1 -parallel 8 -timeout 200s . || fail "the package's tests"
+echo ok

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+// Must compile: the declarations accept correct calls and reject wrong ones.
+import {Client, Lease, LockdError} from '../../../sdk/node';
+
+export async function use(signal: AbortSignal, bearerToken: string | undefined): Promise<void> {
+  const client = new Client({gateways: ['https://127.0.0.1'], bearerToken, tls: {ca: new Uint8Array()}});
+  const token: bigint = await client.withLock('a', lease => lease.token);
+  const text: string = await client.lead('a', {ttlMs: 5000, signal}, async lease => lease.name);
+  const lease: Lease | null = await client.tryAcquire(text, {value: String(token)});
+  await lease?.release({cooldownMs: 1}).catch(error => error instanceof LockdError && error.code === 'LOST');
+  for await (const leader of client.observe('a', {signal})) leader?.value.trim();
+
+  // @ts-expect-error: the result can be null
+  (await client.leader('a')).token;
+  // @ts-expect-error: a token is not a number
+  await client.withLock('a', lease => lease.token + 1);
+  // @ts-expect-error: a campaign has no maximum wait
+  await client.lead('a', {waitMs: 1}, () => {});
+}

@@ -1,0 +1,17 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# node_types.sh SOURCE: checks the declarations and the source of the Node.js package, and that they agree.
+set -euo pipefail
+cd "${1:?usage: node_types.sh SOURCE}"
+types=/usr/share/nodejs/@types
+[ -d $types/node ] || types=build/debian-nodejs$types # see scripts/packages.sh
+if ! command -v tsc >/dev/null || [ ! -d $types/node ]; then
+	echo "skipped: tsc or the type declarations of Node.js are not installed"
+	exit 77
+fi
+check() { tsc --strict --noEmit --target es2022 --module commonjs --typeRoots "$@"; }
+
+# A user needs no other declarations than those of AbortSignal.
+check sdk/node/none --lib es2022,dom --exactOptionalPropertyTypes tests/sdk/node/usage.ts
+check $types --types node --lib es2022,dom --skipLibCheck --allowJs --checkJs --noUnusedLocals --noImplicitReturns \
+	sdk/node/index.js tests/sdk/node/implementation.ts
