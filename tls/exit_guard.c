@@ -35,8 +35,8 @@ static void in_child(void) {
 }
 
 static void build(void) {
-	OPENSSL_init_ssl(0, NULL);
-	shut = atexit(shut_gate) != 0 || pthread_atfork(before_fork, after_fork, in_child) != 0;
+	OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
+	shut = !OPENSSL_atexit(shut_gate) || pthread_atfork(before_fork, after_fork, in_child) != 0;
 }
 
 /* ERR_clear_error() resets every slot of the queue, even if the queue is empty. */
