@@ -24,7 +24,6 @@
 
 enum {
 	EXIT_FENCED = 3,
-	RETRY_MS = 5000,
 	HOLD_US = 1000,
 };
 
@@ -131,62 +130,38 @@ static int increment(uint64_t token) {
 
 /* ---- The holder ------------------------------------------------------------------------------------------------- */
 
-static int complain(struct lockd_client *client, const char *what, enum lockd_status status) {
-	char reason[512];
+struct progress {
+	long done;
+	int exit_status;
+};
 
-	lockd_last_error(client, reason, sizeof reason);
-	fprintf(stderr, "counter: %s: %s: %s (%s)\n", options.id, what, lockd_status_text(status), reason);
-	return EXIT_FAILURE;
-}
+static int count_once(void *user, struct lockd_hold *hold) {
+	struct progress *progress = user;
 
-/* Without an answer the release goes on in the background, so only the end of the session matters here. */
-static bool release(struct lockd_session *session, uint64_t token) {
-	enum lockd_status status = lockd_release(session, options.lock, token, RETRY_MS);
-
-	return status != LOCKD_SESSION_EXPIRED && status != LOCKD_NOT_HOLDER;
-}
-
-/* Counts in one session until all is done or the session has ended. Exit status. */
-static int count(struct lockd_client *client, struct lockd_session *session, long *done) {
-	struct lockd_grant grant;
-	enum lockd_status status;
-	int r;
-
-	while (*done < options.times) {
-		status = lockd_acquire(session, options.lock, options.id, LOCKD_FOREVER, LOCKD_FOREVER, &grant);
-		if (status == LOCKD_SESSION_EXPIRED)
-			return EXIT_SUCCESS;
-		if (status != LOCKD_OK)
-			return complain(client, "acquire", status);
-		/* The lease may have ended since: then somebody else may be at the file, and the token is all that
-		 * protects it. */
-		if (lockd_session_remaining_ms(session) == 0)
-			return EXIT_SUCCESS;
-		r = increment(grant.token);
-		if (r != EXIT_SUCCESS)
-			return r;
-		++*done;
-		if (!release(session, grant.token))
-			return EXIT_SUCCESS;
-	}
-	return EXIT_SUCCESS;
+	/* If the process is paused after this check, only the token protects the file. */
+	if (lockd_hold_signal(hold) >= LOCKD_SIGNAL_LOST)
+		return 0;
+	progress->exit_status = increment(lockd_hold_token(hold, NULL));
+	progress->done++;
+	return 0;
 }
 
 static int run(struct lockd_client *client) {
-	struct lockd_session_options session_options = {.label = options.id};
-	struct lockd_session *session;
-	enum lockd_status status;
-	long done = 0;
-	int r = EXIT_SUCCESS;
+	const struct lockd_run_options run_options = {.size = sizeof run_options, .value = options.id, .label = options.id};
+	struct progress progress = {0};
+	char reason[512];
 
-	while (r == EXIT_SUCCESS && done < options.times) {
-		status = lockd_session_open(client, &session_options, LOCKD_FOREVER, &session);
-		if (status != LOCKD_OK)
-			return complain(client, "session", status);
-		r = count(client, session, &done);
-		(void)lockd_session_close(session, RETRY_MS); /* or it expires */
+	while (progress.exit_status == EXIT_SUCCESS && progress.done < options.times) {
+		int result = lockd_run(client, options.lock, LOCKD_FOREVER, &run_options, count_once, &progress);
+
+		/* A write that the fence has admitted counts even if the lock was lost. */
+		if (result == LOCKD_OK || result == LOCKD_SESSION_EXPIRED || result == LOCKD_NOT_HOLDER)
+			continue;
+		lockd_last_error(client, reason, sizeof reason);
+		fprintf(stderr, "counter: %s: %s: %s (%s)\n", options.id, options.lock, lockd_status_text(result), reason);
+		return EXIT_FAILURE;
 	}
-	return r;
+	return progress.exit_status;
 }
 
 static bool parse(int argc, char **argv) {

@@ -3,17 +3,27 @@
 #include <lockd/lockd.h>
 #include <stdio.h>
 
+/* Runs while the lock is held. A signal means that the lock was recalled or is being lost. */
+static int work(void *user, struct lockd_hold *hold) {
+	(void)user;
+	printf("token %llu\n", (unsigned long long)lockd_hold_token(hold, NULL)); /* pass it to the resource */
+	for (int step = 1; step <= 3; step++) {
+		if (lockd_hold_signal(hold))
+			return LOCKD_CANCELLED;
+		printf("step %d\n", step);
+	}
+	return 0;
+}
+
 int main(void) {
 	struct lockd_client *client;
-	struct lockd_session *session;
-	struct lockd_grant grant;
+	int result = lockd_open(NULL, &client);
 
-	if (lockd_open(NULL, &client) != LOCKD_OK || lockd_session_open(client, NULL, 5000, &session) != LOCKD_OK)
-		return 1;
-	if (lockd_acquire(session, "jobs/nightly", NULL, LOCKD_FOREVER, LOCKD_FOREVER, &grant) == LOCKD_OK) {
-		printf("token %llu\n", (unsigned long long)grant.token); /* hand it to the resource: <lockd/fence.h> */
-		lockd_release(session, "jobs/nightly", grant.token, 5000);
+	if (result == LOCKD_OK) {
+		result = lockd_run(client, "jobs/nightly", 30000, NULL, work, NULL); /* waits up to 30 s for the lock */
+		lockd_close(client);
 	}
-	lockd_session_close(session, 5000);
-	lockd_close(client);
+	if (result != LOCKD_OK)
+		fprintf(stderr, "jobs/nightly: %s\n", lockd_status_text(result));
+	return result != LOCKD_OK;
 }

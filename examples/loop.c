@@ -2,7 +2,7 @@
 /* A single-threaded event loop. It waits for the lock NAME, and meanwhile answers each line of input with whether it
  * holds the lock. Callbacks run inside lockd_dispatch(), so they need no mutex.
  *
- *   loop NAME       connects to LOCKD_ENDPOINTS; exits at the end of the input */
+ *   loop NAME       connects to LOCKD_ENDPOINTS; exits at the end of the input, and when the lock is recalled or lost */
 #include <lockd/lockd.h>
 #include <poll.h>
 #include <stdbool.h>
@@ -12,32 +12,27 @@
 struct program {
 	const char *name;
 	struct lockd_session *session;
-	uint64_t token; /* 0: the lock is not held */
+	struct lockd_hold *hold; /* NULL while waiting */
+	int signal_fd;           /* readable when the program must stop using the lock; -1 while waiting */
 	enum lockd_status failed;
 };
 
-static void on_grant(void *user, enum lockd_status status, const struct lockd_grant *grant) {
+static void on_hold(void *user, enum lockd_status status, struct lockd_hold *hold) {
 	struct program *program = user;
 
-	program->failed = status;
-	program->token = status == LOCKD_OK ? grant->token : 0;
+	program->hold = hold;
+	program->failed = status == LOCKD_OK ? lockd_hold_fd(hold, &program->signal_fd) : status;
 }
 
 static void on_session(void *user, enum lockd_status status, struct lockd_session *session) {
 	struct program *program = user;
+	const struct lockd_with with = {
+		.size = sizeof with, .names = &program->name, .n_names = 1, .wait_ms = LOCKD_FOREVER};
 
 	program->session = session;
 	if (status == LOCKD_OK)
-		status = lockd_acquire_async(session, program->name, NULL, LOCKD_FOREVER, on_grant, program, NULL);
+		status = lockd_acquire_with_async(session, &with, on_hold, program, NULL);
 	program->failed = status;
-}
-
-static void on_state(void *user, struct lockd_session *session, enum lockd_session_state state) {
-	struct program *program = user;
-
-	(void)session;
-	if (state == LOCKD_EXPIRED)
-		program->failed = LOCKD_SESSION_EXPIRED;
 }
 
 /* Returns false at the end of the input. */
@@ -46,17 +41,17 @@ static bool answer(const struct program *program) {
 
 	if (read(STDIN_FILENO, input, sizeof input) <= 0)
 		return false;
-	if (program->token)
-		printf("holding, token %llu\n", (unsigned long long)program->token);
-	else
+	if (!program->hold)
 		printf("waiting\n");
+	else if (!lockd_hold_signal(program->hold))
+		printf("holding, token %llu\n", (unsigned long long)lockd_hold_token(program->hold, NULL));
 	return true;
 }
 
 int main(int argc, char **argv) {
-	struct program program = {.name = argv[1]};
-	struct lockd_session_options options = {.on_state = on_state, .user = &program};
-	struct pollfd ready[2] = {{.fd = STDIN_FILENO, .events = POLLIN}, {.events = POLLIN}};
+	struct program program = {.name = argv[1], .signal_fd = -1};
+	struct pollfd ready[3] = {
+		{.fd = STDIN_FILENO, .events = POLLIN}, {.events = POLLIN}, {.fd = -1, .events = POLLIN}};
 	struct lockd_client *client;
 	bool more = true, failed;
 
@@ -67,17 +62,20 @@ int main(int argc, char **argv) {
 		return fprintf(stderr, "loop: malformed endpoints\n"), 2;
 	program.failed = lockd_poll_fd(client, &ready[1].fd);
 	if (program.failed == LOCKD_OK)
-		program.failed = lockd_session_open_async(client, &options, on_session, &program);
+		program.failed = lockd_session_open_async(client, NULL, on_session, &program);
 
-	while (more && program.failed == LOCKD_OK && poll(ready, 2, -1) >= 0) {
+	while (more && program.failed == LOCKD_OK && poll(ready, 3, -1) >= 0 && !ready[2].revents) {
 		if (ready[1].revents)
 			(void)lockd_dispatch(client);
 		if (ready[0].revents)
 			more = answer(&program);
+		ready[2].fd = program.signal_fd;
 	}
 
-	failed = program.failed != LOCKD_OK; /* saved first, because closing runs callbacks too */
-	if (failed)
+	failed = program.failed != LOCKD_OK || ready[2].revents; /* saved first, because closing runs callbacks too */
+	if (ready[2].revents)
+		fprintf(stderr, "loop: %s: the lock was recalled or lost\n", program.name);
+	else if (failed)
 		fprintf(stderr, "loop: %s: %s\n", program.name, lockd_status_text(program.failed));
 	(void)lockd_session_close(program.session, 5000);
 	lockd_close(client);

@@ -5,15 +5,18 @@
  *
  * FILE is a handover file that only its owner can read. It contains the leader's session ID and the secret with which a
  * successor inherits the session. On SIGTERM, the program exits and reserves the leadership for a process that is
- * started with the same file within 30 seconds. After a crash, the successor waits until the old lease has expired. */
+ * started with the same file within 30 seconds. After a crash, the successor waits until the old lease has expired.
+ * The program also exits when its lock is recalled or lost. */
 #include <errno.h>
 #include <fcntl.h>
 #include <lockd/lockd.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
+#include <sys/signalfd.h>
 #include <unistd.h>
 
 enum { LINGER_MS = 30 * 1000, TIMEOUT_MS = 10 * 1000, SECRET_BYTES = 16 };
@@ -93,7 +96,7 @@ static bool make_will(struct lockd_session *session, const char *path) {
 }
 
 int main(int argc, char **argv) {
-	const struct timespec moment = {.tv_sec = 1};
+	struct pollfd ready[2] = {{.events = POLLIN}, {.events = POLLIN}};
 	struct lockd_client *client;
 	struct lockd_session *session = NULL;
 	struct lockd_hold *hold;
@@ -101,7 +104,7 @@ int main(int argc, char **argv) {
 
 	if (argc != 4)
 		return fprintf(stderr, "usage: successor NAME VALUE FILE\n"), 2;
-	/* Block SIGTERM before the first library call, so that the library's threads inherit the mask. */
+	/* SIGTERM is received through a descriptor. */
 	sigemptyset(&signals);
 	sigaddset(&signals, SIGTERM);
 	(void)pthread_sigmask(SIG_BLOCK, &signals, NULL);
@@ -118,10 +121,21 @@ int main(int argc, char **argv) {
 
 	printf("leading with token %llu\n", (unsigned long long)lockd_hold_token(hold, NULL));
 	(void)fflush(stdout);
-	/* A real leader does its work here, while its lease is valid. */
-	while (lockd_session_remaining_ms(session) > 0 && sigtimedwait(&signals, NULL, &moment) != SIGTERM)
-		;
-	(void)lockd_session_detach(session, TIMEOUT_MS);
+	ready[0].fd = signalfd(-1, &signals, SFD_CLOEXEC);
+	if (ready[0].fd < 0 || lockd_hold_fd(hold, &ready[1].fd) != LOCKD_OK)
+		return fprintf(stderr, "successor: cannot create a file descriptor\n"), 1;
+	while (poll(ready, 2, 1000) == 0 && !lockd_hold_signal(hold)) {
+		/* A real leader does one step of its work here. */
+	}
+
+	/* A recalled lock must go to the next candidate, so it is not reserved for a successor. */
+	if (lockd_hold_signal(hold)) {
+		printf("not leading any more\n");
+		(void)lockd_hold_release(hold, 0, TIMEOUT_MS);
+		(void)lockd_session_close(session, TIMEOUT_MS);
+	} else {
+		(void)lockd_session_detach(session, TIMEOUT_MS);
+	}
 	lockd_close(client);
 	return 0;
 }

@@ -30,9 +30,7 @@ void error_text_of_certificate(int error, X509 *certificate, char *text, size_t 
 	case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
 	case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
 	case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-	case X509_V_ERR_CERT_SIGNATURE_FAILURE:
-		snprintf(text, max, "the peer's certificate was not signed by a trusted CA");
-		break;
+	case X509_V_ERR_CERT_SIGNATURE_FAILURE: snprintf(text, max, TLS_REASON_UNTRUSTED); break;
 	default:
 		snprintf(text, max, "the peer's certificate failed verification: %s",
 			 X509_verify_cert_error_string(error));

@@ -33,6 +33,8 @@ enum {
 
 /* The beginning of tls_reason() if the other end has refused this end's certificate. */
 #define TLS_REASON_REJECTED "the peer rejected our certificate"
+/* tls_reason() if this end does not trust the issuer of the other end's certificate. */
+#define TLS_REASON_UNTRUSTED "the peer's certificate was not signed by a trusted CA"
 
 /* Grows with realloc(). The owner frees `bytes`. */
 struct tls_buffer {

@@ -162,11 +162,13 @@ static bool call_one(struct lockd_client *client) {
 
 static void begin_batch(struct lockd_client *client) {
 	client->calling = true;
+	client->caller_cancel_state = lockd__driver_defer_cancellation();
 	client->caller = lockd__driver_thread();
 }
 
 static void end_batch(struct lockd_client *client, bool more) {
 	client->calling = false;
+	lockd__driver_restore_cancellation(client->caller_cancel_state);
 	client->callbacks_due = more;
 	lockd__driver_signal(&client->left);
 }

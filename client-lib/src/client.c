@@ -57,6 +57,7 @@ int64_t lockd__client_tick(struct lockd_client *client) {
 	if (client->closing)
 		return LOCKD__NEVER;
 	next_us = lockd__session_tick(client, now_us);
+	next_us = earlier(next_us, lockd__signals_tick(client, now_us));
 	next_us = earlier(next_us, lockd__guests_tick(client, now_us));
 	next_us = earlier(next_us, lockd__endpoint_tick(client, now_us));
 	next_us = earlier(next_us, lockd__keepalive_tick(client, now_us));
@@ -270,6 +271,11 @@ void lockd_close(struct lockd_client *client) {
 
 	if (!client || lockd__client_enter_blocking(client) != LOCKD_OK)
 		return;
+	/* The function of lockd_run() may have called exit(). Closing would wait for that function. */
+	if (lockd__signals_is_runner(client)) {
+		lockd__client_leave_blocking(client);
+		return;
+	}
 	client->callers--;
 	/* Whoever waited for a lock must not be granted one that nobody would give back. */
 	RB_FOREACH (session, lockd__sessions, &client->sessions) {
@@ -279,6 +285,7 @@ void lockd_close(struct lockd_client *client) {
 	}
 	lockd__leases_close(client);
 	client->closing = true;
+	lockd__signals_update_all(client);
 	finish_requests(client);
 	RB_FOREACH (session, lockd__sessions, &client->sessions)
 		lockd__driver_signal(&session->resolved);

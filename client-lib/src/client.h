@@ -39,6 +39,7 @@ struct lockd_client {
 	unsigned callers;             /* threads inside blocking calls */
 	bool calling;                 /* a thread is running callbacks */
 	const void *caller;           /* that thread */
+	int caller_cancel_state;      /* its own setting; callbacks run with thread cancellation disabled */
 	const void *running;          /* the session, hold, observation or watch whose callback is running */
 	bool polled;                  /* callbacks run only in lockd_dispatch() */
 
@@ -77,6 +78,7 @@ struct lockd_client {
 	int64_t keepalive_us; /* no roll is due before */
 
 	struct lockd__leases leases;
+	struct lockd__signals signals;
 
 	struct lockd__observations observations, eventful;
 

@@ -15,49 +15,119 @@ _cc ... $(pkg-config --cflags --libs lockd)_
 
 # DESCRIPTION
 
-liblockd is the client library of the lockd lock service. It has three main concepts:
+liblockd is the client library of the lockd lock service. Most programs need one of the following two calls. Each passes
+a *hold* to a function of the program. The hold provides the fencing token, and a *signal* that tells the function to
+stop: on a recall, on a revocation, and before the lease ends.
+
+## Run a function under a lock
+
+```
+#include <lockd/lockd.h>
+#include <stdio.h>
+
+/* Runs while the lock is held. A signal means that the lock was recalled or is being lost. */
+static int work(void *user, struct lockd_hold *hold) {
+	(void)user;
+	printf("token %llu\\n", (unsigned long long)lockd_hold_token(hold, NULL)); /* pass it to the resource */
+	for (int step = 1; step <= 3; step++) {
+		if (lockd_hold_signal(hold))
+			return LOCKD_CANCELLED;
+		printf("step %d\\n", step);
+	}
+	return 0;
+}
+
+int main(void) {
+	struct lockd_client *client;
+	int result = lockd_open(NULL, &client);
+
+	if (result == LOCKD_OK) {
+		result = lockd_run(client, "jobs/nightly", 30000, NULL, work, NULL); /* waits up to 30 s for the lock */
+		lockd_close(client);
+	}
+	if (result != LOCKD_OK)
+		fprintf(stderr, "jobs/nightly: %s\\n", lockd_status_text(result));
+	return result != LOCKD_OK;
+}
+```
+
+*lockd_run*(3) releases the lock when the function returns. It reports an error if the lock was lost before that.
+
+## Lead whenever elected
+
+```
+#include <lockd/lockd.h>
+#include <signal.h>
+#include <stdio.h>
+
+static struct lockd_canceller stop;
+
+static void on_signal(int number) {
+	(void)number;
+	lockd_run_cancel(&stop);
+}
+
+static int lead(void *user, struct lockd_hold *hold) {
+	(void)user;
+	do
+		fprintf(stderr, "leading with token %llu\\n", (unsigned long long)lockd_hold_token(hold, NULL));
+	while (!lockd_hold_wait(hold, 1000));
+	return 0;
+}
+
+int main(void) {
+	struct lockd_run_options options = {.size = sizeof options, .value = "10.0.0.1:80", .canceller = &stop};
+	struct lockd_client *client;
+	int result = lockd_open(NULL, &client);
+
+	signal(SIGTERM, on_signal);
+	if (result == LOCKD_OK) {
+		result = lockd_lead(client, "service/api", &options, lead, NULL);
+		lockd_close(client);
+	}
+	if (result != LOCKD_CANCELLED)
+		fprintf(stderr, "service/api: %s\\n", lockd_status_text(result));
+	return result != LOCKD_CANCELLED;
+}
+```
+
+*lockd_lead*(3) campaigns again after a recall, a revocation or any outage. The lease is renewed until the function has
+returned, so a leader can finish its work.
+
+## Concepts
 
 - A *client* (_struct lockd_client_) keeps a connection to each node and follows leader changes automatically.
 - A *session* (_struct lockd_session_) holds locks under a lease, which the library renews in the background. If the
-  lease expires, the session loses its locks.
+  lease expires, the session loses its locks. The two calls above manage their own sessions.
 - A *lock* is identified by its name. Each grant of a lock to a session comes with a *fencing token*.
-
-Most applications need only the calls shown in *EXAMPLE*.
+- A *hold* (_struct lockd_hold_) is the handle for the locks that one request has acquired.
 
 # WHICH CALL TO USE
 
 [[ *Call*
 :< *Use it to*
-|  *lockd_acquire*()
-:  acquire one exclusive lock
+|  *lockd_run*()
+:  run a function under an exclusive lock
+|  *lockd_lead*()
+:  run a function whenever the program is elected
 |  *lockd_acquire_with*()
-:  acquire a shared lock, semaphore permits or several locks; use cooldowns, caching, recalls or deadlock detection
-|  *lockd_release*()
-:  release a lock from *lockd_acquire*()
+:  get a hold in your own session: exclusive, shared or cached locks, semaphore permits, several locks
 |  *lockd_hold_release*()
-:  release locks from *lockd_acquire_with*()
-|  *lockd_session_remaining_ms*()
-:  check how long the lease is still valid
-|  *lockd_grant_recall*()
-:  check whether a lock from *lockd_acquire*() was recalled or revoked
-|  *lockd_resolve*()
-:  learn the outcome of a timed-out request
+:  release that hold, optionally with a cooldown
+|  *lockd_hold_signal*()
+:  check whether to stop using a hold
+|  *lockd_hold_wait*(), *lockd_hold_fd*()
+:  wait for the recall or loss of a hold
 |  *lockd_lease_acquire*()
 :  acquire a lock that any process can renew or release by its token
-|  *lockd_campaign*()
-:  become the leader of an election
 |  *lockd_observe*()
 :  follow the leader of one election
 |  *lockd_watch*()
 :  receive all lock events under a prefix
-|  *lockd_show*()
-:  read the holder and waiters of a lock
 |  *lockd_look*()
-:  also read its shared holders, permits, leases and cooldown
-|  *lockd_list*()
-:  list held locks
+:  read the holders, waiters and cooldown of a lock
 |  *lockd_look_below*()
-:  list locks with their modes and cooldowns
+:  list locks
 |  *lockd_look_below_partial*()
 :  list locks while a Raft group is unavailable
 |  *lockd_look_next*()
@@ -77,20 +147,22 @@ The calls that open a session, acquire and release have non-blocking variants wh
 :< *Subject*
 |  *lockd_open*(3)
 :  clients, endpoints and TLS
+|  *lockd_run*(3)
+:  running a function under a lock; leading
+|  *lockd_hold_wait*(3)
+:  the signal, fencing token and value of a hold
 |  *lockd_session_open*(3)
 :  sessions and leases
-|  *lockd_acquire*(3)
-:  exclusive locks and elections
 |  *lockd_acquire_with*(3)
-:  locks with options; session handover
+:  acquiring and releasing holds; session handover
 |  *lockd_lease_acquire*(3)
 :  leases by name: locks without a session
 |  *lockd_observe*(3)
 :  following an election
 |  *lockd_watch*(3)
-:  lock events, history and detailed state
-|  *lockd_list*(3)
-:  listing locks, sessions and nodes; read consistency
+:  lock events and history
+|  *lockd_look*(3)
+:  reading locks, sessions and nodes; read consistency
 |  *lockd_dispatch*(3)
 :  event loop integration
 |  *lockd_give_order*(3)
@@ -105,6 +177,8 @@ The calls that open a session, acquire and release have non-blocking variants wh
 :  recovery of a Raft group
 |  *lockd_backup*(3)
 :  online backups
+|  *lockd_acquire*(3)
+:  older calls, which remain supported
 
 # FENCING TOKENS
 
@@ -129,9 +203,9 @@ _share/doc/lockd/fencing_.
 
 Durations are in milliseconds. A _timeout_ms_ of *LOCKD_FOREVER* means no timeout.
 
-A session's lease is valid until *lockd_session_remaining_ms*() returns 0. Check it again after every blocking
-operation. The library measures the lease with CLOCK_BOOTTIME, which keeps running during suspend. The cluster waits
-longer, to allow for clock drift, before it grants the session's locks to another session.
+A hold is valid until *lockd_hold_remaining_ms*() returns 0, and its signal fires before that. Check the signal after
+every blocking operation. The library measures the lease with CLOCK_BOOTTIME, which keeps running during suspend. The
+cluster waits longer, to allow for clock drift, before it grants the session's locks to another session.
 
 # OUTCOMES
 
@@ -145,8 +219,8 @@ of three outcomes:
 	The request had no effect and never will. It is safe to retry.
 
 *unknown*
-	The request may have taken effect, or may do so later. A timeout (*DEADLINE*) has this outcome. For an acquire
-	or release, *lockd_resolve*(3) returns the final result.
+	The request may have taken effect, or may do so later. A timeout (*DEADLINE*) has this outcome. The library
+	then cancels an acquire, or completes a release, in the background.
 
 *lockd_status_name*() and *lockd_status_text*() return the name and meaning listed below. These pages omit the _LOCKD\__
 prefix from status names.
@@ -280,7 +354,54 @@ Callbacks run one at a time per client. A callback may call *\_async* functions 
 should return quickly: a slow one does not delay keep-alives or blocking calls, but it delays all other callbacks of the
 client, including the report of an expired session. To run callbacks on your own thread, see *lockd_dispatch*(3).
 
-After *fork*(2), calls on inherited handles return *FORKED*. The child must open its own client.
+# THREAD CANCELLATION
+
+*pthread_cancel*(3) never affects the client or the locks of other threads. These calls are cancellation points while they
+wait:
+
+[[ *Call*
+:< *Effect of cancellation*
+|  *lockd_run*(), *lockd_lead*()
+:  leaves the queue; at a cancellation point in the program's function, releases the lock
+|  *lockd_acquire_with*(), *lockd_acquire*()
+:  leaves the queue and releases a late grant
+|  *lockd_lease_acquire*()
+:  as after a timeout
+|  *lockd_session_open*()
+:  as after a timeout
+|  *lockd_hold_wait*(), *lockd_hold_wait_lost*()
+:  the hold is unchanged
+
+Every other call completes first, within its timeout. Callbacks run with cancellation disabled, also in
+*lockd_dispatch*(3) and *lockd_backup*(3). They must not enable it or leave by *pthread_exit*(3), *longjmp*(3) or a C++
+exception. Asynchronous cancellation is not supported.
+
+A hold or session that a cancelled thread has already received stays valid, and is renewed. Release it in a cleanup
+handler (*pthread_cleanup_push*(3)), or use *lockd_run*().
+
+# POSIX SIGNALS
+
+The library installs no signal handlers and never raises SIGPIPE. A signal handler does not interrupt a call: the call
+continues afterwards with its original deadline.
+
+Only *lockd_run_cancel*() is async-signal-safe. A handler must not call any other function of the library, or jump out of
+one. This includes calling *exit*(3) if an exit handler uses the library.
+
+# FORK
+
+After *fork*(2), the parent keeps its sessions and locks. In the child, calls on inherited handles return *FORKED*, a hold's
+signal is *LOCKD_SIGNAL_LOST*, and closing has no effect. The child can open its own client. All descriptors of the
+library are closed on *execve*(2).
+
+# EXIT
+
+A process may exit at any time, even while other threads are inside the library. Nothing is released automatically, so
+its locks stay held until their leases expire. This also applies if the function of *lockd_run*() calls *exit*(3).
+
+To release locks at once, close the session and then the client. This also works in an *atexit*(3) handler or the
+destructor of a static C++ object, with or without TLS. If the program itself initialises the system's shared OpenSSL
+before liblockd does, it must register the handler after that, or pass *OPENSSL_INIT_NO_ATEXIT*. Otherwise OpenSSL has
+shut down before the handler runs.
 
 # ENVIRONMENT
 
@@ -289,23 +410,6 @@ After *fork*(2), calls on inherited handles return *FORKED*. The child must open
 
 *LOCKD_TLS_CA*, *LOCKD_TLS_CERT*, *LOCKD_TLS_KEY*, *LOCKD_TLS_CRL*
 	Default TLS files; see *lockd_open*(3).
-
-# EXAMPLE
-
-```
-struct lockd_client *client;
-struct lockd_session *session;
-struct lockd_grant grant;
-
-if (lockd_open(NULL, &client) == LOCKD_OK) {
-	if (lockd_session_open(client, NULL, 5000, &session) == LOCKD_OK) {
-		if (lockd_acquire(session, "import", NULL, LOCKD_TRY, 5000, &grant) == LOCKD_OK)
-			import(grant.token);
-		lockd_session_close(session, 5000);
-	}
-	lockd_close(client);
-}
-```
 
 # SEE ALSO
 

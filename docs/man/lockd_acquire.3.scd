@@ -2,7 +2,7 @@ lockd_acquire(3)
 
 # NAME
 
-lockd_acquire, lockd_acquire_async, lockd_release, lockd_release_async, lockd_set_value, lockd_set_value_async, lockd_cancel, lockd_resolve, lockd_campaign, lockd_resign, lockd_session_on_recall, lockd_grant_recall - acquire and release an exclusive lock
+lockd_acquire, lockd_acquire_async, lockd_release, lockd_release_async, lockd_set_value, lockd_set_value_async, lockd_resolve, lockd_campaign, lockd_resign, lockd_session_on_recall, lockd_grant_recall, lockd_list, lockd_show, lockd_lock_list_free - older calls for locks
 
 # SYNOPSIS
 
@@ -35,7 +35,6 @@ enum lockd_status lockd_set_value(struct lockd_session *session, const char *nam
 enum lockd_status lockd_set_value_async(struct lockd_session *session, const char *name,
                                         uint64_t token, const char *value,
                                         lockd_grant_fn *done, void *user);
-enum lockd_status lockd_cancel(struct lockd_session *session, uint64_t sequence);
 enum lockd_status lockd_resolve(struct lockd_session *session, uint64_t sequence,
                                 int timeout_ms, struct lockd_grant *ret_grant);
 enum lockd_status lockd_campaign(struct lockd_session *session, const char *election,
@@ -50,23 +49,36 @@ typedef void lockd_grant_recall_fn(void *user, const char *name, uint64_t token,
 enum lockd_status lockd_session_on_recall(struct lockd_session *session,
                                           lockd_grant_recall_fn *on_recall, void *user);
 int lockd_grant_recall(struct lockd_session *session, const char *name, uint64_t token);
+
+enum lockd_status lockd_list(struct lockd_client *client, const char *prefix,
+                             const struct lockd_read *read, int timeout_ms,
+                             struct lockd_lock_list **ret);
+enum lockd_status lockd_show(struct lockd_client *client, const char *name,
+                             const struct lockd_read *read, int timeout_ms,
+                             struct lockd_lock_list **ret);
+void lockd_lock_list_free(struct lockd_lock_list *list);
 ```
 
 # DESCRIPTION
 
-*lockd_acquire*() acquires the exclusive lock _name_ for a session. Waiters are served in FIFO order. Locks are not
-reentrant: a second request from the holder's session queues like any other.
+These calls remain supported, but new programs should use the calls on the right. A lock from *lockd_acquire*() has no
+signal, so its holder must track recalls and the lease by itself.
 
-_value_
-	Text that other clients can read while the lock is held. NULL means empty.
+[[ *Older call*
+:< *Replacement*
+|  *lockd_acquire*(), *lockd_release*()
+:  *lockd_run*(3), or *lockd_acquire_with*(3) and *lockd_hold_release*(3)
+|  *lockd_campaign*(), *lockd_resign*()
+:  *lockd_lead*(3)
+|  *lockd_set_value*()
+:  *lockd_hold_set_value*(3)
+|  *lockd_grant_recall*(), *lockd_session_on_recall*()
+:  *lockd_hold_signal*(3), *lockd_hold_wait*(3), *lockd_hold_fd*(3)
+|  *lockd_show*(), *lockd_list*()
+:  *lockd_look*(3), *lockd_look_below*(3)
 
-_wait_ms_
-	The maximum time in the queue. *LOCKD_TRY* succeeds only if the lock is free and has no waiters. *LOCKD_FOREVER*
-	waits indefinitely. The cluster starts the timer when the request joins the queue, which it may delay by up to
-	10 ms while the lock is held. The timer continues across leader changes and slot moves.
-
-_timeout_ms_
-	How long the call waits for a response. Use *LOCKD_FOREVER* or a value greater than _wait_ms_.
+*lockd_acquire*() acquires the exclusive lock _name_ for a session. The queue, _value_, _wait_ms_ and _timeout_ms_ work as
+in *lockd_acquire_with*(3).
 
 *lockd_release*() releases the grant identified by _name_ and _token_. The next waiter is granted the lock in the same
 atomic step.
@@ -76,23 +88,14 @@ holder is the leader and publishes a value, such as its address.
 
 ## Changing the value
 
-*lockd_set_value*() replaces the value of a lock that the session holds exclusively. The fencing token stays the same,
-and observers receive the new value (*lockd_observe*(3)). Setting the current value again causes no event.
-
-The call also accepts a lock of a hold, including an inherited one: pass *lockd_hold_name*(3) and *lockd_hold_token*(3).
-Each lock of a hold has its own value. A cached lock whose value was changed is released after that use.
-
-Changes of one lock take effect in the order of the calls. After *DEADLINE*, the change continues in the background, and
-later changes wait for it. After *UNREACHABLE*, it has no effect. The call returns *TOO_OLD* until all nodes support
-state machine version 11.
+*lockd_set_value*() works like *lockd_hold_set_value*(3), for the exclusive lock with this name and token. The lock may
+also belong to a hold.
 
 ## Asynchronous calls
 
 The *\_async* functions return immediately. If they return *OK*, _done_ is called exactly once; otherwise it is not
-called. _ret_sequence_ receives the sequence number that identifies the request within its session.
-
-*lockd_cancel*() cancels the acquire with that sequence number. If the grant came first, _done_ receives *OK* and the
-lock is held. After any other result, the request neither holds the lock nor waits for it.
+called. _ret_sequence_ receives the sequence number that identifies the request within its session. Pass it to
+*lockd_cancel*(3) to cancel an acquire.
 
 ## Timeouts
 
@@ -104,16 +107,6 @@ has ended.
 
 *lockd_resolve*() waits for the final result of the request with the given sequence number. For a timed-out acquire,
 *CANCELLED* confirms that the request neither holds the lock nor waits for it.
-
-## Concurrent requests
-
-A session can have 4096 waiting acquires in each Raft group. They do not delay its other requests, and a release or
-cancellation is never refused because of them. A further acquire in that group returns *LIMIT* only if it would have to
-wait, so a free lock is still granted and *LOCKD_TRY* works as usual.
-
-Until all nodes support state machine version 10, a session has at most 24 acquires in flight, and one that waits blocks
-further acquires after about 20 others have been granted and released. Use a separate session for a long wait on such a
-cluster.
 
 ## Recalls
 
@@ -135,6 +128,13 @@ _on_recall_; otherwise tracking starts with the first poll, which cannot report 
 
 A notification that is lost in a leader change or with a connection is delivered after the library has reconnected.
 
+## Reading locks
+
+*lockd_list*() returns the held locks whose names start with _prefix_, sorted by name. NULL matches all locks.
+*lockd_show*() returns a list with one lock, including its waiters in queue order. Both report one holder per lock.
+_held_ms_ is for display only, because the leader counts it from when it saw the grant. *lockd_look*(3) describes _read_
+and the errors of a read.
+
 # RETURN VALUE
 
 On *OK*, _ret_grant_ contains the fencing token, the revision of the grant and the sequence number of the request.
@@ -145,14 +145,8 @@ into the same variable therefore preserves the token needed for the release.
 
 # ERRORS
 
-*HELD*
-	_wait_ms_ is *LOCKD_TRY*, and the lock has a holder or waiter, possibly this session.
-
-*WAIT_EXPIRED*
-	The lock was not granted within _wait_ms_.
-
-*CANCELLED*
-	The acquire was cancelled by *lockd_cancel*(), or by the library after *DEADLINE*.
+*HELD*, *WAIT_EXPIRED*, *CANCELLED*, *DEADLINE*, *UNREACHABLE*, *DISK_FULL*, *DENIED*, *LIMIT*
+	See *lockd_acquire_with*(3).
 
 *NOT_HOLDER*
 	The session does not hold the lock with this token, or tried to change the value of a shared lock or a semaphore.
@@ -162,26 +156,11 @@ into the same variable therefore preserves the token needed for the release.
 	The lease has ended, so the session's locks must not be used. The library still sends cancellations and releases
 	when it next reaches the cluster.
 
-*DEADLINE*
-	No response arrived in time, and the outcome is unknown. See *Timeouts*.
-
-*UNREACHABLE*
-	The acquire could not be sent before the timeout and had no effect. *lockd_last_error*(3) gives the cause.
-
-*DISK_FULL*
-	Full disks prevent the cluster from electing a leader. The acquire had no effect.
-
 *STALE*
 	The request passed to *lockd_resolve*() is so old that its result has been discarded.
 
-*DENIED*
-	The access rules do not allow the request. See *lockd_set_rule*(3).
-
-*LIMIT*
-	The acquire would have to wait and the session already has 4096 waiters in the lock's Raft group, the client has
-	65536 pending requests, or a cluster limit has been reached. Limits on locks and waiters apply per Raft group. A
-	release never returns this error. Neither does an overloaded node cause it: the library retries with fewer
-	requests in flight.
+*NOT_FOUND*
+	The lock passed to *lockd_show*() is not held.
 
 *MISUSE*
 	_name_ is empty or exceeds 512 bytes, _value_ exceeds 4096 bytes, or either contains invalid UTF-8 or a control
@@ -193,7 +172,8 @@ into the same variable therefore preserves the token needed for the release.
 
 # OWNERSHIP
 
-Strings are copied. The caller provides _ret_grant_. The grant passed to _done_ is valid only during the callback.
+Strings are copied. The caller provides _ret_grant_. The grant passed to _done_ is valid only during the callback. Free
+a list with *lockd_lock_list_free*(), which also frees its strings and ignores NULL.
 
 # THREADS
 
@@ -202,4 +182,4 @@ concurrently.
 
 # SEE ALSO
 
-*lockd*(3), *lockd_session_open*(3), *lockd_observe*(3)
+*lockd*(3), *lockd_run*(3), *lockd_acquire_with*(3), *lockd_look*(3)

@@ -2,7 +2,7 @@ lockd_acquire_with(3)
 
 # NAME
 
-lockd_acquire_with, lockd_acquire_with_async, lockd_hold_release, lockd_hold_release_async, lockd_hold_release_async_with, lockd_hold_share, lockd_hold_token, lockd_hold_revision, lockd_hold_name, lockd_hold_age_ms, lockd_hold_recall, lockd_session_next_hold, lockd_session_entrust, lockd_session_detach, lockd_session_inherit - shared locks, semaphores, other lock options and session handover
+lockd_acquire_with, lockd_acquire_with_async, lockd_cancel, lockd_hold_release, lockd_hold_release_async, lockd_hold_release_async_with, lockd_hold_share, lockd_hold_revision, lockd_hold_name, lockd_hold_age_ms, lockd_hold_recall, lockd_session_next_hold, lockd_session_entrust, lockd_session_detach, lockd_session_inherit - acquire and release holds; session handover
 
 # SYNOPSIS
 
@@ -26,13 +26,13 @@ enum lockd_status lockd_acquire_with(struct lockd_session *session, const struct
                                      int timeout_ms, struct lockd_hold **ret);
 enum lockd_status lockd_acquire_with_async(struct lockd_session *session, const struct lockd_with *with,
                                            lockd_hold_fn *done, void *user, uint64_t *ret_sequence);
+enum lockd_status lockd_cancel(struct lockd_session *session, uint64_t sequence);
 enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t rest_ms, int timeout_ms);
 enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t rest_ms);
 enum lockd_status lockd_hold_release_async_with(struct lockd_hold *hold, uint32_t rest_ms,
                                                 lockd_grant_fn *done, void *user);
 enum lockd_status lockd_hold_share(struct lockd_hold *hold, int timeout_ms);
 
-uint64_t lockd_hold_token(struct lockd_hold *hold, const char *name);
 uint64_t lockd_hold_revision(struct lockd_hold *hold);
 const char *lockd_hold_name(struct lockd_hold *hold, size_t i);
 uint64_t lockd_hold_age_ms(struct lockd_hold *hold);
@@ -49,8 +49,12 @@ enum lockd_status lockd_session_inherit(struct lockd_client *client,
 
 # DESCRIPTION
 
-*lockd_acquire_with*() acquires one or more locks and returns a *hold*, a handle for all of them.
-*lockd_acquire_with_async*() passes the hold to _done_ instead, and can be cancelled with *lockd_cancel*(3).
+*lockd_acquire_with*() acquires one or more locks for a session and returns a *hold*, a handle for all of them. Use the
+hold as described in *lockd_hold_wait*(3), and release it when its signal fires. For one exclusive lock, *lockd_run*(3)
+also manages the session and the release.
+
+Waiters are served in FIFO order. Locks are not reentrant: a second request from the holder's session queues like any
+other. _timeout_ms_ limits the wait for a response; use *LOCKD_FOREVER* or a value greater than _wait_ms_.
 
 Set _size_ to _sizeof(struct lockd_with)_ and give at least one name. The other members may be 0.
 
@@ -61,8 +65,13 @@ _names_, _n_names_
 	another. With several Raft groups, each name needs its own round trip unless the names share a hash tag, as
 	_{order-7}/a_ and _{order-7}/b_ do.
 
-_value_, _wait_ms_
-	As for *lockd_acquire*(3). Note that a _wait_ms_ of 0 is *LOCKD_TRY*.
+_value_
+	Text that other clients can read while the lock is held. NULL means empty.
+
+_wait_ms_
+	The maximum time in the queue. *LOCKD_TRY* (0) succeeds only if the lock is free and has no waiters. *LOCKD_FOREVER*
+	waits indefinitely. The cluster starts the timer when the request joins the queue, which it may delay by up to
+	10 ms while the lock is held. The timer continues across leader changes and slot moves.
 
 _permits_, _of_
 	Uses each lock as a semaphore of size _of_ and acquires _permits_ permits. A request with a different _of_ than
@@ -96,6 +105,24 @@ _flags_ is a bitwise OR of the following:
 	group: it misses a cycle that spans groups or includes a lock that moved while held. Deadlocks are detected
 	between sessions, so threads that share a session can cause false positives.
 
+## Asynchronous calls
+
+*lockd_acquire_with_async*() returns immediately. If it returns *OK*, _done_ is called exactly once, with the hold or an
+error; otherwise it is not called. _ret_sequence_ receives the number that identifies the request within its session.
+
+*lockd_cancel*() cancels the acquire with that sequence number. If the grant came first, _done_ receives *OK* and the
+lock is held. After any other result, the request neither holds the lock nor waits for it.
+
+## Concurrent requests
+
+A session can have 4096 waiting acquires in each Raft group. They do not delay its other requests, and a release or
+cancellation is never refused because of them. A further acquire in that group returns *LIMIT* only if it would have to
+wait, so a free lock is still granted and *LOCKD_TRY* works as usual.
+
+Until all nodes support state machine version 10, a session has at most 24 acquires in flight, and one that waits blocks
+further acquires after about 20 others have been granted and released. Use a separate session for a long wait on such a
+cluster.
+
 # USING A HOLD
 
 *lockd_hold_release*() releases the locks and frees the hold, whatever the result. A nonzero _rest_ms_ starts a
@@ -114,8 +141,7 @@ result to _done_; if it returns an error itself, _done_ is not called and the ho
 After *DEADLINE*, treat the lock as shared: the downgrade continues in the background, and the token changes when the
 cluster confirms it. To wait for the result, repeat the call.
 
-*lockd_hold_token*() returns the fencing token for _name_, or 0 if the hold does not include it. NULL selects the first
-name. *lockd_hold_name*() returns name number _i_ in sorted order, or NULL if _i_ is out of range.
+*lockd_hold_name*() returns name number _i_ in sorted order, or NULL if _i_ is out of range.
 
 *lockd_hold_revision*() returns the revision of the grant, and *lockd_hold_age_ms*() the time since the client received
 it.
@@ -127,7 +153,7 @@ it.
 A recall asks the holder to release a lock. It is sent when another session requests a cached lock, when _hold_ms_ has
 passed, or on an operator's request (*lockd_give_order*(3)). The library calls _on_recall_ with one of the values below.
 *lockd_hold_recall*() returns the same value, or 0 if there has been no recall. After the session has expired, it
-returns *LOCKD_TAKEN*.
+returns *LOCKD_TAKEN*. Unlike the signal of *lockd_hold_wait*(3), neither warns before the lease ends.
 
 *LOCKD_WANTED*
 	Release the lock soon. The library itself releases a cached lock that is not in use. After *lockctl break* without
@@ -166,8 +192,32 @@ After *DEADLINE*, the library releases any late grant.
 
 # ERRORS
 
-*HELD*, *WAIT_EXPIRED*, *CANCELLED*, *DENIED*, *LIMIT*
-	See *lockd_acquire*(3).
+*HELD*
+	_wait_ms_ is *LOCKD_TRY*, and the lock has a holder or waiter, possibly this session.
+
+*WAIT_EXPIRED*
+	The lock was not granted within _wait_ms_.
+
+*CANCELLED*
+	The acquire was cancelled by *lockd_cancel*() or by an operator.
+
+*DEADLINE*
+	No response arrived in time, and the outcome is unknown.
+
+*UNREACHABLE*
+	The acquire could not be sent before the timeout and had no effect. *lockd_last_error*(3) gives the cause.
+
+*DISK_FULL*
+	Full disks prevent the cluster from electing a leader. The acquire had no effect.
+
+*DENIED*
+	The access rules do not allow the request. See *lockd_set_rule*(3).
+
+*LIMIT*
+	The acquire would have to wait and the session already has 4096 waiters in the lock's Raft group, the client has
+	65536 pending requests, or a cluster limit has been reached. Limits on locks and waiters apply per Raft group. A
+	release never returns this error. Neither does an overloaded node cause it: the library retries with fewer
+	requests in flight.
 
 *SESSION_EXPIRED*
 	The lease has ended. For *lockd_session_inherit*(), the old session has ended and its locks are no longer
@@ -185,7 +235,9 @@ After *DEADLINE*, the library releases any late grant.
 
 *MISUSE*
 	A name is missing, invalid or repeated; a flag is unknown; _permits_ is not between 1 and _of_; or *LOCKD_KEEP*
-	is set for anything but a single exclusive lock.
+	is set for anything but a single exclusive lock. A name has at most 512 bytes and a value at most 4096, in UTF-8
+	without control characters. Also returned for a sequence number that the session has not used, a blocking call
+	from a callback, and the release of a hold that belongs to *lockd_run*(3).
 
 # OWNERSHIP
 
@@ -199,4 +251,4 @@ These functions are thread-safe. _done_ and _on_recall_ run on a library thread 
 
 # SEE ALSO
 
-*lockd*(3), *lockd_acquire*(3), *lockd_session_open*(3), *lockd_watch*(3), *lockd_give_order*(3)
+*lockd*(3), *lockd_run*(3), *lockd_hold_wait*(3), *lockd_session_open*(3), *lockd_watch*(3), *lockd_give_order*(3)

@@ -96,4 +96,4 @@ These functions are thread-safe. Do not call them from a callback.
 
 # SEE ALSO
 
-*lockd*(3), *lockd_list*(3), *lockctl*(1)
+*lockd*(3), *lockd_nodes*(3), *lockctl*(1)

@@ -52,17 +52,19 @@ These functions are thread-safe. If two threads dispatch concurrently, only one 
 
 # EXAMPLES
 
-_examples/loop.c_ processes its standard input while it waits for a lock:
+_examples/loop.c_ processes its standard input while it waits for a lock. Its third descriptor, from
+*lockd_hold_fd*(3), ends the loop when the lock is recalled or lost:
 
 ```
-while (poll(ready, 2, -1) >= 0) {
+while (poll(ready, 3, -1) >= 0 && !ready[2].revents) {
 	if (ready[1].revents)
 		lockd_dispatch(client);
 	if (ready[0].revents)
 		answer(&program);
+	ready[2].fd = program.signal_fd;
 }
 ```
 
 # SEE ALSO
 
-*lockd*(3), *lockd_open*(3), *lockd_acquire*(3), *lockd_observe*(3)
+*lockd*(3), *lockd_open*(3), *lockd_hold_fd*(3), *lockd_observe*(3)

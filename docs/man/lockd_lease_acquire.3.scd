@@ -73,7 +73,7 @@ enum lockd_status lockd_lease_abandon(struct lockd_client *client, const char *n
 
 A *lease by name* is an exclusive lock that is addressed by its name and fencing token. Any client handle in any process
 can renew or release it, and the library never renews it in the background. Use it in gateways, and where the steps of a
-job are separate processes. A long-running program should use a session; see *lockd_acquire*(3).
+job are separate processes. A long-running program should use a session; see *lockd_run*(3).
 
 Leases and sessions compete for the same locks in the same queues. A lease appears in listings as a session with one
 lock and process ID 0, and counts as a session in the limits of access rules.
@@ -195,4 +195,4 @@ _ret_call_. The grant becomes unclaimed again, unless another call has found it 
 
 # SEE ALSO
 
-*lockd*(3), *lockd_acquire*(3), *lockctl*(1), *lockd-web*(1)
+*lockd*(3), *lockd_run*(3), *lockctl*(1), *lockd-web*(1)

@@ -48,7 +48,7 @@ of its last event.
 
 *LOCKD_EVENT_LEADER*
 	The election has a leader. The event contains its fencing token, value, owner, host and process ID.
-	If the leader has only changed its value (*lockd_set_value*(3)), the token is that of the previous event.
+	If the leader has only changed its value (*lockd_hold_set_value*(3)), the token is that of the previous event.
 
 *LOCKD_EVENT_VACANT*
 	The election has no leader. The event's strings are empty.
@@ -92,4 +92,4 @@ observation.
 
 # SEE ALSO
 
-*lockd*(3), *lockd_acquire*(3)
+*lockd*(3), *lockd_lead*(3)

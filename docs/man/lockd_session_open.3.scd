@@ -142,7 +142,7 @@ group 1, which delays the first request. The lock stays there while the client h
 	its TTL.
 
 *UNREACHABLE*, *DISK_FULL*
-	The request could not be sent before the timeout (see *lockd_acquire*(3)). An open had no effect. A close is
+	The request could not be sent before the timeout (see *lockd_acquire_with*(3)). An open had no effect. A close is
 	retried in the background.
 
 *SESSION_EXPIRED*
@@ -163,4 +163,4 @@ thread and must not block.
 
 # SEE ALSO
 
-*lockd*(3), *lockd_acquire*(3)
+*lockd*(3), *lockd_run*(3), *lockd_acquire_with*(3)

@@ -2,7 +2,7 @@ lockd_watch(3)
 
 # NAME
 
-lockd_watch, lockd_watch_with, lockd_watch_stop, lockd_get_history, lockd_history_free, lockd_look, lockd_look_below, lockd_views_free - lock events, history and detailed state
+lockd_watch, lockd_watch_with, lockd_watch_stop, lockd_get_history, lockd_history_free - lock events and history
 
 # SYNOPSIS
 
@@ -18,12 +18,6 @@ void lockd_watch_stop(struct lockd_watcher *watch);
 enum lockd_status lockd_get_history(struct lockd_client *client, const char *name, size_t max,
                                     int timeout_ms, struct lockd_history **ret);
 void lockd_history_free(struct lockd_history *history);
-
-enum lockd_status lockd_look(struct lockd_client *client, const char *name,
-                             const struct lockd_read *read, int timeout_ms, struct lockd_views **ret);
-enum lockd_status lockd_look_below(struct lockd_client *client, const char *prefix,
-                                   const struct lockd_read *read, int timeout_ms, struct lockd_views **ret);
-void lockd_views_free(struct lockd_views *views);
 ```
 
 # DESCRIPTION
@@ -56,7 +50,7 @@ every event that occurs after *lockd_watch*() returns is delivered or reported a
 
 *LOCKD_NEWS_GAP*
 	Events were missed, because the cluster keeps only a limited history. Read the current state with
-	*lockd_look_below*().
+	*lockd_look_below*(3).
 
 	A gap is also reported if events cannot be ordered across a move: the watch started during the move, or the
 	lock's previous group did not respond for 5 seconds. Late events from that group are followed by another gap.
@@ -84,21 +78,11 @@ _late_ms_
 A watch that resumes from the cursor *LOCKD_RESUME_UNKNOWN* begins with a gap for each group. Use that cursor to record
 a watch that was stopped before it started.
 
-## History and state
+## History
 
 *lockd_get_history*() returns up to _max_ recent events of one lock, newest first; 0 returns all retained events. The
 history comes from the leader, and goes back at most to when that node started. It includes the events from
 before a slot move if that node still has them from the previous group.
-
-*lockd_look*() returns the full state of one lock:
-
-- up to 1000 holders, with their fencing tokens and remaining leases, and how long the lock has been held;
-- the locks that the first holder is itself waiting for;
-- the waiters and their values, in queue order;
-- the remaining cooldown.
-
-*lockd_look_below*() lists the locks whose names start with _prefix_, with at most one holder each. For both calls,
-_read_ selects the consistency as in *lockd_list*(3).
 
 # RETURN VALUE
 
@@ -106,9 +90,6 @@ On *OK*, the result is stored in _ret_. On error, _ret_ is unchanged. For a watc
 an error: the watch starts when the client connects.
 
 # ERRORS
-
-*NOT_FOUND*
-	The lock passed to *lockd_look*() is neither held nor in cooldown.
 
 *TOO_OLD*
 	A cluster member runs a version that does not support the request.
@@ -118,7 +99,7 @@ an error: the watch starts when the client connects.
 
 # OWNERSHIP
 
-Free results with *lockd_history_free*() or *lockd_views_free*(), which ignore NULL. An event passed to _on_news_, and
+Free results with *lockd_history_free*(), which ignores NULL. An event passed to _on_news_, and
 its strings, are valid only during the callback.
 
 # THREADS
@@ -128,4 +109,4 @@ library thread, possibly before the call that creates the watch returns. They mu
 
 # SEE ALSO
 
-*lockd*(3), *lockd_observe*(3), *lockd_list*(3), *lockd_acquire_with*(3)
+*lockd*(3), *lockd_observe*(3), *lockd_look*(3), *lockd_acquire_with*(3)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Locks with options: shared locks, semaphores, multi-lock requests, cooldowns, cached locks and recalls. This file is
+/* Holds: exclusive and shared locks, semaphores, multi-lock requests, cooldowns, cached locks and recalls. This file is
  * included by <lockd/lockd.h>, which describes the conventions for all calls.
  *
  * lockd_acquire_with() returns a *hold*, a handle for all locks that one request acquired. lockd_hold_release()
@@ -83,6 +83,39 @@ LOCKD_PUBLIC const char *lockd_hold_name(struct lockd_hold *hold, size_t i);
 
 /* Returns the time since the client received the grant, which is a lower bound on the time held. */
 LOCKD_PUBLIC uint64_t lockd_hold_age_ms(struct lockd_hold *hold);
+
+/* Why the user of a hold should stop, in order of severity. The signal of a hold never becomes less severe. */
+enum lockd_signal {
+	LOCKD_SIGNAL_NONE = 0,
+	LOCKD_SIGNAL_RECALLED = 1,  /* Release soon, as after LOCKD_WANTED. The lock is still held. */
+	LOCKD_SIGNAL_CANCELLED = 2, /* lockd_run_cancel() was called. The lock is still held. */
+	/* Stop at once: less than the safety margin of the lease is left (a tenth of the TTL by default), or the session
+	 * has ended. This signal comes from a local timer. */
+	LOCKD_SIGNAL_LOST = 3,
+	LOCKD_SIGNAL_REVOKED = 4, /* Stop at once: another session may already hold the lock. */
+};
+
+/* Returns the signal. It reads the clock and does not block, so call it before each use of the protected resource. */
+LOCKD_PUBLIC enum lockd_signal lockd_hold_signal(struct lockd_hold *hold);
+
+/* Waits for a signal. Returns LOCKD_SIGNAL_NONE after the timeout. In a callback, it does not wait. */
+LOCKD_PUBLIC enum lockd_signal lockd_hold_wait(struct lockd_hold *hold, int timeout_ms);
+
+/* Like lockd_hold_wait(), but only for LOCKD_SIGNAL_LOST and LOCKD_SIGNAL_REVOKED. Use it while finishing work after a
+ * recall. */
+LOCKD_PUBLIC enum lockd_signal lockd_hold_wait_lost(struct lockd_hold *hold, int timeout_ms);
+
+/* Stores a nonblocking eventfd that becomes readable whenever the signal changes. To wait for a further change, read
+ * 8 bytes and then call lockd_hold_signal(). The descriptor is closed when the hold is released. Returns NO_MEMORY if it
+ * cannot be created. */
+LOCKD_PUBLIC enum lockd_status lockd_hold_fd(struct lockd_hold *hold, int *ret_fd);
+
+/* Returns how long the locks are still guaranteed without a renewal, or 0 if they are no longer valid. */
+LOCKD_PUBLIC int64_t lockd_hold_remaining_ms(struct lockd_hold *hold);
+
+/* Changes the value of the exclusive lock `name` (NULL: the first name), like lockd_set_value(). */
+LOCKD_PUBLIC enum lockd_status lockd_hold_set_value(struct lockd_hold *hold, const char *name, const char *value,
+						    int timeout_ms);
 
 /* Returns LOCKD_WANTED or LOCKD_TAKEN, or 0 if the hold has been neither recalled nor revoked. It also returns
  * LOCKD_TAKEN once the session has expired. */

@@ -97,11 +97,12 @@ static enum lockd_status damaged(struct backup *backup) {
 /* The caller's function may take its time, and may call the library. */
 static enum lockd_status write_out(struct backup *backup, const void *bytes, size_t n) {
 	struct lockd_backup_part part = {.offset = backup->offset, .total = backup->total, .bytes = bytes, .n = n};
-	int r;
+	int state = lockd__driver_defer_cancellation(), r;
 
 	lockd__driver_unlock(backup->client);
 	r = backup->write(backup->user, &part);
 	lockd__driver_lock(backup->client);
+	lockd__driver_restore_cancellation(state);
 	if (backup->client->closing)
 		return LOCKD_CLOSED;
 	backup->offset += n;
@@ -339,7 +340,7 @@ enum lockd_status lockd_backup(struct lockd_client *client, uint32_t node, lockd
 /* Feeds the file to the reader. 0, -EBADMSG, -ENOMEM, or another negative errno from the file. */
 static int read_all(struct archive *archive, int fd) {
 	uint8_t *buffer = malloc(CHECK_BYTES);
-	int r = buffer ? 0 : -ENOMEM;
+	int r = buffer ? 0 : -ENOMEM, state = lockd__driver_defer_cancellation();
 	ssize_t n = 1;
 
 	while (r == 0 && n != 0) {
@@ -349,6 +350,7 @@ static int read_all(struct archive *archive, int fd) {
 		else if (n > 0)
 			r = archive_read(archive, buffer, (size_t)n);
 	}
+	lockd__driver_restore_cancellation(state);
 	free(buffer);
 	return r == 0 ? archive_end(archive) : r;
 }

@@ -6,7 +6,10 @@
  * the core through lockd__client_new(), lockd__client_tick(), lockd__callbacks_run() and transport/connection.h.
  *
  * Functions that take a client or a connection require the client's mutex unless stated otherwise. Only
- * lockd__driver_wait() and lockd__driver_stop() call back into the core. */
+ * the waits and lockd__driver_stop() call back into the core.
+ *
+ * Only lockd__driver_wait_cancellable() is a cancellation point for threads. The driver defers cancellation around its
+ * other system calls, and the core does so around callbacks. */
 #ifndef CLIENT_LIB_BASE_DRIVER_H
 #define CLIENT_LIB_BASE_DRIVER_H
 
@@ -15,6 +18,7 @@
 #include <stdint.h>
 
 struct lockd_client;
+struct lockd__cancellation;
 struct lockd__connection;
 
 /* Each driver defines these three. */
@@ -44,6 +48,14 @@ void lockd__driver_unlock(struct lockd_client *client);
 /* Releases the mutex in the same way until the condition is signalled or the deadline passes. May return early. */
 void lockd__driver_wait(struct lockd_client *client, struct lockd__condition *condition, int64_t deadline_us);
 
+/* Like lockd__driver_wait(), but also ends when the caller gives up (base/cancellation.h). */
+void lockd__driver_wait_cancellable(struct lockd_client *client, struct lockd__condition *condition,
+				    int64_t deadline_us, const struct lockd__cancellation *cancellation);
+
+/* Disables cancellation of the calling thread. Returns the state for lockd__driver_restore_cancellation(). */
+int lockd__driver_defer_cancellation(void);
+void lockd__driver_restore_cancellation(int state);
+
 /* Wakes every thread that waits for the condition. */
 void lockd__driver_signal(struct lockd__condition *condition);
 
@@ -59,6 +71,11 @@ int lockd__driver_poll_fd(struct lockd_client *client);
 
 /* Makes that descriptor unreadable until callbacks are due again. */
 void lockd__driver_poll_reset(struct lockd_client *client);
+
+/* Creates a descriptor that becomes readable when it is posted. Returns -1 on failure. */
+int lockd__driver_event_open(void);
+void lockd__driver_event_post(int fd);
+void lockd__driver_event_close(int fd);
 
 /* Releases the mutex and frees the driver. All connections are closed, and no callback is running. */
 void lockd__driver_stop(struct lockd_client *client);

@@ -45,7 +45,7 @@ enum lockd_status lockd_open(const struct lockd_options *options, struct lockd_c
 	return lockd_open_with(&access, ret);
 }
 
-enum lockd_status lockd_open_with(const struct lockd_access *access, struct lockd_client **ret) {
+static enum lockd_status open_client(const struct lockd_access *access, struct lockd_client **ret) {
 	const char *endpoints = getenv("LOCKD_ENDPOINTS");
 	enum lockd_status status = LOCKD_NO_MEMORY;
 	struct lockd_client *client;
@@ -74,4 +74,12 @@ enum lockd_status lockd_open_with(const struct lockd_access *access, struct lock
 	}
 	*ret = client;
 	return LOCKD_OK;
+}
+
+enum lockd_status lockd_open_with(const struct lockd_access *access, struct lockd_client **ret) {
+	int state = lockd__driver_defer_cancellation();
+	enum lockd_status status = open_client(access, ret);
+
+	lockd__driver_restore_cancellation(state);
+	return status;
 }

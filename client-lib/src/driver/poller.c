@@ -43,6 +43,10 @@ bool lockd__poller_set_connected(struct lockd__poller *poller, int fd, bool outp
 	       control(poller->epoll[LOCKD__IO_THREAD], EPOLL_CTL_ADD, fd, output ? input | EPOLLOUT : input);
 }
 
+bool lockd__poller_add_event(struct lockd__poller *poller, int fd) {
+	return control(poller->epoll[LOCKD__IO_THREAD], EPOLL_CTL_ADD, fd, EPOLLIN | EPOLLET);
+}
+
 void lockd__poller_remove(struct lockd__poller *poller, int fd) {
 	(void)control(poller->epoll[LOCKD__READER], EPOLL_CTL_DEL, fd, 0);
 	(void)control(poller->epoll[LOCKD__IO_THREAD], EPOLL_CTL_DEL, fd, 0);

@@ -181,14 +181,17 @@ bool lockd__driver_connect(struct lockd__connection *connection, const char *add
 
 void lockd__driver_disconnect(struct lockd__connection *connection) {
 	struct lockd__socket *sock = connection->socket;
+	int state;
 
 	if (sock->fd < 0)
 		return;
+	state = lockd__driver_defer_cancellation();
 	write_output(sock);
 	lockd__poller_remove(&connection->client->driver->poller, sock->fd);
 	(void)shutdown(sock->fd, SHUT_RDWR); /* a forked child may have a copy of the descriptor */
 	(void)close(sock->fd);
 	sock->fd = -1;
+	lockd__driver_restore_cancellation(state);
 }
 
 /* Releases the mutex, because this may load the plug-in and read certificates. */
@@ -203,6 +206,7 @@ static void start_tls(struct lockd__socket *sock) {
 	lockd__driver_lock(client);
 	sock->plugin = plugin;
 	sock->tls = tls;
+	client->driver->credentials_unusable = !tls;
 	if (!tls)
 		fail(sock, "TLS failed", why);
 }

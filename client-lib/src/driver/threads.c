@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/driver/threads.h"
 
+#include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/client.h"
+#include "client-lib/src/driver/canceller.h"
 #include "client-lib/src/driver/socket.h"
 #include "client-lib/src/driver/system_clock.h"
 
@@ -23,6 +25,11 @@ struct lockd__sleeper {
 	struct lockd__sleeper *next, **link; /* link is NULL once the sleeper has left the condition */
 	struct lockd__poller *poller;        /* set for the reader; other threads wait on `cond` */
 	pthread_cond_t cond;
+	struct lockd_client *client;
+	struct lockd__condition *condition;
+	const struct lockd__cancellation *cancellation; /* NULL: the wait is not a cancellation point */
+	int cancel_state;                               /* the thread's own setting */
+	LIST_ENTRY(lockd__sleeper) cancellable;
 };
 
 /* Incremented in the child of a fork. Comparing process IDs would add a system call to every library call. */
@@ -31,6 +38,7 @@ static bool counts_forks;
 
 static void count_fork(void) {
 	atomic_fetch_add(&forks, 1);
+	lockd__canceller_forget_fd();
 }
 
 static void register_fork_handler(void) {
@@ -45,13 +53,26 @@ const void *lockd__driver_thread(void) {
 	return &errno; /* each thread has its own */
 }
 
+int lockd__driver_defer_cancellation(void) {
+	int state;
+
+	(void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &state);
+	return state;
+}
+
+void lockd__driver_restore_cancellation(int state) {
+	(void)pthread_setcancelstate(state, &state);
+}
+
 void lockd__driver_random(void *bytes, size_t n) {
+	int state = lockd__driver_defer_cancellation();
 	ssize_t r;
 
 	do
 		r = getrandom(bytes, n, 0);
 	while (r < 0 && errno == EINTR);
 	assert(r == (ssize_t)n);
+	lockd__driver_restore_cancellation(state);
 }
 
 /* The thread blocks all signals, so that they are delivered to the program's threads. */
@@ -75,7 +96,7 @@ static void schedule_callbacks(struct lockd_client *client) {
 
 	client->callbacks_due = false;
 	if (client->polled) {
-		(void)eventfd_write(driver->poll_fd, 1); /* fails only if it is already readable */
+		lockd__driver_event_post(driver->poll_fd);
 		return;
 	}
 	driver->callbacks_wanted = true;
@@ -89,8 +110,12 @@ static void schedule_callbacks(struct lockd_client *client) {
 static void serve_requests(struct lockd_client *client) {
 	struct lockd__driver *driver = client->driver;
 
-	if (client->output_pending && !lockd__client_is_caller(client))
+	if (client->output_pending && !lockd__client_is_caller(client)) {
+		int state = lockd__driver_defer_cancellation();
+
 		lockd__sockets_write(client);
+		lockd__driver_restore_cancellation(state);
+	}
 	if (client->callbacks_due)
 		schedule_callbacks(client);
 	if (client->kicked && driver->io_sleeping) {
@@ -110,14 +135,16 @@ void lockd__driver_unlock(struct lockd_client *client) {
 
 int lockd__driver_poll_fd(struct lockd_client *client) {
 	if (client->driver->poll_fd < 0)
-		client->driver->poll_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+		client->driver->poll_fd = lockd__driver_event_open();
 	return client->driver->poll_fd;
 }
 
 void lockd__driver_poll_reset(struct lockd_client *client) {
+	int state = lockd__driver_defer_cancellation();
 	eventfd_t count;
 
 	(void)eventfd_read(client->driver->poll_fd, &count); /* fails only if it is already unreadable */
+	lockd__driver_restore_cancellation(state);
 }
 
 /* ---- Waiting ---------------------------------------------------------------------------------------------------- */
@@ -150,39 +177,121 @@ void lockd__driver_signal(struct lockd__condition *condition) {
 	condition->first = NULL;
 }
 
-static void wait_sleeping(struct lockd_client *client, struct lockd__condition *condition, int64_t deadline_us) {
-	struct lockd__sleeper sleeper = {0};
-	int r = lockd__clock_cond_init(&sleeper.cond);
-
-	assert(r == 0); /* it allocates nothing on Linux */
-	add_sleeper(condition, &sleeper);
-	serve_requests(client);
-	if (sleeper.link)
-		lockd__clock_wait(&sleeper.cond, &client->driver->mutex, deadline_us);
-	remove_sleeper(&sleeper);
-	(void)pthread_cond_destroy(&sleeper.cond);
+static bool has_canceller(const struct lockd__sleeper *sleeper) {
+	return sleeper->cancellation && sleeper->cancellation->canceller;
 }
 
-static void wait_reading(struct lockd_client *client, struct lockd__condition *condition, int64_t deadline_us) {
-	struct lockd__driver *driver = client->driver;
-	struct lockd__sleeper sleeper = {.poller = &driver->poller};
+static void begin_wait(struct lockd__sleeper *sleeper, bool reads) {
+	struct lockd__driver *driver = sleeper->client->driver;
+
+	if (reads) {
+		sleeper->poller = &driver->poller;
+		driver->has_reader = true;
+	} else {
+		int r = lockd__clock_cond_init(&sleeper->cond);
+
+		assert(r == 0); /* it allocates nothing on Linux */
+	}
+	add_sleeper(sleeper->condition, sleeper);
+	if (has_canceller(sleeper))
+		LIST_INSERT_HEAD(&driver->cancellable, sleeper, cancellable);
+}
+
+/* `fds` are the sockets that the reader has found ready. */
+static void end_wait(struct lockd__sleeper *sleeper, const int *fds, int n) {
+	remove_sleeper(sleeper);
+	if (has_canceller(sleeper))
+		LIST_REMOVE(sleeper, cancellable);
+	if (sleeper->poller) {
+		sleeper->client->driver->has_reader = false;
+		lockd__sockets_serve(sleeper->client, fds, n);
+	} else {
+		(void)pthread_cond_destroy(&sleeper->cond);
+	}
+}
+
+/* A condition variable has reacquired the mutex at this point. The reader may have been the only thread that was
+ * notified of some input. */
+static void unwind(void *arg) {
+	struct lockd__sleeper *sleeper = arg;
+	int fds[LOCKD__POLLER_EVENTS_MAX], n = 0;
+
+	(void)lockd__driver_defer_cancellation();
+	if (sleeper->poller) {
+		n = lockd__poller_wait(sleeper->poller, LOCKD__READER, 0, fds);
+		lockd__driver_lock(sleeper->client);
+	}
+	end_wait(sleeper, fds, n);
+	sleeper->cancellation->unwind(sleeper->cancellation->arg);
+}
+
+static int block(struct lockd__sleeper *sleeper, int64_t deadline_us, int ret_fds[LOCKD__POLLER_EVENTS_MAX]) {
+	if (sleeper->poller)
+		return lockd__poller_wait(sleeper->poller, LOCKD__READER, deadline_us, ret_fds);
+	if (sleeper->link)
+		lockd__clock_wait(&sleeper->cond, &sleeper->client->driver->mutex, deadline_us);
+	return 0;
+}
+
+static int block_cancellable(struct lockd__sleeper *sleeper, int64_t deadline_us,
+			     int ret_fds[LOCKD__POLLER_EVENTS_MAX]) {
+	int n;
+
+	pthread_cleanup_push(unwind, sleeper);
+	lockd__driver_restore_cancellation(sleeper->cancel_state);
+	n = block(sleeper, deadline_us, ret_fds);
+	(void)lockd__driver_defer_cancellation();
+	pthread_cleanup_pop(0);
+	return n;
+}
+
+static void wait_for(struct lockd_client *client, struct lockd__condition *condition, int64_t deadline_us,
+		     const struct lockd__cancellation *cancellation, bool idle) {
+	struct lockd__sleeper sleeper = {
+		.client = client,
+		.condition = condition,
+		.cancellation = cancellation,
+		.cancel_state = lockd__driver_defer_cancellation(),
+	};
 	int fds[LOCKD__POLLER_EVENTS_MAX], n;
 
-	driver->has_reader = true;
-	add_sleeper(condition, &sleeper);
-	lockd__driver_unlock(client);
-	n = lockd__poller_wait(&driver->poller, LOCKD__READER, deadline_us, fds);
-	lockd__driver_lock(client);
-	remove_sleeper(&sleeper);
-	driver->has_reader = false;
-	lockd__sockets_serve(client, fds, n);
+	begin_wait(&sleeper, !idle && !client->driver->has_reader);
+	if (sleeper.poller)
+		lockd__driver_unlock(client);
+	else
+		serve_requests(client);
+	n = cancellation ? block_cancellable(&sleeper, deadline_us, fds) : block(&sleeper, deadline_us, fds);
+	if (sleeper.poller)
+		lockd__driver_lock(client);
+	end_wait(&sleeper, fds, n);
+	lockd__driver_restore_cancellation(sleeper.cancel_state);
 }
 
 void lockd__driver_wait(struct lockd_client *client, struct lockd__condition *condition, int64_t deadline_us) {
-	if (client->driver->has_reader)
-		wait_sleeping(client, condition, deadline_us);
-	else
-		wait_reading(client, condition, deadline_us);
+	wait_for(client, condition, deadline_us, NULL, false);
+}
+
+void lockd__driver_wait_cancellable(struct lockd_client *client, struct lockd__condition *condition,
+				    int64_t deadline_us, const struct lockd__cancellation *cancellation) {
+	wait_for(client, condition, deadline_us, cancellation, cancellation->idle);
+}
+
+bool lockd__driver_watch_cancellers(struct lockd_client *client) {
+	struct lockd__driver *driver = client->driver;
+	int fd = lockd__canceller_fd();
+
+	if (driver->canceller_fd < 0 && fd >= 0 && lockd__poller_add_event(&driver->poller, fd))
+		driver->canceller_fd = fd;
+	return driver->canceller_fd >= 0;
+}
+
+static void wake_cancelled(struct lockd_client *client) {
+	struct lockd__sleeper *sleeper;
+
+	LIST_FOREACH (sleeper, &client->driver->cancellable, cancellable)
+		if (sleeper->link && lockd__is_cancelled(sleeper->cancellation->canceller))
+			lockd__driver_signal(sleeper->condition);
+	lockd__signals_update_all(client);
 }
 
 /* ---- Threads ---------------------------------------------------------------------------------------------------- */
@@ -193,6 +302,7 @@ static void *run_callbacks(void *arg) {
 	int64_t read_until_us = 0;
 
 	(void)prctl(PR_SET_NAME, "lockd-callback");
+	(void)lockd__driver_defer_cancellation(); /* a callback can reveal this thread's ID to the program */
 	lockd__driver_lock(client);
 	while (!driver->stopping) {
 		if (driver->callbacks_wanted || (client->callbacks_due && !client->polled)) {
@@ -207,7 +317,7 @@ static void *run_callbacks(void *arg) {
 		} else if (lockd__clock_us() < read_until_us) {
 			lockd__driver_wait(client, &driver->callbacks, read_until_us);
 		} else {
-			wait_sleeping(client, &driver->callbacks, LOCKD__NEVER);
+			wait_for(client, &driver->callbacks, LOCKD__NEVER, NULL, true);
 		}
 	}
 	lockd__driver_unlock(client);
@@ -221,6 +331,7 @@ static void *run_io(void *arg) {
 	int64_t tick_us = 0, wake_us;
 
 	(void)prctl(PR_SET_NAME, "lockd-io");
+	(void)lockd__driver_defer_cancellation();
 	lockd__driver_lock(client);
 	for (;;) {
 		if (client->kicked || lockd__clock_us() >= tick_us)
@@ -240,6 +351,9 @@ static void *run_io(void *arg) {
 		lockd__driver_lock(client);
 		driver->io_sleeping = false;
 		lockd__sockets_serve(client, fds, n);
+		for (int i = 0; i < n; i++)
+			if (fds[i] == driver->canceller_fd)
+				wake_cancelled(client);
 	}
 	lockd__driver_unlock(client);
 	return NULL;
@@ -255,7 +369,7 @@ bool lockd__driver_start(struct lockd_client *client, const struct lockd_access 
 		return false;
 	client->driver = driver;
 	driver->forks = forks;
-	driver->poll_fd = -1;
+	driver->poll_fd = driver->canceller_fd = -1;
 	driver->mutex = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
 	if (lockd__credentials_init(&driver->credentials, access) < 0)
 		goto free_driver;
@@ -274,6 +388,7 @@ free_driver:
 
 void lockd__driver_stop(struct lockd_client *client) {
 	struct lockd__driver *driver = client->driver;
+	int state = lockd__driver_defer_cancellation();
 
 	driver->stopping = client->kicked = true;
 	lockd__driver_signal(&driver->callbacks);
@@ -288,4 +403,5 @@ void lockd__driver_stop(struct lockd_client *client) {
 	lockd__credentials_deinit(&driver->credentials);
 	(void)pthread_mutex_destroy(&driver->mutex);
 	free(driver);
+	lockd__driver_restore_cancellation(state);
 }

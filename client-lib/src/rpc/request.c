@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/client.h"
+#include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/rpc/message.h"
 
@@ -800,25 +801,13 @@ enum lockd_status lockd__request_abandon(struct lockd_client *client, struct loc
 
 /* ---- Waiting ---------------------------------------------------------------------------------------------------- */
 
-enum lockd_status lockd__request_run(struct lockd_session *session, struct lockd__request *request, int timeout_ms,
-				     struct lockd_grant *ret_grant, struct lockd_hold **ret_hold) {
-	struct lockd_session *whole = session->whole; /* a sub-session may be freed during the wait */
-	bool acquires = request->kind == LOCKD__ACQUIRE;
+enum lockd_status lockd__request_run(struct lockd_session *session, struct lockd__request *request, int timeout_ms) {
 	struct lockd__waiter waiter = {0};
-	enum lockd_status status;
 
 	request->waiter = &waiter;
 	lockd__request_submit(session->client, request);
-	status = lockd__waiter_wait(session->client, &waiter, request,
-				    lockd__clock_deadline_us(lockd__clock_us(), timeout_ms));
-	/* Another thread closed the session between the grant and this thread's wake-up. */
-	if (status == LOCKD_OK && acquires && (whole->closing || whole->client->closing))
-		return LOCKD_CLOSED;
-	if (ret_grant)
-		*ret_grant = waiter.grant;
-	if (ret_hold)
-		*ret_hold = waiter.hold;
-	return status;
+	return lockd__waiter_wait(session->client, &waiter, request,
+				  lockd__clock_deadline_us(lockd__clock_us(), timeout_ms));
 }
 
 enum lockd_status lockd__waiter_wait(struct lockd_client *client, struct lockd__waiter *waiter,
@@ -831,4 +820,14 @@ enum lockd_status lockd__waiter_wait(struct lockd_client *client, struct lockd__
 		waiter->status = lockd__request_abandon(client, request);
 	}
 	return waiter->status;
+}
+
+enum lockd_status lockd__request_run_cancellable(struct lockd_client *client, struct lockd__request *request,
+						 struct lockd__waiter *waiter, int64_t deadline_us,
+						 const struct lockd__cancellation *cancellation) {
+	request->waiter = waiter;
+	lockd__request_submit(client, request);
+	while (!waiter->done && !lockd__is_cancelled(cancellation->canceller) && lockd__clock_us() < deadline_us)
+		lockd__driver_wait_cancellable(client, &waiter->cond, deadline_us, cancellation);
+	return waiter->done ? waiter->status : lockd__waiter_wait(client, waiter, request, 0);
 }

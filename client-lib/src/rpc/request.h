@@ -210,9 +210,8 @@ void lockd__request_cancel(struct lockd_client *client, struct lockd__request *a
 void lockd__requests_withdraw(struct lockd_client *client, struct lockd_session *session, enum lockd_status status);
 /* Sends all requests of a session without waiting for room in its window, and forgets them. For a handle that closes. */
 void lockd__requests_drain(struct lockd_client *client, struct lockd_session *session);
-/* Submits a request and waits for it; what comes of it goes to whichever of the two is not NULL. */
-enum lockd_status lockd__request_run(struct lockd_session *session, struct lockd__request *request, int timeout_ms,
-				     struct lockd_grant *ret_grant, struct lockd_hold **ret_hold);
+/* Submits a request and waits for it. Acquires use lockd__acquire_run() instead. */
+enum lockd_status lockd__request_run(struct lockd_session *session, struct lockd__request *request, int timeout_ms);
 
 /* Waits for the request that was submitted with this waiter, gives it up at the deadline. */
 enum lockd_status lockd__waiter_wait(struct lockd_client *client, struct lockd__waiter *waiter,
@@ -220,5 +219,10 @@ enum lockd_status lockd__waiter_wait(struct lockd_client *client, struct lockd__
 
 RB_PROTOTYPE(lockd__waiting, lockd__request, node, lockd__request_compare_waiting)
 RB_PROTOTYPE(lockd__sent, lockd__request, node, lockd__request_compare)
+
+/* Submits the request and waits like lockd__waiter_wait(). A canceller ends the wait like a timeout. */
+enum lockd_status lockd__request_run_cancellable(struct lockd_client *client, struct lockd__request *request,
+						 struct lockd__waiter *waiter, int64_t deadline_us,
+						 const struct lockd__cancellation *cancellation);
 
 #endif

@@ -36,9 +36,8 @@ static enum lockd_status entrust_parts(struct lockd_session *whole, const struct
 		if (left_us > (int64_t)INT32_MAX * 1000)
 			left_us = (int64_t)INT32_MAX * 1000;
 		request = lockd__request_new_command(part, LOCKD__NO_SLOT, lockd__command_entrust_copy(command));
-		status =
-			request ? lockd__request_run(part, request, left_us > 0 ? (int)(left_us / 1000) : 0, NULL, NULL)
-				: LOCKD_NO_MEMORY;
+		status = request ? lockd__request_run(part, request, left_us > 0 ? (int)(left_us / 1000) : 0)
+				 : LOCKD_NO_MEMORY;
 	}
 	whole->resolving--;
 	lockd__driver_signal(&whole->client->left);
@@ -63,7 +62,7 @@ enum lockd_status lockd_session_entrust(struct lockd_session *session, const cha
 		status = LOCKD_NO_MEMORY;
 	if (status == LOCKD_OK) {
 		request = lockd__request_new_command(session, LOCKD__NO_SLOT, lockd__command_entrust_copy(&command));
-		status = request ? lockd__request_run(session, request, timeout_ms, NULL, NULL) : LOCKD_NO_MEMORY;
+		status = request ? lockd__request_run(session, request, timeout_ms) : LOCKD_NO_MEMORY;
 	}
 	if (status == LOCKD_OK)
 		status = entrust_parts(session, &command, deadline_us);
@@ -93,7 +92,7 @@ static enum lockd_status open_successor(struct attempt *attempt, Command__Inheri
 	command = lockd__command_inherit(&target, attempt->secret);
 	if (!command.body)
 		return LOCKD_NO_MEMORY;
-	return lockd__session_open(attempt->client, attempt->options, NULL, command, attempt->deadline_us,
+	return lockd__session_open(attempt->client, attempt->options, NULL, NULL, command, attempt->deadline_us,
 				   &attempt->session);
 }
 

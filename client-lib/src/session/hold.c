@@ -3,6 +3,7 @@
 
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
+#include "client-lib/src/session/lock.h"
 #include "client-lib/src/session/lock_cache.h"
 #include "client-lib/src/session/multi_lock.h"
 #include "client-lib/src/session/recall_subscription.h"
@@ -62,6 +63,7 @@ static void leave_due(struct lockd_hold *hold) {
 }
 
 void lockd__hold_free(struct lockd_hold *hold) {
+	lockd__signal_reset(hold);
 	leave_due(hold);
 	if (hold->idle)
 		lockd__cache_remove(hold);
@@ -196,6 +198,7 @@ static void call_back(struct lockd_hold *hold, enum lockd_recall recall) {
 	struct lockd_client *client = hold->client;
 
 	hold = hold->first;
+	lockd__signal_update(hold);
 	if (!hold || !hold->on_recall)
 		return;
 	if (!hold->recalls)
@@ -339,6 +342,7 @@ void lockd__hold_release_by_name(struct lockd__request *release) {
 	if (!hold)
 		return;
 	find_lock(hold, release->name, release->as.release.token)->released = true;
+	lockd__signal_update(hold->first);
 	/* The cluster does not know which token a cached lock has reached, or whether a downgrade is still in flight. */
 	if (hold->n == 1)
 		release->command = lockd__command_give(hold->sequence, 0);
@@ -492,7 +496,8 @@ enum lockd_status lockd_acquire_with(struct lockd_session *session, const struct
 	hold = status == LOCKD_OK ? lockd__cache_take(part, &asked) : NULL;
 	if (status == LOCKD_OK && !hold) {
 		request = acquire_new(part, &asked);
-		status = request ? lockd__request_run(part, request, timeout_ms, NULL, &hold) : LOCKD_NO_MEMORY;
+		status = request ? lockd__acquire_run(part, names[0], request, timeout_ms, NULL, &hold)
+				 : LOCKD_NO_MEMORY;
 	}
 	if (status == LOCKD_OK)
 		*ret = hold;
@@ -608,6 +613,16 @@ int lockd_hold_recall(struct lockd_hold *hold) {
 	return recall;
 }
 
+enum lockd_status lockd_hold_set_value(struct lockd_hold *hold, const char *name, const char *value, int timeout_ms) {
+	const struct lockd__held *lock;
+
+	for (size_t i = 0; (lock = lock_at(hold, i)); i++)
+		if (!name || strcmp(lock->name, name) == 0)
+			return lockd_set_value(hold->whole, lock->name, lockd_hold_token(hold, name), value,
+					       timeout_ms);
+	return LOCKD_MISUSE;
+}
+
 /* The caller may have timed out, and the hold may have been released. */
 static void end_downgrade(struct lockd__request *request, enum lockd_status status) {
 	struct lockd_hold *hold =
@@ -646,7 +661,7 @@ static enum lockd_status downgrade(struct lockd_hold *hold, int timeout_ms) {
 	if (!hold->downgrade)
 		hold->downgrade = request;
 	request->on_end = end_downgrade;
-	return lockd__request_run(hold->session, request, timeout_ms, NULL, NULL);
+	return lockd__request_run(hold->session, request, timeout_ms);
 }
 
 enum lockd_status lockd_hold_share(struct lockd_hold *hold, int timeout_ms) {
@@ -680,6 +695,7 @@ static struct lockd__request *release_new(struct lockd_hold *hold, uint32_t rest
 
 	*ret = lockd__session_status(session);
 	if (*ret == LOCKD_OK && rest_ms == 0 && lockd__cache_accepts(hold)) {
+		lockd__signal_reset(hold);
 		leave_due(hold);
 		lockd__cache_keep(hold, lockd__clock_us());
 		return NULL;
@@ -751,7 +767,7 @@ enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t rest_ms, 
 	if (status != LOCKD_OK)
 		return status;
 	await_callback(whole->client, hold);
-	status = release_stages(hold, rest_ms, timeout_ms);
+	status = whole->run.thread ? LOCKD_MISUSE : release_stages(hold, rest_ms, timeout_ms);
 	lockd__session_leave(whole);
 	return status;
 }
@@ -777,6 +793,10 @@ static enum lockd_status release_async(struct lockd_hold *hold, uint32_t rest_ms
 	if (status != LOCKD_OK)
 		return status;
 	whole = hold->whole;
+	if (whole->run.thread) {
+		lockd__client_leave(client);
+		return LOCKD_MISUSE;
+	}
 	if (done && !(completion = lockd__request_new(client, whole, LOCKD__RELEASE, NULL, NULL))) {
 		lockd__client_leave(client);
 		return LOCKD_NO_MEMORY;

@@ -5,6 +5,7 @@
 #define CLIENT_LIB_SESSION_HOLD_H
 
 #include "client-lib/src/rpc/request.h"
+#include "client-lib/src/session/hold_signal.h"
 
 #include <lockd/hold.h>
 
@@ -52,6 +53,7 @@ struct lockd_hold {
 	void *user;
 	unsigned recalls;            /* enum lockd_recall flags not yet passed to the callback */
 	TAILQ_ENTRY(lockd_hold) due; /* client->recalled, while `recalls` is nonzero */
+	struct lockd__signal signal;
 	size_t n;
 	struct lockd__held locks[];
 };

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The functions of <lockd/lease.h>: they validate their arguments, and start or cancel a call (lease_call.h). */
+#include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/session/lease_call.h"
@@ -152,17 +153,48 @@ static enum lockd_status start(struct lockd_client *client, const struct argumen
 	return LOCKD_OK;
 }
 
+/* A blocking call, on its thread's stack. */
+struct lease_wait {
+	struct lockd__waiter waiter;
+	struct lockd_client *client;
+	struct arguments arguments;
+	uint64_t call;
+};
+
+/* As after a timeout, a grant remains only if the caller can find it again by its request ID. */
+static void unwind_acquire(void *arg) {
+	struct lease_wait *wait = arg;
+	struct lockd_client *client = wait->client;
+
+	if (!wait->waiter.done) {
+		lockd__lease_call_give_up(lockd__lease_call_find(client, wait->call), LOCKD_DEADLINE);
+	} else if (wait->waiter.status == LOCKD_OK && !wait->arguments.acquire->request_id && !client->closing) {
+		const struct arguments release = {COMMAND__LEASE__ACTION__RELEASE, .name = wait->arguments.name,
+						  .token = wait->waiter.grant.token,
+						  .timeout_ms = LOCKD__LEASE_BACKGROUND_MS};
+
+		(void)start(client, &release, NULL); /* or else the lease expires */
+	}
+	lockd__client_leave_blocking(client);
+}
+
 static enum lockd_status run(struct lockd_client *client, const struct arguments *arguments) {
 	enum lockd_status status = client && is_valid(arguments) ? lockd__client_enter_blocking(client) : LOCKD_MISUSE;
-	struct lockd__waiter waiter = {0};
+	struct lease_wait wait = {.client = client, .arguments = *arguments};
+	const struct lockd__cancellation cancellation = {.unwind = unwind_acquire, .arg = &wait};
 
 	if (status != LOCKD_OK)
 		return status;
-	status = start(client, arguments, &waiter);
-	while (status == LOCKD_OK && !waiter.done)
-		lockd__driver_wait(client, &waiter.cond, LOCKD__NEVER);
+	wait.arguments.ret_call = &wait.call;
+	status = start(client, &wait.arguments, &wait.waiter);
+	while (status == LOCKD_OK && !wait.waiter.done) {
+		if (arguments->acquire)
+			lockd__driver_wait_cancellable(client, &wait.waiter.cond, LOCKD__NEVER, &cancellation);
+		else
+			lockd__driver_wait(client, &wait.waiter.cond, LOCKD__NEVER);
+	}
 	lockd__client_leave_blocking(client);
-	return status == LOCKD_OK ? waiter.status : status;
+	return status == LOCKD_OK ? wait.waiter.status : status;
 }
 
 static enum lockd_status run_async(struct lockd_client *client, const struct arguments *arguments) {

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The calls on locks: acquire, release, change of value, cancel, resolve. */
+#include "client-lib/src/session/lock.h"
+
 #include "client-lib/src/client.h"
+#include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/base/clock.h"
 
 #include "api/text.h"
@@ -35,6 +38,53 @@ static struct lockd__request *acquire_new(struct lockd_session *session, const c
 	return request;
 }
 
+/* A blocking acquire, on its thread's stack. */
+struct acquire_wait {
+	struct lockd__waiter waiter;
+	struct lockd__request *request; /* valid until the waiter is done */
+	struct lockd_session *whole;    /* a sub-session may be freed during the wait */
+	const char *name;
+};
+
+static struct lockd__request *release_new(struct lockd_session *session, const char *name, uint64_t token);
+
+static bool is_closing(const struct lockd_session *whole) {
+	return whole->closing || whole->client->closing;
+}
+
+static void unwind_acquire(void *arg) {
+	struct acquire_wait *wait = arg;
+	struct lockd_session *whole = wait->whole;
+	struct lockd__request *release;
+
+	if (lockd__waiter_wait(whole->client, &wait->waiter, wait->request, 0) == LOCKD_OK && !is_closing(whole)) {
+		if (wait->waiter.hold)
+			lockd__hold_give_up(wait->waiter.hold);
+		else if ((release = release_new(whole, wait->name, wait->waiter.grant.token)))
+			lockd__request_submit(whole->client, release);
+	}
+	lockd__session_leave(whole);
+}
+
+enum lockd_status lockd__acquire_run(struct lockd_session *session, const char *name, struct lockd__request *request,
+				     int timeout_ms, struct lockd_grant *ret_grant, struct lockd_hold **ret_hold) {
+	struct acquire_wait wait = {.request = request, .whole = session->whole, .name = name};
+	const struct lockd__cancellation cancellation = {
+		.canceller = wait.whole->run.canceller, .unwind = unwind_acquire, .arg = &wait};
+	enum lockd_status status;
+
+	status = lockd__request_run_cancellable(session->client, request, &wait.waiter,
+						lockd__clock_deadline_us(lockd__clock_us(), timeout_ms), &cancellation);
+	/* Another thread closed the session between the grant and this thread's wake-up. */
+	if (status == LOCKD_OK && is_closing(wait.whole))
+		return LOCKD_CLOSED;
+	if (ret_grant)
+		*ret_grant = wait.waiter.grant;
+	if (ret_hold)
+		*ret_hold = wait.waiter.hold;
+	return status;
+}
+
 enum lockd_status lockd_acquire(struct lockd_session *session, const char *name, const char *value, int wait_ms,
 				int timeout_ms, struct lockd_grant *ret_grant) {
 	struct lockd__request *request;
@@ -49,7 +99,8 @@ enum lockd_status lockd_acquire(struct lockd_session *session, const char *name,
 	status = lockd__session_status(session);
 	if (status == LOCKD_OK) {
 		request = acquire_new(session, name, value, wait_ms);
-		status = request ? lockd__request_run(session, request, timeout_ms, ret_grant, NULL) : LOCKD_NO_MEMORY;
+		status = request ? lockd__acquire_run(session, name, request, timeout_ms, ret_grant, NULL)
+				 : LOCKD_NO_MEMORY;
 	}
 	lockd__session_leave(session);
 	return status;
@@ -141,7 +192,7 @@ enum lockd_status lockd_release(struct lockd_session *session, const char *name,
 	status = release_status(session, name, token);
 	if (status == LOCKD_OK) {
 		request = release_new(session, name, token);
-		status = request ? lockd__request_run(session, request, timeout_ms, NULL, NULL) : LOCKD_NO_MEMORY;
+		status = request ? lockd__request_run(session, request, timeout_ms) : LOCKD_NO_MEMORY;
 	}
 	lockd__session_leave(session);
 	return status;
@@ -198,7 +249,7 @@ enum lockd_status lockd_set_value(struct lockd_session *session, const char *nam
 	status = lockd__session_status(session);
 	if (status == LOCKD_OK) {
 		request = set_value_new(session, name, token, value);
-		status = request ? lockd__request_run(session, request, timeout_ms, NULL, NULL) : LOCKD_NO_MEMORY;
+		status = request ? lockd__request_run(session, request, timeout_ms) : LOCKD_NO_MEMORY;
 	}
 	lockd__session_leave(session);
 	return status;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/client.h"
 #include "api/slot.h"
+#include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/base/clock.h"
 
 #include "api/text.h"
@@ -133,7 +134,7 @@ static bool is_used(const struct lockd_session *session) {
 }
 
 /* The program holds nothing more than the lease that ends first among those that it uses. */
-static int64_t lease_of_all_us(struct lockd_session *whole) {
+int64_t lockd__session_lease_us(const struct lockd_session *whole) {
 	const struct lockd_session *part;
 	int64_t lease_us = whole->lease_us;
 
@@ -198,6 +199,7 @@ static void end_lease(struct lockd_session *session) {
 	if (used && whole->state != LOCKD_EXPIRED)
 		lapse(whole);
 	tell(whole);
+	lockd__signals_update_session(session);
 	if (session != whole)
 		return;
 	TAILQ_FOREACH (part, &whole->parts, part)
@@ -475,26 +477,49 @@ bool lockd__session_is_label(const char *label) {
 	return n <= LIMIT_LABEL_BYTES_MAX && text_is_valid(label, n);
 }
 
+/* A blocking open, on its thread's stack. */
+struct open_wait {
+	struct lockd__waiter waiter;
+	struct lockd__request *request; /* valid until the waiter is done */
+	struct lockd_session *session;
+};
+
+/* As after a timeout, a session that the cluster has opened holds nothing and expires. */
+static void unwind_open(void *arg) {
+	struct open_wait *wait = arg;
+	struct lockd_client *client = wait->session->client;
+
+	(void)lockd__waiter_wait(client, &wait->waiter, wait->request, 0);
+	while (client->running == wait->session)
+		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
+	lockd__session_free(wait->session);
+	lockd__client_leave_blocking(client);
+}
+
 /* The command is an Inherit, or none. */
 static enum lockd_status session_open(struct lockd_client *client, struct lockd_session *session,
 				      struct lockd__command command, int64_t deadline_us) {
 	struct lockd__request *request =
 		lockd__request_new(client, session, command.body ? LOCKD__INHERIT : LOCKD__OPEN, NULL, NULL);
-	struct lockd__waiter waiter = {0};
+	struct open_wait wait = {.request = request, .session = session};
+	const struct lockd__cancellation cancellation = {
+		.canceller = session->run.canceller, .unwind = unwind_open, .arg = &wait};
 
 	if (!request) {
 		free(command.body);
 		return LOCKD_NO_MEMORY;
 	}
 	request->command = command;
-	request->waiter = &waiter;
+	if (!command.body)
+		return lockd__request_run_cancellable(client, request, &wait.waiter, deadline_us, &cancellation);
+	request->waiter = &wait.waiter;
 	lockd__request_submit(client, request);
-	return lockd__waiter_wait(client, &waiter, request, deadline_us);
+	return lockd__waiter_wait(client, &wait.waiter, request, deadline_us);
 }
 
 enum lockd_status lockd__session_open(struct lockd_client *client, const struct lockd_session_options *options,
-				      const char *host, struct lockd__command command, int64_t deadline_us,
-				      struct lockd_session **ret) {
+				      const char *host, const struct lockd__run_settings *run,
+				      struct lockd__command command, int64_t deadline_us, struct lockd_session **ret) {
 	static const struct lockd_session_options none = {0};
 	struct lockd_session *session;
 	enum lockd_status status;
@@ -506,6 +531,8 @@ enum lockd_status lockd__session_open(struct lockd_client *client, const struct 
 	}
 	session = lockd__session_new(client, options ? options : &none);
 	status = LOCKD_NO_MEMORY;
+	if (session && run)
+		session->run = *run;
 	if (session && host)
 		session->host = strdup(host);
 	if (session && (!host || session->host)) {
@@ -557,7 +584,7 @@ enum lockd_status lockd_session_open_for(struct lockd_client *client, const stru
 	if (!client || !ret || timeout_ms < LOCKD_FOREVER || (options && !lockd__session_is_label(options->label)) ||
 	    (host && (strlen(host) > LIMIT_HOST_BYTES_MAX || !text_is_valid(host, strlen(host)))))
 		return LOCKD_MISUSE;
-	return lockd__session_open(client, options, host, (struct lockd__command){0},
+	return lockd__session_open(client, options, host, NULL, (struct lockd__command){0},
 				   lockd__clock_deadline_us(lockd__clock_us(), timeout_ms), ret);
 }
 
@@ -588,6 +615,7 @@ static void stop(struct lockd_session *session) {
 	struct lockd__request *request;
 
 	session->closing = true;
+	lockd__signals_update_session(session);
 	/* An outstanding request may have acquired a lock, so the result of closing this sub-session matters. A migrated
 	 * session exists in the cluster before the client has looked it up. */
 	if ((session->opened > 0 || session->slot != LOCKD__NO_SLOT) && !TAILQ_EMPTY(&session->requests))
@@ -745,7 +773,7 @@ int64_t lockd_session_remaining_ms(struct lockd_session *session) {
 	now_us = lockd__clock_us();
 	update_all(session, now_us);
 	if (session->state != LOCKD_EXPIRED)
-		remaining_ms = (lease_of_all_us(session) - now_us) / 1000;
+		remaining_ms = (lockd__session_lease_us(session) - now_us) / 1000;
 	lockd__client_leave(session->client);
 	return remaining_ms;
 }

@@ -40,6 +40,13 @@ struct lockd__farewell {
 	enum lockd_status status;       /* then */
 };
 
+/* Set in a session that lockd_run() or lockd_lead() has opened, and zero in any other. */
+struct lockd__run_settings {
+	const struct lockd_canceller *canceller;
+	uint32_t margin_ms; /* 0: the default */
+	const void *thread; /* runs the program's function, which must not release the hold; otherwise NULL */
+};
+
 TAILQ_HEAD(lockd__parts, lockd_session);
 
 struct lockd_session {
@@ -104,6 +111,7 @@ struct lockd_session {
 	bool tracks_recalls; /* of the whole: the program asks about recalls of locks from lockd_acquire() */
 	lockd_grant_recall_fn *on_recall;
 	void *recall_user;
+	struct lockd__run_settings run; /* of the whole */
 
 	enum lockd_session_state told; /* what the program knows, or will with the last of `changes` */
 	enum lockd_session_state changes[LOCKD__CHANGES];
@@ -121,12 +129,16 @@ void lockd__session_leave(struct lockd_session *whole);
 
 bool lockd__session_is_label(const char *label);
 /* A blocking call that opens a session, or inherits one if `command` is an Inherit. It frees the command. A successor
- * gets no callbacks before lockd__session_handed_over(). */
+ * gets no callbacks before lockd__session_handed_over(). `host` and `run` may be NULL. The wait is a cancellation point,
+ * except for a successor. */
 enum lockd_status lockd__session_open(struct lockd_client *client, const struct lockd_session_options *options,
-				      const char *host, struct lockd__command command, int64_t deadline_us,
-				      struct lockd_session **ret);
+				      const char *host, const struct lockd__run_settings *run,
+				      struct lockd__command command, int64_t deadline_us, struct lockd_session **ret);
 
 /* All with the client's mutex held. */
+
+/* Returns the end of the shortest lease among the sub-sessions that have been granted a lock. */
+int64_t lockd__session_lease_us(const struct lockd_session *whole);
 
 /* One that is not open yet. NULL: out of memory. */
 struct lockd_session *lockd__session_new(struct lockd_client *client, const struct lockd_session_options *options);

@@ -261,6 +261,34 @@ void lockd__driver_poll_reset(struct lockd_client *client) {
 	process_of(client)->callbacks_wanted = false;
 }
 
+/* Simulated threads are never cancelled, and simulated processes have no descriptors. */
+
+void lockd__driver_wait_cancellable(struct lockd_client *client, struct lockd__condition *condition,
+				    int64_t deadline_us, const struct lockd__cancellation *cancellation) {
+	(void)cancellation;
+	lockd__driver_wait(client, condition, deadline_us);
+}
+
+int lockd__driver_defer_cancellation(void) {
+	return 0;
+}
+
+void lockd__driver_restore_cancellation(int state) {
+	(void)state;
+}
+
+int lockd__driver_event_open(void) {
+	return -1;
+}
+
+void lockd__driver_event_post(int fd) {
+	(void)fd;
+}
+
+void lockd__driver_event_close(int fd) {
+	(void)fd;
+}
+
 /* ---- Opening and closing ---------------------------------------------------------------------------------------- */
 
 void process_open(struct process *process) {

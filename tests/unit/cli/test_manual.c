@@ -123,10 +123,11 @@ static char *join(char *text, const char *more) {
 /* A name of the public header stands in one of the pages. */
 static void test_manual__has_every_public_function(void **state) {
 	static const char *const names[] = {"lockd",         "lockd_open", "lockd_session_open",  "lockd_acquire",
-					    "lockd_observe", "lockd_list", "lockd_change_members", "lockd_backup",
+					    "lockd_observe", "lockd_look", "lockd_change_members", "lockd_backup",
 					    "lockd_acquire_with", "lockd_watch", "lockd_give_order", "lockd_dispatch",
-					    "lockd_set_rule", "lockd_get_layout", "lockd_recover_group", "lockd_lease_acquire"};
-	static const char *const headers[] = {"lockd", "hold", "watch", "admin", "groups", "lease"};
+					    "lockd_set_rule", "lockd_get_layout", "lockd_recover_group", "lockd_lease_acquire",
+					    "lockd_run", "lockd_hold_wait"};
+	static const char *const headers[] = {"lockd", "hold", "watch", "admin", "groups", "lease", "run"};
 	char *pages = strdup(""), *header = strdup(""), *part;
 	char path[512];
 

@@ -1,8 +1,8 @@
-lockd_list(3)
+lockd_look(3)
 
 # NAME
 
-lockd_list, lockd_show, lockd_lock_list_free, lockd_sessions, lockd_session_list_free, lockd_session_principal, lockd_nodes, lockd_node_list_free, lockd_node_protection, lockd_node_group, lockd_node_sessions, lockd_look_below_partial, lockd_sessions_partial, lockd_look_next - list locks, sessions and nodes
+lockd_look, lockd_look_below, lockd_views_free, lockd_sessions, lockd_session_list_free, lockd_session_principal, lockd_nodes, lockd_node_list_free, lockd_node_protection, lockd_node_group, lockd_node_sessions, lockd_look_below_partial, lockd_sessions_partial, lockd_look_next - read locks, sessions and nodes
 
 # SYNOPSIS
 
@@ -15,13 +15,11 @@ struct lockd_read {
 	uint32_t node;
 };
 
-enum lockd_status lockd_list(struct lockd_client *client, const char *prefix,
-                             const struct lockd_read *read, int timeout_ms,
-                             struct lockd_lock_list **ret);
-enum lockd_status lockd_show(struct lockd_client *client, const char *name,
-                             const struct lockd_read *read, int timeout_ms,
-                             struct lockd_lock_list **ret);
-void lockd_lock_list_free(struct lockd_lock_list *list);
+enum lockd_status lockd_look(struct lockd_client *client, const char *name,
+                             const struct lockd_read *read, int timeout_ms, struct lockd_views **ret);
+enum lockd_status lockd_look_below(struct lockd_client *client, const char *prefix,
+                                   const struct lockd_read *read, int timeout_ms, struct lockd_views **ret);
+void lockd_views_free(struct lockd_views *views);
 
 enum lockd_status lockd_sessions(struct lockd_client *client,
                                  const struct lockd_read *read, int timeout_ms,
@@ -57,14 +55,19 @@ enum lockd_status lockd_look_next(struct lockd_client *client, struct lockd_curs
 
 # DESCRIPTION
 
-*lockd_list*() returns the held locks whose names start with _prefix_, sorted by name. NULL matches all locks.
+*lockd_look*() returns the full state of one lock:
 
-*lockd_show*() returns a list with one lock, including its waiters in queue order. Use it also to find the leader of an
-election.
+- up to 1000 holders, with their fencing tokens and remaining leases, and how long the lock has been held;
+- the locks that the first holder is itself waiting for;
+- the waiters and their values, in queue order;
+- the remaining cooldown.
+
+*lockd_look_below*() lists the locks whose names start with _prefix_, with at most one holder each. NULL matches all
+locks. The holder of an election's lock is its leader.
 
 *lockd_sessions*() returns the open sessions.
 
-*lockd_session_principal*() returns the authenticated identity of a session in any of these lists, such as "user:app".
+*lockd_session_principal*() returns the authenticated identity of a session in such a list, such as "user:app".
 It returns "" for an anonymous client. Unlike _owner_, the principal is verified by the cluster.
 
 The header file describes the members of the results. _held_ms_ is for display only, because the leader counts it from
@@ -118,7 +121,7 @@ Two functions return more about one row. Set the _size_ member of _ret_ before c
 
 # PARTIAL LISTS
 
-*lockd_list*(), *lockd_sessions*() and *lockd_look_below*(3) fail if any Raft group is unavailable.
+*lockd_look_below*() and *lockd_sessions*() fail if any Raft group is unavailable.
 *lockd_look_below_partial*() and *lockd_sessions_partial*() return the rows of the other groups instead. A group counts
 as missing if it has not responded after _wait_ms_, or has not been read completely after _timeout_ms_. Pass
 *LOCKD_FOREVER* as _wait_ms_ to use only _timeout_ms_. At the level *LOCKD_READ_SESSION*, a group also counts as missing
@@ -129,7 +132,7 @@ if the value is 0. If no group can be read, the call fails.
 
 *lockd_look_next*() returns such a list one page at a time, so its memory use does not depend on the number of locks.
 Zero the cursor, set _size_ and optionally _prefix_, _read_ and _limit_, and call the function until _done_ is set. Free
-each page with *lockd_views_free*(3). Names ascend across pages, and a lock that is held throughout appears exactly once.
+each page with *lockd_views_free*(). Names ascend across pages, and a lock that is held throughout appears exactly once.
 The cursor collects the missing groups in _missing_. To skip ahead, store a greater name in _after_.
 
 # RETURN VALUE
@@ -140,7 +143,10 @@ responded.
 # ERRORS
 
 *NOT_FOUND*
-	The lock passed to *lockd_show*() is not held.
+	The lock passed to *lockd_look*() is neither held nor in cooldown.
+
+*TOO_OLD*
+	A cluster member runs a version that does not support the request.
 
 *MISUSE*
 	An argument is missing. _name_ or _prefix_ exceeds 512 bytes. _name_ is empty or contains invalid UTF-8 or a

@@ -1,0 +1,297 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockd_run() and lockd_lead(): a campaign, then the program's function, then the release (ADR 42).
+ *
+ * Each attempt has its own session. Closing that session withdraws a waiter and releases a late grant, and an operator
+ * who blocks its renewal affects no other lock. The calls use no callbacks, so they also work after lockd_poll_fd().
+ * They belong to the driver because they install a thread cancellation handler. */
+#include "client-lib/src/base/cancellation.h"
+#include "client-lib/src/base/clock.h"
+#include "client-lib/src/client.h"
+#include "client-lib/src/driver/threads.h"
+
+#include "api/text.h"
+#include "tls/tls.h"
+
+#include <string.h>
+
+enum {
+	REPLY_MS = 1000,       /* how long after the end of a limited wait the cluster's reply may arrive */
+	ATTEMPT_MS_MIN = 3000, /* even a try has the time to connect and to outlast an election */
+	OPEN_MS_MAX = 24000,   /* the timeout for opening a session doubles from ATTEMPT_MS_MIN to this */
+	RELEASE_MS = 5000,     /* after these two timeouts, the requests continue in the background */
+	CLOSE_MS = 1000,
+	BACKOFF_MS_MIN = 50,
+	BACKOFF_MS_MAX = 3200,
+};
+
+struct run {
+	struct lockd_client *client;
+	const char *name;
+	struct lockd_run_options options;
+	lockd_run_fn *fn;
+	void *user;
+	bool leads;
+	int wait_ms;
+	int64_t wait_end_us; /* when the caller leaves the queue */
+	int64_t deadline_us; /* when the caller stops waiting for the cluster */
+	int open_ms;
+	struct lockd_session *session; /* of the current attempt, or NULL */
+	struct lockd_hold *hold;       /* or NULL */
+};
+
+static int ms_until(int64_t deadline_us, int ms_max) {
+	int64_t left_ms;
+
+	if (deadline_us == LOCKD__NEVER)
+		return ms_max;
+	left_ms = (deadline_us - lockd__clock_us() + 999) / 1000;
+	return left_ms < 0 ? 0 : left_ms < ms_max ? (int)left_ms : ms_max;
+}
+
+static bool is_cancelled(const struct run *run) {
+	return lockd__is_cancelled(run->options.canceller);
+}
+
+/* Releases the lock and closes the session. Returns the result of the release. */
+static enum lockd_status end_attempt(struct run *run, int close_ms) {
+	enum lockd_status status = LOCKD_OK;
+
+	if (run->hold && (status = lockd__client_enter(run->client)) == LOCKD_OK) {
+		int release_ms = ms_until(lockd__session_lease_us(run->session), RELEASE_MS);
+
+		run->session->run.thread = NULL;
+		lockd__client_leave(run->client);
+		status = lockd_hold_release(run->hold, 0, release_ms);
+	}
+	(void)lockd_session_close(run->session, status == LOCKD_DEADLINE ? 0 : close_ms); /* or else it expires */
+	run->hold = NULL;
+	run->session = NULL;
+	return status;
+}
+
+/* ---- Campaigning ------------------------------------------------------------------------------------------------ */
+
+static enum lockd_status open_session(struct run *run) {
+	const struct lockd_session_options options = {.ttl_ms = run->options.ttl_ms, .label = run->options.label};
+	const struct lockd__run_settings settings = {.canceller = run->options.canceller,
+						     .margin_ms = run->options.margin_ms};
+	int64_t deadline_us = lockd__clock_deadline_us(lockd__clock_us(), ms_until(run->deadline_us, run->open_ms));
+
+	if (run->open_ms < OPEN_MS_MAX)
+		run->open_ms *= 2;
+	return lockd__session_open(run->client, &options, NULL, &settings, (struct lockd__command){0}, deadline_us,
+				   &run->session);
+}
+
+static enum lockd_status acquire(struct run *run) {
+	struct lockd_with with = {.size = sizeof with,
+				  .names = &run->name,
+				  .n_names = 1,
+				  .value = run->options.value,
+				  .wait_ms = run->wait_ms};
+	int timeout_ms = run->wait_ms == LOCKD_FOREVER ? LOCKD_FOREVER : ms_until(run->deadline_us, INT32_MAX);
+	enum lockd_status status;
+
+	if (run->wait_ms > 0)
+		with.wait_ms = ms_until(run->wait_end_us, INT32_MAX);
+	status = lockd_acquire_with(run->session, &with, timeout_ms, &run->hold);
+	if (status == LOCKD_HELD && run->wait_ms != LOCKD_TRY)
+		return LOCKD_WAIT_EXPIRED;
+	/* A grant that arrives after a pause or an outage may already be useless. */
+	if (status == LOCKD_OK && lockd_hold_signal(run->hold) >= LOCKD_SIGNAL_LOST)
+		return LOCKD_SESSION_EXPIRED;
+	return status;
+}
+
+static bool is_outage(enum lockd_status status) {
+	return status == LOCKD_DEADLINE || status == LOCKD_UNREACHABLE || status == LOCKD_DISK_FULL ||
+	       status == LOCKD_SESSION_EXPIRED;
+}
+
+/* CANCELLED means that an operator has removed the waiter. */
+static bool is_temporary(const struct run *run, enum lockd_status status) {
+	return is_outage(status) || (run->leads && (status == LOCKD_LIMIT || status == LOCKD_BUSY ||
+						    status == LOCKD_CANCELLED || status == LOCKD_NO_MEMORY));
+}
+
+/* One node with the wrong TLS settings must not end a campaign while the others are down. */
+static bool all_nodes_need_other_tls_files(const struct lockd_client *client) {
+	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
+		if (e->used &&
+		    (e->greeted || !(strstr(e->error, TLS_REASON_UNTRUSTED) || strstr(e->error, "requires TLS"))))
+			return false;
+	return true;
+}
+
+static bool has_bad_credentials(struct lockd_client *client) {
+	bool bad;
+
+	if (lockd__client_enter(client) != LOCKD_OK)
+		return false;
+	bad = client->driver->credentials_unusable || all_nodes_need_other_tls_files(client);
+	lockd__client_leave(client);
+	return bad || lockd_is_rejected(client);
+}
+
+static void leave_client(void *client) {
+	lockd__client_leave(client);
+}
+
+static void back_off(struct run *run, int backoff_ms) {
+	struct lockd_client *client = run->client;
+	const struct lockd__cancellation cancellation = {
+		.canceller = run->options.canceller, .unwind = leave_client, .arg = client, .idle = true};
+	int64_t half_us = (int64_t)backoff_ms * 1000 / 2, until_us;
+
+	if (lockd__client_enter(client) != LOCKD_OK)
+		return;
+	until_us = lockd__clock_us() + half_us + lockd__client_jitter_us(client, half_us);
+	if (until_us > run->deadline_us)
+		until_us = run->deadline_us;
+	while (!client->closing && !is_cancelled(run) && lockd__clock_us() < until_us)
+		lockd__driver_wait_cancellable(client, &client->left, until_us, &cancellation);
+	lockd__client_leave(client);
+}
+
+/* On OK, `run` has a session and a hold. Otherwise it has neither. */
+static enum lockd_status campaign(struct run *run) {
+	int backoff_ms = BACKOFF_MS_MIN;
+
+	run->open_ms = ATTEMPT_MS_MIN;
+	while (!is_cancelled(run)) {
+		enum lockd_status status = open_session(run);
+
+		if (status == LOCKD_OK)
+			status = acquire(run);
+		if (status == LOCKD_OK && !is_cancelled(run))
+			return LOCKD_OK;
+		(void)end_attempt(run, is_outage(status) && !is_cancelled(run) ? 0 : CLOSE_MS);
+		if (is_cancelled(run))
+			break;
+		if (!is_temporary(run, status))
+			return status;
+		if (lockd_is_replaced(run->client))
+			return LOCKD_WRONG_CLUSTER;
+		if (is_outage(status) && has_bad_credentials(run->client))
+			return LOCKD_UNREACHABLE;
+		back_off(run, backoff_ms);
+		if (lockd__clock_us() >= run->deadline_us)
+			return status == LOCKD_DISK_FULL ? status : LOCKD_UNREACHABLE;
+		if (backoff_ms < BACKOFF_MS_MAX)
+			backoff_ms *= 2;
+	}
+	return LOCKD_CANCELLED;
+}
+
+/* ---- Running ---------------------------------------------------------------------------------------------------- */
+
+/* Calls the function and releases the lock. `ret_signal` is the signal at the time when the function returned. */
+static int execute(struct run *run, enum lockd_signal *ret_signal) {
+	enum lockd_status released = lockd__client_enter(run->client);
+	int result = 0;
+
+	if (released == LOCKD_OK) {
+		run->session->run.thread = lockd__driver_thread();
+		lockd__signal_monitor(run->hold);
+		lockd__client_leave(run->client);
+		result = run->fn(run->user, run->hold);
+	}
+	*ret_signal = lockd_hold_signal(run->hold);
+	released = end_attempt(run, CLOSE_MS);
+
+	if (result != 0)
+		return result;
+	if (released == LOCKD_CLOSED || released == LOCKD_FORKED)
+		return released;
+	if (*ret_signal == LOCKD_SIGNAL_REVOKED)
+		return LOCKD_NOT_HOLDER;
+	if (*ret_signal == LOCKD_SIGNAL_LOST)
+		return LOCKD_SESSION_EXPIRED;
+	/* The release discovers a revocation whose notification has not arrived. */
+	return released == LOCKD_NOT_HOLDER ? LOCKD_NOT_HOLDER : LOCKD_OK;
+}
+
+static bool has_obeyed(enum lockd_signal signal, int result) {
+	return signal != LOCKD_SIGNAL_NONE && (result == LOCKD_OK || result == LOCKD_CANCELLED ||
+					       result == LOCKD_NOT_HOLDER || result == LOCKD_SESSION_EXPIRED);
+}
+
+static int repeat(struct run *run) {
+	for (;;) {
+		enum lockd_signal signal;
+		int result = campaign(run);
+
+		if (result != LOCKD_OK)
+			return result;
+		result = execute(run, &signal);
+		if (!run->leads || !has_obeyed(signal, result))
+			return result;
+	}
+}
+
+/* Also runs if the thread is cancelled or exits. */
+static void finish(void *arg) {
+	struct run *run = arg;
+
+	if (lockd__driver_is_forked(run->client))
+		return;
+	(void)end_attempt(run, CLOSE_MS);
+	lockd__driver_lock(run->client);
+	lockd__client_leave_blocking(run->client);
+}
+
+static bool is_text(const char *text, size_t bytes_max) {
+	return !text || (strlen(text) <= bytes_max && text_is_valid(text, strlen(text)));
+}
+
+/* Copies the caller's options, which may be of another version. Returns false if any argument is invalid. */
+static bool read_arguments(struct run *run, const struct lockd_run_options *given) {
+	struct lockd_run_options *options = &run->options;
+
+	if (given && given->size < offsetof(struct lockd_run_options, canceller) + sizeof(struct lockd_canceller *))
+		return false;
+	if (given)
+		memcpy(options, given, given->size < sizeof *options ? given->size : sizeof *options);
+	return run->client && run->fn && run->wait_ms >= LOCKD_FOREVER && run->name && *run->name &&
+	       is_text(run->name, LIMIT_NAME_BYTES_MAX) && is_text(options->value, LIMIT_VALUE_BYTES_MAX) &&
+	       lockd__session_is_label(options->label) &&
+	       options->margin_ms <= (options->ttl_ms ? options->ttl_ms : LOCKD__TTL_MS_DEFAULT) / 2;
+}
+
+static int start(struct run *run, const struct lockd_run_options *options) {
+	int result = read_arguments(run, options) ? lockd__client_enter_blocking(run->client) : LOCKD_MISUSE;
+
+	if (result != LOCKD_OK)
+		return result;
+	if (run->options.canceller && !lockd__driver_watch_cancellers(run->client)) {
+		lockd__client_leave_blocking(run->client);
+		return LOCKD_NO_MEMORY;
+	}
+	/* The call stays registered until finish(), so lockd_close() waits for it. */
+	lockd__client_leave(run->client);
+
+	run->wait_end_us = run->deadline_us = lockd__clock_deadline_us(lockd__clock_us(), run->wait_ms);
+	if (run->wait_ms != LOCKD_FOREVER)
+		run->deadline_us +=
+			(int64_t)(run->wait_ms < ATTEMPT_MS_MIN - REPLY_MS ? ATTEMPT_MS_MIN - run->wait_ms : REPLY_MS) *
+			1000;
+	pthread_cleanup_push(finish, run);
+	result = repeat(run);
+	pthread_cleanup_pop(1);
+	return result;
+}
+
+int lockd_run(struct lockd_client *client, const char *name, int wait_ms, const struct lockd_run_options *options,
+	      lockd_run_fn *fn, void *user) {
+	struct run run = {.client = client, .name = name, .wait_ms = wait_ms, .fn = fn, .user = user};
+
+	return start(&run, options);
+}
+
+int lockd_lead(struct lockd_client *client, const char *name, const struct lockd_run_options *options, lockd_run_fn *fn,
+	       void *user) {
+	struct run run = {
+		.client = client, .name = name, .wait_ms = LOCKD_FOREVER, .fn = fn, .user = user, .leads = true};
+
+	return start(&run, options);
+}

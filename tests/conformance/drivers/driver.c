@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The conformance driver for liblockd. ../README.md describes the arguments, commands and events. */
+#include <inttypes.h>
+#include <lockd/lockd.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { LINE_BYTES_MAX = 16384, TIMEOUT_MS = 20000 };
+
+static const char *id;
+static struct lockd_client *client;
+static struct lockd_canceller canceller;
+static int commands[2];  /* a pipe of pointers to the lines that the function under the lock serves */
+static int cancelled[2]; /* a pipe that becomes readable after `cancel` */
+
+__attribute__((format(printf, 1, 2))) static void emit(const char *format, ...) {
+	char event[LINE_BYTES_MAX], *line;
+	va_list arguments;
+	int n;
+
+	va_start(arguments, format);
+	(void)vsnprintf(event, sizeof event, format, arguments);
+	va_end(arguments);
+	n = asprintf(&line, "%s %s\n", id, event);
+	if (n < 0 || write(STDOUT_FILENO, line, (size_t)n) != n)
+		_exit(1);
+	free(line);
+}
+
+static void *read_commands(void *unused) {
+	char line[LINE_BYTES_MAX];
+
+	(void)unused;
+	while (fgets(line, sizeof line, stdin)) {
+		char *copy = strndup(line, strcspn(line, "\n"));
+		bool cancels = copy && strcmp(copy, "cancel") == 0;
+
+		if (cancels) {
+			lockd_run_cancel(&canceller);
+			free(copy);
+		}
+		if (cancels ? write(cancelled[1], "", 1) < 0 : !copy || write(commands[1], &copy, sizeof copy) < 0)
+			_exit(1);
+	}
+	_exit(0);
+}
+
+/* Returns false after `finish`. */
+static bool serve_command(struct lockd_hold *hold) {
+	char *line;
+	bool more;
+
+	if (read(commands[0], &line, sizeof line) != sizeof line)
+		_exit(1);
+	more = strcmp(line, "finish") != 0;
+	if (strcmp(line, "check") == 0) {
+		emit("valid %s", lockd_hold_remaining_ms(hold) > 0 ? "yes" : "no");
+	} else if (strncmp(line, "value ", strlen("value ")) == 0) {
+		enum lockd_status status = lockd_hold_set_value(hold, NULL, line + strlen("value "), TIMEOUT_MS);
+
+		if (status == LOCKD_OK)
+			emit("changed");
+		else
+			emit("unchanged %s", lockd_status_text(status));
+	}
+	free(line);
+	return more;
+}
+
+static int serve(void *user, struct lockd_hold *hold) {
+	static const char *const reasons[] = {[LOCKD_SIGNAL_RECALLED] = "recalled",
+					      [LOCKD_SIGNAL_CANCELLED] = "cancelled",
+					      [LOCKD_SIGNAL_LOST] = "lost",
+					      [LOCKD_SIGNAL_REVOKED] = "revoked"};
+	struct pollfd ready[] = {{.events = POLLIN}, {.fd = commands[0], .events = POLLIN}};
+	enum lockd_status status = lockd_hold_fd(hold, &ready[0].fd);
+
+	(void)user;
+	if (status != LOCKD_OK)
+		return status;
+	emit("started %" PRIu64, lockd_hold_token(hold, NULL));
+	for (bool more = true; more;) {
+		if (poll(ready, 2, -1) < 0)
+			continue;
+		if (ready[0].revents) {
+			emit("signal %s", reasons[lockd_hold_signal(hold)]);
+			ready[0].fd = -1;
+		}
+		if (ready[1].revents)
+			more = serve_command(hold);
+	}
+	emit("returned");
+	return 0;
+}
+
+static void report(int result) {
+	char reason[512];
+
+	lockd_last_error(client, reason, sizeof reason);
+	switch (result) {
+	case LOCKD_OK: emit("done ok"); break;
+	case LOCKD_HELD:
+	case LOCKD_WAIT_EXPIRED: emit("done timeout"); break;
+	case LOCKD_CANCELLED: emit("done cancelled"); break;
+	case LOCKD_NOT_HOLDER:
+	case LOCKD_SESSION_EXPIRED: emit("done lost"); break;
+	default: emit("done error %s (%s)", lockd_status_text(result), reason);
+	}
+}
+
+static bool await_cancel(int timeout_ms) {
+	return poll(&(struct pollfd){.fd = cancelled[0], .events = POLLIN}, 1, timeout_ms) > 0;
+}
+
+static void on_event(void *user, const struct lockd_event *event) {
+	(void)user;
+	if (event->kind == LOCKD_EVENT_LEADER)
+		emit("leader %" PRIu64 " %s", event->token, event->value);
+	else if (event->kind == LOCKD_EVENT_VACANT)
+		emit("none");
+}
+
+static int observe(const char *name) {
+	struct lockd_observation *observation;
+	enum lockd_status status = lockd_observe(client, name, 0, on_event, NULL, &observation);
+
+	if (status != LOCKD_OK)
+		return status;
+	while (!await_cancel(-1))
+		;
+	lockd_observe_stop(observation);
+	return LOCKD_CANCELLED;
+}
+
+int main(int argc, char **argv) {
+	struct lockd_run_options options = {.size = sizeof options, .canceller = &canceller};
+	const char *form = argc > 3 ? argv[3] : "";
+	pthread_t reader;
+
+	if (argc != (strcmp(form, "lock") == 0 ? 9 : strcmp(form, "lead") == 0 ? 7 : 5)) {
+		(void)fprintf(stderr, "usage: driver ID ENDPOINTS lock|lead|observe NAME ...\n");
+		return 2;
+	}
+	id = argv[1];
+	if (pipe(commands) != 0 || pipe(cancelled) != 0 || pthread_create(&reader, NULL, read_commands, NULL) != 0 ||
+	    lockd_open(&(struct lockd_options){.endpoints = argv[2]}, &client) != LOCKD_OK)
+		return 1;
+	if (argc > 5)
+		options.ttl_ms = (uint32_t)strtoul(argv[5], NULL, 10);
+
+	emit("ready");
+	if (strcmp(form, "lock") == 0) {
+		options.value = argv[7];
+		for (long rounds = strtol(argv[8], NULL, 10); rounds > 0; rounds = await_cancel(0) ? 0 : rounds - 1)
+			report(lockd_run(client, argv[4], (int)strtol(argv[6], NULL, 10), &options, serve, NULL));
+	} else if (strcmp(form, "lead") == 0) {
+		options.value = argv[6];
+		report(lockd_lead(client, argv[4], &options, serve, NULL));
+	} else {
+		report(observe(argv[4]));
+	}
+	lockd_close(client);
+	_exit(0); /* exit() may wait for the lock of stdin, which the reader holds */
+}

@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# process_rules.sh BUILD: runs process_rules.c without and with TLS.
+# shellcheck source=tests/integration/harness/tls_node.bash
+. "$(dirname "$0")/../harness/tls_node.bash"
+cluster_begin "$1" 1
+node_start 1
+cluster_wait_leader 20 >/dev/null || fail "no leader"
+export MISSING_SOCKET=$folder/missing.socket
+
+run_all() {
+	local openssl
+	for openssl in '' openssl; do
+		expect_exit 0 timeout 60 "$bin/tests/integration/process_rules" exit job $openssl
+		"$bin/cli/lockctl" lock job --wait 0s -- true || fail "the exit handler has not released the lock"
+	done
+	expect_exit 0 timeout 80 "$bin/tests/integration/process_rules"
+}
+run_all
+require_tls
+run_all
+echo ok

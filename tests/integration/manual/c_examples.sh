@@ -1,0 +1,73 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# c_examples.sh BUILD SOURCE: compiles the programs in lockd(3) against the installed library and runs them. Checks that
+# every C example that holds a lock stops when the lock is revoked.
+# shellcheck source=tests/integration/harness/test.bash
+. "$(dirname "$0")/../harness/test.bash"
+cluster_begin "$1" 1
+node_start 1
+lockctl=$bin/cli/lockctl page=$(realpath "$2")/docs/man/lockd.3.scd
+cluster_wait_leader 20 >/dev/null || fail "no leader"
+cd "$folder" || exit 1
+
+expect_exit 0 cmake --install "$bin" --prefix "$folder/prefix"
+lib=$(dirname "$(find "$folder/prefix" -name liblockd.so)")
+sanitize=$(grep -oP '^LOCKD_SANITIZE:STRING=\K.+' "$bin/CMakeCache.txt")
+read -ra flags < <(PKG_CONFIG_PATH=$lib/pkgconfig pkg-config --cflags --libs lockd)
+# compile NAME HEADING: compiles the first code block after HEADING, as the reader of the page sees it.
+compile() {
+	awk -v heading="## $2" '$0 == heading {on = 1} on && /^```$/ {if (code++) exit; next} code' "$page" | sed 's/\\\\/\\/g' >"$1.c"
+	expect_exit 0 cc -Wall -Wextra -Werror ${sanitize:+"-fsanitize=$sanitize"} "$1.c" -o "$1" "${flags[@]}" -Wl,-rpath,"$lib"
+}
+compile run 'Run a function under a lock'
+compile lead 'Lead whenever elected'
+expect_exit 0 ./run
+expect_text out '^token [0-9]+$'
+expect_text out '^step 3$'
+expect_exit 0 "$lockctl" lock jobs/nightly --wait 0s -- true
+
+has_terms() { [ "$(grep '^leading' "$1" | sort -u | wc -l)" -eq "$2" ]; }
+has_waiter() { "$lockctl" show "$1" --json | jq -e '.waiting == 1'; }
+stop() {
+	kill "$1"
+	wait "$1" || fail "a candidate exits with status $? after SIGTERM"
+}
+
+./lead 2>first &
+first=$!
+eventually 20 has_terms first 1 || fail "the example of lockd(3) does not lead"
+expect_exit 0 "$lockctl" break --now service/api
+eventually 20 has_terms first 2 || fail "the example of lockd(3) does not campaign again"
+stop $first
+expect_exit 0 "$lockctl" lock service/api --wait 0s -- true
+
+"$bin/examples/election" service one >first &
+first=$!
+eventually 20 has_terms first 1 || fail "the first candidate does not lead"
+"$bin/examples/election" service two >second &
+second=$!
+eventually 20 has_waiter service || fail "the second candidate does not wait"
+expect_exit 0 "$lockctl" break --now service
+eventually 20 grep -q '^not leading' first || fail "the revoked leader still leads"
+eventually 20 has_terms second 1 || fail "the second candidate does not take over"
+eventually 20 has_waiter service || fail "the revoked leader does not campaign again"
+expect_exit 0 "$lockctl" recall service
+eventually 20 has_terms first 2 || fail "the recalled leader does not hand over"
+stop $second
+stop $first
+expect_exit 0 "$lockctl" lock service --wait 0s -- true
+
+mkfifo input
+"$bin/examples/successor" upgraded address handover >first &
+first=$!
+"$bin/examples/loop" looped <>input 2>second &
+second=$!
+eventually 20 has_terms first 1 || fail "successor does not lead"
+eventually 20 "$lockctl" show looped || fail "loop does not get its lock"
+expect_exit 0 "$lockctl" break --now upgraded
+expect_exit 0 "$lockctl" break --now looped
+eventually 20 has_ended $first || fail "successor continues without its lock"
+eventually 20 has_ended $second || fail "loop continues without its lock"
+expect_text first '^not leading'
+expect_text second 'recalled or lost'
+echo ok
