@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Name resolution, for the nodes and the client library.
-add_library(lookup STATIC lookup.c)
+add_library(lookup STATIC address_queue.c lookup.c)
 target_include_directories(lookup PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(lookup PUBLIC Threads::Threads)
 

@@ -28,11 +28,12 @@ struct dial {
 	pthread_mutex_t lock; /* protects the fields below */
 	nng_aio *result;      /* the caller's aio; NULL before dial_begin() and after completion */
 	struct lookup lookup;
-	struct lookup_answer found;
-	struct attempt attempts[LOOKUP_ADDRESSES_MAX]; /* one for each address in `found` */
+	struct address_queue queue;
+	struct attempt attempts[ADDRESS_QUEUE_MAX]; /* one for each address taken from `queue` */
 	size_t n_begun;
 	nng_aio *pause; /* allocated on first use, because most hosts have one address */
-	bool looking_up, pausing;
+	nng_aio *wait;  /* limits the wait for the lookup; NULL if the result was there at once */
+	bool looking_up, pausing, waiting;
 	unsigned connecting;
 	int error; /* the most informative error of all attempts */
 	bool freed;
@@ -49,6 +50,8 @@ static void complete(struct dial *dial, int error, nng_stream *stream) {
 		dial->looking_up = false;
 	if (dial->pausing)
 		nng_aio_cancel(dial->pause);
+	if (dial->waiting)
+		nng_aio_cancel(dial->wait);
 	for (size_t i = 0; i < dial->n_begun; i++) {
 		if (dial->attempts[i].dialer)
 			nng_stream_dialer_close(dial->attempts[i].dialer);
@@ -65,7 +68,7 @@ static void free_memory(struct dial *dial) {
 
 /* Every callback ends with this call. After dial_free(), the last callback frees the memory. */
 static void unlock(struct dial *dial) {
-	bool last = dial->freed && !dial->looking_up && !dial->pausing && dial->connecting == 0;
+	bool last = dial->freed && !dial->looking_up && !dial->pausing && !dial->waiting && dial->connecting == 0;
 
 	pthread_mutex_unlock(&dial->lock);
 	if (last)
@@ -112,20 +115,21 @@ static bool has_pause(struct dial *dial) {
 
 /* Requires the lock and a pending result. */
 static void try_next(struct dial *dial) {
+	const struct lookup_address *address;
 	char url[URL_BYTES_MAX];
 	int r = -1;
 
-	while (r != 0 && dial->n_begun < dial->found.n) {
-		size_t i = dial->n_begun++;
+	while (r != 0 && (address = address_queue_take(&dial->queue))) {
+		struct attempt *attempt = &dial->attempts[dial->n_begun++];
 
-		r = url_write(&dial->found.addresses[i], dial->port, url) ? connect_to(dial, url, &dial->attempts[i])
-									  : ERROR_UNTRIED;
+		r = url_write(address, dial->port, url) ? connect_to(dial, url, attempt) : ERROR_UNTRIED;
 		if (r != 0)
 			note_error(dial, r);
 	}
-	if (dial->connecting == 0) {
-		complete(dial, dial->error, NULL);
-	} else if (dial->n_begun < dial->found.n && !dial->pausing && has_pause(dial)) {
+	if (dial->connecting == 0 && address_queue_is_exhausted(&dial->queue)) {
+		complete(dial, dial->queue.lookup_error ? error_of_lookup(dial->queue.lookup_error) : dial->error,
+			 NULL);
+	} else if (address_queue_has_next(&dial->queue) && !dial->pausing && has_pause(dial)) {
 		dial->pausing = true;
 		nng_sleep_aio(DIAL_NEXT_MS, dial->pause);
 	}
@@ -175,13 +179,16 @@ static void on_pause_over(void *arg) {
 	unlock(dial);
 }
 
-/* Requires the lock and a pending result. */
-static void take_answer(struct dial *dial, const struct lookup_answer *answer) {
-	dial->found = *answer;
-	if (answer->error != 0)
-		complete(dial, error_of_lookup(answer->error), NULL);
-	else
+static void on_wait_over(void *arg) {
+	struct dial *dial = arg;
+
+	pthread_mutex_lock(&dial->lock);
+	dial->waiting = false;
+	if (dial->result && dial->queue.waiting) {
+		address_queue_stop_waiting(&dial->queue);
 		try_next(dial);
+	}
+	unlock(dial);
 }
 
 static void on_found(void *arg, const struct lookup_answer *answer) {
@@ -189,8 +196,9 @@ static void on_found(void *arg, const struct lookup_answer *answer) {
 
 	pthread_mutex_lock(&dial->lock);
 	dial->looking_up = false;
-	if (dial->result)
-		take_answer(dial, answer);
+	address_queue_resolve(&dial->queue, answer);
+	if (dial->result && (dial->connecting == 0 || !dial->pausing))
+		try_next(dial);
 	unlock(dial);
 }
 
@@ -212,15 +220,23 @@ int dial_new(const char *address, struct dial **ret) {
 }
 
 /* Requires the lock and a pending result. */
-static void look_up(struct dial *dial) {
+static void look_up(struct dial *dial, const struct address_hint *hint) {
 	struct lookup_answer answer;
-	int r = lookup_begin(&dial->lookup, dial->host, on_found, dial, &answer);
+	int r;
 
+	lookup_last_good(dial->host, &answer);
+	address_queue_init(&dial->queue, &answer, 0, hint);
+	r = lookup_begin(&dial->lookup, dial->host, on_found, dial, &answer);
 	dial->looking_up = r == 0;
-	if (r < 0)
-		complete(dial, NNG_ENOMEM, NULL);
-	else if (r > 0)
-		take_answer(dial, &answer);
+	if (r != 0) {
+		address_queue_resolve(&dial->queue, r > 0 ? &answer : &(struct lookup_answer){.error = EAI_MEMORY});
+	} else if (nng_aio_alloc(&dial->wait, on_wait_over, dial) == 0) {
+		dial->waiting = true;
+		nng_sleep_aio(ADDRESS_QUEUE_WAIT_MS, dial->wait);
+	} else {
+		address_queue_stop_waiting(&dial->queue);
+	}
+	try_next(dial);
 }
 
 /* Requires the lock and a pending result. */
@@ -235,7 +251,7 @@ static void connect_to_path(struct dial *dial) {
 		complete(dial, r, NULL);
 }
 
-void dial_begin(struct dial *dial, nng_aio *aio) {
+void dial_begin(struct dial *dial, const struct address_hint *hint, nng_aio *aio) {
 	if (!nng_aio_begin(aio))
 		return;
 	pthread_mutex_lock(&dial->lock);
@@ -243,13 +259,13 @@ void dial_begin(struct dial *dial, nng_aio *aio) {
 	if (is_path(dial->host))
 		connect_to_path(dial);
 	else
-		look_up(dial);
+		look_up(dial, hint);
 	pthread_mutex_unlock(&dial->lock);
 }
 
 void dial_close(struct dial *dial) {
 	pthread_mutex_lock(&dial->lock);
-	complete(dial, dial->looking_up ? error_of_lookup(EAI_AGAIN) : NNG_ECLOSED, NULL);
+	complete(dial, dial->looking_up && dial->n_begun == 0 ? error_of_lookup(EAI_AGAIN) : NNG_ECLOSED, NULL);
 	pthread_mutex_unlock(&dial->lock);
 }
 
@@ -272,6 +288,8 @@ struct dial *dial_free(struct dial *dial) {
 	}
 	if (dial->pause)
 		nng_aio_reap(dial->pause);
+	if (dial->wait)
+		nng_aio_reap(dial->wait);
 	pthread_mutex_lock(&dial->lock);
 	dial->freed = true;
 	unlock(dial);

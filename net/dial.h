@@ -2,10 +2,12 @@
 /* Opens one connection to "host:port". This replaces nng's dialer, which tries only the first address of a host name
  * and has only four name resolution threads for the whole process.
  *
- * All addresses are tried in order. The next attempt starts as soon as the previous one fails or has had no response
- * for DIAL_NEXT_MS. The first connection that succeeds is used. */
+ * The addresses are tried in the order of address_queue.h. The next attempt starts as soon as the previous one fails or
+ * has had no response for DIAL_NEXT_MS. The first connection that succeeds is used. */
 #ifndef NET_DIAL_H
 #define NET_DIAL_H
+
+#include "net/address_queue.h"
 
 #include <nng/nng.h>
 #include <stdbool.h>
@@ -19,11 +21,11 @@ struct dial;
 int dial_new(const char *address, struct dial **ret);
 
 /* Call at most once. The aio completes exactly once, always on an nng thread, with the stream as output 0 or with an
- * error for error_text(). There is no timeout; the caller implements one with dial_close(). */
-void dial_begin(struct dial *dial, nng_aio *aio);
+ * error for error_text(). There is no timeout; the caller implements one with dial_close(). `hint` may be NULL. */
+void dial_begin(struct dial *dial, const struct address_hint *hint, nng_aio *aio);
 
 /* Aborts the dial without blocking. Unless the aio has already been completed, it fails with NNG_ECLOSED, or with a
- * lookup error if the name is still being resolved. */
+ * lookup error if it has had no address to try. */
 void dial_close(struct dial *dial);
 
 /* Whether the name is still being looked up. */

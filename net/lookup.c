@@ -26,9 +26,17 @@ struct name {
 	time_t kept_to;
 };
 
+struct last_good {
+	TAILQ_ENTRY(last_good) next;
+	char host[LOOKUP_HOST_BYTES_MAX];
+	struct lookup_answer answer;
+};
+
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* protects the variables below and the waiting lists */
 static TAILQ_HEAD(, name) names = TAILQ_HEAD_INITIALIZER(names);
 static unsigned n_threads;
+static TAILQ_HEAD(, last_good) results = TAILQ_HEAD_INITIALIZER(results); /* oldest first */
+static unsigned n_results;
 
 static time_t now_s(void) {
 	struct timespec now;
@@ -61,6 +69,33 @@ static void ask(const char *host, int flags, struct lookup_answer *ret) {
 	freeaddrinfo(found);
 	if (ret->n == 0)
 		ret->error = EAI_NONAME;
+}
+
+static struct last_good *find_last_good(const char *host) {
+	struct last_good *result;
+
+	TAILQ_FOREACH (result, &results, next) {
+		if (strcmp(result->host, host) == 0)
+			break;
+	}
+	return result;
+}
+
+/* Requires the lock. Without memory, the name has no fallback until its next lookup. */
+static void remember(const char *host, const struct lookup_answer *answer) {
+	struct last_good *result = find_last_good(host);
+
+	if (!result && n_results == LOOKUP_NAMES_MAX)
+		result = TAILQ_FIRST(&results);
+	if (result)
+		TAILQ_REMOVE(&results, result, next);
+	else if ((result = malloc(sizeof *result)))
+		n_results++;
+	else
+		return;
+	snprintf(result->host, sizeof result->host, "%s", host);
+	result->answer = *answer;
+	TAILQ_INSERT_TAIL(&results, result, next);
 }
 
 /* Calls the callback of each waiting request. Requires the lock, and releases it during each callback. */
@@ -103,6 +138,8 @@ static void *run(void *arg) {
 	do {
 		ask(name->host, 0, &answer);
 		pthread_mutex_lock(&lock);
+		if (answer.error == 0)
+			remember(name->host, &answer);
 		if (TAILQ_EMPTY(&name->waiting) && answer.error == 0) {
 			name->state = KEPT;
 			name->answer = answer;
@@ -180,15 +217,31 @@ static int add(const char *host, struct name **ret) {
 static void reset_in_child(void) {
 	lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
 	TAILQ_INIT(&names);
-	n_threads = 0;
+	TAILQ_INIT(&results);
+	n_threads = n_results = 0;
 }
 
 static void register_fork_handler(void) {
 	(void)pthread_atfork(NULL, NULL, reset_in_child); /* fails only if out of memory */
 }
 
-int lookup_begin(struct lookup *lookup, const char *host, lookup_fn *done, void *arg, struct lookup_answer *ret) {
+static void lock_fork_safely(void) {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+	(void)pthread_once(&once, register_fork_handler);
+	pthread_mutex_lock(&lock);
+}
+
+void lookup_last_good(const char *host, struct lookup_answer *ret) {
+	const struct last_good *result;
+
+	lock_fork_safely();
+	result = find_last_good(host);
+	*ret = result ? result->answer : (struct lookup_answer){0};
+	pthread_mutex_unlock(&lock);
+}
+
+int lookup_begin(struct lookup *lookup, const char *host, lookup_fn *done, void *arg, struct lookup_answer *ret) {
 	struct name *name;
 	int r = 0;
 
@@ -197,8 +250,7 @@ int lookup_begin(struct lookup *lookup, const char *host, lookup_fn *done, void 
 	if (ret->error == 0)
 		return 1;
 
-	(void)pthread_once(&once, register_fork_handler);
-	pthread_mutex_lock(&lock);
+	lock_fork_safely();
 	name = find(host);
 	if (name && name->state == KEPT) {
 		*ret = name->answer;

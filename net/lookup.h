@@ -3,7 +3,8 @@
  *
  * getaddrinfo() cannot be interrupted, and it can block for a minute if no name server responds. Each name is therefore
  * resolved on its own thread, which all requests for that name share. A caller can cancel its request without waiting.
- * The thread exits when the lookup finishes. */
+ * The thread exits when the lookup finishes. The last successful result of each name is remembered for the whole
+ * process, as a fallback for slow and failed lookups (address_queue.h). */
 #ifndef NET_LOOKUP_H
 #define NET_LOOKUP_H
 
@@ -19,6 +20,7 @@ enum {
 	LOOKUP_ADDRESSES_MAX = 8, /* per name; further addresses are not tried */
 	LOOKUP_THREADS_MAX = 32,  /* concurrent lookups; further names wait for a thread */
 	LOOKUP_KEPT_S = 30,       /* a result without waiters is kept this long, for the next request only */
+	LOOKUP_NAMES_MAX = 128,   /* remembered results; the one that was refreshed longest ago is forgotten first */
 };
 
 struct lookup_address {
@@ -49,6 +51,9 @@ int lookup_begin(struct lookup *lookup, const char *host, lookup_fn *done, void 
 
 /* Returns true if `done` will not be called, and false if it has been called or is being called. */
 bool lookup_cancel(struct lookup *lookup);
+
+/* Returns the last successful result for the name, however old it is. ret->n is 0 if there is none. */
+void lookup_last_good(const char *host, struct lookup_answer *ret);
 
 /* Blocks for up to `s_max` seconds. On a timeout, ret->error is EAI_AGAIN. */
 void lookup_wait(const char *host, unsigned s_max, struct lookup_answer *ret);

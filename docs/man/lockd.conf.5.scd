@@ -59,6 +59,9 @@ SIGHUP reloads *log-level* and the TLS keys. All other keys require a restart.
 	If the node listens on a host name from its own entry, it waits at startup until that name resolves to a local
 	address. It logs the reason for the wait, and exits with status 1 after 60 s.
 
+	A node looks up a peer's name for each connection. If the lookup fails or takes more than 50 ms, the node uses
+	the addresses of the last successful one.
+
 	The list is used to bootstrap or join a cluster. A joining node needs to list only itself and some members.
 	After that, the replicated membership takes precedence. See *lockd*(8).
 

@@ -44,7 +44,9 @@ _options_ and each of its members may be NULL.
 _endpoints_
 	A comma-separated list of node addresses, each _host:port_ or the absolute path of a Unix socket. The port
 	defaults to 7600. If a host name has several addresses, they are tried in order, and each reconnection starts
-	with the next one. Default: *LOCKD_ENDPOINTS*, or else 127.0.0.1:7600.
+	with the next one. Each connection starts a new lookup. If that fails or takes more than 50 ms, the library
+	uses the addresses of the last successful lookup in this process.
+	Default: *LOCKD_ENDPOINTS*, or else 127.0.0.1:7600.
 
 _owner_, _host_
 	Names shown with each of the client's sessions. Default: the current user and host.

@@ -22,7 +22,7 @@ static void on_resolved(void *arg, const struct lookup_answer *answer) {
 	struct lockd_client *client = connector->connection->client;
 
 	lockd__driver_lock(client);
-	connector->answer = *answer;
+	address_queue_resolve(&connector->queue, answer);
 	connector->resolving = false;
 	lockd__client_kick(client);
 	lockd__driver_unlock(client);
@@ -32,19 +32,24 @@ static void resolve(struct lockd__connector *connector) {
 	const char *address = connector->address;
 	int bracket = address[0] == '[', r;
 	char host[LOOKUP_HOST_BYTES_MAX];
+	struct lookup_answer answer = {.n = 1}; /* for a Unix socket, which gets one attempt */
 
-	connector->next_us = LOCKD__NEVER;
 	lockd__connection_advance(connector->connection, LOCKD__RESOLVING);
 	if (address[0] == '/') {
-		connector->answer.n = 1;
+		address_queue_init(&connector->queue, &answer, 0, NULL);
+		address_queue_resolve(&connector->queue, &answer);
 		return;
 	}
 	(void)snprintf(host, sizeof host, "%.*s", (int)(strrchr(address, ':') - address) - 2 * bracket,
 		       address + bracket);
-	r = lookup_begin(&connector->lookup, host, on_resolved, connector, &connector->answer);
+	lookup_last_good(host, &answer);
+	address_queue_init(&connector->queue, &answer, connector->connection->endpoint->first_address, NULL);
+	connector->wait_end_us = lockd__clock_us() + ADDRESS_QUEUE_WAIT_MS * 1000;
+	r = lookup_begin(&connector->lookup, host, on_resolved, connector, &answer);
 	connector->resolving = r == 0;
-	if (r < 0)
-		connector->answer = (struct lookup_answer){.error = EAI_MEMORY};
+	if (r != 0)
+		address_queue_resolve(&connector->queue,
+				      r > 0 ? &answer : &(struct lookup_answer){.error = EAI_MEMORY});
 }
 
 static int start_connect(struct lockd__connector *connector, const struct sockaddr *to, socklen_t bytes) {
@@ -113,47 +118,54 @@ static int take_connected(struct lockd__connector *connector) {
 		}
 		if (error != EINPROGRESS) {
 			connector->error = error;
-			connector->next_us = 0;
+			connector->attempt_us = 0;
 			end_attempt(connector, i);
 		}
 	}
 	return -1;
 }
 
+static void start_due_attempts(struct lockd__connector *connector, int64_t now_us) {
+	const struct lookup_address *address;
+
+	while (connector->attempt_us <= now_us && (address = address_queue_take(&connector->queue))) {
+		int fd = start_attempt(connector, address);
+
+		if (connector->connection->phase == LOCKD__RESOLVING)
+			lockd__connection_advance(connector->connection, LOCKD__CONNECTING);
+		connector->fds[connector->n_started++] = fd;
+		if (fd >= 0)
+			connector->attempt_us = now_us + NEXT_ADDRESS_US;
+	}
+}
+
 int lockd__connector_step(struct lockd__connector *connector) {
-	const struct lookup_answer *answer = &connector->answer;
+	struct address_queue *queue = &connector->queue;
 	char reason[LOCKD__ERROR_BYTES_MAX];
 	int64_t now_us = lockd__clock_us();
 	int fd;
 
 	if (connector->connection->phase == LOCKD__CREATED)
 		resolve(connector);
-	if (connector->resolving)
-		return -1;
-	if (connector->connection->phase == LOCKD__RESOLVING) {
-		lockd__connection_advance(connector->connection, LOCKD__CONNECTING);
-		connector->next_us = 0;
-	}
+	if (connector->wait_end_us <= now_us)
+		address_queue_stop_waiting(queue);
 	fd = take_connected(connector);
 	if (fd >= 0)
 		return fd;
 
-	while (connector->n_started < answer->n && connector->next_us <= now_us) {
-		size_t i = (connector->connection->endpoint->first_address + connector->n_started) % answer->n;
-
-		fd = start_attempt(connector, &answer->addresses[i]);
-		connector->fds[connector->n_started++] = fd;
-		if (fd >= 0)
-			connector->next_us = now_us + NEXT_ADDRESS_US;
-	}
-	if (connector->n_started == answer->n)
-		connector->next_us = LOCKD__NEVER;
+	start_due_attempts(connector, now_us);
+	if (queue->waiting)
+		connector->next_us = connector->wait_end_us;
+	else
+		connector->next_us = address_queue_has_next(queue) ? connector->attempt_us : LOCKD__NEVER;
+	if (!address_queue_is_exhausted(queue))
+		return -1;
 	for (size_t i = 0; i < connector->n_started; i++)
 		if (connector->fds[i] >= 0)
 			return -1;
 
 	(void)snprintf(reason, sizeof reason, "cannot connect: %s",
-		       answer->error ? lookup_error_text(answer->error) : strerror(connector->error));
+		       queue->lookup_error ? lookup_error_text(queue->lookup_error) : strerror(connector->error));
 	lockd__connection_fail(connector->connection, reason);
 	return -1;
 }

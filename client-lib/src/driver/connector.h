@@ -1,25 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Connects to one endpoint without blocking. The addresses of a host are tried in order, beginning with the one that
- * the endpoint specifies: the next attempt starts when one fails or has been silent for 250 ms, and the first to succeed
- * is used (RFC 8305). Only the I/O thread calls these functions, with the client's mutex held. */
+/* Connects to one endpoint without blocking. The addresses of a host are tried in the order of net/address_queue.h,
+ * beginning with the one that the endpoint specifies: the next attempt starts when one fails or has been silent for
+ * 250 ms, and the first to succeed is used (RFC 8305). Only the I/O thread calls these functions, with the client's
+ * mutex held. */
 #ifndef CLIENT_LIB_DRIVER_CONNECTOR_H
 #define CLIENT_LIB_DRIVER_CONNECTOR_H
 
 #include "client-lib/src/transport/connection.h"
 #include "client-lib/src/transport/endpoint.h"
 
-#include "net/lookup.h"
+#include "net/address_queue.h"
 
 struct lockd__connector {
 	struct lockd__connection *connection;
 	char address[LOCKD__ADDRESS_BYTES_MAX]; /* "host:port", "[v6]:port", or the path of a Unix socket */
 	struct lookup lookup;
 	bool resolving; /* the lookup's callback has not run */
-	struct lookup_answer answer;
-	int fds[LOOKUP_ADDRESSES_MAX]; /* by attempt; -1 after the attempt has ended */
+	struct address_queue queue;
+	int64_t wait_end_us;        /* when to stop waiting for the lookup */
+	int fds[ADDRESS_QUEUE_MAX]; /* by attempt; -1 after the attempt has ended */
 	size_t n_started;
-	int64_t next_us; /* when to start the next attempt */
-	int error;       /* errno of the last attempt that failed */
+	int64_t attempt_us; /* the next attempt does not start before this time */
+	int64_t next_us;    /* when lockd__connector_step() is due */
+	int error;          /* errno of the last attempt that failed */
 };
 
 /* Returns the connected socket, or -1 if there is none yet. Fails the connection if all attempts have failed. */

@@ -30,7 +30,7 @@ int dialler_start(const char *address, struct inbox *inbox, void *owner, struct 
 		dialler_free(dialler);
 		return r;
 	}
-	dial_begin(dialler->dial, dialler->aio);
+	dial_begin(dialler->dial, NULL, dialler->aio);
 	*ret = dialler;
 	return 0;
 }

@@ -13,6 +13,7 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t released = PTHREAD_COND_INITIALIZER;
 static bool held = true;
 static unsigned asked;
+static const char *_Atomic dynamic;
 
 static void wait_for_release(void) {
 	pthread_mutex_lock(&lock);
@@ -33,6 +34,13 @@ int getaddrinfo(const char *host, const char *service, const struct addrinfo *hi
 		r = real(strcmp(host, "both") == 0 ? "::1" : "127.0.0.2", service, hints, ret);
 		return r == 0 ? real("127.0.0.1", service, hints, &(*ret)->ai_next) : r;
 	}
+	if (strncmp(host, "dynamic", strlen("dynamic")) == 0) {
+		host = dynamic;
+		if (!host)
+			return EAI_AGAIN;
+		if (strcmp(host, "stuck") != 0)
+			return real(host, service, hints, ret);
+	}
 	if (strncmp(host, "stuck", strlen("stuck")) != 0)
 		return EAI_NONAME;
 	wait_for_release();
@@ -46,6 +54,10 @@ unsigned fake_resolver_asked(void) {
 	n = asked;
 	pthread_mutex_unlock(&lock);
 	return n;
+}
+
+void fake_resolver_set(const char *number) {
+	dynamic = number;
 }
 
 void fake_resolver_hold(void) {

@@ -72,7 +72,7 @@ static struct dial *begin_at(const char *address, nng_aio **ret_aio) {
 
 	assert_int_equal(dial_new(address, &dial), 0);
 	assert_int_equal(nng_aio_alloc(ret_aio, NULL, NULL), 0);
-	dial_begin(dial, *ret_aio);
+	dial_begin(dial, NULL, *ret_aio);
 	return dial;
 }
 
@@ -201,6 +201,27 @@ static void test_dial__is_given_up_at_once(void **state) {
 	close(fd);
 }
 
+static void test_dial__uses_the_last_good_address_if_the_lookup_fails_or_hangs(void **state) {
+	static const char *const results[] = {"127.0.0.1", NULL, "stuck"};
+	char remote[URL_BYTES_MAX];
+	uint16_t port = 0;
+	int fd = listen_at(AF_INET, &port, 8);
+	nng_aio *aio;
+	struct dial *dial;
+
+	(void)state;
+	fake_resolver_hold();
+	for (size_t i = 0; i < sizeof results / sizeof *results; i++) {
+		fake_resolver_set(results[i]);
+		dial = begin("dynamic", port, &aio);
+		assert_int_equal(end(dial, aio, remote), 0);
+	}
+	close(fd);
+	dial = begin("dynamic", port, &aio);
+	assert_int_equal(end(dial, aio, remote), NNG_ECONNREFUSED);
+	fake_resolver_release();
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_dial__refuses_what_is_no_address),
@@ -208,6 +229,7 @@ int main(void) {
 		cmocka_unit_test(test_dial__goes_on_to_the_next_address),
 		cmocka_unit_test(test_dial__takes_the_path_of_a_socket),
 		cmocka_unit_test(test_dial__is_given_up_at_once),
+		cmocka_unit_test(test_dial__uses_the_last_good_address_if_the_lookup_fails_or_hangs),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

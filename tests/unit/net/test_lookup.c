@@ -91,12 +91,40 @@ static void test_lookup__has_a_bounded_number_of_threads(void **state) {
 	assert_int_equal(fake_resolver_asked(), n);
 }
 
+static void test_lookup__remembers_the_newest_good_results(void **state) {
+	struct lookup_answer answer;
+	char host[32];
+
+	(void)state;
+	lookup_last_good("dynamic", &answer);
+	assert_int_equal(answer.n, 0);
+	fake_resolver_set("127.0.0.7");
+	lookup_wait("dynamic", 10, &answer);
+	fake_resolver_set(NULL);
+	while (answer.error == 0) /* a request can still join the lookup that has just finished */
+		lookup_wait("dynamic", 10, &answer);
+	lookup_last_good("dynamic", &answer);
+	assert_int_equal(answer.n, 1);
+	assert_string_equal(answer.addresses[0].number, "127.0.0.7");
+
+	fake_resolver_set("127.0.0.8");
+	for (unsigned i = 0; i < LOOKUP_NAMES_MAX; i++) {
+		(void)snprintf(host, sizeof host, "dynamic-%u", i);
+		lookup_wait(host, 10, &answer);
+	}
+	lookup_last_good("dynamic", &answer);
+	assert_int_equal(answer.n, 0);
+	lookup_last_good("dynamic-0", &answer);
+	assert_int_equal(answer.n, 1);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_lookup__knows_numbers_at_once),
 		cmocka_unit_test(test_lookup__keeps_the_order_of_addresses),
 		cmocka_unit_test(test_lookup__an_answer_that_came_late_is_kept_for_the_next),
 		cmocka_unit_test(test_lookup__has_a_bounded_number_of_threads),
+		cmocka_unit_test(test_lookup__remembers_the_newest_good_results),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

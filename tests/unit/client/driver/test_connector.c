@@ -59,10 +59,37 @@ static void test_connector__does_not_wait_for_dns_when_closing(void **test) {
 	fake_free(fake);
 }
 
+static void test_connector__uses_the_last_good_address_if_the_lookup_fails_or_hangs(void **test) {
+	static const char *const results[] = {NULL, "stuck"};
+	struct fake *fake = fake_new(&fake_leader);
+	struct lockd_client *client;
+	struct lockd_session *session;
+
+	(void)test;
+	fake_resolver_hold();
+	fake_resolver_set("127.0.0.1");
+	client = open_by_name("dynamic", fake);
+	for (size_t i = 0; i < sizeof results / sizeof *results; i++) {
+		session = fake_session(client, 0);
+		fake_resolver_set(results[i]);
+		fake_cut(fake);
+		assert_int_equal(lockd_session_close(session, FAKE_PATIENCE_MS), LOCKD_OK);
+	}
+	lockd_close(client);
+
+	/* lockd-web opens a client for each user, which must not depend on the resolver either. */
+	client = open_by_name("dynamic", fake);
+	assert_int_equal(lockd_session_close(fake_session(client, 0), FAKE_PATIENCE_MS), LOCKD_OK);
+	lockd_close(client);
+	fake_resolver_release();
+	fake_free(fake);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_connector__reconnects_to_the_next_address_of_a_name),
 		cmocka_unit_test(test_connector__does_not_wait_for_dns_when_closing),
+		cmocka_unit_test(test_connector__uses_the_last_good_address_if_the_lookup_fails_or_hangs),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
