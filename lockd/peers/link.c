@@ -38,7 +38,8 @@ int link_connect(struct peers *peers, struct link *link, nng_stream *stream) {
 					   .output_bytes_high = SIZE_MAX,
 					   .inbox_bytes_high = SIZE_MAX,
 					   .security = peers->security,
-					   .address = link->peer ? link->address : NULL};
+					   .address = link->peer ? link->address : NULL,
+					   .proxies_client = link->purpose == PEER_PURPOSE_CLIENT};
 
 	return connection_new(&config, stream, &link->connection);
 }

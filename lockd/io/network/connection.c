@@ -561,6 +561,7 @@ static void name_remote(struct connection *c) {
 static bool choose_wire(struct connection *c, const struct connection_config *config) {
 	c->security = config->security;
 	c->handshake.go_on = go_on;
+	c->handshake.between_nodes = config->kind == FRAME_PEER && !config->proxies_client;
 	c->heard_at = clock_mono();
 	if (!c->security || c->local)
 		return true;

@@ -48,6 +48,7 @@ struct connection_config {
 	size_t inbox_bytes_high;  /* nor with more than this in the inbox, so that nobody fills a turn alone */
 	struct security *security; /* NULL: always plain, as on a Unix socket */
 	const char *address;       /* that was dialled, "host:port"; NULL: accepted */
+	bool proxies_client;       /* dialled to another node for a client, so its handshake has a client's priority */
 };
 
 /* Takes the stream over, whatever the result. 0 or -ENOMEM. Reading begins with connection_start(). */

@@ -9,9 +9,24 @@
 
 void handshakes_init(struct handshakes *handshakes) {
 	*handshakes = (struct handshakes){0};
-	STAILQ_INIT(&handshakes->list);
+	STAILQ_INIT(&handshakes->nodes);
+	STAILQ_INIT(&handshakes->clients);
 	pthread_mutex_init(&handshakes->lock, NULL);
 	pthread_cond_init(&handshakes->wake, NULL);
+}
+
+/* Requires the lock. Returns NULL if both queues are empty. */
+static struct handshake *take_next(struct handshakes *handshakes) {
+	bool client_waits = !STAILQ_EMPTY(&handshakes->clients);
+	bool for_client = client_waits &&
+			  (STAILQ_EMPTY(&handshakes->nodes) || handshakes->node_steps == HANDSHAKES_NODE_STEPS_MAX);
+	struct handshake_list *list = for_client ? &handshakes->clients : &handshakes->nodes;
+	struct handshake *handshake = STAILQ_FIRST(list);
+
+	if (handshake)
+		STAILQ_REMOVE_HEAD(list, next);
+	handshakes->node_steps = client_waits && !for_client ? handshakes->node_steps + 1 : 0;
+	return handshake;
 }
 
 static void *work(void *arg) {
@@ -20,12 +35,11 @@ static void *work(void *arg) {
 
 	pthread_mutex_lock(&handshakes->lock);
 	while (!handshakes->ending) {
-		handshake = STAILQ_FIRST(&handshakes->list);
+		handshake = take_next(handshakes);
 		if (!handshake) {
 			pthread_cond_wait(&handshakes->wake, &handshakes->lock);
 			continue;
 		}
-		STAILQ_REMOVE_HEAD(&handshakes->list, next);
 		pthread_mutex_unlock(&handshakes->lock);
 		handshake->go_on(handshake); /* may free the handshake */
 		pthread_mutex_lock(&handshakes->lock);
@@ -51,7 +65,8 @@ void handshakes_start(struct handshakes *handshakes) {
 
 void handshakes_deinit(struct handshakes *handshakes) {
 	pthread_mutex_lock(&handshakes->lock);
-	assert(STAILQ_EMPTY(&handshakes->list));
+	assert(STAILQ_EMPTY(&handshakes->nodes));
+	assert(STAILQ_EMPTY(&handshakes->clients));
 	handshakes->ending = true;
 	pthread_cond_broadcast(&handshakes->wake);
 	pthread_mutex_unlock(&handshakes->lock);
@@ -62,8 +77,10 @@ void handshakes_deinit(struct handshakes *handshakes) {
 }
 
 void handshakes_add(struct handshakes *handshakes, struct handshake *handshake) {
+	struct handshake_list *list = handshake->between_nodes ? &handshakes->nodes : &handshakes->clients;
+
 	pthread_mutex_lock(&handshakes->lock);
-	STAILQ_INSERT_TAIL(&handshakes->list, handshake, next);
+	STAILQ_INSERT_TAIL(list, handshake, next);
 	pthread_mutex_unlock(&handshakes->lock);
 	pthread_cond_signal(&handshakes->wake);
 }

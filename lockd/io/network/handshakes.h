@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A thread pool for TLS handshakes. A handshake takes about a millisecond, so 3,000 clients that reconnect at once
  * cause three seconds of work. That work must not occupy nng's few threads, which also deliver heartbeats and run the
- * event loop. */
+ * event loop.
+ *
+ * Handshakes between nodes go first, because no client can be served until the nodes have elected a leader. */
 #ifndef LOCKD_IO_HANDSHAKES_H
 #define LOCKD_IO_HANDSHAKES_H
 
@@ -9,12 +11,17 @@
 #include <pthread.h>
 #include <stdbool.h>
 
-enum { HANDSHAKES_THREADS_MAX = 4 };
+enum {
+	HANDSHAKES_THREADS_MAX = 4,
+	/* Consecutive steps for nodes while a client waits, so that a flood on the peer port cannot starve clients. */
+	HANDSHAKES_NODE_STEPS_MAX = 16,
+};
 
 /* Embedded in a connection that needs a handshake. */
 struct handshake {
 	STAILQ_ENTRY(handshake) next;
 	void (*go_on)(struct handshake *handshake); /* runs the next step on a pool thread, with no lock held */
+	bool between_nodes;
 };
 
 STAILQ_HEAD(handshake_list, handshake);
@@ -24,14 +31,15 @@ struct handshakes {
 	int n_threads;
 	pthread_mutex_t lock; /* protects the fields below */
 	pthread_cond_t wake;
-	struct handshake_list list; /* FIFO */
+	struct handshake_list nodes, clients; /* each is a FIFO queue */
+	unsigned node_steps;                  /* taken ahead of the first waiting client */
 	bool ending;
 };
 
 void handshakes_init(struct handshakes *handshakes);
 /* Starts one thread per two processors, from 1 to HANDSHAKES_THREADS_MAX. Further calls have no effect. */
 void handshakes_start(struct handshakes *handshakes);
-/* The queue must be empty. */
+/* The queues must be empty. */
 void handshakes_deinit(struct handshakes *handshakes);
 
 /* May be called from any thread. */
