@@ -63,6 +63,8 @@ static void resolve_handshake(struct peers *peers, struct peer *peer, struct lin
 	for (int i = 0; i < 2; i++) {
 		if (!is_other_process(others[i], &hello))
 			continue;
+		if (others[i] == peer->outbound)
+			announced_address_on_failed_probe(&peer->announced);
 		others[i]->deaf = true;
 		connection_close(others[i]->connection, "the peer has restarted");
 	}

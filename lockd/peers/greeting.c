@@ -22,11 +22,36 @@ static void send_hello(struct link *link, uint8_t type, const struct hello *hell
 	connection_flush(link->connection);
 }
 
+static void relay_addresses(const struct peers *peers, struct hello *hello) {
+	const struct peer *peer;
+
+	TAILQ_FOREACH (peer, &peers->table.all, next) {
+		const struct address_hint *hint = announced_address_hint(&peer->announced, peer->peer_address);
+
+		if (hint && peer->standing == PEER_MEMBER && peer->outbound && !peer->elsewhere &&
+		    hello->n_relayed < LIMIT_NODES_MAX)
+			hello->relayed[hello->n_relayed++] = (struct hello_relayed){peer->node, hint->address};
+	}
+}
+
+/* A node that is connected has announced its address itself. */
+static void take_relayed_addresses(struct peers *peers, const struct link *link, const struct hello *hello) {
+	for (const struct hello_relayed *relayed = hello->relayed; relayed < hello->relayed + hello->n_relayed; relayed++) {
+		struct peer *peer = peer_table_find(&peers->table, relayed->node);
+
+		if (peer && peer->standing == PEER_MEMBER && !peer->outbound && !peer->inbound &&
+		    announced_address_on_relay(&peer->announced, peer->peer_address, &relayed->address,
+					       connection_remote(link->connection)))
+			link_dial_soon(peers, peer);
+	}
+}
+
 void greeting_begin(struct peers *peers, struct link *link) {
 	struct hello hello = peers->own;
 
 	hello.to = link->peer->node;
 	hello.purpose = link->purpose;
+	relay_addresses(peers, &hello);
 	if (link->passage)
 		hello.visitor = link->passage->visitor;
 	link->kind = LINK_GREETING;
@@ -142,6 +167,8 @@ static void answer_hello(struct peers *peers, struct link *link, const struct he
 
 	if (verdict->candidate || verdict->joining)
 		name_leader(peers, &answer);
+	if (verdict->status == LOCKD_OK && link->peer)
+		relay_addresses(peers, &answer);
 	answer.status = (uint32_t)verdict->status;
 	answer.forgetful = verdict->forgetful;
 	answer.copied = verdict->copied;
@@ -230,6 +257,9 @@ static void welcome(struct peers *peers, struct link *link, struct peer *peer, c
 	link->kind = LINK_INBOUND;
 	link->deadline = UINT64_MAX;
 	peer->inbound = link;
+	if (announced_address_on_inbound(&peer->announced, hello, connection_remote(link->connection)))
+		link_dial_soon(peers, peer);
+	take_relayed_addresses(peers, link, hello);
 	/* It is up, so there is no reason to wait out a long pause. */
 	if (!peer->outbound && !peer->attempt) {
 		peer->backoff_ms = PEER_BACKOFF_MS_MIN;
@@ -404,6 +434,8 @@ static void go_outbound(struct peers *peers, struct link *link, const struct hel
 	peer->backoff_ms = PEER_BACKOFF_MS_MIN;
 	peer->unanswered_at = 0;
 	meet(peers, peer, hello);
+	announced_address_on_outbound(&peer->announced, hello, connection_remote(link->connection));
+	take_relayed_addresses(peers, link, hello);
 	take_address(peers, peer);
 	if (!peer->reachable)
 		log_info("peer reached: peer=%u address=%s", peer->node, peer_table_address(peer));

@@ -7,6 +7,7 @@
 #include "api/text.h"
 #include "lockd/io/logging/log.h"
 
+#include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
 #include <lockd/status.h>
@@ -41,6 +42,29 @@ static void take_address(const ProtobufCBinaryData *from, char out[ADDRESS_BYTES
 	text[from->len] = '\0';
 	if (address_is_dialable(text))
 		memcpy(out, text, from->len + 1);
+}
+
+/* Leaves `out` empty unless `from` is an IP address. */
+static void take_resolved_address(const ProtobufCBinaryData *from, struct lookup_address *out) {
+	struct lookup_address address = {0};
+	struct in6_addr parsed;
+
+	if (from->len == 0 || from->len >= sizeof address.number)
+		return;
+	memcpy(address.number, from->data, from->len);
+	address.family = strchr(address.number, ':') ? AF_INET6 : AF_INET;
+	if (inet_pton(address.family, address.number, &parsed) == 1)
+		*out = address;
+}
+
+static void take_relayed(const Peer__Hello *from, struct hello *to) {
+	for (size_t i = 0; i < from->n_relayed && to->n_relayed < LIMIT_NODES_MAX; i++) {
+		struct hello_relayed relayed = {.node = from->relayed[i]->node};
+
+		take_resolved_address(&from->relayed[i]->address, &relayed.address);
+		if (relayed.address.number[0])
+			to->relayed[to->n_relayed++] = relayed;
+	}
 }
 
 /* Who belongs to a cluster has no past that concerns others. */
@@ -117,6 +141,8 @@ int hello_unpack(const uint8_t *body, size_t n, struct arena *arena, struct hell
 	log_clean(hello->text.data, hello->text.len, ret->text, sizeof ret->text);
 	take_address(&hello->peer_address, ret->peer_address);
 	take_address(&hello->client_address, ret->client_address);
+	take_resolved_address(&hello->resolved_address, &ret->resolved_address);
+	take_relayed(hello, ret);
 	take_address(&hello->leader_address, ret->leader_address);
 	if (hello->snapshot_digest.len > 0) {
 		memcpy(ret->snapshot.bytes, hello->snapshot_digest.data, SNAPSHOT_DIGEST_BYTES);
@@ -148,6 +174,7 @@ size_t hello_pack(const struct hello *hello, uint8_t *out) {
 	ProtobufCBinaryData replaces[LIMIT_PAST_STORES_MAX];
 	uint64_t further[3 * LIMIT_GROUPS_MAX];
 	Peer__Visitor visitor = PEER__VISITOR__INIT;
+	Peer__RelayedAddress relayed[LIMIT_NODES_MAX], *relayed_list[LIMIT_NODES_MAX];
 
 	packed.protocol_min = hello->protocol_min;
 	packed.protocol_max = hello->protocol_max;
@@ -166,6 +193,15 @@ size_t hello_pack(const struct hello *hello, uint8_t *out) {
 	packed.purpose = hello->purpose;
 	packed.peer_address = text_of(hello->peer_address);
 	packed.client_address = text_of(hello->client_address);
+	packed.resolved_address = text_of(hello->resolved_address.number);
+	packed.n_relayed = hello->n_relayed;
+	packed.relayed = relayed_list;
+	for (size_t i = 0; i < hello->n_relayed; i++) {
+		relayed[i] = (Peer__RelayedAddress)PEER__RELAYED_ADDRESS__INIT;
+		relayed[i].node = hello->relayed[i].node;
+		relayed[i].address = text_of(hello->relayed[i].address.number);
+		relayed_list[i] = &relayed[i];
+	}
 	packed.status = hello->status;
 	packed.forgetful = hello->forgetful;
 	packed.copied = hello->copied;

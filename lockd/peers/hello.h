@@ -7,6 +7,7 @@
 #include "api/limits.h"
 #include "lockd/io/network/address.h"
 #include "lockd/peers/snapshot_receive.h"
+#include "net/lookup.h"
 
 /* What the dialler sends on a connection. On the wire: frozen. */
 enum peer_purpose {
@@ -39,6 +40,12 @@ struct hello {
 	bool copied;     /* it refuses since the node runs, and our data folder is a copy of what that uses */
 	/* Where others reach it; empty if it does not say, or says what nobody can dial. */
 	char peer_address[ADDRESS_BYTES_MAX], client_address[ADDRESS_BYTES_MAX];
+	struct lookup_address resolved_address; /* of peer_address (announced_address.h); the number may be empty */
+	struct hello_relayed {
+		uint32_t node;
+		struct lookup_address address;
+	} relayed[LIMIT_NODES_MAX]; /* the resolved addresses of the members to which the sender is connected */
+	size_t n_relayed;
 	/* In the answer to a candidate: whom it should call too, since only the leader can add it. 0: nobody known. */
 	uint32_t leader;
 	char leader_address[ADDRESS_BYTES_MAX];
@@ -59,7 +66,7 @@ bool hello_waits_for_its_cluster(const struct hello *hello);
 /* 0 or -EBADMSG. */
 int hello_unpack(const uint8_t *body, size_t n, struct arena *arena, struct hello *ret);
 /* Bytes written to `out`; enough room is HELLO_BYTES_MAX. */
-enum { HELLO_BYTES_MAX = 3712 };
+enum { HELLO_BYTES_MAX = 4480 };
 size_t hello_pack(const struct hello *hello, uint8_t *out);
 
 /* How sure we are of our own configuration. A node that was away may know of an old one, and must not refuse whoever

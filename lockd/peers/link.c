@@ -83,13 +83,25 @@ void link_dial_later(struct peers *peers, struct peer *peer) {
 	peer->backoff_ms = peer->backoff_ms * 2 < PEER_BACKOFF_MS_MAX ? peer->backoff_ms * 2 : PEER_BACKOFF_MS_MAX;
 }
 
+void link_dial_soon(struct peers *peers, struct peer *peer) {
+	raft_usec soon = peers_after_ms(peers, DIAL_NEXT_MS);
+
+	peer->backoff_ms = PEER_BACKOFF_MS_MIN;
+	if (peer->attempt && peer->attempt->kind == LINK_DIALLING && peer->attempt->deadline > soon)
+		peer->attempt->deadline = soon;
+	else if (!peer->attempt && !peer->outbound)
+		link_dial_later(peers, peer);
+}
+
 struct link *link_dial(struct peers *peers, struct peer *peer, enum peer_purpose purpose) {
 	struct link *link = link_new(peers, LINK_DIALLING, peer, peers_after_ms(peers, PEERS_DIAL_MS_MAX));
+	const struct address_hint *hint = announced_address_hint(&peer->announced, peer_table_address(peer));
 	int r;
 
+	link->announced_first = hint && hint->first;
 	link->purpose = purpose;
 	snprintf(link->address, sizeof link->address, "%s", peer_table_address(peer));
-	r = dialler_start(link->address, peers->inbox, link, &link->dialler);
+	r = dialler_start(link->address, hint, peers->inbox, link, &link->dialler);
 	if (r == 0)
 		return link;
 	link_complain(peer, error_text(r));
@@ -110,6 +122,8 @@ static void take_address_of_leader(struct peers *peers, struct peer *peer) {
 }
 
 void link_fail(struct peers *peers, struct link *link) {
+	if (link->kind == LINK_GREETING)
+		announced_address_on_failed_handshake(&link->peer->announced, link->announced_first);
 	if (link->purpose == PEER_PURPOSE_SNAPSHOT) {
 		peer_snapshots_fail(peers, link->send);
 	} else if (link->purpose == PEER_PURPOSE_LOOK) {

@@ -39,6 +39,7 @@ struct link {
 	char address[ADDRESS_BYTES_MAX]; /* that was dialled */
 	struct connection *connection; /* afterwards */
 	raft_usec deadline;            /* UINT64_MAX: none */
+	bool announced_first;          /* the dial tried the announced address first */
 	bool found_sent;
 	bool deaf; /* refused: nothing more is taken from it */
 	struct snapshot_send *send;
@@ -55,6 +56,8 @@ int link_connect(struct peers *peers, struct link *link, nng_stream *stream);
 struct link *link_dial(struct peers *peers, struct peer *peer, enum peer_purpose purpose);
 /* After a pause that doubles with every call until a connection stands. */
 void link_dial_later(struct peers *peers, struct peer *peer);
+/* The peer has a new address to try. Shortens the pause, or a dial that may wait for seconds at the old address. */
+void link_dial_soon(struct peers *peers, struct peer *peer);
 /* Reports why the peer cannot be reached; each failure once: a peer that is down for a day is one line. */
 void link_complain(struct peer *peer, const char *why);
 /* A connection to a peer could not be made, or was refused. */

@@ -5,6 +5,7 @@
 #define LOCKD_PEERS_PEER_TABLE_H
 
 #include "lockd/io/network/address.h"
+#include "lockd/peers/announced_address.h"
 #include "lockd/peers/hello.h"
 #include "lockd/peers/urgent.h"
 
@@ -53,6 +54,7 @@ struct peer {
 	raft_usec sent_at;       /* the last frame */
 	raft_usec unanswered_at; /* the first of a run of frames since the peer was heard; 0: none */
 	struct urgent urgent;
+	struct announced_address announced;
 	enum { DOUBT_NONE, DOUBT_ASKED, DOUBT_ANSWERED } doubt; /* whether a caller is the process at its address */
 	uint64_t runs_there;                                    /* once that is answered; 0: nobody */
 	bool reachable;                                         /* a change is reported once */

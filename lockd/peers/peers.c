@@ -56,6 +56,7 @@ static void take_past(struct peers *peers, const struct store_past *past) {
 static void take_own_addresses(struct peers *peers, const struct node_address *address) {
 	snprintf(peers->own.peer_address, ADDRESS_BYTES_MAX, "%s", address->peer_address);
 	snprintf(peers->own.client_address, ADDRESS_BYTES_MAX, "%s", address->client_address);
+	announced_address_find_own(address->peer_address, &peers->own.resolved_address);
 }
 
 void peers_init(struct peers *peers, const struct peers_config *config) {
@@ -224,6 +225,7 @@ static void part(struct peer *peer) {
 static void outbound_closed(struct peers *peers, struct link *link) {
 	struct peer *peer = link->peer;
 
+	announced_address_on_outbound_end(&peer->announced, peers->now);
 	peer->outbound = NULL;
 	peer->elsewhere = false;
 	peer->unanswered_at = 0;
@@ -233,9 +235,10 @@ static void outbound_closed(struct peers *peers, struct link *link) {
 		link_dial_later(peers, peer);
 }
 
-static void inbound_closed(struct link *link, struct events *events) {
+static void inbound_closed(struct peers *peers, struct link *link, struct events *events) {
 	struct peer *peer = link->peer;
 
+	announced_address_on_inbound_end(&peer->announced, peers->now);
 	peer->inbound = NULL;
 	part(peer);
 	events_add(events, NODE_PEER_DOWN)->peer = peer->node;
@@ -267,7 +270,7 @@ void peers_closed(struct peers *peers, struct connection *connection, struct eve
 	case LINK_OUTBOUND: outbound_closed(peers, link); break;
 	case LINK_OUTBOUND_SNAPSHOT: peer_snapshots_outbound_closed(peers, link, events); break;
 	case LINK_STRANGER: peers->n_strangers--; break;
-	case LINK_INBOUND: inbound_closed(link, events); break;
+	case LINK_INBOUND: inbound_closed(peers, link, events); break;
 	case LINK_INBOUND_SNAPSHOT: peer_snapshots_inbound_closed(peers, link); break;
 	case LINK_DIALLING:
 	case LINK_PASSED:

@@ -138,7 +138,7 @@ static struct client *find(const struct client_connections *clients, node_connec
 	return client && client->number == number ? client : NULL;
 }
 
-static void send(struct client_connections *clients, struct client *client, uint8_t type, uint64_t id, const uint8_t *body, size_t n) {
+static void send_frame(struct client_connections *clients, struct client *client, uint8_t type, uint64_t id, const uint8_t *body, size_t n) {
 	connection_send(client->connection, type, id, body, n);
 	/* Last first: the answer to a release is made before the grant that it brings about, and the new holder has waited
 	 * longer. */
@@ -295,7 +295,7 @@ bool client_connections_join(struct client_connections *clients, const struct pa
 	connection_give_to_client(added->connection, added, LIMIT_OUTPUT_BYTES_HIGH, CLIENT_CONNECTIONS_INBOX_BYTES_HIGH);
 	take_slot(clients, added);
 	if (passed) {
-		send(clients, added, passed->hello.type, passed->hello.id, passed->hello.body, passed->hello.body_bytes);
+		send_frame(clients, added, passed->hello.type, passed->hello.id, passed->hello.body, passed->hello.body_bytes);
 		free((void *)passed->hello.body);
 		passed->hello.body = NULL;
 	}
@@ -310,7 +310,7 @@ static void carry(struct client_connections *clients, struct client *from, const
 	for (uint32_t i = 0; i < batch->n; i++) {
 		const struct frame *frame = &batch->frames[i];
 
-		send(clients, from->pair, frame->type, frame->id, frame->body, frame->body_bytes);
+		send_frame(clients, from->pair, frame->type, frame->id, frame->body, frame->body_bytes);
 		if (from->carrier && frame->type == FRAME_HELLO_REPLY) {
 			let_in(clients, from);
 			let_in(clients, from->pair);
@@ -394,7 +394,7 @@ void client_connections_send(struct client_connections *clients, const struct no
 	if (!client)
 		return;
 	if (frame->body_bytes > 0 || !frame->close)
-		send(clients, client, frame->type, frame->id, frame->body, frame->body_bytes);
+		send_frame(clients, client, frame->type, frame->id, frame->body, frame->body_bytes);
 	if (frame->close) {
 		if (!client->refused)
 			complain(clients, client->connection, "the client violated the protocol or was refused");

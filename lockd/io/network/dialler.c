@@ -13,7 +13,8 @@ static void on_dial(void *arg) {
 	inbox_post(dialler->inbox, &dialler->item);
 }
 
-int dialler_start(const char *address, struct inbox *inbox, void *owner, struct dialler **ret) {
+int dialler_start(const char *address, const struct address_hint *hint, struct inbox *inbox, void *owner,
+		  struct dialler **ret) {
 	struct dialler *dialler = calloc(1, sizeof *dialler);
 	int r;
 
@@ -30,7 +31,7 @@ int dialler_start(const char *address, struct inbox *inbox, void *owner, struct 
 		dialler_free(dialler);
 		return r;
 	}
-	dial_begin(dialler->dial, NULL, dialler->aio);
+	dial_begin(dialler->dial, hint, dialler->aio);
 	*ret = dialler;
 	return 0;
 }

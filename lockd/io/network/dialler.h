@@ -21,8 +21,9 @@ struct dialler {
 	void *owner;
 };
 
-/* 0, or an error for error_text(): bad address, out of memory. */
-int dialler_start(const char *address, struct inbox *inbox, void *owner, struct dialler **ret);
+/* 0, or an error for error_text(): bad address, out of memory. `hint` may be NULL. */
+int dialler_start(const char *address, const struct address_hint *hint, struct inbox *inbox, void *owner,
+		  struct dialler **ret);
 /* Too late, or not wanted any more. The result still comes, and it may still be a stream. */
 void dialler_cancel(struct dialler *dialler);
 /* After INBOX_DIALLED; a stream that nobody took is freed with it. */

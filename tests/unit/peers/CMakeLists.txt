@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(unit hello snapshot_receive)
+foreach(unit announced_address hello snapshot_receive)
   unit_test(peers-${unit} test_${unit}.c LIBS peers PkgConfig::XXHASH)
 endforeach()
 

@@ -370,6 +370,10 @@ static void test_hello__has_room_for_everything(void **state) {
 		if (address == own.leader_address)
 			break;
 	}
+	memset(own.resolved_address.number, 'a', sizeof own.resolved_address.number);
+	own.resolved_address.number[sizeof own.resolved_address.number - 1] = '\0';
+	for (own.n_relayed = 0; own.n_relayed < LIMIT_NODES_MAX; own.n_relayed++)
+		own.relayed[own.n_relayed].address = own.resolved_address;
 	back = there_and_back(&own);
 	assert_string_equal(back.leader_address, own.leader_address);
 	assert_string_equal(back.text, own.text);

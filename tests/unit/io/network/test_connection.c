@@ -194,7 +194,7 @@ static void connect_pair(struct connection **ret_dialled, struct connection **re
 	struct dialler *dialler;
 	nng_stream *accepted = NULL;
 
-	assert_int_equal(dialler_start(listener.address, &inbox, NULL, &dialler), 0);
+	assert_int_equal(dialler_start(listener.address, NULL, &inbox, NULL, &dialler), 0);
 	*ret_dialled = NULL;
 	while (!*ret_dialled || !accepted) {
 		struct inbox_item *item = next_item();
@@ -377,7 +377,7 @@ static void test_dialler__reports_a_refused_port(void **state) {
 	struct dialler *dialler;
 
 	(void)state;
-	assert_int_equal(dialler_start("127.0.0.1:1", &inbox, NULL, &dialler), 0);
+	assert_int_equal(dialler_start("127.0.0.1:1", NULL, &inbox, NULL, &dialler), 0);
 	assert_ptr_equal(dialler_of(expect(INBOX_DIALLED)), dialler);
 	assert_null(dialler->stream);
 	assert_int_equal(dialler->error, NNG_ECONNREFUSED);
@@ -389,7 +389,7 @@ static void test_dialler__reports_once_when_cancelled(void **state) {
 
 	(void)state;
 	/* The network of the documentation (RFC 5737): nobody answers, or there is no way there. */
-	assert_int_equal(dialler_start("192.0.2.1:7601", &inbox, NULL, &dialler), 0);
+	assert_int_equal(dialler_start("192.0.2.1:7601", NULL, &inbox, NULL, &dialler), 0);
 	dialler_cancel(dialler);
 	dialler_cancel(dialler);
 	assert_ptr_equal(dialler_of(expect(INBOX_DIALLED)), dialler);

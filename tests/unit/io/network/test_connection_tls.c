@@ -92,7 +92,7 @@ static struct pair meet(void) {
 	struct dialler *dialler;
 	struct pair pair = {0};
 
-	assert_int_equal(dialler_start(listener.address, &inbox, NULL, &dialler), 0);
+	assert_int_equal(dialler_start(listener.address, NULL, &inbox, NULL, &dialler), 0);
 	while (!pair.caller || !pair.called) {
 		struct inbox_item *item;
 		bool overfull;
