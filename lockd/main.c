@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Set-up and reverse teardown of the daemon: configuration, signals, the loop. */
 #include "lockd/io/logging/log.h"
+#include "lockd/io/logging/log_queue.h"
+#include "lockd/io/system/notify.h"
 #include "lockd/offline/check/examination.h"
 #include "lockd/offline/owner.h"
 #include "lockd/offline/recovery.h"
@@ -20,6 +22,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sysexits.h>
 
 /* Blocked before any thread exists, so that await_stop() gets them and no other thread does. */
@@ -48,6 +51,17 @@ static int await_stop(const sigset_t *awaited, struct reload *reload, struct loo
 	}
 }
 
+/* Uses the log's queue, because a direct write could block forever while the stop signals are blocked. */
+static int fail_to_start(const struct config *config, const struct loop_error *error) {
+	char line[sizeof "lockd: \n" + sizeof error->text];
+
+	if (config->log_format == LOG_FORMAT_JSON)
+		log_error("%s", error->text);
+	else
+		log_queue_put(LOG_CLASS_ERROR, line, (size_t)snprintf(line, sizeof line, "lockd: %s\n", error->text));
+	return EXIT_FAILURE;
+}
+
 static int serve(struct config *config, int argc, char *const argv[]) {
 	struct loop_error error;
 	struct reload reload;
@@ -56,6 +70,13 @@ static int serve(struct config *config, int argc, char *const argv[]) {
 	int number, r;
 
 	block_signals(&awaited);
+	r = log_start_queue();
+	if (r == 0)
+		r = notify_start();
+	if (r < 0) {
+		(void)snprintf(error.text, sizeof error.text, "cannot start a thread: %s", strerror(-r));
+		return fail_to_start(config, &error);
+	}
 	config->node.version = LOCKD_VERSION;
 	reload_init(&reload, config);
 	r = loop_open(config, &loop, &error);
@@ -63,18 +84,14 @@ static int serve(struct config *config, int argc, char *const argv[]) {
 		log_info("stopped");
 		return EXIT_SUCCESS;
 	}
-	if (r < 0) {
-		if (config->log_format == LOG_FORMAT_JSON)
-			log_error("%s", error.text);
-		else
-			fprintf(stderr, "lockd: %s\n", error.text);
-		return EXIT_FAILURE;
-	}
+	if (r < 0)
+		return fail_to_start(config, &error);
 	loop_start(loop);
 	number = await_stop(&awaited, &reload, loop, argc, argv);
 	log_info("stopping: signal=%d", number);
 	loop_stop(loop);
 	loop_close(loop);
+	notify_flush();
 	log_info("stopped");
 	return EXIT_SUCCESS;
 }

@@ -104,6 +104,11 @@ static int run(const struct options *options) {
 	(void)pthread_sigmask(SIG_BLOCK, &awaited, NULL);
 	(void)signal(SIGPIPE, SIG_IGN); /* a write to a closed socket then fails with EPIPE */
 
+	r = log_start_queue();
+	if (r < 0) {
+		report("cannot start the log thread: %s", strerror(-r));
+		return EXIT_OTHER;
+	}
 	r = open_users(&web);
 	if (r == 0)
 		r = serve(&web, &awaited);

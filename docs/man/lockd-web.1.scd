@@ -60,7 +60,8 @@ several instances can run at once. By default, it is read-only and listens on 12
 *--log-format* _FORMAT_
 	The format of the log on standard error. *text*, the default, begins each line with the time and the level,
 	except in the systemd journal, which records both itself. *plain* omits them. *json* writes one object per line,
-	with the members _time_, _level_ and _message_.
+	with the members _time_, _level_ and _message_. If the log is not read, lines are dropped and their number is
+	logged later; see LOGGING in *lockd*(8).
 
 *-h*, *--help*
 	Prints a summary of the options.

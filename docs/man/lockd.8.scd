@@ -557,6 +557,19 @@ at most 3 for one connection. _unreported_ counts the denials that were omitted 
 event=denied who="user:bob" from=10.0.0.7:50112 verb=acquire lock="payroll/june" unreported=0
 ```
 
+A log that is not read does not stop the node. If a write to standard error takes more than 50 ms, the node continues
+and queues up to 1 MiB of further lines. When the queue is full, or a write fails, it drops lines and counts them in
+*lockd_log_lines_dropped_total*. As soon as it can write again, it logs their number, whatever the log level is:
+
+```
+log lines were dropped, because standard error was blocked or failed: lines=1520 audit_records=0
+```
+
+A quarter of the queue is reserved for errors and audit records. An operation does not wait for a blocked log, because
+operators need *lockctl* most during such failures. Its audit record is then written after the reply, and is lost if
+the node exits first or the reserve is used up. Before it exits, the node waits up to 5 s for the queue to be written,
+but only 1 s if nothing is read.
+
 # METRICS
 
 If *listen-metrics* is set in *lockd.conf*(5), the node serves these HTTP endpoints:
@@ -690,6 +703,12 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 
 *lockd_old_copies_refused_total* (counter)
 	Times that this node rejected a peer with a rolled-back or cloned data directory.
+
+*lockd_log_lines_dropped_total* (counter)
+	Log lines that were dropped because standard error was blocked or failed. See LOGGING.
+
+*lockd_audit_records_dropped_total* (counter)
+	Audit records among those lines.
 
 *lockd_tls_reload_failed* (gauge)
 	1 while the node rejects changed TLS settings or files and uses the previous ones.

@@ -37,6 +37,7 @@ void metrics_time(enum metrics_timing timing, raft_usec duration) {
 }
 
 void metrics_read(struct metrics *ret) {
+	ret->log_drops = log_queue_drops();
 	for (int i = 0; i < METRICS_COUNTERS; i++)
 		ret->counters[i] = get(&counters[i].value);
 	for (int i = 0; i < METRICS_TIMINGS; i++) {

@@ -5,6 +5,7 @@
 #ifndef LOCKD_IO_METRICS_H
 #define LOCKD_IO_METRICS_H
 
+#include "lockd/io/logging/log_queue.h"
 #include "lockd/node/base/latency.h"
 
 enum metrics_counter {
@@ -31,6 +32,7 @@ enum metrics_timing {
 struct metrics {
 	uint64_t counters[METRICS_COUNTERS];
 	struct latency timings[METRICS_TIMINGS];
+	struct log_drops log_drops;
 };
 
 /* Any thread. */

@@ -3,6 +3,7 @@
 #include "lockd/io/system/clock.h"
 #include "lockd/io/logging/fatal.h"
 #include "lockd/io/logging/log.h"
+#include "lockd/io/logging/log_queue.h"
 #include "lockd/io/system/notify.h"
 #include "lockd/peers/proxy.h"
 #include "lockd/peers/peer_auth.h"
@@ -199,10 +200,12 @@ static void execute(struct loop *loop, const struct node_effects *effects) {
 	/* Before the answers: a node that is killed in between must not have confirmed what its audit trail lacks. */
 	for (size_t i = 0; i < effects->n_traces; i++) {
 		if (effects->traces[i].group <= NODE_GROUP_MEMBERS)
-			log_info("%s", effects->traces[i].text);
+			log_event("%s", effects->traces[i].text);
 		else
-			log_info("%s group=%u", effects->traces[i].text, effects->traces[i].group);
+			log_event("%s group=%u", effects->traces[i].text, effects->traces[i].group);
 	}
+	if (effects->n_traces > 0)
+		log_queue_wait();
 	for (size_t i = 0; i < effects->n_client_frames; i++)
 		send_to_client(loop, &effects->client_frames[i]);
 	client_connections_flush(&loop->clients);

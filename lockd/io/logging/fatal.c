@@ -2,6 +2,7 @@
 #include "fatal.h"
 
 #include "log.h"
+#include "log_queue.h"
 
 #include "lockd/state/alloc/oom.h"
 
@@ -19,11 +20,13 @@ void fatal_stop(const char *format, ...) {
 	vsnprintf(pairs, sizeof pairs, format, args);
 	va_end(args);
 	log_error("stopping at once: %s", pairs);
+	log_queue_flush();
 	_exit(FATAL_EXIT_STATUS);
 }
 
 void raft_panic(const char *file, int line, const char *what) {
 	log_error("stopping at once: reason=\"Raft invariant violated\" at=%s:%d what=\"%s\"", file, line, what);
+	log_queue_flush();
 	abort();
 }
 

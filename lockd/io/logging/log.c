@@ -2,7 +2,9 @@
 #include "log.h"
 
 #include "log_json.h"
+#include "log_queue.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -95,35 +97,67 @@ static const char *format_time(char text[TIME_BYTES_MAX]) {
 	return text;
 }
 
-static void write_line(enum log_level level, const char *line) {
-	char out[LOG_JSON_GROWTH * LINE_BYTES_MAX + LOG_JSON_OVERHEAD], time[TIME_BYTES_MAX];
-	size_t n = log_state.journal ? (size_t)snprintf(out, sizeof out, "<%d>", (int)level) : 0;
+/* `size` must allow for the growth of the line in JSON. */
+static size_t format_line(enum log_level level, const char *line, char *out, size_t size) {
+	char time[TIME_BYTES_MAX];
+	size_t n = log_state.journal ? (size_t)snprintf(out, size, "<%d>", (int)level) : 0;
 
 	if (log_state.format == LOG_FORMAT_JSON)
 		n += log_json_format(format_time(time), log_level_name(level), line, out + n);
 	else if (log_state.format == LOG_FORMAT_TEXT && !log_state.journal)
-		n += (size_t)snprintf(out, sizeof out, "%s %s %s", format_time(time), log_level_name(level), line);
+		n += (size_t)snprintf(out, size, "%s %s %s", format_time(time), log_level_name(level), line);
 	else
-		n += (size_t)snprintf(out + n, sizeof out - n, "%s", line);
+		n += (size_t)snprintf(out + n, size - n, "%s", line);
 	out[n++] = '\n';
-	/* There is nowhere to report that the log cannot be written. */
-	if (write(STDERR_FILENO, out, n) < 0)
-		return;
+	return n;
+}
+
+static size_t format_notice(const struct log_drops *drops, char out[LOG_QUEUE_NOTICE_BYTES_MAX]) {
+	char line[(LOG_QUEUE_NOTICE_BYTES_MAX - LOG_JSON_OVERHEAD) / LOG_JSON_GROWTH];
+
+	(void)snprintf(line, sizeof line,
+		       "log lines were dropped, because standard error was blocked or failed: lines=%" PRIu64
+		       " audit_records=%" PRIu64,
+		       drops->lines, drops->audit_records);
+	return format_line(LOG_LEVEL_WARNING, line, out, LOG_QUEUE_NOTICE_BYTES_MAX);
+}
+
+int log_start_queue(void) {
+	return log_queue_start(format_notice);
+}
+
+static enum log_class class_of(enum log_level level, const char *line) {
+	if (strncmp(line, "event=audit ", strlen("event=audit ")) == 0)
+		return LOG_CLASS_AUDIT;
+	return level == LOG_LEVEL_ERROR ? LOG_CLASS_ERROR : LOG_CLASS_ORDINARY;
+}
+
+/* Returns false if the level is disabled. */
+__attribute__((format(printf, 2, 0))) static bool put_line(enum log_level level, const char *format, va_list args) {
+	char line[LINE_BYTES_MAX], out[LOG_JSON_GROWTH * LINE_BYTES_MAX + LOG_JSON_OVERHEAD];
+
+	if (level > atomic_load_explicit(&log_state.level, memory_order_relaxed) ||
+	    vsnprintf(line, sizeof line, format, args) < 0)
+		return false;
+	log_queue_put(class_of(level, line), out, format_line(level, line, out, sizeof out));
+	return true;
 }
 
 void log_line(enum log_level level, const char *format, ...) {
-	char line[LINE_BYTES_MAX];
 	va_list args;
-	int n;
-
-	if (level > atomic_load_explicit(&log_state.level, memory_order_relaxed))
-		return;
 
 	va_start(args, format);
-	n = vsnprintf(line, sizeof line, format, args);
+	if (put_line(level, format, args) && level != LOG_LEVEL_DEBUG)
+		log_queue_wait();
 	va_end(args);
-	if (n >= 0)
-		write_line(level, line);
+}
+
+void log_event(const char *format, ...) {
+	va_list args;
+
+	va_start(args, format);
+	(void)put_line(LOG_LEVEL_INFO, format, args);
+	va_end(args);
 }
 
 const char *log_clean(const void *text, size_t n, char *out, size_t out_bytes) {

@@ -25,6 +25,10 @@ void log_set_format(enum log_format format);
 /* Accepts "text", "plain" and "json". */
 bool log_format_parse(const char *text, enum log_format *ret);
 
+/* From here on, a log that is not read cannot block the process: lines go through log_queue.h. Call once, before other
+ * threads exist. Returns 0 or a negative errno value. */
+int log_start_queue(void);
+
 /* Any thread, any time. */
 void log_set_level(enum log_level level);
 const char *log_level_name(enum log_level level);
@@ -32,11 +36,15 @@ const char *log_level_name(enum log_level level);
 /* "error", "warning", "info" or "debug" → *ret; false: none of them. */
 bool log_level_parse(const char *text, enum log_level *ret);
 
+/* Waits briefly until the line is written, so that it survives a crash. Debug lines are only queued. */
 void log_line(enum log_level level, const char *format, ...) __attribute__((format(printf, 2, 3)));
 #define log_error(...) log_line(LOG_LEVEL_ERROR, __VA_ARGS__)
 #define log_warning(...) log_line(LOG_LEVEL_WARNING, __VA_ARGS__)
 #define log_info(...) log_line(LOG_LEVEL_INFO, __VA_ARGS__)
 #define log_debug(...) log_line(LOG_LEVEL_DEBUG, __VA_ARGS__)
+
+/* Queues an event of the node at the level info. Call log_queue_wait() after the last one. */
+void log_event(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Text of a stranger, fit to stand between quotes in a line: control characters, quotes and bytes above ASCII become
  * '?', what does not fit is cut. Returns `out`. */

@@ -1,12 +1,82 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "notify.h"
 
+enum message { READY, STOPPING, ALIVE, MESSAGES };
+
 #if LOCKD_HAVE_SYSTEMD
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdlib.h>
 #include <systemd/sd-daemon.h>
+#include <time.h>
+
+static bool started;
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* protects the variables below */
+static pthread_cond_t changed;
+static unsigned pending; /* a bit for each enum message, so that repeated messages do not accumulate */
+static bool sending;
 
 /* A manager that cannot be told is no reason to stop serving: the results are ignored. */
-static void tell(const char *state) {
-	(void)sd_notify(0, state);
+static void *run(void *arg) {
+	static const char *const texts[] = {[READY] = "READY=1", [STOPPING] = "STOPPING=1", [ALIVE] = "WATCHDOG=1"};
+
+	for (;;) {
+		unsigned taken;
+
+		pthread_mutex_lock(&lock);
+		sending = false;
+		pthread_cond_broadcast(&changed);
+		while (pending == 0)
+			pthread_cond_wait(&changed, &lock);
+		taken = pending;
+		pending = 0;
+		sending = true;
+		pthread_mutex_unlock(&lock);
+		for (int message = 0; message < MESSAGES; message++)
+			if (taken & 1u << message)
+				(void)sd_notify(0, texts[message]);
+	}
+	return arg;
+}
+
+int notify_start(void) {
+	pthread_condattr_t monotonic;
+	pthread_t thread;
+	int r;
+
+	if (!getenv("NOTIFY_SOCKET"))
+		return 0;
+	pthread_condattr_init(&monotonic);
+	pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+	pthread_cond_init(&changed, &monotonic);
+	pthread_condattr_destroy(&monotonic);
+	r = pthread_create(&thread, NULL, run, NULL);
+	if (r != 0)
+		return -r;
+	(void)pthread_detach(thread);
+	started = true;
+	return 0;
+}
+
+static void tell(enum message message) {
+	if (!started)
+		return;
+	pthread_mutex_lock(&lock);
+	pending |= 1u << message;
+	pthread_cond_broadcast(&changed);
+	pthread_mutex_unlock(&lock);
+}
+
+void notify_flush(void) {
+	struct timespec end;
+
+	clock_gettime(CLOCK_MONOTONIC, &end);
+	end.tv_sec++;
+	pthread_mutex_lock(&lock);
+	while (pending != 0 || sending)
+		if (pthread_cond_timedwait(&changed, &lock, &end) != 0)
+			break;
+	pthread_mutex_unlock(&lock);
 }
 
 raft_usec notify_watchdog(void) {
@@ -15,8 +85,15 @@ raft_usec notify_watchdog(void) {
 	return sd_watchdog_enabled(0, &allowed) > 0 ? allowed : 0;
 }
 #else
-static void tell(const char *state) {
-	(void)state;
+int notify_start(void) {
+	return 0;
+}
+
+static void tell(enum message message) {
+	(void)message;
+}
+
+void notify_flush(void) {
 }
 
 raft_usec notify_watchdog(void) {
@@ -25,11 +102,11 @@ raft_usec notify_watchdog(void) {
 #endif
 
 void notify_ready(void) {
-	tell("READY=1");
+	tell(READY);
 }
 void notify_stopping(void) {
-	tell("STOPPING=1");
+	tell(STOPPING);
 }
 void notify_alive(void) {
-	tell("WATCHDOG=1");
+	tell(ALIVE);
 }

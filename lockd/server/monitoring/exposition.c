@@ -273,6 +273,11 @@ static void write_transport(const struct metrics *metrics, FILE *out) {
 	write_counter(out, "lockd_old_copies_refused_total",
 		      "Peers refused because their data directory was rolled back or is a copy of one in use.",
 		      metrics->counters[METRICS_OLD_COPIES]);
+	write_counter(out, "lockd_log_lines_dropped_total",
+		      "Log lines dropped because standard error was blocked or failed.",
+		      metrics->log_drops.lines);
+	write_counter(out, "lockd_audit_records_dropped_total", "Audit records among the dropped log lines.",
+		      metrics->log_drops.audit_records);
 }
 
 static void write_tls(const struct survey_tls *tls, FILE *out) {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(unit address blocks connection handshakes inbox log metrics process throttle)
+foreach(unit address blocks connection handshakes inbox log log_queue metrics process throttle)
   unit_test(io-${unit} test_${unit}.c LIBS io)
 endforeach()
 unit_test(io-connection_tls network/test_connection_tls.c ../tls/certificate_generator.c LIBS io)
@@ -9,14 +9,17 @@ set_tests_properties(unit.io-connection unit.io-connection_tls PROPERTIES
 # These tests link only the listed files, and provide a fake store or fake connections.
 set(io ${PROJECT_SOURCE_DIR}/lockd/io)
 set(beneath ${io}/event_loop/inbox.c ${io}/event_loop/blocks.c ${io}/logging/fatal.c ${io}/logging/log.c
-  ${io}/logging/log_json.c ${io}/system/clock.c ${io}/metrics.c ${PROJECT_SOURCE_DIR}/lockd/node/base/latency.c)
+  ${io}/logging/log_json.c
+  ${io}/logging/log_queue.c ${io}/system/clock.c ${io}/metrics.c ${PROJECT_SOURCE_DIR}/lockd/node/base/latency.c)
 unit_test(io-storage disk/test_storage.c ${io}/disk/storage.c ${io}/disk/last_write_time.c ${beneath} LIBS raft api
   Threads::Threads)
 unit_test(io-last_write_time disk/test_last_write_time.c ${io}/disk/last_write_time.c LIBS raft api)
 unit_test(io-checkpointer disk/test_checkpointer.c ${io}/disk/checkpointer.c ${beneath} LIBS raft api Threads::Threads)
 unit_test(io-events event_loop/test_events.c ${io}/event_loop/events.c ${io}/logging/fatal.c ${io}/logging/log.c
-  ${io}/logging/log_json.c LIBS raft api)
+  ${io}/logging/log_json.c
+  ${io}/logging/log_queue.c LIBS raft api)
 
-foreach(unit address blocks checkpointer connection connection_tls events inbox log metrics process storage throttle)
+foreach(unit address blocks checkpointer connection connection_tls events inbox log log_queue metrics process storage
+  throttle)
   target_compile_definitions(test-io-${unit} PRIVATE _GNU_SOURCE)
 endforeach()
