@@ -69,7 +69,6 @@ part_clusters() {
 	prepare search all tests
 	step run_test tests/integration/singleton/singleton_failover.sh build/release . 20
 	step run_test tests/web/lock_cache.sh build/release 200000
-	step run_test tests/web/election_examples.sh build/release . node go java
 	step tests/integration/security/tls_connection_storm.sh "$release" 3000
 	step tests/integration/groups/groups_move.sh "$release" 6
 	step tests/integration/topology_matrix.sh build/release

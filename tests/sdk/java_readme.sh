@@ -57,6 +57,10 @@ expect_exit 0 timeout 60 "${application[@]}" lock
 expect_text out '^backup [1-9][0-9]*$'
 expect_exit 0 "$lockctl" lock jobs/backup --try -- true
 
+# The election example runs from its source file, as its README says.
+expect_text "$root/examples/election/README.md" "java -cp ../../sdk/java/target/lockd-$version.jar Election.java"
+expect_exit 7 java "${jvm_options[@]}" -cp "$jar" "$root/examples/election/Election.java" name value sh -c 'exit 7'
+
 "${application[@]}" other >other.log 2>&1 &
 eventually 60 grep -qx 'no leader' other.log || fail "the observer does not start: $(cat other.log)"
 expect_text other.log '^copying$'

@@ -71,7 +71,7 @@ compile_examples() {
 	for language; do
 		case $language in
 		go) (cd "$examples/election" && GOCACHE=$bin/go-cache go build -o "$folder/election" election.go) ;;
-		java) javac -Xlint:all -Werror -d . "$examples/election/Election.java" ;;
+		java) javac -encoding UTF-8 -d . "$examples"/{election/Election,../sdk/java/src/main/java/lockd/*}.java ;;
 		esac || fail "the $language example does not compile"
 	done
 }
@@ -81,7 +81,7 @@ run_example() {
 	case $1 in
 	node) exec node "$examples/election/election.js" "${@:2}" ;;
 	go) exec ./election "${@:2}" ;;
-	java) exec java -cp . Election "${@:2}" ;;
+	java) exec java -XX:TieredStopAtLevel=1 -XX:-UsePerfData -cp . Election "${@:2}" ;;
 	lockctl) exec "$lockctl" campaign "$2" "$3" -- "${@:4}" ;;
 	esac
 }

@@ -22,6 +22,7 @@ has_ended() { ! grep -qs '^State:.[^Z]' "/proc/$1/status"; }
 for language in "${languages[@]}"; do
 	for ending in HUP QUIT TERM KILL TSTP finish recall; do
 		name=$language-$ending
+		[ "$name" != java-QUIT ] || continue # the JVM prints its threads and continues
 		candidate_start "$language" "$name" "$name" "$work"
 		eventually 30 test -s "$name.pids" || fail "$name does not lead: $(cat "$name.log")"
 		read -r command grandchild <"$name.pids"
