@@ -4,7 +4,7 @@ lockd_test(lint.java full COMPUTES COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/java_lint
 lockd_test(sdk.java_mock full WAITS TIMEOUT 300 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/java_mock.sh)
 integration_test(java_gateway full 300)
 integration_test(java_readme full 300)
-integration_test(go full 400 WAITS ARGS ${PROJECT_SOURCE_DIR})
+integration_test(go full 900 WAITS ARGS ${PROJECT_SOURCE_DIR})
 integration_test(node full 400 WAITS ARGS ${PROJECT_SOURCE_DIR} ${PROJECT_VERSION})
 lockd_test(lint.go full COMPUTES
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/go_lint.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})

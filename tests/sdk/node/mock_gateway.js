@@ -38,7 +38,10 @@ async function startMock(t, handlers = {}) {
     });
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  t.after(() => server.close().closeAllConnections());
+  t.after(() => {
+    server.close();
+    server.closeAllConnections();
+  });
   const awaitRelease = (key, value) => eventually(() => received.release.some(body => body[key] === value));
   return {url: `http://127.0.0.1:${server.address().port}`, received, awaitRelease};
 }
