@@ -51,6 +51,7 @@ int exit_status_of(enum lockd_status status) {
 	case LOCKD_NOT_LEADER:
 	case LOCKD_LEADER_CHANGED:
 	case LOCKD_MOVED:
+	case LOCKD_INCOMPLETE:
 	case LOCKD_DISK_FULL:
 	/* A session that is kept alive ends only when the cluster could not be reached for a whole lease. */
 	case LOCKD_SESSION_EXPIRED: return EXIT_UNREACHABLE;
@@ -90,6 +91,10 @@ int report_status(struct lockd_client *client, const char *what, enum lockd_stat
 		lockd_last_error(client, reason, sizeof reason);
 	if (*reason && (status == LOCKD_DENIED || (status == LOCKD_UNREACHABLE && is_quorum_loss(reason))))
 		report("%s: %s", what, reason);
+	else if (status == LOCKD_INCOMPLETE)
+		report("%s: %s; each group applies it when it has caught up: see 'lockctl health', and repeat the "
+		       "command to confirm",
+		       what, *reason ? reason : lockd_status_text(status));
 	else if (status == LOCKD_LIMIT)
 		report("%s: %s; check the session, lock and waiter limits in 'lockctl rule ls'", what,
 		       lockd_status_text(status));

@@ -349,8 +349,8 @@ applications and are unrelated to the Raft leadership of the cluster.
 *session end* _SESSION_
 	Blocks renewal of the session, so that it ends when its lease expires. Its locks then pass to the next waiters.
 	With *--now*, the session ends immediately; use that only if its client has stopped.
-	The command applies to all Raft groups. If a group is down, the command takes effect there when the group
-	returns.
+	The command applies to all Raft groups. If a group does not confirm it, *lockctl* names that group and exits
+	with status 69. The command takes effect there when the group has caught up.
 
 *session ls*
 	Lists the sessions, with the numbers of locks that each holds and waits for.
@@ -529,6 +529,9 @@ rule that matches its principal. If no rule matches, the client can neither use 
 
 	_PREFIX_ is matched literally and has no wildcards. A new rule whose prefix ends in an asterisk is therefore
 	refused with status 64.
+
+	If a Raft group does not confirm the change, *rule set* and *rule remove* name that group and exit with status 69.
+	The group keeps its previous rules until it has caught up.
 
 	*rule set* and *rule ls* warn about rules that have no effect. For example, giving a user the rights "none" does
 	not block that user if a rule for "anybody" grants access to the same prefix.

@@ -333,6 +333,9 @@ prefix from status names.
 |  *MOVED*
 :  unknown
 :  the lock has moved to another group of the cluster
+|  *INCOMPLETE*
+:  unknown
+:  the change is recorded, but is not yet in force in every group
 
 No call returns *MOVED*, because the library retries in the lock's new group. A status that is not in the table comes
 from a newer cluster, and its outcome is unknown.

@@ -75,6 +75,10 @@ for example after a leader change, it also returns *OK* when the grant, cooldown
 *SESSION_EXPIRED*
 	The session does not exist.
 
+*INCOMPLETE*
+	The end of the session is recorded, but some Raft groups have not confirmed it. *lockd_last_error*(3) names them.
+	The session may keep its locks in those groups until they have caught up. Repeat the call to confirm.
+
 *DENIED*
 	The access rules do not allow the operation. See *lockd_set_rule*(3).
 

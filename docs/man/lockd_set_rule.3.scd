@@ -59,9 +59,9 @@ _hold_ms_
 
 *lockd_remove_rule*() removes a rule. Removing the last rule allows everything again.
 
-With several Raft groups, both calls return when every available group has the change. An unavailable group applies it
-when it is available again. Before state machine version 9, the library updates the groups one by one. After an error,
-only some groups may then have the change, so repeat the call.
+With several Raft groups, both calls return *OK* only when every group has the change. Before state machine version 9,
+the library updates the groups one by one. After an error, only some groups may then have the change, so repeat the
+call.
 
 *lockd_get_rules*() returns the rules that apply to the caller and the rules that the caller may change.
 
@@ -85,6 +85,11 @@ entry.
 
 *NOT_FOUND*
 	No rule has this prefix and principal.
+
+*INCOMPLETE*
+	The change is recorded, but some Raft groups have not confirmed it. *lockd_last_error*(3) names them. They keep
+	their previous rules until they have caught up. Repeat the call to confirm the change; *NOT_FOUND* confirms a
+	removal.
 
 *LIMIT*
 	The cluster already has the maximum of 1024 rules.

@@ -157,6 +157,7 @@ static unsigned http_status_of(enum lockd_status status) {
 	case LOCKD_NOT_LEADER:
 	case LOCKD_LEADER_CHANGED:
 	case LOCKD_MOVED:
+	case LOCKD_INCOMPLETE:
 	case LOCKD_DISK_FULL:
 	case LOCKD_CLOSED:
 	case LOCKD_TOO_OLD: return MHD_HTTP_SERVICE_UNAVAILABLE;
@@ -168,6 +169,12 @@ static unsigned http_status_of(enum lockd_status status) {
 void request_fail(struct request *request, enum lockd_status status, const char *field) {
 	char message[1024], why[512] = "";
 
+	/* The library's text consists of the status text and the groups that lack the change. */
+	if (status == LOCKD_INCOMPLETE) {
+		lockd_last_error(request->user->client, message, sizeof message);
+		refuse(request, http_status_of(status), status, NULL, message);
+		return;
+	}
 	/* For other statuses, lockd_last_error() could describe an unrelated earlier failure. */
 	if (status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE || status == LOCKD_PROTOCOL ||
 	    status == LOCKD_WRONG_CLUSTER || status == LOCKD_INVALID)

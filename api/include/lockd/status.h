@@ -44,6 +44,7 @@ enum lockd_outcome { LOCKD_OUTCOME_DONE, LOCKD_OUTCOME_NOT_DONE, LOCKD_OUTCOME_U
 	X(DENIED, 26, NOT_DONE, "permission denied by the access rules")                                            \
 	X(LOCKED_OUT, 27, NOT_DONE, "this rule change would remove the caller's permission to undo it")                     \
 	X(MOVED, 28, UNKNOWN, "the lock has moved to another group of the cluster")                            \
+	X(INCOMPLETE, 29, UNKNOWN, "the change is recorded, but is not yet in force in every group")           \
 	/* Below: given by the client library, never on the wire. */                                                   \
 	X(DEADLINE, 64, UNKNOWN, "the request timed out before a reply arrived")                                          \
 	X(UNREACHABLE, 65, NOT_DONE, "no reachable node can serve the request")                                        \

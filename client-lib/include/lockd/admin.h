@@ -105,7 +105,8 @@ struct lockd_order {
 };
 
 /* OK: done, or done before. NOT_HOLDER: nobody holds the lock under this token. NOT_FOUND: it does not rest.
- * SESSION_EXPIRED: there is no such session. TOO_OLD: a member of the cluster does not know orders yet. */
+ * SESSION_EXPIRED: there is no such session. TOO_OLD: a member of the cluster does not know orders yet.
+ * INCOMPLETE: the end of a session is recorded, but some groups have not confirmed it; lockd_last_error() names them. */
 LOCKD_PUBLIC enum lockd_status lockd_give_order(struct lockd_client *client, const struct lockd_order *order,
 					   int timeout_ms);
 
@@ -137,7 +138,7 @@ struct lockd_rule {
 /* Makes it hold, in the place of one with the same prefix and principal. OK: it does, everywhere. DENIED: that takes the right
  * to administer the prefix. LOCKED_OUT: whoever asks could not undo it, or nobody would be left who may change every rule; the
  * first rule must name an administrator of all names. LIMIT: there are 1024. TOO_OLD: a member of the cluster does not know
- * rules yet. */
+ * rules yet. INCOMPLETE: the change is recorded, but some groups have not confirmed it; lockd_last_error() names them. */
 LOCKD_PUBLIC enum lockd_status lockd_set_rule(struct lockd_client *client, const struct lockd_rule *rule,
 					      int timeout_ms);
 /* NOT_FOUND: there is none for that prefix and principal. The last one to go opens the cluster to everybody. */

@@ -13,6 +13,8 @@ enum {
 	SYNC_RULES_PER_COMMAND = 64,
 	/* A group counts as unavailable after this many maximum election timeouts without a leader. */
 	SYNC_ELECTIONS_MAX = 2,
+	/* The reply waits for this many at most, so that it arrives within the default timeout of lockctl. */
+	SYNC_REPLY_ELECTIONS_MAX = 5,
 };
 
 _Static_assert((LIMIT_NAME_BYTES_MAX + LIMIT_PRINCIPAL_BYTES_MAX + 64) * SYNC_RULES_PER_COMMAND < LIMIT_ENTRY_BYTES_MAX,
@@ -23,6 +25,7 @@ struct sync_reply {
 	struct asker asker;
 	int status;
 	state_revision revision;
+	raft_usec deadline;      /* mono */
 	struct state_group goal; /* of group 1 after the change */
 };
 
@@ -148,7 +151,22 @@ static bool sync_is_available(const struct replica *replica) {
 	return contact > 0 ? node->clocks.boot - contact <= patience : node->clocks.mono - node->started <= patience;
 }
 
-/* Returns false while an available group lacks the change. */
+/* "Not found" also claims that the rule or session is gone everywhere, and it answers a repeated request. */
+static bool sync_claims_effect(int status) {
+	return status == LOCKD_OK || status == LOCKD_NOT_FOUND || status == LOCKD_SESSION_EXPIRED;
+}
+
+static ProtobufCBinaryData sync_name_groups(struct node *node, const uint32_t *groups, uint32_t n) {
+	size_t size = 64 + n * sizeof ", 64";
+	char *text = turn_alloc(&node->turn, size);
+	int at = snprintf(text, size, "not confirmed by group%s ", n > 1 ? "s" : "");
+
+	for (uint32_t i = 0; i < n; i++)
+		at += snprintf(text + at, size - (size_t)at, "%s%u", i > 0 ? ", " : "", groups[i]);
+	return (ProtobufCBinaryData){.len = (size_t)at, .data = (uint8_t *)text};
+}
+
+/* Returns false while an available group lacks the change, until the deadline. */
 static bool sync_try_reply(struct replica *replica, const struct sync_reply *waiting) {
 	struct node *node = replica->node;
 	Client__Reply reply = CLIENT__REPLY__INIT;
@@ -164,7 +182,7 @@ static bool sync_try_reply(struct replica *replica, const struct sync_reply *wai
 			continue;
 		if (!sync_is_supported(other->state))
 			reply.propagated = false;
-		else if (sync_is_available(other))
+		else if (sync_is_available(other) && node->clocks.mono < waiting->deadline)
 			return false;
 		else
 			missing[n_missing++] = other->group;
@@ -172,8 +190,12 @@ static bool sync_try_reply(struct replica *replica, const struct sync_reply *wai
 	for (uint32_t i = 0; i < n_missing; i++)
 		TURN_TRACE(&node->turn, missing[i], "event=sync-deferred revision=%llu reason=\"%s\"",
 			   (unsigned long long)waiting->revision,
-			   "the group has no reachable leader, so it will apply the change later");
+			   "the group has not confirmed the change, and will apply it when it has caught up");
 	reply.status = (uint32_t)waiting->status;
+	if (n_missing > 0 && sync_claims_effect(waiting->status)) {
+		reply.status = LOCKD_INCOMPLETE;
+		reply.text = sync_name_groups(node, missing, n_missing);
+	}
 	reply.revision = waiting->revision;
 	asker_settle(node, &waiting->asker);
 	client_reply(node, waiting->asker.connection, waiting->asker.id, &reply);
@@ -204,6 +226,8 @@ void group_sync_reply(struct replica *replica, const struct asker *asker, const 
 	if (outcome->status == LOCKD_SESSION_EXPIRED && sync_has_orphans(replica->node, outcome->session))
 		waiting->status = LOCKD_OK;
 	waiting->revision = outcome->revision;
+	waiting->deadline =
+		replica->node->clocks.mono + SYNC_REPLY_ELECTIONS_MAX * replica->node->config.timing.election_max;
 	waiting->goal = *state_get_group(replica->state);
 	STAILQ_INSERT_TAIL(&replica->sync.replies, waiting, link);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Propagation of access rules and session terminations from group 1. The leader of each group reads the replica of group
  * 1 on its own node and copies the changes into its log. The leader of group 1 delays its reply to the operator until
- * every available group has applied the change. */
+ * every available group has applied the change, and replies INCOMPLETE if any group still lacks it. */
 #ifndef LOCKD_NODE_WRITE_GROUP_SYNC_H
 #define LOCKD_NODE_WRITE_GROUP_SYNC_H
 

@@ -42,7 +42,7 @@ static void order_on_session(struct program *program, enum lockd_order_kind kind
 	session->disturbed = true;
 	session->ended_by_order = session->ended_by_order || kind == LOCKD_ORDER_END;
 	checker_status(program, "order", lockd_give_order(program->process.client, &order, 1000),
-		       STATUS_NO_REPLY | STATUS(SESSION_EXPIRED));
+		       STATUS_NO_REPLY | STATUS(SESSION_EXPIRED) | STATUS(INCOMPLETE));
 }
 
 static int discard_part(void *user, const struct lockd_backup_part *part) {
@@ -62,12 +62,12 @@ static void change_rules(struct program *program) {
 	struct lockd_decision *decision = NULL;
 	struct lockd_rules *rules = NULL;
 
-	checker_status(program, "set_rule", lockd_set_rule(client, &rule, 500), STATUS_NO_REPLY);
+	checker_status(program, "set_rule", lockd_set_rule(client, &rule, 500), STATUS_NO_REPLY | STATUS(INCOMPLETE));
 	checker_status(program, "get_rules", lockd_get_rules(client, 500, &rules), STATUS_NO_REPLY);
 	checker_status(program, "get_decision",
 		       lockd_get_decision(client, NULL, program->library->names[0], 500, &decision), STATUS_NO_REPLY);
 	checker_status(program, "remove_rule", lockd_remove_rule(client, "", "anybody", 500),
-		       STATUS_NO_REPLY | STATUS(NOT_FOUND));
+		       STATUS_NO_REPLY | STATUS(NOT_FOUND) | STATUS(INCOMPLETE));
 	lockd_rules_free(rules);
 	lockd_decision_free(decision);
 }
@@ -154,7 +154,7 @@ static bool acquire_all(struct program *program) {
 	program_session_close(session, false, LOCKD_FOREVER);
 	/* change_rules() may have timed out. */
 	checker_status(program, "remove_rule", lockd_remove_rule(program->process.client, "", "anybody", LOCKD_FOREVER),
-		       STATUS(NOT_FOUND));
+		       STATUS(NOT_FOUND) | STATUS(INCOMPLETE));
 	return status == LOCKD_OK;
 }
 

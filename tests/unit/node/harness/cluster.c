@@ -494,7 +494,7 @@ static void carry_peer_frame(struct cluster *cluster, struct cluster_node *from,
 
 	store_of(from, &event.store);
 	assert_in_range(frame->peer, 1, cluster->n);
-	if (!from->cut && !cluster_node(cluster, frame->peer)->cut)
+	if (!from->cut && !cluster_node(cluster, frame->peer)->cut && !(from->broken_links >> frame->peer & 1))
 		cluster_post(cluster, frame->peer, &event);
 }
 
@@ -552,7 +552,7 @@ static void carry_snapshot(struct cluster *cluster, struct cluster_node *from, c
 				  .index = cluster_header_index(disk)};
 
 	from->snapshots++;
-	sent.ok = to->node && !to->cut && !from->cut && !cluster->staged;
+	sent.ok = to->node && !to->cut && !from->cut && !(from->broken_links >> to->id & 1) && !cluster->staged;
 	if (sent.ok) {
 		cluster->staged_header = copy(disk->header, disk->header_bytes);
 		cluster->staged = calloc(disk->n_rows + 1, sizeof *cluster->staged);

@@ -83,6 +83,7 @@ struct cluster_node {
 	bool hold_saves;                          /* the disk is slow */
 	bool calling;                             /* while it is blank it dials all others */
 	bool cut;                                 /* no frame to or from other nodes */
+	uint32_t broken_links;                    /* bit i: nothing that it sends reaches node i */
 	bool paused;                              /* the process does not run */
 	bool full;                                /* checkpoints fail */
 	bool stopped;                             /* effects.stopped was seen */

@@ -58,6 +58,60 @@ static void test_group_sync__the_reply_waits_for_an_election(void **unused) {
 	two_groups_end();
 }
 
+static void expect_incomplete(int status) {
+	static const char text[] = "not confirmed by group 2";
+
+	for (int i = 0; status < 0 && i < 1000; i++) {
+		cluster_advance(&cluster, 10 * CLUSTER_MS);
+		status = poll_reply();
+	}
+	assert_int_equal(status, LOCKD_INCOMPLETE);
+	assert_int_equal(reply->text.len, strlen(text));
+	assert_memory_equal(reply->text.data, text, strlen(text));
+}
+
+static int remove_rule(const char *prefix) {
+	Command__SetRule change = COMMAND__SET_RULE__INIT;
+	Record__Rule rule = RECORD__RULE__INIT;
+
+	rule.prefix = cluster_bytes(prefix);
+	rule.principal = cluster_bytes("anybody");
+	change.rule = &rule;
+	change.remove = true;
+	return send_request(1, &(Client__Request){.body_case = CLIENT__REQUEST__BODY_SET_RULE, .set_rule = &change});
+}
+
+/* The nodes of this harness make no handshakes, so none of them relays, as if the third ran an older release. In the
+ * second run, group 1's leader still hears group 2's leader, which never receives the change. */
+static void test_group_sync__the_reply_names_a_group_that_lacks_the_change(void **unused) {
+	(void)unused;
+	for (int both_ways = 1; both_ways >= 0; both_ways--) {
+		struct test_session session;
+		uint32_t first, second;
+
+		two_groups_begin(0);
+		assert_int_equal(set_rule(1, "", all), LOCKD_OK);
+		assert_int_equal(open_session(1, TTL_MS, 0, &session), LOCKD_OK);
+		first = leader_of(1);
+		second = leader_of(2);
+		assert_int_not_equal(first, second);
+		cluster_node(&cluster, first)->broken_links = 1U << second;
+		cluster_node(&cluster, second)->broken_links = both_ways ? 1U << first : 0;
+
+		expect_incomplete(set_rule(1, "pay/", see));
+		expect_incomplete(remove_rule("pay/"));
+		expect_incomplete(remove_rule("pay/"));
+		expect_incomplete(admin_operation(1, COMMAND__ORDER__KIND__END, "", session.id));
+		expect_incomplete(admin_operation(1, COMMAND__ORDER__KIND__END, "", session.id));
+
+		cluster_node(&cluster, first)->broken_links = cluster_node(&cluster, second)->broken_links = 0;
+		cluster_advance(&cluster, 3 * SECOND);
+		assert_int_equal(remove_rule("pay/"), LOCKD_NOT_FOUND);
+		expect_same_rules(1);
+		two_groups_end();
+	}
+}
+
 static void test_group_sync__the_upgrade_reconciles_and_logs_differences(void **unused) {
 	(void)unused;
 	two_groups_begin(STATE_MACHINE_VERSION_COPIES);
@@ -266,6 +320,7 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_group_sync__only_the_first_group_changes_rules),
 		cmocka_unit_test(test_group_sync__the_reply_waits_for_an_election),
+		cmocka_unit_test(test_group_sync__the_reply_names_a_group_that_lacks_the_change),
 		cmocka_unit_test(test_group_sync__the_upgrade_reconciles_and_logs_differences),
 		cmocka_unit_test(test_group_sync__copies_more_rules_than_fit_into_an_entry),
 		cmocka_unit_test(test_group_sync__a_session_ends_in_every_group),
