@@ -3,7 +3,7 @@
  * from them for each group (replica_flush), then the effects.
  *
  *   frames of clients   hello, request → field, admission → pending (commands) or query (reads, keep-alives)
- *   frames of peers     peer → consensus core, found (blank nodes)
+ *   frames of peers     peer → consensus core, relay (around broken links), found (blank nodes)
  *   the disk            replica_saved → outbox (frames that waited), checkpoint, snapshot
  *   time                consensus core, lease (silent sessions), seat (waits), leadership (handing over)
  *   versions, hashes    peer → upgrade (raising the machine version), audit (replicas that differ)
@@ -13,6 +13,7 @@
 #include "lockd/node/boot/found.h"
 #include "lockd/node/base/memory.h"
 #include "lockd/node/log/peer.h"
+#include "lockd/node/log/relay.h"
 #include "lockd/node/replica.h"
 #include "lockd/node/request.h"
 
@@ -326,6 +327,7 @@ static void node_fill_effects(struct node *node, struct node_effects *effects) {
 		replica_get_deadline(replica, &effects->deadline);
 	}
 	backups_get_deadline(node, &effects->deadline);
+	routes_get_deadline(node, &effects->deadline);
 	if (node->stirred)
 		effects->deadline = node->clocks.mono;
 	node->deadline = effects->deadline;
@@ -351,6 +353,7 @@ void node_step(struct node *node, const struct raft_clocks *clocks, const struct
 	leadership_watch_disk(node);
 	for (size_t i = 0; i < node->n_replicas; i++)
 		replica_flush(node->replicas[i]);
+	relay_advance(node);
 	hello_repeat(node);
 	if (node->clocks.mono >= node->census.weigh_at)
 		census_weigh(node);

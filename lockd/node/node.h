@@ -170,6 +170,7 @@ struct node_visitor {
 	const char *principal; /* "user:ann"; empty: anybody */
 	const char *address;   /* for people */
 	bool plain;            /* it comes over a network and without TLS */
+	bool proxied;          /* it comes through another node */
 };
 
 enum node_backup_result {

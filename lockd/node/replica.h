@@ -34,6 +34,7 @@
 #include "lockd/node/write/pending.h"
 #include "lockd/node/serve/query.h"
 #include "lockd/node/members/replacement.h"
+#include "lockd/node/members/route.h"
 #include "lockd/node/write/seat.h"
 #include "lockd/node/serve/sighting.h"
 #include "lockd/node/log/snapshot.h"
@@ -162,6 +163,7 @@ struct node {
 	char fatal_text[NODE_ERROR_BYTES_MAX];
 	char error[NODE_ERROR_BYTES_MAX];
 	struct testimonies testimonies;
+	struct routes routes;
 	struct node_tally tally; /* its counters */
 	uint8_t *found_body;     /* of node_found_body() */
 

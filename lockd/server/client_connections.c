@@ -204,7 +204,8 @@ static struct node_visitor describe(const struct client *client) {
 	if (client->visitor)
 		return (struct node_visitor){.principal = client->visitor->principal,
 					     .address = client->visitor->address,
-					     .plain = client->visitor->plain};
+					     .plain = client->visitor->plain,
+					     .proxied = true};
 	return (struct node_visitor){.principal = connection_principal(client->connection),
 				     .address = connection_remote(client->connection),
 				     .plain = connection_cover(client->connection) == CONNECTION_OPEN};

@@ -298,6 +298,14 @@ static void plan_draw_slow_faults(struct plan *plan, struct prng *prng) {
 		plan->programs = 2;
 		plan->bursts = false;
 	}
+	plan->only_broken_links = plan->covered && plan->groups > 1 && prng_chance(prng, 350000);
+	if (plan->only_broken_links && plan->moves && coin(prng))
+		plan->nodes = 5;
+	/* With five nodes and a replication factor of 3, the fourth group includes the preferred leader of group 1. */
+	if (plan->moves && plan_founders(plan) == 5) {
+		plan->copies = true;
+		plan->groups = 4;
+	}
 	plan->calm = false;
 }
 

@@ -39,6 +39,7 @@ void client_meet(struct node *node, node_connection connection, const struct nod
 	assert(!client->address);
 	client->address = memory_copy(visitor->address, strlen(visitor->address) + 1);
 	client->plain = visitor->plain;
+	client->proxied = visitor->proxied;
 	if (n > 0 && n <= LIMIT_PRINCIPAL_BYTES_MAX && text_is_valid(visitor->principal, n))
 		client->principal = memory_copy(visitor->principal, n + 1);
 }
@@ -201,9 +202,11 @@ void client_greet(struct node *node, struct client *client, uint64_t id, const C
 
 void client_pass_on(struct node *node, struct client *client, const struct node_event *hello, uint32_t toward) {
 	struct node_client_frame *frame = client_frame(node, client->connection, FRAME_HELLO, hello->id, hello->body_bytes);
+	/* Only the first proxy may choose a relay, so that the connection cannot loop. */
+	uint32_t relay = client->proxied ? 0 : route_find_relay(node, toward);
 
 	memcpy((uint8_t *)frame->body, hello->body, hello->body_bytes);
-	frame->toward = toward;
+	frame->toward = relay > 0 ? relay : toward;
 	client->closing = true;
 }
 

@@ -23,6 +23,7 @@ struct client {
 	node_connection connection;
 	char *principal, *address; /* as the driver says; NULL: anybody, from anywhere */
 	bool plain; /* it comes without TLS */
+	bool proxied; /* it comes through another node */
 	bool greeted;
 	bool follows;                        /* it knows of groups, and of slots that move */
 	uint32_t edition;                    /* of the map, that it was told */

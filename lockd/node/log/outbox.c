@@ -4,6 +4,7 @@
 #include "api/frame.h"
 #include "lockd/node/base/memory.h"
 #include "lockd/node/log/peer.h"
+#include "lockd/node/log/relay.h"
 #include "lockd/node/replica.h"
 
 #include <assert.h>
@@ -42,12 +43,17 @@ static bool outbox_names_own_term(const struct raft_message *message) {
  */
 static void outbox_send(struct replica *replica, const struct raft_out *out, const uint8_t *body, size_t n) {
 	const struct raft_message *message = &out->message;
+	uint32_t via = route_use(replica->node, message->to);
 	struct node_peer_frame *frame;
 
 	assert(out->after_seq <= replica->saved_seq);
 	if (outbox_names_own_term(message))
 		assert(message->term <= replica->status.durable_term);
 
+	if (via > 0) {
+		relay_send(replica->node, message->to, via, (struct node_bytes){.bytes = body, .n = n});
+		return;
+	}
 	frame = turn_peer_frame(&replica->node->turn);
 	frame->peer = message->to;
 	frame->type = FRAME_PEER_MESSAGE;

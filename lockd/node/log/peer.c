@@ -7,6 +7,7 @@
 #include "api/peer.pb-c.h"
 #include "lockd/node/base/configuration.h"
 #include "lockd/node/base/memory.h"
+#include "lockd/node/log/relay.h"
 #include "lockd/node/replica.h"
 
 #include <assert.h>
@@ -222,20 +223,34 @@ static bool peer_may_not_count(const struct replica *replica, const struct node_
 	       in->type == RAFT_HEARTBEAT_REPLY;
 }
 
-void peer_recv(struct node *node, const struct node_event *from) {
-	struct replica *replica;
-	struct peer_entries entries;
-	struct raft_message message;
-	struct raft_event event = {.kind = RAFT_RECV, .message = &message, .peer = from->peer};
-	const char *fault;
-	Peer__Message *in;
+static const Peer__Message *peer_unpack(struct node *node, const struct node_event *from) {
+	const Peer__Message *in;
 
 	node_arena_reset(&node->arena, from->body_bytes);
 	in = peer__message__unpack(&node->arena.allocator, from->body_bytes, from->body);
-	if (!in) {
+	if (!in)
 		peer_drop(node, from->peer, 0, "the message cannot be decoded");
-		return;
+	return in;
+}
+
+void peer_recv(struct node *node, const struct node_event *from) {
+	const Peer__Message *in = peer_unpack(node, from);
+	struct node_event relayed;
+	struct replica *replica;
+	struct peer_entries entries;
+	struct raft_message message;
+	struct raft_event event = {.kind = RAFT_RECV, .message = &message};
+	const char *fault;
+
+	route_hear(node, from->peer);
+	if (in && in->relay) {
+		if (!relay_recv(node, from, in, &relayed))
+			return;
+		from = &relayed;
+		in = peer_unpack(node, from);
 	}
+	if (!in)
+		return;
 	replica = node_find_replica(node, in->group);
 	if (!replica || replica_is_blank(replica) || peer_is_refused(replica, in) ||
 	    peer_may_not_count(replica, from, in))
@@ -252,6 +267,7 @@ void peer_recv(struct node *node, const struct node_event *from) {
 	message = peer_message(in);
 	testimony_hear(replica, &from->store, &message);
 	peer_take_state(replica, from, in);
+	event.peer = from->peer;
 	event.entries = entries.terms;
 	/* A core whose save ring is full refuses: the message counts as lost. */
 	(void)replica_raft(replica, &event, entries.bytes);

@@ -81,6 +81,7 @@ void leadership_resign(struct replica *replica) {
 
 	leadership->gave_up = false;
 	leadership->probe = (struct leadership_probe){0};
+	leadership->yield_at = 0;
 	memset(leadership->health, 0, sizeof leadership->health);
 	if (leadership->ask == LEADERSHIP_ASK_WAITING)
 		leadership_answer(replica, LOCKD_NOT_LEADER, NULL);
@@ -400,6 +401,50 @@ static void leadership_prefer(struct replica *replica) {
 	(void)leadership_transfer(replica, preferred, reason);
 }
 
+/* ---- Snapshots across a broken link ---- */
+
+/* Returns a member that needs a snapshot but has been reachable only through a relay for some time, or 0. Members with
+ * a direct link get their snapshots first, because the next leader may not reach them. */
+static uint32_t leadership_find_unreachable(const struct replica *replica) {
+	const struct raft_configuration *members = raft_members(replica->raft, NULL);
+	const struct node *node = replica->node;
+	uint32_t found = 0;
+
+	for (uint16_t i = 0; i < members->n; i++) {
+		uint32_t peer = members->members[i].node;
+
+		if (!(replica->effects.need_snapshot >> i & 1) || bystanders_spare(replica, i) ||
+		    !membership_hears(replica, peer))
+			continue;
+		if (route_find_relay(node, peer) == 0)
+			return 0;
+		if (node->clocks.mono - route_indirect_since(node, peer) >= node->config.timing.election_max)
+			found = peer;
+	}
+	return found;
+}
+
+/* Snapshots are not relayed, so a voter with a direct link to the member must lead. */
+static void leadership_yield_for_snapshot(struct replica *replica) {
+	const struct raft_configuration *members = raft_members(replica->raft, NULL);
+	uint32_t peer = replica->effects.need_snapshot ? leadership_find_unreachable(replica) : 0;
+	const struct node *node = replica->node;
+
+	if (peer == 0 || !replica->ready || replica->status.transfer_to > 0 ||
+	    node->clocks.mono < replica->leadership.yield_at)
+		return;
+	for (uint16_t i = 0; i < members->n; i++) {
+		const struct raft_member *member = &members->members[i];
+
+		if (route_is_offered_by(node, peer, member->node) && leadership_is_healthy(replica, member)) {
+			replica->leadership.yield_at =
+				node->clocks.mono + LEADERSHIP_YIELD_ELECTIONS * node->config.timing.election_max;
+			(void)leadership_transfer(replica, member->node, "broken-link");
+			return;
+		}
+	}
+}
+
 void leadership_advance(struct replica *replica) {
 	leadership_tell_successor(replica);
 	if (replica->leading)
@@ -408,6 +453,8 @@ void leadership_advance(struct replica *replica) {
 		leadership_give_up(replica);
 	if (replica->leading)
 		leadership_begin_asked(replica);
+	if (replica->leading)
+		leadership_yield_for_snapshot(replica);
 	if (replica->leading)
 		leadership_prefer(replica);
 }

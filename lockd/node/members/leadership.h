@@ -21,6 +21,8 @@ enum {
 	LEADERSHIP_CONTACT_HEARTBEATS = 2,
 	/* Longest election time-outs within which whoever asked wants to hear who leads. */
 	LEADERSHIP_ANSWER_ELECTIONS = 2,
+	/* Longest election time-outs before a leader repeats a failed transfer for a member that needs a snapshot. */
+	LEADERSHIP_YIELD_ELECTIONS = 4,
 };
 
 enum leadership_ask {
@@ -48,6 +50,7 @@ struct leadership {
 		raft_usec due;    /* mono: a quorum that stores it later is no faster than this node */
 		raft_usec next;   /* mono: the earliest time for another one */
 	} probe;
+	raft_usec yield_at;   /* mono: the earliest next transfer for a member that needs a snapshot */
 	struct leadership_health {
 		uint32_t node;
 		raft_usec since;    /* mono; 0: not healthy */

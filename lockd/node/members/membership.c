@@ -387,8 +387,11 @@ static bool membership_has_majority_in(const struct replica *replica, uint32_t g
 
 	for (uint16_t i = 0; i < to->n; i++) {
 		const struct raft_member *member = &to->members[i];
+		uint32_t relay = route_find_relay(replica->node, member->node);
 
-		heard += (member->roles & RAFT_ROLE_VOTER) && membership_hears(replica, member->node);
+		/* A node stops relaying when it is removed. */
+		heard += (member->roles & RAFT_ROLE_VOTER) && membership_hears(replica, member->node) &&
+			 (relay == 0 || configuration_find(to, relay));
 	}
 	if (heard > voters / 2)
 		return true;

@@ -93,7 +93,7 @@ void node_get_memory(const struct node *node, struct node_memory *ret) {
 }
 
 /* A copy from before the groups were founded has nothing of them. */
-static struct node_memory_group testimony_memory(const struct node_memory *memory, size_t group) {
+struct node_memory_group testimony_memory(const struct node_memory *memory, size_t group) {
 	if (group == 0)
 		return (struct node_memory_group){.term = memory->term, .vote = memory->vote, .last = memory->last};
 	return group <= memory->n_further ? memory->further[group - 1] : (struct node_memory_group){0};
@@ -137,14 +137,14 @@ static void testimony_forget_words(struct node *node, const struct testimony *te
 
 /* A caller may use a copy of the folder while the member is down for a moment. If its boot count counted, the member
  * would be taken for an old copy when it is back. */
-void node_meet_process(struct node *node, uint32_t peer, const struct node_uuid *store,
-		       const struct node_memory *memory, enum node_meeting meeting) {
+static struct testimony *testimony_meet(struct node *node, uint32_t peer, const struct node_uuid *store,
+					const struct node_memory *memory, enum node_meeting meeting) {
 	struct testimony *testimony = testimony_find(&node->testimonies, peer);
 
 	if (!testimony)
 		testimony = testimony_place(node);
 	if (!testimony)
-		return;
+		return NULL;
 	if (testimony->node != peer || !testimony_is_of(testimony, store)) {
 		testimony_forget_words(node, testimony);
 		*testimony = (struct testimony){.node = peer, .store = *store};
@@ -155,4 +155,55 @@ void node_meet_process(struct node *node, uint32_t peer, const struct node_uuid 
 	} else if (!testimony_knows(testimony, memory->boot)) {
 		testimony->callers[testimony->next_caller++ % TESTIMONY_CALLERS] = memory->boot;
 	}
+	return testimony;
+}
+
+void node_meet_process(struct node *node, uint32_t peer, const struct node_uuid *store,
+		       const struct node_memory *memory, enum node_meeting meeting) {
+	struct testimony *testimony = testimony_meet(node, peer, store, memory, meeting);
+
+	if (!testimony)
+		return;
+	testimony->greeted = *memory;
+	testimony->relayed_boot_count = 0;
+}
+
+/* ---- Relayed messages ---- */
+
+const struct node_memory *testimony_find_process(const struct node *node, uint32_t peer,
+						 const struct node_uuid *store) {
+	const struct testimony *testimony = testimony_find((struct testimonies *)&node->testimonies, peer);
+
+	return testimony && testimony_is_of(testimony, store) && testimony->greeted.boot != 0 ? &testimony->greeted
+											      : NULL;
+}
+
+/* A message of an earlier process can be delayed in the relay until its successor has been checked, and a copy of the
+ * data directory can reach the relay while the member itself is connected to this node. */
+static bool testimony_is_superseded(const struct testimony *testimony, const struct node_memory *memory,
+				    bool connected) {
+	if (memory->boot_count < testimony->relayed_boot_count)
+		return true;
+	return memory->boot != testimony->greeted.boot &&
+	       (connected || memory->boot_count < testimony->greeted.boot_count);
+}
+
+bool testimony_meet_relayed(struct node *node, uint32_t peer, const struct node_uuid *store,
+			    const struct node_memory *memory, bool connected) {
+	struct testimony *testimony = testimony_find(&node->testimonies, peer);
+	const char *loss = node_judge_memory(node, peer, store, memory);
+
+	if (loss && testimony->refused_boot != memory->boot) {
+		testimony->refused_boot = memory->boot;
+		TURN_TRACE(&node->turn, NODE_GROUP_MEMBERS,
+			   "event=message-dropped peer=%u reason=\"the peer's data directory was rolled back: %s\"",
+			   peer, loss);
+	}
+	if (loss ||
+	    (testimony && testimony_is_of(testimony, store) && testimony_is_superseded(testimony, memory, connected)))
+		return false;
+	testimony = testimony_meet(node, peer, store, memory, NODE_HAS_CALLED);
+	if (testimony)
+		testimony->relayed_boot_count = memory->boot_count;
+	return testimony != NULL;
 }

@@ -24,6 +24,9 @@ struct testimony {
 	uint64_t boot_count, boot;           /* of the latest process that has answered at the member's address */
 	uint64_t callers[TESTIMONY_CALLERS]; /* processes that have called and passed, and may run elsewhere */
 	uint32_t next_caller;
+	struct node_memory greeted;  /* of the process in the latest handshake; boot 0: none */
+	uint64_t relayed_boot_count; /* the highest among the processes that were admitted through a relay since then */
+	uint64_t refused_boot;       /* the last process whose relayed messages the log reported as refused */
 };
 
 struct testimonies {
@@ -41,5 +44,14 @@ struct testimony_words {
 
 /* A message of that group from a node that was greeted, and the store that it came from. */
 void testimony_hear(struct replica *replica, const struct node_uuid *store, const struct raft_message *message);
+
+/* Returns what the peer's process presented in its handshake with this node, or NULL if there was none. */
+const struct node_memory *testimony_find_process(const struct node *node, uint32_t peer, const struct node_uuid *store);
+/* Returns the part of `memory` that describes a group; `group` counts from 0. */
+struct node_memory_group testimony_memory(const struct node_memory *memory, size_t group);
+/* Checks the process behind a relayed message as a handshake would, and remembers it. Returns false if the message must
+ * be dropped. `connected` says that the process of the latest handshake is still sending. */
+bool testimony_meet_relayed(struct node *node, uint32_t peer, const struct node_uuid *store,
+			    const struct node_memory *memory, bool connected);
 
 #endif

@@ -474,12 +474,16 @@ static uint32_t read_since_ms(const struct replica *replica, raft_usec at) {
 }
 
 static void read_fill_progress(const struct replica *replica, Client__Peer *ret) {
+	raft_usec indirect_since = route_indirect_since(replica->node, ret->node);
 	struct raft_peer peer;
 
 	ret->contact_ms = UINT32_MAX;
 	if (!raft_get_peer(replica->raft, ret->node, &peer))
 		return;
 	ret->match = peer.match;
+	/* Only direct contact is reported: a member behind a relay does not count towards a quorum if the relay fails. */
+	if (peer.contact > indirect_since)
+		peer.contact = indirect_since;
 	if (peer.contact > 0)
 		ret->contact_ms = read_since_ms(replica, peer.contact);
 	ret->rtt_us = peer.rtt < UINT32_MAX ? (uint32_t)peer.rtt : UINT32_MAX;

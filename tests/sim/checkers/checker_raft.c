@@ -699,6 +699,13 @@ uint32_t checker_raft_frame(struct sim *sim, uint32_t node, const struct node_pe
 	if (!message || message->from != node || message->to != frame->peer)
 		verdict_fail(VERDICT_SAFETY, "I7 no-message", "node %u sends %zu bytes that are no message of its own",
 			     node, frame->body_bytes);
+	message = network_unwrap(arena, message);
+	if (!message)
+		return 0;
+	uint32_t of_leader = message->type == RAFT_APPEND || message->type == RAFT_HEARTBEAT ? message->group : 0;
+	/* A forwarded message was checked when its origin sent it. */
+	if (message->from != node)
+		return of_leader;
 
 	TRACE("n%u > n%u %s%s%s term=%" PRIu64 " index=%" PRIu64 "/%" PRIu64 " commit=%" PRIu64 " n=%zu round=%" PRIu64,
 	      node, message->to, message_name(message->type), message->flags & RAFT_FLAG_REJECT ? " reject" : "",
@@ -719,5 +726,5 @@ uint32_t checker_raft_frame(struct sim *sim, uint32_t node, const struct node_pe
 	default: break;
 	}
 	(void)groups_turn_to(sim, before);
-	return message->type == RAFT_APPEND || message->type == RAFT_HEARTBEAT ? message->group : 0;
+	return message->to == frame->peer ? of_leader : 0;
 }

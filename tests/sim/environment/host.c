@@ -112,8 +112,8 @@ void host_post_peer(struct sim *sim, uint32_t id, const struct node_event *event
 	host->inbox[host->n_inbox - 1].of_leader = of_leader;
 }
 
-void host_post_visitor(struct sim *sim, uint32_t id, node_connection connection, const char *principal) {
-	struct node_visitor visitor = {.principal = principal, .address = "simulated"};
+void host_post_visitor(struct sim *sim, uint32_t id, node_connection connection, const char *principal, bool proxied) {
+	struct node_visitor visitor = {.principal = principal, .address = "simulated", .proxied = proxied};
 	void *copy = memory_copy(&visitor, sizeof(visitor));
 
 	post(sim, sim_host(sim, id),

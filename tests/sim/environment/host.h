@@ -92,7 +92,7 @@ void host_post_body(struct sim *sim, uint32_t id, const struct node_event *event
 void host_post_peer(struct sim *sim, uint32_t id, const struct node_event *event, const void *body, size_t n,
 		    uint32_t of_leader);
 /* Who is behind a client connection. The principal is static. */
-void host_post_visitor(struct sim *sim, uint32_t id, node_connection connection, const char *principal);
+void host_post_visitor(struct sim *sim, uint32_t id, node_connection connection, const char *principal, bool proxied);
 /* What the peer has sent and the host has not taken is lost. */
 void host_drop_frames(struct host *host, uint32_t peer);
 /* What was asked of the driver is done; what a cut points to stays until the node drops the backup. */

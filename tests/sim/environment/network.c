@@ -89,12 +89,22 @@ static void send_packet(struct sim *sim, uint32_t from, const struct node_peer_f
 	queue_push(&sim->queue, sim->now + delay, packet_arrives, packet);
 }
 
+const Peer__Message *network_unwrap(struct arena *arena, const Peer__Message *message) {
+	if (!message || !message->relay)
+		return message;
+	if (message->relay->kind != PEER__RELAY__KIND__MESSAGE)
+		return NULL;
+	return peer__message__unpack(&arena->allocator, message->relay->message.len, message->relay->message.data);
+}
+
 static bool is_silenced(struct sim *sim, const struct node_peer_frame *frame) {
 	struct arena *arena = &sim->model_arena;
 
 	if (!sim->network.silenced || frame->type != FRAME_PEER_MESSAGE || arena_reset(arena, frame->body_bytes) < 0)
 		return false;
-	return peer__message__unpack(&arena->allocator, frame->body_bytes, frame->body)->group == sim->network.silenced;
+	const Peer__Message *message =
+		network_unwrap(arena, peer__message__unpack(&arena->allocator, frame->body_bytes, frame->body));
+	return message && message->group == sim->network.silenced;
 }
 
 void network_send_peer(struct sim *sim, uint32_t from, const struct node_peer_frame *frame, uint32_t of_leader) {
@@ -533,7 +543,8 @@ static void message_arrives(struct sim *sim, void *item) {
 		forget_if_closed(connection);
 	} else if (message->to_node && connection->open_at_node) {
 		if (!connection->met)
-			host_post_visitor(sim, connection->node, connection->id, connection->principal);
+			host_post_visitor(sim, connection->node, connection->id, connection->principal,
+					  connection->through > 0);
 		connection->met = true;
 		host_post_body(sim, connection->node,
 			       &(struct node_event){.kind = NODE_CLIENT_FRAME,

@@ -9,6 +9,8 @@
 #ifndef TESTS_SIM_NETWORK_H
 #define TESTS_SIM_NETWORK_H
 
+#include "api/arena.h"
+#include "api/peer.pb-c.h"
 #include "lockd/node/node.h"
 #include "tests/sim/plan.h"
 
@@ -57,6 +59,8 @@ void network_start(struct sim *sim, struct prng prng);
 bool network_call_as(struct sim *sim, uint32_t host, uint32_t node, const struct node_uuid *store,
 		     const struct node_memory *memory);
 
+/* Returns the Raft message that a peer message is or carries, or NULL for a ping or pong. `arena` holds both. */
+const Peer__Message *network_unwrap(struct arena *arena, const Peer__Message *message);
 void network_send_peer(struct sim *sim, uint32_t from, const struct node_peer_frame *frame, uint32_t of_leader);
 /* Moves a checkpoint on a connection of its own; the sender learns the end as NODE_SNAPSHOT_SENT. */
 void network_send_snapshot(struct sim *sim, uint32_t from, const struct node_snapshot *snapshot);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/faults/disturbance.h"
 
+#include "tests/sim/faults/broken_links.h"
 #include "tests/sim/faults/slow_disks.h"
 #include "tests/sim/sim.h"
 
@@ -23,6 +24,7 @@ static const struct kind {
 	bool covered; /* it stays within the conditions of P17 if plan.covered is set; otherwise such runs omit it */
 } kinds[] = {
 	{"a crash of the leader", crash_leader, true},
+	{"broken links", broken_links_begin, true},
 	{"slow syncs", slow_disks_slow_all, true},
 	{"an election with slow syncs", slow_disks_elect, true},
 	{"a stall of all disks", slow_disks_stall_all, true},
@@ -67,6 +69,9 @@ void disturbances_start(struct sim *sim, struct prng prng) {
 	if (sim->plan.disturb_every == 0)
 		return;
 	disturbances->prng = prng;
+	for (uint32_t i = 0; i < N_KINDS && sim->plan.only_broken_links; i++)
+		if (kinds[i].begin == broken_links_begin)
+			disturbances->kinds = 1U << i;
 	while (disturbances->kinds == 0)
 		for (uint32_t i = 0; i < N_KINDS; i++)
 			if ((kinds[i].covered || !sim->plan.covered) && prng_chance(&disturbances->prng, 600000))

@@ -205,6 +205,9 @@
 /* Of the seeds with slow disturbances. */
 #define TOTALS_SLOW_MAP(X)                                                                                             \
 	X(leaders_crashed, "leaders crashed")                                                                          \
+	X(single_links_broken, "single broken links")                                                          \
+	X(double_links_broken, "pairs of broken links")                                                        \
+	X(groups_checked_across_links, "checks of a group during a broken link")                               \
 	X(slow_storage, "periods of slow syncs on all nodes")                                                          \
 	X(slow_elections, "leaders crashed during slow syncs")                                                         \
 	X(stalled_storage, "stalls of all disks")                                                                      \

@@ -63,8 +63,9 @@ static int set_rule(struct scene *scene, node_connection connection, const char 
 
 /* Gives the probe `rights` through a rule for `prefix`. Another user holds the hidden lock. */
 static void begin(struct scene *scene, uint32_t rights, const char *prefix) {
-	static const struct node_visitor root = {"user:root", "a", false}, holder = {"user:holder", "b", false},
-					 probe = {"user:probe", "c", false};
+	static const struct node_visitor root = {.principal = "user:root", .address = "a"},
+					 holder = {.principal = "user:holder", .address = "b"},
+					 probe = {.principal = "user:probe", .address = "c"};
 	struct cluster *cluster = &scene->cluster;
 	char nonce[24];
 
@@ -516,7 +517,7 @@ static void test_access__a_session_is_kept_by_its_own_principal(void **test) {
 
 /* As in a migration to TLS: an anonymous client starts to authenticate, and keeps its session. */
 static void test_access__a_session_of_anybody_goes_on_when_its_program_is_known(void **test) {
-	static const struct node_visitor later = {"user:later", "d", false};
+	static const struct node_visitor later = {.principal = "user:later", .address = "d"};
 	struct state_session session;
 	struct scene scene;
 	uint64_t id;
