@@ -147,7 +147,8 @@ static int count_once(void *user, struct lockd_hold *hold) {
 }
 
 static int run(struct lockd_client *client) {
-	const struct lockd_run_options run_options = {.size = sizeof run_options, .value = options.id, .label = options.id};
+	const struct lockd_run_options run_options = {
+		.size = sizeof run_options, .value = options.id, .label = options.id};
 	struct progress progress = {0};
 	char reason[512];
 
@@ -158,7 +159,8 @@ static int run(struct lockd_client *client) {
 		if (result == LOCKD_OK || result == LOCKD_SESSION_EXPIRED || result == LOCKD_NOT_HOLDER)
 			continue;
 		lockd_last_error(client, reason, sizeof reason);
-		fprintf(stderr, "counter: %s: %s: %s (%s)\n", options.id, options.lock, lockd_status_text(result), reason);
+		fprintf(stderr, "counter: %s: %s: %s (%s)\n", options.id, options.lock, lockd_status_text(result),
+			reason);
 		return EXIT_FAILURE;
 	}
 	return progress.exit_status;

@@ -22,7 +22,7 @@ static int lead(void *user, struct lockd_hold *hold) {
 	(void)user;
 	printf("leading with token %llu\n", (unsigned long long)lockd_hold_token(hold, NULL));
 	while (!lockd_hold_wait(hold, 1000)) {
-		/* A real leader does one step of its work here, and passes the token to the resources that it changes. */
+		/* A real leader does one step of its work here, and passes the token to each resource. */
 	}
 	printf("not leading any more\n");
 	return 0;

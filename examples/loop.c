@@ -2,7 +2,7 @@
 /* A single-threaded event loop. It waits for the lock NAME, and meanwhile answers each line of input with whether it
  * holds the lock. Callbacks run inside lockd_dispatch(), so they need no mutex.
  *
- *   loop NAME       connects to LOCKD_ENDPOINTS; exits at the end of the input, and when the lock is recalled or lost */
+ *   loop NAME       connects to LOCKD_ENDPOINTS; exits at the end of the input, or on recall or loss of the lock */
 #include <lockd/lockd.h>
 #include <poll.h>
 #include <stdbool.h>

@@ -359,8 +359,8 @@ client, including the report of an expired session. To run callbacks on your own
 
 # THREAD CANCELLATION
 
-*pthread_cancel*(3) never affects the client or the locks of other threads. These calls are cancellation points while they
-wait:
+*pthread_cancel*(3) never affects the client or the locks of other threads. These calls are cancellation points while
+they wait:
 
 [[ *Call*
 :< *Effect of cancellation*
@@ -387,14 +387,14 @@ handler (*pthread_cleanup_push*(3)), or use *lockd_run*().
 The library installs no signal handlers and never raises SIGPIPE. A signal handler does not interrupt a call: the call
 continues afterwards with its original deadline.
 
-Only *lockd_run_cancel*() is async-signal-safe. A handler must not call any other function of the library, or jump out of
-one. This includes calling *exit*(3) if an exit handler uses the library.
+Only *lockd_run_cancel*() is async-signal-safe. A handler must not call any other function of the library, or jump out
+of one. This includes calling *exit*(3) if an exit handler uses the library.
 
 # FORK
 
-After *fork*(2), the parent keeps its sessions and locks. In the child, calls on inherited handles return *FORKED*, a hold's
-signal is *LOCKD_SIGNAL_LOST*, and closing has no effect. The child can open its own client. All descriptors of the
-library are closed on *execve*(2).
+After *fork*(2), the parent keeps its sessions and locks. In the child, calls on inherited handles return *FORKED*, a
+hold's signal is *LOCKD_SIGNAL_LOST*, and closing has no effect. The child can open its own client. All descriptors of
+the library are closed on *execve*(2).
 
 # EXIT
 

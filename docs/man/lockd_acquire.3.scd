@@ -77,8 +77,8 @@ signal, so its holder must track recalls and the lease by itself.
 |  *lockd_show*(), *lockd_list*()
 :  *lockd_look*(3), *lockd_look_below*(3)
 
-*lockd_acquire*() acquires the exclusive lock _name_ for a session. The queue, _value_, _wait_ms_ and _timeout_ms_ work as
-in *lockd_acquire_with*(3).
+*lockd_acquire*() acquires the exclusive lock _name_ for a session. The queue, _value_, _wait_ms_ and _timeout_ms_ work
+as in *lockd_acquire_with*(3).
 
 *lockd_release*() releases the grant identified by _name_ and _token_. The next waiter is granted the lock in the same
 atomic step.

@@ -69,9 +69,9 @@ _value_
 	Text that other clients can read while the lock is held. NULL means empty.
 
 _wait_ms_
-	The maximum time in the queue. *LOCKD_TRY* (0) succeeds only if the lock is free and has no waiters. *LOCKD_FOREVER*
-	waits indefinitely. The cluster starts the timer when the request joins the queue, which it may delay by up to
-	10 ms while the lock is held. The timer continues across leader changes and slot moves.
+	The maximum time in the queue. *LOCKD_TRY* (0) succeeds only if the lock is free and has no waiters.
+	*LOCKD_FOREVER* waits indefinitely. The cluster starts the timer when the request joins the queue, which it may
+	delay by up to 10 ms while the lock is held. The timer continues across leader changes and slot moves.
 
 _permits_, _of_
 	Uses each lock as a semaphore of size _of_ and acquires _permits_ permits. A request with a different _of_ than

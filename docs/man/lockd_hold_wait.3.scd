@@ -45,20 +45,20 @@ is unrelated to POSIX signals. These are its values, in ascending order. The sig
 *lockd_hold_signal*() returns the signal without blocking. It reads the clock, so it is also correct directly after the
 process was paused or the machine was suspended. Call it before each use of the protected resource.
 
-*lockd_hold_wait*() waits up to _timeout_ms_ for a signal. *lockd_hold_wait_lost*() waits only for *LOCKD_SIGNAL_LOST* or
-*LOCKD_SIGNAL_REVOKED*; use it while finishing work after a recall or cancellation. Both return *LOCKD_SIGNAL_NONE* after
-the timeout. They return *LOCKD_SIGNAL_LOST* if another thread releases the hold or closes its session or client during
-the wait. In a callback, they do not wait.
+*lockd_hold_wait*() waits up to _timeout_ms_ for a signal. *lockd_hold_wait_lost*() waits only for *LOCKD_SIGNAL_LOST*
+or *LOCKD_SIGNAL_REVOKED*; use it while finishing work after a recall or cancellation. Both return *LOCKD_SIGNAL_NONE*
+after the timeout. They return *LOCKD_SIGNAL_LOST* if another thread releases the hold or closes its session or client
+during the wait. In a callback, they do not wait.
 
-*lockd_hold_fd*() stores in _ret_fd_ a nonblocking *eventfd*(2) for *poll*(2) or *epoll*(7). It becomes readable whenever
-the signal changes. To wait for a further change, read 8 bytes and then call *lockd_hold_signal*(). After a suspend, the
-descriptor and the waits can be one second late.
+*lockd_hold_fd*() stores in _ret_fd_ a nonblocking *eventfd*(2) for *poll*(2) or *epoll*(7). It becomes readable
+whenever the signal changes. To wait for a further change, read 8 bytes and then call *lockd_hold_signal*(). After a
+suspend, the descriptor and the waits can be one second late.
 
-*lockd_hold_remaining_ms*() returns how long the locks are still guaranteed without a renewal. It returns 0 once they are
-no longer valid, including after a revocation.
+*lockd_hold_remaining_ms*() returns how long the locks are still guaranteed without a renewal. It returns 0 once they
+are no longer valid, including after a revocation.
 
-*lockd_hold_token*() returns the fencing token of the lock _name_, or 0 if the hold does not include it. NULL selects the
-first name.
+*lockd_hold_token*() returns the fencing token of the lock _name_, or 0 if the hold does not include it. NULL selects
+the first name.
 
 ## Changing the value
 
@@ -81,7 +81,8 @@ later changes wait for it. After *UNREACHABLE*, it has no effect.
 	The file descriptor could not be created.
 
 *MISUSE*
-	The hold does not include _name_, or _value_ exceeds 4096 bytes or contains invalid UTF-8 or a control character.
+	The hold does not include _name_, or _value_ exceeds 4096 bytes or contains invalid UTF-8 or a control
+	character.
 
 # OWNERSHIP
 

@@ -130,8 +130,8 @@ opens one file descriptor for the rest of the process's life.
 
 Any number of threads may run these calls on one client. The calls need no *lockd_dispatch*(3).
 
-Cancel the calls and wait for them before *lockd_close*(3). Otherwise *lockd_close*() fires *LOCKD_SIGNAL_LOST*, waits for
-_fn_ to return and leaves the lock to expire. Inside _fn_, it does nothing.
+Cancel the calls and wait for them before *lockd_close*(3). Otherwise *lockd_close*() fires *LOCKD_SIGNAL_LOST*, waits
+for _fn_ to return and leaves the lock to expire. Inside _fn_, it does nothing.
 
 # SEE ALSO
 

@@ -142,8 +142,8 @@ group 1, which delays the first request. The lock stays there while the client h
 	its TTL.
 
 *UNREACHABLE*, *DISK_FULL*
-	The request could not be sent before the timeout (see *lockd_acquire_with*(3)). An open had no effect. A close is
-	retried in the background.
+	The request could not be sent before the timeout (see *lockd_acquire_with*(3)). An open had no effect. A close
+	is retried in the background.
 
 *SESSION_EXPIRED*
 	The lease ended before or during *lockd_session_close*().

@@ -89,8 +89,8 @@ enum lockd_signal {
 	LOCKD_SIGNAL_NONE = 0,
 	LOCKD_SIGNAL_RECALLED = 1,  /* Release soon, as after LOCKD_WANTED. The lock is still held. */
 	LOCKD_SIGNAL_CANCELLED = 2, /* lockd_run_cancel() was called. The lock is still held. */
-	/* Stop at once: less than the safety margin of the lease is left (a tenth of the TTL by default), or the session
-	 * has ended. This signal comes from a local timer. */
+	/* Stop at once: less than the safety margin of the lease is left (a tenth of the TTL by default), or the
+	 * session has ended. This signal comes from a local timer. */
 	LOCKD_SIGNAL_LOST = 3,
 	LOCKD_SIGNAL_REVOKED = 4, /* Stop at once: another session may already hold the lock. */
 };
@@ -106,8 +106,8 @@ LOCKD_PUBLIC enum lockd_signal lockd_hold_wait(struct lockd_hold *hold, int time
 LOCKD_PUBLIC enum lockd_signal lockd_hold_wait_lost(struct lockd_hold *hold, int timeout_ms);
 
 /* Stores a nonblocking eventfd that becomes readable whenever the signal changes. To wait for a further change, read
- * 8 bytes and then call lockd_hold_signal(). The descriptor is closed when the hold is released. Returns NO_MEMORY if it
- * cannot be created. */
+ * 8 bytes and then call lockd_hold_signal(). The descriptor is closed when the hold is released. Returns NO_MEMORY if
+ * it cannot be created. */
 LOCKD_PUBLIC enum lockd_status lockd_hold_fd(struct lockd_hold *hold, int *ret_fd);
 
 /* Returns how long the locks are still guaranteed without a renewal, or 0 if they are no longer valid. */

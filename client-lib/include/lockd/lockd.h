@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* liblockd: locks, leases and elections from a lockd cluster.
  *
- * Start with lockd_run() and lockd_lead() in <lockd/run.h>, and the holds in <lockd/hold.h>. lockd(3) has examples, and the
- * rules for thread cancellation, signals, fork and exit.
+ * Start with lockd_run() and lockd_lead() in <lockd/run.h>, and the holds in <lockd/hold.h>. lockd(3) has examples, and
+ * the rules for thread cancellation, signals, fork and exit.
  *
  * A client handle (struct lockd_client) keeps one warm connection to each node and follows the leader by itself.
  * Sessions (struct lockd_session) are leases: while one is kept alive, which happens in the background, what it holds
@@ -165,7 +165,8 @@ LOCKD_PUBLIC const char *lockd_session_id(struct lockd_session *session);
 LOCKD_PUBLIC uint32_t lockd_session_ttl_ms(struct lockd_session *session);
 
 /* ---- Locks ------------------------------------------------------------------------------------------------------ */
-/* These older calls and lockd_campaign() remain supported. New programs use holds, which tell the holder when to stop. */
+/* These older calls and lockd_campaign() remain supported. New programs use holds, which tell the holder when to
+ * stop. */
 
 struct lockd_grant {
 	uint64_t token;    /* for the protected resource */

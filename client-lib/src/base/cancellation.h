@@ -8,8 +8,8 @@
 
 struct lockd__cancellation {
 	const struct lockd_canceller *canceller; /* wakes the waiting thread; may be NULL */
-	/* Runs with the client's mutex if the thread is cancelled, in place of the rest of the public call. It must undo
-	 * the call, remove all pointers to the thread's stack and release the mutex. */
+	/* Runs with the client's mutex if the thread is cancelled, in place of the rest of the public call. It must
+	 * undo the call, remove all pointers to the thread's stack and release the mutex. */
 	void (*unwind)(void *arg);
 	void *arg;
 	bool idle; /* the thread expects no reply, so it leaves the sockets to threads that do */

@@ -129,8 +129,8 @@ void lockd__session_leave(struct lockd_session *whole);
 
 bool lockd__session_is_label(const char *label);
 /* A blocking call that opens a session, or inherits one if `command` is an Inherit. It frees the command. A successor
- * gets no callbacks before lockd__session_handed_over(). `host` and `run` may be NULL. The wait is a cancellation point,
- * except for a successor. */
+ * gets no callbacks before lockd__session_handed_over(). `host` and `run` may be NULL. The wait is a cancellation
+ * point, except for a successor. */
 enum lockd_status lockd__session_open(struct lockd_client *client, const struct lockd_session_options *options,
 				      const char *host, const struct lockd__run_settings *run,
 				      struct lockd__command command, int64_t deadline_us, struct lockd_session **ret);

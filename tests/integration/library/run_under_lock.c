@@ -3,6 +3,7 @@
  * failures and outages. */
 #include "tests/integration/library/lock_probe.h"
 
+#include <fcntl.h>
 #include <lockd/admin.h>
 #include <poll.h>
 #include <pthread.h>
@@ -264,6 +265,50 @@ static void test_ended_session_fires_the_signal(void) {
 	(void)lockd_session_close(session, PATIENCE_MS);
 }
 
+static atomic_int waiter_stat = -1; /* the descriptor of the waiting thread's status file */
+
+static void *wait_for_loss(void *hold) {
+	waiter_stat = open("/proc/thread-self/stat", O_RDONLY | O_CLOEXEC);
+	CHECK(lockd_hold_wait(hold, LOCKD_FOREVER) == LOCKD_SIGNAL_LOST);
+	return NULL;
+}
+
+static bool is_waiter_asleep(void) {
+	char text[256] = "";
+
+	return pread(waiter_stat, text, sizeof text - 1, 0) > 0 && strstr(text, ") S ");
+}
+
+/* The thread may first sleep on the client's mutex, so it must be asleep between many calls that take that mutex. */
+static pthread_t start_waiter(struct lockd_hold *hold) {
+	pthread_t thread;
+
+	CHECK(pthread_create(&thread, NULL, wait_for_loss, hold) == 0);
+	for (int i = 0; i < 20; i++) {
+		AWAIT(is_waiter_asleep());
+		CHECK(lockd_hold_signal(hold) == LOCKD_SIGNAL_NONE);
+	}
+	CHECK(close(atomic_exchange(&waiter_stat, -1)) == 0);
+	return thread;
+}
+
+/* The second acquire reuses the cached hold. */
+static void test_release_and_close_end_a_wait(void) {
+	struct lockd_session *session = open_session(client);
+	struct lockd_hold *hold = acquire(session, "cached", LOCKD_KEEP);
+	pthread_t thread = start_waiter(hold);
+	int fd;
+
+	OK(lockd_hold_fd(hold, &fd));
+	OK(lockd_hold_release(hold, 0, PATIENCE_MS));
+	CHECK(pthread_join(thread, NULL) == 0);
+	CHECK(fcntl(fd, F_GETFD) == -1);
+
+	thread = start_waiter(acquire(session, "cached", LOCKD_KEEP));
+	OK(lockd_session_close(session, PATIENCE_MS));
+	CHECK(pthread_join(thread, NULL) == 0);
+}
+
 int main(void) {
 	static void (*const tests[])(void) = {
 		test_invalid_arguments,
@@ -275,6 +320,7 @@ int main(void) {
 		test_lead_repeats_only_after_a_signal,
 		test_signal_covers_every_lock_of_a_hold,
 		test_ended_session_fires_the_signal,
+		test_release_and_close_end_a_wait,
 	};
 
 	OK(lockd_open(NULL, &client));
