@@ -19,6 +19,13 @@
 
 enum { RACES = 300 };
 
+/* TSan no longer sees the mutex operations of a thread that was cancelled in epoll_wait(). */
+#ifdef __SANITIZE_THREAD__
+enum { CANCELS_WAITS = 0 };
+#else
+enum { CANCELS_WAITS = 1 };
+#endif
+
 static struct lockd_client *client;
 static struct lockd_session *session;
 static const char *const name = "contended";
@@ -299,11 +306,13 @@ int main(int argc, char **argv) {
 		(void)acquire(session, argv[2], 0);
 		return 0;
 	}
-	test_cancelled_waiters_leave_the_queue();
-	test_cancellation_at_any_time_leaves_no_lock();
-	test_cancelled_function_releases_the_lock();
-	test_cancelled_wait_keeps_the_hold();
-	test_cancellation_in_an_outage();
+	if (CANCELS_WAITS) {
+		test_cancelled_waiters_leave_the_queue();
+		test_cancellation_at_any_time_leaves_no_lock();
+		test_cancelled_function_releases_the_lock();
+		test_cancelled_wait_keeps_the_hold();
+		test_cancellation_in_an_outage();
+	}
 	test_other_calls_complete();
 	test_signal_handler_does_not_interrupt();
 	test_child_leaves_the_lock_to_its_parent();
