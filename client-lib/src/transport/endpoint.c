@@ -184,10 +184,20 @@ const char *lockd__endpoint_dialled(const struct lockd__endpoint *endpoint) {
 	return endpoint->through[0] ? endpoint->through : endpoint->address;
 }
 
+/* A frozen proxy accepts the connection but never answers. Its own connection has then failed during the attempt. */
+static bool has_proxy_failed(struct lockd_client *client, const struct lockd__endpoint *endpoint) {
+	const struct lockd__endpoint *proxy =
+		endpoint->through[0] ? find_address(client->endpoints, endpoint->through) : NULL;
+
+	return proxy && proxy->failures > 0 && proxy->failing_us > endpoint->connection->phase_us;
+}
+
 /* When its node has to have taken the connection. */
 static int64_t reach_by_us(struct lockd_client *client, const struct lockd__endpoint *endpoint) {
 	const struct lockd__connection *connection = endpoint->connection;
 
+	if (has_proxy_failed(client, endpoint))
+		return connection->phase_us;
 	if (connection->phase == LOCKD__CONNECTING && connection->phase_us + RECONNECT_US < connection->greet_by_us &&
 	    (endpoint->through[0] || (endpoint->reached && endpoint->failures <= RECONNECT_ATTEMPTS)))
 		return connection->phase_us + RECONNECT_US;

@@ -3,6 +3,8 @@
  * leader. */
 #include "tests/unit/client/harness/fake.h"
 
+#include "api/limits.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -134,6 +136,32 @@ static void test_proxy_via_node__is_not_looked_for_at_once_when_a_node_dies(void
 	end(&scene);
 }
 
+/* The node has restarted, but the attempt to reach it went to a proxy that froze. Waiting for the end of that handshake
+ * would take most of a lease. */
+static void test_proxy_via_node__is_given_up_when_the_proxy_fails(void **test) {
+	struct fake_manner near = fake_leader;
+	struct lockd_session *session;
+	struct scene scene;
+	unsigned passed;
+
+	(void)test;
+	begin(&scene, REACHES_NOBODY);
+	while (fake_passed(scene.near) == 0)
+		assert_int_not_equal(lockd_session_open(scene.client, NULL, 20, &session), LOCKD_OK);
+	near.leader = 2;
+	near.passes = near.mute = true;
+	passed = fake_passed(scene.near);
+	fake_set(scene.near, &near);
+	while (fake_passed(scene.near) == passed)
+		assert_int_not_equal(lockd_session_open(scene.client, NULL, 20, &session), LOCKD_OK);
+
+	near.silent = true;
+	fake_set(scene.near, &near);
+	fake_start(scene.far);
+	assert_int_equal(lockd_session_open(scene.client, NULL, LIMIT_HELLO_MS - 500, &session), LOCKD_OK);
+	end(&scene);
+}
+
 /* Two machines use the same node ID. The one at the address rejects the client, so it is reachable, and the client must
  * not substitute the other one through a proxy. */
 static void test_proxy_via_node__is_not_looked_for_where_the_node_refuses(void **test) {
@@ -178,6 +206,7 @@ int main(void) {
 		cmocka_unit_test(test_proxy_via_node__is_left_for_the_straight_one),
 		cmocka_unit_test(test_proxy_via_node__shows_nodes_that_are_out_of_reach),
 		cmocka_unit_test(test_proxy_via_node__is_not_looked_for_at_once_when_a_node_dies),
+		cmocka_unit_test(test_proxy_via_node__is_given_up_when_the_proxy_fails),
 		cmocka_unit_test(test_proxy_via_node__is_not_looked_for_where_the_node_refuses),
 		cmocka_unit_test(test_proxy_via_node__that_leads_nowhere_hides_no_reason),
 	};
