@@ -7,7 +7,7 @@ target_include_directories(sim PUBLIC ${PROJECT_SOURCE_DIR})
 # The core of the client library, without its driver.
 add_library(sim-client STATIC $<TARGET_OBJECTS:lockd-core>)
 target_include_directories(sim-client INTERFACE ${PROJECT_SOURCE_DIR}/client-lib/include)
-target_link_libraries(sim-client PUBLIC api PkgConfig::LIBMD)
+target_link_libraries(sim-client PUBLIC api lookup PkgConfig::LIBMD)
 target_link_libraries(sim PUBLIC node sim-client)
 add_executable(lockd-sim disk/unbacked.c)
 target_link_libraries(lockd-sim PRIVATE sim)

@@ -2,6 +2,7 @@
 #include "tests/sim/faults/disturbance.h"
 
 #include "tests/sim/faults/broken_links.h"
+#include "tests/sim/faults/client_network.h"
 #include "tests/sim/faults/slow_disks.h"
 #include "tests/sim/sim.h"
 
@@ -29,6 +30,8 @@ static const struct kind {
 	{"an election with slow syncs", slow_disks_elect, true},
 	{"a stall of all disks", slow_disks_stall_all, true},
 	{"a stall of the leader's disk", slow_disks_stall_leader, true},
+	{"an outage of a client's network", client_network_outage, true},
+	{"slow name resolution", client_network_slow_lookups, true},
 };
 
 enum { N_KINDS = sizeof kinds / sizeof *kinds };

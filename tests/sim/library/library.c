@@ -209,6 +209,7 @@ const char *library_look(struct sim *sim) {
 		return NULL;
 	for (size_t i = 0; i < library->n_programs && library->phase == PHASE_WORKING; i++) {
 		library->programs[i]->process.confined_until = 0;
+		sockets_heal(&library->programs[i]->process);
 		sockets_reset(&library->programs[i]->process);
 	}
 	missing = library->phase == PHASE_WORKING ? NULL : look_at_phase(library);

@@ -6,6 +6,7 @@
 
 #include "client-lib/src/base/driver.h"
 #include "tests/sim/environment/queue.h"
+#include "tests/sim/library/resolver.h"
 #include "tests/sim/util/prng.h"
 
 #include <lockd/lockd.h>
@@ -21,6 +22,8 @@ struct process {
 	sim_usec paused_until, paused_total;
 	sim_usec confined_until; /* until then it reaches only `confined_to` */
 	uint32_t confined_to;
+	sim_usec offline_until; /* until then all its packets are lost */
+	struct resolver resolver;
 
 	struct lockd_client *client; /* NULL unless it is open */
 	bool locked;                 /* the client's mutex */

@@ -3,6 +3,7 @@
 
 #include "api/frame.h"
 #include "client-lib/src/client.h"
+#include "net/address_queue.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/util/memory.h"
 
@@ -10,6 +11,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+
+enum { SYN_RETRY_US = 1000000, RETRANSMIT_US_MIN = 200000 };
 
 static const sim_usec NEVER = UINT64_MAX;
 
@@ -20,6 +23,12 @@ struct lockd__socket {
 	uint32_t node;      /* 0: the balancer */
 	node_connection id; /* 0 until it is connected */
 	sim_usec connect_at, reset_at;
+	sim_usec stalled_until; /* no data moves until the end of an outage; 0: not stalled */
+	sim_usec syn_retry;     /* doubles with each lost SYN */
+	bool resolving;         /* it has no address to connect to yet */
+	struct address_queue addresses;
+	struct resolver_lookup lookup;
+	sim_usec wait_end_at;
 	bool drops_input, drops_output;
 	uint8_t *input;
 	size_t n_input, input_size;
@@ -36,6 +45,8 @@ bool lockd__driver_connect(struct lockd__connection *connection, const char *add
 		.node = strcmp(address, SOCKET_BALANCER) == 0 ? 0 : (uint32_t)(address[1] - '0'),
 		.connect_at = process->sim->now + 2 * process->sim->plan.latency_min,
 		.reset_at = NEVER,
+		.syn_retry = SYN_RETRY_US,
+		.resolving = process->sim->plan.disturb_every > 0, /* in other seeds, the names are addresses */
 	};
 	process->sockets = connection->socket = socket;
 	return true;
@@ -76,7 +87,7 @@ static void write_output(struct lockd__socket *socket) {
 void sockets_write(struct process *process) {
 	process->client->output_pending = false;
 	for (struct lockd__socket *socket = process->sockets; socket; socket = socket->next)
-		if (socket->id && socket->connection->output.n > 0)
+		if (socket->id && !socket->stalled_until && socket->connection->output.n > 0)
 			write_output(socket);
 }
 
@@ -85,6 +96,7 @@ void lockd__driver_disconnect(struct lockd__connection *connection) {
 
 	if (!socket->id)
 		return;
+	socket->drops_output = socket->drops_output || socket->stalled_until;
 	write_output(socket);
 	network_hang_up(socket->process->sim, socket->id, socket->drops_output);
 	socket->id = 0;
@@ -143,8 +155,15 @@ void socket_closed(struct process *process, node_connection id) {
 /* Input arrives in two pieces, which can split a frame anywhere. */
 void sockets_read(struct process *process) {
 	for (struct lockd__socket *socket = process->sockets; socket; socket = socket->next) {
-		size_t n = socket->n_input, first = n > 0 ? prng_range(&process->prng, 1, n) : 0;
+		size_t n = socket->n_input, first;
 
+		if (socket->stalled_until > process->sim->now)
+			continue;
+		if (socket->stalled_until && socket->id) {
+			socket->stalled_until = 0;
+			write_output(socket);
+		}
+		first = n > 0 ? prng_range(&process->prng, 1, n) : 0;
 		socket->n_input = 0;
 		if (first > 0 && !socket->connection->dead)
 			lockd__connection_received(socket->connection, socket->input, first);
@@ -172,12 +191,56 @@ static uint32_t choose_backend(struct process *process) {
 	return node;
 }
 
+/* Follows client-lib/src/driver/connector.c, and leaves the choice of the address to the same code. Returns when to
+ * call it again. */
+static sim_usec resolve(struct lockd__socket *socket) {
+	struct process *process = socket->process;
+	struct address_queue *addresses = &socket->addresses;
+	sim_usec now = process->sim->now;
+	struct lookup_answer answer;
+
+	if (socket->connection->phase == LOCKD__CREATED) {
+		lockd__connection_advance(socket->connection, LOCKD__RESOLVING);
+		answer = resolver_last_good(&process->resolver, socket->node, now);
+		address_queue_init(addresses, &answer, socket->connection->endpoint->first_address, NULL);
+		socket->lookup = resolver_begin(&process->resolver, socket->node, now, process->offline_until);
+		socket->wait_end_at = now + (sim_usec)ADDRESS_QUEUE_WAIT_MS * 1000;
+		socket->connect_at = NEVER;
+	}
+	if (addresses->resolving && socket->lookup.end_at <= now) {
+		answer = resolver_answer(socket->lookup.succeeds);
+		address_queue_resolve(addresses, &answer);
+	}
+	if (socket->wait_end_at <= now)
+		address_queue_stop_waiting(addresses);
+
+	if (address_queue_take(addresses)) {
+		process->sim->totals.last_good_addresses += addresses->resolving || addresses->lookup_error;
+		lockd__connection_advance(socket->connection, LOCKD__CONNECTING);
+		socket->resolving = false;
+		socket->connect_at = now + 2 * process->sim->plan.latency_min;
+		return NEVER;
+	}
+	if (address_queue_is_exhausted(addresses)) {
+		lockd__connection_fail(socket->connection, "the host name cannot be resolved");
+		return NEVER;
+	}
+	return socket->wait_end_at > now && socket->wait_end_at < socket->lookup.end_at ? socket->wait_end_at
+											: socket->lookup.end_at;
+}
+
 /* A firewall either rejects a connection or drops it. */
 static void try_connect(struct lockd__socket *socket) {
 	struct process *process = socket->process;
 
+	if (process->offline_until > process->sim->now) {
+		socket->connect_at = process->sim->now + socket->syn_retry;
+		socket->syn_retry *= 2;
+		return;
+	}
 	socket->connect_at = NEVER;
-	lockd__connection_advance(socket->connection, LOCKD__CONNECTING);
+	if (socket->connection->phase != LOCKD__CONNECTING)
+		lockd__connection_advance(socket->connection, LOCKD__CONNECTING);
 	if (is_reachable(process, socket->node))
 		socket->id = network_connect(process->sim, CALLER_PROCESS + process->id,
 					     socket->node ? socket->node : choose_backend(process));
@@ -193,6 +256,8 @@ sim_usec sockets_tick(struct process *process) {
 	sim_usec next = NEVER;
 
 	for (struct lockd__socket **link = &process->sockets, *socket; (socket = *link);) {
+		sim_usec due = !socket->connection->dead && socket->resolving ? resolve(socket) : NEVER;
+
 		if (!socket->connection->dead && socket->connect_at <= process->sim->now)
 			try_connect(socket);
 		if (socket->connection->dead) {
@@ -203,7 +268,9 @@ sim_usec sockets_tick(struct process *process) {
 			continue;
 		}
 		next = socket->connect_at < next ? socket->connect_at : next;
-		next = socket->reset_at < next ? socket->reset_at : next;
+		next = due < next ? due : next;
+		due = socket->stalled_until ? socket->stalled_until : socket->reset_at;
+		next = due < next ? due : next;
 		link = &socket->next;
 	}
 	return next;
@@ -220,6 +287,25 @@ void sockets_interrupt(struct process *process, sim_usec until) {
 		socket->reset_at = until;
 		process_wake_io(process, until);
 	}
+}
+
+/* TCP doubles its retransmission timeout, so a connection can stay silent for twice the length of the outage. */
+void sockets_go_offline(struct process *process, sim_usec until) {
+	sim_usec length = until - process->sim->now;
+
+	process->offline_until = until;
+	for (struct lockd__socket *socket = process->sockets; socket; socket = socket->next)
+		if (socket->id)
+			socket->stalled_until = until + prng_range(&process->prng, 0, RETRANSMIT_US_MIN + length);
+	process_wake_io(process, process->sim->now);
+}
+
+void sockets_heal(struct process *process) {
+	process->offline_until = 0;
+	resolver_heal(&process->resolver, process->sim->now);
+	for (struct lockd__socket *socket = process->sockets; socket; socket = socket->next)
+		if (socket->stalled_until)
+			socket->stalled_until = process->sim->now;
 }
 
 void sockets_reset(struct process *process) {

@@ -22,6 +22,10 @@ void socket_closed(struct process *process, node_connection id);
 
 /* Makes about half of the connections lose all input, and some of them all output too. They are reset at `until`. */
 void sockets_interrupt(struct process *process, sim_usec until);
+/* Drops all packets until `until`. Connections survive, and deliver their data with TCP's next retransmission. */
+void sockets_go_offline(struct process *process, sim_usec until);
+/* Ends an outage and slow name resolution. */
+void sockets_heal(struct process *process);
 /* Resets the interrupted connections, and those to nodes that the process can no longer reach. */
 void sockets_reset(struct process *process);
 

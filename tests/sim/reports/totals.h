@@ -213,6 +213,9 @@
 	X(stalled_storage, "stalls of all disks")                                                                      \
 	X(stalled_leaders, "stalls of the leader's disk")                                                              \
 	X(stalled_renewals, "renewals of leases by name that timed out in a stall")                                    \
+	X(client_outages, "network outages of a client")                                                               \
+	X(slow_lookups, "periods of slow name resolution")                                                             \
+	X(last_good_addresses, "connection attempts that used the last good address")                                  \
 	X(covered_runs, "runs in which no holder may lose a lock")
 
 /* Of lockd-sim-store alone. X(name, text) */
