@@ -73,7 +73,7 @@ static bool inherits_exactly(const struct lockd__request *request) {
 	       lockd__request_inherit_scope(request) == COMMAND__INHERIT__SCOPE__EXACT;
 }
 
-void lockd__handle_open(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
+static void handle_open(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
 	uint32_t drift_ppm = request->connection->endpoint->drift_ppm;
 	struct lockd_session *session = request->session;
 
@@ -99,7 +99,7 @@ void lockd__handle_open(struct lockd_client *client, struct lockd__request *requ
 }
 
 /* Before this reply, the node has reported every moved slot that the session was using. */
-void lockd__handle_close(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
+static void handle_close(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
 	struct lockd__leavings *leavings = request->as.close.leavings;
 	enum lockd_status status = (enum lockd_status)reply->status;
 
@@ -131,7 +131,7 @@ static void handle_moved(struct lockd_client *client, struct lockd__request *req
 	lockd__request_send_again(client, request, (int64_t)MOVED_US << doublings);
 }
 
-void lockd__handle_cancel(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
+static void handle_cancel(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
 	struct lockd__request *acquire = request->as.cancel.target;
 
 	/* A retry would return the same status. Only OK means that the acquire was undone. */
@@ -142,7 +142,7 @@ void lockd__handle_cancel(struct lockd_client *client, struct lockd__request *re
 	lockd__request_finish(client, request, (enum lockd_status)reply->status, 0, reply->revision);
 }
 
-void lockd__handle_acquire(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
+static void handle_acquire(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
 	struct lockd__request *cancel = request->as.acquire.cancel;
 
 	if (cancel && reply->status == LOCKD_OK && (cancel->sequence || !(request->done || request->hold_done))) {
@@ -168,7 +168,7 @@ void lockd__handle_acquire(struct lockd_client *client, struct lockd__request *r
 	finish_with(client, request, reply);
 }
 
-void lockd__handle_order(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
+static void handle_order(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
 	if (request->waiter)
 		request->waiter->propagated = reply->propagated;
 	finish_with(client, request, reply);
@@ -219,6 +219,14 @@ static bool is_closed_already(const struct lockd__request *request, const Client
 	       lockd__clock_us() < request->as.close.lease_us;
 }
 
+/* For the kinds whose final reply does more than end the request. */
+static void (*const handlers[LOCKD__REQUEST_KINDS])(struct lockd_client *, struct lockd__request *,
+						    const Client__Reply *) = {
+	[LOCKD__OPEN] = handle_open,    [LOCKD__INHERIT] = handle_open,    [LOCKD__CLOSE] = handle_close,
+	[LOCKD__DETACH] = handle_close, [LOCKD__ACQUIRE] = handle_acquire, [LOCKD__CANCEL] = handle_cancel,
+	[LOCKD__ORDER] = handle_order,
+};
+
 static void handle_result(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply,
 			  const uint8_t *body, size_t body_bytes) {
 	const struct lockd__request_type *type = lockd__request_type(request);
@@ -235,8 +243,8 @@ static void handle_result(struct lockd_client *client, struct lockd__request *re
 		   is_closed_already(request, reply)) {
 		reply = &refusal;
 	}
-	if (type->handle)
-		type->handle(client, request, reply);
+	if (handlers[request->kind])
+		handlers[request->kind](client, request, reply);
 	else if (type->returns_data)
 		handle_read(client, request, reply, body, body_bytes);
 	else

@@ -103,6 +103,9 @@ struct lockd__request *lockd__request_new_command(struct lockd_session *session,
 }
 
 void lockd__request_free(struct lockd__request *request) {
+	if (request->kind == LOCKD__ACQUIRE && request->as.acquire.hold && !request->hold_done &&
+	    request->state != LOCKD__FINISHED)
+		lockd__hold_free(request->as.acquire.hold);
 	if (lockd__request_type(request)->deinit)
 		lockd__request_type(request)->deinit(request);
 	free(request->command.body);

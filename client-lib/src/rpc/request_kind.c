@@ -4,8 +4,15 @@
 #include "client-lib/src/client.h"
 #include "client-lib/src/rpc/message.h"
 
+#include "api/slot.h"
+
 #include <stdlib.h>
 #include <string.h>
+
+void lockd__draw_session_nonce(uint8_t nonce[LIMIT_NONCE_BYTES]) {
+	lockd__driver_random(nonce, LIMIT_NONCE_BYTES);
+	slot_mark_nonce(nonce);
+}
 
 static void adopt_minimum_ttl(const struct lockd__request *request) {
 	struct lockd_session *session = request->session;
@@ -25,7 +32,7 @@ static void prepare_open(struct lockd__request *request, int64_t now_us) {
 		request->as.open.nonce_us = now_us;
 	} else if (!request->as.open.nonce_us ||
 		   now_us - request->as.open.nonce_us >= (int64_t)request->session->ttl_ms * 1000 / 4) {
-		lockd__session_draw_nonce(request->as.open.nonce);
+		lockd__draw_session_nonce(request->as.open.nonce);
 		request->as.open.nonce_us = now_us;
 	}
 }
@@ -34,7 +41,7 @@ static void prepare_open(struct lockd__request *request, int64_t now_us) {
 static void prepare_inherit(struct lockd__request *request, int64_t now_us) {
 	adopt_minimum_ttl(request);
 	if (!request->as.open.nonce_us)
-		lockd__session_draw_nonce(request->as.open.nonce);
+		lockd__draw_session_nonce(request->as.open.nonce);
 	request->as.open.nonce_us = now_us;
 }
 
@@ -53,8 +60,6 @@ static void deinit_acquire(struct lockd__request *request) {
 	if (request->as.acquire.spare)
 		lockd__request_free(request->as.acquire.spare);
 	free(request->as.acquire.stages);
-	if (request->as.acquire.hold && !request->hold_done && request->state != LOCKD__FINISHED)
-		lockd__hold_free(request->as.acquire.hold);
 }
 
 static void deinit_read(struct lockd__request *request) {
@@ -62,29 +67,18 @@ static void deinit_read(struct lockd__request *request) {
 }
 
 const struct lockd__request_type lockd__request_types[LOCKD__REQUEST_KINDS] = {
-	[LOCKD__OPEN] = {.prepare = prepare_open,
-			 .send = lockd__send_open,
-			 .handle = lockd__handle_open,
-			 .opens = true},
-	[LOCKD__INHERIT] = {.prepare = prepare_inherit,
-			    .send = lockd__send_inherit,
-			    .handle = lockd__handle_open,
-			    .opens = true},
+	[LOCKD__OPEN] = {.prepare = prepare_open, .send = lockd__send_open, .opens = true},
+	[LOCKD__INHERIT] = {.prepare = prepare_inherit, .send = lockd__send_inherit, .opens = true},
 	[LOCKD__CLOSE] = {.send = lockd__send_close,
-			  .handle = lockd__handle_close,
 			  .deinit = deinit_close,
 			  .on_timeout = LOCKD__CONTINUE,
 			  .closes = true},
 	[LOCKD__DETACH] = {.send = lockd__send_close,
-			   .handle = lockd__handle_close,
 			   .deinit = deinit_close,
 			   .on_timeout = LOCKD__CONTINUE,
 			   .closes = true},
-	[LOCKD__ACQUIRE] = {.send = lockd__send_acquire,
-			    .handle = lockd__handle_acquire,
-			    .deinit = deinit_acquire,
-			    .on_timeout = LOCKD__UNDO},
-	[LOCKD__CANCEL] = {.send = lockd__send_cancel, .handle = lockd__handle_cancel},
+	[LOCKD__ACQUIRE] = {.send = lockd__send_acquire, .deinit = deinit_acquire, .on_timeout = LOCKD__UNDO},
+	[LOCKD__CANCEL] = {.send = lockd__send_cancel},
 	[LOCKD__RELEASE] = {.send = lockd__send_release, .on_timeout = LOCKD__CONTINUE},
 	[LOCKD__COMMAND] = {.send = lockd__send_prebuilt, .on_timeout = LOCKD__CONTINUE_IF_SENT},
 	[LOCKD__LIST] = {.send = lockd__send_list, .deinit = deinit_read, .spans_group = true, .returns_data = true},
@@ -95,6 +89,6 @@ const struct lockd__request_type lockd__request_types[LOCKD__REQUEST_KINDS] = {
 	[LOCKD__CHANGE_MEMBERS] = {.send = lockd__send_changes, .patient = true},
 	[LOCKD__TRANSFER_LEADER] = {.prepare = prepare_transfer, .send = lockd__send_transfer, .patient = true},
 	[LOCKD__BACKUP] = {.send = lockd__send_backup, .spans_group = true, .returns_data = true, .patient = true},
-	[LOCKD__ORDER] = {.send = lockd__send_prebuilt, .handle = lockd__handle_order},
+	[LOCKD__ORDER] = {.send = lockd__send_prebuilt},
 	[LOCKD__LEASE] = {.send = lockd__send_lease},
 };

@@ -3,7 +3,8 @@
  * (request.h) consults the row instead of testing the kind.
  *
  * A new kind needs a constant, a row in request_kind.c and, unless its body is prebuilt (command_builder.h), a member of
- * union lockd__arguments and an encoder in message.c. */
+ * union lockd__arguments and an encoder in message.c. If its reply does more than end it, it also needs a handler in
+ * reply_dispatch.c, which is in a higher layer. */
 #ifndef CLIENT_LIB_RPC_REQUEST_KIND_H
 #define CLIENT_LIB_RPC_REQUEST_KIND_H
 
@@ -118,8 +119,6 @@ struct lockd__request_type {
 	void (*prepare)(struct lockd__request *request, int64_t now_us);
 	/* Completes the message and sends it. */
 	void (*send)(const struct lockd__request *request, Client__Request *message);
-	/* Optional. Replaces lockd__request_finish() for a reply that needs no retry. */
-	void (*handle)(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply);
 	/* Optional. Frees what the arguments own. */
 	void (*deinit)(struct lockd__request *request);
 	enum lockd__timeout_action on_timeout;
@@ -132,11 +131,7 @@ struct lockd__request_type {
 
 extern const struct lockd__request_type lockd__request_types[LOCKD__REQUEST_KINDS];
 
-/* The `handle` functions, which are defined in reply_dispatch.c. */
-void lockd__handle_open(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply);
-void lockd__handle_close(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply);
-void lockd__handle_acquire(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply);
-void lockd__handle_cancel(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply);
-void lockd__handle_order(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply);
+/* Draws the nonce that identifies a new session. */
+void lockd__draw_session_nonce(uint8_t nonce[LIMIT_NONCE_BYTES]);
 
 #endif

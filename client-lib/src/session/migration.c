@@ -71,7 +71,7 @@ static bool split(struct lockd_session *part, uint32_t slot, uint32_t generation
 	if (part->opened)
 		memcpy(migrated->nonce, part->nonce, sizeof migrated->nonce);
 	else
-		lockd__session_draw_nonce(migrated->nonce);
+		lockd__draw_session_nonce(migrated->nonce);
 	migrated->state = part->state;
 	migrated->good_us = part->good_us;
 	migrated->lease_us = part->lease_us;

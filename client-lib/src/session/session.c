@@ -328,11 +328,6 @@ void lockd__session_withdraw(struct lockd_session *session) {
 	session->opened = 0;
 }
 
-void lockd__session_draw_nonce(uint8_t nonce[LIMIT_NONCE_BYTES]) {
-	lockd__driver_random(nonce, LIMIT_NONCE_BYTES);
-	slot_mark_nonce(nonce);
-}
-
 bool lockd__session_begin(struct lockd_session *session, const Client__Reply *reply, int64_t sent_us,
 			  uint32_t drift_ppm) {
 	struct lockd_client *client = session->client;

@@ -145,7 +145,6 @@ struct lockd_session *lockd__session_new(struct lockd_client *client, const stru
 
 struct lockd__group *lockd__session_group(const struct lockd_session *session);
 
-void lockd__session_draw_nonce(uint8_t nonce[LIMIT_NONCE_BYTES]);
 /* Its id means nothing any more: it is as if it were not open yet. */
 void lockd__session_withdraw(struct lockd_session *session);
 /* Whether any session lies in the group. */
