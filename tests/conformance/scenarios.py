@@ -13,11 +13,16 @@ NO_LIMIT = -1
 UNUSUAL_TEXT = "a b+c%20&d=\"e\"\\#?/../é€𝄞"
 
 SCENARIOS = {}
+PARTS = {"waits": [], "signals": [], "faults": []}  # CMakeLists.txt declares one test for each
 
 
-def scenario(function):
-    SCENARIOS[function.__name__] = function
-    return function
+def scenario(part):
+    def register(function):
+        SCENARIOS[function.__name__] = function
+        PARTS[part].append(function.__name__)
+        return function
+
+    return register
 
 
 class Run:
@@ -103,7 +108,7 @@ def outlast_ttl():
     time.sleep(TTL_MS / 1000 + 1)
 
 
-@scenario
+@scenario("waits")
 def exclusion(run):
     """All languages compete for one lock while each node is killed once."""
     rounds = 15
@@ -128,7 +133,7 @@ def exclusion(run):
     assert not run.cluster.is_held("shared")
 
 
-@scenario
+@scenario("waits")
 def queue_order(run):
     """Waiters keep their positions for longer than the TTL and than one HTTP request."""
     token = run.cluster.lockctl("lease", "acquire", "queue", "--ttl=10m")
@@ -146,7 +151,7 @@ def queue_order(run):
     complete(drivers, "ok")
 
 
-@scenario
+@scenario("waits")
 def abandoned_waits(run):
     """A caller that gives up leaves nothing in the queue."""
     holders = run.lock(LONG_TTL_MS)
@@ -170,7 +175,7 @@ def abandoned_waits(run):
     assert not any(run.cluster.is_held(holder.name) for holder in holders)
 
 
-@scenario
+@scenario("waits")
 def cancelled_holder(run):
     """Cancellation signals the code, but the lock is released only after the code has returned."""
     for form in run.lock, run.lead:
@@ -186,7 +191,7 @@ def cancelled_holder(run):
         assert not any(run.cluster.is_held(holder.name) for holder in holders)
 
 
-@scenario
+@scenario("waits")
 def values(run):
     """Another language observes the leader and its value. Names and values arrive unchanged."""
     observers = run.start_all("observe", shift=1, suffix=UNUSUAL_TEXT)
@@ -203,7 +208,7 @@ def values(run):
     expect(observers, "none")
 
 
-@scenario
+@scenario("waits")
 def refusals(run):
     """An error that cannot heal ends both forms."""
     for form in run.lock, run.lead:
@@ -214,7 +219,7 @@ def refusals(run):
     complete(run.lock(wait_ms=2000, languages=over_http, urls=run.cluster.urls[1:], ca=None), "error", "timeout")
 
 
-@scenario
+@scenario("faults")
 def gateway_faults(run):
     """Holders, waiters and observers continue through the other gateway, whichever they began with."""
     holders, waiters = run.pairs(run.lock)
@@ -233,7 +238,7 @@ def gateway_faults(run):
     run.hand_over(holders, waiters)
 
 
-@scenario
+@scenario("faults")
 def leader_change(run):
     """Each node is killed once and one is frozen, so every group changes its leader."""
     holders, waiters = run.pairs(run.lock)
@@ -246,7 +251,7 @@ def leader_change(run):
     run.hand_over(holders, waiters)
 
 
-@scenario
+@scenario("signals")
 def recall(run):
     """A recalled leader can drain for longer than the TTL, and then campaigns again."""
     leaders, rivals = run.pairs(run.lead)
@@ -263,7 +268,7 @@ def recall(run):
     run.hand_over(rivals, leaders)
 
 
-@scenario
+@scenario("signals")
 def revocation(run):
     """The signal fires before the next holder starts, and the form reports the loss."""
     holders, waiters = run.pairs(run.lock)
@@ -281,7 +286,7 @@ def revocation(run):
         waiter.expect_valid()
 
 
-@scenario
+@scenario("signals")
 def immediate_revocation(run):
     """A leader whose lock is taken away is told so, and is elected again with a higher token."""
     leaders = run.lead()
@@ -298,7 +303,7 @@ def immediate_revocation(run):
         assert len(run.transcript.verify_exclusion([leader])) == 2
 
 
-@scenario
+@scenario("signals")
 def paused_holder(run):
     """The first check after a long pause fails, whether or not the timer has fired yet."""
     holders, waiters = run.pairs(run.lock)
@@ -315,7 +320,7 @@ def paused_holder(run):
         waiter.expect_valid()
 
 
-@scenario
+@scenario("signals")
 def outage(run):
     """The signal needs no network, waits end during the outage, and the same clients work after it."""
     holders = run.lock(rounds=2)
@@ -353,14 +358,15 @@ def main():
     parser.add_argument("scenarios", nargs="*")
     options = parser.parse_intermixed_args()
     languages = options.languages.split(",")
-    for chosen, known in (languages, LANGUAGES), (options.scenarios, SCENARIOS):
+    names = [name for word in options.scenarios or PARTS for name in PARTS.get(word, [word])]
+    for chosen, known in (languages, LANGUAGES), (names, SCENARIOS):
         for unknown in set(chosen) - set(known):
             parser.error(f"'{unknown}' is not one of {', '.join(known)}")
 
     commands = {language: build_driver(language, options.build) for language in languages}
     cluster = Cluster(options.build, options.directory, [int(port) for port in options.ports.split()])
     try:
-        for name in options.scenarios or SCENARIOS:
+        for name in names:
             run, began = Run(name, cluster, commands, options.directory), time.monotonic()
             try:
                 SCENARIOS[name](run)
