@@ -155,6 +155,8 @@ static struct testimony *testimony_meet(struct node *node, uint32_t peer, const 
 	} else if (!testimony_knows(testimony, memory->boot)) {
 		testimony->callers[testimony->next_caller++ % TESTIMONY_CALLERS] = memory->boot;
 	}
+	testimony->latest_boot_count = memory->boot_count;
+	testimony->latest_at = node->clocks.mono;
 	return testimony;
 }
 
@@ -162,10 +164,8 @@ void node_meet_process(struct node *node, uint32_t peer, const struct node_uuid 
 		       const struct node_memory *memory, enum node_meeting meeting) {
 	struct testimony *testimony = testimony_meet(node, peer, store, memory, meeting);
 
-	if (!testimony)
-		return;
-	testimony->greeted = *memory;
-	testimony->relayed_boot_count = 0;
+	if (testimony)
+		testimony->greeted = *memory;
 }
 
 /* ---- Relayed messages ---- */
@@ -178,14 +178,15 @@ const struct node_memory *testimony_find_process(const struct node *node, uint32
 											      : NULL;
 }
 
-/* A message of an earlier process can be delayed in the relay until its successor has been checked, and a copy of the
- * data directory can reach the relay while the member itself is connected to this node. */
-static bool testimony_is_superseded(const struct testimony *testimony, const struct node_memory *memory,
-				    bool connected) {
-	if (memory->boot_count < testimony->relayed_boot_count)
+/* A copy of the data directory can reach the relay while the member itself is connected to this node, and a message of
+ * an earlier process can be delayed in the relay. A later process that has fallen silent may have been a copy, so it
+ * must not shut out the member for good. */
+static bool testimony_is_superseded(const struct node *node, const struct testimony *testimony,
+				    const struct node_memory *memory, bool connected) {
+	if (connected && memory->boot != testimony->greeted.boot)
 		return true;
-	return memory->boot != testimony->greeted.boot &&
-	       (connected || memory->boot_count < testimony->greeted.boot_count);
+	return memory->boot_count < testimony->latest_boot_count &&
+	       node->clocks.mono - testimony->latest_at <= node->config.timing.election_max;
 }
 
 bool testimony_meet_relayed(struct node *node, uint32_t peer, const struct node_uuid *store,
@@ -199,11 +200,8 @@ bool testimony_meet_relayed(struct node *node, uint32_t peer, const struct node_
 			   "event=message-dropped peer=%u reason=\"the peer's data directory was rolled back: %s\"",
 			   peer, loss);
 	}
-	if (loss ||
-	    (testimony && testimony_is_of(testimony, store) && testimony_is_superseded(testimony, memory, connected)))
+	if (loss || (testimony && testimony_is_of(testimony, store) &&
+		     testimony_is_superseded(node, testimony, memory, connected)))
 		return false;
-	testimony = testimony_meet(node, peer, store, memory, NODE_HAS_CALLED);
-	if (testimony)
-		testimony->relayed_boot_count = memory->boot_count;
-	return testimony != NULL;
+	return testimony_meet(node, peer, store, memory, NODE_HAS_CALLED) != NULL;
 }

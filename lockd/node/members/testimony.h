@@ -25,7 +25,8 @@ struct testimony {
 	uint64_t callers[TESTIMONY_CALLERS]; /* processes that have called and passed, and may run elsewhere */
 	uint32_t next_caller;
 	struct node_memory greeted;  /* of the process in the latest handshake; boot 0: none */
-	uint64_t relayed_boot_count; /* the highest among the processes that were admitted through a relay since then */
+	uint64_t latest_boot_count;  /* of the process in the latest handshake or relayed message */
+	raft_usec latest_at;         /* mono */
 	uint64_t refused_boot;       /* the last process whose relayed messages the log reported as refused */
 };
 

@@ -282,6 +282,9 @@ bool network_call_as(struct sim *sim, uint32_t id, uint32_t node, const struct n
 	if (node_judge_memory(host->node, node, store, memory) || is_found_at_its_address(sim, host, node))
 		return false;
 	node_meet_process(host->node, node, store, memory, NODE_HAS_CALLED);
+	/* The driver closes the connection of the process that was replaced, and a relay depends on that. */
+	if (plan_groups(&sim->plan) > 1)
+		link_of(sim, node, id)->connected = false;
 	return true;
 }
 

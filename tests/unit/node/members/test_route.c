@@ -9,11 +9,11 @@ enum { TTL_MS = 3600000, CONNECTION = 9000 };
 /* The leaders of groups 1 and 2 when the test begins, and the remaining node. */
 static uint32_t first, second, third;
 
-static void greet(uint32_t node, uint32_t peer, const struct node_memory *memory) {
+static void greet(uint32_t node, uint32_t peer, const struct node_memory *memory, enum node_meeting meeting) {
 	struct node_uuid store;
 
 	memset(store.bytes, (int)peer, sizeof store.bytes);
-	node_meet_process(cluster_node(&cluster, node)->node, peer, &store, memory, NODE_HAS_ANSWERED);
+	node_meet_process(cluster_node(&cluster, node)->node, peer, &store, memory, meeting);
 }
 
 static void begin(void) {
@@ -21,7 +21,8 @@ static void begin(void) {
 	for (uint32_t node = 1; node <= 3; node++)
 		for (uint32_t peer = 1; peer <= 3; peer++)
 			if (peer != node)
-				greet(node, peer, &(struct node_memory){.boot_count = 1, .boot = 100 + peer});
+				greet(node, peer, &(struct node_memory){.boot_count = 1, .boot = 100 + peer},
+				      NODE_HAS_ANSWERED);
 	cluster.groups = 2;
 	cluster_found(&cluster);
 	cluster_advance(&cluster, 3 * SECOND);
@@ -60,8 +61,8 @@ static void restart_second(raft_index lost) {
 	memory.boot_count = 2;
 	memory.boot = 200;
 	memory.last -= lost;
-	greet(third, second, &memory);
-	greet(second, third, &(struct node_memory){.boot_count = 1, .boot = 100 + third});
+	greet(third, second, &memory, NODE_HAS_ANSWERED);
+	greet(second, third, &(struct node_memory){.boot_count = 1, .boot = 100 + third}, NODE_HAS_ANSWERED);
 	cluster_advance(&cluster, SECOND);
 }
 
@@ -152,6 +153,17 @@ static void test_route__a_rolled_back_node_behind_the_relay_is_refused(void **un
 	two_groups_end();
 }
 
+static void test_route__a_copy_that_called_once_does_not_shut_out_the_member(void **unused) {
+	(void)unused;
+	begin();
+	break_link();
+	cluster_advance(&cluster, SECOND);
+	greet(second, first, &(struct node_memory){.boot_count = 2, .boot = 200}, NODE_HAS_CALLED);
+	cluster_advance(&cluster, 3 * SECOND);
+	assert_true(second_follows());
+	two_groups_end();
+}
+
 static void test_route__the_leader_yields_to_a_node_that_can_send_the_snapshot(void **unused) {
 	struct test_session session;
 
@@ -206,6 +218,7 @@ int main(void) {
 		cmocka_unit_test(test_route__the_relay_of_a_needed_voter_cannot_be_removed),
 		cmocka_unit_test(test_route__a_node_that_restarts_behind_the_relay_is_admitted),
 		cmocka_unit_test(test_route__a_rolled_back_node_behind_the_relay_is_refused),
+		cmocka_unit_test(test_route__a_copy_that_called_once_does_not_shut_out_the_member),
 		cmocka_unit_test(test_route__the_leader_yields_to_a_node_that_can_send_the_snapshot),
 		cmocka_unit_test(test_route__a_client_is_proxied_through_one_relay_at_most),
 	};
