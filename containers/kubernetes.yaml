@@ -31,7 +31,7 @@ spec:
   replicas: 3
   # With OrderedReady, the first pod would wait for the others, which start only after it is ready.
   podManagementPolicy: Parallel
-  # Gives a restarted node time to catch up before a rolling update stops the next one.
+  # Gives clients time to reconnect, and a restarted node time to fail, before a rolling update stops the next one.
   minReadySeconds: 5
   selector:
     matchLabels:

@@ -692,6 +692,7 @@ static int take_values(struct parse *parse) {
 	    (r = take_member(parse)) || (r = take_kill_after(parse)) || (r = take_waiting(parse)) ||
 	    (r = take_terms(parse)) || (r = take_output(parse)) || (r = take_move(parse)) ||
 	    (r = take_lease(parse)) ||
+	    (r = take_number(parse, OPTION_CAN_STOP, 1, UINT32_MAX, &arguments->can_stop)) ||
 	    (r = take_number(parse, OPTION_CONFLICT_EXIT_CODE, 0, 255, &conflict)) ||
 	    (r = take_number(parse, OPTION_SINCE, 0, UINT64_MAX, &arguments->since)) ||
 	    (r = take_number(parse, OPTION_COUNT, 1, UINT64_MAX, &arguments->count)) ||

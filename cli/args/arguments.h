@@ -74,6 +74,7 @@ struct arguments {
 	uint32_t priority;
 	struct slots slots;
 	uint32_t to; /* a group; 0: not given */
+	uint64_t can_stop; /* a node ID; 0: not given */
 };
 
 /* Parses the command line. 0, or EXIT_USAGE after a message that names the offending argument; `ret` is untouched then.

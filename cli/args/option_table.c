@@ -7,7 +7,7 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_TTL] = {"ttl", 0, "DURATION",
 			"session lease TTL, 3s to 24h (default: 10s, or the cluster's minimum if that is higher)"},
 	[OPTION_TRY] = {"try", 'n', NULL, "fail if the lock is held or has waiters"},
-	[OPTION_WAIT] = {"wait", 'w', "DURATION", "maximum wait for the lock (default: no limit)"},
+	[OPTION_WAIT] = {"wait", 'w', "DURATION", "maximum wait\n(default: no limit for a lock, no wait for health)"},
 	[OPTION_LABEL] = {"label", 0, "TEXT", "session label (default: the command's name)"},
 	[OPTION_CONFLICT_EXIT_CODE] = {"conflict-exit-code", 'E', "N", "exit status if not acquired (default 75)"},
 	[OPTION_QUIET] = {"quiet", 'q', NULL, "print no message if the lock is not acquired"},
@@ -49,6 +49,7 @@ const struct option_row option_rows[N_OPTIONS] = {
 				   "(default: as reported by the node)"},
 	[OPTION_SLOTS] = {"slots", 0, "LIST", "slots to move (0 to 1023), such as 0-99,512"},
 	[OPTION_TO] = {"to", 0, "GROUP", "target Raft group (required)"},
+	[OPTION_CAN_STOP] = {"can-stop", 0, "NODE", "check that the node with this ID can be stopped"},
 	[OPTION_YES] = {"yes", 0, NULL, "confirm the operation (required)"},
 	[OPTION_READ] = {"read", 0, "LEVEL",
 			 "read consistency\n"

@@ -137,14 +137,19 @@ const struct verb verbs[] = {
 	},
 	{
 		.name = "health",
-		.options = OPTIONS_LOOKING,
+		.options = OPTIONS_LOOKING | OPTION_BIT(OPTION_CAN_STOP) | OPTION_BIT(OPTION_WAIT),
 		.summary = "check that the cluster grants locks and all nodes take part",
-		.description = "Prints ok, degraded or unavailable, and each problem with its remedy. The exit\n"
-			       "status is 0 if there is no problem, 1 if the cluster grants locks but a member\n"
-			       "is down or has another problem, and 69 if a Raft group cannot grant locks.\n"
+		.description = "Prints ok, degraded or unavailable, how many more nodes can fail, and each\n"
+			       "problem with its remedy. The exit status is 0 if there is no problem, 1 if the\n"
+			       "cluster grants locks but a member is down or has another problem, and 69 if a\n"
+			       "Raft group cannot grant locks.\n"
 			       "\n"
-			       "Example:\n"
-			       "  lockctl health && systemctl restart lockd\n",
+			       "With --can-stop, the exit status is 0 if every Raft group keeps a quorum without\n"
+			       "NODE, and 1 if not. With --wait, the check is repeated until it succeeds.\n"
+			       "\n"
+			       "Examples:\n"
+			       "  lockctl health --wait 1m\n"
+			       "  lockctl health --can-stop 2 --wait 10m && systemctl restart lockd\n",
 		.run = verb_health,
 	},
 	{

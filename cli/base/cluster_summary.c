@@ -86,13 +86,38 @@ static const struct lockd_node_info *find_node(const struct lockd_node_list *lis
 	return found;
 }
 
+static const struct cluster_exclusion *find_exclusion(const struct cluster_summary *summary, uint32_t node) {
+	for (size_t i = 0; i < summary->n_exclusions; i++)
+		if (summary->exclusions[i].member.node == node)
+			return &summary->exclusions[i];
+	return NULL;
+}
+
+static void add_quorum(const struct lockd_node_list *list, uint32_t group, struct cluster_summary *summary) {
+	struct lockd_quorum quorum = {.size = sizeof quorum, .tolerance = -1};
+
+	(void)lockd_group_quorum(list, group, &quorum); /* Without a leader, the initial values apply. */
+	if (group == 1 || quorum.tolerance < summary->tolerance) {
+		summary->tolerance = quorum.tolerance;
+		summary->weakest_group = group;
+	}
+	summary->estimated = summary->estimated || quorum.estimated;
+	for (size_t i = 0; i < quorum.n_members && summary->n_exclusions < LOCKD_QUORUM_MEMBERS_MAX; i++)
+		if (quorum.members[i].condition != LOCKD_CONDITION_OK &&
+		    !find_exclusion(summary, quorum.members[i].node))
+			summary->exclusions[summary->n_exclusions++] =
+				(struct cluster_exclusion){.member = quorum.members[i], .group = group};
+}
+
 /* `source` is the node that describes the membership. Only a leader knows its last contact with the members. */
 static bool is_up(const struct lockd_node_list *list, const struct lockd_node_info *source,
-		  const struct lockd_peer_info *member) {
+		  const struct lockd_peer_info *member, const struct cluster_summary *summary) {
 	const struct lockd_node_info *node = find_node(list, member->node);
+	const struct cluster_exclusion *exclusion = find_exclusion(summary, member->node);
 	bool led = source->leader == source->node;
+	bool gone = exclusion && exclusion->group == 1 && exclusion->member.condition == LOCKD_CONDITION_UNREACHABLE;
 
-	if (led && member->contact_ms >= 0 && member->contact_ms <= source->election_ms_max)
+	if (led && !gone && member->contact_ms >= 0 && member->contact_ms <= source->election_ms_max)
 		return true;
 	return node && is_initialised(node) && (!led || node->leader == source->node);
 }
@@ -106,7 +131,7 @@ static void check_quorum(const struct lockd_node_list *list, const struct lockd_
 		if (!member->voter)
 			continue;
 		summary->voters++;
-		if (is_up(list, source, member))
+		if (is_up(list, source, member, summary))
 			summary->voters_up++;
 		else if (used < sizeof missing)
 			used += (size_t)snprintf(missing + used, sizeof missing - used, "%s%" PRIu32, used ? ", " : "",
@@ -131,6 +156,54 @@ static void check_quorum(const struct lockd_node_list *list, const struct lockd_
 			    summary->voters_up, summary->voters);
 }
 
+static void check_commit(struct cluster_summary *summary) {
+	char name[32] = "the cluster";
+
+	if (summary->tolerance >= 0 || summary->health == CLUSTER_UNAVAILABLE)
+		return;
+	if (summary->n_groups > 1)
+		(void)snprintf(name, sizeof name, "group %" PRIu32, summary->weakest_group);
+	add_problem(summary, PROBLEM_NO_COMMIT, 0,
+		    "%s grants no locks, because too few voters can store log entries; fix the problems of its nodes",
+		    name);
+}
+
+/* Returns false if the member counts towards every quorum. */
+static bool explain_exclusion(struct cluster_summary *summary, uint32_t id) {
+	const struct cluster_exclusion *exclusion = find_exclusion(summary, id);
+	const char *text;
+
+	if (!exclusion)
+		return false;
+	switch (exclusion->member.condition) {
+	case LOCKD_CONDITION_DISCONNECTED:
+		add_problem(summary, PROBLEM_MEMBER, id,
+			    "node %" PRIu32 " is not connected to node %" PRIu32 "; check the network between them", id,
+			    exclusion->member.peer);
+		return true;
+	case LOCKD_CONDITION_UNREACHABLE:
+		if (summary->estimated) {
+			text = "not responding; check the node and the network";
+			break;
+		}
+		add_problem(summary, PROBLEM_MEMBER, id,
+			    "node %" PRIu32 " is not answering node %" PRIu32 ", the leader of group %" PRIu32
+			    "; check the network between them",
+			    id, summary->groups[exclusion->group - 1].leader, exclusion->group);
+		return true;
+	case LOCKD_CONDITION_STOPPING: text = "shutting down; start it again"; break;
+	case LOCKD_CONDITION_DISK_STALLED: text = "stalled: its disk does not complete writes; check the disk"; break;
+	case LOCKD_CONDITION_DISK_FULL: text = "out of disk space; free some space"; break;
+	case LOCKD_CONDITION_SNAPSHOT: text = "receiving a snapshot; wait until it has caught up"; break;
+	case LOCKD_CONDITION_CATCHING_UP: text = "catching up with the log; wait until it has finished"; break;
+	case LOCKD_CONDITION_LAGGING: text = "several seconds behind; if this lasts, check its disk and network"; break;
+	case LOCKD_CONDITION_INELIGIBLE: text = "stalled on its disk or shutting down; check its log"; break;
+	default: text = "not counted towards a quorum; upgrade lockctl to see the cause";
+	}
+	add_problem(summary, PROBLEM_MEMBER, id, "node %" PRIu32 " is %s", id, text);
+	return true;
+}
+
 static void check_groups(const struct lockd_node_list *list, const struct lockd_node_info *source,
 			 struct cluster_summary *summary) {
 	for (uint32_t group = 1; group <= summary->n_groups && summary->voters_up > summary->voters / 2; group++) {
@@ -153,7 +226,10 @@ static void check_groups(const struct lockd_node_list *list, const struct lockd_
 static void check_member(const struct lockd_node_list *list, const struct lockd_node_info *source,
 			 const struct lockd_peer_info *member, struct cluster_summary *summary) {
 	const struct lockd_node_info *node = find_node(list, member->node);
-	bool responds = node && node->status == LOCKD_OK, up = is_up(list, source, member);
+	const struct cluster_exclusion *exclusion = find_exclusion(summary, member->node);
+	bool responds = node && node->status == LOCKD_OK, up = is_up(list, source, member, summary);
+	/* A stalled disk also keeps a node from answering a new leader. */
+	bool stalled = exclusion && exclusion->member.condition == LOCKD_CONDITION_DISK_STALLED;
 	/* An uninitialised node refuses the handshake of a client that already knows the cluster ID. */
 	bool is_empty = responds ? !is_initialised(node) : node && strstr(node->reason, "belongs to no cluster");
 	uint32_t id = member->node;
@@ -163,6 +239,8 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 			    "node %" PRIu32 " is restoring its data from the other nodes; check its disk", id);
 	else if (responds && node->disk_full)
 		add_problem(summary, PROBLEM_MEMBER, id, "the disk of node %" PRIu32 " is full; free some space", id);
+	else if (stalled)
+		(void)explain_exclusion(summary, id);
 	else if (!up && !responds && !is_empty)
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32 " is unreachable (%.160s); start or replace it", id,
@@ -179,8 +257,8 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 			    " is running but not participating, because the leader has no contact with it at "
 			    "%.127s; check that address, the network and the node's log",
 			    id, member->peer_address);
-	else if (source->leader == source->node && id != source->node && member->contact_ms >= 0 &&
-		 source->commit > member->match + LAG_ENTRIES_MAX)
+	else if (!explain_exclusion(summary, id) && source->leader == source->node && id != source->node &&
+		 member->contact_ms >= 0 && source->commit > member->match + LAG_ENTRIES_MAX)
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32 " is %" PRIu64
 			    " log entries behind; if this lasts, check its disk and network",
@@ -206,14 +284,17 @@ void cluster_summarize(const struct lockd_node_list *list, struct cluster_summar
 	} while (ret->n_groups < LOCKD_GROUPS_MAX &&
 		 summarize_group(list, ret->n_groups + 1, &ret->groups[ret->n_groups]));
 
+	for (uint32_t group = 1; group <= ret->n_groups; group++)
+		add_quorum(list, group, ret);
 	check_quorum(list, source, ret);
 	check_groups(list, source, ret);
+	check_commit(ret);
 	for (size_t i = 0; i < source->n_peers; i++)
 		check_member(list, source, &source->peers[i], ret);
 }
 
 void cluster_summarize_failure(const char *reason, struct cluster_summary *ret) {
-	*ret = (struct cluster_summary){0};
+	*ret = (struct cluster_summary){.tolerance = -1};
 	add_problem(ret, PROBLEM_NO_LEADER, 0,
 		    "no node is reachable; check the nodes, the endpoints and the TLS settings (%s)", reason);
 }
@@ -238,6 +319,29 @@ const char *cluster_health_name(enum cluster_health health) {
 	return health == CLUSTER_OK ? "ok" : health == CLUSTER_DEGRADED ? "degraded" : "unavailable";
 }
 
+void cluster_describe_tolerance(const struct cluster_summary *summary, char *text, size_t n) {
+	const char *note = summary->estimated ? " (estimated, because a leader runs an older release)" : "";
+
+	if (summary->tolerance == 0)
+		(void)snprintf(text, n, "no more nodes can fail%s", note);
+	else
+		(void)snprintf(text, n, "%d more node%s can fail%s", summary->tolerance,
+			       summary->tolerance == 1 ? "" : "s", note);
+}
+
+static json_t *exclusions_document(const struct cluster_summary *summary) {
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < summary->n_exclusions; i++) {
+		const struct lockd_quorum_member *member = &summary->exclusions[i].member;
+
+		if (member->roles & (LOCKD_ROLE_VOTER | LOCKD_ROLE_OUTGOING))
+			(void)json_array_append_new(list, json_pack("{s:I, s:s}", "node", (json_int_t)member->node,
+								    "cause", lockd_condition_name(member->condition)));
+	}
+	return list;
+}
+
 json_t *cluster_summary_document(const struct cluster_summary *summary) {
 	json_t *problems = json_array(), *groups = json_array();
 
@@ -252,8 +356,10 @@ json_t *cluster_summary_document(const struct cluster_summary *summary) {
 						      (json_int_t)group->term, "locks", (json_int_t)group->locks,
 						      "waiting", (json_int_t)group->waiting));
 	}
-	return json_pack("{s:s, s:o, s:I, s:I, s:I, s:I, s:I, s:o}", "health", cluster_health_name(summary->health),
-			 "problems", problems, "voters", (json_int_t)summary->voters, "voters_up",
-			 (json_int_t)summary->voters_up, "sessions", (json_int_t)summary->sessions, "locks",
-			 (json_int_t)summary->locks, "waiting", (json_int_t)summary->waiting, "groups", groups);
+	return json_pack("{s:s, s:o, s:i, s:o, s:I, s:I, s:I, s:I, s:I, s:o}", "health",
+			 cluster_health_name(summary->health), "problems", problems, "failure_tolerance",
+			 summary->tolerance, "excluded", exclusions_document(summary), "voters",
+			 (json_int_t)summary->voters, "voters_up", (json_int_t)summary->voters_up, "sessions",
+			 (json_int_t)summary->sessions, "locks", (json_int_t)summary->locks, "waiting",
+			 (json_int_t)summary->waiting, "groups", groups);
 }

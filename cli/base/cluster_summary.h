@@ -16,7 +16,7 @@ enum cluster_health {
 	CLUSTER_UNAVAILABLE, /* at least one group grants no locks */
 };
 
-enum cluster_problem_kind { PROBLEM_NO_LEADER, PROBLEM_RECOVERY, PROBLEM_MEMBER };
+enum cluster_problem_kind { PROBLEM_NO_LEADER, PROBLEM_NO_COMMIT, PROBLEM_RECOVERY, PROBLEM_MEMBER };
 
 struct cluster_problem {
 	enum cluster_problem_kind kind;
@@ -30,9 +30,20 @@ struct group_summary {
 	uint64_t term, commit, applied, sessions, locks, waiting;
 };
 
+/* A member that does not count towards the quorum of some group. */
+struct cluster_exclusion {
+	struct lockd_quorum_member member;
+	uint32_t group; /* the first such group */
+};
+
 struct cluster_summary {
 	enum cluster_health health;
 	uint32_t voters, voters_up;
+	int tolerance; /* how many more nodes can fail: the minimum over all groups; -1: a group has no quorum */
+	uint32_t weakest_group; /* the first group with that tolerance */
+	bool estimated;         /* a leader runs an older release */
+	size_t n_exclusions;
+	struct cluster_exclusion exclusions[LOCKD_QUORUM_MEMBERS_MAX];
 	uint64_t sessions;               /* including leases by name, but not sub-sessions */
 	uint64_t locks, waiting, commit; /* sums over all groups; a lock with several holders counts once per holder */
 	uint32_t n_groups;
@@ -54,8 +65,11 @@ const char *cluster_node_problem(const struct cluster_summary *summary, uint32_t
 
 const char *cluster_health_name(enum cluster_health health);
 
-/* Returns an object with health, problems, voters, voters_up, sessions, locks, waiting and groups, or NULL if out of
- * memory. */
+/* Writes a phrase such as "1 more node can fail". The tolerance must not be negative. */
+void cluster_describe_tolerance(const struct cluster_summary *summary, char *text, size_t n);
+
+/* Returns an object with health, problems, failure_tolerance, excluded, voters, voters_up, sessions, locks, waiting and
+ * groups, or NULL if out of memory. */
 json_t *cluster_summary_document(const struct cluster_summary *summary);
 
 #endif

@@ -289,7 +289,7 @@ int verb_complete(const struct arguments *arguments) {
 		offer(&typed, "stale", NULL);
 	} else if (typed.value_of == OPTION_OUTPUT) {
 		offer_columns(&typed);
-	} else if (typed.value_of == OPTION_NODE && typed.verb) {
+	} else if ((typed.value_of == OPTION_NODE || typed.value_of == OPTION_CAN_STOP) && typed.verb) {
 		return offer_from_cluster(&typed, arguments, "ID");
 	} else if (typed.value_of == OPTION_TO) {
 		return offer_from_cluster(&typed, arguments, "GROUP");

@@ -15,6 +15,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static const struct column columns[] = {
 	{"ENDPOINT", "endpoint", COLUMN_TEXT, 0},
@@ -252,11 +253,18 @@ static int print_nodes_document(const struct lockd_node_list *list, const struct
 	return document_print(recovery_status_add_to(document, list), DOCUMENT_INDENTED);
 }
 
-static void report_missing_leaders(const struct cluster_summary *summary) {
+static void report_health(const struct cluster_summary *summary) {
+	char tolerance[96];
+
 	(void)fflush(stdout); /* Print the table first. A write error stays set on the stream. */
 	for (size_t i = 0; i < summary->n_problems; i++)
-		if (summary->problems[i].kind == PROBLEM_NO_LEADER)
+		if (summary->problems[i].kind != PROBLEM_RECOVERY)
 			report("status: %s", summary->problems[i].text);
+	/* A script that gets no warning should find nothing on standard error. */
+	if (summary->tolerance < 0 || (summary->n_problems == 0 && !isatty(STDERR_FILENO)))
+		return;
+	cluster_describe_tolerance(summary, tolerance, sizeof tolerance);
+	report("status: %s", tolerance);
 }
 
 int verb_status(const struct arguments *arguments) {
@@ -278,7 +286,7 @@ int verb_status(const struct arguments *arguments) {
 		r = arguments_given(arguments, OPTION_JSON) ? print_nodes_document(list, &summary)
 							    : print_nodes(list, &summary, arguments->output);
 		if (!arguments_given(arguments, OPTION_JSON)) {
-			report_missing_leaders(&summary);
+			report_health(&summary);
 			recovery_status_report(list, "status");
 		}
 		lockd_node_list_free(list);

@@ -151,8 +151,9 @@ regardless of the locale.
 	Shows each node's own view of its role, term and leader. Further columns give the heartbeat round-trip time, the
 	commit and applied indexes, the first and last log index, the index of the last checkpoint (the state on disk),
 	and the numbers of sessions and locks. _LOCKS_ covers all Raft groups and counts a lock once per holder. _LEASE_
-	is the time left on the Raft leader's lease, during which it can answer reads without contacting a majority. A
-	lost quorum is reported on standard error.
+	is the time left on the Raft leader's lease, during which it can answer reads without contacting a majority. The
+	problems that *lockctl health* finds are reported on standard error. So is the number of nodes that can still
+	fail, if there is a problem or standard error is a terminal.
 
 	JSON output also includes each node's member list. In JSON, a node's lock count covers only group 1. The
 	totals of all groups are in the field "cluster", together with the result of *lockctl health*.
@@ -192,12 +193,20 @@ regardless of the locale.
 	Without *--json*, groups that have no leader are reported on standard error.
 
 *health*
-	Prints "ok", "degraded" or "unavailable", and each problem with its remedy. If an election is in progress,
-	*lockctl* first waits for up to two election timeouts.
+	Prints "ok", "degraded" or "unavailable", how many more nodes can fail, and each problem with its remedy. See
+	FAILURE TOLERANCE in *lockd*(8). If an election is in progress or a node has just returned, *lockctl* first
+	waits for up to two election timeouts.
 
-	The exit status is 0 if there is no problem. It is 1 if the cluster grants locks, but a member is unreachable,
-	is not replicating, has a full disk, is being repaired or is more than 10000 log entries behind. It is 69 if no
-	node responds, or if any Raft group has no leader, is being recovered or is in its waiting period.
+	The exit status is 0 if there is no problem. It is 1 if the cluster grants locks, but a member does not count
+	towards a quorum, is being repaired or is more than 10000 log entries behind. It is 69 if no node responds, or
+	if any Raft group has no leader, cannot commit, is being recovered or is in its waiting period.
+
+	With *--can-stop*, the exit status is 0 if every Raft group keeps a quorum without that node, even in a degraded
+	cluster, and 1 if not. It is 69 as above, and 64 if the node is not a member. The check takes up to 3 s in a
+	healthy cluster, because the remaining voters must confirm that their disks and connections work. It reserves
+	nothing, so check and stop one node at a time.
+
+	With *--wait*, the check is repeated until it succeeds or the time is up.
 
 *top* [_PREFIX_]
 	Shows a live view of the nodes, with their roles and replication lag, and of the locks, with their holders, hold
@@ -639,7 +648,7 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 
 *-w*, *--wait* _DURATION_
 	The maximum wait for the lock. By default there is no limit. Cannot be combined with *--try*.
-	See also *Waiting during an outage*.
+	See also *Waiting during an outage*. For *health*, see *Options for health*.
 
 *--label* _TEXT_
 	A label shown with the session. The default is the command's name, without its arguments.
@@ -803,6 +812,14 @@ JSON output always includes this information, in the field "answer".
 
 *--to* _GROUP_
 	The target group. This option is required.
+
+## Options for health
+
+*--can-stop* _NODE_
+	Check that the node with this ID can be stopped without the loss of a quorum.
+
+*-w*, *--wait* _DURATION_
+	Repeat the check for up to this long, until its exit status is 0. By default, *health* does not wait.
 
 ## Options for cluster recover and cluster resume
 
@@ -1103,7 +1120,8 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 :< Success.
 |  *1*
 :  The command worked, but its answer is "no". For example, the lock is not held, the token is not current, access would
-   be denied, or the session or rule does not exist. For *lockctl health*, the cluster is degraded.
+   be denied, or the session or rule does not exist. For *lockctl health*, the cluster is degraded, or
+   the node cannot be stopped.
 |  *64*
 :  The arguments or a configuration file are invalid, or a membership change is impossible, such as *cluster prefer* for
    a node that is not a member. The message gives the invalid argument and the expected values.

@@ -173,6 +173,8 @@ The calls that open a session, acquire and release have non-blocking variants wh
 :  membership changes and leadership transfer
 |  *lockd_get_layout*(3)
 :  Raft groups, slots and the replication factor
+|  *lockd_group_quorum*(3)
+:  how many more nodes can fail
 |  *lockd_recover_group*(3)
 :  recovery of a Raft group
 |  *lockd_backup*(3)

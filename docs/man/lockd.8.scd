@@ -258,10 +258,48 @@ In the following cases the default epoch may be too low. Pass an *--epoch* great
 - A previous recovery or restore ran with a clock that was ahead.
 - The cluster was recovered or restored several times within a few minutes.
 
+# FAILURE TOLERANCE
+
+The failure tolerance is the number of nodes that can still fail before some Raft group loses its quorum. It is the
+minimum over all groups and, during a membership change, over the old and the new voters. A voter does not count while
+it is in one of these conditions:
+
+_unreachable_
+	Its connection to the leader has closed, or it has not answered for *election-ms-max*.
+
+_stopping_
+	It is shutting down.
+
+_disk-stalled_
+	A write has been pending for 4 s, or for *election-ms-max* if that is longer. A node that has written nothing for
+	2 s makes a test write.
+
+_disk-full_
+	A write to the log or of a checkpoint has found the disk full.
+
+_snapshot_
+	It needs a snapshot, or is receiving one.
+
+_catching-up_
+	It has just begun to follow the leader, and still lacks entries.
+
+_lagging_
+	It takes longer to store new entries than the limit for _disk-stalled_.
+
+_disconnected_
+	It follows the leader, but cannot exchange messages with another voter. Only one of the two counts.
+
+_ineligible_
+	It runs an older release, and reports that it cannot lead.
+
+A node of an older release makes no test writes and does not report its connections. While such a node leads a group,
+*lockctl* shows an estimate, and the metrics lack that group's tolerance.
+
 # UPGRADING
 
-Upgrade one node at a time, and wait for each to catch up. No request is lost, because a leader transfers leadership
-before it stops. The VERSION column of *lockctl status* shows which nodes have been upgraded.
+Upgrade one node at a time, and restart it only after *lockctl health --can-stop NODE* has approved. No request is lost,
+because a leader transfers leadership before it stops. The VERSION column of *lockctl status* shows which nodes have
+been upgraded.
 
 Features that change the log are enabled only when every member, including learners, supports them. The leader then
 raises the state machine version, and each node logs _event=machine-version_. During an upgrade, *lockctl status* shows
@@ -579,14 +617,15 @@ If *listen-metrics* is set in *lockd.conf*(5), the node serves these HTTP endpoi
 
 *GET /healthz*
 	Returns 200 and _ok_ if this node is healthy, regardless of the other nodes. Returns 503 and the reason if the
-	node has been unresponsive for 10 s, has a full disk, or is being repaired. Use this endpoint for alerts, not to
-	trigger restarts: a restart does not free disk space, and it delays a repair. The systemd watchdog restarts an
-	unresponsive node (see *WATCHDOG_USEC*).
+	node has been unresponsive for 10 s, has a full or stalled disk, or is being repaired. Use this endpoint for
+	alerts, not to trigger restarts: a restart does not free disk space, and it delays a repair. The systemd
+	watchdog restarts an unresponsive node (see *WATCHDOG_USEC*).
 
 *GET /readyz*
-	Returns 200 and _ok_ if the node can serve requests or redirect them to a leader. Returns 503 and the reason if
-	the node is unhealthy, has no known leader, is not a cluster member, or is shutting down. It also returns 503 if
-	the node's TLS certificate or a CA in its chain has expired, is not valid yet, or is revoked.
+	Returns 200 and _ok_ if the node knows the leader and counts towards the quorum of every group in which it votes
+	(see *FAILURE TOLERANCE*). A broken link between two followers leaves both ready. Returns 503 and the reason
+	otherwise, and if the node is unhealthy, is a learner or is not a member. It also returns 503 if the node's TLS
+	certificate or a CA in its chain has expired, is not valid yet, or is revoked.
 
 	A new cluster has no leader until all nodes run, so starting a node or publishing its name must not depend on
 	this endpoint. _CONTAINERS.md_ in _share/doc/lockd_ has the settings for Kubernetes.
@@ -613,6 +652,17 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 *lockd_ready* (gauge)
 	1 while _/readyz_ returns 200.
 
+*lockd_learner* (gauge)
+	1 if this node is a member that does not vote. A learner is never ready.
+
+*lockd_failure_tolerance* (gauge)
+	Leader only: how many more voters of the group can fail, or -1 if the group cannot commit. The minimum over all
+	series is the figure that *lockctl health* prints.
+
+*lockd_voter_excluded* (gauge)
+	Leader only, by _peer_ and _cause_: 1 for each voter that does not count towards the quorum of a group that this
+	node leads. *FAILURE TOLERANCE* lists the causes.
+
 *lockd_raft_is_leader* (gauge)
 	1 if this node is the leader.
 
@@ -624,6 +674,10 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 
 *lockd_raft_leader_changes_total* (counter)
 	Leader changes seen by this node, including the re-election of the same leader.
+
+*lockd_raft_failovers_total* (counter)
+	Unplanned leader changes: elections that this node has won without a leadership transfer, and transfers that its
+	stalled disk has caused. Sum it across nodes. An orderly restart does not count.
 
 *lockd_raft_commit_index* (gauge)
 	Highest log index known to be committed.

@@ -19,6 +19,27 @@ groups:
           summary: "Group {{ $labels.group }} has no leader and cannot grant locks"
           description: Restart a majority of its voters. Run lockctl cluster groups to list them.
 
+      - alert: LockdCannotCommit
+        expr: min by (job) (lockd_failure_tolerance) < 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: Too few voters can store log entries, so locks are not granted
+          description: >-
+            {{ range printf "max by (peer, cause) (lockd_voter_excluded{job=%q})" $labels.job | query | sortByLabel "peer" -}}
+            Node {{ .Labels.peer }}: {{ .Labels.cause }}. {{ end }}Run lockctl health for the remedy.
+
+      # The time counts for each node separately, so that the steps of a rolling restart do not add up.
+      - alert: LockdNoFailureTolerance
+        expr: max by (job, peer) (lockd_voter_excluded) and on (job) min by (job) (lockd_failure_tolerance) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: No more nodes can fail, because node {{ $labels.peer }} does not count towards a quorum
+          description: >-
+            {{ range printf "max by (cause) (lockd_voter_excluded{job=%q, peer=%q})" $labels.job $labels.peer | query -}}
+            Cause: {{ .Labels.cause }}. {{ end }}Run lockctl health for the remedy.
+
       - alert: LockdNodeDown
         expr: up{job="lockd"} == 0
         for: 2m
@@ -27,9 +48,9 @@ groups:
           summary: "{{ $labels.instance }} is unreachable"
           description: With one more failure the cluster may lose its majority. Start it again, or replace it.
 
-      # Without a leader no node is ready, and LockdNoLeader reports that.
+      # Without a leader no node is ready, and LockdNoLeader reports that. A learner is never ready.
       - alert: LockdNodeNotReady
-        expr: lockd_ready == 0 and on (job) sum by (job) (lockd_raft_is_leader{group=""}) > 0
+        expr: (lockd_ready == 0 unless lockd_learner == 1) and on (job) sum by (job) (lockd_raft_is_leader{group=""}) > 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -75,11 +96,12 @@ groups:
           summary: The p99 commit latency is {{ $value | humanizeDuration }}
           description: Check the disk latency of the nodes and the network between them.
 
+      # Leadership transfers, such as those of a rolling restart, are not failovers.
       - alert: LockdLeaderUnsteady
-        expr: max by (job) (increase(lockd_raft_leader_changes_total[15m])) > 4
+        expr: max by (job) (sum by (job, group) (increase(lockd_raft_failovers_total[15m]))) > 4
         labels: {severity: warning}
         annotations:
-          summary: The leader has changed {{ $value | printf "%.0f" }} times in 15 minutes
+          summary: A group has lost its leader {{ $value | printf "%.0f" }} times in 15 minutes
           description: Check for network failures and for stalled or overloaded hosts.
 
       - alert: LockdNodeLags

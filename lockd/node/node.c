@@ -202,6 +202,7 @@ static void node_tell_fitness(struct node *node) {
 static void node_peer_down(struct node *node, uint32_t peer) {
 	struct raft_event event = {.kind = RAFT_PEER_DOWN, .peer = peer};
 
+	health_note_peer_down(node, peer);
 	for (size_t i = 0; i < node->n_replicas; i++)
 		(void)replica_raft(node->replicas[i], &event, NULL);
 }
@@ -255,6 +256,7 @@ static void node_handle(struct node *node, const struct node_event *event) {
 		node_step_down(node);
 		break;
 	case NODE_SAVE_UNBLOCKED: node->blocked = false; break;
+	case NODE_DISK_PROBED: health_note_probed(node); break;
 	case NODE_PEER_MET: candidate_meet(node, event->met); break;
 	case NODE_FOUND: found_begin(node, event); break;
 	case NODE_STOP:
@@ -313,6 +315,7 @@ static void node_fill_effects(struct node *node, struct node_effects *effects) {
 		.n_backups = turn->n_backups,
 		.traces = turn->traces,
 		.n_traces = turn->n_traces,
+		.probe_disk = node->health.probe,
 		.staged_done = node->staged_done,
 		.members_changed = node->members_changed,
 		.deadline = UINT64_MAX,
@@ -328,6 +331,7 @@ static void node_fill_effects(struct node *node, struct node_effects *effects) {
 	}
 	backups_get_deadline(node, &effects->deadline);
 	routes_get_deadline(node, &effects->deadline);
+	health_get_deadline(node, &effects->deadline);
 	if (node->stirred)
 		effects->deadline = node->clocks.mono;
 	node->deadline = effects->deadline;
@@ -354,6 +358,7 @@ void node_step(struct node *node, const struct raft_clocks *clocks, const struct
 	for (size_t i = 0; i < node->n_replicas; i++)
 		replica_flush(node->replicas[i]);
 	relay_advance(node);
+	health_advance(node);
 	hello_repeat(node);
 	if (node->clocks.mono >= node->census.weigh_at)
 		census_weigh(node);

@@ -12,6 +12,7 @@
 #define LOCKD_NODE_NODE_H
 
 #include "api/limits.h"
+#include "api/quorum.h"
 #include "lockd/node/base/latency.h"
 
 #include <raft/raft.h>
@@ -52,6 +53,7 @@ struct node_config {
 	size_t append_entries_max; /* that one append carries */
 	size_t held_rows_per_page; /* a page of a session's grants ends with the request that reaches this number */
 	bool leader_lease;         /* serve reads and keep-alives by the leader's lease while it is valid */
+	bool health_reports;       /* exchange health reports, and probe an idle disk (effects.probe_disk) */
 	uint32_t machine_version_max; /* that this node applies and tells of; 0: STATE_MACHINE_VERSION_MAX */
 	uint32_t state_hash_interval; /* LIMIT_STATE_HASH_INTERVAL */
 	raft_usec stall; /* a save that takes longer makes a leader hand over; 0: the longest election time-out */
@@ -139,6 +141,7 @@ enum node_event_kind {
 	NODE_SAVE_BLOCKED,   /* the disk is full: lead nothing, admit nothing, vote for nobody. What is handed out is still
 				saved, as long as a reserve lasts, and reported: the node follows. Also before the first step */
 	NODE_SAVE_UNBLOCKED, /* there is space again, for the reserve too */
+	NODE_DISK_PROBED,     /* the write that effects.probe_disk asked for is durable */
 	NODE_CHECKPOINTED,    /* the checkpoint handed out for `group` is durable (`ok`), or could not be written */
 	NODE_SNAPSHOT_SENT,   /* the transfer to `peer` of `group` up to `index` has ended, well if `ok` */
 	NODE_SNAPSHOT_STAGED, /* a whole, digest-checked snapshot from `peer`, sent in `term`: header, rows */
@@ -322,6 +325,7 @@ struct node_effects {
 	size_t n_backups;
 	const struct node_trace *traces;
 	size_t n_traces;
+	bool probe_disk;      /* write and sync a few bytes in the data directory, then report NODE_DISK_PROBED */
 	bool staged_done;     /* the rows of SNAPSHOT_STAGED are not needed any more */
 	bool members_changed; /* node_get_member() says something else than before the step */
 	raft_usec deadline;   /* call again by then (monotonic clock), even without events */
@@ -380,10 +384,18 @@ struct node_part {
 	struct raft_status raft;
 	raft_index applied, checkpoint;
 	uint64_t log_bytes, sessions, locks, seats;
+	/* Elections that this node has won without a leadership transfer, and transfers that its stalled disk caused. */
+	uint64_t failovers;
 	bool bystander; /* the group lives on other nodes: log and counts may be of any age */
 	bool absent;    /* it may lack holders: a bystander, or a new node or learner that the group does not feed yet */
 };
 bool node_get_part(const struct node *node, uint32_t group, struct node_part *ret);
+/* Gets this node's assessment of a group's members. Returns false if it does not lead the group. */
+bool node_get_quorum(const struct node *node, uint32_t group, struct quorum *ret);
+/* Returns the condition of this node as far as it can be determined without the other nodes. */
+enum quorum_condition node_get_condition(const struct node *node);
+/* Returns QUORUM_OK if, in addition, the leaders count this node in every group in which it votes. */
+enum quorum_condition node_get_verdict(const struct node *node);
 /* With the buckets that suit it. */
 const raft_usec *node_latency_bounds(enum node_latency latency);
 /* An entry of the retained log; false: not there. Borrowed until the next step. */

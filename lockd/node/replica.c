@@ -237,6 +237,7 @@ static void replica_change_role(struct replica *replica) {
 		upgrade_begin(replica);
 		replacement_begin(replica);
 		audit_begin(replica);
+		assessment_begin(replica);
 		bystanders_forget(replica);
 	}
 	queries_restart(replica);
@@ -309,6 +310,7 @@ void replica_saved(struct replica *replica, uint64_t seq) {
 		return;
 	replica->saved_seq = seq;
 	leadership_note_saved(replica);
+	health_note_saved(replica->node);
 	(void)replica_raft(replica, &event, NULL);
 	outbox_release(replica);
 }

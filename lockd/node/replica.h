@@ -8,6 +8,8 @@
 #include "lockd/node/serve/recall.h"
 #include "lockd/node/log/audit.h"
 #include "lockd/node/log/backup.h"
+#include "lockd/node/members/assessment.h"
+#include "lockd/node/members/health.h"
 #include "lockd/node/members/standby.h"
 #include "lockd/node/members/recovery_source.h"
 #include "lockd/node/log/cache.h"
@@ -97,6 +99,7 @@ struct replica {
 	struct group_survivor survivor;
 	struct replacement replacement;
 	struct leadership leadership;
+	struct assessment assessment;
 	struct outbox outbox;
 	struct pendings pendings;
 	struct queries queries;
@@ -164,6 +167,7 @@ struct node {
 	char error[NODE_ERROR_BYTES_MAX];
 	struct testimonies testimonies;
 	struct routes routes;
+	struct health health;
 	struct node_tally tally; /* its counters */
 	uint8_t *found_body;     /* of node_found_body() */
 

@@ -80,6 +80,11 @@ static void on_checkpointed(struct loop *loop, struct checkpointer_job *job) {
 	free(job);
 }
 
+static void on_disk_probed(struct loop *loop, struct inbox_item *item) {
+	events_add(&loop->events, NODE_DISK_PROBED);
+	free(item);
+}
+
 static void on_secured(struct loop *loop, struct inbox_item *item) {
 	client_connections_check_all(&loop->clients);
 	passport_check_all(&loop->peers);
@@ -125,6 +130,7 @@ static void dispatch(struct loop *loop, struct inbox_list *taken) {
 		case INBOX_BACKUP_READ:
 			backup_files_job(&loop->backups, checkpointer_job_of(item), &loop->events);
 			break;
+		case INBOX_DISK_PROBED: on_disk_probed(loop, item); break;
 		case INBOX_SECURED: on_secured(loop, item); break;
 		case INBOX_STOP: on_stop(loop); break;
 		}
@@ -210,6 +216,8 @@ static void execute(struct loop *loop, const struct node_effects *effects) {
 		send_to_client(loop, &effects->client_frames[i]);
 	client_connections_flush(&loop->clients);
 
+	if (effects->probe_disk)
+		disk_probe_request(loop->disk_probe);
 	hand_to_checkpointer(loop, effects);
 	for (size_t i = 0; i < effects->n_snapshots; i++)
 		peers_send_snapshot(&loop->peers, &effects->snapshots[i]);

@@ -7,6 +7,7 @@
 #include "backup_files.h"
 #include "client_connections.h"
 #include "lockd/io/disk/checkpointer.h"
+#include "lockd/io/disk/disk_probe.h"
 #include "lockd/io/disk/last_write_time.h"
 #include "lockd/io/disk/storage.h"
 #include "lockd/io/network/listener.h"
@@ -40,6 +41,7 @@ struct loop {
 	struct backup_files backups;
 	struct storage *storage;
 	struct write_time write_time;
+	struct disk_probe *disk_probe;
 	struct checkpointer *checkpointer;
 	struct web *web; /* NULL: metrics are not served */
 	pthread_mutex_t state_db;

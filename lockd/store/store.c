@@ -676,6 +676,10 @@ int store_checkpoint(struct store *store, const struct node_checkpoint *checkpoi
 	return statedb_checkpoint(&store->state, checkpoint, error);
 }
 
+int store_open_scratch(const struct store *store, int *ret_fd, struct store_error *error) {
+	return folder_scratch(&store->folder, ret_fd, error);
+}
+
 /* ---- Snapshots ----------------------------------------------------------------------------------------------------
  */
 

@@ -101,6 +101,8 @@ int store_write(struct store *store, const struct node_save *saves, size_t n, st
  * copied back into its file). Optional for correctness; without it the work falls into a busy moment. 0, or negative as
  * store_write(); a full disk is no failure here. */
 int store_idle(struct store *store, struct store_error *error);
+/* Creates a nameless file in the data directory, which the caller closes. Any thread. */
+int store_open_scratch(const struct store *store, int *ret_fd, struct store_error *error);
 
 /* Writes one checkpoint in one transaction of state.db; one that an installed snapshot has overtaken is dropped. Results as
  * store_write(). */

@@ -278,6 +278,23 @@ static void plan_draw_library(struct plan *plan, uint64_t seed, struct prng *prn
 		remove_faults(plan);
 }
 
+/* Some runs change their members, so that stops are also requested in joint configurations. */
+static void plan_draw_stop_drills(struct plan *plan, struct prng *prng) {
+	sim_usec change_every = coin(prng) ? plan->change_every : 0;
+
+	remove_faults(plan);
+	plan->stop_drills = true;
+	plan->change_every = 5 * change_every;
+	plan->transfer_every = 0;
+	plan->copies = plan->moves && coin(prng);
+	plan->spares = change_every > 0;
+	plan->nodes = plan->spares + (plan->copies || prng_chance(prng, 250000) ? 5 : 3);
+	plan->checkpoint_entries = (uint32_t)prng_range(prng, 4, 30);
+	plan->chaos = prng_range(prng, 22, 30) * SECOND;
+	plan->programs = 2;
+	plan->bursts = false;
+}
+
 /* A covered run has the default timing and TTL, and room for two or three disturbances in a row. */
 static void plan_draw_slow_faults(struct plan *plan, struct prng *prng) {
 	plan->disturb_every = prng_range(prng, 1 * SECOND, 5 * SECOND);
@@ -297,6 +314,8 @@ static void plan_draw_slow_faults(struct plan *plan, struct prng *prng) {
 		plan->chaos = prng_range(prng, 18, 26) * SECOND;
 		plan->programs = 2;
 		plan->bursts = false;
+	} else if (coin(prng)) {
+		plan_draw_stop_drills(plan, prng);
 	}
 	plan->only_broken_links = plan->covered && plan->groups > 1 && prng_chance(prng, 350000);
 	if (plan->only_broken_links && plan->moves && coin(prng))

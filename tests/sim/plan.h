@@ -131,6 +131,7 @@ struct plan {
 
 	/* Slow disturbances. */
 	sim_usec disturb_every; /* mean time between two of them, unless the run is covered; 0: there are none */
+	bool stop_drills;       /* the only faults are those of faults/stop_drill.h */
 	bool covered;           /* nothing happens that P17 does not cover, so no running holder may lose a lock */
 	bool only_broken_links; /* a covered run with several groups, and no other kind of disturbance */
 };

@@ -140,6 +140,7 @@ void sim_run(uint64_t seed, uint32_t seconds, char *const *replay, struct totals
 	mover_start(sim, prng_fork(&sim->prng));
 	library_start(sim, prng_fork(&sim->prng));
 	disturbances_start(sim, prng_fork(&sim->prng));
+	stop_drill_start(sim, prng_fork(&sim->prng));
 	while (!liveness_is_reached(sim))
 		sim_step(sim);
 	sim->totals.seeds = 1;

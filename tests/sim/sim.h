@@ -27,6 +27,7 @@
 #include "tests/sim/faults/nemesis.h"
 #include "tests/sim/environment/network.h"
 #include "tests/sim/faults/old_copy.h"
+#include "tests/sim/faults/stop_drill.h"
 #include "tests/sim/plan.h"
 #include "tests/sim/environment/queue.h"
 #include "tests/sim/clients/reader.h"
@@ -47,6 +48,7 @@ struct sim {
 	uint32_t epoch;
 	struct network network;
 	struct nemesis nemesis;
+	struct stop_drill stop_drill;
 	struct disturbances disturbances;
 	struct old_copy old_copy;
 	struct clone clone;

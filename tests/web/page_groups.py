@@ -29,7 +29,7 @@ def await_count(selector: str, count: int) -> None:
 
 
 def test_totals_and_leases() -> None:
-    await_text("#state", "All 3 groups have a leader · 5 sessions · 4 waiting")
+    await_text("#state", "All 3 groups have a leader · 5 sessions · 4 waiting · 1 more node can fail")
     await_count("#groups li", 3)
     await_count(".row .meter:not(.unknown)", 9)
     assert ask("nodes")["locks"] == 9

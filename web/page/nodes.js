@@ -14,10 +14,7 @@ function ailment(node) {
 	if (node.status !== "OK") return node.reason || "not responding";
 	if (node.restoring) return "restoring its data from other nodes";
 	if (node.disk_full) return "disk full";
-	if (node.problem) return node.problem.replace(/^node \d+ is /, "");
-	if (node.role !== "leader" && node.lag === null) return null;
-	if (!node.fit) return "not eligible to lead: slow disk or shutting down";
-	return node.lag > 1000 ? "high replication lag" : null;
+	return node.problem ? node.problem.replace(/^node \d+ is /, "") : null;
 }
 
 function newCard() {
@@ -54,15 +51,17 @@ function sentence(cluster) {
 	const others = answering === cluster.nodes.length ? "" : `, ${answering} of ${cluster.nodes.length} nodes reachable`;
 	const totals = `${plural(cluster.sessions, "session", "sessions")} · ${number(cluster.waiting)} waiting`;
 	if (cluster.health === "unavailable") return capitalize(cluster.problems[0].split("; ")[0]);
-	if (cluster.groups.length > 1) return `All ${cluster.groups.length} groups have a leader${others} · ${totals}`;
-	return `Node ${cluster.leader} is the leader${others} · ${totals}`;
+	const tolerance = `${cluster.failure_tolerance === 0 ? "no more nodes" : plural(cluster.failure_tolerance, "more node", "more nodes")} can fail`;
+	if (cluster.groups.length > 1) return `All ${cluster.groups.length} groups have a leader${others} · ${totals} · ${tolerance}`;
+	return `Node ${cluster.leader} is the leader${others} · ${totals} · ${tolerance}`;
 }
 
 /** Describes the effect of an outage and its remedy. */
 function outage(cluster) {
 	const remedy = capitalize(cluster.problems[0].replace(/^.*?; /, ""));
 	if (cluster.nodes.length === 0) return "The locks below may be out of date. Start the nodes, or check the endpoints of lockd-web.";
-	if (cluster.groups.every((group) => group.leader !== null)) return `Requests for locks in the recovered group wait. ${remedy}.`;
+	if (cluster.failure_tolerance >= 0) return `Requests for locks in the recovered group wait. ${remedy}.`;
+	if (cluster.groups.every((group) => group.leader !== null)) return `Requests for locks wait until enough nodes can store them. ${remedy}.`;
 	const scope = cluster.leader === null ? "No lock" : "In the affected groups, no lock";
 	return `${scope} can be granted or renewed, so holders lose their locks when their leases end. The locks below may be out of date. ${remedy}.`;
 }

@@ -24,6 +24,50 @@ LOCKD_PUBLIC uint32_t lockd_group_of(struct lockd_client *client, const char *na
  * in a row of lockd_nodes(). Sub-sessions are not counted. Returns 0 if there is no such row or group. */
 LOCKD_PUBLIC uint64_t lockd_node_sessions(const struct lockd_node_list *list, size_t row, uint32_t group);
 
+/* Whether a member counts towards a quorum. Only a voter that is OK does. Later versions may add values. */
+enum lockd_condition {
+	LOCKD_CONDITION_OK = 1,
+	LOCKD_CONDITION_UNREACHABLE,  /* does not answer the leader */
+	LOCKD_CONDITION_STOPPING,     /* is shutting down */
+	LOCKD_CONDITION_DISK_STALLED, /* has not completed a write for several seconds */
+	LOCKD_CONDITION_DISK_FULL,
+	LOCKD_CONDITION_SNAPSHOT,     /* needs a snapshot, or is receiving one */
+	LOCKD_CONDITION_CATCHING_UP,  /* has just begun to follow this leader, and still lacks entries */
+	LOCKD_CONDITION_LAGGING,      /* takes several seconds to store an entry */
+	LOCKD_CONDITION_DISCONNECTED, /* follows the leader, but cannot exchange messages with another voter */
+	LOCKD_CONDITION_INELIGIBLE,   /* runs an older release, which reports only that the node cannot lead */
+};
+
+enum { LOCKD_QUORUM_MEMBERS_MAX = 16 };
+
+struct lockd_quorum_member {
+	uint32_t node;
+	unsigned roles; /* enum lockd_role */
+	enum lockd_condition condition;
+	uint32_t peer;         /* DISCONNECTED: the other voter */
+	uint32_t confirmed_ms; /* age of the oldest evidence for `condition`; UINT32_MAX: none */
+};
+
+/* Initialise with {.size = sizeof(struct lockd_quorum)}. */
+struct lockd_quorum {
+	size_t size;
+	int tolerance; /* how many more voters can fail; -1: the group cannot commit */
+	int estimated; /* the leader runs an older release, so the result is derived from the status of the nodes */
+	size_t n_members;
+	struct lockd_quorum_member members[LOCKD_QUORUM_MEMBERS_MAX]; /* group 1: all members; otherwise the voters */
+};
+
+/* Gets the failure tolerance of a group from a result of lockd_nodes(). Returns NOT_FOUND if no responding node leads
+ * the group. The tolerance of the cluster is the minimum over its groups. See lockd_group_quorum(3). */
+LOCKD_PUBLIC enum lockd_status lockd_group_quorum(const struct lockd_node_list *list, uint32_t group,
+						  struct lockd_quorum *ret);
+/* Returns 1 if the group keeps a quorum without `node`, and otherwise 0. A voter counts only if its confirmed_ms is at
+ * most `within_ms`. */
+LOCKD_PUBLIC int lockd_group_can_stop(const struct lockd_node_list *list, uint32_t group, uint32_t node,
+				      uint32_t within_ms);
+/* Returns a static name such as "disk-stalled". Thread-safe. */
+LOCKD_PUBLIC const char *lockd_condition_name(enum lockd_condition condition);
+
 /* Why a slot did not move. */
 enum lockd_hindrance {
 	LOCKD_UNHINDERED,

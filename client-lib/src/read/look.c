@@ -5,6 +5,7 @@
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/rpc/page.h"
 #include "client-lib/src/base/pool.h"
+#include "client-lib/src/read/quorum.h"
 
 #include "api/text.h"
 
@@ -36,6 +37,7 @@ struct beside {
 	uint64_t *root_sessions; /* of 1 + n_groups groups, starting with the first */
 	struct lockd_recovery *recoveries;
 	size_t n_recoveries;
+	struct lockd__node_health health;
 };
 
 struct node_list {
@@ -554,6 +556,7 @@ static void take_status(struct lockd__pool *pool, struct lockd__page *page, stru
 	if (info->status == LOCKD_OK && page->reply->node) {
 		fill_groups(pool, page->reply->node, beside);
 		fill_recoveries(pool, page->reply->node, beside);
+		lockd__node_health_fill(pool, page->reply->node, &beside->health);
 	}
 	lockd__page_deinit(page);
 }
@@ -746,6 +749,10 @@ uint64_t lockd_node_sessions(const struct lockd_node_list *list, size_t row, uin
 	if (!beside || !beside->root_sessions || group < 1 || group > 1 + beside->n_groups)
 		return 0;
 	return beside->root_sessions[group - 1];
+}
+
+const struct lockd__node_health *lockd__node_health_of(const struct lockd_node_list *list, size_t row) {
+	return &((const struct node_list *)list)->beside[row].health;
 }
 
 void lockd_node_list_free(struct lockd_node_list *list) {

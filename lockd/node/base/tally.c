@@ -66,6 +66,7 @@ bool node_get_part(const struct node *node, uint32_t group, struct node_part *re
 				  .sessions = counts.sessions,
 				  .locks = counts.locks,
 				  .seats = counts.seats,
+				  .failovers = replica->assessment.failovers,
 				  .bystander = replica->bystander.is,
 				  .absent = tally_is_absent(replica)};
 	ret->raft.leader = bystander_find_leader(replica);

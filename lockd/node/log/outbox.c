@@ -75,6 +75,7 @@ void outbox_push(struct replica *replica, const struct raft_out *out) {
 	if (outbox_is_muted(replica, &out->message))
 		return;
 
+	assessment_note_message(replica, &out->message);
 	body = peer_pack(replica, &out->message);
 	if (out->after_seq <= replica->saved_seq) {
 		outbox_send(replica, out, body.bytes, body.n);

@@ -68,6 +68,7 @@ struct node_bytes peer_pack(struct replica *replica, const struct raft_message *
 	out.hint_index = message->hint_index;
 	out.hint_term = message->hint_term;
 	out.wait_us = message->wait_us;
+	out.health_reports = replica->node->config.health_reports;
 	peer_pack_state(replica, &out, hash);
 	if (replica->group != NODE_GROUP_MEMBERS)
 		bystander_pack(replica, &out);
@@ -249,7 +250,7 @@ void peer_recv(struct node *node, const struct node_event *from) {
 		from = &relayed;
 		in = peer_unpack(node, from);
 	}
-	if (!in)
+	if (!in || health_recv(node, from->peer, in))
 		return;
 	replica = node_find_replica(node, in->group);
 	if (!replica || replica_is_blank(replica) || peer_is_refused(replica, in) ||

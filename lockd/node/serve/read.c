@@ -651,6 +651,7 @@ void read_status(struct replica *replica, node_connection connection, uint64_t i
 	read_fill_storage(replica, &status);
 	recovery_request_fill_status(node, &status);
 	cover_fill(node, &status);
+	assessment_fill_status(node, &status);
 	status.machine_version = state_get_version(replica->state).current;
 	status.machine_version_max = node->config.machine_version_max;
 	reply.node = &status;

@@ -57,12 +57,15 @@ static void write_histogram(FILE *out, const char *name, const char *help, const
 /* ---- Further groups: the same series once more, with a label ------------------------------------------------------
  */
 
-enum figure { IS_LEADER, TERM, LEADER, COMMIT, APPLIED, LAST, LOG_BYTES, SESSIONS, LOCKS, WAITERS, CHECKPOINT };
+enum figure {
+	IS_LEADER, TERM, FAILOVERS, LEADER, COMMIT, APPLIED, LAST, LOG_BYTES, SESSIONS, LOCKS, WAITERS, CHECKPOINT
+};
 
 static uint64_t figure_of(const struct node_part *group, enum figure figure) {
 	switch (figure) {
 	case IS_LEADER: return group->raft.role == RAFT_LEADER;
 	case TERM: return group->raft.term;
+	case FAILOVERS: return group->failovers;
 	case LEADER: return group->raft.leader;
 	case COMMIT: return group->raft.commit;
 	case APPLIED: return group->applied;
@@ -93,6 +96,26 @@ static void write_build(const struct exposition *from, FILE *out) {
 	write_gauge(out, "lockd_node_id", "ID of this node.", from->survey.node);
 	write_gauge(out, "lockd_ready", "1 if /readyz returns 200.",
 		    !survey_why_not_ready(&from->survey, from->now));
+	write_gauge(out, "lockd_learner", "1 if this node is a member that does not vote.", from->survey.learner);
+}
+
+static void write_quorums(const struct survey *survey, FILE *out) {
+	begin(out, "lockd_failure_tolerance", "gauge",
+	      "Leader only: how many more voters of the group can fail; -1 if the group cannot commit.");
+	for (size_t i = 0; i < survey->n_quorums; i++) {
+		const struct survey_quorum *quorum = &survey->quorums[i];
+
+		if (quorum->group == NODE_GROUP_MEMBERS)
+			fprintf(out, "lockd_failure_tolerance %d\n", quorum->tolerance);
+		else
+			fprintf(out, "lockd_failure_tolerance{group=\"%" PRIu32 "\"} %d\n", quorum->group,
+				quorum->tolerance);
+	}
+	begin(out, "lockd_voter_excluded", "gauge",
+	      "Leader only: 1 for each voter that does not count towards a quorum, with the cause.");
+	for (size_t i = 0; i < survey->n_exclusions; i++)
+		fprintf(out, "lockd_voter_excluded{peer=\"%" PRIu32 "\",cause=\"%s\"} 1\n", survey->exclusions[i].node,
+			quorum_condition_name(survey->exclusions[i].condition));
 }
 
 static void write_raft(const struct survey *survey, FILE *out) {
@@ -107,6 +130,10 @@ static void write_raft(const struct survey *survey, FILE *out) {
 	write_counter(out, "lockd_raft_leader_changes_total",
 		      "Leader changes seen by this node, including re-elections of the same leader.",
 		      survey->tally.leaders);
+	write_counter(out, "lockd_raft_failovers_total",
+		      "Unplanned leader changes: elections won without a transfer, and transfers after a disk stall.",
+		      survey->failovers);
+	write_groups(survey, out, "lockd_raft_failovers_total", FAILOVERS);
 	write_gauge(out, "lockd_raft_commit_index", "Highest log index known to be committed.", raft->commit);
 	write_groups(survey, out, "lockd_raft_commit_index", COMMIT);
 	write_gauge(out, "lockd_raft_applied_index", "Highest log index applied.", survey->applied);
@@ -358,6 +385,7 @@ static void write_process(const struct exposition *from, FILE *out) {
 void exposition_write(const struct exposition *exposition, FILE *out) {
 	write_build(exposition, out);
 	write_raft(&exposition->survey, out);
+	write_quorums(&exposition->survey, out);
 	write_peers(exposition, out);
 	write_service(&exposition->survey, out);
 	write_transport(&exposition->metrics, out);

@@ -13,10 +13,36 @@ static void take_members(const struct raft *raft, const struct peers *peers, str
 	const struct raft_configuration *members = raft_members(raft, NULL);
 
 	for (uint16_t i = 0; members && i < members->n; i++) {
-		if (members->members[i].node == ret->node)
+		if (members->members[i].node == ret->node) {
 			ret->member = true;
-		else
+			ret->learner = !(members->members[i].roles & (RAFT_ROLE_VOTER | RAFT_ROLE_VOTER_OUTGOING));
+		} else {
 			take_peer(raft, peers, members->members[i].node, ret);
+		}
+	}
+}
+
+/* Keeps the cause from the first group that excludes the node. */
+static void add_exclusion(struct survey *survey, uint32_t node, enum quorum_condition condition) {
+	for (size_t i = 0; i < survey->n_exclusions; i++)
+		if (survey->exclusions[i].node == node)
+			return;
+	if (survey->n_exclusions < RAFT_MEMBERS_MAX)
+		survey->exclusions[survey->n_exclusions++] = (struct survey_exclusion){node, condition};
+}
+
+static void take_quorum(const struct node *node, uint32_t group, struct survey *ret) {
+	struct quorum quorum;
+	uint32_t peer;
+
+	if (!node_get_quorum(node, group, &quorum))
+		return;
+	ret->quorums[ret->n_quorums++] = (struct survey_quorum){group, quorum_tolerance(&quorum)};
+	for (uint16_t i = 0; i < quorum.n; i++) {
+		enum quorum_condition condition = quorum_get_condition(&quorum, i, &peer);
+
+		if (condition != QUORUM_OK && (quorum.members[i].roles & (QUORUM_VOTER | QUORUM_OUTGOING)))
+			add_exclusion(ret, quorum.members[i].node, condition);
 	}
 }
 
@@ -24,9 +50,12 @@ void survey_take(uint32_t self, const struct node *node, const struct peers *pee
 		 const struct client_connections *clients, struct survey *ret) {
 	const struct raft *raft = node_raft(node, NODE_GROUP_MEMBERS);
 	const struct state *state = node_state(node, NODE_GROUP_MEMBERS);
+	struct node_part first;
 
 	*ret = (struct survey){.node = self,
 			       .blank = node_is_blank(node),
+			       .condition = node_get_condition(node),
+			       .verdict = node_get_verdict(node),
 			       .applied = state_applied(state),
 			       .counts = state_get_counts(state),
 			       .connections = clients->n - clients->n_carriers};
@@ -36,6 +65,10 @@ void survey_take(uint32_t self, const struct node *node, const struct peers *pee
 	while (ret->n_groups + 1 < LIMIT_GROUPS_MAX &&
 	       node_get_part(node, (uint32_t)ret->n_groups + 2, &ret->groups[ret->n_groups]))
 		ret->n_groups++;
+	if (node_get_part(node, NODE_GROUP_MEMBERS, &first))
+		ret->failovers = first.failovers;
+	for (uint32_t group = 1; group <= ret->n_groups + 1; group++)
+		take_quorum(node, group, ret);
 }
 
 const char *survey_why_not_healthy(const struct survey *survey, raft_usec now) {
@@ -43,6 +76,8 @@ const char *survey_why_not_healthy(const struct survey *survey, raft_usec now) {
 		return "the node has stopped responding";
 	if (survey->full_since > 0)
 		return "the disk is full";
+	if (survey->condition == QUORUM_DISK_STALLED)
+		return "the disk does not complete writes";
 	if (survey->tally.restoring)
 		return "the data directory was corrupt and is being restored from peers";
 	return NULL;
@@ -56,6 +91,17 @@ static const char *find_certificate_fault(const struct survey_tls *tls) {
 	if (tls->now >= tls->validity.end)
 		return "the node's TLS certificate or its CA has expired";
 	return tls->now < tls->validity.begin ? "the node's TLS certificate or its CA is not valid yet" : NULL;
+}
+
+static const char *explain_verdict(enum quorum_condition verdict) {
+	switch (verdict) {
+	case QUORUM_OK: return NULL;
+	case QUORUM_UNREACHABLE: return "the node's replies do not reach the leader";
+	case QUORUM_SNAPSHOT: return "the node is receiving a snapshot";
+	case QUORUM_CATCHING_UP: return "the node has not caught up with the leader";
+	case QUORUM_LAGGING: return "the node lags behind the leader";
+	default: return "the leader does not count the node towards a quorum";
+	}
 }
 
 const char *survey_why_not_ready(const struct survey *survey, raft_usec now) {
@@ -76,5 +122,7 @@ const char *survey_why_not_ready(const struct survey *survey, raft_usec now) {
 		return "no leader is known";
 	if (raft->role == RAFT_LEADER && raft->commit < raft->term_start)
 		return "the leader has not yet committed an entry in its term";
-	return NULL;
+	if (survey->learner)
+		return "the node is a learner and does not vote";
+	return explain_verdict(survey->verdict);
 }

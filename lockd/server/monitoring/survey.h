@@ -21,6 +21,17 @@ struct survey_peer {
 	struct raft_peer progress;
 };
 
+/* A voter that does not count towards the quorum of a group that this node leads. */
+struct survey_exclusion {
+	uint32_t node;
+	enum quorum_condition condition;
+};
+
+struct survey_quorum {
+	uint32_t group;
+	int tolerance;
+};
+
 struct survey_tls {
 	bool enabled;
 	bool reload_failed;
@@ -32,10 +43,13 @@ struct survey {
 	uint32_t node;
 	bool blank;           /* belongs to no cluster */
 	bool member;          /* the latest configuration names it */
+	bool learner;         /* a member that does not vote */
 	bool stopping;        /* SIGTERM has come */
 	raft_usec taken;      /* mono, as all times here */
 	raft_usec full_since; /* 0: the log's disk has room */
 	raft_usec owed_since; /* the disk owes an answer (storage_waits_since()); UINT64_MAX: it owes none */
+	enum quorum_condition condition, verdict; /* node_get_condition(), node_get_verdict() */
+	uint64_t failovers;
 	struct raft_status raft;
 	raft_index applied;
 	struct state_counts counts;
@@ -46,13 +60,16 @@ struct survey {
 	struct survey_peer peers[RAFT_MEMBERS_MAX];
 	size_t n_groups; /* beside the first one, of which all above is */
 	struct node_part groups[LIMIT_GROUPS_MAX - 1];
+	size_t n_quorums, n_exclusions;
+	struct survey_quorum quorums[LIMIT_GROUPS_MAX]; /* of the groups that this node leads */
+	struct survey_exclusion exclusions[RAFT_MEMBERS_MAX];
 };
 
 /* Fills in what node, peers and clients know; the rest is the caller's. */
 void survey_take(uint32_t self, const struct node *node, const struct peers *peers,
 		 const struct client_connections *clients, struct survey *ret);
 
-/* NULL: requests are served, here or by the leader that this node knows. Otherwise why not, in a few words. */
+/* NULL: the node knows a leader and counts towards a quorum. Otherwise why not, in a few words. */
 const char *survey_why_not_ready(const struct survey *survey, raft_usec now);
 /* NULL: the node does what it can. Otherwise what ails it: not that the others are away. */
 const char *survey_why_not_healthy(const struct survey *survey, raft_usec now);

@@ -130,6 +130,7 @@ static int restore_node(struct loop *loop, struct loop_error *error) {
 	int r;
 
 	node_config.seed = random_seed();
+	node_config.health_reports = true;
 	write_time_load(&loop->write_time, config->data);
 	node_config.log_written_by = loop->write_time.until;
 	if (clock_wall() > clock_epoch_begins(1))
@@ -255,6 +256,7 @@ void loop_start(struct loop *loop) {
 	loop->storage = storage_start(loop->store, &loop->inbox, &loop->state_db);
 	storage_track_write_time(loop->storage, &loop->write_time);
 	loop->checkpointer = checkpointer_start(loop->store, loop->storage, &loop->inbox, &loop->state_db);
+	loop->disk_probe = disk_probe_start(loop->store, &loop->inbox);
 	backup_files_init(&loop->backups, loop->checkpointer);
 	store_get_uuid(loop->store, &peers_config.store);
 	store_get_past(loop->store, &peers_config.past);
@@ -312,7 +314,7 @@ static void drop_reports(struct loop *loop) {
 
 	while ((item = STAILQ_FIRST(&loop->inbox.list))) {
 		STAILQ_REMOVE_HEAD(&loop->inbox.list, next);
-		if (item->kind == INBOX_SECURED)
+		if (item->kind == INBOX_SECURED || item->kind == INBOX_DISK_PROBED)
 			free(item);
 		else if (item->kind == INBOX_SAVED)
 			free(storage_report_of(item));
@@ -328,6 +330,7 @@ void loop_close(struct loop *loop) {
 
 	if (loop->started) {
 		pthread_join(loop->thread, NULL);
+		disk_probe_stop(loop->disk_probe);
 		checkpointer_stop(loop->checkpointer);
 		clean = storage_stop(loop->storage);
 		drop_reports(loop);

@@ -28,7 +28,7 @@ LINES: dict[str, list[list[str]]] = {
     "session ls": [["session", "ls"]],
     "rule ls": [["rule", "ls"]],
     "status": [["status"], ["status", "--endpoints", os.environ["LOCKD_ENDPOINTS"] + ",127.0.0.1:1"]],
-    "health": [["health"], ["health", "--endpoints", "127.0.0.1:1"]],
+    "health": [["health"], ["health", "--can-stop", "1"], ["health", "--endpoints", "127.0.0.1:1"]],
     "lease acquire": [["lease", "acquire", "jobs/leased"]],
     "lease renew": [["lease", "renew", "jobs/renewed", LEASE_TOKEN]],
     "leader": [["leader", "service"]],

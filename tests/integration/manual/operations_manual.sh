@@ -196,10 +196,11 @@ await logged 2 "restored: caught up"
 has_members 1,2,3,4,5
 
 section "Upgrade and monitor"
-on 3 systemctl restart lockd
+invocation=$(here 3 systemctl show --property InvocationID lockd)
+block 3 "OPERATIONS/Upgrade.1"
+[ "$(here 3 systemctl show --property InvocationID lockd)" != "$invocation" ] || fail "node 3 was not restarted"
 on 3 systemctl reload lockd
-await is_healthy
-block 1 "OPERATIONS/Upgrade.1"
+block 1 "OPERATIONS/Upgrade.2"
 on 1 lockctl status --output node,machine
 on 1 lockctl ls --read stale
 on 1 systemd-run --unit holder lockctl lock held -- sleep 600

@@ -12,7 +12,7 @@ tests:
       - {series: 'lockd_raft_is_leader{job="lockd", instance="b"}', values: 0x60}
       - {series: 'lockd_disk_full{job="lockd", instance="a"}', values: 0x60}
       - {series: 'lockd_disk_free_bytes{job="lockd", instance="a"}', values: 9000000000x60}
-      - {series: 'lockd_raft_leader_changes_total{job="lockd", instance="a"}', values: 3x60}
+      - {series: 'lockd_raft_failovers_total{job="lockd", instance="a"}', values: 3x60}
       - {series: 'lockd_store_write_seconds_bucket{job="lockd", instance="a", le="0.005"}', values: 0+100x60}
       - {series: 'lockd_store_write_seconds_bucket{job="lockd", instance="a", le="+Inf"}', values: 0+100x60}
       - {series: 'lockd_commit_seconds_bucket{job="lockd", instance="a", le="0.005"}', values: 0+100x60}
@@ -25,6 +25,62 @@ tests:
       - {eval_time: 25m, alertname: LockdSlowSync}
       - {eval_time: 25m, alertname: LockdSlowCommit}
       - {eval_time: 25m, alertname: LockdLeaderUnsteady}
+
+  - name: a rolling restart without pauses, in which each node needs three minutes to catch up
+    interval: 30s
+    input_series:
+      - {series: 'lockd_failure_tolerance{job="lockd", instance="a"}', values: 1 0x18 1x10}
+      - {series: 'lockd_voter_excluded{job="lockd", instance="a", peer="1", cause="snapshot"}', values: _ 1x5 stale}
+      - {series: 'lockd_voter_excluded{job="lockd", instance="a", peer="2", cause="snapshot"}', values: _x7 1x5 stale}
+      - {series: 'lockd_voter_excluded{job="lockd", instance="a", peer="3", cause="snapshot"}', values: _x13 1x5 stale}
+      - {series: 'lockd_raft_leader_changes_total{job="lockd", instance="a"}', values: 6+1x30}
+      - {series: 'lockd_raft_failovers_total{job="lockd", instance="a"}', values: 1x5 0x25}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: LockdNoFailureTolerance}
+      - {eval_time: 9m, alertname: LockdNoFailureTolerance}
+      - {eval_time: 14m, alertname: LockdLeaderUnsteady}
+
+  - name: a disk hangs, and later another node fails
+    interval: 30s
+    input_series:
+      - {series: 'lockd_failure_tolerance{job="lockd", instance="a"}', values: 1x30}
+      - {series: 'lockd_failure_tolerance{job="lockd", instance="a", group="2"}', values: 0x19 -1x10}
+      - {series: 'lockd_voter_excluded{job="lockd", instance="a", peer="3", cause="disk-stalled"}', values: 1x30}
+      - {series: 'lockd_voter_excluded{job="lockd", instance="a", peer="2", cause="unreachable"}', values: _x20 1x10}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: LockdCannotCommit}
+      - eval_time: 6m
+        alertname: LockdNoFailureTolerance
+        exp_alerts:
+          - exp_labels: {job: lockd, peer: "3", severity: warning}
+            exp_annotations:
+              summary: No more nodes can fail, because node 3 does not count towards a quorum
+              description: "Cause: disk-stalled. Run lockctl health for the remedy."
+      - eval_time: 12m
+        alertname: LockdCannotCommit
+        exp_alerts:
+          - exp_labels: {job: lockd, severity: critical}
+            exp_annotations:
+              summary: Too few voters can store log entries, so locks are not granted
+              description: "Node 2: unreachable. Node 3: disk-stalled. Run lockctl health for the remedy."
+
+  - name: two nodes keep taking a group from each other, and a learner is not ready
+    interval: 30s
+    input_series:
+      - {series: 'lockd_raft_failovers_total{job="lockd", instance="a", group="2"}', values: 0x10 1 2 3x30}
+      - {series: 'lockd_raft_failovers_total{job="lockd", instance="b", group="2"}', values: 0x10 1 2 3x30}
+      - {series: 'lockd_raft_is_leader{job="lockd", instance="a"}', values: 1x40}
+      - {series: 'lockd_ready{job="lockd", instance="c"}', values: 0x40}
+      - {series: 'lockd_learner{job="lockd", instance="c"}', values: 1x40}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: LockdNodeNotReady}
+      - eval_time: 15m
+        alertname: LockdLeaderUnsteady
+        exp_alerts:
+          - exp_labels: {job: lockd, severity: warning}
+            exp_annotations:
+              summary: A group has lost its leader 6 times in 15 minutes
+              description: Check for network failures and for stalled or overloaded hosts.
 
   - name: one group of three has no leader
     interval: 30s

@@ -2,23 +2,24 @@
 # SPDX-License-Identifier: Apache-2.0
 # monitoring.sh BUILD SOURCE: checks the alert rules and the dashboard in examples/monitoring with a Prometheus server
 # that scrapes three nodes. The rules load and fire when they should, every panel has data, and no alert fires for a
-# healthy cluster.
+# healthy cluster or during a rolling restart.
 . "$(dirname "$0")/../harness/test.bash"
 command -v prometheus >/dev/null || { echo "skipped: prometheus is missing"; exit 77; }
 from=$2/examples/monitoring
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl
-free_ports 1
+free_ports 4
 web=127.0.0.1:${ports[-1]}
+metrics_port=("" "${ports[@]: -4:3}")
 
 cp "$from/lockd-alerts.yml" "$(dirname "$0")/alerts.yml" "$folder"
 (cd "$folder" && promtool check rules lockd-alerts.yml && promtool test rules alerts.yml) >"$folder/out" 2>&1 || fail "promtool: $(cat "$folder/out")"
 
+start() { node_start "$1" --groups 6 --listen-metrics "127.0.0.1:${metrics_port[$1]}"; }
 targets=''
 for i in 1 2 3; do
-	node_start $i --listen-metrics 127.0.0.1:0
-	eventually 5 grep -q 'listening metrics=' "$folder/node$i.log" || fail "node $i serves no metrics"
-	targets+="${targets:+, }$(grep -o 'listening metrics=.*' "$folder/node$i.log" | cut -d= -f2)"
+	start $i
+	targets+="${targets:+, }127.0.0.1:${metrics_port[i]}"
 done
 cluster_wait_leader 20 >/dev/null || fail "no leader"
 cat >"$folder/prometheus.yml" <<end
@@ -46,5 +47,15 @@ while IFS=$'\t' read -r title query; do
 	eventually 40 shows_something "${query//\$__rate_interval/20s}" || fail "the panel '$title' shows nothing: $query: $(ask "${query//\$__rate_interval/20s}")"
 done < <(jq -r '.panels[] | .title as $title | .targets[] | [$title, .expr] | @tsv' "$from/lockd-dashboard.json")
 echo "$(jq '.panels | length' "$from/lockd-dashboard.json") panels have something to show"
-[ -z "$(ask 'ALERTS{alertstate="firing"}')" ] || fail "alarmed without need: $(ask ALERTS)"
+
+for i in 1 2 3; do
+	expect_exit 0 "$lockctl" health --can-stop $i --wait 60s
+	node_kill $i TERM
+	start $i
+done
+expect_exit 0 "$lockctl" health --wait 60s
+# The counter that includes leadership transfers exceeds the threshold of LockdLeaderUnsteady.
+eventually 30 shows_something 'increase(lockd_raft_leader_changes_total[15m]) > 4' || fail "void: few leader changes"
+sleep 2 # two evaluations of the rules
+[ -z "$(ask 'max_over_time(ALERTS{alertstate="firing"}[15m])')" ] || fail "alarmed without need: $(ask ALERTS)"
 echo ok

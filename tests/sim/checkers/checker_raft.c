@@ -700,7 +700,7 @@ uint32_t checker_raft_frame(struct sim *sim, uint32_t node, const struct node_pe
 		verdict_fail(VERDICT_SAFETY, "I7 no-message", "node %u sends %zu bytes that are no message of its own",
 			     node, frame->body_bytes);
 	message = network_unwrap(arena, message);
-	if (!message)
+	if (!message || message->health)
 		return 0;
 	uint32_t of_leader = message->type == RAFT_APPEND || message->type == RAFT_HEARTBEAT ? message->group : 0;
 	/* A forwarded message was checked when its origin sent it. */

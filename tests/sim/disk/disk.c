@@ -434,7 +434,8 @@ static void start_write(struct sim *sim, uint32_t node) {
 	size_t n = 1;
 	if (!disk->first->save.install) {
 		for (struct disk_save *save = disk->first->next; save && !save->save.install; save = save->next) {
-			if (prng_chance(&disk->prng, 100000))
+			/* In a drill, a slow disk must keep up with the load, as a real one does by group commit. */
+			if (!sim->plan.stop_drills && prng_chance(&disk->prng, 100000))
 				break;
 			n++;
 		}
@@ -501,6 +502,32 @@ void disk_start_checkpoint(struct sim *sim, uint32_t node, const struct node_che
 	disk->checkpointing = checkpoint;
 	queue_push(&sim->queue, sim->now + 3 * write_delay(sim, disk) + slowed(sim, node), checkpointed,
 		   completion_new(node, disk));
+}
+
+struct probe {
+	uint32_t node;
+	uint64_t boot;
+	sim_usec began;
+};
+
+static void probed(struct sim *sim, void *item) {
+	enum { POLL_US = 20000 };
+	const struct probe *probe = item;
+	const struct disk *disk = sim_disk(sim, probe->node);
+	bool slow = disk->slow_until > sim->now && sim->now - probe->began < disk->slow_by;
+
+	if (sim_host(sim, probe->node)->boot != probe->boot)
+		return;
+	if (slow || disk->stalled_until > sim->now)
+		queue_push(&sim->queue, sim->now + POLL_US, probed, memory_copy(probe, sizeof(*probe)));
+	else
+		host_post(sim, probe->node, &(struct node_event){.kind = NODE_DISK_PROBED});
+}
+
+void disk_start_probe(struct sim *sim, uint32_t node) {
+	struct probe probe = {.node = node, .boot = sim_host(sim, node)->boot, .began = sim->now};
+
+	queue_push(&sim->queue, sim->now + sim->plan.save_min, probed, memory_copy(&probe, sizeof(probe)));
 }
 
 /* What is under way ends later, or at once: its completion is planned anew. */

@@ -95,6 +95,8 @@ void disk_copy(const struct disk *disk, struct disk *ret);
 void disk_put_back(struct disk *disk, const struct disk *copy);
 
 void disk_submit(struct sim *sim, uint32_t node, const struct node_save *save);
+/* Answers effects.probe_disk after the time that a write takes. */
+void disk_start_probe(struct sim *sim, uint32_t node);
 void disk_start_checkpoint(struct sim *sim, uint32_t node, const struct node_checkpoint *checkpoint);
 /* Loses what is not durable. The node must still exist: a checkpoint under way may become durable at the last moment.
  */

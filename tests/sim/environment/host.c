@@ -185,6 +185,8 @@ static void execute(struct sim *sim, struct host *host, const struct node_effect
 		disk_submit(sim, host->id, &effects->saves[i]);
 	}
 	execute_frames(sim, host, effects);
+	if (effects->probe_disk)
+		disk_start_probe(sim, host->id);
 	if (effects->checkpoint)
 		disk_start_checkpoint(sim, host->id, effects->checkpoint);
 	for (size_t i = 0; i < effects->n_snapshots; i++)
@@ -414,6 +416,7 @@ void host_boot(struct sim *sim, uint32_t id) {
 		.append_entries_max = sim->plan.append_entries,
 		.held_rows_per_page = sim->plan.held_rows,
 		.leader_lease = sim->plan.leader_lease,
+		.health_reports = sim->plan.disturb_every > 0 && known_version(sim, host) == STATE_MACHINE_VERSION_MAX,
 		.machine_version_max = known_version(sim, host),
 		.state_hash_interval = sim->plan.state_hash_interval,
 		.past_incarnation = host->past_incarnation,

@@ -359,12 +359,13 @@ void network_sever(struct sim *sim, uint32_t lost, uint32_t other, sim_usec unti
 }
 
 void network_heal(struct sim *sim) {
+	memset(sim->network.snapshots_slow_until, 0, sizeof(sim->network.snapshots_slow_until));
 	for (uint32_t from = 1; from <= sim->plan.nodes; from++)
 		for (uint32_t to = 1; to <= sim->plan.nodes; to++)
 			link_of(sim, from, to)->cut_until = 0;
 }
 
-enum { TRANSFERS_PER_SECOND_MAX = 20 };
+enum { TRANSFERS_PER_SECOND_MAX = 20, TRANSFER_POLL_US = 200000 };
 
 /* ---- Snapshots -----------------------------------------------------------------------------------------------------
  */
@@ -377,6 +378,7 @@ struct transfer {
 	raft_term term;
 	raft_index index;
 	bool ok;
+	size_t size; /* of this struct with its bytes */
 	size_t header_bytes, n_rows;
 	uint8_t bytes[]; /* header, then (size_t length, record) per row */
 };
@@ -399,6 +401,12 @@ static void transfer_answered(struct sim *sim, void *item) {
 static void transfer_arrives(struct sim *sim, void *item) {
 	const struct transfer *transfer = item;
 	const struct host *to = sim_host(sim, transfer->to);
+
+	if (sim->network.snapshots_slow_until[transfer->to - 1] > sim->now) {
+		queue_push(&sim->queue, sim->now + TRANSFER_POLL_US, transfer_arrives,
+			   memory_copy(transfer, transfer->size));
+		return;
+	}
 	bool ok = to->up && to->boot == transfer->to_boot && !is_cut(sim, transfer->from, transfer->to) &&
 		  !chance(sim, 100000);
 
@@ -433,6 +441,7 @@ static struct transfer *transfer_new(const struct disk_checkpoint *checkpoint) {
 	}
 	transfer->header_bytes = checkpoint->header.n;
 	transfer->n_rows = checkpoint->n;
+	transfer->size = sizeof(*transfer) + bytes;
 	transfer->index = checkpoint->index;
 	return transfer;
 }
@@ -466,6 +475,7 @@ void network_send_snapshot(struct sim *sim, uint32_t from, const struct node_sna
 	transfer->term = snapshot->term;
 
 	sim->totals.snapshots_sent++;
+	sim->totals.snapshots_slowed += sim->network.snapshots_slow_until[snapshot->peer - 1] > sim->now;
 	TRACE("n%u snapshot to n%u index=%" PRIu64, from, snapshot->peer, transfer->index);
 	queue_push(&sim->queue, sim->now + 3 * latency(sim) + prng_range(&sim->network.prng, 0, 20000),
 		   transfer_arrives, transfer);

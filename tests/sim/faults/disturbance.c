@@ -4,6 +4,7 @@
 #include "tests/sim/faults/broken_links.h"
 #include "tests/sim/faults/client_network.h"
 #include "tests/sim/faults/slow_disks.h"
+#include "tests/sim/faults/slow_snapshots.h"
 #include "tests/sim/sim.h"
 
 enum { RETRY_US = 100000, WARM_UP_US = 2000000 };
@@ -32,6 +33,7 @@ static const struct kind {
 	{"a stall of the leader's disk", slow_disks_stall_leader, true},
 	{"an outage of a client's network", client_network_outage, true},
 	{"slow name resolution", client_network_slow_lookups, true},
+	{"a slow snapshot", slow_snapshots_restart_follower, true},
 };
 
 enum { N_KINDS = sizeof kinds / sizeof *kinds };
@@ -69,7 +71,7 @@ static void disturb(struct sim *sim, void *item) {
 void disturbances_start(struct sim *sim, struct prng prng) {
 	struct disturbances *disturbances = &sim->disturbances;
 
-	if (sim->plan.disturb_every == 0)
+	if (sim->plan.disturb_every == 0 || sim->plan.stop_drills)
 		return;
 	disturbances->prng = prng;
 	for (uint32_t i = 0; i < N_KINDS && sim->plan.only_broken_links; i++)

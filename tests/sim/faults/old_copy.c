@@ -61,7 +61,7 @@ void old_copy_hear(struct sim *sim, uint32_t host, const struct node_event *even
 	if (arena_reset(arena, event->body_bytes) < 0)
 		abort();
 	const Peer__Message *message = peer__message__unpack(&arena->allocator, event->body_bytes, event->body);
-	if (message && !message->relay)
+	if (message && message->group > 0)
 		hear(&old_copy->heard[message->group - 1][host - 1], message);
 }
 

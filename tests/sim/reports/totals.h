@@ -216,6 +216,9 @@
 	X(client_outages, "network outages of a client")                                                               \
 	X(slow_lookups, "periods of slow name resolution")                                                             \
 	X(last_good_addresses, "connection attempts that used the last good address")                                  \
+	X(snapshots_slowed, "snapshots on slow links")                                                                 \
+	X(stops_approved, "approved stops")                                                                            \
+	X(stops_refused, "refused stops")                                                                              \
 	X(covered_runs, "runs in which no holder may lose a lock")
 
 /* Of lockd-sim-store alone. X(name, text) */

@@ -934,6 +934,25 @@ uint64_t lockd_node_sessions(const struct lockd_node_list *list, size_t row, uin
 	return group == 1 ? list->nodes[row].sessions : 0;
 }
 
+enum lockd_status lockd_group_quorum(const struct lockd_node_list *list, uint32_t group, struct lockd_quorum *ret) {
+	if (group != 1 || list->nodes[0].leader != list->nodes[0].node)
+		return LOCKD_NOT_FOUND;
+	ret->tolerance = 0;
+	return LOCKD_OK;
+}
+
+int lockd_group_can_stop(const struct lockd_node_list *list, uint32_t group, uint32_t node, uint32_t within_ms) {
+	(void)list;
+	(void)group;
+	(void)node;
+	(void)within_ms;
+	return 0;
+}
+
+const char *lockd_condition_name(enum lockd_condition condition) {
+	return condition == LOCKD_CONDITION_OK ? "ok" : "unknown";
+}
+
 void lockd_node_list_free(struct lockd_node_list *list) {
 	free(list);
 }

@@ -203,6 +203,11 @@ static void test_verb_list__session_ls_prints_aligned_columns(void **state) {
 	json_decref(document);
 }
 
+#define ABSENT_MEMBERS                                                                                                 \
+	"lockctl: status: node 4 is unreachable (no response); start or replace it\n"                                  \
+	"lockctl: status: node 6 is unreachable (no response); start or replace it\n"                                  \
+	"lockctl: status: no more nodes can fail\n"
+
 static void test_verb_list__status_has_a_row_for_a_silent_node(void **state) {
 	(void)state;
 	expect("status", 0,
@@ -214,7 +219,7 @@ static void test_verb_list__status_has_a_row_for_a_silent_node(void **state) {
 	       "       0     0    0ms -       -\n"
 	       "10.0.0.3:7600    - unreachable    -      -     -      -      -       - -                           - "
 	       "       -     -      - -       cannot connect: Connection refused\n",
-	       "");
+	       ABSENT_MEMBERS);
 	setenv("FAKE_EMPTY", "1", 1);
 	expect("status", 0,
 	       "ENDPOINT      NODE ROLE   TERM LEADER   LEASE RTT COMMIT APPLIED LOG                CHECKPOINT "
@@ -225,7 +230,7 @@ static void test_verb_list__status_has_a_row_for_a_silent_node(void **state) {
 	       "3  "
 	       "   2 "
 	       " 3h00m 0.1.0\n",
-	       "");
+	       ABSENT_MEMBERS);
 }
 
 static void test_verb_list__status_shows_versions_until_all_are_upgraded(void **state) {

@@ -552,7 +552,8 @@ static void carry_snapshot(struct cluster *cluster, struct cluster_node *from, c
 				  .index = cluster_header_index(disk)};
 
 	from->snapshots++;
-	sent.ok = to->node && !to->cut && !from->cut && !(from->broken_links >> to->id & 1) && !cluster->staged;
+	sent.ok = to->node && !to->cut && !from->cut && !(from->broken_links >> to->id & 1) &&
+		  !to->refuse_snapshots && !cluster->staged;
 	if (sent.ok) {
 		cluster->staged_header = copy(disk->header, disk->header_bytes);
 		cluster->staged = calloc(disk->n_rows + 1, sizeof *cluster->staged);
@@ -677,6 +678,7 @@ static void carry_out(struct cluster *cluster, struct cluster_node *at, const st
 	if (effects->staged_done)
 		staged_drop(cluster);
 	keep_traces(at, effects);
+	at->probing = at->probing || effects->probe_disk;
 	at->deadline = effects->deadline;
 	at->stopped = at->stopped || effects->stopped;
 	at->members_changed = at->members_changed || effects->members_changed;
@@ -749,6 +751,14 @@ static void dial(struct cluster *cluster) {
 	}
 }
 
+static bool end_probe(struct cluster *cluster, struct cluster_node *at) {
+	if (!at->probing || at->hold_saves)
+		return false;
+	at->probing = false;
+	cluster_post(cluster, at->id, &(struct node_event){.kind = NODE_DISK_PROBED});
+	return true;
+}
+
 void cluster_settle(struct cluster *cluster) {
 	bool busy = true;
 
@@ -761,6 +771,8 @@ void cluster_settle(struct cluster *cluster) {
 			busy = step(cluster, &cluster->nodes[i]) || busy;
 		for (size_t i = 0; i < cluster->n; i++)
 			busy = saves_write(cluster, &cluster->nodes[i]) || busy;
+		for (size_t i = 0; i < cluster->n; i++)
+			busy = end_probe(cluster, &cluster->nodes[i]) || busy;
 	}
 }
 

@@ -81,6 +81,8 @@ struct cluster_node {
 	raft_usec deadline;
 	raft_usec suspended;                      /* so far the machine slept: only the boot clock went on */
 	bool hold_saves;                          /* the disk is slow */
+	bool probing;                             /* a disk probe waits like a save */
+	bool refuse_snapshots;                    /* transfers to this node fail */
 	bool calling;                             /* while it is blank it dials all others */
 	bool cut;                                 /* no frame to or from other nodes */
 	uint32_t broken_links;                    /* bit i: nothing that it sends reaches node i */

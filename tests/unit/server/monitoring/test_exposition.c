@@ -91,6 +91,7 @@ static struct exposition leader(void) {
 	survey->taken = of.now;
 	survey->owed_since = UINT64_MAX;
 	survey->member = true;
+	survey->verdict = QUORUM_OK;
 	survey->raft = (struct raft_status){.role = RAFT_LEADER, .term = 7, .leader = 1, .last = 120, .commit = 118};
 	survey->applied = 117;
 	survey->counts = (struct state_counts){.sessions = 3, .locks = 2, .seats = 1};

@@ -13,8 +13,26 @@ static const raft_usec NOW = 100 * 1000000;
 
 /* A follower that nothing ails. */
 static struct survey follower(void) {
-	return (struct survey){
-		.node = 2, .taken = NOW, .member = true, .raft = {.role = RAFT_FOLLOWER, .term = 3, .leader = 1}};
+	return (struct survey){.node = 2,
+			       .taken = NOW,
+			       .member = true,
+			       .condition = QUORUM_OK,
+			       .verdict = QUORUM_OK,
+			       .raft = {.role = RAFT_FOLLOWER, .term = 3, .leader = 1}};
+}
+
+static void test_survey__finds_a_node_unready_unless_it_counts_towards_a_quorum(void **state) {
+	struct survey survey = follower();
+
+	(void)state;
+	survey.verdict = QUORUM_SNAPSHOT;
+	assert_string_equal(survey_why_not_ready(&survey, NOW), "the node is receiving a snapshot");
+	survey.verdict = QUORUM_OK;
+	survey.learner = true;
+	assert_string_equal(survey_why_not_ready(&survey, NOW), "the node is a learner and does not vote");
+	assert_null(survey_why_not_healthy(&survey, NOW));
+	survey.condition = QUORUM_DISK_STALLED;
+	assert_string_equal(survey_why_not_healthy(&survey, NOW), "the disk does not complete writes");
 }
 
 static void test_survey__finds_a_follower_without_a_leader_unready(void **state) {
@@ -111,6 +129,7 @@ static void test_survey__finds_a_follower_with_a_leader_ready(void **state) {
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_survey__finds_a_follower_without_a_leader_unready),
+		cmocka_unit_test(test_survey__finds_a_node_unready_unless_it_counts_towards_a_quorum),
 		cmocka_unit_test(test_survey__finds_a_leader_unready_before_its_first_commit),
 		cmocka_unit_test(test_survey__finds_a_node_without_cluster_unready_and_healthy),
 		cmocka_unit_test(test_survey__finds_a_node_that_stops_unready_and_healthy),

@@ -26,7 +26,8 @@ void store_get_sizes(const struct store *store, struct store_sizes *ret) {
 	*ret = (struct store_sizes){.log_bytes = 111, .state_bytes = 222, .reserve_bytes = 333};
 }
 
-static const struct survey well = {.node = 3, .member = true, .raft = {.role = RAFT_FOLLOWER, .term = 2, .leader = 1}};
+static const struct survey well = {
+	.node = 3, .member = true, .verdict = QUORUM_OK, .raft = {.role = RAFT_FOLLOWER, .term = 2, .leader = 1}};
 
 static void publish(struct web *web, struct survey survey) {
 	survey.taken = clock_mono();

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The failure tolerance of a Raft group: how many more voters can fail before the group cannot elect a leader and
+ * commit. The nodes, the client library and the simulator all compute it here, from the leader's report. */
+#ifndef API_QUORUM_H
+#define API_QUORUM_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { QUORUM_MEMBERS_MAX = 16 };
+
+/* Only a voter that is OK counts towards a quorum. The numbers are part of both protocols and of the library's API. */
+enum quorum_condition {
+	QUORUM_UNKNOWN,
+	QUORUM_OK,
+	QUORUM_UNREACHABLE,  /* does not answer the leader */
+	QUORUM_STOPPING,     /* is shutting down */
+	QUORUM_DISK_STALLED, /* has not completed a write for several seconds */
+	QUORUM_DISK_FULL,
+	QUORUM_SNAPSHOT,     /* needs a snapshot, or is receiving one */
+	QUORUM_CATCHING_UP,  /* has just begun to follow this leader, and still lacks entries */
+	QUORUM_LAGGING,      /* takes several seconds to store an entry */
+	QUORUM_DISCONNECTED, /* follows the leader, but cannot exchange messages with another voter */
+	QUORUM_INELIGIBLE,   /* runs an older release, which reports only that the node cannot lead */
+};
+
+/* The same flags as in enum raft_member_role. */
+enum { QUORUM_VOTER = 1, QUORUM_OUTGOING = 2, QUORUM_LOST = 8 };
+
+struct quorum_member {
+	uint32_t node;
+	uint8_t roles;
+	uint8_t condition;     /* enum quorum_condition */
+	uint16_t unheard;      /* bit i: this member does not hear member i */
+	uint32_t confirmed_ms; /* age of the oldest evidence for `condition`; UINT32_MAX: none */
+};
+
+struct quorum {
+	uint32_t leader;
+	uint16_t n;
+	struct quorum_member members[QUORUM_MEMBERS_MAX];
+};
+
+/* Returns how many more voters can fail, or -1 if the group cannot commit. */
+int quorum_tolerance(const struct quorum *quorum);
+
+/* Returns whether a quorum remains without `node`. A voter counts only if its evidence is at most `within_ms` old. */
+bool quorum_can_stop(const struct quorum *quorum, uint32_t node, uint32_t within_ms);
+
+/* Returns the condition of the member at `position`, taking the links between followers into account. For DISCONNECTED,
+ * *ret_peer is a voter to which the member has no link; otherwise it is 0. */
+enum quorum_condition quorum_get_condition(const struct quorum *quorum, uint16_t position, uint32_t *ret_peer);
+
+/* Returns a name for metrics and JSON, such as "disk-stalled". */
+const char *quorum_condition_name(enum quorum_condition condition);
+
+#endif

@@ -1,0 +1,68 @@
+lockd_group_quorum(3)
+
+# NAME
+
+lockd_group_quorum, lockd_group_can_stop, lockd_condition_name - find out how many more nodes can fail
+
+# SYNOPSIS
+
+*#include <lockd/groups.h>*
+
+```
+enum lockd_status lockd_group_quorum(const struct lockd_node_list *list, uint32_t group,
+                                     struct lockd_quorum *ret);
+int lockd_group_can_stop(const struct lockd_node_list *list, uint32_t group, uint32_t node,
+                         uint32_t within_ms);
+const char *lockd_condition_name(enum lockd_condition condition);
+```
+
+# DESCRIPTION
+
+These functions evaluate a result of *lockd_nodes*(3), as *lockctl health* does. Groups are numbered from 1, and
+*lockd_node_group*(3) lists the groups after the first.
+
+*lockd_group_quorum*() gets the leader's assessment of a group. Set _ret->size_ to the size of the structure first.
+
+_tolerance_
+	How many more voters can fail, or -1 if the group cannot commit. The tolerance of the cluster is the minimum
+	over its groups.
+
+_estimated_
+	Nonzero if the leader runs an older release. The result is then derived from the status of the nodes.
+
+_members_, _n_members_
+	All members of group 1, or the voters of another group. Only a voter whose _condition_ is
+	*LOCKD_CONDITION_OK* counts towards a quorum. _confirmed_ms_ is the age of the oldest evidence for the
+	condition.
+
+*lockd_group_can_stop*() checks whether the group keeps a quorum without _node_. A voter counts only if its
+_confirmed_ms_ is at most _within_ms_. Nodes take several seconds to notice a failure. To exclude every failure that
+began before some moment, pass the time from that moment to the call of *lockd_nodes*(3), and repeat both calls until
+all groups approve. This takes up to 3 s in a healthy cluster.
+
+*lockd_condition_name*() returns a name such as "disk-stalled". FAILURE TOLERANCE in *lockd*(8) lists the conditions.
+
+# RETURN VALUE
+
+*lockd_group_quorum*() returns *OK* on success. *lockd_group_can_stop*() returns 1 if the quorum remains, and 0
+otherwise or after an error.
+
+# ERRORS
+
+*NOT_FOUND*
+	No responding node leads the group.
+
+*MISUSE*
+	A pointer is NULL, _group_ is 0, or _ret->size_ is not set.
+
+# OWNERSHIP
+
+The caller owns _ret_, which contains no pointers. The names are static.
+
+# THREADS
+
+Any thread may call these functions. They do not block.
+
+# SEE ALSO
+
+*lockd*(3), *lockd_list*(3), *lockctl*(1), *lockd*(8)

@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "lockd/node/members/health.h"
+
+#include "api/frame.h"
+#include "lockd/node/base/configuration.h"
+#include "lockd/node/replica.h"
+
+#include <string.h>
+
+enum {
+	/* One save can take several syncs, and a disk that needs 600 ms for each is slow but usable. */
+	HEALTH_TIME_LIMIT_US_MIN = 4000 * 1000,
+	HEALTH_PROBE_INTERVAL_US = 2000 * 1000,
+	HEALTH_REPORT_INTERVAL_US = 250 * 1000,
+	HEALTH_SILENCE_US_MIN = 4 * HEALTH_REPORT_INTERVAL_US,
+};
+
+static raft_usec later(raft_usec a, raft_usec b) {
+	return a > b ? a : b;
+}
+
+raft_usec health_time_limit(const struct node *node) {
+	return later(HEALTH_TIME_LIMIT_US_MIN, node->config.timing.election_max);
+}
+
+static raft_usec silence_limit(const struct node *node) {
+	return later(HEALTH_SILENCE_US_MIN, node->config.timing.election_max);
+}
+
+/* ---- This node --------------------------------------------------------------------------------------------------- */
+
+static bool is_overdue(const struct node *node, raft_usec since) {
+	return since > 0 && node->clocks.mono - since > health_time_limit(node);
+}
+
+enum quorum_condition node_get_condition(const struct node *node) {
+	if (node->stopping)
+		return QUORUM_STOPPING;
+	if (is_overdue(node, node->health.saving_since) || is_overdue(node, node->health.probing_since))
+		return QUORUM_DISK_STALLED;
+	if (node->blocked)
+		return QUORUM_DISK_FULL;
+	for (size_t i = 1; i < node->n_replicas; i++)
+		if (cluster_lease_is_missing(node->replicas[i]))
+			return QUORUM_CATCHING_UP;
+	return QUORUM_OK;
+}
+
+static void note_write(struct node *node) {
+	node->health.written_at = node->clocks.mono;
+	for (size_t i = 0; i < RAFT_MEMBERS_MAX; i++)
+		node->health.peers[i].disk_clock = node->health.peers[i].clock;
+}
+
+void health_note_saved(struct node *node) {
+	node->health.saving_since = 0;
+	note_write(node);
+}
+
+void health_note_probed(struct node *node) {
+	node->health.probing_since = 0;
+	note_write(node);
+}
+
+/* The installation of a large snapshot is one long save, so only the probes judge the disk during that time. */
+static bool is_saving(const struct node *node) {
+	bool saving = false;
+
+	for (size_t i = 0; i < node->n_replicas; i++) {
+		if (node->replicas[i]->status.installing)
+			return false;
+		saving = saving || node->replicas[i]->last_seq > node->replicas[i]->saved_seq;
+	}
+	return saving;
+}
+
+static void watch_disk(struct node *node) {
+	struct health *health = &node->health;
+	raft_usec now = node->clocks.mono;
+
+	if (!is_saving(node))
+		health->saving_since = 0;
+	else if (health->saving_since == 0)
+		health->saving_since = now;
+
+	health->probe = node->config.health_reports && !node->stopping && health->saving_since == 0 &&
+			health->probing_since == 0 &&
+			now - later(health->written_at, node->started) >= HEALTH_PROBE_INTERVAL_US;
+	if (health->probe)
+		health->probing_since = now;
+}
+
+/* ---- Receiving --------------------------------------------------------------------------------------------------- */
+
+static bool is_member(const struct node *node, uint32_t id) {
+	const struct raft_configuration *members = raft_members(node->replicas[0]->raft, NULL);
+
+	return members && configuration_find(members, id);
+}
+
+const struct health_peer *health_find_peer(const struct node *node, uint32_t id) {
+	for (size_t i = 0; id != 0 && i < RAFT_MEMBERS_MAX; i++)
+		if (node->health.peers[i].node == id)
+			return &node->health.peers[i];
+	return NULL;
+}
+
+/* Returns NULL for this node, and for an unknown node that is not a member. */
+static struct health_peer *get_peer(struct node *node, uint32_t id) {
+	struct health_peer *peer = (struct health_peer *)health_find_peer(node, id);
+
+	if (peer || id == node->id || !is_member(node, id))
+		return peer;
+	for (peer = node->health.peers; is_member(node, peer->node); peer++)
+		;
+	*peer = (struct health_peer){.node = id};
+	return peer;
+}
+
+bool health_hears(const struct node *node, const struct health_peer *peer) {
+	return peer && peer->heard_at > 0 && node->clocks.mono - peer->heard_at <= silence_limit(node);
+}
+
+void health_note_peer_down(struct node *node, uint32_t id) {
+	struct health_peer *peer = get_peer(node, id);
+
+	if (peer)
+		*peer = (struct health_peer){.node = id, .reports = peer->reports, .down_at = node->clocks.mono};
+}
+
+/* An older release never answers a report, and the driver takes unanswered messages for a broken connection. A peer
+ * therefore gets reports only while it sends them itself, to this node or to another. */
+static void note_reporter(struct node *node, struct health_peer *peer) {
+	peer->report_due = peer->report_due || peer->send_until < node->clocks.mono;
+	peer->send_until = node->clocks.mono + silence_limit(node);
+}
+
+static void take_report(struct node *node, struct health_peer *peer, const Peer__Health *report) {
+	raft_usec now = node->clocks.mono;
+
+	if (!health_hears(node, peer))
+		node->health.report_at = now; /* the other members learn of the link without delay */
+	peer->heard_at = now;
+	peer->clock = report->clock_us;
+	/* The clocks of both nodes start again after a reboot. */
+	if (peer->disk_clock > peer->clock)
+		peer->disk_clock = 0;
+	peer->confirmed_at = report->confirmed_us <= now ? report->confirmed_us : 0;
+	peer->condition = report->condition <= UINT8_MAX ? (uint8_t)report->condition : QUORUM_UNKNOWN;
+	peer->n_hears = 0;
+	for (size_t i = 0; i < report->n_hears && i < RAFT_MEMBERS_MAX; i++) {
+		struct health_peer *other = get_peer(node, report->hears[i]);
+
+		peer->hears[peer->n_hears++] = report->hears[i];
+		if (other)
+			note_reporter(node, other);
+	}
+	for (size_t i = 0; i < report->verdicts.len && i < node->n_replicas; i++)
+		assessment_hear_verdict(node->replicas[i], peer->node, report->verdicts.data[i]);
+}
+
+bool health_recv(struct node *node, uint32_t from, const Peer__Message *in) {
+	struct health_peer *peer = node->config.health_reports ? get_peer(node, from) : NULL;
+
+	if (peer) {
+		peer->reports = in->health_reports;
+		if (peer->reports)
+			note_reporter(node, peer);
+		if (in->health)
+			take_report(node, peer, in->health);
+	}
+	return in->health != NULL;
+}
+
+/* ---- Sending ----------------------------------------------------------------------------------------------------- */
+
+static void send_report(struct node *node, struct health_peer *to) {
+	Peer__Message message = PEER__MESSAGE__INIT;
+	Peer__Health report = PEER__HEALTH__INIT;
+	raft_usec links_clock = to->clock > silence_limit(node) ? to->clock - silence_limit(node) : 0;
+	uint8_t verdicts[LIMIT_GROUPS_MAX], *body;
+	uint32_t hears[RAFT_MEMBERS_MAX];
+	struct node_peer_frame *frame;
+
+	report.condition = node_get_condition(node);
+	report.clock_us = node->clocks.mono;
+	report.confirmed_us = to->disk_clock < links_clock ? to->disk_clock : links_clock;
+	report.hears = hears;
+	for (size_t i = 0; i < RAFT_MEMBERS_MAX; i++)
+		if (health_hears(node, &node->health.peers[i]))
+			hears[report.n_hears++] = node->health.peers[i].node;
+	for (size_t i = 0; i < node->n_replicas; i++)
+		verdicts[i] = assessment_get_verdict(node->replicas[i], to->node);
+	report.verdicts = (ProtobufCBinaryData){.len = node->n_replicas, .data = verdicts};
+	message.from = node->id;
+	message.to = to->node;
+	message.health_reports = true;
+	message.health = &report;
+
+	body = turn_alloc(&node->turn, peer__message__get_packed_size(&message));
+	frame = turn_peer_frame(&node->turn);
+	*frame = (struct node_peer_frame){.peer = to->node,
+					  .type = FRAME_PEER_MESSAGE,
+					  .body = body,
+					  .body_bytes = peer__message__pack(&message, body)};
+}
+
+static void send_reports(struct node *node) {
+	struct health *health = &node->health;
+	raft_usec now = node->clocks.mono;
+	bool due = now >= health->report_at;
+
+	if (due)
+		health->report_at = now + HEALTH_REPORT_INTERVAL_US;
+	for (struct health_peer *peer = health->peers; peer < health->peers + RAFT_MEMBERS_MAX; peer++) {
+		if ((due || peer->report_due) && peer->send_until >= now && is_member(node, peer->node))
+			send_report(node, peer);
+		peer->report_due = false;
+	}
+}
+
+void health_advance(struct node *node) {
+	struct health *health = &node->health;
+	raft_usec now = node->clocks.mono;
+
+	watch_disk(node);
+	/* A busy node takes many steps per heartbeat interval, and the assessment need not follow each of them. */
+	if (now >= health->check_at || node->stopping) {
+		enum quorum_condition condition = node_get_condition(node);
+		bool changed = condition != health->condition;
+
+		for (size_t i = 0; i < node->n_replicas; i++)
+			changed |= assessment_advance(node->replicas[i]);
+		if (changed)
+			health->report_at = now;
+		health->condition = (uint8_t)condition;
+		health->check_at = now + node->config.timing.heartbeat / 2;
+	}
+	if (node->config.health_reports)
+		send_reports(node);
+}
+
+void health_get_deadline(const struct node *node, raft_usec *deadline) {
+	if (node->config.health_reports && node->health.report_at < *deadline)
+		*deadline = node->health.report_at;
+}

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The condition of this node, and the health reports that all members send to each other a few times per second.
+ *
+ * Raft's own messages do not show a disk that hangs while nothing is written, or a broken link between two followers.
+ * A node therefore probes its disk when it is idle, and reports its condition and the members that it hears. The
+ * leaders use the reports to assess their groups (assessment.h). Nothing here influences Raft. */
+#ifndef LOCKD_NODE_MEMBERS_HEALTH_H
+#define LOCKD_NODE_MEMBERS_HEALTH_H
+
+#include "api/peer.pb-c.h"
+#include "lockd/node/node.h"
+
+/* Times are on this node's monotonic clock unless noted. */
+struct health_peer {
+	uint32_t node;        /* 0: unused */
+	bool reports;         /* its latest message came from a release that sends health reports */
+	raft_usec send_until; /* it is known to run such a release, and gets reports, until then */
+	raft_usec down_at;    /* its connection closed; 0: never */
+	bool report_due;      /* send the next report without delay */
+	raft_usec disk_clock; /* the value of `clock` when this node's disk last completed a write */
+
+	/* Its latest report. */
+	raft_usec heard_at; /* 0: none */
+	raft_usec clock;    /* on the peer's clock */
+	raft_usec confirmed_at;
+	uint8_t condition;
+	uint16_t n_hears;
+	uint32_t hears[RAFT_MEMBERS_MAX];
+};
+
+struct health {
+	raft_usec written_at;    /* a save or probe last completed; 0: none has */
+	raft_usec saving_since;  /* saves have been outstanding, and none has completed; 0: none is */
+	raft_usec probing_since; /* 0: no probe is outstanding */
+	bool probe;              /* the effect of this step */
+	raft_usec check_at, report_at;
+	uint8_t condition; /* at the last check */
+	struct health_peer peers[RAFT_MEMBERS_MAX];
+};
+
+/* How long a write or the replication of an entry may take before the node no longer counts towards a quorum. */
+raft_usec health_time_limit(const struct node *node);
+
+/* Returns NULL if nothing is known of the member. */
+const struct health_peer *health_find_peer(const struct node *node, uint32_t id);
+/* Whether the peer's latest report is recent. `peer` may be NULL. */
+bool health_hears(const struct node *node, const struct health_peer *peer);
+
+void health_note_saved(struct node *node);
+void health_note_probed(struct node *node);
+void health_note_peer_down(struct node *node, uint32_t id);
+/* Takes any message from a peer. Returns true if it was a health report, which belongs to no group. */
+bool health_recv(struct node *node, uint32_t from, const Peer__Message *in);
+
+/* Ends a step: assesses the groups, and starts a probe and sends reports when they are due. */
+void health_advance(struct node *node);
+void health_get_deadline(const struct node *node, raft_usec *deadline);
+
+#endif
