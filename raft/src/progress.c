@@ -55,6 +55,10 @@ void raft__progress_matched(struct raft__progress *progress, const struct raft_l
 			    raft_index base) {
 	if (index > progress->match)
 		progress->match = index;
+	/* This answers an earlier append, not the probe. A slow disk releases many such answers together, and each one
+	 * would send the whole window again. */
+	if (progress->state == RAFT__PROBE && index < progress->match)
+		return;
 	if (progress->state != RAFT__REPLICATE) {
 		probe_from(progress, progress->match + 1, base);
 		if (progress->state == RAFT__PROBE)

@@ -83,6 +83,24 @@ static void test_progress__sends_one_probe_at_a_time(void **state) {
 	assert_true(raft__progress_ready(&progress, &limits, LAST));
 }
 
+static void test_progress__late_acknowledgement_does_not_end_a_probe(void **state) {
+	struct raft__progress progress = matched_at(50);
+
+	(void)state;
+	raft__progress_sent(&progress, &limits, 5, 10, 7);
+	raft__progress_rejected(&progress, 52, 50, BASE);
+	raft__progress_sent(&progress, &limits, 5, 10, 7);
+	raft__progress_matched(&progress, &limits, 40, BASE);
+	assert_false(raft__progress_ready(&progress, &limits, LAST));
+	check(&progress);
+	/* The member holds the probe, and its disk is slow. */
+	raft__progress_heard(&progress, 8, 55, BASE);
+	assert_false(raft__progress_ready(&progress, &limits, LAST));
+	raft__progress_matched(&progress, &limits, 55, BASE);
+	assert_int_equal(progress.state, RAFT__REPLICATE);
+	assert_int_equal(progress.next, 56);
+}
+
 static void test_progress__pipeline_ends_at_either_limit(void **state) {
 	struct raft__progress progress = matched_at(50);
 
@@ -239,6 +257,7 @@ int main(void) {
 		cmocka_unit_test(test_progress__never_goes_back_behind_match),
 		cmocka_unit_test(test_progress__a_rejection_always_moves_next_down),
 		cmocka_unit_test(test_progress__sends_one_probe_at_a_time),
+		cmocka_unit_test(test_progress__late_acknowledgement_does_not_end_a_probe),
 		cmocka_unit_test(test_progress__pipeline_ends_at_either_limit),
 		cmocka_unit_test(test_progress__resends_what_was_lost_but_not_what_waits_for_a_disk),
 		cmocka_unit_test(test_progress__waits_for_a_snapshot_below_the_log),
