@@ -615,6 +615,8 @@ static int store_write_log(struct store *store, const struct node_save *saves, s
 	for (size_t i = 0; i < store->superblock.n_groups; i++)
 		logdb_note_hard(&store->log, hard[i].group, hard[i].term, hard[i].vote, hard[i].promise_ms);
 	r = logdb_write(&store->log, saves, n, error);
+	if (r == 0)
+		superblock_note_logged(&store->superblock);
 	for (size_t i = 0; r == 0 && i < n; i++)
 		if (moves_end(&saves[i]))
 			r = store_mark(store, saves[i].group, error);

@@ -301,9 +301,13 @@ bool superblock_can_copy_hard(const struct superblock *superblock) {
 	return superblock->n_marks > 0 && __builtin_popcountll(superblock->hard_due) <= SUPERBLOCK_COPIES_MAX;
 }
 
+void superblock_note_logged(struct superblock *superblock) {
+	superblock->hard_due = 0;
+}
+
 int superblock_copy_hard(struct superblock *superblock, struct store_error *error) {
 	assert(superblock_can_copy_hard(superblock));
-	if (superblock->hard_due == 0)
+	if (!superblock->slot_due)
 		return 0;
 	superblock->n_copies = 0;
 	for (size_t i = 0; i < superblock->n_groups; i++)
@@ -359,13 +363,17 @@ int superblock_create(struct superblock *superblock, const struct folder *folder
 	return r;
 }
 
+/* The slots and the marks are read separately, so that one stale read cannot hide both copies of a vote. */
 static int superblock_read(struct superblock *superblock, struct store_error *error) {
 	uint8_t file[FILE_BYTES] = {0};
-	ssize_t n = pread(superblock->fd, file, sizeof file, 0);
+	ssize_t n = pread(superblock->fd, file, MARKS_OFFSET, 0), rest = 0;
 	int r;
 
-	if (n < 0)
+	if (n == MARKS_OFFSET)
+		rest = pread(superblock->fd, file + MARKS_OFFSET, FILE_BYTES - MARKS_OFFSET, MARKS_OFFSET);
+	if (n < 0 || rest < 0)
 		return failure_read(error, superblock->path);
+	n += rest;
 	r = slots_read(superblock, file, error);
 	if (r != 0)
 		return r;
@@ -488,7 +496,6 @@ static int superblock_write_slot(struct superblock *superblock, struct store_err
 		return r;
 	superblock->generation = generation;
 	superblock->slot_due = false;
-	superblock->hard_due = 0;
 	superblock->sync_due = true;
 	return 0;
 }

@@ -55,7 +55,7 @@ struct superblock {
 	size_t n_groups;
 	struct superblock_mark marks[LIMIT_GROUPS_MAX];
 	size_t n_marks;
-	uint64_t hard_due; /* one bit for each position in `groups` that has changed since the last slot */
+	uint64_t hard_due; /* one bit for each position in `groups` that has changed since the last log commit */
 	struct superblock_group copies[SUPERBLOCK_COPIES_MAX]; /* of the last superblock_copy_hard(), for every sector */
 	size_t n_copies;
 	bool slot_due, sync_due;
@@ -79,7 +79,9 @@ void superblock_take_back_identity(struct superblock *superblock, const struct n
 void superblock_set_hard(struct superblock *superblock, const struct superblock_group *hard);
 void superblock_set_boot(struct superblock *superblock, uint64_t boot_count, bool clean);
 int superblock_write(struct superblock *superblock, struct store_error *error);
-/* Whether a sector can take a copy of the hard states that wait. */
+/* The log has a copy of every hard state. */
+void superblock_note_logged(struct superblock *superblock);
+/* Whether a sector can take a copy of the hard states that the log lacks. */
 bool superblock_can_copy_hard(const struct superblock *superblock);
 /* Writes that copy; synced by superblock_write(). */
 int superblock_copy_hard(struct superblock *superblock, struct store_error *error);
