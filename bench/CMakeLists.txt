@@ -9,3 +9,7 @@ lockd_test(bench.runner full WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
 lockd_test(bench.delay_relay full WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
            ENVIRONMENT DELAY_RELAY=$<TARGET_FILE:delay-relay>
            COMMAND python3 -B -m unittest sidebyside/test_delay_relay.py)
+
+lockd_test(bench.disturbances full WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+           ENVIRONMENT SYNC_DELAY=$<TARGET_FILE:sync-delay>
+           COMMAND python3 -B -m unittest sidebyside/test_disturbances.py)

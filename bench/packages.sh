@@ -8,7 +8,7 @@ packages=(
 	etcd-server etcd-client golang-go golang-etcd-server-dev
 	zookeeper libzookeeper-mt-dev
 	redis-server libhiredis-dev
-	gnuplot-nox python3
+	gnuplot-nox python3 iproute2 nftables
 )
 
 # shellcheck source=scripts/apt.bash

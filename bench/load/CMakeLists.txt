@@ -8,7 +8,7 @@ target_link_libraries(load-parts PUBLIC m)
 add_executable(load-lockd
   lockd/lockd.c lockd/lockd_fleet.c lockd/lockd_flood.c lockd/lockd_gap.c lockd/lockd_handoff.c lockd/lockd_hold.c
   lockd/lockd_keepalive.c lockd/lockd_pairs.c
-  lockd/lockd_blocking_client.c lockd/lockd_cached.c lockd/scrape.c)
+  lockd/lockd_blocking_client.c lockd/lockd_cached.c lockd/lockd_disturbed.c lockd/scrape.c)
 target_link_libraries(load-lockd PRIVATE load-parts lockd-shared Threads::Threads)
 # bench --compare selects another liblockd with LD_LIBRARY_PATH, which overrides DT_RUNPATH but not DT_RPATH.
 target_link_options(load-lockd PRIVATE LINKER:--enable-new-dtags)
@@ -21,6 +21,10 @@ target_compile_definitions(load-http PRIVATE _GNU_SOURCE)
 add_executable(delay-relay delay_relay.c)
 target_link_libraries(delay-relay PRIVATE load-parts)
 target_compile_definitions(delay-relay PRIVATE _GNU_SOURCE)
+
+add_executable(sync-delay sync_delay.c)
+target_link_libraries(sync-delay PRIVATE load-parts Threads::Threads)
+target_compile_definitions(sync-delay PRIVATE _GNU_SOURCE)
 
 add_executable(load-floor baseline/floor.c baseline/floor_disk.c baseline/floor_nng.c)
 target_link_libraries(load-floor PRIVATE load-parts nng::nng Threads::Threads)

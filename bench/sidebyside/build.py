@@ -46,6 +46,13 @@ def build(folder: Path, services: Sequence[str], log: Path) -> None:
         run(["bench/load/etcd/build-etcd.sh", str(folder / "bench/load/load-etcd")], log)
 
 
+def build_disturbances(folder: Path, services: Sequence[str], log: Path) -> None:
+    """The programs of bench/disturbances."""
+    _build_targets(folder, ["lockd", "lockctl", "load-lockd", "sync-delay"], log)
+    if "etcd" in services:
+        run(["bench/load/etcd/build-etcd.sh", str(folder / "bench/load/load-etcd")], log)
+
+
 def build_counts(folder: Path, log: Path) -> None:
     """What the counts are taken of."""
     _build_targets(folder, ["lockd", "lockctl", "counts-core", "counts-load"], log)

@@ -77,6 +77,8 @@ var workloads = map[string]func(*load) (fields, error){
 	"hold":      (*load).hold,
 	"wait":      (*load).wait,
 	"idle":      (*load).idle,
+	"holder":    (*load).holder,
+	"probe":     (*load).probe,
 }
 
 func main() {

@@ -94,7 +94,7 @@ func (l *load) pairWithRetries(i int, failed *int64) bool {
 func (l *load) attemptPair(i int) error {
 	select {
 	case <-l.sessions[i].Done():
-		if err := l.replaceSession(i); err != nil {
+		if err := l.replaceSession(i, retryTimeout); err != nil {
 			return err
 		}
 	default:
@@ -113,8 +113,8 @@ func (l *load) impatiently(i int, call func(context.Context) error) error {
 }
 
 // replaceSession grants the lease itself because a session lives no longer than a context given to NewSession.
-func (l *load) replaceSession(i int) error {
-	ctx, cancel := context.WithTimeout(l.client(i).Ctx(), retryTimeout)
+func (l *load) replaceSession(i int, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(l.client(i).Ctx(), timeout)
 	defer cancel()
 	grant, err := l.client(i).Grant(ctx, int64(l.ttlSeconds()))
 	if err != nil {

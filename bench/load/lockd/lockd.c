@@ -5,13 +5,24 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char *const names[] = {"pairs", "handoff", "keepalive", "gap",    "hold", "wait",
-				    "idle",  "flood",   "kept",      "recall", "client", NULL};
+static const char *const names[] = {"pairs", "handoff", "keepalive", "gap",    "hold",   "wait",  "idle",
+				    "flood", "kept",    "recall",    "client", "holder", "probe", NULL};
 
 /* In the order of their names. */
 static void (*const workloads[])(const struct options *options) = {
-	lockd_pairs, lockd_handoff, lockd_keepalive, lockd_gap,  lockd_hold,
-	lockd_wait,  lockd_idle,    lockd_flood,     lockd_kept, lockd_recall, lockd_blocking_client,
+	lockd_pairs,
+	lockd_handoff,
+	lockd_keepalive,
+	lockd_gap,
+	lockd_hold,
+	lockd_wait,
+	lockd_idle,
+	lockd_flood,
+	lockd_kept,
+	lockd_recall,
+	lockd_blocking_client,
+	lockd_holder,
+	lockd_probe,
 };
 
 _Static_assert(sizeof workloads / sizeof *workloads == sizeof names / sizeof *names - 1, "each name has its workload");

@@ -16,5 +16,7 @@ void lockd_flood(const struct options *options);
 void lockd_blocking_client(const struct options *options);
 void lockd_kept(const struct options *options);
 void lockd_recall(const struct options *options);
+void lockd_holder(const struct options *options);
+void lockd_probe(const struct options *options);
 
 #endif

@@ -48,6 +48,8 @@ class Service:
         self.commands: list[list[str]] = []
         self._peer_port: dict[int, int] = {}
         self._relay_port: dict[int, int] = {}
+        # Returns the command under which a node is started.
+        self.launcher: Callable[[int], list[str]] = lambda node: []
 
     @classmethod
     def label(cls) -> str:
@@ -112,7 +114,7 @@ class Service:
 
     def start_node(self, node: int) -> None:
         """Starts one node; does not wait for it."""
-        command = self.command(node)
+        command = self.launcher(node) + self.command(node)
         self.commands.append(command)
         self._running[node] = spawn(command, log=self.log(node), folder=self.folder, environment=self.environment())
 
