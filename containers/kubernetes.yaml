@@ -91,6 +91,7 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 2
+          # Enough for about 100,000 locks. See Memory in docs/OPERATIONS.md.
           resources:
             requests: {cpu: 100m, memory: 256Mi}
           securityContext:

@@ -4,6 +4,7 @@ and fake_kubelet.py runs them."""
 import os
 import re
 import secrets
+import shlex
 import subprocess
 import time
 import urllib.error
@@ -13,6 +14,7 @@ from typing import Callable
 from client import Client
 from fake_kubelet import API, Kubelet, search_path
 from http_client import USER_FILE, HttpClient
+from procedures import EXIT_DRY_RUN, Procedures, verify_restore
 from runtime import GATEWAY, Runtime, eventually, run
 
 NAMESPACE = "locks"
@@ -71,6 +73,16 @@ class Cluster:
     def lockctl(self, *arguments: str) -> None:
         result = self.kubelet.pods["lockd-0"].container.execute("lockctl", *arguments)
         assert result.returncode == 0, result.stdout + result.stderr
+
+    def kubectl_exec(self, arguments: list[str]) -> str:
+        """Returns the shell command that replaces `kubectl exec [-i] POD -- COMMAND`."""
+        end = arguments.index("--")
+        _, *options, name = arguments[:end]
+        assert options in ([], ["-i"]), arguments
+        pod = self.kubelet.pods.get(name)
+        if not pod or not pod.started:
+            return f"echo {name} is not running >&2; false"
+        return shlex.join(pod.container.inside(*arguments[end + 1:])) + ("" if options else " </dev/null")
 
     def evict(self, name: str) -> bool:
         try:
@@ -141,6 +153,59 @@ def check_exchanged_addresses(cluster: Cluster) -> None:
     cluster.wait("the pods return with each other's addresses", cluster.is_available)
 
 
+def check_scale_down(cluster: Cluster, procedures: Procedures, client: Client) -> None:
+    remove, apply = procedures.blocks("Scale down")
+    procedures.run(remove)
+    cluster.wait("the removed node is unready", lambda: not cluster.kubelet.pods["lockd-3"].ready)
+    # The unmodified manifests are the result of the edit that the page describes.
+    procedures.run(apply)
+    cluster.names.remove("lockd-3")
+    cluster.wait("three pods remain", lambda: cluster.is_available() and sorted(cluster.kubelet.pods) == cluster.names)
+    assert "data-lockd-3" not in run("kubectl", "get", "pvc")
+    client.verify_voters(1, 2, 3)
+
+
+def resume(cluster: Cluster, procedures: Procedures, client: Client) -> None:
+    (block,) = procedures.blocks("Start the new cluster")
+    procedures.run(block)
+    cluster.wait("all pods are available", cluster.is_available)
+    assert all("readinessProbe" in pod.spec for pod in cluster.kubelet.pods.values())
+    client.verify_voters(1, 2, 3)
+
+
+def check_recovery(cluster: Cluster, procedures: Procedures, client: Client) -> None:
+    """Node 1 loses its volume. Node 2 fails too, and returns with its old data during the procedure."""
+    kubelet = cluster.kubelet
+    client.start_cooldown("before-loss")
+    kubelet.lost_claims.add(run("kubectl", "get", "pvc/data-lockd-0", "--output=jsonpath={.metadata.uid}"))
+    kubelet.unschedulable.add("lockd-1")
+    run("kubectl", "delete", "--wait=false", "pod/lockd-0", "pod/lockd-1")
+    cluster.wait("the quorum is lost", lambda: list(kubelet.pods) == ["lockd-2"] and not kubelet.pods["lockd-2"].ready)
+
+    stop, replace_volume, wait = procedures.blocks("Stop all nodes")
+    preview, recover = procedures.blocks("Recover from quorum loss")
+    procedures.run(stop)
+    kubelet.unschedulable.clear()
+    procedures.run(replace_volume)
+    procedures.run(wait)
+    assert "last entry" in procedures.run(preview, EXIT_DRY_RUN)
+    procedures.run(recover)
+    resume(cluster, procedures, client)
+    assert client.has_cooldown("before-loss")
+
+
+def check_restore(cluster: Cluster, procedures: Procedures, client: Client) -> None:
+    (backup,), (restore,) = procedures.blocks("Back up"), procedures.blocks("Restore a backup")
+    stop, _, wait = procedures.blocks("Stop all nodes")
+    procedures.back_up(backup, client)
+    token = client.take()
+    for block in stop, wait, restore:
+        procedures.run(block)
+    resume(cluster, procedures, client)
+    verify_restore(client)
+    assert client.take() > token
+
+
 def check(runtime: Runtime, directory: Path) -> None:
     cluster = Cluster(start_control_plane(runtime))
     pods = cluster.kubelet.pods
@@ -168,8 +233,14 @@ def check(runtime: Runtime, directory: Path) -> None:
     check_disruption_budget(cluster)
     check_volume_replacement(cluster)
     check_new_node(cluster, (directory / "kubernetes.yaml").read_text())
+    procedures = Procedures(runtime, directory, cluster.kubectl_exec, cluster.kubelet.sync)
+    check_scale_down(cluster, procedures, client)
     client.verify_and_release(holder)
     http_client.verify_and_resign(leader)
     token = client.take()
     check_exchanged_addresses(cluster)
     assert client.take() > token
+    token = client.take()
+    check_recovery(cluster, procedures, client)
+    assert client.take() > token
+    check_restore(cluster, procedures, client)

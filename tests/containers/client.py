@@ -18,9 +18,33 @@ class Client:
     def __init__(self, runtime: Runtime, endpoints: str, search: str = "") -> None:
         self.runtime, self.endpoints, self.search = runtime, endpoints, search
 
+    def lockctl(self, *arguments: str) -> Container:
+        return Container(self.runtime, "client", {"LOCKD_ENDPOINTS": self.endpoints}, ["lockctl", *arguments],
+                         search=self.search)
+
     def lock(self, *arguments: str) -> Container:
-        return Container(self.runtime, "client", {"LOCKD_ENDPOINTS": self.endpoints},
-                         ["lockctl", "lock", "job", *arguments], search=self.search)
+        return self.lockctl("lock", "job", *arguments)
+
+    def start_cooldown(self, name: str) -> None:
+        """A cooldown marks the cluster's state, because it survives a recovery and a restore."""
+        container = self.lockctl("lock", name, "--once-per", "1h", "--timeout", "60s", "--", "true")
+        assert container.remove() == 0, container.log()
+
+    def has_cooldown(self, name: str) -> bool:
+        container = self.lockctl("why", name, "--timeout", "60s")
+        status = container.remove()
+        assert status in (0, 1), container.log()
+        return status == 0
+
+    def verify_voters(self, *nodes: int) -> None:
+        """Checks that the cluster is healthy, and has exactly these members."""
+        health = self.lockctl("health", "--wait", "60s")
+        assert health.remove() == 0, health.log()
+        members = self.lockctl("cluster", "members", "--timeout", "60s")
+        assert members.remove() == 0, members.log()
+        roles = dict(re.findall(r"^ *(\d+) +(\S+)", members.log(), re.MULTILINE))
+        assert sorted(map(int, roles)) == [*nodes] and set(roles.values()) <= {"leader", "voter"}, members.log()
+        print(f"ok: the voters are {nodes}", flush=True)
 
     def take(self) -> int:
         """Acquires and releases the lock, and returns the fencing token."""

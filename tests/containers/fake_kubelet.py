@@ -7,6 +7,7 @@ import json
 import re
 import ssl
 import time
+import urllib.error
 import urllib.request
 import uuid
 from pathlib import Path
@@ -27,6 +28,10 @@ def search_path(namespace: str) -> str:
 
 def expand(text: str, environment: dict[str, str]) -> str:
     return re.sub(r"\$\((\w+)\)", lambda match: environment.get(match[1], match[0]), text)
+
+
+class VolumeUnavailable(Exception):
+    """The pod stays pending."""
 
 
 class Pod:
@@ -85,6 +90,7 @@ class Kubelet:
         self.pods: dict[str, Pod] = {}
         self.next_address: dict[str, str] = {}  # by pod name; other pods get an unused address
         self.unschedulable: set[str] = set()
+        self.lost_claims: set[str] = set()  # by UID; a pod with such a claim stays pending
         self.records: collections.deque = collections.deque()
         self.request("POST", "/api/v1/nodes", {"metadata": {"name": NODE}})
 
@@ -109,8 +115,15 @@ class Kubelet:
     def start(self, name: str, pod: Json) -> None:
         context = pod["spec"]["securityContext"]
         assert (context["runAsUser"], context["runAsGroup"]) == (self.runtime.uid, self.runtime.gid)
-        volumes = {volume["name"]: self.provide(volume, context["fsGroup"]) for volume in pod["spec"]["volumes"]}
-        self.request("POST", f"{self.path}/{name}/binding", {"metadata": {"name": name}, "target": {"name": NODE}})
+        try:
+            volumes = {volume["name"]: self.provide(volume, context["fsGroup"]) for volume in pod["spec"]["volumes"]}
+            self.request("POST", f"{self.path}/{name}/binding",
+                         {"metadata": {"name": name, "uid": pod["metadata"]["uid"]}, "target": {"name": NODE}})
+        except VolumeUnavailable:
+            return
+        except urllib.error.HTTPError as error:
+            assert error.code in (404, 409), error  # The pod or its claim has been deleted since the list was read.
+            return
         first, *others = pod["spec"]["containers"]
         main = self.pods[name] = self.start_container(pod, first, volumes, None)
         main.sidecars = [self.start_container(pod, spec, volumes, main.container) for spec in others]
@@ -120,7 +133,8 @@ class Kubelet:
         path = f"/api/v1/namespaces/{self.namespace}"
         if "persistentVolumeClaim" in volume:
             claim = self.request("GET", f"{path}/persistentvolumeclaims/{volume['persistentVolumeClaim']['claimName']}")
-            assert "deletionTimestamp" not in claim["metadata"], f"{claim['metadata']['name']} is being deleted"
+            if "deletionTimestamp" in claim["metadata"] or claim["metadata"]["uid"] in self.lost_claims:
+                raise VolumeUnavailable
             return self.runtime.volume(claim["metadata"]["uid"], 0, group, 0o2775)
         source = volume["secret"]
         secrets = self.request("GET", f"{path}/secrets?fieldSelector=metadata.name={source['secretName']}")["items"]

@@ -130,9 +130,12 @@ class Container:
     def pid(self) -> int:
         return int(run("pgrep", "--parent", str(self.process.pid)))
 
+    def inside(self, *command: str) -> list[str]:
+        """Returns the arguments that run `command` in this container."""
+        return ["nsenter", f"--target={self.pid()}", "--all", "--root", "--wd", *self.as_user, *command]
+
     def execute(self, *command: str) -> subprocess.CompletedProcess:
-        return subprocess.run(["nsenter", f"--target={self.pid()}", "--all", "--root", "--wd", *self.as_user, *command],
-                              capture_output=True, text=True, timeout=60)
+        return subprocess.run(self.inside(*command), capture_output=True, text=True, timeout=60)
 
     def terminate(self) -> None:
         os.kill(self.pid(), signal.SIGTERM)
