@@ -18,6 +18,8 @@ static const struct flag {
 	{"--ttl-ms", "T", "TTL of sessions or leases (10000)", OPTIONS_TTL},
 	{"--prefix", "P", "prefix of every lock name (bench)", OPTIONS_PREFIX},
 	{"--locks", "K", "how many locks to hold (1000)", OPTIONS_LOCKS},
+	{"--name-bytes", "B", "pad the names of held locks to this length", OPTIONS_NAME_BYTES},
+	{"--value-bytes", "B", "give each held lock a value of this length", OPTIONS_VALUE_BYTES},
 	{"--api", "completion|blocking", "callbacks, or a thread per session (completion)", OPTIONS_API},
 	{"--metrics", "HOST:PORT,...", "metrics addresses of the nodes", OPTIONS_METRICS},
 	{"--data", "DIR", "directory for the data files", OPTIONS_DATA},
@@ -87,6 +89,8 @@ static int take(unsigned bit, const char *text, struct options *options) {
 	case OPTIONS_TTL: return take_ttl(text, &options->ttl_ms);
 	case OPTIONS_PREFIX: return take_text(text, OPTIONS_PREFIX_BYTES_MAX, &options->prefix);
 	case OPTIONS_LOCKS: return take_count(text, OPTIONS_LOCKS_MAX, &options->locks);
+	case OPTIONS_NAME_BYTES: return take_count(text, OPTIONS_NAME_BYTES_MAX, &options->name_bytes);
+	case OPTIONS_VALUE_BYTES: return take_count(text, OPTIONS_VALUE_BYTES_MAX, &options->value_bytes);
 	case OPTIONS_API: return take_api(text, &options->api);
 	case OPTIONS_METRICS: return take_text(text, SIZE_MAX, &options->metrics);
 	case OPTIONS_DATA: return take_text(text, SIZE_MAX, &options->data);

@@ -18,6 +18,8 @@ enum {
 	OPTIONS_TTL_MS_MAX = 24 * 60 * 60 * 1000,
 	OPTIONS_PROCESSES_MAX = 64,
 	OPTIONS_PREFIX_BYTES_MAX = 64,
+	OPTIONS_NAME_BYTES_MAX = 512,
+	OPTIONS_VALUE_BYTES_MAX = 4096,
 };
 
 /* Which flags a program takes; any other one is refused. */
@@ -34,6 +36,8 @@ enum {
 	OPTIONS_METRICS = 1 << 9,
 	OPTIONS_DATA = 1 << 10,
 	OPTIONS_PROCESSES = 1 << 11,
+	OPTIONS_NAME_BYTES = 1 << 12,
+	OPTIONS_VALUE_BYTES = 1 << 13,
 	/* What bench/README.md asks of every generator for a service. */
 	OPTIONS_SERVICE = OPTIONS_ENDPOINTS | OPTIONS_SESSIONS | OPTIONS_HANDLES | OPTIONS_SECONDS | OPTIONS_WARMUP |
 			  OPTIONS_TTL | OPTIONS_PREFIX | OPTIONS_LOCKS,
@@ -58,6 +62,7 @@ struct options {
 	double seconds, warmup;
 	uint32_t ttl_ms;
 	int locks;
+	int name_bytes, value_bytes; /* 0: not given */
 	int processes;
 	enum options_api api;
 };

@@ -30,7 +30,7 @@ _Static_assert(sizeof workloads / sizeof *workloads == sizeof names / sizeof *na
 static const struct options_program program = {
 	.name = "load-lockd",
 	.workloads = names,
-	.flags = OPTIONS_SERVICE | OPTIONS_API | OPTIONS_METRICS,
+	.flags = OPTIONS_SERVICE | OPTIONS_API | OPTIONS_METRICS | OPTIONS_NAME_BYTES | OPTIONS_VALUE_BYTES,
 };
 
 /* The other workloads wait for many things at once, which is what callbacks are for. */

@@ -5,6 +5,7 @@
 #include "bench/load/common/report.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 /* What the library sends of one session at once; it would keep the others back. */
@@ -13,6 +14,7 @@ enum { ON_THE_WAY_MAX = 32 };
 struct hoard {
 	struct fleet fleet;
 	int locks;
+	char value[OPTIONS_VALUE_BYTES_MAX + 1];
 	atomic_int missing; /* locks that have not been granted yet */
 };
 
@@ -42,14 +44,18 @@ static void acquire_next(struct hoarder *hoarder) {
 	struct hoard *hoard = hoarder->hoard;
 	const struct options *options = hoard->fleet.options;
 	int lock = atomic_fetch_add(&hoarder->next, hoard->fleet.n_sessions);
-	char name[FLEET_NAME_BYTES];
+	const char *value = options->value_bytes ? hoard->value : NULL;
+	char name[OPTIONS_NAME_BYTES_MAX + 1];
 	enum lockd_status status;
 	uint64_t sequence;
+	int n, digits;
 
 	if (lock >= hoard->locks)
 		return;
-	(void)snprintf(name, sizeof name, "%s/%s/%d", options->prefix, options->workload, lock);
-	status = lockd_acquire_async(hoarder->session, name, NULL, LOCKD_FOREVER, on_acquired, hoarder, &sequence);
+	n = snprintf(name, sizeof name, "%s/%s/", options->prefix, options->workload);
+	digits = options->name_bytes > n ? options->name_bytes - n : 1;
+	(void)snprintf(name + n, sizeof name - (size_t)n, "%0*d", digits, lock);
+	status = lockd_acquire_async(hoarder->session, name, value, LOCKD_FOREVER, on_acquired, hoarder, &sequence);
 	if (status != LOCKD_OK)
 		fleet_fail(NULL, "acquire", status);
 }
@@ -79,6 +85,7 @@ static void gather(struct hoard *hoard, const struct options *options, int locks
 
 	fleet_open(&hoard->fleet, options, options->sessions);
 	hoard->locks = locks;
+	memset(hoard->value, 'v', (size_t)options->value_bytes);
 	atomic_store(&hoard->missing, locks);
 	began = latency_now_ns();
 	acquire_all(hoard);

@@ -104,9 +104,20 @@ def cpu_seconds(pid: int) -> float:
     return (int(fields[11]) + int(fields[12])) / TICKS_PER_SECOND
 
 
-def resident_bytes(pid: int) -> int:
-    """Memory of a process that is in RAM."""
+def _status_bytes(pid: int, field: str) -> int:
     for line in Path(f"/proc/{pid}/status").read_text().splitlines():
-        if line.startswith("VmRSS:"):
+        if line.startswith(f"{field}:"):
             return int(line.split()[1]) * 1024
     raise Failure(f"process {pid} has no memory: it is gone")
+
+
+def resident_bytes(pid: int) -> int:
+    """Memory of a process that is in RAM."""
+    return _status_bytes(pid, "VmRSS")
+
+
+def take_peak_resident_bytes(pid: int) -> int:
+    """Returns the peak resident memory of a process since its start or the previous call, and resets the peak."""
+    peak = _status_bytes(pid, "VmHWM")
+    Path(f"/proc/{pid}/clear_refs").write_text("5")
+    return peak

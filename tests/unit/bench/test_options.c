@@ -126,14 +126,15 @@ static void test_options__spreads_over_sixteen_handles_at_most(void **state) {
 static void test_options__takes_every_flag(void **state) {
 	const struct options_program program = {"load-x", workloads,
 						OPTIONS_SERVICE | OPTIONS_API | OPTIONS_METRICS | OPTIONS_DATA |
-							OPTIONS_PROCESSES};
+							OPTIONS_PROCESSES | OPTIONS_NAME_BYTES | OPTIONS_VALUE_BYTES};
 	struct options options;
 	char why[256] = "";
 
 	(void)state;
 	assert_int_equal(parse(&program,
 			       "hold --endpoints a:1 --sessions 9 --handles 3 --seconds 0.5 --warmup 0 --ttl-ms 3000 "
-			       "--prefix p --locks 77 --api blocking --metrics m:1 --data d --processes 3",
+			       "--prefix p --locks 77 --api blocking --metrics m:1 --data d --processes 3 "
+			       "--name-bytes 512 --value-bytes 4096",
 			       why, &options),
 			 0);
 	assert_string_equal(options.workload, "hold");
@@ -148,6 +149,8 @@ static void test_options__takes_every_flag(void **state) {
 	assert_string_equal(options.metrics, "m:1");
 	assert_string_equal(options.data, "d");
 	assert_int_equal(options.processes, 3);
+	assert_int_equal(options.name_bytes, 512);
+	assert_int_equal(options.value_bytes, 4096);
 }
 
 int main(void) {
