@@ -125,7 +125,8 @@ static uint32_t draw_voter(struct sim *sim, struct prng *prng, uint32_t except, 
 }
 
 sim_usec broken_links_begin(struct sim *sim, struct prng *prng) {
-	sim_usec until = sim->now + prng_range(prng, 4, 12) * SECOND;
+	/* A group that loses its cluster lease is reported only after the lease and PATIENCE_US have passed. */
+	sim_usec until = sim->now + prng_range(prng, sim->plan.only_broken_links ? 10 : 4, 12) * SECOND;
 	uint32_t b = nemesis_leader(sim), group = groups_turn_to(sim, SIM_GROUP), a = nemesis_leader(sim), c;
 
 	(void)groups_turn_to(sim, group);
