@@ -60,6 +60,7 @@ static const struct field lease_renew_fields[] = {
 	{"ttl_ms", FIELD_NUMBER, false, WEB_TTL_MS_MIN, WEB_TTL_MS_MAX},
 	{"value", FIELD_TEXT, false, 0, WEB_VALUE_BYTES_MAX},
 	{"ttl_version", FIELD_NUMBER, false, 0, (INT64_C(1) << 53) - 1},
+	{"keep_alive", FIELD_FLAG, false, 0, 0},
 };
 static const struct field lease_release_fields[] = {
 	NAME,

@@ -148,7 +148,8 @@ claim period, so that a retry finds them. A release with the *request_id* in pla
 An acquire with a *wait_ms* of 0 is cancelled in this way only once it has taken half a second.
 
 A renewal with *ttl_ms* or *value* changes the lease. It requires the *ttl_version* of the latest response, and fails
-with _MISMATCH_ if that version is outdated.
+with _MISMATCH_ if that version is outdated. A renewal with *keep_alive* usually needs no disk write; see
+*lockd_lease_keep_alive*(3).
 
 With access rules, only the principal that acquired a lease can renew or release it. Give each user a certificate for
 the same principal on all instances. Anonymous clients have the principal of the instance.

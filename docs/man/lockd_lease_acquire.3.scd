@@ -2,7 +2,7 @@ lockd_lease_acquire(3)
 
 # NAME
 
-lockd_lease_acquire, lockd_lease_renew, lockd_lease_update, lockd_lease_release, lockd_lease_withdraw, lockd_lease_acquire_async, lockd_lease_renew_async, lockd_lease_update_async, lockd_lease_release_async, lockd_lease_withdraw_async, lockd_lease_cancel, lockd_lease_ttl_version, lockd_lease_abandon - hold a lock without a session
+lockd_lease_acquire, lockd_lease_renew, lockd_lease_keep_alive, lockd_lease_update, lockd_lease_release, lockd_lease_withdraw, lockd_lease_acquire_async, lockd_lease_renew_async, lockd_lease_keep_alive_async, lockd_lease_update_async, lockd_lease_release_async, lockd_lease_withdraw_async, lockd_lease_cancel, lockd_lease_ttl_version, lockd_lease_abandon - hold a lock without a session
 
 # SYNOPSIS
 
@@ -39,6 +39,8 @@ enum lockd_status lockd_lease_acquire(struct lockd_client *client, const struct 
                                       int timeout_ms, struct lockd_lease *ret);
 enum lockd_status lockd_lease_renew(struct lockd_client *client, const char *name, uint64_t token,
                                     int timeout_ms, struct lockd_lease *ret);
+enum lockd_status lockd_lease_keep_alive(struct lockd_client *client, const char *name,
+                                         uint64_t token, int timeout_ms, struct lockd_lease *ret);
 enum lockd_status lockd_lease_update(struct lockd_client *client, const struct lockd_lease_change *change,
                                      int timeout_ms, struct lockd_lease *ret);
 enum lockd_status lockd_lease_release(struct lockd_client *client, const char *name, uint64_t token,
@@ -53,6 +55,9 @@ enum lockd_status lockd_lease_acquire_async(struct lockd_client *client,
                                             lockd_lease_fn *done, void *user, uint64_t *ret_call);
 enum lockd_status lockd_lease_renew_async(struct lockd_client *client, const char *name, uint64_t token,
                                           int timeout_ms, lockd_lease_fn *done, void *user);
+enum lockd_status lockd_lease_keep_alive_async(struct lockd_client *client, const char *name,
+                                               uint64_t token, int timeout_ms,
+                                               lockd_lease_fn *done, void *user);
 enum lockd_status lockd_lease_update_async(struct lockd_client *client,
                                            const struct lockd_lease_change *change, int timeout_ms,
                                            lockd_lease_fn *done, void *user);
@@ -133,6 +138,11 @@ holder to release the lock.
 unchanged. The fencing token stays the same, and observers see the new value. A shorter TTL can take effect even if the
 call fails. Adopt the earlier deadline before the call, in every process that relies on the lease; half of the new TTL
 is safe with any drift bound. The _lease_ms_ of the next successful renewal or update is always valid.
+
+*lockd_lease_keep_alive*() is a renewal that the leader answers from memory, unless the lease has been silent for a
+quarter of its TTL. Called every fifth of the TTL, it costs no disk write and keeps the lease while the cluster's storage
+stalls. It does not increment the lease's version, so an update that has failed can still take effect after it. After a
+failed update that shortens the TTL, do not use it until a renewal or update has succeeded.
 
 *lockd_lease_release*() ends the lease. A nonzero _rest_ms_ starts a cooldown. If the library had to send the request
 again, it also returns *LOCKD_OK* for a lease that had already ended, unless the requested cooldown is missing.

@@ -131,8 +131,10 @@ func (l *Lease) keepRenewing() {
 		if !sleepUntil(l.renewal, now()+pause) {
 			return
 		}
+		renewal := l.fields()
+		renewal["keep_alive"] = true // safe because this package never shortens a TTL
 		// A gateway can refuse the user by mistake, so only the cluster's verdict on the lease ends the attempts.
-		err := l.renew(l.renewal, request{fields: l.fields(), hedgeDelay: hedgeDelay, maxBackoff: hedgeDelay / 4,
+		err := l.renew(l.renewal, request{fields: renewal, hedgeDelay: hedgeDelay, maxBackoff: hedgeDelay / 4,
 			persistent: true, isFinal: func(e *Error) bool { return e.HTTPStatus == http.StatusConflict }})
 		if errors.Is(err, ErrLost) {
 			return

@@ -51,6 +51,22 @@ def is_free(name: str) -> bool:
     return not one.get(f"lock?name={name}").get("holders")
 
 
+def test_keep_alive() -> None:
+    lease = one.post(ACQUIRE, name="kept", **LONG)
+    held = {"name": "kept", "token": lease["token"]}
+    # A keep-alive is logged while the leader lease is not valid, which can happen on a busy machine.
+    eventually(lambda: len({one.post(RENEW, keep_alive=True, **held)["ttl_version"] for _ in range(2)}) == 1,
+               "every keep-alive is written to the log")
+    refusal = one.post(RENEW, 400, keep_alive=True, value="new", ttl_version=lease["ttl_version"], **held)
+    assert refusal["error"]["field"] == "keep_alive", refusal
+    one.post("recall", **held)
+    assert one.post(RENEW, keep_alive=True, **held)["recalled"]
+    one.post("break", **held)
+    assert error_of(one.post(RENEW, 409, keep_alive=True, **held))[0] == "RECALLED"
+    one.post(RELEASE, **held)
+    assert error_of(one.post(RENEW, 409, keep_alive=True, **held))[0] == "NOT_HOLDER"
+
+
 def test_any_instance_serves_any_request() -> None:
     fields = {"name": "any", "request_id": "a", "value": "10.0.0.1:80", "label": "report", **LONG}
     lease = one.post(ACQUIRE, **fields)

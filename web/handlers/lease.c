@@ -248,10 +248,18 @@ void post_lease_renew(struct request *request) {
 			       "acquire or renewal");
 		return;
 	}
+	if (updates && request_flag(request, "keep_alive")) {
+		request_refuse(request, MHD_HTTP_BAD_REQUEST, "keep_alive",
+			       "a change of ttl_ms or value is always written to disk; omit keep_alive");
+		return;
+	}
 	if (!call_new(request))
 		return;
 	if (updates)
 		status = lockd_lease_update_async(request->user->client, &change, timeout_ms, on_done, request);
+	else if (request_flag(request, "keep_alive"))
+		status = lockd_lease_keep_alive_async(request->user->client, change.name, change.token, timeout_ms,
+						      on_done, request);
 	else
 		status = lockd_lease_renew_async(request->user->client, change.name, change.token, timeout_ms, on_done,
 						 request);

@@ -59,6 +59,12 @@ LOCKD_PUBLIC enum lockd_status lockd_lease_acquire(struct lockd_client *client,
 LOCKD_PUBLIC enum lockd_status lockd_lease_renew(struct lockd_client *client, const char *name, uint64_t token,
 						 int timeout_ms, struct lockd_lease *ret);
 
+/* The same, but it needs no disk write if it is called more often than every quarter of the TTL, and then also succeeds
+ * while the cluster's storage stalls. It does not supersede a failed update: after one that shortens the TTL, call
+ * lockd_lease_renew() or lockd_lease_update() until one succeeds. */
+LOCKD_PUBLIC enum lockd_status lockd_lease_keep_alive(struct lockd_client *client, const char *name, uint64_t token,
+						      int timeout_ms, struct lockd_lease *ret);
+
 /* Releases the lease. A nonzero rest_ms starts a cooldown. Returns NOT_HOLDER if no lease holds the lock with this
  * token. After DEADLINE, repeat the call. */
 LOCKD_PUBLIC enum lockd_status lockd_lease_release(struct lockd_client *client, const char *name, uint64_t token,
@@ -98,6 +104,9 @@ LOCKD_PUBLIC enum lockd_status lockd_lease_acquire_async(struct lockd_client *cl
 							 lockd_lease_fn *done, void *user, uint64_t *ret_call);
 LOCKD_PUBLIC enum lockd_status lockd_lease_renew_async(struct lockd_client *client, const char *name, uint64_t token,
 						       int timeout_ms, lockd_lease_fn *done, void *user);
+LOCKD_PUBLIC enum lockd_status lockd_lease_keep_alive_async(struct lockd_client *client, const char *name,
+							    uint64_t token, int timeout_ms, lockd_lease_fn *done,
+							    void *user);
 LOCKD_PUBLIC enum lockd_status lockd_lease_release_async(struct lockd_client *client, const char *name, uint64_t token,
 							 uint32_t rest_ms, int timeout_ms, lockd_lease_fn *done,
 							 void *user);

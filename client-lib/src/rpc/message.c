@@ -192,6 +192,7 @@ void lockd__send_release(const struct lockd__request *request, Client__Request *
 
 void lockd__send_lease(const struct lockd__request *request, Client__Request *message) {
 	message->call = request->as.lease.call;
+	message->lease_keep_alive = request->as.lease.keep_alive;
 	lockd__send_prebuilt(request, message);
 }
 

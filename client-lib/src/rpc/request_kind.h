@@ -102,7 +102,8 @@ union lockd__arguments {
 		uint64_t offset;
 	} backup;
 	struct {
-		uint64_t call; /* client.Request.call */
+		uint64_t call;   /* client.Request.call */
+		bool keep_alive; /* client.Request.lease_keep_alive */
 	} lease;
 };
 

@@ -20,6 +20,7 @@ struct arguments {
 	const struct lockd_lease_change *change;
 	const char *request_id; /* of a withdrawal or an ABANDON */
 	uint64_t token;
+	bool keep_alive;
 	uint32_t rest_ms;
 	int timeout_ms;
 	struct lockd_lease *ret;
@@ -139,6 +140,7 @@ static enum lockd_status start(struct lockd_client *client, const struct argumen
 		fill_change(call, arguments->change);
 	else if (arguments->request_id)
 		fill_nonce(call, arguments->request_id);
+	call->request->as.lease.keep_alive = arguments->keep_alive;
 	call->body.token = arguments->token;
 	call->body.rest_ms = arguments->rest_ms;
 	call->ret = arguments->ret;
@@ -228,6 +230,14 @@ enum lockd_status lockd_lease_renew(struct lockd_client *client, const char *nam
 	return ret ? run(client, &arguments) : LOCKD_MISUSE;
 }
 
+enum lockd_status lockd_lease_keep_alive(struct lockd_client *client, const char *name, uint64_t token, int timeout_ms,
+					 struct lockd_lease *ret) {
+	struct arguments arguments = {COMMAND__LEASE__ACTION__RENEW, .name = name, .token = token, .keep_alive = true,
+				      .timeout_ms = timeout_ms,      .ret = ret};
+
+	return ret ? run(client, &arguments) : LOCKD_MISUSE;
+}
+
 enum lockd_status lockd_lease_release(struct lockd_client *client, const char *name, uint64_t token, uint32_t rest_ms,
 				      int timeout_ms) {
 	struct arguments arguments = {COMMAND__LEASE__ACTION__RELEASE, .name = name, .token = token, .rest_ms = rest_ms,
@@ -248,6 +258,14 @@ enum lockd_status lockd_lease_acquire_async(struct lockd_client *client, const s
 enum lockd_status lockd_lease_renew_async(struct lockd_client *client, const char *name, uint64_t token, int timeout_ms,
 					  lockd_lease_fn *done, void *user) {
 	struct arguments arguments = {COMMAND__LEASE__ACTION__RENEW, .name = name, .token = token,
+				      .timeout_ms = timeout_ms,      .done = done, .user = user};
+
+	return run_async(client, &arguments);
+}
+
+enum lockd_status lockd_lease_keep_alive_async(struct lockd_client *client, const char *name, uint64_t token,
+					       int timeout_ms, lockd_lease_fn *done, void *user) {
+	struct arguments arguments = {COMMAND__LEASE__ACTION__RENEW, .name = name, .token = token, .keep_alive = true,
 				      .timeout_ms = timeout_ms,      .done = done, .user = user};
 
 	return run_async(client, &arguments);

@@ -2,7 +2,9 @@
 #include "lockd/node/serve/named_lease.h"
 
 #include "lockd/node/base/reply_fields.h"
+#include "lockd/node/members/generation.h"
 #include "lockd/node/replica.h"
+#include "lockd/node/serve/access.h"
 #include "lockd/node/serve/field.h"
 #include "lockd/node/write/grant_reply.h"
 #include "lockd/node/write/seat.h"
@@ -59,6 +61,38 @@ void named_lease_complete(const struct replica *replica, const Client__Request *
 			  !is_granted(replica, lease);
 }
 
+static bool is_plain_renewal(const Command__Lease *lease) {
+	return lease->action == COMMAND__LEASE__ACTION__RENEW && lease->nonce.len == 0 && lease->ttl_version == 0;
+}
+
+/* Whether this node is certain to be the leader, and both its state and its timers are current. */
+static bool may_answer_at_once(const struct replica *replica) {
+	return replica->leading && queries_lease_left(replica) > 0 && !generation_forbids_leading(replica) &&
+	       state_applied(replica->state) >= replica->status.commit && !replica->leases.unproved &&
+	       !replica->leases.outlived;
+}
+
+bool named_lease_keep_alive(struct replica *replica, node_connection connection, uint64_t id,
+			    const Command__Lease *command) {
+	struct state_session session;
+	struct lease *lease;
+
+	if (!is_plain_renewal(command) || !supports_updates(replica) || !may_answer_at_once(replica))
+		return false;
+	lease = lease_find(&replica->leases, state_find_lease(replica->state, command));
+	if (!lease || !state_get_session(replica->state, lease->session, &session) ||
+	    !access_owns(replica, connection, session.id) || !session.renewable || session.unclaimed)
+		return false;
+	/* Only a log entry can clear a mark, or stop the timer that a slot import has started. */
+	if (lease_is_marked(lease, replica->pendings.applied) || session.timer.due_us > 0 ||
+	    session.timer.pending_us > 0)
+		return false;
+	lease_hear(lease, leases_clock(replica));
+	replica->node->tally.kept_alive++;
+	named_lease_reply(replica, &(struct asker){.connection = connection, .id = id}, session.id);
+	return true;
+}
+
 bool named_lease_admit(struct replica *replica, node_connection connection, uint64_t id, const Command__Lease *lease) {
 	bool claims = lease->action == COMMAND__LEASE__ACTION__ACQUIRE && !lease->deferred;
 	bool sets_ttl = lease->action == COMMAND__LEASE__ACTION__RENEW && lease->ttl_version > 0 && lease->ttl_ms > 0;
@@ -93,7 +127,7 @@ bool named_lease_restarts_timer(const struct replica *replica, const Command__Le
 		return false;
 	asker->promises_nothing = lease->deferred || lease->action == COMMAND__LEASE__ACTION__ABANDON;
 	asker->clears_marks = supports_updates(replica);
-	if (lease->action == COMMAND__LEASE__ACTION__RENEW && lease->nonce.len == 0 && lease->ttl_version == 0) {
+	if (is_plain_renewal(lease)) {
 		state_session_id session = state_find_lease(replica->state, lease);
 
 		asker->renews = lease_expect_renewal(replica, session) ? session : 0;

@@ -15,6 +15,11 @@ uint32_t named_lease_version(const Command__Lease *lease);
 /* Sets the fields of a Lease command that the leader controls. */
 void named_lease_complete(const struct replica *replica, const Client__Request *request, Command__Command *command);
 
+/* Answers a renewal from memory, as for a session's keep-alive. Returns false if it needs a log entry instead. The
+ * caller has checked the slot and the permissions. */
+bool named_lease_keep_alive(struct replica *replica, node_connection connection, uint64_t id,
+			    const Command__Lease *command);
+
 /* The last step before the command is queued. Returns false after replying, which happens if the request was
  * withdrawn or group 1 must record the lease's TTL first. */
 bool named_lease_admit(struct replica *replica, node_connection connection, uint64_t id, const Command__Lease *lease);

@@ -86,7 +86,8 @@ class Lease {
     for (let status; status !== 'RECALLED' && status !== 'NOT_HOLDER' && !signal.aborted;) {
       await wait(Math.min(this.#ttlMs / 5, this.isValid() ? (this.#validUntil - now()) / 3 : Infinity), signal);
       // A gateway can refuse the user by mistake, so only the cluster's verdict on the lease ends the attempts.
-      status = await this.#renew({}, signal, {
+      // keep_alive is safe because this package never shortens a TTL.
+      status = await this.#renew({keep_alive: true}, signal, {
         hedgeDelayMs, maxBackoffMs: hedgeDelayMs / 4, persistent: true, isFinal: error => error.httpStatus === 409,
       }).then(() => undefined, statusOf);
     }
@@ -94,7 +95,7 @@ class Lease {
 
   /**
    * Sends a renewal or a change, and applies its result.
-   * @param {{value?: string, ttl_version?: number}} change
+   * @param {{value?: string, ttl_version?: number, keep_alive?: boolean}} change
    * @param {AbortSignal} signal
    * @param {Partial<import('./gateway').Request>} policy
    */

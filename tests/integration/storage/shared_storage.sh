@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# shared_storage.sh BUILD: the disks of all nodes misbehave together, in a cluster of three Raft groups. Holders keep
-# their locks while every sync stalls for longer than their TTL. With 500 ms per sync, the cluster replaces a failed
-# leader, and the log names the slow disk.
-. "$(dirname "$0")/../harness/test.bash"
+# shared_storage.sh BUILD: the disks of all nodes misbehave together, in a cluster of three Raft groups. Sessions
+# and leases by name keep their locks while every sync stalls for longer than their TTL. With 500 ms per sync, the
+# cluster replaces a failed leader, and the log names the slow disk.
+. "$(dirname "$0")/../../web/web.bash"
 . "$(dirname "$0")/../harness/strace.bash"
 strace_or_skip
 cluster_begin "$1" 3
@@ -17,9 +17,15 @@ for i in 1 2 3 4 5 6; do
 	$lockctl lock "kept-$i" --ttl 10s >/dev/null 2>"$folder/kept-$i.err" &
 	holders+=($!)
 done
+web_start --act
+for i in 7 8 9; do
+	LOCKD_GATEWAYS=$url node "$(dirname "$0")/../../../examples/election/election.js" "kept-$i" value sleep 600 \
+		>"$folder/kept-$i.err" 2>&1 &
+	holders+=($!)
+done
 tokens() { $lockctl ls kept --json | jq -r '[.locks[] | "\(.name) \(.token)"] | sort | join(" ")'; }
-all_are_held() { [ "$(tokens | wc -w)" -eq 12 ]; }
-eventually 20 all_are_held || fail "the locks were not acquired"
+all_are_held() { [ "$(tokens | wc -w)" -eq 18 ]; }
+eventually 60 all_are_held || fail "the locks were not acquired"
 kept=$(tokens)
 
 delay_syncs() {

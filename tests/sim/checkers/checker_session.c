@@ -213,6 +213,13 @@ static void heard(struct sim *sim, raft_term term, uint64_t id) {
 		begin_anew(sim, term, session);
 }
 
+static void heard_lease(struct sim *sim, raft_term term, const Command__Lease *lease) {
+	const struct model_lock *lock = &sim->model.locks[model_lock_of(lease->name.data, lease->name.len)];
+
+	if (lock->holder && lock->token == lease->token)
+		heard(sim, term, lock->holder->id);
+}
+
 /* Also of a client that is gone by now: what it sent is in the inbox. */
 void checker_session_event(struct sim *sim, uint32_t leader, const struct node_event *event) {
 	struct arena *arena = &sim->model_arena;
@@ -223,6 +230,8 @@ void checker_session_event(struct sim *sim, uint32_t leader, const struct node_e
 	    arena_reset(arena, event->body_bytes) < 0)
 		return;
 	const Client__Request *request = client__request__unpack(&arena->allocator, event->body_bytes, event->body);
+	if (request && request->lease_keep_alive)
+		heard_lease(sim, host_term(sim_host(sim, leader)), request->lease);
 	if (!request || request->body_case != CLIENT__REQUEST__BODY_KEEP_ALIVE ||
 	    request->keep_alive->group != sim->group)
 		return;

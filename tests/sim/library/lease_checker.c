@@ -78,6 +78,7 @@ static sim_usec end_of(const struct lease_call *call) {
 }
 
 static void extend(const struct lease_call *call) {
+	call->lease->renewed_at = call->begun;
 	if (call->lease->valid_until < end_of(call))
 		call->lease->valid_until = end_of(call);
 	check_belief(library_of(call), call->lease);
@@ -193,6 +194,11 @@ static void check_retained(const struct library *library, const struct named_lea
 void lease_checker_renewed(const struct lease_call *call) {
 	struct sim *sim = sim_of(call);
 
+	if (waits_for_disks(call) && call->keeps_alive && sim->plan.leader_lease &&
+	    !is_revoked(library_of(call), call->lease, false) &&
+	    call->begun < call->lease->renewed_at + (sim_usec)sim->plan.ttl_ms * 1000 / 5)
+		verdict_fail(VERDICT_LIVENESS, "P17 keep-alive-stalled",
+			     "the keep-alive of lease %s waits for the disks", call->lease->label);
 	if (waits_for_disks(call)) {
 		sim->totals.stalled_renewals++;
 		call->lease->retained_until = sim->disturbances.stalled_until + (sim_usec)sim->plan.ttl_ms * 1000 / 2;

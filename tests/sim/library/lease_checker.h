@@ -13,7 +13,7 @@ struct lease_call {
 	struct program *program;
 	struct named_lease *lease;
 	sim_usec begun;
-	bool done;
+	bool done, keeps_alive;
 	enum lockd_status status;
 	struct lockd_lease result;
 	uint64_t ttl_version; /* only an asynchronous call reports it */

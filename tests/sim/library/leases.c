@@ -161,11 +161,15 @@ static void renew(struct lease_call *call) {
 	int timeout_ms = program_draw_timeout_ms(call->program);
 	struct named_lease *lease = call->lease;
 
+	call->keeps_alive = !lease->may_shorten && lease->renewals % 3 != 2;
 	if (program_chance(call->program, 50))
-		call->status = lockd_lease_renew(client, name_of(call), lease->token, timeout_ms, &call->result);
+		call->status = (call->keeps_alive ? lockd_lease_keep_alive : lockd_lease_renew)(
+			client, name_of(call), lease->token, timeout_ms, &call->result);
 	else
-		await(call, lockd_lease_renew_async(client, name_of(call), lease->token, timeout_ms, on_done, call));
+		await(call, (call->keeps_alive ? lockd_lease_keep_alive_async : lockd_lease_renew_async)(
+				    client, name_of(call), lease->token, timeout_ms, on_done, call));
 	lease_checker_renewed(call);
+	lease->may_shorten = lease->may_shorten && call->status != LOCKD_OK;
 	sim_of(call)->totals.named_leases_renewed += call->status == LOCKD_OK;
 }
 
@@ -192,6 +196,7 @@ static void update(struct lease_call *call) {
 	else
 		await(call, lockd_lease_update_async(client, &change, timeout_ms, on_done, call));
 	lease_checker_updated(call, &change);
+	lease->may_shorten = (lease->may_shorten || change.ttl_ms > 0) && call->status != LOCKD_OK;
 	sim_of(call)->totals.named_leases_outdated += call->status == LOCKD_MISMATCH;
 }
 

@@ -92,6 +92,8 @@ struct named_lease {
 	sim_usec valid_until, next_at;
 	sim_usec retained_until;  /* a renewal has waited for stalled disks, so the cluster must keep the grant */
 	uint64_t ttl_versions[2]; /* the latest that the caller has seen, and the one before; 0: none */
+	sim_usec renewed_at;      /* when its last successful call began */
+	bool may_shorten;         /* an update of the TTL may still take effect, so a keep-alive would be unsafe */
 	uint32_t n_updates;
 	uint32_t renewals; /* that remain before its release */
 	bool giving_up;    /* it withdraws its request next */

@@ -228,9 +228,11 @@ public final class Lease implements AutoCloseable {
 
     private boolean renewPersistently() throws InterruptedException {
         Gateways.Attempts attempts = gateways.attempts(released);
+        Map<String, Object> body = identity();
+        body.put("keep_alive", true); // safe because this package never shortens a TTL
         while (!released.isDone()) {
             long timeoutMs = Math.min(Math.min(ttlMs / 5, Gateways.ATTEMPT_MS_MAX), untilLossMs());
-            Reply reply = renew(attempts, identity(), timeoutMs);
+            Reply reply = renew(attempts, body, timeoutMs);
             synchronized (mutex) {
                 renewalError = loss.isDone() ? renewalError : reply.error();
             }
