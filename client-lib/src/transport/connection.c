@@ -185,6 +185,7 @@ struct lockd__connection *lockd__connection_dial(struct lockd_client *client, st
 	connection->client = client;
 	connection->endpoint = endpoint;
 	connection->greet_by_us = greet_by_us;
+	connection->phase_us = lockd__clock_us();
 	if (!lockd__driver_connect(connection, lockd__endpoint_dialled(endpoint))) {
 		free(connection);
 		return NULL;
