@@ -227,7 +227,7 @@ static void proceed(struct lease_call *call) {
 		withdraw(call);
 	} else if (lease->renewals > 0) {
 		lease->renewals--;
-		(program_chance(program, 50) ? update : renew)(call);
+		(!lease->steady && program_chance(program, 50) ? update : renew)(call);
 		note_version(call);
 		lease->ended = call->status == LOCKD_NOT_HOLDER;
 		sim_of(call)->totals.named_leases_lost += lease->ended;
@@ -256,6 +256,12 @@ static struct named_lease *lease_new(struct program *program) {
 		.hold_ms = program_chance(program, 10) ? program_draw(program, 1, 1000) : 0,
 		.renewals = program_draw(program, 0, program_chance(program, 20) ? 8 : 3),
 	};
+	/* Like a leader, such a caller holds its lease for long enough to meet a disturbance. */
+	if (library->sim->plan.covered && program_chance(program, 15)) {
+		lease->steady = true;
+		lease->renewals = program_draw(program, 10, 60);
+		lease->hold_ms = 0;
+	}
 	lease->flags |= program_chance(program, 50) ? LOCKD_LEASE_RELAYED : 0;
 	(void)snprintf(lease->label, sizeof lease->label, "l%u", ++library->n_sessions);
 	hash = XXH3_64bits_withSeed("owner", strlen("owner"), 0);

@@ -96,6 +96,7 @@ struct named_lease {
 	bool may_shorten;         /* an update of the TTL may still take effect, so a keep-alive would be unsafe */
 	uint32_t n_updates;
 	uint32_t renewals; /* that remain before its release */
+	bool steady;       /* it renews many times and never updates */
 	bool giving_up;    /* it withdraws its request next */
 	bool releasing, ended;
 	bool busy; /* a call other than an acquire is running */
