@@ -32,7 +32,7 @@ _estimated_
 
 _members_, _n_members_
 	All members of group 1, or the voters of another group. Only a voter whose _condition_ is
-	*LOCKD_CONDITION_OK* counts towards a quorum. _confirmed_ms_ is the age of the oldest evidence for the
+	*LOCKD_CONDITION_OK* counts towards a quorum. _confirmed_ms_ bounds the age of the oldest evidence for the
 	condition.
 
 *lockd_group_can_stop*() checks whether the group keeps a quorum without _node_. A voter counts only if its

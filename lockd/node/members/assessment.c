@@ -12,6 +12,8 @@ static_assert((int)QUORUM_VOTER == (int)RAFT_ROLE_VOTER && (int)QUORUM_OUTGOING 
 		      (int)QUORUM_LOST == (int)RAFT_ROLE_LOST,
 	      "roles are copied into a report");
 
+enum { PPM = 1000000 };
+
 static bool is_voter(const struct raft_member *member) {
 	return member && (member->roles & (RAFT_ROLE_VOTER | RAFT_ROLE_VOTER_OUTGOING));
 }
@@ -165,7 +167,9 @@ static uint16_t find_unheard(const struct node *node, const struct quorum *quoru
 	return unheard;
 }
 
+/* The caller compares the result with its own clock, which may run faster than this node's. */
 static uint32_t find_confirmed_ms(const struct replica *replica, uint32_t id) {
+	uint32_t drift_ppm = raft_members(replica->raft, NULL)->drift_ppm;
 	const struct node *node = replica->node;
 	const struct health_peer *peer = health_find_peer(node, id);
 	struct raft_peer progress;
@@ -178,6 +182,7 @@ static uint32_t find_confirmed_ms(const struct replica *replica, uint32_t id) {
 	else
 		at = progress.contact;
 	ms = (node->clocks.mono - at + 999) / 1000;
+	ms = (ms * (PPM + drift_ppm) + PPM - drift_ppm - 1) / (PPM - drift_ppm);
 	return at > 0 && ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
 }
 
