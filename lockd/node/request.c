@@ -240,11 +240,6 @@ static void request_propose(const struct request *request) {
 	request_sign(request, &command);
 	if (request->replica->leading)
 		status = destination_check(request->replica, request->client, request->body, &command.command.stay);
-	if (status == LOCKD_OK && request->body->body_case == CLIENT__REQUEST__BODY_LEASE &&
-	    request->body->lease_keep_alive &&
-	    access_check_command(request->replica, request->client, &command.command) == LOCKD_OK &&
-	    named_lease_keep_alive(request->replica, request->client->connection, request->id, request->body->lease))
-		return;
 	if (status == LOCKD_OK && (request->body->park || request->body->window_start || request->body->acknowledged))
 		status = request_fill_parking(request, &command.command);
 	bytes = pending_pack(&command.command, batch);
@@ -273,6 +268,9 @@ static void request_propose(const struct request *request) {
 	    !named_lease_admit(request->replica, request->client->connection, request->id, request->body->lease))
 		return;
 	asker = asker_admit(request->replica->node, request->client, request->id, bytes);
+	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE && request->body->lease_keep_alive &&
+	    named_lease_queue_keep_alive(request->replica, &asker, request->body->lease))
+		return;
 	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE &&
 	    named_lease_restarts_timer(request->replica, request->body->lease, &asker))
 		kind = PENDING_LEASE;

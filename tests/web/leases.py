@@ -54,7 +54,7 @@ def is_free(name: str) -> bool:
 def test_keep_alive() -> None:
     lease = one.post(ACQUIRE, name="kept", **LONG)
     held = {"name": "kept", "token": lease["token"]}
-    # A keep-alive is logged while the leader lease is not valid, which can happen on a busy machine.
+    # The first keep-alive after a slot move is logged.
     eventually(lambda: len({one.post(RENEW, keep_alive=True, **held)["ttl_version"] for _ in range(2)}) == 1,
                "every keep-alive is written to the log")
     refusal = one.post(RENEW, 400, keep_alive=True, value="new", ttl_version=lease["ttl_version"], **held)

@@ -2,7 +2,6 @@
 #include "lockd/node/serve/named_lease.h"
 
 #include "lockd/node/base/reply_fields.h"
-#include "lockd/node/members/generation.h"
 #include "lockd/node/replica.h"
 #include "lockd/node/serve/access.h"
 #include "lockd/node/serve/field.h"
@@ -65,32 +64,39 @@ static bool is_plain_renewal(const Command__Lease *lease) {
 	return lease->action == COMMAND__LEASE__ACTION__RENEW && lease->nonce.len == 0 && lease->ttl_version == 0;
 }
 
-/* Whether this node is certain to be the leader, and both its state and its timers are current. */
-static bool may_answer_at_once(const struct replica *replica) {
-	return replica->leading && queries_lease_left(replica) > 0 && !generation_forbids_leading(replica) &&
-	       state_applied(replica->state) >= replica->status.commit && !replica->leases.unproved &&
-	       !replica->leases.outlived;
-}
-
-bool named_lease_keep_alive(struct replica *replica, node_connection connection, uint64_t id,
-			    const Command__Lease *command) {
+/* Returns the lease's timer if restarting it renews the lease, and NULL if that takes a log entry. */
+static struct lease *find_renewable(const struct replica *replica, state_session_id id) {
+	struct lease *lease = lease_find(&replica->leases, id);
 	struct state_session session;
-	struct lease *lease;
 
-	if (!is_plain_renewal(command) || !supports_updates(replica) || !may_answer_at_once(replica))
-		return false;
-	lease = lease_find(&replica->leases, state_find_lease(replica->state, command));
-	if (!lease || !state_get_session(replica->state, lease->session, &session) ||
-	    !access_owns(replica, connection, session.id) || !session.renewable || session.unclaimed)
-		return false;
-	/* Only a log entry can clear a mark, or stop the timer that a slot import has started. */
+	if (!lease || !state_get_session(replica->state, id, &session) || !session.renewable || session.unclaimed)
+		return NULL;
+	/* Only a command clears a mark, or stops the timer that a slot import has started. */
 	if (lease_is_marked(lease, replica->pendings.applied) || session.timer.due_us > 0 ||
 	    session.timer.pending_us > 0)
+		return NULL;
+	return lease;
+}
+
+bool named_lease_queue_keep_alive(struct replica *replica, const struct asker *asker, const Command__Lease *lease) {
+	state_session_id id = is_plain_renewal(lease) ? state_find_lease(replica->state, lease) : 0;
+
+	if (!supports_updates(replica) || !find_renewable(replica, id) || !access_owns(replica, asker->connection, id))
 		return false;
-	lease_hear(lease, leases_clock(replica));
-	replica->node->tally.kept_alive++;
-	named_lease_reply(replica, &(struct asker){.connection = connection, .id = id}, session.id);
+	query_push_lease_keep_alive(replica, asker, id);
 	return true;
+}
+
+void named_lease_serve_keep_alive(struct replica *replica, const struct query *query) {
+	struct lease *lease = find_renewable(replica, query->session);
+
+	if (!lease) {
+		named_lease_retry(replica, &query->asker);
+		return;
+	}
+	lease_hear(lease, query->arrived);
+	replica->node->tally.kept_alive++;
+	named_lease_reply(replica, &query->asker, query->session);
 }
 
 bool named_lease_admit(struct replica *replica, node_connection connection, uint64_t id, const Command__Lease *lease) {

@@ -7,6 +7,7 @@
 #include "lockd/node/base/client.h"
 #include "lockd/state/state.h"
 
+struct query;
 struct replica;
 
 /* The state machine version that the request needs. */
@@ -15,10 +16,10 @@ uint32_t named_lease_version(const Command__Lease *lease);
 /* Sets the fields of a Lease command that the leader controls. */
 void named_lease_complete(const struct replica *replica, const Client__Request *request, Command__Command *command);
 
-/* Answers a renewal from memory, as for a session's keep-alive. Returns false if it needs a log entry instead. The
- * caller has checked the slot and the permissions. */
-bool named_lease_keep_alive(struct replica *replica, node_connection connection, uint64_t id,
-			    const Command__Lease *command);
+/* Treats an admitted renewal like a session's keep-alive. Returns false if it needs a log entry instead. */
+bool named_lease_queue_keep_alive(struct replica *replica, const struct asker *asker, const Command__Lease *lease);
+/* Answers such a keep-alive after the leadership has been confirmed. */
+void named_lease_serve_keep_alive(struct replica *replica, const struct query *query);
 
 /* The last step before the command is queued. Returns false after replying, which happens if the request was
  * withdrawn or group 1 must record the lease's TTL first. */

@@ -4,6 +4,7 @@
 #include "api/limits.h"
 #include "lockd/node/serve/keepalive.h"
 #include "lockd/node/base/memory.h"
+#include "lockd/node/serve/named_lease.h"
 #include "lockd/node/serve/read.h"
 #include "lockd/node/replica.h"
 
@@ -54,7 +55,7 @@ void query_free(struct replica *replica, struct query_list *list, struct query *
 		RB_REMOVE(queries_by_revision, &replica->queries.by_revision, query);
 	if (list == &replica->queries.held && client)
 		client->held--;
-	if (query->kind == QUERY_READ || query->kind == QUERY_OBSERVE)
+	if (query->kind == QUERY_READ || query->kind == QUERY_OBSERVE || query->kind == QUERY_LEASE_KEEP_ALIVE)
 		asker_settle(replica->node, &query->asker);
 	if (query->kind == QUERY_KEEP_ALIVE) {
 		replica->queries.sessions -= query->sessions;
@@ -154,6 +155,14 @@ void query_push_keep_alive(struct replica *replica, const struct asker *asker, u
 	client->keep_alives++;
 	query->sessions = sessions;
 	replica->queries.sessions += sessions;
+	TAILQ_INSERT_TAIL(&replica->queries.keep_alives, query, link);
+}
+
+void query_push_lease_keep_alive(struct replica *replica, const struct asker *asker, state_session_id session) {
+	struct query *query =
+		query_new(replica, QUERY_LEASE_KEEP_ALIVE, asker, (struct node_bytes){.bytes = (const uint8_t *)""});
+
+	query->session = session;
 	TAILQ_INSERT_TAIL(&replica->queries.keep_alives, query, link);
 }
 
@@ -422,8 +431,14 @@ void queries_serve(struct replica *replica) {
 
 	/* A leader without peers proves itself by beginning. */
 	queries_take_rounds(replica);
-	while ((query = TAILQ_FIRST(&queries->keep_alives)) && query_is_due(replica, query))
-		keepalive_serve(replica, query);
+	while ((query = TAILQ_FIRST(&queries->keep_alives)) && query_is_due(replica, query)) {
+		if (query->kind == QUERY_KEEP_ALIVE) {
+			keepalive_serve(replica, query);
+			continue;
+		}
+		named_lease_serve_keep_alive(replica, query);
+		query_free(replica, &queries->keep_alives, query);
+	}
 	while ((query = TAILQ_FIRST(&queries->renewing)) && query->ticket <= replica->pendings.applied)
 		keepalive_answer(replica, query);
 

@@ -30,6 +30,7 @@ enum query_kind {
 	QUERY_KEEP_ALIVE,
 	QUERY_OPENED, /* an Open that found its session again, waiting for a RENEWED */
 	QUERY_LEASE,  /* the same for a lease by name */
+	QUERY_LEASE_KEEP_ALIVE,
 };
 
 struct query {
@@ -45,7 +46,7 @@ struct query {
 	state_revision at_least;  /* session read: applied must have reached it */
 	uint64_t number;          /* session read: among those that wait for the same revision */
 	uint64_t ticket;          /* of the RENEWED that it waits for, once it does */
-	state_session_id session; /* QUERY_OPENED, QUERY_LEASE */
+	state_session_id session; /* QUERY_OPENED, QUERY_LEASE, QUERY_LEASE_KEEP_ALIVE */
 	uint32_t ttl_ms;          /* QUERY_LEASE: when its command was applied */
 	uint32_t sessions;        /* named by a keep-alive */
 	size_t n;
@@ -91,6 +92,8 @@ void query_push_read(struct replica *replica, const struct asker *asker, const C
 		     struct node_bytes body);
 void query_push_keep_alive(struct replica *replica, const struct asker *asker, uint32_t sessions,
 			   struct node_bytes body);
+/* The same for the keep-alive of a lease by name, whose asker has been admitted. */
+void query_push_lease_keep_alive(struct replica *replica, const struct asker *asker, state_session_id session);
 /* Makes a waiting Observe of that connection and id go away; false: there is none. */
 bool query_cancel(struct replica *replica, node_connection connection, uint64_t id);
 /* Takes the query out of `list` and frees it. */

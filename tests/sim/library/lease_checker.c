@@ -194,8 +194,7 @@ static void check_retained(const struct library *library, const struct named_lea
 void lease_checker_renewed(const struct lease_call *call) {
 	struct sim *sim = sim_of(call);
 
-	if (waits_for_disks(call) && call->keeps_alive && sim->plan.leader_lease &&
-	    !is_revoked(library_of(call), call->lease, false) &&
+	if (waits_for_disks(call) && call->keeps_alive && !is_revoked(library_of(call), call->lease, false) &&
 	    call->begun < call->lease->renewed_at + (sim_usec)sim->plan.ttl_ms * 1000 / 5)
 		verdict_fail(VERDICT_LIVENESS, "P17 keep-alive-stalled",
 			     "the keep-alive of lease %s waits for the disks", call->lease->label);
