@@ -73,6 +73,11 @@ int store_write(struct store *store, const struct node_save *saves, size_t n, st
 	return 0;
 }
 
+const char *store_get_path(const struct store *store) {
+	(void)store;
+	return "data";
+}
+
 bool store_has_reserve(const struct store *store) {
 	(void)store;
 	return !disk.given_up;
