@@ -191,6 +191,9 @@ static int split(int argc, char **argv, struct parse *parse) {
 		if (code == '?' || code == ':')
 			return refuse_getopt(parse, code, argv);
 		id = option_of(code);
+		/* Checking only the last node would approve a stop that the caller did not ask about. */
+		if (id == OPTION_CAN_STOP && parse->texts[id])
+			return usage(verb_of(parse), "--can-stop is given twice; check and stop one node at a time");
 		parse->arguments.given |= OPTION_BIT(id);
 		parse->texts[id] = optarg;
 	}

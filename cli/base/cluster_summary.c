@@ -195,7 +195,7 @@ static bool explain_exclusion(struct cluster_summary *summary, uint32_t id) {
 	case LOCKD_CONDITION_DISK_STALLED: text = "stalled: its disk does not complete writes; check the disk"; break;
 	case LOCKD_CONDITION_DISK_FULL: text = "out of disk space; free some space"; break;
 	case LOCKD_CONDITION_SNAPSHOT: text = "receiving a snapshot; wait until it has caught up"; break;
-	case LOCKD_CONDITION_CATCHING_UP: text = "catching up with the log; wait until it has finished"; break;
+	case LOCKD_CONDITION_CATCHING_UP: text = "catching up with the log; if this lasts, check its disk"; break;
 	case LOCKD_CONDITION_LAGGING: text = "several seconds behind; if this lasts, check its disk and network"; break;
 	case LOCKD_CONDITION_INELIGIBLE: text = "stalled on its disk or shutting down; check its log"; break;
 	default: text = "not counted towards a quorum; upgrade lockctl to see the cause";

@@ -25,6 +25,7 @@ struct examination {
 	/* For --can-stop. */
 	bool is_member;
 	uint32_t needed_by;   /* a group that has no quorum without the node; 0: none */
+	bool leads;           /* the node leads that group, and cannot reach a voter that is up */
 	uint32_t unconfirmed; /* a voter that is needed, but has given no evidence since the command began; 0: none */
 };
 
@@ -41,6 +42,9 @@ static void examine_stop(const struct lockd_node_list *list, uint32_t node, uint
 			result->needed_by = group;
 		for (const struct lockd_quorum_member *m = quorum.members; m < quorum.members + quorum.n_members; m++) {
 			result->is_member = result->is_member || m->node == node;
+			if (result->needed_by == group && result->summary.groups[group - 1].leader == node &&
+			    m->condition == LOCKD_CONDITION_DISCONNECTED)
+				result->leads = true;
 			if (!confirmed && m->node != node && m->condition == LOCKD_CONDITION_OK &&
 			    m->confirmed_ms > within_ms)
 				result->unconfirmed = m->node;
@@ -128,6 +132,11 @@ static void describe_stop(const struct examination *result, uint64_t node, char 
 
 	if (result->summary.health == CLUSTER_UNAVAILABLE)
 		(void)snprintf(text + used, n - (size_t)used, "the cluster is unavailable");
+	else if (result->leads)
+		(void)snprintf(text + used, n - (size_t)used,
+			       "it leads group %" PRIu32
+			       " and cannot check the voter behind a broken link; repair the link first",
+			       result->needed_by);
 	else if (result->needed_by && result->summary.n_groups > 1)
 		(void)snprintf(text + used, n - (size_t)used, "group %" PRIu32 " would lose its quorum",
 			       result->needed_by);
@@ -142,7 +151,7 @@ static void describe_stop(const struct examination *result, uint64_t node, char 
 }
 
 static int print_result(const struct examination *result, const struct arguments *arguments, int exit_status) {
-	char answer[160] = "";
+	char answer[200] = "";
 	json_t *document;
 
 	if (arguments->can_stop)

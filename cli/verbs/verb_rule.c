@@ -72,6 +72,13 @@ static int refuse(struct lockd_client *client, const struct arguments *arguments
 		report("%s: no such rule; see 'lockctl rule ls'", verb);
 		return EXIT_NOTHING;
 	}
+	if (status == LOCKD_DEADLINE) {
+		int r = report_status(client, verb, status);
+
+		report("%s: the change may still take effect; see 'lockctl health', and repeat the command to confirm",
+		       verb);
+		return r;
+	}
 	if (status == LOCKD_LOCKED_OUT)
 		report("%s: refused: the change would lock you out or leave the cluster without an administrator; "
 		       "you must keep the admin permission, so connect with a certificate or through the Unix socket and "

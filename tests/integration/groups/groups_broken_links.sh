@@ -36,6 +36,8 @@ eventually 20 has_logged 4 'event=link-broken peer=1 relay=[23]' || fail "the br
 # Longer than the cluster lease.
 sleep 6
 expect_exit 0 "$lockctl" lock job --try --timeout 20s -- true
+refuses_stop() { "$lockctl" health --can-stop 4 | grep -q 'it leads group 4 and cannot check the voter'; }
+eventually 30 refuses_stop || fail "$("$lockctl" health --can-stop 4)"
 # Group 4 grants this TTL only after it has seen the record in group 1.
 expect_exit 0 "$lockctl" lease acquire job --ttl 15m --try --timeout 20s
 eventually 30 "$lockctl" rule set anybody all || fail "the first rule does not reach every group"

@@ -23,6 +23,8 @@ expect_text "$folder/out" '^1 more node can fail$'
 await has_metric 'lockd_failure_tolerance{group="2"} 1'
 expect_exit 64 "$lockctl" health --can-stop 9 --wait 1h
 expect_text "$folder/err" 'node 9 is not a member'
+expect_exit 64 "$lockctl" health --can-stop 1 --can-stop 2
+expect_text "$folder/err" 'one node at a time'
 
 delay_syncs 600ms
 expect_exit 0 "$lockctl" health --can-stop 2 --wait 30s
