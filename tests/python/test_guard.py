@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests of Client.lock() and Client.lead() with threads. tests/conformance has the scenarios for a whole cluster."""
 
+import datetime
 import queue
 import signal
 import threading
@@ -36,6 +37,20 @@ class Lock(Cluster):
         with self.assertRaises(ZeroDivisionError), self.client.lock(self.name):
             lockctl("break", "--now", self.name)
             1 / 0
+
+    def test_guard_serves_one_block(self):
+        guard = self.client.lock(self.name)
+        with guard as entered:
+            self.assertIs(entered, guard)
+            with self.assertRaisesRegex(lockd.Misuse, "entered before"), guard:
+                self.fail()
+            self.assertTrue(guard.valid)
+        with self.assertRaisesRegex(lockd.Misuse, "entered before"), guard:
+            self.fail()
+
+    def test_block_that_stops_within_the_margin_reports_the_loss(self):
+        with self.assertRaises(lockd.LockLost), self.client.lock(self.name, ttl=4, margin=2) as guard, frozen_node():
+            guard.wait_stop()
 
     def test_recall_is_no_error(self):
         with self.client.lock(self.name, max_hold=0.05) as guard:
@@ -140,6 +155,9 @@ class Lock(Cluster):
             ("must be a string", b"a", {}),
             ("TTL|ttl", "a", {"ttl": 0.001}),
             ("ttl must be", "a", {"ttl": 0}),
+            ("ttl must be a number of seconds, not str", "a", {"ttl": "5"}),
+            ("margin must be .* total_seconds", "a", {"margin": datetime.timedelta(seconds=1)}),
+            ("must be a lockd.Cancellation, not Event", "a", {"cancellation": threading.Event()}),
             ("label is limited", "a", {"label": "x" * 300}),
             ("half of the TTL", "a", {"ttl": 4, "margin": 3}),
             ("max_hold must be", "a", {"max_hold": -1}),
@@ -148,6 +166,9 @@ class Lock(Cluster):
             for call in self.client.lock, lambda name, **options: self.client.lead(name, self.fail, **options):
                 with self.subTest(words), self.assertRaisesRegex((lockd.Error, ValueError, TypeError), words):
                     call(name, **options)
+        for option in "wait", "timeout":
+            with self.assertRaisesRegex(TypeError, f"{option} must be .* total_seconds"):
+                self.client.lock("a", **{option: datetime.timedelta(seconds=1)})
 
 
 class Lead(Cluster):

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from lockd.core.asyncio_engine import run, wait_for
 from lockd.core.lock_request import LockRequest
 from lockd.core.tenure import GuardBase, LockOptions, StopReason, Tenure
-from lockd.errors import Error, LockLost, Misuse, Recalled
+from lockd.errors import Error, Misuse, Recalled
 from lockd.library import check_timeout
 
 if TYPE_CHECKING:
@@ -113,12 +113,9 @@ class Guard(GuardBase):
         await wait_for(tenure.left, tenure.left.is_done, tenure.release_timeout(error))
         if error is None or was_interrupted:
             tenure.check_kept()
-        if was_interrupted:
+        if was_interrupted and tenure.stop_reason() is StopReason.RECALLED:
             doing = f"holding {tenure.options.subject}"
-            if tenure.stop_reason() is StopReason.RECALLED:
-                raise Recalled(doing, text="the code was cancelled because the lock was recalled") from error
-            if tenure.stop_reason() is StopReason.LOST:
-                raise LockLost(doing, text="the code was cancelled because the lease was about to end") from error
+            raise Recalled(doing, text="the code was cancelled because the lock was recalled") from error
 
 
 class GuardedBlock:

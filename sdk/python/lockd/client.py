@@ -14,7 +14,7 @@ from lockd.core.read import HolderRead, LocksRead, Read, Row, SessionInfo, Sessi
 from lockd.core.session_pool import SessionPool
 from lockd.core.signal_safe_context import Scope
 from lockd.core.tenure import LockOptions
-from lockd.guard import Cancellation, Guard, Result
+from lockd.guard import Cancellation, Guard, Result, to_cancellation
 from lockd.lease import Lease
 from lockd.observation import Observation
 from lockd.session import Session, SessionState
@@ -56,8 +56,11 @@ class Client(Scope):
     ) -> Guard:
         """Acquire an exclusive lock for a `with` block. The client opens, renews and replaces the session.
 
-        The block should stop when the guard has a `stop_reason`. If the lock was lost before the end of the block,
-        leaving it raises LockLost, unless the block has raised an exception. A lost lock is never acquired again.
+        This call acquires the lock, and its result serves one block: entering it again raises Misuse.
+
+        The block should stop when the guard has a `stop_reason`. If the lock was lost or its lease reached the margin
+        before the end of the block, leaving it raises LockLost, unless the block has raised an exception. A lost lock
+        is never acquired again.
 
         Args:
             name: Name of the lock.
@@ -75,7 +78,7 @@ class Client(Scope):
         Raises Held, WaitExpired and Deadline as Session.acquire() does. The request is then withdrawn.
         """
         options = LockOptions(name, value, ttl, label, margin, lock_delay, max_hold)
-        return guard.acquire(self, LockRequest(self._pool, options, wait, timeout), cancellation or Cancellation())
+        return guard.acquire(self, LockRequest(self._pool, options, wait, timeout), to_cancellation(cancellation))
 
     def lead(
         self,
@@ -100,7 +103,7 @@ class Client(Scope):
         Permanent errors end the call, such as Invalid, Denied, or Unreachable for a rejected certificate.
         """
         options = LockOptions(name, value, ttl, label, margin, lock_delay, max_hold)
-        return guard.lead(self, options, work, cancellation or Cancellation())
+        return guard.lead(self, options, work, to_cancellation(cancellation))
 
     def session(
         self,
@@ -203,6 +206,8 @@ class Client(Scope):
 
     def close(self, timeout: float | None = 10.0) -> None:
         """Close the client and its streams. Sessions that are still open keep their locks until they expire.
+
+        The same applies to a lock of lock() or lead() whose code still runs. Its guard reports LOST at once.
 
         After `timeout` seconds, the call returns and closing continues in the background.
         """

@@ -4,17 +4,19 @@
 from __future__ import annotations
 
 import inspect
+import itertools
 import math
+import operator
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, NoReturn, TypeVar
 
 from lockd.core.callbacks import Job
 from lockd.core.lock_request import LockRequest
 from lockd.core.signal_safe_context import Scope
 from lockd.core.tenure import GuardBase, LockOptions, Tenure, now
 from lockd.core.tenure import StopReason as StopReason
-from lockd.errors import Cancelled, Error
+from lockd.errors import Cancelled, Error, Misuse
 from lockd.library import check_timeout
 
 if TYPE_CHECKING:
@@ -56,12 +58,27 @@ class Cancellation:
             self._wakers.discard(wake)
 
 
+def to_cancellation(cancellation: Cancellation | None) -> Cancellation:
+    if cancellation is None:
+        return Cancellation()
+    if not isinstance(cancellation, Cancellation):
+        raise TypeError(f"cancellation must be a lockd.Cancellation, not {type(cancellation).__name__}")
+    return cancellation
+
+
+def _refuse_entry() -> NoReturn:
+    raise Misuse("entering a lock's block", text="it was entered before; call lock() for each block")
+
+
 class Guard(Scope, GuardBase):
     """The lock that Client.lock() or Client.lead() holds. Its lease is renewed until the code has returned."""
 
     def __init__(self, client: Client, tenure: Tenure, cancellation: Cancellation) -> None:
         super().__init__(tenure.engine, tenure.leave)
         self._client, self._tenure, self._cancellation = client, tenure, cancellation
+        # Only the first entry succeeds. As Scope requires, it calls no Python function.
+        first_entry = map(operator.methodcaller("__call__"), [self._enter])
+        self._enter = partial(next, itertools.chain(first_entry, iter(_refuse_entry, None)))
 
     @property
     def stop_reason(self) -> StopReason | None:

@@ -312,8 +312,16 @@ def take(handle: c_void_p) -> int | None:
     return value
 
 
+def check_seconds(seconds: object, what: str) -> None:
+    """Accept None, and every type that converts to a float as a number does."""
+    if seconds is not None and not hasattr(type(seconds), "__float__"):
+        remedy = "; use its total_seconds()" if hasattr(seconds, "total_seconds") else ""
+        raise TypeError(f"{what} must be a number of seconds, not {type(seconds).__name__}{remedy}")
+
+
 def to_ms(seconds: float | None, what: str, *, endless: bool = True) -> int:
     """Convert to milliseconds, rounding up because 0 means "do not wait". If `endless`, None means no limit."""
+    check_seconds(seconds, what)
     if seconds is None and endless:
         return FOREVER
     if seconds is None or not 0 <= seconds <= 2**31 // 1000 - 1:
@@ -323,6 +331,7 @@ def to_ms(seconds: float | None, what: str, *, endless: bool = True) -> int:
 
 def check_timeout(timeout: float | None) -> float | None:
     """Check the timeout of a wait that does not involve the C library."""
+    check_seconds(timeout, "timeout")
     if timeout is not None and not timeout >= 0:
         raise ValueError(f"timeout must be None or at least 0 seconds, not {timeout!r}")
     return timeout

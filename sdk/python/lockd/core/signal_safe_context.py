@@ -12,6 +12,7 @@ import ctypes
 import functools
 import operator
 import weakref
+from collections.abc import Callable
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -42,7 +43,7 @@ class Scope:
     """Leaving the `with` block posts `cleanup` and then calls _exited(), which waits for the result."""
 
     def __init__(self, engine: Engine, cleanup: Job) -> None:
-        self._enter = weakref.ref(self)
+        self._enter: Callable[[], object] = weakref.ref(self)
         self._exit = functools.partial(_call_then_exit, functools.partial(engine.jobs.put, cleanup), self)
 
     def _exited(self, error: BaseException | None) -> None:

@@ -14,7 +14,7 @@ from lockd.core.green_threads import get_native_id
 from lockd.core.session_pool import SessionPool
 from lockd.core.session_state import CLOSE_BRIEFLY_MS, Lease
 from lockd.errors import Cancelled, Closed, LockLost, NotHolder, SessionExpired, WrongCluster
-from lockd.library import NAME_RULE, queries, to_bytes, to_ms
+from lockd.library import NAME_RULE, check_seconds, queries, to_bytes, to_ms
 
 _DEFAULT_TTL = 10.0  # the cluster's minimum can be higher
 _RELEASE_SECONDS = 5.0  # after this time, the release continues in the background
@@ -62,6 +62,7 @@ class LockOptions:
             raise ValueError(f"ttl must be a number of seconds above 0, not {ttl!r}")
         # The remaining lease of a healthy session falls to about two thirds of the TTL before each renewal.
         margin_max = (ttl or _DEFAULT_TTL) / 2
+        check_seconds(margin, "margin")
         if margin is not None and not 0 <= margin <= margin_max:
             raise ValueError(f"margin must be from 0 to half of the TTL ({margin_max} seconds), not {margin!r}")
         self.name, self.value, self.margin = name, value, margin
@@ -122,12 +123,14 @@ class Tenure(Operation):
         return _RELEASE_SECONDS if error is None else GRACE
 
     def check_kept(self) -> None:
-        """Raise LockLost unless the lock was held until the code returned. Called after the wait for `left`."""
+        """Raise LockLost unless the lock was safe until the code returned. Called after the wait for `left`."""
         doing = f"holding {self.options.subject}"
         if self._loss:
             raise LockLost(doing, text=_LOSS_TEXTS[self._loss])
         if not self._has_returned and self.engine.has_ended():
             raise LockLost(doing, text="the client was closed before the code returned")
+        if self._signals.get("ending") is StopReason.LOST:
+            raise LockLost(doing, text="the lease was about to end before the code returned")
 
     def _lease_remaining(self) -> float:
         remaining_ms: int = queries.lockd_session_remaining_ms(self.session.handle)
