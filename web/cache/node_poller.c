@@ -41,6 +41,7 @@ struct node_poller {
 	bool stopping;
 	json_t *nodes; /* NULL before the first poll */
 	int64_t polled_ms, queried_ms;
+	uint32_t n_groups;                              /* at the last poll; 0 if it failed */
 	struct leader_history groups[LOCKD_GROUPS_MAX]; /* starting with group 1 */
 };
 
@@ -171,6 +172,7 @@ static void poll_nodes(struct node_poller *poller, struct lockd_client *client) 
 	poller->nodes = document;
 	poller->polled_ms = clock_ms();
 	poller->polling = NULL;
+	poller->n_groups = summary.n_groups;
 	for (size_t i = 0; i < LOCKD_GROUPS_MAX && client == poller->client; i++)
 		note_leader(&poller->groups[i], &summary.groups[i], poller->polled_ms);
 	(void)pthread_cond_broadcast(&poller->changed);
@@ -291,4 +293,18 @@ uint32_t node_poller_leader(struct node_poller *poller, const char *name) {
 	leader = poller->groups[group - 1].leader;
 	(void)pthread_mutex_unlock(&poller->mutex);
 	return leader;
+}
+
+bool node_poller_is_leaderless(struct node_poller *poller, const char *name, int64_t ms) {
+	uint32_t group = group_of(poller, name);
+	bool leaderless;
+
+	(void)pthread_mutex_lock(&poller->mutex);
+	do {
+		const struct leader_history *history = &poller->groups[group - 1];
+
+		leaderless = !history->leader && clock_ms() - history->led_ms >= ms;
+	} while (!leaderless && !name && ++group <= poller->n_groups);
+	(void)pthread_mutex_unlock(&poller->mutex);
+	return leaderless;
 }

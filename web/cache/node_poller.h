@@ -6,6 +6,7 @@
 
 #include <jansson.h>
 #include <lockd/lockd.h>
+#include <stdbool.h>
 
 struct node_poller;
 
@@ -23,5 +24,8 @@ json_t *node_poller_nodes(struct node_poller *poller);
 json_t *node_poller_terms(struct node_poller *poller, const char *name);
 /* Returns the node that led the group of lock `name` at the last poll, or 0 if there was no leader. */
 uint32_t node_poller_leader(struct node_poller *poller, const char *name);
+/* Returns whether the polls have found no leader for `ms` in the group of lock `name`, or in some group if `name` is
+ * NULL. Does not wait for a poll. */
+bool node_poller_is_leaderless(struct node_poller *poller, const char *name, int64_t ms);
 
 #endif

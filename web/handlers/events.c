@@ -4,6 +4,7 @@
 #include "web/base/clock.h"
 #include "web/base/limits.h"
 #include "web/base/to_json.h"
+#include "web/cache/node_poller.h"
 #include "web/http/connections.h"
 #include "web/http/request.h"
 
@@ -17,6 +18,8 @@ enum {
 	BLOCK_BYTES = 16 << 10,
 	/* Interval of the comment lines that detect a closed connection. */
 	HEARTBEAT_MS = 5000,
+	/* After this time without a leader, the comments report it. An ordinary Raft election is shorter. */
+	LEADERLESS_MS = 3000,
 	RULES_MS = 1000, /* timeout of the access check */
 	START_MS = 2000, /* longest delay of the response while a watch starts */
 	CHECK_MS = 500,  /* interval of the check whether the stream must end */
@@ -163,6 +166,16 @@ static ssize_t write_text(struct stream *stream, char *buffer, size_t max, const
 	return snprintf(buffer, max, "%s", text);
 }
 
+/* Tells a client that has other gateways to try one. The stream stays open, because the outage may affect all gateways,
+ * and a client that is disconnected while the cluster is replaced misses the ID that end_replaced() writes. */
+static const char *heartbeat_text(const struct stream *stream) {
+	const char *name = stream->observation ? request_text(stream->request, "name") : NULL;
+
+	if (node_poller_is_leaderless(stream->web->poller, name, LEADERLESS_MS))
+		return ": unavailable: this gateway cannot reach a Raft leader\n\n";
+	return ":\n\n";
+}
+
 /* The new cluster reuses the revisions of the one that it replaced. The stream therefore ends with an ID that precedes
  * all history, so that the client's reconnect reports a gap. */
 static ssize_t end_replaced(struct stream *stream, char *buffer, size_t max) {
@@ -204,7 +217,7 @@ static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t ma
 		if (stream->failed)
 			return write_text(stream, buffer, max, ": error: " REJECTED_TEXT "\n\n");
 		if (clock_ms() - stream->written_ms >= HEARTBEAT_MS)
-			return write_text(stream, buffer, max, ":\n\n");
+			return write_text(stream, buffer, max, heartbeat_text(stream));
 	} while (!suspension_begin(stream->web->suspensions, &request->suspension, request->connection,
 				   clock_ms() + CHECK_MS, true));
 	return 0;
