@@ -116,6 +116,13 @@ final class GatewayTests {
         }
     }
 
+    static void testHttpsToAPlainGatewayEndsTheLoop() throws Exception {
+        String url = System.getenv("LOCKD_GATEWAYS").split(",")[0].replace("http:", "https:");
+        try (LockdClient mistaken = LockdClient.builder(url).build()) {
+            Suite.fails(LockdException.class, "not serve HTTPS", () -> mistaken.lead("tls", DEFAULTS, Lease::token));
+        }
+    }
+
     static void testUnusableFilesAreNamed() {
         Suite.fails(IOException.class, "web.key contains no certificate",
                 () -> LockdClient.builder(httpsUrl).caFile(Path.of("web.key")).build());

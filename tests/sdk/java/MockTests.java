@@ -186,6 +186,16 @@ final class MockTests {
         });
     }
 
+    static void testReleaseRevealsALoss() throws Exception {
+        with((gateway, client) -> {
+            gateway.on("release", request -> request.refuse(409, "NOT_HOLDER"));
+            Suite.fails(LockLostException.class, "was lost", () -> client.withLock("a", DEFAULTS, Lease::token));
+            Suite.fails(LockLostException.class, "was lost", () -> client.lead("a", DEFAULTS, Lease::token));
+            Suite.fails(LockLostException.class, "was lost",
+                    () -> client.acquire("a", DEFAULTS).release(Duration.ZERO));
+        });
+    }
+
     static void testLossIsFinalButTheLeaseIsRenewedForTheDrain() throws Exception {
         with((gateway, client) -> {
             gateway.on("acquire", request -> request.grant(3000, 2500, 1, false));

@@ -24,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLException;
 
 /** HTTP requests with failover between gateways. Concurrent requests never wait for each other's connections. */
 final class Gateways {
@@ -73,7 +74,7 @@ final class Gateways {
         private final CompletableFuture<?> stop;
         private int index = preferred.get();
         private int failures; // since the last success
-        private int untrusted; // consecutive gateways whose certificate was rejected
+        private int misconfigured; // consecutive gateways with a rejected certificate or without TLS
 
         private Attempts(CompletableFuture<?> stop) {
             this.stop = stop;
@@ -106,7 +107,7 @@ final class Gateways {
             } else if (reply.error() == null) {
                 succeeded();
             }
-            untrusted = reply.error() != null && isUntrusted(reply.error()) ? untrusted + 1 : 0;
+            misconfigured = isUntrusted(reply.error()) || isPlaintext(reply.error()) ? misconfigured + 1 : 0;
             return reply;
         }
 
@@ -123,11 +124,16 @@ final class Gateways {
             }
             preferred.compareAndSet(index, (index + 1) % urls.size());
             failures++;
-            advance();
+            index = (index + 1) % urls.size();
         }
 
-        void advance() {
-            index = (index + 1) % urls.size();
+        /** Moves on from a gateway that has lost the cluster. Returns false if there is no other gateway. */
+        boolean leaveIsolated() {
+            if (urls.size() == 1) {
+                return false;
+            }
+            failed(new LockdException("UNREACHABLE", urls.get(index) + ": the gateway cannot reach the cluster", null));
+            return true;
         }
 
         boolean hasTriedAll() {
@@ -136,7 +142,7 @@ final class Gateways {
 
         /** Returns whether repeating a failed request is useless until the request or the configuration changes. */
         boolean isPermanent(Reply reply) {
-            return !reply.isTransient() || untrusted >= urls.size() || stop.isDone();
+            return !reply.isTransient() || misconfigured >= urls.size() || stop.isDone();
         }
 
         /** Returns how long a gateway may take. It starts short to skip a frozen gateway, and grows for slow ones. */
@@ -183,7 +189,8 @@ final class Gateways {
                 }
                 return reply;
             } catch (CompletionException error) {
-                String hint = isUntrusted(error) ? "; check the CA file and the gateway's certificate" : "";
+                String hint = isUntrusted(error) ? "; check the CA file and the gateway's certificate"
+                        : isPlaintext(error) ? "; this gateway does not serve HTTPS, so check the URL" : "";
                 return Reply.failure(sentMs, 0, "UNREACHABLE", url + ": " + error.getCause() + hint, error.getCause());
             } catch (IllegalArgumentException error) {
                 return Reply.failure(sentMs, 0, "PROTOCOL", url + ": invalid response: " + error.getMessage(), error);
@@ -193,5 +200,11 @@ final class Gateways {
 
     private static boolean isUntrusted(Throwable error) {
         return error != null && (error instanceof CertificateException || isUntrusted(error.getCause()));
+    }
+
+    /** The JDK has no exception class for a peer that answers without TLS. */
+    private static boolean isPlaintext(Throwable error) {
+        return error instanceof SSLException && String.valueOf(error.getMessage()).contains("plaintext")
+                || error != null && isPlaintext(error.getCause());
     }
 }

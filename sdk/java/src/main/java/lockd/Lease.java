@@ -145,6 +145,7 @@ public final class Lease implements AutoCloseable {
      * has an effect. An interrupt does not abort the call.
      *
      * @param cooldown up to 24 h; zero for none
+     * @throws LockLostException if the cluster reports that the lease had already ended
      * @throws LockdException if the cluster has not confirmed the release within 3 s, which then continues in the
      *     background; or if the cooldown is invalid, in which case the lock is released without one
      */
@@ -155,15 +156,18 @@ public final class Lease implements AutoCloseable {
                     + "the background until the lease expires or the client is closed", null);
         }
         Reply reply = result.join();
-        // After a lost response, the repeated request finds no lease.
-        if (reply.error() != null && !reply.isConflict("NOT_HOLDER")) {
+        if (wasGoneAtRelease()) {
+            throw lossException(null);
+        }
+        if (reply.error() != null) {
             throw reply.toException("release " + name);
         }
     }
 
     /**
      * Releases the lock, and waits up to 3 s for the confirmation. During an outage, the release continues in the
-     * background until the lease expires or the client is closed. An interrupt does not abort the call.
+     * background until the lease expires or the client is closed. An interrupt does not abort the call. Unlike
+     * {@link #release}, this does not report that the lease had already ended.
      */
     @Override
     public void close() {
@@ -196,9 +200,21 @@ public final class Lease implements AutoCloseable {
         }
     }
 
+    /** Returns whether the release has found no lease. Only the release reveals a loss since the last renewal. */
+    boolean wasGoneAtRelease() {
+        synchronized (mutex) {
+            return release != null && release.isDone() && release.join().isConflict("NOT_HOLDER");
+        }
+    }
+
     /** Returns the exception for a lease that is no longer valid. */
     LockLostException lossException(Throwable cause) {
         synchronized (mutex) {
+            if (loss.join() == CancelReason.CANCELLED && wasGoneAtRelease()) {
+                return new LockLostException(CancelReason.LOST,
+                        "the lock " + name + " was lost before its release: " + release.join().error().getMessage(),
+                        cause);
+            }
             String what = switch (loss.join()) {
                 case REVOKED -> "was revoked";
                 case CANCELLED -> "was released";

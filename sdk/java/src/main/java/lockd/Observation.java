@@ -15,8 +15,6 @@ import java.util.function.Consumer;
 final class Observation {
     /** The gateway sends a comment after 5 s without an event. */
     private static final long SILENCE_MS_MAX = 7000;
-    /** A gateway that has lost the cluster still sends comments, so a stream without events moves on. */
-    private static final long IDLE_MS_MAX = 14_000;
     /** Added to the usual patience, because the gateway may check the access rules for this long. */
     private static final long START_MS = 1000;
 
@@ -44,7 +42,6 @@ final class Observation {
                     attempts.open("observe" + Gateways.nameQuery(name) + "&since=" + revision, lines::subscriberFor);
             try {
                 if (follow(lines, response)) {
-                    attempts.advance();
                     continue;
                 }
                 Reply reply = attempts.conclude(response, sentMs, any -> {
@@ -61,13 +58,12 @@ final class Observation {
         }
     }
 
-    /** Reports the events of one stream. Returns true if the stream is idle, and false if it has failed. */
+    /** Reports the events of one stream. Returns true to try another gateway, and false if the stream has failed. */
     private boolean follow(Lines lines, CompletableFuture<?> response) throws InterruptedException {
         long timeoutMs = START_MS + attempts.patienceMs();
-        long eventMs = Time.now();
         String id = revision;
         String data = "";
-        while (Time.now() - eventMs < IDLE_MS_MAX) {
+        while (true) {
             CompletableFuture<String> next = lines.request();
             Time.await(timeoutMs, CompletableFuture.anyOf(next, response, closed));
             if (!next.isDone() || closed.isDone()) {
@@ -81,18 +77,16 @@ final class Observation {
                 data += line.substring("data:".length());
             } else if (line.equals(":")) {
                 attempts.succeeded();
+            } else if (line.startsWith(": unavailable") && attempts.leaveIsolated()) {
+                return true;
             } else if (line.isEmpty()) {
-                if (!data.isEmpty()) {
-                    if (!report(data)) {
-                        return false;
-                    }
-                    eventMs = Time.now();
+                if (!data.isEmpty() && !report(data)) {
+                    return false;
                 }
                 revision = id;
                 data = "";
             }
         }
-        return true;
     }
 
     /** Returns false if the event is invalid. */

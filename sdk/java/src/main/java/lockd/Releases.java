@@ -22,7 +22,7 @@ final class Releases {
         this.gateways = gateways;
     }
 
-    /** Returns a future for the last reply. */
+    /** Returns a future for the last reply. It is NOT_HOLDER only if the lease had ended before the release. */
     CompletableFuture<Reply> start(Map<String, ?> body, long ttlMs) {
         CompletableFuture<Reply> result = CompletableFuture.supplyAsync(() -> send(body, ttlMs), gateways.executor);
         pending.add(result);
@@ -48,13 +48,17 @@ final class Releases {
         Gateways.Attempts attempts = gateways.attempts(stop);
         long untilMs = Time.now() + ttlMs + Gateways.ATTEMPT_MS_MAX;
         try {
-            while (true) {
+            for (boolean repeated = false; true; repeated = true) {
                 Reply reply = attempts.post("release", body, attempts.patienceMs(), any -> { });
                 if (reply.code() == Reply.BAD_REQUEST && body.containsKey("rest_ms")) {
                     // An invalid cooldown must not leave the lock held until the lease expires.
                     Map<String, ?> plain = new HashMap<>(body);
                     plain.remove("rest_ms");
                     send(plain, ttlMs);
+                }
+                if (repeated && reply.isConflict("NOT_HOLDER")) {
+                    // After a lost response, the repeated request finds no lease.
+                    return new Reply(reply.sentMs(), Reply.OK, Map.of(), null);
                 }
                 if (attempts.isPermanent(reply) || Time.now() >= untilMs) {
                     return reply;

@@ -28,7 +28,7 @@ final class TaskRun<T, E extends Exception> {
     private T result;
     private Throwable failure;
     private CancelReason cancellation; // when the task ended, or null
-    private CancelReason loss; // likewise
+    private CancelReason loss; // likewise; run() adds a loss that the release reveals
 
     TaskRun(Lease lease) {
         this.lease = lease;
@@ -54,6 +54,9 @@ final class TaskRun<T, E extends Exception> {
                     return;
                 }
             }
+        }
+        if (loss == null && lease.wasGoneAtRelease()) {
+            loss = CancelReason.LOST;
         }
     }
 
