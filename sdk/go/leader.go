@@ -19,6 +19,8 @@ const (
 	streamIdleTimeout  = 7 * time.Second
 )
 
+var errIsolated = errors.New("the gateway cannot reach the cluster")
+
 // Leader describes the holder of a lock.
 type Leader struct {
 	// Token is the holder's fencing token.
@@ -109,6 +111,8 @@ func (o *observer) follow(parent context.Context, gateway int) (err error) {
 			id = value
 		case key == "data":
 			data += value
+		case key == "" && strings.HasPrefix(value, "unavailable") && len(o.client.gateways) > 1:
+			return errIsolated
 		case lines.Text() == "":
 			if err := o.dispatch(id, data); err != nil {
 				return err

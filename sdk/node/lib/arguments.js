@@ -3,7 +3,7 @@
 /* eslint-env node */
 'use strict';
 
-/** @typedef {'string' | 'number' | 'boolean' | 'function' | 'object' | 'AbortSignal'} Type */
+/** @typedef {'string' | 'number' | 'boolean' | 'function' | 'object' | 'array' | 'AbortSignal'} Type */
 
 /** @type {Record<string, Type>} */
 const CALL_OPTIONS = {signal: 'AbortSignal'};
@@ -19,6 +19,10 @@ const LOCK_OPTIONS = {
  * @param {Type} type
  */
 function checkType(name, value, type) {
+  if (type === 'array') {
+    if (!Array.isArray(value)) throw new TypeError(`${name} must be an array; split a comma-separated list first`);
+    return;
+  }
   const matches = type === 'AbortSignal' ? typeof value?.aborted === 'boolean' : typeof value === type;
   if (!matches || value === null || Number.isNaN(value)) throw new TypeError(`${name} must be of type ${type}`);
   // JSON would turn infinity into null, which selects the default.

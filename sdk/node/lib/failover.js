@@ -56,9 +56,8 @@ function parseGateway(text, index) {
 class Cluster {
   /** @param {import('../index').ClientOptions} options */
   constructor(options) {
-    checkOptions(options, {gateways: 'object', bearerToken: 'string', tls: 'object', onError: 'function'});
+    checkOptions(options, {gateways: 'array', bearerToken: 'string', tls: 'object', onError: 'function'});
     const {gateways = [], bearerToken, tls, onError} = options;
-    if (!Array.isArray(gateways)) throw new TypeError('gateways must be an array of URLs');
     if (/\p{Cc}/u.test(bearerToken ?? ''))
       throw new TypeError('the bearer token contains a control character; remove any trailing newline');
     // The header carries the token's bytes in UTF-8, as in the user file.

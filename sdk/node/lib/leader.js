@@ -53,7 +53,7 @@ async function readLeader(cluster, name, signal) {
 async function* readEvents(gateway, request, startTimeoutMs, signal) {
   const scope = new Scope([signal]);
   let cancelWatchdog = at(now() + startTimeoutMs, () => scope.abort());
-  let [rest, id, data] = ['', '', ''];
+  let [rest, id, data, isolated] = ['', '', '', false];
   try {
     for await (const chunk of await gateway.open(request, scope.signal)) {
       cancelWatchdog(); // the consumer may be slow
@@ -62,9 +62,10 @@ async function* readEvents(gateway, request, startTimeoutMs, signal) {
       for (const line of lines) {
         if (line.startsWith('id:')) id = line.slice(3).trim();
         if (line.startsWith('data:')) data += line.slice(5);
+        if (line.startsWith(': unavailable')) isolated = true;
         if (line !== '') continue;
-        yield {id, data};
-        id = data = '';
+        yield {id, data, isolated};
+        [id, data, isolated] = ['', '', false];
       }
       cancelWatchdog = at(now() + STREAM_IDLE_TIMEOUT_MS, () => scope.abort());
     }
@@ -91,8 +92,9 @@ async function* observeLeader(cluster, name, signal) {
   for (let index = cluster.preferred; ; index = (index + 1) % cluster.gateways.length) {
     const startTimeoutMs = STREAM_START_TIMEOUT_MS + 1000 * Math.min(failures.count, 10);
     try {
-      for await (const {id, data} of readEvents(cluster.gateways[index], request, startTimeoutMs, signal)) {
+      for await (const {id, data, isolated} of readEvents(cluster.gateways[index], request, startTimeoutMs, signal)) {
         throwIfAborted(signal);
+        if (isolated && cluster.gateways.length > 1) throw new Error('the gateway cannot reach the cluster');
         const change = data ? parse(data) : {};
         if (!change || change.event === 'leader' && !isHolder(change)) throw malformed();
         // The current state follows a gap, and must not be skipped after a reconnect.

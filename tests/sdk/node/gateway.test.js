@@ -62,6 +62,10 @@ test('one client serves many calls', async () => {
   })));
 });
 
+test('gateways as a string', () => {
+  assert.throws(() => new Client({gateways: LOCKD_GATEWAYS}), {name: 'TypeError', message: /must be an array/});
+});
+
 test('certificates', async () => {
   const [ca, cert, key] = ['ca.crt', 'user.crt', 'user.key'].map(file => readFileSync(`${TEST_CERTIFICATES}/${file}`));
   const connect = tls => new Client({gateways: [TEST_HTTPS_GATEWAY], tls});
