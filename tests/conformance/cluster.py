@@ -67,7 +67,7 @@ def killed(*servers):
 
 class Cluster:
     def __init__(self, build: Path, directory: Path, ports: list[int]):
-        self.build = build
+        self.build, self._directory, self._spare_ports = build, directory, ports[8:10]
         clients, peers, (http, https) = ports[0:3], ports[3:6], ports[6:8]
         self.endpoints = os.environ["LOCKD_ENDPOINTS"] = ",".join(f"127.0.0.1:{port}" for port in clients)
         members = [f"--peer={i + 1} 127.0.0.1:{peers[i]} 127.0.0.1:{clients[i]}" for i in range(3)]
@@ -83,7 +83,7 @@ class Cluster:
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc",
                         "-subj", "/CN=gateway", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key,
                         "-out", self.ca], check=True, capture_output=True)
-        gateway = [build / "web/lockd-web", f"--visitors={users}"]
+        gateway = self._gateway_command = [build / "web/lockd-web", f"--visitors={users}"]
         self.gateways = [
             Server([*gateway, f"--listen=127.0.0.1:{http}"], http, directory / "http.log"),
             Server([*gateway, f"--listen=127.0.0.1:{https}", f"--https-cert={self.ca}", f"--https-key={key}"], https,
@@ -94,6 +94,19 @@ class Cluster:
     def stop(self):
         for server in self.gateways + self.nodes:
             server.kill()
+
+    @contextlib.contextmanager
+    def isolated_gateway(self):
+        """Yields the URL of another gateway, whose only node accepts connections and never answers."""
+        http, node = self._spare_ports
+        with socket.create_server(("127.0.0.1", node)):
+            command = [*self._gateway_command, f"--listen=127.0.0.1:{http}"]
+            gateway = Server(["env", f"LOCKD_ENDPOINTS=127.0.0.1:{node}", *command], http,
+                             self._directory / "isolated.log")
+            try:
+                yield f"http://127.0.0.1:{http}"
+            finally:
+                gateway.kill()
 
     def attempt(self, *arguments):
         return subprocess.run([self.build / "cli/lockctl", "--timeout=30s", *arguments], capture_output=True,

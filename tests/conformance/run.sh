@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # run.sh BUILD [--languages LIST] [SCENARIO...]: runs the conformance suite. See README.md.
 . "$(dirname "$0")/../integration/harness/test.bash"
-cluster_begin "$(realpath "${1:?usage: run.sh BUILD [--languages LIST] [SCENARIO...]}")" 4
+cluster_begin "$(realpath "${1:?usage: run.sh BUILD [--languages LIST] [SCENARIO...]}")" 5
 shift
 # The job is in the background so that the exit trap can end it, together with its servers and drivers.
 setsid python3 -B "$(dirname "$0")/scenarios.py" "$bin" "$folder" "${ports[*]}" "$@" &

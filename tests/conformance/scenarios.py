@@ -10,6 +10,7 @@ from driver import LANGUAGES, OVER_HTTP, Driver, Transcript, build_driver
 TTL_MS = 8000
 LONG_TTL_MS = 600_000  # a lock or a waiter that is left behind outlasts every wait of the suite
 NO_LIMIT = -1
+HEDGE_SECONDS = 0.3  # no package repeats an unanswered request sooner
 UNUSUAL_TEXT = "a b+c%20&d=\"e\"\\#?/../é€𝄞"
 
 SCENARIOS = {}
@@ -239,6 +240,15 @@ def gateway_faults(run):
 
 
 @scenario("faults")
+def isolated_gateway(run):
+    """An observer leaves a gateway that still responds but cannot reach the nodes."""
+    languages = [language for language in run.languages if language in OVER_HTTP]
+    with run.cluster.isolated_gateway() as url:
+        observers = run.start_all("observe", languages=languages, urls=[url, *run.cluster.urls])
+        expect(observers, "none")
+
+
+@scenario("faults")
 def leader_change(run):
     """Each node is killed once and one is frozen, so every group changes its leader."""
     holders, waiters = run.pairs(run.lock)
@@ -304,6 +314,24 @@ def immediate_revocation(run):
 
 
 @scenario("signals")
+def revocation_before_renewal(run):
+    """The form reports a loss that only the release reveals."""
+    holders = run.lock(LONG_TTL_MS)
+    expect(holders, "started")
+    for language, holder in zip(run.languages, holders):
+        run.cluster.lockctl("break", "--now", holder.name)
+        if language not in OVER_HTTP:
+            holder.expect("signal revoked")
+        began = time.monotonic()
+        holder.finish()
+        result = holder.expect("done")
+        # A slow release is repeated, and the second copy cannot tell a loss from the effect of the first.
+        may_be_repeated = language in OVER_HTTP and time.monotonic() - began > HEDGE_SECONDS
+        assert result == "lost" or (result == "ok" and may_be_repeated), f"{holder.id} reports '{result}'"
+        holder.expect_exit()
+
+
+@scenario("signals")
 def paused_holder(run):
     """The first check after a long pause fails, whether or not the timer has fired yet."""
     holders, waiters = run.pairs(run.lock)
@@ -325,11 +353,19 @@ def outage(run):
     """The signal needs no network, waits end during the outage, and the same clients work after it."""
     holders = run.lock(rounds=2)
     leaders = run.lead(suffix="/leader")
-    expect(holders + leaders, "started")
+    prompt = run.lock(suffix="/prompt")  # these return on the signal, while the safety margin still remains
+    expect(holders + leaders + prompt, "started")
     waiters = run.lock()
     run.await_waiters(waiters)
     with frozen(*run.cluster.nodes):
         lease_end = time.monotonic() + TTL_MS / 1000
+        running = set(prompt)
+        while running:
+            driver = eventually(lambda: next((d for d in running if d.unread()), None), "a signal is late",
+                                lease_end - time.monotonic())
+            driver.expect("signal lost")
+            driver.send("finish")
+            running.remove(driver)
         for driver in holders + leaders:
             driver.expect("signal lost", seconds=lease_end - time.monotonic())
         send(waiters, "cancel")
@@ -339,7 +375,8 @@ def outage(run):
         for driver in holders + leaders:
             driver.expect_valid("no")
         finish(holders + leaders)
-        expect(holders, "done lost")
+        expect(prompt, "returned")
+        expect(holders + prompt, "done lost")
     with killed(*run.cluster.nodes, *run.cluster.gateways):
         time.sleep(2)
     expect(holders + leaders, "started")
