@@ -94,7 +94,9 @@ static void test_table__prints_the_columns_asked_for(void **state) {
 	       "   1 ok         2\n"
 	       "   2 ok         2\n"
 	       "   - -          -\n",
-	       "");
+	       "lockctl: status: node 4 is unreachable (no response); start or replace it\n"
+	       "lockctl: status: node 6 is unreachable (no response); start or replace it\n"
+	       "lockctl: status: no more nodes can fail\n");
 	expect_shown(80, "ls -o all", all, 1);
 }
 
