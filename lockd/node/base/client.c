@@ -202,11 +202,9 @@ void client_greet(struct node *node, struct client *client, uint64_t id, const C
 
 void client_pass_on(struct node *node, struct client *client, const struct node_event *hello, uint32_t toward) {
 	struct node_client_frame *frame = client_frame(node, client->connection, FRAME_HELLO, hello->id, hello->body_bytes);
-	/* Only the first proxy may choose a relay, so that the connection cannot loop. */
-	uint32_t relay = client->proxied ? 0 : route_find_relay(node, toward);
 
 	memcpy((uint8_t *)frame->body, hello->body, hello->body_bytes);
-	frame->toward = relay > 0 ? relay : toward;
+	frame->toward = toward;
 	client->closing = true;
 }
 

@@ -4,6 +4,7 @@
 #include "api/frame.h"
 #include "lockd/node/base/configuration.h"
 #include "lockd/node/members/members.h"
+#include "lockd/node/members/route.h"
 #include "lockd/node/base/memory.h"
 #include "lockd/node/replica.h"
 #include "lockd/node/serve/field.h"
@@ -180,6 +181,13 @@ static void hello_answer(struct node *node, struct client *client, uint64_t id, 
 	hello_send(node, client, id, &reply);
 }
 
+/* Only the first proxy may choose a relay, so that the connection cannot loop. */
+static uint32_t hello_next_hop(const struct node *node, const struct client *client, uint32_t target) {
+	uint32_t relay = client->proxied ? 0 : route_find_relay(node, target);
+
+	return relay > 0 ? relay : target;
+}
+
 void hello_recv(struct node *node, struct client *client, const struct node_event *event) {
 	Client__Hello *hello;
 
@@ -190,7 +198,7 @@ void hello_recv(struct node *node, struct client *client, const struct node_even
 	node_arena_reset(&node->arena, event->body_bytes);
 	hello = client__hello__unpack(&node->arena.allocator, event->body_bytes, event->body);
 	if (hello && hello->toward != 0 && hello->toward != node->id)
-		client_pass_on(node, client, event, hello->toward);
+		client_pass_on(node, client, event, hello_next_hop(node, client, hello->toward));
 	else if (hello)
 		hello_answer(node, client, event->id, hello);
 	else
