@@ -162,6 +162,12 @@ class Moved(Error):
     number = 28
 
 
+class Incomplete(Error):
+    """An administrative change is recorded, but some Raft groups have not confirmed it."""
+
+    number = 29
+
+
 class Deadline(Error):
     number = 64
 
