@@ -109,10 +109,13 @@ static void time_round(struct replica *replica, struct assessed_member *member) 
 	} else if (progress.match >= replica->status.last) {
 		member->goal = 0;
 		member->last_round = QUORUM_OK;
+		member->current_at = now;
 	} else if (progress.match >= member->goal) {
-		if (member->goal > 0)
+		if (member->goal > 0) {
 			member->last_round =
 				now - member->goal_since <= health_time_limit(node) ? QUORUM_OK : QUORUM_LAGGING;
+			member->current_at = member->goal_since;
+		}
 		member->goal = replica->status.last;
 		member->goal_since = now;
 	}
@@ -168,11 +171,12 @@ static uint16_t find_unheard(const struct node *node, const struct quorum *quoru
 }
 
 /* The caller compares the result with its own clock, which may run faster than this node's. */
-static uint32_t find_confirmed_ms(const struct replica *replica, uint32_t id) {
+static uint32_t find_confirmed_ms(const struct replica *replica, uint16_t position, uint32_t id) {
+	const struct assessed_member *member = &replica->assessment.members[position];
 	uint32_t drift_ppm = raft_members(replica->raft, NULL)->drift_ppm;
 	const struct node *node = replica->node;
 	const struct health_peer *peer = health_find_peer(node, id);
-	struct raft_peer progress;
+	struct raft_peer progress = {0};
 	raft_usec at, ms;
 
 	if (!raft_get_peer(replica->raft, id, &progress))
@@ -181,6 +185,9 @@ static uint32_t find_confirmed_ms(const struct replica *replica, uint32_t id) {
 		at = peer->confirmed_at;
 	else
 		at = progress.contact;
+	/* A voter that is behind has shown only that it could store the log of an earlier time. */
+	if (id != node->id && progress.match < replica->status.last && member->current_at < at)
+		at = member->current_at;
 	ms = (node->clocks.mono - at + 999) / 1000;
 	ms = (ms * (PPM + drift_ppm) + PPM - drift_ppm - 1) / (PPM - drift_ppm);
 	return at > 0 && ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
@@ -202,7 +209,7 @@ bool node_get_quorum(const struct node *node, uint32_t group, struct quorum *ret
 				(struct quorum_member){.node = member->node,
 						       .roles = member->roles,
 						       .condition = (uint8_t)assess_member(replica, i, member->node),
-						       .confirmed_ms = find_confirmed_ms(replica, member->node)};
+						       .confirmed_ms = find_confirmed_ms(replica, i, member->node)};
 	}
 	for (uint16_t i = 0; i < ret->n; i++)
 		ret->members[i].unheard = find_unheard(node, ret, ret->members[i].node);

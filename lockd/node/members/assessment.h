@@ -19,6 +19,7 @@ struct assessment {
 		uint32_t node;
 		raft_index goal;      /* the current round ends when the member has stored this entry; 0: no round */
 		raft_usec goal_since; /* mono */
+		raft_usec current_at; /* it has stored every entry that the leader had at this time; 0: unknown */
 		uint8_t last_round;   /* QUORUM_OK or QUORUM_LAGGING; QUORUM_UNKNOWN: none has ended */
 		uint8_t verdict;      /* at the last check */
 	} members[RAFT_MEMBERS_MAX];  /* by position in the latest configuration */
