@@ -74,7 +74,8 @@ static int serve(struct config *config, int argc, char *const argv[]) {
 	if (r == 0)
 		r = notify_start();
 	if (r < 0) {
-		(void)snprintf(error.text, sizeof error.text, "cannot start a thread: %s", strerror(-r));
+		(void)snprintf(error.text, sizeof error.text, "cannot start a thread: out of memory or threads (%s)",
+			       strerror(-r));
 		return fail_to_start(config, &error);
 	}
 	config->node.version = LOCKD_VERSION;
