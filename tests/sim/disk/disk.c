@@ -500,7 +500,9 @@ void disk_start_checkpoint(struct sim *sim, uint32_t node, const struct node_che
 	if (disk->checkpointing)
 		verdict_fail(VERDICT_SAFETY, "S7 two-checkpoints", "node %u hands out a second checkpoint", node);
 	disk->checkpointing = checkpoint;
-	queue_push(&sim->queue, sim->now + 3 * write_delay(sim, disk) + slowed(sim, node), checkpointed,
+	/* A checkpoint takes three writes, of which only the first can wait for a stall to end. */
+	sim_usec delay = (disk->stalled_until > sim->now ? 1 : 3) * write_delay(sim, disk);
+	queue_push(&sim->queue, sim->now + delay + slowed(sim, node), checkpointed,
 		   completion_new(node, disk));
 }
 

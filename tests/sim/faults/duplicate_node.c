@@ -34,7 +34,8 @@ static void copy(struct sim *sim, void *item) {
 	const struct disk *disk = sim_disk(sim, node);
 	(void)item;
 
-	if (sim->healed)
+	/* A duplicate is a further fault: it interrupts the messages that are relayed from its original. */
+	if (sim->healed || sim->plan.covered)
 		return;
 	if (!disk->has_identity || !checker_raft_member(sim, node)) {
 		end(sim);
