@@ -264,7 +264,7 @@ static bool may_be_own(const struct lockd__request *request, const Client__Reply
 static bool may_open_again(const struct lockd__request *request) {
 	if (request->kind == LOCKD__INHERIT)
 		return !inherits_exactly(request);
-	return request->kind == LOCKD__OPEN && request->session != request->session->whole &&
+	return request->kind == LOCKD__OPEN && request->session && request->session != request->session->whole &&
 	       request->slot == LOCKD__NO_SLOT;
 }
 

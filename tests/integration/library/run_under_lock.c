@@ -94,7 +94,7 @@ static void test_error_releases_the_lock(void) {
 
 static void on_signal(int number) {
 	(void)number;
-	lockd_run_cancel(&canceller);
+	lockd_run_cancel(&canceller); /* NOLINT(bugprone-signal-handler): it is documented as async-signal-safe */
 }
 
 static void *lead_until_cancelled(void *own_client) {
