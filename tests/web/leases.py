@@ -41,6 +41,9 @@ def stopped_nodes() -> Iterator[None]:
     for node in nodes:
         os.kill(node, signal.SIGSTOP)
     try:
+        # kill() returns before the threads have stopped, and a running thread could still reply.
+        threads = [status for node in nodes for status in Path(f"/proc/{node}/task").glob("*/status")]
+        eventually(lambda: all("State:\tT" in status.read_text() for status in threads), "the nodes do not stop")
         yield
     finally:
         for node in nodes:
