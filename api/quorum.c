@@ -67,7 +67,7 @@ static uint32_t find_healthy(const struct quorum *quorum, uint32_t without, uint
 	return set;
 }
 
-/* Some voters that do not count still acknowledge entries for now, such as one that writes to its reserved space. */
+/* Some voters that do not count still acknowledge entries, such as one that writes to its reserved space. */
 static uint32_t find_acknowledging(const struct quorum *quorum) {
 	uint32_t set = 0;
 

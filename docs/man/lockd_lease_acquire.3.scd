@@ -165,7 +165,8 @@ another gateway. Other programs do not need the following.
 more than half of the lease, an acquire with an ID returns *LOCKD_QUEUED* early, and its repetition claims the grant.
 An acquire without an ID gets a TTL that is longer by the drift.
 
-Every successful acquire, renewal and update increments the lease's version. *lockd_lease_ttl_version*() returns it
+Every successful acquire, renewal and update increments the lease's version; a keep-alive usually does not.
+*lockd_lease_ttl_version*() returns the version
 for the pointer that a running _done_ callback has received, and *lockd_look*(3) reports it with the holder. An update
 with a nonzero _ttl_version_ fails with *LOCKD_MISMATCH* if it would change a lease that has another version, so a
 delayed request cannot undo a later one. With 0, the library reads the version first.

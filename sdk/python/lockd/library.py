@@ -261,7 +261,7 @@ _HAS_GIL = "t" not in sys.abiflags
 
 
 class _LockedQueries:
-    """Stands in for the GIL on a free-threaded interpreter."""
+    """Replaces the GIL on a free-threaded interpreter."""
 
     def __init__(self) -> None:
         self._renew_mutex()
