@@ -6,10 +6,10 @@ import shutil
 import sys
 import tempfile
 import time
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
-from typing import Any, NamedTuple, Sequence
+from typing import Any, Iterator, NamedTuple, Sequence
 
 from sidebyside import build
 from sidebyside.workloads.client_processes import Clients, DelayedClients
@@ -28,6 +28,7 @@ from sidebyside.workloads.cached_locks import Kept
 from sidebyside.services.lockd import Lockd, LockdTls
 from sidebyside.services.other_build import OtherLockd, OtherLockdTls
 from sidebyside.workloads.overload import Overload
+from sidebyside.workloads.paired_clients import PairedClients
 from sidebyside.workloads.pairs import Pairs
 from sidebyside.system.ports import Ports
 from sidebyside.system.process import Failure
@@ -36,7 +37,7 @@ from sidebyside.results.sample import Samples
 from sidebyside.services.service import START_S, Service
 from sidebyside.workloads.tls_overhead import TlsOverhead
 from sidebyside.workloads.waiters import Waiters
-from sidebyside.workloads.workload import Scale, Stage, Workload
+from sidebyside.workloads.workload import PairedWorkload, Scale, Stage, Workload
 from sidebyside.services.zookeeper import ZooKeeper
 
 SERVICES: dict[str, type[Service]] = {
@@ -47,6 +48,7 @@ WORKLOADS: dict[str, Workload] = {
     for workload in (
         Clients(),
         DelayedClients(),
+        PairedClients(),
         TlsOverhead(),
         FloorWorkload(),
         Pairs(),
@@ -102,9 +104,14 @@ class Run:
         """Every round. A service that fails in a workload is told at the end; the others go on."""
         Lockd.build = self.build
         for number in range(1, self.rounds + 1):
-            for workload in self.workloads:
-                for service in self.order(workload, number):
-                    self._one(WORKLOADS[workload], service, number)
+            for name in self.workloads:
+                workload, services = WORKLOADS[name], self.order(name, number)
+                if not isinstance(workload, PairedWorkload):
+                    for service in services:
+                        self._one(workload, [service], number)
+                elif services:
+                    self.samples.paired.add(name)
+                    self._one(workload, services, number)
 
     def order(self, workload: str, number: int) -> list[str]:
         """Services in a round. Each round begins with another one: none always comes after the same neighbour."""
@@ -112,7 +119,8 @@ class Run:
         shift = (number - 1) % max(1, len(taking_part))
         return taking_part[shift:] + taking_part[:shift]
 
-    def _one(self, workload: Workload, service: str, number: int) -> None:
+    def _one(self, workload: Workload, services: Sequence[str], number: int) -> None:
+        service = ", ".join(services)
         watch = Watch()
         time.sleep(BEFORE_S)
         before = watch.end()
@@ -120,7 +128,12 @@ class Run:
         watch = Watch()
         print(f"round {number}/{self.rounds}  {workload.name:<10} {service:<10}", end="", file=sys.stderr, flush=True)
         try:
-            self._on_stage(workload, service, number)
+            with ExitStack() as stack:
+                stages = [stack.enter_context(self._stage(workload, name, number)) for name in services]
+                if isinstance(workload, PairedWorkload):
+                    workload.run_together(stages)
+                else:
+                    workload.run(stages[0])
             verdict = f"{time.monotonic() - began:.0f} s"
         except FAILURES as failure:
             what = failure if isinstance(failure, Failure) else repr(failure)
@@ -129,11 +142,13 @@ class Run:
         beside = Beside(workload.name, service, number, before, watch.end())
         self.beside.append(beside)
         if beside.during.disturbs():
-            self.samples.mark(workload.name, service, number)
+            for name in services:
+                self.samples.mark(workload.name, name, number)
             verdict += f"; other programs used {beside.during}"
         print(f" {verdict}", file=sys.stderr, flush=True)
 
-    def _on_stage(self, workload: Workload, name: str, number: int) -> None:
+    @contextmanager
+    def _stage(self, workload: Workload, name: str, number: int) -> Iterator[Stage]:
         """Fresh nodes and data, which are gone afterwards however it ended."""
         folder = Path(tempfile.mkdtemp(prefix="lockd-bench.", dir=self.data))
         ports = Ports()
@@ -146,7 +161,7 @@ class Run:
                     if relay:
                         relay.line()
                     service.start()
-                    workload.run(stage)
+                    yield stage
             finally:
                 service.stop()
                 self.notes += [note for note in stage.notes if note not in self.notes]

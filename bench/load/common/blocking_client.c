@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 /* Includes the threads of the client library. */
@@ -15,15 +16,11 @@ static double process_cpu_us(void) {
 	return (double)used.tv_sec * 1e6 + (double)used.tv_nsec / 1e3;
 }
 
-static int64_t wait_for_start(void) {
-	char line[32], *end = line;
+static int64_t wait_for_start(const char *line) {
 	struct timespec start;
-	int64_t start_ns = 0;
+	char *end;
+	int64_t start_ns = strtoll(line, &end, 10);
 
-	puts("{\"ready\": true}");
-	(void)fflush(stdout);
-	if (fgets(line, sizeof line, stdin))
-		start_ns = strtoll(line, &end, 10);
 	if (start_ns <= 0 || start_ns > INT64_MAX / 2 || *end != '\n') {
 		fputs("cannot start the client: write the start time to stdin, in nanoseconds of CLOCK_MONOTONIC\n",
 		      stderr);
@@ -35,13 +32,14 @@ static int64_t wait_for_start(void) {
 	return start_ns;
 }
 
-void blocking_client_run(const struct blocking_client *client, const struct options *options) {
+static void measure(const struct blocking_client *client, const struct options *options, int64_t start_ns) {
 	static struct latency acquire;
-	int64_t begin_ns = wait_for_start() + (int64_t)(options->warmup * 1e9);
+	int64_t begin_ns = start_ns + (int64_t)(options->warmup * 1e9);
 	int64_t end_ns = begin_ns + (int64_t)(options->seconds * 1e9), now_ns;
 	struct report report;
 	double cpu_us;
 
+	memset(&acquire, 0, sizeof acquire);
 	while (latency_now_ns() < begin_ns) {
 		client->acquire(client->user);
 		client->release(client->user);
@@ -61,6 +59,15 @@ void blocking_client_run(const struct blocking_client *client, const struct opti
 	report_latency(&report, "acquire_us", &acquire);
 	report_number(&report, "cpu_ms", cpu_us / 1e3);
 	report_end(&report);
-	while (getchar() != EOF)
-		;
+}
+
+void blocking_client_run(const struct blocking_client *client, const struct options *options) {
+	char line[32];
+
+	puts("{\"ready\": true}");
+	(void)fflush(stdout);
+	/* An empty stdin is a usage error, like a line that holds no time. */
+	measure(client, options, wait_for_start(fgets(line, sizeof line, stdin) ? line : ""));
+	while (fgets(line, sizeof line, stdin))
+		measure(client, options, wait_for_start(line));
 }

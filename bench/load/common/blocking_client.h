@@ -13,7 +13,7 @@ struct blocking_client {
 	void *user;
 };
 
-/* Prints {"ready": true}, reads the start time from stdin, runs the loop and prints the result. Returns when stdin is
+/* Prints {"ready": true}, then runs the loop and prints a result for each start time on stdin. Returns when stdin is
  * closed, so that the cleanup of one process does not disturb the measurement of another. */
 void blocking_client_run(const struct blocking_client *client, const struct options *options);
 

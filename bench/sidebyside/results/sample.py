@@ -41,6 +41,7 @@ class Samples:
 
     def __init__(self, samples: Iterable[Sample] = ()) -> None:
         self.all = list(samples)
+        self.paired: set[str] = set()  # The workloads whose samples were taken in pairs.
         self._disturbed: set[tuple[str, str, int]] = set()
 
     def add(self, sample: Sample) -> None:
@@ -81,7 +82,20 @@ class Samples:
         summary = self.summary(key, service)
         return summary.median if summary else None
 
+    def pair_ratios(self, key: Key, service: str, other: str) -> list[float]:
+        """Divides the n-th sample of one service in each round by the n-th sample of the other."""
+        values: dict[tuple[str, int], list[float]] = {}
+        for sample in self.all:
+            if sample.key == key:
+                values.setdefault((sample.service, sample.round), []).append(sample.value)
+        rounds = [number for name, number in values if name == service]
+        pairs = [pair for number in rounds for pair in zip(values[service, number], values.get((other, number), []))]
+        return [ours / theirs for ours, theirs in pairs if theirs]
+
     def ratio(self, key: Key, service: str, other: str) -> float | None:
-        """Median of one over the median of another; None unless both are there and can be divided."""
+        """The ratio of the medians, or the median ratio of paired samples; None if there is nothing to divide."""
+        if key.workload in self.paired:
+            ratios = self.pair_ratios(key, service, other)
+            return statistics.median(ratios) if ratios else None
         ours, theirs = self.median(key, service), self.median(key, other)
         return ours / theirs if ours is not None and theirs else None

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Aligned text of what was measured."""
 
+import statistics
 from typing import Sequence
 
-from sidebyside.results.sample import Samples, Summary
+from sidebyside.results.sample import Key, Samples, Summary
 from sidebyside.results.target import Target
 
 OURS = "lockd"
@@ -58,10 +59,20 @@ def _of_workload(samples: Samples, workload: str) -> str:
     rows = [[workload, "figure", "unit", *services, *(f"{OURS}:{peer}" for peer in peers)]]
     for key in keys:
         cells = [with_spread(samples.summary(key, service)) for service in services]
-        ratios = [samples.ratio(key, OURS, peer) for peer in peers]
-        shown = ["-" if ratio is None else f"{number(ratio)}×" for ratio in ratios]
-        rows.append([key.case, key.metric, samples.unit(key), *cells, *shown])
+        rows.append([key.case, key.metric, samples.unit(key), *cells, *(_ratio(samples, key, peer) for peer in peers)])
     return align(rows, left=3)
+
+
+def _ratio(samples: Samples, key: Key, peer: str) -> str:
+    """lockd's ratio to a peer, followed by the quartiles if the samples are paired."""
+    ratio = samples.ratio(key, OURS, peer)
+    if ratio is None:
+        return "-"
+    ratios = samples.pair_ratios(key, OURS, peer) if key.workload in samples.paired else []
+    if len(ratios) < 2:
+        return f"{number(ratio)}×"
+    low, _, high = statistics.quantiles(ratios, method="inclusive")
+    return f"{number(ratio)}× [{number(low)}–{number(high)}]"
 
 
 def markdown(samples: Samples) -> str:
@@ -89,6 +100,7 @@ def bound(target: Target) -> str:
 def targets(samples: Samples, wanted: Sequence[Target]) -> str:
     """A row per target: what was wanted, what came out, whether it is met."""
     undisturbed = Samples(sample for sample in samples.all if not samples.is_disturbed(sample))
+    undisturbed.paired = samples.paired
     rows = [["target", "wanted", "measured", ""]]
     for target in wanted:
         value, verdict = target.verdict(samples)

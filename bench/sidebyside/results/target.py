@@ -91,6 +91,13 @@ def _tls(case: str) -> Target:
     return Target(text, 0.85, True, lambda samples: samples.ratio(key, "lockd-tls", "lockd"))
 
 
+def _paired(workload: str, case: str, text: str, bound: float | None, service: str, other: str) -> Target:
+    key = Key(workload, case, "pairs")
+    return Target(f"{case}: {text}", bound, True, lambda samples: samples.ratio(key, service, other))
+
+
+CLIENT_CASES = ("1 client", "16 clients", "256 clients")
+
 SUMMARY_TARGETS = [
     _times("1 client: pairs/s relative to etcd", 2, Key("clients", "1 client", "pairs"), "etcd"),
     _times("16 clients: pairs/s relative to etcd", 3.5, Key("clients", "16 clients", "pairs"), "etcd"),
@@ -105,8 +112,16 @@ SUMMARY_TARGETS = [
     _tls("64 sessions"),
 ]
 
+EFFICIENCY_TARGETS = [
+    *(
+        _paired("paired", case, "blocking pairs/s relative to the other build", None, "lockd", "other-lockd")
+        for case in CLIENT_CASES
+    ),
+]
+
 TARGETS = [
     *SUMMARY_TARGETS,
+    *EFFICIENCY_TARGETS,
     _times("pairs at 1 session over etcd", 2.5, _pairs("1 session"), "etcd"),
     _times("pairs at 64 sessions over etcd", 8, _pairs("64 sessions"), "etcd"),
     _times("pairs at 256 sessions over etcd", 20, _pairs("256 sessions"), "etcd"),

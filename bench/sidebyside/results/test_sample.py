@@ -9,7 +9,7 @@ from sidebyside.generator import flags
 from sidebyside.run import Run
 from sidebyside.results.sample import Key, Sample, Samples
 from sidebyside.results.target import TARGETS, Target
-from sidebyside.workloads.workload import Scale, count
+from sidebyside.workloads.workload import Scale, count, turns
 
 PAIRS = Key("pairs", "64 sessions", "pairs")
 
@@ -41,6 +41,17 @@ class SamplesTest(unittest.TestCase):
         self.assertIsNone(taken.summary(PAIRS, "etcd"))
         self.assertIsNone(taken.ratio(PAIRS, "lockd", "etcd"))
         self.assertIsNone(taken.ratio(PAIRS, "lockd", "redis"))
+
+    def test_paired_ratio_is_the_median_of_the_ratios(self) -> None:
+        taken = samples(lockd=[20, 60, 40], redis=[10, 30, 40])
+        taken.paired.add("pairs")
+        self.assertEqual(taken.ratio(PAIRS, "lockd", "redis"), 2)
+        self.assertTrue(table.figures(taken).endswith("2.00× [1.50–2.00]"))
+
+    def test_sample_without_a_partner_is_not_paired_with_one_of_the_next_round(self) -> None:
+        values = (("lockd", 1, 10), ("redis", 1, 5), ("lockd", 1, 99), ("lockd", 2, 30), ("redis", 2, 10))
+        taken = Samples(Sample(PAIRS, service, number, value, "1/s") for service, number, value in values)
+        self.assertEqual(taken.pair_ratios(PAIRS, "lockd", "redis"), [2, 3])
 
 
 class TargetTest(unittest.TestCase):
@@ -184,6 +195,9 @@ class RunTest(unittest.TestCase):
     def test_second_build_runs_the_workloads_of_lockd(self) -> None:
         run = Run(["lockd", "other-lockd", "other-lockd-tls"], [], 2, Scale(), Path(), Path())
         self.assertEqual(run.order("gap", 2), ["other-lockd", "lockd"])
+
+    def test_paired_services_take_turns_in_both_orders(self) -> None:
+        self.assertEqual("".join(turns("abc", 3)), "abccbaabc")
 
     def test_flags_are_spelled_as_generators_take_them(self) -> None:
         self.assertEqual(flags(ttl_ms=3000, sessions=1), ["--ttl-ms", "3000", "--sessions", "1"])

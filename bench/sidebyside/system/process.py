@@ -5,11 +5,11 @@ import ctypes
 import os
 import signal
 import subprocess
+import time
 from pathlib import Path
 from typing import IO, Sequence
 
 PR_SET_PDEATHSIG = 1
-TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 LIBC = ctypes.CDLL(None, use_errno=True)
 
 
@@ -99,9 +99,12 @@ def output(
 
 def cpu_seconds(pid: int) -> float:
     """User and system time of a process with all its threads."""
-    # The name of the program stands in parentheses and may hold blanks: fields are counted behind it.
-    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / TICKS_PER_SECOND
+    # The ticks of /proc/PID/stat are too coarse for short samples.
+    clock = ctypes.c_int()
+    error = LIBC.clock_getcpuclockid(pid, ctypes.byref(clock))
+    if error:
+        raise OSError(error, f"cannot read the CPU time of process {pid}: {os.strerror(error)}")
+    return time.clock_gettime(clock.value)
 
 
 def _status_bytes(pid: int, field: str) -> int:

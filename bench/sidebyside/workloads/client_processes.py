@@ -4,8 +4,9 @@
 import statistics
 import time
 from contextlib import ExitStack
-from typing import Any
+from typing import Any, Callable
 
+from sidebyside.generator import Generator
 from sidebyside.workloads.workload import CpuTrace, Stage, Workload, count
 
 START_DELAY_NS = 50_000_000  # Enough to send the start time to all processes.
@@ -41,24 +42,44 @@ class DelayedClients(Clients):
     peer_round_trip_us = 2000
 
 
-def run_processes(stage: Stage, clients: int, trace: CpuTrace) -> list[dict[str, Any]]:
-    """Starts the load after all processes have connected. All measure the same interval."""
-    with ExitStack() as stack:
-        times = {"seconds": stage.scale.seconds, "warmup": stage.scale.warmup}
-        generators = []
+class ClientProcesses:
+    """Connected processes of the generator workload `client`. They can be measured repeatedly."""
+
+    def __init__(self, stack: ExitStack, stage: Stage, clients: int, **flags: object) -> None:
+        """Returns after all processes have connected. `stack` kills those that close() has not ended."""
+        self._generators: list[Generator] = []
         for first in range(0, clients, CONNECTING_MAX):
             for client in range(first, min(first + CONNECTING_MAX, clients)):
-                generators.append(stack.enter_context(stage.load("client", prefix=f"client{client}", **times)))
-            for generator in generators[first:]:
+                self._generators.append(stack.enter_context(stage.load("client", prefix=f"client{client}", **flags)))
+            for generator in self._generators[first:]:
                 generator.line()
+
+    def start(self) -> float:
+        """Makes all processes measure the same interval, and returns the time at which their warm-up starts."""
         start_ns = time.monotonic_ns() + START_DELAY_NS
-        for generator in generators:
+        for generator in self._generators:
             generator.go(str(start_ns))
-        results = [generators[0].line(trace.look), *(generator.line() for generator in generators[1:])]
-        for generator in generators:
+        return start_ns / 1e9
+
+    def results(self, meanwhile: Callable[[], object] | None = None) -> list[dict[str, Any]]:
+        """Waits for the result of each process."""
+        return [self._generators[0].line(meanwhile), *(generator.line() for generator in self._generators[1:])]
+
+    def close(self) -> None:
+        """Lets the processes close their sessions and exit."""
+        for generator in self._generators:
             generator.release()
-        for generator in generators:
+        for generator in self._generators:
             generator.wait()
+
+
+def run_processes(stage: Stage, clients: int, trace: CpuTrace) -> list[dict[str, Any]]:
+    """Takes one measurement with new processes."""
+    with ExitStack() as stack:
+        processes = ClientProcesses(stack, stage, clients, seconds=stage.scale.seconds, warmup=stage.scale.warmup)
+        processes.start()
+        results = processes.results(trace.look)
+        processes.close()
     return results
 
 

@@ -4,11 +4,13 @@
 import time
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Callable
+from typing import Any, Callable, Iterator, Sequence, TypeVar
 
 from sidebyside.generator import OVERHEAD_S, Generator, flags
 from sidebyside.results.sample import Key, Sample, Samples
 from sidebyside.services.service import Service
+
+T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -17,6 +19,7 @@ class Scale:
 
     seconds: float = 5
     warmup: float = 1
+    paired_samples: int = 5  # Per round, service and case of a PairedWorkload.
     sessions: tuple[int, ...] = (1, 16, 64, 256)
     queues: tuple[int, ...] = (4, 16, 64)
     keeping_threads: int = 4
@@ -41,6 +44,7 @@ SHORT = Scale(seconds=1.5, warmup=0.4, sessions=(1, 16, 256), kills=1, stops=1)
 
 QUICK = Scale(
     seconds=1,
+    paired_samples=2,
     kills=1,
     stops=1,
     locks=20_000,
@@ -142,3 +146,21 @@ class Workload:
     def run(self, stage: Stage) -> None:
         """Does it, and records samples on the stage."""
         raise NotImplementedError
+
+
+class PairedWorkload(Workload):
+    """A workload whose services all stay up and take turns in short samples.
+
+    The n-th samples of two services form a pair. They are taken within a second or two, so a drift in the machine's
+    speed affects both alike. A ratio is the median of the ratios of the pairs.
+    """
+
+    def run_together(self, stages: Sequence[Stage]) -> None:
+        """Records the same number of samples on each stage."""
+        raise NotImplementedError
+
+
+def turns(contenders: Sequence[T], samples: int) -> Iterator[T]:
+    """Yields each contender `samples` times. The order is reversed after each pass, which cancels a steady drift."""
+    for number in range(samples):
+        yield from reversed(contenders) if number % 2 else contenders
