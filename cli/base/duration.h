@@ -7,16 +7,15 @@
 #include <stdint.h>
 
 /* What duration_parse() accepts, for messages. */
-#define DURATION_FORM "a number with unit ms, s, m or h (default: s), such as 10s, 500ms or 1m"
+#define DURATION_FORM "numbers with unit ms, s, m, h or d (default: s), such as 10s, 500ms or 1h30m"
 
-/* "10s", "1.5s", "500ms", "1m", "2h"; a plain number is seconds. Returns 0, -EINVAL if the text is malformed or not a
- * whole number of milliseconds, or -ERANGE if the value exceeds INT_MAX milliseconds. */
+/* duration_parse_up_to() of api/duration.h, with a maximum of INT_MAX milliseconds. */
 int duration_parse(const char *text, int *ret_ms);
 
 /* "850ms", "4.2s", "3m12s", "5h03m", "2d04h": two units, never more than 8 characters below a thousand years. */
 void duration_format(uint64_t ms, char *text, size_t n);
 
 /* The shortest form that duration_parse() reads back: "24h", "3333ms". */
-void duration_format_exactly(int ms, char *text, size_t n);
+void duration_format_exactly(int64_t ms, char *text, size_t n);
 
 #endif

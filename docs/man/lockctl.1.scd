@@ -600,7 +600,8 @@ rule that matches its principal. If no rule matches, the client can neither use 
 
 # OPTIONS
 
-A _DURATION_ is a number with the unit *ms*, *s*, *m* or *h*, such as _1.5s_. The default unit is seconds.
+A _DURATION_ is one or more numbers with the units *d*, *h*, *m*, *s* and *ms*, in that order, such as _1.5s_ or _1h30m_.
+Units may be spelled out, as in _15min_. A plain number is seconds.
 The maximum for *--once-per*, *--delay* and *--max-hold* is 576h (24 days).
 
 *-h*, *--help*

@@ -117,6 +117,8 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 
 # TIME
 
+A plain number is milliseconds. A duration with units, such as _1.5s_ or _1m30s_, is also accepted.
+
 The defaults suit nodes in one data centre. The node checks these constraints at startup:
 
 ```

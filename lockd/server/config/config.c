@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "config_parse.h"
 
+#include "api/duration.h"
 #include "lockd/io/network/address.h"
 
 #include <assert.h>
@@ -261,6 +262,22 @@ static uint32_t get_number(struct config *config, const struct key *key) {
 	return (uint32_t)(scaled / unit_of(key));
 }
 
+static bool is_duration(const struct key *key) {
+	return key->kind == KEY_MILLISECONDS || key == config_find_key("promise-ms");
+}
+
+/* A plain number has the unit in the key's name. */
+static bool parse_amount(const struct key *key, const char *value, uint32_t *ret) {
+	uint64_t ms;
+
+	if (!is_duration(key) || !value[strspn(value, "0123456789.")])
+		return config_parse_number(value, key->max, ret);
+	if (duration_parse_up_to(value, key->max, &ms) < 0)
+		return false;
+	*ret = (uint32_t)ms;
+	return true;
+}
+
 static int set_number(struct parse *parse, const struct key *key, const char *value) {
 	char allowed[96];
 	uint32_t n;
@@ -270,9 +287,11 @@ static int set_number(struct parse *parse, const struct key *key, const char *va
 		if (parse->node_from_ordinal)
 			return 0;
 	}
-	if (!config_parse_number(value, key->max, &n) || n < key->min) {
+	if (!parse_amount(key, value, &n) || n < key->min) {
 		snprintf(allowed, sizeof allowed, "must be a whole number from %u to %u%s", key->min, key->max,
-			 key == config_find_key("node") ? ", or ordinal" : "");
+			 key == config_find_key("node") ? ", or ordinal"
+			 : is_duration(key)             ? ", or a duration in that range, such as 1.5s"
+							: "");
 		return fail_value(parse, key, value, allowed);
 	}
 	put_number(parse->config, key, n);

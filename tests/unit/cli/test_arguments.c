@@ -66,13 +66,13 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 		{"lock a -E", "lockctl: lock: -E needs a value; try 'lockctl lock --help'\n"},
 		{"lock a --try=1", "lockctl: lock: --try takes no value; try 'lockctl lock --help'\n"},
 		{"lock a --ttl 10x",
-		 "lockctl: lock: --ttl '10x': invalid duration; expected a number with unit ms, s, m or h "
-		 "(default: s), such as 10s, 500ms or 1m; try 'lockctl lock --help'\n"},
+		 "lockctl: lock: --ttl '10x': invalid duration; expected numbers with unit ms, s, m, h or d "
+		 "(default: s), such as 10s, 500ms or 1h30m; try 'lockctl lock --help'\n"},
 		{"lock a --ttl 2999ms",
 		 "lockctl: lock: --ttl '2999ms': out of range; expected 3s to 24h; try 'lockctl lock --help'\n"},
 		{"lock a --wait -1s",
-		 "lockctl: lock: --wait '-1s': invalid duration; expected a number with unit ms, s, m or h "
-		 "(default: s), such as 10s, 500ms or 1m; try 'lockctl lock --help'\n"},
+		 "lockctl: lock: --wait '-1s': invalid duration; expected numbers with unit ms, s, m, h or d "
+		 "(default: s), such as 10s, 500ms or 1h30m; try 'lockctl lock --help'\n"},
 		{"lock a --try --wait 1s",
 		 "lockctl: lock: --try and --wait cannot be combined; try 'lockctl lock --help'\n"},
 		{"lock a --kill-after 1s", "lockctl: lock: --kill-after needs a COMMAND; try 'lockctl lock --help'\n"},

@@ -16,7 +16,12 @@ static void test_duration__refuses_what_is_not_a_duration(void **state) {
 					    "-1s",
 					    "+1s",
 					    " 1s",
-					    "1 s",
+					    "1 ",
+					    "1s ",
+					    "1h30",
+					    "30m1h",
+					    "1m1m",
+					    "1hm",
 					    "1.",
 					    ".5",
 					    "1.s",
@@ -26,11 +31,11 @@ static void test_duration__refuses_what_is_not_a_duration(void **state) {
 					    "1.-5s",
 					    "1x",
 					    "1sm",
-					    "10sec",
+					    "1M",
 					    "0x10",
 					    "99999999999999999999",
 					    "2147483.648s",
-					    "2147484s",
+					    "18446744073709552s",
 					    "597h"};
 
 	(void)state;
@@ -58,6 +63,11 @@ static void test_duration__takes_units(void **state) {
 		    {"1.5h", 5400000},
 		    {"2147483.647s", INT_MAX},
 		    {"24h", 86400000},
+		    {"1d", 86400000},
+		    {"1h30m", 5400000},
+		    {"1d1h1m1.5s1ms", 90061501},
+		    {"3 min 12 s", 192000},
+		    {"10sec", 10000},
 		    {"2147483647ms", INT_MAX},
 		    {"2147483s", 2147483000}};
 
@@ -81,8 +91,12 @@ static void test_duration__shows_two_units(void **state) {
 	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		char text[32];
+		int ms;
 
 		duration_format(rows[i].ms, text, sizeof text);
+		assert_string_equal(text, rows[i].text);
+		assert_int_equal(duration_parse(text, &ms), 0);
+		duration_format((uint64_t)ms, text, sizeof text);
 		assert_string_equal(text, rows[i].text);
 	}
 }

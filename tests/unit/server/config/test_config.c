@@ -198,7 +198,15 @@ static void test_config__rejects_profiles_and_switches(void **state) {
 	assert_flag_error("--leader-lease", "true", "--leader-lease true: must be yes or no");
 	assert_flag_error("--repair", "never", "--repair never: must be yes or no");
 	assert_flag_error("--reserve-mib", "1025", "--reserve-mib 1025: must be a whole number from 0 to 1024");
-	assert_flag_error("--stall-ms", "240001", "--stall-ms 240001: must be a whole number from 0 to 240000");
+	assert_flag_error("--stall-ms", "240001",
+			  "--stall-ms 240001: must be a whole number from 0 to 240000, or a duration in that range, "
+			  "such as 1.5s");
+	assert_int_equal(PARSE("--stall-ms", "1m30s", "--promise-ms", "0.25s"), 0);
+	assert_int_equal(config.node.stall, 90 * 1000 * 1000);
+	assert_int_equal(config.promise_ms, 250);
+	assert_int_equal(PARSE("--stall-ms", "5m"), -1);
+	assert_int_equal(PARSE("--stall-ms", "1.5"), -1);
+	assert_int_equal(PARSE("--reserve-mib", "1s"), -1);
 	assert_int_equal(PARSE("--profile", "wan", "--heartbeat-ms", "751"), -1);
 	assert_string_equal(error.text,
 			    "--heartbeat-ms 751: must be at most half of promise-ms; it conflicts with promise-ms "
