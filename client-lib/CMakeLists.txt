@@ -61,7 +61,7 @@ add_dependencies(lockd-shared lockd-tls)
 install(TARGETS lockd-tls LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} NAMELINK_SKIP)
 install(TARGETS lockd-shared lockd-static
   LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR})
-install(FILES include/lockd/lockd.h include/lockd/admin.h include/lockd/fence.h include/lockd/groups.h include/lockd/hold.h include/lockd/lease.h include/lockd/run.h include/lockd/watch.h ${PROJECT_SOURCE_DIR}/api/include/lockd/status.h
+install(FILES include/lockd/lockd.h include/lockd/admin.h include/lockd/direct.h include/lockd/fence.h include/lockd/groups.h include/lockd/hold.h include/lockd/lease.h include/lockd/run.h include/lockd/watch.h ${PROJECT_SOURCE_DIR}/api/include/lockd/status.h
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/lockd)
 
 # Files for pkg-config and find_package(lockd). Their paths are relative, so that an installation can be moved or staged

@@ -165,6 +165,8 @@ The calls that open a session, acquire and release have non-blocking variants wh
 :  reading locks, sessions and nodes; read consistency
 |  *lockd_dispatch*(3)
 :  event loop integration
+|  *lockd_direct_acquire*(3)
+:  calls for language bindings
 |  *lockd_give_order*(3)
 :  admin operations on locks and sessions
 |  *lockd_set_rule*(3)

@@ -2,6 +2,7 @@
 #include "client-lib/src/client.h"
 #include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/rpc/direct_wait.h"
 #include "client-lib/src/rpc/message.h"
 
 #include <assert.h>
@@ -654,6 +655,10 @@ void lockd__request_finish(struct lockd_client *client, struct lockd__request *r
 }
 
 void lockd__request_call_back(struct lockd_client *client, struct lockd__request *request) {
+	if (lockd__direct_wait_deliver(request)) {
+		lockd__request_free(request);
+		return;
+	}
 	if (request->session)
 		request->session->callbacks++;
 	TAILQ_INSERT_TAIL(&client->finished, request, link);

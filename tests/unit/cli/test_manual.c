@@ -126,8 +126,8 @@ static void test_manual__has_every_public_function(void **state) {
 					    "lockd_observe", "lockd_look", "lockd_change_members", "lockd_backup",
 					    "lockd_acquire_with", "lockd_watch", "lockd_give_order", "lockd_dispatch",
 					    "lockd_set_rule", "lockd_get_layout", "lockd_recover_group", "lockd_lease_acquire",
-					    "lockd_run", "lockd_hold_wait", "lockd_group_quorum"};
-	static const char *const headers[] = {"lockd", "hold", "watch", "admin", "groups", "lease", "run"};
+					    "lockd_run", "lockd_hold_wait", "lockd_group_quorum", "lockd_direct_acquire"};
+	static const char *const headers[] = {"lockd", "hold", "watch", "admin", "groups", "lease", "run", "direct"};
 	char *pages = strdup(""), *header = strdup(""), *part;
 	char path[512];
 

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client-lib/src/rpc/direct_wait.h"
+
+#include "client-lib/src/client.h"
+
+#include <stdlib.h>
+
+void lockd__direct_wait_done(void *user, enum lockd_status status, const struct lockd_grant *grant) {
+	struct lockd__direct_wait *wait = user;
+
+	wait->done(wait->user, status, grant);
+	free(wait);
+}
+
+void lockd__direct_wait_hold_done(void *user, enum lockd_status status, struct lockd_hold *hold) {
+	struct lockd__direct_wait *wait = user;
+
+	wait->hold_done(wait->user, status, hold);
+	free(wait);
+}
+
+bool lockd__direct_wait_deliver(const struct lockd__request *request) {
+	struct lockd__direct_wait *wait = request->user;
+	bool is_hold = request->hold_done == lockd__direct_wait_hold_done;
+
+	if ((!is_hold && request->done != lockd__direct_wait_done) || wait->has_left)
+		return false;
+	wait->waiter.hold = is_hold ? request->as.acquire.hold : NULL;
+	wait->waiter.status = request->status;
+	wait->waiter.grant = request->grant;
+	wait->waiter.done = true;
+	lockd__driver_signal(&wait->waiter.cond);
+	return true;
+}

@@ -1,0 +1,60 @@
+lockd_direct_acquire(3)
+
+# NAME
+
+lockd_direct_acquire, lockd_direct_acquire_with, lockd_direct_release, lockd_direct_hold_release - calls for language bindings
+
+# SYNOPSIS
+
+*#include <lockd/direct.h>*
+
+```
+int lockd_direct_acquire(struct lockd_session *session, const char *name,
+        const char *value, int wait_ms, uint64_t *ret_sequence,
+        struct lockd_direct *call);
+int lockd_direct_acquire_with(struct lockd_session *session,
+        const struct lockd_with *with, uint64_t *ret_sequence,
+        struct lockd_direct *call);
+int lockd_direct_release(struct lockd_session *session, const char *name,
+        uint64_t token, struct lockd_direct *call);
+int lockd_direct_hold_release(struct lockd_hold **hold,
+        struct lockd_direct *call);
+```
+
+# DESCRIPTION
+
+These functions serve bindings of languages with a global interpreter lock, such as the Python package. C programs do
+not need them.
+
+Each starts the same request as *lockd_acquire_async*(3), *lockd_acquire_with_async*(3), *lockd_release_async*(3) or
+*lockd_hold_release_async_with*(3), and waits for up to _call->timeout_ms_. The timeout does not cancel the request.
+Afterwards, _call->state_ is one of these:
+
+*LOCKD_DIRECT_FINISHED*
+	The members _status_, _token_, _revision_ and _hold_ contain the result. No callback runs.
+
+*LOCKD_DIRECT_STARTED*
+	The callback _done_ receives the result, with the argument _user_. *lockd_direct_acquire_with*() uses _hold_done_
+	instead.
+
+Set _call->size_ to the size of the struct, and the state and the results to 0. Each struct serves one request.
+
+# RETURN VALUE
+
+The functions return 1 if they have used _call_. They return 0 and have no effect if _call_ is invalid or already used,
+if a handle is NULL, if the client is closing or belongs to the parent process, or if they are called from a callback.
+
+# OWNERSHIP
+
+The library does not use _call_ after the function has returned. *lockd_direct_hold_release*() frees the hold and sets
+the caller's pointer to NULL.
+
+# THREADS
+
+Call the functions with the interpreter lock held. They release it with _call->unlock_ once other threads can safely
+close the session or the client, and reacquire it with _call->relock_. Both may be NULL. The state and the pointer to
+the released hold change only under the interpreter lock.
+
+# SEE ALSO
+
+*lockd*(3), *lockd_acquire*(3), *lockd_acquire_with*(3)
