@@ -6,6 +6,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dis
+import functools
 import itertools
 import os
 import random
@@ -15,10 +16,12 @@ import unittest
 import warnings
 from collections.abc import Callable, Iterator
 from types import FrameType
+from unittest import mock
 
 import lockd
 import lockd.aio
 from fixtures import Cluster, eventually
+from lockd.core import claim, claim_with_options
 
 PACKAGE = os.path.dirname(lockd.__file__)
 # An exception at a return instruction is equivalent to one in the caller, before its `with` statement has the result.
@@ -110,6 +113,23 @@ class Exceptions(Cluster):
             with self.victim.acquire_with(self.name, keep=True) as hold:
                 hold.release()
 
+        self.sweep(program, ("call", "line"))
+
+    def test_direct_calls_whose_results_come_later(self) -> None:
+        def without_wait(new_call):
+            call = new_call()
+            call.timeout_ms = 0
+            return functools.partial(type(call).from_buffer_copy, bytes(call))
+
+        def program() -> None:
+            with self.victim.acquire(self.name):
+                pass
+            with self.victim.acquire_with(self.name) as hold:
+                hold.release()
+
+        acquire, release = "_new_acquire_call", "_new_release_call"
+        for module, name in (claim, acquire), (claim, release), (claim_with_options, acquire):
+            self.enterContext(mock.patch.object(module, name, without_wait(getattr(module, name))))
         self.sweep(program, ("call", "line"))
 
     def test_lock_and_lead(self) -> None:

@@ -216,6 +216,7 @@ class Client(Scope):
             if not engine.has_ended():
                 engine.check_may_wait(engine.closed.doing)
                 engine.post(engine.close)
+                engine.post_barrier()
                 engine.closed.wait_for(engine.closed.is_done, time_until(deadline))
 
     def _read(self, read: Read[Row], timeout: float | None) -> list[Row]:

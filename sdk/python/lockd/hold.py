@@ -3,27 +3,32 @@
 
 from __future__ import annotations
 
+import operator
 from functools import partial
 from typing import TYPE_CHECKING
 
+from lockd.core import direct_call
 from lockd.core.claim import Claim, ClaimBase, GrantClaim
 from lockd.core.claim import Recall as Recall
 from lockd.core.engine import GRACE, with_grace
 from lockd.core.claim_with_options import Flag as Flag  # noqa: F401
 from lockd.core.claim_with_options import HoldBase, HoldClaim
 from lockd.core.session_state import DEFAULT_TIMEOUT
-from lockd.core.signal_safe_context import Scope
+from lockd.core.signal_safe_context import DirectScope
 from lockd.library import check_timeout, to_ms
 
 if TYPE_CHECKING:
     from lockd.session import Session
 
+_start_leave = operator.methodcaller("start_leave")
 
-class _Held(Scope, ClaimBase):
+
+class _Held(DirectScope, ClaimBase):
     _exit_timeout: float | None
 
     def __init__(self, session: Session, claim: Claim) -> None:
-        super().__init__(claim.engine, claim.leave)
+        claim.prepare_leave()
+        super().__init__(partial(_start_leave, claim))
         self.session = session
         self._claim = claim
 
@@ -48,14 +53,31 @@ class _Held(Scope, ClaimBase):
         operation.run(job, check_timeout(timeout))
 
     def _release(self, rest_ms: int, timeout: float | None) -> None:
-        operation = self._claim.new_release()
-        operation.run(partial(self._claim.release, operation, rest_ms), check_timeout(timeout))
+        claim = self._claim
+        claim.engine.check_may_wait(claim.left.doing)
+        if direct_call.fits(check_timeout(timeout)) and rest_ms == 0 and (operation := claim.release_directly()):
+            if not operation.is_done():
+                operation.wait_for(operation.is_done, direct_call.shorten(timeout))
+            operation.check()
+            return
+        claim.leave_by_job()
+        operation = claim.new_release()
+        operation.run(partial(claim.release, operation, rest_ms), timeout)
 
-    def _exited(self, error: BaseException | None) -> None:
-        left = self._claim.left
+    def _left(self, result: int | None, error: BaseException | None) -> None:
+        claim = self._claim
+        left = claim.left
+        if result:
+            claim.collect_release()
+            if left.status == 0:
+                return
+        elif result is not None:  # the library has declined the direct call
+            claim.leave_by_job()
+            claim.start_leave()
         if not left.engine.is_forked():
-            left.wait_for(left.is_done, self._exit_timeout if error is None else GRACE)
-            self._claim.check_left(error)
+            if not left.wait_for(left.is_done, self._exit_timeout if error is None else GRACE):
+                left.engine.post_barrier()
+            claim.check_left(error)
 
 
 class Lock(_Held):

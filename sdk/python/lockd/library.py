@@ -124,6 +124,23 @@ class With(Structure):
     ]
 
 
+class Direct(Structure):
+    _fields_ = [
+        ("size", c_size_t),
+        ("timeout_ms", c_int),
+        ("unlock", c_void_p),
+        ("relock", c_void_p),
+        ("done", GrantFunction),
+        ("hold_done", HoldFunction),
+        ("user", c_void_p),
+        ("state", c_int),
+        ("status", c_int),
+        ("token", c_uint64),
+        ("revision", c_uint64),
+        ("hold", c_void_p),
+    ]
+
+
 class Observer(Structure):
     _fields_ = [
         ("size", c_size_t),
@@ -226,6 +243,10 @@ def _load(kind: type[ctypes.CDLL]) -> ctypes.CDLL:
         "lockd_hold_share": (c_int, c_void_p, c_int),
         "lockd_hold_release_async": (c_int, c_void_p, c_uint32),
         "lockd_hold_release_async_with": (c_int, c_void_p, c_uint32, GrantFunction, c_void_p),
+        "lockd_direct_acquire": (c_int, c_void_p, c_char_p, c_char_p, c_int, POINTER(c_uint64), POINTER(Direct)),
+        "lockd_direct_acquire_with": (c_int, c_void_p, POINTER(With), POINTER(c_uint64), POINTER(Direct)),
+        "lockd_direct_release": (c_int, c_void_p, c_char_p, c_uint64, POINTER(Direct)),
+        "lockd_direct_hold_release": (c_int, POINTER(c_void_p), POINTER(Direct)),
         "lockd_observe_with": (c_int, c_void_p, POINTER(Observer), POINTER(c_void_p)),
         "lockd_observe_stop": (None, c_void_p),
         "lockd_watch_with": (c_int, c_void_p, POINTER(WatchOptions), POINTER(c_void_p)),
@@ -254,10 +275,10 @@ def _load(kind: type[ctypes.CDLL]) -> ctypes.CDLL:
 library = _load(ctypes.CDLL)
 
 # The same functions, called without releasing the GIL. Use them only for calls that never wait, not even for a
-# callback.
+# callback, and for direct calls, which release the GIL themselves.
 atomic = _load(ctypes.PyDLL)
 
-_HAS_GIL = "t" not in sys.abiflags
+HAS_GIL = "t" not in sys.abiflags
 
 
 class _LockedQueries:
@@ -288,7 +309,7 @@ class _LockedQueries:
 
 # The functions with which any thread may query a handle. They read their c_void_p argument in the same step as they
 # make the call, and the owner frees a handle only after take() has set that c_void_p to NULL.
-queries: Any = atomic if _HAS_GIL else _LockedQueries()
+queries: Any = atomic if HAS_GIL else _LockedQueries()
 
 
 def to_bytes(text: str | None, what: str) -> bytes | None:
@@ -305,7 +326,7 @@ def to_bytes(text: str | None, what: str) -> bytes | None:
 def take(handle: c_void_p) -> int | None:
     """Set a shared handle to NULL and return its value, which the caller may then free."""
     value = handle.value
-    if _HAS_GIL:
+    if HAS_GIL:
         handle.value = None
     else:
         queries.call(setattr, handle, "value", None)

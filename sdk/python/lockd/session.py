@@ -7,6 +7,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
 
+from lockd.core import direct_call
 from lockd.core.claim import Claim, GrantClaim, Recall
 from lockd.core.engine import GRACE, with_grace
 from lockd.core.claim_with_options import HoldClaim
@@ -158,6 +159,7 @@ class Session(Scope, SessionBase):
         if not lease.closed.is_done():
             lease.engine.check_may_wait(lease.closed.doing)
             lease.engine.post(partial(lease.close, timeout_ms))
+            lease.engine.post_barrier()
             lease.closed.wait_for(lease.closed.is_done, with_grace(timeout))
         return lease.is_confirmed_closed()
 
@@ -166,14 +168,20 @@ class Session(Scope, SessionBase):
 
 
 def _await_grant(claim: Claim) -> None:
-    """Post the acquire and raise unless it succeeds.
+    """Send the acquire and raise unless it succeeds.
 
     The caller posts abandon() after any exception. It does so in its own frame and before any Python function call, so
     that no signal handler can prevent it. A timeout posts it here too, because a handler may interrupt that clause.
     """
     claim.engine.check_may_wait(claim.doing)
-    claim.engine.post(claim.acquire)
-    if not claim.wait_for(claim.is_done, claim.timeout):
+    timeout = claim.timeout
+    if not claim.acquire_directly():
+        claim.engine.post(claim.acquire)
+    elif claim.status == 0:
+        return
+    else:
+        timeout = direct_call.shorten(timeout)
+    if not claim.wait_for(claim.is_done, timeout):
         claim.engine.post(claim.abandon)
         claim.raise_unanswered()
     claim.check()
@@ -182,4 +190,5 @@ def _await_grant(claim: Claim) -> None:
 def _await_withdrawal(claim: Claim, error: BaseException) -> None:
     """After an interrupt, wait briefly, because the program may be about to exit."""
     if not isinstance(error, Error):
+        claim.engine.post_barrier()
         claim.left.wait_for(claim.left.is_done, GRACE)

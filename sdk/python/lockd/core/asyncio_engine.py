@@ -58,6 +58,9 @@ class LoopEngine(Engine):
             with contextlib.suppress(RuntimeError):  # the loop is closed; the next loop or the exit runs the job
                 self._loop.call_soon_threadsafe(self._run_jobs)
 
+    def post_barrier(self) -> None:
+        """The asyncio API makes no direct calls."""
+
     def post_at_exit(self, job: Job) -> None:
         if self._loop is not None and self._loop.is_running():
             self.post(job)

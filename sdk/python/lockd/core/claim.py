@@ -5,18 +5,23 @@ from __future__ import annotations
 
 import ctypes
 import enum
+import operator
 from collections.abc import Callable
 from functools import partial
 
+from lockd.core import direct_call
 from lockd.core.callbacks import Job, callback, receivers
 from lockd.core.engine import Operation
 from lockd.core.session_state import DEFAULT_TIMEOUT, Lease
 from lockd.core.green_threads import get_native_id
 from lockd.errors import Cancelled, Closed, NotHolder, WaitDeadline
-from lockd.library import NAME_RULE, GrantFunction, atomic, check_timeout, queries, to_bytes, to_ms
+from lockd.library import NAME_RULE, Direct, GrantFunction, atomic, check_timeout, queries, to_bytes, to_ms
 
 _ANSWER_MIN = 1.0  # seconds that the cluster gets to answer, however short `wait` is
 _WAIT_GRACE = 0.5  # seconds for the cluster to report the end of the wait
+
+# Reads the attribute and calls it in one step, so that no other thread can call leave_by_job() in between.
+_call_direct_release = operator.methodcaller("_start_direct_release")
 
 
 def timeout_of_wait(wait: float) -> float:
@@ -31,6 +36,16 @@ class Recall(enum.IntEnum):
 
 class Claim(Operation):
     """As an Operation, this is the acquire. Its waiters are also notified of recalls and of the release."""
+
+    abandoned = False
+    _exiting = False
+    _is_released_by_job = False
+    _acquire_call: Direct | None = None
+    _release_call: Direct | None = None
+    _direct_release: Operation  # receives the result of _release_call
+    _start_direct_release: Callable[[], int]
+    start_leave: Callable[[], int | None]
+    """Set by prepare_leave(). Posts leave() and returns None, or makes a direct call and returns whether it has."""
 
     def __init__(
         self,
@@ -52,10 +67,14 @@ class Claim(Operation):
         self.lease, self.subject = lease, subject
         self.thread = get_native_id()
         self.sequence = ctypes.c_uint64()
-        self.abandoned = self.released = self._exiting = False
         self.left = self.new_release()
         """The release by leave(). It also finishes if there is nothing to release."""
         self._on_recall = lease.engine.wrap_callback(on_recall)
+
+    @property
+    def released(self) -> bool:
+        """Whether a release has begun."""
+        return self._is_released_by_job or self._is_released_directly()
 
     def new_release(self) -> Operation:
         return Operation(self.engine, f"releasing {self.subject}")
@@ -80,13 +99,92 @@ class Claim(Operation):
     def new_value_change(self, value: str) -> tuple[Operation, Job]:
         """Return the operation and the job that starts it."""
         operation = Operation(self.engine, f"changing the value of {self.subject}", NAME_RULE)
-        return operation, partial(self._set_value, operation, to_bytes(value, "value"))
+        job = partial(self._set_value, operation, to_bytes(value, "value"))
+        self.leave_by_job()
+        return operation, job
 
     def check_left(self, error: BaseException | None) -> None:
         """Raise the release error of a `with` block. An exception from the block takes precedence."""
         released_before = self.released and not self.left.is_done() and self.engine.has_ended()
         if error is None and not released_before:
             self.left.check()
+
+    # ---- Direct calls, on the thread of the caller ----
+
+    def acquire_directly(self) -> bool:
+        """Return False if the caller must post acquire() instead. After any exception, it posts abandon()."""
+        if not (direct_call.fits(self.timeout) and self._may_call_directly()):
+            return False
+        receivers[self.number] = self
+        self.lease.claims.add(self)
+        if not self._send_acquire_directly():
+            return False
+        self._collect_grant()
+        return True
+
+    def prepare_leave(self) -> None:
+        """Called before the program receives the lock."""
+        if self.status != 0 or self._on_recall or not direct_call.is_available():
+            self.leave_by_job()
+            return
+        self._direct_release = self.left
+        call = self._release_call = _new_release_call()
+        call.user = self.number
+        self.start_leave = self._start_direct_release = self._bind_release(call)
+
+    def leave_by_job(self) -> None:
+        """Called before posting a job that uses the lock, which a direct release must not overtake."""
+        self._start_direct_release = int  # returns 0
+        self.start_leave = partial(self.engine.jobs.put, self.leave)
+
+    def release_directly(self) -> Operation | None:
+        """Return the release, or None if the caller must post release() instead."""
+        if not self._may_call_directly() or not _call_direct_release(self):
+            return None
+        self.left = self.new_release()  # the end of a `with` block does not report this result again
+        self.collect_release()
+        return self._direct_release
+
+    def collect_release(self) -> None:
+        """Take over the result of a direct release. Jobs call this too, in case the caller was interrupted."""
+        call = self._release_call
+        if call is not None and call.state == direct_call.FINISHED:
+            self.released_directly(call.status)
+        else:
+            self.notify()
+
+    def released_directly(self, status: int) -> None:
+        self._direct_release.finish(status)
+        self.forget()
+
+    def _may_call_directly(self) -> bool:
+        """A job could call `on_recall` before a direct acquire or after a direct release has returned."""
+        engine = self.engine
+        is_excluded = self._on_recall or engine.barriers or engine.closing or self.lease.closing
+        return not is_excluded and direct_call.is_available()
+
+    def _is_released_directly(self) -> bool:
+        return self._release_call is not None and self._release_call.state != direct_call.UNUSED
+
+    def _is_releasing_directly(self) -> bool:
+        return self._is_released_directly() and not self._direct_release.is_done()
+
+    def _collect_grant(self) -> None:
+        """Take over the result of a direct acquire. abandon() calls this too, in case the caller was interrupted."""
+        call = self._acquire_call
+        if call is not None and call.state == direct_call.FINISHED and self.status is None:
+            self._granted_directly(call)
+
+    def _send_acquire_directly(self) -> int:
+        """Set _acquire_call, make the call and return its result."""
+        raise NotImplementedError
+
+    def _granted_directly(self, call: Direct) -> None:
+        raise NotImplementedError
+
+    def _bind_release(self, call: Direct) -> Callable[[], int]:
+        """Return the direct release as a C callable."""
+        raise NotImplementedError
 
     # ---- Jobs ----
 
@@ -110,6 +208,7 @@ class Claim(Operation):
 
     def abandon(self) -> None:
         """Cancel the acquire, or release the lock if it is granted, because the caller will not receive it."""
+        self._collect_grant()
         self.abandoned = True
         if self.status == 0:
             self.leave()
@@ -127,11 +226,14 @@ class Claim(Operation):
         """Release the lock unless that has been requested before."""
         if not self.released:
             self.release(self.left)
+        elif self._is_released_directly() and self.left is self._direct_release:
+            self.collect_release()
         elif self.left.number not in receivers:
             self.left.finish(0)
 
     def release(self, operation: Operation, rest_ms: int = 0) -> None:
-        self.released = True
+        self._is_released_by_job = True
+        self.collect_release()
         self.forget()
         if self.lease.closing or not self.lease.handle:
             operation.finish(Closed.number)
@@ -166,7 +268,8 @@ class Claim(Operation):
         self.engine.close_if_unused()
 
     def forget(self) -> None:
-        receivers.pop(self.number, None)
+        if not self._is_releasing_directly():
+            receivers.pop(self.number, None)
         self.lease.claims.discard(self)
         self.notify()
 
@@ -178,6 +281,7 @@ class Claim(Operation):
         """The session has been closed."""
         if self.status is None:
             self.answer(Closed.number)
+        self.collect_release()
         self.forget()
 
 
@@ -205,6 +309,19 @@ class GrantClaim(Claim):
     def get_tokens(self) -> dict[str, int]:
         return {self.name: self.token}
 
+    def _send_acquire_directly(self) -> int:
+        call = self._acquire_call = _new_acquire_call()
+        call.user = self.number
+        request = self._name, self._value, self.wait_ms
+        is_sent: int = atomic.lockd_direct_acquire(self.lease.handle, *request, self.sequence, call)
+        return is_sent
+
+    def _granted_directly(self, call: Direct) -> None:
+        self.granted(call.status, call.token, call.revision)
+
+    def _bind_release(self, call: Direct) -> Callable[[], int]:
+        return partial(atomic.lockd_direct_release, self.lease.handle, self._name, self.token, call)
+
     def send_acquire(self) -> None:
         request = self._name, self._value, self.wait_ms
         self.start(atomic.lockd_acquire_async, self.lease.handle, *request, _on_grant, self.number, self.sequence)
@@ -230,6 +347,9 @@ _on_grant = callback(
     GrantFunction, lambda claim, status, grant: partial(claim.granted, status, grant[0].token, grant[0].revision)
 )
 on_release = callback(GrantFunction, lambda operation, status, _grant: partial(operation.answer, status))
+_on_direct_release = callback(GrantFunction, lambda claim, status, _grant: partial(claim.released_directly, status))
+_new_acquire_call = direct_call.factory(done=_on_grant)
+_new_release_call = direct_call.factory(done=_on_direct_release)
 
 
 class ClaimBase:

@@ -8,12 +8,25 @@ import enum
 from collections.abc import Callable
 from functools import partial
 
+from lockd.core import direct_call
 from lockd.core.callbacks import Job, callback
 from lockd.core.claim import Claim, ClaimBase, Recall, on_release
 from lockd.core.engine import Operation
 from lockd.core.session_state import Lease
 from lockd.errors import Closed
-from lockd.library import NAME_RULE, HoldFunction, RecallFunction, With, atomic, library, queries, take, to_bytes, to_ms
+from lockd.library import (
+    NAME_RULE,
+    Direct,
+    HoldFunction,
+    RecallFunction,
+    With,
+    atomic,
+    library,
+    queries,
+    take,
+    to_bytes,
+    to_ms,
+)
 
 _RULE = (
     f"{NAME_RULE}; give 1 to 64 distinct names; permits must be (count, size); "
@@ -74,6 +87,7 @@ class HoldClaim(Claim):
         self._deferred: list[Job] | None = None  # jobs that wait for a downgrade; None: no downgrade is running
 
     def new_downgrade(self) -> Operation:
+        self.leave_by_job()
         return Operation(self.engine, f"downgrading {self.subject} to shared mode", "requires a single held lock")
 
     def query_recall(self) -> int:
@@ -87,6 +101,31 @@ class HoldClaim(Claim):
         """The library returns 0 after a fork or once the handle is NULL. The saved tokens then apply."""
         query = partial(queries.lockd_hold_token, self._handle)
         return {name: query(name.encode()) or self._tokens[name] for name in self.names}
+
+    # ---- Direct calls ----
+
+    def _send_acquire_directly(self) -> int:
+        if len(self.names) != 1:  # the call returns only one token
+            return 0
+        call = self._acquire_call = _new_acquire_call()
+        call.user = self.number
+        self._request.wait_ms = self.wait_ms
+        is_sent: int = atomic.lockd_direct_acquire_with(self.lease.handle, self._request, self.sequence, call)
+        return is_sent
+
+    def _granted_directly(self, call: Direct) -> None:
+        """A job can close the session at any point. It clears the session's handle first, and then the hold's."""
+        status = call.status
+        if status == 0:
+            self._tokens = {self.names[0]: call.token}
+            self._handle.value = call.hold
+            if not self.lease.handle:
+                take(self._handle)
+                status = Closed.number
+        self.answer(status)
+
+    def _bind_release(self, call: Direct) -> Callable[[], int]:
+        return partial(atomic.lockd_direct_hold_release, self._handle, call)
 
     # ---- Jobs ----
 
@@ -116,6 +155,8 @@ class HoldClaim(Claim):
 
     def send_release(self, operation: Operation, rest_ms: int) -> None:
         """The library frees the hold with the first release, so a repetition waits for the result of that one."""
+        if self._sent_release is None and self._is_released_directly():
+            self._sent_release = self._last_release = self._direct_release
         handle, sent, last = self._take_handle(), self._sent_release, self._last_release
         self._last_release = operation
         if handle is not None:
@@ -154,6 +195,7 @@ class HoldClaim(Claim):
 _FLAGS = [flag.value for flag in Flag]
 _on_hold = callback(HoldFunction, lambda claim, status, handle: partial(claim.granted, status, handle))
 _on_recall = callback(RecallFunction, lambda claim, _handle, recall: partial(claim.recalled, recall))
+_new_acquire_call = direct_call.factory(hold_done=_on_hold)
 
 
 class HoldBase(ClaimBase):

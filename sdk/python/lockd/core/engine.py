@@ -120,13 +120,18 @@ class Operation(Notifier):
         if self.engine.has_ended():
             raise error_of(Forked.number if self.engine.is_forked() else Closed.number, self.doing)
         self.timed_out = True
+        self.engine.post_barrier()
         raise self.deadline_error(self.doing, reason=self.engine.last_error())
 
     def run(self, job: Job, timeout: float | None) -> None:
         """Post the job that starts this operation, block until the operation ends, and raise if it has failed."""
         self.engine.check_may_wait(self.doing)
-        self.engine.post(job)
-        self.wait_for(self.is_done, timeout)
+        try:
+            self.engine.post(job)
+            self.wait_for(self.is_done, timeout)
+        except BaseException:
+            self.engine.post_barrier()
+            raise
         self.check()
 
 
@@ -163,6 +168,7 @@ class Engine:
         self.jobs = SimpleQueue()
         self.handle = ctypes.c_void_p()
         self.parts: set[Part] = set()
+        self.barriers: set[int] = set()  # see post_barrier()
         self.closing = False
         self.closed = Operation(self, "closing a client")
         self.exiting_threads: set[int | None] = set()  # see cancel_acquires()
@@ -182,6 +188,15 @@ class Engine:
 
     def post(self, job: Job) -> None:
         self.jobs.put(job)
+
+    def post_barrier(self) -> None:
+        """Prevent direct calls from overtaking the jobs posted so far, for which the caller has stopped waiting."""
+        number = next(numbers)
+        remove = functools.partial(self.barriers.discard, number)
+        try:
+            self.barriers.add(number)
+        finally:
+            self.jobs.put(remove)
 
     def with_successors(self) -> Iterator[Engine]:
         engine: Engine | None = self

@@ -163,7 +163,7 @@ class Lease(Operation, Part):
         self.closed.finish(Closed.number)
 
     def holds_locks(self) -> bool:
-        return any(claim.is_in_use() for claim in self.claims)
+        return any(claim.is_in_use() for claim in list(self.claims))
 
     def prepare_close(self) -> None:
         if self.pooled and not self.holds_locks():
@@ -176,7 +176,7 @@ class Lease(Operation, Part):
 
     def prepare_exit(self, running: set[int | None]) -> None:
         """A daemon thread may still be using its lock, which must then stay held until the lease expires."""
-        if not any(claim.status == 0 and claim.thread in running for claim in self.claims):
+        if not any(claim.status == 0 and claim.thread in running for claim in list(self.claims)):
             self.close(CLOSE_BRIEFLY_MS)
 
     def _options_key(self) -> tuple[Engine, int, bytes | None]:

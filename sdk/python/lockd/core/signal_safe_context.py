@@ -38,6 +38,10 @@ class _Method(property):
 _call_then_exit: Any = ctypes.PYFUNCTYPE(*[ctypes.py_object] * 6)(("PyObject_CallNoArgs", ctypes.pythonapi))
 _call_then_exit.errcheck = lambda _result, _function, arguments: arguments[1]._exited(arguments[3])
 
+# The same, but it calls scope._left(result, error) with the result of function().
+_call_then_leave: Any = ctypes.PYFUNCTYPE(*[ctypes.py_object] * 6)(("PyObject_CallNoArgs", ctypes.pythonapi))
+_call_then_leave.errcheck = lambda result, _function, arguments: arguments[1]._left(result, arguments[3])
+
 
 class Scope:
     """Leaving the `with` block posts `cleanup` and then calls _exited(), which waits for the result."""
@@ -62,3 +66,14 @@ class Scope:
     else:
         __enter__ = _Method("_enter", "Enter a `with` block and return this object.")
         __exit__ = _Method("_exit", "Release or close this object at the end of its `with` block.")
+
+
+class DirectScope(Scope):
+    """Leaving the `with` block calls the C callable `start`, and then _left() with its result."""
+
+    def __init__(self, start: Callable[[], object]) -> None:
+        self._enter = weakref.ref(self)
+        self._exit = functools.partial(_call_then_leave, start, self)
+
+    def _left(self, result: Any, error: BaseException | None) -> None:
+        raise NotImplementedError

@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tests the acquires and releases that bypass the job thread, and their order relative to jobs."""
+
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import threading
+import time
+import unittest
+
+import lockd
+from fixtures import Cluster, eventually, frozen_node, lockctl
+from lockd.core import claim, direct_call
+from lockd.core.callbacks import receivers
+from lockd.library import HAS_GIL, atomic
+
+
+class DirectCalls(Cluster):
+    def acquires(self):
+        yield lambda: self.session.acquire(self.name)
+        yield lambda: self.session.acquire_with(self.name)
+        yield lambda: self.session.acquire_with(self.name, keep=True)
+
+    def delay_jobs(self) -> None:
+        self.client._engine.post(lambda: time.sleep(0.2))
+
+    def assert_forgotten(self, held) -> None:
+        eventually(lambda: held._claim.number not in receivers and not self.session._lease.claims)
+
+    @unittest.skipUnless(HAS_GIL, "direct calls need the GIL")
+    def test_prompt_results_need_no_job(self) -> None:
+        for acquire in self.acquires():
+            for _ in range(1000):  # a busy machine can delay some results
+                with acquire() as held:
+                    self.assertIsNone(held.recall)
+                self.assertIs(held.recall, lockd.Recall.TAKEN)
+                self.assert_forgotten(held)
+                calls = held._claim._acquire_call, held._claim._release_call
+                if all(call and call.state == direct_call.FINISHED for call in calls):
+                    break
+            else:
+                self.fail("no direct call has returned a result")
+
+    def test_late_result_of_a_release_is_reported(self) -> None:
+        hold = self.session.acquire_with(self.name)
+        with frozen_node(), self.assertRaises(lockd.Deadline):
+            hold.release(timeout=0.1)
+        hold.release(timeout=None)
+        self.assertIsNone(self.client.holder(self.name))
+        self.assert_forgotten(hold)
+
+    def test_block_does_not_repeat_the_error_of_an_explicit_release(self) -> None:
+        with self.session.acquire(self.name) as lock:
+            lockctl("break", "--now", self.name)
+            self.assertRaises(lockd.NotHolder, lock.release)
+
+    def test_acquire_does_not_overtake_a_release_that_has_timed_out(self) -> None:
+        lock = self.session.acquire(self.name)
+        self.delay_jobs()
+        with contextlib.suppress(lockd.Deadline):
+            lock.release(timeout=0)
+        self.session.acquire(self.name, wait=0).release()
+
+    def test_end_of_block_does_not_overtake_a_change_of_value(self) -> None:
+        with self.client.observe(self.name) as events:
+            self.assertEqual(events.next_event().kind, lockd.EventKind.VACANT)
+            with self.session.acquire(self.name, "first") as lock:
+                self.delay_jobs()
+                with contextlib.suppress(lockd.Deadline):
+                    lock.set_value("second", timeout=0)
+            self.assertEqual([events.next_event().value for _ in range(2)], ["first", "second"])
+
+    def test_closing_ends_the_calls_of_other_threads(self) -> None:
+        def work(session: lockd.Session, name: str, keep: bool) -> None:
+            try:
+                while True:
+                    with session.acquire_with(name, keep=keep):
+                        working.add(name)
+            except lockd.Closed:
+                closed.add(name)
+
+        for number in range(20):
+            working, closed = set(), set()
+            with lockd.Client() as client, client.session() as session:
+                threads = [
+                    threading.Thread(target=work, args=(session, f"{self.name}/{number}/{keep}", keep))
+                    for keep in (False, True)
+                ]
+                for thread in threads:
+                    thread.start()
+                eventually(lambda: len(working) == 2)
+                (client if number % 2 else session).close(None)
+                for thread in threads:
+                    thread.join()
+            self.assertEqual(closed, working)
+
+    def test_library_declines_an_unusable_call(self) -> None:
+        def acquire(handle: object, **changes: object) -> int:
+            call = claim._new_acquire_call()
+            for member, value in changes.items():
+                setattr(call, member, value)
+            return atomic.lockd_direct_acquire(handle, self.name.encode(), None, 0, None, call)
+
+        for changes in {"size": 8}, {"timeout_ms": -1}, {"relock": None}, {"state": direct_call.FINISHED}:
+            self.assertEqual(acquire(self.session._lease.handle, **changes), 0, changes)
+        self.assertEqual(acquire(None), 0)
+        self.assertEqual(atomic.lockd_direct_hold_release(ctypes.c_void_p(), claim._new_release_call()), 0)
+        self.assertIsNone(self.client.holder(self.name))
+
+
+if __name__ == "__main__":
+    unittest.main()
