@@ -7,7 +7,7 @@ set -euo pipefail
 packages=(
 	etcd-server etcd-client golang-go golang-etcd-server-dev
 	zookeeper libzookeeper-mt-dev
-	redis-server libhiredis-dev
+	redis-server libhiredis-dev python3-redis
 	gnuplot-nox python3 iproute2 nftables
 )
 

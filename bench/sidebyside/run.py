@@ -30,6 +30,7 @@ from sidebyside.services.other_build import OtherLockd, OtherLockdTls
 from sidebyside.workloads.overload import Overload
 from sidebyside.workloads.paired_clients import PairedClients
 from sidebyside.workloads.pairs import Pairs
+from sidebyside.workloads.python_client import PythonClient
 from sidebyside.system.ports import Ports
 from sidebyside.system.process import Failure
 from sidebyside.services.redis import Redis
@@ -54,6 +55,7 @@ WORKLOADS: dict[str, Workload] = {
         Pairs(),
         HttpPairs(),
         Kept(),
+        PythonClient(),
         Handoff(),
         Keepalive(),
         Gap(),

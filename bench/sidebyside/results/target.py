@@ -96,6 +96,11 @@ def _paired(workload: str, case: str, text: str, bound: float | None, service: s
     return Target(f"{case}: {text}", bound, True, lambda samples: samples.ratio(key, service, other))
 
 
+def _python(text: str, bound: float | None, case: str, metric: str, other: str) -> Target:
+    key = Key("python", case, metric)
+    return Target(f"Python: {text}", bound, False, lambda samples: samples.ratio(key, "lockd", other))
+
+
 CLIENT_CASES = ("1 client", "16 clients", "256 clients")
 
 SUMMARY_TARGETS = [
@@ -117,6 +122,8 @@ EFFICIENCY_TARGETS = [
         _paired("paired", case, "blocking pairs/s relative to the other build", None, "lockd", "other-lockd")
         for case in CLIENT_CASES
     ),
+    _python("client CPU per pair relative to redis-py", 1.3, "blocking", "CPU of client", "redis"),
+    _python("time of a cached lock relative to the other build", None, "cached", "time", "other-lockd"),
 ]
 
 TARGETS = [
