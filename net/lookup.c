@@ -145,8 +145,10 @@ static void *run(void *arg) {
 			name->answer = answer;
 			name->kept_to = now_s() + LOOKUP_KEPT_S;
 		} else {
+			/* A request that starts during the callbacks needs a new lookup, not this result. */
+			TAILQ_REMOVE(&names, name, next);
 			tell(name, &answer);
-			drop(name);
+			free(name);
 		}
 		name = take_queued();
 		if (!name)

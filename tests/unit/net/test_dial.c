@@ -4,6 +4,7 @@
 
 #include "fake_resolver.h"
 #include "net/error.h"
+#include "net/lookup.h"
 #include "net/url.h"
 
 #include <errno.h>
@@ -215,6 +216,8 @@ static void test_dial__uses_the_last_good_address_if_the_lookup_fails_or_hangs(v
 		fake_resolver_set(results[i]);
 		dial = begin("dynamic", port, &aio);
 		assert_int_equal(end(dial, aio, remote), 0);
+		if (!results[i]) /* a slow lookup can outlast the dial, and the next dial would share its failure */
+			lookup_wait("dynamic", 10, &(struct lookup_answer){0});
 	}
 	close(fd);
 	dial = begin("dynamic", port, &aio);

@@ -101,8 +101,8 @@ static void test_lookup__remembers_the_newest_good_results(void **state) {
 	fake_resolver_set("127.0.0.7");
 	lookup_wait("dynamic", 10, &answer);
 	fake_resolver_set(NULL);
-	while (answer.error == 0) /* a request can still join the lookup that has just finished */
-		lookup_wait("dynamic", 10, &answer);
+	lookup_wait("dynamic", 10, &answer);
+	assert_int_equal(answer.error, EAI_AGAIN);
 	lookup_last_good("dynamic", &answer);
 	assert_int_equal(answer.n, 1);
 	assert_string_equal(answer.addresses[0].number, "127.0.0.7");
@@ -118,6 +118,36 @@ static void test_lookup__remembers_the_newest_good_results(void **state) {
 	assert_int_equal(answer.n, 1);
 }
 
+struct retry {
+	struct lookup first, second;
+	_Atomic int second_error; /* 1 until the second request has its result */
+};
+
+static void store_second_error(void *arg, const struct lookup_answer *answer) {
+	((struct retry *)arg)->second_error = answer->error;
+}
+
+static void repair_and_retry(void *arg, const struct lookup_answer *answer) {
+	struct retry *retry = arg;
+	struct lookup_answer at_once;
+
+	(void)answer;
+	fake_resolver_set("127.0.0.9");
+	(void)lookup_begin(&retry->second, "dynamic-retry", store_second_error, retry, &at_once);
+}
+
+static void test_lookup__a_retry_does_not_get_the_earlier_failure(void **state) {
+	static struct retry retry = {.second_error = 1};
+	struct lookup_answer answer;
+
+	(void)state;
+	fake_resolver_set(NULL);
+	assert_int_equal(lookup_begin(&retry.first, "dynamic-retry", repair_and_retry, &retry, &answer), 0);
+	while (retry.second_error == 1)
+		sched_yield();
+	assert_int_equal(retry.second_error, 0);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_lookup__knows_numbers_at_once),
@@ -125,6 +155,7 @@ int main(void) {
 		cmocka_unit_test(test_lookup__an_answer_that_came_late_is_kept_for_the_next),
 		cmocka_unit_test(test_lookup__has_a_bounded_number_of_threads),
 		cmocka_unit_test(test_lookup__remembers_the_newest_good_results),
+		cmocka_unit_test(test_lookup__a_retry_does_not_get_the_earlier_failure),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
