@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/output/table.h"
 #include "cli/output/document.h"
+#include "cli/output/wrap.h"
 #include "cli/base/duration.h"
 #include "cli/base/report.h"
 #include "cli/base/tty_foreground.h"
@@ -17,7 +18,7 @@
 
 enum {
 	BATCH_LINES = 4096,
-	WRAP_ABOVE = 16, /* narrower text is wrapped only if nothing else makes the table fit */
+	WRAP_WIDTH_MIN = 8, /* narrower text is unreadable, so the table overflows instead */
 };
 
 static void print_batch(struct table *table);
@@ -241,20 +242,50 @@ static size_t find_spare(const struct table *table) {
 	return found;
 }
 
-/* Wraps only the wide text columns, unless wrapping them to WRAP_ABOVE would not save `excess` characters. */
-static void wrap_text(struct table *table, size_t excess) {
-	struct libscols_column *texts[SHEET_COLUMNS_MAX];
-	size_t n = 0, savings = 0;
+static bool is_shown_text(const struct table *table, size_t i) {
+	return !is_hidden(table, i) && table->sheet->columns[i].kind == COLUMN_TEXT;
+}
 
-	for (size_t i = 0; i < table->sheet->n; i++)
-		if (!is_hidden(table, i) && table->sheet->columns[i].kind == COLUMN_TEXT)
-			texts[n++] = table->columns[i];
-	for (size_t i = 0; i < n; i++)
-		if (scols_column_get_width(texts[i]) > WRAP_ABOVE)
-			savings += scols_column_get_width(texts[i]) - WRAP_ABOVE;
-	for (size_t i = 0; i < n; i++)
-		if (savings < excess || scols_column_get_width(texts[i]) > WRAP_ABOVE)
-			(void)scols_column_set_flags(texts[i], SCOLS_FL_WRAP);
+/* Returns the greatest width for text columns that saves `excess` characters. The widest columns thus shrink first. */
+static size_t find_wrap_width(const struct table *table, size_t room, size_t excess) {
+	for (size_t width = room; width > WRAP_WIDTH_MIN; width--) {
+		size_t savings = 0;
+
+		for (size_t i = 0; i < table->sheet->n; i++) {
+			size_t natural = scols_column_get_width(table->columns[i]);
+			size_t title = strlen(table->sheet->columns[i].title), wrapped = title > width ? title : width;
+
+			if (is_shown_text(table, i) && natural > wrapped)
+				savings += natural - wrapped;
+		}
+		if (savings >= excess)
+			return width;
+	}
+	return WRAP_WIDTH_MIN;
+}
+
+static void wrap_column(struct table *table, struct libscols_column *column) {
+	struct libscols_iter *lines = scols_new_iter(SCOLS_ITER_FORWARD);
+	struct libscols_line *line;
+
+	(void)scols_column_set_flags(column, SCOLS_FL_WRAP);
+	(void)scols_column_set_wrapfunc(column, scols_wrapnl_chunksize, scols_wrapnl_nextchunk, NULL);
+	if (!lines || scols_column_set_safechars(column, "\n") != 0)
+		table->failed = true;
+	while (!table->failed && scols_table_next_line(table->scols, lines, &line) == 0) {
+		struct libscols_cell *cell = scols_line_get_column_cell(line, column);
+		char *wrapped = wrap_text(scols_cell_get_data(cell), table->wrap_width);
+
+		table->failed = !wrapped || scols_cell_set_data(cell, wrapped) != 0;
+		free(wrapped);
+	}
+	scols_free_iter(lines);
+}
+
+static void wrap_columns(struct table *table) {
+	for (size_t i = 0; i < table->sheet->n && table->wrap_width > 0; i++)
+		if (is_shown_text(table, i))
+			wrap_column(table, table->columns[i]);
 }
 
 /* Makes a table that was printed once, so that its widths are known, fit into `room`. Returns whether anything has changed. */
@@ -281,9 +312,8 @@ static bool fit(struct table *table, size_t room) {
 		report("columns omitted to fit %zu characters: %s; use '-o all' to show them", room, left_out);
 	if (wide <= room + 1)
 		return true;
-	wrap_text(table, wide - room - 1);
-	(void)scols_table_set_termforce(table->scols, SCOLS_TERMFORCE_ALWAYS);
-	(void)scols_table_set_termwidth(table->scols, room);
+	table->wrap_width = find_wrap_width(table, room, wide - room - 1);
+	wrap_columns(table);
 	return true;
 }
 
@@ -294,6 +324,7 @@ static char *print_for_people(struct table *table) {
 
 	if (table->printed == 0)
 		arrange(table);
+	wrap_columns(table);
 	if (scols_print_table_to_string(table->scols, &text) != 0)
 		return NULL;
 	room = table->output || table->filled == 0 || table->printed > 0 ? 0 : terminal_width(STDOUT_FILENO);
@@ -301,7 +332,7 @@ static char *print_for_people(struct table *table) {
 		return text;
 	free(text);
 	text = NULL;
-	return scols_print_table_to_string(table->scols, &text) == 0 ? text : NULL;
+	return !table->failed && scols_print_table_to_string(table->scols, &text) == 0 ? text : NULL;
 }
 
 /* Later batches have no headings, and their columns are at least as wide as these. */

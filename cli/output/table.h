@@ -27,6 +27,7 @@ struct table {
 	json_t *rest;  /* what stands beside the array in JSON */
 	bool streamed; /* see table_stream() */
 	size_t printed; /* lines of a streamed table that are already printed */
+	size_t wrap_width; /* of text columns on a narrow terminal; 0: no wrapping */
 	json_t *row;    /* the current line of a streamed JSON table */
 };
 

@@ -4,7 +4,9 @@
 #include "tests/unit/cli/harness/pseudo_terminal.h"
 
 #include "cli/base/report.h"
+#include "cli/output/wrap.h"
 
+#include <locale.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
@@ -67,6 +69,34 @@ static void test_table__wraps_long_text_before_short_text(void **state) {
 	expect_shown(80, "ls", shown, sizeof shown / sizeof *shown);
 }
 
+static void test_table__shares_the_width_between_long_columns(void **state) {
+	static const char *const shown[] = {"customers/europe/", " worker-eu-central-1b-0042.", "\r\n"};
+
+	(void)state;
+	setenv("FAKE_NAME", "customers/europe/invoices/2025/december/reconciliation/batch/import", 1);
+	setenv("FAKE_HOST", "worker-eu-central-1b-0042.prod.example.com", 1);
+	expect_shown(80, "ls", shown, sizeof shown / sizeof *shown);
+}
+
+static void expect_wrapped(const char *text, size_t width, const char *wanted) {
+	char *wrapped = wrap_text(text, width);
+
+	assert_string_equal(wrapped, wanted);
+	free(wrapped);
+}
+
+static void test_table__wraps_at_separators_and_between_characters(void **state) {
+	(void)state;
+	assert_non_null(setlocale(LC_ALL, "C.UTF-8"));
+	expect_wrapped("", 8, "");
+	expect_wrapped("batch/im", 8, "batch/im");
+	expect_wrapped("batch/import", 8, "batch/\nimport");
+	expect_wrapped("a/reconciliation", 8, "a/reconc\niliation");
+	expect_wrapped("東京都", 5, "東京\n都"); /* two cells each */
+	assert_non_null(setlocale(LC_ALL, "C"));
+	expect_wrapped("\xc3\xa9z", 8, "\xc3\xa9\nz"); /* printed as \xc3\xa9 */
+}
+
 static void test_table__status_keeps_versions_that_differ(void **state) {
 	static const char *const same[] = {"CHECKPOINT, VERSION"};
 	static const char *const different[] = {" 0.1.0 ", " 0.2.0+g0123abc "};
@@ -122,6 +152,8 @@ int main(void) {
 		TEST(fits_the_terminal_and_says_what_is_missing),
 		TEST(wraps_what_cannot_be_left_out),
 		TEST(wraps_long_text_before_short_text),
+		TEST(shares_the_width_between_long_columns),
+		TEST(wraps_at_separators_and_between_characters),
 		TEST(status_keeps_versions_that_differ),
 		TEST(prints_the_columns_asked_for),
 		TEST(refuses_columns_that_it_has_not),
