@@ -440,6 +440,7 @@ static void go_outbound(struct peers *peers, struct link *link, const struct hel
 	if (!peer->reachable)
 		log_info("peer reached: peer=%u address=%s", peer->node, peer_table_address(peer));
 	peer->reachable = true;
+	peer->rejects_us = false;
 	peer->complaint[0] = '\0';
 }
 
@@ -517,6 +518,7 @@ void greeting_on_reply(struct peers *peers, struct link *link, const struct fram
 	} else if (hello.forgetful || hello.copied) {
 		accept_accusation(peers, &hello);
 	} else if (hello.status != LOCKD_OK) {
+		peer->rejects_us = hello.status == LOCKD_WRONG_CLUSTER && !hello.blank && hello.node == peer->node;
 		note_cluster(peers, &hello);
 		report_refusal(peers, peer, &hello);
 		call_leader(peers, &hello);

@@ -58,6 +58,7 @@ struct peer {
 	enum { DOUBT_NONE, DOUBT_ASKED, DOUBT_ANSWERED } doubt; /* whether a caller is the process at its address */
 	uint64_t runs_there;                                    /* once that is answered; 0: nobody */
 	bool reachable;                                         /* a change is reported once */
+	bool rejects_us; /* its latest answer was that this node is no member of its cluster */
 	char complaint[200];                                    /* the last failure that was reported */
 };
 

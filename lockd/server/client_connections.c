@@ -8,6 +8,7 @@
 
 #include <assert.h>
 #include <lockd/status.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -389,6 +390,24 @@ void client_connections_closed(struct client_connections *clients, struct connec
 	free(client);
 }
 
+/* A refused handshake is no fault of the client. A joining node, for example, refuses the clients of its cluster. */
+static void explain_close(struct client_connections *clients, const struct client *client,
+			  const struct node_client_frame *frame) {
+	Client__HelloReply *reply;
+	char why[REFUSAL_BYTES_MAX] = "the node refused the handshake";
+
+	if (frame->type != FRAME_HELLO_REPLY) {
+		complain(clients, client->connection, "the client violated the protocol");
+		return;
+	}
+	reply = client__hello_reply__unpack(NULL, frame->body_bytes, frame->body);
+	if (reply && reply->text.len > 0)
+		(void)snprintf(why, sizeof why, "%.*s", (int)reply->text.len, (const char *)reply->text.data);
+	if (reply)
+		client__hello_reply__free_unpacked(reply, NULL);
+	complain(clients, client->connection, why);
+}
+
 void client_connections_send(struct client_connections *clients, const struct node_client_frame *frame) {
 	struct client *client = find(clients, frame->connection);
 
@@ -398,7 +417,7 @@ void client_connections_send(struct client_connections *clients, const struct no
 		send_frame(clients, client, frame->type, frame->id, frame->body, frame->body_bytes);
 	if (frame->close) {
 		if (!client->refused)
-			complain(clients, client->connection, "the client violated the protocol or was refused");
+			explain_close(clients, client, frame);
 		connection_finish(client->connection);
 		add_stranger(clients, client);
 	} else if (frame->type == FRAME_HELLO_REPLY) {

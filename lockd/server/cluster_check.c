@@ -63,10 +63,12 @@ static void warn_of_nonmember_peers(const struct loop *loop, const struct raft_c
 	for (uint32_t i = 0; i < config->n_peers; i++) {
 		if (is_member(members, config->peers[i].node))
 			continue;
-		log_warning("data directory %s contains a single-node cluster that does not include node %u. If that "
-			    "cluster was created by mistake (by starting lockd without its configuration), stop lockd, "
-			    "run lockd reset and start again. Otherwise run lockctl cluster add %u",
-			    config->data, config->peers[i].node, config->peers[i].node);
+		log_warning(
+			"data directory %s contains a single-node cluster that does not include node %u: start that "
+			"node with an empty data directory, and run lockctl cluster add %u. This is normal after a "
+			"recovery or restore. Only if this cluster was created by mistake (by starting lockd without "
+			"its configuration), discard it: stop lockd, run lockd reset and start again",
+			config->data, config->peers[i].node, config->peers[i].node);
 		return;
 	}
 }

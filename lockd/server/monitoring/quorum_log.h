@@ -10,6 +10,7 @@ struct quorum_log {
 	raft_usec leaderless_since; /* 0: a leader is known */
 	bool reported;              /* a warning has been logged since then */
 	unsigned reported_up;       /* the number of voters that were up according to that warning */
+	bool reported_outside;      /* the node has logged that it seems not to belong to the cluster */
 };
 
 /* Call after each event loop iteration. Logs nothing until the node has been without a leader for `patience`. */
