@@ -81,8 +81,9 @@ a watch that was stopped before it started.
 ## History
 
 *lockd_get_history*() returns up to _max_ recent events of one lock, newest first; 0 returns all retained events. The
-history comes from the leader, and goes back at most to when that node started. It includes the events from
-before a slot move if that node still has them from the previous group.
+history comes from the leader's memory. It includes the events from before a slot move if that node still has them from
+the previous group. For an event that the node replayed from its log when it started, _age_is_minimum_ is nonzero and
+_age_ms_ counts from the replay.
 
 # RETURN VALUE
 

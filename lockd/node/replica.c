@@ -477,6 +477,12 @@ void replica_apply(struct replica *replica) {
 		if (r < 0)
 			replica_fail_entry(replica, index, r);
 	}
+	if (index > first && replica->sightings.last == 0) {
+		struct raft_status status;
+
+		raft_get_status(replica->raft, &status);
+		replica->replayed_to = status.last;
+	}
 	if (index > first)
 		sightings_add(&replica->sightings, index - 1, replica->node->clocks.mono);
 }

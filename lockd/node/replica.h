@@ -116,6 +116,7 @@ struct replica {
 	struct checkpoint checkpoint;
 	struct snapshot snapshot;
 	struct sightings sightings;
+	raft_index replayed_to; /* entries up to this one may be older than their sighting: they were in the log at startup */
 	struct upgrade upgrade;
 	struct audit audit;
 };

@@ -34,6 +34,7 @@ struct lockd_news {
 	uint32_t pid;
 	uint64_t age_ms;    /* history only: age of the event, by the responding node's clock */
 	const char *resume; /* watch only: pass this to lockd_watch() to resume after this event */
+	int age_is_minimum; /* history only: the event may be older, because the node replayed it when it started */
 };
 
 typedef void lockd_news_fn(void *user, const struct lockd_news *news);

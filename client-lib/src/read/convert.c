@@ -278,6 +278,7 @@ void lockd__convert_news(struct lockd__pool *pool, const Client__Event *event, s
 		.host = holder ? lockd__pool_text(pool, &holder->host) : "",
 		.pid = holder ? holder->pid : 0,
 		.age_ms = event->age_ms,
+		.age_is_minimum = event->age_is_minimum,
 		.resume = "",
 	};
 }

@@ -69,6 +69,7 @@ void lock_history_fill(struct replica *owner, ProtobufCBinaryData name, size_t m
 		}
 		read_fill_event(cursor.replica, &event, row, &holders[reply->n_events]);
 		row->age_ms = (now - sightings_find(&cursor.replica->sightings, event.revision >> 16, now)) / 1000;
+		row->age_is_minimum = event.revision >> 16 <= cursor.replica->replayed_to;
 		bytes += client__event__get_packed_size(row);
 		reply->events[reply->n_events++] = row;
 	}
