@@ -37,7 +37,7 @@ set_target_properties(lockctl-cert PROPERTIES
 install(TARGETS lockctl-cert RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/lockd)
 
 # lockctl top is a separate program, so that lockctl starts without loading ncurses.
-add_library(top OBJECT top/display_text.c top/poller.c top/ranking.c top/model.c top/screen.c)
+add_library(top OBJECT top/display_text.c top/lock_list.c top/poller.c top/ranking.c top/model.c top/screen.c)
 target_compile_definitions(top PRIVATE _GNU_SOURCE)
 target_link_libraries(top PUBLIC cli PkgConfig::NCURSES)
 add_executable(lockctl-top top/main.c)

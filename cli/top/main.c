@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <locale.h>
+#include <malloc.h>
 #include <ncurses.h>
 #include <signal.h>
 #include <stdio.h>
@@ -83,8 +84,8 @@ static bool press(struct top *top, int key) {
 	case KEY_PPAGE: model_move(model, -(long)model->page); break;
 	case KEY_NPAGE:
 	case ' ': model_move(model, (long)model->page); break;
-	case KEY_HOME: model_move(model, -(long)model->ranking.n); break;
-	case KEY_END: model_move(model, (long)model->ranking.n); break;
+	case KEY_HOME: model_move(model, -(long)model->ranking.n_shown); break;
+	case KEY_END: model_move(model, (long)model->ranking.n_shown); break;
 	case 's':
 		model->order = (model->order + 1) % N_RANKING_ORDERS;
 		model_arrange(model);
@@ -159,6 +160,10 @@ int main(int argc, char **argv) {
 	int r;
 
 	(void)setlocale(LC_ALL, "");
+#ifdef M_MMAP_THRESHOLD
+	/* By default, glibc raises this threshold and then keeps the memory of earlier lock lists. */
+	(void)mallopt(M_MMAP_THRESHOLD, 128 * 1024);
+#endif
 	r = arguments_parse(argc, argv, &arguments);
 	if (r)
 		return r;

@@ -41,11 +41,11 @@ void model_take_nodes(struct model *model, struct answer *answer) {
 
 void model_take_locks(struct model *model, struct answer *answer) {
 	model->locks_status = answer->status;
-	if (answer->status != LOCKD_OK || !ranking_update(&model->ranking, answer->views)) {
+	if (answer->status != LOCKD_OK || !ranking_update(&model->ranking, &answer->locks)) {
 		answer_free(answer);
 		return;
 	}
-	answer_free(model->locks); /* the rows now point to the new views */
+	answer_free(model->locks);
 	model->locks = answer;
 	model_arrange(model);
 }
@@ -62,7 +62,7 @@ void model_take_lock(struct model *model, struct answer *answer) {
 }
 
 static const char *name_at(const struct model *model, size_t place) {
-	return model->ranking.rows[model->ranking.shown[place]].name;
+	return model->ranking.locks.rows[model->ranking.shown[place]].name;
 }
 
 static void choose(struct model *model, size_t place) {
@@ -75,7 +75,7 @@ static void choose(struct model *model, size_t place) {
 void model_arrange(struct model *model) {
 	size_t n;
 
-	if (!model->ranking.rows)
+	if (!model->ranking.locks.rows)
 		return;
 	ranking_arrange(&model->ranking, model->order, model->search);
 	n = model->ranking.n_shown;

@@ -21,17 +21,43 @@ void answer_free(struct answer *answer) {
 		return;
 	lockd_node_list_free(answer->nodes);
 	lockd_views_free(answer->views);
+	lock_list_deinit(&answer->locks);
 	lockd_history_free(answer->history);
 	free(answer);
+}
+
+/* A group that does not respond delays the other groups' locks by GROUP_WAIT_MS only. */
+static enum lockd_status read_page(const struct poller *poller, struct lockd_cursor *cursor, struct lockd_views **ret) {
+	int first_ms = poller->timeout_ms < GROUP_WAIT_MS ? poller->timeout_ms : GROUP_WAIT_MS;
+	enum lockd_status status = lockd_look_next(poller->client, cursor, first_ms, ret);
+
+	if ((status == LOCKD_DEADLINE || status == LOCKD_UNREACHABLE) && poller->timeout_ms > first_ms)
+		return lockd_look_next(poller->client, cursor, poller->timeout_ms - first_ms, ret);
+	return status;
+}
+
+static enum lockd_status list_locks(const struct poller *poller, struct answer *answer) {
+	struct lockd_cursor cursor = {.size = sizeof cursor, .prefix = answer->name};
+	enum lockd_status status = LOCKD_OK;
+
+	while (status == LOCKD_OK && !cursor.done) {
+		struct lockd_views *page;
+
+		status = read_page(poller, &cursor, &page);
+		if (status != LOCKD_OK)
+			break;
+		if (!lock_list_append(&answer->locks, page))
+			status = LOCKD_NO_MEMORY;
+		lockd_views_free(page);
+	}
+	answer->missing = cursor.missing;
+	return status;
 }
 
 static void ask(const struct poller *poller, struct answer *answer) {
 	switch (poller->kind) {
 	case POLLER_NODES: answer->status = lockd_nodes(poller->client, poller->timeout_ms, &answer->nodes); return;
-	case POLLER_LOCKS:
-		answer->status = lockd_look_below_partial(poller->client, answer->name, NULL, GROUP_WAIT_MS,
-							  poller->timeout_ms, &answer->views, &answer->missing);
-		return;
+	case POLLER_LOCKS: answer->status = list_locks(poller, answer); return;
 	case POLLER_LOCK:
 		answer->status = lockd_look(poller->client, answer->name, NULL, poller->timeout_ms, &answer->views);
 		if (answer->status == LOCKD_OK || answer->status == LOCKD_NOT_FOUND)

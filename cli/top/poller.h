@@ -4,6 +4,8 @@
 #ifndef CLI_TOP_POLLER_H
 #define CLI_TOP_POLLER_H
 
+#include "cli/top/lock_list.h"
+
 #include <lockd/lockd.h>
 #include <pthread.h>
 #include <stdint.h>
@@ -15,7 +17,8 @@ struct answer {
 	enum lockd_status status;
 	int64_t at_ms;                        /* arrival time, on clock_ms() */
 	struct lockd_node_list *nodes;        /* POLLER_NODES */
-	struct lockd_views *views;            /* POLLER_LOCKS and POLLER_LOCK; NULL if that lock is free */
+	struct lockd_views *views;            /* POLLER_LOCK; NULL if that lock is free */
+	struct lock_list locks;               /* POLLER_LOCKS */
 	uint64_t missing;                     /* POLLER_LOCKS: the groups that did not respond */
 	struct lockd_history *history;        /* POLLER_LOCK; may be NULL */
 	char name[POLLER_NAME_BYTES_MAX + 1]; /* POLLER_LOCK: the lock that was queried */

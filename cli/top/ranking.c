@@ -4,53 +4,82 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const double cooling = 0.9, cold = 0.3;
+static const float cooling = 0.9F, cold = 0.3F;
 
-/* Both lists are sorted by name, so one pass merges them. */
-bool ranking_update(struct ranking *ranking, const struct lockd_views *views) {
-	struct row *rows = calloc(ranking->n + views->n + 1, sizeof *rows);
-	size_t *shown = calloc(ranking->n + views->n + 1, sizeof *shown);
-	size_t n = 0, old = 0, new = 0;
+/* Carries the heat over to `polled`. Returns the number of hot locks that have become free, and stores their rows in
+ * `ret_freed` unless that is NULL. Both lists are sorted by name, so one pass merges them. */
+static size_t carry_heat(const struct lock_list *before, struct lock_list *polled, struct row *ret_freed) {
+	size_t old = 0, next = 0, n_freed = 0;
 
-	if (!rows || !shown) {
-		free(rows);
-		free(shown);
-		return false;
-	}
-	while (old < ranking->n || new < views->n) {
-		struct row *row = &rows[n];
-		int order = old == ranking->n ? 1
-			    : new == views->n ? -1
-					      : strcmp(ranking->rows[old].name, views->views[new]->name);
+	while (old < before->n || next < polled->n) {
+		int order = old == before->n    ? 1
+			    : next == polled->n ? -1
+						: strcmp(before->rows[old].name, polled->rows[next].name);
+		struct row was = order <= 0 ? before->rows[old++] : (struct row){0};
 
-		*row = order <= 0 ? ranking->rows[old++] : (struct row){0};
-		row->heat *= cooling;
-		row->view = order >= 0 ? views->views[new ++] : NULL;
-		if (!row->view && row->heat < cold) { /* free and not recently active */
-			free(row->name);
-			continue;
-		}
-		if (row->view) {
+		was.heat *= cooling;
+		if (order >= 0) {
+			struct row *row = &polled->rows[next++];
+
 			/* The first poll does not count as a change of holder. */
-			row->heat += ranking->rows && row->view->token != row->token;
-			row->token = row->view->token;
-			if (!row->name)
-				row->name = strdup(row->view->name);
+			row->heat = was.heat + (before->rows && row->token != was.token ? 1.0F : 0.0F);
+		} else if (was.heat >= cold) {
+			if (ret_freed)
+				ret_freed[n_freed] =
+					(struct row){.name = was.name, .token = was.token, .heat = was.heat};
+			n_freed++;
 		}
-		n += row->name != NULL;
 	}
-	free(ranking->rows);
-	free(ranking->shown);
-	*ranking = (struct ranking){.rows = rows, .n = n, .shown = shown};
+	return n_freed;
+}
+
+/* Merges from the end, so that the list is not copied. */
+static bool insert_rows(struct lock_list *list, struct row *rows, size_t n) {
+	size_t kept = list->n;
+
+	if (!lock_list_reserve(list, n))
+		return false;
+	for (size_t i = 0; i < n; i++) {
+		rows[i].name = lock_list_copy_text(list, rows[i].name);
+		if (!rows[i].name)
+			return false;
+	}
+	list->n += n;
+	for (size_t to = list->n; n > 0; to--) {
+		bool keeps = kept > 0 && strcmp(list->rows[kept - 1].name, rows[n - 1].name) > 0;
+
+		list->rows[to - 1] = keeps ? list->rows[--kept] : rows[--n];
+	}
 	return true;
 }
 
+bool ranking_update(struct ranking *ranking, struct lock_list *polled) {
+	size_t n_freed = carry_heat(&ranking->locks, polled, NULL);
+	struct row *freed = calloc(n_freed + 1, sizeof *freed);
+	size_t *shown = calloc(polled->n + n_freed + 1, sizeof *shown);
+	bool merged = freed && shown && insert_rows(polled, freed, carry_heat(&ranking->locks, polled, freed));
+
+	free(freed);
+	if (!merged) {
+		free(shown);
+		return false;
+	}
+	ranking_free(ranking);
+	*ranking = (struct ranking){.locks = *polled, .shown = shown};
+	*polled = (struct lock_list){0};
+	return true;
+}
+
+static bool is_held(const struct row *row) {
+	return row->summary && row->summary->held;
+}
+
 static const char *owner_of(const struct row *row) {
-	return row->view && row->view->n_holders > 0 ? row->view->holders[0]->owner : "";
+	return row->summary ? row->summary->owner : "";
 }
 
 static uint32_t lease_of(const struct row *row) {
-	return row->view && row->view->n_holders > 0 ? row->view->holders[0]->lease_ms : UINT32_MAX;
+	return is_held(row) ? row->lease_ms : UINT32_MAX;
 }
 
 static int compare(uint64_t a, uint64_t b) {
@@ -70,11 +99,11 @@ static int compare_rows(const void *one, const void *other, void *user) {
 
 	switch (by->order) {
 	case BY_HEAT:
-		r = compare(b->view ? b->view->waiting : 0, a->view ? a->view->waiting : 0);
+		r = compare(b->summary ? b->summary->waiting : 0, a->summary ? a->summary->waiting : 0);
 		if (r == 0)
 			r = (b->heat > a->heat) - (b->heat < a->heat);
 		break;
-	case BY_HELD: r = compare(b->view ? b->view->held_ms : 0, a->view ? a->view->held_ms : 0); break;
+	case BY_HELD: r = compare(is_held(b) ? b->time_ms : 0, is_held(a) ? a->time_ms : 0); break;
 	case BY_LEASE: r = compare(lease_of(a), lease_of(b)); break;
 	case BY_NAME:
 	case N_RANKING_ORDERS: break;
@@ -83,20 +112,18 @@ static int compare_rows(const void *one, const void *other, void *user) {
 }
 
 void ranking_arrange(struct ranking *ranking, enum ranking_order order, const char *search) {
-	struct by by = {.rows = ranking->rows, .order = order};
+	struct by by = {.rows = ranking->locks.rows, .order = order};
 
 	ranking->n_shown = 0;
-	for (size_t i = 0; i < ranking->n; i++)
-		if (strcasestr(ranking->rows[i].name, search) || strcasestr(owner_of(&ranking->rows[i]), search))
+	for (size_t i = 0; i < ranking->locks.n; i++)
+		if (strcasestr(by.rows[i].name, search) || strcasestr(owner_of(&by.rows[i]), search))
 			ranking->shown[ranking->n_shown++] = i;
 	if (ranking->n_shown > 0)
 		qsort_r(ranking->shown, ranking->n_shown, sizeof *ranking->shown, compare_rows, &by);
 }
 
 void ranking_free(struct ranking *ranking) {
-	for (size_t i = 0; i < ranking->n; i++)
-		free(ranking->rows[i].name);
-	free(ranking->rows);
+	lock_list_deinit(&ranking->locks);
 	free(ranking->shown);
 	*ranking = (struct ranking){0};
 }

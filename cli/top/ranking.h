@@ -4,34 +4,26 @@
 #ifndef CLI_TOP_RANKING_H
 #define CLI_TOP_RANKING_H
 
-#include <lockd/lockd.h>
+#include "cli/top/lock_list.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 
 enum ranking_order { BY_HEAT, BY_HELD, BY_LEASE, BY_NAME, N_RANKING_ORDERS };
 
-struct row {
-	char *name;
-	const struct lockd_view *view; /* NULL: the lock was free at the last poll */
-	uint64_t token;                /* of the last grant that was seen */
-	double heat;                   /* number of holder changes, decayed at each poll */
-};
-
 struct ranking {
-	struct row *rows; /* sorted by name */
-	size_t n;
+	struct lock_list locks;
 	size_t *shown; /* indices of the matching rows, in display order */
 	size_t n_shown;
 };
 
-/* Merges the result of a poll. `views` must stay valid until the next update. Returns false, and changes nothing, if
- * out of memory. */
-bool ranking_update(struct ranking *ranking, const struct lockd_views *views);
+/* Merges the result of a poll, and on success takes over the contents of `polled`. Returns false, and leaves the ranking
+ * unchanged, if out of memory. */
+bool ranking_update(struct ranking *ranking, struct lock_list *polled);
 
 /* Selects the rows whose name or holder contains `search`, ignoring case, and sorts them. */
 void ranking_arrange(struct ranking *ranking, enum ranking_order order, const char *search);
 
-/* lockctl top does not call this, because its ranking lives until the process exits. */
 void ranking_free(struct ranking *ranking);
 
 #endif

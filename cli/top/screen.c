@@ -250,16 +250,21 @@ static int draw_nodes(int y, const struct model *model) {
 
 /* ---- Leases ----------------------------------------------------------------------------------------------------- */
 
+struct lease_times {
+	uint32_t left_ms, ttl_ms;
+	bool detached;
+};
+
 /* Draws the remaining lease time as a bar and as text. It counts down between replies. The selected row is drawn
  * without colours. */
-static void draw_lease(int y, int x, int width, bool chosen, const struct lockd_person *holder, int64_t age_ms) {
-	int64_t left = (int64_t)holder->lease_ms - age_ms, ttl = holder->ttl_ms;
+static void draw_lease(int y, int x, int width, bool chosen, struct lease_times lease, int64_t age_ms) {
+	int64_t left = (int64_t)lease.left_ms - age_ms, ttl = lease.ttl_ms;
 	attr_t how = A_REVERSE, rest = A_REVERSE;
 	int bar = width - 7, full;
 	char text[32];
 
-	if (holder->lease_ms == 0 || ttl <= 0) {
-		put_right(y, x, width, chosen ? A_REVERSE : A_NORMAL, holder->detached ? "orphaned" : "-");
+	if (lease.left_ms == 0 || ttl <= 0) {
+		put_right(y, x, width, chosen ? A_REVERSE : A_NORMAL, lease.detached ? "orphaned" : "-");
 		return;
 	}
 	left = left < 0 ? 0 : left > ttl ? ttl : left;
@@ -306,28 +311,27 @@ static struct columns columns_for(int width) {
 
 /* Writes a short description of the lock's holders. */
 static void name_holder(const struct row *row, char text[1024]) {
-	const struct lockd_view *view = row->view;
-	const struct lockd_person *first = view && view->n_holders > 0 ? view->holders[0] : NULL;
+	const struct lock_summary *lock = row->summary;
 
-	if (!view)
+	if (!lock)
 		(void)snprintf(text, 1024, "(free)");
-	else if (!first)
+	else if (!lock->held)
 		(void)snprintf(text, 1024, "(cooldown)");
-	else if (view->of > 0 && !view->shared)
-		(void)snprintf(text, 1024, "%" PRIu64 " of %" PRIu32 " permits", view->taken, view->of);
-	else if (view->grants > 1)
-		(void)snprintf(text, 1024, "%s@%s and %" PRIu32 " more", first->owner, first->host, view->grants - 1);
-	else if (first->pid == 0)
-		(void)snprintf(text, 1024, "%s@%s (lease)", first->owner, first->host);
+	else if (lock->permits > 0)
+		(void)snprintf(text, 1024, "%" PRIu64 " of %" PRIu32 " permits", lock->taken, lock->permits);
+	else if (lock->grants > 1)
+		(void)snprintf(text, 1024, "%s@%s and %" PRIu32 " more", lock->owner, lock->host, lock->grants - 1);
+	else if (lock->pid == 0)
+		(void)snprintf(text, 1024, "%s@%s (lease)", lock->owner, lock->host);
 	else
-		(void)snprintf(text, 1024, "%s@%s:%" PRIu32, first->owner, first->host, first->pid);
+		(void)snprintf(text, 1024, "%s@%s:%" PRIu32, lock->owner, lock->host, lock->pid);
 }
 
 static void draw_lock(int y, const struct model *model, const struct row *row, bool chosen) {
 	struct columns columns = columns_for(COLS);
-	const struct lockd_view *view = row->view;
+	const struct lock_summary *lock = row->summary;
 	int64_t age_ms = clock_ms() - model->locks->at_ms;
-	attr_t how = chosen ? A_REVERSE : view ? A_NORMAL : A_DIM;
+	attr_t how = chosen ? A_REVERSE : lock ? A_NORMAL : A_DIM;
 	char text[1024];
 	int x = 1;
 
@@ -341,18 +345,18 @@ static void draw_lock(int y, const struct model *model, const struct row *row, b
 		x += columns.holder + 1;
 	}
 	if (columns.held) {
-		duration_format(view ? view->n_holders ? view->held_ms + (uint64_t)age_ms : view->rest_left_ms : 0,
-				text, sizeof text);
-		put_right(y, x, columns.held, how, view ? text : "-");
+		duration_format(row->time_ms + (lock && lock->held ? (uint64_t)age_ms : 0), text, sizeof text);
+		put_right(y, x, columns.held, how, lock ? text : "-");
 		x += columns.held + 1;
 	}
 	if (columns.lease) {
-		if (view && view->n_holders > 0)
-			draw_lease(y, x + 1, columns.lease - 1, chosen, view->holders[0], age_ms);
+		if (lock && lock->held)
+			draw_lease(y, x + 1, columns.lease - 1, chosen,
+				   (struct lease_times){row->lease_ms, lock->ttl_ms, lock->detached}, age_ms);
 		x += columns.lease + 1;
 	}
-	(void)snprintf(text, sizeof text, "%" PRIu64, view ? view->waiting : 0);
-	put_right(y, x, columns.queue - 1, view && view->waiting > 0 ? how | A_BOLD : how, text);
+	(void)snprintf(text, sizeof text, "%" PRIu64, lock ? lock->waiting : 0);
+	put_right(y, x, columns.queue - 1, lock && lock->waiting > 0 ? how | A_BOLD : how, text);
 }
 
 static void draw_locks_header(int y, const struct model *model) {
@@ -362,7 +366,7 @@ static void draw_locks_header(int y, const struct model *model) {
 	int x = 1;
 
 	(void)snprintf(text, sizeof text, *model->search ? "LOCK (%zu of %zu)" : "LOCK", model->ranking.n_shown,
-		       model->ranking.n);
+		       model->ranking.locks.n);
 	(void)put(y, x, columns.name, model->order == BY_NAME ? how | A_BOLD | A_UNDERLINE : how, text);
 	x += columns.name + 1;
 	if (columns.holder) {
@@ -409,7 +413,7 @@ static void draw_locks(int y, struct model *model) {
 	if (model->place >= model->first + model->page)
 		model->first = model->place - model->page + 1;
 	for (size_t i = model->first; i < model->ranking.n_shown && i < model->first + model->page; i++)
-		draw_lock(y++, model, &model->ranking.rows[model->ranking.shown[i]], i == model->place);
+		draw_lock(y++, model, &model->ranking.locks.rows[model->ranking.shown[i]], i == model->place);
 	if (model->ranking.n_shown == 0)
 		(void)put(y, 1, COLS, A_NORMAL, *model->search ? "no matching lock or holder" : "no lock is held");
 }
@@ -429,10 +433,14 @@ static int draw_people(int y, const struct lockd_view *view, int64_t age_ms) {
 
 	(void)put(y++, 1, COLS, COLOR_PAIR(QUIET), "HELD BY");
 	for (size_t i = 0; i < view->n_holders && y < LINES - 1; i++) {
-		describe(view->holders[i], text);
+		const struct lockd_person *holder = view->holders[i];
+
+		describe(holder, text);
 		(void)put(y, 3, COLS - 4 - lease, A_BOLD, text);
 		if (lease)
-			draw_lease(y, COLS - lease, lease - 1, false, view->holders[i], age_ms);
+			draw_lease(y, COLS - lease, lease - 1, false,
+				   (struct lease_times){holder->lease_ms, holder->ttl_ms, holder->detached != 0},
+				   age_ms);
 		y++;
 		for (size_t j = 0; j < view->holders[i]->n_waits_for && y < LINES - 1; j++) {
 			(void)put(y, 5, 12, COLOR_PAIR(WARNING), "waiting for ");
@@ -481,8 +489,9 @@ static void draw_history(int y, const struct lockd_history *history, int64_t age
 		attr_t how;
 		const char *event = name_event(news->kind, &how);
 
-		duration_format(news->age_ms + (uint64_t)age_ms, text, sizeof text);
-		put_right(y, 1, 8, A_NORMAL, text);
+		*text = '>';
+		duration_format(news->age_ms + (uint64_t)age_ms, text + 1, sizeof text - 1);
+		put_right(y, 1, 8, A_NORMAL, news->age_is_minimum ? text : text + 1);
 		(void)put(y, 10, 5, A_NORMAL, "ago");
 		(void)put(y, 15, 9, how, event);
 		if (*news->owner) {

@@ -12,13 +12,16 @@
 
 #include <cmocka.h>
 
-static const struct lockd_person alice = {.owner = "alice", .lease_ms = 9000}, bob = {.owner = "bob", .lease_ms = 2000};
+static const struct lockd_person alice = {.owner = "alice", .host = "a", .lease_ms = 9000},
+				 bob = {.owner = "bob", .host = "b", .lease_ms = 2000};
 static const struct lockd_person *const of_alice[] = {&alice}, *const of_bob[] = {&bob};
 
 static void look(struct ranking *ranking, const struct lockd_view *const *views, size_t n) {
 	const struct lockd_views all = {.n = n, .views = views};
+	struct lock_list polled = {0};
 
-	assert_true(ranking_update(ranking, &all));
+	assert_true(lock_list_append(&polled, &all));
+	assert_true(ranking_update(ranking, &polled));
 }
 
 static void expect_order(struct ranking *ranking, enum ranking_order order, const char *search, const char *wanted) {
@@ -28,7 +31,7 @@ static void expect_order(struct ranking *ranking, enum ranking_order order, cons
 	ranking_arrange(ranking, order, search);
 	for (size_t i = 0; i < ranking->n_shown; i++)
 		used += (size_t)snprintf(names + used, sizeof names - used, "%s%s", i > 0 ? " " : "",
-					 ranking->rows[ranking->shown[i]].name);
+					 ranking->locks.rows[ranking->shown[i]].name);
 	assert_string_equal(names, wanted);
 }
 
@@ -57,11 +60,36 @@ static void test_top__shows_the_hottest_locks_first(void **state) {
 	expect_order(&ranking, BY_HEAT, "", "c b a");
 	look(&ranking, third, 2); /* b is free, but stays listed for a while */
 	expect_order(&ranking, BY_HEAT, "", "c b a");
-	assert_null(ranking.rows[1].view);
+	assert_null(ranking.locks.rows[1].summary);
 	for (int i = 0; i < 20; i++)
 		look(&ranking, third, 2);
 	expect_order(&ranking, BY_HEAT, "", "c a");
 	ranking_free(&ranking);
+}
+
+/* The list's memory depends on this sharing, and on rows that do not refer to the library's pages. */
+static void test_top__locks_of_one_holder_share_a_summary(void **state) {
+	enum { LOCKS = 50000 }; /* the names fill several blocks */
+	struct lock_list list = {0};
+	char name[32];
+
+	(void)state;
+	for (int i = 0; i < LOCKS; i++) {
+		const struct lockd_view view = {.name = name, .n_holders = 1, .holders = i % 2 ? of_bob : of_alice};
+		const struct lockd_view *const views[] = {&view};
+
+		(void)snprintf(name, sizeof name, "orders/%08d", i);
+		assert_true(lock_list_append(&list, &(struct lockd_views){.n = 1, .views = views}));
+	}
+	assert_int_equal(list.n, LOCKS);
+	assert_string_equal(list.rows[0].summary->owner, "alice");
+	assert_string_equal(list.rows[1].summary->owner, "bob");
+	for (int i = 0; i < LOCKS; i++) {
+		(void)snprintf(name, sizeof name, "orders/%08d", i);
+		assert_string_equal(list.rows[i].name, name);
+		assert_ptr_equal(list.rows[i].summary, list.rows[i % 2].summary);
+	}
+	lock_list_deinit(&list);
 }
 
 static void expect_cells(const char *text, size_t width, const wchar_t *wanted, size_t used) {
@@ -108,6 +136,7 @@ static void test_top__keeps_the_end_of_a_long_name(void **state) {
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_top__shows_the_hottest_locks_first),
+		cmocka_unit_test(test_top__locks_of_one_holder_share_a_summary),
 		cmocka_unit_test(test_top__keeps_the_end_of_a_long_name),
 		cmocka_unit_test(test_top__users_text_stays_text),
 	};
