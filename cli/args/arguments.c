@@ -466,7 +466,8 @@ int arguments_default_kill_after_ms(int ttl_ms) {
 /* The ladder must end before the lease does, and start only when keep-alives have gone unanswered for a third of the
  * TTL. */
 static int take_kill_after(struct parse *parse) {
-	int ms_max = parse->arguments.ttl_ms / 3;
+	/* lease run learns the TTL from the cluster. */
+	int ms_max = (parse->arguments.verb->run == verb_lease_run ? ARGUMENT_TTL_MS_MAX : parse->arguments.ttl_ms) / 3;
 
 	parse->arguments.kill_after_ms = arguments_default_kill_after_ms(parse->arguments.ttl_ms);
 	return take_duration(parse, OPTION_KILL_AFTER, 0, ms_max, &parse->arguments.kill_after_ms);

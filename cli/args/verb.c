@@ -85,7 +85,7 @@ const struct verb verbs[] = {
 		.summary = "explain why a lock is not free",
 		.description = "Shows the holders, the time left on their leases, the locks that they are\n"
 			       "waiting for, the queue, and any remaining cooldown. The exit status is 1 if the\n"
-			       "lock is free.\n"
+			       "lock is free and can be granted.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl why deploy\n",
@@ -193,8 +193,8 @@ const struct verb verbs[] = {
 		.options = OPTIONS_TABLE | OPTION_BIT(OPTION_COUNT),
 		.sheet = &history_sheet,
 		.summary = "show a lock's recent events, newest first",
-		.description = "The history comes from the Raft leader's memory, so it contains no events from\n"
-			       "before that node started.\n"
+		.description = "The history comes from the Raft leader's memory. An age that begins with > is a\n"
+			       "minimum, because the event is from before that node started.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl history nightly-backup --count 5\n",
@@ -231,6 +231,21 @@ const struct verb verbs[] = {
 			       "Example:\n"
 			       "  lockctl lease renew deploy \"$token\" && make deploy\n",
 		.run = verb_lease_renew,
+	},
+	{
+		.name = "lease run",
+		.operands = {"NAME", "TOKEN"},
+		.operands_min = 2,
+		.takes_command = true,
+		.options = OPTIONS_COMMON | OPTION_BIT(OPTION_KILL_AFTER),
+		.summary = "keep renewing a lease while a command runs",
+		.description = "If the lease is lost, revoked or recalled, lockctl stops the command and exits\n"
+			       "with status 79. Otherwise it exits with the command's status. The lease stays\n"
+			       "held afterwards.\n"
+			       "\n"
+			       "Example:\n"
+			       "  lockctl lease run deploy \"$token\" -- make deploy\n",
+		.run = verb_lease_run,
 	},
 	{
 		.name = "lease release",

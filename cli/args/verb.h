@@ -54,6 +54,7 @@ int verb_complete(const struct arguments *arguments);
 int verb_lock(const struct arguments *arguments);
 int verb_lease_acquire(const struct arguments *arguments);
 int verb_lease_renew(const struct arguments *arguments);
+int verb_lease_run(const struct arguments *arguments);
 int verb_lease_release(const struct arguments *arguments);
 int verb_recall(const struct arguments *arguments);
 int verb_break(const struct arguments *arguments);

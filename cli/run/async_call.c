@@ -34,6 +34,10 @@ void async_call_on_session(void *user, enum lockd_status status, struct lockd_se
 	complete(user, (struct async_result){.status = status, .session = session});
 }
 
+void async_call_on_lease(void *user, enum lockd_status status, const struct lockd_lease *lease) {
+	complete(user, (struct async_result){.status = status, .lease = *lease});
+}
+
 bool async_call_take(struct async_call *call, struct async_result *ret) {
 	bool completed;
 

@@ -4,6 +4,7 @@
 #ifndef CLI_RUN_ASYNC_CALL_H
 #define CLI_RUN_ASYNC_CALL_H
 
+#include <lockd/lease.h>
 #include <lockd/lockd.h>
 #include <pthread.h>
 #include <stdbool.h>
@@ -14,6 +15,7 @@ struct async_result {
 	struct lockd_grant grant;
 	struct lockd_hold *hold;
 	struct lockd_session *session;
+	struct lockd_lease lease;
 };
 
 struct async_call {
@@ -27,6 +29,7 @@ struct async_call {
 lockd_grant_fn async_call_on_grant;
 lockd_hold_fn async_call_on_hold;
 lockd_session_done_fn async_call_on_session;
+lockd_lease_fn async_call_on_lease;
 
 /* Wakes the main thread without a result. */
 void async_call_wake(struct async_call *call);

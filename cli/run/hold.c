@@ -19,6 +19,7 @@
 #include "cli/run/systemd_notify.h"
 #include "cli/base/report.h"
 #include "cli/format/status/recovery_status.h"
+#include "cli/format/wait_notice.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -49,6 +50,7 @@ struct hold {
 	bool started;        /* the command was */
 	bool lost;           /* the lease ran out, or nearly; a recall does not count */
 	struct notice notice;
+	struct wait_notice wait_notice;
 
 	struct async_call call; /* the session is open, or not; then: the lock is granted, or not */
 	struct lockd_grant grant;
@@ -99,7 +101,7 @@ static bool take_answer(struct hold *hold, enum lockd_status *ret_status) {
  *   session  whose end is an answer, too; NULL: none */
 static int await_answer(struct hold *hold, struct lockd_session *session, int64_t deadline_ms,
 			enum lockd_status *ret_status) {
-	int64_t now;
+	int64_t now, until_ms;
 
 	for (;;) {
 		if (take_answer(hold, ret_status))
@@ -112,10 +114,15 @@ static int await_answer(struct hold *hold, struct lockd_session *session, int64_
 		hold->signal = signals_next_end(&hold->signals);
 		if (hold->signal)
 			return EINTR;
-		now = clock_ms();
-		if (now >= deadline_ms)
+		if (clock_ms() >= deadline_ms)
 			return ETIMEDOUT;
-		signals_wait(&hold->signals, hold->call.wake_fd, deadline_ms == INT64_MAX ? -1 : deadline_ms - now);
+		hold->wait_notice.session = session ? lockd_session_id(session) : NULL;
+		until_ms = wait_notice_step(&hold->wait_notice, hold->client, hold->answer_end_ms);
+		if (until_ms > deadline_ms)
+			until_ms = deadline_ms;
+		now = clock_ms();
+		if (now < until_ms)
+			signals_wait(&hold->signals, hold->call.wake_fd, until_ms == INT64_MAX ? -1 : until_ms - now);
 	}
 }
 
@@ -295,6 +302,20 @@ static bool explain_waiting_period(const struct hold *hold) {
 				       arguments->n_names > 0 ? arguments->n_names : 1);
 }
 
+/* A job that outlasts its period dismisses the waiters with a cooldown of 1 ms; see cooldown.c. `name` is the result of
+ * find_conflict(). */
+static bool is_cooldown_over(const struct hold *hold, const char *name) {
+	struct lockd_views *views;
+	enum lockd_status status = name ? lockd_look(hold->client, name, NULL, SHOW_MS, &views) : LOCKD_NOT_FOUND;
+	bool over;
+
+	if (status != LOCKD_OK)
+		return status == LOCKD_NOT_FOUND;
+	over = views->n == 0 || views->views[0]->rest_ms <= 1;
+	lockd_views_free(views);
+	return over;
+}
+
 /* Not acquired: the exit status. */
 static int refuse(struct hold *hold, enum lockd_status status) {
 	char holder[512] = "";
@@ -304,6 +325,11 @@ static int refuse(struct hold *hold, enum lockd_status status) {
 	if (!arguments_given(hold->arguments, OPTION_QUIET)) {
 		const char *name = find_conflict(hold, status);
 
+		if (status == LOCKD_RESTING && hold->arguments->once_per_ms > 0 && is_cooldown_over(hold, name)) {
+			report("%s: %s: skipped, because another client has just run the job (--once-per)",
+			       hold->arguments->verb->name, name ? name : subject_of(hold));
+			return hold->arguments->conflict_exit_code;
+		}
 		if (name)
 			describe_holder(hold, name, holder, sizeof holder);
 		if (*holder || status == LOCKD_RESTING || !explain_waiting_period(hold))
@@ -445,6 +471,13 @@ static int acquire(struct hold *hold) {
 	if (status == LOCKD_TOO_OLD && may_be_plain(hold)) {
 		hold->plain = true;
 		return acquire(hold);
+	}
+	if (status == LOCKD_SESSION_EXPIRED && !is_shut_out(hold->client)) {
+		r = fail(hold, status);
+		report("%s: %s: a wait ends with 'lockctl session end', or with an outage longer than the TTL%s",
+		       arguments->verb->name, subject_of(hold),
+		       hold->wait_end_ms == INT64_MAX ? "; use --wait to keep waiting during an outage" : "");
+		return r;
 	}
 	if (status)
 		return refuse(hold, status);
@@ -659,6 +692,7 @@ static int run(const struct arguments *arguments, const char *value, hold_task_f
 	};
 	int r;
 
+	wait_notice_init(&hold.wait_notice, arguments);
 	r = signals_block(&hold.signals);
 	if (r)
 		return r;

@@ -25,7 +25,7 @@ struct run {
 
 /* If the lease has expired, the command stays stopped and the next lease check kills it. */
 static void resume_command(struct run *run) {
-	if (lockd_session_remaining_ms(run->lease->session) > 0)
+	if (lease_remaining_ms(run->lease) > 0)
 		child_signal(&run->child, SIGCONT);
 }
 
@@ -115,7 +115,7 @@ static int64_t check_lease(struct run *run) {
 	int64_t wake_ms, left_ms;
 
 	while ((action = lease_look(run->lease, &wake_ms)) != LADDER_NONE) {
-		bool lost = lockd_session_remaining_ms(run->lease->session) == 0;
+		bool lost = lease_remaining_ms(run->lease) == 0;
 
 		if (action == LADDER_KILL || (action == LADDER_TERM && lost && run->child.stopped)) {
 			child_signal(&run->child, SIGKILL);
@@ -129,7 +129,7 @@ static int64_t check_lease(struct run *run) {
 		return wake_ms;
 
 	/* Wake early enough to pass each renewal to the watchdog well before its current deadline. */
-	left_ms = lockd_session_remaining_ms(run->lease->session) / 4;
+	left_ms = lease_remaining_ms(run->lease) / 4;
 	if (left_ms < wake_ms)
 		wake_ms = left_ms;
 	if (run->stop && run->stop_at_ms) {

@@ -3,6 +3,7 @@
 #include "cli/base/clock.h"
 #include "cli/base/duration.h"
 #include "cli/base/report.h"
+#include "cli/run/lease_keeper.h"
 #include "cli/run/systemd_notify.h"
 
 static void warn(const struct lease *lease, int64_t remaining_ms) {
@@ -22,12 +23,25 @@ static void say_stopping(const struct lease *lease, int64_t remaining_ms) {
 		report("%s: %s: the lease is lost", lease->verb, lease->name);
 }
 
+/* Returns an enum lockd_recall, or 0. */
+static int find_recall(const struct lease *lease) {
+	if (!lease->keeper)
+		return lease->held ? lockd_hold_recall(lease->held) : 0;
+	if (lease->keeper->revoked)
+		return LOCKD_TAKEN;
+	return lease->keeper->recalled ? LOCKD_WANTED : 0;
+}
+
 /* After a recall or revocation the command must stop, although the lease is still valid. */
 static bool is_recalled(struct lease *lease, int64_t *ret_wake_ms) {
-	int recall = lease->held && !lease->ladder.stopping ? lockd_hold_recall(lease->held) : 0;
+	int recall = lease->ladder.stopping ? 0 : find_recall(lease);
+	int64_t remaining_ms = lease_remaining_ms(lease);
 
-	if (!recall || lockd_session_remaining_ms(lease->session) <= 0)
+	if (!recall || remaining_ms <= 0)
 		return false;
+	/* A revoked lease by name is not renewed while the command stops. */
+	if (lease->keeper && remaining_ms < lease->ladder.kill_after_ms)
+		lease->ladder.kill_after_ms = remaining_ms;
 	lease->recalled = true;
 	ladder_stop(&lease->ladder, clock_ms(), ret_wake_ms);
 	report("%s: %s: %s%s%s", lease->verb, lease->name,
@@ -39,9 +53,8 @@ static bool is_recalled(struct lease *lease, int64_t *ret_wake_ms) {
 	return true;
 }
 
-enum ladder_action lease_look(struct lease *lease, int64_t *ret_wake_ms) {
-	enum lockd_session_state state = lockd_session_get_state(lease->session);
-	int64_t remaining = lockd_session_remaining_ms(lease->session);
+static enum ladder_action escalate(struct lease *lease, enum lockd_session_state state, int64_t *ret_wake_ms) {
+	int64_t remaining = lease_remaining_ms(lease);
 	enum ladder_action action;
 
 	if (is_recalled(lease, ret_wake_ms))
@@ -59,8 +72,29 @@ enum ladder_action lease_look(struct lease *lease, int64_t *ret_wake_ms) {
 	return action;
 }
 
+enum ladder_action lease_look(struct lease *lease, int64_t *ret_wake_ms) {
+	struct lease_keeper *keeper = lease->keeper;
+	enum ladder_action action;
+	int64_t renew_ms;
+
+	if (!keeper)
+		return escalate(lease, lockd_session_get_state(lease->session), ret_wake_ms);
+	renew_ms = lease_keeper_step(keeper);
+	/* Another process can shorten the TTL. */
+	if (lease->ladder.kill_after_ms > keeper->ttl_ms / 3)
+		lease->ladder.kill_after_ms = keeper->ttl_ms / 3;
+	action = escalate(lease, lease_keeper_state(keeper), ret_wake_ms);
+	if (renew_ms < *ret_wake_ms)
+		*ret_wake_ms = renew_ms;
+	return action;
+}
+
+int64_t lease_remaining_ms(const struct lease *lease) {
+	return lease->keeper ? lease_keeper_remaining_ms(lease->keeper) : lockd_session_remaining_ms(lease->session);
+}
+
 int64_t lease_end_ms(const struct lease *lease) {
 	if (lease->ladder.stopping)
 		return lease->ladder.kill_at_ms;
-	return clock_ms() + lockd_session_remaining_ms(lease->session);
+	return clock_ms() + lease_remaining_ms(lease);
 }

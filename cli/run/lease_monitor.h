@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Monitors the lease of the session that holds the lock. The caller checks the lease repeatedly, and this module
- * reports relevant changes to the user. */
+/* Monitors the lease under which a lock is held: that of a session, or a lease by name. The caller checks the lease
+ * repeatedly, and this module reports relevant changes to the user. */
 #ifndef CLI_RUN_LEASE_MONITOR_H
 #define CLI_RUN_LEASE_MONITOR_H
 
@@ -8,10 +8,13 @@
 
 #include <lockd/lockd.h>
 
+struct lease_keeper;
+
 struct lease {
 	const char *verb, *name; /* for messages */
 	const char *command;     /* NULL: none */
 	struct lockd_client *client;
+	struct lease_keeper *keeper; /* of a lease by name; NULL: the lease is that of `session` */
 	struct lockd_session *session;
 	struct lockd_hold *held; /* checked for a recall; NULL if not known */
 	bool started;            /* the command has been started */
@@ -23,6 +26,9 @@ struct lease {
 
 /* Checks the lease and returns the next escalation step that is due, if any. Sets *ret_wake_ms like ladder_step(). */
 enum ladder_action lease_look(struct lease *lease, int64_t *ret_wake_ms);
+
+/* Returns how long the lease is still valid; 0: it is lost. */
+int64_t lease_remaining_ms(const struct lease *lease);
 
 /* Returns the time, on clock_ms(), by which the command must have stopped, as of the last lease_look(). */
 int64_t lease_end_ms(const struct lease *lease);

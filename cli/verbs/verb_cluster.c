@@ -5,6 +5,7 @@
 #include "cli/output/document.h"
 #include "cli/format/status/machine.h"
 #include "cli/base/cluster_summary.h"
+#include "cli/base/delayed_report.h"
 #include "cli/base/report.h"
 #include "cli/output/table.h"
 
@@ -239,6 +240,7 @@ int verb_cluster_members(const struct arguments *arguments) {
 /* ---- Changing --------------------------------------------------------------------------------------------------- */
 
 static int change(const struct arguments *arguments, const struct lockd_member_change *changes, size_t n) {
+	struct delayed_report delayed;
 	struct lockd_client *client;
 	enum lockd_status status;
 	int r;
@@ -246,7 +248,10 @@ static int change(const struct arguments *arguments, const struct lockd_member_c
 	r = connection_open(arguments, &client);
 	if (r)
 		return r;
+	delayed_report_begin(&delayed, arguments->verb->name, arguments->timeout_ms,
+			     "the membership change; 'lockctl cluster members' shows its progress");
 	status = lockd_change_members(client, changes, n, arguments->timeout_ms);
+	delayed_report_end(&delayed);
 	if (status)
 		r = report_refusal(client, arguments->verb->name, "cluster members", status);
 	lockd_close(client);
@@ -331,6 +336,7 @@ static void print_new_leader(struct lockd_client *client, uint32_t target) {
 }
 
 int verb_cluster_transfer(const struct arguments *arguments) {
+	struct delayed_report delayed;
 	struct lockd_client *client;
 	enum lockd_status status;
 	int r;
@@ -338,7 +344,9 @@ int verb_cluster_transfer(const struct arguments *arguments) {
 	r = connection_open(arguments, &client);
 	if (r)
 		return r;
+	delayed_report_begin(&delayed, arguments->verb->name, arguments->timeout_ms, "the new leader to take over");
 	status = lockd_transfer_leader(client, arguments->numbers[0], arguments->timeout_ms);
+	delayed_report_end(&delayed);
 	if (status)
 		r = report_refusal(client, arguments->verb->name, "cluster members", status);
 	else

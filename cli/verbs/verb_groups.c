@@ -3,6 +3,7 @@
  * subcommands then wait until it has taken effect. */
 #include "cli/args/connection.h"
 #include "cli/base/clock.h"
+#include "cli/base/delayed_report.h"
 #include "cli/base/report.h"
 #include "cli/format/slot_table.h"
 
@@ -99,6 +100,7 @@ static enum lockd_status await_layout(struct lockd_client *client, const struct 
 static int arrange(const struct arguments *arguments, const struct slots *named,
 		   enum lockd_status (*ask)(struct lockd_client *, const struct arguments *),
 		   int (*judge)(const struct lockd_layout *, const struct arguments *)) {
+	struct delayed_report delayed;
 	const char *verb = arguments->verb->name;
 	struct lockd_client *client;
 	struct lockd_layout *layout;
@@ -119,7 +121,10 @@ static int arrange(const struct arguments *arguments, const struct slots *named,
 		return r;
 	}
 
+	delayed_report_begin(&delayed, verb, -1,
+			     "the groups to finish the change; 'lockctl cluster groups' shows them");
 	status = await_layout(client, named, arguments->timeout_ms, &layout);
+	delayed_report_end(&delayed);
 	if (status) {
 		r = report_status(client, verb, status);
 		report("%s: the change was accepted and continues in the background; see 'lockctl cluster groups'",

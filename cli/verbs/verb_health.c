@@ -5,6 +5,7 @@
 #include "cli/args/connection.h"
 #include "cli/base/clock.h"
 #include "cli/base/cluster_summary.h"
+#include "cli/base/delayed_report.h"
 #include "cli/base/escape.h"
 #include "cli/base/report.h"
 #include "cli/output/document.h"
@@ -171,6 +172,7 @@ static int print_result(const struct examination *result, const struct arguments
 }
 
 int verb_health(const struct arguments *arguments) {
+	struct delayed_report delayed;
 	struct examination result;
 	struct lockd_client *client;
 	int64_t began_ms = clock_ms();
@@ -178,6 +180,8 @@ int verb_health(const struct arguments *arguments) {
 
 	if (r)
 		return r;
+	delayed_report_begin(&delayed, "health", arguments->wait_ms > 0 ? arguments->wait_ms : -1,
+			     arguments->can_stop ? "confirmation that the node can be stopped" : "a healthy cluster");
 	for (;;) {
 		examine(client, arguments, clock_ms() - began_ms, &result);
 		exit_status = exit_status_for(&result, arguments);
@@ -186,6 +190,7 @@ int verb_health(const struct arguments *arguments) {
 			break;
 		(void)poll(NULL, 0, RETRY_MS);
 	}
+	delayed_report_end(&delayed);
 	lockd_close(client);
 
 	if (exit_status == EXIT_USAGE) {

@@ -47,7 +47,9 @@ static int print_view(const struct lockd_view *view) {
 	const char *held = view->kept ? "held (cached by its client)" : "held";
 	char text[16];
 
-	if (view->n_holders == 0)
+	if (view->n_holders == 0 && view->rest_ms == 0)
+		visible_print("%s has no holder\n", view->name);
+	else if (view->n_holders == 0)
 		visible_print("%s is in cooldown or lock-delay for another %s\n", view->name,
 			      in_words(view->rest_left_ms, text));
 	else if (view->of > 0 && !view->shared)
@@ -103,7 +105,7 @@ static json_t *first_document(const struct lockd_view *view) {
 			 document_text(first ? first->label : NULL));
 }
 
-static int print_view_document(const struct lockd_view *view) {
+static int print_view_document(const struct lockd_view *view, uint32_t waiting_period_ms) {
 	json_t *document;
 
 	document = json_pack("{s:o, s:o, s:o, s:I, s:b, s:b, s:b, s:I, s:I, s:I, s:o, s:I, s:o, s:I, s:I}", "name",
@@ -116,38 +118,43 @@ static int print_view_document(const struct lockd_view *view) {
 			     people_document(view->waiters, view->n_waiters), "rest_ms", (json_int_t)view->rest_ms,
 			     "rest_left_ms", (json_int_t)view->rest_left_ms);
 	(void)json_object_update_new(document, first_document(view));
+	if (waiting_period_ms > 0)
+		(void)json_object_set_new(document, "waiting_period_ms", json_integer(waiting_period_ms));
 	return document_print(document, DOCUMENT_INDENTED);
 }
 
-/* Reads one lock. If it is free or the read fails, prints a message, sets *ret to the exit status and returns NULL. */
-static struct lockd_views *look(const struct arguments *arguments, struct lockd_client *client, int *ret) {
-	const char *verb = arguments->verb->name, *name = arguments->operands[0];
-	struct lockd_views *views;
-	enum lockd_status status = lockd_look(client, name, NULL, arguments->timeout_ms, &views);
+/* `view` is NULL if the cluster has no record of the lock. Returns the exit status. */
+static int explain(const struct arguments *arguments, struct lockd_client *client, const struct lockd_view *view) {
+	const char *name = arguments->operands[0];
+	const struct lockd_view unused = {.name = name, .value = ""};
+	bool is_free = !view || (view->n_holders == 0 && view->rest_ms == 0);
+	size_t index;
+	uint32_t period_ms = is_free ? recovery_status_find_wait(client, &name, 1, &index) : 0;
 
-	if (!status)
-		return views;
-	if (status == LOCKD_NOT_FOUND) {
-		if (!recovery_status_explain(client, verb, &name, 1))
-			report("%s: %s: the lock is free", verb, name);
-		*ret = EXIT_NOTHING;
-	} else {
-		*ret = report_status(client, verb, status);
+	if (period_ms > 0) {
+		recovery_status_report_wait("why", name, period_ms);
+	} else if (!view) {
+		report("why: %s: the lock is free", name);
+		return EXIT_NOTHING;
 	}
-	return NULL;
+	if (arguments_given(arguments, OPTION_JSON))
+		return print_view_document(view ? view : &unused, period_ms);
+	return view ? print_view(view) : 0;
 }
 
 int verb_why(const struct arguments *arguments) {
+	struct lockd_views *views = NULL; /* stays NULL after an error */
 	struct lockd_client *client;
-	struct lockd_views *views;
+	enum lockd_status status;
 	int r = connection_open(arguments, &client);
 
 	if (r)
 		return r;
-	views = look(arguments, client, &r);
-	if (views)
-		r = arguments_given(arguments, OPTION_JSON) ? print_view_document(views->views[0])
-							    : print_view(views->views[0]);
+	status = lockd_look(client, arguments->operands[0], NULL, arguments->timeout_ms, &views);
+	if (status == LOCKD_OK || status == LOCKD_NOT_FOUND)
+		r = explain(arguments, client, views ? views->views[0] : NULL);
+	else
+		r = report_status(client, "why", status);
 	lockd_views_free(views);
 	lockd_close(client);
 	return r;
@@ -186,14 +193,20 @@ static bool check_token(const struct lockd_view *view, uint64_t token) {
 }
 
 int verb_check(const struct arguments *arguments) {
+	const char *name = arguments->operands[0];
+	struct lockd_views *views = NULL; /* stays NULL after an error */
 	struct lockd_client *client;
-	struct lockd_views *views;
+	enum lockd_status status;
 	int r = connection_open(arguments, &client);
 
 	if (r)
 		return r;
-	views = look(arguments, client, &r);
-	if (views && !check_token(views->views[0], arguments->token))
+	status = lockd_look(client, name, NULL, arguments->timeout_ms, &views);
+	if (status == LOCKD_NOT_FOUND && !recovery_status_explain(client, "check", &name, 1))
+		report("check: %s: the lock is free", name);
+	if (status != LOCKD_OK && status != LOCKD_NOT_FOUND)
+		r = report_status(client, "check", status);
+	else if (!views || !check_token(views->views[0], arguments->token))
 		r = EXIT_NOTHING;
 	lockd_views_free(views);
 	lockd_close(client);
@@ -201,9 +214,11 @@ int verb_check(const struct arguments *arguments) {
 }
 
 static const struct column columns[] = {
-	{"AGO", "age_ms", COLUMN_DURATION, 0},  {"EVENT", "event", COLUMN_TEXT, 0}, {"TOKEN", "token", COLUMN_ID, 0},
-	{"WHO", "owner", COLUMN_TEXT, 0},       {"HOST", "host", COLUMN_TEXT, 0},   {"PID", "pid", COLUMN_COUNT, 1},
-	{"SESSION", "session", COLUMN_TEXT, 2}, {"NAME", "name", COLUMN_TEXT, 0},   {"VALUE", "value", COLUMN_TEXT, 0},
+	{"AGO", "age_ms", COLUMN_DURATION, 0},  {"EVENT", "event", COLUMN_TEXT, 0},
+	{"TOKEN", "token", COLUMN_ID, 0},       {"WHO", "owner", COLUMN_TEXT, 0},
+	{"HOST", "host", COLUMN_TEXT, 0},       {"PID", "pid", COLUMN_COUNT, 1},
+	{"SESSION", "session", COLUMN_TEXT, 2}, {"NAME", "name", COLUMN_TEXT, 0},
+	{"VALUE", "value", COLUMN_TEXT, 0},     {"REPLAYED", "age_is_minimum", COLUMN_BOOL, 0},
 };
 
 const struct sheet history_sheet = {"history", columns, sizeof columns / sizeof *columns};
@@ -215,9 +230,14 @@ static int print_history(const struct lockd_history *history, const struct argum
 	table_init(&table, &history_sheet, arguments->output, json);
 	for (size_t i = 0; i < history->n; i++) {
 		const struct lockd_news *news = history->news[i];
+		char minimum[17] = ">";
 
 		table_begin_line(&table);
-		table_put_number(&table, news->age_ms);
+		duration_format(news->age_ms, minimum + 1, sizeof minimum - 1);
+		if (news->age_is_minimum && !json)
+			table_put_text(&table, minimum);
+		else
+			table_put_number(&table, news->age_ms);
 		table_put_text(&table, news_kind_name(news->kind));
 		table_put_number(&table, news->token);
 		table_put_text(&table, news->owner);
@@ -229,9 +249,11 @@ static int print_history(const struct lockd_history *history, const struct argum
 		table_put_text(&table, news->session);
 		table_put_text(&table, arguments->operands[0]);
 		table_put_text(&table, news->value);
+		table_put_bool(&table, news->age_is_minimum != 0);
 	}
 	table_hide(&table, "name");
 	table_hide(&table, "value");
+	table_hide(&table, "age_is_minimum");
 	if (json)
 		table_set_rest(&table,
 			       json_pack("{s:I, s:b}", "node", (json_int_t)history->node, "more", history->more));

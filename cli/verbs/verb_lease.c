@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lease acquire, renew and release: a lock that outlives the lockctl process and is addressed by its fencing token. */
+/* lease acquire, renew, run and release: a lock that outlives lockctl and is addressed by its fencing token. */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
 #include "cli/base/clock.h"
+#include "cli/base/duration.h"
 #include "cli/base/escape.h"
 #include "cli/base/report.h"
 #include "cli/base/signals.h"
 #include "cli/format/status/recovery_status.h"
+#include "cli/format/wait_notice.h"
 #include "cli/output/document.h"
+#include "cli/run/job.h"
+#include "cli/run/lease_keeper.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -16,7 +20,9 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/eventfd.h>
 #include <sys/random.h>
+#include <unistd.h>
 
 enum {
 	/* The cluster gets at least this long to answer, however short --wait is. */
@@ -45,6 +51,7 @@ struct attempt {
 	bool contended;      /* the cluster has reported that the lock is unavailable */
 	bool outstanding;    /* the request may wait or hold */
 	struct call call;
+	struct wait_notice notice;
 };
 
 static int report_failure(const struct arguments *arguments, struct lockd_client *client, enum lockd_status status) {
@@ -130,6 +137,8 @@ static enum lockd_status call_acquire(struct attempt *attempt, const struct lock
 		if (!attempt->signal && (attempt->signal = signals_next_end(&attempt->signals)))
 			(void)lockd_lease_cancel(attempt->client, number);
 		status = lockd_dispatch(attempt->client);
+		if (!attempt->signal && !attempt->call.answered)
+			(void)wait_notice_step(&attempt->notice, attempt->client, attempt->wait_end_ms);
 	}
 	if (status == LOCKD_OK)
 		status = attempt->call.status;
@@ -158,6 +167,8 @@ static enum lockd_status acquire(const struct arguments *arguments, struct attem
 	enum lockd_status status;
 
 	attempt->wait_end_ms = arguments->wait_ms == LOCKD_FOREVER ? INT64_MAX : clock_ms() + arguments->wait_ms;
+	wait_notice_init(&attempt->notice, arguments);
+	attempt->notice.lease_label = request.label;
 	status = call_acquire(attempt, &request, wait_is_timeout ? answer_ms : arguments->timeout_ms);
 	attempt->contended = status == LOCKD_HELD || status == LOCKD_RESTING || status == LOCKD_QUEUED;
 	if (!attempt->contended || arguments->wait_ms == LOCKD_TRY || attempt->signal)
@@ -337,5 +348,92 @@ int verb_lease_release(const struct arguments *arguments) {
 	if (status != LOCKD_OK)
 		r = report_failure(arguments, client, status);
 	lockd_close(client);
+	return r;
+}
+
+/* ---- Run --------------------------------------------------------------------------------------------------------- */
+
+/* Renews the lease once. Returns 0 if the command may start, and otherwise an exit status. */
+static int confirm_lease(const struct arguments *arguments, struct lease_keeper *keeper, struct signals *signals,
+			 int *ret_signal) {
+	char limit[16];
+
+	lease_keeper_start(keeper, arguments->timeout_ms);
+	while (!(*ret_signal = signals_next_end(signals)) && !lease_keeper_collect(keeper))
+		signals_wait(signals, keeper->call.wake_fd, -1);
+	if (*ret_signal)
+		return EXIT_SIGNALLED + *ret_signal;
+	if (keeper->status != LOCKD_OK)
+		return report_failure(arguments, keeper->client, keeper->status);
+	if (keeper->recalled) {
+		report("lease run: %s: the lock has been recalled, so the command was not started; release the lease",
+		       keeper->name);
+		return EXIT_LEASE_LOST;
+	}
+	if (arguments_given(arguments, OPTION_KILL_AFTER) && (uint32_t)arguments->kill_after_ms > keeper->ttl_ms / 3) {
+		duration_format_exactly((int)(keeper->ttl_ms / 3), limit, sizeof limit);
+		report("lease run: %s: --kill-after must be at most %s, a third of the lease's TTL", keeper->name,
+		       limit);
+		return EXIT_USAGE;
+	}
+	return 0;
+}
+
+static int run_under_lease(const struct arguments *arguments, struct lease_keeper *keeper, struct signals *signals,
+			   int *ret_signal) {
+	const struct child_lock lock = {.name = keeper->name, .token = keeper->token, .session = "", .control = ""};
+	struct lease lease = {
+		.verb = arguments->verb->name,
+		.name = keeper->name,
+		.command = arguments->command[0],
+		.client = keeper->client,
+		.keeper = keeper,
+		.token = keeper->token,
+	};
+	int r;
+
+	/* A renewal counts from its start, so one that has waited for an election leaves little of a short TTL. */
+	r = confirm_lease(arguments, keeper, signals, ret_signal);
+	if (r == 0 && lease_keeper_state(keeper) != LOCKD_SAFE)
+		r = confirm_lease(arguments, keeper, signals, ret_signal);
+	if (r)
+		return r;
+	if (lease_keeper_state(keeper) != LOCKD_SAFE) {
+		report("lease run: %s: the command was not started, because a renewal takes more than half of the TTL; "
+		       "see 'lockctl health', or use a longer TTL",
+		       keeper->name);
+		return EXIT_UNREACHABLE;
+	}
+	lease.ladder.kill_after_ms = arguments_given(arguments, OPTION_KILL_AFTER)
+					     ? arguments->kill_after_ms
+					     : arguments_default_kill_after_ms((int)keeper->ttl_ms);
+	return command_run(arguments->command, &lock, &lease, signals, keeper->call.wake_fd, ret_signal);
+}
+
+int verb_lease_run(const struct arguments *arguments) {
+	struct lease_keeper keeper = {
+		.name = arguments->operands[0], .token = arguments->token, .call.mutex = PTHREAD_MUTEX_INITIALIZER};
+	struct signals signals = {0};
+	int r, end_signal = 0;
+
+	if (!arguments->command) {
+		report("lease run: missing COMMAND; put it after --, or use 'lockctl lease renew' to renew the lease once");
+		return EXIT_USAGE;
+	}
+	r = signals_block(&signals);
+	if (r)
+		return r;
+	keeper.call.wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	if (keeper.call.wake_fd < 0)
+		return report_resource_error("create a file descriptor to wait for the lease", errno);
+	r = connection_open(arguments, &keeper.client);
+	if (r == 0) {
+		r = run_under_lease(arguments, &keeper, &signals, &end_signal);
+		lockd_close(keeper.client);
+	}
+	(void)close(keeper.call.wake_fd);
+	if (end_signal)
+		signals_die(end_signal);
+	signals_unblock(&signals);
 	return r;
 }

@@ -2,10 +2,13 @@
 /* recall, break, wake, session end: admin operations on other clients' locks and sessions. */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
+#include "cli/base/duration.h"
 #include "cli/base/report.h"
+#include "cli/format/holder_text.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistd.h>
 
 /* Gets the fencing token of the current holder. Returns 0, or prints an error and returns an exit status. */
 static int find_token(struct lockd_client *client, const struct arguments *arguments, uint64_t *ret_token) {
@@ -27,6 +30,59 @@ static int find_token(struct lockd_client *client, const struct arguments *argum
 		return 0;
 	report("%s: %s: not held", verb, name);
 	return EXIT_NOTHING;
+}
+
+/* A revoked lock stays held until its holder releases it, which the holder of a lease by name may never do. */
+static void report_revocation(struct lockd_client *client, const struct lockd_order *order, const char *what) {
+	enum { LOOK_MS = 1000 };
+	char holder[HOLDER_TEXT_BYTES] = "", left[16] = "";
+	struct lockd_views *views = NULL; /* stays NULL after an error */
+	enum lockd_status status = lockd_look(client, order->name, NULL, LOOK_MS, &views);
+	const struct lockd_view *lock = views && views->n > 0 ? views->views[0] : NULL;
+	uint32_t left_ms = 0;
+
+	if (status == LOCKD_NOT_FOUND || (lock && (lock->n_holders == 0 || lock->token != order->token))) {
+		report("%s: revoked; the holder no longer has the lock", what);
+		lockd_views_free(views);
+		return;
+	}
+	if (lock) {
+		/* Only the first holder of a semaphore is affected. */
+		size_t n = lock->shared ? lock->n_holders : 1;
+
+		for (size_t i = 0; i < n; i++) {
+			const struct lockd_person *person = lock->holders[i];
+			uint32_t ms = person->lease_ms > 0 ? person->lease_ms : person->ttl_ms;
+
+			left_ms = ms > left_ms ? ms : left_ms;
+		}
+		duration_format(left_ms, left, sizeof left);
+		if (lock->shared || lock->grants == 1)
+			(void)holder_text(lock, holder);
+	}
+	report("%s: revoked, but still held until it is released or the lease expires%s%s; if the holder%s%s%s has "
+	       "stopped, --now frees the lock immediately",
+	       what, *left ? " in about " : "", left, *holder ? " (" : "", holder, *holder ? ")" : "");
+	lockd_views_free(views);
+}
+
+/* An operation that takes effect later says so everywhere. The others are confirmed only on a terminal. */
+static void report_result(struct lockd_client *client, const struct lockd_order *order, const char *what) {
+	if (order->kind == LOCKD_ORDER_SEIZE)
+		report_revocation(client, order, what);
+	else if (order->kind == LOCKD_ORDER_EVICT)
+		report("%s: renewal is blocked, but the session keeps its locks until its lease expires; if its client "
+		       "has stopped, --now ends the session immediately",
+		       what);
+	else if (!isatty(STDERR_FILENO))
+		return;
+	else if (order->kind == LOCKD_ORDER_RECALL)
+		report("%s: the holder was asked to release the lock and may refuse; 'lockctl break' revokes it", what);
+	else if (order->kind == LOCKD_ORDER_BREAK)
+		report("%s: revoked immediately; the former holder may still be working", what);
+	else
+		report("%s: the %s has ended", what,
+		       order->kind == LOCKD_ORDER_WAKE ? "cooldown or lock-delay" : "session");
 }
 
 static int give(const struct arguments *arguments, enum lockd_order_kind kind) {
@@ -59,6 +115,8 @@ static int give(const struct arguments *arguments, enum lockd_order_kind kind) {
 			r = exit_status_of(status);
 		} else if (status) {
 			r = report_status(client, what, status);
+		} else {
+			report_result(client, &order, what);
 		}
 	}
 	lockd_close(client);

@@ -3,6 +3,7 @@
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
 #include "cli/base/clock.h"
+#include "cli/base/delayed_report.h"
 #include "cli/base/report.h"
 #include "cli/format/status/recovery_status.h"
 
@@ -34,8 +35,12 @@ static int print_result(const struct lockd_node_list *list, enum progress progre
 
 static int await_result(struct lockd_client *client, const struct arguments *arguments, bool resumes) {
 	int64_t deadline_ms = clock_ms() + arguments->timeout_ms;
+	struct delayed_report delayed;
 	int r = -1;
 
+	delayed_report_begin(&delayed, arguments->verb->name, arguments->timeout_ms,
+			     resumes ? "the groups to resume grants"
+				     : "the recovery; 'lockctl status' shows its progress");
 	while (r < 0) {
 		struct lockd_node_list *list;
 		enum lockd_status status;
@@ -43,13 +48,16 @@ static int await_result(struct lockd_client *client, const struct arguments *arg
 
 		(void)poll(NULL, 0, POLL_MS);
 		status = lockd_nodes(client, arguments->timeout_ms, &list);
-		if (status)
-			return report_refusal(client, arguments->verb->name, "status", status);
+		if (status) {
+			r = report_refusal(client, arguments->verb->name, "status", status);
+			break;
+		}
 		progress = find_progress(list, arguments->numbers[0], resumes);
 		if (progress != PROGRESS_PENDING || clock_ms() >= deadline_ms)
 			r = print_result(list, progress, arguments);
 		lockd_node_list_free(list);
 	}
+	delayed_report_end(&delayed);
 	return r;
 }
 

@@ -7,6 +7,7 @@
  */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
+#include "cli/base/delayed_report.h"
 #include "cli/base/report.h"
 
 #include <assert.h>
@@ -100,12 +101,15 @@ static int64_t now_ms(void) {
 static bool wait_over(const struct resignation *resignation, int timeout_ms) {
 	struct pollfd fd = {.fd = resignation->over_fd, .events = POLLIN};
 	int64_t deadline = now_ms() + timeout_ms, left;
+	struct delayed_report delayed;
 	int r;
 
+	delayed_report_begin(&delayed, "resign", timeout_ms, "the leader's command to exit");
 	do {
 		left = deadline - now_ms();
 		r = poll(&fd, 1, left > 0 ? (int)left : 0);
 	} while (r < 0 && errno == EINTR);
+	delayed_report_end(&delayed);
 	return r > 0;
 }
 

@@ -8,13 +8,18 @@
 #include <string.h>
 
 int verb_set_value(const struct arguments *arguments) {
-	const char *key = getenv("LOCKD_CONTROL");
+	const char *key = getenv("LOCKD_CONTROL"), *session = getenv("LOCKD_SESSION");
 	enum lockd_status status;
 	int r;
 
 	if (!key) {
 		report("set-value: LOCKD_CONTROL is not set; run this inside the command of 'lockctl lock' or 'lockctl "
 		       "campaign'");
+		return EXIT_USAGE;
+	}
+	if (!*key && session && !*session) {
+		report("set-value: under 'lockctl lease run', use: lockctl lease renew \"$LOCKD_LOCK\" \"$LOCKD_TOKEN\" "
+		       "--value VALUE");
 		return EXIT_USAGE;
 	}
 	if (!*key) {

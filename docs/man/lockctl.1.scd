@@ -19,6 +19,7 @@ lockctl - run commands under distributed locks and administer a lockd cluster
 *lockctl* *history* _NAME_ [_OPTION_...]++
 *lockctl* *lease acquire* _NAME_ [_VALUE_] [_OPTION_...]++
 *lockctl* *lease renew* _NAME_ _TOKEN_ [_OPTION_...]++
+*lockctl* *lease run* _NAME_ _TOKEN_ [_OPTION_...] [-- _COMMAND_...]++
 *lockctl* *lease release* _NAME_ [_TOKEN_] [_OPTION_...]++
 *lockctl* *campaign* _NAME_ _VALUE_ [_OPTION_...] [-- _COMMAND_...]++
 *lockctl* *leader* _NAME_ [_OPTION_...]++
@@ -103,6 +104,10 @@ regardless of the locale.
 	Waiters are served first come, first served. If one of those signals arrives during the wait, *lockctl* leaves
 	the queue and terminates by that signal. A shell reports this as status 128 plus the signal number.
 
+	If standard error is a terminal, *lockctl* reports after a second why it waits: the holder and the position in
+	the queue, a cooldown, a waiting period or an outage. It reports again when the reason changes. *campaign* and
+	*lease acquire* do the same.
+
 	With a command, several names may be given, and all the locks are held together. They are acquired in sorted
 	order, so two such requests cannot deadlock with each other. Nested *lockctl lock* commands can deadlock, and
 	*lockctl* does not detect this. The library offers deadlock detection, which applies per Raft group; see
@@ -128,6 +133,8 @@ regardless of the locale.
 	their leases, and the locks that they are waiting for. It also shows the queue and any remaining cooldown. The
 	hold time restarts when a slot moves or a node restarts. For an election, the queue lists the candidates and
 	their values. Exits with status 1 if the lock is free, that is, neither held nor in a cooldown or lock-delay.
+	During the waiting period after a recovery no lock is free: *why* reports the remaining time on standard error
+	and exits with status 0.
 
 *check* _NAME_ _TOKEN_
 	Exits with status 0 if the lock is held with this fencing token, and 1 otherwise. The lock can be lost right
@@ -239,19 +246,20 @@ regardless of the locale.
 *history* _NAME_
 	Shows a lock's recent events, newest first, up to *--count* lines. The events are "granted", "released", "lost"
 	(the session expired), "broken" (an administrator revoked the lock), "recalled", "resting" (a cooldown or
-	lock-delay began) and "woken" (it ended). The history comes from the Raft leader's memory, so it contains no
-	events from before that node started.
+	lock-delay began) and "woken" (it ended). The history comes from the Raft leader's memory. Of the events from
+	before that node started, it contains only those that the node replayed from its log. Their time is not known,
+	so _AGO_ shows a minimum, such as ">2m05s", and the JSON field "age_is_minimum" is true.
 
 ## Leases by name
 
 A lease by name is an exclusive lock that stays held after *lockctl* exits. It is meant for jobs whose steps are
-separate processes, such as CI pipelines. Nothing renews it in the background and nothing stops a step that outlasts it,
-so choose a TTL longer than the longest step, and renew before each step.
+separate processes, such as CI pipelines. *lease run* renews the lease during a step, and stops the step if the lease is
+lost. Nothing renews the lease between steps, so choose a TTL longer than the longest pause.
 
 ```
-token=$(lockctl lease acquire deploy --ttl 15m --wait 1h)
-lockctl lease renew deploy "$token" && make migrate
-lockctl lease renew deploy "$token" && make deploy
+token=$(lockctl lease acquire deploy --ttl 5m --wait 1h)
+lockctl lease run deploy "$token" -- make migrate
+lockctl lease run deploy "$token" -- make deploy
 lockctl lease release deploy "$token"
 ```
 
@@ -280,6 +288,15 @@ A lease has no process, so text output shows "lease" in place of the pid. In JSO
 
 	*--ttl* and *--value* also change the TTL and the value, and the fencing token stays the same. A shorter TTL can
 	take effect even if the command fails.
+
+*lease run* _NAME_ _TOKEN_ -- _COMMAND_...
+	Renews the lease, runs the command, and keeps renewing until the command exits. The lease then stays held for
+	its TTL. Signals, *--kill-after* and the exit status are the same as for *lock*; see *RUNNING A COMMAND*.
+	*LOCKD_SESSION* and *LOCKD_CONTROL* are empty, and the command changes the value with *lease renew --value*.
+
+	If the lease has ended, or was revoked or recalled (also by *--max-hold*), *lockctl* stops the command, or does
+	not start it, and exits with status 79. It checks the lease at least once per second. It never releases the
+	lease, because other steps may be using it.
 
 *lease release* _NAME_ [_TOKEN_]
 	Releases the lock. Exits with status 79 if the lease had already ended.
@@ -342,6 +359,9 @@ applications and are unrelated to the Raft leadership of the cluster.
 	the meantime. The lock becomes free when the holder releases it or the lease expires, so mutual exclusion is
 	preserved. If the lease expires, the holder loses the other locks of its session too. Exits with status 1 if the
 	lock is not held.
+
+	*break* does not wait for the release. It reports on standard error whether the lock is still held, and for how
+	long at most.
 
 	Session handover (*lockd_session_entrust*(3)) does not apply to a revoked lock: the holder's successor does not
 	inherit it.
@@ -658,7 +678,7 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	The exit status to use if the lock is not acquired, from 0 to 255. The default is 75.
 
 *-q*, *--quiet*
-	Print no message if the lock is not acquired. Other errors are still reported.
+	Print no message during the wait, or if the lock is not acquired. Other errors are still reported.
 
 *--kill-after* _DURATION_
 	The time between SIGTERM and SIGKILL when the lease is about to expire, at most a third of the TTL. The default

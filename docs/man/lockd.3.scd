@@ -255,7 +255,7 @@ prefix from status names.
 :  no such lock
 |  *SESSION_EXPIRED*
 :  not done
-:  the session has expired or never existed
+:  the session has expired or was ended
 |  *STALE*
 :  unknown
 :  the result of this request is no longer stored

@@ -23,7 +23,7 @@ enum lockd_outcome { LOCKD_OUTCOME_DONE, LOCKD_OUTCOME_NOT_DONE, LOCKD_OUTCOME_U
 	X(CANCELLED, 4, NOT_DONE, "the request was cancelled")                                                         \
 	X(NOT_HOLDER, 5, NOT_DONE, "the session does not hold the lock under this token")                              \
 	X(NOT_FOUND, 6, NOT_DONE, "no such lock")                                                                      \
-	X(SESSION_EXPIRED, 7, NOT_DONE, "the session has expired or never existed")                                    \
+	X(SESSION_EXPIRED, 7, NOT_DONE, "the session has expired or was ended")                                        \
 	X(STALE, 8, UNKNOWN, "the result of this request is no longer stored")                     \
 	X(MISMATCH, 9, NOT_DONE, "the sequence number was used for a different request")                                          \
 	X(WINDOW, 10, NOT_DONE, "the session has too many outstanding requests")                                   \

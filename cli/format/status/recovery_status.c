@@ -54,16 +54,15 @@ void recovery_status_report(const struct lockd_node_list *list, const char *verb
 	}
 }
 
-bool recovery_status_explain(struct lockd_client *client, const char *verb, const char *const *names, size_t n) {
+uint32_t recovery_status_find_wait(struct lockd_client *client, const char *const *names, size_t n, size_t *ret_index) {
 	enum { TIMEOUT_MS = 300 };
 	struct lockd_layout *layout = NULL;
 	struct lockd_recovery recovery;
 	struct lockd_node_list *list;
 	bool found = false;
-	char left[16];
 
 	if (lockd_nodes(client, TIMEOUT_MS, &list) != LOCKD_OK)
-		return false;
+		return 0;
 	for (uint32_t group = 1; group <= LOCKD_GROUPS_MAX && !found; group++)
 		found = recovery_status_find(list, group, &recovery);
 	if (found)
@@ -72,16 +71,32 @@ bool recovery_status_explain(struct lockd_client *client, const char *verb, cons
 	for (size_t i = 0; layout && i < n && !found; i++) {
 		found = recovery_status_find(list, layout->slots[lockd_slot_of(names[i])]->group, &recovery) &&
 			!recovery.running;
-		if (!found)
-			continue;
-		duration_format(recovery.wait_ms, left, sizeof left);
-		report("%s: %s: the lock cannot be granted for another %s (waiting period after a recovery); see "
-		       "'lockctl cluster resume --help'",
-		       verb, names[i], left);
+		if (found)
+			*ret_index = i;
 	}
 	lockd_layout_free(layout);
 	lockd_node_list_free(list);
-	return found;
+	if (!found)
+		return 0;
+	return recovery.wait_ms > 0 ? (uint32_t)recovery.wait_ms : 1;
+}
+
+void recovery_status_report_wait(const char *verb, const char *name, uint32_t wait_ms) {
+	char left[16];
+
+	duration_format(wait_ms, left, sizeof left);
+	report("%s: %s: the lock cannot be granted for another %s (waiting period after a recovery); see "
+	       "'lockctl cluster resume --help'",
+	       verb, name, left);
+}
+
+bool recovery_status_explain(struct lockd_client *client, const char *verb, const char *const *names, size_t n) {
+	size_t index = 0;
+	uint32_t wait_ms = recovery_status_find_wait(client, names, n, &index);
+
+	if (wait_ms > 0)
+		recovery_status_report_wait(verb, names[index], wait_ms);
+	return wait_ms > 0;
 }
 
 json_t *recovery_status_add_to(json_t *document, const struct lockd_node_list *list) {

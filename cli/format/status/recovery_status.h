@@ -15,6 +15,10 @@ bool recovery_status_find(const struct lockd_node_list *list, uint32_t group, st
 
 /* Prints one line for each such group to stderr. */
 void recovery_status_report(const struct lockd_node_list *list, const char *verb);
+/* Returns the rest of the waiting period that affects names[*ret_index], in milliseconds. Returns 0 if no lock is
+ * affected or the nodes do not respond promptly. */
+uint32_t recovery_status_find_wait(struct lockd_client *client, const char *const *names, size_t n, size_t *ret_index);
+void recovery_status_report_wait(const char *verb, const char *name, uint32_t wait_ms);
 /* Reports the waiting period that affects one of the locks, which explains why a free lock is not granted. Returns
  * false, and prints nothing, if there is none or the nodes do not respond promptly. */
 bool recovery_status_explain(struct lockd_client *client, const char *verb, const char *const *names, size_t n);

@@ -58,8 +58,10 @@ expect_exit 0 "$bin/lockd/lockd" check "$folder/node$builder"
 node_start $builder --groups 3
 expect_exit 75 $lockctl lock lost --try --ttl 1m -- true
 expect_text "$folder/err" 'lost: the lock cannot be granted for another .*waiting period'
-expect_exit 1 $lockctl why lost
+expect_exit 0 $lockctl why lost
 expect_text "$folder/err" 'waiting period'
+expect_exit 0 $lockctl why lost --json
+expect_text "$folder/out" '"waiting_period_ms": [1-9]'
 expect_exit 1 $lockctl why '{healthy}other'
 expect_text "$folder/err" ': the lock is free'
 expect_json '.recoveries | map([.group, .state, .wait_ms > 60000]) == [[2, "waiting", true]]' status

@@ -36,6 +36,12 @@ says 1 '^first host serves$'
 says 1 '^second host serves$'
 says 3 '10\.0\.0\.1:5432'
 
+follow ci-pipeline
+says 2 '^(migrating|deploying) with token [1-9][0-9]*$'
+says 0 '^announcing'
+says 1 '^exit status 79$'
+says 1 '^the lock is free$'
+
 follow workers
 says 1 '^convert has 3 of 3 permits taken$'
 says 2 'in the queue'

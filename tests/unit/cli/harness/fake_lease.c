@@ -40,6 +40,22 @@ enum lockd_status lockd_lease_update_async(struct lockd_client *client, const st
 	return LOCKD_TOO_OLD;
 }
 
+enum lockd_status lockd_lease_renew_async(struct lockd_client *client, const char *name, uint64_t token, int timeout_ms,
+					  lockd_lease_fn *done, void *user) {
+	(void)client;
+	(void)name;
+	(void)token;
+	(void)timeout_ms;
+	(void)done;
+	(void)user;
+	return LOCKD_TOO_OLD;
+}
+
+enum lockd_status lockd_lease_keep_alive_async(struct lockd_client *client, const char *name, uint64_t token,
+					       int timeout_ms, lockd_lease_fn *done, void *user) {
+	return lockd_lease_renew_async(client, name, token, timeout_ms, done, user);
+}
+
 uint64_t lockd_lease_ttl_version(const struct lockd_lease *lease) {
 	(void)lease;
 	return 0;

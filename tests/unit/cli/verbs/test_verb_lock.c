@@ -523,7 +523,9 @@ static void test_verb_lock__session_lost_while_waiting_is_unreachable(void **sta
 	tell("EXPIRED\n");
 	process_wait(&process);
 	assert_string_equal(process.out, "");
-	assert_string_equal(process.err, "lockctl: lock: deploy: the session has expired or never existed\n");
+	assert_string_equal(process.err, "lockctl: lock: deploy: the session has expired or was ended\n"
+					 "lockctl: lock: deploy: a wait ends with 'lockctl session end', or with an outage "
+					 "longer than the TTL; use --wait to keep waiting during an outage\n");
 	assert_int_equal(process.status, EXIT_UNREACHABLE);
 	process_free(&process);
 }

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/format/wait_notice.h"
+
+#include "cli/base/clock.h"
+#include "cli/base/duration.h"
+#include "cli/base/escape.h"
+#include "cli/base/report.h"
+#include "cli/format/holder_text.h"
+#include "cli/format/status/recovery_status.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { FIRST_MS = 1000, REPEAT_MS = 3000, LOOK_MS = 1000 };
+
+void wait_notice_init(struct wait_notice *notice, const struct arguments *arguments) {
+	bool shown =
+		isatty(STDERR_FILENO) && !arguments_given(arguments, OPTION_QUIET) && arguments->wait_ms != LOCKD_TRY;
+
+	*notice = (struct wait_notice){.arguments = arguments, .due_ms = shown ? clock_ms() + FIRST_MS : INT64_MAX};
+}
+
+/* Returns true, and remembers the reason, unless the latest message gave the same one. */
+static bool is_new(struct wait_notice *notice, struct wait_reason reason) {
+	const struct wait_reason old = notice->reported;
+
+	notice->reported = reason;
+	return old.kind != reason.kind || old.name != reason.name || old.token != reason.token ||
+	       old.position != reason.position;
+}
+
+/* Returns the request's position in the queue, from 1, or 0 if it is not known. The cluster does not reveal request
+ * IDs, so a lease is recognized only if no other one has the same host and label. */
+static size_t find_position(const struct wait_notice *notice, const struct lockd_view *lock) {
+	char host[HOST_NAME_MAX + 1] = "";
+	size_t position = 0, matches = 0;
+
+	(void)gethostname(host, sizeof host - 1);
+	for (size_t i = 0; i < lock->n_waiters; i++) {
+		const struct lockd_person *waiter = lock->waiters[i];
+
+		if (notice->session && strcmp(waiter->session, notice->session) == 0)
+			return i + 1;
+		if (notice->lease_label && waiter->pid == 0 && strcmp(waiter->host, host) == 0 &&
+		    strcmp(waiter->label, notice->lease_label) == 0) {
+			position = i + 1;
+			matches++;
+		}
+	}
+	return matches == 1 && lock->n_waiters == lock->waiting ? position : 0;
+}
+
+static void explain_cooldown(const struct wait_notice *notice, const struct lockd_view *lock) {
+	char left[16], word[4 * ARGUMENT_NAME_BYTES_MAX + 3] = "NAME";
+	FILE *stream = fmemopen(word, sizeof word, "w");
+
+	if (stream) {
+		shell_word_print(stream, lock->name);
+		(void)fclose(stream);
+	}
+	duration_format(lock->rest_left_ms, left, sizeof left);
+	report("%s: %s: waiting for a cooldown or lock-delay that ends in %s; to end it now, run: lockctl wake %s%s",
+	       notice->arguments->verb->name, lock->name, left, *lock->name == '-' ? "-- " : "", word);
+}
+
+static void explain_holder(const struct wait_notice *notice, const struct lockd_view *lock, size_t position) {
+	char holder[HOLDER_TEXT_BYTES], held[16], queue[64], permits[64] = "";
+
+	duration_format(lock->held_ms, held, sizeof held);
+	if (lock->of > 0 && !lock->shared)
+		(void)snprintf(permits, sizeof permits, "%" PRIu64 " of %" PRIu32 " permits ", lock->taken, lock->of);
+	if (position > 0)
+		(void)snprintf(queue, sizeof queue, "position %zu of %" PRIu64, position, lock->waiting);
+	else
+		(void)snprintf(queue, sizeof queue, "%" PRIu64, lock->waiting);
+	report("%s: %s: waiting (%s in the queue); %sheld for %s by %s", notice->arguments->verb->name, lock->name,
+	       queue, permits, held, holder_text(lock, holder));
+}
+
+/* Returns false if this lock is not the reason for the wait. */
+static bool explain_lock(struct wait_notice *notice, const char *name, const struct lockd_view *lock) {
+	size_t position = find_position(notice, lock);
+
+	if (lock->rest_ms > 0) {
+		if (is_new(notice, (struct wait_reason){.kind = WAIT_COOLDOWN, .name = name}))
+			explain_cooldown(notice, lock);
+		return true;
+	}
+	/* A request for several locks waits in one queue at a time, and may hold the other locks itself. */
+	if (lock->n_holders == 0 || lock->waiting == 0 ||
+	    (position == 0 && notice->session && lock->n_waiters == lock->waiting))
+		return false;
+	if (is_new(notice, (struct wait_reason){WAIT_HOLDER, name, lock->token, position}))
+		explain_holder(notice, lock, position);
+	return true;
+}
+
+static void explain_outage(struct wait_notice *notice, struct lockd_client *client, const char *name) {
+	char reason[512];
+
+	if (!is_new(notice, (struct wait_reason){.kind = WAIT_CLUSTER}))
+		return;
+	lockd_last_error(client, reason, sizeof reason);
+	report("%s: %s: waiting for the cluster to respond%s%s%s", notice->arguments->verb->name, name,
+	       *reason ? " (" : "", reason, *reason ? ")" : "");
+}
+
+static void explain(struct wait_notice *notice, struct lockd_client *client) {
+	const struct arguments *arguments = notice->arguments;
+	const char *const *names = arguments->n_names > 0 ? arguments->names : arguments->operands;
+	size_t n = arguments->n_names > 0 ? arguments->n_names : 1;
+
+	for (size_t i = 0; i < n; i++) {
+		struct lockd_views *views;
+		enum lockd_status status = lockd_look(client, names[i], NULL, LOOK_MS, &views);
+		bool explained;
+
+		if (exit_status_of(status) == EXIT_UNREACHABLE) {
+			explain_outage(notice, client, names[i]);
+			return;
+		}
+		if (status != LOCKD_OK)
+			continue;
+		explained = views->n > 0 && explain_lock(notice, names[i], views->views[0]);
+		lockd_views_free(views);
+		if (explained)
+			return;
+	}
+	if (notice->reported.kind == WAIT_RECOVERY)
+		return;
+	if (recovery_status_explain(client, arguments->verb->name, names, n))
+		notice->reported = (struct wait_reason){.kind = WAIT_RECOVERY};
+	else if (notice->reported.kind == WAIT_UNKNOWN && is_new(notice, (struct wait_reason){.name = names[0]}))
+		report("%s: %s: waiting for the lock", arguments->verb->name, names[0]);
+}
+
+int64_t wait_notice_step(struct wait_notice *notice, struct lockd_client *client, int64_t deadline_ms) {
+	int64_t now_ms = clock_ms();
+
+	if (now_ms < notice->due_ms)
+		return notice->due_ms;
+	if (deadline_ms - now_ms >= LOOK_MS)
+		explain(notice, client);
+	notice->due_ms = clock_ms() + REPEAT_MS;
+	return notice->due_ms;
+}

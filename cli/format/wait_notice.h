@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tells a user at a terminal why a request for a lock is waiting: after a second, and again when the reason changes. */
+#ifndef CLI_FORMAT_WAIT_NOTICE_H
+#define CLI_FORMAT_WAIT_NOTICE_H
+
+#include "cli/args/arguments.h"
+
+struct wait_notice {
+	const struct arguments *arguments;
+	/* The caller sets one of these, by which the request is found in the queue. */
+	const char *session;
+	const char *lease_label;
+
+	int64_t due_ms; /* of the next check, on clock_ms(); INT64_MAX: never */
+	/* The subject of the latest message. */
+	struct wait_reason {
+		enum { WAIT_UNKNOWN, WAIT_CLUSTER, WAIT_HOLDER, WAIT_COOLDOWN, WAIT_RECOVERY } kind;
+		const char *name;
+		uint64_t token;
+		size_t position;
+	} reported;
+};
+
+/* The notice stays silent with --quiet or --try, and unless standard error is a terminal. */
+void wait_notice_init(struct wait_notice *notice, const struct arguments *arguments);
+
+/* Checks the locks if that is due, which can take a second during an outage. No check starts in the last second before
+ * `deadline_ms`. Returns the time of the next check, or INT64_MAX. */
+int64_t wait_notice_step(struct wait_notice *notice, struct lockd_client *client, int64_t deadline_ms);
+
+#endif

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/run/lease_keeper.h"
+
+#include "cli/base/clock.h"
+
+/* The cluster does not notify a lease of a recall or revocation, so renewals are frequent even with a long TTL. The
+ * leader answers them from memory. */
+enum { INTERVAL_MS_MAX = 1000 };
+
+static void note_start(struct lease_keeper *keeper, enum lockd_status status) {
+	keeper->in_flight = status == LOCKD_OK;
+	if (!keeper->in_flight)
+		keeper->status = status;
+}
+
+/* Unlike a keep-alive, a full renewal supersedes an earlier step's failed attempt to shorten the TTL. */
+void lease_keeper_start(struct lease_keeper *keeper, int timeout_ms) {
+	keeper->sent_ms = clock_ms();
+	note_start(keeper, lockd_lease_renew_async(keeper->client, keeper->name, keeper->token, timeout_ms,
+						   async_call_on_lease, &keeper->call));
+}
+
+bool lease_keeper_collect(struct lease_keeper *keeper) {
+	struct async_result result;
+
+	if (!keeper->in_flight || !async_call_take(&keeper->call, &result))
+		return !keeper->in_flight;
+	keeper->in_flight = false;
+	keeper->status = result.status;
+	switch (result.status) {
+	case LOCKD_OK:
+		/* The end moves backwards if another process has shortened the TTL. */
+		keeper->end_ms = keeper->sent_ms + result.lease.lease_ms;
+		keeper->ttl_ms = result.lease.ttl_ms;
+		keeper->recalled = result.lease.recalled != 0;
+		break;
+	case LOCKD_NOT_HOLDER: keeper->end_ms = 0; break;
+	case LOCKD_RECALLED:
+	case LOCKD_DENIED: keeper->revoked = true; break;
+	default: break; /* the lease is valid until end_ms, and the next renewal may succeed */
+	}
+	return true;
+}
+
+int64_t lease_keeper_step(struct lease_keeper *keeper) {
+	bool idle = lease_keeper_collect(keeper);
+	int64_t interval_ms = keeper->ttl_ms / 5 < INTERVAL_MS_MAX ? keeper->ttl_ms / 5 : INTERVAL_MS_MAX;
+	int64_t now_ms = clock_ms();
+
+	if (!idle || keeper->revoked || now_ms >= keeper->end_ms)
+		return interval_ms;
+	if (now_ms < keeper->sent_ms + interval_ms)
+		return keeper->sent_ms + interval_ms - now_ms;
+	keeper->sent_ms = now_ms;
+	/* A renewal counts from its start, so one that has taken long is replaced by a new one. */
+	note_start(keeper, lockd_lease_keep_alive_async(keeper->client, keeper->name, keeper->token,
+							(int)(keeper->ttl_ms / 3), async_call_on_lease, &keeper->call));
+	return interval_ms;
+}
+
+int64_t lease_keeper_remaining_ms(const struct lease_keeper *keeper) {
+	int64_t left_ms = keeper->end_ms - clock_ms();
+
+	return left_ms > 0 ? left_ms : 0;
+}
+
+enum lockd_session_state lease_keeper_state(const struct lease_keeper *keeper) {
+	int64_t left_ms = lease_keeper_remaining_ms(keeper);
+
+	if (left_ms == 0)
+		return LOCKD_EXPIRED;
+	return left_ms < keeper->ttl_ms / 2 ? LOCKD_JEOPARDY : LOCKD_SAFE;
+}

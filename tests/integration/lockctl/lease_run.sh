@@ -1,0 +1,71 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# lease_run.sh BUILD: checks that `lockctl lease run` keeps a lease alive, and stops its command when the lease ends.
+. "$(dirname "$0")/../harness/test.bash"
+cluster_begin "$1" 1
+lockctl=$bin/cli/lockctl
+node_start 1
+eventually 30 "$lockctl" lock first -- true || fail "the cluster does not serve"
+
+acquire() { token=$("$lockctl" lease acquire "$1" --ttl "$2") || fail "no lease on $1"; }
+# start NAME ACTION [OPTION…]: runs a step that never ends by itself, and that does ACTION on SIGTERM.
+start() {
+	local name=$1 action=$2
+	shift 2
+	"$lockctl" lease run "$name" "$token" "$@" -- \
+		sh -c "trap '$action' TERM; echo \$\$ >'$folder/$name.pid'; while :; do sleep 0.1; done" 2>"$folder/$name.err" &
+	runner=$!
+	eventually 30 test -s "$folder/$name.pid" || fail "the step does not start: $(cat "$folder/$name.err")"
+}
+# expect_stopped NAME MESSAGE
+expect_stopped() {
+	local status=0
+	wait "$runner" || status=$?
+	[ "$status" = 79 ] || fail "$1: exit $status instead of 79: $(cat "$folder/$1.err")"
+	has_ended "$(cat "$folder/$1.pid")" || fail "$1: the step is still running"
+	expect_text "$folder/$1.err" "$2"
+}
+
+# The command gets the token and determines the exit status. The lease stays held.
+acquire job 10m
+# shellcheck disable=SC2016 # the command's shell expands the variables
+expect_exit 3 "$lockctl" lease run job "$token" -- sh -c 'echo "$LOCKD_LOCK $LOCKD_TOKEN"; exit 3'
+expect_text "$folder/out" "^job $token\$"
+expect_exit 0 "$lockctl" check job "$token"
+expect_exit 127 "$lockctl" lease run job "$token" -- "$folder/missing"
+expect_exit 64 "$lockctl" lease run job "$token"
+expect_exit 0 "$lockctl" lease run job "$token" --kill-after 1m -- true
+expect_exit 64 "$lockctl" lease run job "$token" --kill-after 4m -- touch "$folder/ran"
+expect_text "$folder/err" 'a third of the lease'
+expect_exit 64 "$lockctl" lease run job "$token" -- "$lockctl" set-value new
+expect_text "$folder/err" 'lease renew .* --value'
+expect_exit 79 "$lockctl" lease run job "$((token + 1))" -- touch "$folder/ran"
+
+# A recall or revocation stops the step, and keeps later steps from starting.
+start job "touch $folder/terminated; exit"
+expect_exit 0 "$lockctl" recall job
+expect_stopped job 'recalled.*: stopping sh'
+[ -e "$folder/terminated" ] || fail "the step got no SIGTERM"
+expect_exit 79 "$lockctl" lease run job "$token" -- touch "$folder/ran"
+
+acquire revoked 10m
+start revoked '' --kill-after 200ms
+expect_exit 0 "$lockctl" break revoked
+expect_stopped revoked 'revoked the lock: stopping sh'
+expect_exit 79 "$lockctl" lease run revoked "$token" -- touch "$folder/ran"
+[ ! -e "$folder/ran" ] || fail "a refused command has run"
+
+acquire broken 10m
+start broken exit
+expect_exit 0 "$lockctl" break broken --now
+expect_stopped broken 'the lease is lost: stopping sh'
+
+# The lease outlasts a later one with the same TTL. In an outage, the step is killed although it ignores SIGTERM.
+acquire long 8s
+start long ''
+expect_exit 0 "$lockctl" lease acquire unrenewed --ttl 8s
+expect_exit 0 "$lockctl" lock unrenewed -- true
+expect_exit 0 "$lockctl" check long "$token"
+node_kill 1
+expect_stopped long 'the lease is (about to expire|lost): stopping sh'
+echo ok

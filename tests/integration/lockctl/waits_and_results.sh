@@ -1,0 +1,79 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# waits_and_results.sh BUILD: checks that lockctl explains a wait on a terminal, and states the result of an operation.
+. "$(dirname "$0")/../harness/test.bash"
+command -v script >/dev/null || { echo "skipped: script(1) is missing"; exit 77; }
+cluster_begin "$1" 1
+lockctl=$bin/cli/lockctl
+node_start 1
+eventually 30 "$lockctl" lock first -- true || fail "the cluster does not serve"
+
+# on_terminal LOG ARGUMENTS: runs lockctl in the background, and collects its output in $folder/LOG.
+waiters=()
+on_terminal() {
+	SHELL=/bin/sh script -qefc "exec '$lockctl' $2" /dev/null </dev/null >"$folder/$1" 2>&1 &
+	waiters+=($!)
+}
+expect_shown() { eventually 30 grep -qE -- "$2" "$folder/$1" || fail "no match for '$2' in: $(cat "$folder/$1")"; }
+has_waiters() { [ "$("$lockctl" why "$1" --json | jq .waiting)" = "$2" ]; }
+await_waiters() { eventually 30 has_waiters "$@" || fail "$1 does not get $2 waiters"; }
+
+token=$("$lockctl" lease acquire deploy --ttl 15m --label pipeline) || fail "no lease"
+"$lockctl" lock deploy --ttl 5m -- true >"$folder/piped" 2>&1 &
+waiters+=($!)
+await_waiters deploy 1
+on_terminal quiet 'lock deploy --ttl 5m -q -- true'
+await_waiters deploy 2
+on_terminal several 'lock another deploy --ttl 5m -- true'
+await_waiters deploy 3
+on_terminal campaign 'campaign deploy me --ttl 5m -- true'
+await_waiters deploy 4
+on_terminal lease 'lease acquire deploy --ttl 5m'
+expect_exit 0 "$lockctl" lock 'night ly' --once-per 20h -- true
+on_terminal cooldown "lock 'night ly' --ttl 5m -- true"
+expect_shown several 'lock: deploy: waiting \(position 3 of [345] in the queue\); held for .* by .*, lease \(pipeline\)'
+expect_shown campaign 'campaign: deploy: waiting \(position 4 of [45] '
+expect_shown lease 'lease acquire: deploy: waiting \(position 5 of 5 '
+expect_shown cooldown "ends in (19h|20h).*: lockctl wake 'night ly'"
+expect_exit 75 "$lockctl" lock 'night ly' --once-per 20h -- true
+expect_text "$folder/err" 'is in cooldown'
+expect_exit 0 "$lockctl" wake 'night ly'
+[ ! -s "$folder/err" ] || fail "wake writes to a pipe: $(cat "$folder/err")"
+
+expect_exit 0 "$lockctl" break deploy
+expect_text "$folder/err" 'revoked, but still held until .* expires in about 1[0-5]m.*--now'
+[ ! -s "$folder/out" ] || fail "break writes to standard output"
+expect_exit 0 "$lockctl" lease release deploy "$token"
+for waiter in "${waiters[@]}"; do wait "$waiter" || fail "a waiter has failed"; done
+[ ! -s "$folder/piped" ] && [ ! -s "$folder/quiet" ] || fail "unwanted output: $(cat "$folder/piped" "$folder/quiet")"
+
+# A job that outlasts its period leaves no cooldown.
+"$lockctl" lock overlong --ttl 5m --once-per 1s -- sh -c "sleep 1.1; until [ -e '$folder/finish' ]; do sleep 0.1; done" &
+eventually 30 "$lockctl" show overlong || fail "the job does not start"
+"$lockctl" lock overlong --ttl 5m --once-per 1s -- true 2>"$folder/skipped" &
+waiter=$!
+await_waiters overlong 1
+touch "$folder/finish"
+wait "$waiter" && fail "the job has run twice"
+expect_text "$folder/skipped" 'skipped, because another client has just run the job'
+
+"$lockctl" lock deploy --ttl 5m -- true 2>"$folder/ended" &
+waiter=$!
+await_waiters deploy 1
+session=$("$lockctl" why deploy --json | jq -r '.waiters[0].session')
+expect_exit 0 "$lockctl" session end "$session"
+expect_text "$folder/err" 'keeps its locks until its lease expires.*--now'
+expect_exit 0 "$lockctl" session end "$session" --now
+wait "$waiter" && fail "the wait has succeeded"
+expect_text "$folder/ended" "a wait ends with 'lockctl session end'"
+
+node_kill 1
+waiters=()
+on_terminal outage 'lock deploy --wait 2m -- true'
+on_terminal health 'health --wait 2m'
+expect_shown outage 'lock: deploy: waiting for the cluster to respond'
+expect_shown health 'health: waiting up to 2m.* for a healthy cluster'
+node_start 1
+eventually 30 "$lockctl" break deploy --now || fail "the cluster does not return"
+for waiter in "${waiters[@]}"; do wait "$waiter" || fail "a waiter has failed after the outage"; done
+echo ok
