@@ -189,6 +189,8 @@ static void init_queues(struct lockd_client *client) {
 	lockd__groups_init(client);
 	RB_INIT(&client->sent);
 	TAILQ_INIT(&client->finished);
+	TAILQ_INIT(&client->nowait.releases);
+	TAILQ_INIT(&client->nowait.closes);
 	RB_INIT(&client->sessions);
 	TAILQ_INIT(&client->changed);
 	TAILQ_INIT(&client->rolls);
@@ -276,6 +278,7 @@ void lockd_close(struct lockd_client *client) {
 		lockd__client_leave_blocking(client);
 		return;
 	}
+	lockd__nowait_drain(client, lockd__clock_us() + LOCKD__NOWAIT_DRAIN_US);
 	client->callers--;
 	/* Whoever waited for a lock must not be granted one that nobody would give back. */
 	RB_FOREACH (session, lockd__sessions, &client->sessions) {

@@ -8,6 +8,7 @@
 #include "client-lib/src/base/driver.h"
 #include "client-lib/src/transport/endpoint.h"
 #include "client-lib/src/rpc/group.h"
+#include "client-lib/src/rpc/nowait.h"
 #include "client-lib/src/session/cooldown_release.h"
 #include "client-lib/src/session/migration.h"
 #include "client-lib/src/session/keepalive/keepalive.h"
@@ -67,6 +68,7 @@ struct lockd_client {
 	unsigned requests;               /* waiting, sent and blocked ones */
 	unsigned leaderless;             /* of them, that need no leader: for one endpoint, or for any */
 	struct lockd__requests finished; /* their callbacks are due */
+	struct lockd__nowait_client nowait;
 
 	struct lockd__sessions sessions;
 	struct lockd__changed changed; /* their callbacks are due */

@@ -142,9 +142,38 @@ static void handle_cancel(struct lockd_client *client, struct lockd__request *re
 	lockd__request_finish(client, request, (enum lockd_status)reply->status, 0, reply->revision);
 }
 
+/* The wait has been used up, but only an acquire that waits can return WAIT_EXPIRED again. */
+static void shorten_wait(struct lockd__request *acquire) {
+	acquire->wait_ms = 1;
+	if (acquire->command.body)
+		((Command__Take *)acquire->command.body)->wait_ms = 1;
+}
+
+/* Returns false if the result of a pipelined acquire (rpc/nowait.h) can be reported. Otherwise the acquire continues. */
+static bool retry_pipelined(struct lockd_client *client, struct lockd__request *acquire, enum lockd_status status) {
+	bool early = lockd__nowait_precedes(acquire);
+
+	if (!early && !lockd__nowait_may_explain(acquire, status))
+		return false;
+	if (early || acquire->as.acquire.cancel) {
+		/* The cluster has stored the result, and repeats it. If there is a cancellation, its reply ends the
+		 * acquire instead. */
+		acquire->in_doubt = true;
+		lockd__request_send_again(client, acquire, retry_delay_us(client, acquire));
+		return true;
+	}
+	if (status == LOCKD_WAIT_EXPIRED)
+		shorten_wait(acquire);
+	acquire->as.acquire.recalled = acquire->as.acquire.taken = false;
+	lockd__request_renumber(acquire);
+	return true;
+}
+
 static void handle_acquire(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply) {
 	struct lockd__request *cancel = request->as.acquire.cancel;
 
+	if (request->as.acquire.pipelined && retry_pipelined(client, request, (enum lockd_status)reply->status))
+		return;
 	if (cancel && reply->status == LOCKD_OK && (cancel->sequence || !(request->done || request->hold_done))) {
 		/* The lock was granted, but the cancellation releases it, and its reply ends the acquire. The
 		 * sequence stays open until then, because the cluster discards results below the low-water mark. */

@@ -6,7 +6,8 @@ set(pages
   lockd.3 lockd_open.3 lockd_session_open.3 lockd_acquire.3 lockd_observe.3 lockd_look.3 lockd_change_members.3
   lockd_backup.3 lockd_acquire_with.3 lockd_watch.3 lockd_give_order.3 lockd_dispatch.3 lockd_set_rule.3 lockd_get_layout.3
   lockd_recover_group.3 lockd_group_quorum.3 lockd_lease_acquire.3 lockd_run.3 lockd_hold_wait.3
-  lockd_direct_acquire.3)
+  lockd_direct_acquire.3
+  lockd_hold_set_release_mode.3)
 set(built)
 foreach(page ${pages})
   set(source ${CMAKE_CURRENT_SOURCE_DIR}/${page}.scd)

@@ -114,6 +114,8 @@ returned, so a leader can finish its work.
 :  get a hold in your own session: exclusive, shared or cached locks, semaphore permits, several locks
 |  *lockd_hold_release*()
 :  release that hold, optionally with a cooldown
+|  *lockd_hold_set_release_mode*()
+:  release a hold without waiting for the cluster
 |  *lockd_hold_signal*()
 :  check whether to stop using a hold
 |  *lockd_hold_wait*(), *lockd_hold_fd*()
@@ -155,6 +157,8 @@ The calls that open a session, acquire and release have non-blocking variants wh
 :  sessions and leases
 |  *lockd_acquire_with*(3)
 :  acquiring and releasing holds; session handover
+|  *lockd_hold_set_release_mode*(3)
+:  releasing without waiting
 |  *lockd_lease_acquire*(3)
 :  leases by name: locks without a session
 |  *lockd_observe*(3)
@@ -392,7 +396,8 @@ The library installs no signal handlers and never raises SIGPIPE. A signal handl
 continues afterwards with its original deadline.
 
 Only *lockd_run_cancel*() is async-signal-safe. A handler must not call any other function of the library, or jump out
-of one. This includes calling *exit*(3) if an exit handler uses the library.
+of one. This includes calling *exit*(3) if an exit handler uses the library, or if the program uses
+*LOCKD_RELEASE_NOWAIT*.
 
 # FORK
 

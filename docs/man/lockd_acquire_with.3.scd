@@ -128,6 +128,7 @@ cluster.
 *lockd_hold_release*() releases the locks and frees the hold, whatever the result. A nonzero _rest_ms_ starts a
 *cooldown*, during which the locks are not granted. Use it to keep a completed job from running again too soon.
 After *DEADLINE*, the library retries the release until the cluster confirms it or the session ends there.
+*lockd_hold_set_release_mode*(3) makes it return without waiting.
 
 *lockd_session_close*(3) and *lockd_session_detach*() complete an unconfirmed release with a cooldown before they end
 the session, if necessary in the background. *OK* from them therefore confirms the cooldown, unless the lock was

@@ -80,7 +80,8 @@ If the thread is cancelled or calls *pthread_exit*(3), the call also leaves the 
 
 *lockd_run*() returns the result of _fn_ if that is nonzero. Otherwise it returns *OK*, or an error if the lock was lost
 before _fn_ returned. A recall or a cancellation alone is no error. Neither is a release that the cluster has not
-confirmed after 5 s: it continues in the background, and at worst the lease expires.
+confirmed after 5 s: it continues in the background, and at worst the lease expires. If _fn_ calls
+*lockd_hold_set_release_mode*(3), the call does not wait for the release at all.
 
 *lockd_lead*() campaigns again if _fn_ returns 0, *CANCELLED*, *NOT_HOLDER* or *SESSION_EXPIRED* after a signal, or
 returns *CANCELLED* if its canceller was cancelled. In every other case it returns like *lockd_run*().

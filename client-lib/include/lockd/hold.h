@@ -126,6 +126,17 @@ LOCKD_PUBLIC int lockd_hold_recall(struct lockd_hold *hold);
  * the downgrade continues, and repeating the call waits for its result. */
 LOCKD_PUBLIC enum lockd_status lockd_hold_share(struct lockd_hold *hold, int timeout_ms);
 
+enum lockd_release_mode {
+	LOCKD_RELEASE_WAIT = 0, /* The release returns when the cluster has committed it. This is the default. */
+	/* A release without a cooldown returns OK at once, and never NOT_HOLDER. Other sessions can see the locks as
+	 * held for a little longer, but the session's later acquires are ordered after the release. Closing the
+	 * session or the client, or exiting, waits for it. */
+	LOCKD_RELEASE_NOWAIT = 1,
+};
+
+/* Chooses how the hold will be released, also by lockd_run() and lockd_lead(). See lockd_hold_set_release_mode(3). */
+LOCKD_PUBLIC enum lockd_status lockd_hold_set_release_mode(struct lockd_hold *hold, enum lockd_release_mode mode);
+
 /* Releases all locks of the hold and frees the handle, whatever the result. After DEADLINE, the library keeps retrying
  * in the background. A nonzero rest_ms starts a cooldown, during which the locks are not granted. Returns NOT_HOLDER if
  * an operator revoked the lock. A NULL hold is ignored. Closing a session also frees its holds. It completes an

@@ -60,6 +60,8 @@ static enum lockd_status end_attempt(struct run *run, int close_ms) {
 		int release_ms = ms_until(lockd__session_lease_us(run->session), RELEASE_MS);
 
 		run->session->run.thread = NULL;
+		if (run->hold->nowait)
+			close_ms = 0;
 		lockd__client_leave(run->client);
 		status = lockd_hold_release(run->hold, 0, release_ms);
 	}

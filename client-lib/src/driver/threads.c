@@ -4,6 +4,7 @@
 #include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/driver/canceller.h"
+#include "client-lib/src/driver/process_exit.h"
 #include "client-lib/src/driver/socket.h"
 #include "client-lib/src/driver/system_clock.h"
 
@@ -39,6 +40,7 @@ static bool counts_forks;
 static void count_fork(void) {
 	atomic_fetch_add(&forks, 1);
 	lockd__canceller_forget_fd();
+	lockd__exit_forget_all();
 }
 
 static void register_fork_handler(void) {
@@ -375,8 +377,10 @@ bool lockd__driver_start(struct lockd_client *client, const struct lockd_access 
 		goto free_driver;
 	if (!lockd__poller_init(&driver->poller))
 		goto free_credentials;
-	if (start_thread(run_io, client, &driver->io_thread))
+	if (start_thread(run_io, client, &driver->io_thread)) {
+		lockd__exit_register(client);
 		return true;
+	}
 
 	lockd__poller_deinit(&driver->poller);
 free_credentials:
@@ -393,6 +397,7 @@ void lockd__driver_stop(struct lockd_client *client) {
 	driver->stopping = client->kicked = true;
 	lockd__driver_signal(&driver->callbacks);
 	lockd__driver_unlock(client);
+	lockd__exit_unregister(client);
 	(void)pthread_join(driver->io_thread, NULL);
 	if (driver->has_callback_thread)
 		(void)pthread_join(driver->callback_thread, NULL);

@@ -16,6 +16,8 @@
 
 struct lockd__driver {
 	unsigned forks; /* the process's fork count when the client was opened */
+	struct lockd_client *client;
+	LIST_ENTRY(lockd__driver) in_process; /* see process_exit.h */
 	struct lockd__poller poller;
 	struct lockd__credentials credentials; /* used only by the I/O thread */
 	int64_t trust_check_us;                /* when that thread next looks for changed TLS files */

@@ -343,6 +343,8 @@ static void transmit(struct lockd_client *client, struct lockd__request *request
 
 	if (type->prepare)
 		type->prepare(request, now_us);
+	if (request->kind == LOCKD__ACQUIRE && request->sequence == 0)
+		request->as.acquire.pipelined = lockd__nowait_precedes(request);
 	if (session && !type->opens && request->sequence == 0)
 		lockd__window_add(&session->window, request);
 	lockd__message_send(client, request);
@@ -357,7 +359,7 @@ static bool may_go(const struct lockd__request *request, const struct lockd__con
 	/* The cancellation speaks for an acquire that is being given up. */
 	if (lockd__request_cancellation(request))
 		return false;
-	if (!connection)
+	if (!connection || lockd__nowait_delays(request))
 		return false;
 	return lockd__request_is_prompt(request) ? has_room(request->home, connection) : lockd__connection_has_room(connection);
 }
@@ -571,6 +573,8 @@ static void take_out(struct lockd_client *client, struct lockd__request *request
 		take_back(client, request);
 	request->state = LOCKD__FINISHED;
 	count(client, request, -1U);
+	if (request->nowait.registered)
+		lockd__nowait_remove(client, request);
 	if (!request->session)
 		return;
 	TAILQ_REMOVE(&request->session->requests, request, member);

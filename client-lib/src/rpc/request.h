@@ -79,6 +79,12 @@ struct lockd__request {
 	uint64_t map_changes;  /* at the last transmission */
 	uint32_t wait_ms;      /* how long the cluster may keep it in a lock's queue */
 
+	struct {
+		bool registered; /* see nowait.h */
+		uint32_t slot;   /* of the released locks, or LOCKD__NO_SLOT */
+		TAILQ_ENTRY(lockd__request) in_client, in_session;
+	} nowait;
+
 	/* Routing, besides `session` and `endpoint`. */
 	uint32_t slot;   /* that it is about, and follows; or LOCKD__NO_SLOT */
 	uint32_t group;  /* of a request without a session or a slot */
@@ -156,7 +162,7 @@ bool lockd__request_answered(struct lockd_client *client, struct lockd__connecti
 void lockd__request_send_again(struct lockd_client *client, struct lockd__request *request, int64_t delay_us);
 /* The request was answered, or with `parked`, it has left the window. Sends the requests that this makes room for. */
 void lockd__request_advance_window(struct lockd__request *request, bool parked);
-/* Sends a request again under a new sequence. The cluster must not have executed it. */
+/* Sends a request again under a new sequence. The cluster must not have executed it, or must have refused it. */
 void lockd__request_renumber(struct lockd__request *request);
 /* The session is open: what has waited for that may go. */
 void lockd__requests_resume(struct lockd_session *session);

@@ -67,6 +67,7 @@ union lockd__arguments {
 		struct lockd_hold *hold;      /* the hold that a grant will start; NULL for a plain lock */
 		struct lockd__stages *stages; /* owned; NULL unless the locks are in several slots */
 		bool staged;                  /* further stages follow the current one */
+		bool pipelined;               /* it got its sequence while a release was unconfirmed (nowait.h) */
 		bool recalled, taken;         /* reported by an event that overtook the reply */
 	} acquire;
 	struct {

@@ -681,6 +681,20 @@ enum lockd_status lockd_hold_share(struct lockd_hold *hold, int timeout_ms) {
 	return status;
 }
 
+enum lockd_status lockd_hold_set_release_mode(struct lockd_hold *hold, enum lockd_release_mode mode) {
+	enum lockd_status status;
+
+	if (!hold || (mode != LOCKD_RELEASE_WAIT && mode != LOCKD_RELEASE_NOWAIT))
+		return LOCKD_MISUSE;
+	status = lockd__client_enter(hold->client);
+	if (status != LOCKD_OK)
+		return status;
+	for (struct lockd_hold *stage = hold; stage; stage = stage->further)
+		stage->nowait = mode == LOCKD_RELEASE_NOWAIT;
+	lockd__client_leave(hold->client);
+	return LOCKD_OK;
+}
+
 /* Waits until the hold's callback has returned, unless called from a callback. */
 static void await_callback(struct lockd_client *client, const struct lockd_hold *hold) {
 	while (client->running == hold && !lockd__client_is_caller(client))
@@ -709,6 +723,9 @@ static struct lockd__request *release_new(struct lockd_hold *hold, uint32_t rest
 		return NULL;
 	}
 	request = lockd__request_new_command(session, hold->slot, lockd__command_give(hold->sequence, rest_ms));
+	/* Only a committed release guarantees a cooldown, so the caller waits for that. */
+	if (request && hold->nowait && rest_ms == 0)
+		lockd__nowait_add(session->client, request, hold->slot);
 	if (request)
 		lockd__hold_free(hold);
 	else
@@ -730,8 +747,10 @@ static struct lockd_hold *cut_off_further(struct lockd_hold *hold) {
 static enum lockd_status release_stages(struct lockd_hold *hold, uint32_t rest_ms, int timeout_ms) {
 	struct lockd__request *requests[LIMIT_NAMES_MAX];
 	struct lockd__waiter waiters[LIMIT_NAMES_MAX];
+	struct lockd_session *whole = hold->whole;
 	struct lockd_client *client = hold->client;
 	enum lockd_status first = LOCKD_OK;
+	bool nowait = hold->nowait && rest_ms == 0;
 	int64_t deadline_us = 0;
 	size_t n = 0;
 
@@ -742,9 +761,16 @@ static enum lockd_status release_stages(struct lockd_hold *hold, uint32_t rest_m
 		if (!requests[n])
 			continue;
 		deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms);
+		if (nowait) {
+			lockd__request_submit(client, requests[n]);
+			requests[n] = NULL;
+			continue;
+		}
 		requests[n]->waiter = &waiters[n];
 		lockd__request_submit(client, requests[n]);
 	}
+	if (nowait)
+		lockd__nowait_throttle(whole, deadline_us);
 	for (size_t i = 0; i < n; i++) {
 		if (requests[i])
 			(void)lockd__waiter_wait(client, &waiters[i], requests[i], deadline_us);

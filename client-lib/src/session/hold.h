@@ -42,6 +42,7 @@ struct lockd_hold {
 	const char *value;
 	bool keep, alone;
 	bool idle;
+	bool nowait;   /* LOCKD_RELEASE_NOWAIT, in every stage */
 	bool in_doubt; /* a request may have changed the grant, so the lock must not be cached again */
 	bool staged;   /* the cluster starts max-hold when it is told that all stages are held */
 	bool wanted, taken;

@@ -71,6 +71,7 @@ void lockd__cache_keep(struct lockd_hold *hold, int64_t now_us) {
 
 	TAILQ_REMOVE(&session->holds, hold, link);
 	hold->idle_us = now_us;
+	hold->nowait = false;
 	lockd__cache_insert(hold);
 	if (session->n_kept > LOCKD__KEPT_MAX)
 		lockd__hold_give_back(TAILQ_FIRST(&session->kept));

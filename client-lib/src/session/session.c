@@ -410,6 +410,7 @@ struct lockd_session *lockd__session_new(struct lockd_client *client, const stru
 	lockd__window_init(&session->window);
 	TAILQ_INIT(&session->blocked[0]);
 	TAILQ_INIT(&session->blocked[1]);
+	TAILQ_INIT(&session->nowait.releases);
 	TAILQ_INIT(&session->holds);
 	TAILQ_INIT(&session->kept);
 	session->label = strdup(options->label ? options->label : "");
@@ -606,17 +607,20 @@ uint32_t lockd__session_read_group(const char *id) {
 }
 
 /* Ends what a part still has under way, so that the floor of CLOSE lies above all of it. */
-static void stop(struct lockd_session *session) {
+static void stop(struct lockd_session *session, bool detaches, bool closes_nowait) {
+	const struct lockd__request *release = lockd__nowait_last(session);
 	struct lockd__request *request;
 
 	session->closing = true;
+	session->closes_nowait = closes_nowait;
+	session->nowait_slot = release ? release->slot : LOCKD__NO_SLOT;
 	lockd__signals_update_session(session);
 	/* An outstanding request may have acquired a lock, so the result of closing this sub-session matters. A migrated
 	 * session exists in the cluster before the client has looked it up. */
 	if ((session->opened > 0 || session->slot != LOCKD__NO_SLOT) && !TAILQ_EMPTY(&session->requests))
 		session->granted = true;
 	session->leavings = lockd__leavings_new(session);
-	if (!lockd__cooldown_releases_save(session))
+	if (!lockd__cooldown_releases_save(session, detaches))
 		session->whole->left_to_expire = true;
 	lockd__roll_strike(session);
 	while ((request = TAILQ_FIRST(&session->requests)))
@@ -658,6 +662,8 @@ static void begin_farewell(struct lockd_session *session, struct lockd__command 
 	request->as.close.cooldowns = session->cooldowns;
 	session->cooldowns = NULL;
 	lockd__cooldown_releases_select(request);
+	if (session->closes_nowait)
+		lockd__nowait_add(client, request, session->nowait_slot);
 	farewell->request = request;
 	lockd__request_submit(client, request);
 }
@@ -708,13 +714,15 @@ static bool has_callbacks(struct lockd_session *whole) {
 static enum lockd_status close_with(struct lockd_session *session, struct lockd__command command, int timeout_ms) {
 	struct lockd_client *client = session->client;
 	enum lockd_status status = lockd__client_enter_blocking(client);
+	bool closes_nowait;
 
 	if (status != LOCKD_OK) {
 		free(command.body);
 		return status;
 	}
+	closes_nowait = session->nowait.n > 0;
 	for (struct lockd_session *part = session; part; part = lockd__part_next(session, part))
-		stop(part);
+		stop(part, command.body != NULL, closes_nowait);
 	status = close_all(session, command, lockd__clock_deadline_us(lockd__clock_us(), timeout_ms));
 	while (client->running == session || session->callers > 0 || has_callbacks(session)) {
 		lockd__driver_signal(&session->resolved);

@@ -13,6 +13,7 @@
 #include "client-lib/src/session/grant_recall.h"
 #include "client-lib/src/session/grants.h"
 #include "client-lib/src/session/hold.h"
+#include "client-lib/src/rpc/nowait.h"
 #include "client-lib/src/rpc/request.h"
 #include "client-lib/src/rpc/window.h"
 
@@ -78,6 +79,8 @@ struct lockd_session {
 	TAILQ_ENTRY(lockd_session) among_guests; /* client->guests */
 	struct lockd__leavings *leavings;        /* from its stop until its CLOSE is made */
 	struct lockd__cooldown_releases *cooldowns; /* likewise; NULL: none */
+	bool closes_nowait;                         /* its CLOSE replaces unconfirmed releases (rpc/nowait.h) */
+	uint32_t nowait_slot;                       /* then, the slot of the last one, or LOCKD__NO_SLOT */
 
 	RB_ENTRY(lockd_session) node;       /* client->sessions, by `group` and `opened`, from OPEN's answer on */
 	TAILQ_ENTRY(lockd_session) changed; /* client->changed, while n_changes > 0 */
@@ -94,6 +97,7 @@ struct lockd_session {
 	struct lockd__requests requests;   /* all, in order of making */
 	struct lockd__requests blocked[2]; /* those that the window has no room for, in order of making: acquires, and
 					      all others, which need less room */
+	struct lockd__nowait_session nowait; /* of the whole */
 	struct lockd__outcome *outcomes;   /* n_outcomes of them, by number modulo that: a power of 2 */
 	uint32_t n_outcomes;
 	struct lockd__condition resolved; /* signalled whenever a request ends */
