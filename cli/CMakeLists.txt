@@ -2,7 +2,8 @@
 # lockctl. Everything but main() and the client library is an object library, so that the tests can link the same code
 # with a library of their own.
 file(GLOB sources CONFIGURE_DEPENDS base/*.c output/*.c args/*.c format/*.c format/status/*.c run/*.c verbs/*.c)
-add_library(cli OBJECT ${sources} ${PROJECT_SOURCE_DIR}/api/duration.c ${PROJECT_SOURCE_DIR}/api/settings.c)
+add_library(cli OBJECT ${sources} ${PROJECT_SOURCE_DIR}/api/duration.c ${PROJECT_SOURCE_DIR}/api/settings.c
+  ${PROJECT_SOURCE_DIR}/net/ipv6_hint.c)
 # The path from lockctl's directory to its helper programs, the same in the build tree and in an installation.
 file(RELATIVE_PATH bin_to_libexec ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBEXECDIR}/lockd)
 target_compile_definitions(cli PRIVATE _GNU_SOURCE LOCKCTL_COMPANIONS="${bin_to_libexec}/lockctl-")

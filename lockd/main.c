@@ -78,6 +78,8 @@ static int serve(struct config *config, int argc, char *const argv[]) {
 			       strerror(-r));
 		return fail_to_start(config, &error);
 	}
+	if (*config->warning)
+		log_warning("%s", config->warning);
 	config->node.version = LOCKD_VERSION;
 	reload_init(&reload, config);
 	r = loop_open(config, &loop, &error);
@@ -172,6 +174,8 @@ int main(int argc, char *argv[]) {
 		fprintf(stderr, "lockd: %s\n", error.text);
 		return EX_USAGE;
 	}
+	if (r != CONFIG_HELP && r != CONFIG_VERSION && r != 0 && *config.warning)
+		fprintf(stderr, "lockd: warning: %s\n", config.warning);
 	switch (r) {
 	case CONFIG_HELP: config_print_help(); return EXIT_SUCCESS;
 	case CONFIG_VERSION: printf("lockd " LOCKD_VERSION "\n"); return EXIT_SUCCESS;

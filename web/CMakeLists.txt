@@ -10,7 +10,9 @@ add_library(web OBJECT ${sources}
   ${PROJECT_SOURCE_DIR}/cli/base/duration.c ${PROJECT_SOURCE_DIR}/cli/base/endpoints.c ${PROJECT_SOURCE_DIR}/cli/base/event_name.c ${PROJECT_SOURCE_DIR}/cli/base/text_file.c
   ${PROJECT_SOURCE_DIR}/cli/base/cluster_summary.c ${PROJECT_SOURCE_DIR}/api/settings.c ${PROJECT_SOURCE_DIR}/api/text.c
   ${PROJECT_SOURCE_DIR}/lockd/io/logging/log.c ${PROJECT_SOURCE_DIR}/lockd/io/logging/log_json.c
-  ${PROJECT_SOURCE_DIR}/lockd/io/logging/log_queue.c ${PROJECT_SOURCE_DIR}/api/duration.c)
+  ${PROJECT_SOURCE_DIR}/lockd/io/logging/log_queue.c ${PROJECT_SOURCE_DIR}/api/duration.c
+  ${PROJECT_SOURCE_DIR}/cli/base/correction.c ${PROJECT_SOURCE_DIR}/cli/base/escape.c
+  ${PROJECT_SOURCE_DIR}/net/ipv6_hint.c)
 file(GLOB page CONFIGURE_DEPENDS page/* openapi.json)
 set_source_files_properties(base/asset_files.S PROPERTIES
   OBJECT_DEPENDS "${page}" COMPILE_OPTIONS "-Wa,-I${CMAKE_CURRENT_SOURCE_DIR}")

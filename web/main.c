@@ -109,6 +109,8 @@ static int run(const struct options *options) {
 		report("cannot start the log thread: %s", strerror(-r));
 		return EXIT_OTHER;
 	}
+	if (*options->warning)
+		web_log(LOG_LEVEL_WARNING, "%s", options->warning);
 	r = open_users(&web);
 	if (r == 0)
 		r = serve(&web, &awaited);

@@ -5,8 +5,10 @@
 #include "cli/args/arguments.h"
 #include "cli/base/duration.h"
 #include "cli/base/report.h"
+#include "cli/args/mistakes.h"
 #include "cli/args/suggestion.h"
 #include "cli/output/table.h"
+#include "net/ipv6_hint.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -22,6 +24,7 @@
 enum { WORDS_MAX = 2 + ARGUMENT_NAMES_MAX };
 
 _Static_assert((int)ARGUMENT_NAMES_MAX >= (int)ARGUMENT_CHANGES_MAX, "words hold both");
+_Static_assert((int)WORDS_MAX <= (int)COMMAND_LINE_OPERANDS_MAX, "a command line holds all words");
 
 struct parse {
 	struct arguments arguments;
@@ -29,6 +32,7 @@ struct parse {
 	size_t n_words;
 	const char *texts[N_OPTIONS]; /* what each option was given */
 	const char *surplus;          /* the first word that found no place */
+	struct command_line line;     /* locate_operands() completes it */
 };
 
 static int usage(const struct verb *verb, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -73,6 +77,21 @@ static size_t n_operands(const struct parse *parse) {
 	size_t used = 0;
 
 	return verb_find(parse->words, parse->n_words, &used) ? parse->n_words - used : 0;
+}
+
+static const struct command_line *locate_operands(struct parse *parse) {
+	struct command_line *line = &parse->line;
+	size_t next = 0;
+
+	line->verb = parse->arguments.verb ? parse->arguments.verb : verb_find(parse->words, parse->n_words, &next);
+	line->n_operands = 0;
+	for (int i = 1; i < line->argc && next < parse->n_words; i++) {
+		if (line->argv[i] != parse->words[next])
+			continue;
+		line->operands[line->n_operands++] = i;
+		next++;
+	}
+	return line;
 }
 
 /* `option` as it was typed. */
@@ -167,11 +186,36 @@ static int take_rest(struct parse *parse, char **rest) {
 	return *rest ? 0 : usage(verb, "no COMMAND after --");
 }
 
+/* Takes the option that getopt has just returned. */
+static int take_option(struct parse *parse, enum option_id id) {
+	struct command_line *line = &parse->line;
+	struct option_use use = {id, optarg == line->argv[optind - 1] ? optind - 2 : optind - 1, optind - 1, optarg};
+	const char *name = option_rows[id].name;
+	int program;
+
+	/* Printing lockctl's help or version would report success for a command that did not run. */
+	if ((id == OPTION_HELP || id == OPTION_VERSION) && (program = mistakes_find_program(locate_operands(parse))))
+		return usage(line->verb, "unexpected argument '%s'; put -- before the command to run",
+			     line->argv[program]);
+	if (optarg && line->n_options < COMMAND_LINE_OPTIONS_MAX)
+		line->options[line->n_options++] = use;
+	if (optarg && !(OPTIONS_FREE_TEXT & OPTION_BIT(id)) && mistakes_lacks_value(&use))
+		return usage(verb_of(parse), "--%s needs a value, but is followed by '%s'", name, optarg);
+	/* Checking only the last node would approve a stop that the caller did not ask about. */
+	if (id == OPTION_CAN_STOP && parse->texts[id])
+		return usage(verb_of(parse), "--can-stop is given twice; check and stop one node at a time");
+	if (id == OPTION_DIR && optarg && !*optarg)
+		return usage(verb_of(parse), "--dir is empty; use '.' for the working directory");
+	parse->arguments.given |= OPTION_BIT(id);
+	parse->texts[id] = optarg;
+	return 0;
+}
+
 /* Splits argv into words, options and the command. */
 static int split(int argc, char **argv, struct parse *parse) {
 	struct option longs[N_OPTIONS + 1];
 	char shorts[2 + 2 * N_OPTIONS + 1];
-	int code, id;
+	int code, r;
 
 	prepare_getopt(longs, shorts);
 	optind = 0; /* glibc: start afresh */
@@ -190,12 +234,9 @@ static int split(int argc, char **argv, struct parse *parse) {
 		}
 		if (code == '?' || code == ':')
 			return refuse_getopt(parse, code, argv);
-		id = option_of(code);
-		/* Checking only the last node would approve a stop that the caller did not ask about. */
-		if (id == OPTION_CAN_STOP && parse->texts[id])
-			return usage(verb_of(parse), "--can-stop is given twice; check and stop one node at a time");
-		parse->arguments.given |= OPTION_BIT(id);
-		parse->texts[id] = optarg;
+		r = take_option(parse, (enum option_id)option_of(code));
+		if (r)
+			return r;
 	}
 
 	/* In this mode getopt stops early only at `--`. */
@@ -284,6 +325,16 @@ static bool parse_number(const char *text, uint64_t min, uint64_t max, uint64_t 
 	return true;
 }
 
+/* Earlier versions could add a member with an ID that no node can have. Such a member must remain removable. */
+static bool parse_node_id(const char *text, bool removes, uint64_t *ret) {
+	return parse_number(text, 1, removes ? UINT32_MAX : ARGUMENT_NODE_ID_MAX, ret);
+}
+
+static int refuse_node_id(const struct verb *verb, const char *dashes, const char *name, const char *text) {
+	return usage(verb, "%s%s '%s': expected a node ID from 1 to %d (see 'lockctl cluster members')", dashes,
+		     name, text, ARGUMENT_NODE_ID_MAX);
+}
+
 /* +4: shall vote; -4: shall leave. */
 static int take_change(struct parse *parse, const char *word) {
 	struct arguments *arguments = &parse->arguments;
@@ -292,6 +343,8 @@ static int take_change(struct parse *parse, const char *word) {
 
 	if ((*word != '+' && *word != '-') || !parse_number(word + 1, 1, UINT32_MAX, &node))
 		return usage(arguments->verb, "'%s': expected +ID or -ID", word);
+	if (!parse_node_id(word + 1, *word == '-', &node))
+		return refuse_node_id(arguments->verb, "", "ID", word + 1);
 	for (size_t i = 0; i < arguments->n_changes; i++)
 		if (arguments->changes[i].node == node)
 			return usage(arguments->verb, "node %llu is listed twice", (unsigned long long)node);
@@ -318,7 +371,7 @@ static int take_changes(struct parse *parse) {
 static int take_number_operand(struct parse *parse, size_t i) {
 	const char *operand = parse->arguments.verb->operands[i];
 	bool priority = !strcmp(operand, "PRIORITY");
-	uint64_t number, min = priority ? 0 : 1, max = priority ? ARGUMENT_PRIORITY_MAX : UINT32_MAX;
+	uint64_t number, min = priority ? 0 : 1, max = priority ? ARGUMENT_PRIORITY_MAX : LOCKD_GROUPS_MAX;
 
 	if (!strcmp(operand, "TOKEN")) {
 		if (!parse_number(parse->words[i], 1, UINT64_MAX, &parse->arguments.token))
@@ -335,9 +388,15 @@ static int take_number_operand(struct parse *parse, size_t i) {
 		parse->arguments.numbers[i] = (uint32_t)number;
 		return 0;
 	}
-	if (!strcmp(operand, "GROUPS") || !strcmp(operand, "GROUP"))
-		max = LOCKD_GROUPS_MAX;
-	else if (!priority && strcmp(operand, "ID") && strcmp(operand, "OLD") && strcmp(operand, "NEW"))
+	if (!strcmp(operand, "ID") || !strcmp(operand, "OLD") || !strcmp(operand, "NEW")) {
+		bool removes = !strcmp(operand, "OLD") || parse->arguments.verb->run == verb_cluster_remove;
+
+		if (!parse_node_id(parse->words[i], removes, &number))
+			return refuse_node_id(parse->arguments.verb, "", operand, parse->words[i]);
+		parse->arguments.numbers[i] = (uint32_t)number;
+		return 0;
+	}
+	if (!priority && strcmp(operand, "GROUPS") && strcmp(operand, "GROUP"))
 		return 0;
 	if (!parse_number(parse->words[i], min, max, &number))
 		return usage(parse->arguments.verb, "%s '%s': expected a number from %llu to %llu", operand,
@@ -453,9 +512,20 @@ static int take_duration(const struct parse *parse, enum option_id id, int ms_mi
 static int take_number(const struct parse *parse, enum option_id id, uint64_t min, uint64_t max, uint64_t *ret) {
 	const char *text = parse->texts[id];
 
-	if (text && !parse_number(text, min, max, ret))
-		return usage(parse->arguments.verb, "--%s '%s': expected a number from %llu to %llu",
-			     option_rows[id].name, text, (unsigned long long)min, (unsigned long long)max);
+	if (!text || parse_number(text, min, max, ret))
+		return 0;
+	if (max == UINT64_MAX)
+		return usage(parse->arguments.verb, "--%s '%s': expected a whole number of at least %llu",
+			     option_rows[id].name, text, (unsigned long long)min);
+	return usage(parse->arguments.verb, "--%s '%s': expected a number from %llu to %llu", option_rows[id].name, text,
+		     (unsigned long long)min, (unsigned long long)max);
+}
+
+static int take_node_id(const struct parse *parse, enum option_id id, uint64_t *ret) {
+	const char *text = parse->texts[id];
+
+	if (text && !parse_node_id(text, false, ret))
+		return refuse_node_id(parse->arguments.verb, "--", option_rows[id].name, text);
 	return 0;
 }
 
@@ -505,7 +575,7 @@ static int take_read(struct parse *parse) {
 	int r;
 
 	if ((r = take_level(parse)) || (r = take_number(parse, OPTION_AT_LEAST, 0, UINT64_MAX, &read->at_least)) ||
-	    (r = take_number(parse, OPTION_NODE, 1, UINT32_MAX, &node)))
+	    (r = take_node_id(parse, OPTION_NODE, &node)))
 		return r;
 	read->node = (uint32_t)node;
 	if (parse->texts[OPTION_AT_LEAST] && read->level != LOCKD_READ_SESSION)
@@ -529,6 +599,7 @@ static bool is_address(const char *text) {
 
 static int take_address(const struct parse *parse, enum option_id id, const char **ret) {
 	const char *text = parse->texts[id], *name = option_rows[id].name;
+	char hint[IPV6_HINT_BYTES];
 
 	if (!text)
 		return 0;
@@ -539,6 +610,8 @@ static int take_address(const struct parse *parse, enum option_id id, const char
 		return usage(parse->arguments.verb,
 			     "--%s '%s': other hosts cannot connect to a wildcard address; use the node's IP address or host name",
 			     name, text);
+	if (*ipv6_hint(text, hint))
+		return usage(parse->arguments.verb, "--%s '%s': invalid address%s", name, text, hint);
 	if (!is_address(text))
 		return usage(
 			parse->arguments.verb,
@@ -696,7 +769,7 @@ static int take_values(struct parse *parse) {
 	    (r = take_member(parse)) || (r = take_kill_after(parse)) || (r = take_waiting(parse)) ||
 	    (r = take_terms(parse)) || (r = take_output(parse)) || (r = take_move(parse)) ||
 	    (r = take_lease(parse)) ||
-	    (r = take_number(parse, OPTION_CAN_STOP, 1, UINT32_MAX, &arguments->can_stop)) ||
+	    (r = take_node_id(parse, OPTION_CAN_STOP, &arguments->can_stop)) ||
 	    (r = take_number(parse, OPTION_CONFLICT_EXIT_CODE, 0, 255, &conflict)) ||
 	    (r = take_number(parse, OPTION_SINCE, 0, UINT64_MAX, &arguments->since)) ||
 	    (r = take_number(parse, OPTION_COUNT, 1, UINT64_MAX, &arguments->count)) ||
@@ -736,35 +809,43 @@ static int check_combinations(const struct arguments *arguments) {
 	return 0;
 }
 
+static int parse_all(int argc, char **argv, struct parse *parse) {
+	int r;
+
+	if ((r = split(argc, argv, parse)))
+		return r;
+	/* "lockctl help lock" is "lockctl lock --help". */
+	if (parse->n_words > 0 && !strcmp(parse->words[0], "help")) {
+		parse->arguments.given |= OPTION_BIT(OPTION_HELP);
+		memmove(parse->words, parse->words + 1, --parse->n_words * sizeof *parse->words);
+	}
+	if (arguments_given(&parse->arguments, OPTION_VERSION) ||
+	    (arguments_given(&parse->arguments, OPTION_HELP) && parse->n_words == 0))
+		return 0;
+
+	if ((r = find_verb(parse)))
+		return r;
+	/* Help for a verb is given whatever else is missing. */
+	if (arguments_given(&parse->arguments, OPTION_HELP))
+		return 0;
+	if ((r = check_options_allowed(parse)) || (r = take_operands(parse)) || (r = take_values(parse)))
+		return r;
+	return check_combinations(&parse->arguments);
+}
+
 int arguments_parse(int argc, char **argv, struct arguments *ret) {
 	struct parse parse = {
 		.arguments = {.argv = argv,
 			      .ttl_ms = ARGUMENT_TTL_MS_DEFAULT,
 			      .wait_ms = LOCKD_FOREVER,
 			      .timeout_ms = ARGUMENT_TIMEOUT_MS_DEFAULT},
+		.line = {.argc = argc, .argv = argv},
 	};
-	int r;
+	int r = parse_all(argc, argv, &parse);
 
-	if ((r = split(argc, argv, &parse)))
-		return r;
-	/* "lockctl help lock" is "lockctl lock --help". */
-	if (parse.n_words > 0 && !strcmp(parse.words[0], "help")) {
-		parse.arguments.given |= OPTION_BIT(OPTION_HELP);
-		memmove(parse.words, parse.words + 1, --parse.n_words * sizeof *parse.words);
-	}
-	if (arguments_given(&parse.arguments, OPTION_VERSION) ||
-	    (arguments_given(&parse.arguments, OPTION_HELP) && parse.n_words == 0)) {
+	if (r || !(parse.arguments.given & (OPTION_BIT(OPTION_HELP) | OPTION_BIT(OPTION_VERSION))))
+		mistakes_report(locate_operands(&parse), r != 0);
+	if (r == 0)
 		*ret = parse.arguments;
-		return 0;
-	}
-
-	if ((r = find_verb(&parse)))
-		return r;
-	/* Help for a verb is given whatever else is missing. */
-	if (!arguments_given(&parse.arguments, OPTION_HELP) &&
-	    ((r = check_options_allowed(&parse)) || (r = take_operands(&parse)) || (r = take_values(&parse)) ||
-	     (r = check_combinations(&parse.arguments))))
-		return r;
-	*ret = parse.arguments;
-	return 0;
+	return r;
 }

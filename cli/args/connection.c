@@ -3,6 +3,7 @@
 #include "cli/args/arguments.h"
 #include "cli/base/endpoints.h"
 #include "cli/base/report.h"
+#include "net/ipv6_hint.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -58,8 +59,11 @@ int connection_open(const struct arguments *arguments, struct lockd_client **ret
 	status = lockd_open(&options, ret);
 	r = 0;
 	if (status == LOCKD_MISUSE) {
-		report("endpoints '%s': expected a comma-separated list of HOST:PORT or absolute socket paths",
-		       options.endpoints ? options.endpoints : "");
+		const char *list = options.endpoints ? options.endpoints : "";
+		char hint[IPV6_HINT_BYTES];
+
+		report("endpoints '%s': expected a comma-separated list of HOST:PORT or absolute socket paths%s", list,
+		       ipv6_hint(list, hint));
 		r = EXIT_USAGE;
 	} else if (status) {
 		r = report_status(NULL, "client", status);

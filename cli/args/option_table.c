@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/args/option_table.h"
 
-#include <stddef.h>
+#include <string.h>
 
 const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_TTL] = {"ttl", 0, "DURATION",
@@ -84,3 +84,12 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_HELP] = {"help", 'h', NULL, "show this help"},
 	[OPTION_VERSION] = {"version", 'V', NULL, "print the version"},
 };
+
+int option_find(const char *text) {
+	size_t n = strcspn(text, "=");
+
+	for (int id = 0; id < N_OPTIONS; id++)
+		if (strlen(option_rows[id].name) == n && strncmp(option_rows[id].name, text, n) == 0)
+			return id;
+	return -1;
+}

@@ -67,6 +67,9 @@ enum option_id {
 	 OPTION_BIT(OPTION_TLS_KEY) | OPTION_BIT(OPTION_TLS_CRL) | OPTION_BIT(OPTION_TIMEOUT) |                        \
 	 OPTION_BIT(OPTION_HELP))
 
+/* The options whose value can be any text, even the name of another option. */
+#define OPTIONS_FREE_TEXT (OPTION_BIT(OPTION_LABEL) | OPTION_BIT(OPTION_REQUEST_ID) | OPTION_BIT(OPTION_VALUE))
+
 struct option_row {
 	const char *name;     /* without the dashes */
 	char letter;          /* short option, or 0 */
@@ -75,5 +78,8 @@ struct option_row {
 };
 
 extern const struct option_row option_rows[N_OPTIONS];
+
+/* Returns the ID of the long option in "NAME" or "NAME=VALUE", or -1. */
+int option_find(const char *text);
 
 #endif

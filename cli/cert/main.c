@@ -298,7 +298,7 @@ static int revoke(struct authority *authority, const char *who, size_t *ret_n) {
 
 static int cert_revoke(const struct arguments *arguments) {
 	struct authority authority;
-	size_t n = 0;
+	size_t n_revoked = 0;
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < arguments->n_names; i++)
@@ -307,9 +307,15 @@ static int cert_revoke(const struct arguments *arguments) {
 		r = authority_open(arguments->dir, &authority);
 	if (r)
 		return r;
-	for (size_t i = 0; r == 0 && i < arguments->n_names; i++)
-		r = revoke(&authority, arguments->names[i], &n);
-	if (r == 0)
+	/* A holder without a certificate must not leave the certificates of the following holders valid. */
+	for (size_t i = 0; (r == 0 || r == EXIT_NOTHING) && i < arguments->n_names; i++) {
+		size_t n = 0;
+		int status = revoke(&authority, arguments->names[i], &n);
+
+		r = status ? status : r;
+		n_revoked += status ? 0 : n;
+	}
+	if (n_revoked > 0)
 		printf("\nTo apply the revocation, copy %s/ca.crl to every node.\n"
 		       "If a node was revoked, also copy it to the clients.\n",
 		       authority.folder);

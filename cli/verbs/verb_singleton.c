@@ -8,6 +8,7 @@
 #include "cli/base/report.h"
 #include "cli/base/singleton_names.h"
 #include "cli/verbs/singleton_unit_check.h"
+#include "net/ipv6_hint.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -69,7 +70,7 @@ static int print_text_option(FILE *stream, enum option_id id, const char *value)
 static int print_endpoints(FILE *stream, const char *endpoints) {
 	struct lockd_client *client;
 	enum lockd_status status;
-	char *trimmed;
+	char *trimmed, hint[IPV6_HINT_BYTES];
 	int r;
 
 	r = print_text_option(stream, OPTION_ENDPOINTS, endpoints);
@@ -85,7 +86,8 @@ static int print_endpoints(FILE *stream, const char *endpoints) {
 		lockd_close(client);
 	if (status != LOCKD_MISUSE)
 		return 0;
-	report("singleton: --endpoints '%s': expected a comma-separated list of HOST:PORT", endpoints);
+	report("singleton: --endpoints '%s': expected a comma-separated list of HOST:PORT%s", endpoints,
+	       ipv6_hint(endpoints, hint));
 	return EXIT_USAGE;
 }
 

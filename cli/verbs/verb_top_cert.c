@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Runs top and cert, which are separate programs: loading ncurses or OpenSSL takes longer than most subcommands. */
 #include "cli/args/arguments.h"
+#include "cli/args/mistakes.h"
 #include "cli/base/report.h"
 
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -19,6 +21,8 @@ int verb_companion(const struct arguments *arguments) {
 		folder--;
 	(void)snprintf(path, sizeof path, "%.*s%s%.*s", folder, self, LOCKCTL_COMPANIONS, (int)strcspn(verb, " "),
 		       verb);
+	/* The helper parses the command line again. A failure here only repeats the warnings. */
+	(void)setenv(MISTAKES_VARIABLE, "off", 1);
 	(void)execv(path, arguments->argv);
 	report("%s: cannot run the helper program %s: %s; check the installation", verb, path, strerror(errno));
 	return EXIT_OTHER;

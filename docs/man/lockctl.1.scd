@@ -85,6 +85,12 @@ lockctl lock -- -x -- make
 lockctl show -- -x
 ```
 
+If a valid command line is probably a mistake, *lockctl* prints a warning and the corrected command to standard error,
+and then runs the command as written. Examples are a program among the lock names, a value that a space has split
+(*--once-per 20 h*), a value without its option (*lease acquire deploy 15m*), an option that is given twice, and a
+wildcard in a prefix. The corrected command shows _TOKEN_ in place of a fencing token, and _REDACTED_ in place of a word
+that looks like a credential.
+
 Lock names are 1 to 512 bytes long, values at most 4096 bytes, and labels at most 256 bytes. All must be UTF-8 without
 control characters. In text output, each byte of an invisible or direction-changing character is escaped as _\\xNN_.
 Tables also escape characters that the locale cannot display. JSON output contains the original text, in UTF-8
@@ -1179,6 +1185,9 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 *LOCKD_TLS_CA*, *LOCKD_TLS_CERT*, *LOCKD_TLS_KEY*, *LOCKD_TLS_CRL*
 	The defaults for the corresponding TLS options. Every program that uses the client library reads
 	them. If the options are given, *lockctl* sets these variables for the command.
+
+*LOCKD_ARGUMENT_WARNINGS*
+	The value _off_ disables the warnings about probable mistakes in the command line.
 
 *XDG_CONFIG_HOME*, *HOME*
 	Used to locate the user's configuration file.

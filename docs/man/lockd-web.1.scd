@@ -35,7 +35,7 @@ several instances can run at once. By default, it is read-only and listens on 12
 
 *--host* _NAME_
 	Accepts _NAME_ in the Host header, in addition to _localhost_ and the server's IP address. Use it for a DNS name
-	or a reverse proxy. May be given up to 16 times.
+	or a reverse proxy. Omit the port. May be given up to 16 times.
 
 *--endpoints* _LIST_
 	The nodes to connect to, as _HOST:PORT,HOST:PORT_. As for *lockctl*(1), the default comes from
@@ -202,6 +202,8 @@ The user file (*--visitors*) has one line per user, with a name, a bearer token,
 ```
 visitor = deploy 5d0f8a52c41be9d37a6612fe0c9b84d1 deploy.crt deploy.key
 ```
+
+Do not quote the fields. A quoted token causes a warning, and is accepted both with and without its quotes.
 
 A user authenticates with the header _Authorization: Bearer TOKEN_, or with the page's sign-in button. With
 *--https-ca*, the user can present the listed certificate instead.

@@ -7,6 +7,7 @@
 #include "cli/base/report.h"
 #include "cli/cert/hosts.h"
 #include "lockd/server/config/config.h"
+#include "web/base/log.h"
 #include "web/http/user_file.h"
 
 #include <stdarg.h>
@@ -18,6 +19,11 @@
 #include <unistd.h>
 
 static char said[4096];
+
+void web_log(enum log_level level, const char *format, ...) {
+	(void)level;
+	(void)format;
+}
 
 /* Replaces lockctl's report(), which would flood the terminal. */
 void report(const char *format, ...) {

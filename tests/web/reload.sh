@@ -66,7 +66,7 @@ as cyd visitor && expect_text out '"name":"cyd"'
 
 # If the user file or the certificate is invalid, its previous version stays in effect, and the other is still reloaded.
 visitors maria other maria third
-hangup "visitors:2: maria: another user has the same name or bearer token"
+hangup "visitors:2: another user has the same name or bearer token"
 as cyd visitor && expect_text out '"name":"cyd"'
 visitors maria other
 cp old/nodes/1/node.key node.key

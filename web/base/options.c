@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/base/options.h"
+#include "cli/base/correction.h"
 #include "cli/base/duration.h"
 #include "cli/base/report.h"
 
@@ -116,16 +117,83 @@ static const struct row *row_of(int code) {
 	return NULL;
 }
 
-int options_parse(int argc, char **argv, struct options *ret) {
+struct parse {
+	struct options *options;
+	struct correction correction;
+	struct {
+		int first, last; /* indexes in argv */
+		const char *value;
+	} previous[N_ROWS];
+};
+
+static void add_warning(struct options *options, const char *name, const char *problem) {
+	size_t n = strlen(options->warning);
+
+	(void)snprintf(options->warning + n, sizeof options->warning - n, "%s--%s %s", n ? "; " : "", name, problem);
+}
+
+static bool is_option(const char *word) {
+	for (size_t i = 0; i < N_ROWS && !strncmp(word, "--", 2); i++)
+		if (strcspn(word + 2, "=") == strlen(rows[i].name) &&
+		    !strncmp(word + 2, rows[i].name, strlen(rows[i].name)))
+			return true;
+	return false;
+}
+
+/* The origin check compares only the name in the Host header, so a value with anything else never matches. */
+static void check_host(struct parse *parse, int index, const char *value) {
+	const char *word = parse->correction.argv[index], *scheme = strstr(value, "://");
+	const char *name = scheme ? scheme + strlen("://") : value;
+	bool bracketed = *name == '[', is_ipv6 = bracketed || strchr(name, ':') != strrchr(name, ':');
+	size_t n = strcspn(name + bracketed, is_ipv6 ? "]/, " : ":/, ");
+
+	if (n == strlen(value) && !strchr(value, '*'))
+		return;
+	add_warning(parse->options, "host",
+		    "never matches a list, a wildcard, a scheme, brackets or a port; give one name per option");
+	if (n > 0 && !strpbrk(value, "*, "))
+		correction_replace(&parse->correction, index, "%.*s%.*s", (int)(value - word), word, (int)n,
+				   name + bracketed);
+}
+
+/* Checks the value of the option that getopt has just returned, which begins at argv[first]. */
+static int check_value(struct parse *parse, const struct row *row, int first) {
+	const char *previous = parse->previous[row - rows].value;
+	char command[768];
+	int last = optind - 1;
+
+	if (last > first && is_option(optarg)) {
+		correction_insert(&parse->correction, last, row->argument);
+		report("--%s: requires a value, but is followed by '%s'", row->name, optarg);
+		if (correction_format(&parse->correction, "lockd-web", command, sizeof command))
+			report("did you mean: %s", command);
+		return EXIT_USAGE;
+	}
+	if (!strcmp(row->name, "host")) {
+		check_host(parse, last, optarg);
+		return 0;
+	}
+	if (previous && strcmp(previous, optarg) != 0) {
+		add_warning(parse->options, row->name, "is given more than once, and only the last value is used");
+		correction_remove(&parse->correction, parse->previous[row - rows].first,
+				  parse->previous[row - rows].last);
+	}
+	parse->previous[row - rows].first = first;
+	parse->previous[row - rows].last = last;
+	parse->previous[row - rows].value = optarg;
+	return 0;
+}
+
+static int take_all(struct parse *parse, int argc, char **argv) {
 	struct option longs[N_ROWS + 1] = {0};
 	int code;
 
 	for (size_t i = 0; i < N_ROWS; i++)
 		longs[i] = (struct option){rows[i].name, rows[i].argument ? required_argument : no_argument, NULL,
 					   LONG_BASE + (int)i};
-	*ret = (struct options){.listen = "127.0.0.1:7680", .timeout_ms = 5000};
 	opterr = 0;
-	while ((code = getopt_long(argc, argv, ":hV", longs, NULL)) != -1) {
+	/* The + keeps getopt from reordering argv, which the correction refers to. */
+	while ((code = getopt_long(argc, argv, "+:hV", longs, NULL)) != -1) {
 		const struct row *row = row_of(code);
 		int r;
 
@@ -133,10 +201,29 @@ int options_parse(int argc, char **argv, struct options *ret) {
 		if (!row && optopt != 0 && optopt < LONG_BASE)
 			return usage((char[]){'-', (char)optopt, '\0'}, "unknown option");
 		if (!row)
-			return usage(argv[optind - 1], code == ':' ? "requires a value" : "unknown option");
-		r = take(row, optarg, ret);
-		if (r)
+			return usage(argv[optind - 1], code == ':' ? "requires a value"
+						       : optopt    ? "takes no value"
+								   : "unknown option");
+		r = row->argument ? check_value(parse, row, optind - (optarg == argv[optind - 1] ? 2 : 1)) : 0;
+		if (r || (r = take(row, optarg, parse->options)))
 			return r;
 	}
 	return optind < argc ? usage(argv[optind], "unexpected argument") : 0;
+}
+
+int options_parse(int argc, char **argv, struct options *ret) {
+	static const char introduction[] = "; did you mean: ";
+	struct parse parse = {.options = ret, .correction = {.argc = argc, .argv = argv}};
+	char command[sizeof ret->warning];
+	size_t n;
+	int r;
+
+	*ret = (struct options){.listen = "127.0.0.1:7680", .timeout_ms = 5000};
+	r = take_all(&parse, argc, argv);
+	n = strlen(ret->warning);
+	if (n + sizeof introduction < sizeof ret->warning &&
+	    correction_format(&parse.correction, "lockd-web", command, sizeof command - n - strlen(introduction)))
+		(void)stpcpy(stpcpy(ret->warning + n, introduction), command);
+	correction_deinit(&parse.correction);
+	return r;
 }

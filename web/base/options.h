@@ -26,6 +26,7 @@ struct options {
 	bool act;                                /* allow anonymous writes from this host */
 	enum log_format log_format;
 	bool help, version;
+	char warning[768]; /* about probable mistakes, to be logged once the log has its format; empty: none */
 };
 
 /* Returns 0, or an exit status after printing an error. The strings point into argv. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/http/listen_socket.h"
 #include "cli/base/report.h"
+#include "net/ipv6_hint.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -63,12 +64,13 @@ static int listen_on_all(const struct addrinfo *wildcards) {
 
 int listen_socket_open(const char *address, int *ret_fd) {
 	struct addrinfo hints = {.ai_flags = AI_PASSIVE | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM}, *found;
-	char host[NI_MAXHOST];
+	char host[NI_MAXHOST], hint[IPV6_HINT_BYTES];
 	const char *port;
 	int r;
 
 	if (!split(address, host, &port)) {
-		report("--listen %s: expected HOST:PORT with a port from 0 to 65535", address);
+		report("--listen %s: expected HOST:PORT with a port from 0 to 65535%s", address,
+		       ipv6_hint(address, hint));
 		return EXIT_USAGE;
 	}
 	r = getaddrinfo(strcmp(host, "*") ? host : NULL, port, &hints, &found);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/http/user_auth.h"
 #include "cli/base/report.h"
+#include "net/ipv6_hint.h"
 #include "web/base/clock.h"
 #include "web/base/file_watch.h"
 #include "web/base/log.h"
@@ -23,7 +24,7 @@ enum { VERIFIED_MS = 1000 }; /* how long a verified client certificate is accept
 
 /* A reload can replace a user's credentials without closing the user's client handle. */
 struct credentials {
-	char *token;
+	char *token, *quoted_token;
 	struct certificate certificate;
 	struct file_watch certificate_watch;
 	int64_t verified_until_ms;
@@ -53,14 +54,16 @@ struct users {
 
 static void credentials_free(struct credentials *credentials) {
 	free(credentials->token);
+	free(credentials->quoted_token);
 	certificate_free(&credentials->certificate);
 }
 
 /* Returns 0, or an exit status after printing an error. */
 static int credentials_make(const struct user_file_entry *entry, struct credentials *ret) {
-	*ret = (struct credentials){.token = strdup(entry->token)};
+	*ret = (struct credentials){.token = strdup(entry->token),
+				    .quoted_token = entry->quoted_token ? strdup(entry->quoted_token) : NULL};
 	file_watch_reset(&ret->certificate_watch, (const char *[]){entry->cert}, 1);
-	if (ret->token)
+	if (ret->token && !ret->quoted_token == !entry->quoted_token)
 		return entry->cert ? certificate_read(entry->cert, &ret->certificate) : 0;
 	report("cannot store a user's bearer token: out of memory");
 	return EXIT_OTHER;
@@ -117,11 +120,13 @@ static int open_handle(const struct users *users, struct record *record) {
 		web_log(LOG_LEVEL_WARNING,
 			"user %s has no certificate and therefore has the permissions of lockd-web's own certificate; "
 			"add the user's certificate and key to %s",
-			entry->name, options->user_file);
+			user_file_loggable_name(entry->name), options->user_file);
 	status = lockd_open_with(&access, &record->user.client);
 	if (status == LOCKD_MISUSE) {
-		report("invalid endpoints '%s': expected HOST:PORT,HOST:PORT",
-		       users->endpoints ? users->endpoints : "");
+		const char *list = users->endpoints ? users->endpoints : "";
+		char hint[IPV6_HINT_BYTES];
+
+		report("invalid endpoints '%s': expected HOST:PORT,HOST:PORT%s", list, ipv6_hint(list, hint));
 		return EXIT_USAGE;
 	}
 	if (status) {
@@ -148,7 +153,8 @@ static int record_new(const struct users *users, struct user_file_entry *entry, 
 	r = entry ? credentials_make(entry, &record->credentials) : 0;
 	if (entry) {
 		free(entry->token);
-		entry->token = NULL;
+		free(entry->quoted_token);
+		entry->token = entry->quoted_token = NULL;
 		record->entry = *entry;
 		*entry = (struct user_file_entry){0};
 	}
@@ -334,7 +340,8 @@ void users_poll_certificates(struct users *users) {
 		credentials->verified_until_ms = 0;
 		(void)pthread_mutex_unlock(&users->mutex);
 		certificate_free(&old);
-		web_log(LOG_LEVEL_INFO, "reloaded the certificate of user %s", record->entry.name);
+		web_log(LOG_LEVEL_INFO, "reloaded the certificate of user %s",
+			user_file_loggable_name(record->entry.name));
 	}
 }
 
@@ -476,6 +483,11 @@ static bool token_equal(const char *a, const char *b) {
 	return differs == 0;
 }
 
+static bool has_token(const struct credentials *credentials, const char *token) {
+	return token_equal(credentials->token, token) ||
+	       (credentials->quoted_token && token_equal(credentials->quoted_token, token));
+}
+
 static bool refuse(struct request *request, const char *why) {
 	request_refuse(request, MHD_HTTP_UNAUTHORIZED, NULL, "%s", why);
 	if (request->response)
@@ -506,7 +518,7 @@ static struct user *find_by_credentials(struct users *users, struct MHD_Connecti
 
 	(void)pthread_mutex_lock(&users->mutex);
 	TAILQ_FOREACH (record, &users->active, next)
-		if (token ? token_equal(record->credentials.token, token)
+		if (token ? has_token(&record->credentials, token)
 			  : chain && certificate_equals(&record->credentials.certificate, chain))
 			break;
 	if (record)

@@ -3,6 +3,7 @@
 #include "api/settings.h"
 #include "cli/base/report.h"
 #include "cli/base/text_file.h"
+#include "web/base/log.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -11,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+/* Any field of a faulty line can be a bearer token, so a message quotes only text that cannot be one. */
 static int refuse(const char *path, unsigned line, const char *what, const char *why) {
 	report("%s:%u: %s%s", path, line, what, why);
 	return EXIT_USAGE;
@@ -26,23 +28,101 @@ static char *resolve_path(const char *path, const char *name) {
 	return asprintf(&joined, "%.*s/%s", (int)(slash - path), path, name) < 0 ? NULL : joined;
 }
 
+/* Whether the text looks generated: it is long, and has many digits among its letters or both cases in abundance. */
+static bool looks_like_token(const char *text) {
+	size_t n = strlen(text), digits = 0, upper = 0, lower = 0;
+
+	for (const char *c = text; *c; c++) {
+		digits += *c >= '0' && *c <= '9';
+		upper += *c >= 'A' && *c <= 'Z';
+		lower += *c >= 'a' && *c <= 'z';
+	}
+	return n >= USER_FILE_TOKEN_BYTES_MIN && (4 * digits >= n || (5 * upper >= n && 5 * lower >= n));
+}
+
+const char *user_file_loggable_name(const char *name) {
+	return looks_like_token(name) ? "(name withheld)" : name;
+}
+
+static const char *loggable_path(const char *path, const char *placeholder) {
+	static const char *const suffixes[] = {".crt", ".cer", ".cert", ".key", ".pem"};
+	const char *suffix = strrchr(path, '.');
+
+	for (size_t i = 0; suffix && i < sizeof suffixes / sizeof *suffixes; i++)
+		if (!strcmp(suffix, suffixes[i]))
+			return path;
+	return placeholder;
+}
+
+static bool is_quote(char c) {
+	return c == '"' || c == '\'';
+}
+
+static bool is_same_token(const char *a, const char *b) {
+	return a && b && !strcmp(a, b);
+}
+
+static bool conflicts(const struct user_file_entry *a, const struct user_file_entry *b) {
+	return !strcmp(a->name, b->name) || is_same_token(a->token, b->token) ||
+	       is_same_token(a->token, b->quoted_token) || is_same_token(a->quoted_token, b->token);
+}
+
+/* Quotes around the token, or around the whole value, are not part of the token. Returns false if out of memory. */
+static bool unquote_token(struct user_file_entry *entry, const char *path, unsigned line) {
+	char *token = entry->token;
+	size_t n = strlen(token), opening = is_quote(*token);
+
+	if (n < 2 || !is_quote(token[n - 1]) || token[n - 1] != (opening ? *token : *entry->name)) {
+		if (is_quote(*entry->name))
+			web_log(LOG_LEVEL_WARNING, "%s:%u: the quotes become part of the user's name; remove them",
+				path, line);
+		return true;
+	}
+	/* A token that reaches the minimum length only with its quotes works only with them. */
+	if (n - 1 - opening < USER_FILE_TOKEN_BYTES_MIN) {
+		web_log(LOG_LEVEL_WARNING,
+			"%s:%u: the quotes become part of the token; use a longer token without quotes", path, line);
+		return true;
+	}
+	web_log(LOG_LEVEL_WARNING,
+		"%s:%u: the token is quoted, and is accepted with and without its quotes; write the line as "
+		"'visitor = NAME BEARER_TOKEN [CERT KEY]', without any quotes",
+		path, line);
+	entry->quoted_token = token;
+	entry->token = strndup(token + opening, n - 1 - opening);
+	return entry->token != NULL;
+}
+
 static int check_entry(const struct user_file *file, const struct user_file_entry *entry, const char *path,
 		       unsigned line) {
-	for (size_t i = 0; i < file->n; i++)
-		if (!strcmp(file->entries[i].name, entry->name) || !strcmp(file->entries[i].token, entry->token))
-			return refuse(path, line, entry->name,
-				      ": another user has the same name or bearer token; "
-				      "both must be unique");
 	if (strlen(entry->token) < USER_FILE_TOKEN_BYTES_MIN)
-		return refuse(path, line, entry->name,
-			      ": the token is shorter than 16 bytes; generate one with 'openssl rand -hex 16'");
+		return refuse(path, line, "the token is shorter than 16 bytes; ",
+			      strlen(entry->name) >= USER_FILE_TOKEN_BYTES_MIN
+				      ? "if the columns are swapped, write 'visitor = NAME BEARER_TOKEN'; otherwise "
+					"generate a token with 'openssl rand -hex 16'"
+				      : "generate one with 'openssl rand -hex 16'");
+	for (size_t i = 0; i < file->n; i++)
+		if (conflicts(&file->entries[i], entry))
+			return refuse(path, line, "another user has the same name or bearer token; both must be unique",
+				      "");
+	if (looks_like_token(entry->name) && !looks_like_token(entry->token))
+		web_log(LOG_LEVEL_WARNING,
+			"%s:%u: the name looks like a bearer token, and the token like a name; if the columns are "
+			"swapped, write 'visitor = NAME BEARER_TOKEN'",
+			path, line);
 	if (entry->cert && access(entry->cert, R_OK) < 0)
-		return refuse(path, line, entry->cert,
+		return refuse(path, line, loggable_path(entry->cert, "CERT (the third field)"),
 			      ": cannot be read; check the path and permissions, or remove this line if the user's "
 			      "certificate was revoked");
-	return entry->key && access(entry->key, R_OK) < 0
-		       ? refuse(path, line, entry->key, ": cannot be read; check the path and permissions")
-		       : 0;
+	if (entry->key && access(entry->key, R_OK) < 0)
+		return refuse(path, line, loggable_path(entry->key, "KEY (the fourth field)"),
+			      ": cannot be read; check the path and permissions");
+	return 0;
+}
+
+static int refuse_key(const char *path, unsigned line, const char *key) {
+	return refuse(path, line, strlen(key) < USER_FILE_TOKEN_BYTES_MIN ? key : "the text before '='",
+		      ": unknown key; expected 'visitor = NAME BEARER_TOKEN [CERT KEY]'");
 }
 
 static int parse_user(struct user_file *file, const char *path, unsigned line, char *value, bool reloading) {
@@ -65,11 +145,13 @@ static int parse_user(struct user_file *file, const char *path, unsigned line, c
 	/* lockctl cert revoke moves a user's files away. That must not prevent the removal of other users. */
 	if (reloading && entry->cert && access(entry->cert, F_OK) < 0 && errno == ENOENT) {
 		report("%s:%u: user %s is disabled, because %s does not exist; correct the path or remove the line",
-		       path, line, words[0], entry->cert);
+		       path, line, strlen(words[0]) < USER_FILE_TOKEN_BYTES_MIN ? words[0] : "on this line",
+		       loggable_path(entry->cert, "CERT (the third field)"));
 		user_file_entry_free(entry);
 		return 0;
 	}
-	r = entry->name && entry->token && !entry->cert == (n == 2) && !entry->key == (n == 2)
+	r = entry->name && entry->token && !entry->cert == (n == 2) && !entry->key == (n == 2) &&
+			    unquote_token(entry, path, line)
 		    ? check_entry(file, entry, path, line)
 		    : refuse(path, line, "cannot store the user: out of memory", "");
 	file->n++; /* counted even on error, so that it is freed */
@@ -100,11 +182,11 @@ int user_file_read(const char *path, bool reloading, struct user_file *ret) {
 	r = check_mode(path);
 	settings_init(&settings, text, n);
 	while (r == 0 && (more = settings_next(&settings, &pair)) > 0)
-		r = strcmp(pair.key, "visitor")
-			    ? refuse(path, settings.line, pair.key, ": unknown key; expected 'visitor'")
-			    : parse_user(ret, path, settings.line, (char *)pair.value, reloading);
+		r = strcmp(pair.key, "visitor") ? refuse_key(path, settings.line, pair.key)
+						: parse_user(ret, path, settings.line, (char *)pair.value, reloading);
 	if (more < 0)
-		r = refuse(path, settings.line, settings.fault, "");
+		r = refuse(path, settings.line,
+			   settings.section ? "sections are not supported; remove this line" : settings.fault, "");
 	free(text);
 	return r;
 }
@@ -125,6 +207,7 @@ bool user_file_entry_copy(const struct user_file_entry *entry, struct user_file_
 void user_file_entry_free(struct user_file_entry *entry) {
 	free(entry->name);
 	free(entry->token);
+	free(entry->quoted_token);
 	free(entry->cert);
 	free(entry->key);
 	*entry = (struct user_file_entry){0};

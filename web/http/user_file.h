@@ -11,7 +11,8 @@ enum { USER_FILE_ENTRIES_MAX = 64, USER_FILE_TOKEN_BYTES_MIN = 16 };
 
 struct user_file_entry {
 	char *name, *token;
-	char *cert, *key; /* paths, resolved against the file's directory; NULL if omitted */
+	char *quoted_token; /* the token with its quotes, which existing clients may send; NULL if it has none */
+	char *cert, *key;   /* paths, resolved against the file's directory; NULL if omitted */
 };
 
 struct user_file {
@@ -23,6 +24,8 @@ struct user_file {
  * users whose certificate does not exist. */
 int user_file_read(const char *path, bool reloading, struct user_file *ret);
 void user_file_free(struct user_file *file);
+/* Returns `name`, or a placeholder if it looks like a bearer token in the wrong column. */
+const char *user_file_loggable_name(const char *name);
 /* Copies the entry without its token. Returns false if out of memory. */
 bool user_file_entry_copy(const struct user_file_entry *entry, struct user_file_entry *ret);
 void user_file_entry_free(struct user_file_entry *entry);

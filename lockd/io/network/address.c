@@ -44,6 +44,10 @@ bool address_is_wildcard(const char *text) {
 	return has_host(text, "0.0.0.0") || has_host(text, "*") || has_host(text, "[::]");
 }
 
+bool address_has_port(const char *text) {
+	return address_is_valid(text) && port_of(strrchr(text, ':')) > 0;
+}
+
 bool address_is_dialable(const char *text) {
-	return address_is_valid(text) && port_of(strrchr(text, ':')) > 0 && !address_is_wildcard(text);
+	return address_has_port(text) && !address_is_wildcard(text);
 }

@@ -12,6 +12,8 @@ enum { ADDRESS_BYTES_MAX = 128 }; /* with the zero at the end */
 bool address_is_valid(const char *text);
 /* Whether the host stands for all local interfaces. */
 bool address_is_wildcard(const char *text);
+/* Whether the address is valid and its port is not 0. */
+bool address_has_port(const char *text);
 /* One that others can be told: the port is not 0, the host no wildcard. */
 bool address_is_dialable(const char *text);
 

@@ -3,6 +3,7 @@
 
 #include "api/duration.h"
 #include "lockd/io/network/address.h"
+#include "net/ipv6_hint.h"
 
 #include <assert.h>
 #include <stdarg.h>
@@ -161,6 +162,12 @@ static int fail_value(struct parse *parse, const struct key *key, const char *va
 	return config_fail(parse, "%s: %s", where(parse, key, value, place), allowed);
 }
 
+static int fail_address(struct parse *parse, const struct key *key, const char *value, const char *allowed) {
+	char place[512], hint[IPV6_HINT_BYTES];
+
+	return config_fail(parse, "%s: %s%s", where(parse, key, value, place), allowed, ipv6_hint(value, hint));
+}
+
 /* ---- Nearest key --------------------------------------------------------------------------------------------------
  */
 
@@ -306,7 +313,7 @@ static int set_text(struct parse *parse, const struct key *key, const char *valu
 	if (key->kind == KEY_FOLDER && (fault = config_find_folder_fault(parse, value)))
 		return fail_value(parse, key, value, fault);
 	if (key->kind == KEY_ADDRESS && !address_is_valid(value))
-		return fail_value(parse, key, value, "must be host:port with a port from 0 to 65535");
+		return fail_address(parse, key, value, "must be host:port with a port from 0 to 65535");
 	snprintf(field_of(parse->config, key), CONFIG_TEXT_BYTES_MAX, "%s", value);
 	return 0;
 }
@@ -327,7 +334,7 @@ static int set_file(struct parse *parse, const struct key *key, const char *valu
 
 static int set_address_or_off(struct parse *parse, const struct key *key, const char *value) {
 	if (strcmp(value, "off") != 0 && !address_is_valid(value))
-		return fail_value(parse, key, value, "must be off, or host:port with a port from 0 to 65535");
+		return fail_address(parse, key, value, "must be off, or host:port with a port from 0 to 65535");
 	snprintf(field_of(parse->config, key), CONFIG_TEXT_BYTES_MAX, "%s", strcmp(value, "off") == 0 ? "" : value);
 	return 0;
 }
@@ -398,8 +405,12 @@ static int add_peer(struct parse *parse, const struct key *key, const char *valu
 		snprintf(allowed, sizeof allowed,
 			 "the %s address must be HOST:PORT, with a host name or IP address and a port of at most 65535",
 			 address_is_valid(peer.peer_address) ? "client" : "peer");
-		return fail_value(parse, key, value, allowed);
+		return fail_address(parse, key, value, allowed);
 	}
+	if (!address_has_port(peer.peer_address) || !address_has_port(peer.client_address))
+		return fail_value(parse, key, value,
+				  "nodes and clients cannot connect to port 0; specify a port from 1 to 65535. A single "
+				  "node can omit the peer line and use port 0 in listen-peer and listen-client");
 	for (uint32_t i = 0; i < config->n_peers; i++) {
 		if (config->peers[i].node == peer.node)
 			return fail_value(parse, key, value, "this node ID is listed twice");

@@ -43,6 +43,7 @@ struct config {
 	char tls_crl[CONFIG_TEXT_BYTES_MAX]; /* empty: none */
 	const char *file;                    /* the argument of --config, or NULL; points into argv */
 	bool data_is_default;                /* neither the key nor STATE_DIRECTORY is set */
+	char warning[640];                   /* about an ignored argument; empty: none */
 	/* Of the commands recover, reset and restore alone. */
 	uint32_t recovery_epoch; /* 0: not given */
 	bool recovery_confirmed; /* --yes */

@@ -4,6 +4,49 @@
 #include "config_parse.h"
 
 #include <string.h>
+#include <unistd.h>
+
+/* A correction of the command line: `inserted` goes before argv[at], and `n_removed` words from argv[removed] on are
+ * left out. */
+struct edit {
+	int at;
+	const char *inserted;
+	int removed, n_removed;
+};
+
+enum { SUGGESTION_BYTES = 400 };
+
+/* Returns false if the word has a control character, which a log line cannot contain. */
+static bool print_shell_word(FILE *out, const char *word) {
+	static const char plain[] = "+,-./:=@_0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+	const char *quote = *word && !word[strspn(word, plain)] ? "" : "'";
+
+	(void)fprintf(out, " %s", quote);
+	for (const char *c = word; *c; c++) {
+		if ((unsigned char)*c < ' ')
+			return false;
+		(void)(*c == '\'' ? fputs("'\\''", out) : fputc(*c, out));
+	}
+	(void)fputs(quote, out);
+	return true;
+}
+
+/* Writes "; did you mean: lockd ...", or an empty string if the command cannot be shown whole. Returns `ret`. */
+static const char *suggest(int argc, char *const argv[], struct edit edit, char ret[SUGGESTION_BYTES]) {
+	FILE *out = fmemopen(ret, SUGGESTION_BYTES, "w");
+	bool whole = out && fputs("; did you mean: lockd", out) >= 0;
+
+	for (int i = 1; whole && i < argc; i++) {
+		if (i == edit.at)
+			whole = print_shell_word(out, edit.inserted);
+		if (i < edit.removed || i >= edit.removed + edit.n_removed)
+			whole = whole && print_shell_word(out, argv[i]);
+	}
+	whole = whole && ftell(out) < SUGGESTION_BYTES - 1;
+	if (!out || fclose(out) != 0 || !whole)
+		*ret = '\0';
+	return ret;
+}
 
 /* Returns the value of the flag at argv[*i], given as "--key=value" or "--key value", or NULL if it has none. */
 static const char *flag_value(int argc, char *const argv[], int *i, size_t name_bytes) {
@@ -15,6 +58,7 @@ static const char *flag_value(int argc, char *const argv[], int *i, size_t name_
 struct flag {
 	char name[64];
 	const char *value;
+	int first, n_words; /* its position in argv */
 };
 
 static bool is_recovery_flag(const struct parse *parse, const char *name) {
@@ -30,19 +74,71 @@ static int check_flag(struct parse *parse, const char *name) {
 			   hint ? "?" : "");
 }
 
+static bool is_flag(const char *word) {
+	static const char *const others[] = {"config", "check-config", "epoch", "help", "json", "version", "yes"};
+	char name[64];
+
+	if (strncmp(word, "--", 2) != 0)
+		return false;
+	snprintf(name, sizeof name, "%.*s", (int)strcspn(word + 2, "="), word + 2);
+	for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+		if (strcmp(name, others[i]) == 0)
+			return true;
+	return config_find_key(name) != NULL;
+}
+
+/* Refuses argv[i], which is not a flag. */
+static int refuse_word(struct parse *parse, int argc, char *const argv[], int i) {
+	static const char *const commands[] = {"check", "recover", "reset", "restore"};
+	const char *word = argv[i];
+	char suggestion[SUGGESTION_BYTES];
+
+	for (size_t j = 0; j < sizeof commands / sizeof *commands; j++)
+		if (strcmp(word, commands[j]) == 0 && !parse->recovers && !parse->resets)
+			return config_fail(parse, "%s: a command must be the first argument%s", word,
+					   suggest(argc, argv, (struct edit){1, word, i, 1}, suggestion));
+	if (strstr(word, ".conf") && access(word, F_OK) == 0)
+		return config_fail(parse, "%s: a configuration file needs --config%s", word,
+				   suggest(argc, argv, (struct edit){.at = i, .inserted = "--config"}, suggestion));
+	return config_fail(parse, "%s: expected --KEY VALUE; --help lists the keys", word);
+}
+
+static void warn_of_ignored_file(struct parse *parse, int argc, char *const argv[], const struct flag *file,
+				 const char *reason) {
+	char suggestion[SUGGESTION_BYTES];
+
+	snprintf(parse->config->warning, sizeof parse->config->warning, "--config %.128s is ignored, because %s%s",
+		 file->value, reason,
+		 suggest(argc, argv, (struct edit){.removed = file->first, .n_removed = file->n_words}, suggestion));
+}
+
+/* Makes `flag` the --config that counts. */
+static void replace_file(struct parse *parse, int argc, char *const argv[], struct flag *file,
+			 const struct flag *flag) {
+	if (file->value && strcmp(file->value, flag->value) != 0)
+		warn_of_ignored_file(parse, argc, argv, file, "lockd reads only the last configuration file");
+	*file = *flag;
+}
+
 static int next_flag(struct parse *parse, int argc, char *const argv[], int *i, struct flag *ret) {
 	const char *arg = argv[*i];
 	size_t n = strcspn(arg + (strncmp(arg, "--", 2) == 0 ? 2 : 0), "=");
+	char suggestion[SUGGESTION_BYTES];
 
 	if (strncmp(arg, "--", 2) != 0 || n == 0 || n >= sizeof ret->name)
-		return config_fail(parse, "%s: expected --KEY VALUE; --help lists the keys", arg);
+		return refuse_word(parse, argc, argv, *i);
 	memcpy(ret->name, arg + 2, n);
 	ret->name[n] = '\0';
 	if (check_flag(parse, ret->name) < 0)
 		return -1;
+	ret->first = *i;
 	ret->value = flag_value(argc, argv, i, n);
+	ret->n_words = *i - ret->first + 1;
 	if (!ret->value)
 		return config_fail(parse, "--%s: needs a value", ret->name);
+	if (ret->n_words == 2 && is_flag(ret->value))
+		return config_fail(parse, "--%s: needs a value, but is followed by %s%s", ret->name, ret->value,
+				   suggest(argc, argv, (struct edit){.at = *i, .inserted = "VALUE"}, suggestion));
 	return 0;
 }
 
@@ -88,8 +184,7 @@ static bool take_word(struct parse *parse, const char *arg, int *outcome) {
 
 /* Reads the file and the environment first, so that flags override them regardless of the position of --config. */
 int config_read_arguments(struct parse *parse, int argc, char *const argv[], int *ret_outcome) {
-	const char *file = NULL;
-	struct flag flag;
+	struct flag flag, file = {0};
 
 	parse->resets = argc > 1 && strcmp(argv[1], "reset") == 0;
 	parse->restores = argc > 1 && strcmp(argv[1], "restore") == 0;
@@ -108,10 +203,11 @@ int config_read_arguments(struct parse *parse, int argc, char *const argv[], int
 			}
 			if (next_flag(parse, argc, argv, &i, &flag) < 0 || (pass == 1 && set_flag(parse, &flag) < 0))
 				return -1;
-			if (strcmp(flag.name, "config") == 0)
-				file = flag.value;
+			if (pass == 0 && strcmp(flag.name, "config") == 0)
+				replace_file(parse, argc, argv, &file, &flag);
 		}
-		if (pass == 0 && ((file && config_read_file(parse, file) < 0) || config_read_environment(parse) < 0))
+		if (pass == 0 &&
+		    ((file.value && config_read_file(parse, file.value) < 0) || config_read_environment(parse) < 0))
 			return -1;
 	}
 	if (*ret_outcome == CONFIG_RESTORE && !parse->config->backup)
@@ -122,7 +218,7 @@ int config_read_arguments(struct parse *parse, int argc, char *const argv[], int
 int config_read_examination(struct parse *parse, int argc, char *const argv[]) {
 	static const char usage[] = "lockd check [--json] DIR, or lockd check [--json] --config FILE";
 	const char *directory = NULL;
-	struct flag file = {0};
+	struct flag flag, file = {0};
 
 	for (int i = 2; i < argc; i++) {
 		if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0)
@@ -131,8 +227,9 @@ int config_read_examination(struct parse *parse, int argc, char *const argv[]) {
 			parse->config->examination_json = true;
 		} else if (strcmp(argv[i], "--config") == 0 ||
 			   strncmp(argv[i], "--config=", strlen("--config=")) == 0) {
-			if (next_flag(parse, argc, argv, &i, &file) < 0)
+			if (next_flag(parse, argc, argv, &i, &flag) < 0)
 				return -1;
+			replace_file(parse, argc, argv, &file, &flag);
 		} else if (*argv[i] == '-') {
 			return config_fail(parse, "check: unknown flag %s; usage: %s", argv[i], usage);
 		} else if (directory) {
@@ -147,6 +244,8 @@ int config_read_examination(struct parse *parse, int argc, char *const argv[]) {
 	if (!directory)
 		return config_read_file(parse, file.value) < 0 || config_read_environment(parse) < 0 ? -1
 												     : CONFIG_EXAMINE;
+	if (file.value)
+		warn_of_ignored_file(parse, argc, argv, &file, "a directory is given");
 	if (!*directory || strlen(directory) >= CONFIG_TEXT_BYTES_MAX)
 		return config_fail(parse, "check: the directory name must be 1 to %d bytes long",
 				   CONFIG_TEXT_BYTES_MAX - 1);

@@ -86,7 +86,8 @@ expect_exit 0 "$lockctl" cert ls --json
 	fail "$(cat out)"
 expect_exit 0 "$lockctl" cert user alice
 good sslclient "${by_list[@]}" $alice
-expect_exit 0 "$lockctl" cert revoke node:2
+expect_exit 1 "$lockctl" cert revoke user:nobody node:2
+expect_text out '^node:2  .* revoked'
 listed alice.crt
 
 for who in '' n node: user: user:.a authority; do expect_exit 64 "$lockctl" cert revoke "$who"; done

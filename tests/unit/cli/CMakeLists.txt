@@ -14,7 +14,7 @@ function(cli_test name)
   add_dependencies(test-cli-${name} lockctl-fake)
 endfunction()
 
-foreach(name arguments child duration endpoints job_control ladder line_queue manual report table escape verb_backup verb_cluster verb_election verb_raft_groups verb_list verb_lock)
+foreach(name arguments child duration endpoints job_control ladder line_queue manual mistakes report table escape verb_backup verb_cluster verb_election verb_raft_groups verb_list verb_lock)
   cli_test(${name})
 endforeach()
 

@@ -58,7 +58,7 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 		{"lock a --label \xed\xa0\x80", "lockctl: lock: --label is not UTF-8; try 'lockctl lock --help'\n"},
 		{"lock a --", "lockctl: lock: no COMMAND after --; try 'lockctl lock --help'\n"},
 		{"lock a b", "lockctl: lock: unexpected argument 'b'; put -- before the command to run; try 'lockctl "
-			     "lock --help'\n"},
+			     "lock --help'\nlockctl: did you mean: lockctl lock a -- b\n"},
 		{"show a -- true", "lockctl: show: unexpected argument 'true'; try 'lockctl show --help'\n"},
 		{"campaign a", "lockctl: campaign: VALUE is missing: lockctl campaign NAME VALUE [OPTION…] [-- "
 			       "COMMAND…]; try 'lockctl campaign --help'\n"},
@@ -83,7 +83,7 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 		{"lock a -E 256", "lockctl: lock: --conflict-exit-code '256': expected a number from 0 to 255; try "
 				  "'lockctl lock --help'\n"},
 		{"observe a --count 0",
-		 "lockctl: observe: --count '0': expected a number from 1 to 18446744073709551615; "
+		 "lockctl: observe: --count '0': expected a whole number of at least 1; "
 		 "try 'lockctl observe --help'\n"},
 		{"ls --frob",
 		 "lockctl: ls: unknown option '--frob', allowed: --read, --at-least, --node, --partial, --output, --json, "
@@ -106,10 +106,12 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 		{"cluster add", "lockctl: cluster add: ID is missing: lockctl cluster add ID [OPTION…]; try 'lockctl "
 				"cluster add --help'\n"},
 		{"cluster add x",
-		 "lockctl: cluster add: ID 'x': expected a number from 1 to 4294967295; try 'lockctl cluster "
+		 "lockctl: cluster add: ID 'x': expected a node ID from 1 to 65535 (see 'lockctl cluster members');"
+		 " try 'lockctl cluster "
 		 "add --help'\n"},
 		{"cluster remove 0",
-		 "lockctl: cluster remove: ID '0': expected a number from 1 to 4294967295; try 'lockctl "
+		 "lockctl: cluster remove: ID '0': expected a node ID from 1 to 65535 (see 'lockctl cluster members');"
+		 " try 'lockctl "
 		 "cluster remove --help'\n"},
 		{"cluster remove 4 --learner",
 		 "lockctl: cluster remove: unknown option '--learner', allowed: --endpoints, "
@@ -155,7 +157,8 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 				   "ls --help'\n"},
 		{"ls --at-least 5", "lockctl: ls: --at-least needs --read session; try 'lockctl ls --help'\n"},
 		{"ls --node 0",
-		 "lockctl: ls: --node '0': expected a number from 1 to 4294967295; try 'lockctl ls --help'\n"},
+		 "lockctl: ls: --node '0': expected a node ID from 1 to 65535 (see 'lockctl cluster members');"
+		 " try 'lockctl ls --help'\n"},
 		{"--frob", "lockctl: unknown option '--frob', allowed: --endpoints, --tls-ca, --tls-cert, --tls-key, --tls-crl, "
 			   "--timeout, --help, --version; try 'lockctl "
 			   "--help'\n"},

@@ -483,8 +483,52 @@ static int clean(void **state) {
 	return 0;
 }
 
+static void test_config__explains_unusable_addresses(void **state) {
+	static const struct {
+		const char *flag, *value, *says;
+	} rows[] = {
+		{"--peer", "1 a:0 a:7600", "cannot connect to port 0"},
+		{"--peer", "1 a:7601 [::1]:00", "cannot connect to port 0"},
+		{"--peer", "1 a:7601 fd00::4:7600", "in brackets: [fd00::4]:7600"},
+		{"--listen-client", ":::7600", "in brackets: [::]:7600"},
+		{"--listen-peer", "fe80::1%eth0:7601", "in brackets: [fe80::1%eth0]:7601"},
+		{"--listen-metrics", "fd00::1:2", "in brackets: [fd00::1:2]:PORT"},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		assert_int_equal(PARSE(rows[i].flag, rows[i].value), -1);
+		if (!strstr(error.text, rows[i].says))
+			fail_msg("%s", error.text);
+	}
+}
+
+static void test_config__corrects_the_command_line(void **state) {
+	(void)state;
+	write_text("groups = 2\n");
+	assert_int_equal(PARSE("--data", "--check-config"), -1);
+	assert_string_equal(error.text, "--data: needs a value, but is followed by --check-config; did you mean: lockd "
+					"--data VALUE --check-config");
+	assert_int_equal(PARSE("--data", "ann's data", "reset", "--yes"), -1);
+	assert_string_equal(error.text, "reset: a command must be the first argument; did you mean: lockd reset --data "
+					"'ann'\\''s data' --yes");
+	assert_int_equal(PARSE(FILE_NAME), -1);
+	assert_non_null(strstr(error.text, "did you mean: lockd --config " FILE_NAME));
+
+	assert_int_equal(PARSE("--config", FILE_NAME, "--config", FILE_NAME), 0);
+	assert_string_equal(config.warning, "");
+	assert_int_equal(PARSE("--config=first", "--config", FILE_NAME), 0);
+	assert_int_equal(config.groups, 2);
+	assert_string_equal(config.warning, "--config first is ignored, because lockd reads only the last configuration "
+					    "file; did you mean: lockd --config " FILE_NAME);
+	assert_int_equal(PARSE("check", "--config", FILE_NAME, "here"), CONFIG_EXAMINE);
+	assert_non_null(strstr(config.warning, "a directory is given; did you mean: lockd check here"));
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_config__explains_unusable_addresses),
+		cmocka_unit_test(test_config__corrects_the_command_line),
 		cmocka_unit_test_setup_teardown(test_config__rejects_unknown_keys_with_the_nearest_one, clean, clean),
 		cmocka_unit_test_setup_teardown(test_config__rejects_what_is_no_flag, clean, clean),
 		cmocka_unit_test_setup_teardown(test_config__rejects_numbers_out_of_range, clean, clean),

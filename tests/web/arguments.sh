@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# arguments.sh BIN: lockd-web reports probable mistakes in its command line and in the user file, and never logs a
+# bearer token.
+. "$(dirname "$0")/web.bash"
+cluster_begin "$(realpath "$1")" 1
+node_start 1 || fail "the node does not start"
+cd "$folder" || exit 1
+token=5d0f8a52c41be9d37a6612fe0c9b84d1
+other=77e1c0a94b3d5f6281ac90d3e4b5f607
+touch users && chmod 600 users
+
+refused() { expect_exit 64 timeout 60 "$bin/web/lockd-web" --listen 127.0.0.1:0 "$@"; }
+refused --host --open && expect_text err 'did you mean: lockd-web --listen 127.0.0.1:0 --host NAME --open$'
+refused --act=no && expect_text err 'takes no value'
+refused --listen ::1:7680 && expect_text err 'in brackets: \[::1\]:7680'
+refused --endpoints ::1:7600 && expect_text err 'in brackets: \[::1\]:7600'
+
+for line in "visitor = $token deploy" "$token = deploy" "deploy $token==" "[visitor] deploy $token" \
+	"visitor = deploy certificates/deploy.crt deploy.key $token" "visitor = deploy certificates/deploy.crt $token k" \
+	"visitor = deploy certificates/deploy.crt users $token"; do
+	printf '%s\n' "$line" "visitor = backup $other" >users
+	refused --visitors users && expect_text err 'users:1: '
+	grep -q $token err && fail "the message has the token: $(cat err)"
+done
+
+cat >users <<END
+visitor = deploy "$token"
+visitor = 'backup $other'
+visitor = ${token}00 deployment-pipeline
+END
+web_start --visitors users --timeout 1s --timeout 2s --host https://locks.example:8443/
+expect_text web.log 'timeout is given more than once.*--host never matches.*users --timeout 2s --host locks.example$'
+expect_text web.log 'users:1: the token is quoted'
+expect_text web.log 'users:2: the token is quoted'
+expect_text web.log 'users:3: .*if the columns are swapped'
+user_of() { curl -s "$url/v1/visitor" -H "Authorization: Bearer $1" >out; }
+user_of $token && expect_text out '"name":"deploy"'
+user_of "\"$token\"" && expect_text out '"name":"deploy"'
+user_of $other && expect_text out 'backup"'
+user_of "\"$other\"" && expect_text out 'unknown bearer token'
+web_stop || fail "exit $? on SIGTERM"
+grep -q -e $token -e $other web.log && fail "the log has a token: $(cat web.log)"
+echo ok
