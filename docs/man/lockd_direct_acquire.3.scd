@@ -37,6 +37,8 @@ Afterwards, _call->state_ is one of these:
 	The callback _done_ receives the result, with the argument _user_. *lockd_direct_acquire_with*() uses _hold_done_
 	instead.
 
+The release of a hold with *LOCKD_RELEASE_NOWAIT* finishes at once; see *lockd_hold_set_release_mode*(3).
+
 Set _call->size_ to the size of the struct, and the state and the results to 0. Each struct serves one request.
 
 # RETURN VALUE

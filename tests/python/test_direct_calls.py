@@ -22,8 +22,11 @@ class DirectCalls(Cluster):
         yield lambda: self.session.acquire_with(self.name)
         yield lambda: self.session.acquire_with(self.name, keep=True)
 
-    def delay_jobs(self) -> None:
-        self.client._engine.post(lambda: time.sleep(0.2))
+    def delay_jobs(self, inspect) -> list[object]:
+        """The returned list receives the result of `inspect` at the end of the delay, before any later job runs."""
+        results = []
+        self.client._engine.post(lambda: time.sleep(0.2) or results.append(inspect()))
+        return results
 
     def assert_forgotten(self, held) -> None:
         eventually(lambda: held._claim.number not in receivers and not self.session._lease.claims)
@@ -57,19 +60,18 @@ class DirectCalls(Cluster):
 
     def test_acquire_does_not_overtake_a_release_that_has_timed_out(self) -> None:
         lock = self.session.acquire(self.name)
-        self.delay_jobs()
+        requests = self.delay_jobs(lambda: len(self.session._lease.claims))
         with contextlib.suppress(lockd.Deadline):
             lock.release(timeout=0)
-        self.session.acquire(self.name, wait=0).release()
+        self.session.acquire(self.name).release()
+        self.assertEqual(requests, [1])
 
     def test_end_of_block_does_not_overtake_a_change_of_value(self) -> None:
-        with self.client.observe(self.name) as events:
-            self.assertEqual(events.next_event().kind, lockd.EventKind.VACANT)
-            with self.session.acquire(self.name, "first") as lock:
-                self.delay_jobs()
-                with contextlib.suppress(lockd.Deadline):
-                    lock.set_value("second", timeout=0)
-            self.assertEqual([events.next_event().value for _ in range(2)], ["first", "second"])
+        with self.session.acquire(self.name) as lock:
+            released = self.delay_jobs(lambda: lock._claim.released)
+            with contextlib.suppress(lockd.Deadline):
+                lock.set_value("value", timeout=0)
+        self.assertEqual(released, [False])
 
     def test_closing_ends_the_calls_of_other_threads(self) -> None:
         def work(session: lockd.Session, name: str, keep: bool) -> None:

@@ -49,7 +49,8 @@ LOCKD_PUBLIC int lockd_direct_acquire_with(struct lockd_session *session, const 
 					   uint64_t *ret_sequence, struct lockd_direct *call);
 LOCKD_PUBLIC int lockd_direct_release(struct lockd_session *session, const char *name, uint64_t token,
 				      struct lockd_direct *call);
-/* Releases *hold without a cooldown, and sets it to NULL before unlock() is called. */
+/* Releases *hold without a cooldown, and sets it to NULL before unlock() is called. With LOCKD_RELEASE_NOWAIT, the
+ * call finishes at once. */
 LOCKD_PUBLIC int lockd_direct_hold_release(struct lockd_hold **hold, struct lockd_direct *call);
 
 #ifdef __cplusplus

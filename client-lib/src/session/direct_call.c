@@ -110,5 +110,9 @@ int lockd_direct_hold_release(struct lockd_hold **hold, struct lockd_direct *cal
 		return 0;
 	*hold = NULL;
 	unlock_interpreter(&frame);
+	if (taken->nowait) {
+		frame.wait->waiter.done = true;
+		return end(&frame, lockd_hold_release_async(taken, 0));
+	}
 	return end(&frame, lockd_hold_release_async_with(taken, 0, lockd__direct_wait_done, frame.wait));
 }

@@ -117,6 +117,7 @@ class Client(_Scope):
         margin: float | None = None,
         lock_delay: float = 0,
         max_hold: float = 0,
+        release_nowait: bool = False,
     ) -> AbstractAsyncContextManager[Guard]:
         """Hold an exclusive lock for an `async with` block, and cancel the block when it should stop.
 
@@ -124,7 +125,7 @@ class Client(_Scope):
         LockLost. A block that catches it can drain; it is cancelled once more if the lock then ends. If the lock was
         lost, leaving the block normally raises LockLost too.
         """
-        options = LockOptions(name, value, ttl, label, margin, lock_delay, max_hold)
+        options = LockOptions(name, value, ttl, label, margin, lock_delay, max_hold, release_nowait)
         return GuardedBlock(self, partial(LockRequest, self._pool, options, wait, timeout))
 
     async def lead(
@@ -294,6 +295,7 @@ class Session(_Scope, SessionBase):
         delay: float = 0,
         longest: float = 0,
         on_recall: Callable[[Recall], object] | None = None,
+        release_nowait: bool = False,
     ) -> Pending[Hold]:
         """Acquire one or more locks with options. If the call fails, none of them is held."""
         claim = HoldClaim(
@@ -310,6 +312,7 @@ class Session(_Scope, SessionBase):
             delay=delay,
             longest=longest,
             on_recall=on_recall,
+            release_nowait=release_nowait,
         )
         return Pending(_acquire(claim, lambda: Hold(self, claim)))
 

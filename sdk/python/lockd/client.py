@@ -53,6 +53,7 @@ class Client(Scope):
         lock_delay: float = 0,
         max_hold: float = 0,
         cancellation: Cancellation | None = None,
+        release_nowait: bool = False,
     ) -> Guard:
         """Acquire an exclusive lock for a `with` block. The client opens, renews and replaces the session.
 
@@ -74,10 +75,12 @@ class Client(Scope):
             lock_delay: Seconds for which the lock stays unavailable if the lease expires.
             max_hold: Seconds after which the lock is recalled. 0 means never.
             cancellation: Ends the wait with Cancelled, or asks the block to stop.
+            release_nowait: Leave the block without waiting for the cluster to confirm the release. Other clients can
+                find the lock held a moment longer, and only a loss that this client has heard of raises LockLost.
 
         Raises Held, WaitExpired and Deadline as Session.acquire() does. The request is then withdrawn.
         """
-        options = LockOptions(name, value, ttl, label, margin, lock_delay, max_hold)
+        options = LockOptions(name, value, ttl, label, margin, lock_delay, max_hold, release_nowait)
         return guard.acquire(self, LockRequest(self._pool, options, wait, timeout), to_cancellation(cancellation))
 
     def lead(

@@ -130,5 +130,7 @@ class Hold(_Held, HoldBase):
         Raises NotHolder or SessionExpired if the locks had already been lost. Raises Deadline after `timeout` seconds,
         and the release continues in the background. Repeat the call to wait for its result; `rest` is then ignored.
         After a confirmed release, the call does nothing.
+
+        With `release_nowait` and no cooldown, the call returns at once and never raises NotHolder.
         """
         self._release(to_ms(rest, "rest", endless=False), timeout)

@@ -15,6 +15,7 @@ from ctypes import POINTER, Structure, c_char_p, c_int, c_int64, c_size_t, c_uin
 from typing import Any
 
 FOREVER = -1
+RELEASE_NOWAIT = 1
 NAME_RULE = "a name must be 1 to 512 bytes without control characters, and a value at most 4096 bytes"
 
 
@@ -241,6 +242,7 @@ def _load(kind: type[ctypes.CDLL]) -> ctypes.CDLL:
         "lockd_hold_name": (c_char_p, c_void_p, c_size_t),
         "lockd_hold_recall": (c_int, c_void_p),
         "lockd_hold_share": (c_int, c_void_p, c_int),
+        "lockd_hold_set_release_mode": (c_int, c_void_p, c_int),
         "lockd_hold_release_async": (c_int, c_void_p, c_uint32),
         "lockd_hold_release_async_with": (c_int, c_void_p, c_uint32, GrantFunction, c_void_p),
         "lockd_direct_acquire": (c_int, c_void_p, c_char_p, c_char_p, c_int, POINTER(c_uint64), POINTER(Direct)),

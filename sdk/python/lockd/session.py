@@ -94,6 +94,7 @@ class Session(Scope, SessionBase):
         delay: float = 0,
         longest: float = 0,
         on_recall: Callable[[Recall], object] | None = None,
+        release_nowait: bool = False,
     ) -> Hold:
         """Acquire one or more locks with options. If the call fails, none of them is held.
 
@@ -107,6 +108,8 @@ class Session(Scope, SessionBase):
             unless_circle: Raise Deadlock if waiting would create a wait-for cycle. Detection is per Raft group.
             delay: Lock-delay: seconds for which the locks stay unavailable if the session expires.
             longest: Seconds after which the locks are recalled. 0 means never.
+            release_nowait: Do not wait for the cluster to confirm a release without a cooldown. Other sessions can
+                find the locks held a moment longer, and the release does not raise NotHolder.
 
         Raises TooOld if a cluster member does not support these options.
         """
@@ -124,6 +127,7 @@ class Session(Scope, SessionBase):
             delay=delay,
             longest=longest,
             on_recall=on_recall,
+            release_nowait=release_nowait,
         )
         try:
             _await_grant(claim)

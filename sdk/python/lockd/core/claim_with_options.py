@@ -16,6 +16,7 @@ from lockd.core.session_state import Lease
 from lockd.errors import Closed
 from lockd.library import (
     NAME_RULE,
+    RELEASE_NOWAIT,
     Direct,
     HoldFunction,
     RecallFunction,
@@ -58,6 +59,7 @@ class HoldClaim(Claim):
         delay: float,
         longest: float,
         on_recall: Callable[[Recall], object] | None,
+        release_nowait: bool = False,
     ) -> None:
         encoded = (ctypes.c_char_p * len(names))(*[to_bytes(name, "a name") for name in names])
         count, size = permits or (0, 0)
@@ -79,6 +81,7 @@ class HoldClaim(Claim):
             user=self.number,
         )
         self.names = tuple(sorted(names))  # code points sort like their UTF-8 encodings
+        self._release_nowait = release_nowait
         self._tokens: dict[str, int] = {}
         self._tokens_may_change = False  # a downgrade was requested, and it can take effect after its timeout
         self._handle = ctypes.c_void_p()
@@ -142,6 +145,15 @@ class HoldClaim(Claim):
             self._tokens = {name: atomic.lockd_hold_token(handle, name.encode()) for name in self.names}
         self.answer(status)
 
+    def answer(self, status: int) -> None:
+        if status == 0 and self._release_nowait:
+            self.set_nowait_mode()
+        super().answer(status)
+
+    def set_nowait_mode(self) -> None:
+        """Make the library order later requests after the release, and wait for it when the client closes."""
+        atomic.lockd_hold_set_release_mode(self._handle, RELEASE_NOWAIT)
+
     def _take_handle(self) -> int | None:
         self._tokens = self.get_tokens()
         return take(self._handle)
@@ -159,7 +171,10 @@ class HoldClaim(Claim):
             self._sent_release = self._last_release = self._direct_release
         handle, sent, last = self._take_handle(), self._sent_release, self._last_release
         self._last_release = operation
-        if handle is not None:
+        if handle is not None and self._release_nowait and rest_ms == 0:
+            self._sent_release = operation
+            operation.finish(library.lockd_hold_release_async(handle, 0))
+        elif handle is not None:
             self._sent_release = operation
             operation.start(library.lockd_hold_release_async_with, handle, rest_ms, on_release, operation.number)
         elif sent and last and (last.timed_out or not sent.is_done()):

@@ -7,7 +7,7 @@ is healthy is reused afterwards, so that a lock costs only its acquire and its r
 
 from __future__ import annotations
 
-from lockd.core.engine import Engine
+from lockd.core.engine import Engine, Operation
 from lockd.core.session_state import CLOSE_BRIEFLY_MS, Lease, SessionState
 from lockd.errors import Error
 from lockd.library import atomic
@@ -24,6 +24,7 @@ class SessionPool:
         self.successor: SessionPool | None = None
         """The pool for the cluster that has replaced this one in a restore or forced recovery."""
         self._idle: list[tuple[SessionKey, Lease]] = []  # oldest first
+        self._releases: dict[str, tuple[Lease, Operation]] = {}  # unconfirmed ones that did not wait, by lock name
 
     def newest(self) -> SessionPool:
         return self.successor.newest() if self.successor else self
@@ -50,6 +51,21 @@ class SessionPool:
         self._idle.append((key, session))
         if len(self._idle) > _IDLE_MAX:
             self._idle.pop(0)[1].close(CLOSE_BRIEFLY_MS)
+
+    def add_release(self, name: str, session: Lease, release: Operation) -> None:
+        """Remember a release that the program does not wait for, until it is confirmed."""
+        entry = self._releases[name] = session, release
+
+        def remove() -> None:
+            if self._releases.get(name) is entry:
+                del self._releases[name]
+
+        release.wakers.add(remove)
+
+    def find_release(self, name: str, session: Lease) -> Operation | None:
+        """Return the release that an acquire in `session` must wait for. The library orders only one session's."""
+        releaser, release = self._releases.get(name, (session, None))
+        return release if release and releaser is not session and not release.is_done() else None
 
     def open_successor(self) -> int:
         """Connect to the new cluster, and return the status."""

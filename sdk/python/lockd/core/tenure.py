@@ -53,6 +53,7 @@ class LockOptions:
         margin: float | None,
         lock_delay: float,
         max_hold: float,
+        release_nowait: bool = False,
     ) -> None:
         for text, what in (name, "a name"), (value, "value"), (label, "label"):
             to_bytes(text, what)
@@ -67,6 +68,7 @@ class LockOptions:
             raise ValueError(f"margin must be from 0 to half of the TTL ({margin_max} seconds), not {margin!r}")
         self.name, self.value, self.margin = name, value, margin
         self.lock_delay, self.max_hold = lock_delay, max_hold
+        self.release_nowait = release_nowait
         self.session_key = ttl, label
         self.subject = f"the lock {name!r}"
 
@@ -85,7 +87,7 @@ class Tenure(Operation):
         self.margin = 0.0
         self.has_session = False
         self.left = Operation(self.engine, f"releasing {options.subject}")
-        """Finishes when the lock is released or the request is withdrawn."""
+        """Finishes when the lock is released or the request is withdrawn, or when a release need not wait."""
         self._pool, self._wait_until = pool, wait_until
         self._thread = get_native_id()
         self._opening = False
@@ -186,7 +188,18 @@ class Tenure(Operation):
         self._lease_end = returned + remaining
         self._has_returned = True
         self._signal_ending(StopReason.RELEASED)
+        if self.options.release_nowait:
+            self._release_without_waiting()
+        else:
+            self.claim.leave()
+
+    def _release_without_waiting(self) -> None:
+        """The library orders the session's next acquire after the release, so the session can be reused at once."""
+        self.claim.set_nowait_mode()
         self.claim.leave()
+        if not self.left.is_done():
+            self._pool.add_release(self.options.name, self.session, self.claim.left)
+            self._end(is_reusable=self._loss is None)
 
     def _fail(self, status: int, reason: str = "") -> None:
         self.finish(status, reason)
@@ -195,6 +208,9 @@ class Tenure(Operation):
     def _opened(self) -> None:
         session, options = self.session, self.options
         if not self._opening:
+            return
+        if not session.status and (release := self._pool.find_release(options.name, session)):
+            _when_done(release, self._opened)
             return
         self._opening = False
         if session.status:
@@ -230,14 +246,19 @@ class Tenure(Operation):
         self.finish(self.claim.status or 0, self.claim.reason)
 
     def _released(self) -> None:
+        if self.left.is_done():
+            return
         status = self.claim.left.status
         # The release can reveal a loss. However, a lease that runs out while the release is unanswered is none.
         if status == NotHolder.number:
             self._loss = self._loss or StopReason.REVOKED
         elif status == SessionExpired.number and now() < self._lease_end:
             self._loss = self._loss or StopReason.LOST
+        self._end(is_reusable=status == 0)
+
+    def _end(self, *, is_reusable: bool) -> None:
         self.claim.wakers.discard(self.notify)
-        if status == 0:
+        if is_reusable:
             self._pool.give_back(self.options.session_key, self.session)
         else:
             self.session.close(CLOSE_BRIEFLY_MS)
