@@ -170,4 +170,9 @@ _Static_assert(LIMIT_COMMANDS_PER_ENTRY_MAX <= 1 << 16, "a revision keeps 16 bit
 _Static_assert(LIMIT_SNAPSHOT_CHUNK_BYTES < LIMIT_FRAME_BYTES_MAX, "a chunk fits into a frame");
 _Static_assert(LIMIT_BACKUP_PART_BYTES < LIMIT_FRAME_BYTES_MAX, "a part fits into a frame");
 
+/* The longest cooldown, lock-delay and max-hold period. It exceeds INT_MAX. */
+#define LIMIT_COOLDOWN_MS_MAX (LIMIT_REST_DAYS_MAX * UINT32_C(86400000) - 1)
+/* The request ID of a lease by name. The client library returns MISUSE for a longer one. */
+#define LIMIT_REQUEST_ID_BYTES_MAX 256
+
 #endif

@@ -3,6 +3,7 @@
  * and everything behind `--` is the command, untouched. Which options a verb understands is checked once the verb is
  * known. */
 #include "cli/args/arguments.h"
+#include "api/duration.h"
 #include "cli/base/duration.h"
 #include "cli/base/report.h"
 #include "cli/args/mistakes.h"
@@ -416,6 +417,7 @@ static int refuse_missing(const struct verb *verb, const char *operand) {
 static int take_names(struct parse *parse) {
 	struct arguments *arguments = &parse->arguments;
 	const struct verb *verb = arguments->verb;
+	size_t bytes = 0;
 	int r;
 
 	if (verb->takes_command && parse->n_words > 1 && !arguments->command)
@@ -432,7 +434,12 @@ static int take_names(struct parse *parse) {
 			if (!strcmp(parse->words[i], parse->words[j]))
 				return usage(verb, "'%s' is listed twice", parse->words[i]);
 		arguments->names[arguments->n_names++] = parse->words[i];
+		bytes += strlen(parse->words[i]);
 	}
+	/* Only the names of one acquire are limited together. */
+	if (verb->takes_command && bytes > LIMIT_NAMES_BYTES_MAX)
+		return usage(verb, "the names are too long together: %zu bytes; the maximum is %d", bytes,
+			     LIMIT_NAMES_BYTES_MAX);
 	arguments->operands[0] = parse->words[0];
 	return 0;
 }
@@ -487,6 +494,28 @@ static int check_options_allowed(const struct parse *parse) {
 	return 0;
 }
 
+static int refuse_duration(const struct parse *parse, enum option_id id) {
+	return usage(parse->arguments.verb, "--%s '%s': invalid duration; expected %s", option_rows[id].name,
+		     parse->texts[id], DURATION_FORM);
+}
+
+/* Parses a cooldown, lock-delay or max-hold period, which can exceed INT_MAX milliseconds. */
+static int take_period(const struct parse *parse, enum option_id id, uint32_t *ret_ms) {
+	uint64_t ms = 0;
+	int r;
+
+	if (!parse->texts[id])
+		return 0;
+	r = duration_parse_up_to(parse->texts[id], LIMIT_COOLDOWN_MS_MAX, &ms);
+	if (r == -EINVAL)
+		return refuse_duration(parse, id);
+	if (r < 0 || ms == 0)
+		return usage(parse->arguments.verb, "--%s '%s': out of range; expected at least 1ms and less than %dd",
+			     option_rows[id].name, parse->texts[id], LIMIT_REST_DAYS_MAX);
+	*ret_ms = (uint32_t)ms;
+	return 0;
+}
+
 /* Leaves *ret_ms alone when the option was not given. */
 static int take_duration(const struct parse *parse, enum option_id id, int ms_min, int ms_max, int *ret_ms) {
 	const struct verb *verb = parse->arguments.verb;
@@ -497,8 +526,7 @@ static int take_duration(const struct parse *parse, enum option_id id, int ms_mi
 		return 0;
 	r = duration_parse(parse->texts[id], &ms);
 	if (r == -EINVAL)
-		return usage(verb, "--%s '%s': invalid duration; expected %s", option_rows[id].name, parse->texts[id],
-			     DURATION_FORM);
+		return refuse_duration(parse, id);
 	if (r < 0 || ms < ms_min || ms > ms_max) {
 		duration_format_exactly(ms_min, min, sizeof min);
 		duration_format_exactly(ms_max, max, sizeof max);
@@ -714,10 +742,10 @@ static int take_terms(struct parse *parse) {
 	int r;
 
 	if ((r = take_limits(parse)) || (r = take_permits(parse)) ||
-	    (r = take_duration(parse, OPTION_ONCE_PER, 1, ARGUMENT_REST_MS_MAX, &arguments->once_per_ms)) ||
-	    (r = take_duration(parse, OPTION_COOLDOWN, 1, ARGUMENT_REST_MS_MAX, &arguments->cooldown_ms)) ||
-	    (r = take_duration(parse, OPTION_DELAY, 1, ARGUMENT_REST_MS_MAX, &arguments->delay_ms)) ||
-	    (r = take_duration(parse, OPTION_MAX_HOLD, 1, ARGUMENT_REST_MS_MAX, &arguments->max_hold_ms)))
+	    (r = take_period(parse, OPTION_ONCE_PER, &arguments->once_per_ms)) ||
+	    (r = take_period(parse, OPTION_COOLDOWN, &arguments->cooldown_ms)) ||
+	    (r = take_period(parse, OPTION_DELAY, &arguments->delay_ms)) ||
+	    (r = take_period(parse, OPTION_MAX_HOLD, &arguments->max_hold_ms)))
 		return r;
 	arguments->resume = parse->texts[OPTION_RESUME];
 	return 0;

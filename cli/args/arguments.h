@@ -3,6 +3,7 @@
 #ifndef CLI_ARGUMENTS_H
 #define CLI_ARGUMENTS_H
 
+#include "api/limits.h"
 #include "cli/args/option_table.h"
 #include "cli/base/slots.h"
 #include "cli/args/verb.h"
@@ -10,21 +11,20 @@
 #include <lockd/admin.h>
 #include <stdint.h>
 
-/* What the cluster accepts, known here so that the message can name the argument. A test holds them to api/limits.h. */
+/* What the cluster accepts, known here so that the message can name the argument. */
 enum {
-	ARGUMENT_NAME_BYTES_MAX = 512,
-	ARGUMENT_VALUE_BYTES_MAX = 4096,
-	ARGUMENT_LABEL_BYTES_MAX = 256,
-	ARGUMENT_REQUEST_ID_BYTES_MAX = 256,
-	ARGUMENT_TTL_MS_MIN = 3000,
-	ARGUMENT_TTL_MS_MAX = 24 * 60 * 60 * 1000,
+	ARGUMENT_NAME_BYTES_MAX = LIMIT_NAME_BYTES_MAX,
+	ARGUMENT_VALUE_BYTES_MAX = LIMIT_VALUE_BYTES_MAX,
+	ARGUMENT_LABEL_BYTES_MAX = LIMIT_LABEL_BYTES_MAX,
+	ARGUMENT_REQUEST_ID_BYTES_MAX = LIMIT_REQUEST_ID_BYTES_MAX,
+	ARGUMENT_TTL_MS_MIN = LIMIT_TTL_MS_MIN,
+	ARGUMENT_TTL_MS_MAX = LIMIT_TTL_MS_MAX,
 	ARGUMENT_CHANGES_MAX = 18,
-	ARGUMENT_NAMES_MAX = 64,
-	ARGUMENT_REST_MS_MAX = 24 * 24 * 60 * 60 * 1000, /* what an int holds */
+	ARGUMENT_NAMES_MAX = LIMIT_NAMES_MAX,
 	ARGUMENT_NODE_ID_MAX = 65535,
 	ARGUMENT_PRIORITY_MAX = 255,
 	ARGUMENT_DAYS_MAX = 36500,
-	ARGUMENT_ADDRESS_BYTES_MAX = 127,
+	ARGUMENT_ADDRESS_BYTES_MAX = LIMIT_DIAL_ADDRESS_BYTES_MAX,
 };
 
 enum {
@@ -54,7 +54,7 @@ struct arguments {
 	int wait_ms; /* LOCKD_TRY, LOCKD_FOREVER or the --wait */
 	int kill_after_ms;
 	uint32_t permits, permits_of;               /* 0: the lock alone */
-	int once_per_ms, delay_ms, max_hold_ms, cooldown_ms; /* 0: not given */
+	uint32_t once_per_ms, delay_ms, max_hold_ms, cooldown_ms; /* 0: not given */
 	struct {
 		uint32_t sessions, locks, waiters; /* 0: not given */
 	} limits;

@@ -117,7 +117,7 @@ static int print_file_option(FILE *stream, enum option_id id, const char *path) 
 static int print_options(FILE *stream, const struct arguments *arguments) {
 	const struct {
 		enum option_id id;
-		int ms;
+		int64_t ms;
 	} durations[] = {
 		{OPTION_TTL, arguments->ttl_ms},
 		{OPTION_TIMEOUT, arguments->timeout_ms},

@@ -127,6 +127,8 @@ cluster.
 
 *lockd_hold_release*() releases the locks and frees the hold, whatever the result. A nonzero _rest_ms_ starts a
 *cooldown*, during which the locks are not granted. Use it to keep a completed job from running again too soon.
+It must be shorter than 31 days, like _delay_ms_ and _hold_ms_; otherwise the result is *MISUSE* and the hold is
+unchanged.
 After *DEADLINE*, the library retries the release until the cluster confirms it or the session ends there.
 *lockd_hold_set_release_mode*(3) makes it return without waiting.
 

@@ -14,7 +14,7 @@ import (
 
 const (
 	releaseWait = 3 * time.Second
-	maxCooldown = 24 * time.Hour
+	maxCooldown = 31*24*time.Hour - time.Millisecond
 )
 
 var errNotRenewed = because(ErrLost, errors.New("the lease could not be renewed in time"))
@@ -213,7 +213,7 @@ func (l *Lease) SetValue(ctx context.Context, value string) error {
 // same result.
 func (l *Lease) Release() error { return l.release(0, ErrReleased) }
 
-// ReleaseWithCooldown is like Release, but keeps the lock unavailable for the cooldown, which can be up to 24 h.
+// ReleaseWithCooldown is like Release, but keeps the lock unavailable for the cooldown, which must be under 31 days.
 func (l *Lease) ReleaseWithCooldown(cooldown time.Duration) error {
 	// The gateway's check would come too late: the lease would be neither released nor renewed.
 	if cooldown < 0 || cooldown > maxCooldown {

@@ -68,7 +68,7 @@ export interface LockOptions extends LeaseOptions {
 
 /** The options of {@link Lease.release}. */
 export interface ReleaseOptions {
-  /** Keeps the lock unavailable for this time, up to 24 h. */
+  /** Keeps the lock unavailable for this time, which must be under 31 days. */
   cooldownMs?: number | undefined;
 }
 

@@ -39,9 +39,9 @@ check lockd/peers   'api/|net/|tls/tls\.h|raft/raft\.h|lockd/(state|node|store|i
 check lockd/offline 'api/|raft/raft\.h|lockd/(state|node|store|io|peers|offline)/|lockd/status\.h' 'nng'
 check lockd/server  'api/|net/|tls/tls\.h|raft/raft\.h|lockd/(state|node|store|io|peers|server)/|lockd/status\.h'  'sqlite3'
 check client-lib 'api/|net/(address_queue|lookup)\.h|tls/tls\.h|client-lib/|lockd/(lockd|direct|hold|run|watch|admin|fence|groups|lease|status)\.h'  'nng|sqlite3|openssl'
-check cli        'api/(duration|settings)\.h|net/ipv6_hint\.h|cli/|lockd/(lockd|admin|fence|groups|lease|status)\.h'                         'nng|sqlite3|protobuf-c'
+check cli        'api/(duration|limits|settings)\.h|net/ipv6_hint\.h|cli/|lockd/(lockd|admin|fence|groups|lease|status)\.h'                         'nng|sqlite3|protobuf-c'
 # Of lockctl it takes how the cluster is found, how durations are written, and what events are called. Of lockd it takes the log.
-check web        'api/settings\.h|net/ipv6_hint\.h|cli/base/|lockd/io/logging/log\.h|web/|lockd/(lockd|admin|fence|groups|lease|status)\.h'      'nng|sqlite3|protobuf-c'
+check web        'api/(limits|settings)\.h|net/ipv6_hint\.h|cli/base/|lockd/io/logging/log\.h|web/|lockd/(lockd|admin|fence|groups|lease|status)\.h'      'nng|sqlite3|protobuf-c'
 check examples   'lockd/(lockd|admin|fence|lease|status)\.h'                              'nng|sqlite3|protobuf-c'
 
 # The layers within a component.

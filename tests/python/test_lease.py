@@ -92,7 +92,8 @@ class Blocking(Cluster):
         lockctl("break", self.name)
         self.assertRaises(lockd.Recalled, lease.renew, ttl=2 * HOUR)
         self.assertEqual(lease.remaining, 0)
-        lease.release(cooldown=HOUR)
+        self.assertRaisesRegex(ValueError, "under 31 days", lease.release, cooldown=31 * 24 * HOUR)
+        lease.release(cooldown=30 * 24 * HOUR)
         self.assertRaises(lockd.Resting, self.client.acquire_lease, self.name, unless_cooldown=True)
 
     def test_bad_arguments_name_the_cause(self):

@@ -140,7 +140,7 @@ LOCKD_PUBLIC enum lockd_status lockd_hold_set_release_mode(struct lockd_hold *ho
 /* Releases all locks of the hold and frees the handle, whatever the result. After DEADLINE, the library keeps retrying
  * in the background. A nonzero rest_ms starts a cooldown, during which the locks are not granted. Returns NOT_HOLDER if
  * an operator revoked the lock. A NULL hold is ignored. Closing a session also frees its holds. It completes an
- * unconfirmed release with a cooldown first. */
+ * unconfirmed release with a cooldown first. A cooldown of 31 days or more is MISUSE, and leaves the hold unchanged. */
 LOCKD_PUBLIC enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t rest_ms, int timeout_ms);
 LOCKD_PUBLIC enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t rest_ms);
 /* Reports the result to `done`, whose `grant` argument is empty. `done` is called once if this function returns OK. With

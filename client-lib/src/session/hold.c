@@ -786,7 +786,7 @@ enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t rest_ms, 
 
 	if (!hold)
 		return LOCKD_OK;
-	if (timeout_ms < LOCKD_FOREVER)
+	if (timeout_ms < LOCKD_FOREVER || rest_ms > LIMIT_COOLDOWN_MS_MAX)
 		return LOCKD_MISUSE;
 	whole = hold->whole;
 	status = lockd__session_enter(whole);
@@ -819,7 +819,7 @@ static enum lockd_status release_async(struct lockd_hold *hold, uint32_t rest_ms
 	if (status != LOCKD_OK)
 		return status;
 	whole = hold->whole;
-	if (whole->run.thread) {
+	if (whole->run.thread || rest_ms > LIMIT_COOLDOWN_MS_MAX) {
 		lockd__client_leave(client);
 		return LOCKD_MISUSE;
 	}

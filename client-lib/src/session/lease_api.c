@@ -10,8 +10,6 @@
 #include <stddef.h>
 #include <string.h>
 
-enum { REQUEST_ID_BYTES_MAX = 256 };
-
 /* The arguments of any call. `done` is NULL for a blocking one. */
 struct arguments {
 	Command__Lease__Action action;
@@ -55,7 +53,7 @@ static bool is_text(const char *text, size_t bytes_max) {
 }
 
 static bool is_request_id(const char *text) {
-	return *text && is_text(text, REQUEST_ID_BYTES_MAX);
+	return *text && is_text(text, LIMIT_REQUEST_ID_BYTES_MAX);
 }
 
 /* The structure of an older program ends before `host`. */

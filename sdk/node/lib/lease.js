@@ -11,7 +11,7 @@ const {hedgeDelayFor, isClientError} = require('./failover');
 const {CLEAN_UP_WAIT_MS, isGrant} = require('./waiter');
 
 const RELEASE_WAIT_MS = 3000;
-const MAX_COOLDOWN_MS = 24 * 60 * 60 * 1000;
+const MAX_COOLDOWN_MS = 31 * 24 * 60 * 60 * 1000 - 1;
 
 const LOST_TEXT = 'the lock was lost';
 

@@ -45,7 +45,7 @@ from lockd.core.read import Holder, HolderRead, LocksRead, Read, Row, SessionInf
 from lockd.core.session_pool import SessionPool
 from lockd.core.subscription import Item, Subscription, until_next_check
 from lockd.core.tenure import LockOptions
-from lockd.library import check_timeout, to_ms
+from lockd.library import check_timeout, to_cooldown_ms, to_ms
 from lockd.observation import ElectionSubscription, Event
 from lockd.watch import News, PrefixSubscription
 
@@ -420,7 +420,7 @@ class Hold(_Held, HoldBase):
 
     async def release(self, rest: float = 0, *, timeout: float | None = 10.0) -> None:
         """Release the locks. A nonzero `rest` starts a cooldown of that many seconds."""
-        await self._release(to_ms(rest, "rest", endless=False), timeout)
+        await self._release(to_cooldown_ms(rest, "rest"), timeout)
 
 
 _Stream = TypeVar("_Stream", bound="Stream[Any]")

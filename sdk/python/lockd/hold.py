@@ -15,7 +15,7 @@ from lockd.core.claim_with_options import Flag as Flag  # noqa: F401
 from lockd.core.claim_with_options import HoldBase, HoldClaim
 from lockd.core.session_state import DEFAULT_TIMEOUT
 from lockd.core.signal_safe_context import DirectScope
-from lockd.library import check_timeout, to_ms
+from lockd.library import check_timeout, to_cooldown_ms, to_ms
 
 if TYPE_CHECKING:
     from lockd.session import Session
@@ -133,4 +133,4 @@ class Hold(_Held, HoldBase):
 
         With `release_nowait` and no cooldown, the call returns at once and never raises NotHolder.
         """
-        self._release(to_ms(rest, "rest", endless=False), timeout)
+        self._release(to_cooldown_ms(rest, "rest"), timeout)

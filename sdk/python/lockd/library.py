@@ -16,6 +16,7 @@ from typing import Any
 
 FOREVER = -1
 RELEASE_NOWAIT = 1
+_COOLDOWN_MS_MAX = 31 * 24 * 60 * 60 * 1000 - 1
 NAME_RULE = "a name must be 1 to 512 bytes without control characters, and a value at most 4096 bytes"
 
 
@@ -349,6 +350,14 @@ def to_ms(seconds: float | None, what: str, *, endless: bool = True) -> int:
         return FOREVER
     if seconds is None or not 0 <= seconds <= 2**31 // 1000 - 1:
         raise ValueError(f"{what} must be from 0 to {2**31 // 1000 - 1} seconds, not {seconds!r}")
+    return math.ceil(seconds * 1000)
+
+
+def to_cooldown_ms(seconds: float, what: str) -> int:
+    """Convert a cooldown, lock-delay or max-hold period, which can be longer than a timeout."""
+    check_seconds(seconds, what)
+    if seconds is None or not 0 <= seconds * 1000 <= _COOLDOWN_MS_MAX:
+        raise ValueError(f"{what} must be from 0 to {_COOLDOWN_MS_MAX / 1000} seconds (under 31 days), not {seconds!r}")
     return math.ceil(seconds * 1000)
 
 

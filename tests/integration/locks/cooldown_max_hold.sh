@@ -10,8 +10,15 @@ eventually 20 "$lockctl" cluster move a --to 1 || fail "no cluster"
 expect_exit 0 "$lockctl" cluster move z --to 2
 
 left_ms() { "$lockctl" why nightly --json | jq -e '[.. | .rest_left_ms? | numbers][0]'; }
-expect_exit 64 "$lockctl" lock nightly --once-per 720h -- true
-expect_text "$folder/err" 'out of range.*576h'
+expect_exit 64 "$lockctl" lock nightly --once-per 31d -- true
+expect_text "$folder/err" 'out of range.*less than 31d'
+expect_exit 0 "$lockctl" lock monthly --once-per 30d23h --delay 30d --max-hold 30d -- true
+expect_exit 0 "$lockctl" why monthly --json
+jq -e '.rest_ms > 30 * 86400000' "$folder/out" >/dev/null || fail "the cooldown is too short: $(cat "$folder/out")"
+mapfile -t names < <(printf '%0512d\n' {1..8})
+expect_exit 0 "$lockctl" lock "${names[@]}" -- true
+expect_exit 64 "$lockctl" lock "${names[@]}" x -- true
+expect_text "$folder/err" 'too long together: 4097 bytes; the maximum is 4096'
 began=$(now_ms)
 expect_exit 0 "$lockctl" lock nightly --once-per 1h -- true
 sleep 0.5

@@ -107,6 +107,8 @@ static void rests(void) {
 	job.flags = 0;
 	EXPECT(lockd_acquire_with(b, &job, TIMEOUT_MS, &hold), LOCKD_OK);
 	CHECK(now_ms() - begun >= 600);
+	EXPECT(lockd_hold_release(hold, 31 * 86400000U, TIMEOUT_MS), LOCKD_MISUSE); /* the hold stays usable */
+	EXPECT(lockd_hold_release_async(hold, 31 * 86400000U), LOCKD_MISUSE);
 	EXPECT(lockd_hold_release(hold, 3600000, TIMEOUT_MS), LOCKD_OK);
 	EXPECT(lockd_give_order(client, &wake, TIMEOUT_MS), LOCKD_OK);
 	EXPECT(lockd_give_order(client, &wake, TIMEOUT_MS), LOCKD_NOT_FOUND);

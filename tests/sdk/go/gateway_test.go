@@ -32,10 +32,12 @@ func realClient(t *testing.T) *lockd.Client {
 func TestLargestRequest(t *testing.T) {
 	client := realClient(t)
 	const day = 24 * time.Hour
+	const longest = 31*day - time.Millisecond
 	name, value := strings.Repeat("𝄞+%& \"\\<é\u2028", 32), strings.Repeat("<", 4096)
 	expectEqual(t, len(name), 512)
 	lease := acquire(t, client, name, &lockd.Options{TTL: day, Wait: 365 * day, Value: value,
-		Label: strings.Repeat("é", 128), Margin: day / 2, LockDelay: day, MaxHold: day, FailInCooldown: true})
+		Label: strings.Repeat("é", 128), Margin: day / 2, LockDelay: longest, MaxHold: longest,
+		FailInCooldown: true})
 	for _, next := range []string{"", strings.Repeat("𝄞", 1024), "last"} {
 		leader, err := client.Leader(background, name)
 		expectError(t, err, nil)
@@ -45,8 +47,8 @@ func TestLargestRequest(t *testing.T) {
 	}
 	expectEqual(t, expectResponse(t, lease.SetValue(background, "a\nb"), 400).Field, "value")
 
-	expectEqual(t, lease.ReleaseWithCooldown(day+1) != nil && lease.Valid(), true)
-	expectError(t, lease.ReleaseWithCooldown(day), nil)
+	expectEqual(t, lease.ReleaseWithCooldown(longest+1) != nil && lease.Valid(), true)
+	expectError(t, lease.ReleaseWithCooldown(longest), nil)
 	expectError(t, lease.Release(), nil)
 	expectError(t, lockd.Cause(lease.Context()), lockd.ErrReleased)
 	leader, err := client.Leader(background, name)

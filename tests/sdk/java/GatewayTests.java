@@ -19,6 +19,7 @@ import lockd.NotAcquiredException;
 final class GatewayTests {
     private static final LockOptions DEFAULTS = LockOptions.defaults();
     private static final Duration DAY = Duration.ofDays(1);
+    private static final Duration LONGEST = Duration.ofDays(31).minusMillis(1);
 
     private static LockdClient client;
     private static String httpsUrl;
@@ -58,9 +59,9 @@ final class GatewayTests {
     }
 
     static void testLongestDurationsAreAccepted() throws Exception {
-        Lease lease = client.acquire("long", DEFAULTS.ttl(DAY).maxWait(DAY).lockDelay(DAY).maxHold(DAY));
+        Lease lease = client.acquire("long", DEFAULTS.ttl(DAY).maxWait(DAY).lockDelay(LONGEST).maxHold(LONGEST));
         Suite.equal(Optional.empty(), client.tryAcquire("long", DEFAULTS));
-        lease.release(DAY);
+        lease.release(LONGEST);
         Suite.equal("RESTING", Suite.fails(NotAcquiredException.class, "",
                 () -> client.acquire("long", DEFAULTS.failOnCooldown(true))).status());
         Suite.equal("WAIT_EXPIRED", Suite.fails(NotAcquiredException.class, "",
@@ -82,7 +83,7 @@ final class GatewayTests {
         Lease lease = client.acquire("a", DEFAULTS);
         Suite.fails(LockdException.class, "value", () -> lease.setValue("x".repeat(4097)));
         Suite.check(lease.isValid(), "an invalid value has ended the lease");
-        Suite.fails(LockdException.class, "rest_ms", () -> lease.release(DAY.plusMillis(1)));
+        Suite.fails(LockdException.class, "rest_ms", () -> lease.release(LONGEST.plusMillis(1)));
         Suite.equal(Optional.empty(), client.leader("a"));
     }
 

@@ -11,14 +11,15 @@ const {aborted} = require('./mock_gateway');
 const {LOCKD_GATEWAYS, LOCKD_BEARER_TOKEN, TEST_CERTIFICATES, TEST_HTTPS_GATEWAY} = process.env;
 const client = new Client({gateways: LOCKD_GATEWAYS.split(','), bearerToken: LOCKD_BEARER_TOKEN});
 const DAY_MS = 86400000;
+const LONGEST_MS = 31 * DAY_MS - 1;
 
 test('the largest request', async () => {
   const name = '𝄞+%& "\\<é\u2028'.repeat(32);
   assert.equal(Buffer.byteLength(name), 512);
   let value = '"'.repeat(4096);
   const lease = await client.acquire(name, {
-    ttlMs: DAY_MS, waitMs: 365 * DAY_MS, value, label: 'é'.repeat(128), marginMs: DAY_MS / 2, lockDelayMs: DAY_MS,
-    maxHoldMs: DAY_MS, failInCooldown: true,
+    ttlMs: DAY_MS, waitMs: 365 * DAY_MS, value, label: 'é'.repeat(128), marginMs: DAY_MS / 2,
+    lockDelayMs: LONGEST_MS, maxHoldMs: LONGEST_MS, failInCooldown: true,
   });
   for (const next of ['', '𝄞'.repeat(1024), 'last']) {
     const leader = await client.leader(name);
@@ -31,9 +32,9 @@ test('the largest request', async () => {
     break; // must close the stream, or this process would not exit
   }
 
-  await assert.rejects(lease.release({cooldownMs: DAY_MS + 1}), RangeError);
+  await assert.rejects(lease.release({cooldownMs: LONGEST_MS + 1}), RangeError);
   assert(lease.isValid());
-  await lease.release({cooldownMs: DAY_MS});
+  await lease.release({cooldownMs: LONGEST_MS});
   await lease.release();
   assert.equal(lease.signal.reason.code, 'RELEASED');
   assert.equal(await client.leader(name), null);

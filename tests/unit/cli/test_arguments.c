@@ -15,13 +15,8 @@
 
 #include <cmocka.h>
 
-_Static_assert((int)ARGUMENT_NAME_BYTES_MAX == (int)LIMIT_NAME_BYTES_MAX, "names");
-_Static_assert((int)ARGUMENT_VALUE_BYTES_MAX == (int)LIMIT_VALUE_BYTES_MAX, "values");
-_Static_assert((int)ARGUMENT_LABEL_BYTES_MAX == (int)LIMIT_LABEL_BYTES_MAX, "labels");
-_Static_assert((int)ARGUMENT_TTL_MS_MIN == (int)LIMIT_TTL_MS_MIN, "shortest lease");
 _Static_assert((int)ARGUMENT_CHANGES_MAX == (int)LOCKD_MEMBER_CHANGES_MAX, "changes");
 _Static_assert((int)ARGUMENT_ADDRESS_BYTES_MAX == (int)ADDRESS_BYTES_MAX - 1, "addresses");
-_Static_assert((int)ARGUMENT_TTL_MS_MAX == (int)LIMIT_TTL_MS_MAX, "longest lease");
 
 static void test_arguments__refuses_and_names_the_argument(void **state) {
 	static const struct {

@@ -26,11 +26,11 @@ from lockd.library import (
     queries,
     take,
     to_bytes,
-    to_ms,
+    to_cooldown_ms,
 )
 
 _RULE = (
-    f"{NAME_RULE}; give 1 to 64 distinct names; permits must be (count, size); "
+    f"{NAME_RULE}; give 1 to 64 distinct names of at most 4096 bytes together; permits must be (count, size); "
     "keep=True requires a single exclusive lock"
 )
 
@@ -75,8 +75,8 @@ class HoldClaim(Claim):
             flags=sum([flag for flag, wanted in flags if wanted]),
             permits=count,
             of=size,
-            delay_ms=to_ms(delay, "delay", endless=False),
-            hold_ms=to_ms(longest, "longest", endless=False),
+            delay_ms=to_cooldown_ms(delay, "delay"),
+            hold_ms=to_cooldown_ms(longest, "longest"),
             on_recall=_on_recall,
             user=self.number,
         )

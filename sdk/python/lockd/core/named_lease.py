@@ -21,6 +21,7 @@ from lockd.library import (
     LeaseResult,
     library,
     to_bytes,
+    to_cooldown_ms,
     to_ms,
 )
 
@@ -137,8 +138,8 @@ class LeaseAcquire(LeaseCall):
             ttl_ms=_to_ttl_ms(options.ttl),
             wait_ms=to_ms(options.wait, "wait"),
             flags=_UNLESS_RESTING if options.unless_cooldown else 0,
-            delay_ms=to_ms(options.lock_delay, "lock_delay", endless=False),
-            hold_ms=to_ms(options.max_hold, "max_hold", endless=False),
+            delay_ms=to_cooldown_ms(options.lock_delay, "lock_delay"),
+            hold_ms=to_cooldown_ms(options.max_hold, "max_hold"),
         )
         timeout = options.timeout
         if timeout is None and options.wait is not None:
@@ -219,7 +220,7 @@ class LeaseRenewal(LeaseCall):
 class LeaseRelease(LeaseCall):
     def __init__(self, state: LeaseState, cooldown: float, timeout: float | None) -> None:
         super().__init__(state, "releasing the lease on", timeout)
-        self._cooldown_ms = to_ms(cooldown, "cooldown", endless=False)
+        self._cooldown_ms = to_cooldown_ms(cooldown, "cooldown")
 
     def send(self) -> None:
         self.state.released = True

@@ -144,7 +144,7 @@ public final class Lease implements AutoCloseable {
      * Releases the lock and starts a cooldown, during which the lock is not granted. Only the first release of a lease
      * has an effect. An interrupt does not abort the call.
      *
-     * @param cooldown up to 24 h; zero for none
+     * @param cooldown under 31 days; zero for none
      * @throws LockLostException if the cluster reports that the lease had already ended
      * @throws LockdException if the cluster has not confirmed the release within 3 s, which then continues in the
      *     background; or if the cooldown is invalid, in which case the lock is released without one

@@ -79,7 +79,7 @@ public final class LockOptions {
     /**
      * Keeps the lock unavailable for some time if the lease expires without a release.
      *
-     * @param lockDelay up to 24 h
+     * @param lockDelay under 31 days
      * @return the changed options
      */
     public LockOptions lockDelay(Duration lockDelay) {
@@ -89,7 +89,7 @@ public final class LockOptions {
     /**
      * Recalls the lock after it has been held for some time.
      *
-     * @param maxHold up to 24 h; zero, the default, sets no limit
+     * @param maxHold under 31 days; zero, the default, sets no limit
      * @return the changed options
      */
     public LockOptions maxHold(Duration maxHold) {
