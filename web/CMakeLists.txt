@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# lockd-web: status page and HTTP API. It shares endpoint discovery, duration parsing and event names with lockctl,
-# and the log formats with lockd.
+# lockd-web: status page and HTTP API. It shares endpoint discovery, duration parsing and the JSON form of locks with
+# lockctl, and the log formats with lockd.
 enable_language(ASM)
 pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls) # libmicrohttpd's TLS library
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.c *.S)
@@ -8,7 +8,8 @@ list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
 # Everything but main() is an object library, so that a fuzz target can link it.
 add_library(web OBJECT ${sources}
   ${PROJECT_SOURCE_DIR}/cli/base/duration.c ${PROJECT_SOURCE_DIR}/cli/base/endpoints.c ${PROJECT_SOURCE_DIR}/cli/base/event_name.c ${PROJECT_SOURCE_DIR}/cli/base/text_file.c
-  ${PROJECT_SOURCE_DIR}/cli/base/cluster_summary.c ${PROJECT_SOURCE_DIR}/api/settings.c ${PROJECT_SOURCE_DIR}/api/text.c
+  ${PROJECT_SOURCE_DIR}/cli/base/cluster_summary.c ${PROJECT_SOURCE_DIR}/cli/base/lock_json.c
+  ${PROJECT_SOURCE_DIR}/api/settings.c ${PROJECT_SOURCE_DIR}/api/text.c
   ${PROJECT_SOURCE_DIR}/lockd/io/logging/log.c ${PROJECT_SOURCE_DIR}/lockd/io/logging/log_json.c
   ${PROJECT_SOURCE_DIR}/lockd/io/logging/log_queue.c ${PROJECT_SOURCE_DIR}/api/duration.c
   ${PROJECT_SOURCE_DIR}/cli/base/correction.c ${PROJECT_SOURCE_DIR}/cli/base/escape.c

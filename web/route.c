@@ -11,13 +11,13 @@
 #include <string.h>
 
 #define NAME                                                                                                           \
-	{ "name", FIELD_TEXT, true, 1, WEB_NAME_BYTES_MAX }
+	{ "name", FIELD_TEXT, true, 1, LIMIT_NAME_BYTES_MAX }
 #define WINDOW                                                                                                         \
 	{"offset", FIELD_NUMBER, false, 0, INT_MAX}, {                                                                 \
 		"limit", FIELD_NUMBER, false, 0, WEB_ROWS_MAX                                                          \
 	}
 #define FIND                                                                                                           \
-	{ "find", FIELD_TEXT, false, 0, WEB_NAME_BYTES_MAX }
+	{ "find", FIELD_TEXT, false, 0, LIMIT_NAME_BYTES_MAX }
 #define SESSION                                                                                                        \
 	{ "session", FIELD_TEXT, true, 1, 64 }
 #define HOLD                                                                                                           \
@@ -29,67 +29,69 @@
 #define NOW                                                                                                            \
 	{ "now", FIELD_FLAG, false, 0, 0 }
 
-static const struct field locks_fields[] = {{"prefix", FIELD_TEXT, false, 0, WEB_NAME_BYTES_MAX},
+static const struct field locks_fields[] = {{"prefix", FIELD_TEXT, false, 0, LIMIT_NAME_BYTES_MAX},
 					    FIND,
+					    {"session", FIELD_TEXT, false, 1, 64},
 					    {"order", FIELD_TEXT, false, 1, 16},
 					    WINDOW,
 					    PARTIAL};
 static const struct field name_fields[] = {NAME};
-static const struct field election_fields[] = {NAME, {"leader", FIELD_TEXT, false, 1, WEB_VALUE_BYTES_MAX}};
-static const struct field terms_fields[] = {{"name", FIELD_TEXT, false, 1, WEB_NAME_BYTES_MAX}};
+static const struct field election_fields[] = {NAME, {"leader", FIELD_TEXT, false, 1, LIMIT_VALUE_BYTES_MAX}};
+static const struct field terms_fields[] = {{"name", FIELD_TEXT, false, 1, LIMIT_NAME_BYTES_MAX}};
 static const struct field history_fields[] = {NAME, {"count", FIELD_NUMBER, false, 1, WEB_ROWS_MAX}};
 static const struct field sessions_fields[] = {FIND, WINDOW, PARTIAL};
-static const struct field watch_fields[] = {{"prefix", FIELD_TEXT, false, 0, WEB_NAME_BYTES_MAX},
+static const struct field watch_fields[] = {{"prefix", FIELD_TEXT, false, 0, LIMIT_NAME_BYTES_MAX},
 					    {"resume", FIELD_TEXT, false, 1, WEB_RESUME_BYTES_MAX}};
 static const struct field observe_fields[] = {NAME, {"since", FIELD_ID, false, 0, 0}};
 
 static const struct field lease_acquire_fields[] = {
 	NAME,
-	{"request_id", FIELD_TEXT, false, 1, WEB_REQUEST_ID_BYTES_MAX},
-	{"ttl_ms", FIELD_NUMBER, false, WEB_TTL_MS_MIN, WEB_TTL_MS_MAX},
+	{"request_id", FIELD_TEXT, false, 1, LIMIT_REQUEST_ID_BYTES_MAX},
+	{"ttl_ms", FIELD_NUMBER, false, LIMIT_TTL_MS_MIN, LIMIT_TTL_MS_MAX},
 	{"wait_ms", FIELD_NUMBER, false, 0, WEB_LEASE_WAIT_MS_MAX},
-	{"value", FIELD_TEXT, false, 0, WEB_VALUE_BYTES_MAX},
-	{"label", FIELD_TEXT, false, 0, WEB_LABEL_BYTES_MAX},
-	{"delay_ms", FIELD_NUMBER, false, 0, WEB_COOLDOWN_MS_MAX},
-	{"hold_ms", FIELD_NUMBER, false, 0, WEB_COOLDOWN_MS_MAX},
+	{"value", FIELD_TEXT, false, 0, LIMIT_VALUE_BYTES_MAX},
+	{"label", FIELD_TEXT, false, 0, LIMIT_LABEL_BYTES_MAX},
+	{"delay_ms", FIELD_NUMBER, false, 0, LIMIT_COOLDOWN_MS_MAX},
+	{"hold_ms", FIELD_NUMBER, false, 0, LIMIT_COOLDOWN_MS_MAX},
 	{"unless_resting", FIELD_FLAG, false, 0, 0},
 };
 static const struct field lease_renew_fields[] = {
 	NAME,
 	TOKEN,
-	{"ttl_ms", FIELD_NUMBER, false, WEB_TTL_MS_MIN, WEB_TTL_MS_MAX},
-	{"value", FIELD_TEXT, false, 0, WEB_VALUE_BYTES_MAX},
+	{"ttl_ms", FIELD_NUMBER, false, LIMIT_TTL_MS_MIN, LIMIT_TTL_MS_MAX},
+	{"value", FIELD_TEXT, false, 0, LIMIT_VALUE_BYTES_MAX},
 	{"ttl_version", FIELD_NUMBER, false, 0, (INT64_C(1) << 53) - 1},
 	{"keep_alive", FIELD_FLAG, false, 0, 0},
 };
 static const struct field lease_release_fields[] = {
 	NAME,
 	{"token", FIELD_ID, false, 0, 0},
-	{"request_id", FIELD_TEXT, false, 1, WEB_REQUEST_ID_BYTES_MAX},
-	{"rest_ms", FIELD_NUMBER, false, 0, WEB_COOLDOWN_MS_MAX},
+	{"request_id", FIELD_TEXT, false, 1, LIMIT_REQUEST_ID_BYTES_MAX},
+	{"rest_ms", FIELD_NUMBER, false, 0, LIMIT_COOLDOWN_MS_MAX},
 };
 
-static const struct field open_fields[] = {{"ttl_ms", FIELD_NUMBER, false, WEB_TTL_MS_MIN, WEB_TTL_MS_MAX},
-					   {"label", FIELD_TEXT, false, 0, WEB_LABEL_BYTES_MAX}};
+static const struct field open_fields[] = {{"ttl_ms", FIELD_NUMBER, false, LIMIT_TTL_MS_MIN, LIMIT_TTL_MS_MAX},
+					   {"label", FIELD_TEXT, false, 0, LIMIT_LABEL_BYTES_MAX}};
 static const struct field session_fields[] = {SESSION};
 static const struct field acquire_fields[] = {
 	SESSION,
-	{"name", FIELD_TEXT, false, 1, WEB_NAME_BYTES_MAX},
-	{"names", FIELD_TEXTS, false, 1, WEB_NAMES_MAX},
+	{"name", FIELD_TEXT, false, 1, LIMIT_NAME_BYTES_MAX},
+	{"names", FIELD_TEXTS, false, 1, LIMIT_NAMES_MAX},
 	{"hold", FIELD_TEXT, false, 1, HOLD_KEY_BYTES_MAX},
-	{"value", FIELD_TEXT, false, 0, WEB_VALUE_BYTES_MAX},
+	{"value", FIELD_TEXT, false, 0, LIMIT_VALUE_BYTES_MAX},
 	{"wait_ms", FIELD_NUMBER, false, 0, INT_MAX},
 	{"shared", FIELD_FLAG, false, 0, 0},
 	{"permits", FIELD_NUMBER, false, 1, UINT32_MAX},
 	{"of", FIELD_NUMBER, false, 1, UINT32_MAX},
-	{"delay_ms", FIELD_NUMBER, false, 0, WEB_COOLDOWN_MS_MAX},
-	{"hold_ms", FIELD_NUMBER, false, 0, WEB_COOLDOWN_MS_MAX},
+	{"delay_ms", FIELD_NUMBER, false, 0, LIMIT_COOLDOWN_MS_MAX},
+	{"hold_ms", FIELD_NUMBER, false, 0, LIMIT_COOLDOWN_MS_MAX},
 	{"unless_resting", FIELD_FLAG, false, 0, 0},
 	{"unless_circle", FIELD_FLAG, false, 0, 0},
 };
-static const struct field release_fields[] = {SESSION, HOLD, {"rest_ms", FIELD_NUMBER, false, 0, WEB_COOLDOWN_MS_MAX}};
+static const struct field release_fields[] = {
+	SESSION, HOLD, {"rest_ms", FIELD_NUMBER, false, 0, LIMIT_COOLDOWN_MS_MAX}};
 static const struct field share_fields[] = {SESSION, HOLD};
-static const struct field value_fields[] = {SESSION, HOLD, {"value", FIELD_TEXT, true, 0, WEB_VALUE_BYTES_MAX}};
+static const struct field value_fields[] = {SESSION, HOLD, {"value", FIELD_TEXT, true, 0, LIMIT_VALUE_BYTES_MAX}};
 
 static const struct field recall_fields[] = {NAME, TOKEN};
 static const struct field break_fields[] = {NAME, TOKEN, NOW};

@@ -220,6 +220,7 @@ static void check_groups(const struct lockd_node_list *list, const struct lockd_
 				    "group %" PRIu32 " grants no locks %s; see 'lockctl status'", group,
 				    recovery.running ? "while it is being recovered"
 						     : "during the waiting period after a recovery");
+		summary->groups[group - 1].waiting_period_ms = recovery.running ? 0 : recovery.wait_ms;
 	}
 }
 

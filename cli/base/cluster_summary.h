@@ -28,6 +28,7 @@ struct cluster_problem {
 struct group_summary {
 	uint32_t leader; /* 0: no responding node leads the group */
 	uint64_t term, commit, applied, sessions, locks, waiting;
+	uint32_t waiting_period_ms; /* the time left of the waiting period after a recovery; 0: none */
 };
 
 /* A member that does not count towards the quorum of some group. */

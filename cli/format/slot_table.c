@@ -5,6 +5,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistd.h>
 
 static const struct column group_columns[] = {
 	{"GROUP", "group", COLUMN_COUNT, 0},
@@ -127,6 +128,7 @@ int slot_table_print(const struct lockd_layout *layout, const char *name, const 
 	const struct lockd_slot *slot = name ? layout->slots[lockd_slot_of(name)] : NULL;
 	bool json = arguments_given(arguments, OPTION_JSON);
 	struct table table;
+	int r;
 
 	if (slot && !json && !arguments->output) {
 		printf("slot %" PRIu32 " (locks %" PRIu32 ", load %" PRIu32 ") is in group %" PRIu32,
@@ -148,7 +150,10 @@ int slot_table_print(const struct lockd_layout *layout, const char *name, const 
 	}
 	if (json)
 		table_set_rest(&table, rest_document(layout, name));
-	return table_print(&table);
+	r = table_print(&table);
+	if (r == 0 && !json && !arguments->output && isatty(STDOUT_FILENO))
+		puts("\nLOCKS counts a lock once per holder, and includes locks in cooldown.");
+	return r;
 }
 
 size_t slot_table_count_due(const struct lockd_layout *layout) {

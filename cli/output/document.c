@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/output/document.h"
-#include "cli/base/event_name.h"
 #include "cli/base/report.h"
 
 #include <errno.h>
 #include <inttypes.h>
+#include <lockd/lockd.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -28,13 +28,6 @@ json_t *document_lock(const struct lockd_lock_info *lock) {
 			 document_text(holder->host), "pid", (json_int_t)holder->pid, "session",
 			 document_text(holder->id), "label", document_text(holder->label), "held_ms",
 			 (json_int_t)lock->held_ms, "waiting", (json_int_t)lock->waiting);
-}
-
-json_t *document_news(const struct lockd_news *news) {
-	return json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:I, s:o}", "event", news_kind_name(news->kind), "name",
-			 document_text(news->name), "token", news->token ? document_id(news->token) : json_null(),
-			 "session", document_text(news->session), "owner", document_text(news->owner), "host",
-			 document_text(news->host), "pid", (json_int_t)news->pid, "value", document_text(news->value));
 }
 
 int document_print(json_t *document, enum document_form form) {

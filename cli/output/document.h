@@ -7,7 +7,6 @@
 #include <stdint.h>
 
 struct lockd_lock_info;
-struct lockd_news;
 
 /* Missing or empty text is null, as in tables. */
 json_t *document_text(const char *text);
@@ -15,8 +14,6 @@ json_t *document_text(const char *text);
 json_t *document_id(uint64_t id);
 /* What every verb says of a held lock, in the same words: those of `lockctl ls`. */
 json_t *document_lock(const struct lockd_lock_info *lock);
-/* event, name, token, session, owner, host, pid, value; null where there is none. */
-json_t *document_news(const struct lockd_news *news);
 
 enum document_form { DOCUMENT_INDENTED, DOCUMENT_LINE };
 

@@ -130,11 +130,11 @@ static void draw_title(const struct model *model) {
 	n = put(0, 0, COLS, how, left);
 	if (!leader)
 		return;
-	(void)snprintf(right, sizeof right, "%s locks  %s sessions  %s waiting  %s commits/s ",
+	(void)snprintf(right, sizeof right, "%s grants  %s sessions  %s waiting  %s commits/s ",
 		       grouped(summary->locks, a), grouped(summary->sessions, b), grouped(summary->waiting, c),
 		       grouped((uint64_t)model->commits_per_s, d));
 	if (n + 2 + (int)strlen(right) > COLS)
-		(void)snprintf(right, sizeof right, "%s locks  %s sessions  %s waiting ", a, b, c);
+		(void)snprintf(right, sizeof right, "%s grants  %s sessions  %s waiting ", a, b, c);
 	if (n + 2 + (int)strlen(right) <= COLS)
 		put_right(0, COLS - (int)strlen(right), (int)strlen(right), how, right);
 }

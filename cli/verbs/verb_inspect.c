@@ -6,6 +6,7 @@
 #include "cli/base/escape.h"
 #include "cli/base/event_name.h"
 #include "cli/base/holder_process.h"
+#include "cli/base/lock_json.h"
 #include "cli/base/report.h"
 #include "cli/format/answer.h"
 #include "cli/format/status/recovery_status.h"
@@ -71,53 +72,9 @@ static int print_view(const struct lockd_view *view) {
 	return report_stdout();
 }
 
-static json_t *person_document(const struct lockd_person *person) {
-	json_t *waits_for = json_array();
-
-	for (size_t i = 0; i < person->n_waits_for; i++)
-		(void)json_array_append_new(waits_for, document_text(person->waits_for[i]));
-	return json_pack("{s:o, s:o, s:o, s:I, s:o, s:I, s:I, s:b, s:b, s:o, s:o, s:o, s:o, s:o}", "session",
-			 document_text(person->session), "owner", document_text(person->owner), "host",
-			 document_text(person->host), "pid", (json_int_t)person->pid, "label",
-			 document_text(person->label), "ttl_ms", (json_int_t)person->ttl_ms, "lease_ms",
-			 (json_int_t)person->lease_ms, "detached", person->detached, "barred", person->barred,
-			 "waits_for", waits_for, "value", document_text(person->value), "principal",
-			 document_text(person->principal), "token",
-			 person->token ? document_id(person->token) : json_null(), "ttl_version",
-			 person->ttl_version ? json_integer((json_int_t)person->ttl_version) : json_null());
-}
-
-static json_t *people_document(const struct lockd_person *const *people, size_t n) {
-	json_t *array = json_array();
-
-	for (size_t i = 0; i < n; i++)
-		(void)json_array_append_new(array, person_document(people[i]));
-	return array;
-}
-
-/* Returns the first holder with the keys of `lockctl ls`. The values are null during a cooldown. */
-static json_t *first_document(const struct lockd_view *view) {
-	const struct lockd_person *first = view->n_holders > 0 ? view->holders[0] : NULL;
-
-	return json_pack("{s:o, s:o, s:o, s:o, s:o}", "session", document_text(first ? first->session : NULL), "owner",
-			 document_text(first ? first->owner : NULL), "host", document_text(first ? first->host : NULL),
-			 "pid", first ? json_integer(first->pid) : json_null(), "label",
-			 document_text(first ? first->label : NULL));
-}
-
 static int print_view_document(const struct lockd_view *view, uint32_t waiting_period_ms) {
-	json_t *document;
+	json_t *document = lock_json_view(view, UNKNOWN_LEASE_ZERO);
 
-	document = json_pack("{s:o, s:o, s:o, s:I, s:b, s:b, s:b, s:I, s:I, s:I, s:o, s:I, s:o, s:I, s:I}", "name",
-			     document_text(view->name), "value", document_text(view->value), "token",
-			     view->token ? document_id(view->token) : json_null(), "held_ms", (json_int_t)view->held_ms,
-			     "shared", view->shared, "kept", view->kept, "recalled", view->recalled, "permits_taken",
-			     (json_int_t)view->taken, "permits", (json_int_t)(view->shared ? 0 : view->of), "grants",
-			     (json_int_t)view->grants, "holders", people_document(view->holders, view->n_holders),
-			     "waiting", (json_int_t)view->waiting, "waiters",
-			     people_document(view->waiters, view->n_waiters), "rest_ms", (json_int_t)view->rest_ms,
-			     "rest_left_ms", (json_int_t)view->rest_left_ms);
-	(void)json_object_update_new(document, first_document(view));
 	if (waiting_period_ms > 0)
 		(void)json_object_set_new(document, "waiting_period_ms", json_integer(waiting_period_ms));
 	return document_print(document, DOCUMENT_INDENTED);

@@ -6,6 +6,7 @@
 #include "cli/base/holder_process.h"
 #include "cli/output/document.h"
 #include "cli/base/duration.h"
+#include "cli/base/lock_json.h"
 #include "cli/base/report.h"
 #include "cli/format/show.h"
 #include "cli/output/partial_list.h"
@@ -127,44 +128,15 @@ int verb_ls(const struct arguments *arguments) {
 	return r;
 }
 
-static json_t *person_document(const struct lockd_person *person) {
-	return json_pack("{s:o, s:o, s:o, s:o, s:I, s:o, s:I, s:I, s:I, s:o, s:o, s:o}", "id", document_text(person->session),
-			 "session", document_text(person->session), "owner", document_text(person->owner), "host",
-			 document_text(person->host), "pid", (json_int_t)person->pid, "label",
-			 document_text(person->label), "ttl_ms", (json_int_t)person->ttl_ms, "held",
-			 (json_int_t)person->held, "waiting", (json_int_t)person->waiting, "principal",
-			 document_text(person->principal), "token", person->token ? document_id(person->token) : json_null(),
-			 "ttl_version", person->ttl_version ? json_integer((json_int_t)person->ttl_version) : json_null());
-}
-
-static json_t *people_document(const struct lockd_person *const *people, size_t n) {
-	json_t *array = json_array();
-
-	for (size_t i = 0; i < n; i++)
-		(void)json_array_append_new(array, person_document(people[i]));
-	return array;
-}
-
 static int print_lock_document(const struct lockd_view *lock, const struct lockd_answer *answer) {
-	const struct lockd_person *first = lock->holders[0];
-	const struct lockd_lock_info info = {
-		.name = lock->name,
-		.value = lock->value,
-		.token = lock->token,
-		.granted_revision = lock->revision,
-		.held_ms = lock->held_ms,
-		.waiting = (uint32_t)lock->waiting,
-		.holder = {.id = first->session, .owner = first->owner, .host = first->host, .label = first->label, .pid = first->pid},
-	};
-	json_t *document = document_lock(&info);
+	json_t *document = lock_json_view(lock, UNKNOWN_LEASE_ZERO);
 	char how[40];
 
-	(void)json_object_update_new(
-		document, json_pack("{s:o, s:o, s:o, s:I, s:o, s:o, s:o}", "granted_revision", document_id(lock->revision),
-				    "how", document_text(describe_hold(lock, how)), "holder", person_document(first), "grants",
-				    (json_int_t)lock->grants, "holders", people_document(lock->holders, lock->n_holders),
-				    "waiters", people_document(lock->waiters, lock->n_waiters), "answer",
-				    answer_document(answer)));
+	(void)json_object_update_new(document, json_pack("{s:o, s:o, s:o, s:o}", "granted_revision",
+							 document_id(lock->revision), "how",
+							 document_text(describe_hold(lock, how)), "holder",
+							 lock_json_participant(lock->holders[0], UNKNOWN_LEASE_ZERO),
+							 "answer", answer_document(answer)));
 	return document_print(document, DOCUMENT_INDENTED);
 }
 

@@ -4,6 +4,7 @@
 #include "cli/args/connection.h"
 #include "cli/base/escape.h"
 #include "cli/base/event_name.h"
+#include "cli/base/lock_json.h"
 #include "cli/base/report.h"
 #include "cli/output/document.h"
 #include "cli/output/line_queue.h"
@@ -40,7 +41,7 @@ static char *make_line(const struct lockd_news *news) {
 }
 
 static char *make_document(const struct lockd_news *news) {
-	json_t *document = document_news(news);
+	json_t *document = lock_json_event(news);
 	char *line;
 
 	(void)json_object_set_new(document, "resume", document_text(news->resume));

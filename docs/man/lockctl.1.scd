@@ -226,6 +226,7 @@ regardless of the locale.
 	times, remaining leases and queue lengths. Locks are sorted by the number of waiters, then by how often the
 	holder changes. If no leader responds, the last known locks stay on the screen with the age of that data. The
 	top lines show the totals of all Raft groups, the most serious problem and the leader of each group.
+	_grants_ counts a lock once per holder, whereas *ls* prints one row for each held lock.
 
 	The arrow keys select a lock. _Enter_ shows its holders, queue and history, and _Esc_ goes back. Press _s_ to
 	change the sort order, _/_ to search names and holders, and _q_ to quit. Set *NO_COLOR* in the environment to
@@ -628,7 +629,8 @@ rule that matches its principal. If no rule matches, the client can neither use 
 
 A _DURATION_ is one or more numbers with the units *d*, *h*, *m*, *s* and *ms*, in that order, such as _1.5s_ or _1h30m_.
 Units may be spelled out, as in _15min_. A plain number is seconds.
-The maximum for *--once-per*, *--delay* and *--max-hold* is 576h (24 days).
+*--once-per*, *--cooldown*, *--delay* and *--max-hold* must be shorter than 31 days. The names of one *lock* command can
+have 4096 bytes together.
 
 *-h*, *--help*
 	Show the subcommand's description, options and examples. Without a subcommand, list all subcommands. You can

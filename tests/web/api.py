@@ -205,9 +205,13 @@ def test_locks() -> None:
     # An operator recalls the lock, and the holder learns of it with its next renewal.
     ask("/v1/recall", name=name, token=lock["token"])
     eventually(5, lambda: ask("/v1/renew", session=session)["holds"][0]["recall"] == "wanted", "no recall")
-    refused("/v1/recall", 409, "NOT_HOLDER", "token", name=name, token="1")
+    refused("/v1/recall", 409, "NOT_HOLDER", "token", "no current holder", name=name, token="1")
+    refused("/v1/break", 409, "NOT_HOLDER", "token", "no current holder", name=name, token="1")
+    refused("/v1/break", 400, "MISUSE", "token", "must not be 0", name=name, token="0")
+    refused("/v1/wake", 404, "NOT_FOUND", "name", "not in cooldown", name=name)
+    refused("/v1/end-session", 400, "MISUSE", "id", "not a session ID", id="alice")
     ask("/v1/release", session=session, hold="mine")
-    refused("/v1/release", 409, "NOT_HOLDER", "hold", session=session, hold="mine")
+    refused("/v1/release", 409, "NOT_HOLDER", "hold", "no hold with this key", session=session, hold="mine")
     mine = ask("/v1/acquire", session=other, name=name, hold=queued["hold"])
     assert int(mine["locks"][0]["token"]) > int(held["locks"][0]["token"])
     ask("/v1/break", name=name, token=mine["locks"][0]["token"], now=True)
@@ -247,6 +251,56 @@ def test_locks() -> None:
                               {"Content-Type": "application/json"})[0] == 404, "the session goes on")
     ask("/v1/close", session=one)
     ask("/v1/close", session=session)
+
+
+def test_limits() -> None:
+    longest = 31 * 24 * 3600 * 1000 - 1
+    session = ask("/v1/open", ttl_ms=600000)["session"]
+    ask("/v1/acquire", session=session, name="monthly", hold="h", delay_ms=longest, hold_ms=longest)
+    ask("/v1/release", session=session, hold="h", rest_ms=longest)
+    token = ask("/v1/lease/acquire", name="monthly-lease", ttl_ms=600000, delay_ms=longest, hold_ms=longest)["token"]
+    ask("/v1/lease/release", name="monthly-lease", token=token, rest_ms=longest)
+    for name in ("monthly", "monthly-lease"):
+        assert ask("/v1/lock", name=name)["rest_ms"] == longest
+        ask("/v1/wake", name=name)
+    names = [f"{i}".rjust(512, "n") for i in range(8)]
+    refused("/v1/acquire", 400, "MISUSE", "names", "4097 bytes; the maximum is 4096", session=session,
+            names=[*names, "x"])
+    ask("/v1/acquire", session=session, names=names)
+    ask("/v1/close", session=session)
+
+
+def test_same_keys_as_lockctl() -> None:
+    def printed(*words: str) -> Any:
+        return json.loads(subprocess.run([lockctl, *words, "--json"], check=True, capture_output=True).stdout)
+
+    session = ask("/v1/open", ttl_ms=600000, label="compared")
+    ask("/v1/acquire", session=session["session"], name="keys", value="v")
+    lock = ask("/v1/lock", name="keys")
+    holder = {**lock["holders"][0], "lease_ms": 0}
+    for verb in ("show", "why"):
+        document = printed(verb, "keys")
+        assert {**document["holders"][0], "lease_ms": 0} == holder, document
+        assert set(lock) - {"answer"} <= set(document), document
+    assert set(ask("/v1/election", name="keys")["leader"]) == set(holder)
+    (row,) = [each for each in printed("session", "ls")["sessions"] if each["id"] == session["id"]]
+    eventually(30, lambda: row in ask("/v1/sessions", find="compared")["sessions"], f"no session equals {row}")
+    ask("/v1/close", session=session["session"])
+
+
+def test_locks_of_a_session() -> None:
+    def names_of(session: Any) -> list[str]:
+        return [row["name"] for row in ask("/v1/locks", session=session["id"], order="name")["locks"]]
+
+    first, second = ask("/v1/open", ttl_ms=600000), ask("/v1/open", ttl_ms=600000)
+    ask("/v1/acquire", session=first["session"], name="of/first")
+    for session in (first, second):
+        ask("/v1/acquire", session=session["session"], name="of/both", shared=True)
+    eventually(30, lambda: names_of(first) == ["of/both", "of/first"], "the first session's locks are not listed")
+    eventually(30, lambda: names_of(second) == ["of/both"], "the lock of a further holder is not listed")
+    assert names_of({"id": first["id"][:-1] + "x"}) == []
+    for session in (first, second):
+        ask("/v1/close", session=session["session"])
 
 
 def events(path: str, headers: dict[str, str] | None = None, on_start: Callable[[], None] = lambda: None,

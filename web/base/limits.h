@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Limits on every resource of lockd-web that a client can consume. */
+/* Limits on every resource of lockd-web that a client can consume. The limits on fields are the cluster's. */
 #ifndef WEB_BASE_LIMITS_H
 #define WEB_BASE_LIMITS_H
+
+#include "api/limits.h"
 
 #include <stdint.h>
 
@@ -18,17 +20,8 @@ enum {
 	/* Idle connections are closed after this time. */
 	WEB_IDLE_S = 45,
 
-	/* The cluster's limits, checked here so that the error can name the field. */
-	WEB_NAME_BYTES_MAX = 512,
-	WEB_VALUE_BYTES_MAX = 4096,
-	WEB_LABEL_BYTES_MAX = 256,
-	WEB_REQUEST_ID_BYTES_MAX = 256,
 	/* A resume cursor contains one position for each of up to 64 groups. */
 	WEB_RESUME_BYTES_MAX = 64 * 42,
-	WEB_NAMES_MAX = 64,
-	WEB_TTL_MS_MIN = 3000,
-	WEB_TTL_MS_MAX = 24 * 60 * 60 * 1000,
-	WEB_COOLDOWN_MS_MAX = 24 * 60 * 60 * 1000,
 
 	/* Further event streams get status 503, which leaves connections for other requests. */
 	WEB_STREAMS_MAX = 256,

@@ -15,7 +15,6 @@ json_t *to_json_id(uint64_t id);
 /* Lists at most waiters_max waiters; `waiting` counts all of them. */
 json_t *to_json_view(const struct lockd_view *view, size_t waiters_max);
 json_t *to_json_session(const struct lockd_session_info *session);
-json_t *to_json_event(const struct lockd_news *event);
 json_t *to_json_answer(const struct lockd_answer *answer);
 
 #endif

@@ -14,14 +14,14 @@ enum {
 
 static const float HEAT_KEPT = 0.8F; /* decay factor per snapshot */
 
-enum record_text { TEXT_NAME, TEXT_VALUE, TEXT_SESSION, TEXT_OWNER, TEXT_HOST, TEXT_LABEL, TEXTS };
+enum record_text { TEXT_NAME, TEXT_VALUE, TEXT_SESSION, TEXT_OWNER, TEXT_HOST, TEXT_LABEL, TEXT_PRINCIPAL, TEXTS };
 
-/* The members of struct lockd_view that the API shows in a list. It takes less than a third of the space. */
+/* The members of struct lockd_view that the API shows in a list. It takes much less space. */
 struct lock_record {
-	uint64_t token, held_ms, taken;
+	uint64_t token, revision, held_ms, taken, ttl_version;
 	int64_t read_ms;
 	uint32_t grants, waiting, of, rest_ms, rest_left_ms;
-	uint32_t pid, ttl_ms, lease_ms;
+	uint32_t pid, ttl_ms, lease_ms, holder_held, holder_waiting;
 	float heat;
 	bool shared : 1, kept : 1, recalled : 1, has_holder : 1, detached : 1, barred : 1;
 	char texts[]; /* one terminated string per enum record_text */
@@ -54,10 +54,10 @@ static void *allocate(struct lock_snapshot *snapshot, size_t n) {
 }
 
 static struct lock_record *encode(struct lock_snapshot *snapshot, const struct lockd_view *view, int64_t now_ms) {
-	static const struct lockd_person none = {.session = "", .owner = "", .host = "", .label = ""};
+	static const struct lockd_person none = {.session = "", .owner = "", .host = "", .label = "", .principal = ""};
 	const struct lockd_person *holder = view->n_holders > 0 ? view->holders[0] : &none;
-	const char *const texts[TEXTS] = {view->name,    view->value,  holder->session,
-					  holder->owner, holder->host, holder->label};
+	const char *const texts[TEXTS] = {view->name,   view->value,   holder->session,  holder->owner,
+					  holder->host, holder->label, holder->principal};
 	size_t n = offsetof(struct lock_record, texts);
 	struct lock_record *record;
 	char *end;
@@ -68,6 +68,7 @@ static struct lock_record *encode(struct lock_snapshot *snapshot, const struct l
 	if (!record)
 		return NULL;
 	*record = (struct lock_record){.token = view->token,
+				       .revision = view->revision,
 				       .held_ms = view->held_ms,
 				       .taken = view->taken,
 				       .read_ms = now_ms,
@@ -79,6 +80,9 @@ static struct lock_record *encode(struct lock_snapshot *snapshot, const struct l
 				       .pid = holder->pid,
 				       .ttl_ms = holder->ttl_ms,
 				       .lease_ms = holder->lease_ms,
+				       .ttl_version = holder->ttl_version,
+				       .holder_held = holder->held,
+				       .holder_waiting = holder->waiting,
 				       .shared = view->shared,
 				       .kept = view->kept,
 				       .recalled = view->recalled,
@@ -102,15 +106,20 @@ static void decode(const struct lock_record *record, struct lock_row *row) {
 					    .owner = texts[TEXT_OWNER],
 					    .host = texts[TEXT_HOST],
 					    .label = texts[TEXT_LABEL],
+					    .principal = texts[TEXT_PRINCIPAL],
 					    .pid = record->pid,
 					    .ttl_ms = record->ttl_ms,
 					    .lease_ms = record->lease_ms,
+					    .ttl_version = record->ttl_version,
+					    .held = record->holder_held,
+					    .waiting = record->holder_waiting,
 					    .detached = record->detached,
 					    .barred = record->barred,
 					    .token = record->token};
 	row->view = (struct lockd_view){.name = texts[TEXT_NAME],
 					.value = texts[TEXT_VALUE],
 					.token = record->token,
+					.revision = record->revision,
 					.held_ms = record->held_ms,
 					.grants = record->grants,
 					.n_holders = record->has_holder,
@@ -190,6 +199,8 @@ static enum lockd_status append(struct builder *builder, const struct lockd_view
 			return LOCKD_NO_MEMORY;
 		carry_heat(builder, record);
 		records[snapshot->n++] = record;
+		snapshot->grants += record->grants;
+		snapshot->in_cooldown += !record->has_holder;
 	}
 	return LOCKD_OK;
 }
@@ -269,17 +280,30 @@ void lock_snapshot_unref(struct lock_snapshot *snapshot) {
 
 /* ---- Pages ------------------------------------------------------------------------------------------------------- */
 
-static bool matches(const struct lock_record *record, const struct lock_page *page) {
+static bool contains(const struct lock_record *record, const char *word) {
 	const char *text = record->texts;
 
-	if (page->prefix && strncmp(text, page->prefix, strlen(page->prefix)) != 0)
-		return false;
-	if (!page->find || !*page->find)
-		return true;
 	for (int i = 0; i < TEXTS; i++, text += strlen(text) + 1)
-		if (strcasestr(text, page->find))
+		if (strcasestr(text, word))
 			return true;
 	return false;
+}
+
+static bool involves_session(const struct lock_record *record, const struct lock_page *page) {
+	const char *first_holder = record->texts;
+
+	for (int i = 0; i < TEXT_SESSION; i++)
+		first_holder += strlen(first_holder) + 1;
+	return !strcmp(first_holder, page->session) ||
+	       ((record->grants > 1 || record->waiting > 0) && page->has_session(page->user, record->texts));
+}
+
+static bool matches(const struct lock_record *record, const struct lock_page *page) {
+	if (page->prefix && strncmp(record->texts, page->prefix, strlen(page->prefix)) != 0)
+		return false;
+	if (page->find && *page->find && !contains(record, page->find))
+		return false;
+	return !page->session || involves_session(record, page);
 }
 
 /* The matching records of one snapshot that are not yet merged into the page. */
@@ -310,6 +334,8 @@ static void describe(struct lock_page *page) {
 		const struct lock_snapshot *snapshot = page->snapshots[i];
 
 		page->locks += snapshot->n;
+		page->grants += snapshot->grants;
+		page->in_cooldown += snapshot->in_cooldown;
 		page->missing |= snapshot->missing;
 		if (now_ms - snapshot->taken_ms >= page->age_ms) {
 			page->age_ms = now_ms - snapshot->taken_ms;
@@ -338,7 +364,7 @@ enum lockd_status lock_page_fill(struct lock_page *page) {
 		run->at++;
 		skip_mismatches(run, page);
 	}
-	if ((!page->prefix || !*page->prefix) && (!page->find || !*page->find))
+	if ((!page->prefix || !*page->prefix) && (!page->find || !*page->find) && !page->session)
 		page->total = page->locks;
 	else
 		for (run = runs; run < runs + page->n_snapshots; run++)
@@ -355,6 +381,9 @@ void lock_page_clear(struct lock_page *page) {
 	free(page->rows);
 	*page = (struct lock_page){.prefix = page->prefix,
 				   .find = page->find,
+				   .session = page->session,
+				   .has_session = page->has_session,
+				   .user = page->user,
 				   .order = page->order,
 				   .offset = page->offset,
 				   .limit = page->limit,

@@ -21,6 +21,7 @@ struct lock_snapshot {
 	uint64_t missing;           /* as in lockd_look_below_partial() */
 	struct lockd_answer answer;
 	size_t n, bytes;
+	size_t grants, in_cooldown; /* as in struct lock_page */
 	const struct lock_record **sorted[LOCK_ORDERS];
 	struct lock_block *blocks; /* contain the records */
 };
@@ -43,17 +44,24 @@ struct lock_row {
 };
 
 struct lock_page {
-	/* Filters; NULL matches all locks. `find` searches the name, value, owner, host, label and session. */
+	/* Filters; NULL matches all locks. `find` searches the name, value, owner, host, label, principal and session. */
 	const char *prefix, *find;
+	/* Selects the locks that this session holds or waits for. A snapshot has only the first holder, so has_session()
+	 * decides for a lock with further holders or with waiters. */
+	const char *session;
+	bool (*has_session)(void *user, const char *name);
+	void *user;
 	enum lock_order order;
 	size_t offset, limit;
 	bool partial; /* prefer the latest snapshot, even if groups are missing from it, to the last complete one */
 
 	struct lock_row *rows; /* this member and those below are outputs */
 	size_t n_rows;
-	size_t total;   /* rows that match */
-	size_t locks;   /* locks in the snapshots */
-	int64_t age_ms; /* of the oldest snapshot */
+	size_t total;       /* rows that match */
+	size_t locks;       /* locks in the snapshots */
+	size_t in_cooldown; /* those of them that have no holder */
+	size_t grants;      /* their holders */
+	int64_t age_ms;     /* of the oldest snapshot */
 	uint64_t missing;
 	struct lockd_answer answer;
 	struct lock_snapshot **snapshots; /* counted references */

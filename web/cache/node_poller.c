@@ -43,6 +43,7 @@ struct node_poller {
 	int64_t polled_ms, queried_ms;
 	uint32_t n_groups;                              /* at the last poll; 0 if it failed */
 	struct leader_history groups[LOCKD_GROUPS_MAX]; /* starting with group 1 */
+	uint32_t waiting_period_ms[LOCKD_GROUPS_MAX];   /* at the last poll */
 };
 
 /* ---- Polling ----------------------------------------------------------------------------------------------------- */
@@ -173,8 +174,10 @@ static void poll_nodes(struct node_poller *poller, struct lockd_client *client) 
 	poller->polled_ms = clock_ms();
 	poller->polling = NULL;
 	poller->n_groups = summary.n_groups;
-	for (size_t i = 0; i < LOCKD_GROUPS_MAX && client == poller->client; i++)
+	for (size_t i = 0; i < LOCKD_GROUPS_MAX && client == poller->client; i++) {
 		note_leader(&poller->groups[i], &summary.groups[i], poller->polled_ms);
+		poller->waiting_period_ms[i] = summary.groups[i].waiting_period_ms;
+	}
 	(void)pthread_cond_broadcast(&poller->changed);
 	(void)pthread_mutex_unlock(&poller->mutex);
 	lockd_node_list_free(list);
@@ -221,6 +224,7 @@ void node_poller_restart(struct node_poller *poller, struct lockd_client *client
 	(void)pthread_mutex_lock(&poller->mutex);
 	poller->client = client;
 	memset(poller->groups, 0, sizeof poller->groups);
+	memset(poller->waiting_period_ms, 0, sizeof poller->waiting_period_ms);
 	while (poller->polling && poller->polling != client)
 		(void)pthread_cond_wait(&poller->changed, &poller->mutex);
 	(void)pthread_mutex_unlock(&poller->mutex);
@@ -293,6 +297,15 @@ uint32_t node_poller_leader(struct node_poller *poller, const char *name) {
 	leader = poller->groups[group - 1].leader;
 	(void)pthread_mutex_unlock(&poller->mutex);
 	return leader;
+}
+
+uint32_t node_poller_waiting_period_ms(struct node_poller *poller, uint32_t group) {
+	int64_t left_ms;
+
+	(void)pthread_mutex_lock(&poller->mutex);
+	left_ms = poller->polled_ms + poller->waiting_period_ms[group - 1] - clock_ms();
+	(void)pthread_mutex_unlock(&poller->mutex);
+	return left_ms > 0 ? (uint32_t)left_ms : 0;
 }
 
 bool node_poller_is_leaderless(struct node_poller *poller, const char *name, int64_t ms) {

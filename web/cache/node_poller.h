@@ -24,6 +24,8 @@ json_t *node_poller_nodes(struct node_poller *poller);
 json_t *node_poller_terms(struct node_poller *poller, const char *name);
 /* Returns the node that led the group of lock `name` at the last poll, or 0 if there was no leader. */
 uint32_t node_poller_leader(struct node_poller *poller, const char *name);
+/* Returns the time left of the group's waiting period after a recovery, or 0. Does not wait for a poll. */
+uint32_t node_poller_waiting_period_ms(struct node_poller *poller, uint32_t group);
 /* Returns whether the polls have found no leader for `ms` in the group of lock `name`, or in some group if `name` is
  * NULL. Does not wait for a poll. */
 bool node_poller_is_leaderless(struct node_poller *poller, const char *name, int64_t ms);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/handlers/events.h"
 #include "cli/base/event_name.h"
+#include "cli/base/lock_json.h"
 #include "web/base/clock.h"
 #include "web/base/limits.h"
 #include "web/base/to_json.h"
@@ -87,7 +88,7 @@ static char *event_text(const char *id, const char *kind, json_t *document) {
 }
 
 static void on_lock_event(void *user, const struct lockd_news *news) {
-	json_t *document = to_json_event(news);
+	json_t *document = lock_json_event(news);
 
 	(void)json_object_set_new(document, "resume", to_json_text(news->resume));
 	add(user, event_text(news->resume, news_kind_name(news->kind), document));

@@ -3,6 +3,7 @@
 #include "web/base/limits.h"
 #include "web/base/options.h"
 #include "web/base/to_json.h"
+#include "web/handlers/acquire_failure.h"
 #include "web/http/client_address.h"
 #include "web/http/request.h"
 
@@ -152,7 +153,7 @@ static void finish_acquire(struct request *request) {
 				  "the lease that was granted for this request_id was revoked; try again with a new "
 				  "request_id");
 	} else {
-		request_fail(request, call->status, NULL);
+		fail_acquire(request, call->status);
 	}
 }
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/handlers/read.h"
+#include "cli/base/lock_json.h"
 #include "web/base/clock.h"
 #include "web/base/limits.h"
 #include "web/base/options.h"
@@ -17,6 +18,7 @@ enum {
 	ROWS_DEFAULT = 50,
 	WAITERS_IN_ROW = 3, /* /v1/lock returns the full queue */
 	FRESH_MS = 200,     /* time budget for refreshing all rows */
+	SEARCH_MS = 500,    /* time budget for finding a session among further holders and waiters */
 };
 
 void get_nodes(struct request *request) {
@@ -62,6 +64,46 @@ static json_t *row_document(const struct request *request, const struct lock_row
 	lockd_views_free(views);
 	(void)json_object_set_new(document, "heat", json_real((int)(row->heat * 100 + 0.5F) / 100.0));
 	return document;
+}
+
+struct session_search {
+	const struct request *request;
+	const char *session;
+	int64_t until_ms; /* 0 before the first read */
+	bool incomplete;  /* the session may hold or wait for a lock that was not selected */
+};
+
+static bool is_among(const char *session, const struct lockd_person *const *participants, size_t n) {
+	for (size_t i = 0; i < n; i++)
+		if (!strcmp(participants[i]->session, session))
+			return true;
+	return false;
+}
+
+static bool has_session(void *user, const char *name) {
+	struct session_search *search = user;
+	const struct lockd_read read = leader_read(search->request, name);
+	const int64_t now_ms = clock_ms();
+	enum lockd_status status = LOCKD_DEADLINE;
+	const struct lockd_view *view;
+	struct lockd_views *views;
+	bool found;
+
+	if (!search->until_ms)
+		search->until_ms = now_ms + SEARCH_MS;
+	if (now_ms < search->until_ms)
+		status = lockd_look(search->request->user->client, name, &read, (int)(search->until_ms - now_ms),
+				    &views);
+	if (status) {
+		search->incomplete |= status != LOCKD_NOT_FOUND && status != LOCKD_DENIED;
+		return false;
+	}
+	view = views->views[0];
+	found = is_among(search->session, view->holders, view->n_holders) ||
+		is_among(search->session, view->waiters, view->n_waiters);
+	search->incomplete |= !found && (view->n_holders < view->grants || view->n_waiters < view->waiting);
+	lockd_views_free(views);
+	return found;
 }
 
 /* Returns BUSY if the cached list turns out to be older than the access rules. */
@@ -115,8 +157,12 @@ static json_t *groups_document(uint64_t set) {
 }
 
 void get_locks(struct request *request) {
+	struct session_search search = {.request = request, .session = request_text(request, "session")};
 	struct lock_page page = {.prefix = request_text(request, "prefix"),
 				 .find = request_text(request, "find"),
+				 .session = search.session,
+				 .has_session = has_session,
+				 .user = &search,
 				 .partial = request_flag(request, "partial"),
 				 .offset = (size_t)request_number(request, "offset", 0),
 				 .limit = (size_t)request_number(request, "limit", ROWS_DEFAULT)};
@@ -132,10 +178,12 @@ void get_locks(struct request *request) {
 		request_fail(request, status, NULL);
 	else
 		request_reply(request,
-			      json_pack("{s:I, s:I, s:I, s:I, s:o, s:o, s:o}", "total", (json_int_t)page.total, "held",
-					(json_int_t)page.locks, "offset", (json_int_t)page.offset, "age_ms",
-					(json_int_t)page.age_ms, "answer", to_json_answer(&page.answer), "locks", rows,
-					"missing_groups", groups_document(page.missing)));
+			      json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:b}", "total",
+					(json_int_t)page.total, "held", (json_int_t)page.locks, "in_cooldown",
+					(json_int_t)page.in_cooldown, "grants", (json_int_t)page.grants, "offset",
+					(json_int_t)page.offset, "age_ms", (json_int_t)page.age_ms, "answer",
+					to_json_answer(&page.answer), "locks", rows, "missing_groups",
+					groups_document(page.missing), "incomplete", search.incomplete));
 	lock_page_clear(&page);
 }
 
@@ -168,7 +216,7 @@ void get_history(struct request *request) {
 	}
 	events = json_array();
 	for (size_t i = 0; i < history->n; i++) {
-		json_t *event = to_json_event(history->news[i]);
+		json_t *event = lock_json_event(history->news[i]);
 
 		(void)json_object_set_new(event, "age_ms", json_integer((json_int_t)history->news[i]->age_ms));
 		(void)json_array_append_new(events, event);
@@ -176,12 +224,6 @@ void get_history(struct request *request) {
 	request_reply(request, json_pack("{s:I, s:b, s:o}", "node", (json_int_t)history->node, "more", history->more,
 					 "events", events));
 	lockd_history_free(history);
-}
-
-static json_t *candidate_document(const struct lockd_person *candidate) {
-	return json_pack("{s:o, s:o, s:o, s:o, s:I}", "value", to_json_text(candidate->value), "session",
-			 to_json_text(candidate->session), "owner", to_json_text(candidate->owner), "host",
-			 to_json_text(candidate->host), "pid", (json_int_t)candidate->pid);
 }
 
 static bool is_led_by(const struct lockd_views *views, const char *value) {
@@ -212,12 +254,13 @@ void get_election(struct request *request) {
 		return;
 	}
 	if (views && views->views[0]->n_holders > 0) {
-		leader = candidate_document(views->views[0]->holders[0]);
+		leader = lock_json_participant(views->views[0]->holders[0], UNKNOWN_LEASE_NULL);
 		(void)json_object_set_new(leader, "value", to_json_text(views->views[0]->value));
 		(void)json_object_set_new(leader, "token", to_json_id(views->views[0]->token));
 	}
 	for (size_t i = 0; views && i < views->views[0]->n_waiters; i++)
-		(void)json_array_append_new(candidates, candidate_document(views->views[0]->waiters[i]));
+		(void)json_array_append_new(candidates,
+					    lock_json_participant(views->views[0]->waiters[i], UNKNOWN_LEASE_NULL));
 	lockd_views_free(views);
 	request_reply(request, json_pack("{s:s, s:o, s:o}", "name", name, "leader", leader, "candidates", candidates));
 }

@@ -324,7 +324,7 @@ enum lockd_status http_session_share(struct http_session *session, const char *k
 enum lockd_status http_session_set_value(struct http_session *session, const char *key, const char *value,
 					 int timeout_ms) {
 	enum lockd_status status = LOCKD_OK;
-	uint64_t tokens[WEB_NAMES_MAX];
+	uint64_t tokens[LIMIT_NAMES_MAX];
 	json_t *names = NULL;
 	struct hold *hold;
 	size_t n = 0;

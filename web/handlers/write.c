@@ -3,6 +3,7 @@
 #include "web/base/limits.h"
 #include "web/base/options.h"
 #include "web/base/to_json.h"
+#include "web/handlers/acquire_failure.h"
 #include "web/handlers/session.h"
 #include "web/http/client_address.h"
 #include "web/http/request.h"
@@ -78,7 +79,7 @@ void post_close(struct request *request) {
 /* ---- Locks ------------------------------------------------------------------------------------------------------- */
 
 /* Reads the field `name` or `names`. Returns the number of names, or 0 after setting an error response. */
-static size_t read_names(struct request *request, const char *names[WEB_NAMES_MAX]) {
+static size_t read_names(struct request *request, const char *names[LIMIT_NAMES_MAX]) {
 	const json_t *list = json_object_get(request->arguments, "names");
 
 	names[0] = request_text(request, "name");
@@ -116,12 +117,12 @@ static void finish_acquire(struct request *request) {
 		request_accept(request, json_pack("{s:s, s:b, s:I}", "hold", poll->key, "held", 0, "lease_ms",
 						  (json_int_t)http_session_lease_ms(poll->session)));
 	else
-		request_fail(request, status, NULL);
+		fail_acquire(request, status);
 	http_session_unpin(poll->session);
 }
 
 void post_acquire(struct request *request) {
-	const char *names[WEB_NAMES_MAX], *chosen = request_text(request, "hold");
+	const char *names[LIMIT_NAMES_MAX], *chosen = request_text(request, "hold");
 	struct lockd_with with = {
 		.size = sizeof with,
 		.names = names,
@@ -188,7 +189,10 @@ static void finish_release(struct request *request) {
 	struct release *release = request->state;
 	enum lockd_status status = release->status;
 
-	if (status)
+	if (status == LOCKD_NOT_HOLDER)
+		request_fail_with(request, status, "hold",
+				  "the session has no hold with this key; the hold was already released or revoked");
+	else if (status)
 		request_fail(request, status, "hold");
 	else
 		request_reply(request,
@@ -260,11 +264,26 @@ static void run_admin_operation(struct request *request, enum lockd_order_kind k
 					  .token = request_id(request, "token"),
 					  .session = request_text(request, "id")};
 	enum lockd_status status = lockd_give_order(request->user->client, &order, request->web->options->timeout_ms);
+	const char *field = order.session ? "id" : order.token ? "token" : "name";
 
-	if (status)
-		request_fail(request, status, order.session ? "id" : order.token ? "token" : "name");
-	else
+	if (status == LOCKD_OK)
 		request_reply(request, json_object());
+	else if (status == LOCKD_NOT_HOLDER)
+		request_fail_with(request, status, field,
+				  "no current holder of the lock has this token; the lock was released or has a new "
+				  "holder, so read /v1/lock for its current token");
+	else if (status == LOCKD_NOT_FOUND)
+		request_fail_with(request, status, field, "the lock is not in cooldown");
+	else if (status == LOCKD_SESSION_EXPIRED && order.session)
+		request_fail_with(request, status, field,
+				  "no open session has this ID; /v1/sessions lists the open sessions");
+	else if (status == LOCKD_MISUSE && order.session)
+		request_fail_with(request, status, field, "id is not a session ID; use an id from /v1/sessions");
+	else if (status == LOCKD_MISUSE && kind != LOCKD_ORDER_WAKE && order.token == 0)
+		request_fail_with(request, status, "token",
+				  "token must not be 0; use the holder's token from /v1/lock");
+	else
+		request_fail(request, status, field);
 }
 
 void post_recall(struct request *request) {

@@ -226,7 +226,7 @@ static bool check_text(struct request *request, const char *name, const json_t *
 }
 
 static bool check_texts(struct request *request, const struct field *field, const json_t *value) {
-	size_t n = json_array_size(value);
+	size_t n = json_array_size(value), bytes = 0;
 
 	if (!json_is_array(value) || (int64_t)n < field->min || (int64_t)n > field->max) {
 		request_refuse(request, MHD_HTTP_BAD_REQUEST, field->name,
@@ -237,13 +237,19 @@ static bool check_texts(struct request *request, const struct field *field, cons
 	for (size_t i = 0; i < n; i++) {
 		const json_t *text = json_array_get(value, i);
 
-		if (!check_text(request, field->name, text, 1, WEB_NAME_BYTES_MAX))
+		if (!check_text(request, field->name, text, 1, LIMIT_NAME_BYTES_MAX))
 			return false;
 		for (size_t j = 0; j < i; j++)
 			if (json_equal(text, json_array_get(value, j)))
 				return wrong(request, field->name, "must not contain the same name twice");
+		bytes += json_string_length(text);
 	}
-	return true;
+	if (bytes <= LIMIT_NAMES_BYTES_MAX)
+		return true;
+	request_refuse(request, MHD_HTTP_BAD_REQUEST, field->name,
+		       "%s are too long together: %zu bytes; the maximum is %d", field->name, bytes,
+		       LIMIT_NAMES_BYTES_MAX);
+	return false;
 }
 
 static bool parse_digits(const char *text, uint64_t *ret) {

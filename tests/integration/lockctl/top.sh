@@ -41,7 +41,7 @@ waits() { $lockctl show busy --json | jq -e '.waiting == 2'; }
 eventually 5 waits || fail "nobody waits for busy"
 
 begin 80 24
-expect_screen 'node [123] leads in term [0-9]+ +4 locks +6 sessions'
+expect_screen 'node [123] leads in term [0-9]+ +4 grants +6 sessions'
 [ "$(screen | grep -cE '^ ● +[123]  (leader|follower) .* 127\.0\.0\.1:[0-9]+ +ok')" = 3 ] || fail "the nodes: $(screen)"
 screen | grep -A 1 '^ LOCK' | grep -qE "^ busy +$(id -un)@.* [0-9ms.]+ +[━─]+ +[0-9ms.]+ +2$" || fail "the hottest lock does not come first: $(screen)"
 expect_screen '^ ünï '
