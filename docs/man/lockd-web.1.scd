@@ -13,6 +13,10 @@ lockd-web - status page and HTTP gateway for a lockd cluster
 *lockd-web* serves a live page that shows a cluster's nodes, locks, waiters, sessions and lock history. It also provides
 a JSON API, through which any HTTP client can read this data and use leases, sessions and elections.
 
+On the page, a session ID links to the locks that the session holds or waits for. A user with write access can recall
+and revoke locks, and end cooldowns and sessions. The holders of a semaphore are revoked one by one. The number of
+_held_ locks is that of *lockctl ls*, and _grants_ counts a lock once per holder, like *lockctl top*.
+
 *lockd-web* is an ordinary client of the cluster and stores no data. It can run on any host that reaches the nodes, and
 several instances can run at once. By default, it is read-only and listens on 127.0.0.1:7680.
 
@@ -80,7 +84,7 @@ _/v1/openapi.json_ describes every path, field and response. Reads use GET with 
 |  /v1/terms
 :  Raft leader changes that this instance has observed in group 1, or in the group of lock _name_
 |  /v1/locks
-:  a page of locks, selected by *prefix*, *find*, *order*, *offset* and *limit*
+:  a page of locks, selected by *prefix*, *find*, *session*, *order*, *offset* and *limit*
 |  /v1/lock
 :  one lock with its holders and waiters
 |  /v1/history
@@ -282,6 +286,8 @@ treated as untrusted: the API returns them only as JSON strings, never in header
 text.
 
 # LIMITS
+
+The limits on names, values, TTLs and cooldowns are those of *lockctl*(1). Status 400 names the limit that was exceeded.
 
 Each instance supports 64 users and 8192 sessions with 1024 holds each. A request body can be up to 128 KiB.
 

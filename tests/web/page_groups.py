@@ -19,6 +19,13 @@ def ask(path: str) -> Any:
         return json.load(answer)
 
 
+def post(path: str, **fields: Any) -> Any:
+    request = urllib.request.Request(f"{url}/v1/{path}", json.dumps(fields).encode(),
+                                     {"Content-Type": "application/json"})
+    with urllib.request.urlopen(request, timeout=30) as answer:
+        return json.load(answer)
+
+
 def await_text(selector: str, text: str) -> None:
     wait(30, lambda: text in browser.text(selector), lambda: f"no '{text}' in: {browser.text(selector)}")
 
@@ -64,9 +71,7 @@ def test_sessions() -> None:
 
 
 def test_lease_by_name() -> None:
-    request = urllib.request.Request(f"{url}/v1/lease/acquire", b'{"name": "named", "ttl_ms": 60000}',
-                                     {"Content-Type": "application/json"})
-    urllib.request.urlopen(request, timeout=10).close()
+    post("lease/acquire", name="named", ttl_ms=600000)
     browser.run("location.hash = '#lock=named'")
     await_text("#lock", "lease · session")
     await_text("#state", "6 sessions")
@@ -75,7 +80,55 @@ def test_lease_by_name() -> None:
     browser.click("#sessions .tab")
 
 
+def test_semaphore() -> None:
+    sessions = [post("open", ttl_ms=600000) for _ in range(3)]
+    for session in sessions:
+        post("acquire", session=session["session"], name="pool", permits=1, of=5)
+    post("lease/acquire", name="primary", ttl_ms=600000, value="10.0.0.7:5432")
+    post("lease/release", name="nightly", token=post("lease/acquire", name="nightly", ttl_ms=600000)["token"],
+         rest_ms=3600000)
+    await_text("#count", "12 held (14 grants) · 1\u00a0in\u00a0cooldown")
+    await_text("#rows", "3 of 5 permits")
+    await_text("#rows", "10.0.0.7:5432")
+    await_text("#rows", f"next: {ask('sessions?find=monthly')['sessions'][0]['owner']} on ")
+    browser.run("location.hash = '#lock=pool'")
+    await_count("#lock .people .actions", 3)
+    await_text("#lock .timeline", ask("lock?name=pool")["host"])
+    browser.screenshot(pictures / "semaphore.png")
+    first, _, third = [each["session"] for each in ask("lock?name=pool")["holders"]]
+    browser.click("#lock .people li:nth-child(2) .danger")
+    await_text("#ask", "The other 2 holders are not affected")
+    browser.screenshot(pictures / "revoke.png")
+    browser.click("#ask .danger")
+    await_text("#lock .said", "were revoked. The other 2 holders are not affected")
+    assert [each["session"] for each in ask("lock?name=pool")["holders"]] == [first, third]
+
+
+def test_session_links_and_ends() -> None:
+    last = ask("lock?name=pool")["holders"][-1]["session"]
+    link = f"#session-rows a[href='#session={last}']"
+    browser.run("location.hash = '#sessions'")
+    await_count(link, 1)
+    browser.click(link)
+    await_text("#count", "1 of 13")
+    await_count(".row", 1)
+    browser.click(".row")
+    await_text("#lock h2", "pool")
+    await_text("#filter", last)
+    browser.screenshot(pictures / "session-locks.png")
+    browser.run("location.hash = '#sessions'")
+    await_count("#sessions:not([hidden])", 1)
+    browser.click(f"tr:has(a[href='#session={last}']) button")
+    await_text("#ask", f"Session {last} of ")
+    browser.screenshot(pictures / "end-session.png")
+    browser.click("#ask button[value='End now']")
+    await_text("#session-said", f"Session {last} has ended")
+    await_count(link, 0)
+
+
 def test_no_quorum() -> None:
+    browser.run("location.hash = '#lock=primary'")
+    await_text("#lock", "10.0.0.7:5432")
     for pid in pids:
         os.kill(pid, signal.SIGKILL)
     await_text("#state", "No quorum: 1 of 3 voters is up")
@@ -83,6 +136,11 @@ def test_no_quorum() -> None:
     await_text("#outage", "holders lose their locks")
     await_text("#outage", "Start or reconnect nodes 2, 3")
     browser.screenshot(pictures / "no-quorum.png")
+    browser.run("location.hash = '#lock=pool'")
+    await_text("#lock h2", "pool")
+    await_text("#lock .state", "Cannot read the lock")
+    assert "10.0.0.7" not in browser.text("#lock"), browser.text("#lock")
+    browser.screenshot(pictures / "no-quorum-lock.png")
 
 
 browser = Browser(folder)
@@ -90,7 +148,8 @@ try:
     browser.size(1360, 860)
     browser.scheme("light")
     browser.open(url)
-    for test in (test_totals_and_leases, test_lock_details, test_sessions, test_lease_by_name, test_no_quorum):
+    for test in (test_totals_and_leases, test_lock_details, test_sessions, test_lease_by_name, test_semaphore,
+                 test_session_links_and_ends, test_no_quorum):
         test()
     faults = [each for each in browser.complaints()
               if "Failed to load resource" not in each and not each.startswith("chrome://")]

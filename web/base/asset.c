@@ -8,6 +8,7 @@
 EMBEDDED(page_html);
 EMBEDDED(page_css);
 EMBEDDED(main_js);
+EMBEDDED(admin_js);
 EMBEDDED(api_js);
 EMBEDDED(dom_js);
 EMBEDDED(lock_js);
@@ -25,6 +26,7 @@ static const struct asset assets[] = {
 	{"/", "text/html; charset=utf-8", page_html_begin, page_html_end},
 	{"/page.css", "text/css; charset=utf-8", page_css_begin, page_css_end},
 	{"/main.js", script, main_js_begin, main_js_end},
+	{"/admin.js", script, admin_js_begin, admin_js_end},
 	{"/api.js", script, api_js_begin, api_js_end},
 	{"/dom.js", script, dom_js_begin, dom_js_end},
 	{"/lock.js", script, lock_js_begin, lock_js_end},

@@ -13,6 +13,7 @@
 	embed page_html, "page/index.html"
 	embed page_css, "page/page.css"
 	embed main_js, "page/main.js"
+	embed admin_js, "page/admin.js"
 	embed api_js, "page/api.js"
 	embed dom_js, "page/dom.js"
 	embed lock_js, "page/lock.js"

@@ -36,6 +36,23 @@ export function explain(at, text) {
 /** @param {string} id @returns {any} */
 export const find = (id) => document.getElementById(id);
 
+/** @param {string} text @param {string} classes @param {() => void} work */
+export function button(text, classes, work) {
+	const made = Object.assign(element("button", classes, text), { type: "button" });
+	made.addEventListener("click", work);
+	return made;
+}
+
+/** Like replaceChildren(), but leaves an unchanged child in place, where it keeps the focus and a click in progress.
+ * @param {Element} parent @param {Element[]} children */
+export function arrange(parent, children) {
+	for (const child of [...parent.children]) if (!children.includes(child)) child.remove();
+	children.forEach((child, i) => parent.children[i] === child || parent.insertBefore(child, parent.children[i] ?? null));
+}
+
+/** Returns the URL fragment that lists the locks of a session. @param {string} id */
+export const sessionLink = (id) => `#session=${encodeURIComponent(id)}`;
+
 /** Creates a meter for a fraction from 0 to 1. */
 export function bar(label) {
 	const made = element("div", "meter", element("i"));

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The detail panel of one lock: holders, queue, history and admin operations.
-import { Refusal, act, look, repeat } from "./api.js";
-import { bar, duration, element, explain, fill, find, number, plural, radio, roughly, who, write } from "./dom.js";
+import { endCooldown, hasSeveralTokens, recall, revoke } from "./admin.js";
+import { Refusal, look, repeat } from "./api.js";
+import { arrange, bar, button, duration, element, explain, fill, find, number, plural, radio, roughly, sessionLink, who, write } from "./dom.js";
 import { Palette, SPANS, draw, holdsOf, spanOf } from "./timeline.js";
 import { visitor } from "./user.js";
 
@@ -29,16 +30,34 @@ function person(one, palette, ...more) {
 	return element("li", "", element("i", `dot ${palette.of(one)}`), element("div", "", element("strong", "", who(one)), label, ...more));
 }
 
-function holder(one, value, palette) {
-	const lease = bar("Lease"), text = element("span", "left");
-	const known = one.lease_ms !== null;
-	fill(lease, known ? one.lease_ms / one.ttl_ms : null, known ? duration(one.lease_ms) : "unknown");
-	write(text, known ? `lease ${duration(one.lease_ms)} of ${duration(one.ttl_ms).replace(".0", "")}` : "lease unknown");
-	const notes = [one.pid === 0 ? "lease" : `pid ${one.pid}`, `session ${one.session}`];
-	if (one.barred) notes.push("renewal blocked");
-	if (one.detached) notes.push("ended, awaiting handover");
-	if (one.waits_for.length > 0) notes.push(`waiting for ${one.waits_for.join(", ")}`);
-	return person(one, palette, ...carried(value), element("div", "lease", lease, text), element("small", "", notes.join(" · ")));
+/** Creates the entry of a holder. It is updated in place, so that its link and buttons stay usable.
+ * @param {(lock: () => any, holder: () => any) => Element[]} newButtons */
+function newHolder(first, palette, newButtons) {
+	let lock, one;
+	const lease = bar("Lease"), left = element("span", "left"), value = element("span", "carries"), notes = element("span");
+	const session = Object.assign(element("a", "", `session ${first.session}`), { href: sessionLink(first.session) });
+	const actions = element("div", "actions", ...newButtons(() => lock, () => one));
+	const item = person(first, palette, value, element("div", "lease", lease, left),
+		element("small", "", `${first.pid === 0 ? "lease" : `pid ${first.pid}`} · `, session, notes));
+
+	function update(ofLock, holder) {
+		[lock, one] = [ofLock, holder];
+		const known = one.lease_ms !== null, more = [], separate = hasSeveralTokens(lock) && one.token !== null;
+		fill(lease, known ? one.lease_ms / one.ttl_ms : null, known ? duration(one.lease_ms) : "unknown");
+		write(left, known ? `lease ${duration(one.lease_ms)} of ${duration(one.ttl_ms).replace(".0", "")}` : "lease unknown");
+		const published = one.token === lock.token ? lock.value ?? "" : ""; // a lock reports the value of its first holder
+		write(value, published);
+		explain(value, published);
+		if (separate) more.push(`token ${one.token}`);
+		if (one.principal) more.push(`authenticated as ${one.principal}`);
+		if (one.barred) more.push("renewal blocked");
+		if (one.detached) more.push("ended, awaiting handover");
+		if (one.waits_for.length > 0) more.push(`waiting for ${one.waits_for.join(", ")}`);
+		write(notes, more.map((note) => ` · ${note}`).join(""));
+		if (!separate || !visitor.may_act) actions.remove();
+		else if (!actions.parentNode) item.lastChild.append(actions);
+	}
+	return { item, update };
 }
 
 function summary(lock) {
@@ -49,31 +68,19 @@ function summary(lock) {
 
 function tokenText(lock) {
 	if (!lock?.token || lock.grants === 0) return "";
+	if (hasSeveralTokens(lock)) return "Each holder has its own token.";
 	if (lock.kept) return `Fencing tokens from ${lock.token} (cached; the client issues them)`;
-	return `Fencing token ${lock.token}${lock.grants > 1 ? " (first holder)" : ""}`;
+	return `Fencing token ${lock.token}`;
 }
 
-/** Shows a confirmation dialog. Resolves to true if the user confirms. */
-function confirm(title, text, button) {
-	const dialog = find("ask"), yes = element("button", "danger", button), no = element("button", "", "Cancel");
-	yes.value = "yes";
-	const form = element("form", "", element("h2", "", title), element("p", "", text), element("div", "buttons", no, yes));
-	form.setAttribute("method", "dialog");
-	dialog.replaceChildren(form);
-	dialog.returnValue = "";
-	dialog.showModal();
-	return new Promise((resolve) => dialog.addEventListener("close", () => resolve(dialog.returnValue === "yes"), { once: true }));
-}
-
-/** @param {() => void} leave */
-export function showLock(leave) {
-	const panel = find("lock");
-	/** @type {string|null} */
-	let name = null;
-	let palette = new Palette(), chosenSpan = null, lock = null;
+/** Creates the content of the panel for one lock. No element is reused for another lock, so a late response cannot
+ * appear under the wrong name. @param {string} name @param {() => void} leave @param {() => void} refresh */
+function newDetails(name, leave, refresh) {
+	const palette = new Palette();
+	let chosenSpan = null, lock = null, holders = new Map();
 
 	const parts = {
-		close: element("button", "close", "✕"), title: element("h2"), state: element("p", "state"), token: element("p", "token"),
+		close: element("button", "close", "✕"), title: element("h2", "", name), state: element("p", "state", "Loading …"), token: element("p", "token"),
 		actions: element("div", "actions"), said: element("p", "said"), holders: element("ol", "people"), queueTitle: element("h3"),
 		queue: element("ol", "people queue"), time: element("div", "spans", element("h3", "", "Holders and Raft leaders")), timeline: element("div", "timeline"),
 		eventsTitle: element("h3", "", "History"), events: element("ol", "events"),
@@ -82,56 +89,55 @@ export function showLock(leave) {
 	parts.close.addEventListener("click", leave);
 	parts.said.setAttribute("role", "status");
 	parts.timeline.setAttribute("role", "img");
-	const whole = [parts.close, parts.title, parts.state, parts.token, parts.holders, parts.actions, parts.time, parts.timeline, parts.queueTitle, parts.queue, parts.eventsTitle, parts.events];
+	const data = element("div", "", parts.token, parts.holders, parts.actions, parts.said, parts.time, parts.timeline, parts.queueTitle, parts.queue, parts.eventsTitle, parts.events);
+	data.hidden = true;
 
-	async function order(path, fields, done) {
-		try {
-			await act(path, fields);
-			write(parts.said, done);
-		} catch (error) {
-			write(parts.said, error.status === "NOT_HOLDER" ? "The lock has already been released." : error.message);
-		}
+	/** @param {Promise<string|null>} operation */
+	async function report(operation) {
+		write(parts.said, (await operation) ?? "");
 		refresh();
 	}
 
-	function button(text, classes, work) {
-		const made = element("button", classes, text);
-		made.type = "button";
-		made.addEventListener("click", work);
-		return made;
+	const newButtons = (ofLock, holder) => [
+		button("Recall", "", () => report(recall(ofLock(), holder()))),
+		button("Revoke", "", () => report(revoke(ofLock(), holder(), false))),
+		button("Revoke now", "danger", () => report(revoke(ofLock(), holder(), true))),
+	];
+	const heldButtons = newButtons(() => lock, () => lock.holders[0]);
+	const cooldownButton = button("End cooldown", "", () => report(endCooldown(name)));
+	const readOnly = element("small", "", `Read-only: ${visitor.why_not}`);
+
+	function offeredActions() {
+		if (!lock) return [];
+		if (!visitor.may_act) return [readOnly];
+		if (lock.grants === 0) return [cooldownButton];
+		return hasSeveralTokens(lock) ? [] : heldButtons;
 	}
 
-	const holds = () => ({ name, token: lock?.token ?? "0" });
-	const buttons = {
-		recall: button("Recall", "", () => order("recall", holds(), "The holder was asked to release the lock.")),
-		seize: button("Revoke", "", async () => {
-			const meant = holds();
-			if (await confirm("Revoke this lock?", "The holder is asked to stop and cannot renew its lease. The next waiter gets the lock when the holder releases it or the lease expires.", "Revoke"))
-				order("break", meant, "The lock will be free when the holder releases it or its lease expires.");
-		}),
-		now: button("Revoke now", "danger", async () => {
-			const meant = holds();
-			if (await confirm("Revoke this lock immediately?", "The holder may still be running when the next holder starts. This is safe only if the resource checks fencing tokens.", "Revoke now"))
-				order("break", { ...meant, now: true }, "The lock was revoked.");
-		}),
-		wake: button("End cooldown", "", () => order("wake", { name }, "The cooldown has ended.")),
-	};
+	function showHolders() {
+		const before = holders;
+		holders = new Map();
+		for (const one of (lock?.holders ?? []).slice(0, QUEUE_LISTED)) {
+			const key = `${one.session} ${one.token}`, entry = before.get(key) ?? newHolder(one, palette, newButtons);
+			entry.update(lock, one);
+			holders.set(key, entry);
+		}
+		const unlisted = (lock?.grants ?? 0) - holders.size;
+		const more = unlisted > 0 ? [element("li", "more", `and ${number(unlisted)} more`)] : [];
+		arrange(parts.holders, [...[...holders.values()].map((entry) => entry.item), ...more]);
+	}
 
 	function showState(found) {
 		lock = found;
 		write(parts.state, found ? summary(found) : "Free");
 		write(parts.token, tokenText(found));
-		parts.holders.replaceChildren(...(found?.holders ?? []).slice(0, QUEUE_LISTED).map((one) => holder(one, found.value, palette)));
+		showHolders();
 		const waiting = found?.waiting ?? 0;
 		write(parts.queueTitle, waiting > 0 ? plural(waiting, "waiter", "waiters") : "No waiters");
 		const listed = (found?.waiters ?? []).slice(0, QUEUE_LISTED);
 		parts.queue.replaceChildren(...listed.map((one) => person(one, palette, ...carried(one.value))));
 		if (waiting > listed.length) parts.queue.append(element("li", "more", `and ${number(waiting - listed.length)} more`));
-
-		const offered = !found ? [] : found.grants > 0 ? [buttons.recall, buttons.seize, buttons.now] : [buttons.wake];
-		const wanted = visitor.may_act ? offered : offered.length > 0 ? [element("small", "", `Read-only: ${visitor.why_not}`)] : [];
-		if (parts.actions.children.length !== wanted.length + 1 || wanted.some((made, i) => made.textContent !== parts.actions.children[i].textContent))
-			parts.actions.replaceChildren(...wanted, parts.said);
+		arrange(parts.actions, offeredActions());
 	}
 
 	const spans = radio("Time range", [...SPANS.keys()], (text) => {
@@ -154,41 +160,46 @@ export function showLock(leave) {
 		if (history.events.length === 0) parts.events.append(element("li", "", `Node ${history.node} has no recorded events for this lock.`));
 	}
 
-	const refresh = repeat(LOOK_MS, async () => {
-		const asked = name;
-		if (asked === null) return;
+	async function load() {
 		try {
 			const [found, history, terms] = await Promise.all([
-				look("lock", { name: asked }).catch((error) => {
+				look("lock", { name }).catch((error) => {
 					if (error instanceof Refusal && error.status === "NOT_FOUND") return null;
 					throw error;
 				}),
-				look("history", { name: asked, count: EVENTS }), look("terms", { name: asked }),
+				look("history", { name, count: EVENTS }), look("terms", { name }),
 			]);
-			if (asked !== name) return;
-			panel.classList.remove("stale");
+			data.hidden = false;
+			data.classList.remove("stale");
 			showState(found);
 			showHistory(history, terms);
 		} catch (error) {
-			panel.classList.add("stale");
-			write(parts.state, error.message);
+			data.classList.add("stale");
+			write(parts.state, `Cannot read the lock: ${error.message}.${data.hidden ? "" : " The details below may be out of date."}`);
 		}
-	});
+	}
+
+	return { name, load, elements: [parts.close, parts.title, parts.state, data] };
+}
+
+/** @param {() => void} leave */
+export function showLock(leave) {
+	const panel = find("lock");
+	let details = null, stopWaiting = () => {};
+	// A slow request for the previous lock must not delay the first one for the next.
+	const refresh = repeat(LOOK_MS, () => new Promise((resolve) => {
+		stopWaiting = resolve;
+		Promise.resolve(details?.load()).then(resolve);
+	}));
 
 	return {
-		/** @param {string|null} next */
-		show(next) {
-			if (next === name) return;
-			name = next;
-			lock = null;
-			palette = new Palette();
-			chosenSpan = null;
-			write(parts.said, "");
-			write(parts.token, "");
-			write(parts.title, next ?? "");
-			panel.replaceChildren(...(next === null ? [] : whole));
-			if (next === null) return;
+		/** @param {string|null} name */
+		show(name) {
+			if (name === (details?.name ?? null)) return;
+			details = name === null ? null : newDetails(name, leave, refresh);
+			panel.replaceChildren(...(details?.elements ?? []));
 			panel.scrollTop = 0;
+			stopWaiting();
 			refresh();
 		},
 	};

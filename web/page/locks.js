@@ -21,13 +21,22 @@ function newRow() {
 	return { row, ...parts };
 }
 
-/** Describes the holders in one line. */
+/** Describes the holders in one line, after the permits of a semaphore or the value of an election. */
 export function holderText(lock) {
 	const holder = lock.holders[0];
 	if (!holder) return lock.rest_ms > 0 ? "in cooldown" : "free";
 	const label = holder.label ? ` (${holder.label})` : "";
 	const others = lock.grants > 1 ? ` and ${plural(lock.grants - 1, "other", "others")}` : "";
-	return `${who(holder)}${label}${others}`;
+	const mode = lock.permits > 0 ? `${number(lock.permits_taken)} of ${number(lock.permits)} permits: ` : lock.shared ? "shared: " : "";
+	const value = lock.value && !mode ? `${lock.value} · ` : "";
+	return `${mode}${value}${who(holder)}${label}${others}`;
+}
+
+/** Counts held locks like `lockctl ls`, and grants like `lockctl top`. */
+function countText(answer) {
+	const held = answer.held - answer.in_cooldown;
+	const grants = answer.grants > held ? ` (${number(answer.grants)} grants)` : "";
+	return `${number(held)} held${grants}${answer.in_cooldown > 0 ? ` · ${number(answer.in_cooldown)}\u00a0in\u00a0cooldown` : ""}`;
 }
 
 /** Splits a name so that the style sheet shortens its middle, because long names often differ only at the end. */
@@ -43,14 +52,17 @@ function fillRow(parts, lock) {
 	const holder = lock.holders[0];
 	writeName(parts.name, lock.name);
 	explain(parts.name, lock.name);
-	write(parts.holder, holderText(lock));
+	const holders = holderText(lock);
+	write(parts.holder, holders);
+	explain(parts.holder, holders);
 	const lease = holder?.lease_ms ?? null;
 	parts.lease.classList.toggle("none", !holder);
 	fill(parts.lease, holder && lease !== null ? lease / holder.ttl_ms : null, lease === null ? "unknown" : duration(lease));
 	write(parts.held, !holder ? (lock.rest_ms > 0 ? `${duration(lock.rest_left_ms)} left` : "") : `${lock.recalled ? "recalled, held" : "held"} ${lock.held_ms < 60000 ? duration(lock.held_ms) : roughly(lock.held_ms)}`);
 	write(parts.queue, lock.waiting > 0 ? number(lock.waiting) : "");
 	parts.queue.title = lock.waiting > 0 ? `${number(lock.waiting)} waiting` : "";
-	write(parts.next, lock.waiters[0] ? `next: ${lock.waiters[0].owner ?? "unknown"}` : "");
+	write(parts.next, lock.waiters[0] ? `next: ${who(lock.waiters[0])}` : "");
+	explain(parts.next, lock.waiters[0] ? who(lock.waiters[0]) : "");
 	parts.row.classList.toggle("free", !holder);
 	parts.row.classList.toggle("wanted", lock.waiting > 0);
 }
@@ -60,7 +72,7 @@ export function showLocks(choose) {
 	const list = find("list"), rows = find("rows"), empty = find("empty"), count = find("count"), search = find("find");
 	/** Rows by position. @type {Map<number, ReturnType<typeof newRow> & {lock?: any}>} */
 	const shown = new Map();
-	let order = "hot", total = 0, marked = null, at = 0;
+	let order = "hot", total = 0, marked = null, at = 0, session = null;
 
 	const height = () => parseFloat(getComputedStyle(list).getPropertyValue("--row")) || 56;
 
@@ -110,21 +122,23 @@ export function showLocks(choose) {
 		const word = search.value.trim();
 		const old = answer.age_ms > OLD_MS ? `, ${roughly(answer.age_ms)} ago` : "";
 		const groups = answer.missing_groups;
-		const missing = groups.length ? ` (incomplete: no response from group ${groups.join(", ")})` : "";
-		const counted = word ? `${number(answer.total)} of ${number(answer.held)}` : `${number(answer.held)} held`;
+		const missing = groups.length ? ` (incomplete: no response from group ${groups.join(", ")})` : answer.incomplete ? " (may be incomplete)" : "";
+		const counted = word || session ? `${number(answer.total)} of ${number(answer.held)}` : countText(answer);
 		write(count, counted + old + missing);
 		empty.hidden = answer.total > 0;
 		list.hidden = answer.total === 0;
-		if (answer.total === 0) write(empty, word ? `Nothing matches “${word}”${missing}.` : `No lock is held${missing}.`);
+		if (answer.total === 0) write(empty, `${word ? `Nothing matches “${word}”` : session ? "The session neither holds nor waits for a lock" : "No lock is held"}${missing}.`);
 		mark(marked);
 	}
 
 	const refresh = repeat(LOOK_MS, async () => {
 		if (find("locks").hidden) return;
-		const { first, n } = window_();
+		const { first, n } = window_(), asked = session;
 		try {
-			const query = { order, find: search.value.trim(), offset: first, limit: n, partial: true };
-			show(await look("locks", query), first);
+			const query = { order, find: search.value.trim(), offset: first, limit: n, partial: true, ...(asked && { session: asked }) };
+			const answer = await look("locks", query);
+			if (asked !== session) return;
+			show(answer, first);
 			list.classList.remove("stale");
 		} catch (error) {
 			list.classList.add("stale");
@@ -187,5 +201,19 @@ export function showLocks(choose) {
 		}
 	});
 
-	return { mark };
+	/** Lists only the locks that this session holds or waits for; null lists all. @param {string|null} id */
+	function filter(id) {
+		if (id === session) return;
+		session = id;
+		if (id !== null) search.value = ""; // the search for the session would hide its locks
+		find("filter").hidden = id === null;
+		write(find("filter").firstChild, id === null ? "" : `Locks that session ${id} holds or waits for`);
+		rows.replaceChildren();
+		shown.clear();
+		write(count, "");
+		empty.hidden = true;
+		fromTop();
+	}
+
+	return { mark, filter };
 }

@@ -1,24 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 // Entry point of the page. The view and the selected lock are stored in the URL fragment, so that they can be linked.
-import { find, visible } from "./dom.js";
+import { find, sessionLink, visible } from "./dom.js";
 import { showLock } from "./lock.js";
 import { showLocks } from "./locks.js";
 import { showNodes } from "./nodes.js";
 import { showSessions } from "./sessions.js";
 import { greet } from "./user.js";
 
-const chosen = () => {
-	const hash = location.hash;
+/** Parses "#lock=NAME", "#session=ID" and "#session=ID&lock=NAME".
+ * @returns {{session: string|null, name: string|null}} */
+function chosen() {
+	const [, ...parts] = /^#(?:session=([^&]+)&?)?(?:lock=(.+))?$/s.exec(location.hash) ?? [];
 	try {
-		return hash.startsWith("#lock=") ? decodeURIComponent(hash.slice(6)) : null;
+		const [session = null, name = null] = parts.map((part) => part && decodeURIComponent(part));
+		return { session, name };
 	} catch {
-		return null; // invalid percent-encoding
+		return { session: null, name: null }; // invalid percent-encoding
 	}
-};
+}
 
-const choose = (name) => {
-	location.hash = name === null ? "" : `lock=${encodeURIComponent(name)}`;
-};
+/** @param {string|null} name */
+function choose(name) {
+	const { session } = chosen();
+	location.hash = [session && sessionLink(session), name && `lock=${encodeURIComponent(name)}`].filter(Boolean).join("&");
+}
 
 await greet().catch(() => {}); // the views below report connection errors
 const list = showLocks(choose);
@@ -26,11 +31,12 @@ const lock = showLock(() => choose(null));
 const sessions = showSessions();
 
 function follow() {
-	const name = chosen();
+	const { session, name } = chosen();
 	document.title = name === null ? "lockd" : `${visible(name)} – lockd`;
 	document.body.classList.toggle("chosen", name !== null);
 	find("locks").hidden = location.hash === "#sessions";
 	sessions.toggle(location.hash === "#sessions");
+	list.filter(session);
 	list.mark(name);
 	lock.show(name);
 }
@@ -44,7 +50,7 @@ addEventListener("keydown", (event) => {
 	if (event.key === "/" && !typing && !event.ctrlKey && !event.metaKey) {
 		event.preventDefault();
 		find("find").focus();
-	} else if (event.key === "Escape" && !typing && !find("ask").open && chosen() !== null) {
+	} else if (event.key === "Escape" && !typing && !find("ask").open && chosen().name !== null) {
 		choose(null);
 		find("list").focus();
 	}

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // The list of sessions, one page at a time.
+import { endSession } from "./admin.js";
 import { look, repeat } from "./api.js";
-import { duration, element, explain, find, number, who, write } from "./dom.js";
+import { arrange, button, duration, element, explain, find, number, sessionLink, who, write } from "./dom.js";
+import { visitor } from "./user.js";
 
 const LOOK_MS = 2000;
 const PAGE_ROWS = 100;
@@ -10,20 +12,39 @@ function cellsOf(session) {
 	return [who(session), session.label ?? "", session.id, session.pid === 0 ? "lease" : String(session.pid), duration(session.ttl_ms).replace(".0", ""), number(session.held), number(session.waiting)];
 }
 
-const newRow = () => element("tr", "", ...["", "", "", "number", "number", "number", "number"].map((classes) => element("td", classes)));
+/** Creates the row of one session. It is never reused for another, so its button cannot change its target.
+ * @param {string} id @param {(session: any) => void} end */
+function newRow(id, end) {
+	let latest;
+	const link = Object.assign(element("a"), { href: sessionLink(id) });
+	const cells = ["", "", "", "number", "number", "number", "number"].map((classes) => element("td", classes));
+	const actions = element("div", "actions", visitor.may_act ? button("End …", "", () => end(latest)) : "");
+	const texts = cells.map((cell, i) => (i === 2 ? cell.appendChild(link) : cell));
+
+	function update(session) {
+		latest = session;
+		cellsOf(session).forEach((text, i) => {
+			write(texts[i], text);
+			explain(texts[i], texts[i] === link ? "Show the locks of this session" : text);
+		});
+	}
+	return { row: element("tr", "", ...cells, element("td", "", actions)), update };
+}
 
 export function showSessions() {
 	const section = find("sessions"), rows = find("session-rows"), count = find("session-count"), search = find("find");
-	let offset = 0;
+	let offset = 0, shown = new Map();
+
+	async function end(session) {
+		write(find("session-said"), (await endSession(session)) ?? "");
+		refresh();
+	}
 
 	function show(answer) {
 		const { sessions, total, missing_groups: groups } = answer;
-		while (rows.children.length > sessions.length) rows.lastChild.remove();
-		while (rows.children.length < sessions.length) rows.append(newRow());
-		sessions.forEach((session, i) => cellsOf(session).forEach((text, j) => {
-			write(rows.children[i].children[j], text);
-			explain(rows.children[i].children[j], text);
-		}));
+		shown = new Map(sessions.map(({ id }) => [id, shown.get(id) ?? newRow(id, end)]));
+		for (const session of sessions) shown.get(session.id).update(session);
+		arrange(rows, [...shown.values()].map(({ row }) => row));
 		const range = total > PAGE_ROWS ? `${number(answer.offset + 1)}–${number(answer.offset + sessions.length)} of ` : "";
 		const missing = groups.length ? ` (incomplete: no response from group ${groups.join(", ")})` : "";
 		write(count, `${range}${number(total)} ${search.value.trim() ? "matching" : "open"}${missing}`);
@@ -54,9 +75,10 @@ export function showSessions() {
 	search.addEventListener("input", () => turnTo(0));
 
 	return {
-		/** @param {boolean} shown */
-		toggle(shown) {
-			section.hidden = !shown;
+		/** @param {boolean} open */
+		toggle(open) {
+			section.hidden = !open;
+			write(find("session-said"), "");
 			refresh();
 		},
 	};

@@ -67,7 +67,8 @@ function lanesOf(holds) {
 function segment(hold, span, palette) {
 	const made = element("div", `hold ${palette.of(hold.person)} ${hold.end ?? "now"}`);
 	const part = place(made, hold.from, hold.to, span);
-	if (part > 0.09) made.append(element("span", "", hold.person.owner || "unknown"));
+	// The host comes first, because a narrow bar cuts off the end and holders often have the same user name.
+	if (part > 0.09) made.append(element("span", "", [hold.person.host, hold.person.owner].filter(Boolean).join(" · ") || "unknown"));
 	explain(made, `${who(hold.person)} for ${duration(hold.from - hold.to)}${hold.end ? `; ${endings[hold.end]} ${duration(hold.to)} ago` : ", still held"}`);
 	return made;
 }
