@@ -46,18 +46,19 @@ json_t *lock_json_view(const struct lockd_view *view, enum unknown_lease unknown
 	static const struct lockd_person none;
 	const struct lockd_person *first = view->n_holders > 0 ? view->holders[0] : &none;
 
-	return json_pack(
-		"{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:I, s:I, s:b, s:b, s:b, s:I, s:I, s:I, s:o, s:o, s:I, s:I}",
-		"name", text_or_null(view->name), "value", text_or_null(view->value), "token", id_or_null(view->token),
-		"revision", id_or_null(view->revision), "owner", text_or_null(first->owner), "host",
-		text_or_null(first->host), "pid", first != &none ? json_integer(first->pid) : json_null(), "session",
-		text_or_null(first->session), "label", text_or_null(first->label), "held_ms", (json_int_t)view->held_ms,
-		"waiting", (json_int_t)view->waiting, "shared", view->shared, "kept", view->kept, "recalled",
-		view->recalled, "permits_taken", (json_int_t)view->taken, "permits",
-		(json_int_t)(view->shared ? 0 : view->of), "grants", (json_int_t)view->grants, "holders",
-		participants_document(view->holders, view->n_holders, unknown), "waiters",
-		participants_document(view->waiters, view->n_waiters, unknown), "rest_ms", (json_int_t)view->rest_ms,
-		"rest_left_ms", (json_int_t)view->rest_left_ms);
+	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:I, s:I, "
+			 "s:b, s:b, s:b, s:I, s:I, s:I, s:o, s:o, s:I, s:I}",
+			 "name", text_or_null(view->name), "value", text_or_null(view->value), "token",
+			 id_or_null(view->token), "revision", id_or_null(view->revision), "owner",
+			 text_or_null(first->owner), "host", text_or_null(first->host), "pid",
+			 first != &none ? json_integer(first->pid) : json_null(), "session",
+			 text_or_null(first->session), "label", text_or_null(first->label), "held_ms",
+			 (json_int_t)view->held_ms, "waiting", (json_int_t)view->waiting, "shared", view->shared,
+			 "kept", view->kept, "recalled", view->recalled, "permits_taken", (json_int_t)view->taken,
+			 "permits", (json_int_t)(view->shared ? 0 : view->of), "grants", (json_int_t)view->grants,
+			 "holders", participants_document(view->holders, view->n_holders, unknown), "waiters",
+			 participants_document(view->waiters, view->n_waiters, unknown), "rest_ms",
+			 (json_int_t)view->rest_ms, "rest_left_ms", (json_int_t)view->rest_left_ms);
 }
 
 json_t *lock_json_event(const struct lockd_news *event) {

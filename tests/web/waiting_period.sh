@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# waiting_period.sh BIN: an acquire that fails during the waiting period after a recovery says so, with the usual status.
+# waiting_period.sh BIN: an acquire that fails during the waiting period after a recovery says so.
 . "$(dirname "$0")/web.bash"
 cluster_begin "$1" 1
 lockctl=$bin/cli/lockctl
@@ -8,7 +8,8 @@ lockctl=$bin/cli/lockctl
 post() { curl -sS "$url/v1/$1" -H 'Content-Type: application/json' -d "$2"; }
 # fails_with PATH BODY STATUS TEXT
 fails_with() {
-	post "$1" "$2" | jq -e --arg status "$3" --arg text "$4" '.error | .status == $status and (.message | contains($text))'
+	post "$1" "$2" |
+		jq -e --arg status "$3" --arg text "$4" '.error | .status == $status and (.message | contains($text))'
 }
 
 node_start 1 || fail "the node does not start"
@@ -29,6 +30,7 @@ eventually 30 fails_with acquire "{\"session\": $session, \"names\": [\"a\", \"b
 
 expect_exit 0 "$lockctl" cluster resume --yes
 expect_exit 0 "$lockctl" lease acquire job --ttl 1h --wait 30s
-eventually 30 fails_with lease/acquire "$try" HELD 'the lock is held' || fail "a held lock: $(post lease/acquire "$try")"
+eventually 30 fails_with lease/acquire "$try" HELD 'the lock is held' ||
+	fail "a held lock: $(post lease/acquire "$try")"
 web_stop || fail "exit $? on SIGTERM"
 echo ok

@@ -44,10 +44,10 @@ struct lock_row {
 };
 
 struct lock_page {
-	/* Filters; NULL matches all locks. `find` searches the name, value, owner, host, label, principal and session. */
+	/* Filters; NULL matches all locks. `find` searches the name, the value and the texts of the first holder. */
 	const char *prefix, *find;
-	/* Selects the locks that this session holds or waits for. A snapshot has only the first holder, so has_session()
-	 * decides for a lock with further holders or with waiters. */
+	/* Selects the locks that this session holds or waits for. A snapshot has only the first holder, so
+	 * has_session() decides for a lock with further holders or with waiters. */
 	const char *session;
 	bool (*has_session)(void *user, const char *name);
 	void *user;

@@ -16,10 +16,10 @@ static bool fail_for_waiting_period(struct request *request, enum lockd_status s
 	if (left_ms == 0)
 		return false;
 	duration_format(left_ms, left, sizeof left);
-	request_fail_with(
-		request, status, NULL,
-		"the lock %s cannot be granted for another %s (waiting period after a recovery); try again then, or see 'lockctl cluster resume --help'",
-		name, left);
+	request_fail_with(request, status, NULL,
+			  "the lock %s cannot be granted for another %s (waiting period after a recovery); "
+			  "try again then, or see 'lockctl cluster resume --help'",
+			  name, left);
 	return true;
 }
 
