@@ -154,6 +154,7 @@ def test_disconnected_caller_never_starts_its_ttl() -> None:
 def test_closed_connection_starts_no_acquire() -> None:
     two.process.send_signal(signal.SIGSTOP)
     try:
+        os.waitid(os.P_PID, two.process.pid, os.WSTOPPED)  # until then, a thread could still start the acquire
         connection = two.begin(ACQUIRE, name="closed", request_id="a", ttl_ms=3600000, wait_ms=0)
         connection.shutdown(socket.SHUT_WR)
         time.sleep(TRY_PATIENCE)
