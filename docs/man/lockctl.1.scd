@@ -1206,7 +1206,7 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 	One line for each lock held, with its name and fencing token.
 
 *LOCKD_SESSION*
-	The session ID, as shown by *session ls*.
+	The session ID, as shown by *session ls*. It is empty under *lease run*.
 
 *LOCKD_CONTROL*
 	The name and secret of the local socket through which *set-value* reaches *lockctl*. Every process in the same

@@ -42,7 +42,7 @@ expect_text "$folder/err" 'lease renew .* --value'
 expect_exit 79 "$lockctl" lease run job "$((token + 1))" -- touch "$folder/ran"
 
 # A recall or revocation stops the step, and keeps later steps from starting.
-start job "touch $folder/terminated; exit"
+start job "touch $folder/terminated; exit" --kill-after 3m
 expect_exit 0 "$lockctl" recall job
 expect_stopped job 'recalled.*: stopping sh'
 [ -e "$folder/terminated" ] || fail "the step got no SIGTERM"
