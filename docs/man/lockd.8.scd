@@ -737,6 +737,10 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 *lockd_commit_seconds* (histogram)
 	Leader only: time from the proposal of a log entry until it was committed and applied.
 
+*lockd_commands_total* (counter)
+	Commands that this node, as leader, added to the log: the clients' writes and its own, such as expiries. One log
+	entry can contain many commands.
+
 *lockd_sessions_kept_alive_total* (counter)
 	Lease renewals by this node as leader. One keep-alive request can renew many sessions.
 

@@ -128,7 +128,7 @@ bool named_lease_admit(struct replica *replica, node_connection connection, uint
 	return true;
 }
 
-bool named_lease_restarts_timer(const struct replica *replica, const Command__Lease *lease, struct asker *asker) {
+bool named_lease_restarts_timer(struct replica *replica, const Command__Lease *lease, struct asker *asker) {
 	if (lease->action == COMMAND__LEASE__ACTION__RELEASE || lease->action == COMMAND__LEASE__ACTION__DECLARE)
 		return false;
 	asker->promises_nothing = lease->deferred || lease->action == COMMAND__LEASE__ACTION__ABANDON;
@@ -137,6 +137,8 @@ bool named_lease_restarts_timer(const struct replica *replica, const Command__Le
 		state_session_id session = state_find_lease(replica->state, lease);
 
 		asker->renews = lease_expect_renewal(replica, session) ? session : 0;
+		if (session > 0 && access_owns(replica, asker->connection, session))
+			lease_hear_renewal(replica, session);
 	}
 	return true;
 }

@@ -26,7 +26,7 @@ void named_lease_serve_keep_alive(struct replica *replica, const struct query *q
 bool named_lease_admit(struct replica *replica, node_connection connection, uint64_t id, const Command__Lease *lease);
 
 /* Whether the lease's timer restarts when the command succeeds. If so, describes the command in `asker`. */
-bool named_lease_restarts_timer(const struct replica *replica, const Command__Lease *lease, struct asker *asker);
+bool named_lease_restarts_timer(struct replica *replica, const Command__Lease *lease, struct asker *asker);
 
 /* Replies after the timer of a lease that holds its lock has been restarted. */
 void named_lease_reply(struct replica *replica, const struct asker *asker, state_session_id id);

@@ -192,6 +192,16 @@ bool lease_expect_renewal(const struct replica *replica, state_session_id sessio
 	return true;
 }
 
+/* A mark that followed the renewal in the log would cost a LATE and a RENEWED. A lease that is marked or due for a mark
+ * keeps its timer until the renewal is applied, because a pause of this process may have outlived it. */
+void lease_hear_renewal(struct replica *replica, state_session_id session) {
+	struct lease *lease = lease_find(&replica->leases, session);
+	raft_usec now = leases_clock(replica);
+
+	if (lease && !lease->barred && lease->quarters == 0 && now < lease_due(lease))
+		lease_hear(lease, now);
+}
+
 /* After a long wait, the reply promises the caller little or nothing. The caller gets a full TTL to renew again. */
 void lease_settle_renewal(struct replica *replica, state_session_id session, raft_usec arrived) {
 	struct lease *lease = lease_find(&replica->leases, session);

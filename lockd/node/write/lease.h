@@ -70,6 +70,8 @@ void lease_expect_ttl(struct replica *replica, state_session_id session);
  * lease_settle_renewal() must follow. */
 bool lease_expect_renewal(const struct replica *replica, state_session_id session);
 void lease_settle_renewal(struct replica *replica, state_session_id session, raft_usec arrived);
+/* A renewal by the lease's owner was admitted. If it is timely, it restarts the timer before it commits. */
+void lease_hear_renewal(struct replica *replica, state_session_id session);
 
 /* Proposes marks for the silent ones. */
 void leases_mark(struct replica *replica);

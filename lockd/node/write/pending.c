@@ -149,6 +149,7 @@ static void pendings_place(struct replica *replica, raft_index index) {
 		pending->position = position++;
 	}
 	STAILQ_CONCAT(&pendings->proposed, &pendings->chosen);
+	replica->node->tally.commands += pendings->n_chosen;
 	pendings->n_proposed += pendings->n_chosen;
 	pendings->n_chosen = 0;
 	pendings->chosen_bytes = 0;

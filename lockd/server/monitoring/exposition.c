@@ -271,6 +271,8 @@ static void write_service(const struct survey *survey, FILE *out) {
 	write_requests(&survey->tally, out);
 	write_replies(&survey->tally, out);
 	write_latencies(&survey->tally, out);
+	write_counter(out, "lockd_commands_total", "Commands that this node added to the log as leader.",
+		      survey->tally.commands);
 	write_counter(
 		out, "lockd_sessions_kept_alive_total",
 		"Session renewals by this node as leader. One request can renew many sessions.",

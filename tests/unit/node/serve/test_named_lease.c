@@ -251,7 +251,32 @@ static void test_named_lease__grant_does_not_expire_while_its_claim_commits(void
 
 /* ---- Renewals and marks ----------------------------------------------------------------------------------------- */
 
-static void test_named_lease__renewal_costs_one_command(void **unused) {
+/* Every second commit is still in progress when a quarter of the TTL has passed since the previous renewal. */
+static void test_named_lease__timely_renewal_costs_one_command(void **unused) {
+	static const raft_usec commits_ms[] = {0, TTL_MS / 10};
+	uint64_t token;
+
+	(void)unused;
+	start(3);
+	token = acquire(1, TTL_MS).token;
+	advance_ms(TTL_MS / 5);
+	for (int i = 0; i < 6; i++) {
+		const raft_index before = applied();
+		uint64_t renewal;
+
+		hold_commits(true);
+		renewal = send_update(token, 0, 0);
+		advance_ms(commits_ms[i % 2]);
+		hold_commits(false);
+		assert_int_equal(take(renewal).ttl_ms, TTL_MS);
+		advance_ms(TTL_MS / 5 - commits_ms[i % 2]);
+		assert_int_equal(count_commands(before, COMMAND__COMMAND__BODY__NOT_SET), 1);
+	}
+	assert_held_for_ms(TTL_MS - TTL_MS / 5);
+}
+
+/* P5 requires the LATE, but the renewal clears it without a RENEWED. */
+static void test_named_lease__late_renewal_costs_one_more_command(void **unused) {
 	uint64_t token;
 	raft_index before;
 
@@ -375,7 +400,7 @@ static void test_named_lease__waiting_renewal_does_not_report_a_later_longer_ttl
 	(void)unused;
 	start(3);
 	lease = acquire(1, TTL_MS);
-	advance_ms(TTL_MS / 4 - 10);
+	advance_ms(TTL_MS / 2 - 10);
 	hold_commits(true);
 	renewal = send_update(lease.token, 0, 0);
 	advance_ms(20);
@@ -429,7 +454,8 @@ int main(void) {
 		cmocka_unit_test_teardown(test_named_lease__abandoned_grant_loses_its_long_ttl, stop),
 		cmocka_unit_test_teardown(test_named_lease__long_ttl_needs_a_request_after_the_grant, stop),
 		cmocka_unit_test_teardown(test_named_lease__grant_does_not_expire_while_its_claim_commits, stop),
-		cmocka_unit_test_teardown(test_named_lease__renewal_costs_one_command, stop),
+		cmocka_unit_test_teardown(test_named_lease__timely_renewal_costs_one_command, stop),
+		cmocka_unit_test_teardown(test_named_lease__late_renewal_costs_one_more_command, stop),
 		cmocka_unit_test_teardown(test_named_lease__renewal_outlasts_a_mark_in_flight, stop),
 		cmocka_unit_test_teardown(test_named_lease__survives_a_stall_of_its_renewal, stop),
 		cmocka_unit_test_teardown(test_named_lease__survives_a_stall_ahead_of_its_renewal, stop),
