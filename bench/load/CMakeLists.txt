@@ -14,9 +14,13 @@ target_link_libraries(load-lockd PRIVATE load-parts lockd-shared Threads::Thread
 target_link_options(load-lockd PRIVATE LINKER:--enable-new-dtags)
 target_compile_definitions(load-lockd PRIVATE _GNU_SOURCE)
 
-add_executable(load-http http.c)
+add_executable(load-http http/pairs.c http/connection.c)
 target_link_libraries(load-http PRIVATE load-parts resolv)
 target_compile_definitions(load-http PRIVATE _GNU_SOURCE)
+
+add_executable(load-leases http/leases.c http/connection.c)
+target_link_libraries(load-leases PRIVATE load-parts)
+target_compile_definitions(load-leases PRIVATE _GNU_SOURCE)
 
 add_executable(delay-relay delay_relay.c)
 target_link_libraries(delay-relay PRIVATE load-parts)

@@ -24,6 +24,7 @@ from sidebyside.workloads.handoff import Handoff
 from sidebyside.workloads.hold import Hold, Million
 from sidebyside.workloads.http_pairs import HttpPairs
 from sidebyside.workloads.keepalive import Keepalive
+from sidebyside.workloads.lease_renewals import LeaseRenewals
 from sidebyside.workloads.cached_locks import Kept
 from sidebyside.services.lockd import Lockd, LockdTls
 from sidebyside.services.other_build import OtherLockd, OtherLockdTls
@@ -58,6 +59,7 @@ WORKLOADS: dict[str, Workload] = {
         PythonClient(),
         Handoff(),
         Keepalive(),
+        LeaseRenewals(),
         Gap(),
         Hold(),
         Waiters(),
@@ -108,6 +110,8 @@ class Run:
         for number in range(1, self.rounds + 1):
             for name in self.workloads:
                 workload, services = WORKLOADS[name], self.order(name, number)
+                if workload.first_round_only and number > 1:
+                    continue
                 if not isinstance(workload, PairedWorkload):
                     for service in services:
                         self._one(workload, [service], number)

@@ -122,6 +122,20 @@ expect_line '.done == 12'
 kill $pid
 wait $pid 2>/dev/null
 
+"$bin/web/lockd-web" --act --listen 127.0.0.1:0 --endpoints "$endpoints" >"$folder/web" 2>&1 &
+pid=$!
+eventually 30 grep -q 'listening on http://[0-9.]*:[0-9]' "$folder/web" || fail "no gateway: $(cat "$folder/web")"
+gateway=$(grep -o 'listening on http://[0-9.:]*' "$folder/web" | sed 's|.*//||')
+expect_exit 0 "$bin/bench/load/load-http" lockd --endpoints "$gateway" --sessions 2 --warmup 0 --seconds 0.5
+expect_line '.workload == "lockd" and .sessions == 2'
+for workload in renew keep-alive; do
+	expect_exit 0 "$bin/bench/load/load-leases" $workload --endpoints "$gateway" --sessions 3 --locks 10 \
+		--ttl-ms 125000 --renewals 1000 --seconds 0.5
+	expect_line '.done == 40 and .lost == 0 and .renewal_us.p50 > 0'
+done
+kill $pid
+wait $pid
+
 wait $unreachable
 [ $? -eq 1 ] || fail "a cluster that is not there is no failure"
 expect_text "$folder/unreachable" 'opening a session'

@@ -16,6 +16,7 @@ static const struct flag {
 	{"--seconds", "S", "how long to measure (5)", OPTIONS_SECONDS},
 	{"--warmup", "S", "warm-up time before measuring (1)", OPTIONS_WARMUP},
 	{"--ttl-ms", "T", "TTL of sessions or leases (10000)", OPTIONS_TTL},
+	{"--renewals", "R", "renewals of each lease per TTL (5)", OPTIONS_RENEWALS},
 	{"--prefix", "P", "prefix of every lock name (bench)", OPTIONS_PREFIX},
 	{"--locks", "K", "how many locks to hold (1000)", OPTIONS_LOCKS},
 	{"--name-bytes", "B", "pad the names of held locks to this length", OPTIONS_NAME_BYTES},
@@ -87,6 +88,7 @@ static int take(unsigned bit, const char *text, struct options *options) {
 	case OPTIONS_SECONDS: return take_seconds(text, 0.01, &options->seconds);
 	case OPTIONS_WARMUP: return take_seconds(text, 0, &options->warmup);
 	case OPTIONS_TTL: return take_ttl(text, &options->ttl_ms);
+	case OPTIONS_RENEWALS: return take_count(text, OPTIONS_RENEWALS_MAX, &options->renewals);
 	case OPTIONS_PREFIX: return take_text(text, OPTIONS_PREFIX_BYTES_MAX, &options->prefix);
 	case OPTIONS_LOCKS: return take_count(text, OPTIONS_LOCKS_MAX, &options->locks);
 	case OPTIONS_NAME_BYTES: return take_count(text, OPTIONS_NAME_BYTES_MAX, &options->name_bytes);
@@ -151,6 +153,7 @@ int options_parse(const struct options_program *program, int argc, char **argv, 
 		.seconds = 5,
 		.warmup = 1,
 		.ttl_ms = 10000,
+		.renewals = 5,
 		.locks = 1000,
 		.processes = 1,
 		.api = OPTIONS_COMPLETION,

@@ -16,6 +16,7 @@ enum {
 	OPTIONS_LOCKS_MAX = 4 << 20,
 	OPTIONS_SECONDS_MAX = 24 * 60 * 60,
 	OPTIONS_TTL_MS_MAX = 24 * 60 * 60 * 1000,
+	OPTIONS_RENEWALS_MAX = 1000,
 	OPTIONS_PROCESSES_MAX = 64,
 	OPTIONS_PREFIX_BYTES_MAX = 64,
 	OPTIONS_NAME_BYTES_MAX = 512,
@@ -38,6 +39,7 @@ enum {
 	OPTIONS_PROCESSES = 1 << 11,
 	OPTIONS_NAME_BYTES = 1 << 12,
 	OPTIONS_VALUE_BYTES = 1 << 13,
+	OPTIONS_RENEWALS = 1 << 14,
 	/* What bench/README.md asks of every generator for a service. */
 	OPTIONS_SERVICE = OPTIONS_ENDPOINTS | OPTIONS_SESSIONS | OPTIONS_HANDLES | OPTIONS_SECONDS | OPTIONS_WARMUP |
 			  OPTIONS_TTL | OPTIONS_PREFIX | OPTIONS_LOCKS,
@@ -61,6 +63,7 @@ struct options {
 	int sessions, handles;
 	double seconds, warmup;
 	uint32_t ttl_ms;
+	int renewals; /* per TTL */
 	int locks;
 	int name_bytes, value_bytes; /* 0: not given */
 	int processes;

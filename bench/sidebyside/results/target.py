@@ -101,6 +101,12 @@ def _python(text: str, bound: float | None, case: str, metric: str, other: str) 
     return Target(f"Python: {text}", bound, False, lambda samples: samples.ratio(key, "lockd", other))
 
 
+def _leases(case: str, metric: str, bound: float | None, at_least: bool) -> Target:
+    text = {"log commands": "log commands per renewal", "leases kept": "leases without a loss, one gateway"}[metric]
+    key = Key("leases", case, metric)
+    return Target(f"{case}: {text}", bound, at_least, lambda samples: samples.median(key, "lockd"))
+
+
 CLIENT_CASES = ("1 client", "16 clients", "256 clients")
 
 SUMMARY_TARGETS = [
@@ -124,6 +130,12 @@ EFFICIENCY_TARGETS = [
     ),
     _python("client CPU per pair relative to redis-py", 1.3, "blocking", "CPU of client", "redis"),
     _python("time of a cached lock relative to the other build", None, "cached", "time", "other-lockd"),
+    _leases("keep-alive every TTL/5", "log commands", 1, at_least=False),
+    _leases("renewal every TTL/5", "log commands", 1, at_least=False),
+    _leases("renewal every TTL/3", "log commands", None, at_least=False),
+    _leases("keep-alive every TTL/5", "leases kept", 10_000, at_least=True),
+    _leases("renewal every TTL/5", "leases kept", 10_000, at_least=True),
+    _leases("renewal every TTL/3", "leases kept", 10_000, at_least=True),
 ]
 
 TARGETS = [

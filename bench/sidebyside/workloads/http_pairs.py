@@ -3,8 +3,7 @@
 
 from sidebyside.generator import OVERHEAD_S, Generator, flags
 from sidebyside.services.lockd import Lockd
-from sidebyside.system.process import end, spawn
-from sidebyside.services.service import wait_until
+from sidebyside.workloads.gateway import run_gateway
 from sidebyside.workloads.workload import Stage, Workload, count
 
 CONNECTIONS = (1, 16, 64, 256)
@@ -29,18 +28,9 @@ class HttpPairs(Workload):
         self._measure(stage, "etcd-txn", endpoint, TRANSACTION_CONNECTIONS, ", transaction")
 
     def _run_lockd(self, stage: Stage) -> None:
-        log = stage.service.folder / "web.log"
-        command = [str(Lockd.build / "web/lockd-web"), "--act", "--listen", "127.0.0.1:0"]
-        command += ["--endpoints", stage.service.endpoints()]
-        stage.commands.append(command)
-        gateway = spawn(command, log=log)
-        try:
-            wait_until(lambda: "listening on" in log.read_text(), "lockd-web listens")
-            endpoint = log.read_text().partition("listening on http://")[2].split()[0]
+        with run_gateway(stage) as gateway:
             for connections in CONNECTIONS:
-                self._measure(stage, "lockd", endpoint, connections)
-        finally:
-            end(gateway)
+                self._measure(stage, "lockd", gateway.endpoint, connections)
 
     def _measure(self, stage: Stage, protocol: str, endpoint: str, connections: int, variant: str = "") -> None:
         scale = stage.scale

@@ -29,6 +29,7 @@ class Scale:
     locks_of_peers: int = 100_000
     waiters: int = 100_000
     waiters_of_peers: int = 1_000
+    leases: int = 10_000
     keepers: int = 100_000
     keepers_of_etcd: int = 10_000
     keepers_of_all: int = 1_000
@@ -51,6 +52,7 @@ QUICK = Scale(
     locks_of_peers=2_000,
     waiters=2_000,
     waiters_of_peers=200,
+    leases=1_000,
     keepers=5_000,
     keepers_of_etcd=500,
     keepers_of_all=100,
@@ -142,6 +144,7 @@ class Workload:
     about = ""
     services: tuple[str, ...] = ("lockd", "etcd", "zookeeper")
     peer_round_trip_us = 0  # The delay that is added between the nodes.
+    first_round_only = False  # For a long workload whose results are counts, which vary little.
 
     def run(self, stage: Stage) -> None:
         """Does it, and records samples on the stage."""
