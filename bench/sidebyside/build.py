@@ -11,6 +11,7 @@ ROOT = Path(__file__).resolve().parents[2]
 # Service, target of its load generator. That of etcd is no CMake target: Go builds it.
 TARGETS = {
     "lockd": "load-lockd",
+    "lockd-nowait": "load-lockd",
     "lockd-tls": "load-lockd",
     "zookeeper": "load-zookeeper",
     "redis": "load-redis",

@@ -27,9 +27,10 @@ from sidebyside.workloads.keepalive import Keepalive
 from sidebyside.workloads.lease_renewals import LeaseRenewals
 from sidebyside.workloads.cached_locks import Kept
 from sidebyside.services.lockd import Lockd, LockdTls
+from sidebyside.services.lockd_nowait import LockdNowait
 from sidebyside.services.other_build import OtherLockd, OtherLockdTls
 from sidebyside.workloads.overload import Overload
-from sidebyside.workloads.paired_clients import PairedClients
+from sidebyside.workloads.paired_clients import PairedClients, PairedDelayedClients
 from sidebyside.workloads.pairs import Pairs
 from sidebyside.workloads.python_client import PythonClient
 from sidebyside.system.ports import Ports
@@ -43,7 +44,8 @@ from sidebyside.workloads.workload import PairedWorkload, Scale, Stage, Workload
 from sidebyside.services.zookeeper import ZooKeeper
 
 SERVICES: dict[str, type[Service]] = {
-    service.label(): service for service in (Lockd, OtherLockd, LockdTls, OtherLockdTls, Etcd, ZooKeeper, Redis, Floor)
+    service.label(): service
+    for service in (Lockd, OtherLockd, LockdNowait, LockdTls, OtherLockdTls, Etcd, ZooKeeper, Redis, Floor)
 }
 WORKLOADS: dict[str, Workload] = {
     workload.name: workload
@@ -51,6 +53,7 @@ WORKLOADS: dict[str, Workload] = {
         Clients(),
         DelayedClients(),
         PairedClients(),
+        PairedDelayedClients(),
         TlsOverhead(),
         FloorWorkload(),
         Pairs(),
@@ -132,7 +135,7 @@ class Run:
         before = watch.end()
         began = time.monotonic()
         watch = Watch()
-        print(f"round {number}/{self.rounds}  {workload.name:<10} {service:<10}", end="", file=sys.stderr, flush=True)
+        print(f"round {number}/{self.rounds}  {workload.name:<12} {service:<10}", end="", file=sys.stderr, flush=True)
         try:
             with ExitStack() as stack:
                 stages = [stack.enter_context(self._stage(workload, name, number)) for name in services]

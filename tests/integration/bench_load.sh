@@ -35,6 +35,7 @@ refused --frequency "$lockd" pairs --endpoints "$endpoints" --frequency 3
 refused --endpoints "$lockd" pairs
 refused --endpoints "$lockd" pairs --endpoints 'not an address'
 refused --api "$lockd" handoff --endpoints "$endpoints" --api blocking
+refused --api "$lockd" pairs --endpoints "$endpoints" --api nowait
 refused --handles "$lockd" flood --endpoints "$endpoints" --sessions 5000 --handles 2
 refused --sessions "$lockd" recall --endpoints "$endpoints"
 refused --endpoints "$floor" acquire --data "$folder" --endpoints "$endpoints"
@@ -64,6 +65,10 @@ expect_text "$folder/err" 'start time'
 start_ns=$(python3 -c 'import time; print(time.monotonic_ns())')
 expect_exit 0 "$lockd" client --endpoints "$endpoints" --warmup 0 --seconds 2 <<<"$start_ns"
 expect_line '.done > 0 and .cpu_ms > 0 and .acquire_us.p50 > 0'
+# Each start time yields a result.
+start_ns=$(python3 -c 'import time; print(time.monotonic_ns())')
+expect_exit 0 "$lockd" client --endpoints "$endpoints" --api nowait --warmup 0 --seconds 2 <<<"$start_ns"$'\n'"$start_ns"
+jq -se 'length == 3 and .[1].done > 0 and .[2].done == 0' "$folder/out" >/dev/null || fail "$(cat "$folder/out")"
 run handoff --sessions 8
 expect_line '.done > 0 and .handoff_us.p50 > 0'
 run kept --sessions 3 --handles 2

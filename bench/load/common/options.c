@@ -21,7 +21,8 @@ static const struct flag {
 	{"--locks", "K", "how many locks to hold (1000)", OPTIONS_LOCKS},
 	{"--name-bytes", "B", "pad the names of held locks to this length", OPTIONS_NAME_BYTES},
 	{"--value-bytes", "B", "give each held lock a value of this length", OPTIONS_VALUE_BYTES},
-	{"--api", "completion|blocking", "callbacks, or a thread per session (completion)", OPTIONS_API},
+	{"--api", "completion|blocking|nowait", "callbacks, a thread per session, or no wait for a release (completion)",
+	 OPTIONS_API},
 	{"--metrics", "HOST:PORT,...", "metrics addresses of the nodes", OPTIONS_METRICS},
 	{"--data", "DIR", "directory for the data files", OPTIONS_DATA},
 	{"--processes", "P", "how many processes write (1)", OPTIONS_PROCESSES},
@@ -74,9 +75,14 @@ static int take_text(const char *text, size_t bytes_max, const char **ret) {
 }
 
 static int take_api(const char *text, enum options_api *ret) {
-	if (strcmp(text, "completion") != 0 && strcmp(text, "blocking") != 0)
+	if (strcmp(text, "completion") == 0)
+		*ret = OPTIONS_COMPLETION;
+	else if (strcmp(text, "blocking") == 0)
+		*ret = OPTIONS_BLOCKING;
+	else if (strcmp(text, "nowait") == 0)
+		*ret = OPTIONS_NOWAIT;
+	else
 		return -1;
-	*ret = strcmp(text, "blocking") == 0 ? OPTIONS_BLOCKING : OPTIONS_COMPLETION;
 	return 0;
 }
 

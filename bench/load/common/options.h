@@ -51,7 +51,7 @@ struct options_program {
 	unsigned flags;
 };
 
-enum options_api { OPTIONS_COMPLETION, OPTIONS_BLOCKING };
+enum options_api { OPTIONS_COMPLETION, OPTIONS_BLOCKING, OPTIONS_NOWAIT };
 
 /* Strings point into argv or are constants. */
 struct options {

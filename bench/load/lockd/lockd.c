@@ -34,10 +34,12 @@ static const struct options_program program = {
 };
 
 /* The other workloads wait for many things at once, which is what callbacks are for. */
-static void refuse_other_blocking(const struct options *options) {
-	if (options->api == OPTIONS_COMPLETION || strcmp(options->workload, "pairs") == 0)
+static void refuse_other_api(const struct options *options) {
+	const char *workload = options->api == OPTIONS_BLOCKING ? "pairs" : "client";
+
+	if (options->api == OPTIONS_COMPLETION || strcmp(options->workload, workload) == 0)
 		return;
-	fprintf(stderr, "load-lockd: --api: blocking is for pairs only\n");
+	fprintf(stderr, "load-lockd: --api: blocking is for pairs only, and nowait for client only\n");
 	exit(OPTIONS_EXIT_USAGE);
 }
 
@@ -46,7 +48,7 @@ int main(int argc, char **argv) {
 	size_t i = 0;
 
 	options_take(&program, argc, argv, &options);
-	refuse_other_blocking(&options);
+	refuse_other_api(&options);
 	while (strcmp(names[i], options.workload) != 0)
 		i++;
 	workloads[i](&options);

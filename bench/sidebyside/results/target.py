@@ -125,6 +125,19 @@ SUMMARY_TARGETS = [
 
 EFFICIENCY_TARGETS = [
     *(
+        _paired("paired", case, "release without waiting relative to blocking", 1.6, "lockd-nowait", "lockd")
+        for case in CLIENT_CASES
+    ),
+    *(
+        _paired("paired", case, "release without waiting relative to blocking Redis", bound, "lockd-nowait", "redis")
+        for case, bound in zip(CLIENT_CASES, (0.9, 0.75, 1.0))
+    ),
+    *(
+        _paired("paired-delay", case, "release without waiting relative to blocking, 20 ms round trip", 1.8,
+                "lockd-nowait", "lockd")
+        for case in CLIENT_CASES
+    ),
+    *(
         _paired("paired", case, "blocking pairs/s relative to the other build", None, "lockd", "other-lockd")
         for case in CLIENT_CASES
     ),

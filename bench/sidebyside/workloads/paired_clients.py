@@ -7,7 +7,7 @@ from typing import Sequence
 
 from sidebyside.system.process import Failure
 from sidebyside.workloads.client_processes import ClientProcesses
-from sidebyside.workloads.workload import CpuTrace, PairedWorkload, Stage, count, turns
+from sidebyside.workloads.workload import CpuTrace, PairedWorkload, Scale, Stage, count, turns
 
 TTL_MS = 60_000  # Keeps the keep-alives of the processes that await their turn negligible.
 
@@ -17,10 +17,14 @@ class PairedClients(PairedWorkload):
 
     name = "paired"
     about = "like clients, but the services stay up and take turns in samples of 0.35 s"
-    services: tuple[str, ...] = ("lockd", "redis")
+    services: tuple[str, ...] = ("lockd", "lockd-nowait", "redis")
     client_counts: tuple[int, ...] = (1, 16, 256)
     seconds = 0.35
     warmup = 0.1
+
+    def count_samples(self, scale: Scale) -> int:
+        """The samples per round, service and case."""
+        return scale.paired_samples
 
     def run_together(self, stages: Sequence[Stage]) -> None:
         flags = {"seconds": self.seconds, "warmup": self.warmup, "ttl_ms": TTL_MS}
@@ -30,7 +34,7 @@ class PairedClients(PairedWorkload):
                     (stage, ClientProcesses(stack, stage, clients, **flags), stage.service.find_leader())
                     for stage in stages
                 ]
-                for stage, processes, leader in turns(contenders, stages[0].scale.paired_samples):
+                for stage, processes, leader in turns(contenders, self.count_samples(stages[0].scale)):
                     self._sample(stage, count(clients, "client"), processes, leader)
                 for stage, processes, leader in contenders:
                     processes.close()
@@ -53,3 +57,18 @@ class PairedClients(PairedWorkload):
         stage.record(case, "CPU of servers", sum(used.values()) / seconds / rate * 1e6, "µs/pair")
         stage.record(case, "CPU of leader", used[leader] / seconds / rate * 1e6, "µs/pair")
         stage.record(case, "CPU of clients", sum(result["cpu_ms"] for result in results) * 1e3 / pairs, "µs/pair")
+
+
+class PairedDelayedClients(PairedClients):
+    """The round trip dominates, so few samples suffice. They are longer, because a pair takes 40 ms or more."""
+
+    name = "paired-delay"
+    about = "like paired, with a round trip of 20 ms between the nodes and samples of 1.5 s"
+    services = ("lockd", "lockd-nowait")
+    peer_round_trip_us = 20_000
+    first_round_only = True
+    seconds = 1.5
+    warmup = 0.2
+
+    def count_samples(self, scale: Scale) -> int:
+        return min(scale.paired_samples, 3)

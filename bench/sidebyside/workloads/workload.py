@@ -144,7 +144,7 @@ class Workload:
     about = ""
     services: tuple[str, ...] = ("lockd", "etcd", "zookeeper")
     peer_round_trip_us = 0  # The delay that is added between the nodes.
-    first_round_only = False  # For a long workload whose results are counts, which vary little.
+    first_round_only = False  # For a long workload whose results vary little.
 
     def run(self, stage: Stage) -> None:
         """Does it, and records samples on the stage."""
