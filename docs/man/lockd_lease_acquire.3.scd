@@ -130,10 +130,10 @@ that call's process has failed. An unclaimed grant ends without a lock-delay, an
 On success, _lease_ms_ says how long the caller may use the lock, *counted from the start of the call*. It includes the
 time spent in the queue and is reduced for clock drift. Read *CLOCK_BOOTTIME* before the call and add _lease_ms_.
 
-*lockd_lease_renew*() restarts the TTL and returns a new _lease_ms_. Renew every fifth of the TTL. If a renewal fails for
-any reason, the previous deadline still applies. _recalled_ is nonzero if an operator or _hold_ms_ asks the holder to
-release the lock. A renewal costs one disk write. The cluster adds one for each quarter of the TTL that passes without a
-renewal, so renewing less often saves little.
+*lockd_lease_renew*() restarts the TTL and returns a new _lease_ms_. Renew every fifth of the TTL. If a renewal fails
+for any reason, the previous deadline still applies. _recalled_ is nonzero if an operator or _hold_ms_ asks the holder
+to release the lock. A renewal costs one disk write. The cluster adds one for each quarter of the TTL that passes
+without a renewal, so renewing less often saves little.
 
 *lockd_lease_update*() is a renewal that also changes the TTL, the value or both. A _ttl_ms_ of 0 and a NULL _value_ mean
 unchanged. The fencing token stays the same, and observers see the new value. A shorter TTL can take effect even if the

@@ -67,7 +67,8 @@ expect_exit 0 "$lockd" client --endpoints "$endpoints" --warmup 0 --seconds 2 <<
 expect_line '.done > 0 and .cpu_ms > 0 and .acquire_us.p50 > 0'
 # Each start time yields a result.
 start_ns=$(python3 -c 'import time; print(time.monotonic_ns())')
-expect_exit 0 "$lockd" client --endpoints "$endpoints" --api nowait --warmup 0 --seconds 2 <<<"$start_ns"$'\n'"$start_ns"
+expect_exit 0 "$lockd" client --endpoints "$endpoints" --api nowait --warmup 0 --seconds 2 \
+	<<<"$start_ns"$'\n'"$start_ns"
 jq -se 'length == 3 and .[1].done > 0 and .[2].done == 0' "$folder/out" >/dev/null || fail "$(cat "$folder/out")"
 run handoff --sessions 8
 expect_line '.done > 0 and .handoff_us.p50 > 0'
