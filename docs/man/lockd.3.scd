@@ -8,8 +8,10 @@ lockd - C client library for distributed locks and leader election
 
 *#include <lockd/lockd.h>*++
 *#include <lockd/fence.h>*++
+*#include <lockd/lease.h>*++
 *#include <lockd/admin.h>*++
-*#include <lockd/groups.h>*
+*#include <lockd/groups.h>*++
+*#include <lockd/direct.h>*
 
 _cc ... $(pkg-config --cflags --libs lockd)_
 
