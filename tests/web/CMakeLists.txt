@@ -5,7 +5,7 @@ target_link_libraries(web-workload PRIVATE lockd-shared Threads::Threads)
 target_compile_definitions(web-workload PRIVATE _GNU_SOURCE)
 
 integration_test(api quick 180 WAITS TIMED NEEDS lockd-web ARGS ${PROJECT_SOURCE_DIR})
-integration_test(http_manual full 90 ARGS ${PROJECT_SOURCE_DIR})
+integration_test(http_manual full 150 ARGS ${PROJECT_SOURCE_DIR})
 integration_test(page full 600 TIMED ARGS ${PROJECT_SOURCE_DIR})
 integration_test(page_groups full 600 ARGS ${PROJECT_SOURCE_DIR})
 integration_test(authentication full 90)

@@ -10,6 +10,18 @@ doc_install "$build"
 lockctl lock ready --wait 10s -- true || fail "no cluster"
 doc_commands "$source/docs/HTTP.md" >typed
 [ "$(grep -c . typed)" -ge 20 ] || fail "HTTP.md shows no commands"
+
+# The commands also end if they reach a read-only gateway, which refuses every write.
+lockd-web 2>read-only.log &
+read_only=$!
+until curl -s http://127.0.0.1:7680 >/dev/null; do sleep 0.05; done
+grep -v '^lockd-web ' typed >refused
+timeout 40 bash refused >out 2>&1 </dev/null
+[ $? != 124 ] || fail "the commands do not end with a read-only gateway"
+grep -q '^{"error"' out || fail "the commands do not show the error"
+kill $read_only
+wait $read_only
+
 # The first block starts lockd-web in the background. Wait until it listens before the next command runs.
 sed -i 's/^lockd-web .*&$/&\nuntil curl -s http:\/\/127.0.0.1:7680 >\/dev\/null; do sleep 0.05; done/' typed
 timeout 60 bash -e -o pipefail -x typed >out 2>&1 </dev/null || fail "a command of HTTP.md ends with $?"
