@@ -22,7 +22,7 @@ add_subdirectory(client-lib)
 add_subdirectory(cli)
 add_subdirectory(web)
 add_subdirectory(systemd)
-add_subdirectory(docs/man)
+add_subdirectory(docs)
 
 # What is not installed is built by the target `tests`, or by its own name.
 add_subdirectory(examples EXCLUDE_FROM_ALL)

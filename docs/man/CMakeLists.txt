@@ -32,12 +32,4 @@ foreach(page ${pages})
     install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${name}.${section} DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
   endforeach()
 endforeach()
-foreach(guide ACCESS CONCEPTS CONTAINERS GUARANTEES HTTP INSTALL OPERATIONS PYTHON SECURITY)
-  install(FILES ${PROJECT_SOURCE_DIR}/docs/${guide}.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
-endforeach()
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/recipes DESTINATION ${CMAKE_INSTALL_DOCDIR}) # lockctl(1) sends its readers there
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples/fencing DESTINATION ${CMAKE_INSTALL_DOCDIR} USE_SOURCE_PERMISSIONS) # so does lockd(3)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples/election DESTINATION ${CMAKE_INSTALL_DOCDIR}) # so does HTTP.md
-install(FILES ${PROJECT_SOURCE_DIR}/docs/lockctl.schema.json DESTINATION ${CMAKE_INSTALL_DOCDIR}) # and lockctl(1)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples/monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR}) # and lockd(8)
 add_custom_target(manual ALL DEPENDS ${built})

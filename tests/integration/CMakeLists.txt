@@ -174,6 +174,8 @@ integration_test(failover/transfer full 180 TIMED)
 integration_test(membership/churn full 300 ARGS 2)
 integration_test(snapshots/lagging_follower full 180)
 integration_test(packaging/install full 120 ARGS ${PROJECT_SOURCE_DIR})
+lockd_test(docs.installed_links quick TIMEOUT 60 LABELS integration NEEDS manual
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packaging/installed_links.py ${PROJECT_BINARY_DIR})
 integration_test(packaging/cmake_consumer full 900 ARGS ${PROJECT_SOURCE_DIR})
 integration_test(packaging/version full 60 ARGS ${PROJECT_SOURCE_DIR})
 integration_test(packaging/debian_metadata full 60 ARGS ${PROJECT_SOURCE_DIR})
