@@ -21,7 +21,8 @@ case ${1:-} in
 	packages+=(libjemalloc2 libtcmalloc-minimal4)
 	packages+=(clang libclang-rt-dev)
 	packages+=(bash-completion zsh fish tmux prometheus haproxy nginx redis-server cron)
-	packages+=(default-jdk-headless checkstyle maven libmaven-{compiler,jar,resources}-plugin-java libsurefire-java)
+	packages+=(default-jdk-headless checkstyle maven libmaven-{compiler,install,jar,resources}-plugin-java)
+	packages+=(libsurefire-java)
 	packages+=(python3-gevent python3-eventlet chromium chromium-driver) ;&
 quick) packages+=(python3 python3-jsonschema curl xz-utils) ;;
 build) ;;

@@ -56,11 +56,11 @@ _examples/loop.c_ processes its standard input while it waits for a lock. Its th
 *lockd_hold_fd*(3), ends the loop when the lock is recalled or lost:
 
 ```
-while (poll(ready, 3, -1) >= 0 && !ready[2].revents) {
+while (more && program.failed == LOCKD_OK && poll(ready, 3, -1) >= 0 && !ready[2].revents) {
 	if (ready[1].revents)
-		lockd_dispatch(client);
+		(void)lockd_dispatch(client);
 	if (ready[0].revents)
-		answer(&program);
+		more = answer(&program);
 	ready[2].fd = program.signal_fd;
 }
 ```

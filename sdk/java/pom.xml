@@ -19,6 +19,7 @@
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <compiler.version>3.10.1</compiler.version>
+    <install.version>3.1.0</install.version>
     <jar.version>3.3.0</jar.version>
     <resources.version>3.3.0</resources.version>
     <surefire.version>2.22.2</surefire.version>
@@ -29,6 +30,10 @@
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
         <version>${compiler.version}</version>
+      </plugin>
+      <plugin>
+        <artifactId>maven-install-plugin</artifactId>
+        <version>${install.version}</version>
       </plugin>
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>

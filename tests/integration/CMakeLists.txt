@@ -186,7 +186,7 @@ if(NOT LOCKD_SANITIZE) # Python and the services' sandbox are incompatible with 
   integration_test(manual/operations_manual full 600 NAME docs.operations ARGS ${PROJECT_SOURCE_DIR})
   integration_test(singleton/singleton_stops full 240)
 endif()
-integration_test(manual/readme full 120 ARGS ${PROJECT_SOURCE_DIR})
+integration_test(manual/readme full 180 ARGS ${PROJECT_SOURCE_DIR})
 integration_test(manual/recipes full 300 WAITS NAME docs.recipes ARGS ${PROJECT_SOURCE_DIR})
 integration_test(manual/security_manual full 300 WAITS NAME docs.secure ARGS ${PROJECT_SOURCE_DIR})
 # Builds the demo's programs as a separate test, so that the build is timed on its own and skipped when up to date.

@@ -39,8 +39,8 @@ done < <(find /etc/systemd/system /etc/rc[2-5].d -type l ! -name 'K*' | grep -vx
 bash -c 'command() { [ "$2" != apt-get ] && builtin command "$@"; }; export -f command
 	scripts/packages.sh "$0"' $package_set || fail "scripts/packages.sh without apt"
 
-cmake --preset release >/dev/null && cmake --build --preset release | tail -n 1 &&
-	sudo cmake --install build/release >/dev/null && sudo ldconfig || fail "the installation"
+installation=$(awk -v RS='```' '/^sh\n/ && /cmake --install/ {print substr($0, 4)}' README.md)
+[ -n "$installation" ] && bash -ec "$installation" | tail -n 1 || fail "the installation"
 (. scripts/apt.bash && install_packages iproute2) || fail "the installation of iproute2"
 cd "$(mktemp -d)" || exit 1
 # The node uses the default port, so it gets its own network namespace.

@@ -7,6 +7,7 @@ require go
 package_begin "$1" "$source" go
 export GOCACHE=$bin/go-cache GOPATH=$folder/gopath GOPROXY=off GOFLAGS=-buildvcs=false GOWORK=off
 
+expect_blocks 3
 expect_exit 0 go mod init service
 expect_exit 0 sh -ec "$(readme_block sh 1)"
 expect_exit 0 go doc -all lockd

@@ -30,6 +30,11 @@ readme_block() {
 		grep '' || fail "the README has no $1 block $2"
 }
 
+# expect_blocks NUMBER: fails if the README has more or fewer code blocks than the test runs.
+expect_blocks() {
+	[ "$(grep -c '^```.' "$readme")" = "$1" ] || fail "the README has an example that this test does not run"
+}
+
 # verify_lock_example COMMAND...
 verify_lock_example() {
 	expect_exit 0 timeout 60 "$@"

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# java_readme.sh BUILD: Maven builds the jar outside the checkout, and the examples of its README run as printed.
+# java_readme.sh BUILD: Maven installs the jar outside the checkout, and the examples of its README run as printed.
 . "$(dirname "$0")/java.bash"
 require java javac jar mvn
 repository=/usr/share/maven-repo
 versions=()
-for plugin in compiler jar resources surefire; do
+for plugin in compiler install jar resources surefire; do
 	installed=("$repository/org/apache/maven/plugins/maven-$plugin-plugin"/*/*.jar)
 	[ -e "${installed[0]}" ] || { echo "skipped: Debian's maven-$plugin-plugin is not installed"; exit 77; }
 	versions+=("-D$plugin.version=$(basename "$(dirname "${installed[-1]}")")")
@@ -14,14 +14,16 @@ election_begin "$1" 1
 
 cp -r "$root/sdk/java" package && rm -rf package/target
 cp -rs "$repository" repository # Maven may write to its repository
-MAVEN_OPTS=${jvm_options[*]} expect_exit 0 mvn --batch-mode --offline --file package/pom.xml \
-	-Dmaven.repo.local="$folder/repository" "${versions[@]}" package
+maven() {
+	MAVEN_OPTS=${jvm_options[*]} expect_exit 0 mvn --batch-mode --offline -Dmaven.repo.local="$folder/repository" \
+		"${versions[@]}" "$@"
+}
+maven --file package/pom.xml install
 readme=package/README.md
 version=$(sed -n 's/^project(lockd VERSION \([0-9.]*\).*/\1/p' "$root/CMakeLists.txt")
 jar=package/target/lockd-$version.jar
 [ -e "$jar" ] || fail "pom.xml does not have the project's version, $version"
 expect_text $readme "target/lockd-$version.jar"
-expect_text $readme "<version>$version</version>"
 
 # example N: prints the README's Nth block of Java, with the addresses of the test's gateways.
 example() {
@@ -29,9 +31,10 @@ example() {
 		sed "s/10.0.0.\(1\):7680/127.0.0.1:${gateway_port[1]}/; s/10.0.0.\(2\):7680/127.0.0.1:${gateway_port[2]}/"
 }
 [ "$(grep -c '^```java$' $readme)" = 3 ] || fail "the README has an example that this test does not run"
-mkdir -p application/demo
-echo 'module demo { requires lockd; }' >application/module-info.java
-cat >application/demo/Main.java <<end
+sources=application/src/main/java
+mkdir -p $sources/demo
+echo 'module demo { requires lockd; }' >$sources/module-info.java
+cat >$sources/demo/Main.java <<end
 package demo;
 import java.time.Duration;
 import lockd.*;
@@ -48,9 +51,22 @@ public final class Main {
     }
 }
 end
-strict_javac --module-path "$jar" -d classes application/module-info.java application/demo/Main.java ||
+strict_javac --module-path "$jar" -d classes $sources/module-info.java $sources/demo/Main.java ||
 	fail "the examples do not compile"
-application=(java "${jvm_options[@]}" --module-path "$jar:classes" --module demo/demo.Main)
+
+# A Maven project finds the package through the README's dependency. It takes the plugin versions from the package.
+cat >application/pom.xml <<end
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>demo</groupId>
+  <artifactId>demo</artifactId>
+  <version>1</version>
+  <dependencies>$(awk '/^```/ {on = 0} on {print} /^```xml$/ {on = 1}' $readme)</dependencies>
+  $(sed -n '/<properties>/,/<\/build>/p' package/pom.xml)
+</project>
+end
+maven --file application/pom.xml compile
+application=(java "${jvm_options[@]}" --module-path "$jar:application/target/classes" --module demo/demo.Main)
 
 # The program ends although it never closes the client.
 expect_exit 0 timeout 60 "${application[@]}" lock

@@ -8,6 +8,7 @@ require node npm
 package_begin "$1" "$source" node
 export npm_config_cache=$folder/npm npm_config_offline=true npm_config_audit=false npm_config_update_notifier=false
 
+expect_blocks 3
 echo '{"private": true}' >package.json
 expect_exit 0 sh -ec "$(readme_block sh 1)"
 rm -r ../lockd/sdk/node/lib # only the installed copy may be used

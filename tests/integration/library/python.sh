@@ -20,4 +20,6 @@ for program in "$folder"/shown*.py; do
 	expect_exit 0 timeout 30 "$python" -W always "$program"
 	[ ! -s "$folder/err" ] || fail "$(cat "$program" "$folder/err")"
 done
+expect_exit 0 "$python" -m pydoc lockd.Client
+expect_text "$folder/out" 'acquire_lease'
 setup_verify

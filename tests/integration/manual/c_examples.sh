@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# c_examples.sh BUILD SOURCE: compiles the programs in lockd(3) against the installed library and runs them. Checks that
-# every C example that holds a lock stops when the lock is revoked.
+# c_examples.sh BUILD SOURCE: compiles the examples in the man pages against the installed library and runs them.
+# Checks that every C example that holds a lock stops when the lock is revoked.
 # shellcheck source=tests/integration/harness/test.bash
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 1
 node_start 1
-lockctl=$bin/cli/lockctl page=$(realpath "$2")/docs/man/lockd.3.scd
+lockctl=$bin/cli/lockctl source=$(realpath "$2")
 cluster_wait_leader 20 >/dev/null || fail "no leader"
 cd "$folder" || exit 1
 
@@ -14,13 +14,38 @@ expect_exit 0 cmake --install "$bin" --prefix "$folder/prefix"
 lib=$(dirname "$(find "$folder/prefix" -name liblockd.so)")
 sanitize=$(grep -oP '^LOCKD_SANITIZE:STRING=\K.+' "$bin/CMakeCache.txt")
 read -ra flags < <(PKG_CONFIG_PATH=$lib/pkgconfig pkg-config --cflags --libs lockd)
-# compile NAME HEADING: compiles the first code block after HEADING, as the reader of the page sees it.
+# example PAGE HEADING: prints the first code block after HEADING, as the reader of the page sees it.
+example() {
+	awk -v heading="$2" '$0 == heading {on = 1} on && /^```$/ {if (code++) exit; next} code' \
+		"$source/docs/man/$1.3.scd" | sed 's/\\\\/\\/g'
+}
+# compile NAME: compiles the standard input.
 compile() {
-	awk -v heading="## $2" '$0 == heading {on = 1} on && /^```$/ {if (code++) exit; next} code' "$page" | sed 's/\\\\/\\/g' >"$1.c"
+	cat >"$1.c"
 	expect_exit 0 cc -Wall -Wextra -Werror ${sanitize:+"-fsanitize=$sanitize"} "$1.c" -o "$1" "${flags[@]}" -Wl,-rpath,"$lib"
 }
-compile run 'Run a function under a lock'
-compile lead 'Lead whenever elected'
+fences=$(awk '/^# / {section = $0} /^[ \t]*```/ && section != "# SYNOPSIS"' "$source"/docs/man/*.3.scd | wc -l)
+[ "$fences" -eq 8 ] || fail "the man pages of the library have an example that this test does not run"
+
+compile fence <<end
+#include <lockd/fence.h>
+#include <stdlib.h>
+static void refuse(void) { exit(3); }
+int main(int argc, char **argv) {
+	uint64_t token = strtoull(argv[argc - 1], NULL, 10);
+	$(example lockd '# FENCING TOKENS' | sed '1a (void)lockd_fence_admit(\&fence, 8); /* an earlier operation */')
+}
+end
+expect_exit 0 ./fence 8
+expect_exit 3 ./fence 7
+
+# This excerpt runs below, as a part of examples/loop.c.
+excerpt=$(example lockd_dispatch '# EXAMPLES' | sed 's/^/\t/')
+[[ -n $excerpt && $(<"$source/examples/loop.c") == *"$excerpt"* ]] ||
+	fail "lockd_dispatch(3) differs from examples/loop.c"
+
+compile run < <(example lockd '## Run a function under a lock')
+compile lead < <(example lockd '## Lead whenever elected')
 expect_exit 0 ./run
 expect_text out '^token [0-9]+$'
 expect_text out '^step 3$'

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# readme.sh BUILD SOURCE: installs BUILD and runs the commands in README.md in order, starting at "A first lock".
+# readme.sh BUILD SOURCE: installs BUILD and runs the commands in README.md in order, starting at "A first lock",
+# and then those in its table of tasks. tests/platforms/readme_steps.sh runs the commands before that section.
 . "$(dirname "$0")/../harness/doc_commands.bash"
 build=$(realpath "$1") source=$(realpath "$2")
 doc_isolate "$(realpath "$0")" "$build" "$source"
@@ -14,4 +15,21 @@ grep -qx 'my turn' out || fail "the first lock"
 [ "$(grep -cE '^token [0-9]+$' out)" = 2 ] || fail "the tokens of the command and of the C program"
 [ "$(grep -c '^127.0.0.1:76[123]0 ' out)" = 3 ] || fail "three nodes"
 [ -s monday.lockd ] || fail "the backup"
+curl -fsS --retry 30 --retry-delay 1 --retry-connrefused http://127.0.0.1:7680 >out 2>&1 || fail "the status page"
+
+# The placeholders in the table are valid names. Those for commands become programs. `lockctl singleton` needs systemd,
+# so the tests in ../singleton/ run it.
+mkdir programs
+for program in COMMAND backup.sh; do
+	printf '#!/bin/sh\necho "ran under a lock"\n' >programs/$program
+	chmod +x programs/$program
+done
+# shellcheck disable=SC2016 # The backquotes are Markdown.
+sed -n 's/^| .* | `\(lockctl .*\)` |$/\1/p' "$source/README.md" | grep -v '^lockctl singleton ' >tasks
+PATH=$work/programs:$PATH timeout 60 bash -ex tasks >out 2>&1 </dev/null || fail "a task of README.md ends with $?"
+[ "$(grep -cx 'ran under a lock' out)" = "$(grep -c ' -- ' tasks)" ] && [ -s tasks ] || fail "the commands of the tasks"
+
+# lint.documents compares the C block with examples/lock.c, which has run above.
+! grep '^```.' "$source/README.md" | grep -vxE '```(sh|c|text)' ||
+	fail "README.md has an example that this test does not run"
 echo ok
