@@ -129,6 +129,7 @@ def test_session_links_and_ends() -> None:
 def test_no_quorum() -> None:
     browser.run("location.hash = '#lock=primary'")
     await_text("#lock", "10.0.0.7:5432")
+    await_text("#count", "12 held")
     for pid in pids:
         os.kill(pid, signal.SIGKILL)
     await_text("#state", "No quorum: 1 of 3 voters is up")

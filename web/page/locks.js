@@ -144,6 +144,7 @@ export function showLocks(choose) {
 			list.classList.add("stale");
 			if (shown.size === 0) {
 				empty.hidden = false;
+				write(count, "");
 				write(empty, error.status === "DEADLINE" ? "Loading locks …" : error.message);
 			}
 		}
@@ -210,10 +211,10 @@ export function showLocks(choose) {
 		write(find("filter").firstChild, id === null ? "" : `Locks that session ${id} holds or waits for`);
 		rows.replaceChildren();
 		shown.clear();
-		write(count, "");
+		write(count, "Loading …");
 		empty.hidden = true;
 		fromTop();
 	}
 
-	return { mark, filter };
+	return { mark, filter, refresh };
 }

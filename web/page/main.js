@@ -37,6 +37,7 @@ function follow() {
 	find("locks").hidden = location.hash === "#sessions";
 	sessions.toggle(location.hash === "#sessions");
 	list.filter(session);
+	list.refresh(); // the list is not loaded while it is hidden
 	list.mark(name);
 	lock.show(name);
 }
