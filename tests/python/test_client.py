@@ -2,6 +2,7 @@
 """Tests of listing, the version, async callbacks and dropped clients."""
 
 import asyncio
+import dataclasses
 import contextlib
 import functools
 import gc
@@ -19,6 +20,11 @@ from fixtures import Cluster, eventually, frozen_node, lockctl
 from lockd.core.engine import open_engines
 
 
+def without_revisions(locks):
+    """A lock's revision changes when its slot moves to another group."""
+    return [dataclasses.replace(lock, revision=0) for lock in locks]
+
+
 class Listing(Cluster):
     def test_locks_and_sessions(self):
         names = [f"{self.name}/{number:04}" for number in range(1280)]
@@ -28,14 +34,14 @@ class Listing(Cluster):
         self.session.acquire(self.name + "-other")
         locks = self.client.list_locks(self.name + "/")
         self.assertEqual([lock.name for lock in locks], names)
-        self.assertEqual(locks[-1], self.client.holder(names[-1]))
+        self.assertEqual(without_revisions(locks[-1:]), without_revisions([self.client.holder(names[-1])]))
         self.assertEqual(self.client.list_locks(self.name + "/none"), [])
         found, = [each for each in self.client.list_sessions() if each.id == session.id]
         self.assertEqual((found.label, found.pid, found.ttl, found.held), (self.name, os.getpid(), 30, len(names)))
 
         async def main():
             async with lockd.aio.Client() as client:
-                self.assertEqual(await client.list_locks(self.name + "/"), locks)
+                self.assertEqual(without_revisions(await client.list_locks(self.name + "/")), without_revisions(locks))
                 self.assertIn(found, await client.list_sessions())
 
         asyncio.run(main())
