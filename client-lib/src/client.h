@@ -33,6 +33,7 @@ struct lockd_client {
 	/* Requests to the driver. */
 	bool kicked;         /* call lockd__client_tick() */
 	bool output_pending; /* write the output of the connections */
+	bool output_delayable; /* that output may wait up to LOCKD__NOWAIT_DELAY_US for more */
 	bool callbacks_due;  /* call lockd__callbacks_run() or, if `polled`, make the descriptor readable */
 
 	bool closing;

@@ -23,6 +23,9 @@ cluster confirms it. An acquire that follows immediately can share the release's
 unlocks needs one commit per iteration instead of two. The function of *lockd_run*(3) or *lockd_lead*(3) can set this
 mode too. That call then waits neither for the release nor for the end of its session.
 
+The library sends the release immediately, unless the session's previous release was followed by an acquire within
+0.3 ms. In that case, it waits at most 0.3 ms for the next request, and sends both together.
+
 ## What other clients observe
 
 The locks stay held until the release is committed, which normally takes one round trip and one disk write. Until then,

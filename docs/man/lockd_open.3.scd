@@ -150,6 +150,7 @@ The options are copied. The client is valid until *lockd_close*(), which ignores
 These functions are thread-safe. Do not call *lockd_close*() from a callback.
 
 A client uses up to two threads (see *lockd*(3)) and three file descriptors, plus one socket per node.
+*LOCKD_RELEASE_NOWAIT* can add one descriptor.
 
 # SEE ALSO
 

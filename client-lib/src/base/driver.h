@@ -42,7 +42,8 @@ bool lockd__driver_is_forked(const struct lockd_client *client);
 void lockd__driver_lock(struct lockd_client *client);
 
 /* Releases the mutex. The driver then serves and clears the core's requests: `output_pending`, `kicked` and
- * `callbacks_due` in struct lockd_client. It may hold output back while the calling thread runs callbacks. */
+ * `callbacks_due` in struct lockd_client. It may hold output back while the calling thread runs callbacks, and briefly
+ * if `output_delayable` is set. */
 void lockd__driver_unlock(struct lockd_client *client);
 
 /* Releases the mutex in the same way until the condition is signalled or the deadline passes. May return early. */

@@ -32,7 +32,7 @@ bool lockd__poller_add_connecting(struct lockd__poller *poller, int fd);
  * registration. */
 bool lockd__poller_set_connected(struct lockd__poller *poller, int fd, bool output);
 
-/* Reports every write to the eventfd `fd` to the I/O thread, which does not read it. */
+/* Reports every write to the eventfd, or expiry of the timerfd, `fd` to the I/O thread, which does not read it. */
 bool lockd__poller_add_event(struct lockd__poller *poller, int fd);
 
 /* Call before close(), which leaves a descriptor registered while a forked child has a copy of it. */

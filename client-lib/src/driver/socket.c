@@ -106,6 +106,7 @@ void lockd__sockets_write(struct lockd_client *client) {
 	LIST_FOREACH (sock, &client->driver->sockets, link)
 		if (!sock->blocked && sock->connection->output.n > 0)
 			write_output(sock);
+	lockd__output_timer_stop(&client->driver->output_timer);
 }
 
 /* ---- Reading ---------------------------------------------------------------------------------------------------- */

@@ -115,7 +115,9 @@ static void serve_requests(struct lockd_client *client) {
 	if (client->output_pending && !lockd__client_is_caller(client)) {
 		int state = lockd__driver_defer_cancellation();
 
-		lockd__sockets_write(client);
+		if (!client->output_delayable ||
+		    !lockd__output_timer_start(&driver->output_timer, &driver->poller, LOCKD__NOWAIT_DELAY_US))
+			lockd__sockets_write(client);
 		lockd__driver_restore_cancellation(state);
 	}
 	if (client->callbacks_due)
@@ -257,6 +259,7 @@ static void wait_for(struct lockd_client *client, struct lockd__condition *condi
 	};
 	int fds[LOCKD__POLLER_EVENTS_MAX], n;
 
+	client->output_delayable = false; /* this thread may be waiting for the reply */
 	begin_wait(&sleeper, !idle && !client->driver->has_reader);
 	if (sleeper.poller)
 		lockd__driver_unlock(client);
@@ -353,9 +356,12 @@ static void *run_io(void *arg) {
 		lockd__driver_lock(client);
 		driver->io_sleeping = false;
 		lockd__sockets_serve(client, fds, n);
-		for (int i = 0; i < n; i++)
+		for (int i = 0; i < n; i++) {
 			if (fds[i] == driver->canceller_fd)
 				wake_cancelled(client);
+			else if (fds[i] == driver->output_timer.fd)
+				lockd__sockets_write(client);
+		}
 	}
 	lockd__driver_unlock(client);
 	return NULL;
@@ -371,7 +377,7 @@ bool lockd__driver_start(struct lockd_client *client, const struct lockd_access 
 		return false;
 	client->driver = driver;
 	driver->forks = forks;
-	driver->poll_fd = driver->canceller_fd = -1;
+	driver->poll_fd = driver->canceller_fd = driver->output_timer.fd = -1;
 	driver->mutex = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
 	if (lockd__credentials_init(&driver->credentials, access) < 0)
 		goto free_driver;
@@ -404,6 +410,7 @@ void lockd__driver_stop(struct lockd_client *client) {
 
 	if (driver->poll_fd >= 0)
 		(void)close(driver->poll_fd);
+	lockd__output_timer_deinit(&driver->output_timer);
 	lockd__poller_deinit(&driver->poller);
 	lockd__credentials_deinit(&driver->credentials);
 	(void)pthread_mutex_destroy(&driver->mutex);

@@ -9,6 +9,7 @@
 
 #include "client-lib/src/base/driver.h"
 #include "client-lib/src/driver/credentials.h"
+#include "client-lib/src/driver/output_timer.h"
 #include "client-lib/src/driver/poller.h"
 
 #include <bsd/sys/queue.h>
@@ -32,6 +33,7 @@ struct lockd__driver {
 	bool credentials_unusable;               /* the latest attempt to load the TLS plug-in and files has failed */
 	LIST_HEAD(, lockd__sleeper) cancellable; /* sleepers that have a canceller */
 	LIST_HEAD(, lockd__socket) sockets;
+	struct lockd__output_timer output_timer;
 	uint8_t input[32 << 10];
 };
 

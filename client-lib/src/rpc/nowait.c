@@ -40,6 +40,21 @@ const struct lockd__request *lockd__nowait_last(const struct lockd_session *part
 	return last;
 }
 
+void lockd__nowait_note_sent(const struct lockd__request *request, bool alone) {
+	struct lockd__nowait_session *nowait = request->session ? &request->session->whole->nowait : NULL;
+
+	if (!nowait)
+		return;
+	if (request->nowait.registered) {
+		request->session->client->output_delayable = alone && nowait->followed;
+		nowait->sent_us = request->sent_us;
+		nowait->followed = false;
+	} else if (request->kind == LOCKD__ACQUIRE && request->as.acquire.pipelined &&
+		   request->sent_us - nowait->sent_us < LOCKD__NOWAIT_DELAY_US) {
+		nowait->followed = true;
+	}
+}
+
 /* ---- Ordering --------------------------------------------------------------------------------------------------- */
 
 /* A CLOSE is retried indefinitely, but its session expires anyway after the lease. */

@@ -15,6 +15,10 @@
 /* The longest time for which closing a client, or exiting, waits. It outlasts an election. */
 enum { LOCKD__NOWAIT_DRAIN_US = 3 * 1000 * 1000 };
 
+/* If a session's last release was followed by an acquire within this time, its next release waits this long for an
+ * acquire. The leader then receives both at once, and puts them in one log entry. */
+enum { LOCKD__NOWAIT_DELAY_US = 300 };
+
 /* The unconfirmed requests of a client. Each list is in order of creation. */
 struct lockd__nowait_client {
 	struct lockd__requests releases, closes;
@@ -26,6 +30,8 @@ struct lockd__nowait_client {
 struct lockd__nowait_session {
 	struct lockd__requests releases; /* in order of creation */
 	unsigned n;
+	int64_t sent_us; /* when the last one was sent */
+	bool followed;   /* an acquire was pipelined soon after that */
 };
 
 /* All functions require the client's mutex. */
@@ -36,6 +42,9 @@ void lockd__nowait_add(struct lockd_client *client, struct lockd__request *reque
 void lockd__nowait_remove(struct lockd_client *client, struct lockd__request *request);
 /* Returns the last unconfirmed release of the sub-session, or NULL. */
 const struct lockd__request *lockd__nowait_last(const struct lockd_session *part);
+
+/* Call after every transmission. `alone`: the client had no other output. */
+void lockd__nowait_note_sent(const struct lockd__request *request, bool alone);
 
 /* Whether an earlier release prevents the request from being sent. */
 bool lockd__nowait_delays(const struct lockd__request *request);

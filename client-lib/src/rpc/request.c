@@ -328,6 +328,7 @@ static void transmit(struct lockd_client *client, struct lockd__request *request
 		     int64_t now_us) {
 	const struct lockd__request_type *type = lockd__request_type(request);
 	struct lockd_session *session = request->session;
+	bool alone = !client->output_pending;
 
 	RB_REMOVE(lockd__waiting, &request->home->waiting, request);
 	request->state = LOCKD__SENT;
@@ -348,6 +349,7 @@ static void transmit(struct lockd_client *client, struct lockd__request *request
 	if (session && !type->opens && request->sequence == 0)
 		lockd__window_add(&session->window, request);
 	lockd__message_send(client, request);
+	lockd__nowait_note_sent(request, alone);
 }
 
 /* What the connection or a busy leader has no room for waits. */

@@ -61,6 +61,7 @@ void lockd__connection_send(struct lockd__connection *connection, uint8_t type, 
 	frame_seal(FRAME_CLIENT, type, id, body_bytes, output->bytes + output->n);
 	output->n += frame_bytes(FRAME_CLIENT, body_bytes);
 	connection->client->output_pending = true;
+	connection->client->output_delayable = false;
 }
 
 bool lockd__connection_has_room(const struct lockd__connection *connection) {

@@ -2,6 +2,7 @@
 #include "tests/unit/client/harness/fake.h"
 
 #include "api/limits.h"
+#include "client-lib/src/client.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,7 +13,7 @@
 
 enum {
 	TOKEN = 5000,
-	TTL_MS = 60000,
+	TTL_MS = 600000,
 	QUIET_MS = 50, /* how long a test checks that nothing happens */
 };
 
@@ -147,6 +148,26 @@ static void test_nowait__pipelines_the_next_acquire(void **state) {
 	await(scene, LOCKD_HELD);
 }
 
+/* The session is marked as looping, because a busy machine may not call the library quickly enough for that. */
+static void test_nowait__is_sent_although_the_expected_acquire_does_not_come(void **state) {
+	struct scene *scene = *state;
+
+	for (int i = 0; i < 3; i++) {
+		struct lockd_hold *hold = acquire(scene);
+		struct fake_request give;
+
+		assert_int_equal(lockd__client_enter(scene->client), LOCKD_OK);
+		scene->session->nowait.followed = true;
+		scene->client->groups[0].leader.check_us = INT64_MAX; /* a probe of the leader would send it too */
+		lockd__client_leave(scene->client);
+		give = release(scene, hold);
+		answer(scene, &give, LOCKD_OK);
+	}
+	assert_int_equal(lockd__client_enter(scene->client), LOCKD_OK);
+	assert_false(scene->session->nowait.followed);
+	lockd__client_leave(scene->client);
+}
+
 /* The leader refuses the release and runs the acquire, whose result is `status`. Returns the acquire's sequence after
  * the release has been confirmed and the stored result has been repeated. */
 static uint64_t overtake(struct scene *scene, int wait_ms, enum lockd_status status) {
@@ -276,6 +297,7 @@ int main(void) {
 		TEST(test_nowait__refuses_bad_arguments),
 		TEST(test_nowait__does_not_apply_to_a_cooldown_or_after_a_reset),
 		TEST(test_nowait__pipelines_the_next_acquire),
+		TEST(test_nowait__is_sent_although_the_expected_acquire_does_not_come),
 		TEST(test_nowait__reports_a_grant_only_after_the_release),
 		TEST(test_nowait__repeats_a_try_lock_that_overtook_the_release),
 		TEST(test_nowait__does_not_repeat_an_expired_wait_in_full),
