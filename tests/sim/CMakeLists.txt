@@ -32,6 +32,7 @@ if(NOT LOCKD_SANITIZE MATCHES thread)
   seeds_test(library quick 5000000..5000299)
   seeds_test(leases full 6000000..6000149)
   seeds_test(slow_faults full 7000000..7000079)
+  seeds_test(nowait full 8000000..8000149)
 endif()
 lockd_test(sim.regressions quick COMPUTES TIMEOUT 1500
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/regressions.sh $<TARGET_FILE:lockd-sim>

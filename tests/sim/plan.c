@@ -272,7 +272,9 @@ static void plan_draw_library(struct plan *plan, uint64_t seed, struct prng *prn
 	plan->orders = coin(prng);
 	plan->handovers = prng_chance(prng, 400000);
 	plan->bursts = prng_chance(prng, 250000);
-	if (seed >= SIM_SEEDS_OF_LEASES)
+	if (seed >= SIM_SEEDS_OF_NOWAIT)
+		plan->nowait = true;
+	else if (seed >= SIM_SEEDS_OF_LEASES)
 		plan_draw_leases(plan, prng);
 	if (prng_chance(prng, 150000))
 		remove_faults(plan);
@@ -331,7 +333,7 @@ static void plan_draw_slow_faults(struct plan *plan, struct prng *prng) {
 void plan_vary(struct plan *plan, uint64_t seed, struct prng *prng) {
 	if (seed >= SIM_SEEDS_OF_LIBRARY) {
 		plan_draw_library(plan, seed, prng);
-		if (seed >= SIM_SEEDS_OF_SLOW_FAULTS)
+		if (seed >= SIM_SEEDS_OF_SLOW_FAULTS && seed < SIM_SEEDS_OF_NOWAIT)
 			plan_draw_slow_faults(plan, prng);
 		return;
 	}

@@ -34,6 +34,8 @@ static const uint64_t SIM_SEEDS_OF_LIBRARY = 5000000;
 static const uint64_t SIM_SEEDS_OF_LEASES = 6000000;
 /* From here on those programs meet slow disturbances (faults/disturbance.h). */
 static const uint64_t SIM_SEEDS_OF_SLOW_FAULTS = 7000000;
+/* From here on those programs have neither leases by name nor slow disturbances, and release without waiting. */
+static const uint64_t SIM_SEEDS_OF_NOWAIT = 8000000;
 
 struct plan {
 	uint32_t nodes;    /* machines, spares included: they have the highest ids */
@@ -127,6 +129,7 @@ struct plan {
 	bool orders;    /* the operator recalls and revokes locks */
 	bool handovers; /* sessions are handed over to successors */
 	bool leases;    /* programs also use leases by name */
+	bool nowait;    /* programs also release holds without waiting */
 	bool bursts;    /* a session sometimes has more waiters than its sequence window can hold */
 
 	/* Slow disturbances. */

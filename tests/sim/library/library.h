@@ -24,6 +24,8 @@ void library_received(struct sim *sim, uint32_t process, node_connection id, uin
 		      const uint8_t *body, size_t n);
 void library_closed(struct sim *sim, uint32_t process, node_connection id);
 
+/* From the model: the lock is granted. */
+void library_note_grant(struct sim *sim, uint32_t lock);
 /* From the model: an operator revokes the grant, at once or by blocking the renewal of its session. */
 void library_note_revocation(struct sim *sim, uint32_t lock, const struct model_grant *grant, bool immediate);
 

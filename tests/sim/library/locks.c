@@ -2,6 +2,7 @@
 /* The worker threads of a program: they acquire, cancel, downgrade and release locks with every call that the library has
  * for it. Any worker may act on any claim of its program. */
 #include "tests/sim/library/checker.h"
+#include "tests/sim/library/nowait_checker.h"
 #include "tests/sim/library/program.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/util/memory.h"
@@ -37,6 +38,7 @@ struct claim *claim_new(struct program_session *session, uint32_t locks) {
 
 	*claim = (struct claim){.session = session, .locks = locks, .begun = library->sim->now};
 	memcpy(claim->tokens_before, library->tokens, sizeof library->tokens);
+	claim->n_nowait_before = library->n_nowait;
 	LIST_INSERT_HEAD(&library->claims, claim, link);
 	TAILQ_INSERT_TAIL(&library->live, claim, live);
 	return claim;
@@ -98,6 +100,21 @@ static void release_hold_by_name(struct claim *claim) {
 	claim_set_state(claim, CLAIM_ENDED);
 }
 
+static void release_nowait(struct claim *claim, bool may_block) {
+	struct program *program = program_of(claim);
+	enum lockd_status status = lockd_hold_set_release_mode(claim->hold, LOCKD_RELEASE_NOWAIT);
+
+	checker_status(program, "set release mode", status, 0);
+	if (may_block && program_chance(program, 80))
+		status = lockd_hold_release(claim->hold, 0, program_draw_timeout_ms(program));
+	else
+		status = lockd_hold_release_async(claim->hold, 0);
+	checker_session_status(claim->session, "release without waiting", status, 0);
+	if (status == LOCKD_OK)
+		nowait_checker_released(claim);
+	claim_set_state(claim, CLAIM_ENDED);
+}
+
 static void release(struct claim *claim, bool may_block) {
 	struct program *program = program_of(claim);
 	uint32_t cooldown_ms = program_chance(program, 5) ? program_draw(program, 1, 500) : 0;
@@ -108,6 +125,8 @@ static void release(struct claim *claim, bool may_block) {
 	claim_set_state(claim, CLAIM_RELEASING);
 	if (!claim->hold) {
 		release_by_name(claim, may_block);
+	} else if (sim_of(claim)->plan.nowait && program_chance(program, 75)) {
+		release_nowait(claim, may_block);
 	} else if (way == 0 && claim->locks == 1U << first_lock(claim) && claim->of != UINT32_MAX) {
 		release_hold_by_name(claim);
 	} else if (way < 6) {
@@ -171,6 +190,7 @@ static void end_acquire(struct claim *claim, enum lockd_status status, uint64_t 
 	if (claim->session->closed)
 		verdict_fail(VERDICT_SAFETY, "P16 result-after-close",
 			     "an acquire of s%u ends after the session was closed", claim->session->number);
+	nowait_checker_acquired(claim, status);
 	if (status != LOCKD_OK || !claim->session->handle) {
 		library->sim->totals.library_acquires_timed_out += status == LOCKD_DEADLINE;
 		library->sim->totals.library_cancelled += status == LOCKD_CANCELLED;
@@ -326,6 +346,25 @@ static void acquire_cached(struct program_session *session, uint32_t locks) {
 	acquire_with(claim, (struct lockd_with){.flags = LOCKD_KEEP}, program_draw_timeout_ms(session->program));
 }
 
+/* The next call after a release without waiting, while that release is still in flight. */
+static void follow_release(const struct claim *released) {
+	struct program_session *session = released->session;
+	uint32_t kind = program_draw(session->program, 0, 9);
+	struct claim *claim;
+
+	if (kind < 2) {
+		nowait_checker_read(released);
+	} else if (kind < 5) {
+		acquire(session);
+	} else {
+		sim_of(released)->totals.nowait_try_locks++;
+		claim = claim_new(session, 1U << first_lock(released));
+		claim->wait_ms = LOCKD_TRY;
+		claim->asynchronous = program_chance(session->program, 30);
+		acquire_with(claim, (struct lockd_with){0}, program_draw_timeout_ms(session->program));
+	}
+}
+
 static void acquire_burst(struct program_session *session) {
 	uint32_t lock = program_draw(session->program, 0, session->program->library->sim->plan.locks - 1);
 
@@ -414,8 +453,10 @@ static void work(struct program *program) {
 		values_change(claim);
 	} else if (program_chance(program, 80) && (claim = pick(program, is_due, NULL))) {
 		release(claim, true);
-		if ((claim->cached || program_chance(program, 10)) && claim->locks == 1U << first_lock(claim) &&
-		    claim->session->handle && program_is_working(program))
+		if (claim->nowait_number && claim->session->handle && program_is_working(program))
+			follow_release(claim);
+		else if ((claim->cached || program_chance(program, 10)) && claim->locks == 1U << first_lock(claim) &&
+			 claim->session->handle && program_is_working(program))
 			acquire_cached(claim->session, claim->locks);
 	} else if (program_chance(program, n_requested >= REQUESTS_MAX ? 50 : 10) &&
 		   (claim = pick(program, is_cancellable, NULL))) {

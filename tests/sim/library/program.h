@@ -32,10 +32,11 @@ struct program_session {
 	sim_usec valid_until; /* according to the last lockd_session_remaining_ms() */
 	bool told_expired, closed;
 	bool tracks_recalls;
-	bool disturbed;      /* an operator has acted on it or on one of its locks, so it may expire */
-	bool established;    /* it has had half its TTL left outside a disturbance, so P17 applies to it */
-	bool ended_by_order; /* it may have lost all its locks at once */
-	uint32_t linger_ms;  /* lockd_session_entrust() has returned OK; otherwise 0 */
+	bool disturbed;            /* an operator has acted on it or on one of its locks, so it may expire */
+	bool established;          /* it has had half its TTL left outside a disturbance, so P17 applies to it */
+	bool ended_by_order;       /* it may have lost all its locks at once */
+	uint32_t linger_ms;        /* lockd_session_entrust() has returned OK; otherwise 0 */
+	LIST_HEAD(, claim) nowait; /* its claims that have a `nowait_number` */
 	LIST_ENTRY(program_session) link;
 };
 
@@ -60,6 +61,11 @@ struct claim {
 	uint64_t tokens[SIM_LOCKS_MAX];
 	uint64_t tokens_before[SIM_LOCKS_MAX]; /* the greatest that any program had received when the call began */
 	unsigned recalls;                      /* of enum lockd_recall, as callbacks have reported them */
+	/* For nowait_checker.h. Releases without waiting are numbered from 1. */
+	uint64_t nowait_number, n_nowait_before;
+	uint64_t n_grants;    /* of its first lock, at that release */
+	bool was_only_holder; /* of its first lock, at that release */
+	LIST_ENTRY(claim) nowait;
 	sim_usec begun, release_at;
 	sim_usec valid_until;    /* of its session, when the release began */
 	TAILQ_ENTRY(claim) live; /* library->live, while it is requested or held */
@@ -148,9 +154,11 @@ struct library {
 	uint32_t longest_lease_ms; /* of those granted, so group 1 has recorded it */
 	struct revocation *revocations;
 	size_t n_revocations, revocations_size;
-	uint64_t tokens[SIM_LOCKS_MAX]; /* the greatest that any program has received */
-	uint32_t breaks_in_doubt;       /* locks for which a revocation has timed out */
-	bool all_acquired;              /* by the operator, in PHASE_RELEASING */
+	uint64_t tokens[SIM_LOCKS_MAX];   /* the greatest that any program has received */
+	uint64_t n_grants[SIM_LOCKS_MAX]; /* in the model */
+	uint64_t n_nowait;                /* releases without waiting */
+	uint32_t breaks_in_doubt;         /* locks for which a revocation has timed out */
+	bool all_acquired;                /* by the operator, in PHASE_RELEASING */
 	char missing[160];
 };
 

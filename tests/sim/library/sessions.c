@@ -2,6 +2,7 @@
 /* The thread that owns a session of a program: it opens or inherits the session, watches its lease, and closes it while
  * other threads may be using it. */
 #include "tests/sim/library/checker.h"
+#include "tests/sim/library/nowait_checker.h"
 #include "tests/sim/library/program.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/util/memory.h"
@@ -211,6 +212,7 @@ void program_session_abandon(struct program_session *session, bool hands_over) {
 }
 
 void program_session_close(struct program_session *session, bool detach, int timeout_ms) {
+	uint64_t n_nowait = session->program->library->n_nowait;
 	struct lockd_session *handle = session->handle;
 	enum lockd_status status;
 
@@ -220,6 +222,8 @@ void program_session_close(struct program_session *session, bool detach, int tim
 	status = detach ? lockd_session_detach(handle, timeout_ms) : lockd_session_close(handle, timeout_ms);
 	session->closed = status != LOCKD_CLOSED;
 	checker_closed(session, detach, status);
+	if (status == LOCKD_OK && detach)
+		nowait_checker_answered(session, n_nowait, "a detach");
 }
 
 /* ---- The thread ------------------------------------------------------------------------------------------------- */

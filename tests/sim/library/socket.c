@@ -67,6 +67,28 @@ static void trace_request(const struct lockd__socket *socket, const struct frame
 	client__request__free_unpacked(request, NULL);
 }
 
+/* A node rarely refuses a release and accepts the request behind it, so the socket imitates that fault. */
+static bool refuse_release(struct lockd__socket *socket, const struct frame *frame) {
+	struct process *process = socket->process;
+	struct sim *sim = process->sim;
+	Client__Reply reply = CLIENT__REPLY__INIT;
+	Client__Request *request;
+	uint8_t body[32];
+	bool refuses;
+
+	if (!sim->plan.nowait || sim->plan.calm || sim->healed || frame->type != FRAME_REQUEST)
+		return false;
+	request = client__request__unpack(NULL, frame->body_bytes, frame->body);
+	refuses = request->body_case == CLIENT__REQUEST__BODY_GIVE && prng_chance(&process->prng, 200000);
+	client__request__free_unpacked(request, NULL);
+	if (!refuses)
+		return false;
+	sim->totals.nowait_refusals++;
+	reply.status = LOCKD_BUSY;
+	socket_received(process, socket->id, FRAME_REPLY, frame->id, body, client__reply__pack(&reply, body));
+	return true;
+}
+
 static void write_output(struct lockd__socket *socket) {
 	const struct lockd__buffer *output = &socket->connection->output;
 	struct frame frame;
@@ -78,6 +100,8 @@ static void write_output(struct lockd__socket *socket) {
 		assert(r == 0);
 		if (verdict_is_tracing() && frame.type == FRAME_REQUEST)
 			trace_request(socket, &frame);
+		if (refuse_release(socket, &frame))
+			continue;
 		network_client_to_node(socket->process->sim, socket->id, frame.type, frame.id, frame.body,
 				       frame.body_bytes);
 	}

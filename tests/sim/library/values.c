@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Programs change the values of their locks. A change that has succeeded must never be replaced by an earlier one. */
 #include "tests/sim/library/checker.h"
+#include "tests/sim/library/nowait_checker.h"
 #include "tests/sim/library/program.h"
 #include "tests/sim/sim.h"
 
@@ -49,6 +50,7 @@ static void change_once(struct claim *claim) {
 	const char *name = program->library->names[claim->value_lock];
 	uint64_t token = claim->tokens[claim->value_lock];
 	uint32_t change = ++claim->last_change;
+	uint64_t n_nowait = program->library->n_nowait;
 	enum lockd_status status;
 	char value[VALUE_BYTES];
 
@@ -62,8 +64,10 @@ static void change_once(struct claim *claim) {
 	}
 	status = lockd_set_value(handle, name, token, value, program_draw_timeout_ms(program));
 	end_change(claim, status);
-	if (status == LOCKD_OK)
-		claim->confirmed_change = change;
+	if (status != LOCKD_OK)
+		return;
+	claim->confirmed_change = change;
+	nowait_checker_answered(claim->session, n_nowait, "a value change");
 }
 
 void values_change(struct claim *claim) {

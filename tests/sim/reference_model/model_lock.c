@@ -75,6 +75,7 @@ static void grant(struct sim *sim, const struct model_seat *seat) {
 	else
 		new->token = draw(model, want->lock, seat->terms.keep ? LIMIT_TOKENS_PER_KEEP : 1);
 	lock->n_grants++;
+	library_note_grant(sim, want->lock);
 	sim->totals.grants++;
 	sim->totals.grants_shared += want->of > 0;
 }

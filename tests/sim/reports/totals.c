@@ -13,6 +13,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	TOTALS_LIBRARY_MAP(TOTALS_ADD)
 	TOTALS_LEASE_MAP(TOTALS_ADD)
 	TOTALS_SLOW_MAP(TOTALS_ADD)
+	TOTALS_NOWAIT_MAP(TOTALS_ADD)
 	TOTALS_STORE_MAP(TOTALS_ADD)
 #undef TOTALS_ADD
 	sum->seeds += more->seeds;
@@ -23,6 +24,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	sum->seeds_of_library += more->seeds_of_library;
 	sum->seeds_of_leases += more->seeds_of_leases;
 	sum->seeds_of_slow_faults += more->seeds_of_slow_faults;
+	sum->seeds_of_nowait += more->seeds_of_nowait;
 	sum->virtual_us += more->virtual_us;
 }
 
@@ -53,6 +55,10 @@ void totals_print(const struct totals *totals) {
 		printf("  of slow disturbances:\n");
 		TOTALS_SLOW_MAP(TOTALS_PRINT)
 	}
+	if (totals->seeds_of_nowait) {
+		printf("  of releases without waiting:\n");
+		TOTALS_NOWAIT_MAP(TOTALS_PRINT)
+	}
 	if (totals->store_boots) {
 		printf("  on the store:\n");
 		TOTALS_STORE_MAP(TOTALS_PRINT)
@@ -66,6 +72,10 @@ const char *totals_find_zero(const struct totals *totals) {
 		return text;
 	if (totals->seeds_of_slow_faults == totals->seeds) {
 		TOTALS_SLOW_MAP(TOTALS_ZERO)
+		return NULL;
+	}
+	if (totals->seeds_of_nowait == totals->seeds) {
+		TOTALS_NOWAIT_MAP(TOTALS_ZERO)
 		return NULL;
 	}
 	if (totals->seeds_of_leases == totals->seeds) {

@@ -203,6 +203,12 @@
 	X(named_leases_moved, "leases moved with their slots")
 
 /* Of the seeds with slow disturbances. */
+#define TOTALS_NOWAIT_MAP(X)                                                                                           \
+	X(nowait_releases, "releases")                                                                                 \
+	X(nowait_refusals, "releases refused with BUSY")                                                               \
+	X(nowait_try_locks, "try-locks right after a release")                                                         \
+	X(nowait_reads, "reads right after a release")
+
 #define TOTALS_SLOW_MAP(X)                                                                                             \
 	X(leaders_crashed, "leaders crashed")                                                                          \
 	X(single_links_broken, "single broken links")                                                          \
@@ -262,10 +268,11 @@ struct totals {
 	TOTALS_LIBRARY_MAP(TOTALS_FIELD)
 	TOTALS_LEASE_MAP(TOTALS_FIELD)
 	TOTALS_SLOW_MAP(TOTALS_FIELD)
+	TOTALS_NOWAIT_MAP(TOTALS_FIELD)
 	TOTALS_STORE_MAP(TOTALS_FIELD)
 #undef TOTALS_FIELD
 	uint64_t seeds, seeds_of_groups, seeds_of_moves, seeds_of_copies, seeds_of_recovery, seeds_of_library;
-	uint64_t seeds_of_leases, seeds_of_slow_faults;
+	uint64_t seeds_of_leases, seeds_of_slow_faults, seeds_of_nowait;
 	uint64_t virtual_us;
 };
 
