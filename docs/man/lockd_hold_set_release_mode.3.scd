@@ -65,7 +65,8 @@ and a lock-delay or handover then applies to them.
 The mode works with shared locks, semaphores and several names. A lock with *LOCKD_KEEP* is cached as usual; the mode
 applies if it has to be released instead. A release with a cooldown ignores the mode and waits, because only a committed
 release guarantees the cooldown. *lockd_hold_release_async*(3) never waits, and the mode gives it the ordering and the
-waits described above.
+waits described above. The same applies to *lockd_hold_release_async_with*(3), whose callback still receives the
+cluster's result.
 
 If a session has more than 64 unconfirmed releases, *lockd_hold_release*(3) waits until it has 64, or for _timeout_ms_.
 It returns *OK* in both cases, and no release is dropped.
