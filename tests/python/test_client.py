@@ -2,8 +2,8 @@
 """Tests of listing, the version, async callbacks and dropped clients."""
 
 import asyncio
-import dataclasses
 import contextlib
+import dataclasses
 import functools
 import gc
 import os
