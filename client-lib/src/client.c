@@ -62,6 +62,7 @@ int64_t lockd__client_tick(struct lockd_client *client) {
 	next_us = earlier(next_us, lockd__endpoint_tick(client, now_us));
 	next_us = earlier(next_us, lockd__keepalive_tick(client, now_us));
 	next_us = earlier(next_us, lockd__leases_tick(client, now_us));
+	next_us = earlier(next_us, lockd__looks_tick(client, now_us));
 	next_us = earlier(next_us, lockd__request_tick(client, now_us));
 	next_us = earlier(next_us, lockd__request_flush(client, now_us));
 	next_us = earlier(next_us, lockd__observe_flush(client, now_us));
@@ -189,6 +190,8 @@ static void init_queues(struct lockd_client *client) {
 	lockd__groups_init(client);
 	RB_INIT(&client->sent);
 	TAILQ_INIT(&client->finished);
+	TAILQ_INIT(&client->looks.pending);
+	client->looks.tick_us = LOCKD__NEVER;
 	TAILQ_INIT(&client->nowait.releases);
 	TAILQ_INIT(&client->nowait.closes);
 	RB_INIT(&client->sessions);

@@ -13,6 +13,7 @@
 #include "client-lib/src/session/migration.h"
 #include "client-lib/src/session/keepalive/keepalive.h"
 #include "client-lib/src/session/named_lease.h"
+#include "client-lib/src/read/look_async.h"
 #include "client-lib/src/read/observe.h"
 #include "client-lib/src/session/subsession.h"
 #include "client-lib/src/rpc/request.h"
@@ -81,6 +82,7 @@ struct lockd_client {
 	int64_t keepalive_us; /* no roll is due before */
 
 	struct lockd__leases leases;
+	struct lockd__looks looks;
 	struct lockd__signals signals;
 
 	struct lockd__observations observations, eventful;

@@ -121,6 +121,12 @@ LOCKD_PUBLIC enum lockd_status lockd_lease_update_async(struct lockd_client *cli
  * be the pointer that a running lockd_lease_fn has received, not a copy. */
 LOCKD_PUBLIC uint64_t lockd_lease_ttl_version(const struct lockd_lease *lease);
 
+/* Converts between a lease's TTL and the time for which its holder can rely on it, which is shorter by the allowance
+ * for clock drift. lockd_lease_ttl_for() returns a TTL that gives a `lease_ms` of at least `valid_ms` and is not below the
+ * cluster's minimum. lockd_lease_valid_for() is the inverse, rounded down. Both return -1 until a node has answered. */
+LOCKD_PUBLIC int64_t lockd_lease_ttl_for(struct lockd_client *client, uint32_t valid_ms);
+LOCKD_PUBLIC int64_t lockd_lease_valid_for(struct lockd_client *client, uint32_t ttl_ms);
+
 /* For a gateway whose caller has left before it could be told of the grant that the acquire number `call` reported.
  * Unless another call has found the same grant, the lease ends within seconds if the request is not repeated. Returns
  * at once; the library continues in the background. */

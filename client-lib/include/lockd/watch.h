@@ -133,6 +133,13 @@ LOCKD_PUBLIC enum lockd_status lockd_look_below(struct lockd_client *client, con
 						struct lockd_views **ret);
 LOCKD_PUBLIC void lockd_views_free(struct lockd_views *views);
 
+/* `view` is NULL unless the status is OK, and is valid during the callback. */
+typedef void lockd_view_fn(void *user, enum lockd_status status, const struct lockd_view *view);
+
+/* If this function returns OK, `done` is called once with the result of a linearizable lockd_look(). */
+LOCKD_PUBLIC enum lockd_status lockd_look_async(struct lockd_client *client, const char *name, int timeout_ms,
+						lockd_view_fn *done, void *user);
+
 #ifdef __cplusplus
 }
 #endif

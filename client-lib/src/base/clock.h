@@ -21,5 +21,7 @@ int64_t lockd__clock_deadline_us(int64_t now_us, int timeout_ms);
 /* Until when a lease of `ttl_ms` runs that was asked for at `sent_us`, when every clock's rate is within 1±ρ: the
  * cluster counts TTL/(1+ρ) of real time at least, of which our clock shows TTL·(1−ρ)/(1+ρ) at least. */
 int64_t lockd__clock_lease_us(int64_t sent_us, uint32_t ttl_ms, uint32_t drift_ppm);
+/* The inverse: the TTL for a lease of this length, rounded up. */
+int64_t lockd__clock_ttl_us(int64_t lease_us, uint32_t drift_ppm);
 
 #endif

@@ -79,7 +79,7 @@ static const struct lockd_person *const *persons_of(struct lockd__pool *pool, Cl
 	return persons;
 }
 
-static const struct lockd_view *view_of(struct lockd__pool *pool, const Client__Lock *lock) {
+const struct lockd_view *lockd__convert_view(struct lockd__pool *pool, const Client__Lock *lock) {
 	struct lockd_view *view = lockd__pool_alloc(pool, sizeof *view);
 	const Record__Terms *terms = lock->terms;
 
@@ -125,7 +125,7 @@ static enum lockd_status add(void *user, const Client__Reply *reply) {
 	list->rows = rows;
 	list->list.views = rows;
 	for (size_t i = 0; i < reply->n_locks; i++) {
-		rows[list->list.n] = view_of(&list->pool, reply->locks[i]);
+		rows[list->list.n] = lockd__convert_view(&list->pool, reply->locks[i]);
 		if (list->pool.failed)
 			return LOCKD_NO_MEMORY;
 		list->list.n++;
@@ -174,7 +174,7 @@ static enum lockd_status look(struct lockd_client *client, enum lockd__request_k
 	return fetch_views(client, asked, (struct lockd_answer){0}, timeout_ms, ret);
 }
 
-static bool is_name(const char *name) {
+bool lockd__is_lock_name(const char *name) {
 	size_t n = name ? strlen(name) : 0;
 
 	return n > 0 && n <= LIMIT_NAME_BYTES_MAX && text_is_valid(name, n);
@@ -182,7 +182,7 @@ static bool is_name(const char *name) {
 
 enum lockd_status lockd_look(struct lockd_client *client, const char *name, const struct lockd_read *read,
 			     int timeout_ms, struct lockd_views **ret) {
-	if (!client || !ret || !lockd__page_is_read(read) || timeout_ms < LOCKD_FOREVER || !is_name(name))
+	if (!client || !ret || !lockd__page_is_read(read) || timeout_ms < LOCKD_FOREVER || !lockd__is_lock_name(name))
 		return LOCKD_MISUSE;
 	return look(client, LOCKD__SHOW, name, read, NULL, timeout_ms, ret);
 }
@@ -326,7 +326,7 @@ enum lockd_status lockd_get_history(struct lockd_client *client, const char *nam
 	struct history *whole;
 	enum lockd_status status;
 
-	if (!client || !ret || !is_name(name) || timeout_ms < LOCKD_FOREVER)
+	if (!client || !ret || !lockd__is_lock_name(name) || timeout_ms < LOCKD_FOREVER)
 		return LOCKD_MISUSE;
 	status = lockd__client_enter_blocking(client);
 	if (status != LOCKD_OK)
