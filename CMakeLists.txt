@@ -20,7 +20,7 @@ add_subdirectory(tls)
 add_subdirectory(lockd)
 add_subdirectory(client-lib)
 add_subdirectory(cli)
-add_subdirectory(web)
+add_subdirectory(gateways)
 add_subdirectory(systemd)
 add_subdirectory(docs)
 

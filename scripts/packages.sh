@@ -11,7 +11,7 @@ set -euo pipefail
 packages=(
 	cmake ninja-build gcc g++ libc6-dev pkg-config
 	libnng-dev libsqlite3-dev libprotobuf-c-dev protobuf-c-compiler protobuf-compiler libxxhash-dev libbsd-dev libmd-dev uthash-dev
-	libsmartcols-dev libncurses-dev libjansson-dev libmicrohttpd-dev libsystemd-dev libssl-dev libcmocka-dev scdoc jq ccache procps util-linux
+	libsmartcols-dev libncurses-dev libjansson-dev libmicrohttpd-dev liblua5.1-0-dev libsystemd-dev libssl-dev libcmocka-dev scdoc jq ccache procps util-linux
 )
 case ${1:-} in
 '' | all | search) packages+=(git patch man-db iproute2 strace e2fsprogs valgrind sqlite3 openssl clang-format clang-tidy)

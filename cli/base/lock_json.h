@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The JSON form of locks, holders, waiters and events. lockctl and lockd-web both use it, so that they have the same
- * keys. web/openapi.json describes them. Each function returns NULL if out of memory. */
+ * keys. gateways/http/openapi.json describes them. Each function returns NULL if out of memory. */
 #ifndef CLI_BASE_LOCK_JSON_H
 #define CLI_BASE_LOCK_JSON_H
 

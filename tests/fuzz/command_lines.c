@@ -4,7 +4,7 @@
 
 #include "cli/args/arguments.h"
 #include "cli/base/report.h"
-#include "web/base/options.h"
+#include "gateways/http/base/options.h"
 
 #include <getopt.h>
 #include <string.h>
@@ -35,14 +35,15 @@ static void parse_as_lockctl(int argc, char **argv) {
 }
 
 static void parse_as_web(int argc, char **argv) {
-	struct options options;
+	struct web_options options = {0};
 	int r;
 
 	reported = false;
 	optind = 0;
-	r = options_parse(argc, argv, &options);
+	r = options_parse(argc, argv, &options.common);
 	REQUIRE(r == 0 || (r == EXIT_USAGE && reported));
-	REQUIRE(r != 0 || (options.listen && options.timeout_ms > 0 && options.n_hosts <= OPTIONS_HOSTS_MAX));
+	REQUIRE(r != 0 ||
+		(options.common.listen && options.common.timeout_ms > 0 && options.n_hosts <= OPTIONS_HOSTS_MAX));
 }
 
 void target_run(const uint8_t *bytes, size_t n) {

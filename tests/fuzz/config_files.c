@@ -6,9 +6,9 @@
 #include "cli/base/endpoints.h"
 #include "cli/base/report.h"
 #include "cli/cert/hosts.h"
+#include "gateways/base/log.h"
+#include "gateways/base/user_file.h"
 #include "lockd/server/config/config.h"
-#include "web/base/log.h"
-#include "web/http/user_file.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -20,7 +20,7 @@
 
 static char said[4096];
 
-void web_log(enum log_level level, const char *format, ...) {
+void gateway_log(enum log_level level, const char *format, ...) {
 	(void)level;
 	(void)format;
 }

@@ -5,10 +5,10 @@
 #include "tests/fuzz/words.h"
 
 #include "api/text.h"
-#include "web/base/options.h"
-#include "web/http/origin_check.h"
-#include "web/http/request.h"
-#include "web/route.h"
+#include "gateways/http/base/options.h"
+#include "gateways/http/protocol/origin_check.h"
+#include "gateways/http/protocol/request.h"
+#include "gateways/http/route.h"
 
 #include <string.h>
 
@@ -75,9 +75,9 @@ static void check_field(const struct request *request, const struct field *field
 }
 
 static void check_request(struct MHD_Connection *connection, const struct route *route) {
-	static const struct options options = {.hosts = {"locks.example"}, .n_hosts = 1};
+	static const struct web_options options = {.hosts = {"locks.example"}, .n_hosts = 1};
 	const char *body = connection->words.at[WORD_FIELDS];
-	struct web web = {.options = &options};
+	struct web web = {.options = &options.common};
 	struct request request = {.web = &web, .connection = connection, .route = route};
 	bool accepted = origin_check(&request);
 

@@ -7,7 +7,8 @@ cd "$root" || exit 1
 failed=0 checked=0
 flags="-fsyntax-only -Wall -Wextra -Werror -I. -Iapi/include -Iraft/include -Iclient-lib/include -I$build/api"
 
-for header in $(find api net raft tls lockd client-lib cli web tests -name '*.h' | sort); do
+lua=$(pkg-config --cflags-only-I lua5.1)
+for header in $(find api net raft tls lockd client-lib cli gateways tests -name '*.h' | sort); do
 	private=
 	case $header in
 	tests/unit/* | tests/sim/*) private="-I$(dirname "$header") -include setjmp.h -include stdarg.h -include stddef.h -include stdint.h -include cmocka.h" ;;

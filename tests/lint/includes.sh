@@ -40,12 +40,16 @@ check lockd/offline 'api/|raft/raft\.h|lockd/(state|node|store|io|peers|offline)
 check lockd/server  'api/|net/|tls/tls\.h|raft/raft\.h|lockd/(state|node|store|io|peers|server)/|lockd/status\.h'  'sqlite3'
 check client-lib 'api/|net/(address_queue|lookup)\.h|tls/tls\.h|client-lib/|lockd/(lockd|direct|hold|run|watch|admin|fence|groups|lease|status)\.h'  'nng|sqlite3|openssl'
 check cli        'api/(duration|limits|settings)\.h|net/ipv6_hint\.h|cli/|lockd/(lockd|admin|fence|groups|lease|status)\.h'                         'nng|sqlite3|protobuf-c'
-# Of lockctl it takes how the cluster is found, how durations are written, and what events are called. Of lockd it takes the log.
-check web        'api/(limits|settings)\.h|net/ipv6_hint\.h|cli/base/|lockd/io/logging/log\.h|web/|lockd/(lockd|admin|fence|groups|lease|status)\.h'      'nng|sqlite3|protobuf-c'
+# The gateways share cli/base with lockctl, and the log with lockd.
+gateway='api/(limits|settings|text)\.h|net/ipv6_hint\.h|cli/base/|lockd/io/logging/log\.h|gateways/base/'
+gateway+='|lockd/(lockd|admin|fence|groups|lease|status|watch)\.h'
+check gateways/base "$gateway" 'nng|sqlite3|protobuf-c|microhttpd|lua'
+check gateways/http "$gateway|gateways/http/" 'nng|sqlite3|protobuf-c|lua'
+check gateways/redis "$gateway|gateways/redis/" 'nng|sqlite3|protobuf-c|microhttpd'
 check examples   'lockd/(lockd|admin|fence|lease|status)\.h'                              'nng|sqlite3|protobuf-c'
 
 # The layers within a component.
-grep -rE --include='*.[ch]' '^[[:space:]]*#[[:space:]]*include[[:space:]]*"' lockd/node client-lib/src cli web |
+grep -rE --include='*.[ch]' '^[[:space:]]*#[[:space:]]*include[[:space:]]*"' lockd/node client-lib/src cli gateways |
 	sed -E 's/:[^"]*"([^"]*)".*/ \1/' |
 	grep -vE ' lockd/node/node\.h$|\.c (lockd/node/replica|client-lib/src/client)\.h$' |
 	awk -f "$here/layers.awk" | awk '{print $1 ": the layer order forbids including " $2} END {exit NR > 0}'

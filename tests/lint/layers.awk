@@ -8,7 +8,8 @@ BEGIN {
 	order("cli", "base output args format run singleton")
 	order("cli", "base output args top")
 	order("cli", "base output args cert")
-	order("web", "base cache http handlers .")
+	order("gateways/http", "base cache protocol handlers .")
+	order("gateways/redis", "protocol commands .")
 }
 
 function order(component, names,    layer, n, i, j) {

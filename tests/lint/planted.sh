@@ -11,9 +11,9 @@ fresh() {
 	rm -rf "$tree"
 	mkdir -p "$tree"/{api/include/lockd,raft/src,tls,lockd/{state,node,store,io,peers,offline,server},client-lib/include/lockd,cli,tests/unit/raft,build/api}
 	printf '/* SPDX-License-Identifier: Apache-2.0 */\n#include <string.h>\n' | tee "$tree"/{api,raft/src,tls,lockd/{state,node,store,io,peers,offline,server},cli,tests/unit/raft}/a.c >/dev/null
-	mkdir -p "$tree"/{docs,net,examples,web,client-lib/src,sdk/python/lockd}
+	mkdir -p "$tree"/{docs,net,examples,gateways/{base,http,redis},client-lib/src,sdk/python/lockd}
 	printf '#!/bin/bash\nset -e\n' >"$tree/tests/a"
-	touch "$tree"/{sdk/python/lockd/a.py,web/a.js}
+	touch "$tree"/{sdk/python/lockd/a.py,gateways/http/a.js}
 	printf 'See `a.c` in api/a.c.\n**P1** One holder.\n' >"$tree/docs/A.md"
 	printf '/* SPDX-License-Identifier: Apache-2.0 */\n#ifndef A_H\n#define A_H\n#endif\n' | tee "$tree"/{api,raft/src,lockd/node}/a.h >"$tree/client-lib/include/lockd/a.h"
 }
@@ -53,12 +53,12 @@ expect includes.sh client-lib/src/rpc/a.h '#include "client-lib/src/client.h"'
 expect includes.sh cli/base/a.c '#include "cli/output/table.h"'
 expect includes.sh cli/top/a.c '#include "cli/run/hold.h"'
 expect includes.sh cli/verbs/a.c '#include "cli/top/poller.h"'
-expect includes.sh web/http/a.h '#include "web/route.h"'
-expect includes.sh web/a.c '#include "cli/args/verb.h"'
+expect includes.sh gateways/http/protocol/a.h '#include "gateways/http/route.h"'
+expect includes.sh gateways/http/a.c '#include "cli/args/verb.h"'
 expect scripts.sh tests/a $'! true\necho passed' shellcheck
 expect scripts.sh tests/a.py 'import os' flake8
 expect scripts.sh sdk/python/lockd/a.py 'count: int = "one"' mypy
-expect scripts.sh web/a.js 'missing?.();' eslint
+expect scripts.sh gateways/http/a.js 'missing?.();' eslint
 expect leftovers.sh raft/src/a.c '/* TODO: finish */'
 expect leftovers.sh raft/src/a.c '// assert(x);'
 expect leftovers.sh lockd/node/a.c 'void f(int x) { assert(x++); }'

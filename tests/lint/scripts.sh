@@ -17,7 +17,7 @@ select_files() {
 		if [[ $path =~ \.($1)$ || $line =~ ^#!.*[/\ ]($2)( |$) ]]; then
 			[[ $tool == mypy && $path =~ ^tests/|/test_ ]] || files+=("$path")
 		fi
-	done < <(find .ci bench cli debian examples scripts sdk setup.py systemd tests web -path bench/out -prune -o \
+	done < <(find .ci bench cli debian examples scripts sdk setup.py systemd tests gateways -path bench/out -prune -o \
 		-type f -print 2>/dev/null | grep -vxFf "$here/older-files.txt" | sort)
 	echo "$tool: ${#files[@]} files"
 	[ ${#files[@]} -gt 0 ]

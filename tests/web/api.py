@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""api.py URL ROOT LOCKCTL: validates a running lockd-web against web/openapi.json, and tests its behaviour."""
+"""api.py URL ROOT LOCKCTL: validates a running lockd-web against gateways/http/openapi.json, and tests its behaviour."""
 import http.client
 import json
 import re
@@ -15,7 +15,7 @@ import jsonschema
 
 url, root, lockctl = sys.argv[1], Path(sys.argv[2]), sys.argv[3]
 place = urlsplit(url)
-spec: dict[str, Any] = json.loads((root / "web/openapi.json").read_text())
+spec: dict[str, Any] = json.loads((root / "gateways/http/openapi.json").read_text())
 
 
 def strict(schema: Any) -> Any:
@@ -103,7 +103,7 @@ def example(schema: dict[str, Any]) -> Any:
 
 
 def test_paths_and_fields() -> None:
-    routes = set(re.findall(r'"(/v1/[a-z/-]+)"', (root / "web/route.c").read_text()))
+    routes = set(re.findall(r'"(/v1/[a-z/-]+)"', (root / "gateways/http/route.c").read_text()))
     assert routes == set(spec["paths"]), routes ^ set(spec["paths"])
     for path in sorted(routes):
         method, found = operation(path)

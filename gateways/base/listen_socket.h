@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The listening TCP socket (--listen). */
+#ifndef GATEWAYS_BASE_LISTEN_SOCKET_H
+#define GATEWAYS_BASE_LISTEN_SOCKET_H
+
+#include <netdb.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+/* Accepts the same addresses as a node does. `ret_port` points into `address`. */
+bool listen_socket_split(const char *address, char host[NI_MAXHOST], const char **ret_port);
+/* Listens on "HOST:PORT", "[HOST]:PORT" or "*:PORT". Returns 0, or an exit status after printing an error. */
+int listen_socket_open(const char *address, int *ret_fd);
+/* Writes the bound address as "SCHEME://HOST:PORT". */
+void listen_socket_url(int fd, const char *scheme, char *url, size_t n);
+
+#endif

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The start of a gateway process, and the facts in which the gateways differ. */
+#ifndef GATEWAYS_BASE_PROGRAM_H
+#define GATEWAYS_BASE_PROGRAM_H
+
+#include "gateways/base/options.h"
+
+#include <signal.h>
+
+struct program {
+	const char *name;
+	const char *summary, *epilogue; /* of --help */
+	const char *listen;             /* the default of --listen */
+	const char *tls_name;           /* of the clients' encrypted protocol, for messages */
+	const char *tls_prefix;         /* of its options, as in --PREFIX-cert */
+	const struct gateway_option
+		*rows; /* the options besides those of struct options; ends with a row without a name */
+};
+
+/* Each gateway defines this object. */
+extern const struct program program;
+extern const char gateway_version[];
+
+/* Parses the command line into `options`, which is the first member of the gateway's own options. Then starts the log,
+ * blocks SIGTERM, SIGINT and SIGHUP, and calls `serve`, which must wait for these signals. Returns the exit status. */
+int program_run(int argc, char **argv, struct options *options,
+		int (*serve)(const struct options *options, const sigset_t *signals));
+
+/* Raises the limit on open files, and returns how many connections it allows, at most `wanted`. */
+unsigned program_connections_max(unsigned wanted);
+
+#endif

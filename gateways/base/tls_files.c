@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gateways/base/tls_files.h"
+#include "cli/base/report.h"
+#include "cli/base/text_file.h"
+#include "gateways/base/program.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <gnutls/x509.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+/* Returns NULL after printing an error. */
+static char *read_text(const char *path) {
+	size_t n;
+	char *text = text_file_read(path, &n);
+
+	if (text)
+		text[n] = '\0';
+	else
+		report("cannot read %s: %s", path, strerror(errno));
+	return text;
+}
+
+int tls_files_read(const struct options *options, struct tls_files *ret) {
+	const char *prefix = program.tls_prefix;
+
+	*ret = (struct tls_files){0};
+	if (!options->server_cert != !options->server_key || (options->server_ca && !options->server_cert)) {
+		report("--%s-cert and --%s-key must be used together, and --%s-ca requires both", prefix, prefix,
+		       prefix);
+		return EXIT_USAGE;
+	}
+	if (options->server_crl && !options->server_ca) {
+		report("--%s-crl requires --%s-ca", prefix, prefix);
+		return EXIT_USAGE;
+	}
+	if (!options->server_cert)
+		return 0;
+	ret->cert = read_text(options->server_cert);
+	ret->key = ret->cert ? read_text(options->server_key) : NULL;
+	if (!ret->key)
+		return EXIT_USAGE;
+	if (options->server_ca)
+		ret->ca = read_text(options->server_ca);
+	return !options->server_ca || ret->ca ? 0 : EXIT_USAGE;
+}
+
+void tls_files_free(struct tls_files *files) {
+	free(files->cert);
+	free(files->key);
+	free(files->ca);
+	*files = (struct tls_files){0};
+}
+
+/* Returns NULL unless the text begins with a certificate. */
+static gnutls_x509_crt_t parse_first(char *pem) {
+	const gnutls_datum_t text = {.data = (unsigned char *)pem, .size = (unsigned)strlen(pem)};
+	gnutls_x509_crt_t certificate;
+
+	if (gnutls_x509_crt_init(&certificate) < 0)
+		return NULL;
+	if (gnutls_x509_crt_import(certificate, &text, GNUTLS_X509_FMT_PEM) == 0)
+		return certificate;
+	gnutls_x509_crt_deinit(certificate);
+	return NULL;
+}
+
+static bool is_current(gnutls_x509_crt_t certificate) {
+	const time_t now = time(NULL);
+
+	return gnutls_x509_crt_get_activation_time(certificate) <= now &&
+	       now <= gnutls_x509_crt_get_expiration_time(certificate);
+}
+
+/* Returns whether `other` is valid for any host name or address of `named`, or `named` has none. */
+static bool covers_a_name(gnutls_x509_crt_t other, gnutls_x509_crt_t named) {
+	bool has_names = false;
+
+	for (unsigned i = 0;; i++) {
+		char name[256] = "", address[INET6_ADDRSTRLEN];
+		size_t n = sizeof name - 1;
+		int type = gnutls_x509_crt_get_subject_alt_name(named, i, name, &n, NULL);
+
+		if (type < 0)
+			return !has_names;
+		if (type == GNUTLS_SAN_IPADDRESS &&
+		    inet_ntop(n == 4 ? AF_INET : AF_INET6, name, address, sizeof address))
+			memcpy(name, address, strlen(address) + 1);
+		else if (type != GNUTLS_SAN_DNSNAME)
+			continue;
+		has_names = true;
+		if (gnutls_x509_crt_check_hostname(other, name))
+			return true;
+	}
+}
+
+bool tls_files_may_replace(const struct tls_files *old, const struct tls_files *new, const char *path) {
+	gnutls_x509_crt_t before = parse_first(old->cert), after = parse_first(new->cert);
+	const char *fault = NULL;
+
+	if (!after)
+		fault = "expected a certificate in PEM format";
+	else if (before && is_current(before) && !is_current(after))
+		fault = "the certificate has expired or is not valid yet; check its dates and the clock";
+	else if (before && !covers_a_name(after, before) && !covers_a_name(before, after))
+		fault = "the new certificate shares no host name with the current one; restart the gateway to change "
+			"the host names";
+	if (fault)
+		report("cannot use %s: %s", path, fault);
+	gnutls_x509_crt_deinit(before);
+	gnutls_x509_crt_deinit(after);
+	return !fault;
+}
+
+int certificate_read(const char *path, struct certificate *ret) {
+	char *text = read_text(path);
+	gnutls_datum_t wrapped, bare;
+	int r;
+
+	if (!text)
+		return EXIT_USAGE;
+	wrapped = (gnutls_datum_t){.data = (unsigned char *)text, .size = (unsigned)strlen(text)};
+	r = gnutls_pem_base64_decode2("CERTIFICATE", &wrapped, &bare);
+	free(text);
+	if (r < 0) {
+		report("cannot load %s: expected a certificate in PEM format", path);
+		return EXIT_USAGE;
+	}
+	*ret = (struct certificate){.bytes = bare.data, .n = bare.size};
+	return 0;
+}
+
+void certificate_free(struct certificate *certificate) {
+	gnutls_free(certificate->bytes);
+	*certificate = (struct certificate){0};
+}
+
+bool certificate_equals(const struct certificate *certificate, const gnutls_datum_t *der) {
+	return certificate->bytes && der->size == certificate->n &&
+	       !memcmp(der->data, certificate->bytes, certificate->n);
+}

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Loads a gateway's certificate files and the users' certificates. */
+#ifndef GATEWAYS_BASE_TLS_FILES_H
+#define GATEWAYS_BASE_TLS_FILES_H
+
+#include <gnutls/gnutls.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+#define TLS_PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
+
+/* The paths and their number, for struct file_watch. */
+#define TLS_SERVER_FILES(options)                                                                                      \
+	(const char *[]){(options)->server_cert, (options)->server_key, (options)->server_ca}, 3
+
+struct options;
+
+/* PEM text. A member is NULL if its option was not given. */
+struct tls_files {
+	char *cert, *key, *ca;
+};
+
+/* Returns 0, or an exit status after printing an error. Call tls_files_free() in both cases. */
+int tls_files_read(const struct options *options, struct tls_files *ret);
+void tls_files_free(struct tls_files *https);
+/* Returns false after printing an error if clients that accept the `old` certificate would reject the `new` one,
+ * because it is not valid at this time or has none of the old one's host names. */
+bool tls_files_may_replace(const struct tls_files *old, const struct tls_files *new, const char *path);
+
+/* A DER-encoded certificate. */
+struct certificate {
+	unsigned char *bytes; /* NULL: none */
+	size_t n;
+};
+
+/* Reads the first certificate of a PEM file. Returns 0, or an exit status after printing an error. */
+int certificate_read(const char *path, struct certificate *ret);
+void certificate_free(struct certificate *certificate);
+bool certificate_equals(const struct certificate *certificate, const gnutls_datum_t *der);
+
+#endif

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The users of a gateway, who authenticate with a bearer token or a client certificate. Each user has a separate client
+ * handle that connects with the user's certificate, so the cluster applies its access rules and audit log to that user.
+ * The anonymous user has the gateway's own certificate. */
+#ifndef GATEWAYS_BASE_USERS_H
+#define GATEWAYS_BASE_USERS_H
+
+#include <gnutls/gnutls.h>
+#include <lockd/lockd.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+
+struct options;
+struct users;
+
+struct user {
+	const char *name; /* NULL: the anonymous user */
+	struct lockd_client *client;
+	bool has_two_principals; /* `client` has one principal on a Unix socket and another on TCP */
+	void *data;              /* belongs to the hooks */
+	atomic_uint refs;        /* held by requests, streams and sessions */
+	atomic_bool replaced;    /* the cluster of `client` was replaced, and new requests get another struct user */
+};
+
+struct user_hooks {
+	/* Called for each new client handle. Returns false if out of memory. */
+	bool (*attach)(void *arg, struct user *user);
+	/* Called before the handle is closed. May be NULL. */
+	void (*detach)(struct user *user);
+	/* Called after attach() if the user's previous handle belonged to a replaced cluster. May be NULL. */
+	void (*on_replaced)(struct user *user);
+	void *arg;
+};
+
+/* Opens client handles for the anonymous user and each user in the user file. Returns 0, or an exit status after
+ * printing an error. */
+int users_open(const struct options *options, const struct user_hooks *hooks, struct users **ret);
+/* Call after the last request has ended. NULL is ignored. */
+void users_close(struct users *users);
+
+/* Reloads the user file, and then calls users_reload_trust(). Remaining users keep their sessions, even if their
+ * credentials changed. If a file is invalid, prints an error, keeps its previous contents and returns false. */
+bool users_reload(struct users *users);
+/* Logs the result of a reload of all files. */
+void users_report_reload(bool complete);
+/* Loads the users' CA and CRLs. On failure, prints an error, changes nothing and returns false. */
+bool users_reload_trust(struct users *users);
+/* Reloads the users' certificates, CA and CRLs if their files have changed. Call it periodically. */
+void users_poll_certificates(struct users *users);
+/* Gives each user whose cluster was replaced by a restore or forced recovery a new struct user with a new client
+ * handle. The old one is removed, which ends its sessions and streams. Returns whether the anonymous user was among
+ * them. Call it periodically. */
+bool users_follow_cluster(struct users *users);
+/* Frees removed users that have no references. */
+void users_sweep(struct users *users);
+
+/* The result is valid until the next users_sweep(). Other threads than its caller use users_ref_anonymous(). */
+struct user *users_anonymous(struct users *users);
+/* Returns a new reference. */
+struct user *users_ref_anonymous(struct users *users);
+/* Returns whether there is any user besides the anonymous one. */
+bool users_configured(struct users *users);
+
+/* Adds a reference. The user must be protected from users_sweep() already, normally by another reference. */
+struct user *user_ref(struct user *user);
+void user_unref(struct user *user);
+
+/* Finds the user by bearer token or, if `token` is NULL, by the client certificate of `session`, which may be NULL too.
+ * Returns a new reference or NULL. */
+struct user *users_find(struct users *users, const char *token, gnutls_session_t session, bool *ret_revoked);
+
+#endif

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gateways/http/base/options.h"
+#include "gateways/base/program.h"
+
+#include <string.h>
+
+/* The origin check compares only the name in the Host header, so a value with anything else never matches. */
+static void check_host(const struct option_value *value, struct options *options) {
+	const char *text = value->text, *word = value->correction->argv[value->index], *scheme = strstr(text, "://");
+	const char *name = scheme ? scheme + strlen("://") : text;
+	bool bracketed = *name == '[', is_ipv6 = bracketed || strchr(name, ':') != strrchr(name, ':');
+	size_t n = strcspn(name + bracketed, is_ipv6 ? "]/, " : ":/, ");
+
+	if (n == strlen(text) && !strchr(text, '*'))
+		return;
+	options_warn(options, "host",
+		     "never matches a list, a wildcard, a scheme, brackets or a port; give one name per option");
+	if (n > 0 && !strpbrk(text, "*, "))
+		correction_replace(value->correction, value->index, "%.*s%.*s", (int)(text - word), word, (int)n,
+				   name + bracketed);
+}
+
+static int take_host(const struct option_value *value, struct options *common) {
+	struct web_options *options = (struct web_options *)common;
+
+	if (!*value->text)
+		return options_refuse(value, "the name must not be empty");
+	if (options->n_hosts == OPTIONS_HOSTS_MAX)
+		return options_refuse(value, "at most 16 names are allowed");
+	check_host(value, common);
+	options->hosts[options->n_hosts++] = value->text;
+	return 0;
+}
+
+#define MEMBER(name) .offset = offsetof(struct web_options, name)
+
+static const struct gateway_option rows[] = {
+	{"listen", "HOST:PORT", "listen address (default 127.0.0.1:7680)", MEMBER(common.listen)},
+	{"open", NULL, "allow anonymous reads from other hosts", MEMBER(common.open)},
+	{"act", NULL, "let anonymous local clients acquire and revoke locks", MEMBER(act)},
+	{"https-cert", "FILE", "serve HTTPS with this certificate", MEMBER(common.server_cert)},
+	{"https-key", "FILE", "private key for --https-cert", MEMBER(common.server_key)},
+	{"https-ca", "FILE", "CA that verifies users' client certificates", MEMBER(common.server_ca)},
+	{"https-crl", "FILE", "revocation lists for users' client certificates", MEMBER(common.server_crl)},
+	{"host", "NAME", "also accept this Host header; may be repeated", .take = take_host, .repeatable = true},
+	{0},
+};
+
+const struct program program = {
+	.name = "lockd-web",
+	.summary = "Serve a status page for a lockd cluster, and a JSON API for locks, sessions\nand elections.",
+	.epilogue = "Writes include revoking other clients' locks. Port 0 selects a free port.\n"
+		    "See lockd-web(1) for the API.",
+	.listen = "127.0.0.1:7680",
+	.tls_name = "HTTPS",
+	.tls_prefix = "https",
+	.rows = rows,
+};

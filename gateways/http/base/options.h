@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The command line of lockd-web. */
+#ifndef GATEWAYS_HTTP_BASE_OPTIONS_H
+#define GATEWAYS_HTTP_BASE_OPTIONS_H
+
+#include "gateways/base/options.h"
+
+enum { OPTIONS_HOSTS_MAX = 16 };
+
+struct web_options {
+	struct options common;
+	const char *hosts[OPTIONS_HOSTS_MAX]; /* additional names accepted in the Host header */
+	size_t n_hosts;
+	bool act; /* allow anonymous writes from this host */
+};
+
+static inline const struct web_options *web_options_of(const struct options *common) {
+	return (const struct web_options *)common;
+}
+
+#endif

@@ -1,0 +1,445 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gateways/http/cache/lock_cache.h"
+#include "gateways/base/clock.h"
+
+#include <bsd/sys/queue.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+	/* The refresh interval is ten times the duration of the last refresh, within these bounds. */
+	AGE_MS_MIN = 1000,
+	AGE_MS_MAX = 15000,
+	AGE_PER_DURATION = 10,
+	IDLE_MS = 5000,       /* refreshing stops this long after the last query */
+	UNUSED_MS = 600000,   /* an entry is freed this long after the last query */
+	WAIT_MS = 5000,       /* how long a query waits for a snapshot */
+	CHECK_MS = 500,       /* how long the result of reading a user's rules is reused */
+	ELECTION_MS = 5000,   /* how long the rules are assumed unchanged while they cannot be read */
+	RULES_MS = 2000,      /* timeout for reading the rules */
+	RULES_RETRY_MS = 300, /* the timeout after a failed read */
+	PRIVATE_BYTES_MAX = 48 << 20,
+};
+
+struct entry {
+	TAILQ_ENTRY(entry) next;
+	struct lock_viewer *owner;      /* NULL: a shared partition */
+	struct lock_viewer *reader;     /* its client is used for the next refresh; can be NULL */
+	struct lock_snapshot *latest;   /* NULL until a refresh succeeds */
+	struct lock_snapshot *complete; /* the latest one with all groups; may be the same */
+	enum lockd_status status;       /* result of the last refresh */
+	int64_t began_ms, due_ms;       /* start of the last refresh, and time of the next one */
+	int64_t queried_ms;
+	int64_t needed_ms; /* queries wait for a refresh that began at or after this time */
+	char prefix[];
+};
+
+struct lock_viewer {
+	struct lock_cache *cache;
+	struct lockd_client *client;
+	enum lock_viewer_kind kind;
+
+	pthread_mutex_t check_mutex; /* serializes check_access(), and protects the next three members */
+	int64_t checked_ms;
+	bool rules_failed;
+	enum lockd_status refusal;
+
+	/* Protected by the cache's mutex. */
+	struct visibility visibility;
+	int64_t confirmed_ms;  /* when `visibility` was last read; 0: never */
+	int64_t valid_from_ms; /* older snapshots may have been read under other rules */
+};
+
+struct lock_cache {
+	pthread_t thread;
+	pthread_mutex_t mutex; /* protects the members below, and all entries */
+	pthread_cond_t changed;
+	TAILQ_HEAD(, entry) entries;
+	struct lock_viewer *reading; /* the viewer whose client the thread is using */
+	int64_t valid_from_ms;       /* when a change of the rules was last noticed */
+	bool stopping;
+};
+
+/* ---- Entries ----------------------------------------------------------------------------------------------------- */
+
+static struct entry *entry_find(const struct lock_cache *cache, const struct lock_viewer *owner, const char *prefix) {
+	struct entry *entry;
+
+	TAILQ_FOREACH (entry, &cache->entries, next)
+		if (entry->owner == owner && !strcmp(entry->prefix, prefix))
+			return entry;
+	return NULL;
+}
+
+/* Returns NULL if out of memory. */
+static struct entry *entry_get(struct lock_cache *cache, struct lock_viewer *owner, const char *prefix) {
+	struct entry *entry = entry_find(cache, owner, prefix);
+
+	if (entry)
+		return entry;
+	entry = calloc(1, sizeof *entry + strlen(prefix) + 1);
+	if (!entry)
+		return NULL;
+	entry->owner = owner;
+	memcpy(entry->prefix, prefix, strlen(prefix) + 1);
+	TAILQ_INSERT_TAIL(&cache->entries, entry, next);
+	return entry;
+}
+
+static void entry_free(struct lock_cache *cache, struct entry *entry) {
+	TAILQ_REMOVE(&cache->entries, entry, next);
+	lock_snapshot_unref(entry->latest);
+	lock_snapshot_unref(entry->complete);
+	free(entry);
+}
+
+static size_t entry_bytes(const struct entry *entry) {
+	return (entry->latest ? entry->latest->bytes : 0) +
+	       (entry->complete && entry->complete != entry->latest ? entry->complete->bytes : 0);
+}
+
+/* ---- Access ------------------------------------------------------------------------------------------------------ */
+
+/* Takes ownership of `visibility`. Requires the mutex. */
+static void adopt(struct lock_viewer *viewer, struct visibility *visibility) {
+	const int64_t now_ms = clock_ms();
+
+	if (viewer->confirmed_ms && visibility->rules_hash != viewer->visibility.rules_hash)
+		viewer->cache->valid_from_ms = now_ms;
+	else if (!viewer->confirmed_ms && visibility->rules_hash)
+		viewer->valid_from_ms = now_ms;
+	visibility_deinit(&viewer->visibility);
+	viewer->visibility = *visibility;
+	viewer->confirmed_ms = now_ms;
+}
+
+/* A client with a revoked certificate reaches no node. An anonymous client cannot lose access in that way, so it still
+ * gets the last snapshot while all nodes are down. */
+static enum lockd_status check_connection(struct lock_viewer *viewer) {
+	struct lockd_node_list *nodes;
+	enum lockd_status status;
+	bool anonymous;
+
+	(void)pthread_mutex_lock(&viewer->cache->mutex);
+	anonymous = viewer->confirmed_ms && !viewer->visibility.authenticated;
+	(void)pthread_mutex_unlock(&viewer->cache->mutex);
+	if (anonymous)
+		return LOCKD_OK;
+	status = lockd_nodes(viewer->client, RULES_MS, &nodes);
+	if (!status)
+		lockd_node_list_free(nodes);
+	return status;
+}
+
+/* Updates the viewer's visibility if possible. Returns OK unless the viewer must get no data. */
+static enum lockd_status check_access(struct lock_viewer *viewer) {
+	struct visibility visibility;
+	enum lockd_status status;
+
+	(void)pthread_mutex_lock(&viewer->check_mutex);
+	if (clock_ms() - viewer->checked_ms >= CHECK_MS) {
+		status = visibility_read(viewer->client, viewer->rules_failed ? RULES_RETRY_MS : RULES_MS, &visibility);
+		viewer->rules_failed = status != LOCKD_OK;
+		viewer->refusal = status ? check_connection(viewer) : LOCKD_OK;
+		viewer->checked_ms = clock_ms();
+		if (!status) {
+			(void)pthread_mutex_lock(&viewer->cache->mutex);
+			adopt(viewer, &visibility);
+			(void)pthread_mutex_unlock(&viewer->cache->mutex);
+		}
+	}
+	status = viewer->refusal;
+	(void)pthread_mutex_unlock(&viewer->check_mutex);
+	return status;
+}
+
+/* ---- Refreshing -------------------------------------------------------------------------------------------------- */
+
+/* The reader's rules select the locks of a partition. They are read before and after the locks, because a snapshot that
+ * spans a change could show other users a lock that is hidden from them. Returns BUSY if the reader cannot provide the
+ * partition under its present rules. */
+static enum lockd_status read_partition(struct lock_viewer *reader, const struct entry *entry,
+					struct lock_snapshot **ret) {
+	struct visibility before, after;
+	struct lock_snapshot *snapshot = NULL;
+	enum lockd_status status = visibility_read(reader->client, RULES_MS, &before);
+	const char *partition;
+
+	if (status)
+		return status;
+	partition = visibility_partition(&before, entry->prefix);
+	if (partition && !strcmp(partition, entry->prefix))
+		status = lock_snapshot_read(reader->client, &before, entry->prefix, entry->latest, &snapshot);
+	if (!status)
+		status = visibility_read(reader->client, RULES_MS, &after);
+	if (!status) {
+		status = snapshot && before.rules_hash == after.rules_hash ? LOCKD_OK : LOCKD_BUSY;
+		(void)pthread_mutex_lock(&reader->cache->mutex);
+		adopt(reader, &after);
+		(void)pthread_mutex_unlock(&reader->cache->mutex);
+	}
+	visibility_deinit(&before);
+	if (status)
+		lock_snapshot_unref(snapshot);
+	else
+		*ret = snapshot;
+	return status;
+}
+
+/* Takes ownership of the snapshot, which is NULL after a failure. */
+static void record_refresh(struct entry *entry, int64_t began_ms, enum lockd_status status,
+			   struct lock_snapshot *snapshot) {
+	const bool complete = snapshot && !snapshot->missing;
+	int64_t age_ms = complete ? (clock_ms() - began_ms) * AGE_PER_DURATION : AGE_MS_MIN;
+
+	if (age_ms < AGE_MS_MIN)
+		age_ms = AGE_MS_MIN;
+	else if (age_ms > AGE_MS_MAX)
+		age_ms = AGE_MS_MAX;
+	entry->began_ms = began_ms;
+	entry->due_ms = clock_ms() + age_ms;
+	entry->status = snapshot && !complete ? LOCKD_UNREACHABLE : status;
+	if (complete) {
+		lock_snapshot_unref(entry->complete);
+		entry->complete = lock_snapshot_ref(snapshot);
+	}
+	if (snapshot) {
+		lock_snapshot_unref(entry->latest);
+		entry->latest = snapshot;
+	}
+}
+
+/* Frees other private entries, least recently queried first, until all of them fit the budget. */
+static void limit_private(struct lock_cache *cache, const struct entry *kept) {
+	for (;;) {
+		struct entry *entry, *oldest = NULL;
+		size_t bytes = 0;
+
+		TAILQ_FOREACH (entry, &cache->entries, next) {
+			if (!entry->owner || !entry->latest)
+				continue;
+			bytes += entry_bytes(entry);
+			if (entry != kept && (!oldest || entry->queried_ms < oldest->queried_ms))
+				oldest = entry;
+		}
+		if (bytes <= PRIVATE_BYTES_MAX || !oldest)
+			return;
+		entry_free(cache, oldest);
+	}
+}
+
+/* Unlocks the mutex while it reads. Only this thread changes the snapshots of an entry. */
+static void refresh(struct lock_cache *cache, struct entry *entry) {
+	struct lock_viewer *reader = cache->reading = entry->reader;
+	const int64_t began_ms = clock_ms();
+	struct lock_snapshot *snapshot = NULL;
+	enum lockd_status status;
+
+	(void)pthread_mutex_unlock(&cache->mutex);
+	status = entry->owner ? lock_snapshot_read(reader->client, NULL, "", entry->latest, &snapshot)
+			      : read_partition(reader, entry, &snapshot);
+	(void)pthread_mutex_lock(&cache->mutex);
+	cache->reading = NULL;
+	if (status == LOCKD_BUSY && !entry->owner)
+		entry->reader = NULL; /* the next query provides one */
+	else
+		record_refresh(entry, began_ms, status, snapshot);
+	if (entry->owner)
+		limit_private(cache, entry);
+	(void)pthread_cond_broadcast(&cache->changed);
+}
+
+static int64_t due_ms(const struct entry *entry) {
+	return entry->began_ms < entry->needed_ms ? entry->needed_ms : entry->due_ms;
+}
+
+/* Frees unused entries, and returns the entry to refresh next or NULL. */
+static struct entry *scan(struct lock_cache *cache) {
+	const int64_t now_ms = clock_ms();
+	struct entry *first = NULL, *next;
+
+	for (struct entry *entry = TAILQ_FIRST(&cache->entries); entry; entry = next) {
+		const struct lock_viewer *owner = entry->owner;
+		const bool superseded =
+			owner && owner->kind == LOCK_VIEWER_SHARED && owner->confirmed_ms > entry->queried_ms;
+
+		next = TAILQ_NEXT(entry, next);
+		if (superseded || now_ms - entry->queried_ms > UNUSED_MS)
+			entry_free(cache, entry);
+		else if (entry->reader && now_ms - entry->queried_ms <= IDLE_MS &&
+			 (!first || due_ms(entry) < due_ms(first)))
+			first = entry;
+	}
+	return first;
+}
+
+static void *run(void *user) {
+	struct lock_cache *cache = user;
+
+	(void)pthread_mutex_lock(&cache->mutex);
+	while (!cache->stopping) {
+		struct entry *entry = scan(cache);
+
+		if (!clock_wait(&cache->changed, &cache->mutex, entry ? due_ms(entry) : clock_ms() + UNUSED_MS) &&
+		    entry)
+			refresh(cache, entry);
+	}
+	(void)pthread_mutex_unlock(&cache->mutex);
+	return NULL;
+}
+
+struct lock_cache *lock_cache_start(void) {
+	struct lock_cache *cache = calloc(1, sizeof *cache);
+
+	if (!cache)
+		return NULL;
+	TAILQ_INIT(&cache->entries);
+	(void)pthread_mutex_init(&cache->mutex, NULL);
+	clock_cond_init(&cache->changed);
+	if (pthread_create(&cache->thread, NULL, run, cache) == 0)
+		return cache;
+	free(cache);
+	return NULL;
+}
+
+void lock_cache_stop(struct lock_cache *cache) {
+	if (!cache)
+		return;
+	(void)pthread_mutex_lock(&cache->mutex);
+	cache->stopping = true;
+	(void)pthread_cond_broadcast(&cache->changed);
+	(void)pthread_mutex_unlock(&cache->mutex);
+	(void)pthread_join(cache->thread, NULL);
+	for (struct entry *entry = TAILQ_FIRST(&cache->entries), *next; entry; entry = next) {
+		next = TAILQ_NEXT(entry, next);
+		entry_free(cache, entry);
+	}
+	(void)pthread_cond_destroy(&cache->changed);
+	(void)pthread_mutex_destroy(&cache->mutex);
+	free(cache);
+}
+
+/* ---- Viewers ----------------------------------------------------------------------------------------------------- */
+
+struct lock_viewer *lock_viewer_new(struct lock_cache *cache, struct lockd_client *client, enum lock_viewer_kind kind) {
+	struct lock_viewer *viewer = calloc(1, sizeof *viewer);
+
+	if (!viewer)
+		return NULL;
+	*viewer = (struct lock_viewer){.cache = cache, .client = client, .kind = kind, .checked_ms = -CHECK_MS};
+	(void)pthread_mutex_init(&viewer->check_mutex, NULL);
+	return viewer;
+}
+
+void lock_viewer_free(struct lock_viewer *viewer) {
+	struct lock_cache *cache;
+	struct entry *entry;
+
+	if (!viewer)
+		return;
+	cache = viewer->cache;
+	(void)pthread_mutex_lock(&cache->mutex);
+	TAILQ_FOREACH (entry, &cache->entries, next)
+		if (entry->reader == viewer)
+			entry->reader = NULL;
+	while (cache->reading == viewer)
+		(void)pthread_cond_wait(&cache->changed, &cache->mutex);
+	entry = entry_find(cache, viewer, "");
+	if (entry)
+		entry_free(cache, entry);
+	(void)pthread_mutex_unlock(&cache->mutex);
+	visibility_deinit(&viewer->visibility);
+	(void)pthread_mutex_destroy(&viewer->check_mutex);
+	free(viewer);
+}
+
+void lock_viewer_invalidate(struct lock_viewer *viewer) {
+	(void)pthread_mutex_lock(&viewer->cache->mutex);
+	viewer->cache->valid_from_ms = clock_ms();
+	(void)pthread_mutex_unlock(&viewer->cache->mutex);
+}
+
+/* ---- Queries ----------------------------------------------------------------------------------------------------- */
+
+static int64_t valid_from_ms(const struct lock_viewer *viewer) {
+	const int64_t shared_ms = viewer->cache->valid_from_ms;
+
+	return viewer->valid_from_ms > shared_ms ? viewer->valid_from_ms : shared_ms;
+}
+
+/* Keeps the entry refreshed. Returns whether the query should wait for a refresh. */
+static bool use_entry(struct lock_viewer *viewer, struct entry *entry) {
+	const int64_t now_ms = clock_ms();
+	const bool idle = !entry->queried_ms || now_ms - entry->queried_ms > IDLE_MS;
+	const int64_t needed_ms = idle ? now_ms : valid_from_ms(viewer);
+
+	if (idle || !entry->reader || needed_ms > entry->needed_ms)
+		(void)pthread_cond_broadcast(&viewer->cache->changed);
+	if (needed_ms > entry->needed_ms)
+		entry->needed_ms = needed_ms;
+	entry->reader = viewer;
+	entry->queried_ms = now_ms;
+	return entry->began_ms < entry->needed_ms;
+}
+
+/* Returns whether the query should wait. An entry that cannot be allocated makes collect() fail. */
+static bool use_entries(struct lock_viewer *viewer, bool shared) {
+	bool waits = false;
+
+	for (size_t i = 0; i < (shared ? viewer->visibility.n : 1); i++) {
+		struct entry *entry = shared ? entry_get(viewer->cache, NULL, viewer->visibility.prefixes[i])
+					     : entry_get(viewer->cache, viewer, "");
+
+		if (entry && use_entry(viewer, entry))
+			waits = true;
+	}
+	return waits;
+}
+
+/* Adds the viewer's snapshots to the page. If a refresh has failed, the previous snapshot is used, and the response
+ * reports its age. A shared snapshot is used only if the viewer's rules were confirmed at about its time or later. */
+static enum lockd_status collect(struct lock_viewer *viewer, bool shared, struct lock_page *page) {
+	const size_t n = shared ? viewer->visibility.n : 1;
+
+	page->snapshots = calloc(n + 1, sizeof(struct lock_snapshot *));
+	if (!page->snapshots)
+		return LOCKD_NO_MEMORY;
+	for (size_t i = 0; i < n; i++) {
+		const struct entry *entry = shared ? entry_find(viewer->cache, NULL, viewer->visibility.prefixes[i])
+						   : entry_find(viewer->cache, viewer, "");
+		struct lock_snapshot *snapshot;
+
+		if (!entry)
+			return LOCKD_NO_MEMORY;
+		snapshot = page->partial ? entry->latest : entry->complete;
+		if (!snapshot || snapshot->began_ms < valid_from_ms(viewer) ||
+		    (shared && snapshot->began_ms > viewer->confirmed_ms + ELECTION_MS + WAIT_MS))
+			return entry->status && entry->began_ms >= entry->needed_ms ? entry->status : LOCKD_DEADLINE;
+		page->snapshots[page->n_snapshots++] = lock_snapshot_ref(snapshot);
+	}
+	return LOCKD_OK;
+}
+
+enum lockd_status lock_viewer_query(struct lock_viewer *viewer, struct lock_page *page) {
+	struct lock_cache *cache = viewer->cache;
+	enum lockd_status status = check_access(viewer);
+	const int64_t now_ms = clock_ms();
+	bool may_share, shared;
+
+	if (status)
+		return status;
+	(void)pthread_mutex_lock(&cache->mutex);
+	may_share = viewer->kind == LOCK_VIEWER_SHARED && viewer->confirmed_ms;
+	shared = may_share && now_ms - viewer->confirmed_ms <= ELECTION_MS;
+	while (use_entries(viewer, shared) && clock_wait(&cache->changed, &cache->mutex, now_ms + WAIT_MS))
+		;
+	status = collect(viewer, shared, page);
+	if (status && may_share && !shared) { /* the snapshots from before the loss of the quorum may still serve */
+		lock_page_clear(page);
+		if (collect(viewer, true, page) == LOCKD_OK)
+			status = LOCKD_OK;
+	}
+	(void)pthread_mutex_unlock(&cache->mutex);
+	return status ? status : lock_page_fill(page);
+}

@@ -1,0 +1,323 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gateways/http/cache/node_poller.h"
+#include "cli/base/cluster_summary.h"
+#include "gateways/base/clock.h"
+#include "gateways/http/base/limits.h"
+#include "gateways/http/base/to_json.h"
+
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+	POLL_MS = 250,
+	POLL_MS_IDLE = 1000, /* used after IDLE_MS without a query */
+	IDLE_MS = 10000,
+	TIMEOUT_MS = 2000, /* an unresponsive node delays a poll by at most one second */
+};
+
+struct term {
+	uint64_t term;
+	uint32_t leader;
+	int64_t seen_ms;   /* when this leader was first seen */
+	int64_t vacant_ms; /* time since the previous leader was last seen; -1: there was none */
+};
+
+struct leader_history {
+	uint32_t leader; /* 0: no node reports that it is the leader */
+	int64_t led_ms;  /* when a leader was last seen */
+	struct term terms[WEB_TERMS_MAX];
+	size_t n_terms; /* total seen; the newest is terms[(n_terms - 1) % WEB_TERMS_MAX] */
+};
+
+struct node_poller {
+	pthread_t thread;
+
+	pthread_mutex_t mutex; /* protects the members below */
+	pthread_cond_t changed;
+	struct lockd_client *client;
+	struct lockd_client *polling; /* the client that the thread is using, or NULL */
+	bool stopping;
+	json_t *nodes; /* NULL before the first poll */
+	int64_t polled_ms, queried_ms;
+	uint32_t n_groups;                              /* at the last poll; 0 if it failed */
+	struct leader_history groups[LOCKD_GROUPS_MAX]; /* starting with group 1 */
+	uint32_t waiting_period_ms[LOCKD_GROUPS_MAX];   /* at the last poll */
+};
+
+/* ---- Polling ----------------------------------------------------------------------------------------------------- */
+
+/* If two nodes claim leadership, the one with the lower term is out of date. */
+static const struct lockd_node_info *find_leader(const struct lockd_node_list *list) {
+	const struct lockd_node_info *leader = NULL;
+
+	for (size_t i = 0; i < list->n; i++) {
+		const struct lockd_node_info *node = &list->nodes[i];
+
+		if (node->status == LOCKD_OK && node->leader && node->leader == node->node &&
+		    (!leader || node->term > leader->term))
+			leader = node;
+	}
+	return leader;
+}
+
+/* Returns the leader's record of a node. */
+static const struct lockd_peer_info *find_peer(const struct lockd_node_info *leader, uint32_t node) {
+	for (size_t i = 0; leader && i < leader->n_peers; i++)
+		if (leader->peers[i].node == node)
+			return &leader->peers[i];
+	return NULL;
+}
+
+static json_t *lag_document(const struct lockd_node_info *leader, const struct lockd_node_info *node,
+			    const struct lockd_peer_info *peer) {
+	if (!leader || !peer)
+		return json_null();
+	if (leader->node == node->node || peer->match >= leader->commit)
+		return json_integer(0);
+	return json_integer((json_int_t)(leader->commit - peer->match));
+}
+
+static const char *membership(const struct lockd_peer_info *peer) {
+	if (!peer)
+		return NULL;
+	return peer->roles & LOCKD_ROLE_LEARNER ? "learner" : peer->voter ? "voter" : "leaving";
+}
+
+static const struct lockd_node_info no_node = {.version = "", .damage = ""};
+
+static json_t *node_document(const struct lockd_node_info *leader, const struct lockd_node_info *node) {
+	const struct lockd_peer_info *peer = find_peer(leader, node->node);
+	bool answered = node->status == LOCKD_OK, leads = answered && leader && leader->node == node->node;
+	json_t *document = json_pack(
+		"{s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "endpoint", to_json_text(node->endpoint), "status",
+		lockd_status_name(node->status), "reason", to_json_text(node->reason), "node",
+		node->node ? json_integer(node->node) : json_null(), "role", to_json_text(answered ? node->role : NULL),
+		"member", to_json_text(membership(peer)), "lag", lag_document(leader, node, peer), "rtt_us",
+		peer && peer->rtt_us ? json_integer(peer->rtt_us) : json_null(), "lease_ms",
+		leads && node->lease_ms != UINT32_MAX ? json_integer(node->lease_ms) : json_null());
+
+	if (!answered)
+		node = &no_node;
+	(void)json_object_update_new(
+		document, json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:b, s:b, s:b, s:o}", "term",
+				    (json_int_t)node->term, "commit", (json_int_t)node->commit, "applied",
+				    (json_int_t)node->applied, "log_bytes", (json_int_t)node->log_bytes, "pending",
+				    (json_int_t)node->pending, "uptime_ms", (json_int_t)node->uptime_ms, "version",
+				    to_json_text(node->version), "fit", node->fit, "disk_full", node->disk_full,
+				    "restoring", node->restoring, "damage", to_json_text(node->damage)));
+	return document;
+}
+
+static json_t *list_document(const struct lockd_node_list *list, const struct cluster_summary *summary) {
+	const struct lockd_node_info *leader = find_leader(list);
+	json_t *nodes = json_array();
+	bool changing = false;
+
+	for (const struct lockd_node_info *node = list->nodes; node < list->nodes + list->n; node++) {
+		json_t *document = node_document(leader, node);
+
+		(void)json_object_set_new(document, "problem", to_json_text(cluster_node_problem(summary, node->node)));
+		(void)json_array_append_new(nodes, document);
+		changing = changing || (node->joint && (!leader || node == leader));
+	}
+	return json_pack("{s:s, s:n, s:o, s:I, s:b, s:o}", "status", lockd_status_name(LOCKD_OK), "reason", "leader",
+			 leader ? json_integer(leader->node) : json_null(), "term", (json_int_t)summary->groups[0].term,
+			 "changing", changing, "nodes", nodes);
+}
+
+static json_t *failure_document(enum lockd_status status, const char *reason) {
+	return json_pack("{s:s, s:o, s:n, s:i, s:b, s:[]}", "status", lockd_status_name(status), "reason",
+			 to_json_text(reason), "leader", "term", 0, "changing", 0, "nodes");
+}
+
+/* Requires the mutex. */
+static void note_leader(struct leader_history *history, const struct group_summary *group, int64_t now_ms) {
+	const struct term *last = &history->terms[(history->n_terms + WEB_TERMS_MAX - 1) % WEB_TERMS_MAX];
+
+	history->leader = group->leader;
+	if (!group->leader)
+		return;
+	if (history->n_terms == 0 || last->term < group->term)
+		history->terms[history->n_terms++ % WEB_TERMS_MAX] =
+			(struct term){.term = group->term,
+				      .leader = group->leader,
+				      .seen_ms = now_ms,
+				      .vacant_ms = history->led_ms ? now_ms - history->led_ms : -1};
+	history->led_ms = now_ms;
+}
+
+static void poll_nodes(struct node_poller *poller, struct lockd_client *client) {
+	struct lockd_node_list *list = NULL;
+	enum lockd_status status = lockd_nodes(client, TIMEOUT_MS, &list);
+	struct cluster_summary summary;
+	json_t *document;
+
+	if (status) {
+		char error[512];
+		const char *reason;
+
+		lockd_last_error(client, error, sizeof error);
+		reason = *error ? error : lockd_status_text(status);
+		cluster_summarize_failure(reason, &summary);
+		document = failure_document(status, reason);
+	} else {
+		cluster_summarize(list, &summary);
+		document = list_document(list, &summary);
+	}
+	(void)json_object_update_new(document, cluster_summary_document(&summary));
+
+	(void)pthread_mutex_lock(&poller->mutex);
+	json_decref(poller->nodes);
+	poller->nodes = document;
+	poller->polled_ms = clock_ms();
+	poller->polling = NULL;
+	poller->n_groups = summary.n_groups;
+	for (size_t i = 0; i < LOCKD_GROUPS_MAX && client == poller->client; i++) {
+		note_leader(&poller->groups[i], &summary.groups[i], poller->polled_ms);
+		poller->waiting_period_ms[i] = summary.groups[i].waiting_period_ms;
+	}
+	(void)pthread_cond_broadcast(&poller->changed);
+	(void)pthread_mutex_unlock(&poller->mutex);
+	lockd_node_list_free(list);
+}
+
+/* ---- Start and stop ---------------------------------------------------------------------------------------------- */
+
+static void *run(void *user) {
+	struct node_poller *poller = user;
+
+	(void)pthread_mutex_lock(&poller->mutex);
+	while (!poller->stopping) {
+		struct lockd_client *client = poller->polling = poller->client;
+		int64_t until_ms;
+
+		(void)pthread_mutex_unlock(&poller->mutex);
+		poll_nodes(poller, client);
+		(void)pthread_mutex_lock(&poller->mutex);
+		do {
+			bool idle = clock_ms() - poller->queried_ms > IDLE_MS;
+
+			until_ms = poller->polled_ms + (idle ? POLL_MS_IDLE : POLL_MS);
+		} while (!poller->stopping && clock_wait(&poller->changed, &poller->mutex, until_ms));
+	}
+	(void)pthread_mutex_unlock(&poller->mutex);
+	return NULL;
+}
+
+struct node_poller *node_poller_start(struct lockd_client *client) {
+	struct node_poller *poller = calloc(1, sizeof *poller);
+
+	if (!poller)
+		return NULL;
+	poller->client = client;
+	(void)pthread_mutex_init(&poller->mutex, NULL);
+	clock_cond_init(&poller->changed);
+	if (pthread_create(&poller->thread, NULL, run, poller) == 0)
+		return poller;
+	free(poller);
+	return NULL;
+}
+
+void node_poller_restart(struct node_poller *poller, struct lockd_client *client) {
+	(void)pthread_mutex_lock(&poller->mutex);
+	poller->client = client;
+	memset(poller->groups, 0, sizeof poller->groups);
+	memset(poller->waiting_period_ms, 0, sizeof poller->waiting_period_ms);
+	while (poller->polling && poller->polling != client)
+		(void)pthread_cond_wait(&poller->changed, &poller->mutex);
+	(void)pthread_mutex_unlock(&poller->mutex);
+}
+
+void node_poller_stop(struct node_poller *poller) {
+	if (!poller)
+		return;
+	(void)pthread_mutex_lock(&poller->mutex);
+	poller->stopping = true;
+	(void)pthread_cond_broadcast(&poller->changed);
+	(void)pthread_mutex_unlock(&poller->mutex);
+	(void)pthread_join(poller->thread, NULL);
+	json_decref(poller->nodes);
+	(void)pthread_cond_destroy(&poller->changed);
+	(void)pthread_mutex_destroy(&poller->mutex);
+	free(poller);
+}
+
+/* ---- Queries ----------------------------------------------------------------------------------------------------- */
+
+json_t *node_poller_nodes(struct node_poller *poller) {
+	json_t *document;
+
+	(void)pthread_mutex_lock(&poller->mutex);
+	poller->queried_ms = clock_ms();
+	(void)pthread_cond_broadcast(&poller->changed); /* leave the idle polling interval */
+	while (!poller->nodes && !poller->stopping)
+		(void)pthread_cond_wait(&poller->changed, &poller->mutex);
+	document = json_deep_copy(poller->nodes);
+	if (document)
+		(void)json_object_set_new(document, "age_ms", json_integer(clock_ms() - poller->polled_ms));
+	(void)pthread_mutex_unlock(&poller->mutex);
+	return document;
+}
+
+static uint32_t group_of(struct node_poller *poller, const char *name) {
+	uint32_t group;
+
+	(void)pthread_mutex_lock(&poller->mutex);
+	group = lockd_group_of(poller->client, name);
+	(void)pthread_mutex_unlock(&poller->mutex);
+	return group ? group : 1;
+}
+
+json_t *node_poller_terms(struct node_poller *poller, const char *name) {
+	uint32_t group = group_of(poller, name);
+	const struct leader_history *history = &poller->groups[group - 1];
+	json_t *terms = json_array();
+	int64_t now_ms = clock_ms();
+
+	(void)pthread_mutex_lock(&poller->mutex);
+	for (size_t i = 0; i < history->n_terms && i < WEB_TERMS_MAX; i++) {
+		const struct term *term = &history->terms[(history->n_terms - 1 - i) % WEB_TERMS_MAX];
+
+		(void)json_array_append_new(
+			terms,
+			json_pack("{s:I, s:I, s:I, s:o}", "term", (json_int_t)term->term, "leader",
+				  (json_int_t)term->leader, "age_ms", (json_int_t)(now_ms - term->seen_ms), "vacant_ms",
+				  term->vacant_ms < 0 ? json_null() : json_integer(term->vacant_ms)));
+	}
+	(void)pthread_mutex_unlock(&poller->mutex);
+	return json_pack("{s:I, s:o}", "group", (json_int_t)group, "terms", terms);
+}
+
+uint32_t node_poller_leader(struct node_poller *poller, const char *name) {
+	uint32_t group = group_of(poller, name), leader;
+
+	(void)pthread_mutex_lock(&poller->mutex);
+	leader = poller->groups[group - 1].leader;
+	(void)pthread_mutex_unlock(&poller->mutex);
+	return leader;
+}
+
+uint32_t node_poller_waiting_period_ms(struct node_poller *poller, uint32_t group) {
+	int64_t left_ms;
+
+	(void)pthread_mutex_lock(&poller->mutex);
+	left_ms = poller->polled_ms + poller->waiting_period_ms[group - 1] - clock_ms();
+	(void)pthread_mutex_unlock(&poller->mutex);
+	return left_ms > 0 ? (uint32_t)left_ms : 0;
+}
+
+bool node_poller_is_leaderless(struct node_poller *poller, const char *name, int64_t ms) {
+	uint32_t group = group_of(poller, name);
+	bool leaderless;
+
+	(void)pthread_mutex_lock(&poller->mutex);
+	do {
+		const struct leader_history *history = &poller->groups[group - 1];
+
+		leaderless = !history->leader && clock_ms() - history->led_ms >= ms;
+	} while (!leaderless && !name && ++group <= poller->n_groups);
+	(void)pthread_mutex_unlock(&poller->mutex);
+	return leaderless;
+}

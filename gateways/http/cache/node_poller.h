@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Polls the status of all nodes from a background thread, so that the load on the cluster does not depend on the number
+ * of HTTP clients. It also records leader changes, which the nodes do not. */
+#ifndef GATEWAYS_HTTP_CACHE_NODE_POLLER_H
+#define GATEWAYS_HTTP_CACHE_NODE_POLLER_H
+
+#include <jansson.h>
+#include <lockd/lockd.h>
+#include <stdbool.h>
+
+struct node_poller;
+
+/* Borrows `client` until node_poller_stop(). Returns NULL if memory or a thread cannot be allocated. */
+struct node_poller *node_poller_start(struct lockd_client *client);
+/* Switches to the client of another cluster and forgets the leader changes. Returns when the previous client is no
+ * longer in use. */
+void node_poller_restart(struct node_poller *poller, struct lockd_client *client);
+void node_poller_stop(struct node_poller *poller);
+
+/* Returns the latest result, waiting for the first poll if necessary. The poller runs four times per second while this
+ * is being called, and once per second otherwise. */
+json_t *node_poller_nodes(struct node_poller *poller);
+/* Returns the observed leader changes of the Raft group that stores lock `name` (NULL: group 1), newest first. */
+json_t *node_poller_terms(struct node_poller *poller, const char *name);
+/* Returns the node that led the group of lock `name` at the last poll, or 0 if there was no leader. */
+uint32_t node_poller_leader(struct node_poller *poller, const char *name);
+/* Returns the time left of the group's waiting period after a recovery, or 0. Does not wait for a poll. */
+uint32_t node_poller_waiting_period_ms(struct node_poller *poller, uint32_t group);
+/* Returns whether the polls have found no leader for `ms` in the group of lock `name`, or in some group if `name` is
+ * NULL. Does not wait for a poll. */
+bool node_poller_is_leaderless(struct node_poller *poller, const char *name, int64_t ms);
+
+#endif

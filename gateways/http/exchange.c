@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gateways/http/exchange.h"
+#include "gateways/http/base/asset.h"
+#include "gateways/http/base/limits.h"
+#include "gateways/http/protocol/connections.h"
+#include "gateways/http/protocol/origin_check.h"
+#include "gateways/http/protocol/request.h"
+#include "gateways/http/protocol/user_auth.h"
+#include "gateways/http/route.h"
+#include "gateways/http/scheduler.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#ifndef MHD_HTTP_CONTENT_TOO_LARGE /* Older versions of libmicrohttpd use another name. */
+#define MHD_HTTP_CONTENT_TOO_LARGE 413
+#endif
+
+struct exchange {
+	struct request *request;
+	struct task task;
+	const struct asset *asset;
+	char *body;
+	size_t n;
+	bool unread; /* the response is sent without reading the body */
+};
+
+static void answer_asset(struct request *request, const struct asset *asset) {
+	request->status = MHD_HTTP_OK;
+	request->response = MHD_create_response_from_buffer((size_t)(asset->end - asset->begin), (void *)asset->begin,
+							    MHD_RESPMEM_PERSISTENT);
+	if (!request->response)
+		return;
+	(void)MHD_add_response_header(request->response, MHD_HTTP_HEADER_CONTENT_TYPE, asset->type);
+	(void)MHD_add_response_header(request->response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-cache");
+}
+
+static bool is_json(const struct request *request) {
+	const char *type =
+		MHD_lookup_connection_value(request->connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_CONTENT_TYPE);
+
+	return type && !strncasecmp(type, "application/json", 16) && (!type[16] || type[16] == ';' || type[16] == ' ');
+}
+
+static bool admit_method(struct request *request, const char *method) {
+	bool reads = !strcmp(method, MHD_HTTP_METHOD_GET) || !strcmp(method, MHD_HTTP_METHOD_HEAD);
+	bool writes = request->route && request->route->purpose == ROUTE_WRITE;
+
+	if (writes ? !strcmp(method, MHD_HTTP_METHOD_POST) : reads)
+		return true;
+	request_refuse(request, MHD_HTTP_METHOD_NOT_ALLOWED, NULL, "method not allowed: use %s for this path",
+		       writes ? "POST" : "GET");
+	if (request->response)
+		(void)MHD_add_response_header(request->response, MHD_HTTP_HEADER_ALLOW, writes ? "POST" : "GET, HEAD");
+	return false;
+}
+
+/* Runs the checks that need only the headers. */
+static bool admit(struct exchange *exchange, const char *path, const char *method) {
+	struct request *request = exchange->request;
+	const char *why_not;
+
+	if (!origin_check(request))
+		return false;
+	/* Static files need no authentication: they contain no cluster data and provide the sign-in form. */
+	exchange->asset = asset_find(path);
+	if (!exchange->asset && !user_authenticate(request))
+		return false;
+	request->route = route_find(path);
+	if (!exchange->asset && !request->route) {
+		request_refuse(request, MHD_HTTP_NOT_FOUND, NULL,
+			       "unknown path %s; see /v1/openapi.json for the valid paths", path);
+		return false;
+	}
+	if (!admit_method(request, method))
+		return false;
+	if (!request->route || request->route->purpose == ROUTE_READ)
+		return true;
+
+	why_not = user_write_denial(request);
+	if (why_not) {
+		request_refuse(request, MHD_HTTP_FORBIDDEN, NULL, "%s", why_not);
+		return false;
+	}
+	if (is_json(request))
+		return true;
+	request_refuse(request, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, NULL,
+		       "unsupported media type: send Content-Type: application/json");
+	return false;
+}
+
+static void refuse_body(struct request *request) {
+	request_refuse(request, MHD_HTTP_CONTENT_TOO_LARGE, NULL, "the body is too large: the maximum is %d bytes",
+		       WEB_BODY_BYTES_MAX);
+}
+
+static bool announces_large_body(const struct request *request) {
+	const char *length =
+		MHD_lookup_connection_value(request->connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_CONTENT_LENGTH);
+
+	return length && strtoull(length, NULL, 10) > WEB_BODY_BYTES_MAX;
+}
+
+/* The body of a rejected request is discarded. libmicrohttpd cannot respond in the middle of a body. */
+static void take_piece(struct exchange *exchange, const char *piece, size_t n) {
+	char *body;
+
+	if (exchange->request->response)
+		return;
+	if (n > WEB_BODY_BYTES_MAX - exchange->n) {
+		refuse_body(exchange->request);
+		return;
+	}
+	body = realloc(exchange->body, exchange->n + n);
+	if (!body) {
+		request_fail(exchange->request, LOCKD_NO_MEMORY, NULL);
+		return;
+	}
+	memcpy(body + exchange->n, piece, n);
+	exchange->body = body;
+	exchange->n += n;
+}
+
+/* Returns whether the request needs its handler. Otherwise it has a response. */
+static bool prepare(struct exchange *exchange) {
+	struct request *request = exchange->request;
+
+	if (request->response)
+		return false;
+	if (exchange->asset) {
+		answer_asset(request, exchange->asset);
+		return false;
+	}
+	return request->route->purpose == ROUTE_WRITE ? request_take_body(request, exchange->body, exchange->n)
+						      : request_take_query(request);
+}
+
+/* Forbids external resources, inline code and framing, so that injected markup could not run. */
+static void add_headers(struct MHD_Response *response) {
+	static const char *const headers[][2] = {
+		{"Content-Security-Policy",
+		 "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
+		 "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"},
+		{"X-Content-Type-Options", "nosniff"},
+		{"X-Frame-Options", "DENY"},
+		{"Referrer-Policy", "no-referrer"},
+		{"Cross-Origin-Resource-Policy", "same-origin"},
+		{"Cross-Origin-Opener-Policy", "same-origin"},
+	};
+
+	for (size_t i = 0; i < sizeof headers / sizeof *headers; i++)
+		(void)MHD_add_response_header(response, headers[i][0], headers[i][1]);
+}
+
+static enum MHD_Result respond(const struct exchange_source *source, struct request *request) {
+	if (!request->response)
+		return MHD_NO;
+	add_headers(request->response);
+	if (source->closing || source->web->stopping)
+		(void)MHD_add_response_header(request->response, MHD_HTTP_HEADER_CONNECTION, "close");
+	return MHD_queue_response(request->connection, request->status, request->response);
+}
+
+static enum MHD_Result begin(const struct exchange_source *source, struct MHD_Connection *connection, const char *path,
+			     const char *method, void **state) {
+	struct exchange *exchange = calloc(1, sizeof *exchange);
+	struct request *request = exchange ? request_new(source->web, connection) : NULL;
+
+	if (!request) {
+		free(exchange);
+		return MHD_NO;
+	}
+	*state = exchange;
+	exchange->request = request;
+	request->head = !strcmp(method, MHD_HTTP_METHOD_HEAD);
+	connections_set_busy(source->web->connections, connection, false); /* marks it as recently used */
+	exchange->unread = announces_large_body(request);
+	if (admit(exchange, path, method) && exchange->unread)
+		refuse_body(request);
+	return exchange->unread ? respond(source, request) : MHD_YES;
+}
+
+enum MHD_Result exchange_continue(void *user, struct MHD_Connection *connection, const char *path, const char *method,
+				  const char *version, const char *piece, size_t *n, void **state) {
+	struct exchange *exchange = *state;
+
+	(void)version;
+	if (!exchange)
+		return begin(user, connection, path, method, state);
+	if (*n > 0) {
+		take_piece(exchange, piece, *n);
+		*n = 0;
+		return MHD_YES;
+	}
+	if ((exchange->task.request || prepare(exchange)) && !scheduler_run(&exchange->task, exchange->request))
+		return MHD_YES;
+	return respond(user, exchange->request);
+}
+
+void exchange_end(void *user, struct MHD_Connection *connection, void **state, enum MHD_RequestTerminationCode code) {
+	const struct exchange_source *source = user;
+	struct exchange *exchange = *state;
+
+	if (!exchange)
+		return;
+	scheduler_end(&exchange->task);
+	if (code != MHD_REQUEST_TERMINATED_COMPLETED_OK && exchange->request->on_unsent)
+		exchange->request->on_unsent(exchange->request);
+	connections_set_busy(source->web->connections, connection, false);
+	if (exchange->unread)
+		connections_linger(source->web->connections, connection);
+	if (exchange->request->response)
+		MHD_destroy_response(exchange->request->response);
+	request_unref(exchange->request);
+	free(exchange->body);
+	free(exchange);
+	*state = NULL;
+}

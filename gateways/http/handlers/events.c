@@ -1,0 +1,377 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gateways/http/handlers/events.h"
+#include "cli/base/event_name.h"
+#include "cli/base/lock_json.h"
+#include "gateways/base/clock.h"
+#include "gateways/http/base/limits.h"
+#include "gateways/http/base/to_json.h"
+#include "gateways/http/cache/node_poller.h"
+#include "gateways/http/protocol/connections.h"
+#include "gateways/http/protocol/request.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+	BLOCK_BYTES = 16 << 10,
+	/* Interval of the comment lines that detect a closed connection. */
+	HEARTBEAT_MS = 5000,
+	/* After this time without a leader, the comments report it. An ordinary Raft election is shorter. */
+	LEADERLESS_MS = 3000,
+	RULES_MS = 1000, /* timeout of the access check */
+	START_MS = 2000, /* longest delay of the response while a watch starts */
+	CHECK_MS = 500,  /* interval of the check whether the stream must end */
+};
+
+#define REJECTED_TEXT "the nodes reject this user's certificate, which may be revoked or expired; replace it"
+
+/* Library callbacks must not block, so they queue events in a ring buffer for the event thread to write. */
+struct stream {
+	struct web *web;
+	struct request *request; /* counted reference */
+	int64_t written_ms;
+	bool failed;      /* the error has been written */
+	bool reset;       /* the ID that forces a gap has been written */
+	unsigned reloads; /* web->reloads when the stream started */
+	struct lockd_watcher *watcher;
+	struct lockd_observation *observation;
+
+	pthread_mutex_t mutex; /* protects the members below */
+	pthread_cond_t changed;
+	char *events[WEB_STREAM_EVENTS_MAX];
+	size_t first, n;
+	size_t sent;  /* bytes of the first event already written */
+	bool started; /* the watch has started, and its cursor has been queued */
+	bool writing; /* the response has begun, so new events wake the connection */
+	bool overrun;
+	bool refused; /* access was denied; the client gets the error when it reconnects */
+};
+
+static void notify(struct stream *stream) {
+	if (stream->writing)
+		request_wake(stream->request);
+	else
+		(void)pthread_cond_signal(&stream->changed);
+}
+
+/* Takes ownership of `text`, which is NULL if out of memory. On overflow, the stream ends after the buffered events and
+ * the client can resume from there. Browsers do so automatically. */
+static void add_locked(struct stream *stream, char *text) {
+	if (text && !stream->overrun && stream->n < WEB_STREAM_EVENTS_MAX) {
+		stream->events[(stream->first + stream->n++) % WEB_STREAM_EVENTS_MAX] = text;
+		text = NULL;
+	} else {
+		stream->overrun = true;
+	}
+	notify(stream);
+	free(text);
+}
+
+static void add(struct stream *stream, char *text) {
+	(void)pthread_mutex_lock(&stream->mutex);
+	add_locked(stream, text);
+	(void)pthread_mutex_unlock(&stream->mutex);
+}
+
+/* Compact JSON contains no newline, so it fits on one `data` line. */
+static char *event_text(const char *id, const char *kind, json_t *document) {
+	char *data = json_dumps(document, JSON_COMPACT | JSON_PRESERVE_ORDER), *text;
+
+	if (!data || asprintf(&text, "id: %s\nevent: %s\ndata: %s\n\n", id, kind, data) < 0)
+		text = NULL;
+	free(data);
+	json_decref(document);
+	return text;
+}
+
+static void on_lock_event(void *user, const struct lockd_news *news) {
+	json_t *document = lock_json_event(news);
+
+	(void)json_object_set_new(document, "resume", to_json_text(news->resume));
+	add(user, event_text(news->resume, news_kind_name(news->kind), document));
+}
+
+/* A block without data is not an event, but it sets the ID with which the client reconnects. */
+static char *cursor_text(const char *resume) {
+	char *text;
+
+	return asprintf(&text, "id: %s\n\n", resume) < 0 ? NULL : text;
+}
+
+static void on_start(void *user, const char *resume) {
+	struct stream *stream = user;
+
+	(void)pthread_mutex_lock(&stream->mutex);
+	add_locked(stream, cursor_text(resume));
+	stream->started = true;
+	(void)pthread_mutex_unlock(&stream->mutex);
+}
+
+static void on_election_event(void *user, const struct lockd_event *event) {
+	static const char *const kinds[] = {
+		[LOCKD_EVENT_LEADER] = "leader", [LOCKD_EVENT_VACANT] = "vacant", [LOCKD_EVENT_GAP] = "gap"};
+	json_t *document = json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:I}", "event", kinds[event->kind], "revision",
+				     to_json_id(event->revision), "token", to_json_id(event->token), "value",
+				     to_json_text(event->value), "owner", to_json_text(event->owner), "host",
+				     to_json_text(event->host), "pid", (json_int_t)event->pid);
+	char id[24];
+
+	(void)snprintf(id, sizeof id, "%" PRIu64, event->revision);
+	add(user, event_text(id, kinds[event->kind], document));
+}
+
+/* Called when the access rules no longer allow observing the election. */
+static void on_refused(void *user, enum lockd_status status) {
+	struct stream *stream = user;
+
+	(void)status;
+	(void)pthread_mutex_lock(&stream->mutex);
+	stream->refused = true;
+	notify(stream);
+	(void)pthread_mutex_unlock(&stream->mutex);
+}
+
+/* ---- Writing ---------------------------------------------------------------------------------------------------- */
+
+/* Moves up to `max` bytes of queued events to `buffer`. An event can span several calls. */
+static size_t take(struct stream *stream, char *buffer, size_t max) {
+	size_t n = 0;
+
+	while (stream->n > 0 && n < max) {
+		char *event = stream->events[stream->first];
+		size_t left = strlen(event) - stream->sent, piece = left < max - n ? left : max - n;
+
+		memcpy(buffer + n, event + stream->sent, piece);
+		n += piece;
+		stream->sent += piece;
+		if (piece < left)
+			break;
+		free(event);
+		stream->sent = 0;
+		stream->first = (stream->first + 1) % WEB_STREAM_EVENTS_MAX;
+		stream->n--;
+	}
+	return n;
+}
+
+/* Returns whether the stream ends once the queued events are written. */
+static bool ends(const struct stream *stream) {
+	return stream->overrun || stream->refused || stream->web->stopping || stream->web->reloads != stream->reloads;
+}
+
+static ssize_t write_text(struct stream *stream, char *buffer, size_t max, const char *text) {
+	stream->written_ms = clock_ms();
+	return snprintf(buffer, max, "%s", text);
+}
+
+/* Tells a client that has other gateways to try one. The stream stays open, because the outage may affect all gateways,
+ * and a client that is disconnected while the cluster is replaced misses the ID that end_replaced() writes. */
+static const char *heartbeat_text(const struct stream *stream) {
+	const char *name = stream->observation ? request_text(stream->request, "name") : NULL;
+
+	if (node_poller_is_leaderless(stream->web->poller, name, LEADERLESS_MS))
+		return ": unavailable: this gateway cannot reach a Raft leader\n\n";
+	return ":\n\n";
+}
+
+/* The new cluster reuses the revisions of the one that it replaced. The stream therefore ends with an ID that precedes
+ * all history, so that the client's reconnect reports a gap. */
+static ssize_t end_replaced(struct stream *stream, char *buffer, size_t max) {
+	if (stream->reset || stream->sent > 0)
+		return MHD_CONTENT_READER_END_OF_STREAM;
+	stream->reset = true;
+	return write_text(stream, buffer, max, stream->watcher ? "id: " LOCKD_RESUME_UNKNOWN "\n\n" : "id: 1\n\n");
+}
+
+/* Runs on the event thread. Without data, it suspends the connection and returns 0. */
+static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t max) {
+	struct stream *stream = user;
+	struct request *request = stream->request;
+
+	/* Checked in this order, because a replacement also fails the authentication. */
+	if (!user_is_still_authenticated(request) || request->user->replaced)
+		return request->user->replaced ? end_replaced(stream, buffer, max) : MHD_CONTENT_READER_END_OF_STREAM;
+	if (stream->failed)
+		return MHD_CONTENT_READER_END_WITH_ERROR;
+	if (position == 0)
+		return write_text(stream, buffer, max, "retry: 500\n\n");
+	do {
+		bool ended;
+		size_t n;
+
+		(void)pthread_mutex_lock(&stream->mutex);
+		stream->writing = true;
+		n = take(stream, buffer, max);
+		ended = ends(stream);
+		(void)pthread_mutex_unlock(&stream->mutex);
+		if (n > 0) {
+			stream->written_ms = clock_ms();
+			return (ssize_t)n;
+		}
+		if (ended)
+			return MHD_CONTENT_READER_END_OF_STREAM;
+		/* The error is a comment, because existing clients expect no other event types. */
+		stream->failed = lockd_is_rejected(request->user->client);
+		if (stream->failed)
+			return write_text(stream, buffer, max, ": error: " REJECTED_TEXT "\n\n");
+		if (clock_ms() - stream->written_ms >= HEARTBEAT_MS)
+			return write_text(stream, buffer, max, heartbeat_text(stream));
+	} while (!suspension_begin(stream->web->suspensions, &request->suspension, request->connection,
+				   clock_ms() + CHECK_MS, true));
+	return 0;
+}
+
+/* ---- Start and stop ---------------------------------------------------------------------------------------------- */
+
+static void stream_free(void *user) {
+	struct stream *stream = user;
+
+	lockd_watch_stop(stream->watcher);
+	lockd_observe_stop(stream->observation);
+	for (; stream->n > 0; stream->n--) {
+		free(stream->events[stream->first]);
+		stream->first = (stream->first + 1) % WEB_STREAM_EVENTS_MAX;
+	}
+	(void)pthread_cond_destroy(&stream->changed);
+	(void)pthread_mutex_destroy(&stream->mutex);
+	atomic_fetch_sub(&stream->web->n_streams, 1);
+	request_unref(stream->request);
+	free(stream);
+}
+
+/* Returns NULL after setting an error response. */
+static struct stream *stream_new(struct request *request) {
+	const int share = (int)connections_max(request->web->connections) / 8;
+	const int max = share < WEB_STREAMS_MAX ? share : WEB_STREAMS_MAX;
+	struct stream *stream;
+
+	if (lockd_is_rejected(request->user->client)) {
+		request_fail_with(request, LOCKD_DENIED, NULL, "cannot open an event stream: " REJECTED_TEXT);
+		return NULL;
+	}
+	stream = calloc(1, sizeof *stream);
+	if (!stream) {
+		request_fail(request, LOCKD_NO_MEMORY, NULL);
+		return NULL;
+	}
+	stream->web = request->web;
+	stream->request = request_ref(request);
+	stream->reloads = request->web->reloads;
+	(void)pthread_mutex_init(&stream->mutex, NULL);
+	clock_cond_init(&stream->changed);
+	if (atomic_fetch_add(&request->web->n_streams, 1) < max)
+		return stream;
+	stream_free(stream);
+	request_refuse(request, MHD_HTTP_SERVICE_UNAVAILABLE, NULL,
+		       "cannot open an event stream: the limit of %d is reached; close one or retry later", max);
+	return NULL;
+}
+
+static void begin(struct request *request, struct stream *stream, enum lockd_status status, const char *field) {
+	struct MHD_Response *response;
+
+	if (status) {
+		stream_free(stream);
+		request_fail(request, status, field);
+		return;
+	}
+	/* For HEAD, libmicrohttpd would send the final chunk of a stream as a body. */
+	response = request->head ? MHD_create_response_from_buffer(0, NULL, MHD_RESPMEM_PERSISTENT)
+				 : MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK_BYTES, write_some, stream,
+								     stream_free);
+	if (!response || request->head)
+		stream_free(stream);
+	if (!response)
+		return;
+	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/event-stream");
+	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+	(void)MHD_add_response_header(response, "X-Accel-Buffering", "no"); /* nginx buffers responses by default */
+	request->streams = true;
+	request->status = MHD_HTTP_OK;
+	request->response = response;
+}
+
+/* A reconnecting browser sends the ID of the last event that it received. */
+static const char *last_event(const struct request *request, const char *field) {
+	const char *last = MHD_lookup_connection_value(request->connection, MHD_HEADER_KIND, "Last-Event-ID");
+
+	return last && *last ? last : request_text(request, field);
+}
+
+/* Delays the response, so that the client misses no event after it has received the headers. If the start takes
+ * longer, the library reports a gap, and so does a reconnect before the start. */
+static void await_start(struct stream *stream) {
+	const int64_t until_ms = clock_ms() + START_MS + 1; /* clock_ms() rounds down */
+
+	(void)pthread_mutex_lock(&stream->mutex);
+	while (!stream->started && !ends(stream) && clock_ms() < until_ms)
+		(void)clock_wait(&stream->changed, &stream->mutex, until_ms);
+	if (stream->n == 0 && !stream->overrun)
+		add_locked(stream, cursor_text(LOCKD_RESUME_UNKNOWN));
+	(void)pthread_mutex_unlock(&stream->mutex);
+}
+
+/* Both streams start even if the cluster is unreachable, because a browser does not retry after an error response.
+ * Access rules apply as for any other read. */
+void events_watch(struct request *request) {
+	struct stream *stream = stream_new(request);
+	const struct lockd_watch_options options = {.size = sizeof options,
+						    .prefix = request_text(request, "prefix"),
+						    .resume = last_event(request, "resume"),
+						    .late_ms = START_MS,
+						    .on_news = on_lock_event,
+						    .on_start = on_start,
+						    .user = stream};
+	enum lockd_status status;
+
+	if (!stream)
+		return;
+	status = lockd_watch_with(request->user->client, &options, &stream->watcher);
+	if (!status && (!options.resume || !*options.resume))
+		await_start(stream);
+	begin(request, stream, status, options.resume ? "resume" : NULL);
+}
+
+static bool is_hidden(struct request *request, const char *name) {
+	const struct lockd_read read = {.level = LOCKD_READ_STALE}; /* needs no leader */
+	struct lockd_lock_list *list;
+	enum lockd_status status = lockd_show(request->user->client, name, &read, RULES_MS, &list);
+
+	if (!status)
+		lockd_lock_list_free(list);
+	return status == LOCKD_DENIED;
+}
+
+void events_observe(struct request *request) {
+	const char *since = last_event(request, "since"), *name = request_text(request, "name");
+	struct stream *stream;
+	uint64_t revision = 0;
+	char *end;
+
+	errno = 0;
+	if (since)
+		revision = strtoull(since, &end, 10);
+	if (since && (*since < '0' || *since > '9' || *end || errno)) {
+		request_refuse(request, MHD_HTTP_BAD_REQUEST, "since", "'since' must be a revision number");
+		return;
+	}
+	if (is_hidden(request, name)) {
+		request_fail(request, LOCKD_DENIED, NULL);
+		return;
+	}
+	stream = stream_new(request);
+	if (stream) {
+		const struct lockd_observer observer = {.size = sizeof observer,
+							.election = name,
+							.after_revision = revision,
+							.on_event = on_election_event,
+							.on_refused = on_refused,
+							.user = stream};
+
+		begin(request, stream, lockd_observe_with(request->user->client, &observer, &stream->observation),
+		      NULL);
+	}
+}

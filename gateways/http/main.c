@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockd-web: a status page and a JSON API for a lockd cluster. It talks to the cluster through the public client
+ * library, and shares endpoint discovery and parsing code with lockctl. */
+#include "cli/base/report.h"
+#include "gateways/base/log.h"
+#include "gateways/base/program.h"
+#include "gateways/http/base/options.h"
+#include "gateways/http/cache/lock_cache.h"
+#include "gateways/http/cache/node_poller.h"
+#include "gateways/http/handlers/session.h"
+#include "gateways/http/protocol/connections.h"
+#include "gateways/http/protocol/user_auth.h"
+#include "gateways/http/scheduler.h"
+#include "gateways/http/server.h"
+
+#include <time.h>
+
+static bool attach_viewer(void *cache, struct user *user) {
+	user->data = lock_viewer_new(cache, user->client,
+				     user->has_two_principals ? LOCK_VIEWER_PRIVATE : LOCK_VIEWER_SHARED);
+	return user->data != NULL;
+}
+
+static void free_viewer(struct user *user) {
+	lock_viewer_free(user->data);
+}
+
+static void invalidate_viewer(struct user *user) {
+	lock_viewer_invalidate(user->data);
+}
+
+static void reload(struct web *web, struct server *server) {
+	bool users = users_reload(web->users);
+
+	users_report_reload(server_reload(server) && users);
+}
+
+/* Returns on SIGTERM or SIGINT. */
+static void handle_signals(struct web *web, struct server *server, const sigset_t *awaited) {
+	const struct timespec poll_interval = {.tv_nsec = 500 * 1000 * 1000};
+	int number;
+
+	do {
+		number = sigtimedwait(awaited, NULL, &poll_interval);
+		if (number == SIGHUP)
+			reload(web, server);
+		server_poll_files(server);
+		users_poll_certificates(web->users);
+		if (users_follow_cluster(web->users))
+			node_poller_restart(web->poller, users_anonymous(web->users)->client);
+		server_sweep(server);
+		users_sweep(web->users);
+	} while (number != SIGTERM && number != SIGINT);
+}
+
+static bool start_components(struct web *web) {
+	web->connections = connections_new();
+	web->scheduler = web->connections ? scheduler_new(connections_max(web->connections)) : NULL;
+	web->suspensions = suspensions_start();
+	web->poller = node_poller_start(users_anonymous(web->users)->client);
+	web->sessions = http_sessions_start();
+	return web->scheduler && web->suspensions && web->poller && web->sessions;
+}
+
+/* On shutdown, pending requests get a response. Sessions are left to expire, because clients rely on their leases. */
+static int serve(struct web *web, const sigset_t *awaited) {
+	struct server *server;
+	int r = EXIT_OTHER;
+
+	if (start_components(web))
+		r = server_start(web, &server);
+	else
+		report("cannot start the background threads: out of memory or threads");
+	if (r == 0) {
+		gateway_log(LOG_LEVEL_INFO, "listening on %s", server_address(server));
+		handle_signals(web, server, awaited);
+		server_stop(server);
+	}
+	http_sessions_stop(web->sessions);
+	node_poller_stop(web->poller);
+	scheduler_free(web->scheduler);
+	connections_free(web->connections);
+	return r;
+}
+
+static int run(const struct options *options, const sigset_t *signals) {
+	const struct user_hooks hooks = {attach_viewer, free_viewer, invalidate_viewer, lock_cache_start()};
+	struct web web = {.options = options};
+	int r;
+
+	if (!hooks.arg) {
+		report("cannot start the lock cache: out of memory or threads");
+		return EXIT_OTHER;
+	}
+	r = users_open(options, &hooks, &web.users);
+	if (r == 0)
+		r = serve(&web, signals);
+	users_close(web.users);
+	lock_cache_stop(hooks.arg);
+	http_sessions_free(web.sessions);
+	suspensions_free(web.suspensions);
+	return r;
+}
+
+int main(int argc, char **argv) {
+	struct web_options options = {0};
+
+	return program_run(argc, argv, &options.common, run);
+}

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gateways/http/protocol/connections.h"
+#include "gateways/base/clock.h"
+#include "gateways/base/program.h"
+#include "gateways/http/base/limits.h"
+#include "gateways/http/base/workers.h"
+#include "gateways/http/protocol/tls_transport.h"
+
+#include <bsd/sys/queue.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+enum {
+	LINGERING_MAX = 16,
+	LINGER_MS = 2000,
+};
+
+struct connection {
+	TAILQ_ENTRY(connection) next;
+	int fd;
+	enum { CONNECTION_IDLE, CONNECTION_BUSY, CONNECTION_REPLACED } state;
+	struct tls_transport transport;
+};
+
+struct connections {
+	unsigned max;
+	struct workers *drainers;
+	atomic_uint n_lingering;
+
+	pthread_mutex_t mutex;         /* protects the members below and all connections */
+	unsigned n;                    /* idle or busy */
+	TAILQ_HEAD(, connection) idle; /* least recently used first */
+};
+
+struct connections *connections_new(void) {
+	struct connections *connections = calloc(1, sizeof *connections);
+
+	if (!connections)
+		return NULL;
+	connections->drainers = workers_new(LINGERING_MAX);
+	if (!connections->drainers) {
+		free(connections);
+		return NULL;
+	}
+	connections->max = program_connections_max(WEB_CONNECTIONS_MAX);
+	(void)pthread_mutex_init(&connections->mutex, NULL);
+	TAILQ_INIT(&connections->idle);
+	return connections;
+}
+
+void connections_free(struct connections *connections) {
+	if (!connections)
+		return;
+	workers_free(connections->drainers);
+	(void)pthread_mutex_destroy(&connections->mutex);
+	free(connections);
+}
+
+unsigned connections_max(const struct connections *connections) {
+	return connections->max;
+}
+
+static int socket_of(struct MHD_Connection *handle) {
+	return MHD_get_connection_info(handle, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+}
+
+static struct connection *add(struct connections *connections, int fd) {
+	struct connection *connection = malloc(sizeof *connection), *oldest = TAILQ_FIRST(&connections->idle);
+
+	if (!connection)
+		return NULL;
+	if (connections->n >= connections->max && oldest) {
+		TAILQ_REMOVE(&connections->idle, oldest, next);
+		oldest->state = CONNECTION_REPLACED;
+		connections->n--;
+		(void)shutdown(oldest->fd, SHUT_RDWR); /* libmicrohttpd then closes it */
+	}
+	*connection = (struct connection){.fd = fd, .state = CONNECTION_IDLE};
+	TAILQ_INSERT_TAIL(&connections->idle, connection, next);
+	connections->n++;
+	return connection;
+}
+
+/* libmicrohttpd reports the end of a connection before it closes the socket, so a listed descriptor is always valid. */
+void connections_notify(void *user, struct MHD_Connection *handle, void **state,
+			enum MHD_ConnectionNotificationCode code) {
+	struct connections *connections = user;
+	struct connection *connection = *state;
+
+	(void)pthread_mutex_lock(&connections->mutex);
+	if (code == MHD_CONNECTION_NOTIFY_STARTED) {
+		*state = connection = add(connections, socket_of(handle));
+		if (connection)
+			tls_transport_attach(&connection->transport, handle);
+	} else if (connection) {
+		if (connection->state == CONNECTION_IDLE)
+			TAILQ_REMOVE(&connections->idle, connection, next);
+		if (connection->state != CONNECTION_REPLACED)
+			connections->n--;
+		free(connection);
+		*state = NULL;
+	}
+	(void)pthread_mutex_unlock(&connections->mutex);
+}
+
+void connections_set_busy(struct connections *connections, struct MHD_Connection *handle, bool busy) {
+	struct connection *connection =
+		MHD_get_connection_info(handle, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+
+	(void)pthread_mutex_lock(&connections->mutex);
+	if (connection && connection->state != CONNECTION_REPLACED) {
+		if (connection->state == CONNECTION_IDLE)
+			TAILQ_REMOVE(&connections->idle, connection, next);
+		connection->state = busy ? CONNECTION_BUSY : CONNECTION_IDLE;
+		if (!busy)
+			TAILQ_INSERT_TAIL(&connections->idle, connection, next);
+	}
+	(void)pthread_mutex_unlock(&connections->mutex);
+}
+
+struct lingering {
+	struct connections *connections;
+	int fd;
+};
+
+static void lingering_free(struct lingering *lingering) {
+	if (lingering->fd >= 0)
+		(void)close(lingering->fd);
+	lingering->connections->n_lingering--;
+	free(lingering);
+}
+
+static void drain(void *user) {
+	struct lingering *lingering = user;
+	struct pollfd input = {.fd = lingering->fd, .events = POLLIN};
+	const int64_t until_ms = clock_ms() + LINGER_MS;
+	char discarded[16 << 10];
+
+	for (int64_t left_ms = LINGER_MS; left_ms > 0; left_ms = until_ms - clock_ms())
+		if (poll(&input, 1, (int)left_ms) <= 0 || read(input.fd, discarded, sizeof discarded) <= 0)
+			break;
+	lingering_free(lingering);
+}
+
+void connections_linger(struct connections *connections, struct MHD_Connection *handle) {
+	struct lingering *lingering = malloc(sizeof *lingering);
+
+	if (!lingering)
+		return;
+	*lingering = (struct lingering){.connections = connections, .fd = -1};
+	if (connections->n_lingering++ < LINGERING_MAX)
+		lingering->fd = fcntl(socket_of(handle), F_DUPFD_CLOEXEC, 0);
+	if (lingering->fd < 0 || !workers_submit(connections->drainers, drain, lingering))
+		lingering_free(lingering);
+}

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The open HTTP connections. At the limit, a new connection replaces the one that has been idle for the longest time,
+ * so idle or slow clients cannot keep a holder from renewing its lease. All functions are thread-safe. */
+#ifndef GATEWAYS_HTTP_PROTOCOL_CONNECTIONS_H
+#define GATEWAYS_HTTP_PROTOCOL_CONNECTIONS_H
+
+#include <microhttpd.h>
+#include <stdbool.h>
+
+struct connections;
+
+/* Raises the process's limit on open files, and logs a warning if that allows fewer than WEB_CONNECTIONS_MAX
+ * connections. Returns NULL if out of memory. */
+struct connections *connections_new(void);
+/* NULL is ignored. */
+void connections_free(struct connections *connections);
+
+unsigned connections_max(const struct connections *connections);
+
+/* The callback for MHD_OPTION_NOTIFY_CONNECTION, with the struct connections as `user`. */
+void connections_notify(void *user, struct MHD_Connection *handle, void **state,
+			enum MHD_ConnectionNotificationCode code);
+/* A busy connection is never replaced. */
+void connections_set_busy(struct connections *connections, struct MHD_Connection *handle, bool busy);
+/* Call when a connection is about to be closed with unread input. Discards that input for a short time, because the
+ * kernel would otherwise reset the connection, and the client could lose the response. */
+void connections_linger(struct connections *connections, struct MHD_Connection *handle);
+
+#endif

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Suspends a connection without occupying a thread, until another thread wakes it or its deadline passes. Handlers use
+ * it through request_suspend() and request_wake(). */
+#ifndef GATEWAYS_HTTP_PROTOCOL_SUSPENSION_H
+#define GATEWAYS_HTTP_PROTOCOL_SUSPENSION_H
+
+#include <bsd/sys/queue.h>
+#include <microhttpd.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct suspensions;
+
+/* Starts zeroed. All members are protected by the mutex of struct suspensions. */
+struct suspension {
+	TAILQ_ENTRY(suspension) next;
+	struct MHD_Connection *connection; /* NULL unless suspended */
+	int64_t until_ms;
+	bool interruptible;
+	/* Unless NULL, a flag that interrupts just this suspension at the next scan. Constant while suspended. */
+	const atomic_bool *interrupt;
+	bool woken;   /* suspension_wake() was called while the connection was not suspended */
+	bool watched; /* the suspension ends when the client closes `fd`; both are constant while suspended */
+	int fd;
+};
+
+/* Starts the timer thread. Returns NULL if memory or a thread cannot be allocated. */
+struct suspensions *suspensions_start(void);
+/* Wakes the interruptible suspensions and prevents further ones. */
+void suspensions_interrupt(struct suspensions *suspensions);
+/* Call when no thread can call suspension_wake() any more. NULL is ignored. */
+void suspensions_free(struct suspensions *suspensions);
+
+/* Suspends the connection until `until_ms`. Call it only from a libmicrohttpd callback of that connection. Returns
+ * false, without suspending, if the suspension has been woken or interrupted already. */
+bool suspension_begin(struct suspensions *suspensions, struct suspension *suspension, struct MHD_Connection *connection,
+		      int64_t until_ms, bool interruptible);
+/* Makes later suspensions end soon after the client has closed the connection. libmicrohttpd ignores a suspended
+ * connection, so the timer thread checks its socket. */
+void suspension_watch(struct suspension *suspension, struct MHD_Connection *connection);
+/* Returns whether the connection is watched, and the client has closed it. */
+bool suspension_is_disconnected(const struct suspension *suspension);
+/* Returns the time since the kernel last received data on a watched connection, or 0 if that is unknown. */
+int64_t suspension_silent_ms(const struct suspension *suspension);
+/* Ends the current suspension, or else the next one. Thread-safe. */
+void suspension_wake(struct suspensions *suspensions, struct suspension *suspension);
+
+#endif

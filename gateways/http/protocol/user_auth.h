@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Authentication of HTTP requests. A request without credentials runs as the anonymous user. Anonymous clients can
+ * read from the local host, or from any host with --open. With --act, local ones can also write. */
+#ifndef GATEWAYS_HTTP_PROTOCOL_USER_AUTH_H
+#define GATEWAYS_HTTP_PROTOCOL_USER_AUTH_H
+
+#include "gateways/base/users.h"
+
+struct request;
+
+/* Authenticates the request, sets request->user and checks read access. Returns false after setting an error
+ * response. */
+bool user_authenticate(struct request *request);
+/* Returns whether the credentials of an authenticated request are still valid. */
+bool user_is_still_authenticated(const struct request *request);
+/* Returns the reason why the request may not write, or NULL if it may. */
+const char *user_write_denial(const struct request *request);
+
+#endif

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* State shared by all requests. It outlives the last request. */
+#ifndef GATEWAYS_HTTP_PROTOCOL_WEB_H
+#define GATEWAYS_HTTP_PROTOCOL_WEB_H
+
+#include "gateways/http/protocol/user_auth.h"
+
+#include <stdatomic.h>
+
+struct web {
+	const struct options *options;
+	struct users *users;
+	struct node_poller *poller;
+	struct http_sessions *sessions;
+	struct connections *connections;
+	struct scheduler *scheduler;
+	struct suspensions *suspensions;
+	atomic_bool stopping; /* new requests are rejected, and event streams end */
+	atomic_int n_streams;
+	atomic_uint reloads; /* number of HTTPS reloads; streams opened before the last one end */
+};
+
+#endif

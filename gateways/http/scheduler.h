@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Admits validated requests and runs their handlers according to enum route_class.
+ *
+ * Long polls can occupy at most half of the connections, other limited requests a quarter, and event streams an
+ * eighth. The remainder is always available to the requests that renew or release a lock. */
+#ifndef GATEWAYS_HTTP_SCHEDULER_H
+#define GATEWAYS_HTTP_SCHEDULER_H
+
+#include "gateways/http/protocol/request.h"
+
+struct scheduler;
+
+/* The scheduler's record of one request. Starts zeroed. */
+struct task {
+	struct request *request; /* NULL until scheduler_run() is called */
+	atomic_uint *counted;    /* the limited counter that includes this request, or NULL */
+	int64_t queued_ms;
+	bool pending; /* the handler has not finished */
+};
+
+/* Returns NULL if out of memory. */
+struct scheduler *scheduler_new(unsigned connections_max);
+/* Call after setting web->stopping. Returns when all handlers have finished, and their responses have been sent or
+ * have had a second to be sent. */
+void scheduler_drain(struct scheduler *scheduler);
+/* NULL is ignored. */
+void scheduler_free(struct scheduler *scheduler);
+
+/* Starts or continues the request. Returns false if the connection is suspended; call it again when libmicrohttpd
+ * resumes the connection. */
+bool scheduler_run(struct task *task, struct request *request);
+/* Call when the request has ended, whether or not its response was sent. */
+void scheduler_end(struct task *task);
+
+#endif

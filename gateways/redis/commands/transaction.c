@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gateways/redis/commands/transaction.h"
+#include "gateways/redis/protocol/percent.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+const char error_no_ttl[] = "ERR lockd-redis stores only locks, and a lock needs a TTL; set EX or PX, or the lock's "
+			    "timeout in the client library";
+const char error_long_ttl[] = "ERR the TTL is too long: with the allowance for clock drift, a lock can last at most 24 "
+			      "hours; set at most 19 hours and extend the lock";
+const char error_no_memory[] = "OOM lockd-redis is out of memory; nothing was changed";
+
+void transaction_clear(struct transaction *transaction) {
+	while (transaction->n_keys > 0) {
+		struct key *key = transaction->keys[--transaction->n_keys];
+
+		buffer_deinit(&key->value);
+		buffer_deinit(&key->new_value);
+		free(key);
+	}
+}
+
+void transaction_rewind(struct transaction *transaction) {
+	transaction->single_key = transaction->incomplete = false;
+	transaction->refusal = NULL;
+	for (size_t i = 0; i < transaction->n_keys; i++) {
+		struct key *key = transaction->keys[i];
+
+		key->exists = key->state != KEY_FREE;
+		key->written = false;
+		key->new_ttl_ms = 0;
+	}
+}
+
+void transaction_refuse(struct transaction *transaction, const char *error) {
+	if (!transaction->refusal)
+		transaction->refusal = error;
+}
+
+bool transaction_is_void(const struct transaction *transaction) {
+	return transaction->incomplete || transaction->refusal;
+}
+
+static struct key *add(struct transaction *transaction, const char *name) {
+	struct key *key;
+
+	if (transaction->single_key && transaction->n_keys > 0) {
+		transaction_refuse(transaction, "ERR lockd-redis allows only one key in a script or a write; use a "
+						"separate lock for each key");
+		return NULL;
+	}
+	if (transaction->n_keys == REDIS_KEYS_MAX) {
+		transaction_refuse(transaction, "ERR lockd-redis reads at most 64 keys at once; split the command");
+		return NULL;
+	}
+	key = calloc(1, sizeof *key);
+	if (!key) {
+		transaction_refuse(transaction, error_no_memory);
+		return NULL;
+	}
+	memcpy(key->name, name, strlen(name) + 1);
+	transaction->keys[transaction->n_keys++] = key;
+	return key;
+}
+
+struct key *transaction_open(struct transaction *transaction, struct slice name) {
+	char lock[LIMIT_NAME_BYTES_MAX + 1];
+	size_t n = (size_t)snprintf(lock, sizeof lock, "%s%u/", transaction->prefix, transaction->database);
+	struct key *key = NULL;
+
+	if (n >= sizeof lock || !percent_encode(name, lock + n, sizeof lock - n)) {
+		transaction_refuse(transaction, "ERR the key is too long: a lock name has at most 512 bytes, including "
+						"the prefix and 3 for each binary byte; use a hash of the key");
+		return NULL;
+	}
+	for (size_t i = 0; !key && i < transaction->n_keys; i++)
+		if (!strcmp(transaction->keys[i]->name, lock))
+			key = transaction->keys[i];
+	if (!key)
+		key = add(transaction, lock);
+	if (key && key->state == KEY_UNREAD)
+		transaction->incomplete = true;
+	return transaction_is_void(transaction) ? NULL : key;
+}
+
+struct key *transaction_read(struct transaction *transaction, struct slice name) {
+	struct key *key = transaction_open(transaction, name);
+
+	if (!key || key->state != KEY_TAKEN)
+		return key;
+	key->state = KEY_UNREAD;
+	transaction->incomplete = true;
+	return NULL;
+}
+
+bool transaction_set(struct transaction *transaction, struct key *key, struct slice value, int64_t ttl_ms) {
+	char encoded[LIMIT_VALUE_BYTES_MAX + 1];
+
+	if (!percent_encode(value, encoded, sizeof encoded))
+		transaction_refuse(transaction, "ERR the value is too long: a lock's value has at most 4096 bytes, "
+						"including 3 for each binary byte; keep data in Redis");
+	buffer_clear(&key->new_value);
+	buffer_append(&key->new_value, value.bytes, value.n);
+	if (key->new_value.failed)
+		transaction_refuse(transaction, error_no_memory);
+	key->exists = key->written = true;
+	key->new_ttl_ms = ttl_ms;
+	return !transaction_is_void(transaction);
+}
+
+struct slice key_value(const struct key *key) {
+	return buffer_slice(key->written ? &key->new_value : &key->value);
+}
+
+int64_t key_left_ms(const struct key *key) {
+	return key->new_ttl_ms ? key->new_ttl_ms : key->left_ms;
+}
+
+static enum key_change change_of(const struct key *key) {
+	if (key->state == KEY_FREE)
+		return key->exists ? CHANGE_ACQUIRE : CHANGE_NONE;
+	if (!key->exists)
+		return CHANGE_RELEASE;
+	return key->new_ttl_ms ? CHANGE_UPDATE : CHANGE_NONE;
+}
+
+enum key_change transaction_finish(struct transaction *transaction) {
+	const struct key *key = transaction->n_keys == 1 ? transaction->keys[0] : NULL;
+	enum key_change change = key && !transaction_is_void(transaction) ? change_of(key) : CHANGE_NONE;
+
+	if (change == CHANGE_NONE)
+		return CHANGE_NONE;
+	if (key->state == KEY_FOREIGN)
+		transaction_refuse(transaction, "ERR the lock is held by a lockd session or is in cooldown, so Redis "
+						"clients cannot change it; see 'lockctl why'");
+	else if (key->exists && key->new_ttl_ms == KEY_NO_TTL)
+		transaction_refuse(transaction, error_no_ttl);
+	else if (change == CHANGE_UPDATE && !slice_equals(key_value(key), buffer_slice(&key->value)))
+		transaction_refuse(transaction,
+				   "ERR lockd-redis stores only locks, and cannot change the value of a held "
+				   "one; acquire it with SET NX, and keep data in Redis");
+	return transaction->refusal ? CHANGE_NONE : change;
+}

@@ -1,0 +1,319 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gateways/redis/connections.h"
+#include "gateways/base/clock.h"
+#include "gateways/base/ip_address.h"
+#include "gateways/base/program.h"
+#include "gateways/base/users.h"
+#include "gateways/redis/event_loop.h"
+#include "gateways/redis/execution.h"
+
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum {
+	READ_BYTES = 4 << 10,
+	/* A connection with pipelined requests lets the others run after this time. */
+	TURN_MS = 2,
+	HANDSHAKE_MS = 10 * 1000,
+	/* A closing connection gets this long to read its last reply. Closing at once could discard that reply. */
+	LINGER_MS = 2000,
+	KEEPALIVE_IDLE_S = 60,
+	KEEPALIVE_INTERVAL_S = 10,
+};
+
+struct connection {
+	struct execution execution; /* must be first */
+	struct connections *connections;
+	TAILQ_ENTRY(connection) in_all, in_ready;
+	struct stream stream;
+	struct watcher watcher;
+	struct client client;
+	char host[INET6_ADDRSTRLEN];
+	struct buffer input, output;
+	size_t consumed;     /* of `input` */
+	int64_t deadline_ms; /* of the handshake or of closing; 0: none */
+	bool ready;
+	bool unauthorized; /* it has never been authorized, so a new connection can replace it */
+	bool input_ended, output_ended;
+	bool broken; /* it is freed when no call of the library refers to it */
+};
+
+static void make_ready(struct connection *connection) {
+	if (!connection->ready)
+		TAILQ_INSERT_TAIL(&connection->connections->ready, connection, in_ready);
+	connection->ready = true;
+}
+
+static void set_unauthorized(struct connection *connection, bool unauthorized) {
+	connection->connections->n_unauthorized += (unsigned)unauthorized - (unsigned)connection->unauthorized;
+	connection->unauthorized = unauthorized;
+}
+
+static void check_authorization(struct connection *connection) {
+	struct user *user = execution_find_user(&connection->execution);
+
+	set_unauthorized(connection, !user);
+	if (user)
+		user_unref(user);
+}
+
+static void fail(struct connection *connection) {
+	(void)watcher_set(connection->connections->epoll_fd, connection->stream.fd, &connection->watcher, 0);
+	set_unauthorized(connection, false);
+	connection->broken = true;
+	make_ready(connection);
+}
+
+static void connection_free(struct connection *connection) {
+	TAILQ_REMOVE(&connection->connections->all, connection, in_all);
+	connection->connections->gateway->n_connections--;
+	execution_deinit(&connection->execution);
+	stream_deinit(&connection->stream);
+	buffer_deinit(&connection->input);
+	buffer_deinit(&connection->output);
+	free(connection->client.token);
+	free(connection->client.name);
+	free(connection);
+}
+
+/* ---- Input and output ------------------------------------------------------------------------------------------- */
+
+static void close_with_error(struct connection *connection, const char *error) {
+	struct reply reply = {.buffer = connection->output};
+
+	reply_error(&reply, "ERR Protocol error: %s", error);
+	connection->output = reply.buffer;
+	connection->client.closing = true;
+}
+
+static bool wants_input(const struct connection *connection) {
+	return !connection->input_ended && connection->input.n - connection->consumed < REDIS_REQUEST_BYTES_MAX;
+}
+
+static void receive(struct connection *connection) {
+	struct buffer *input = &connection->input;
+	ssize_t n = STREAM_FAILED;
+
+	buffer_drop(input, connection->consumed);
+	connection->consumed = 0;
+	if (buffer_reserve(input, READ_BYTES))
+		n = stream_read(&connection->stream, input->bytes + input->n, input->max - input->n);
+	connection->client.tls = connection->stream.tls;
+	if (n > 0 && !connection->output_ended)
+		input->n += (size_t)n;
+	else if (n == 0)
+		connection->input_ended = true;
+	else if (n == STREAM_NOT_TLS)
+		close_with_error(connection, "this port requires TLS; use a rediss:// address");
+	else if (n == STREAM_FAILED)
+		fail(connection);
+	if (connection->stream.state == STREAM_READY && !connection->client.closing)
+		connection->deadline_ms = 0;
+}
+
+static void transmit(struct connection *connection) {
+	struct buffer *output = &connection->output;
+	ssize_t n = output->failed ? STREAM_FAILED : 1;
+
+	while (n > 0 && output->n > 0) {
+		n = stream_write(&connection->stream, output->bytes, output->n);
+		if (n > 0)
+			buffer_drop(output, (size_t)n);
+	}
+	if (n == STREAM_FAILED)
+		fail(connection);
+}
+
+/* ---- Requests --------------------------------------------------------------------------------------------------- */
+
+/* Returns false if the connection must wait for input or for the cluster. */
+static bool run_request(struct connection *connection) {
+	struct execution *execution = &connection->execution;
+	struct slice input = buffer_slice(&connection->input);
+	struct request request;
+	enum request_result result = request_parse(
+		(struct slice){input.bytes + connection->consumed, input.n - connection->consumed}, &request);
+
+	if (result == REQUEST_INVALID)
+		close_with_error(connection, request.error);
+	if (result == REQUEST_INCOMPLETE && connection->input_ended)
+		connection->client.closing = true;
+	if (result != REQUEST_COMPLETE || (request.n > 0 && !execution_run(execution, &request)))
+		return false;
+	connection->consumed += request.bytes;
+	if (request.n > 0) {
+		buffer_append(&connection->output, execution->reply.buffer.bytes, execution->reply.buffer.n);
+		connection->output.failed |= execution->reply.buffer.failed;
+		buffer_clear(&execution->reply.buffer);
+	}
+	if (connection->unauthorized)
+		check_authorization(connection);
+	return true;
+}
+
+static bool may_run(const struct connection *connection) {
+	if (connection->broken || connection->execution.pending > 0)
+		return false;
+	return connection->execution.active ||
+	       (!connection->client.closing && connection->output.n < REDIS_OUTPUT_BYTES_HIGH);
+}
+
+static void continue_closing(struct connection *connection) {
+	if (!connection->deadline_ms)
+		connection->deadline_ms = clock_ms() + LINGER_MS;
+	if (connection->output.n > 0)
+		return;
+	if (!connection->output_ended)
+		stream_shut_down(&connection->stream);
+	connection->client.tls = NULL;
+	connection->output_ended = true;
+	connection->consumed = connection->input.n;
+	if (connection->input_ended)
+		fail(connection);
+}
+
+static void advance(struct connection *connection) {
+	const int64_t end_ms = clock_ms() + TURN_MS;
+	bool more = true;
+	uint32_t events = EPOLLHUP;
+
+	while (more && may_run(connection) && clock_ms() <= end_ms)
+		more = run_request(connection);
+	if (!connection->broken)
+		transmit(connection);
+	if (!connection->broken && connection->client.closing && !connection->execution.active)
+		continue_closing(connection);
+	if (wants_input(connection))
+		events |= EPOLLIN;
+	if (connection->output.n > 0 || stream_awaits_output(&connection->stream))
+		events |= EPOLLOUT;
+	if (connection->broken ||
+	    !watcher_set(connection->connections->epoll_fd, connection->stream.fd, &connection->watcher, events))
+		fail(connection);
+	else if ((more && may_run(connection)) || (wants_input(connection) && stream_has_input(&connection->stream)))
+		make_ready(connection);
+}
+
+static void on_event(void *arg, uint32_t events) {
+	struct connection *connection = arg;
+
+	if (connection->broken)
+		return;
+	if (wants_input(connection) && (events != EPOLLOUT || stream_awaits_output(&connection->stream)))
+		receive(connection);
+	else if (events & (EPOLLERR | EPOLLHUP))
+		fail(connection);
+	advance(connection);
+}
+
+static void resume(struct execution *execution) {
+	advance((struct connection *)execution);
+}
+
+bool connections_run_ready(struct connections *connections) {
+	struct connection_list batch = TAILQ_HEAD_INITIALIZER(batch);
+	struct connection *connection;
+
+	TAILQ_CONCAT(&batch, &connections->ready, in_ready);
+	while ((connection = TAILQ_FIRST(&batch))) {
+		TAILQ_REMOVE(&batch, connection, in_ready);
+		connection->ready = false;
+		if (!connection->broken)
+			on_event(connection, stream_has_input(&connection->stream) ? EPOLLIN : EPOLLOUT);
+		else if (connection->execution.pending == 0)
+			connection_free(connection);
+	}
+	return !TAILQ_EMPTY(&connections->ready);
+}
+
+/* ---- Opening and closing ---------------------------------------------------------------------------------------- */
+
+void connections_init(struct connections *connections, struct gateway *gateway, int epoll_fd) {
+	*connections = (struct connections){
+		.gateway = gateway, .epoll_fd = epoll_fd, .max = program_connections_max(REDIS_CONNECTIONS_MAX)};
+	TAILQ_INIT(&connections->all);
+	TAILQ_INIT(&connections->ready);
+}
+
+/* Clients without credentials must not be able to lock out the users. */
+static bool make_room(struct connections *connections) {
+	struct connection *connection = TAILQ_FIRST(&connections->all);
+
+	if (connections->gateway->n_connections < connections->max)
+		return true;
+	if (connections->n_unauthorized == 0)
+		return false;
+	while (!connection->unauthorized)
+		connection = TAILQ_NEXT(connection, in_all);
+	fail(connection);
+	return true;
+}
+
+static void refuse(int fd, bool has_tls) {
+	static const char error[] = "-ERR max number of clients reached\r\n"; /* libraries recognize this text */
+	char request[READ_BYTES];
+
+	if (!has_tls) {
+		(void)recv(fd, request, sizeof request, 0); /* unread input would reset the connection */
+		(void)send(fd, error, sizeof error - 1, MSG_NOSIGNAL);
+	}
+	(void)close(fd);
+}
+
+static void set_up_socket(struct connection *connection, int fd, const struct sockaddr *address) {
+	struct client *client = &connection->client;
+	struct sockaddr_in6 local = {0}; /* has room for IPv4, whose port is at the same offset */
+	socklen_t n = sizeof local;
+
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+	(void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &(int){KEEPALIVE_IDLE_S}, sizeof(int));
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &(int){KEEPALIVE_INTERVAL_S}, sizeof(int));
+	(void)getsockname(fd, (struct sockaddr *)&local, &n);
+	client->address = ip_address_of(address);
+	client->local_address = ip_address_of((const struct sockaddr *)&local);
+	client->local_port = ntohs(local.sin6_port);
+	connection->execution.host = ip_address_holder_host(fd, &client->address, connection->host);
+}
+
+void connections_add(struct connections *connections, int fd, const struct sockaddr *address,
+		     struct credentials *credentials) {
+	struct connection *connection = make_room(connections) ? calloc(1, sizeof *connection) : NULL;
+
+	if (!connection) {
+		refuse(fd, credentials != NULL);
+		return;
+	}
+	connection->connections = connections;
+	connection->execution =
+		(struct execution){.gateway = connections->gateway, .client = &connection->client, .resume = resume};
+	connection->watcher = (struct watcher){.on_event = on_event, .arg = connection};
+	connection->client.id = ++connections->last_id;
+	connection->deadline_ms = credentials ? clock_ms() + HANDSHAKE_MS : 0;
+	TAILQ_INSERT_TAIL(&connections->all, connection, in_all);
+	connections->gateway->n_connections++;
+	set_up_socket(connection, fd, address);
+	check_authorization(connection);
+	if (!stream_init(&connection->stream, fd, credentials))
+		fail(connection);
+	advance(connection);
+}
+
+void connections_expire(struct connections *connections) {
+	const int64_t now_ms = clock_ms();
+	struct connection *connection;
+
+	TAILQ_FOREACH (connection, &connections->all, in_all)
+		if (connection->deadline_ms && connection->deadline_ms <= now_ms)
+			fail(connection);
+}
+
+void connections_stop(struct connections *connections) {
+	struct connection *connection;
+
+	TAILQ_FOREACH (connection, &connections->all, in_all) {
+		connection->client.closing = connection->input_ended = true;
+		make_ready(connection);
+	}
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The clients' connections. Each runs its requests one at a time, in order. */
+#ifndef GATEWAYS_REDIS_CONNECTIONS_H
+#define GATEWAYS_REDIS_CONNECTIONS_H
+
+#include "gateways/redis/commands/command.h"
+#include "gateways/redis/stream.h"
+
+#include <bsd/sys/queue.h>
+
+TAILQ_HEAD(connection_list, connection);
+
+struct connections {
+	struct gateway *gateway;
+	int epoll_fd;
+	unsigned max;
+	uint64_t last_id;
+	struct connection_list all;   /* oldest first */
+	struct connection_list ready; /* have work that needs no event, or can be freed */
+	unsigned n_unauthorized;
+};
+
+void connections_init(struct connections *connections, struct gateway *gateway, int epoll_fd);
+/* Takes ownership of the socket. `credentials` is NULL without TLS. */
+void connections_add(struct connections *connections, int fd, const struct sockaddr *address,
+		     struct credentials *credentials);
+/* Call it after each batch of events. Only this function frees connections. Returns whether any is still ready. */
+bool connections_run_ready(struct connections *connections);
+/* Closes the connections that have exceeded a time limit. Call it periodically. */
+void connections_expire(struct connections *connections);
+/* Makes each connection close after its current request. */
+void connections_stop(struct connections *connections);
+
+#endif

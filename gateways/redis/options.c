@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The command line of lockd-redis. */
+#include "api/text.h"
+#include "gateways/base/listen_socket.h"
+#include "gateways/base/program.h"
+#include "gateways/redis/commands/command.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { PREFIX_BYTES_MAX = 256 };
+
+static int take_prefix(const struct option_value *value, struct options *options) {
+	if (strlen(value->text) > PREFIX_BYTES_MAX || !text_is_valid(value->text, strlen(value->text)))
+		return options_refuse(value, "expected at most 256 bytes of UTF-8 without control characters");
+	((struct redis_options *)options)->prefix = value->text;
+	return 0;
+}
+
+static int take_announce(const struct option_value *value, struct options *common) {
+	struct redis_options *options = (struct redis_options *)common;
+	char host[NI_MAXHOST];
+	const char *port;
+
+	if (!listen_socket_split(value->text, host, &port) || strchr(host, '*') ||
+	    strlen(host) >= sizeof options->announced_host || strtoul(port, NULL, 10) == 0)
+		return options_refuse(value,
+				      "expected the HOST:PORT or [IPV6]:PORT at which clients reach this gateway");
+	memcpy(options->announced_host, host, strlen(host) + 1);
+	options->announced_port = (unsigned)strtoul(port, NULL, 10);
+	return 0;
+}
+
+#define MEMBER(name) .offset = offsetof(struct redis_options, name)
+
+static const struct gateway_option rows[] = {
+	{"listen", "HOST:PORT", "listen address (default 127.0.0.1:7379)", MEMBER(common.listen)},
+	{"open", NULL, "let anonymous clients on any host use locks", MEMBER(common.open)},
+	{"prefix", "TEXT", "prefix of the lock names (default redis/)", .take = take_prefix},
+	{"master-name", "NAME", "name in Sentinel's answers (default mymaster)", MEMBER(master_name)},
+	{"announce", "HOST:PORT", "address in Sentinel's answers, as behind NAT", .take = take_announce},
+	{"server-cert", "FILE", "require TLS from clients, with this certificate", MEMBER(common.server_cert)},
+	{"server-key", "FILE", "private key for --server-cert", MEMBER(common.server_key)},
+	{"server-ca", "FILE", "CA that verifies users' client certificates", MEMBER(common.server_ca)},
+	{"server-crl", "FILE", "revocation lists for users' client certificates", MEMBER(common.server_crl)},
+	{0},
+};
+
+const struct program program = {
+	.name = "lockd-redis",
+	.summary = "Serve the locks of a lockd cluster to Redis lock libraries.",
+	.epilogue = "Without --visitors and --open, only clients on this host are served.\n"
+		    "Port 0 selects a free port. See lockd-redis(1) for the commands.",
+	.listen = "127.0.0.1:7379",
+	.tls_name = "TLS",
+	.tls_prefix = "server",
+	.rows = rows,
+};

@@ -1,0 +1,209 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gateways/redis/server.h"
+#include "cli/base/report.h"
+#include "gateways/base/clock.h"
+#include "gateways/base/file_watch.h"
+#include "gateways/base/listen_socket.h"
+#include "gateways/base/log.h"
+#include "gateways/base/users.h"
+#include "gateways/redis/commands/scripts.h"
+#include "gateways/redis/connections.h"
+#include "gateways/redis/event_loop.h"
+#include "gateways/redis/execution.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+enum { TICK_MS = 500, EVENTS_MAX = 256, ACCEPTS_MAX = 64 };
+
+struct server {
+	const struct options *options;
+	struct gateway gateway;
+	struct connections connections;
+	struct credentials *credentials; /* NULL: no TLS */
+	struct file_watch credentials_watch;
+	int epoll_fd, listen_fd, signal_fd;
+	struct watcher listener, signals;
+	bool stopping;
+};
+
+/* ---- Users and certificates ------------------------------------------------------------------------------------- */
+
+static void dispatch(void *client, uint32_t events) {
+	(void)events;
+	(void)lockd_dispatch(client);
+}
+
+/* Closing the handle closes its descriptor, which removes it from the epoll instance. */
+static bool attach(void *arg, struct user *user) {
+	const struct server *server = arg;
+	struct watcher *watcher = malloc(sizeof *watcher);
+	int fd;
+
+	if (watcher)
+		*watcher = (struct watcher){.on_event = dispatch, .arg = user->client};
+	if (!watcher || lockd_poll_fd(user->client, &fd) != LOCKD_OK ||
+	    !watcher_set(server->epoll_fd, fd, watcher, EPOLLIN)) {
+		free(watcher);
+		return false;
+	}
+	user->data = watcher;
+	return true;
+}
+
+static void detach(struct user *user) {
+	free(user->data);
+}
+
+/* Open connections keep the previous certificate. */
+static bool reload_credentials(struct server *server) {
+	struct credentials *loaded;
+
+	if (!server->credentials)
+		return true;
+	if (credentials_load(server->options, &loaded))
+		return false;
+	if (!tls_files_may_replace(&server->credentials->files, &loaded->files, server->options->server_cert)) {
+		credentials_unref(loaded);
+		return false;
+	}
+	credentials_unref(server->credentials);
+	server->credentials = loaded;
+	return true;
+}
+
+static void reload(struct server *server) {
+	bool users = users_reload(server->gateway.users);
+
+	file_watch_reset(&server->credentials_watch, TLS_SERVER_FILES(server->options));
+	users_report_reload(reload_credentials(server) && users);
+}
+
+/* ---- Events ----------------------------------------------------------------------------------------------------- */
+
+static void on_acceptable(void *arg, uint32_t events) {
+	struct server *server = arg;
+
+	(void)events;
+	for (int i = 0; i < ACCEPTS_MAX && !server->stopping; i++) {
+		struct sockaddr_storage address;
+		socklen_t n = sizeof address;
+		int fd = accept4(server->listen_fd, (struct sockaddr *)&address, &n, SOCK_NONBLOCK | SOCK_CLOEXEC);
+
+		if (fd >= 0) {
+			connections_add(&server->connections, fd, (struct sockaddr *)&address, server->credentials);
+			continue;
+		}
+		/* Without descriptors or memory, the socket stays readable. The next tick tries again. */
+		if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
+			gateway_log(LOG_LEVEL_WARNING, "cannot accept a connection: %s", strerror(errno));
+			(void)watcher_set(server->epoll_fd, server->listen_fd, &server->listener, 0);
+		}
+		break;
+	}
+}
+
+/* The locks are leases, so they outlast the gateway. */
+static void on_signal(void *arg, uint32_t events) {
+	struct server *server = arg;
+	struct signalfd_siginfo signal;
+
+	(void)events;
+	if (read(server->signal_fd, &signal, sizeof signal) != sizeof signal || server->stopping)
+		return;
+	if (signal.ssi_signo == SIGHUP) {
+		reload(server);
+		return;
+	}
+	server->stopping = true;
+	(void)close(server->listen_fd);
+	server->listen_fd = -1;
+	connections_stop(&server->connections);
+}
+
+static void tick(struct server *server) {
+	struct users *users = server->gateway.users;
+
+	if (!server->stopping)
+		(void)watcher_set(server->epoll_fd, server->listen_fd, &server->listener, EPOLLIN);
+	if (file_watch_poll(&server->credentials_watch, TLS_SERVER_FILES(server->options)))
+		file_watch_report(reload_credentials(server), "certificate");
+	users_poll_certificates(users);
+	(void)users_follow_cluster(users);
+	users_sweep(users);
+	execution_probe(&server->gateway);
+	connections_expire(&server->connections);
+}
+
+static void serve(struct server *server) {
+	int64_t tick_ms = 0;
+
+	for (;;) {
+		struct epoll_event events[EVENTS_MAX];
+		const int64_t now_ms = clock_ms();
+		bool ready;
+		int n;
+
+		if (now_ms >= tick_ms) {
+			tick(server);
+			tick_ms = now_ms + TICK_MS;
+		}
+		ready = connections_run_ready(&server->connections);
+		if (server->stopping && server->gateway.n_connections == 0)
+			return;
+		n = epoll_wait(server->epoll_fd, events, EVENTS_MAX, ready ? 0 : (int)(tick_ms - now_ms));
+		for (int i = 0; i < n; i++) {
+			const struct watcher *watcher = events[i].data.ptr;
+
+			watcher->on_event(watcher->arg, events[i].events);
+		}
+	}
+}
+
+/* Returns 0, or an exit status after printing an error. */
+static int start(struct server *server, const sigset_t *signals) {
+	const struct user_hooks hooks = {.attach = attach, .detach = detach, .arg = server};
+	int r;
+
+	server->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+	server->signal_fd = signalfd(-1, signals, SFD_NONBLOCK | SFD_CLOEXEC);
+	server->gateway.scripts = scripts_new();
+	if (!server->gateway.scripts || !watcher_set(server->epoll_fd, server->signal_fd, &server->signals, EPOLLIN)) {
+		report("cannot start the event loop: out of memory or file descriptors");
+		return EXIT_OTHER;
+	}
+	connections_init(&server->connections, &server->gateway, server->epoll_fd);
+	file_watch_reset(&server->credentials_watch, TLS_SERVER_FILES(server->options));
+	r = credentials_load(server->options, &server->credentials);
+	if (r == 0)
+		r = users_open(server->options, &hooks, &server->gateway.users);
+	if (r == 0 && !users_reload_trust(server->gateway.users))
+		r = EXIT_USAGE;
+	return r ? r : listen_socket_open(server->options->listen, &server->listen_fd);
+}
+
+int server_run(const struct options *options, const sigset_t *signals) {
+	struct server server = {.options = options,
+				.gateway = {.options = (const struct redis_options *)options},
+				.listen_fd = -1,
+				.listener = {.on_event = on_acceptable, .arg = &server},
+				.signals = {.on_event = on_signal, .arg = &server}};
+	char address[NI_MAXHOST + 24];
+	int r = start(&server, signals);
+
+	if (r == 0) {
+		listen_socket_url(server.listen_fd, server.credentials ? "rediss" : "redis", address, sizeof address);
+		gateway_log(LOG_LEVEL_INFO, "listening on %s", address);
+		serve(&server);
+	}
+	users_close(server.gateway.users);
+	credentials_unref(server.credentials);
+	scripts_free(server.gateway.scripts);
+	(void)close(server.signal_fd);
+	(void)close(server.epoll_fd);
+	return r;
+}
