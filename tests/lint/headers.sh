@@ -6,8 +6,8 @@ root=${1:?usage: headers.sh ROOT BUILD CC CXX} build=$2 cc=$3 cxx=$4
 cd "$root" || exit 1
 failed=0 checked=0
 flags="-fsyntax-only -Wall -Wextra -Werror -I. -Iapi/include -Iraft/include -Iclient-lib/include -I$build/api"
+flags+=" $(pkg-config --cflags-only-I lua5.1)"
 
-lua=$(pkg-config --cflags-only-I lua5.1)
 for header in $(find api net raft tls lockd client-lib cli gateways tests -name '*.h' | sort); do
 	private=
 	case $header in
