@@ -12,6 +12,7 @@ ROOT = Path(__file__).resolve().parents[2]
 TARGETS = {
     "lockd": "load-lockd",
     "lockd-nowait": "load-lockd",
+    "lockd-redis": "load-redis",
     "lockd-tls": "load-lockd",
     "zookeeper": "load-zookeeper",
     "redis": "load-redis",
@@ -41,6 +42,8 @@ def build(folder: Path, services: Sequence[str], log: Path) -> None:
     targets = [TARGETS[service] for service in services if service in TARGETS]
     _build_targets(folder, ["lockd", "lockctl", "slow_reader", "delay-relay", *targets], log)
     _build_targets(folder, ["lockd-web", "load-http", "load-leases"], log)
+    if "lockd-redis" in services:
+        _build_targets(folder, ["lockd-redis"], log)
     if "lockd-tls" in services:
         _build_targets(folder, ["lockctl-cert", "lockd-tls"], log)
     if "etcd" in services:

@@ -28,9 +28,10 @@ from sidebyside.workloads.lease_renewals import LeaseRenewals
 from sidebyside.workloads.cached_locks import Kept
 from sidebyside.services.lockd import Lockd, LockdTls
 from sidebyside.services.lockd_nowait import LockdNowait
+from sidebyside.services.lockd_redis import LockdRedis
 from sidebyside.services.other_build import OtherLockd, OtherLockdTls
 from sidebyside.workloads.overload import Overload
-from sidebyside.workloads.paired_clients import PairedClients, PairedDelayedClients
+from sidebyside.workloads.paired_clients import PairedClients, PairedDelayedClients, PairedRedisClients
 from sidebyside.workloads.pairs import Pairs
 from sidebyside.workloads.python_client import PythonClient
 from sidebyside.system.ports import Ports
@@ -45,7 +46,7 @@ from sidebyside.services.zookeeper import ZooKeeper
 
 SERVICES: dict[str, type[Service]] = {
     service.label(): service
-    for service in (Lockd, OtherLockd, LockdNowait, LockdTls, OtherLockdTls, Etcd, ZooKeeper, Redis, Floor)
+    for service in (Lockd, OtherLockd, LockdNowait, LockdRedis, LockdTls, OtherLockdTls, Etcd, ZooKeeper, Redis, Floor)
 }
 WORKLOADS: dict[str, Workload] = {
     workload.name: workload
@@ -54,6 +55,7 @@ WORKLOADS: dict[str, Workload] = {
         DelayedClients(),
         PairedClients(),
         PairedDelayedClients(),
+        PairedRedisClients(),
         TlsOverhead(),
         FloorWorkload(),
         Pairs(),

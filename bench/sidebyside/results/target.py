@@ -154,6 +154,14 @@ EFFICIENCY_TARGETS = [
 TARGETS = [
     *SUMMARY_TARGETS,
     *EFFICIENCY_TARGETS,
+    *(
+        _paired("paired-redis", case, "lockd-redis relative to the native library", bound, "lockd-redis", "lockd")
+        for case, bound in zip(CLIENT_CASES, (None, 0.6, 0.6))
+    ),
+    *(
+        _paired("paired-redis", case, "lockd-redis relative to Redis", None, "lockd-redis", "redis")
+        for case in CLIENT_CASES
+    ),
     _times("pairs at 1 session over etcd", 2.5, _pairs("1 session"), "etcd"),
     _times("pairs at 64 sessions over etcd", 8, _pairs("64 sessions"), "etcd"),
     _times("pairs at 256 sessions over etcd", 20, _pairs("256 sessions"), "etcd"),

@@ -12,6 +12,7 @@ from sidebyside.system.process import Failure, cpu_seconds, end, resident_bytes,
 
 POLL_S = 0.02
 START_S = 60
+GATEWAY = 0  # Identifies the process of a gateway, as a node number identifies that of a node.
 # Heartbeats of three nodes stay well below this share of a core.
 QUIET_S, QUIET_SHARE = 1.0, 0.2
 
@@ -68,6 +69,10 @@ class Service:
     def ids(self) -> range:
         """Numbers of the nodes."""
         return range(1, self.size + 1)
+
+    def process_ids(self) -> list[int]:
+        """The processes whose CPU time counts: the nodes, and GATEWAY if the service has one."""
+        return list(self.ids())
 
     def command(self, node: int) -> list[str]:
         """What starts this node in the foreground."""

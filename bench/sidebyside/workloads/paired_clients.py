@@ -5,6 +5,7 @@ import time
 from contextlib import ExitStack
 from typing import Sequence
 
+from sidebyside.services.service import GATEWAY
 from sidebyside.system.process import Failure
 from sidebyside.workloads.client_processes import ClientProcesses
 from sidebyside.workloads.workload import CpuTrace, PairedWorkload, Scale, Stage, count, turns
@@ -56,7 +57,17 @@ class PairedClients(PairedWorkload):
         stage.record(case, "pairs", rate, "1/s")
         stage.record(case, "CPU of servers", sum(used.values()) / seconds / rate * 1e6, "µs/pair")
         stage.record(case, "CPU of leader", used[leader] / seconds / rate * 1e6, "µs/pair")
+        if GATEWAY in used:
+            stage.record(case, "CPU of gateway", used[GATEWAY] / seconds / rate * 1e6, "µs/pair")
         stage.record(case, "CPU of clients", sum(result["cpu_ms"] for result in results) * 1e3 / pairs, "µs/pair")
+
+
+class PairedRedisClients(PairedClients):
+    """The same Redis clients use lockd-redis and Redis."""
+
+    name = "paired-redis"
+    about = "like paired, with Redis clients on lockd-redis beside Redis and the native library"
+    services = ("lockd", "lockd-redis", "redis")
 
 
 class PairedDelayedClients(PairedClients):

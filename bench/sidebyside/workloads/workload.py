@@ -77,7 +77,7 @@ class CpuTrace:
 
     def look(self) -> None:
         """Adds a point."""
-        used = {node: self._service.cpu_seconds([node]) for node in self._service.ids()}
+        used = {node: self._service.cpu_seconds([node]) for node in self._service.process_ids()}
         self._points.append((time.monotonic(), used))
 
     def last(self, seconds: float) -> tuple[dict[int, float], float]:
