@@ -217,6 +217,7 @@ def test_locks() -> None:
     ask("/v1/break", name=name, token=mine["locks"][0]["token"], now=True)
     eventually(5, lambda: ask("/v1/lock", 404, name=name), "it was not broken")
     assert [each["event"] for each in ask("/v1/history", name=name)["events"]][:2] == ["broken", "granted"]
+    assert ask("/v1/history", name=name)["events"][0]["age_is_minimum"] is False
     ask("/v1/close", session=other)
 
     # Shared locks, multi-lock requests, semaphores and cooldowns.

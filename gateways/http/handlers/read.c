@@ -219,6 +219,7 @@ void get_history(struct request *request) {
 		json_t *event = lock_json_event(history->news[i]);
 
 		(void)json_object_set_new(event, "age_ms", json_integer((json_int_t)history->news[i]->age_ms));
+		(void)json_object_set_new(event, "age_is_minimum", json_boolean(history->news[i]->age_is_minimum));
 		(void)json_array_append_new(events, event);
 	}
 	request_reply(request, json_pack("{s:I, s:b, s:o}", "node", (json_int_t)history->node, "more", history->more,

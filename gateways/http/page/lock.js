@@ -155,7 +155,9 @@ function newDetails(name, leave, refresh) {
 		parts.events.replaceChildren(...history.events.slice(0, EVENTS_LISTED).map((event) => {
 			const token = event.event === "granted" && event.token ? ` with token ${event.token}` : "";
 			const said = event.session ? `${who(event)} ${words[event.event] ?? event.event}${token}` : words[event.event] ?? event.event;
-			return element("li", event.event, element("time", "", event.age_ms < 1000 ? "now" : `${roughly(event.age_ms)} ago`), element("span", "", said));
+			const ago = `${event.age_is_minimum ? ">" : ""}${roughly(event.age_ms)} ago`;
+			const age = event.age_ms < 1000 && !event.age_is_minimum ? "now" : ago;
+			return element("li", event.event, element("time", "", age), element("span", "", said));
 		}));
 		if (history.events.length === 0) parts.events.append(element("li", "", `Node ${history.node} has no recorded events for this lock.`));
 	}
