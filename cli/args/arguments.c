@@ -98,6 +98,7 @@ static const struct command_line *locate_operands(struct parse *parse) {
 /* `option` as it was typed. */
 static int refuse_option(const struct parse *parse, const char *option) {
 	const struct verb *verb = verb_of(parse);
+	const char *advice = suggestion_for_option(verb, option);
 	char allowed[512], hint[96] = "";
 
 	list_options(verb ? verb->options : OPTIONS_COMMON | OPTION_BIT(OPTION_VERSION), allowed, sizeof allowed);
@@ -106,6 +107,8 @@ static int refuse_option(const struct parse *parse, const char *option) {
 	    !strcmp(verb->operands[0], "NAME") && n_operands(parse) == 0)
 		(void)snprintf(hint, sizeof hint,
 			       "; put -- before a NAME that begins with a dash, as in 'lockctl %s -- -x'", verb->name);
+	if (advice)
+		return usage(verb, "unknown option '%s': %s%s", option, advice, hint);
 	return usage(verb, "unknown option '%s', allowed: %s%s", option, allowed, hint);
 }
 
@@ -207,6 +210,8 @@ static int take_option(struct parse *parse, enum option_id id) {
 		return usage(verb_of(parse), "--can-stop is given twice; check and stop one node at a time");
 	if (id == OPTION_DIR && optarg && !*optarg)
 		return usage(verb_of(parse), "--dir is empty; use '.' for the working directory");
+	if (id == OPTION_TIMEOUT)
+		parse->arguments.timeout_index = use.first;
 	parse->arguments.given |= OPTION_BIT(id);
 	parse->texts[id] = optarg;
 	return 0;
@@ -304,7 +309,7 @@ static int find_verb(struct parse *parse) {
 			     parse->n_words > 1 ? " " : "", parse->n_words > 1 ? parse->words[1] : "", allowed);
 	}
 	if (!verb) {
-		suggestion_for(parse->words[0], allowed, sizeof allowed);
+		suggestion_for(parse->words[0], parse->n_words > 1 ? parse->words[1] : "", allowed, sizeof allowed);
 		return usage(NULL, "unknown subcommand '%s'%s", parse->words[0], allowed);
 	}
 
@@ -529,7 +534,10 @@ static int take_duration(const struct parse *parse, enum option_id id, int ms_mi
 		return refuse_duration(parse, id);
 	if (r < 0 || ms < ms_min || ms > ms_max) {
 		duration_format_exactly(ms_min, min, sizeof min);
-		duration_format_exactly(ms_max, max, sizeof max);
+		if (ms_max == INT_MAX)
+			duration_format(INT_MAX, max, sizeof max);
+		else
+			duration_format_exactly(ms_max, max, sizeof max);
 		return usage(verb, "--%s '%s': out of range; expected %s to %s", option_rows[id].name, parse->texts[id],
 			     min, max);
 	}

@@ -60,6 +60,7 @@ struct arguments {
 	} limits;
 	const char *resume;                     /* NULL: from now on */
 	int timeout_ms;
+	int timeout_index;     /* of --timeout in argv; 0: not given */
 	const char *output;    /* names of columns; NULL: none */
 	const char *label;     /* NULL: none */
 	const char *endpoints; /* NULL: see endpoints.h */

@@ -63,7 +63,8 @@ int connection_open(const struct arguments *arguments, struct lockd_client **ret
 		char hint[IPV6_HINT_BYTES];
 
 		report("endpoints '%s': expected a comma-separated list of HOST:PORT or absolute socket paths%s", list,
-		       ipv6_hint(list, hint));
+		       strstr(list, "://") ? "; omit the scheme, such as http://, and use --tls-ca for TLS"
+					   : ipv6_hint(list, hint));
 		r = EXIT_USAGE;
 	} else if (status) {
 		r = report_status(NULL, "client", status);

@@ -117,7 +117,8 @@ static void check_program(struct review *review) {
 		return;
 	if (line->verb->takes_names && review->dashes > program && review->dashes < line->argc)
 		warn(review,
-		     "'%s' is a program, but is taken as a lock name; only the words after -- run, on this host",
+		     "'%s' is a program, but is taken as a lock name; only the words after -- run, on this host "
+		     "(to run two commands, use -- sh -c 'FIRST && SECOND')",
 		     line->argv[program]);
 	correction_insert(&review->correction, program, "--");
 	review->has_program = true;
@@ -205,6 +206,15 @@ static bool check_missing_values(struct review *review) {
 		correction_insert(&review->correction, use->last, option_rows[use->id].argument);
 	}
 	return review->correction.edits != NULL;
+}
+
+/* etcdctl's "-w json" */
+static void check_output_format(struct review *review, const struct option_use *use) {
+	if (use->id != OPTION_WAIT || strcmp(use->value, "json") != 0 ||
+	    !(review->line.verb->options & OPTION_BIT(OPTION_JSON)))
+		return;
+	correction_replace(&review->correction, use->first, "--json");
+	correction_remove(&review->correction, use->first + 1, use->last);
 }
 
 static bool takes_list(enum option_id id) {
@@ -523,6 +533,7 @@ static void check_all(struct review *review, bool refused) {
 			check_certificate_hosts(review, &line->options[i]);
 		if (line->options[i].id == OPTION_LIMIT)
 			check_repeated_limits(review, &line->options[i]);
+		check_output_format(review, &line->options[i]);
 		check_split_value(review, &line->options[i]);
 	}
 	for (int id = 0; id < N_OPTIONS; id++)
@@ -542,20 +553,45 @@ static void hide_token(struct review *review) {
 			correction_replace(&review->correction, line->operands[i], "TOKEN");
 }
 
-void mistakes_report(const struct command_line *line, bool refused) {
-	struct review review = {.line = *line, .correction = {.argc = line->argc, .argv = line->argv}, .dashes = 1};
+static bool warnings_are_off(void) {
 	const char *setting = getenv(MISTAKES_VARIABLE);
+
+	return setting && strcmp(setting, "off") == 0;
+}
+
+/* Prints the corrected command, and frees the correction. */
+static void conclude(struct review *review, bool refused) {
 	char command[3072];
 
-	if (!line->verb || (!refused && setting && strcmp(setting, "off") == 0))
+	if ((refused || review->warned) && correction_format(&review->correction, "lockctl", command, sizeof command))
+		report("did you mean: %s", command);
+	if (review->warned && !refused)
+		report("if the command is correct as written, set " MISTAKES_VARIABLE "=off");
+	correction_deinit(&review->correction);
+}
+
+void mistakes_report(const struct command_line *line, bool refused) {
+	struct review review = {.line = *line, .correction = {.argc = line->argc, .argv = line->argv}, .dashes = 1};
+
+	if (!line->verb || (!refused && warnings_are_off()))
 		return;
 	while (review.dashes < line->argc && strcmp(line->argv[review.dashes], "--") != 0)
 		review.dashes++;
 	check_all(&review, refused);
 	hide_token(&review);
-	if ((refused || review.warned) && correction_format(&review.correction, "lockctl", command, sizeof command))
-		report("did you mean: %s", command);
-	if (review.warned && !refused)
-		report("if the command is correct as written, set " MISTAKES_VARIABLE "=off");
-	correction_deinit(&review.correction);
+	conclude(&review, refused);
+}
+
+void mistakes_report_timeout(const struct arguments *arguments) {
+	struct review review = {.line.verb = arguments->verb, .correction.argv = arguments->argv};
+	const char *value;
+
+	if (warnings_are_off())
+		return;
+	while (arguments->argv[review.correction.argc])
+		review.correction.argc++;
+	value = strchr(arguments->argv[arguments->timeout_index], '=');
+	warn(&review, "still waiting for the lock; --timeout limits only the wait for the cluster to respond");
+	correction_replace(&review.correction, arguments->timeout_index, "--wait%s", value ? value : "");
+	conclude(&review, false);
 }

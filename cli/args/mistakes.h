@@ -38,4 +38,7 @@ int mistakes_find_program(const struct command_line *line);
 /* Prints the warnings and the corrected command, if there are any. `refused`: the parser has printed an error. */
 void mistakes_report(const struct command_line *line, bool refused);
 
+/* Warns that the wait for a lock has outlasted --timeout, which must be given, and shows the command with --wait. */
+void mistakes_report_timeout(const struct arguments *arguments);
+
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/args/suggestion.h"
-#include "cli/args/verb.h"
+#include "cli/args/option_table.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -34,6 +34,49 @@ static const struct {
 	{"certs", ", perhaps you mean 'cert ls'"},
 };
 
+/* The subcommands of etcdctl. The first match counts, and NULL matches any second word. */
+static const struct {
+	const char *first, *second, *verb;
+} etcdctl_verbs[] = {
+	{"member", "add", "cluster add"},
+	{"member", "remove", "cluster remove"},
+	{"member", "promote", "cluster promote"},
+	{"member", NULL, "cluster members"},
+	{"endpoint", "health", "health"},
+	{"endpoint", NULL, "status"},
+	{"snapshot", "status", "backup --verify FILE"},
+	{"snapshot", "save", "backup FILE"},
+	{"move-leader", NULL, "cluster transfer"},
+};
+
+/* The options of flock and etcdctl. A row applies to the subcommands that have the option `related`. */
+static const struct {
+	const char *spellings[3];
+	enum option_id related;
+	const char *advice;
+} foreign_options[] = {
+	{{"-c", "--command"}, OPTION_KILL_AFTER, "to run a shell command, use -- sh -c 'COMMAND'"},
+	{{"-s"}, OPTION_SHARED, "use --shared"},
+	{{"-x", "-e", "--exclusive"}, OPTION_TRY, "locks are exclusive by default, so omit it"},
+	{{"--nonblock", "--nonblocking", "--nb"}, OPTION_TRY, "use --try"},
+	{{"--write-out"}, OPTION_JSON, "for JSON output, use --json"},
+};
+
+const char *suggestion_for_option(const struct verb *verb, const char *option) {
+	size_t n = strcspn(option, "=");
+
+	for (size_t i = 0; i < sizeof foreign_options / sizeof *foreign_options; i++) {
+		const char *const *spellings = foreign_options[i].spellings;
+
+		if (verb && !(verb->options & OPTION_BIT(foreign_options[i].related)))
+			continue;
+		for (size_t j = 0; j < sizeof foreign_options->spellings / sizeof *spellings && spellings[j]; j++)
+			if (strlen(spellings[j]) == n && strncmp(spellings[j], option, n) == 0)
+				return foreign_options[i].advice;
+	}
+	return NULL;
+}
+
 /* Whether a and b differ by one substituted, missing or extra letter, or by two transposed adjacent letters. */
 static bool is_slip(const char *a, const char *b) {
 	size_t n_a, n_b;
@@ -50,8 +93,14 @@ static bool is_slip(const char *a, const char *b) {
 	return n_a + 1 == n_b ? !strcmp(a, b + 1) : n_a == n_b + 1 && !strcmp(a + 1, b);
 }
 
-void suggestion_for(const char *word, char *text, size_t n) {
+void suggestion_for(const char *word, const char *next, char *text, size_t n) {
 	*text = '\0';
+	for (size_t i = 0; i < sizeof etcdctl_verbs / sizeof *etcdctl_verbs; i++)
+		if (!strcmp(word, etcdctl_verbs[i].first) &&
+		    (!etcdctl_verbs[i].second || !strcmp(next, etcdctl_verbs[i].second))) {
+			(void)snprintf(text, n, ", perhaps you mean '%s'", etcdctl_verbs[i].verb);
+			return;
+		}
 	for (size_t i = 0; i < sizeof known / sizeof *known; i++)
 		if (!strcmp(word, known[i].word)) {
 			(void)snprintf(text, n, "%s", known[i].says);

@@ -241,7 +241,7 @@ const struct verb verbs[] = {
 		.summary = "keep renewing a lease while a command runs",
 		.description = "If the lease is lost, revoked or recalled, lockctl stops the command and exits\n"
 			       "with status 79. Otherwise it exits with the command's status. The lease stays\n"
-			       "held afterwards.\n"
+			       "held afterwards, so release it in a later step.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl lease run deploy \"$token\" -- make deploy\n",

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 /* What duration_parse() accepts, for messages. */
-#define DURATION_FORM "numbers with unit ms, s, m, h or d (default: s), such as 10s, 500ms or 1h30m"
+#define DURATION_FORM "numbers with units in the order d, h, m, s, ms (default: s), such as 10s, 500ms or 1h30m"
 
 /* duration_parse_up_to() of api/duration.h, with a maximum of INT_MAX milliseconds. */
 int duration_parse(const char *text, int *ret_ms);

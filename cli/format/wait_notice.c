@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/format/wait_notice.h"
 
+#include "cli/args/mistakes.h"
 #include "cli/base/clock.h"
 #include "cli/base/duration.h"
 #include "cli/base/escape.h"
 #include "cli/base/report.h"
 #include "cli/format/holder_text.h"
+#include "cli/format/refusal.h"
 #include "cli/format/status/recovery_status.h"
 
 #include <inttypes.h>
@@ -14,13 +16,20 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { FIRST_MS = 1000, REPEAT_MS = 3000, LOOK_MS = 1000 };
+enum { FIRST_MS = 1000, REPEAT_MS = 3000, LOOK_MS_MIN = 100, LOOK_MS_MAX = 1000 };
 
 void wait_notice_init(struct wait_notice *notice, const struct arguments *arguments) {
 	bool shown =
 		isatty(STDERR_FILENO) && !arguments_given(arguments, OPTION_QUIET) && arguments->wait_ms != LOCKD_TRY;
+	bool may_mean_wait = arguments_given(arguments, OPTION_TIMEOUT) && arguments->wait_ms == LOCKD_FOREVER &&
+			     (arguments->verb->options & OPTION_BIT(OPTION_WAIT)) &&
+			     !arguments_given(arguments, OPTION_QUIET);
 
-	*notice = (struct wait_notice){.arguments = arguments, .due_ms = shown ? clock_ms() + FIRST_MS : INT64_MAX};
+	*notice = (struct wait_notice){
+		.arguments = arguments,
+		.due_ms = shown ? clock_ms() + FIRST_MS : INT64_MAX,
+		.warning_due_ms = may_mean_wait ? 0 : INT64_MAX,
+	};
 }
 
 /* Returns true, and remembers the reason, unless the latest message gave the same one. */
@@ -67,7 +76,7 @@ static void explain_cooldown(const struct wait_notice *notice, const struct lock
 }
 
 static void explain_holder(const struct wait_notice *notice, const struct lockd_view *lock, size_t position) {
-	char holder[HOLDER_TEXT_BYTES], held[16], queue[64], permits[64] = "";
+	char holder[HOLDER_TEXT_BYTES], held[16], queue[64], permits[64] = "", sizes[SIZE_CONFLICT_BYTES];
 
 	duration_format(lock->held_ms, held, sizeof held);
 	if (lock->of > 0 && !lock->shared)
@@ -76,8 +85,8 @@ static void explain_holder(const struct wait_notice *notice, const struct lockd_
 		(void)snprintf(queue, sizeof queue, "position %zu of %" PRIu64, position, lock->waiting);
 	else
 		(void)snprintf(queue, sizeof queue, "%" PRIu64, lock->waiting);
-	report("%s: %s: waiting (%s in the queue); %sheld for %s by %s", notice->arguments->verb->name, lock->name,
-	       queue, permits, held, holder_text(lock, holder));
+	report("%s: %s: waiting (%s in the queue); %sheld for %s by %s%s", notice->arguments->verb->name, lock->name,
+	       queue, permits, held, holder_text(lock, holder), refusal_size_conflict(notice->arguments, lock, sizes));
 }
 
 /* Returns false if this lock is not the reason for the wait. */
@@ -108,14 +117,14 @@ static void explain_outage(struct wait_notice *notice, struct lockd_client *clie
 	       *reason ? " (" : "", reason, *reason ? ")" : "");
 }
 
-static void explain(struct wait_notice *notice, struct lockd_client *client) {
+static void explain(struct wait_notice *notice, struct lockd_client *client, int look_ms) {
 	const struct arguments *arguments = notice->arguments;
 	const char *const *names = arguments->n_names > 0 ? arguments->names : arguments->operands;
 	size_t n = arguments->n_names > 0 ? arguments->n_names : 1;
 
 	for (size_t i = 0; i < n; i++) {
 		struct lockd_views *views;
-		enum lockd_status status = lockd_look(client, names[i], NULL, LOOK_MS, &views);
+		enum lockd_status status = lockd_look(client, names[i], NULL, look_ms, &views);
 		bool explained;
 
 		if (exit_status_of(status) == EXIT_UNREACHABLE) {
@@ -137,13 +146,26 @@ static void explain(struct wait_notice *notice, struct lockd_client *client) {
 		report("%s: %s: waiting for the lock", arguments->verb->name, names[0]);
 }
 
-int64_t wait_notice_step(struct wait_notice *notice, struct lockd_client *client, int64_t deadline_ms) {
-	int64_t now_ms = clock_ms();
+/* In flock(1), --timeout limits the wait for the lock. */
+static void check_timeout(struct wait_notice *notice, int64_t now_ms) {
+	if (notice->warning_due_ms == 0)
+		notice->warning_due_ms = now_ms + notice->arguments->timeout_ms;
+	if (now_ms < notice->warning_due_ms)
+		return;
+	mistakes_report_timeout(notice->arguments);
+	notice->warning_due_ms = INT64_MAX;
+}
 
-	if (now_ms < notice->due_ms)
+int64_t wait_notice_step(struct wait_notice *notice, struct lockd_client *client, int64_t deadline_ms) {
+	int64_t now_ms = clock_ms(), left_ms = deadline_ms - now_ms;
+
+	if (now_ms >= notice->due_ms) {
+		if (left_ms >= LOOK_MS_MIN)
+			explain(notice, client, left_ms < LOOK_MS_MAX ? (int)left_ms : LOOK_MS_MAX);
+		notice->due_ms = clock_ms() + REPEAT_MS;
+	}
+	if (!notice->is_queued)
 		return notice->due_ms;
-	if (deadline_ms - now_ms >= LOOK_MS)
-		explain(notice, client);
-	notice->due_ms = clock_ms() + REPEAT_MS;
-	return notice->due_ms;
+	check_timeout(notice, now_ms);
+	return notice->due_ms < notice->warning_due_ms ? notice->due_ms : notice->warning_due_ms;
 }

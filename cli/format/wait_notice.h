@@ -10,8 +10,11 @@ struct wait_notice {
 	/* The caller sets one of these, by which the request is found in the queue. */
 	const char *session;
 	const char *lease_label;
+	bool is_queued; /* set by the caller: the cluster has responded, so the request waits for the lock */
 
 	int64_t due_ms; /* of the next check, on clock_ms(); INT64_MAX: never */
+	/* When to warn that --timeout does not end the wait. 0: the request is not queued yet; INT64_MAX: never. */
+	int64_t warning_due_ms;
 	/* The subject of the latest message. */
 	struct wait_reason {
 		enum { WAIT_UNKNOWN, WAIT_CLUSTER, WAIT_HOLDER, WAIT_COOLDOWN, WAIT_RECOVERY } kind;
@@ -21,11 +24,12 @@ struct wait_notice {
 	} reported;
 };
 
-/* The notice stays silent with --quiet or --try, and unless standard error is a terminal. */
+/* The notice stays silent with --quiet or --try, and unless standard error is a terminal. The warning
+ * about --timeout also goes to pipes. */
 void wait_notice_init(struct wait_notice *notice, const struct arguments *arguments);
 
-/* Checks the locks if that is due, which can take a second during an outage. No check starts in the last second before
- * `deadline_ms`. Returns the time of the next check, or INT64_MAX. */
+/* Checks the locks if that is due, which can take a second during an outage. That wait ends at `deadline_ms`.
+ * Returns the time of the next check, or INT64_MAX. */
 int64_t wait_notice_step(struct wait_notice *notice, struct lockd_client *client, int64_t deadline_ms);
 
 #endif

@@ -143,7 +143,8 @@ int child_start(struct child *child, char **command, const struct child_lock *lo
 		return 0;
 
 	close_terminal(child);
-	report("%s: %s", command[0], strerror(r));
+	report("%s: %s%s", command[0], strerror(r),
+	       r == ENOENT && strpbrk(command[0], " |;&") ? "; to run a shell command, put sh -c before it" : "");
 	switch (r) {
 	case ENOENT: return EXIT_NOT_FOUND;
 	case EACCES:

@@ -6,20 +6,19 @@
  */
 #include "cli/run/hold.h"
 #include "cli/args/arguments.h"
-#include "cli/base/clock.h"
-#include "cli/base/holder_process.h"
-#include "cli/run/control.h"
-#include "cli/run/async_call.h"
-#include "cli/run/cooldown.h"
-#include "cli/run/job.h"
 #include "cli/args/connection.h"
-#include "cli/output/document.h"
+#include "cli/base/clock.h"
 #include "cli/base/duration.h"
 #include "cli/base/escape.h"
-#include "cli/run/systemd_notify.h"
 #include "cli/base/report.h"
-#include "cli/format/status/recovery_status.h"
+#include "cli/format/refusal.h"
 #include "cli/format/wait_notice.h"
+#include "cli/output/document.h"
+#include "cli/run/async_call.h"
+#include "cli/run/control.h"
+#include "cli/run/cooldown.h"
+#include "cli/run/job.h"
+#include "cli/run/systemd_notify.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -117,6 +116,7 @@ static int await_answer(struct hold *hold, struct lockd_session *session, int64_
 		if (clock_ms() >= deadline_ms)
 			return ETIMEDOUT;
 		hold->wait_notice.session = session ? lockd_session_id(session) : NULL;
+		hold->wait_notice.is_queued = session != NULL;
 		until_ms = wait_notice_step(&hold->wait_notice, hold->client, hold->answer_end_ms);
 		if (until_ms > deadline_ms)
 			until_ms = deadline_ms;
@@ -241,27 +241,6 @@ static int open_session(struct hold *hold) {
 	return exit_status;
 }
 
-/* " (held by alice on build1, pid 4242, make, for 3m12s)", or nothing when it is not known. */
-static void describe_holder(struct hold *hold, const char *name, char *text, size_t n) {
-	const struct lockd_session_info *holder;
-	struct lockd_lock_list *list;
-	char held[16];
-
-	*text = '\0';
-	if (lockd_show(hold->client, name, NULL, SHOW_MS, &list))
-		return;
-	if (list->n > 0) {
-		const char *label;
-
-		holder = &list->locks->holder;
-		label = holder_label(holder->pid, holder->label);
-		duration_format(list->locks->held_ms, held, sizeof held);
-		(void)snprintf(text, n, " (held by %s on %s, %s%s%s, for %s)", holder->owner, holder->host,
-			       holder_process(holder->pid).text, *label ? ", " : "", label, held);
-	}
-	lockd_lock_list_free(list);
-}
-
 static bool is_conflict(const struct arguments *arguments, const struct lockd_view *lock, enum lockd_status status) {
 	uint32_t of = lock->shared ? UINT32_MAX : lock->of;
 
@@ -294,14 +273,6 @@ static const char *find_conflict(struct hold *hold, enum lockd_status status) {
 	return found;
 }
 
-static bool explain_waiting_period(const struct hold *hold) {
-	const struct arguments *arguments = hold->arguments;
-
-	return recovery_status_explain(hold->client, arguments->verb->name,
-				       arguments->n_names > 0 ? arguments->names : &hold->name,
-				       arguments->n_names > 0 ? arguments->n_names : 1);
-}
-
 /* A job that outlasts its period dismisses the waiters with a cooldown of 1 ms; see cooldown.c. `name` is the result of
  * find_conflict(). */
 static bool is_cooldown_over(const struct hold *hold, const char *name) {
@@ -318,8 +289,6 @@ static bool is_cooldown_over(const struct hold *hold, const char *name) {
 
 /* Not acquired: the exit status. */
 static int refuse(struct hold *hold, enum lockd_status status) {
-	char holder[512] = "";
-
 	if (exit_status_of(status) != EXIT_NOT_ACQUIRED)
 		return fail(hold, status);
 	if (!arguments_given(hold->arguments, OPTION_QUIET)) {
@@ -330,11 +299,7 @@ static int refuse(struct hold *hold, enum lockd_status status) {
 			       hold->arguments->verb->name, name ? name : subject_of(hold));
 			return hold->arguments->conflict_exit_code;
 		}
-		if (name)
-			describe_holder(hold, name, holder, sizeof holder);
-		if (*holder || status == LOCKD_RESTING || !explain_waiting_period(hold))
-			report("%s: %s: %s%s", hold->arguments->verb->name, name ? name : subject_of(hold),
-			       lockd_status_text(status), holder);
+		refusal_report(hold->arguments, hold->client, name, status);
 	}
 	return hold->arguments->conflict_exit_code;
 }

@@ -22,7 +22,7 @@ struct lease_keeper {
 	bool revoked;  /* the cluster refuses further renewals */
 };
 
-/* Starts the first renewal. */
+/* Starts a renewal. None may be in flight. */
 void lease_keeper_start(struct lease_keeper *keeper, int timeout_ms);
 
 /* Takes the result of the renewal in flight. Returns false while that renewal has not completed. */

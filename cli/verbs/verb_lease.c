@@ -7,7 +7,7 @@
 #include "cli/base/escape.h"
 #include "cli/base/report.h"
 #include "cli/base/signals.h"
-#include "cli/format/status/recovery_status.h"
+#include "cli/format/refusal.h"
 #include "cli/format/wait_notice.h"
 #include "cli/output/document.h"
 #include "cli/run/job.h"
@@ -173,6 +173,7 @@ static enum lockd_status acquire(const struct arguments *arguments, struct attem
 	attempt->contended = status == LOCKD_HELD || status == LOCKD_RESTING || status == LOCKD_QUEUED;
 	if (!attempt->contended || arguments->wait_ms == LOCKD_TRY || attempt->signal)
 		return status;
+	attempt->notice.is_queued = true;
 	if (arguments->wait_ms == LOCKD_FOREVER) {
 		request.wait_ms = LOCKD_FOREVER;
 		return call_acquire(attempt, &request, INT64_MAX);
@@ -235,7 +236,6 @@ static int give_up(const struct arguments *arguments, struct attempt *attempt, e
 	bool wait_is_over = status == LOCKD_QUEUED ||
 			    (status == LOCKD_DEADLINE && attempt->contended && clock_ms() >= attempt->wait_end_ms);
 	enum lockd_status withdrawn = withdraw(arguments, attempt, status);
-	const char *name = arguments->operands[0];
 
 	if (attempt->signal)
 		return EXIT_SIGNALLED + attempt->signal;
@@ -243,9 +243,8 @@ static int give_up(const struct arguments *arguments, struct attempt *attempt, e
 		status = withdrawn ? withdrawn : LOCKD_WAIT_EXPIRED;
 	if (exit_status_of(status) != EXIT_NOT_ACQUIRED)
 		return report_failure(arguments, attempt->client, status);
-	if (!arguments_given(arguments, OPTION_QUIET) &&
-	    !recovery_status_explain(attempt->client, arguments->verb->name, &name, 1))
-		report("lease acquire: %s: %s; 'lockctl why' shows the reason", name, lockd_status_text(status));
+	if (!arguments_given(arguments, OPTION_QUIET))
+		refusal_report(arguments, attempt->client, arguments->operands[0], status);
 	return arguments->conflict_exit_code;
 }
 
@@ -347,24 +346,42 @@ int verb_lease_release(const struct arguments *arguments) {
 		status = lockd_lease_release(client, name, arguments->token, cooldown_ms, arguments->timeout_ms);
 	if (status != LOCKD_OK)
 		r = report_failure(arguments, client, status);
+	if (r == EXIT_UNREACHABLE)
+		report("lease release: %s: the release was not confirmed, so the lock can stay held until the lease's "
+		       "TTL has passed; repeat the command, with a --timeout that outlasts the outage",
+		       name);
 	lockd_close(client);
 	return r;
 }
 
 /* ---- Run --------------------------------------------------------------------------------------------------------- */
 
-/* Renews the lease once. Returns 0 if the command may start, and otherwise an exit status. */
+/* Renews the lease once, and leaves the result in the keeper. Returns the signal that ended the wait, or 0. */
+static int renew_once(struct lease_keeper *keeper, struct signals *signals, int timeout_ms) {
+	int signal;
+
+	lease_keeper_start(keeper, timeout_ms);
+	while (!(signal = signals_next_end(signals)) && !lease_keeper_collect(keeper))
+		signals_wait(signals, keeper->call.wake_fd, -1);
+	return signal;
+}
+
+/* Returns 0 if the command may start, and otherwise an exit status. */
 static int confirm_lease(const struct arguments *arguments, struct lease_keeper *keeper, struct signals *signals,
 			 int *ret_signal) {
 	char limit[16];
 
-	lease_keeper_start(keeper, arguments->timeout_ms);
-	while (!(*ret_signal = signals_next_end(signals)) && !lease_keeper_collect(keeper))
-		signals_wait(signals, keeper->call.wake_fd, -1);
+	*ret_signal = renew_once(keeper, signals, arguments->timeout_ms);
 	if (*ret_signal)
 		return EXIT_SIGNALLED + *ret_signal;
-	if (keeper->status != LOCKD_OK)
-		return report_failure(arguments, keeper->client, keeper->status);
+	if (keeper->status != LOCKD_OK) {
+		int r = report_failure(arguments, keeper->client, keeper->status);
+
+		if (r == EXIT_UNREACHABLE)
+			report("lease run: %s: the command was not started; a longer --timeout can outlast an outage",
+			       keeper->name);
+		return r;
+	}
 	if (keeper->recalled) {
 		report("lease run: %s: the lock has been recalled, so the command was not started; release the lease",
 		       keeper->name);
@@ -379,8 +396,42 @@ static int confirm_lease(const struct arguments *arguments, struct lease_keeper 
 	return 0;
 }
 
-static int run_under_lease(const struct arguments *arguments, struct lease_keeper *keeper, struct signals *signals,
-			   int *ret_signal) {
+/* Renews the lease after the command has exited with `status`. This reveals a loss since the previous renewal, and
+ * gives the next step a whole TTL. `last->end_ms` is the end of the lease so far. Returns the exit status. */
+static int confirm_result(const struct arguments *arguments, struct lease_keeper *last, struct signals *signals,
+			  int status, int *ret_signal) {
+	/* An answer after the end of the lease could report an expiry that the command did not overlap. */
+	int64_t left_ms = lease_keeper_remaining_ms(last);
+	char left[16];
+
+	*ret_signal =
+		renew_once(last, signals, left_ms < arguments->timeout_ms ? (int)left_ms + 1 : arguments->timeout_ms);
+	if (*ret_signal)
+		return EXIT_SIGNALLED + *ret_signal;
+	if (last->status == LOCKD_NOT_HOLDER) {
+		report("lease run: %s: the command exited with status %d, but the lease was revoked or released "
+		       "meanwhile; release a lease after 'lease run', not in its command",
+		       last->name, status);
+		return EXIT_LEASE_LOST;
+	}
+	if (last->revoked) {
+		(void)report_failure(arguments, last->client, last->status);
+		return EXIT_LEASE_LOST;
+	}
+	/* The command has finished within the lease, so an outage must not make the pipeline repeat it. */
+	if (last->status != LOCKD_OK) {
+		(void)report_failure(arguments, last->client, last->status);
+		duration_format((uint64_t)lease_keeper_remaining_ms(last), left, sizeof left);
+		report("lease run: %s: the command has finished, but the last renewal was not confirmed; the lease can "
+		       "expire in %s",
+		       last->name, left);
+	}
+	return status;
+}
+
+/* `last` makes the renewal after the command, because one of `keeper` can still be in flight. */
+static int run_under_lease(const struct arguments *arguments, struct lease_keeper *keeper, struct lease_keeper *last,
+			   struct signals *signals, int *ret_signal) {
 	const struct child_lock lock = {.name = keeper->name, .token = keeper->token, .session = "", .control = ""};
 	struct lease lease = {
 		.verb = arguments->verb->name,
@@ -407,12 +458,20 @@ static int run_under_lease(const struct arguments *arguments, struct lease_keepe
 	lease.ladder.kill_after_ms = arguments_given(arguments, OPTION_KILL_AFTER)
 					     ? arguments->kill_after_ms
 					     : arguments_default_kill_after_ms((int)keeper->ttl_ms);
-	return command_run(arguments->command, &lock, &lease, signals, keeper->call.wake_fd, ret_signal);
+	r = command_run(arguments->command, &lock, &lease, signals, keeper->call.wake_fd, ret_signal);
+	if (!lease.started || lease.ladder.stopping || *ret_signal)
+		return r;
+	last->client = keeper->client;
+	last->call.wake_fd = keeper->call.wake_fd;
+	last->end_ms = keeper->end_ms;
+	return confirm_result(arguments, last, signals, r, ret_signal);
 }
 
 int verb_lease_run(const struct arguments *arguments) {
 	struct lease_keeper keeper = {
 		.name = arguments->operands[0], .token = arguments->token, .call.mutex = PTHREAD_MUTEX_INITIALIZER};
+	struct lease_keeper last = {
+		.name = keeper.name, .token = keeper.token, .call.mutex = PTHREAD_MUTEX_INITIALIZER};
 	struct signals signals = {0};
 	int r, end_signal = 0;
 
@@ -428,7 +487,7 @@ int verb_lease_run(const struct arguments *arguments) {
 		return report_resource_error("create a file descriptor to wait for the lease", errno);
 	r = connection_open(arguments, &keeper.client);
 	if (r == 0) {
-		r = run_under_lease(arguments, &keeper, &signals, &end_signal);
+		r = run_under_lease(arguments, &keeper, &last, &signals, &end_signal);
 		lockd_close(keeper.client);
 	}
 	(void)close(keeper.call.wake_fd);

@@ -305,8 +305,13 @@ A lease has no process, so text output shows "lease" in place of the pid. In JSO
 	not start it, and exits with status 79. It checks the lease at least once per second. It never releases the
 	lease, because other steps may be using it.
 
+	After the command exits, *lockctl* renews the lease once more, and exits with status 79 if the lease has ended
+	or was revoked. The command must therefore not release the lease itself. If the cluster does not respond to
+	that renewal within *--timeout*, *lockctl* warns and exits with the command's status.
+
 *lease release* _NAME_ [_TOKEN_]
-	Releases the lock. Exits with status 79 if the lease had already ended.
+	Releases the lock. Exits with status 79 if the lease had already ended. After status 69, repeat the command,
+	or the lock can stay held until the TTL has passed.
 
 	With *--request-id* in place of _TOKEN_, removes that request from the queue or releases its lease, and also
 	succeeds if there is neither. A cleanup step can therefore run whether or not the acquire has finished.
@@ -629,8 +634,8 @@ rule that matches its principal. If no rule matches, the client can neither use 
 
 A _DURATION_ is one or more numbers with the units *d*, *h*, *m*, *s* and *ms*, in that order, such as _1.5s_ or _1h30m_.
 Units may be spelled out, as in _15min_. A plain number is seconds.
-*--once-per*, *--cooldown*, *--delay* and *--max-hold* must be shorter than 31 days. The names of one *lock* command can
-have 4096 bytes together.
+*--once-per*, *--cooldown*, *--delay* and *--max-hold* must be shorter than 31 days. *--wait* and *--timeout* can be up
+to _24d20h_. The names of one *lock* command can have 4096 bytes together.
 
 *-h*, *--help*
 	Show the subcommand's description, options and examples. Without a subcommand, list all subcommands. You can
@@ -663,7 +668,8 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 
 *--timeout* _DURATION_
 	The maximum wait for the cluster to respond. The default is 60s for changes to membership, leadership or groups,
-	10m for a backup, and 5s otherwise.
+	10m for a backup, and 5s otherwise. It does not limit the wait for a lock; use *--wait* for that. Without
+	*--wait*, *lockctl* warns once when such a wait outlasts an explicit *--timeout*.
 
 ## Options for lock and campaign
 

@@ -33,6 +33,8 @@ expect_exit 3 "$lockctl" lease run job "$token" -- sh -c 'echo "$LOCKD_LOCK $LOC
 expect_text "$folder/out" "^job $token\$"
 expect_exit 0 "$lockctl" check job "$token"
 expect_exit 127 "$lockctl" lease run job "$token" -- "$folder/missing"
+expect_exit 127 "$lockctl" lease run job "$token" -- 'echo hi'
+expect_text "$folder/err" 'put sh -c before it'
 expect_exit 64 "$lockctl" lease run job "$token"
 expect_exit 0 "$lockctl" lease run job "$token" --kill-after 1m -- true
 expect_exit 64 "$lockctl" lease run job "$token" --kill-after 4m -- touch "$folder/ran"
@@ -59,6 +61,33 @@ acquire broken 10m
 start broken exit
 expect_exit 0 "$lockctl" break broken --now
 expect_stopped broken 'the lease is lost: stopping sh'
+
+# A step fails if the lease ends just before the step does.
+acquire late-break 10m
+expect_exit 79 "$lockctl" lease run late-break "$token" --timeout 1m -- "$lockctl" break late-break --now
+acquire late-revoke 10m
+expect_exit 79 "$lockctl" lease run late-revoke "$token" --timeout 1m -- "$lockctl" break late-revoke
+acquire late-release 10m
+expect_exit 79 "$lockctl" lease run late-release "$token" --timeout 1m -- "$lockctl" lease release late-release "$token"
+
+# An outage at the end of a step keeps the step's status. With --timeout, the next step waits for the cluster.
+acquire outage 10m
+"$lockctl" lease run outage "$token" -- \
+	sh -c "touch '$folder/started'; until [ -e '$folder/finish' ]; do sleep 0.1; done" 2>"$folder/outage.err" &
+runner=$!
+eventually 30 test -e "$folder/started" || fail "the step does not start: $(cat "$folder/outage.err")"
+node_kill 1
+touch "$folder/finish"
+wait "$runner" || fail "exit $? for a step that finished under the lease: $(cat "$folder/outage.err")"
+expect_text "$folder/outage.err" 'the last renewal was not confirmed; the lease can expire in [0-9]+m'
+"$lockctl" lease run outage "$token" --timeout 2m -- true &
+runner=$!
+expect_exit 69 "$lockctl" lease run outage "$token" --timeout 200ms -- true
+expect_text "$folder/err" 'not started; a longer --timeout'
+expect_exit 69 "$lockctl" lease release outage "$token" --timeout 200ms
+expect_text "$folder/err" 'can stay held until .* TTL .*; repeat the command'
+node_start 1
+wait "$runner" || fail "exit $? for a step that waited for the cluster"
 
 # The lease outlasts a later one with the same TTL. In an outage, the step is killed although it ignores SIGTERM.
 acquire long 8s

@@ -37,6 +37,16 @@ expect_shown lease 'lease acquire: deploy: waiting \(position 5 of 5 '
 expect_shown cooldown "ends in (19h|20h).*: lockctl wake 'night ly'"
 expect_exit 75 "$lockctl" lock 'night ly' --once-per 20h -- true
 expect_text "$folder/err" 'is in cooldown'
+# explains PATTERN ARGUMENTS: a busy machine can delay the read that finds the reason, so callers repeat this.
+explains() {
+	SHELL=/bin/sh script -qefc "exec '$lockctl' $2" /dev/null </dev/null >"$folder/reason" 2>&1
+	grep -qE -- "$1" "$folder/reason"
+}
+expect_reason() { eventually 30 explains "$@" || fail "no match for '$1' in: $(cat "$folder/reason")"; }
+expect_reason 'is in cooldown or lock-delay for another (19h|20h)' "lock 'night ly' --try -- true"
+expect_reason 'wait ended, and .* for another (19h|20h)' "lock 'night ly' -w 200ms -- true"
+expect_reason 'wait ended, and .* for another (19h|20h)' "lease acquire 'night ly' -w 200ms"
+expect_reason 'waiting for a cooldown' "lock 'night ly' -w 2 -- true"
 expect_exit 0 "$lockctl" wake 'night ly'
 [ ! -s "$folder/err" ] || fail "wake writes to a pipe: $(cat "$folder/err")"
 
@@ -46,6 +56,32 @@ expect_text "$folder/err" 'revoked, but still held until .* expires in about 1[0
 expect_exit 0 "$lockctl" lease release deploy "$token"
 for waiter in "${waiters[@]}"; do wait "$waiter" || fail "a waiter has failed"; done
 [ ! -s "$folder/piped" ] && [ ! -s "$folder/quiet" ] || fail "unwanted output: $(cat "$folder/piped" "$folder/quiet")"
+
+# Requests with another semaphore size wait. --timeout does not end that wait, and causes one warning.
+"$lockctl" lock pool --permits 2/5 --ttl 5m >/dev/null &
+holder=$!
+eventually 30 "$lockctl" show pool || fail "the semaphore is not held"
+waiters=()
+on_terminal size 'lock pool --permits 1/4 --ttl 5m -- true'
+"$lockctl" lock pool --timeout 5 --ttl 5m -- true 2>"$folder/lock-timeout" &
+waiters+=($!)
+"$lockctl" lease acquire pool --timeout=5 >/dev/null 2>"$folder/lease-timeout" &
+lease_waiter=$!
+expect_shown size 'waiting .*the semaphore has size 5, not 4'
+expect_reason "wait ended .*held by .*size 5, not 4.*'lockctl why'" 'lock pool --permits 1/4 -w 200ms -- true'
+expect_shown lock-timeout 'did you mean: lockctl lock pool --wait 5 --ttl 5m -- true$'
+expect_shown lease-timeout "did you mean: lockctl lease acquire pool '--wait=5'\$"
+kill "$lease_waiter"
+wait "$lease_waiter"
+kill "$holder"
+for waiter in "$holder" "${waiters[@]}"; do wait "$waiter" || fail "a client of the semaphore has failed"; done
+[ "$(cat "$folder/lock-timeout" "$folder/lease-timeout" | grep -c warning)" = 2 ] || fail "a warning is repeated"
+
+expect_reason 'LOCKS counts a lock once per holder' 'cluster groups'
+expect_exit 0 "$lockctl" cluster groups
+! grep -q 'LOCKS counts' "$folder/out" || fail "the footnote goes to a pipe"
+expect_exit 64 "$lockctl" ls --endpoints "http://$LOCKD_ENDPOINTS"
+expect_text "$folder/err" 'omit the scheme'
 
 # A job that outlasts its period leaves no cooldown.
 "$lockctl" lock overlong --ttl 5m --once-per 1s -- sh -c "sleep 1.1; until [ -e '$folder/finish' ]; do sleep 0.1; done" &

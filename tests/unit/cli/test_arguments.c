@@ -31,7 +31,7 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 		{"unlock deploy",
 		 "lockctl: unknown subcommand 'unlock': a lock is released when its command exits; 'lockctl show NAME' "
 		 "shows the holder, and 'lockctl break NAME' revokes the lock; try 'lockctl --help'\n"},
-		{"lock -x", "lockctl: lock: unknown option '-x', allowed: --ttl, --try, --wait, --label, "
+		{"lock -z", "lockctl: lock: unknown option '-z', allowed: --ttl, --try, --wait, --label, "
 			    "--conflict-exit-code, --quiet, "
 			    "--kill-after, --shared, --permits, --once-per, --delay, --max-hold, --notify, --json, "
 			    "--endpoints, --tls-ca, --tls-cert, --tls-key, --tls-crl, --timeout, --help; put -- before a NAME "
@@ -61,13 +61,13 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 		{"lock a -E", "lockctl: lock: -E needs a value; try 'lockctl lock --help'\n"},
 		{"lock a --try=1", "lockctl: lock: --try takes no value; try 'lockctl lock --help'\n"},
 		{"lock a --ttl 10x",
-		 "lockctl: lock: --ttl '10x': invalid duration; expected numbers with unit ms, s, m, h or d "
+		 "lockctl: lock: --ttl '10x': invalid duration; expected numbers with units in the order d, h, m, s, ms "
 		 "(default: s), such as 10s, 500ms or 1h30m; try 'lockctl lock --help'\n"},
 		{"lock a --ttl 2999ms",
 		 "lockctl: lock: --ttl '2999ms': out of range; expected 3s to 24h; try 'lockctl lock --help'\n"},
 		{"lock a --wait -1s",
-		 "lockctl: lock: --wait '-1s': invalid duration; expected numbers with unit ms, s, m, h or d "
-		 "(default: s), such as 10s, 500ms or 1h30m; try 'lockctl lock --help'\n"},
+		 "lockctl: lock: --wait '-1s': invalid duration; expected numbers with units in the order "
+		 "d, h, m, s, ms (default: s), such as 10s, 500ms or 1h30m; try 'lockctl lock --help'\n"},
 		{"lock a --try --wait 1s",
 		 "lockctl: lock: --try and --wait cannot be combined; try 'lockctl lock --help'\n"},
 		{"lock a --kill-after 1s", "lockctl: lock: --kill-after needs a COMMAND; try 'lockctl lock --help'\n"},

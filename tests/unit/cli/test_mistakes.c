@@ -95,6 +95,8 @@ static void test_mistakes__warns_about_forms_that_a_script_can_rely_on(void **st
 	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
 		expect_correction(&rows[i], 0);
+	assert_int_equal(parse("lock a kubectl version -- x"), 0);
+	assert_non_null(strstr(messages, "to run two commands, use -- sh -c"));
 	assert_int_equal(setenv(MISTAKES_VARIABLE, "off", 1), 0);
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
 		expect_silence(rows[i].line);
@@ -112,6 +114,8 @@ static void test_mistakes__corrects_refused_commands(void **state) {
 		{"lock m -wait 5 -- x", "lock m --wait 5 -- x"},
 		{"campaign db v kubectl exec -- x", "campaign db v -- kubectl exec -- x"},
 		{"singleton worker --once-per 20 hours", "singleton worker --once-per 20hours"},
+		{"ls -w json", "ls --json"},
+		{"-wjson health", "--json health"},
 		{"status --endpoints a b", "status --endpoints a,b"},
 		{"rule set u see lock break pay/", "rule set u see,lock,break pay/"},
 		{"cert nodes --also a b f", "cert nodes --also a,b f"},
@@ -148,6 +152,7 @@ static void test_mistakes__accepts_ordinary_commands_silently(void **state) {
 		"ls -- 'a*'",
 		"ls --endpoints a:7600 jobs/",
 		"cluster remove 70000",
+		"lock a --wait 24d20h --timeout 24d20h",
 		"complete -- lock a kubectl --ttl 5 --ttl 6",
 	};
 
@@ -166,6 +171,16 @@ static void test_mistakes__names_the_cause_of_a_refusal(void **state) {
 		{"cluster change +65536", "expected a node ID from 1 to 65535"},
 		{"cluster add 4 --peer-address fd00::4:7601", "put an IPv6 address in brackets: [fd00::4]:7601"},
 		{"cert ls --dir ''", "--dir is empty"},
+		{"lock a --wait 30d", "expected 0s to 24d20h;"},
+		{"lock a --ttl 30m1h", "in the order d, h, m, s, ms"},
+		{"lock a -c 'echo hi'", "use -- sh -c 'COMMAND'"},
+		{"lock -s a -- x", "use --shared"},
+		{"lock a -x -- x", "exclusive by default"},
+		{"lock --nonblock a -- x", "use --try"},
+		{"--write-out=json ls", "use --json"},
+		{"member list", "you mean 'cluster members'"},
+		{"endpoint health", "you mean 'health'"},
+		{"snapshot save f", "you mean 'backup FILE'"},
 	};
 
 	(void)state;

@@ -159,9 +159,9 @@ static void test_verb_lock__the_wait_ends_though_the_cluster_counts_it_anew(void
 	(void)state;
 	setenv("FAKE_ACQUIRE", "PENDING", 1);
 	expect("lock deploy --wait 10ms --timeout 20ms", EXIT_NOT_ACQUIRED, "",
-	       "lockctl: lock: deploy: the wait ended before the lock was granted" HELD_BY "\n");
+	       "lockctl: lock: deploy: the wait ended before the lock was granted" HELD_BY "; see 'lockctl why'\n");
 	expect("lock deploy --wait 10ms --timeout 20ms -E 3", 3, "",
-	       "lockctl: lock: deploy: the wait ended before the lock was granted" HELD_BY "\n");
+	       "lockctl: lock: deploy: the wait ended before the lock was granted" HELD_BY "; see 'lockctl why'\n");
 }
 
 static void test_verb_lock__runs_the_command_under_the_lock(void **state) {
