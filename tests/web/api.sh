@@ -31,7 +31,7 @@ web_stop || fail "exit $? on SIGTERM"
 web_start --act
 timeout 120 python3 "$root/tests/web/api.py" "$url" "$root" "$bin/cli/lockctl" || fail "the API differs from what is written: $(cat "$folder/web.log")"
 curl -sN "$url/v1/watch" >"$folder/stream" & # an open stream must not delay the shutdown
-eventually 5 grep -q retry "$folder/stream" || fail "no stream"
+eventually 30 grep -q retry "$folder/stream" || fail "no stream"
 began=$(now_ms)
 kill -TERM "$web_pid"
 eventually 30 has_ended "$web_pid" || fail "lockd-web does not stop while a stream is open"

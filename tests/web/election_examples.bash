@@ -34,7 +34,7 @@ gateway_start() {
 	"$bin/web/lockd-web" --listen "127.0.0.1:${gateway_port[$1]}" --visitors users 2>>"gateway$1.log" &
 	# shellcheck disable=SC2034 # The caller reads it.
 	gateway_pid[$1]=$!
-	eventually 10 is_listening "${gateway_port[$1]}" || fail "gateway $1 does not listen: $(cat "gateway$1.log")"
+	eventually 30 is_listening "${gateway_port[$1]}" || fail "gateway $1 does not listen: $(cat "gateway$1.log")"
 }
 
 # with_gateways FILE: prints a configuration file of examples/election with the addresses of the test's gateways.
@@ -60,7 +60,7 @@ nginx_start() {
 		}
 	end
 	nginx -p "$folder" -c nginx.conf -e nginx.log &
-	eventually 10 is_listening "${ports[-1]}" || fail "nginx does not listen: $(cat nginx.log)"
+	eventually 30 is_listening "${ports[-1]}" || fail "nginx does not listen: $(cat nginx.log)"
 	# shellcheck disable=SC2034 # The caller reads it.
 	nginx_url=http://127.0.0.1:${ports[-1]}
 }

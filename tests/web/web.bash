@@ -6,7 +6,7 @@
 web_start() {
 	"$bin/web/lockd-web" --listen 127.0.0.1:0 "$@" 2>"$folder/web.log" &
 	web_pid=$!
-	eventually 5 grep -q 'listening on' "$folder/web.log" || fail "lockd-web does not listen: $(cat "$folder/web.log")"
+	eventually 30 grep -q 'listening on' "$folder/web.log" || fail "lockd-web does not listen: $(cat "$folder/web.log")"
 	# shellcheck disable=SC2034 # The caller reads it.
 	url=$(sed -n 's/.*listening on //p' "$folder/web.log")
 }

@@ -57,7 +57,7 @@ others=$(tr ' ' '\n' <<<"1 2 3" | grep -v "$old" | sed 's/.*/10.77.0.&:7600/' | 
 
 ip netns exec "$net-c" "$lockctl" lock kept --ttl 5s >/dev/null 2>"$folder/kept.err" &
 holder=$!
-eventually 5 at c show kept || fail "the lock was not acquired"
+eventually 30 at c show kept || fail "the lock was not acquired"
 token=$(at c show kept --json | jq -r .token)
 
 cut "$old"

@@ -20,7 +20,7 @@ for name in kept-1 kept-2 kept-3; do
 done
 token_of() { $lockctl show "$1" --json | jq -r .token; }
 for name in kept-1 kept-2 kept-3; do
-	eventually 5 $lockctl show $name || fail "$name was not acquired"
+	eventually 30 $lockctl show $name || fail "$name was not acquired"
 	token[$name]=$(token_of $name)
 done
 

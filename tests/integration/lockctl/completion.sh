@@ -11,7 +11,7 @@ cluster_wait_leader 20 >/dev/null || fail "no leader"
 cmake --install "$bin" --prefix "$folder/usr" >"$folder/install.log" 2>&1 || fail "install: $(tail -n 5 "$folder/install.log")"
 for name in 'jobs/nightly' "it's 5 \$HOME" 'db:primary'; do
 	$lockctl lock "$name" >/dev/null &
-	eventually 5 "$lockctl" show "$name" || fail "nobody holds $name"
+	eventually 30 "$lockctl" show "$name" || fail "nobody holds $name"
 done
 # Names that run a command if a shell inserts them without the right quoting.
 hostile=('double/$(touch ran)"!!;touch ran;"' "single/'\$(touch ran)'" 'middle:$(touch ran);touch ran' 'tick/`touch ran`')

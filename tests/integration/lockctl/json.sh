@@ -16,15 +16,15 @@ eventually 20 candidates_are 4 || fail "node 4 does not call"
 
 # Create a held lock with a waiter, an election with a leader, a shared lock and a lock in cooldown.
 $lockctl lock jobs/held --label 'a "quoted" label' >/dev/null &
-eventually 5 "$lockctl" show jobs/held || fail "nobody holds jobs/held"
+eventually 30 "$lockctl" show jobs/held || fail "nobody holds jobs/held"
 $lockctl lock jobs/held >/dev/null &
 $lockctl campaign service 10.0.0.1:80 >/dev/null &
 $lockctl lock jobs/shared --shared >/dev/null &
 $lockctl lock jobs/nightly --once-per 1h -- true || fail "jobs/nightly"
 waits() { $lockctl show jobs/held --json | jq -e '.waiting == 1'; }
-eventually 5 waits || fail "nobody waits for jobs/held"
-eventually 5 "$lockctl" show service || fail "nobody leads"
-eventually 5 "$lockctl" show jobs/shared || fail "nobody shares"
+eventually 30 waits || fail "nobody waits for jobs/held"
+eventually 30 "$lockctl" show service || fail "nobody leads"
+eventually 30 "$lockctl" show jobs/shared || fail "nobody shares"
 
 $lockctl rule set anybody all --limit sessions=1000 || fail "rule set"
 

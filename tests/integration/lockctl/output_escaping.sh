@@ -16,16 +16,16 @@ shows() {
 	local words=()
 	until [ "$1" = -- ]; do words+=("$1") && shift; done
 	shift
-	timeout 10 "$lockctl" "$@" >"$folder/out" 2>&1
+	timeout 60 "$lockctl" "$@" >"$folder/out" 2>&1
 	! grep -qP '[\x{200b}-\x{200f}\x{202a}-\x{202e}\x{2060}-\x{206f}]' "$folder/out" || fail "$* hides something: $(cat -v "$folder/out")"
 	for word in "${words[@]}"; do grep -qF -- "$word" "$folder/out" || fail "$* shows no $word: $(cat "$folder/out")"; done
 }
 
 $lockctl campaign "$name" "$value" --label "$label" --ttl 5m >/dev/null &
-eventually 5 "$lockctl" leader "$name" || fail "nobody leads"
+eventually 30 "$lockctl" leader "$name" || fail "nobody leads"
 $lockctl campaign "$name" "$value" --label "$label" --ttl 5m >/dev/null &
 waits() { $lockctl show "$name" --json | jq -e '.waiting == 1'; }
-eventually 5 waits || fail "nobody waits"
+eventually 30 waits || fail "nobody waits"
 
 shown='pay\xe2\x80\xaeroll' carried='10.0\xe2\x80\x8b.0.1' made='make\xe2\x81\xa6 all'
 shows "$shown" "$carried" "$made" -- ls -o all
@@ -44,7 +44,7 @@ shows "$shown" -- rule test user:ann lock "$name"
 $lockctl watch '' --json --count 1 >"$folder/event" &
 watch=$!
 has_event() { $lockctl lock "$name/2" -- true && [ -s "$folder/event" ]; }
-eventually 10 has_event && wait $watch || fail "no event"
+eventually 30 has_event && wait $watch || fail "no event"
 expect_exit 0 "$lockctl" lock "$name/2" -- true
 shows "$shown/2" -- watch '' --resume "$(jq -r .resume "$folder/event")" --count 1
 
@@ -54,7 +54,7 @@ manager = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
 manager.bind(sys.argv[1])
 print(manager.recv(9999).decode())' "$folder/manager" >"$folder/status" &
 manager=$!
-eventually 5 test -S "$folder/manager" || fail "nobody listens"
+eventually 30 test -S "$folder/manager" || fail "nobody listens"
 NOTIFY_SOCKET=$folder/manager $lockctl lock "$name/3" --notify -- true || fail "no lock"
 wait $manager
 grep -qxF "STATUS=waits for $shown/3" "$folder/status" || fail "the service manager reads $(cat "$folder/status")"

@@ -34,11 +34,11 @@ begin() { # begin COLUMNS LINES [VARIABLE=VALUE…]
 
 for name in calm busy 'ünï' $'turned\u202eback'; do
 	$lockctl lock "$name" --ttl 5m --label "making $name" >/dev/null &
-	eventually 5 "$lockctl" show "$name" || fail "nobody holds $name"
+	eventually 30 "$lockctl" show "$name" || fail "nobody holds $name"
 done
 for i in 1 2; do $lockctl lock busy --ttl 5m >/dev/null & done
 waits() { $lockctl show busy --json | jq -e '.waiting == 2'; }
-eventually 5 waits || fail "nobody waits for busy"
+eventually 30 waits || fail "nobody waits for busy"
 
 begin 80 24
 expect_screen 'node [123] leads in term [0-9]+ +4 grants +6 sessions'

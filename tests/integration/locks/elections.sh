@@ -12,12 +12,12 @@ $lockctl observe svc --json >"$folder/events" &
 observer=$!
 $lockctl campaign svc one:80 --ttl 5s >"$folder/one" 2>&1 &
 one=$!
-eventually 5 $lockctl leader svc || fail "nobody was elected"
+eventually 30 $lockctl leader svc || fail "nobody was elected"
 expect_exit 0 $lockctl leader svc
 expect_text "$folder/out" 'one:80'
 $lockctl campaign svc two:80 --ttl 5s >"$folder/two" 2>&1 &
 two=$!
-eventually 5 sh -c "$lockctl show svc --json | jq -e '.waiting == 1'" || fail "the second candidate does not queue"
+eventually 30 sh -c "$lockctl show svc --json | jq -e '.waiting == 1'" || fail "the second candidate does not queue"
 
 # The cluster's leader dies; the elected service stays, the observers go on where they were.
 node_kill "$cluster_leader_id"

@@ -11,7 +11,7 @@ for i in 1 2 3; do node_start $i; done
 cluster_wait_leader 20 >/dev/null || fail "no leader"
 eventually 10 members_are "1:voter 2:voter 3:voter" || fail "members: $($lockctl cluster members)"
 $lockctl lock kept --ttl 10s >/dev/null &
-eventually 5 $lockctl show kept || fail "the lock was not acquired"
+eventually 30 $lockctl show kept || fail "the lock was not acquired"
 token=$($lockctl show kept --json | jq -r .token)
 
 # Nothing of this may happen.

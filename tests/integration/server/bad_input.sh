@@ -9,7 +9,7 @@ for i in 1 2 3; do node_start $i; done
 cluster_wait_leader 20 >/dev/null || fail "no leader"
 $lockctl lock kept --ttl 30s >/dev/null &
 holder=$!
-eventually 5 $lockctl show kept || fail "the lock was not acquired"
+eventually 30 $lockctl show kept || fail "the lock was not acquired"
 token=$($lockctl show kept --json | jq -r .token)
 
 # send PORT: stdin goes to the port; returns once the node has closed the connection

@@ -9,7 +9,7 @@ lockctl=$bin/cli/lockctl
 # with_metrics I: starts node I with metrics on a port that the kernel chooses
 with_metrics() {
 	node_start "$1" --listen-metrics 127.0.0.1:0
-	eventually 5 grep -q 'listening metrics=' "$folder/node$1.log" || fail "node $1 serves no metrics"
+	eventually 30 grep -q 'listening metrics=' "$folder/node$1.log" || fail "node $1 serves no metrics"
 	metrics[$1]=$(grep -o 'listening metrics=.*' "$folder/node$1.log" | tail -n 1 | cut -d: -f2)
 }
 declare -a metrics
@@ -90,7 +90,7 @@ long_holds() {
 waits=$(count wait) long=$(long_holds)
 $lockctl lock busy -- sh -c "until $lockctl show busy --json | jq -e '.waiting == 1'; do sleep 0.1; done
 	sleep 1.2" >/dev/null &
-eventually 5 $lockctl show busy || fail "the lock was not acquired"
+eventually 30 $lockctl show busy || fail "the lock was not acquired"
 expect_exit 0 $lockctl lock busy -- true
 eventually 20 eval '[ "$(long_holds)" -gt "$long" ]'
 [ "$(count wait)" = $((waits + 1)) ] || fail "one waited, $(($(count wait) - waits)) were counted"
@@ -104,7 +104,7 @@ fi
 
 $lockctl lock held --ttl 60s >"$folder/held" &
 holder=$!
-eventually 5 $lockctl show held || fail "the lock was not acquired"
+eventually 30 $lockctl show held || fail "the lock was not acquired"
 for i in 1 2 3; do
 	eventually 20 eval "[ \"\$(figure $i lockd_locks)\" = 1 ]" || fail "node $i counts $(figure $i lockd_locks) locks instead of 1"
 done

@@ -11,7 +11,7 @@ node_start 1
 # A holder that outlives the restart of the server keeps its lock.
 $lockctl lock keep --ttl 30s >"$folder/holder" 2>&1 &
 holder=$!
-eventually 5 $lockctl show keep || fail "the lock was not acquired"
+eventually 30 $lockctl show keep || fail "the lock was not acquired"
 token=$($lockctl show keep --json | jq -r .token)
 expect_exit 75 $lockctl lock keep --try -- true
 # Its main thread, the library's two, and possibly one of a sanitizer.

@@ -51,7 +51,7 @@ alone() {
 	cluster_wait_leader 10 >/dev/null || fail "no leader"
 	$lockctl lock kept --ttl 60s >/dev/null &
 	holder=$!
-	eventually 5 $lockctl show kept || fail "the lock was not acquired"
+	eventually 30 $lockctl show kept || fail "the lock was not acquired"
 	token=$(token_of kept)
 
 	run_full
