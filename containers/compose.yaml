@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Three nodes and three HTTP gateways on one machine, for development and tests. See docs/CONTAINERS.md.
+# Three nodes and three HTTP gateways on one machine, for development and tests. The profile "redis" adds three
+# Redis gateways. See docs/CONTAINERS.md.
 name: lockd
 
 x-container: &container
@@ -53,6 +54,23 @@ x-gateway: &gateway
     interval: 2s
     start_period: 30s
 
+x-redis-gateway: &redis-gateway
+  <<: *gateway
+  profiles: [redis]
+  entrypoint:
+    - bash
+    - -c
+    - umask 077 && cat /run/secrets/users >/tmp/users && exec lockd-redis --listen '*:7379' --visitors /tmp/users
+  # QUIT needs neither a user nor a quorum.
+  healthcheck:
+    test:
+      - CMD
+      - bash
+      - -c
+      - exec 3<>/dev/tcp/127.0.0.1/7379 && printf 'QUIT\r\n' >&3 && grep -q '^+OK' <&3
+    interval: 2s
+    start_period: 30s
+
 # No service may depend on another being healthy: a new cluster has no leader until all three nodes run.
 services:
   lockd-0:
@@ -82,6 +100,18 @@ services:
     <<: *gateway
     hostname: web-2
     ports: ["127.0.0.1:7638:7680"]
+  redis-0:
+    <<: *redis-gateway
+    hostname: redis-0
+    ports: ["127.0.0.1:7619:7379"]
+  redis-1:
+    <<: *redis-gateway
+    hostname: redis-1
+    ports: ["127.0.0.1:7629:7379"]
+  redis-2:
+    <<: *redis-gateway
+    hostname: redis-2
+    ports: ["127.0.0.1:7639:7379"]
 
 # Without a user file, the gateways refuse every client.
 secrets:

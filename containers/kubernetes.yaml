@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# A three-node cluster with an HTTP gateway beside each node, for any namespace. Replace both image names before you
-# apply it. See docs/CONTAINERS.md.
+# A three-node cluster with an HTTP gateway and a Redis gateway beside each node, for any namespace. Replace all three
+# image names before you apply it. See docs/CONTAINERS.md.
 apiVersion: v1
 kind: Service
 metadata:
@@ -18,6 +18,7 @@ spec:
     - {name: peer, port: 7601}
     - {name: metrics, port: 7602}
     - {name: http, port: 7680}
+    - {name: redis, port: 7379}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -139,9 +140,37 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: users, mountPath: /etc/lockd-web, readOnly: true}
+        # Delete this container if no program uses a Redis lock library.
+        - name: lockd-redis
+          image: registry.example.com/lockd:VERSION
+          # It has the users of lockd-web. Without the secret, it refuses every client outside the pod.
+          command:
+            - sh
+            - -c
+            - >-
+              [ ! -e /etc/lockd-web/users ] || set -- "$@" --visitors /etc/lockd-web/users;
+              exec lockd-redis "$@"
+            - sh
+          args:
+            - --listen=*:7379
+            - --endpoints=127.0.0.1:7600,lockd.$(NAMESPACE).svc:7600
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.namespace}
+          ports:
+            - {name: redis, containerPort: 7379}
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: users, mountPath: /etc/lockd-web, readOnly: true}
       volumes:
         - name: users
-          # lockd-web refuses a user file that is world-readable. It reads this one through fsGroup.
+          # The gateways refuse a user file that is world-readable. They read this one through fsGroup.
           secret: {secretName: lockd-web, optional: true, defaultMode: 0440}
   volumeClaimTemplates:
     - metadata:

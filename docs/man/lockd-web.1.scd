@@ -326,4 +326,4 @@ _/usr/local/share/doc/lockd/HTTP.md_ has more examples.
 
 # SEE ALSO
 
-*lockctl*(1), *lockd*(8), *lockd*(3)
+*lockctl*(1), *lockd-redis*(1), *lockd*(8), *lockd*(3)

@@ -7,12 +7,13 @@ from client import Client
 from fake_engine import Engine
 from http_client import USER_FILE, HttpClient
 from procedures import Procedures, verify_restore
+from redis_client import RedisClient
 from runtime import Container, Runtime, eventually, run
 
 
 def load(directory: Path, *variables: str) -> dict:
     text = run("env", "--unset=LOCKD_WEB_USERS", *variables, "docker-compose", "-f", str(directory / "compose.yaml"),
-               "config", "--format", "json")
+               "--profile", "redis", "config", "--format", "json")
     return json.loads(text.replace("$$", "$"))
 
 
@@ -51,14 +52,17 @@ def check(runtime: Runtime, directory: Path) -> None:
     services = engine.services
     gateways = [name for name in services if "secrets" in services[name]]
     nodes = [name for name in services if name not in gateways]
-    assert len(gateways) == len(nodes)
+    http_gateways, redis_gateways = ([name for name in gateways if name.startswith(kind)] for kind in ("web", "redis"))
+    assert len(http_gateways) == len(redis_gateways) == len(nodes)
 
     for name in gateways + nodes:
         assert not any(map(engine.is_healthy, engine.running.keys() & nodes)), "a node is healthy without a cluster"
         engine.start(name)
     eventually("all services are healthy", lambda: all(map(engine.is_healthy, services)))
-    http_client = HttpClient(runtime, directory, [f"http://{name}:7680" for name in gateways])
+    http_client = HttpClient(runtime, directory, [f"http://{name}:7680" for name in http_gateways])
     http_client.verify_refusal_without_users()
+    redis_client = RedisClient(runtime, redis_gateways)
+    redis_client.verify_refusal_without_users()
 
     users = runtime.work / "users"
     users.write_text(USER_FILE)
@@ -66,6 +70,7 @@ def check(runtime: Runtime, directory: Path) -> None:
     engine.project = load(directory, f"LOCKD_WEB_USERS={users}")
     engine.restart(gateways)
     http_client.verify_each_gateway()
+    redis_client.verify_each_gateway()
     client = Client(runtime, ",".join(nodes))
     holder, leader = client.hold(), http_client.lead()
     engine.restart(nodes + gateways)

@@ -15,6 +15,7 @@ from client import Client
 from fake_kubelet import API, Kubelet, search_path
 from http_client import USER_FILE, HttpClient
 from procedures import EXIT_DRY_RUN, Procedures, verify_restore
+from redis_client import RedisClient
 from runtime import GATEWAY, Runtime, eventually, run
 
 NAMESPACE = "locks"
@@ -225,10 +226,14 @@ def check(runtime: Runtime, directory: Path) -> None:
     urls = [f"http://{name}.lockd.{NAMESPACE}.svc:7680" for name in cluster.names]
     http_client = HttpClient(runtime, directory, urls, search_path("another"))
     http_client.verify_refusal_without_users()
+    redis_client = RedisClient(runtime, [f"{name}.lockd.{NAMESPACE}.svc" for name in cluster.names],
+                               search_path("another"))
+    redis_client.verify_refusal_without_users()
     (runtime.work / "users").write_text(USER_FILE)
     run("kubectl", "create", "secret", "generic", "lockd-web", f"--from-file=users={runtime.work}/users")
     check_rolling_restart(cluster)
     http_client.verify_each_gateway()
+    redis_client.verify_each_gateway()
     leader = http_client.lead()
     check_disruption_budget(cluster)
     check_volume_replacement(cluster)

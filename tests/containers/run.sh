@@ -13,8 +13,8 @@ fail() {
 
 if [ -z "$work" ]; then
 	[ "$(id -u)" -eq 0 ] && have buildah debootstrap dnsmasq ip node openssl python3 &&
-		unshare --net --mount true || {
-		echo "skipped: needs root, network namespaces, buildah, debootstrap, dnsmasq, ip, node, openssl and python3"
+		/usr/bin/python3 -c 'import redis' && unshare --net --mount true || {
+		echo "skipped: needs root, network namespaces, buildah, debootstrap, dnsmasq, ip, node, openssl and python3-redis"
 		exit 77
 	}
 	work=$(mktemp -d)

@@ -191,6 +191,7 @@ if(NOT LOCKD_SANITIZE) # Python and the services' sandbox are incompatible with 
 endif()
 integration_test(manual/readme full 180 ARGS ${PROJECT_SOURCE_DIR})
 integration_test(manual/recipes full 300 WAITS NAME docs.recipes ARGS ${PROJECT_SOURCE_DIR})
+integration_test(manual/redis_manual full 180 WAITS NAME docs.redis ARGS ${PROJECT_SOURCE_DIR})
 integration_test(manual/security_manual full 300 WAITS NAME docs.secure ARGS ${PROJECT_SOURCE_DIR})
 # Builds the demo's programs as a separate test, so that the build is timed on its own and skipped when up to date.
 lockd_test(integration.release_build full TIMEOUT 1800 LABELS integration WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Embeds each file between two symbols. Paths are relative to web/. */
+/* Embeds each file between two symbols. Paths are relative to gateways/http/. */
 	.section .rodata
 
 	.macro embed name, file

@@ -25,7 +25,7 @@ version=$(sed -n 's/^project(lockd VERSION \([0-9.]*\).*/\1/p' "$source/CMakeLis
 [ "$(sed -n '1s/.*(\(.*\)).*/\1/p' "$source/debian/changelog")" = "$version" ] || fail "debian/changelog does not begin with $version"
 
 build_depends=$(sed -n '/^Build-Depends:/,/^[A-Z]/s/^ \(lib.*-dev\),$/\1/p' "$source/debian/control" | sort)
-script_packages=$(sed -n '/^packages=(/,/^)/p' "$source/scripts/packages.sh" | grep -oE 'lib[a-z0-9-]+-dev' | grep -vE '^lib(c6|cmocka)-dev$' | sort)
+script_packages=$(sed -n '/^packages=(/,/^)/p' "$source/scripts/packages.sh" | grep -oE 'lib[a-z0-9.-]+-dev' | grep -vE '^lib(c6|cmocka)-dev$' | sort)
 [ "$build_depends" = "$script_packages" ] || fail "debian/control needs $build_depends and scripts/packages.sh installs $script_packages"
 
 different=$(comm -3 <(sed -n 's/^ \(lockd_\w*@\S*\) .*/\1/p' "$source/debian/liblockd0.symbols" | sort) \

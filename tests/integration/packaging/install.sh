@@ -12,10 +12,10 @@ root=$folder/root
 DESTDIR=$root cmake --install "$build" --prefix /usr >"$folder/log" 2>&1 || fail "$(tail -n 5 "$folder/log")"
 expect_text "$(find "$root/usr" -name lockd.service)" '^ExecStart=/usr/sbin/lockd --config /etc/lockd/lockd.conf$'
 [ -s "$root/etc/lockd/lockd.conf" ] || fail "no /etc/lockd/lockd.conf"
-for page in lockctl.1 lockd-web.1 lockd.8 lockd.conf.5 lockd.3; do
+for page in lockctl.1 lockd-web.1 lockd-redis.1 lockd.8 lockd.conf.5 lockd.3; do
 	[ -n "$(find "$root/usr/share/man" -name "$page*")" ] || fail "no man page $page"
 done
-for page in GUARANTEES OPERATIONS SECURITY ACCESS HTTP recipes/nightly; do
+for page in GUARANTEES OPERATIONS SECURITY ACCESS HTTP REDIS recipes/nightly; do
 	[ -s "$root/usr/share/doc/lockd/$page.md" ] || fail "no $page.md, where the manual looks for it"
 done
 
@@ -26,11 +26,15 @@ install_there
 unset LD_LIBRARY_PATH
 expect_exit 0 "$prefix/bin/lockctl" --version
 expect_exit 0 "$prefix/bin/lockctl" cert nodes "$prefix/etc/lockd/lockd.conf" --dir "$folder/certs"
-expect_exit 0 "$prefix/bin/lockd-web" --version
 expect_exit 0 "$prefix/sbin/lockd" --check-config --config "$prefix/etc/lockd/lockd.conf"
 expect_text "$prefix/lib/systemd/system/lockd.service" "^ExecStart=$prefix/sbin/lockd --config $prefix/etc/lockd/lockd.conf\$"
-expect_text "$prefix/lib/systemd/system/lockd-web.service" "^ExecStart=$prefix/bin/lockd-web "
-expect_text "$prefix/lib/systemd/system/lockd-web.service" "^EnvironmentFile=-$prefix/etc/default/lockd-web\$"
+for gateway in lockd-web lockd-redis; do
+	expect_exit 0 "$prefix/bin/$gateway" --version
+	expect_text "$prefix/lib/systemd/system/$gateway.service" "^ExecStart=$prefix/bin/$gateway "
+	expect_text "$prefix/lib/systemd/system/$gateway.service" "^EnvironmentFile=-$prefix/etc/default/$gateway\$"
+	expect_text "$prefix/lib/systemd/system/$gateway.service" "^User=$gateway\$"
+	expect_text "$prefix/lib/sysusers.d/$gateway.conf" "^u $gateway "
+done
 echo 'log-level = debug' >>"$prefix/etc/lockd/lockd.conf"
 install_there
 expect_text "$prefix/etc/lockd/lockd.conf" '^log-level = debug$'

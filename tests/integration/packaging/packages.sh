@@ -80,6 +80,18 @@ visitor fedcba9876543210
 systemctl reload lockd-web
 soon knows fedcba9876543210
 not knows 0123456789abcdef
+
+redis_locks() (
+	exec 3<>/dev/tcp/127.0.0.1/7379 || exit
+	printf 'AUTH %s\r\nSET %s value NX PX 5000\r\nQUIT\r\n' "$1" "$RANDOM$1" >&3
+	[ "$(grep -c '^+OK' <&3)" = 3 ]
+)
+not systemctl is-active lockd-redis
+chgrp lockd-redis /etc/lockd/visitors
+cp /etc/default/lockd-web /etc/default/lockd-redis
+systemctl enable --now lockd-redis
+soon redis_locks fedcba9876543210
+not redis_locks 0123456789abcdef
 rm /etc/lockd/visitors
 
 # The next version restarts the node, and leaves it with the edited configuration and all that it knows.
@@ -101,8 +113,8 @@ dpkg --purge lockd 2>&1 | grep 'data stays in /var/lib/lockd'
 not grep -qsx lockd /proc/[0-9]*/comm
 [ ! -e /etc/lockd ]
 [ -n "$(ls /var/lib/lockd/)" ]
-dpkg --purge lockctl lockd-web python3-lockd liblockd-dev liblockd0
-not grep -qsx lockd-web /proc/[0-9]*/comm
+dpkg --purge lockctl lockd-web lockd-redis python3-lockd liblockd-dev liblockd0
+not grep -qsxE 'lockd-(web|redis)' /proc/[0-9]*/comm
 left=$(find / -xdev \( -path /debs -o -path /proc -o -path /sys -o -path '/var/lib/*lockd' -o -path /var/log \) -prune -o \( -name '*lockctl*' -o -name 'lockd*' -o -name 'liblockd*' \) -print)
 [ -z "$left" ]
 END
@@ -110,7 +122,7 @@ chmod +x "$root/story"
 cat >"$root/etc/systemd/system/story.service" <<'END'
 [Service]
 Type=oneshot
-ExecStart=/bin/sh -c '/story >/story.log 2>&1 && touch /well; journalctl --no-pager -n 20 -u lockd -u lockd-web >>/story.log; systemctl poweroff --force'
+ExecStart=/bin/sh -c '/story >/story.log 2>&1 && touch /well; journalctl --no-pager -n 20 -u lockd -u lockd-web -u lockd-redis >>/story.log; systemctl poweroff --force'
 END
 printf '[Unit]\nRequires=story.service\nAfter=story.service\n' >"$root/etc/systemd/system/story.target"
 timeout -k 5 300 systemd-nspawn --quiet --register=no --keep-unit --directory="$root" --private-network --boot --console=pipe \

@@ -11,8 +11,8 @@ release=$(sed -n 's/^project(lockd VERSION \([0-9.]*\).*/\1/p' "$source/CMakeLis
 version=$("$bin/lockd/lockd" --version)
 version=${version#lockd }
 [[ $version =~ ^"$release"(\+g[0-9a-f]{7})?$ ]] || fail "lockd reports version $version in release $release"
-for program in cli/lockctl web/lockd-web; do
-	[ "$("$bin/$program" --version)" = "${program#*/} $version" ] || fail "$program does not report $version"
+for program in cli/lockctl web/lockd-web gateways/redis/lockd-redis; do
+	[ "$("$bin/$program" --version)" = "${program##*/} $version" ] || fail "$program does not report $version"
 done
 node_start 1
 cluster_wait_leader 20 >/dev/null || fail "no leader"

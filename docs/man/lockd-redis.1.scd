@@ -1,0 +1,311 @@
+lockd-redis(1)
+
+# NAME
+
+lockd-redis - serve the locks of a lockd cluster to Redis lock libraries
+
+# SYNOPSIS
+
+*lockd-redis* [_OPTION_...]
+
+# DESCRIPTION
+
+*lockd-redis* implements the part of the Redis protocol (RESP2 and RESP3, with pipelining) that lock libraries use: *SET*
+with *NX* and a TTL, and short Lua scripts that release or extend a lock. It is not a key-value store.
+
+It is an ordinary client of the cluster and stores no data. Several instances can run at once, and each serves every
+lock. By default, it listens on 127.0.0.1:7379 and serves only clients on its own host. The cluster must use state
+machine version 11 or later.
+
+_/usr/local/share/doc/lockd/REDIS.md_ lists the tested libraries and explains how to move a program.
+
+# OPTIONS
+
+*--listen* _HOST:PORT_
+	The address to listen on. _\*:PORT_ listens on all IPv4 and IPv6 addresses. Port 0 selects a free port, which
+	is printed to standard error. Remote clients must authenticate unless *--open* is given.
+
+*--open*
+	Lets anonymous clients on any host acquire and release locks, with the permissions of *lockd-redis*'s own
+	certificate. Unlike in *lockd-web*(1), this includes writes.
+
+*--visitors* _FILE_
+	The user file. Unless *--open* is given, every client must then authenticate, also on this host. See *USERS*.
+
+*--prefix* _TEXT_
+	The prefix of the lock names, of at most 256 bytes. Default: _redis/_. Instances with different prefixes serve
+	different locks, so give all instances of an application the same one.
+
+*--master-name* _NAME_
+	The name that *SENTINEL MASTERS* reports. Default: _mymaster_.
+
+*--announce* _HOST:PORT_
+	The address in Sentinel's answers. The default is the local address of the client's connection. Set it behind NAT
+	or a published container port, or to the host name in the server certificate.
+
+*--server-cert* _FILE_, *--server-key* _FILE_
+	Requires TLS from clients (_rediss://_), with this certificate and private key.
+
+*--server-ca* _FILE_
+	The certificate authority (CA) that verifies users' client certificates.
+
+*--server-crl* _FILE_
+	Certificate revocation lists (CRLs) for users' client certificates, in PEM format. Include the list of every CA in
+	the chain.
+
+*--endpoints* _LIST_
+	The nodes to connect to, as _HOST:PORT,HOST:PORT_. The default is that of *lockctl*(1).
+
+*--tls-ca* _FILE_, *--tls-cert* _FILE_, *--tls-key* _FILE_, *--tls-crl* _FILE_
+	The CA, client certificate, private key and CRLs for connections to the cluster, as for *lockctl*(1).
+
+*--timeout* _DURATION_
+	The time that a command may wait for the cluster, from 100ms to 20s. Default: 5s.
+
+*--log-format* _FORMAT_
+	The format of the log on standard error: *text* (the default), *plain* or *json*, as for *lockd-web*(1).
+
+*-h*, *--help*
+	Prints a summary of the options.
+
+*-V*, *--version*
+	Prints the version.
+
+# KEYS
+
+The key _KEY_ in database _N_ is the lock _redis/N/KEY_. It is held as a lease by name (*lockd_lease_acquire*(3)), whose
+value is the key's value. In both, control characters, invalid UTF-8 and the percent sign are written as _%XX_.
+
+A lease lasts longer than the requested TTL, because it includes the cluster's allowance for clock drift. With the
+default settings, it lasts about 1.23 times as long, and at least 3 seconds. *TTL* and *PTTL* subtract the allowance.
+
+A lock that a session holds, or that is in cooldown, exists as a key, but Redis clients cannot change it. A lock that a
+session has only cached is recalled by an attempt to acquire it.
+
+Each command or script runs against one linearizable read of its key, and then makes at most one conditional change. If
+the lock has changed in between, the command runs again.
+
+# COMMANDS
+
+## Locks
+
+*SET* _key_ _value_ [*NX* | *XX*] *EX* _seconds_ | *PX* _milliseconds_
+	Acquires a free lock. Without *NX*, it changes the TTL of a held lock that has the same value. It never waits.
+
+*SETEX*, *PSETEX*
+	Like *SET* without *NX*.
+
+*SETNX*
+	Works only in a script that goes on to set a TTL. The same applies to *SET* without a TTL.
+
+*GET*, *MGET*, *EXISTS*, *TTL*, *PTTL*
+	Read locks. Several keys are not read at one instant.
+
+*EXPIRE*, *PEXPIRE*
+	Lengthen or shorten the TTL. A TTL of 0 or less releases the lock. They take no options.
+
+*DEL*, *UNLINK*
+	Release one lock. As in Redis, they do not check who holds it.
+
+*LOCKD.TOKEN* _key_ _value_
+	Returns the fencing token as a decimal string if the key has this value. Returns nil otherwise, and if the lock has
+	been revoked. A script cannot get the token of a lock that it is acquiring.
+
+## Scripts
+
+*EVAL*, *EVALSHA*, *SCRIPT LOAD*, *SCRIPT EXISTS*
+	See *SCRIPTS*.
+
+## Connections
+
+*AUTH*, *HELLO*, *SELECT*, *QUIT*
+	As in Redis. See *USERS*.
+
+*PING*
+	Fails while the instance is cut off from the cluster; see *FAILOVER*.
+
+*CLIENT SETNAME*, *CLIENT SETINFO*
+	The name becomes the label of the connection's locks. *SETINFO* has no effect.
+
+*INFO*, *ROLE*
+	Report a Redis 7.0.0 master without replicas. *INFO* always returns all sections.
+
+*MULTI*
+	Transactions are refused: every command up to *EXEC* or *DISCARD* gets an error and has no effect.
+
+## Sentinel
+
+*SENTINEL* *GET-MASTER-ADDR-BY-NAME* | *MASTER* | *MASTERS*
+	Name this instance as the master. The first two accept any name.
+
+*SENTINEL* *SENTINELS* | *REPLICAS* | *SLAVES*
+	Return an empty list.
+
+*SUBSCRIBE*, *UNSUBSCRIBE*
+	Accept only Sentinel's channels, whose names begin with + or -. Nothing is published on them.
+
+Any other command gets an error, and the connection stays open.
+
+# SCRIPTS
+
+Scripts are Lua 5.1 source text. They can call the commands under *Locks*, on one key. Unlike in Redis, a script that
+fails changes nothing. The environment is read-only and has only these names:
+
+[[ *Table*
+:< *Members*
+|  globals
+:  KEYS, ARGV, assert, error, ipairs, next, pairs, pcall, select, tonumber, tostring, type, unpack (without a range)
+|  redis
+:  call, pcall, error_reply, status_reply
+|  math
+:  abs, ceil, floor, huge, max, min
+|  string
+:  byte, char, format, len, lower, sub, upper
+|  table
+:  concat, getn, insert (without a position)
+
+A script cannot catch the errors for a missing TTL, a new value for a held lock, a second key or an exceeded limit.
+
+Each instance has its own script cache, which is empty after a restart. Libraries send the script again when they get
+_NOSCRIPT_.
+
+# FAILOVER
+
+Give a client all instances as its Sentinels. It asks them in turn for the master, and each names itself. Locks are
+stored in the cluster, so the client can extend and release them through any instance.
+
+An instance is cut off once a read gets no answer from the cluster within *--timeout*. It then names no working master,
+fails *PING*, and closes each connection whose command gets no answer, so that clients move to another instance. It
+serves Sentinel clients again as soon as the cluster answers.
+
+A client that waits for Sentinel to announce a new master, such as Jedis, needs a TCP load balancer instead.
+
+# USERS
+
+The user file has the format that *lockd-web*(1) describes under USERS. A client sends its bearer token as the password,
+with no user name, the name _default_ or its own. With *--server-ca*, it can present the listed certificate instead.
+*lockd-redis* connects to the cluster with the user's certificate, so the cluster's access rules apply to each user.
+
+A user needs the permissions *see* and *lock* for the prefix. With access rules, only the principal that acquired a lock
+can extend or release it, so give each user a certificate for the same principal on all instances.
+
+Credentials are checked for each command, also on an open connection. *HELLO*, *CLIENT*, *QUIT* and the Sentinel commands
+need none. Protect bearer tokens on the network with *--server-cert*.
+
+# ERRORS
+
+An error reply begins with one of these codes, and names the cause and the remedy.
+
+*ERR*
+	The command is invalid, unsupported or over a limit, and has changed nothing. The exception is the message _the
+	command may or may not have taken effect_: the cluster did not confirm a change, so do not rely on the lock. An
+	unknown outcome is never reported as nil.
+
+*CLUSTERDOWN*
+	The cluster is unreachable or has no quorum. Nothing was changed.
+
+*IDONTKNOW*
+	The instance is cut off from the cluster, so the client should ask the next Sentinel for the master.
+
+*TRYAGAIN*
+	The lock kept changing while the command ran. Nothing was changed.
+
+*DENIED*
+	The client is on another host, and neither *--visitors* nor *--open* is given.
+
+*NOAUTH*, *WRONGPASS*
+	The credentials are missing or invalid.
+
+*NOPERM*
+	The cluster's access rules forbid the command.
+
+*NOSCRIPT*
+	The script is not in this instance's cache.
+
+*EXECABORT*, *NOPROTO*, *OOM*
+	A transaction, a protocol version other than 2 or 3, or a lack of memory.
+
+A malformed or oversized request gets _ERR Protocol error_, and its connection is closed.
+
+# LIMITS
+
+[[ *Item*
+:< *Limit*
+|  Lock name
+:  512 bytes, including the prefix and the database number; an escaped byte counts as 3
+|  Value
+:  4096 bytes, counted in the same way
+|  TTL
+:  24 hours including the allowance for clock drift, which leaves about 19 hours by default
+|  Databases
+:  0 to 65535
+|  Keys in a command
+:  64 in *MGET* and *EXISTS*, otherwise 1
+|  Request
+:  128 KiB and 255 arguments; 4 KiB for an inline command
+|  Script
+:  16 KiB of source text
+|  One run of a script
+:  100000 instructions, 50 ms of CPU time and about 1 MiB of allocations
+|  Result of a script
+:  256 KiB and 16 levels
+|  Script cache
+:  1024 scripts; a new one replaces a script that has been unused for a minute
+|  Users
+:  64
+|  Connections
+:  8192
+
+If the script cache is full, *SCRIPT LOAD* fails and *EVAL* still works.
+
+At the limit on connections, a new one replaces the oldest that is not authorized, and is refused if there is none. The
+limit needs 9216 open files; with less, it shrinks and a warning is logged. A TLS handshake may take 10 seconds.
+
+# SERVICE
+
+*systemctl enable --now lockd-redis* starts the service. Set its options and endpoints in _/etc/default/lockd-redis_:
+
+```
+OPTIONS="--listen *:7379 --visitors /etc/lockd/redis-users --server-cert /etc/lockd/redis.crt --server-key /etc/lockd/redis.key"
+LOCKD_ENDPOINTS=10.0.0.1:7600,10.0.0.2:7600,10.0.0.3:7600
+```
+
+The service runs under the account _lockd-redis_, which the Debian package creates. After *cmake --install*, create it
+with *systemd-sysusers*. Give it access to private files with *chgrp lockd-redis* and *chmod 640*.
+
+# SIGNALS
+
+*SIGHUP*, *systemctl reload lockd-redis*
+	Reloads the user file and all certificates. Certificates are also reloaded within two seconds of a change. If a
+	file is invalid, the error is logged and its previous contents stay in effect.
+
+*SIGTERM*, *SIGINT*
+	Finishes the running commands and exits. Locks stay held.
+
+# ENVIRONMENT, FILES
+
+*lockd-redis* reads endpoints and TLS settings from the same variables and files as *lockctl*(1).
+
+# EXIT STATUS
+
+*0*
+	Stopped by SIGTERM or SIGINT.
+
+*64*
+	An option or file is invalid.
+
+*70*
+	The server could not start.
+
+# EXAMPLES
+
+```
+lockd-redis &
+redis-cli -p 7379 SET nightly my-value NX PX 30000
+redis-cli -p 7379 LOCKD.TOKEN nightly my-value
+lockctl why redis/0/nightly
+```
+
+# SEE ALSO
+
+*lockctl*(1), *lockd-web*(1), *lockd*(8), *lockd_lease_acquire*(3)

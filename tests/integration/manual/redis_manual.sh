@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# redis_manual.sh BUILD SOURCE: runs every code block of docs/REDIS.md with the installed programs, and kills a gateway
+# under the page's Sentinel client. Also checks that lockd-redis(1) names every option and command.
+. "$(dirname "$0")/../harness/doc_commands.bash"
+build=$(realpath "$1") source=$(realpath "$2")
+/usr/bin/python3 -c 'import redis' 2>/dev/null || { echo "skipped: needs python3-redis"; exit 77; }
+doc_isolate "$(realpath "$0")" "$build" "$source"
+doc_install "$build"
+
+page=$source/docs/man/lockd-redis.1.scd
+options=$(lockd-redis --help | grep -oE -- '--[a-z]+(-[a-z]+)*') || fail "--help lists no options"
+commands=$(grep -hoP '^\t\{"\K[a-z.]+(?=", \w+, \d)' "$source"/gateways/redis/commands/*.c) || fail "no command tables"
+for word in $options ${commands^^}; do
+	grep -qE -- "\*${word}[* ]" "$page" || fail "lockd-redis(1) lacks $word"
+done
+
+/usr/bin/python3 "$source/tests/integration/manual/procedures.py" extract . "$source/docs/REDIS.md"
+move='REDIS/Move a redis-py program' failover='REDIS/Fail over between gateways'
+fencing='REDIS/What Redis clients still lack'
+[ "$(find REDIS -type f | wc -l)" = 5 ] || fail "the page has a block that this test does not run"
+
+# start BLOCK LOG: runs a block in this shell, and waits until the gateway that it starts in the background listens.
+start() {
+	# shellcheck disable=SC1090 # The block comes from the page.
+	. "$1" >out 2>&1 || fail "$1"
+	for _ in {1..600}; do
+		grep -qs 'listening on' "$2" && return
+		sleep 0.1
+	done
+	fail "the gateway of $1 does not listen"
+}
+run_python() { cat "$@" | timeout 100 /usr/bin/python3 - >out 2>&1 || fail "$*"; }
+
+start "$move.1" lockd-redis.log
+first_gateway=$!
+run_python "$move.2" "$fencing.1" "$fencing.1"
+grep -q 'redis/0/nightly' out || fail "lockctl does not show the lock"
+mapfile -t tokens < <(sed -n 's/^fencing token //p' out)
+[ "${#tokens[@]}" = 2 ] && [ "${tokens[1]}" -gt "${tokens[0]}" ] || fail "the fencing tokens do not increase"
+
+start "$failover.1" lockd-redis-2.log
+cat >kill_gateway.py <<END
+import os, select, signal
+
+lock = locks.lock("nightly", timeout=600)
+assert lock.acquire(blocking=False)
+assert gateways.discover_master("mymaster") == ("127.0.0.1", 7379)
+process = os.pidfd_open($first_gateway)
+signal.pidfd_send_signal(process, signal.SIGKILL)
+select.select([process], [], [])
+assert not locks.lock("nightly", timeout=600).acquire(blocking=False)
+assert gateways.discover_master("mymaster") == ("127.0.0.1", 7380)
+lock.extend(10)
+lock.release()
+END
+run_python "$move.2" "$failover.2" kill_gateway.py "$fencing.1"
+echo ok
