@@ -130,7 +130,6 @@ static void on_changed(void *arg, enum lockd_status status, const struct lockd_l
 		execution->committed = true;
 	} else if (status == LOCKD_HELD || status == LOCKD_RESTING) {
 		key->state = KEY_TAKEN;
-		key->cached = false;
 		execution->conflicts++;
 	} else if (status == LOCKD_NOT_HOLDER || status == LOCKD_MISMATCH) {
 		key->state = KEY_UNREAD;
@@ -236,11 +235,12 @@ static enum key_change run_command(struct execution *execution, const struct req
 	return transaction_finish(&execution->transaction);
 }
 
-/* Only an acquire makes a session give up a cached lock. A command that would acquire a free lock therefore tries. */
+/* Only an acquire makes a session give up a cached lock. A command that would acquire a free lock therefore tries,
+ * but only once, because the session may be using the lock. */
 static bool would_acquire_cached(struct execution *execution, const struct request *request) {
 	struct key *key = execution->transaction.n_keys == 1 ? execution->transaction.keys[0] : NULL;
 
-	if (!key || key->state != KEY_FOREIGN || !key->cached)
+	if (!key || key->state != KEY_FOREIGN || !key->cached || execution->conflicts > 0)
 		return false;
 	key->state = KEY_FREE;
 	if (run_command(execution, request) == CHANGE_ACQUIRE)

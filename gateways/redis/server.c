@@ -200,6 +200,7 @@ int server_run(const struct options *options, const sigset_t *signals) {
 		gateway_log(LOG_LEVEL_INFO, "listening on %s", address);
 		serve(&server);
 	}
+	server.gateway.cut_off = NULL; /* closing the users' handles can still deliver the result of a probe */
 	users_close(server.gateway.users);
 	credentials_unref(server.credentials);
 	scripts_free(server.gateway.scripts);

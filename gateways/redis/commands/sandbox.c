@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/redis/commands/sandbox.h"
+#include "gateways/base/clock.h"
 #include "gateways/redis/protocol/limits.h"
 
 #include <lualib.h>
@@ -7,7 +8,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-enum { HOOK_INSTRUCTIONS = 100, GARBAGE_BYTES_MIN = 256 << 10 };
+enum { GARBAGE_BYTES_MIN = 256 << 10 };
 
 /* The registry's key for the table behind the read-only global variables. */
 static const char globals_key[] = "globals";
@@ -22,7 +23,8 @@ struct sandbox {
 	bool limited;
 	size_t allowance_bytes;
 	unsigned instructions;
-	int64_t cpu_end_ms;   /* 0 until the first hook */
+	int64_t checked_ms;   /* when the CPU time was last read, or the run began */
+	int64_t cpu_end_ms;   /* 0 until the first reading */
 	const char *exceeded; /* the error for a limit, or NULL */
 	char error[512];
 };
@@ -66,21 +68,30 @@ static int64_t cpu_ms(void) {
 	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
+/* Reading the CPU time is a system call, so it is done at most once per millisecond, and not at all for a short run. */
+static bool is_out_of_time(struct sandbox *sandbox) {
+	const int64_t now_ms = clock_ms();
+
+	if (now_ms == sandbox->checked_ms)
+		return false;
+	sandbox->checked_ms = now_ms;
+	if (!sandbox->cpu_end_ms)
+		sandbox->cpu_end_ms = cpu_ms() + REDIS_SCRIPT_CPU_MS_MAX;
+	return cpu_ms() > sandbox->cpu_end_ms;
+}
+
+/* Runs before every instruction, because a single comparison of long strings can take milliseconds. pcall() can catch
+ * the error, but the next instruction raises it again. */
 static void check_limits(lua_State *lua, lua_Debug *event) {
 	struct sandbox *sandbox = sandbox_of(lua);
 
 	(void)event;
-	sandbox->instructions += HOOK_INSTRUCTIONS;
-	if (!sandbox->cpu_end_ms)
-		sandbox->cpu_end_ms = cpu_ms() + REDIS_SCRIPT_CPU_MS_MAX;
-	else if (!sandbox->exceeded && sandbox->instructions > REDIS_SCRIPT_INSTRUCTIONS_MAX)
+	if (!sandbox->exceeded && ++sandbox->instructions > REDIS_SCRIPT_INSTRUCTIONS_MAX)
 		sandbox->exceeded = "ERR the script was stopped after 100000 instructions";
-	else if (!sandbox->exceeded && cpu_ms() > sandbox->cpu_end_ms)
+	if (!sandbox->exceeded && is_out_of_time(sandbox))
 		sandbox->exceeded = "ERR the script was stopped after 50 ms of CPU time";
 	if (!sandbox->exceeded)
 		return;
-	/* pcall() can catch the error, so every further instruction raises it again. */
-	(void)lua_sethook(lua, check_limits, LUA_MASKCOUNT, 1);
 	lua_pushnil(lua);
 	(void)lua_error(lua);
 }
@@ -265,9 +276,10 @@ const char *sandbox_run(struct sandbox *sandbox, lua_CFunction function, void *a
 	/* Any run may have to enlarge the table of all strings, which grows with the cached scripts. */
 	sandbox->allowance_bytes = REDIS_SCRIPT_ALLOCATED_BYTES_MAX + sandbox->bytes / 2;
 	sandbox->instructions = 0;
+	sandbox->checked_ms = clock_ms();
 	sandbox->cpu_end_ms = 0;
 	sandbox->exceeded = NULL;
-	(void)lua_sethook(lua, check_limits, LUA_MASKCOUNT, HOOK_INSTRUCTIONS);
+	(void)lua_sethook(lua, check_limits, LUA_MASKCOUNT, 1);
 	sandbox->limited = true;
 	failed = lua_cpcall(lua, function, NULL) != 0;
 	sandbox->limited = false;

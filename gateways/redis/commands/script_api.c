@@ -49,11 +49,12 @@ static void push_reply(lua_State *lua, const char *at) {
 	}
 }
 
-static void take_request(lua_State *lua, struct request *request) {
+/* Returns NULL, or the error for invalid arguments. */
+static const char *take_request(lua_State *lua, struct request *request) {
 	const int n = lua_gettop(lua);
 
 	if (n == 0 || n > REDIS_WORDS_MAX)
-		(void)luaL_error(lua, "a command must have a name and at most 255 arguments");
+		return "ERR a command must have a name and at most 255 arguments";
 	request->n = (size_t)n;
 	for (int i = 1; i <= n; i++) {
 		/* Lua's own conversion has only 14 digits. */
@@ -65,9 +66,10 @@ static void take_request(lua_State *lua, struct request *request) {
 			lua_replace(lua, i);
 		}
 		if (lua_type(lua, i) != LUA_TSTRING)
-			(void)luaL_error(lua, "the arguments of a command must be strings or numbers");
+			return "ERR the arguments of a command must be strings or numbers";
 		request->words[i - 1].bytes = lua_tolstring(lua, i, &request->words[i - 1].n);
 	}
+	return NULL;
 }
 
 /* Runs a command and pushes its reply. Returns whether that is an error. */
@@ -75,13 +77,19 @@ static bool run_command(lua_State *lua) {
 	struct script_run *run = sandbox_arg(lua);
 	struct call call = *run->call;
 	struct request request;
+	const char *error = take_request(lua, &request);
 
-	take_request(lua, &request);
+	if (error) {
+		push_tagged(lua, "err", error, strlen(error));
+		return true;
+	}
 	buffer_clear(&run->nested.buffer);
 	call.request = &request;
 	call.reply = &run->nested;
 	call.in_script = true;
-	command_run(&call);
+	/* A script that has caught the error of a void run continues on a path that a complete run would not take. */
+	if (!transaction_is_void(call.transaction))
+		command_run(&call);
 	if (run->nested.buffer.failed)
 		transaction_refuse(call.transaction, error_no_memory);
 	if (transaction_is_void(call.transaction))
@@ -151,9 +159,8 @@ static void write_value(lua_State *lua, struct reply *reply, int depth) {
 	const int type = lua_type(lua, -1);
 	struct slice text;
 
-	if (depth > REDIS_SCRIPT_REPLY_DEPTH_MAX || reply->buffer.n > REDIS_SCRIPT_REPLY_BYTES_MAX ||
-	    reply->buffer.failed)
-		(void)luaL_error(lua, "the script's result is larger than 256 KiB or has more than 16 levels");
+	if (depth > REDIS_SCRIPT_REPLY_DEPTH_MAX)
+		(void)luaL_error(lua, "the script's result has more than 16 levels");
 	if (type == LUA_TSTRING) {
 		text.bytes = lua_tolstring(lua, -1, &text.n);
 		reply_bytes(reply, text);
@@ -177,6 +184,8 @@ static void write_value(lua_State *lua, struct reply *reply, int depth) {
 			write_value(lua, reply, depth + 1);
 		}
 	}
+	if (reply->buffer.n > REDIS_SCRIPT_REPLY_BYTES_MAX || reply->buffer.failed)
+		(void)luaL_error(lua, "the script's result is larger than 256 KiB");
 	lua_pop(lua, 1);
 }
 
