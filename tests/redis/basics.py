@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The lock idiom from end to end, on one node."""
-from fixture import Cluster, Gateway, run_tests
+from fixture import RELEASE, Cluster, Gateway, run_tests
 from resp import refused
-
-RELEASE = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) else return 0 end"
 
 
 def test_a_key_is_a_lock():

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import resource
+import signal
 import subprocess
 import sys
 import time
@@ -12,21 +13,26 @@ from pathlib import Path
 from resp import Connection
 
 sys.path.append(str(Path(__file__).parent.parent / "conformance"))
-from cluster import Server, eventually, frozen, killed  # noqa: E402
-
-__all__ = ["BUILD", "FOLDER", "Cluster", "Gateway", "RedisServer", "eventually", "frozen", "killed", "run_tests"]
+from cluster import Server, eventually, frozen, killed  # noqa: E402, F401
 
 BUILD, FOLDER = Path(sys.argv[1]), Path(sys.argv[2])
 _ports = [int(port) for port in sys.argv[3].split()]
 
+# The scripts with which lock libraries release and extend a lock.
+RELEASE = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0"
+EXTEND = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('pexpire', KEYS[1], ARGV[2]) end return 0"
+HOUR_MS = 3600000  # a TTL that outlasts every test
+
 
 class Cluster:
-    """Sets LOCKD_ENDPOINTS, which gateways and lockctl then use."""
+    """Sets LOCKD_ENDPOINTS, which gateways and lockctl then use. All clients of a single node can be made to pass
+    through a proxy."""
 
-    def __init__(self, size=1, *options):
+    def __init__(self, size=1, *options, proxy=None):
         clients, peers = [_ports.pop() for _ in range(size)], [_ports.pop() for _ in range(size)]
-        self.endpoints = os.environ["LOCKD_ENDPOINTS"] = ",".join(f"127.0.0.1:{port}" for port in clients)
-        members = [f"--peer={i + 1} 127.0.0.1:{peers[i]} 127.0.0.1:{clients[i]}" for i in range(size)]
+        public = [proxy.forward_to(clients[0])] if proxy else clients
+        self.endpoints = os.environ["LOCKD_ENDPOINTS"] = ",".join(f"127.0.0.1:{port}" for port in public)
+        members = [f"--peer={i + 1} 127.0.0.1:{peers[i]} 127.0.0.1:{public[i]}" for i in range(size)]
         self.nodes = [
             Server([BUILD / "lockd/lockd", f"--node={i + 1}", f"--data={FOLDER}/node{port}", *members, *options,
                     f"--listen-peer=127.0.0.1:{peers[i]}", f"--listen-client=127.0.0.1:{port}"],
@@ -89,6 +95,26 @@ class Gateway:
             return len(found) >= count and found
 
         return eventually(matches, f"lockd-redis does not log '{pattern}'")
+
+    def reload(self):
+        """Returns whether all files were valid."""
+        outcome = "reloaded users|reload incomplete"
+        count = len(re.findall(outcome, self.log.read_text()))
+        self.process.send_signal(signal.SIGHUP)
+        return self.await_log(outcome, count + 1)[-1] == "reloaded users"
+
+    def cpu_seconds(self):
+        fields = Path(f"/proc/{self.process.pid}/stat").read_text().split()
+        return (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
+
+    def await_idle(self):
+        """Fails if the gateway keeps using the CPU."""
+        def is_idle():
+            before = self.cpu_seconds()
+            time.sleep(0.3)
+            return self.cpu_seconds() - before < 0.015
+
+        eventually(is_idle, "lockd-redis does not become idle")
 
     def connect(self, tls=None):
         return Connection(self.port, tls)
