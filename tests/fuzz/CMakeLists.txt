@@ -50,5 +50,6 @@ fuzz_target(command_lines SOURCES ${PROJECT_SOURCE_DIR}/gateways/base/options.c
 fuzz_target(text_values SOURCES ${cli}/base/duration.c ${cli}/base/escape.c ${cli}/base/slots.c ${cli}/base/text_file.c
             ${cli}/cert/hosts.c LIBS fuzz-client io PkgConfig::JANSSON)
 fuzz_target(http_requests LIBS web)
+fuzz_target(redis_requests LIBS redis-gateway -Wl,--wrap=users_find)
 fuzz_target(replies LIBS fuzz-client)
 fuzz_target(certificates LIBS tls)
