@@ -124,12 +124,16 @@ returned, so a leader can finish its work.
 :  wait for the recall or loss of a hold
 |  *lockd_lease_acquire*()
 :  acquire a lock that any process can renew or release by its token
+|  *lockd_lease_ttl_for*(), *lockd_lease_valid_for*()
+:  convert between a TTL and the time for which a holder can rely on it
 |  *lockd_observe*()
 :  follow the leader of one election
 |  *lockd_watch*()
 :  receive all lock events under a prefix
 |  *lockd_look*()
 :  read the holders, waiters and cooldown of a lock
+|  *lockd_look_async*()
+:  the same, without blocking
 |  *lockd_look_below*()
 :  list locks
 |  *lockd_look_below_partial*()

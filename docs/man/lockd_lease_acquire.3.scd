@@ -2,7 +2,7 @@ lockd_lease_acquire(3)
 
 # NAME
 
-lockd_lease_acquire, lockd_lease_renew, lockd_lease_keep_alive, lockd_lease_update, lockd_lease_release, lockd_lease_withdraw, lockd_lease_acquire_async, lockd_lease_renew_async, lockd_lease_keep_alive_async, lockd_lease_update_async, lockd_lease_release_async, lockd_lease_withdraw_async, lockd_lease_cancel, lockd_lease_ttl_version, lockd_lease_abandon - hold a lock without a session
+lockd_lease_acquire, lockd_lease_renew, lockd_lease_keep_alive, lockd_lease_update, lockd_lease_release, lockd_lease_withdraw, lockd_lease_acquire_async, lockd_lease_renew_async, lockd_lease_keep_alive_async, lockd_lease_update_async, lockd_lease_release_async, lockd_lease_withdraw_async, lockd_lease_cancel, lockd_lease_ttl_version, lockd_lease_ttl_for, lockd_lease_valid_for, lockd_lease_abandon - hold a lock without a session
 
 # SYNOPSIS
 
@@ -70,6 +70,8 @@ enum lockd_status lockd_lease_withdraw_async(struct lockd_client *client, const 
 enum lockd_status lockd_lease_cancel(struct lockd_client *client, uint64_t call);
 
 uint64_t lockd_lease_ttl_version(const struct lockd_lease *lease);
+int64_t lockd_lease_ttl_for(struct lockd_client *client, uint32_t valid_ms);
+int64_t lockd_lease_valid_for(struct lockd_client *client, uint32_t ttl_ms);
 enum lockd_status lockd_lease_abandon(struct lockd_client *client, const char *name, const char *request_id,
                                       uint64_t call);
 ```
@@ -171,6 +173,11 @@ Every successful acquire, renewal and update increments the lease's version; a k
 for the pointer that a running _done_ callback has received, and *lockd_look*(3) reports it with the holder. An update
 with a nonzero _ttl_version_ fails with *LOCKD_MISMATCH* if it would change a lease that has another version, so a
 delayed request cannot undo a later one. With 0, the library reads the version first.
+
+*lockd_lease_ttl_for*() serves callers that rely on their whole TTL. It adds the allowance for clock drift to _valid_ms_,
+and returns a TTL that gives a _lease_ms_ of at least _valid_ms_. The result is never below the cluster's minimum TTL,
+but can exceed its maximum. *lockd_lease_valid_for*() is the inverse, rounded down. Neither function blocks, and both
+return -1 until a node has answered.
 
 If the caller has left when an acquire with an ID reports its grant, call *lockd_lease_abandon*() with the number from
 _ret_call_. The grant becomes unclaimed again, unless another call has found it too.

@@ -2,7 +2,7 @@ lockd_look(3)
 
 # NAME
 
-lockd_look, lockd_look_below, lockd_views_free, lockd_sessions, lockd_session_list_free, lockd_session_principal, lockd_nodes, lockd_node_list_free, lockd_node_protection, lockd_node_group, lockd_node_sessions, lockd_look_below_partial, lockd_sessions_partial, lockd_look_next - read locks, sessions and nodes
+lockd_look, lockd_look_async, lockd_look_below, lockd_views_free, lockd_sessions, lockd_session_list_free, lockd_session_principal, lockd_nodes, lockd_node_list_free, lockd_node_protection, lockd_node_group, lockd_node_sessions, lockd_look_below_partial, lockd_sessions_partial, lockd_look_next - read locks, sessions and nodes
 
 # SYNOPSIS
 
@@ -20,6 +20,11 @@ enum lockd_status lockd_look(struct lockd_client *client, const char *name,
 enum lockd_status lockd_look_below(struct lockd_client *client, const char *prefix,
                                    const struct lockd_read *read, int timeout_ms, struct lockd_views **ret);
 void lockd_views_free(struct lockd_views *views);
+
+typedef void lockd_view_fn(void *user, enum lockd_status status, const struct lockd_view *view);
+
+enum lockd_status lockd_look_async(struct lockd_client *client, const char *name, int timeout_ms,
+                                   lockd_view_fn *done, void *user);
 
 enum lockd_status lockd_sessions(struct lockd_client *client,
                                  const struct lockd_read *read, int timeout_ms,
@@ -61,6 +66,10 @@ enum lockd_status lockd_look_next(struct lockd_client *client, struct lockd_curs
 - the locks that the first holder is itself waiting for;
 - the waiters and their values, in queue order;
 - the remaining cooldown.
+
+*lockd_look_async*() starts a linearizable *lockd_look*() and returns immediately. If it returns *OK*, it calls _done_
+exactly once, with *CLOSED* if the handle is closed first. _view_ is NULL unless the status is *OK*, and is valid only
+during the callback.
 
 *lockd_look_below*() lists the locks whose names start with _prefix_, with at most one holder each. NULL matches all
 locks. The holder of an election's lock is its leader.
@@ -155,6 +164,9 @@ responded.
 *DEADLINE*, *UNREACHABLE*
 	No response arrived. *UNREACHABLE* is also returned if _node_ is unknown or cannot be reached. Reads are safe to
 	retry.
+
+*LIMIT*
+	The handle has too many unfinished calls to start *lockd_look_async*().
 
 *DISK_FULL*
 	Full disks prevent the election of a leader. Stale reads still work.

@@ -1,0 +1,11 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# gateway_calls.sh BUILD: runs gateway_calls.c against three Raft groups.
+# shellcheck source=tests/integration/harness/test.bash
+. "$(dirname "$0")/../harness/test.bash"
+cluster_begin "$1" 1
+peer_flags+=(--groups 3)
+node_start 1
+cluster_wait_leader 20 >/dev/null || fail "no leader"
+expect_exit 0 "$bin/tests/integration/gateway_calls" "${node_pid[1]}"
+echo ok
