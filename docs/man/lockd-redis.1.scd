@@ -136,7 +136,8 @@ the lock has changed in between, the command runs again.
 ## Sentinel
 
 *SENTINEL* *GET-MASTER-ADDR-BY-NAME* | *MASTER* | *MASTERS*
-	Name this instance as the master. The first two accept any name.
+	Name this instance as the master. The first two accept any name. While the instance cannot reach the cluster,
+	the first returns the error *IDONTKNOW*, and the others report the master as down.
 
 *SENTINEL* *SENTINELS* | *REPLICAS* | *SLAVES*
 	Return an empty list.

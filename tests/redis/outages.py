@@ -52,11 +52,12 @@ def test_outage():
                     refused(redis(*words), "CLUSTERDOWN")
                     assert redis.has_ended()
             refused(ask(gateway, "PING"), "CLUSTERDOWN")
-            assert ask(gateway, "SENTINEL", "get-master-addr-by-name", "mymaster") is None
+            refused(ask(gateway, "SENTINEL", "get-master-addr-by-name", "mymaster"), "IDONTKNOW")
             assert b"s_down,master" in ask(gateway, "SENTINEL", "masters")[0]
             gateway.await_idle()
         # Sentinel clients send no commands to this gateway, so it has to notice the recovery by itself.
-        eventually(lambda: ask(gateway, "SENTINEL", "get-master-addr-by-name", "mymaster"), "the gateway stays down")
+        eventually(lambda: isinstance(ask(gateway, "SENTINEL", "get-master-addr-by-name", "mymaster"), list),
+                   "the gateway stays down")
         eventually(lambda: ask(gateway, "MGET", "held", "free") == [b"v", None], "the locks have changed")
 
 

@@ -44,8 +44,9 @@ static void sentinel(const struct call *call) {
 	const struct slice what = request->words[1];
 
 	if (request->n == 3 && slice_is(what, "get-master-addr-by-name")) {
+		/* A null reply means that the name is unknown, so Predis would not ask another Sentinel. */
 		if (call->gateway->cut_off) {
-			reply_null_array(call->reply);
+			reply_error(call->reply, "IDONTKNOW lockd-redis cannot reach the cluster; ask another gateway");
 			return;
 		}
 		reply_array(call->reply, 2);
