@@ -28,6 +28,11 @@ probe_of() {
 	etcd-server) echo program etcd ;;
 	etcd-client) echo program etcdctl ;;
 	gnuplot-nox) echo program gnuplot ;;
+	php-cli) echo program php ;;
+	php-redis) echo php-extension redis ;;
+	php-predis) echo php-library Predis ;;
+	php-illuminate-cache) echo php-library Illuminate/Cache ;;
+	php-illuminate-redis) echo php-library Illuminate/Redis ;;
 	libc6-dev) echo header stdio.h ;;
 	libnng-dev) echo header nng/nng.h ;;
 	uthash-dev) echo header uthash.h ;;
@@ -62,6 +67,8 @@ is_present() {
 	module) pkg-config --exists "$2" ;;
 	library) [[ $("${CC:-cc}" -print-file-name="$2") == /* ]] ;;
 	runtime) compgen -G "$(clang -print-resource-dir)/lib/*/$2*" ;;
+	php-extension) php --ri "$2" ;;
+	php-library) php -r "require '$2/autoload.php';" ;;
 	python) python3 -c "import $2" || /usr/bin/python3 -c "import $2" ;;
 	esac >/dev/null 2>&1
 }

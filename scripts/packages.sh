@@ -23,6 +23,8 @@ case ${1:-} in
 	packages+=(bash-completion zsh fish tmux prometheus haproxy nginx redis-server cron)
 	packages+=(default-jdk-headless checkstyle maven libmaven-{compiler,install,jar,resources}-plugin-java)
 	packages+=(libsurefire-java)
+	packages+=(python3-redis python3-tooz python3-fixtures python3-testtools)
+	packages+=(php-cli php-illuminate-cache php-illuminate-redis php-predis php-redis)
 	packages+=(python3-gevent python3-eventlet chromium chromium-driver) ;&
 quick) packages+=(python3 python3-jsonschema curl xz-utils) ;;
 build) ;;
@@ -35,6 +37,12 @@ esac
 # shellcheck source=scripts/apt.bash
 . "$(dirname "$0")/apt.bash"
 install_packages "${packages[@]}"
+if [[ " ${packages[*]} " == *" npm "* ]]; then
+	"$(dirname "$0")/../tests/redis/clients/npm/install.sh" || {
+		echo "$0: npm cannot install the packages of tests/redis/clients/npm; it needs a reachable registry" >&2
+		exit 77
+	}
+fi
 
 # Debian's nodejs contains the type declarations of Node.js, which tests/sdk/node_types.sh needs. If Node.js comes from
 # elsewhere, the two packages conflict, so Debian's is only unpacked.

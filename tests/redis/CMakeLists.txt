@@ -7,3 +7,4 @@ endforeach()
 if(NOT LOCKD_SANITIZE) # Python cannot load a library with sanitizers.
   integration_test(run full 300 NAME redis.native ARGS native)
 endif()
+add_subdirectory(clients)

@@ -24,6 +24,11 @@ EXTEND = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('pexpi
 HOUR_MS = 3600000  # a TTL that outlasts every test
 
 
+def take_port():
+    """Returns a port that no other test uses, even while nothing listens on it."""
+    return _ports.pop()
+
+
 class Cluster:
     """Sets LOCKD_ENDPOINTS, which gateways and lockctl then use. All clients of a single node can be made to pass
     through a proxy."""
@@ -53,6 +58,13 @@ class Cluster:
 
     def await_health(self):
         eventually(lambda: self.attempt("health").returncode == 0, "the cluster is not healthy")
+
+    def leader(self):
+        def find():
+            nodes = json.loads(self.attempt("status", "--json").stdout or "{}").get("nodes", [])
+            return sorted((node["term"], node["node"]) for node in nodes if node.get("role") == "leader")
+
+        return self.nodes[eventually(find, "the cluster has no leader")[-1][1] - 1]
 
     def show(self, name):
         """Returns an empty dictionary for a free lock."""

@@ -1,0 +1,121 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Each client library behaves on lockd-redis as it does on Redis, and keeps its lock through a failover."""
+import os
+import re
+import subprocess
+import time
+
+from driver import PYTHON, WITHOUT_SENTINEL, all_drivers, key_of, run_each
+from fixture import FOLDER, Cluster, Gateway, RedisServer, run_tests, take_port
+
+TTL = 900  # seconds; no lock expires unless the test shortens it
+PASSWORD = "clients-0123456789abcdef"
+
+cluster, redis = Cluster(3), RedisServer()
+
+
+def expect(driver, answer, *allowed):
+    assert answer in allowed, f"{driver.library} answers {answer!r} instead of {allowed}"
+
+
+def can_extend(driver):
+    return not driver.library.startswith("laravel")
+
+
+def check_lock(driver, server):
+    name, key = driver.library, key_of(driver.library)
+    with server.connect() as observer:
+        expect(driver, driver.acquire("first", name, TTL), "yes")
+        assert 0 < observer("TTL", key) <= TTL + 1, name
+        expect(driver, driver.acquire("second", name, TTL), "no")
+        if can_extend(driver):
+            assert observer("EXPIRE", key, TTL // 3) == 1, name
+            expect(driver, driver("extend", "first"), "yes")
+            assert observer("TTL", key) > TTL // 2, name
+        expect(driver, driver("release", "first"), "yes")
+        assert observer("EXISTS", key) == 0, name
+
+        # A waiter gets an expired lock, and the former holder can neither extend nor release it.
+        expect(driver, driver.acquire("first", name, TTL), "yes")
+        first_value = observer("GET", key)
+        assert observer("PEXPIRE", key, 500) == 1, name
+        expect(driver, driver.acquire("second", name, TTL, wait=60), "yes")
+        second_value = observer("GET", key)
+        assert second_value not in (first_value, None), name
+        if can_extend(driver):
+            expect(driver, driver("extend", "first"), "no")
+        # redis-semaphore does not report the result of a release.
+        expect(driver, driver("release", "first"), "yes" if name == "redis-semaphore" else "no")
+        assert observer("GET", key) == second_value, name
+        expect(driver, driver("release", "second"), "yes")
+        assert observer("EXISTS", key) == 0, name
+
+
+def check_libraries(server):
+    with all_drivers([server]) as drivers:
+        run_each(lambda driver: check_lock(driver, server), drivers)
+
+
+def run_tooz_tests(server):
+    """Returns the names of the tests that passed. tooz skips those of shared locks for every Redis server."""
+    result = subprocess.run([*PYTHON, "-m", "unittest", "-v", "-k", "*TestAPI.*lock*",
+                             "tooz.tests.test_coordination"], capture_output=True, text=True, cwd=FOLDER,
+                            env={**os.environ, "TOOZ_TEST_URL": f"redis://127.0.0.1:{server.port}?timeout={TTL}"})
+    assert result.returncode == 0, result.stderr
+    return re.findall(r"(test_\w+)\)? \.\.\. ok$", result.stderr, re.MULTILINE)
+
+
+def test_on_redis():
+    check_libraries(redis)
+
+
+def test_on_lockd():
+    with Gateway() as gateway:
+        check_libraries(gateway)
+
+
+def test_tooz_own_tests():
+    with Gateway() as gateway:
+        passed = run_tooz_tests(gateway)
+    assert len(passed) >= 15 and passed == run_tooz_tests(redis), passed
+    print(f"{len(passed)} tests of tooz pass on both servers")
+
+
+def first_answer(attempt):
+    """A library may report errors until it has found a working gateway."""
+    deadline = time.monotonic() + 60
+    while (answer := attempt()).startswith("error") and time.monotonic() < deadline:
+        time.sleep(0.1)
+    return answer
+
+
+def test_sentinel_failover():
+    """The first gateway cannot reach the cluster. The second is killed together with the leader."""
+    def acquire(driver):
+        expect(driver, first_answer(lambda: driver.acquire("first", f"failover-{driver.library}", TTL)), "yes")
+
+    def check_kept(driver):
+        name = f"failover-{driver.library}"
+        expect(driver, first_answer(lambda: driver.acquire("second", name, TTL)), "no")
+        if can_extend(driver):
+            expect(driver, driver("extend", "first"), "yes")
+        expect(driver, driver("release", "first"), "yes")
+        expect(driver, driver.acquire("second", name, TTL), "yes")
+
+    users = FOLDER / "users"
+    users.touch(0o600)
+    users.write_text(f"visitor = tester {PASSWORD}\n")
+    isolated = Gateway(f"--visitors={users}", f"--endpoints=127.0.0.1:{take_port()}", "--timeout=200ms")
+    second = Gateway(f"--visitors={users}", f"--listen=127.0.0.1:{take_port()}")
+    with isolated, Gateway(f"--visitors={users}") as third, all_drivers([isolated, second, third], PASSWORD) as drivers:
+        run_each(acquire, drivers)
+        with second.connect() as observer:
+            assert observer("AUTH", PASSWORD) == "OK"
+            connections = int(re.search(rb"connected_clients:(\d+)", observer("INFO"))[1])
+        assert connections > sum(driver.library != WITHOUT_SENTINEL for driver in drivers), connections
+        second.process.kill()
+        cluster.leader().kill()
+        run_each(check_kept, drivers)
+
+
+run_tests(globals())
