@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-all_parts=(release platforms packages clusters models simulator faults mutants fuzzers sanitizers timing)
+all_parts=(release platforms packages clusters gitea models simulator faults mutants fuzzers sanitizers timing)
 usage() {
 	cat <<'END'
 usage: scripts/search.sh [PART...] [FROM..TO]
@@ -15,6 +15,7 @@ Runs the given parts, or all of them:
   platforms   other C libraries, free-threaded Python, and bare Debian 12 and 13
   packages    the Debian packages, the container image, pip and FetchContent
   clusters    long runs of real clusters, and the upgrade from older releases
+  gitea       Gitea from conda-forge, with its global lock on lockd-redis
   models      the model checker and the largest log entries, with wider bounds
   simulator   simulated clusters from many seeds
   faults      disk faults, bit flips and a kill at every disk system call
@@ -75,6 +76,11 @@ part_clusters() {
 	step tests/integration/server/soak_options.sh "$release" 3 2 10
 	step run_test tests/released/groups_build_and_run.sh build/release
 	step run_test tests/released/leases_build_and_run.sh build/release
+}
+
+part_gitea() {
+	prepare all lockd lockctl lockd-redis
+	step run_test tests/redis/clients/gitea.sh build/release
 }
 
 part_models() {
