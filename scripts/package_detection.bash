@@ -41,6 +41,7 @@ probe_of() {
 	libsmartcols-dev) echo module smartcols ;;
 	libncurses-dev) echo module ncursesw ;;
 	libjansson-dev) echo module jansson ;;
+	liblua5.1-0-dev) echo module 'lua5.1|lua-5.1|lua51' ;;
 	libssl-dev) echo module openssl ;;
 	libcmocka-dev) echo module cmocka ;;
 	libhiredis-dev) echo module hiredis ;;
@@ -58,13 +59,19 @@ probe_of() {
 	esac
 }
 
+# has_module NAME[|NAME...]: distributions give some pkg-config modules different names.
+has_module() {
+	local name
+	for name in ${1//|/ }; do pkg-config --exists "$name" && return; done
+}
+
 # is_present KIND NAME
 is_present() {
 	case $1 in
 	optional) ;;
 	program) PATH=$PATH:/usr/sbin:/sbin command -v "$2" ;;
 	header) "${CC:-cc}" -E -x c - <<<"#include <$2>" ;;
-	module) pkg-config --exists "$2" ;;
+	module) has_module "$2" ;;
 	library) [[ $("${CC:-cc}" -print-file-name="$2") == /* ]] ;;
 	runtime) compgen -G "$(clang -print-resource-dir)/lib/*/$2*" ;;
 	php-extension) php --ri "$2" ;;
