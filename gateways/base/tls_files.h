@@ -22,7 +22,7 @@ struct tls_files {
 
 /* Returns 0, or an exit status after printing an error. Call tls_files_free() in both cases. */
 int tls_files_read(const struct options *options, struct tls_files *ret);
-void tls_files_free(struct tls_files *https);
+void tls_files_free(struct tls_files *files);
 /* Returns false after printing an error if clients that accept the `old` certificate would reject the `new` one,
  * because it is not valid at this time or has none of the old one's host names. */
 bool tls_files_may_replace(const struct tls_files *old, const struct tls_files *new, const char *path);

@@ -170,14 +170,13 @@ static void del(const struct call *call) {
 /* The token is a string, because Lua and JavaScript would round a large integer. */
 static void token(const struct call *call) {
 	const struct key *key = transaction_read(call->transaction, call->request->words[1]);
+	const bool matches = key && key->exists && slice_equals(key_value(key), call->request->words[2]);
 
-	if (!key || !key->exists || !slice_equals(key_value(key), call->request->words[2]))
-		reply_null(call->reply);
-	else if (key->state == KEY_FREE)
+	if (matches && key->state == KEY_FREE)
 		transaction_refuse(call->transaction,
 				   "ERR a lock has no fencing token until the script that sets it has "
 				   "returned; call LOCKD.TOKEN afterwards");
-	else if (key->state == KEY_LEASE && !key->revoked)
+	else if (matches && key->state == KEY_LEASE && !key->revoked)
 		reply_decimal(call->reply, key->token);
 	else
 		reply_null(call->reply);
