@@ -16,7 +16,7 @@ static void push_tagged(lua_State *lua, const char *tag, const char *text, size_
 
 /* Pushes the RESP2 reply at `at`, which this program has written and which is not an array. Returns its end. */
 static const char *push_scalar(lua_State *lua, const char *at) {
-	const char *end = rawmemchr(at, '\r');
+	const char *end = strchr(at, '\r');
 	const long long number = *at == ':' || *at == '$' ? strtoll(at + 1, NULL, 10) : 0;
 
 	if (*at == '+' || *at == '-') {
