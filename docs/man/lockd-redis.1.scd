@@ -10,8 +10,8 @@ lockd-redis - serve the locks of a lockd cluster to Redis lock libraries
 
 # DESCRIPTION
 
-*lockd-redis* implements the part of the Redis protocol (RESP2 and RESP3, with pipelining) that lock libraries use: *SET*
-with *NX* and a TTL, and short Lua scripts that release or extend a lock. It is not a key-value store.
+*lockd-redis* implements the part of the Redis protocol (RESP2 and RESP3, with pipelining) that lock libraries use:
+*SET* with *NX* and a TTL, and short Lua scripts that release or extend a lock. It is not a key-value store.
 
 It is an ordinary client of the cluster and stores no data. Several instances can run at once, and each serves every
 lock. By default, it listens on 127.0.0.1:7379 and serves only clients on its own host. The cluster must use state
@@ -190,8 +190,8 @@ with no user name, the name _default_ or its own. With *--server-ca*, it can pre
 A user needs the permissions *see* and *lock* for the prefix. With access rules, only the principal that acquired a lock
 can extend or release it, so give each user a certificate for the same principal on all instances.
 
-Credentials are checked for each command, also on an open connection. *HELLO*, *CLIENT*, *QUIT* and the Sentinel commands
-need none. Protect bearer tokens on the network with *--server-cert*.
+Credentials are checked for each command, also on an open connection. *HELLO*, *CLIENT*, *QUIT* and the Sentinel
+commands need none. Protect bearer tokens on the network with *--server-cert*.
 
 # ERRORS
 
