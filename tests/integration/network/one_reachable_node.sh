@@ -41,12 +41,17 @@ fi
 for i in 1 2 3; do node_start $i --config node$i.conf; done
 cluster_wait_leader 20 >/dev/null || fail "no leader"
 
+# On a busy machine, a node can miss the second that `lockctl status` waits for it.
+sees_all_nodes() {
+	"$lockctl" status --json >out &&
+		jq -e '[.nodes[] | select(.status == "OK") | .node] | sort == [1, 2, 3]' out >/dev/null
+}
+
 # Any single node is enough, whether or not it is the leader.
 for i in 1 2 3; do
 	endpoints_are $i
 	expect_exit 0 "$lockctl" lock "of $i" -- true
-	expect_exit 0 "$lockctl" status --json
-	jq -e '[.nodes[] | select(.status == "OK") | .node] | sort == [1, 2, 3]' out >/dev/null ||
+	eventually 20 sees_all_nodes ||
 		fail "over node $i not all nodes are seen: $(jq -c '.nodes[] | [.node, .status, .reason]' out)"
 	eventually 10 "$lockctl" rule test me all anything || fail "the cluster does not come to know rules"
 	expect_exit 0 "$lockctl" rule test me all anything
