@@ -175,9 +175,13 @@ _NOSCRIPT_.
 Give a client all instances as its Sentinels. It asks them in turn for the master, and each names itself. Locks are
 stored in the cluster, so the client can extend and release them through any instance.
 
-An instance is cut off once a read gets no answer from the cluster within *--timeout*. It then names no working master,
-fails *PING*, and closes each connection whose command gets no answer, so that clients move to another instance. It
-serves Sentinel clients again as soon as the cluster answers.
+An instance is cut off once a read gets no answer from the cluster within *--timeout*. An idle instance reads every 2
+seconds, or once a minute if the access rules deny it. A cut-off instance names no working master, fails *PING*, and
+closes each connection whose command gets no answer, so that clients move to another instance. It serves Sentinel
+clients again as soon as the cluster answers.
+
+If a client has closed its connection, the instance does not shorten a TTL for it. It also releases a lock that is
+granted to such a client after more than half a second.
 
 A client that waits for Sentinel to announce a new master, such as Jedis, needs a TCP load balancer instead.
 

@@ -463,6 +463,22 @@ struct user *users_ref_anonymous(struct users *users) {
 	return user;
 }
 
+struct user *users_ref_in_turn(struct users *users, unsigned turn) {
+	struct record *record;
+	struct user *user;
+	unsigned n = 1;
+
+	(void)pthread_mutex_lock(&users->mutex);
+	TAILQ_FOREACH (record, &users->active, next)
+		n++;
+	record = TAILQ_FIRST(&users->active);
+	for (unsigned i = 0; record && i < turn % n; i++)
+		record = TAILQ_NEXT(record, next);
+	user = user_ref(record ? &record->user : &users->anonymous->user);
+	(void)pthread_mutex_unlock(&users->mutex);
+	return user;
+}
+
 bool users_configured(struct users *users) {
 	bool known;
 

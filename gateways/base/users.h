@@ -58,6 +58,8 @@ void users_sweep(struct users *users);
 struct user *users_anonymous(struct users *users);
 /* Returns a new reference. */
 struct user *users_ref_anonymous(struct users *users);
+/* Returns a new reference to one of the users, which `turn` selects cyclically. The anonymous user comes last. */
+struct user *users_ref_in_turn(struct users *users, unsigned turn);
 /* Returns whether there is any user besides the anonymous one. */
 bool users_configured(struct users *users);
 

@@ -211,6 +211,19 @@ static void resume(struct execution *execution) {
 	advance((struct connection *)execution);
 }
 
+/* Asks the kernel, which also knows about the time in which this process was paused. */
+static bool has_left(const struct execution *execution, unsigned silent_ms) {
+	const struct connection *connection = (const struct connection *)execution;
+	struct tcp_info info;
+	socklen_t n = sizeof info;
+
+	if (connection->broken || getsockopt(connection->stream.fd, IPPROTO_TCP, TCP_INFO, &info, &n) < 0)
+		return connection->broken;
+	if (info.tcpi_state == TCP_CLOSE_WAIT)
+		return info.tcpi_last_data_recv >= silent_ms && info.tcpi_last_data_sent >= silent_ms;
+	return info.tcpi_state == TCP_CLOSE;
+}
+
 bool connections_run_ready(struct connections *connections) {
 	struct connection_list batch = TAILQ_HEAD_INITIALIZER(batch);
 	struct connection *connection;
@@ -286,8 +299,8 @@ void connections_add(struct connections *connections, int fd, const struct socka
 		return;
 	}
 	connection->connections = connections;
-	connection->execution =
-		(struct execution){.gateway = connections->gateway, .client = &connection->client, .resume = resume};
+	connection->execution = (struct execution){
+		.gateway = connections->gateway, .client = &connection->client, .resume = resume, .has_left = has_left};
 	connection->watcher = (struct watcher){.on_event = on_event, .arg = connection};
 	connection->client.id = ++connections->last_id;
 	connection->deadline_ms = credentials ? clock_ms() + HANDSHAKE_MS : 0;

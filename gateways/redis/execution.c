@@ -2,57 +2,24 @@
 #include "gateways/redis/execution.h"
 #include "gateways/base/clock.h"
 #include "gateways/base/ip_address.h"
-#include "gateways/base/log.h"
 #include "gateways/base/users.h"
 #include "gateways/redis/protocol/percent.h"
+#include "gateways/redis/reachability.h"
 
 #include <assert.h>
 #include <lockd/lease.h>
 #include <lockd/watch.h>
 #include <stdlib.h>
 
-enum { CONFLICTS_MAX = 32, PROBE_TIMEOUT_MS = 1000 };
+enum { CONFLICTS_MAX = 32 };
+
+/* A client that closes only its sending side looks like one that has left. It is served unless it has waited this long. */
+enum { PATIENCE_MS = 500 };
 
 struct read {
 	struct execution *execution;
 	struct key *key;
 };
-
-/* ---- Reachability ----------------------------------------------------------------------------------------------- */
-
-static bool is_unanswered(enum lockd_status status) {
-	return status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE;
-}
-
-/* A rejected certificate or a replaced cluster concerns only one user's handle. */
-static void note_read(struct gateway *gateway, struct user *user, enum lockd_status status) {
-	bool cut_off = is_unanswered(status) && !lockd_is_rejected(user->client) && !lockd_is_replaced(user->client);
-
-	if (cut_off && !gateway->cut_off) {
-		gateway->cut_off = user_ref(user);
-		gateway_log(LOG_LEVEL_WARNING, "cannot reach the cluster; Sentinel clients are sent to other gateways");
-	} else if (!cut_off && gateway->cut_off && (!is_unanswered(status) || user == gateway->cut_off)) {
-		user_unref(gateway->cut_off);
-		gateway->cut_off = NULL;
-		gateway_log(LOG_LEVEL_INFO, "serving Sentinel clients again");
-	}
-}
-
-static void on_probed(void *arg, enum lockd_status status, const struct lockd_view *view) {
-	struct gateway *gateway = arg;
-
-	(void)view;
-	gateway->probing = false;
-	if (gateway->cut_off && status != LOCKD_CLOSED)
-		note_read(gateway, gateway->cut_off, status);
-}
-
-/* Any answer counts, even a refusal. */
-void execution_probe(struct gateway *gateway) {
-	if (gateway->cut_off && !gateway->probing)
-		gateway->probing = lockd_look_async(gateway->cut_off->client, "lockd-redis", PROBE_TIMEOUT_MS,
-						    on_probed, gateway) == LOCKD_OK;
-}
 
 /* ---- Reads ------------------------------------------------------------------------------------------------------ */
 
@@ -84,7 +51,7 @@ static void on_read(void *arg, enum lockd_status status, const struct lockd_view
 	struct read *read = arg;
 	struct execution *execution = read->execution;
 
-	note_read(execution->gateway, execution->user, status);
+	reachability_note(execution->gateway, execution->user, status);
 	if (status == LOCKD_OK || status == LOCKD_NOT_FOUND)
 		fill_key(execution->user->client, view, read->key);
 	else
@@ -121,12 +88,22 @@ static void read_keys(struct execution *execution) {
 
 /* ---- Changes ---------------------------------------------------------------------------------------------------- */
 
+static void ignore_result(void *arg, enum lockd_status status, const struct lockd_lease *lease) {
+	(void)arg;
+	(void)status;
+	(void)lease;
+}
+
 static void on_changed(void *arg, enum lockd_status status, const struct lockd_lease *lease) {
 	struct execution *execution = arg;
 	struct key *key = execution->transaction.keys[0];
 
-	(void)lease;
-	if (status == LOCKD_OK) {
+	if (status == LOCKD_OK && execution->change == CHANGE_ACQUIRE && execution->has_left(execution, PATIENCE_MS)) {
+		/* If the release fails, the lease expires. */
+		(void)lockd_lease_release_async(execution->user->client, key->name, lease->token, 0,
+						execution->gateway->options->common.timeout_ms, ignore_result, NULL);
+		execution->failure = LOCKD_CANCELLED;
+	} else if (status == LOCKD_OK) {
 		execution->committed = true;
 	} else if (status == LOCKD_HELD || status == LOCKD_RESTING) {
 		key->state = KEY_TAKEN;
@@ -171,6 +148,12 @@ static enum lockd_status update(struct execution *execution, const struct key *k
 					execution);
 }
 
+/* A client that has given up may since have extended the lock through another gateway, so its old command must not
+ * shorten the TTL. If it extends the lock only after this check, the TTL version makes the change fail. */
+static bool is_outdated(struct execution *execution, const struct key *key, enum key_change change) {
+	return change == CHANGE_UPDATE && key->new_ttl_ms < key->left_ms && execution->has_left(execution, 0);
+}
+
 /* A Redis client relies on its whole TTL, so the lease's TTL includes the allowance for clock drift. */
 static void commit(struct execution *execution, enum key_change change) {
 	struct lockd_client *client = execution->user->client;
@@ -184,6 +167,8 @@ static void commit(struct execution *execution, enum key_change change) {
 		execution->failure = LOCKD_NO_MEMORY;
 	else if (ttl_ms < 0)
 		execution->failure = LOCKD_UNREACHABLE;
+	else if (is_outdated(execution, key, change))
+		execution->failure = LOCKD_CANCELLED;
 	else if (change == CHANGE_ACQUIRE)
 		execution->failure = acquire(execution, key, (uint32_t)ttl_ms);
 	else if (change == CHANGE_UPDATE)
@@ -207,17 +192,21 @@ static void reply_failure(struct execution *execution) {
 	if (may_have_changed)
 		reply_error(reply, "ERR the command may or may not have taken effect, so do not rely on the lock: %s",
 			    lockd_status_text(status));
-	else if (is_unanswered(status))
+	else if (status_is_unanswered(status))
 		reply_error(reply, "CLUSTERDOWN lockd-redis cannot reach the cluster, and has changed nothing: %s",
 			    *detail ? detail : lockd_status_text(status));
 	else if (status == LOCKD_DENIED)
 		reply_error(reply, "NOPERM %s; see 'lockctl rule ls'", lockd_status_text(status));
+	else if (status == LOCKD_CANCELLED)
+		reply_error(
+			reply,
+			"ERR the command was cancelled because the client closed the connection; keep it open until the reply arrives");
 	else if (status == LOCKD_RECALLED)
 		reply_error(reply, "ERR the lock was revoked and cannot be extended; stop using it and release it");
 	else
 		reply_error(reply, "ERR nothing was changed: %s", lockd_status_text(status));
 	/* A client looks for another gateway only when its connection ends. */
-	if (is_unanswered(status) && execution->gateway->cut_off)
+	if (status_is_unanswered(status) && execution->gateway->cut_off)
 		execution->client->closing = true;
 }
 

@@ -13,6 +13,8 @@ struct execution {
 	struct client *client;
 	const char *host;                            /* shown with the client's locks; NULL: this host */
 	void (*resume)(struct execution *execution); /* called when execution_run() can continue */
+	/* Whether the client has closed the connection, and at least `silent_ms` have passed without any data. */
+	bool (*has_left)(const struct execution *execution, unsigned silent_ms);
 	struct reply reply;
 
 	/* The current request. */
@@ -35,7 +37,5 @@ void execution_deinit(struct execution *execution);
 
 /* Returns a reference to the user for whom the client acts, or NULL if it is not authorized. */
 struct user *execution_find_user(const struct execution *execution);
-/* Checks whether a gateway that was cut off can reach the cluster again. Call it periodically. */
-void execution_probe(struct gateway *gateway);
 
 #endif

@@ -9,7 +9,7 @@
 #include "gateways/redis/commands/scripts.h"
 #include "gateways/redis/connections.h"
 #include "gateways/redis/event_loop.h"
-#include "gateways/redis/execution.h"
+#include "gateways/redis/reachability.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -135,7 +135,7 @@ static void tick(struct server *server) {
 	users_poll_certificates(users);
 	(void)users_follow_cluster(users);
 	users_sweep(users);
-	execution_probe(&server->gateway);
+	reachability_probe(&server->gateway);
 	connections_expire(&server->connections);
 }
 
@@ -200,7 +200,7 @@ int server_run(const struct options *options, const sigset_t *signals) {
 		gateway_log(LOG_LEVEL_INFO, "listening on %s", address);
 		serve(&server);
 	}
-	server.gateway.cut_off = NULL; /* closing the users' handles can still deliver the result of a probe */
+	server.gateway.probe.user = NULL; /* closing the users' handles can still deliver the result of a probe */
 	users_close(server.gateway.users);
 	credentials_unref(server.credentials);
 	scripts_free(server.gateway.scripts);

@@ -64,7 +64,7 @@ def test_refusals_change_nothing():
         (("WAIT", 1, 0), "omit WAIT"),
         (("KEYS", "*"), "lockctl ls"),
         (("CLUSTER", "SLOTS"), "single server"),
-        (("FLUSHALL",), "keep other data in Redis"),
+        (("FLUSHALL",), "send other commands to Redis"),
         (("SUBSCRIBE", "released"), "a lock that polls"),
         (("SCRIPT", "FLUSH"), "does not support 'FLUSH'"),
         ((b"a\r\n+OK",), "unknown command 'a%0D%0A+OK'"),

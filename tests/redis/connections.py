@@ -57,11 +57,12 @@ def test_connection_limit():
 
 def test_half_closed_client_gets_its_replies():
     with gateway.connect() as connection:
+        assert connection("SET", "half", "v", *LOCK) == "OK"
         with frozen(*cluster.nodes):
-            connection.socket.sendall(encode("SET", "half", "v", *LOCK) + encode("GET", "half") + b"*2\r\n$3\r\nDEL")
+            connection.socket.sendall(encode("GET", "half") + encode("DEL", "half") + b"*2\r\n$3\r\nGET")
             connection.socket.shutdown(socket.SHUT_WR)
             gateway.await_idle()
-        assert connection.input.read() == b"+OK\r\n$1\r\nv\r\n"
+        assert connection.input.read() == b"$1\r\nv\r\n:1\r\n"
 
 
 def test_slow_reader():

@@ -1,5 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Lost replies and an unreachable cluster. The reply is then either correct or an error, and never nil."""
+import signal
+import socket
+import time
+from pathlib import Path
+
 from fixture import EXTEND, HOUR_MS, RELEASE, Cluster, Gateway, eventually, killed, run_tests
 from proxy import Proxy
 from resp import Error, refused
@@ -59,6 +64,41 @@ def test_outage():
         eventually(lambda: isinstance(ask(gateway, "SENTINEL", "get-master-addr-by-name", "mymaster"), list),
                    "the gateway stays down")
         eventually(lambda: ask(gateway, "MGET", "held", "free") == [b"v", None], "the locks have changed")
+
+
+def test_idle_gateway_notices_an_outage():
+    with Gateway("--timeout=500ms") as gateway:
+        await_service(gateway)
+        with killed(*cluster.nodes):
+            eventually(lambda: isinstance(ask(gateway, "PING"), Error), "the gateway stays healthy")
+        await_service(gateway)
+
+
+def test_commands_of_clients_that_have_left():
+    """A gateway that was frozen finds commands whose clients have given up and have continued elsewhere."""
+    with Gateway() as frozen, Gateway() as other, other.connect() as redis:
+        await_service(frozen)
+        await_service(other)
+        assert redis("SET", "extended", "v", "PX", 600000) == "OK"
+        connections = [frozen.connect(), frozen.connect()]
+        assert [connection("PING") for connection in connections] == ["PONG", "PONG"]
+        frozen.process.send_signal(signal.SIGSTOP)
+        try:
+            eventually(lambda: ") T " in Path(f"/proc/{frozen.process.pid}/stat").read_text(), "the gateway runs")
+            connections[0].socket.sendall(b"PEXPIRE extended 5000\r\n")
+            connections[1].socket.sendall(b"SET abandoned v NX PX 3600000\r\n")
+            for connection in connections:
+                connection.socket.shutdown(socket.SHUT_WR)
+            assert redis("PEXPIRE", "extended", HOUR_MS) == 1
+            time.sleep(0.7)  # longer than the gateway waits for a client that closes only its sending side
+        finally:
+            frozen.process.send_signal(signal.SIGCONT)
+        for connection in connections:
+            with connection:
+                reply = connection.receive()
+                assert isinstance(reply, Error) and "cancelled" in reply, reply
+        assert redis("PTTL", "extended") > HOUR_MS // 2
+        eventually(lambda: redis("EXISTS", "abandoned") == 0, "the lock of a client that has left stays held")
 
 
 def test_start_and_stop_in_an_outage():

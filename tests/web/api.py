@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""api.py URL ROOT LOCKCTL: validates a running lockd-web against gateways/http/openapi.json, and tests its behaviour."""
+"""api.py URL ROOT LOCKCTL: validates a running lockd-web against its openapi.json, and tests its behaviour."""
 import http.client
 import json
 import re

@@ -13,8 +13,8 @@ static const struct {
 } remedies[] = {
 	{" hset hget hdel hexists hincrby hgetall hmset hsetnx ",
 	 "it has no hashes, which Redisson's locks need; use lockd's Java package, or a lock based on SET NX PX"},
-	{" zadd zrem zcard zscore zremrangebyscore zrange time ",
-	 "it has no sorted sets or clock, which semaphores need; use a mutex, or a semaphore of liblockd"},
+	{" zadd zrem zcard zscore zremrangebyscore zrange ",
+	 "it has no sorted sets, which semaphores need; use a mutex, or a semaphore of liblockd"},
 	{" watch unwatch ", "use a script to check and change a lock in one step"},
 	{" persist expireat pexpireat ", "a lock needs a relative TTL; use PEXPIRE"},
 	{" wait ", "every change is already replicated before its reply, so omit WAIT"},
@@ -27,7 +27,7 @@ static const char *remedy_for(struct slice name) {
 		for (const char *at = remedies[i].names + 1; *at; at += strcspn(at, " ") + 1)
 			if (name.n == strcspn(at, " ") && !strncasecmp(at, name.bytes, name.n))
 				return remedies[i].remedy;
-	return "it stores only locks; keep other data in Redis, and see lockd-redis(1) for the commands";
+	return "it serves only locks; send other commands to Redis, and see lockd-redis(1)";
 }
 
 /* Returns the start of a client's word as valid text. */

@@ -25,8 +25,12 @@ struct gateway {
 	struct users *users;
 	struct scripts *scripts;
 	unsigned n_connections;
-	struct user *cut_off; /* referenced; a user whose reads get no answer from the cluster, or NULL */
-	bool probing;         /* a read of that user is in flight */
+	bool cut_off; /* the last read got no answer from the cluster */
+	struct {
+		struct user *user; /* referenced while its read is in flight; otherwise NULL */
+		unsigned turn;     /* selects the user */
+		int64_t due_ms;
+	} probe;
 };
 
 /* The state of one connection. */

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gateways/redis/reachability.h"
+#include "gateways/base/clock.h"
+#include "gateways/base/log.h"
+#include "gateways/base/users.h"
+
+#include <lockd/watch.h>
+#include <stdio.h>
+
+/* The nodes log denied reads, so those are repeated less often. */
+enum { PROBE_MS = 2000, DENIED_PROBE_MS = 60 * 1000 };
+
+bool status_is_unanswered(enum lockd_status status) {
+	return status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE;
+}
+
+/* Any answer counts, even a refusal. A rejected certificate or a replaced cluster concerns only one user's handle. */
+void reachability_note(struct gateway *gateway, const struct user *user, enum lockd_status status) {
+	const bool answered = !status_is_unanswered(status);
+	const bool cut_off = !answered && !lockd_is_rejected(user->client) && !lockd_is_replaced(user->client);
+
+	if (cut_off && !gateway->cut_off)
+		gateway_log(LOG_LEVEL_WARNING, "cannot reach the cluster; Sentinel clients are sent to other gateways");
+	else if (!cut_off && gateway->cut_off)
+		gateway_log(LOG_LEVEL_INFO, "serving Sentinel clients again");
+	gateway->cut_off = cut_off;
+	gateway->probe.due_ms = cut_off ? 0 : clock_ms() + PROBE_MS;
+}
+
+/* A user whose reads fail may lack a certificate or a permission, so the next probe tries another one. */
+static void on_probed(void *arg, enum lockd_status status, const struct lockd_view *view) {
+	struct gateway *gateway = arg;
+	struct user *user = gateway->probe.user;
+
+	(void)view;
+	if (!user)
+		return;
+	reachability_note(gateway, user, status);
+	if (status != LOCKD_OK && status != LOCKD_NOT_FOUND)
+		gateway->probe.turn++;
+	if (status == LOCKD_DENIED)
+		gateway->probe.due_ms = clock_ms() + DENIED_PROBE_MS;
+	user_unref(user);
+	gateway->probe.user = NULL;
+}
+
+void reachability_probe(struct gateway *gateway) {
+	char name[LIMIT_NAME_BYTES_MAX + 1];
+	struct user *user;
+
+	if (gateway->probe.user || clock_ms() < gateway->probe.due_ms)
+		return;
+	(void)snprintf(name, sizeof name, "%s0/", gateway->options->prefix);
+	user = users_ref_in_turn(gateway->users, gateway->probe.turn);
+	if (lockd_look_async(user->client, name, gateway->options->common.timeout_ms, on_probed, gateway) == LOCKD_OK)
+		gateway->probe.user = user;
+	else
+		user_unref(user);
+}
