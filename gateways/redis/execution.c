@@ -24,7 +24,7 @@ struct read {
 /* ---- Reads ------------------------------------------------------------------------------------------------------ */
 
 static int time_left_ms(const struct execution *execution) {
-	int64_t left_ms = execution->deadline_ms - clock_ms();
+	int64_t left_ms = execution->started_ms + execution->gateway->options->common.timeout_ms - clock_ms();
 
 	return left_ms > 0 ? (int)left_ms : 1;
 }
@@ -98,6 +98,9 @@ static void on_changed(void *arg, enum lockd_status status, const struct lockd_l
 	struct execution *execution = arg;
 	struct key *key = execution->transaction.keys[0];
 
+	key->predicted = false;
+	execution->prediction.until_ms = 0;
+	execution->prediction.uncontended &= status == LOCKD_OK;
 	if (status == LOCKD_OK && execution->change == CHANGE_ACQUIRE && execution->has_left(execution, PATIENCE_MS)) {
 		/* If the release fails, the lease expires. */
 		(void)lockd_lease_release_async(execution->user->client, key->name, lease->token, 0,
@@ -105,6 +108,8 @@ static void on_changed(void *arg, enum lockd_status status, const struct lockd_l
 		execution->failure = LOCKD_CANCELLED;
 	} else if (status == LOCKD_OK) {
 		execution->committed = true;
+		if (execution->change == CHANGE_ACQUIRE)
+			prediction_note_grant(&execution->prediction, key, lease->token, execution->started_ms);
 	} else if (status == LOCKD_HELD || status == LOCKD_RESTING) {
 		key->state = KEY_TAKEN;
 		execution->conflicts++;
@@ -238,11 +243,33 @@ static bool would_acquire_cached(struct execution *execution, const struct reque
 	return false;
 }
 
+/* Follows an incomplete run. Returns the change of a run with the predicted key, or CHANGE_NONE if it must be read. */
+static enum key_change try_prediction(struct execution *execution, const struct request *request) {
+	struct transaction *transaction = &execution->transaction;
+	struct key *key = transaction->keys[0];
+	enum key_change change;
+
+	if (transaction->n_keys != 1 || !transaction->single_key || execution->conflicts > 0 ||
+	    execution->gateway->cut_off)
+		return CHANGE_NONE;
+	change = prediction_apply(&execution->prediction, key, clock_ms());
+	key->predicted = true;
+	if (change != CHANGE_NONE && run_command(execution, request) == change)
+		return change;
+	key->predicted = false;
+	key->state = KEY_UNREAD;
+	transaction->incomplete = true;
+	transaction->refusal = NULL;
+	return CHANGE_NONE;
+}
+
 static void step(struct execution *execution, const struct request *request) {
 	struct transaction *transaction = &execution->transaction;
 	enum key_change change =
 		would_acquire_cached(execution, request) ? CHANGE_ACQUIRE : run_command(execution, request);
 
+	if (transaction->incomplete && !transaction->refusal)
+		change = try_prediction(execution, request);
 	if (transaction->refusal || (change == CHANGE_NONE && !transaction->incomplete))
 		return;
 	if (execution->conflicts >= CONFLICTS_MAX)
@@ -278,7 +305,7 @@ static void begin(struct execution *execution) {
 	execution->transaction.prefix = options->prefix;
 	execution->transaction.database = execution->client->database;
 	execution->reply.resp3 = execution->client->resp3;
-	execution->deadline_ms = clock_ms() + options->common.timeout_ms;
+	execution->started_ms = clock_ms();
 	execution->conflicts = 0;
 	execution->change = CHANGE_NONE;
 	execution->committed = false;
@@ -315,4 +342,5 @@ void execution_deinit(struct execution *execution) {
 	assert(execution->pending == 0);
 	end(execution);
 	buffer_deinit(&execution->reply.buffer);
+	prediction_deinit(&execution->prediction);
 }

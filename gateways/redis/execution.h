@@ -5,6 +5,7 @@
 #define GATEWAYS_REDIS_EXECUTION_H
 
 #include "gateways/redis/commands/command.h"
+#include "gateways/redis/prediction.h"
 
 #include <lockd/status.h>
 
@@ -16,12 +17,13 @@ struct execution {
 	/* Whether the client has closed the connection, and at least `silent_ms` have passed without any data. */
 	bool (*has_left)(const struct execution *execution, unsigned silent_ms);
 	struct reply reply;
+	struct prediction prediction;
 
 	/* The current request. */
 	bool active;
 	struct user *user; /* referenced; NULL: the client is not authorized */
 	struct transaction transaction;
-	int64_t deadline_ms;
+	int64_t started_ms;
 	unsigned pending; /* calls of the library */
 	unsigned conflicts;
 	enum key_change change; /* the last one that was sent */

@@ -38,6 +38,19 @@ def test_pipeline_keeps_its_order():
     assert redis.pipeline(*commands) == replies
 
 
+def test_wrong_predictions_are_corrected():
+    """After an acquire, a connection assumes that it still holds that lock, and that its next lock is free."""
+    with gateway.connect() as first, gateway.connect() as second:
+        assert first("SET", "predicted", "first", *LOCK) == "OK"
+        assert second("DEL", "predicted") == 1 and second("SET", "predicted", "second", *LOCK) == "OK"
+        assert first("EVAL", RELEASE, 1, "predicted", "first") == 0
+        assert first("SET", "other", "first", *LOCK) == "OK"
+        assert first("SET", "predicted", "first", *LOCK) is None
+        assert second("EVAL", "local ms = redis.call('pttl', KEYS[1]) redis.call('del', KEYS[1]) return ms", 1,
+                      "predicted") > 60000
+        assert first("DEL", "other") == 1
+
+
 def test_refusals_change_nothing():
     assert redis("SET", "held", "v", *LOCK) == "OK"
     for words, text in [

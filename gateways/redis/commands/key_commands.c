@@ -124,7 +124,7 @@ static void exists(const struct call *call) {
 }
 
 static void ttl(const struct call *call) {
-	const struct key *key = transaction_read(call->transaction, call->request->words[1]);
+	const struct key *key = transaction_inspect(call->transaction, call->request->words[1]);
 	const int64_t unit_ms = unit_of(call);
 
 	if (!key || !key->exists)
@@ -169,7 +169,7 @@ static void del(const struct call *call) {
 
 /* The token is a string, because Lua and JavaScript would round a large integer. */
 static void token(const struct call *call) {
-	const struct key *key = transaction_read(call->transaction, call->request->words[1]);
+	const struct key *key = transaction_inspect(call->transaction, call->request->words[1]);
 	const bool matches = key && key->exists && slice_equals(key_value(key), call->request->words[2]);
 
 	if (matches && key->state == KEY_FREE)

@@ -88,9 +88,19 @@ struct key *transaction_open(struct transaction *transaction, struct slice name)
 struct key *transaction_read(struct transaction *transaction, struct slice name) {
 	struct key *key = transaction_open(transaction, name);
 
-	if (!key || key->state != KEY_TAKEN)
+	/* A command that would also change a held key gains nothing from predicting a free one. */
+	if (!key || (key->state != KEY_TAKEN && !(key->predicted && key->state == KEY_FREE)))
 		return key;
 	key->state = KEY_UNREAD;
+	transaction->incomplete = true;
+	return NULL;
+}
+
+struct key *transaction_inspect(struct transaction *transaction, struct slice name) {
+	struct key *key = transaction_read(transaction, name);
+
+	if (!key || !key->predicted)
+		return key;
 	transaction->incomplete = true;
 	return NULL;
 }

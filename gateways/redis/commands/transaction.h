@@ -28,7 +28,8 @@ struct key {
 	uint64_t token, ttl_version;
 	int64_t left_ms;
 	bool revoked;
-	bool cached; /* its session may only be caching it, and then gives it up for an acquire */
+	bool predicted; /* not read; only `state` is assumed, and for a lease its value and token */
+	bool cached;    /* its session may only be caching it, and then gives it up for an acquire */
 
 	/* The key as the current run has left it. */
 	bool exists, written;
@@ -68,8 +69,10 @@ bool transaction_is_void(const struct transaction *transaction);
 
 /* Only `exists` is valid in the result. */
 struct key *transaction_open(struct transaction *transaction, struct slice name);
-/* The same, for a command that also needs the value, the TTL or the token. */
+/* The same, for a command that also needs the value. */
 struct key *transaction_read(struct transaction *transaction, struct slice name);
+/* The same, for a command that needs the TTL or the token. */
+struct key *transaction_inspect(struct transaction *transaction, struct slice name);
 bool transaction_set(struct transaction *transaction, struct key *key, struct slice value, int64_t ttl_ms);
 
 struct slice key_value(const struct key *key);
