@@ -397,7 +397,8 @@ applications and are unrelated to the Raft leadership of the cluster.
 	Lists the sessions, with the numbers of locks that each holds and waits for.
 
 	In a cluster with several Raft groups, a client with a liblockd older than 0.2.0 can appear in several rows. To
-	end its session, run *session end* for each of these rows.
+	end its session, run *session end* for each of these rows. A lease by name can be missing while its slot moves to
+	another group; *ls* always shows its lock.
 
 ## Cluster administration
 

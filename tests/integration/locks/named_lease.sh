@@ -10,6 +10,8 @@ cluster_wait_leader 20 >/dev/null || fail "no leader"
 
 has_waiters() { [ "$("$lockctl" show "$1" --json | jq .waiting)" = "$2" ]; }
 is_free() { ! "$lockctl" show "$1" >/dev/null 2>&1; }
+# prints PATTERN ARGUMENT...: callers repeat this, because `session ls` omits a lease while its slot is moving.
+prints() { "$lockctl" "${@:2}" >"$folder/out" && grep -qE "$1" "$folder/out"; }
 acquire() {
 	expect_exit 0 "$lockctl" lease acquire "$@"
 	token=$(cat "$folder/out")
@@ -23,11 +25,9 @@ expect_exit 75 "$lockctl" lock deploy --try -- true
 expect_text "$folder/err" 'held by [^,]*, lease, for '
 for verb in 'show deploy' 'why deploy' 'history deploy' ls 'session ls'; do
 	read -ra words <<<"$verb"
-	expect_exit 0 "$lockctl" "${words[@]}"
-	expect_text "$folder/out" '\blease\b'
+	eventually 10 prints '\blease\b' "${words[@]}" || fail "$verb shows no lease: $(cat "$folder/out")"
 	! grep -E "pid 0|\(lease\)|$(hostname) +0 " "$folder/out" || fail "$verb gives a lease a pid"
-	expect_exit 0 "$lockctl" "${words[@]}" --json
-	expect_text "$folder/out" '"pid": ?0\b'
+	eventually 10 prints '"pid": ?0\b' "${words[@]}" --json || fail "$verb --json shows no lease: $(cat "$folder/out")"
 done
 expect_exit 75 "$lockctl" lease acquire deploy --try
 expect_exit 3 "$lockctl" lease acquire deploy --wait 200ms -q -E 3
