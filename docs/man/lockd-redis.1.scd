@@ -84,6 +84,7 @@ session has only cached is recalled by an attempt to acquire it.
 
 Each command or script runs against one linearizable read of its key, and then makes at most one conditional change. If
 the lock has changed in between, the command runs again.
+An uncontended acquire or release skips the read, because the condition of its change has the same effect.
 
 # COMMANDS
 

@@ -3,17 +3,12 @@
 #ifndef GATEWAYS_BASE_CLOCK_H
 #define GATEWAYS_BASE_CLOCK_H
 
+#include "cli/base/clock.h"
+
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <time.h>
-
-static inline int64_t clock_ms(void) {
-	struct timespec now;
-
-	(void)clock_gettime(CLOCK_BOOTTIME, &now);
-	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 /* Condition variables do not support CLOCK_BOOTTIME, so they use CLOCK_MONOTONIC. */
 static inline void clock_cond_init(pthread_cond_t *cond) {
