@@ -105,6 +105,15 @@ def complete(drivers, *results):
     return messages
 
 
+def observed_value(observer, token):
+    """Skips earlier grants: one that a slow candidate did not claim in time ends without its code having run."""
+    while True:
+        seen, _, value = observer.expect("leader", "none").partition(" ")
+        if seen == token:
+            return value
+        assert not seen or int(seen) < int(token), f"{observer.id} reports token {seen} before {token}"
+
+
 def outlast_ttl():
     time.sleep(TTL_MS / 1000 + 1)
 
@@ -200,7 +209,7 @@ def values(run):
     leaders = run.lead(value=UNUSUAL_TEXT, suffix=UNUSUAL_TEXT)
     for leader, observer, token in zip(leaders, observers, expect(leaders, "started")):
         assert token == str(run.cluster.show(leader.name)["token"]), f"{leader.id} has the wrong token"
-        assert observer.expect("leader") == f"{token} {UNUSUAL_TEXT}", observer.id
+        assert observed_value(observer, token) == UNUSUAL_TEXT, observer.id
         leader.send(f"value new {UNUSUAL_TEXT}")
         leader.expect("changed")
         assert observer.expect("leader") == f"{token} new {UNUSUAL_TEXT}", observer.id
