@@ -20,17 +20,23 @@ Runs the given parts, or all of them:
   simulator   simulated clusters from many seeds
   faults      disk faults, bit flips and a kill at every disk system call
   mutants     every deliberate bug must be detected
-  fuzzers     libFuzzer on each parser; FUZZ_SECONDS in total (default 1800)
+  fuzzers     libFuzzer on each parser; FUZZ_SECONDS in total (default 4200)
   sanitizers  all tests under ASan, UBSan and TSan
   timing      limits on durations and system calls; needs an idle machine
 
 FROM..TO are the single-group seeds for simulator and faults (default 1..10000).
+SEED_PERCENT=10 runs only the first tenth of each range of seeds.
 END
 }
 
 release=$PWD/build/release
 jobs=$(nproc)
 seeds=1..10000
+percent=${SEED_PERCENT:-100}
+[[ $percent =~ ^([1-9][0-9]?|100)$ ]] || {
+	echo "$0: SEED_PERCENT is '$percent'; set it to a whole number from 1 to 100" >&2
+	exit 64
+}
 
 # step COMMAND...: runs a command of a part, and records its failure for the summary.
 step() {
@@ -42,6 +48,12 @@ step() {
 prepare() {
 	scripts/packages.sh "$1"
 	[ $# -eq 1 ] || build release "${@:2}"
+}
+
+# share FROM..TO: prints the first SEED_PERCENT of a range of seeds.
+share() {
+	local from=$((10#${1%..*})) to=$((10#${1#*..}))
+	echo "$from..$((from + (to - from) * percent / 100))"
 }
 
 part_release() {
@@ -93,8 +105,8 @@ part_models() {
 part_simulator() {
 	prepare quick lockd-sim
 	for range in "$seeds" 1000000..1001999 2000000..2009999 3000000..3004999 4000000..4049999 5000000..5049999 \
-		6000000..6019999 7000000..7019999; do
-		step build/release/tests/sim/lockd-sim --seeds "$range" --jobs "$jobs" --progress
+		6000000..6019999 7000000..7019999 8000000..8019999; do
+		step build/release/tests/sim/lockd-sim --seeds "$(share "$range")" --jobs "$jobs" --progress
 	done
 	step env LOCKD_RECOVERY_SEEDS=1000 build/release/tests/sim/lockd-sim --scenario q22k_lost_group
 }
@@ -103,7 +115,7 @@ part_faults() {
 	prepare all lockd lockctl ledger lockd-fault lockd-sim-store test-store-store_flips
 	step build/release/tests/fault/lockd-fault --all
 	for range in "$seeds" 1000000..1000999; do
-		step build/release/tests/fault/lockd-sim-store --seeds "$range" --points 100 --jobs "$jobs" --progress
+		step build/release/tests/fault/lockd-sim-store --seeds "$(share "$range")" --points 100 --jobs "$jobs" --progress
 	done
 	step build/release/tests/unit/store/test-store-store_flips --places 1000
 	step run_test tests/integration/storage/kill_points.sh "$release" all
@@ -116,7 +128,7 @@ part_mutants() {
 
 part_fuzzers() {
 	prepare all
-	step tests/fuzz/run.sh "${FUZZ_SECONDS:-1800}"
+	step tests/fuzz/run.sh "${FUZZ_SECONDS:-4200}"
 }
 
 part_sanitizers() {
