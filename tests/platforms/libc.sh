@@ -72,7 +72,7 @@ while read -r library; do
 done < <(grep -oE '/usr/lib/[^ ]+\.so' "$build/build.ninja" | sort -u | grep -v '/lib[cm]\.so')
 {
 	symbols --defined-only --extern-only "$work"/objects/*.o
-	exported "${c_libraries[@]}" "${dependencies[@]}"
+	exported "${c_libraries[@]}" "${dependencies[@]}" "$(gcc -print-libgcc-file-name)"
 	echo _GLOBAL_OFFSET_TABLE_
 } >"$work/defined"
 symbols --undefined-only "$work"/objects/*.o >"$work/needed"
