@@ -19,9 +19,11 @@ probe_of() {
 	dnsmasq-base) echo program dnsmasq ;;
 	chromium-driver) echo program chromedriver ;;
 	golang-go) echo program go ;;
-	go-staticcheck) echo program staticcheck ;;
+	go-staticcheck) echo program 'staticcheck|go-staticcheck' ;;
 	node-typescript) echo program tsc ;;
 	default-jdk-headless) echo program javac ;;
+	maven) echo program mvn ;;
+	libmaven-*-java | libsurefire-java) echo optional "$1" ;; # Only Debian has an offline repository for Maven.
 	debhelper) echo program dh ;;
 	dh-python) echo program dh_python3 ;;
 	musl-tools) echo program musl-gcc ;;
@@ -65,11 +67,17 @@ has_module() {
 	for name in ${1//|/ }; do pkg-config --exists "$name" && return; done
 }
 
+# has_program NAME[|NAME...]
+has_program() {
+	local name
+	for name in ${1//|/ }; do PATH=$PATH:/usr/sbin:/sbin command -v "$name" && return; done
+}
+
 # is_present KIND NAME
 is_present() {
 	case $1 in
 	optional) ;;
-	program) PATH=$PATH:/usr/sbin:/sbin command -v "$2" ;;
+	program) has_program "$2" ;;
 	header) "${CC:-cc}" -E -x c - <<<"#include <$2>" ;;
 	module) has_module "$2" ;;
 	library) [[ $("${CC:-cc}" -print-file-name="$2") == /* ]] ;;

@@ -13,6 +13,13 @@ without_apt() { PATH=$folder/bin "$@"; }
 # stub NAME SCRIPT
 stub() { rm -f "$folder/bin/$1" && printf '#!/bin/sh\n%s\n' "$2" >"$folder/bin/$1" && chmod +x "$folder/bin/$1"; }
 
+# If Debian's packages are installed, the script finds their contents. Some programs, such as node, may be elsewhere.
+if dpkg-query -W libsurefire-java >/dev/null 2>&1; then
+	for program in node npm python3; do ln -sf "$(command -v $program)" "$folder/bin/$program"; done
+	expect_exit 0 without_apt "$scripts/packages.sh" all
+else
+	echo "skipped: finding the packages of the full tier, which are not installed"
+fi
 expect_exit 0 without_apt "$scripts/packages.sh" build
 rm "$folder/bin/scdoc"
 stub pkg-config "[ \"\$2\" != jansson ] && exec $(command -v pkg-config) \"\$@\""
