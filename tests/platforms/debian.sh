@@ -41,6 +41,10 @@ if [ ! -e "$root/home/tester" ]; then
 	git clone --quiet --no-hardlinks "$source" "$root/home/tester/lockd"
 fi
 cp /etc/resolv.conf /etc/hosts "$root/etc"
+# npm uses this host's registry and trusts this host's certificate authorities, as a proxy may require.
+cp /etc/ssl/certs/ca-certificates.crt "$root/home/tester/host-ca.crt"
+echo cafile=/home/tester/host-ca.crt >"$root/home/tester/.npmrc"
+! command -v npm >/dev/null || echo "registry=$(npm config get registry)" >>"$root/home/tester/.npmrc"
 git -C "$source" ls-files -z --cached --others --exclude-standard |
 	tar -C "$source" -c --null --ignore-failed-read -T - | tar -C "$root/home/tester/lockd" -x
 chroot "$root" chown -R tester: /home/tester
