@@ -28,7 +28,9 @@ def start_control_plane(runtime: Runtime) -> Kubelet:
     run("openssl", "genrsa", "-out", key, "2048")
     runtime.spawn("etcd", "etcd", f"--data-dir={work}/etcd", f"--listen-client-urls={etcd}",
                   f"--advertise-client-urls={etcd}", "--listen-peer-urls=http://127.0.0.1:2380")
+    # The watch cache needs progress notifications that older etcd releases do not send.
     runtime.spawn("kube-apiserver", "kube-apiserver", f"--etcd-servers={etcd}", f"--cert-dir={work}/apiserver",
+                  "--watch-cache=false",
                   "--bind-address=127.0.0.1", f"--advertise-address={GATEWAY}", "--endpoint-reconciler-type=none",
                   f"--token-auth-file={work}/tokens.csv", "--authorization-mode=RBAC",
                   "--service-cluster-ip-range=10.78.0.0/24", f"--service-account-issuer={API}",
