@@ -5,5 +5,5 @@ target_link_libraries(driver-c PRIVATE lockd-shared Threads::Threads)
 target_compile_definitions(driver-c PRIVATE _GNU_SOURCE)
 
 foreach(part waits signals faults)
-  integration_test(run full 900 NAME conformance.${part} WAITS ARGS ${part})
+  integration_test(run full 900 NAME conformance.${part} WAITS PROCESSORS 2 ARGS ${part})
 endforeach()
