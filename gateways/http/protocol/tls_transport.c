@@ -52,7 +52,9 @@ static int await_input(gnutls_transport_ptr_t user, unsigned timeout_ms) {
 }
 
 void tls_transport_attach(struct tls_transport *transport, struct MHD_Connection *connection) {
-	const union MHD_ConnectionInfo *tls = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+	/* Since libmicrohttpd 1.0, the next query overwrites the result, so each value is copied at once. */
+	const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+	gnutls_session_t tls = info ? info->tls_session : NULL;
 	struct MHD_Daemon *daemon = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_DAEMON)->daemon;
 
 	if (!tls)
@@ -61,8 +63,8 @@ void tls_transport_attach(struct tls_transport *transport, struct MHD_Connection
 		.fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd,
 		.epoll_fd = MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
 	};
-	gnutls_transport_set_ptr(tls->tls_session, transport);
-	gnutls_transport_set_pull_function(tls->tls_session, pull);
-	gnutls_transport_set_pull_timeout_function(tls->tls_session, await_input);
-	gnutls_transport_set_vec_push_function(tls->tls_session, push);
+	gnutls_transport_set_ptr(tls, transport);
+	gnutls_transport_set_pull_function(tls, pull);
+	gnutls_transport_set_pull_timeout_function(tls, await_input);
+	gnutls_transport_set_vec_push_function(tls, push);
 }
