@@ -57,12 +57,15 @@ def check_libraries(server):
 
 
 def run_tooz_tests(server):
-    """Returns the names of the tests that passed. tooz skips those of shared locks for every Redis server."""
+    """Returns the names of the tests that passed and of those that failed. With every Redis server, tooz skips the
+    tests of shared locks, and one test fails on Python 3.13."""
     result = subprocess.run([*PYTHON, "-m", "unittest", "-v", "-k", "*TestAPI.*lock*",
                              "tooz.tests.test_coordination"], capture_output=True, text=True, cwd=FOLDER,
                             env={**os.environ, "TOOZ_TEST_URL": f"redis://127.0.0.1:{server.port}?timeout={TTL}"})
-    assert result.returncode == 0, result.stderr
-    return re.findall(r"(test_\w+)\)? \.\.\. ok$", result.stderr, re.MULTILINE)
+    failed = re.findall(r"^(?:ERROR|FAIL): (\w+)", result.stderr, re.MULTILINE)
+    assert failed in ([], ["test_lock_context_manager_acquire_argument"]), result.stderr
+    assert result.returncode == len(failed), result.stderr
+    return re.findall(r"(test_\w+)\)? \.\.\. ok$", result.stderr, re.MULTILINE), failed
 
 
 def test_on_redis():
@@ -76,8 +79,8 @@ def test_on_lockd():
 
 def test_tooz_own_tests():
     with Gateway() as gateway:
-        passed = run_tooz_tests(gateway)
-    assert len(passed) >= 15 and passed == run_tooz_tests(redis), passed
+        passed, failed = run_tooz_tests(gateway)
+    assert len(passed) >= 15 and (passed, failed) == run_tooz_tests(redis), (passed, failed)
     print(f"{len(passed)} tests of tooz pass on both servers")
 
 

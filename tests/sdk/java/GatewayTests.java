@@ -1,5 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -117,9 +122,22 @@ final class GatewayTests {
         }
     }
 
-    static void testHttpsToAPlainGatewayEndsTheLoop() throws Exception {
-        String url = System.getenv("LOCKD_GATEWAYS").split(",")[0].replace("http:", "https:");
-        try (LockdClient mistaken = LockdClient.builder(url).build()) {
+    /** The test has its own server, because libmicrohttpd 1.0 closes such a connection without a response. */
+    static void testHttpsToAPlainServerEndsTheLoop() throws Exception {
+        try (ServerSocket server = new ServerSocket(0, 0, InetAddress.getByName("127.0.0.1"));
+                LockdClient mistaken = LockdClient.builder("https://127.0.0.1:" + server.getLocalPort()).build()) {
+            new Suite.Background(() -> {
+                while (!server.isClosed()) {
+                    try (Socket peer = server.accept()) {
+                        peer.getOutputStream().write("HTTP/1.1 400 Bad Request\r\n\r\n".getBytes(US_ASCII));
+                        peer.setSoTimeout(5000);
+                        peer.getInputStream().readAllBytes();
+                    } catch (IOException ignored) {
+                        // The client has reset the connection, or the test has ended.
+                    }
+                }
+                return null;
+            });
             Suite.fails(LockdException.class, "not serve HTTPS", () -> mistaken.lead("tls", DEFAULTS, Lease::token));
         }
     }
