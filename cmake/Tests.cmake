@@ -58,7 +58,10 @@ function(integration_test script tier)
       list(APPEND options ${option})
     endif()
   endforeach()
-  lockd_test(${arg_NAME} ${tier} ${options} TIMEOUT ${ARGV2} PROCESSORS ${arg_PROCESSORS} LABELS integration
+  if(arg_PROCESSORS)
+    list(APPEND options PROCESSORS ${arg_PROCESSORS})
+  endif()
+  lockd_test(${arg_NAME} ${tier} ${options} TIMEOUT ${ARGV2} LABELS integration
              ENVIRONMENT ${arg_ENVIRONMENT} NEEDS lockd lockctl ${arg_NEEDS}
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script}.sh ${PROJECT_BINARY_DIR} ${arg_ARGS})
 endfunction()
