@@ -46,6 +46,7 @@ struct fake {
 	char address[32];
 	struct sockaddr_in bound;
 	int listener, wake;
+	int reserved; /* never listens; keeps other tests from getting the port while this node is stopped */
 	bool ending;
 	struct connection connections[CONNECTIONS_MAX];
 	unsigned n_connections, last_number;
@@ -409,19 +410,20 @@ static void wake(struct fake *fake) {
 	(void)!write(fake->wake, &one, sizeof one);
 }
 
-static void listen_again(struct fake *fake) {
+static int bind_port(struct fake *fake) {
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0), on = 1;
 	socklen_t n = sizeof fake->bound;
-	int on = 1, tries = 0;
 
-	fake->listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
-	assert_true(fake->listener >= 0);
-	(void)setsockopt(fake->listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-	/* The node's thread may still be polling the socket that was closed last. */
-	while (bind(fake->listener, (struct sockaddr *)&fake->bound, sizeof fake->bound) != 0 &&
-	       tries++ < FAKE_PATIENCE_MS)
-		usleep(1000);
+	assert_true(fd >= 0);
+	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+	assert_int_equal(bind(fd, (struct sockaddr *)&fake->bound, sizeof fake->bound), 0);
+	assert_int_equal(getsockname(fd, (struct sockaddr *)&fake->bound, &n), 0);
+	return fd;
+}
+
+static void listen_again(struct fake *fake) {
+	fake->listener = bind_port(fake);
 	assert_int_equal(listen(fake->listener, 16), 0);
-	assert_int_equal(getsockname(fake->listener, (struct sockaddr *)&fake->bound, &n), 0);
 }
 
 struct fake *fake_new(const struct fake_manner *manner) {
@@ -432,6 +434,7 @@ struct fake *fake_new(const struct fake_manner *manner) {
 	lockd__clock_cond_init(&fake->arrived);
 	fake->wake = eventfd(0, EFD_NONBLOCK);
 	fake->bound = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	fake->reserved = bind_port(fake);
 	listen_again(fake);
 	snprintf(fake->address, sizeof fake->address, "127.0.0.1:%u", ntohs(fake->bound.sin_port));
 	assert_int_equal(pthread_create(&fake->thread, NULL, run, fake), 0);
@@ -450,6 +453,7 @@ void fake_free(struct fake *fake) {
 		client__request__free_unpacked(fake->requests[fake->first % REQUESTS_MAX].message, NULL);
 	if (fake->listener >= 0)
 		close(fake->listener);
+	close(fake->reserved);
 	close(fake->wake);
 	pthread_cond_destroy(&fake->arrived);
 	pthread_mutex_destroy(&fake->mutex);
@@ -476,6 +480,7 @@ void fake_cut(struct fake *fake) {
 
 void fake_stop(struct fake *fake) {
 	pthread_mutex_lock(&fake->mutex);
+	(void)shutdown(fake->listener, SHUT_RDWR); /* close() would leave it listening until the thread leaves poll() */
 	close(fake->listener);
 	fake->listener = -1;
 	pthread_mutex_unlock(&fake->mutex);
