@@ -4,6 +4,9 @@ add_executable(driver-c drivers/driver.c)
 target_link_libraries(driver-c PRIVATE lockd-shared Threads::Threads)
 target_compile_definitions(driver-c PRIVATE _GNU_SOURCE)
 
+if(LOCKD_SANITIZE) # Python cannot load a library with sanitizers.
+  set(languages --languages c,go,java,node)
+endif()
 foreach(part waits signals faults)
-  integration_test(run full 900 NAME conformance.${part} WAITS PROCESSORS 2 ARGS ${part})
+  integration_test(run full 900 NAME conformance.${part} WAITS PROCESSORS 2 ARGS ${languages} ${part})
 endforeach()
