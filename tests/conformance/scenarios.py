@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """The scenarios of the conformance suite. Each one runs all selected languages side by side."""
 import argparse
+import functools
 import time
 from pathlib import Path
 
 from cluster import Cluster, eventually, frozen, killed
 from driver import LANGUAGES, OVER_HTTP, Driver, Transcript, build_driver
 
-TTL_MS = 8000
+TTL_MS = 10_000
 LONG_TTL_MS = 600_000  # a lock or a waiter that is left behind outlasts every wait of the suite
 NO_LIMIT = -1
 HEDGE_SECONDS = 0.3  # no package repeats an unanswered request sooner
@@ -232,19 +233,26 @@ def refusals(run):
 @scenario("faults")
 def gateway_faults(run):
     """Holders, waiters and observers continue through the other gateway, whichever they began with."""
-    holders, waiters = run.pairs(run.lock)
-    observers = run.start_all("observe")
-    tokens = [state.split()[0] for state in expect(observers, "leader")]
+    # HTTPS comes first, because on a busy machine the first handshake of a JVM can take most of a TTL.
     http, https = run.cluster.gateways
-    with killed(http):
+    urls = run.cluster.urls[::-1]
+    holders, waiters = run.pairs(functools.partial(run.lock, urls=urls))
+    observers = run.start_all("observe", urls=urls)
+    tokens = [state.split()[0] for state in expect(observers, "leader")]
+
+    def change_values(value):
+        send(holders, f"value {value}")
+        expect(holders, "changed")
+        for observer, token in zip(observers, tokens):
+            observer.expect(f"leader {token} {value}")
+
+    with killed(https):
         time.sleep(TTL_MS / 2000)
-    for fault, value in (frozen(https), "frozen"), (killed(http), "killed"):
+        change_values("moved")
+    for fault, value in (frozen(http), "frozen"), (killed(https), "killed"):
         with fault:
             outlast_ttl()
-            send(holders, f"value {value}")
-            expect(holders, "changed")
-            for observer, token in zip(observers, tokens):
-                observer.expect(f"leader {token} {value}")
+            change_values(value)
     run.hand_over(holders, waiters)
 
 
