@@ -13,13 +13,17 @@ usage: scripts/test.sh                      the quick tier
 END
 }
 
-# run_tests CTEST_ARGUMENT...: runs the tests with the label `computes` at a lower priority, beside the others.
+run_waiting_tests() { run_ctest dev -j $((2 * $(nproc))) -L waits "$@" </dev/null; }
+
+# run_tests FIRST CTEST_ARGUMENT...: runs the command FIRST and then the tests without a label for their use of the CPU.
+# The tests with the label `computes` run beside both, at a lower priority.
 # The lowest priority would starve them on a busy machine. The pipe holds their output back until the others finish.
 run_tests() {
+	local first=$1
+	shift
 	# Each run of ctest needs its own directory for its records.
 	mkdir -p build/dev/computing
 	echo 'subdirs(..)' >build/dev/computing/CTestTestfile.cmake
-	printf '\n== tests\n'
 	{
 		renice -n 5 -p $BASHPID >/dev/null
 		output=$(run_ctest dev/computing -j "$(nproc)" -L computes "$@" 2>&1) && status=0 || status=$?
@@ -27,7 +31,7 @@ run_tests() {
 		exit "$status"
 	} | {
 		status=0
-		run_ctest dev -j $((2 * $(nproc))) -L waits "$@" </dev/null || status=$?
+		"$first" "$@" || status=$?
 		run_ctest dev -j "$(nproc)" -LE 'computes|waits' "$@" </dev/null || status=$?
 		cat
 		exit "$status"
@@ -40,13 +44,17 @@ case $* in
 	scripts/packages.sh quick
 	. scripts/ctest.bash
 	build dev quick-tests
-	run_tests -L quick || failed=1
+	printf '\n== tests\n'
+	run_tests run_waiting_tests -L quick || failed=1
 	;;
 --all | '--all --skip-quick')
 	scripts/packages.sh
 	. scripts/ctest.bash
 	build dev all tests
-	run_tests ${2:+-L full} || failed=1
+	printf '\n== tests\n'
+	# The waiting tests of this tier start compilers and JVMs, and leave no CPU time to spare.
+	run_waiting_tests ${2:+-L full} || failed=1
+	run_tests true ${2:+-L full} || failed=1
 	scripts/sanitize.sh sample || failed=1
 	;;
 -h | --help) usage ;;

@@ -67,13 +67,13 @@ fuzzers     passed
 END
 
 # A failure in any of the three runs of ctest fails the quick tier, and a test of the full tier does not run in it.
-for failing in computes waits other full; do
+stub scripts/sanitize.sh true
+for failing in none computes waits other full; do
 	for label in computes waits other full; do
 		echo "add_test($label test $label != $failing)"
 		echo "set_tests_properties($label PROPERTIES LABELS \"$label$([ $label = full ] || echo ';quick')\")"
 	done >build/dev/CTestTestfile.cmake
-	if [ $failing = full ]; then scripts/test.sh >/dev/null; else must_fail scripts/test.sh; fi
+	if [[ $failing =~ none|full ]]; then scripts/test.sh >/dev/null; else must_fail scripts/test.sh; fi
+	if [ $failing = none ]; then scripts/test.sh --all >/dev/null; else must_fail scripts/test.sh --all; fi
 done
-stub scripts/sanitize.sh true
-must_fail scripts/test.sh --all
 must_fail scripts/test.sh --all --skip-quick
