@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/client.h"
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/rpc/drain.h"
 
 #include "api/frame.h"
 #include "tls/tls.h"
@@ -104,6 +105,7 @@ static void take_reply(struct lockd_client *client, struct lockd__connection *co
 		       const Client__Reply *reply, const uint8_t *body, size_t body_bytes) {
 	struct lockd__group *group = find_answering(client, id);
 
+	lockd__drain_note_reply(connection, id);
 	if (group && reply->revision > group->seen)
 		group->seen = reply->revision;
 	if (group && reply->status != LOCKD_NOT_LEADER && reply->status != LOCKD_LEADER_CHANGED &&
@@ -273,6 +275,7 @@ static void free_what_is_left(struct lockd_client *client) {
 void lockd_close(struct lockd_client *client) {
 	struct lockd__connection *connection, *next;
 	struct lockd_session *session;
+	int64_t deadline_us;
 
 	if (!client || lockd__client_enter_blocking(client) != LOCKD_OK)
 		return;
@@ -281,15 +284,17 @@ void lockd_close(struct lockd_client *client) {
 		lockd__client_leave_blocking(client);
 		return;
 	}
-	lockd__nowait_drain(client, lockd__clock_us() + LOCKD__NOWAIT_DRAIN_US);
+	deadline_us = lockd__clock_us() + LOCKD__NOWAIT_DRAIN_US;
+	lockd__nowait_drain(client, deadline_us);
 	client->callers--;
 	/* Whoever waited for a lock must not be granted one that nobody would give back. */
 	RB_FOREACH (session, lockd__sessions, &client->sessions) {
 		lockd__requests_withdraw(client, session, LOCKD_CLOSED);
 		lockd__holds_give_back(session);
-		lockd__requests_drain(client, session);
+		lockd__drain_session(client, session);
 	}
 	lockd__leases_close(client);
+	lockd__drain_leases(client);
 	client->closing = true;
 	lockd__signals_update_all(client);
 	finish_requests(client);
@@ -298,6 +303,7 @@ void lockd_close(struct lockd_client *client) {
 	lockd__driver_signal(&client->left);
 	while (client->callers > 0)
 		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
+	lockd__drain_wait(client, deadline_us);
 	TAILQ_FOREACH_SAFE (connection, &client->connections, link, next)
 		lockd__connection_fail(connection, "the handle was closed");
 	if (client->polled)

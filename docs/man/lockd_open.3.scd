@@ -55,9 +55,10 @@ _owner_, _host_
 
 *lockd_close*() frees the client with its sessions and observations, and returns after all callbacks have run. Pending
 calls return *CLOSED*, and waiting acquires are cancelled. Held locks are not released until their session expires, so
-call *lockd_session_close*(3) first. If the leader of a lock's Raft group is unreachable, the cancellation is not
-delivered. The waiter can then still be granted the lock, and keeps it until the session expires. Before all
-this, the call waits up to 3 s for unconfirmed releases with *LOCKD_RELEASE_NOWAIT* (*lockd_hold_set_release_mode*(3)).
+call *lockd_session_close*(3) first. The call waits up to 3 s in total: first for unconfirmed releases with
+*LOCKD_RELEASE_NOWAIT* (*lockd_hold_set_release_mode*(3)), then until the leaders have received the cancellations. A
+cancellation is sent once, so it can be lost if the leader of the lock's Raft group is unreachable or changes. The
+waiter can then still be granted the lock, and keeps it until the session expires.
 
 *lockd_last_error*() copies a description of the most recent connection failure or rejected request into _text_. The
 result is truncated to _n_ bytes and always NUL-terminated. It is empty if there has been no error.

@@ -176,8 +176,8 @@ static bool owes_answer(const struct lockd__connection *connection) {
 	return connection->asked_us > connection->heard_us;
 }
 
-static void send_question(const struct lockd__group *group, struct lockd__connection *connection, uint64_t frame_id,
-			  int64_t now_us) {
+void lockd__leader_send_question(const struct lockd__group *group, struct lockd__connection *connection,
+				 uint64_t frame_id, int64_t now_us) {
 	Client__Request request = CLIENT__REQUEST__INIT;
 	Client__Status status = CLIENT__STATUS__INIT;
 
@@ -209,7 +209,7 @@ static void ask(struct lockd__group *group, int64_t now_us) {
 		leader->asked = endpoint->connection;
 		leader->ask_id = client->next_frame_id++;
 		leader->ask_us = now_us + ANSWER_US;
-		send_question(group, endpoint->connection, leader->ask_id, now_us);
+		lockd__leader_send_question(group, endpoint->connection, leader->ask_id, now_us);
 		return;
 	}
 }
@@ -251,7 +251,7 @@ static void probe(const struct lockd__group *group, struct lockd__connection *co
 	if (owes_answer(connection))
 		lockd__connection_fail(connection, "no response for 1 s");
 	else
-		send_question(group, connection, group->client->next_frame_id++, now_us);
+		lockd__leader_send_question(group, connection, group->client->next_frame_id++, now_us);
 }
 
 static void check(struct lockd__group *group, int64_t now_us) {

@@ -59,6 +59,10 @@ void lockd__leader_refused(struct lockd__group *group, struct lockd__connection 
 /* A request of this group has been sent. Makes sure that a tick notices if its answer is overdue. */
 void lockd__leader_watch(struct lockd__group *group, int64_t now_us);
 
+/* Sends a status request, which every node answers at once. */
+void lockd__leader_send_question(const struct lockd__group *group, struct lockd__connection *connection,
+				 uint64_t frame_id, int64_t now_us);
+
 /* The connection is gone. */
 void lockd__leader_gone(struct lockd_client *client, struct lockd__connection *connection, uint32_t node);
 

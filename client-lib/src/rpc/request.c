@@ -775,23 +775,6 @@ void lockd__requests_withdraw(struct lockd_client *client, struct lockd_session 
 	}
 }
 
-/* A connection delivers requests in order, so each one can raise the low-water mark past those before it. */
-void lockd__requests_drain(struct lockd_client *client, struct lockd_session *session) {
-	struct lockd__request *request, *next;
-	bool sent;
-
-	do {
-		(void)lockd__request_flush(client, lockd__clock_us());
-		sent = false;
-		TAILQ_FOREACH_SAFE (request, &session->requests, member, next) {
-			if (request->state != LOCKD__SENT || lockd__request_type(request)->opens)
-				continue;
-			lockd__request_finish(client, request, LOCKD_CLOSED, 0, 0);
-			sent = true;
-		}
-	} while (sent);
-}
-
 /* Why it has had no effect. Who asks just one node wants to hear of that one. */
 enum lockd_status lockd__request_why_unsent(const struct lockd__request *request) {
 	return !request->endpoint && lockd__leader_lacks_space(request->home) ? LOCKD_DISK_FULL : LOCKD_UNREACHABLE;

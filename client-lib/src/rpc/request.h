@@ -214,8 +214,6 @@ void lockd__request_cancel(struct lockd_client *client, struct lockd__request *a
  * hold are cancelled, releases are asked for again if the lease is over, and the library goes on with that until the cluster
  * has answered or the session is freed. */
 void lockd__requests_withdraw(struct lockd_client *client, struct lockd_session *session, enum lockd_status status);
-/* Sends all requests of a session without waiting for room in its window, and forgets them. For a handle that closes. */
-void lockd__requests_drain(struct lockd_client *client, struct lockd_session *session);
 /* Submits a request and waits for it. Acquires use lockd__acquire_run() instead. */
 enum lockd_status lockd__request_run(struct lockd_session *session, struct lockd__request *request, int timeout_ms);
 

@@ -27,7 +27,7 @@ int64_t lockd__leases_tick(struct lockd_client *client, int64_t now_us);
 /* Handles a reply to a request of kind LOCKD__LEASE. Returns false for a reply that needs the usual retry. */
 bool lockd__lease_answered(struct lockd_client *client, struct lockd__request *request, const Client__Reply *reply);
 
-/* Ends all calls of a handle that closes, and tells the cluster without waiting for its replies. */
+/* Ends all calls of a handle that closes, and submits the requests that withdraw their acquires. */
 void lockd__leases_close(struct lockd_client *client);
 
 #endif

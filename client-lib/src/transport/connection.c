@@ -65,7 +65,8 @@ void lockd__connection_send(struct lockd__connection *connection, uint8_t type, 
 }
 
 bool lockd__connection_has_room(const struct lockd__connection *connection) {
-	return connection->output.n < LIMIT_OUTPUT_BYTES_HIGH;
+	/* A client that is closing cannot send the rest later. */
+	return connection->output.n < LIMIT_OUTPUT_BYTES_HIGH || connection->draining;
 }
 
 static void consume(struct lockd__buffer *buffer, size_t n) {

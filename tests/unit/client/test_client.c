@@ -8,6 +8,7 @@
 #include <stddef.h>
 
 #include <cmocka.h>
+#include <lockd/lease.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -186,6 +187,76 @@ static void test_client__close_gives_up_what_is_waited_for(void **test) {
 	fake_free(fake);
 }
 
+struct closer {
+	struct lockd_client *client;
+	struct fake_result closed;
+};
+
+static void *close_client(void *arg) {
+	struct closer *closer = arg;
+
+	lockd_close(closer->client);
+	fake_done(&closer->closed, LOCKD_OK, &(struct lockd_grant){0});
+	return NULL;
+}
+
+static void ignore_lease(void *user, enum lockd_status status, const struct lockd_lease *lease) {
+	(void)user;
+	(void)status;
+	(void)lease;
+}
+
+/* Closes a client with a waiting acquire. The node never answers the request that withdraws it. */
+static void close_with_waiter(bool is_lease, bool answers_status) {
+	const struct lockd_lease_request lease = {.size = sizeof lease, .name = "a", .wait_ms = LOCKD_FOREVER};
+	struct fake_manner manner = fake_leader;
+	struct fake *fake = fake_new(&manner);
+	struct closer closer = {.client = fake_client(fake_address(fake))};
+	struct fake_request acquire, withdrawal, status;
+	struct fake_result result = {0};
+	pthread_t thread;
+
+	if (is_lease)
+		assert_int_equal(
+			lockd_lease_acquire_async(closer.client, &lease, LOCKD_FOREVER, ignore_lease, NULL, NULL),
+			LOCKD_OK);
+	else
+		assert_int_equal(lockd_acquire_async(fake_session(closer.client, 0), "a", NULL, LOCKD_FOREVER,
+						     fake_done, &result, NULL),
+				 LOCKD_OK);
+	acquire = fake_take(fake);
+	fake_reply_status(fake, &acquire, LOCKD_QUEUED);
+	manner.takes_cancel = manner.takes_status = true;
+	fake_set(fake, &manner);
+	assert_int_equal(pthread_create(&thread, NULL, close_client, &closer), 0);
+	/* On a busy machine, the library may already have asked whether the node still leads. */
+	while ((withdrawal = fake_take(fake)).message->body_case == CLIENT__REQUEST__BODY_STATUS)
+		fake_request_free(&withdrawal);
+	assert_int_equal(withdrawal.message->body_case,
+			 is_lease ? CLIENT__REQUEST__BODY_LEASE : CLIENT__REQUEST__BODY_CANCEL);
+	status = fake_take_kind(fake, CLIENT__REQUEST__BODY_STATUS);
+	assert_false(fake_is_done(&closer.closed));
+	if (answers_status)
+		fake_reply_status(fake, &status, LOCKD_OK);
+	assert_int_equal(pthread_join(thread, NULL), 0);
+
+	fake_request_free(&acquire);
+	fake_request_free(&withdrawal);
+	fake_request_free(&status);
+	fake_free(fake);
+}
+
+static void test_client__close_waits_until_the_node_has_read_the_withdrawals(void **test) {
+	(void)test;
+	close_with_waiter(false, true);
+	close_with_waiter(true, true);
+}
+
+static void test_client__close_returns_if_the_node_does_not_answer(void **test) {
+	(void)test;
+	close_with_waiter(false, false);
+}
+
 static void test_client__closes_while_dialling(void **test) {
 	struct fake_manner manner = fake_leader;
 	struct fake *fake;
@@ -268,6 +339,8 @@ int main(void) {
 		cmocka_unit_test(test_client__does_not_wait_in_callbacks),
 		cmocka_unit_test(test_client__close_ends_what_is_outstanding),
 		cmocka_unit_test(test_client__close_gives_up_what_is_waited_for),
+		cmocka_unit_test(test_client__close_waits_until_the_node_has_read_the_withdrawals),
+		cmocka_unit_test(test_client__close_returns_if_the_node_does_not_answer),
 		cmocka_unit_test(test_client__closes_while_dialling),
 		cmocka_unit_test(test_client__close_ends_a_call_of_several_requests),
 		cmocka_unit_test(test_client__names_who_does_not_answer),
