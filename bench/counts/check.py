@@ -127,6 +127,7 @@ def count_idle(build: Path, on: cluster.Cluster) -> Counts:
     return {
         "idle.nodes.syncs": sum(cost.calls.syncs for cost in costs),
         "idle.nodes.disk_writes": sum(cost.calls.disk_writes for cost in costs),
+        "idle.nodes.disk_probes": sum(cost.calls.disk_probes for cost in costs),
     }
 
 

@@ -32,6 +32,10 @@ class Call:
         """Writes to a file, at whatever offset; sockets and event descriptors are none."""
         return self.name in WRITES and self.file.startswith("/") and not self.file.startswith("/dev/")
 
+    def is_on_scratch_file(self) -> bool:
+        """Whether the file was opened with O_TMPFILE. A node syncs such a file only to probe its disk."""
+        return bool(re.fullmatch(r"/.*/#\d+", self.file))
+
     def is_send(self) -> bool:
         return self.name in WRITES and self.file.startswith("socket:")
 
@@ -70,9 +74,13 @@ class Tally:
     receives: int = 0
     waits: int = 0
     futexes: int = 0
+    disk_probes: int = 0
 
     def add(self, call: Call) -> None:
         self.calls += 1
+        if call.is_on_scratch_file():
+            self.disk_probes += call.name in SYNCS
+            return
         self.syncs += call.name in SYNCS
         self.sends += call.is_send()
         self.receives += call.is_receive()

@@ -65,6 +65,10 @@ class ReadsCalls(unittest.TestCase):
             ),
         )
 
+    def test_counts_disk_probes_separately(self) -> None:
+        trace = '14 pwrite64(9</data/#77>(deleted), ""..., 512, 0) = 512\n14 fdatasync(9</data/#77>(deleted)) = 0\n'
+        self.assertEqual(syscalls.tally(trace, 0, len(trace)), syscalls.Tally(calls=2, disk_probes=1))
+
     def test_counts_a_call_where_it_finishes(self) -> None:
         begin = TRACE.index("12 sendmsg")
         counted = syscalls.tally(TRACE, begin, TRACE.index("12 <... sendmsg"))
