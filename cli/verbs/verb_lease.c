@@ -283,9 +283,11 @@ int verb_lease_acquire(const struct arguments *arguments) {
 	(void)signal(SIGPIPE, SIG_IGN);
 	status = acquire(arguments, &attempt);
 	r = status == LOCKD_OK && !attempt.signal ? deliver(arguments, &attempt) : give_up(arguments, &attempt, status);
+	/* lockd_close() would wait again for a cluster that has not confirmed the withdrawal. */
 	if (attempt.outstanding)
 		print_release_command(arguments, attempt.request_id);
-	lockd_close(attempt.client);
+	else
+		lockd_close(attempt.client);
 	if (attempt.signal)
 		signals_die(attempt.signal);
 	return r;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/client.h"
 #include "client-lib/src/base/clock.h"
-#include "client-lib/src/rpc/drain.h"
+#include "client-lib/src/session/drain.h"
 
 #include "api/frame.h"
 #include "tls/tls.h"
@@ -51,12 +51,23 @@ static int64_t earlier(int64_t a_us, int64_t b_us) {
 	return a_us < b_us ? a_us : b_us;
 }
 
+/* A client that is closing only keeps the leaders reachable for its withdrawals (session/drain.h). */
+static int64_t tick_closing(struct lockd_client *client, int64_t now_us) {
+	int64_t next_us;
+
+	if (client->requests == 0)
+		return LOCKD__NEVER;
+	next_us = lockd__endpoint_tick(client, now_us);
+	next_us = earlier(next_us, lockd__request_flush(client, now_us));
+	return earlier(next_us, lockd__leader_tick(client, now_us));
+}
+
 int64_t lockd__client_tick(struct lockd_client *client) {
 	int64_t now_us = lockd__clock_us(), next_us;
 
 	client->kicked = false;
 	if (client->closing)
-		return LOCKD__NEVER;
+		return tick_closing(client, now_us);
 	next_us = lockd__session_tick(client, now_us);
 	next_us = earlier(next_us, lockd__signals_tick(client, now_us));
 	next_us = earlier(next_us, lockd__guests_tick(client, now_us));
@@ -246,18 +257,6 @@ enum lockd_status lockd__client_new(const char *endpoints, const char *owner, co
 
 /* ---- Closing ---------------------------------------------------------------------------------------------------- */
 
-static void finish_requests(struct lockd_client *client) {
-	struct lockd__request *request;
-	struct lockd_session *session;
-
-	/* Parts that are not open yet are found through the whole. */
-	RB_FOREACH (session, lockd__sessions, &client->sessions)
-		for (struct lockd_session *part = session; part; part = lockd__part_next(session, part))
-			while ((request = TAILQ_FIRST(&part->requests)))
-				lockd__request_finish(client, request, LOCKD_CLOSED, 0, 0);
-	lockd__requests_end(client, NULL, LOCKD_CLOSED);
-}
-
 static void free_what_is_left(struct lockd_client *client) {
 	struct lockd_session *session;
 	struct lockd_observation *observation;
@@ -291,19 +290,17 @@ void lockd_close(struct lockd_client *client) {
 	RB_FOREACH (session, lockd__sessions, &client->sessions) {
 		lockd__requests_withdraw(client, session, LOCKD_CLOSED);
 		lockd__holds_give_back(session);
-		lockd__drain_session(client, session);
 	}
 	lockd__leases_close(client);
-	lockd__drain_leases(client);
 	client->closing = true;
 	lockd__signals_update_all(client);
-	finish_requests(client);
+	lockd__drain_begin(client);
 	RB_FOREACH (session, lockd__sessions, &client->sessions)
 		lockd__driver_signal(&session->resolved);
 	lockd__driver_signal(&client->left);
 	while (client->callers > 0)
 		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
-	lockd__drain_wait(client, deadline_us);
+	lockd__drain_finish(client, deadline_us);
 	TAILQ_FOREACH_SAFE (connection, &client->connections, link, next)
 		lockd__connection_fail(connection, "the handle was closed");
 	if (client->polled)

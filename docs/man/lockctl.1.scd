@@ -960,7 +960,8 @@ Signals, ^C and ^Z affect the command as if the shell had started it directly.
 SIGINT (^C), SIGQUIT, SIGTERM, SIGHUP
 	The signal is forwarded to the command. If it kills the command, *lockctl* releases the lock and terminates by
 	the same signal, so ^C also ends a calling script. If the command handles the signal, its exit status is used.
-	If no command is running, *lockctl* releases the lock or leaves the queue, and terminates.
+	If no command is running, *lockctl* releases the lock or leaves the queue, and terminates. If the cluster does
+	not confirm that within *--timeout*, the session expires after its TTL, and can be granted the lock until then.
 
 SIGTSTP (^Z)
 	The command stops first, followed by *lockctl* and the rest of the shell job.

@@ -54,11 +54,14 @@ _owner_, _host_
 *lockd_open_with*() also accepts TLS files. Set _size_ to _sizeof(struct lockd_access)_. The other members may be NULL.
 
 *lockd_close*() frees the client with its sessions and observations, and returns after all callbacks have run. Pending
-calls return *CLOSED*, and waiting acquires are cancelled. Held locks are not released until their session expires, so
-call *lockd_session_close*(3) first. The call waits up to 3 s in total: first for unconfirmed releases with
-*LOCKD_RELEASE_NOWAIT* (*lockd_hold_set_release_mode*(3)), then until the leaders have received the cancellations. A
-cancellation is sent once, so it can be lost if the leader of the lock's Raft group is unreachable or changes. The
-waiter can then still be granted the lock, and keeps it until the session expires.
+calls return *CLOSED*. Waiting acquires are cancelled, except those of leases with a request ID
+(*lockd_lease_acquire*(3)), and idle cached locks are released. Held locks are not released until their session expires,
+so call *lockd_session_close*(3) first.
+
+The call waits up to 3 s in total for these cancellations and for unconfirmed releases with *LOCKD_RELEASE_NOWAIT*
+(*lockd_hold_set_release_mode*(3)), and repeats them after a leader change. A cancellation is lost if its Raft group has
+no reachable leader during the first 2 s, and can be lost if the lock's slot moves. The waiter can then still be granted
+the lock, and keeps it until the session expires.
 
 *lockd_last_error*() copies a description of the most recent connection failure or rejected request into _text_. The
 result is truncated to _n_ bytes and always NUL-terminated. It is empty if there has been no error.

@@ -295,7 +295,7 @@ static bool unblock(struct lockd_client *client, struct lockd_session *session) 
 	struct lockd__request *request;
 	bool moved = false;
 
-	if (session->closing || client->closing)
+	if (session->closing)
 		return false;
 	for (unsigned i = 0; i < 2; i++) {
 		request = TAILQ_FIRST(&session->blocked[i]);
@@ -575,6 +575,8 @@ static void take_out(struct lockd_client *client, struct lockd__request *request
 		take_back(client, request);
 	request->state = LOCKD__FINISHED;
 	count(client, request, -1U);
+	if (client->closing && client->requests == 0)
+		lockd__driver_signal(&client->left);
 	if (request->nowait.registered)
 		lockd__nowait_remove(client, request);
 	if (!request->session)
@@ -677,10 +679,10 @@ void lockd__requests_end(struct lockd_client *client, const struct lockd__endpoi
 
 	for (struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
 		RB_FOREACH_SAFE (request, lockd__waiting, &group->waiting, next)
-			if (!endpoint || request->endpoint == endpoint)
+			if (request->endpoint == endpoint)
 				lockd__request_finish(client, request, status, 0, 0);
 	RB_FOREACH_SAFE (request, lockd__sent, &client->sent, next)
-		if (!endpoint || request->endpoint == endpoint)
+		if (request->endpoint == endpoint)
 			lockd__request_finish(client, request, status, 0, 0);
 }
 

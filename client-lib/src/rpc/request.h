@@ -186,7 +186,7 @@ void lockd__request_finish(struct lockd_client *client, struct lockd__request *r
 /* Queues the completion callback, after which the request is freed. */
 void lockd__request_call_back(struct lockd_client *client, struct lockd__request *request);
 
-/* Ends all those that ask just that node; NULL: all that are left, when those of open sessions are over. */
+/* Ends all those that ask just that node. */
 void lockd__requests_end(struct lockd_client *client, const struct lockd__endpoint *endpoint, enum lockd_status status);
 
 /* Moves the unsent requests for the node of `from` to another endpoint of that node, or ends them if `to` is NULL. */

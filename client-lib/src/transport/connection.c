@@ -65,8 +65,7 @@ void lockd__connection_send(struct lockd__connection *connection, uint8_t type, 
 }
 
 bool lockd__connection_has_room(const struct lockd__connection *connection) {
-	/* A client that is closing cannot send the rest later. */
-	return connection->output.n < LIMIT_OUTPUT_BYTES_HIGH || connection->draining;
+	return connection->output.n < LIMIT_OUTPUT_BYTES_HIGH;
 }
 
 static void consume(struct lockd__buffer *buffer, size_t n) {

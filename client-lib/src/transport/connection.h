@@ -33,7 +33,7 @@ struct lockd__connection {
 	int64_t phase_us;    /* when the current phase began */
 	int64_t heard_us;    /* when something last came from the node; 0: never */
 	int64_t asked_us;    /* of the first question since then that it must answer at once; before: none */
-	bool draining;           /* the node may not have read the last requests of a closing client (rpc/drain.h) */
+	bool draining;           /* the node may not have read the last requests of a closing client (session/drain.h) */
 	uint64_t drain_frame_id; /* the status request that follows them; 0: not sent */
 	struct lockd__buffer input;  /* an incomplete frame */
 	struct lockd__buffer output; /* frames that the driver has not written */

@@ -211,6 +211,7 @@ class Client(Scope):
         """Close the client and its streams. Sessions that are still open keep their locks until they expire.
 
         The same applies to a lock of lock() or lead() whose code still runs. Its guard reports LOST at once.
+        Waiting acquires are cancelled, which takes up to 3 s if the cluster does not respond; see lockd_close(3).
 
         After `timeout` seconds, the call returns and closing continues in the background.
         """

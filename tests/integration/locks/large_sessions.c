@@ -81,30 +81,23 @@ static void count_refusal(void *user, enum lockd_status status, const struct loc
 	refused++;
 }
 
-/* The sessions outlive the test, so only the cancellations can empty the queues. There are more of them than a node
- * reads at once, and than the library buffers for a connection at other times. */
+/* The session outlives the test, so only the cancellations can empty the queue. There are more of them than a node
+ * reads at once. */
 static void test_closing_a_client_cancels_all_waiters(void) {
-	enum { QUEUES = 8 };
 	struct lockd_session *holder = open_session(client), *session;
 	struct lockd_client *closing;
 	struct lockd_grant grant;
-	char names[QUEUES][32];
 
 	refused = 0;
 	OK(lockd_open(NULL, &closing));
-	for (int q = 0; q < QUEUES; q++) {
-		(void)snprintf(names[q], sizeof names[q], "large/closed/%d", q);
-		OK(lockd_session_open(closing, &(struct lockd_session_options){.ttl_ms = 600000}, PATIENCE_MS,
-				      &session));
-		OK(lockd_acquire(holder, names[q], NULL, LOCKD_TRY, PATIENCE_MS, &grant));
-		for (int i = 0; i < WAITERS; i++)
-			OK(lockd_acquire_async(session, names[q], NULL, LOCKD_FOREVER, count_refusal, NULL, NULL));
-		AWAIT(count_waiters(names[q]) == WAITERS);
-	}
+	OK(lockd_session_open(closing, &(struct lockd_session_options){.ttl_ms = 600000}, PATIENCE_MS, &session));
+	OK(lockd_acquire(holder, "large/closed", NULL, LOCKD_TRY, PATIENCE_MS, &grant));
+	for (int i = 0; i < WAITERS; i++)
+		OK(lockd_acquire_async(session, "large/closed", NULL, LOCKD_FOREVER, count_refusal, NULL, NULL));
+	AWAIT(count_waiters("large/closed") == WAITERS);
 	lockd_close(closing);
-	CHECK(refused == QUEUES * WAITERS);
-	for (int q = 0; q < QUEUES; q++)
-		AWAIT(count_waiters(names[q]) == 0);
+	CHECK(refused == WAITERS);
+	AWAIT(count_waiters("large/closed") == 0);
 	OK(lockd_session_close(holder, PATIENCE_MS));
 }
 

@@ -187,16 +187,8 @@ static void test_client__close_gives_up_what_is_waited_for(void **test) {
 	fake_free(fake);
 }
 
-struct closer {
-	struct lockd_client *client;
-	struct fake_result closed;
-};
-
-static void *close_client(void *arg) {
-	struct closer *closer = arg;
-
-	lockd_close(closer->client);
-	fake_done(&closer->closed, LOCKD_OK, &(struct lockd_grant){0});
+static void *close_client(void *client) {
+	lockd_close(client);
 	return NULL;
 }
 
@@ -206,55 +198,101 @@ static void ignore_lease(void *user, enum lockd_status status, const struct lock
 	(void)lease;
 }
 
-/* Closes a client with a waiting acquire. The node never answers the request that withdraws it. */
-static void close_with_waiter(bool is_lease, bool answers_status) {
+/* On a busy machine, the library may ask in between whether the node still leads. */
+static struct fake_request take_withdrawal(struct fake *fake, Client__Request__BodyCase kind) {
+	struct fake_request request;
+
+	while ((request = fake_take(fake)).message->body_case == CLIENT__REQUEST__BODY_STATUS) {
+		fake_reply_status(fake, &request, LOCKD_OK);
+		fake_request_free(&request);
+	}
+	assert_int_equal(request.message->body_case, kind);
+	return request;
+}
+
+static void close_while_the_connection_breaks(Client__Request__BodyCase kind) {
 	const struct lockd_lease_request lease = {.size = sizeof lease, .name = "a", .wait_ms = LOCKD_FOREVER};
 	struct fake_manner manner = fake_leader;
-	struct fake *fake = fake_new(&manner);
-	struct closer closer = {.client = fake_client(fake_address(fake))};
-	struct fake_request acquire, withdrawal, status;
+	struct fake_request acquire, lost, repeated;
 	struct fake_result result = {0};
+	struct lockd_client *client;
+	struct fake *fake;
 	pthread_t thread;
 
-	if (is_lease)
-		assert_int_equal(
-			lockd_lease_acquire_async(closer.client, &lease, LOCKD_FOREVER, ignore_lease, NULL, NULL),
-			LOCKD_OK);
+	manner.takes_cancel = true;
+	fake = fake_new(&manner);
+	client = fake_client(fake_address(fake));
+	if (kind == CLIENT__REQUEST__BODY_LEASE)
+		assert_int_equal(lockd_lease_acquire_async(client, &lease, LOCKD_FOREVER, ignore_lease, NULL, NULL),
+				 LOCKD_OK);
 	else
-		assert_int_equal(lockd_acquire_async(fake_session(closer.client, 0), "a", NULL, LOCKD_FOREVER,
+		assert_int_equal(lockd_acquire_async(fake_session(client, 0), "a", NULL, LOCKD_FOREVER,
 						     fake_done, &result, NULL),
 				 LOCKD_OK);
 	acquire = fake_take(fake);
-	fake_reply_status(fake, &acquire, LOCKD_QUEUED);
-	manner.takes_cancel = manner.takes_status = true;
-	fake_set(fake, &manner);
-	assert_int_equal(pthread_create(&thread, NULL, close_client, &closer), 0);
-	/* On a busy machine, the library may already have asked whether the node still leads. */
-	while ((withdrawal = fake_take(fake)).message->body_case == CLIENT__REQUEST__BODY_STATUS)
-		fake_request_free(&withdrawal);
-	assert_int_equal(withdrawal.message->body_case,
-			 is_lease ? CLIENT__REQUEST__BODY_LEASE : CLIENT__REQUEST__BODY_CANCEL);
-	status = fake_take_kind(fake, CLIENT__REQUEST__BODY_STATUS);
-	assert_false(fake_is_done(&closer.closed));
-	if (answers_status)
-		fake_reply_status(fake, &status, LOCKD_OK);
+	assert_int_equal(pthread_create(&thread, NULL, close_client, client), 0);
+	lost = take_withdrawal(fake, kind);
+	fake_cut(fake);
+	repeated = take_withdrawal(fake, kind);
+	assert_int_not_equal(repeated.connection, lost.connection);
+	fake_reply_status(fake, &repeated, LOCKD_OK);
 	assert_int_equal(pthread_join(thread, NULL), 0);
 
 	fake_request_free(&acquire);
-	fake_request_free(&withdrawal);
-	fake_request_free(&status);
+	fake_request_free(&lost);
+	fake_request_free(&repeated);
 	fake_free(fake);
 }
 
-static void test_client__close_waits_until_the_node_has_read_the_withdrawals(void **test) {
+static void test_client__close_repeats_withdrawals(void **test) {
 	(void)test;
-	close_with_waiter(false, true);
-	close_with_waiter(true, true);
+	close_while_the_connection_breaks(CLIENT__REQUEST__BODY_CANCEL);
+	close_while_the_connection_breaks(CLIENT__REQUEST__BODY_LEASE);
 }
 
-static void test_client__close_returns_if_the_node_does_not_answer(void **test) {
+/* The node commits nothing, so the session's window has no room for the last cancellations. The node does not answer
+ * the final status request either. */
+static void test_client__close_sends_all_withdrawals_to_a_stalled_node(void **test) {
+	enum { WAITERS = LIMIT_SEQUENCE_WINDOW + 6 };
+	Client__Reply queued = CLIENT__REPLY__INIT;
+	struct fake_manner manner = fake_leader;
+	struct fake *fake = fake_new(&manner);
+	struct lockd_client *client = fake_client(fake_address(fake));
+	struct lockd_session *session = fake_session(client, 600000);
+	struct fake_result results[WAITERS] = {0};
+	struct fake_request request;
+	bool cancelled[WAITERS] = {false};
+	uint64_t first = 0;
+	pthread_t thread;
+
 	(void)test;
-	close_with_waiter(false, false);
+	queued.status = LOCKD_QUEUED;
+	queued.parking = true;
+	for (int i = 0; i < WAITERS; i++)
+		assert_int_equal(lockd_acquire_async(session, "a", NULL, LOCKD_FOREVER, fake_done, &results[i], NULL),
+				 LOCKD_OK);
+	/* The library repeats the first acquires in order to park them. */
+	for (int parked = 0; parked < WAITERS;) {
+		request = fake_take_kind(fake, CLIENT__REQUEST__BODY_ACQUIRE);
+		first = first ? first : request.message->sequence;
+		parked += request.message->park;
+		fake_reply(fake, &request, &queued);
+		fake_request_free(&request);
+	}
+	manner.takes_cancel = manner.takes_status = true;
+	fake_set(fake, &manner);
+	assert_int_equal(pthread_create(&thread, NULL, close_client, client), 0);
+	for (int n = 0; n < WAITERS;) {
+		request = take_withdrawal(fake, CLIENT__REQUEST__BODY_CANCEL);
+		assert_in_range(request.message->cancel->target, first, first + WAITERS - 1);
+		n += !cancelled[request.message->cancel->target - first];
+		cancelled[request.message->cancel->target - first] = true;
+		fake_request_free(&request);
+	}
+	request = fake_take_kind(fake, CLIENT__REQUEST__BODY_STATUS);
+	assert_int_equal(pthread_join(thread, NULL), 0);
+	fake_request_free(&request);
+	fake_free(fake);
 }
 
 static void test_client__closes_while_dialling(void **test) {
@@ -339,8 +377,8 @@ int main(void) {
 		cmocka_unit_test(test_client__does_not_wait_in_callbacks),
 		cmocka_unit_test(test_client__close_ends_what_is_outstanding),
 		cmocka_unit_test(test_client__close_gives_up_what_is_waited_for),
-		cmocka_unit_test(test_client__close_waits_until_the_node_has_read_the_withdrawals),
-		cmocka_unit_test(test_client__close_returns_if_the_node_does_not_answer),
+		cmocka_unit_test(test_client__close_repeats_withdrawals),
+		cmocka_unit_test(test_client__close_sends_all_withdrawals_to_a_stalled_node),
 		cmocka_unit_test(test_client__closes_while_dialling),
 		cmocka_unit_test(test_client__close_ends_a_call_of_several_requests),
 		cmocka_unit_test(test_client__names_who_does_not_answer),
