@@ -286,12 +286,7 @@ void lockd_close(struct lockd_client *client) {
 	deadline_us = lockd__clock_us() + LOCKD__NOWAIT_DRAIN_US;
 	lockd__nowait_drain(client, deadline_us);
 	client->callers--;
-	/* Whoever waited for a lock must not be granted one that nobody would give back. */
-	RB_FOREACH (session, lockd__sessions, &client->sessions) {
-		lockd__requests_withdraw(client, session, LOCKD_CLOSED);
-		lockd__holds_give_back(session);
-	}
-	lockd__leases_close(client);
+	lockd__drain_withdraw(client);
 	client->closing = true;
 	lockd__signals_update_all(client);
 	lockd__drain_begin(client);

@@ -59,9 +59,9 @@ calls return *CLOSED*. Waiting acquires are cancelled, except those of leases wi
 so call *lockd_session_close*(3) first.
 
 The call waits up to 3 s in total for these cancellations and for unconfirmed releases with *LOCKD_RELEASE_NOWAIT*
-(*lockd_hold_set_release_mode*(3)), and repeats them after a leader change. A cancellation is lost if its Raft group has
-no reachable leader during the first 2 s, and can be lost if the lock's slot moves. The waiter can then still be granted
-the lock, and keeps it until the session expires.
+(*lockd_hold_set_release_mode*(3)), and repeats them for 2 s after a leader change or a slot move. A cancellation is lost
+if no leader accepts it in that time. The waiter can then still be granted the lock, and keeps it until the session
+expires.
 
 *lockd_last_error*() copies a description of the most recent connection failure or rejected request into _text_. The
 result is truncated to _n_ bytes and always NUL-terminated. It is empty if there has been no error.

@@ -170,6 +170,10 @@ Command__Inherit__Scope lockd__request_inherit_scope(const struct lockd__request
 	return ((const Command__Inherit *)request->command.body)->scope;
 }
 
+bool lockd__request_is_lookup(const struct lockd__request *request) {
+	return request->kind == LOCKD__OPEN && request->slot != LOCKD__NO_SLOT;
+}
+
 bool lockd__request_is_prompt(const struct lockd__request *request) {
 	return lockd__request_needs_leader(request) && !lockd__request_type(request)->patient && request->wait_ms == 0;
 }
@@ -192,7 +196,7 @@ void lockd__request_submit(struct lockd_client *client, struct lockd__request *r
 	wait_again(request, 0);
 	count(client, request, 1);
 	/* A call of several requests may come to its next one while the handle is being closed. */
-	if (client->closing) {
+	if (client->closing && !lockd__request_is_lookup(request)) {
 		lockd__request_finish(client, request, LOCKD_CLOSED, 0, 0);
 		return;
 	}
@@ -756,7 +760,7 @@ void lockd__requests_withdraw(struct lockd_client *client, struct lockd_session 
 
 	/* All end before anything is sent: that might be one of them. */
 	TAILQ_FOREACH_SAFE (request, &session->requests, member, next) {
-		if (request->kind == LOCKD__CANCEL)
+		if (request->kind == LOCKD__CANCEL || (status == LOCKD_CLOSED && lockd__request_is_lookup(request)))
 			continue;
 		errand = take_spare(request);
 		/* A handle that is being closed has no time left for another try. A migrated session exists in the

@@ -207,6 +207,9 @@ enum lockd_status lockd__request_why_unsent(const struct lockd__request *request
  * that gave up is to be told. */
 enum lockd_status lockd__request_abandon(struct lockd_client *client, struct lockd__request *request);
 
+/* Whether the request finds a migrated session in its new group. */
+bool lockd__request_is_lookup(const struct lockd__request *request);
+
 /* Begins to give up an acquire. One that was never sent is finished, as CANCELLED, at once. */
 void lockd__request_cancel(struct lockd_client *client, struct lockd__request *acquire);
 

@@ -7,14 +7,34 @@
 /* The time before the deadline in which the nodes only have to read the remaining withdrawals. */
 enum { LAST_SEND_US = 1000 * 1000 };
 
+static void withdraw_in_session(struct lockd_session *session) {
+	lockd__requests_withdraw(session->client, session, LOCKD_CLOSED);
+	lockd__holds_give_back(session);
+}
+
+void lockd__drain_withdraw(struct lockd_client *client) {
+	struct lockd_session *session;
+
+	RB_FOREACH (session, lockd__sessions, &client->sessions)
+		withdraw_in_session(session);
+	/* A migrated session can have waiters in the cluster before the client has looked it up. */
+	TAILQ_FOREACH (session, &client->guests, among_guests)
+		if (session->opened == 0)
+			withdraw_in_session(session);
+	lockd__leases_close(client);
+}
+
 /* The program's own calls have ended, so a remaining release is the library's. */
 static bool is_withdrawal(const struct lockd__request *request) {
 	const struct lockd_session *session = request->session;
 
 	if (request->kind == LOCKD__LEASE)
 		return ((const Command__Lease *)request->command.body)->action != COMMAND__LEASE__ACTION__DECLARE;
-	return (request->kind == LOCKD__CANCEL || request->kind == LOCKD__RELEASE) && session->opened > 0 &&
-	       !session->closing;
+	if (!session || session->closing)
+		return false;
+	if (session->opened == 0 && (session->slot == LOCKD__NO_SLOT || session->state == LOCKD_EXPIRED))
+		return false;
+	return request->kind == LOCKD__CANCEL || request->kind == LOCKD__RELEASE || lockd__request_is_lookup(request);
 }
 
 static void end_in_session(struct lockd_session *session, bool keep_withdrawals) {

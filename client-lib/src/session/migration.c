@@ -117,7 +117,7 @@ void lockd__migrate_sessions(struct lockd_client *client, const uint32_t generat
 	struct lockd_session *whole;
 
 	RB_FOREACH (whole, lockd__sessions, &client->sessions) {
-		if (whole != whole->whole || whole->closing || client->closing)
+		if (whole != whole->whole || whole->closing || (client->closing && client->requests == 0))
 			continue;
 		/* A session that cannot migrate must expire: it would be renewed in a group that no longer has its
 		 * locks. */

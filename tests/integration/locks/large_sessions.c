@@ -81,9 +81,8 @@ static void count_refusal(void *user, enum lockd_status status, const struct loc
 	refused++;
 }
 
-/* The session outlives the test, so only the cancellations can empty the queue. There are more of them than a node
- * reads at once. */
-static void test_closing_a_client_cancels_all_waiters(void) {
+/* The session outlives the test, so only the cancellations can empty the queue. */
+static void close_with_waiters(const char *name, unsigned waiters) {
 	struct lockd_session *holder = open_session(client), *session;
 	struct lockd_client *closing;
 	struct lockd_grant grant;
@@ -91,14 +90,22 @@ static void test_closing_a_client_cancels_all_waiters(void) {
 	refused = 0;
 	OK(lockd_open(NULL, &closing));
 	OK(lockd_session_open(closing, &(struct lockd_session_options){.ttl_ms = 600000}, PATIENCE_MS, &session));
-	OK(lockd_acquire(holder, "large/closed", NULL, LOCKD_TRY, PATIENCE_MS, &grant));
-	for (int i = 0; i < WAITERS; i++)
-		OK(lockd_acquire_async(session, "large/closed", NULL, LOCKD_FOREVER, count_refusal, NULL, NULL));
-	AWAIT(count_waiters("large/closed") == WAITERS);
+	OK(lockd_acquire(holder, name, NULL, LOCKD_TRY, PATIENCE_MS, &grant));
+	for (unsigned i = 0; i < waiters; i++)
+		OK(lockd_acquire_async(session, name, NULL, LOCKD_FOREVER, count_refusal, NULL, NULL));
+	AWAIT(count_waiters(name) == waiters);
 	lockd_close(closing);
-	CHECK(refused == WAITERS);
-	AWAIT(count_waiters("large/closed") == 0);
+	CHECK(refused == waiters);
+	AWAIT(count_waiters(name) == 0);
 	OK(lockd_session_close(holder, PATIENCE_MS));
+}
+
+static void test_closing_a_client_cancels_all_waiters(void) {
+	/* More cancellations than a node reads at once. */
+	close_with_waiters("{pinned}/closed", WAITERS);
+	/* With TEST_SETUP=moving, some of these clients close while the slot moves. */
+	for (int i = 0; i < 10; i++)
+		close_with_waiters("large/closed", 100);
 }
 
 static void count_grant(void *user, enum lockd_status status, const struct lockd_grant *grant) {
