@@ -7,7 +7,7 @@
 #include <stdatomic.h>
 #include <string.h>
 
-enum { WAITERS = 4096, HANDOFFS = 50, LOCKS = 2500, TTL_MS = 20000 };
+enum { WAITERS = 4096, STEP = 128, HANDOFFS = 50, LOCKS = 2500, TTL_MS = 20000 };
 
 static const char SECRET[] = "the secret of this test";
 static struct lockd_client *client;
@@ -58,7 +58,9 @@ static void test_waiters_delay_no_other_request(void) {
 	OK(lockd_acquire(session, "large/queue", NULL, LOCKD_TRY, PATIENCE_MS, &first));
 	for (int i = 0; i < WAITERS; i++)
 		OK(lockd_acquire_async(session, "large/queue", NULL, LOCKD_FOREVER, pass_on, session, &sequences[i]));
-	AWAIT(count_waiters("large/queue") == WAITERS);
+	/* Each move of the slot carries all waiters, so with TEST_SETUP=moving only the progress has a time limit. */
+	for (unsigned n = STEP; n <= WAITERS; n += STEP)
+		AWAIT(count_waiters("large/queue") >= n);
 	EXPECT(lockd_acquire(session, "large/queue", NULL, LOCKD_FOREVER, PATIENCE_MS, &other), LOCKD_LIMIT);
 	change_leader();
 	for (int i = 0; i < 40; i++) {
@@ -69,6 +71,8 @@ static void test_waiters_delay_no_other_request(void) {
 	AWAIT(granted == HANDOFFS);
 	for (int i = 0; i < WAITERS; i++)
 		OK(lockd_cancel(session, sequences[i]));
+	for (unsigned n = STEP; n < WAITERS - HANDOFFS; n += STEP)
+		AWAIT(refused >= n);
 	AWAIT(refused == WAITERS - HANDOFFS);
 	CHECK(count_waiters("large/queue") == 0);
 	OK(lockd_session_close(session, PATIENCE_MS));
