@@ -32,7 +32,7 @@ jobs=${3:-2}
 rm -rf "${work:?}/tree" "${work:?}/build"
 for path in cmake api net tls raft lockd client-lib cli bench/counts bench/bounds.json scripts/cluster.bash tests/sim tests/fault \
 	tests/scenarios tests/unit/CMakeLists.txt tests/unit/client tests/unit/io tests/unit/net tests/unit/node tests/unit/raft \
-	tests/unit/state tests/unit/tls; do
+	tests/unit/state tests/unit/store tests/unit/tls; do
 	mkdir -p "$work/tree/$(dirname "$path")"
 	cp -Rp "$source/$path" "$work/tree/$path"
 done

@@ -223,7 +223,7 @@ static void test_request__keeps_the_order_of_making_when_repeated(void **test) {
 static void test_request__beyond_the_limit_is_refused(void **test) {
 	struct fake *fake = fake_new(&fake_leader);
 	struct lockd_client *client = fake_client(fake_address(fake));
-	struct lockd_session *session = fake_session(client, 0);
+	struct lockd_session *session = fake_session(client, 600000); /* outlasts the loop in a slow build */
 	static struct fake_result results[LOCKD__REQUESTS_MAX];
 	struct lockd_grant grant;
 
