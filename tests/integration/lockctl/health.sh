@@ -65,7 +65,8 @@ is_old() { $lockctl ls --read session --json | jq -e '.answer.age_ms > 4000'; }
 eventually 30 is_old || fail "a session read hides its age: $($lockctl ls --read session --json | jq .answer)"
 
 node_start 2
-eventually 30 "$lockctl" lease release outage "$lease" || fail "the lease is lost"
+# One call, because a second one would fail after a first one that timed out and took effect.
+expect_exit 0 "$lockctl" lease release outage "$lease" --timeout 60s
 expect_exit 0 wait $waiter
 await_health 1 '^degraded: 2 of 3 voters are up'
 eventually 30 grep -q 'has a quorum again' "$folder/node1.log" || fail "node 1 does not log the return of the quorum"
