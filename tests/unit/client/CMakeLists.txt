@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(noun admin backup clock credentials endpoint proxy_via_node pool client fork session request leader group migration keepalive roll lock observe watch look lock_options nowait named_lease poll_fd threads)
+foreach(noun admin backup clock credentials endpoint proxy_via_node pool client fork session request leader group migration keepalive roll lock observe watch look lock_options nowait named_lease recall_subscription poll_fd threads)
   unit_test(client-${noun} test_${noun}.c harness/fake.c LIBS lockd-parts tls)
 endforeach()
 target_compile_definitions(test-client-threads PRIVATE _GNU_SOURCE)
