@@ -125,7 +125,7 @@ static void check_holder(const struct lockd_session_info *info, struct lockd_ses
 
 static void check_answer(const struct lockd_answer *answer, enum lockd_read_level level, uint64_t revision) {
 	MUST(answer->level == level && answer->node > 0 && answer->revision >= revision);
-	MUST(level == LOCKD_READ_STALE ? answer->age_ms >= -1 : answer->age_ms == 0);
+	MUST(level == LOCKD_READ_LINEARIZABLE ? answer->age_ms == 0 : answer->age_ms >= -1);
 }
 
 /* Two locks are held by `first`; `second` and `third` wait for one of them. */
