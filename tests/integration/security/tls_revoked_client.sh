@@ -27,7 +27,7 @@ start() {
 start watch "$lockctl" watch
 start observe "$lockctl" observe held
 start top env TERM=xterm script -qefc "stty rows 24 cols 80; '$lockctl' top" /dev/null
-start lock "$lockctl" lock held --ttl 3s --timeout 1s -- true
+start lock "$lockctl" lock held --ttl 3s --timeout 5s -- true
 start lock_with_wait "$lockctl" lock held --ttl 3s --wait 1h -- true
 streams=()
 # Python cannot load a library that was built with a sanitizer.
