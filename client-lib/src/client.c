@@ -243,6 +243,7 @@ enum lockd_status lockd__client_new(const char *endpoints, const char *owner, co
 	client->owner = strdup(owner);
 	client->host = strdup(host);
 	client->kicked = true;
+	client->close_wait_us = LOCKD__NOWAIT_DRAIN_US;
 	if (lockd__endpoint_parse_list(endpoints, client->endpoints) < 0)
 		status = LOCKD_MISUSE;
 	else if (!client->owner || !client->host)
@@ -283,7 +284,7 @@ void lockd_close(struct lockd_client *client) {
 		lockd__client_leave_blocking(client);
 		return;
 	}
-	deadline_us = lockd__clock_us() + LOCKD__NOWAIT_DRAIN_US;
+	deadline_us = lockd__clock_us() + client->close_wait_us;
 	lockd__nowait_drain(client, deadline_us);
 	client->callers--;
 	lockd__drain_withdraw(client);

@@ -38,6 +38,7 @@ struct lockd_client {
 	bool callbacks_due;  /* call lockd__callbacks_run() or, if `polled`, make the descriptor readable */
 
 	bool closing;
+	int64_t close_wait_us;        /* how long lockd_close() waits for the cluster */
 	struct lockd__condition left; /* a caller has left, a callback has returned, or an endpoint has changed */
 	unsigned callers;             /* threads inside blocking calls */
 	bool calling;                 /* a thread is running callbacks */

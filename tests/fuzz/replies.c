@@ -229,6 +229,7 @@ void target_run(const uint8_t *bytes, size_t n) {
 	     frame_parse(FRAME_CLIENT, bytes + at, n - at, LIMIT_FRAME_BYTES_MAX, &frame, &taken) == 0; at += taken)
 		if (!deliver(client, bytes + at, &frame, taken))
 			break;
+	client->close_wait_us = 0; /* the input has no more replies */
 	lockd_close(client);
 	(void)pthread_join(asker.thread, NULL);
 	REQUIRE(open_acquires == 0);
