@@ -200,6 +200,27 @@ static void copies_read(struct superblock *superblock, const uint8_t *sector) {
 	}
 }
 
+/* If a slot is unreadable, the first watermark may have the only other copy of a vote, so its sectors must be intact.
+ * A power failure can leave a torn slot beside a sector that was never written, but it cannot zero a written slot. */
+static int copies_check(const struct superblock *superblock, const uint8_t *file, struct store_error *error) {
+	const uint8_t *other = slot_is_valid(file) ? file + SLOT_BYTES : file;
+	bool zeroed = is_zero(other, SLOT_BYTES) && superblock->generation > 1;
+
+	if (slot_is_valid(other))
+		return 0;
+	for (uint32_t parity = 0; parity < 2; parity++) {
+		struct superblock_sector sector;
+
+		sector_look(file + mark_offset(0, parity), &sector);
+		if (sector.state == SUPERBLOCK_INVALID || (sector.state == SUPERBLOCK_EMPTY && zeroed))
+			return failure(error, -EBADMSG,
+				       "%s is corrupt: one copy of its header and the record that backs it up are both "
+				       "unreadable, so a vote may be lost",
+				       superblock->path);
+	}
+	return 0;
+}
+
 /* A sector is written whole or not at all, so a bad one is damage; with a good twin its loss costs one update at most.
  */
 static int marks_read(struct superblock *superblock, const uint8_t *file, struct store_error *error) {
@@ -380,7 +401,8 @@ static int superblock_read(struct superblock *superblock, struct store_error *er
 	if ((size_t)n < sizeof file)
 		return failure(error, -EBADMSG, "%s is corrupt: it has %zd bytes instead of %d", superblock->path, n,
 			       FILE_BYTES);
-	return marks_read(superblock, file, error);
+	r = marks_read(superblock, file, error);
+	return r == 0 ? copies_check(superblock, file, error) : r;
 }
 
 int superblock_open(struct superblock *superblock, const struct folder *folder, struct store_error *error) {

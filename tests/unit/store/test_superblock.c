@@ -131,6 +131,50 @@ static void test_superblock__falls_back_to_the_older_slot_when_a_write_was_torn(
 	assert_int_equal(superblock_find_group(&f->superblock, 1)->term, 9);
 }
 
+/* Leaves a vote in term 4 that only slot 1 and the sector at VOTE_SECTOR record. */
+enum { VOTE_SLOT = 4096, VOTE_SECTOR = 8192 };
+
+static void vote_without_the_log(struct fixture *f) {
+	set_hard(f, 1, 3, 2);
+	assert_int_equal(superblock_write(&f->superblock, &f->error), 0);
+	superblock_note_logged(&f->superblock);
+	mark(f, 1, 8, 3);
+	set_hard(f, 1, 4, 1);
+	assert_int_equal(superblock_copy_hard(&f->superblock, &f->error), 0);
+	assert_int_equal(superblock_write(&f->superblock, &f->error), 0);
+}
+
+static void overwrite(struct fixture *f, off_t offset, size_t n, uint8_t value) {
+	uint8_t bytes[4096];
+
+	memset(bytes, value, n);
+	assert_int_equal(pwrite(f->superblock.fd, bytes, n, offset), n);
+}
+
+static void test_superblock__refuses_a_file_in_which_both_copies_of_a_vote_are_corrupt(void **state) {
+	struct fixture *f = *state;
+
+	vote_without_the_log(f);
+	overwrite(f, VOTE_SLOT, 1, 0xff);
+	assert_int_equal(reopen(f), 0);
+	assert_int_equal(superblock_find_group(&f->superblock, 1)->term, 4);
+	overwrite(f, VOTE_SECTOR, 1, 0xff);
+	assert_int_equal(reopen(f), -EBADMSG);
+	assert_non_null(strstr(f->error.text, "a vote may be lost"));
+}
+
+static void test_superblock__refuses_a_file_in_which_both_copies_of_a_vote_are_zeroed(void **state) {
+	struct fixture *f = *state;
+
+	vote_without_the_log(f);
+	overwrite(f, VOTE_SLOT, 4096, 0);
+	assert_int_equal(reopen(f), 0);
+	assert_int_equal(superblock_find_group(&f->superblock, 1)->term, 4);
+	overwrite(f, VOTE_SECTOR, 4096, 0);
+	assert_int_equal(reopen(f), -EBADMSG);
+	assert_non_null(strstr(f->error.text, "a vote may be lost"));
+}
+
 static void test_superblock__holds_every_group(void **state) {
 	struct fixture *f = *state;
 
@@ -203,6 +247,8 @@ int main(void) {
 		test(keeps_what_was_written),
 		test(writes_nothing_when_nothing_changed),
 		test(falls_back_to_the_older_slot_when_a_write_was_torn),
+		test(refuses_a_file_in_which_both_copies_of_a_vote_are_corrupt),
+		test(refuses_a_file_in_which_both_copies_of_a_vote_are_zeroed),
 		test(holds_every_group),
 		test(keeps_the_newest_watermark),
 		test(lowers_a_watermark_and_forgets_its_term),

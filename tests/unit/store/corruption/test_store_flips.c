@@ -9,8 +9,8 @@
  *     served     anything else: must be 0
  *
  * Bits are flipped; sectors and pages zeroed; pages swapped; files cut at every sector, or replaced by an older version
- * of themselves. Without arguments some places of every region are tried. `--complete` tries all: three bits of each
- * byte, all pairs of pages. */
+ * of themselves. Without arguments some places of every region are tried. `--places N` tries N of them,
+ * and all pairs and runs of pages; `--bits N` flips N bits at each place. */
 #include "tests/unit/store/harness/regions.h"
 #include "tests/unit/store/harness/scene.h"
 
@@ -288,6 +288,25 @@ static void zero_blocks(struct flips *f, int file, const uint8_t *map, size_t bl
 	free(bytes);
 }
 
+/* Zeroes every run of two or more pages, as a lost extent does. One run can cover both copies of a record. */
+static void zero_page_runs(struct flips *f, int file, const uint8_t *map) {
+	const struct image *whole = &f->whole[file];
+	uint8_t *bytes = malloc(FILE_MAX);
+
+	for (size_t at = 0; at < whole->n; at += 4096) {
+		memcpy(bytes, whole->bytes, whole->n);
+		for (size_t n = 8192; at + n <= whole->n; n += 4096) {
+			memset(bytes + at, 0, n);
+			judge_as(f, file, bytes, whole->n, map[at], "a run of zeroed pages", at);
+		}
+	}
+	free(bytes);
+}
+
+static bool tries_all_pages(int file) {
+	return places > PLACES || file == SUPERBLOCK;
+}
+
 /* Simulates misdirected writes. Two swapped pages of state.db pass every row checksum; only the row order differs. */
 static void swap_blocks(struct flips *f, int file, const uint8_t *map, size_t block) {
 	const struct image *whole = &f->whole[file];
@@ -295,7 +314,7 @@ static void swap_blocks(struct flips *f, int file, const uint8_t *map, size_t bl
 
 	memcpy(bytes, whole->bytes, whole->n);
 	for (size_t i = 0; i + 2 * block <= whole->n; i += block)
-		for (size_t j = i + block; j + block <= whole->n; j += places > PLACES ? block : whole->n) {
+		for (size_t j = i + block; j + block <= whole->n; j += tries_all_pages(file) ? block : whole->n) {
 			memcpy(bytes + i, whole->bytes + j, block);
 			memcpy(bytes + j, whole->bytes + i, block);
 			judge_as(f, file, bytes, whole->n, map[i], "swapped", i);
@@ -322,6 +341,8 @@ static void damage_file(struct flips *f, int file) {
 	flip_bits(f, file, map);
 	zero_blocks(f, file, map, 512);
 	zero_blocks(f, file, map, 4096);
+	if (tries_all_pages(file))
+		zero_page_runs(f, file, map);
 	swap_blocks(f, file, map, 4096);
 	cut_file(f, file, map);
 	if (f->old[file].bytes)
@@ -396,6 +417,18 @@ static void test_store__serves_no_damage_after_a_crash(void **state) {
 	scene_crash(&f->scene);
 	expect_all(f);
 	damage_all(f, "after a crash");
+	end_flips(f);
+}
+
+/* The next vote goes into the other slot, which is adjacent to the sector that has its copy. */
+static void test_store__serves_no_damage_after_another_vote(void **state) {
+	struct flips *f = begin_flips();
+
+	(void)state;
+	scene_must_write(&f->scene, &(struct node_save){.group = 1, .hard = true, .term = 7, .vote = 1});
+	scene_crash(&f->scene);
+	expect_all(f);
+	damage_all(f, "after another vote");
 	end_flips(f);
 }
 
@@ -513,6 +546,7 @@ static void test_store__puts_no_damage_into_a_snapshot(void **state) {
 int main(int argc, char *argv[]) {
 	const struct CMUnitTest tests[] = {
 		test(serves_no_damage_after_a_crash),
+		test(serves_no_damage_after_another_vote),
 		test(serves_no_damage_of_a_checkpoint_that_was_not_copied_back),
 		test(serves_no_damage_after_a_clean_stop),
 		test(serves_no_damage_of_the_databases_alone),
