@@ -98,6 +98,7 @@ expect_text "$folder/err" 'metrics.*127.0.0.1:1 does not answer'
 
 # Holders go on until they are told: stdin is a pipe that we keep open.
 mkfifo "$folder/stdin"
+: >"$folder/out"
 "$lockd" hold --endpoints "$endpoints" --sessions 4 --locks 300 --prefix kept <"$folder/stdin" >"$folder/out" 2>"$folder/err" &
 pid=$!
 exec 5>"$folder/stdin"
@@ -107,6 +108,7 @@ expect_line '.done == 300 and .per_s > 0'
 exec 5>&-
 wait $pid || fail "hold did not end well: $(cat "$folder/err")"
 
+: >"$folder/out"
 "$lockd" wait --endpoints "$endpoints" --sessions 40 --seconds 5 --prefix queue <"$folder/stdin" >"$folder/out" 2>"$folder/err" &
 pid=$!
 exec 5>"$folder/stdin"
@@ -120,6 +122,7 @@ exec 5>&-
 expect_exit 1 "$lockd" wait --endpoints "$endpoints" --sessions 3 --prefix gone </dev/null
 expect_text "$folder/err" "before a line 'go'"
 
+: >"$folder/out"
 "$lockd" idle --endpoints "$endpoints" --sessions 12 --prefix idle >"$folder/out" 2>"$folder/err" &
 pid=$!
 eventually 10 test -s "$folder/out" || fail "idle printed nothing: $(cat "$folder/err")"

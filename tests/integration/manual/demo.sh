@@ -22,6 +22,7 @@ grep -q '^increments: *180 of 180 ' "$work/out" || fail "increments"
 [ -z "$(left)" ] || fail "left behind: $(left)"
 
 # The leader is killed after a quarter of the increments, and all that is left are under way from step 6 on.
+: >"$work/out" # The background shell may truncate the file only after the first look at it.
 setsid "$source/scripts/demo.sh" 3 3000 >"$work/out" 2>&1 </dev/null &
 demo=$!
 until grep -q '^== 6/7' "$work/out"; do
@@ -30,7 +31,7 @@ until grep -q '^== 6/7' "$work/out"; do
 done
 # What a terminal does on Ctrl-C: the signal goes to the whole group. A background job ignores SIGINT from its start, and bash
 # cannot undo that, so TERM stands in for it; both run the same trap.
-kill -TERM -- -$demo
+kill -TERM -- -$demo || fail "the demo has no process group to interrupt"
 wait $demo
 status=$?
 grep -q '^== 7/7' "$work/out" && fail "the demo was over when it was interrupted"

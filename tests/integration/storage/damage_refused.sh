@@ -22,6 +22,7 @@ expect_text "$folder/err" "the data directory $data is in use by process ${node_
 # The same number twice: with an empty folder, and with a damaged copy of that of a member which is well.
 stranger() { # DATA WORDS
 	local pid
+	: >"$folder/stranger.log"
 	"$lockd" "${flags[@]}" --data "$1" >"$folder/stranger.log" 2>&1 &
 	pid=$!
 	eventually 10 says "$folder/stranger.log" "$2" || fail "a second node 3 is not told '$2': $(cat "$folder/stranger.log")"
