@@ -322,6 +322,15 @@ void checker_broken(struct library *library, uint32_t lock, size_t n_before, enu
 				     "the operator revokes lock-%u and is told NOT_HOLDER", lock);
 }
 
+static bool waits_for(const struct program_session *session, uint32_t lock) {
+	const struct model_lock *model = checker_model_lock(sim_of(session), lock);
+
+	for (size_t i = 0; i < model->n_queue; i++)
+		if (model->queue[i].session->client_hash == session->client_hash)
+			return true;
+	return false;
+}
+
 static bool holds_or_waits(const struct program_session *session, uint32_t lock, bool reserved_too) {
 	const struct model_lock *model = checker_model_lock(sim_of(session), lock);
 	bool found = false;
@@ -329,9 +338,7 @@ static bool holds_or_waits(const struct program_session *session, uint32_t lock,
 	for (size_t i = 0; i < model->n_grants; i++)
 		found = found || (model->grants[i].session->client_hash == session->client_hash &&
 				  (reserved_too || !model->grants[i].session->detached));
-	for (size_t i = 0; i < model->n_queue; i++)
-		found = found || model->queue[i].session->client_hash == session->client_hash;
-	return found;
+	return found || waits_for(session, lock);
 }
 
 void checker_closed(const struct program_session *session, bool detached, enum lockd_status status) {
@@ -341,6 +348,28 @@ void checker_closed(const struct program_session *session, bool detached, enum l
 		if (holds_or_waits(session, lock, false))
 			verdict_fail(VERDICT_SAFETY, "P16 closed-yet-held", "s%u is closed and still has lock-%u",
 				     session->number, lock);
+}
+
+/* lockd_close() repeats its cancellations for 2 s, so an earlier return means that the cluster has confirmed them. */
+enum { CLOSE_CONFIRMED_US = 1990000 };
+
+void checker_client_closed(const struct program *program, sim_usec begun) {
+	struct sim *sim = program->library->sim;
+
+	if (program->process.crashed || sim->now - begun >= process_true_us(&program->process, CLOSE_CONFIRMED_US))
+		return;
+	for (uint32_t i = 0; i < program->n_sessions; i++) {
+		const struct program_session *session = program->sessions[i];
+
+		if (!session || !session->open_at_exit || session->told_expired || session->valid_until <= sim->now)
+			continue;
+		sim->totals.library_clients_closed++;
+		for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++)
+			if (waits_for(session, lock))
+				verdict_fail(VERDICT_SAFETY, "P16 closed-yet-waiting",
+					     "p%u has closed its client, and s%u still waits for lock-%u",
+					     program->process.id, session->number, lock);
+	}
 }
 
 static bool has_claim(const struct program_session *session, uint32_t lock) {
@@ -395,9 +424,8 @@ static bool is_believed(const struct program_session *session, uint32_t lock, co
 static const char *compare_lock(const struct program_session *session, uint32_t lock) {
 	const struct model_lock *model = checker_model_lock(sim_of(session), lock);
 
-	for (size_t i = 0; i < model->n_queue; i++)
-		if (model->queue[i].session->client_hash == session->client_hash)
-			return describe(library_of(session), session, lock, "has no request but waits for");
+	if (waits_for(session, lock))
+		return describe(library_of(session), session, lock, "has no request but waits for");
 	/* PHASE_RELEASING shows whether a cached lock is known to the library. */
 	for (const struct model_grant *grant = model->grants; grant < model->grants + model->n_grants; grant++)
 		if (grant->session->client_hash == session->client_hash && !grant->terms.keep &&

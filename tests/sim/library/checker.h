@@ -31,6 +31,8 @@ void checker_recalled(struct claim *claim, enum lockd_recall recall);
 /* `n_before` is the number of revocations when the operator's call began. */
 void checker_broken(struct library *library, uint32_t lock, size_t n_before, enum lockd_status status);
 void checker_closed(const struct program_session *session, bool detached, enum lockd_status status);
+/* Call when lockd_close(), which was called at `begun`, has returned. */
+void checker_client_closed(const struct program *program, sim_usec begun);
 /* `successor` is NULL unless the status is OK. */
 void checker_inherited(const struct handover *handover, const struct program_session *successor,
 		       enum lockd_status status);

@@ -40,14 +40,18 @@ static bool has_sessions(const struct program *program) {
 
 static void begin_exit(struct program *program) {
 	program->exiting = true;
-	for (uint32_t i = 0; i < program->n_sessions; i++)
-		if (program->sessions[i] && program->sessions[i]->handle)
-			program_session_abandon(program->sessions[i], true);
+	for (uint32_t i = 0; i < program->n_sessions; i++) {
+		if (!program->sessions[i] || !program->sessions[i]->handle)
+			continue;
+		program->sessions[i]->open_at_exit = true;
+		program_session_abandon(program->sessions[i], true);
+	}
 }
 
 /* The client is closed while other threads may be inside blocking calls. */
 static void run_main(void *argument) {
 	struct program *program = argument;
+	sim_usec begun;
 
 	while (!program->exiting) {
 		if (program->library->phase == PHASE_CLOSING && !has_sessions(program) && program->n_calling == 0)
@@ -56,7 +60,9 @@ static void run_main(void *argument) {
 			process_sleep(100 * MS);
 	}
 	TRACE("p%u exits", program->process.id);
+	begun = program->library->sim->now;
 	lockd_close(program->process.client);
+	checker_client_closed(program, begun);
 }
 
 /* The workers need a session thread to have run before them. */

@@ -31,6 +31,7 @@ struct program_session {
 	char id[48];
 	sim_usec valid_until; /* according to the last lockd_session_remaining_ms() */
 	bool told_expired, closed;
+	bool open_at_exit; /* it was open when its program began to exit */
 	bool tracks_recalls;
 	bool disturbed;            /* an operator has acted on it or on one of its locks, so it may expire */
 	bool established;          /* it has had half its TTL left outside a disturbance, so P17 applies to it */

@@ -183,6 +183,7 @@
 	X(library_behind_balancer, "programs behind a load balancer")                                                  \
 	X(library_interruptions, "interruptions of connections")                                                       \
 	X(library_pauses, "programs paused")                                                                           \
+	X(library_clients_closed, "sessions checked after their client was closed")                                    \
 	X(library_crashes, "programs crashed")
 
 #define TOTALS_LEASE_MAP(X)                                                                                            \
