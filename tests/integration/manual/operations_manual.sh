@@ -94,7 +94,8 @@ roll_back() {
 	token >/dev/null
 	await members "any(.members[]; .role == \"leader\") and all(.members[]; (.lag // 0) == 0)"
 	await is_healthy
-	on "$1" sh -ec "systemctl stop lockd; rm -r $data/*; cp -a /srv/copy/* $data/; systemctl start lockd"
+	on "$1" sh -ec "systemctl stop lockd; rm -r $data/*; cp -a /srv/copy/* $data/"
+	on "$1" systemctl start --no-block lockd # The peers can refuse the node before systemd has seen it ready.
 	await here "$1" test -e "$data/old-copy"
 }
 
