@@ -84,8 +84,11 @@ violation() {
 	sed -n 's/^VIOLATION \([^:]*\):.*/\1/p' "$1" | head -n 1
 }
 
+# The first test that began and did not pass. A test that aborts prints no result.
 failed_test() {
-	sed -n 's/^\[  FAILED  \] \(test_[a-z_]*\)$/\1/p' "$1" | head -n 1
+	awk '/^\[ RUN +\]/ && !test { test = $NF }
+	     /^\[ +(OK|SKIPPED) +\]/ && $NF == test { test = "" }
+	     END { print test }' "$1"
 }
 
 # The counts that are beyond their bounds, in one line.
