@@ -16,7 +16,8 @@
  *
  * A vote needs a second copy, or a corrupt slot would silently bring back the older one. The log has that copy from its
  * next commit on. Until then, the sector of a watermark has it, and one sync covers both that sector and the slot.
- * Opening takes the later of the two, and fails if both may be corrupt. Earlier releases ignore this part of a sector. */
+ * Opening takes the later of the two, and fails if both may be corrupt. Earlier releases ignore this part of a
+ * sector. */
 #ifndef LOCKD_STORE_SUPERBLOCK_H
 #define LOCKD_STORE_SUPERBLOCK_H
 

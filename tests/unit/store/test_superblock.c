@@ -175,6 +175,15 @@ static void test_superblock__refuses_a_file_in_which_both_copies_of_a_vote_are_z
 	assert_non_null(strstr(f->error.text, "a vote may be lost"));
 }
 
+static void test_superblock__refuses_a_file_with_zeros_from_the_end_of_a_slot_to_its_copy(void **state) {
+	struct fixture *f = *state;
+
+	vote_without_the_log(f);
+	overwrite(f, VOTE_SECTOR - 512, 1024, 0);
+	assert_int_equal(reopen(f), -EBADMSG);
+	assert_non_null(strstr(f->error.text, "a vote may be lost"));
+}
+
 static void test_superblock__holds_every_group(void **state) {
 	struct fixture *f = *state;
 
@@ -249,6 +258,7 @@ int main(void) {
 		test(falls_back_to_the_older_slot_when_a_write_was_torn),
 		test(refuses_a_file_in_which_both_copies_of_a_vote_are_corrupt),
 		test(refuses_a_file_in_which_both_copies_of_a_vote_are_zeroed),
+		test(refuses_a_file_with_zeros_from_the_end_of_a_slot_to_its_copy),
 		test(holds_every_group),
 		test(keeps_the_newest_watermark),
 		test(lowers_a_watermark_and_forgets_its_term),
