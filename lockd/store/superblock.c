@@ -201,7 +201,7 @@ static void copies_read(struct superblock *superblock, const uint8_t *sector) {
 }
 
 /* If a slot is unreadable, the first watermark may have the only other copy of a vote, so its sectors must be intact.
- * A power failure can leave a torn slot beside a sector that was never written, but it cannot zero a slot's checksum. */
+ * A power failure can leave a torn slot beside a sector that was never written, but it cannot zero a checksum. */
 static int copies_check(const struct superblock *superblock, const uint8_t *file, struct store_error *error) {
 	const uint8_t *other = slot_is_valid(file) ? file + SLOT_BYTES : file;
 	bool zeroed = is_zero(other + SLOT_BYTES - CHECKSUM_BYTES, CHECKSUM_BYTES) && superblock->generation > 1;
