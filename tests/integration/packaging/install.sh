@@ -19,6 +19,19 @@ for page in GUARANTEES OPERATIONS SECURITY ACCESS HTTP REDIS recipes/nightly; do
 	[ -s "$root/usr/share/doc/lockd/$page.md" ] || fail "no $page.md, where the manual looks for it"
 done
 
+# Concurrent installations of one build each get the units for their own prefix.
+for round in {1..10}; do
+	installers=()
+	for prefix in "$folder/concurrent/$round"/{1..8}; do
+		cmake --install "$build/systemd" --prefix "$prefix" >/dev/null &
+		installers+=($!)
+	done
+	for pid in "${installers[@]}"; do wait "$pid" || fail "a concurrent installation fails"; done
+	for prefix in "$folder/concurrent/$round"/{1..8}; do
+		expect_text "$prefix/lib/systemd/system/lockd.service" "^ExecStart=$prefix/sbin/lockd "
+	done
+done
+
 # Anywhere, twice, with an edit in between. Nothing tells the loader where the library is.
 prefix=$folder/prefix
 install_there() { cmake --install "$build" --prefix "$prefix" >"$folder/log" 2>&1 || fail "$(tail -n 5 "$folder/log")"; }
