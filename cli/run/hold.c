@@ -101,11 +101,12 @@ static bool take_answer(struct hold *hold, enum lockd_status *ret_status) {
 static int await_answer(struct hold *hold, struct lockd_session *session, int64_t deadline_ms,
 			enum lockd_status *ret_status) {
 	int64_t now, until_ms;
+	bool notify_again;
 
 	for (;;) {
 		if (take_answer(hold, ret_status))
 			return 0;
-		notice_waiting(&hold->notice);
+		notify_again = notice_waiting(&hold->notice);
 		if (session && lockd_session_get_state(session) == LOCKD_EXPIRED) {
 			*ret_status = LOCKD_SESSION_EXPIRED;
 			return 0;
@@ -121,6 +122,8 @@ static int await_answer(struct hold *hold, struct lockd_session *session, int64_
 		if (until_ms > deadline_ms)
 			until_ms = deadline_ms;
 		now = clock_ms();
+		if (notify_again && until_ms > now + NOTICE_RETRY_MS)
+			until_ms = now + NOTICE_RETRY_MS;
 		if (now < until_ms)
 			signals_wait(&hold->signals, hold->call.wake_fd, until_ms == INT64_MAX ? -1 : until_ms - now);
 	}
@@ -650,20 +653,20 @@ static int run(const struct arguments *arguments, const char *value, hold_task_f
 		.value = value,
 		.task = task,
 		.task_user = user,
-		.wait_end_ms = arguments->wait_ms > 0 ? clock_ms() + arguments->wait_ms : INT64_MAX,
-		.answer_end_ms = find_answer_end_ms(arguments),
 		.call.mutex = PTHREAD_MUTEX_INITIALIZER,
 		.notice = {.name = arguments->operands[0], .wake = wake, .user = &hold},
 	};
 	int r;
 
-	wait_notice_init(&hold.wait_notice, arguments);
 	r = signals_block(&hold.signals);
 	if (r)
 		return r;
 	if (arguments_given(arguments, OPTION_NOTIFY))
-		notice_ready(hold.name);
-	r = run_with_signals(&hold);
+		hold.signal = notice_ready(hold.name, &hold.signals);
+	hold.wait_end_ms = arguments->wait_ms > 0 ? clock_ms() + arguments->wait_ms : INT64_MAX;
+	hold.answer_end_ms = find_answer_end_ms(arguments);
+	wait_notice_init(&hold.wait_notice, arguments);
+	r = hold.signal ? EXIT_SIGNALLED + hold.signal : run_with_signals(&hold);
 	if (hold.signal)
 		signals_die(hold.signal);
 	signals_unblock(&hold.signals);

@@ -711,7 +711,8 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	Report the state to systemd, for a service that runs *lockctl* as its main process. systemd considers the
 	service started even while *lockctl* waits for the lock, and *systemctl status* shows the current holder. Once
 	the lock is acquired, the status shows the fencing token and the remaining lease time. Requires a command,
-	*Type=notify* and *NotifyAccess=all*.
+	*Type=notify* and *NotifyAccess=all*. If systemd is too busy to accept the first message, *lockctl* waits
+	for it before requesting the lock. That time does not count towards *--wait*.
 
 ## Options for lock only
 
