@@ -29,6 +29,7 @@ enum {
 struct service_kill {
 	struct runtime *runtime;
 	struct systemd systemd;
+	struct killed_processes killed;
 	int passes;        /* that have found running processes */
 	bool killed_group; /* without sparing a cleanup */
 };
@@ -85,7 +86,7 @@ static bool kill_round(struct service_kill *job) {
 		job->killed_group = true;
 	}
 	do {
-		result = process_sessions_kill(&sessions, cleanup);
+		result = process_sessions_kill(&sessions, cleanup, &job->killed);
 		found |= result != KILL_FOUND_NONE;
 		if (result == KILL_FOUND_RUNNING && ++job->passes > KILL_PASSES_MAX) {
 			cgroup_send_kill(state->cgroup);

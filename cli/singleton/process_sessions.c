@@ -43,9 +43,9 @@ static bool belongs_to_command(pid_t pid, pid_t command) {
 	return false;
 }
 
-static bool contains(const struct process_sessions *sessions, pid_t session) {
-	for (size_t i = 0; i < sessions->n; i++)
-		if (sessions->ids[i] == session)
+static bool contains(const pid_t *ids, size_t n, pid_t id) {
+	for (size_t i = 0; i < n; i++)
+		if (ids[i] == id)
 			return true;
 	return false;
 }
@@ -54,7 +54,7 @@ static void add_session(void *user, pid_t pid) {
 	struct process_sessions *sessions = user;
 	pid_t session = session_of(pid);
 
-	if (session < 0 || contains(sessions, session))
+	if (session < 0 || contains(sessions->ids, sessions->n, session))
 		return;
 	if (sessions->n < PROCESS_SESSIONS_MAX)
 		sessions->ids[sessions->n++] = session;
@@ -71,21 +71,28 @@ void process_sessions_list(struct process_sessions *sessions, const char *cgroup
 struct kill_pass {
 	const struct process_sessions *sessions;
 	pid_t spared;
+	struct killed_processes *killed;
 	enum kill_result result;
 };
 
 static void kill_member(void *user, pid_t pid) {
 	struct kill_pass *pass = user;
+	struct killed_processes *killed = pass->killed;
+	bool is_known;
 
-	if (!contains(pass->sessions, session_of(pid)) || (pass->spared && belongs_to_command(pid, pass->spared)))
+	if (!contains(pass->sessions->ids, pass->sessions->n, session_of(pid)) ||
+	    (pass->spared && belongs_to_command(pid, pass->spared)))
 		return;
+	is_known = contains(killed->ids, killed->n, pid);
 	if (pass->result != KILL_FOUND_RUNNING)
-		pass->result = has_been_killed(pid) ? KILL_FOUND_EXITING : KILL_FOUND_RUNNING;
-	(void)kill(pid, SIGKILL);
+		pass->result = is_known || has_been_killed(pid) ? KILL_FOUND_EXITING : KILL_FOUND_RUNNING;
+	if (kill(pid, SIGKILL) == 0 && !is_known && killed->n < KILLED_PROCESSES_MAX)
+		killed->ids[killed->n++] = pid;
 }
 
-enum kill_result process_sessions_kill(const struct process_sessions *sessions, pid_t spared) {
-	struct kill_pass pass = {.sessions = sessions, .spared = spared};
+enum kill_result process_sessions_kill(const struct process_sessions *sessions, pid_t spared,
+				       struct killed_processes *killed) {
+	struct kill_pass pass = {.sessions = sessions, .spared = spared, .killed = killed};
 
 	(void)cgroup_visit(sessions->cgroup, kill_member, &pass); /* The next listing reports an unreadable group. */
 	return pass.result;

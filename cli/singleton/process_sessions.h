@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-enum { PROCESS_SESSIONS_MAX = 4096 };
+enum { PROCESS_SESSIONS_MAX = 4096, KILLED_PROCESSES_MAX = 4096 };
 
 struct process_sessions {
 	const char *cgroup; /* directory */
@@ -25,7 +25,15 @@ enum kill_result {
 	KILL_FOUND_RUNNING,
 };
 
+/* The processes that earlier passes have killed. /proc does not show all of them as killed, because the kernel discards
+ * a signal for a process that is already exiting. */
+struct killed_processes {
+	pid_t ids[KILLED_PROCESSES_MAX];
+	size_t n;
+};
+
 /* Sends SIGKILL to the group's processes in these sessions, except the command `spared` (0: none) and its children. */
-enum kill_result process_sessions_kill(const struct process_sessions *sessions, pid_t spared);
+enum kill_result process_sessions_kill(const struct process_sessions *sessions, pid_t spared,
+				       struct killed_processes *killed);
 
 #endif

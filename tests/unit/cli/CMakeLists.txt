@@ -23,3 +23,7 @@ lockd_test(unit.cli-manual-conf quick COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual
 
 unit_test(cli-top test_top.c LIBS top cli lockd-client)
 target_compile_definitions(test-cli-top PRIVATE _GNU_SOURCE)
+
+unit_test(cli-process_sessions test_process_sessions.c ${PROJECT_SOURCE_DIR}/cli/singleton/cgroup.c
+  ${PROJECT_SOURCE_DIR}/cli/singleton/process_sessions.c)
+target_compile_definitions(test-cli-process_sessions PRIVATE _GNU_SOURCE)
