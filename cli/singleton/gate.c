@@ -96,22 +96,32 @@ static int start_existing_holder(struct systemd *systemd, const char *holder_uni
 	return systemd_start(systemd, holder_unit);
 }
 
+static bool is_terminated(void) {
+	sigset_t pending;
+
+	return sigpending(&pending) == 0 && sigismember(&pending, SIGTERM);
+}
+
 /* The properties of a transient unit cannot be changed, but systemd removes the unit once it has stopped. Returns
- * -EEXIST if the unit remains, because another unit refers to it. */
+ * -EEXIST if the unit remains, because another unit refers to it, or -EINTR if the service is being stopped. The
+ * holder's job may then be waiting for that stop, which in turn waits for this process. */
 static int replace_holder(struct systemd *systemd, const struct holder_units *units) {
 	int64_t deadline_ms = clock_ms() + SYSTEMD_TIMEOUT_MS;
 	struct unit_status status = {.has_job = true};
 	int r = systemd_stop(systemd, units->holder);
 
-	while (r == 0 && status.has_job && clock_ms() < deadline_ms) {
+	while (r == 0 && status.has_job && clock_ms() < deadline_ms && !is_terminated()) {
 		(void)poll(NULL, 0, POLL_MS);
 		r = systemd_get_status(systemd, units->holder, &status);
 	}
 	if (r < 0)
 		return r;
 	deadline_ms = clock_ms() + WAIT_MS;
-	while ((r = systemd_create_holder(systemd, units)) == -EEXIST && clock_ms() < deadline_ms)
+	while ((r = systemd_create_holder(systemd, units)) == -EEXIST && clock_ms() < deadline_ms) {
+		if (is_terminated())
+			return -EINTR;
 		(void)poll(NULL, 0, POLL_MS);
+	}
 	return r;
 }
 
@@ -153,7 +163,8 @@ static int start_holder(struct systemd *systemd, const struct runtime *runtime, 
 		if (r == -EEXIST)
 			r = (restart ? systemd_restart : start_existing_holder)(systemd, runtime->holder_unit);
 	}
-	if (r == 0)
+	runtime->state->holder_outdated = changed && r < 0;
+	if (r == 0 || r == -EINTR)
 		r = standby_leave(systemd, runtime);
 	if (r == 0)
 		return 0;
@@ -163,12 +174,6 @@ static int start_holder(struct systemd *systemd, const struct runtime *runtime, 
 
 static bool lease_allows_start(const struct runtime_state *state) {
 	return !state->killed && clock_ms() < state->start_by_ms;
-}
-
-static bool is_terminated(void) {
-	sigset_t pending;
-
-	return sigpending(&pending) == 0 && sigismember(&pending, SIGTERM);
 }
 
 /* The wait must end well within the service's start timeout, or the service would fail on every standby host. */
@@ -203,6 +208,7 @@ static int admit(struct systemd *systemd, struct runtime *runtime, char **option
 		return GATE_EXIT_FAILED;
 	}
 	r = store_settings(runtime, options, ignore_on_isolate, &changed);
+	changed |= runtime->state->holder_outdated;
 	if (changed)
 		(void)runtime_advance(runtime, PHASE_OFFERED, PHASE_ENDED);
 	phase = runtime->state->phase;
@@ -229,7 +235,7 @@ int gate_admit(struct runtime *runtime, char **options) {
 	sigset_t term;
 	int r;
 
-	/* SIGTERM only ends the wait. The holder and the standby unit must not be left half set up. */
+	/* SIGTERM only ends the waits. The holder and the standby unit must not be left half set up. */
 	(void)sigemptyset(&term);
 	(void)sigaddset(&term, SIGTERM);
 	(void)sigprocmask(SIG_BLOCK, &term, NULL);

@@ -32,11 +32,12 @@ enum phase {
 /* After a package upgrade, a running holder shares this struct with a newer gate. Only append to it. */
 struct runtime_state {
 	_Atomic int phase;
-	_Atomic bool killed;         /* fence() has run */
-	_Atomic int64_t start_by_ms; /* by clock_ms(); after this time, too little of the lease is left for a start */
-	char cgroup[PATH_MAX];       /* directory of the service's control group; set before PHASE_RUNNING */
-	_Atomic int64_t kill_by_ms;  /* by clock_ms(); after this time, fence() cannot wait for systemd */
-	_Atomic bool kill_sent;      /* fence() has sent SIGKILL to the processes of the admitted run */
+	_Atomic bool killed;          /* fence() has run */
+	_Atomic int64_t start_by_ms;  /* by clock_ms(); after this time, too little of the lease is left for a start */
+	char cgroup[PATH_MAX];        /* directory of the service's control group; set before PHASE_RUNNING */
+	_Atomic int64_t kill_by_ms;   /* by clock_ms(); after this time, fence() cannot wait for systemd */
+	_Atomic bool kill_sent;       /* fence() has sent SIGKILL to the processes of the admitted run */
+	_Atomic bool holder_outdated; /* a gate did not finish replacing the holder, so the next one must do it */
 };
 
 struct runtime {

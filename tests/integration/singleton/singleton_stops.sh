@@ -123,15 +123,38 @@ check_recalled() {
 }
 
 # A holder of version 0.2.0 has no standby unit. The next start of the service replaces it.
+start_old_holder() {
+	there install -D /dev/null "/run/lockd-singleton/$1.service.settings"
+	there systemd-run --quiet --collect --unit="lockd-singleton-$1" -p Type=notify -p "PartOf=$1.service" \
+		-p "Before=$1.service" "${@:2}" /usr/libexec/lockd/lockctl-singleton hold "$1.service" && queues "$1"
+}
 prepare_upgraded() { worker upgraded PartOf=upgraded-peer.service; }
 check_upgraded() {
 	hold_all upgraded upgraded
-	there install -D /dev/null /run/lockd-singleton/upgraded.service.settings
-	there systemd-run --quiet --collect --unit=lockd-singleton-upgraded -p Type=notify -p PartOf=upgraded.service \
-		-p Before=upgraded.service /usr/libexec/lockd/lockctl-singleton hold upgraded.service && queues upgraded
+	start_old_holder upgraded
 	there systemctl restart upgraded upgraded-peer && queues upgraded
 	there systemctl stop upgraded-peer && stays_stopped upgraded
 	rival_leaves upgraded
+}
+
+# A restart interrupts that replacement. The holder's job then waits for the service's stop, and so for the gate.
+await_interrupted_end="sh -c 'until [ -e /shared/interrupted.end ]; do sleep 0.1; done'"
+prepare_interrupted() {
+	worker interrupted PartOf=interrupted-peer.service
+	unit interrupted-blocker.service '[Unit]' After=interrupted.service PartOf=interrupted.service '[Service]' \
+		'RemainAfterExit=yes' "ExecStop=$await_interrupted_end"
+}
+check_interrupted() {
+	hold_all interrupted interrupted
+	start_old_holder interrupted -p "ExecStop=$await_interrupted_end"
+	there systemctl start interrupted-peer interrupted-blocker && there systemctl start --no-block interrupted
+	eventually 20 is lockd-singleton-interrupted SubState stop || fail "the gate does not stop the old holder"
+	there systemctl restart --no-block interrupted lockd-singleton-interrupted
+	touch "$shared/interrupted.end"
+	eventually 20 is lockd-standby-interrupted ActiveState active || fail "the old holder is not replaced"
+	eventually 20 is interrupted SubState dead && queues interrupted
+	there systemctl stop interrupted-peer && stays_stopped interrupted
+	rival_leaves interrupted
 }
 
 # cleanup_worker NAME TTL: its processes ignore SIGTERM. Its cleanup has two commands, and the first one lasts until
@@ -262,6 +285,6 @@ check_shutdown() {
 }
 
 prepare_hasty && prepare_isolate && prepare_frozen && prepare_shutdown
-run_checks jobs states delayed starting recalled upgraded killed revoked cleaning kept confined
+run_checks jobs states delayed starting recalled upgraded interrupted killed revoked cleaning kept confined
 for check in hasty frozen isolate shutdown; do ("check_$check") || report; done
 echo ok
