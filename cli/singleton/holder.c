@@ -23,7 +23,8 @@ enum {
 	SYSTEMD_TIMEOUT_MS = 400, /* short, because the watchdog's timer is not advanced during a call */
 	RETRY_MS = 250,
 	CLEANUP_POLL_MS = 5,
-	START_ATTEMPTS = 3, /* A start can merge with one whose gate has just given up. */
+	CLEANUP_ANSWER_MS = 25000, /* A host whose systemd has hung must not keep the lock. */
+	START_ATTEMPTS = 3,        /* A start can merge with one whose gate has just given up. */
 	SETTINGS_MAX = 32,
 };
 
@@ -172,13 +173,18 @@ static void await_event(struct holder *holder, const struct signals *signals, in
 
 /* fence() returns while ExecStopPost= may still run. The lock is kept until that ends, or until the lease does. */
 static void await_cleanup(struct holder *holder) {
-	struct unit_status status;
+	int64_t give_up_ms = clock_ms() + CLEANUP_ANSWER_MS;
 
-	while (lockd_session_remaining_ms(holder->lease->session) > 0) {
-		/* The group is also empty between two commands. */
-		if (cgroup_is_empty(holder->runtime->state->cgroup) &&
-		    (systemd_get_status(&holder->systemd, holder->runtime->unit, &status) < 0 || !status.cleaning_up))
-			return;
+	while (lockd_session_remaining_ms(holder->lease->session) > 0 && clock_ms() < give_up_ms) {
+		struct unit_status status = {.cleaning_up = true};
+
+		/* The group is also empty between two commands, so only systemd knows whether the cleanup has ended. */
+		if (!cgroup_is_empty(holder->runtime->state->cgroup) ||
+		    systemd_get_status(&holder->systemd, holder->runtime->unit, &status) == 0) {
+			if (!status.cleaning_up)
+				return;
+			give_up_ms = clock_ms() + CLEANUP_ANSWER_MS;
+		}
 		(void)poll(NULL, 0, CLEANUP_POLL_MS);
 	}
 }

@@ -1065,7 +1065,8 @@ On such a standby host, the service is inactive until the companion acquires the
 lockd-singleton-worker* shows the current holder, or the fencing token and the remaining lease.
 
 The companion releases the lock when the service has stopped and its *ExecStopPost=* has ended. It first kills any
-processes that remain in the service's control group, whatever *KillMode=* says.
+processes that remain in the service's control group, whatever *KillMode=* says. If the service had to be killed and
+no process remains, the companion waits at most 25s for each answer from systemd before it releases the lock.
 
 [[ *Event*
 :< *Effect on this host*

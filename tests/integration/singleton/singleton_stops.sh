@@ -275,6 +275,22 @@ check_frozen() {
 	there systemctl kill --signal=KILL lockd-singleton-frozen && there systemctl stop frozen
 }
 
+# The lock is also kept while systemd does not answer between two commands of the cleanup.
+prepare_stalled() { cleanup_worker stalled 30s; }
+check_stalled() {
+	local init
+	init=$(pgrep -P "${nspawn[1]}" | tail -n 1)
+	start_cleanup_worker stalled
+	rival stalled test -e /shared/stalled.cleaned
+	queues stalled && there /usr/libexec/lockd/lockctl-singleton fence stalled.service 2>/dev/null
+	eventually 20 test -e "$shared/stalled.began" && sleep 1 || fail "stalled: the cleanup does not begin"
+	kill -STOP "$init" && touch "$shared/stalled.end" && sleep 2
+	kill -CONT "$init"
+	rival_holds stalled
+	rival_leaves stalled || fail "the lock was released because systemd did not answer during the cleanup"
+	there systemctl stop stalled
+}
+
 prepare_shutdown() { worker late && blocker late; }
 check_shutdown() {
 	hold_all shutdown late
@@ -284,7 +300,7 @@ check_shutdown() {
 		fail "the service was started during the shutdown"
 }
 
-prepare_hasty && prepare_isolate && prepare_frozen && prepare_shutdown
+prepare_hasty && prepare_isolate && prepare_frozen && prepare_stalled && prepare_shutdown
 run_checks jobs states delayed starting recalled upgraded interrupted killed revoked cleaning kept confined
-for check in hasty frozen isolate shutdown; do ("check_$check") || report; done
+for check in hasty frozen stalled isolate shutdown; do ("check_$check") || report; done
 echo ok
