@@ -209,6 +209,7 @@ static int admit(struct systemd *systemd, struct runtime *runtime, char **option
 	}
 	r = store_settings(runtime, options, ignore_on_isolate, &changed);
 	changed |= runtime->state->holder_outdated;
+	runtime->state->holder_outdated = changed; /* in case this process ends before it has replaced the holder */
 	if (changed)
 		(void)runtime_advance(runtime, PHASE_OFFERED, PHASE_ENDED);
 	phase = runtime->state->phase;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A temporary directory with a cgroup.procs file stands in for the control group. It lists children of the test. */
+/* The control group is a fake: a temporary directory whose cgroup.procs file lists children of the test. */
 #include "cli/singleton/process_sessions.h"
 
 #include <setjmp.h>
