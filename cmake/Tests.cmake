@@ -45,11 +45,11 @@ function(lockd_test name tier)
   endif()
 endfunction()
 
-# integration_test(SCRIPT quick|full TIMEOUT [NAME name] [ARGS argument...] [options of lockd_test()...])
+# integration_test(SCRIPT quick|full [NAME name] [ARGS argument...] [options of lockd_test()...])
 # Runs SCRIPT.sh with the build directory as its first argument. The default name consists of the current directory's
-# name and the script's name, as in web.api.
+# name and the script's name, as in web.api. The timeout only ends a test that hangs, so all scripts have the same one.
 function(integration_test script tier)
-  cmake_parse_arguments(PARSE_ARGV 3 arg "WAITS;TIMED" "NAME;PROCESSORS" "ARGS;NEEDS;ENVIRONMENT")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "WAITS;TIMED" "NAME;PROCESSORS" "ARGS;NEEDS;ENVIRONMENT")
   if(NOT arg_NAME)
     cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME directory)
     cmake_path(GET script FILENAME name)
@@ -64,7 +64,7 @@ function(integration_test script tier)
   if(arg_PROCESSORS)
     list(APPEND options PROCESSORS ${arg_PROCESSORS})
   endif()
-  lockd_test(${arg_NAME} ${tier} ${options} TIMEOUT ${ARGV2} LABELS integration
+  lockd_test(${arg_NAME} ${tier} ${options} TIMEOUT 1200 LABELS integration
              ENVIRONMENT ${arg_ENVIRONMENT} NEEDS lockd lockctl ${arg_NEEDS}
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script}.sh ${PROJECT_BINARY_DIR} ${arg_ARGS})
 endfunction()

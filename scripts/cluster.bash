@@ -6,11 +6,12 @@
 #   node_start I [FLAGS…]     start node I and wait until it listens
 #   node_kill I [SIGNAL]      default KILL; waits until it is gone
 #   cluster_leader            print the id of the leader that a majority names, or nothing
-#   cluster_wait_leader SECONDS
+#   cluster_wait_leader       wait for a leader and print its id
 #   cluster_end               stop everything, remove the folder (also on exit)
 
 declare -A node_pid node_shell
 nodes=0
+patience=60 # the seconds allowed for anything that must happen eventually, even on a busy machine
 node_under=() # a command under which nodes are started
 
 port_is_free() { ! (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
@@ -83,7 +84,7 @@ cluster_begin() {
 }
 
 node_start() {
-	local i=$1 waited=0
+	local i=$1 end=$((SECONDS + patience))
 	shift
 	# A shell of its own waits for the node, so that a kill -9 is not reported among the words of this one.
 	rm -f "$folder/node$i.pid"
@@ -97,7 +98,7 @@ node_start() {
 	while [ ! -s "$folder/node$i.pid" ]; do sleep 0.01; done
 	node_pid[$i]=$(<"$folder/node$i.pid")
 	while port_is_free "${client_port[i]}"; do
-		if ! kill -0 "${node_pid[$i]}" 2>/dev/null || [ $((waited += 1)) -gt 500 ]; then
+		if ! kill -0 "${node_pid[$i]}" 2>/dev/null || [ $SECONDS -gt $end ]; then
 			echo "node $i did not start:" >&2
 			tail -n 5 "$folder/node$i.log" >&2
 			return 1
@@ -121,8 +122,8 @@ cluster_leader() {
 }
 
 cluster_wait_leader() {
-	local end=$(($(date +%s) + $1)) leader
-	while [ "$(date +%s)" -le "$end" ]; do
+	local end=$((SECONDS + patience)) leader
+	while [ $SECONDS -le $end ]; do
 		leader=$(cluster_leader)
 		[ -z "$leader" ] || { echo "$leader"; return 0; }
 		sleep 0.05

@@ -23,7 +23,7 @@ lockctl=$bin/cli/lockctl
 
 step "3/7 start three nodes (client ports ${client_port[*]}, data in $folder)"
 for i in 1 2 3; do node_start $i; done
-first=$(cluster_wait_leader 20) || { echo "no leader within 20 s"; tail -n 5 "$folder"/node*.log; exit 1; }
+first=$(cluster_wait_leader) || { echo "no leader within $patience s"; tail -n 5 "$folder"/node*.log; exit 1; }
 echo "node $first is the leader"
 
 step "4/7 start $workers workers, $increments increments each, all under the lock 'demo/counter'"
@@ -43,7 +43,7 @@ $lockctl status
 step "5/7 kill -9 the leader, node $first"
 before=$(done_so_far)
 node_kill "$first" || true
-second=$(cluster_wait_leader 20) || { echo "no new leader within 20 s"; exit 1; }
+second=$(cluster_wait_leader) || { echo "no new leader within $patience s"; exit 1; }
 echo "node $second is the leader"
 
 step "6/7 let the workers finish, then start node $first again"

@@ -15,7 +15,7 @@ for i in 1 2 3; do
 	node_under=(strace -D -f -qq -y -s 0 -e signal=none "${filter[@]}" -o "$folder/node$i.calls")
 	node_start $i || exit 1
 done
-leader=$(cluster_wait_leader 20) || { echo "no leader within 20 s" >&2; exit 1; }
+leader=$(cluster_wait_leader) || { echo "no leader within $patience s" >&2; exit 1; }
 printf '{"folder": "%s", "endpoints": "%s", "leader": %d, "pids": [%d, %d, %d]}\n' "$folder" "$endpoints" "$leader" \
 	"${node_pid[1]}" "${node_pid[2]}" "${node_pid[3]}"
 while read -r _; do echo "leader $(cluster_leader)"; done

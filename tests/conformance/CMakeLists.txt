@@ -8,5 +8,5 @@ if(LOCKD_SANITIZE) # Python cannot load a library with sanitizers.
   set(languages --languages c,go,java,node)
 endif()
 foreach(part waits signals faults)
-  integration_test(run full 900 NAME conformance.${part} WAITS PROCESSORS 2 ARGS ${languages} ${part})
+  integration_test(run full NAME conformance.${part} WAITS PROCESSORS 2 ARGS ${languages} ${part})
 endforeach()

@@ -53,7 +53,7 @@ for i in 1 2 3; do
 	metrics+="${metrics:+,}127.0.0.1:${ports[5 + i]}"
 	node_start $i --listen-metrics "127.0.0.1:${ports[5 + i]}"
 done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 run pairs --sessions 8 --handles 3
 expect_line '.sessions == 8 and .handles == 3 and .done > 0 and .per_s > 0 and .seconds >= 0.5'
@@ -82,7 +82,7 @@ expect_exit 0 "$lockd" probe --endpoints "$endpoints" --seconds 2 --prefix probe
 jq -se '.[0].ready and (.[1].grants_s | length > 0 and . == sort)' "$folder/out" >/dev/null || fail "probe: $(cat "$folder/out")"
 expect_exit 0 "$lockd" holder --endpoints "$endpoints" --prefix holder </dev/null
 expect_text "$folder/out" '"lost": false'
-expect_exit 0 "$lockd" holder --endpoints "$endpoints" --prefix holder < <(eventually 20 "$bin/cli/lockctl" break holder --now)
+expect_exit 0 "$lockd" holder --endpoints "$endpoints" --prefix holder < <(eventually "$bin/cli/lockctl" break holder --now)
 expect_text "$folder/out" '"lost": true'
 run flood --sessions 8 --metrics "$metrics"
 expect_line '.done > 0 and .done == .ok + .held and .other == 0 and .busy >= 0 and .try_us.p50 > 0 and .polite_us.p50 > 0 and .quiet_us.p50 > 0'
@@ -102,7 +102,7 @@ mkfifo "$folder/stdin"
 "$lockd" hold --endpoints "$endpoints" --sessions 4 --locks 300 --prefix kept <"$folder/stdin" >"$folder/out" 2>"$folder/err" &
 pid=$!
 exec 5>"$folder/stdin"
-eventually 10 test -s "$folder/out" || fail "hold printed nothing: $(cat "$folder/err")"
+eventually test -s "$folder/out" || fail "hold printed nothing: $(cat "$folder/err")"
 expect_line '.done == 300 and .per_s > 0'
 [ "$("$bin/cli/lockctl" ls --json kept/ | jq '.locks | length')" -eq 300 ] || fail "hold does not hold what it says"
 exec 5>&-
@@ -112,7 +112,7 @@ wait $pid || fail "hold did not end well: $(cat "$folder/err")"
 "$lockd" wait --endpoints "$endpoints" --sessions 40 --seconds 5 --prefix queue <"$folder/stdin" >"$folder/out" 2>"$folder/err" &
 pid=$!
 exec 5>"$folder/stdin"
-eventually 10 test -s "$folder/out" || fail "wait printed nothing: $(cat "$folder/err")"
+eventually test -s "$folder/out" || fail "wait printed nothing: $(cat "$folder/err")"
 expect_line '.waiting == 40'
 [ "$("$bin/cli/lockctl" ls --json queue/ | jq '.locks[0].waiting')" -eq 40 ] || fail "not all wait"
 echo go >&5
@@ -125,7 +125,7 @@ expect_text "$folder/err" "before a line 'go'"
 : >"$folder/out"
 "$lockd" idle --endpoints "$endpoints" --sessions 12 --prefix idle >"$folder/out" 2>"$folder/err" &
 pid=$!
-eventually 10 test -s "$folder/out" || fail "idle printed nothing: $(cat "$folder/err")"
+eventually test -s "$folder/out" || fail "idle printed nothing: $(cat "$folder/err")"
 expect_line '.done == 12'
 [ "$("$bin/cli/lockctl" ls --json idle/ | jq '[.locks[].session] | unique | length')" -eq 12 ] || fail "not a lock for each"
 kill $pid
@@ -133,7 +133,7 @@ wait $pid 2>/dev/null
 
 "$bin/web/lockd-web" --act --listen 127.0.0.1:0 --endpoints "$endpoints" >"$folder/web" 2>&1 &
 pid=$!
-eventually 30 grep -q 'listening on http://[0-9.]*:[0-9]' "$folder/web" || fail "no gateway: $(cat "$folder/web")"
+eventually grep -q 'listening on http://[0-9.]*:[0-9]' "$folder/web" || fail "no gateway: $(cat "$folder/web")"
 gateway=$(grep -o 'listening on http://[0-9.:]*' "$folder/web" | sed 's|.*//||')
 expect_exit 0 "$bin/bench/load/load-http" lockd --endpoints "$gateway" --sessions 2 --warmup 0 --seconds 0.5
 expect_line '.workload == "lockd" and .sessions == 2'
@@ -159,7 +159,7 @@ expect_exit 1 "$floor" sync --data "$folder/nowhere"
 expect_text "$folder/err" nowhere
 "$floor" sync --data "$folder/floor" --processes 2 --seconds 60 >"$folder/out" 2>"$folder/err" &
 pid=$!
-eventually 10 test -e "$folder/floor/floor.$pid.1.mark" || fail "no files appeared"
+eventually test -e "$folder/floor/floor.$pid.1.mark" || fail "no files appeared"
 kill $pid
 wait $pid || fail "a signal does not end it well: $(cat "$folder/err")"
 [ -z "$(ls -A "$folder/floor")" ] || fail "files were left behind: $(ls "$folder/floor")"

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests of lockd-redis against a real cluster. run.sh runs one of the Python files in this directory.
-integration_test(run quick 120 NAME redis.basics NEEDS lockd-redis ARGS basics)
+integration_test(run quick NAME redis.basics NEEDS lockd-redis ARGS basics)
 foreach(name commands scripts connections security outages groups differential)
-  integration_test(run full 300 NAME redis.${name} ARGS ${name})
+  integration_test(run full NAME redis.${name} ARGS ${name})
 endforeach()
 if(NOT LOCKD_SANITIZE) # Python cannot load a library with sanitizers.
-  integration_test(run full 300 NAME redis.native ARGS native)
+  integration_test(run full NAME redis.native ARGS native)
 endif()
 add_subdirectory(clients)

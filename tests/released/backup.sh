@@ -12,7 +12,7 @@ expect_exit 0 "$bin/lockd/lockd" restore "$folder/backup" --data "$folder/node1"
 	--listen-peer "127.0.0.1:${peer_port[1]}" --listen-client "127.0.0.1:${client_port[1]}" --yes
 expect_text "$folder/out" 'sessions +4'
 node_start 1
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 expect_exit 0 "$lockctl" cluster resume --yes
 [ "$($lockctl session ls --json | jq '.sessions | length')" -eq 0 ] || fail "sessions are left: $($lockctl session ls)"
 {
@@ -30,7 +30,7 @@ expect_exit 0 old_lockctl backup --verify "$folder/one"
 node_kill 1
 rm -r "$folder/node1"
 node_start 1 --groups 2
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 expect_exit 0 "$lockctl" backup "$folder/two"
 expect_exit 65 old_lockctl backup --verify "$folder/two"
 expect_exit 65 "$old/lockd/lockd" restore "$folder/two" --data "$folder/part" --yes

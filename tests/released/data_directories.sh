@@ -27,7 +27,7 @@ for name in log checkpoint; do
 	peers_are 1
 	endpoints_are 1
 	node_start 1
-	cluster_wait_leader 20 >/dev/null || fail "$name: no leader"
+	cluster_wait_leader >/dev/null || fail "$name: no leader"
 	opened $name 1
 	node_kill 1 TERM || fail "$name: status $? on SIGTERM"
 	rm -rf "$folder/node1"
@@ -38,8 +38,8 @@ three() { # the third node needs a snapshot to catch up
 	local leader i
 	cp -r "$folder"/three/node? "$folder/"
 	for i in 1 2 3; do node_start $i; done
-	leader=$(cluster_wait_leader 20) || fail "three: no leader"
-	eventually 30 all_have || fail "three: the nodes differ: $($lockctl status)"
+	leader=$(cluster_wait_leader) || fail "three: no leader"
+	eventually all_have || fail "three: the nodes differ: $($lockctl status)"
 	opened three "$leader"
 	for i in 1 2 3; do node_kill $i TERM || fail "three: node $i: status $? on SIGTERM"; done
 	rm -rf "$folder"/node[123]

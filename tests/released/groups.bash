@@ -10,12 +10,12 @@ has_waiter() { old_lockctl show "$1" --json | jq -e '.waiting == 1'; }
 # hold ARGUMENT…: runs the old `lockctl lock` in the background and waits until its first lock is held.
 hold() {
 	"$old/cli/lockctl" lock "$@" >/dev/null 2>>"$folder/holders" &
-	eventually 20 old_lockctl show "$1" || fail "$1 is not held: $(cat "$folder/holders")"
+	eventually old_lockctl show "$1" || fail "$1 is not held: $(cat "$folder/holders")"
 }
 
 place_tags() {
 	local g
-	for g in 1 2 3; do eventually 40 old_lockctl cluster move "{g$g}" --to $g || fail "{g$g} does not move"; done
+	for g in 1 2 3; do eventually old_lockctl cluster move "{g$g}" --to $g || fail "{g$g} does not move"; done
 }
 
 # Creates every kind of lock in each group of the old cluster, and a migrated session.
@@ -24,7 +24,7 @@ populate() {
 	for g in 1 2 3; do
 		hold "held/{g$g}" --ttl 1h
 		hold "held/{g$g}" --ttl 1h --wait 1h
-		eventually 20 has_waiter "held/{g$g}" || fail "held/{g$g} has no waiter"
+		eventually has_waiter "held/{g$g}" || fail "held/{g$g} has no waiter"
 		hold "shared/{g$g}" --ttl 1h --shared --delay 1h
 		hold "permits/{g$g}" --ttl 1h --permits 2/3 --max-hold 1h
 		expect_exit 0 old_lockctl lock "cooldown/{g$g}" --once-per 1h -- true
@@ -69,9 +69,9 @@ diverge_rules() {
 	local see=1 see_and_lock=3
 	expect_exit 0 old_lockctl rule set anybody all
 	expect_exit 0 old_lockctl rule set anybody see changed/
-	eventually 20 set_group_rule 3 changed/ $see_and_lock || fail "group 3 rejects the rule"
-	eventually 20 set_group_rule 2 extra/ $see || fail "group 2 rejects the rule"
-	eventually 20 set_group_rule 1 missing/ $see || fail "group 1 rejects the rule"
+	eventually set_group_rule 3 changed/ $see_and_lock || fail "group 3 rejects the rule"
+	eventually set_group_rule 2 extra/ $see || fail "group 2 rejects the rule"
+	eventually set_group_rule 1 missing/ $see || fail "group 1 rejects the rule"
 	expect_exit 0 old_lockctl lock 'changed/{g3}' -- true
 	expect_exit 77 old_lockctl lock 'extra/{g2}' -- true
 	expect_exit 0 old_lockctl lock 'missing/{g2}' -- true
@@ -82,7 +82,7 @@ is_reconciled() { grep -h event=rule-reconciled "$folder"/node*.log | grep "grou
 expect_reconciled_rules() {
 	local rule g
 	for rule in 3:changed/ 2:extra/ 2:missing/ 3:missing/; do
-		eventually 30 is_reconciled "${rule%:*}" "${rule#*:}" || fail "no event=rule-reconciled for $rule"
+		eventually is_reconciled "${rule%:*}" "${rule#*:}" || fail "no event=rule-reconciled for $rule"
 	done
 	! is_reconciled 2 changed/ || fail "a rule that did not differ is logged as reconciled"
 	for g in 1 2 3; do

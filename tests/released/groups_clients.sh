@@ -9,7 +9,7 @@ client() { old_lockctl "$@"; }
 
 # This program makes every call of the first release, and expects a new cluster with one group.
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 expect_exit 0 "$old/tests/released/calls"
 for i in 1 2 3; do node_kill $i; done
 rm -r "$folder"/node[123]
@@ -31,7 +31,7 @@ step=0
 for build in "$2" "$2" "$1" "$2"; do
 	step=$((step + 1))
 	"$build/examples/successor" service address "$folder/handover" >"$folder/leader$step" 2>&1 &
-	eventually 20 grep -q '^leading' "$folder/leader$step" || fail "successor $step: $(cat "$folder/leader$step")"
+	eventually grep -q '^leading' "$folder/leader$step" || fail "successor $step: $(cat "$folder/leader$step")"
 	diff "$folder/leader1" "$folder/leader$step" || fail "successor $step did not inherit the lock"
 	expect_exit 0 client cluster move service --to $((step % 3 + 1))
 	kill $!

@@ -11,12 +11,12 @@ node_start 1
 expect_reconciled_rules
 expect_populated "$folder/facts"
 is_recalled() { lockctl history "$1" --json | jq -e 'any(.history[]; .event == "recalled")'; }
-eventually 20 is_recalled 'max-hold/{g3}' || fail "the max-hold timer does not expire"
+eventually is_recalled 'max-hold/{g3}' || fail "the max-hold timer does not expire"
 expect_exit 0 lockctl lock 'short-cooldown/{g2}' --wait 20s -- true
 # The directory now has rows and log entries of both releases.
 node_kill 1
 node_start 1
-cluster_wait_leader 20 >/dev/null || fail "no leader after the restart"
+cluster_wait_leader >/dev/null || fail "no leader after the restart"
 expect_populated "$folder/facts"
 node_kill 1
 rm -r "$folder/node1" "$folder/node1.log"
@@ -27,7 +27,7 @@ expect_exit 0 "$bin/lockd/lockd" restore "$folder/backup" --data "$folder/node1"
 	--listen-peer "127.0.0.1:${peer_port[1]}" --listen-client "127.0.0.1:${client_port[1]}"
 expect_text "$folder/out" '^groups +3$'
 node_start 1
-eventually 20 lockctl cluster resume --yes || fail "cannot end the waiting period"
+eventually lockctl cluster resume --yes || fail "cannot end the waiting period"
 expect_reconciled_rules
 diff -u <(grep -v '"token"' "$folder/facts") <(group_facts lockctl 2>/dev/null | grep -v '"token"') ||
 	fail "the restored rules or slot map differ"

@@ -40,8 +40,8 @@ all_caught_up() { lockctl cluster members --json | jq -e '[.members[] | select(.
 replace() {
 	node_kill "$1" TERM || fail "node $1 exits $? on SIGTERM"
 	"$2" "$1" "${flags[@]}" || fail "node $1 does not start"
-	eventually 30 all_caught_up || fail "node $1 does not catch up: $(lockctl cluster members)"
-	eventually 30 lockctl cluster transfer "$1" || fail "node $1 does not become the leader"
+	eventually all_caught_up || fail "node $1 does not catch up: $(lockctl cluster members)"
+	eventually lockctl cluster transfer "$1" || fail "node $1 does not become the leader"
 	for g in 2 3; do expect_exit 0 lockctl cluster move migrating --to $g; done
 	expect_populated "$folder/facts"
 }
@@ -54,7 +54,7 @@ rm "$folder/working"
 wait $worker || fail "a request failed during the upgrade: $(cat "$folder/work")"
 
 for timer in "${timed[@]}"; do
-	eventually $((timer_s + 15)) test -s "$folder/granted-$timer" || fail "the timer $timer does not expire"
+	within $((timer_s + patience)) test -s "$folder/granted-$timer" || fail "the timer $timer does not expire"
 	elapsed=$(($(<"$folder/granted-$timer") - began))
 	[ $elapsed -ge $((timer_s * 1000)) ] || fail "the timer $timer expired after $elapsed ms"
 done

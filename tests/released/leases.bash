@@ -43,7 +43,7 @@ update_leases() {
 	local name token
 	for name in lease/\{g{1,2,3}\} moved-lease; do
 		token=$(token_of "$name")
-		eventually 30 lockctl lease renew "$name" "$token" --ttl 3h --value new || fail "$name cannot be updated"
+		eventually lockctl lease renew "$name" "$token" --ttl 3h --value new || fail "$name cannot be updated"
 		[ "$(lease_field "$name" '"\(.token) \(.value) \(.holder.ttl_ms)"')" = "$token new 10800000" ] ||
 			fail "$name after the update: $(lockctl show "$name")"
 	done

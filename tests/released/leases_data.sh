@@ -8,7 +8,7 @@ tar -C "$folder" -xJf "$(dirname "$0")/026181a.tar.xz" || fail "cannot unpack th
 
 expect_exit 0 "$bin/lockd/lockd" check "$folder/node1"
 node_start 1
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 expect_populated "$folder/facts"
 expect_leases "$folder/lease-facts"
 update_leases
@@ -16,7 +16,7 @@ lease_facts lockctl >"$folder/updated"
 # The directory now has rows and log entries of both releases.
 node_kill 1
 node_start 1
-cluster_wait_leader 20 >/dev/null || fail "no leader after the restart"
+cluster_wait_leader >/dev/null || fail "no leader after the restart"
 expect_populated "$folder/facts"
 expect_leases "$folder/updated"
 node_kill 1
@@ -27,7 +27,7 @@ expect_exit 0 "$bin/lockd/lockd" restore "$folder/backup" --data "$folder/node1"
 	--listen-peer "127.0.0.1:${peer_port[1]}" --listen-client "127.0.0.1:${client_port[1]}"
 expect_text "$folder/out" 'grants no locks for 7200 s'
 node_start 1
-eventually 20 lockctl cluster resume --yes || fail "cannot end the waiting period"
+eventually lockctl cluster resume --yes || fail "cannot end the waiting period"
 before=$(jq -r 'select(.name == "moved-lease") | .token' "$folder/lease-facts")
 after=$(lockctl lease acquire moved-lease --wait 20s) || fail "moved-lease is not free after the restore"
 [ "$after" -gt "$before" ] || fail "moved-lease has token $after after $before"

@@ -36,11 +36,11 @@ states_agree() { lockctl status --json | jq -e '[.nodes[] | {applied, state_hash
 replace() {
 	node_kill "$1" TERM || fail "node $1 exits $? on SIGTERM"
 	"$2" "$1" "${flags[@]}" || fail "node $1 does not start"
-	eventually 30 all_caught_up || fail "node $1 does not catch up: $(lockctl cluster members)"
-	eventually 30 lockctl cluster transfer "$1" || fail "node $1 does not become the leader"
+	eventually all_caught_up || fail "node $1 does not catch up: $(lockctl cluster members)"
+	eventually lockctl cluster transfer "$1" || fail "node $1 does not become the leader"
 	for g in 1 3; do expect_exit 0 lockctl cluster move moved-lease --to $g; done
 	expect_leases "$folder/lease-facts"
-	eventually 30 states_agree || fail "the states differ: $(lockctl status --json)"
+	eventually states_agree || fail "the states differ: $(lockctl status --json)"
 }
 for step in '1 node_start' '1 old_node_start' '1 node_start' '2 node_start'; do
 	replace "${step% *}" "${step#* }"

@@ -74,13 +74,13 @@ worked() { # FOLDER
 # leave FOLDER: creates the fixture's state on the running nodes, and records how they report it.
 leave() {
 	local leader
-	leader=$(cluster_wait_leader 20)
+	leader=$(cluster_wait_leader)
 	worked "$1"
 	"$folder/replay" record 127.0.0.1 "${client_port[leader]}" "$out/$1/asked"
 	"$folder/leave" "$1" >"$folder/left" &
 	left=$!
-	eventually 20 grep -q left "$folder/left"
-	eventually 60 only_the_left
+	eventually grep -q left "$folder/left"
+	eventually only_the_left
 	facts old_lockctl >"$out/$1/facts"
 }
 # Succeeds when `work` has released its locks and closed its sessions, so that only the fixture's sessions remain.
@@ -106,7 +106,7 @@ mkdir -p "$out/three"
 take_fixed_ports
 peers_are 1 2 3
 for i in 1 2 3; do node_start $i "${often[@]}"; done
-cluster_wait_leader 20 >/dev/null
+cluster_wait_leader >/dev/null
 old_lockctl cluster prefer 1 9 >/dev/null
 old_lockctl cluster transfer 1 >/dev/null || true
 node_kill 3 || true

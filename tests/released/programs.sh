@@ -28,7 +28,7 @@ lockctl_works() {
 start_all() {
 	local i
 	for i in 1 2 3; do "$1" $i; done
-	cluster_wait_leader 20 >/dev/null || fail "no leader"
+	cluster_wait_leader >/dev/null || fail "no leader"
 }
 
 start_all node_start
@@ -40,7 +40,7 @@ if grep -q '^LOCKD_SANITIZE:STRING=.' "$present/CMakeCache.txt"; then
 	echo "skipped: old programs with a library that is built with a sanitizer"
 else
 	# The program expects age 0 from a session read. The first library always reported that; now only a leader does.
-	leader=$(cluster_wait_leader 20) || fail "no leader"
+	leader=$(cluster_wait_leader) || fail "no leader"
 	serve "old program with the present library" env "LD_LIBRARY_PATH=$present/client-lib" \
 		"LOCKD_ENDPOINTS=127.0.0.1:${client_port[leader]}" "$old/calls"
 	lockctl_works "old lockctl with the present library" env "LD_LIBRARY_PATH=$present/client-lib" "$old/cli/lockctl"

@@ -49,7 +49,7 @@ take_fixed_ports() {
 		for port in "${fixed_ports[@]}"; do echo $$ >"$claims/$port"; done
 		claims_end
 	}
-	eventually 100 take_all || skip "another test keeps the ports ${fixed_ports[*]}"
+	within 100 take_all || skip "another test keeps the ports ${fixed_ports[*]}"
 	ports+=("${fixed_ports[@]}")
 	for port in "${fixed_ports[@]}"; do port_is_free "$port" || skip "something else listens on port $port"; done
 	for i in 1 2 3; do

@@ -10,7 +10,7 @@ unpack ./old
 # Keep the log short, so that a node needs a snapshot after even a brief restart.
 often=(--checkpoint-log-entries 64 --trailing-log-entries 16)
 for i in 1 2 3; do old_node_start $i "${often[@]}"; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 touch "$folder/at-work"
 workers=()
@@ -43,7 +43,7 @@ serves() {
 replace() {
 	node_kill "$1" TERM || fail "node $1: status $? on SIGTERM"
 	"$2" "$1" "${often[@]}" || fail "node $1 does not start"
-	eventually 30 follows "$1" || fail "node $1 does not follow: $($lockctl cluster members)"
+	eventually follows "$1" || fail "node $1 does not follow: $($lockctl cluster members)"
 	serves "node $1 by $2"
 }
 lead() {

@@ -54,11 +54,11 @@ verify_lead_example() {
 		pids+=($!)
 	done
 	for ((term = 1; term <= ${FAILOVERS:-3}; term++)); do
-		eventually 60 has_terms $term || fail "term $term does not begin: $(cat terms lead.log)"
+		eventually has_terms $term || fail "term $term does not begin: $(cat terms lead.log)"
 		await_waiters service/api 1
 		expect_exit 0 "$lockctl" recall service/api
 	done
-	eventually 60 has_terms $term || fail "term $term does not begin: $(cat terms lead.log)"
+	eventually has_terms $term || fail "term $term does not begin: $(cat terms lead.log)"
 	await_leader service/api 10.0.0.1:80
 	kill "${pids[@]}"
 	for pid in "${pids[@]}"; do wait "$pid" || fail "status $? after SIGTERM: $(cat lead.log)"; done

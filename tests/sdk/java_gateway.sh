@@ -17,7 +17,7 @@ node_start 1 --tls accept --tls-ca ca.crt --tls-cert lockd-certs/nodes/1/node.cr
 	--tls-key lockd-certs/nodes/1/node.key || fail "the node does not start with TLS"
 web_start --visitors https-users --https-cert web.crt --https-key web.key --https-ca ca.crt --tls-ca ca.crt \
 	--tls-cert user.crt --tls-key user.key
-eventually 20 "$lockctl" lock first -- true || fail "the cluster does not serve"
+eventually "$lockctl" lock first -- true || fail "the cluster does not serve"
 # shellcheck disable=SC2154 # web_start sets it.
 run_suite GatewayTests "$url"
 echo ok

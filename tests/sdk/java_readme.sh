@@ -78,19 +78,19 @@ expect_text "$root/examples/election/README.md" "java -cp ../../sdk/java/target/
 expect_exit 7 java "${jvm_options[@]}" -cp "$jar" "$root/examples/election/Election.java" name value sh -c 'exit 7'
 
 "${application[@]}" other >other.log 2>&1 &
-eventually 60 grep -qx 'no leader' other.log || fail "the observer does not start: $(cat other.log)"
+eventually grep -qx 'no leader' other.log || fail "the observer does not start: $(cat other.log)"
 expect_text other.log '^copying$'
 expect_exit 75 "$lockctl" lock jobs/import --try -- true
 
 "${application[@]}" lead >lead.log 2>&1 &
 leader=$!
 serves() { grep -qx "serving $(show service/api .token)" lead.log; }
-eventually 60 serves || fail "the leader does not serve: $(cat lead.log)"
-eventually 30 grep -qx '10.0.1.1:8000' other.log || fail "the observer misses the leader: $(cat other.log)"
+eventually serves || fail "the leader does not serve: $(cat lead.log)"
+eventually grep -qx '10.0.1.1:8000' other.log || fail "the observer misses the leader: $(cat other.log)"
 first=$(show service/api .token)
 expect_exit 0 "$lockctl" recall service/api
 leads_again() { [ "$(show service/api .token)" != "$first" ] && serves; }
-eventually 30 leads_again || fail "the leader does not campaign again: $(tail lead.log)"
+eventually leads_again || fail "the leader does not campaign again: $(tail lead.log)"
 kill $leader
 wait $leader
 expect_exit 0 "$lockctl" lock service/api --try -- true

@@ -4,7 +4,7 @@
 . "$(dirname "$0")/web.bash"
 cluster_begin "$1" 1
 node_start 1 --groups 3 || fail "the node does not start"
-eventually 20 "$bin/cli/lockctl" health || fail "the cluster does not serve"
+eventually "$bin/cli/lockctl" health || fail "the cluster does not serve"
 web_start --act --listen '*:0'
 port=${url##*:} n=0
 

@@ -7,7 +7,7 @@ root=$2
 python3 -c 'import jsonschema' 2>/dev/null || { echo "python3-jsonschema is missing: scripts/packages.sh" >&2; exit 77; }
 setup_begin "$1" 3
 for i in 1 2 3; do node_start $i || fail "node $i"; done
-cluster_wait_leader 10 >"$folder/leader" || fail "no leader"
+cluster_wait_leader >"$folder/leader" || fail "no leader"
 
 expect_exit 0 "$bin/web/lockd-web" --version
 expect_text "$folder/out" '^lockd-web [0-9]'
@@ -31,10 +31,10 @@ web_stop || fail "exit $? on SIGTERM"
 web_start --act
 timeout 120 python3 "$root/tests/web/api.py" "$url" "$root" "$bin/cli/lockctl" || fail "the API differs from what is written: $(cat "$folder/web.log")"
 curl -sN "$url/v1/watch" >"$folder/stream" & # an open stream must not delay the shutdown
-eventually 30 grep -q retry "$folder/stream" || fail "no stream"
+eventually grep -q retry "$folder/stream" || fail "no stream"
 began=$(now_ms)
 kill -TERM "$web_pid"
-eventually 30 has_ended "$web_pid" || fail "lockd-web does not stop while a stream is open"
+eventually has_ended "$web_pid" || fail "lockd-web does not stop while a stream is open"
 wait "$web_pid" || fail "exit $? on SIGTERM"
 expect_fast "the stop with an open stream" $(($(now_ms) - began)) 3000
 echo ok

@@ -40,7 +40,7 @@ as() { # TOKEN PATH [BODY]
 		fail "curl exits with status $? on $2"
 }
 serves() { curl -s "$url/v1/nodes" >out && grep -q '"leader":1' out; }
-eventually 10 serves || fail "no nodes: $(cat out)"
+eventually serves || fail "no nodes: $(cat out)"
 as '' open '{}' && expect_text out 'authentication required: send a bearer token'
 as eve nodes && expect_text out 'unknown bearer token'
 as mallory open '{}' && expect_text out 'UNREACHABLE|DEADLINE'
@@ -60,8 +60,8 @@ for order in recall break; do
 	as bob $order "{\"name\": \"hers\", \"token\": $token}" && expect_text out '"DENIED".*permission denied by the access rules'
 done
 sees() { (as "$1" 'locks?order=name') && [ "$(jq -r '[.locks[].name] | join(" ")' out)" = "$2" ]; }
-eventually 10 sees maria 'hers payroll/december' || fail "Maria sees $(cat out)"
-eventually 10 sees bob hers || fail "Bob sees $(cat out)"
+eventually sees maria 'hers payroll/december' || fail "Maria sees $(cat out)"
+eventually sees bob hers || fail "Bob sees $(cat out)"
 as bob 'observe?name=payroll/december' && expect_text out '"DENIED"'
 
 # A lease belongs to the user's principal, which is the same on an instance that has another certificate of its own.
@@ -82,7 +82,7 @@ url=$first_url web_pid=$first_pid
 
 curl -sN --max-time 20 -H 'Authorization: Bearer 0123456789abcdef-bob' "$url/v1/observe?name=hers" >observed &
 observed=$!
-eventually 10 grep -q '^event: leader' observed || fail "Bob does not see who holds hers"
+eventually grep -q '^event: leader' observed || fail "Bob does not see who holds hers"
 rule user:maria all hers
 wait $observed || fail "Bob still observes what he may not see"
 as bob 'observe?name=hers' && expect_text out '"DENIED"'
@@ -96,7 +96,7 @@ watched=$!
 stream bob 'observe?name=other' observed &
 observed=$!
 stream maria watch kept &
-for file in watched observed kept; do eventually 10 grep -q '^id: ' $file || fail "no stream in $file"; done
+for file in watched observed kept; do eventually grep -q '^id: ' $file || fail "no stream in $file"; done
 cp -r "$certs/users/bob" bob # cert revoke deletes the files that the user file names
 expect_exit 0 "$bin/cli/lockctl" cert revoke user:bob
 cp -r bob "$certs/users"
@@ -108,7 +108,7 @@ for file in watched observed; do expect_text $file "^: error: the nodes reject t
 as bob watch && expect_text out '"DENIED".*the nodes reject'
 as bob lease/renew "$lease" && expect_text out '"UNREACHABLE".*rejected our certificate, which has been revoked'
 as maria lease/acquire '{"name": "afterwards"}'
-eventually 10 grep -q afterwards kept || fail "Maria's stream has ended: $(cat kept)"
+eventually grep -q afterwards kept || fail "Maria's stream has ended: $(cat kept)"
 web_stop || fail "exit $? on SIGTERM"
 
 # Over HTTPS, a client certificate replaces the bearer token if it belongs to a configured user and the CA has signed

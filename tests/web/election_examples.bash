@@ -17,7 +17,7 @@ election_begin() {
 	lockctl=$bin/cli/lockctl
 	cd "$folder" || exit 1
 	for ((i = 1; i <= $2; i++)); do node_start $i || fail "node $i does not start"; done
-	eventually 20 "$lockctl" lock first -- true || fail "the cluster does not serve"
+	eventually "$lockctl" lock first -- true || fail "the cluster does not serve"
 	export LOCKD_BEARER_TOKEN=0123456789abcdef
 	(umask 077 && echo "visitor = service $LOCKD_BEARER_TOKEN" >users)
 	for i in 1 2; do
@@ -34,7 +34,7 @@ gateway_start() {
 	"$bin/web/lockd-web" --listen "127.0.0.1:${gateway_port[$1]}" --visitors users 2>>"gateway$1.log" &
 	# shellcheck disable=SC2034 # The caller reads it.
 	gateway_pid[$1]=$!
-	eventually 30 is_listening "${gateway_port[$1]}" || fail "gateway $1 does not listen: $(cat "gateway$1.log")"
+	eventually is_listening "${gateway_port[$1]}" || fail "gateway $1 does not listen: $(cat "gateway$1.log")"
 }
 
 # with_gateways FILE: prints a configuration file of examples/election with the addresses of the test's gateways.
@@ -60,7 +60,7 @@ nginx_start() {
 		}
 	end
 	nginx -p "$folder" -c nginx.conf -e nginx.log &
-	eventually 30 is_listening "${ports[-1]}" || fail "nginx does not listen: $(cat nginx.log)"
+	eventually is_listening "${ports[-1]}" || fail "nginx does not listen: $(cat nginx.log)"
 	# shellcheck disable=SC2034 # The caller reads it.
 	nginx_url=http://127.0.0.1:${ports[-1]}
 }
@@ -104,5 +104,5 @@ candidates_end() {
 show() { "$lockctl" show "$1" --json | jq -r "$2"; }
 is_leader() { [ "$(show "$1" .value)" = "$2" ]; }
 has_waiters() { [ "$(show "$1" .waiting)" = "$2" ]; }
-await_leader() { eventually 30 is_leader "$1" "$2" || fail "$2 does not lead $1: $(tail -n 5 ./*.log)"; }
-await_waiters() { eventually 30 has_waiters "$1" "$2" || fail "$1 does not have $2 waiters: $(tail -n 5 ./*.log)"; }
+await_leader() { eventually is_leader "$1" "$2" || fail "$2 does not lead $1: $(tail -n 5 ./*.log)"; }
+await_waiters() { eventually has_waiters "$1" "$2" || fail "$1 does not have $2 waiters: $(tail -n 5 ./*.log)"; }

@@ -17,7 +17,7 @@ work='while echo "$LOCKD_TOKEN" >>"$LOCKD_LOCK.tokens"; do sleep 0.05; done'
 is_working() { [ "$(tail -n 1 "$1.tokens")" = "$(show "$1" .token)" ]; }
 await_work() {
 	await_leader "$1" "$2"
-	eventually 30 is_working "$1" || fail "$2 does not pass its token on"
+	eventually is_working "$1" || fail "$2 does not pass its token on"
 }
 example() { (run_example "$@"); }
 

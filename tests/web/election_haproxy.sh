@@ -12,17 +12,17 @@ free_ports 4
 service=${ports[-4]} checks=${ports[-3]}
 for i in 1 2; do
 	node -e "require('http').createServer((_, response) => response.end('app$i')).listen(${ports[-i]}, '127.0.0.1')" &
-	eventually 10 is_listening "${ports[-i]}" || fail "app$i does not listen"
+	eventually is_listening "${ports[-i]}" || fail "app$i does not listen"
 done
 with_gateways haproxy.cfg | sed -E "s/bind :80$/bind 127.0.0.1:$service/; s/([: ])7679$/\1$checks/
 	s/10.0.1.1:8000/127.0.0.1:${ports[-1]}/; s/10.0.1.2:8000/127.0.0.1:${ports[-2]}/" >test.cfg
 haproxy -db -n 200 -f test.cfg >haproxy.log 2>&1 &
-eventually 10 is_listening "$service" || fail "HAProxy does not listen: $(cat haproxy.log)"
+eventually is_listening "$service" || fail "HAProxy does not listen: $(cat haproxy.log)"
 
 routes_to() {
 	for _ in 1 2 3 4; do [ "$(curl -s --max-time 5 "http://127.0.0.1:$service")" = "$1" ] || return 1; done
 }
-await_route() { eventually 20 routes_to "$1" || fail "HAProxy does not route to '$1' only: $(cat haproxy.log)"; }
+await_route() { eventually routes_to "$1" || fail "HAProxy does not route to '$1' only: $(cat haproxy.log)"; }
 
 await_route ''
 candidate_start node service/api app1 'exec sleep 600'
@@ -39,7 +39,7 @@ until grep -q 'gateways/web1 is DOWN' haproxy.log; do
 	sleep 0.1
 done
 kill -CONT "${gateway_pid[1]}"
-eventually 30 grep -q 'gateways/web1 is UP' haproxy.log || fail "the gateway stays down: $(cat haproxy.log)"
+eventually grep -q 'gateways/web1 is UP' haproxy.log || fail "the gateway stays down: $(cat haproxy.log)"
 
 kill -KILL "${gateway_pid[1]}"
 wait "${gateway_pid[1]}" 2>/dev/null

@@ -24,7 +24,7 @@ for language in "${languages[@]}"; do
 		name=$language-$ending
 		[ "$name" != java-QUIT ] || continue # the JVM prints its threads and continues
 		candidate_start "$language" "$name" "$name" "$work"
-		eventually 30 test -s "$name.pids" || fail "$name does not lead: $(cat "$name.log")"
+		eventually test -s "$name.pids" || fail "$name does not lead: $(cat "$name.log")"
 		read -r command grandchild <"$name.pids"
 		pid=${candidate_pid[$name]}
 		await_leader "$name" "$name"
@@ -34,8 +34,8 @@ for language in "${languages[@]}"; do
 		TSTP) kill -TSTP "$pid" && sleep 0.2 && kill -TERM "$pid" ;; # a stopped example would not react
 		*) kill "-$ending" "$pid" ;;
 		esac
-		eventually 30 has_ended "$command" || fail "the command of the $language example survives $ending"
-		eventually 30 has_ended "$grandchild" || fail "a grandchild of the $language example survives $ending"
+		eventually has_ended "$command" || fail "the command of the $language example survives $ending"
+		eventually has_ended "$grandchild" || fail "a grandchild of the $language example survives $ending"
 		[ $ending != recall ] || kill "$pid"
 		wait "$pid" 2>/dev/null || [ $ending = KILL ] || fail "$name exits with status $?: $(cat "$name.log")"
 		[ $ending = KILL ] || ! is_leader "$name" "$name" 2>/dev/null || fail "$name does not release its lease"

@@ -25,7 +25,7 @@ renewals() { grep -c '/v1/lease/renew 200' access.log; }
 has_renewals() { [ "$(renewals)" -ge "$1" ]; }
 # Of two further renewals, at least one has started after the fault.
 survives() {
-	eventually 20 has_renewals $(($(renewals) + 2)) || fail "no renewal after $1: $(tail first.log nginx.log)"
+	eventually has_renewals $(($(renewals) + 2)) || fail "no renewal after $1: $(tail first.log nginx.log)"
 	! grep -q 'stopped leading' first.log || fail "the leader stops after $1: $(cat first.log)"
 	[ "$(show service '"\(.value) \(.token) \(.waiting)"')" = "first $token 1" ] ||
 		fail "the election has changed after $1: $("$lockctl" show service)"
@@ -36,7 +36,7 @@ for i in 1 2; do
 	survives "the loss of gateway $i"
 	gateway_start $i
 done
-node_kill "$(cluster_wait_leader 20)"
+node_kill "$(cluster_wait_leader)"
 survives "the loss of the Raft leader"
 [ "$(sort -u written)" = "$token" ] || fail "the writes have the tokens $(sort -u written)"
 
@@ -45,11 +45,11 @@ kill -STOP "${candidate_pid[first]}"
 await_leader service second
 successor=$(show service .token)
 [ "$successor" -gt "$token" ] || fail "the token does not increase"
-eventually 20 test -s refused || fail "the old token is not refused"
+eventually test -s refused || fail "the old token is not refused"
 [ "$(cat refused)" = "$token 79" ] || fail "the refused token and exit status are $(cat refused)"
 expect_text first.log 'refused: a greater token'
 sort -nc written || fail "a write with the old token follows one with the new token"
 kill -CONT "${candidate_pid[first]}"
-eventually 20 grep -q 'stopped leading' first.log || fail "the thawed leader does not step down"
+eventually grep -q 'stopped leading' first.log || fail "the thawed leader does not step down"
 [ "$(show service .token) $(tail -n 1 written)" = "$successor $successor" ] || fail "the successor is disturbed"
 echo ok

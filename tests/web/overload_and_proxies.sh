@@ -5,7 +5,7 @@
 . "$(dirname "$0")/web.bash"
 cluster_begin "$1" 1
 node_start 1 || fail "the node does not start"
-cluster_wait_leader 10 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 for address in 127.0.0.1:99999 127.0.0.1:http 127.0.0.1:-1 '127.0.0.1: 80' 7680 ::1:7680 'a b:80' '[]:80'; do
 	expect_exit 64 timeout 5 "$bin/web/lockd-web" --listen "$address"

@@ -9,7 +9,7 @@ for program in chromium chromedriver; do
 done
 cluster_begin "$1" 3
 for i in 1 2 3; do node_start $i || fail "node $i"; done
-cluster_wait_leader 10 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 "$bin/tests/web/web-workload" "$locks" >"$folder/workload" 2>&1 &
 "$bin/cli/lockctl" lock $'turned\xe2\x80\xaeback' --ttl 5m >/dev/null &
 "$bin/cli/lockctl" lock "mail/<script>alert('lockd')</script>" --ttl 5m >/dev/null &
@@ -18,7 +18,7 @@ acting=$url acting_pid=$web_pid
 echo 'visitor = maria 0123456789abcdef' >"$folder/visitors"
 chmod 600 "$folder/visitors"
 web_start --visitors "$folder/visitors"
-eventually 120 grep -q ready "$folder/workload" || fail "the workload: $(cat "$folder/workload")"
+within 120 grep -q ready "$folder/workload" || fail "the workload: $(cat "$folder/workload")"
 pids=''
 for i in 1 2 3; do pids+="${node_pid[$i]} "; done
 timeout 150 python3 "$root/tests/web/page.py" "$acting" "$url" "$folder" "$locks" "$pids" "${4:-}" || fail "the page"

@@ -7,9 +7,9 @@ for i in 1 2 3 4 5; do node_start $i --groups 3; done
 lockctl() { "$bin/cli/lockctl" "$@"; }
 expect_json() { jq -e "$1" "$folder/out" >/dev/null || fail "not $1: $(cat "$folder/out")"; }
 get() { curl -sS --noproxy '*' "${url%/}/v1/$1" >"$folder/out" && jq -e "$2" "$folder/out"; }
-await_get() { eventually 30 get "$@" || fail "$1: not $2: $(cat "$folder/out")"; }
+await_get() { eventually get "$@" || fail "$1: not $2: $(cat "$folder/out")"; }
 
-eventually 60 lockctl cluster copies 3 || fail "the cluster does not start"
+eventually lockctl cluster copies 3 || fail "the cluster does not start"
 for group in 1 2 3; do
 	expect_exit 0 lockctl cluster move "in$group" --to $group --timeout 40s --json
 done
@@ -17,7 +17,7 @@ expect_json '[.groups[].voters] == ["1,2,3,4,5", "2,3,4", "3,4,5"]'
 for name in in1 in2 in3; do
 	"$bin/cli/lockctl" lock $name --ttl 1h --timeout 40s >/dev/null &
 	holder=$!
-	eventually 40 lockctl show $name || fail "$name is not acquired"
+	eventually lockctl show $name || fail "$name is not acquired"
 	{ kill -KILL $holder && wait $holder; } 2>/dev/null
 done
 web_start --timeout 1s
@@ -27,7 +27,7 @@ node_kill 2
 node_kill 3
 for name in in1 in3; do expect_exit 0 lockctl show $name --timeout 40s; done
 lost_quorum() { ! lockctl show in2 --timeout 500ms; }
-eventually 30 lost_quorum || fail "group 2 still serves"
+eventually lost_quorum || fail "group 2 still serves"
 
 expect_exit 69 lockctl ls --timeout 1s
 expect_text "$folder/out" '^in3 '

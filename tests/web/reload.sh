@@ -8,7 +8,7 @@ cd "$folder" || exit 1
 echo "peer = 1 127.0.0.1:${peer_port[1]} 127.0.0.1:${client_port[1]}" >lockd.conf
 for folder_of in old new; do "$bin/cli/lockctl" cert nodes lockd.conf --dir $folder_of >out 2>&1 || fail "no certificate: $(cat out)"; done
 node_start 1 || fail "the node"
-cluster_wait_leader 10 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 visitors() { # NAME TOKEN…
 	printf 'visitor = %s %s-0123456789abcdef\n' "$@" >visitors
@@ -26,7 +26,7 @@ hangup() {
 	before=$(wc -l <web.log)
 	kill -HUP "$web_pid"
 	says() { tail -n +$((before + 1)) web.log | grep -qE "$1"; }
-	eventually 10 says "$1" || fail "no '$1' after SIGHUP: $(cat web.log)"
+	eventually says "$1" || fail "no '$1' after SIGHUP: $(cat web.log)"
 }
 
 visitors maria maria bob bob
@@ -37,7 +37,7 @@ as maria open '{}' && session=$(jq -r .session out)
 as maria acquire "{\"session\": \"$session\", \"name\": \"hers\"}" && expect_text out '"held":true'
 for name in maria bob; do
 	curl -skN --max-time 20 -H "Authorization: Bearer $name-0123456789abcdef" "$url/v1/observe?name=hers" >"$name" &
-	eventually 10 grep -q '^event: leader' $name || fail "$name sees no leader"
+	eventually grep -q '^event: leader' $name || fail "$name sees no leader"
 done
 stream=$!
 

@@ -11,7 +11,7 @@ cd "$folder" || fail "cannot enter $folder"
 # Nodes 1 and 2 are separate clusters. The programs have both addresses, but find node 1 first.
 peers_are 1
 node_start 1
-eventually 20 "$lockctl" lock first -- true || fail "the cluster does not serve"
+eventually "$lockctl" lock first -- true || fail "the cluster does not serve"
 expect_exit 0 "$lockctl" backup backup
 (umask 077 && echo 'visitor = bob 0123456789abcdef' >visitors)
 web_start --act --timeout 2s --visitors visitors
@@ -24,7 +24,7 @@ request() {
 	curl "${options[@]}" "${url%/}/v1/$2" ${3:+-d "$3"}
 }
 responds() { request "${@:2}" | jq -e "$1"; } # FILTER USER PATH [BODY]
-check() { eventually 60 responds "$@" || fail "not $1: $(request "${@:2}") $(cat web.log)"; }
+check() { eventually responds "$@" || fail "not $1: $(request "${@:2}") $(cat web.log)"; }
 
 declare -A pid session
 start() { # NAME COMMAND…
@@ -34,12 +34,12 @@ start() { # NAME COMMAND…
 has_exited() { ! kill -0 "${pid[$1]}"; }
 expect_end() { # NAME STATUS PATTERN
 	local status=0
-	eventually 60 has_exited "$1" || fail "$1 keeps running: $(cat -v "$1")"
+	eventually has_exited "$1" || fail "$1 keeps running: $(cat -v "$1")"
 	wait "${pid[$1]}" || status=$?
 	[ $status -eq "$2" ] || fail "$1 exits with status $status: $(cat -v "$1")"
 	expect_text "$1" "$3"
 }
-await_text() { eventually 60 grep -qE "$2" "$1" || fail "no '$2' in $1: $(cat -v "$1")"; }
+await_text() { eventually grep -qE "$2" "$1" || fail "no '$2' in $1: $(cat -v "$1")"; }
 
 open_sessions() {
 	for user in anonymous bob; do
@@ -53,7 +53,7 @@ check_sessions_lost() {
 replace_cluster() { # SUBCOMMAND…
 	expect_exit 0 "$bin/lockd/lockd" "$@" --data node1 --node 1 "${peer_flags[@]}" --yes
 	node_start 1
-	eventually 20 "$lockctl" cluster resume --yes --endpoints "127.0.0.1:${client_port[1]}" || fail "no new cluster"
+	eventually "$lockctl" cluster resume --yes --endpoints "127.0.0.1:${client_port[1]}" || fail "no new cluster"
 }
 
 open_sessions
@@ -86,7 +86,7 @@ check '.waiting == 2' anonymous 'lock?name=old'
 for name in observe top http_observe; do await_text $name old; done
 await_text http_watch '^id: '
 has_watch_started() { "$lockctl" lock probe -- true && grep -q probe watch; }
-eventually 60 has_watch_started || fail "the watch does not start"
+eventually has_watch_started || fail "the watch does not start"
 
 # A node of another cluster is ignored while the programs' own cluster has a leader.
 peers_are 2

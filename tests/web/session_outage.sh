@@ -7,7 +7,7 @@
 cluster_begin "$1" 1
 lockctl=$bin/cli/lockctl
 node_start 1
-eventually 30 "$lockctl" lock ready --shared -- true || fail "the cluster does not start"
+eventually "$lockctl" lock ready --shared -- true || fail "the cluster does not start"
 web_start --act --timeout 2s
 
 # post ROUTE SESSION [FIELDS]
@@ -25,7 +25,7 @@ expect_json '.error.outcome == "UNKNOWN"' "$(post release "$worker" '"hold": "jo
 expect_json .error "$(post close "$worker")"
 
 node_start 1
-eventually 30 is_cooling_down || fail "the cooldown is lost"
+eventually is_cooling_down || fail "the cooldown is lost"
 expect_json '.holds == []' "$(post renew "$waiter")"
 expect_exit 0 "$lockctl" lock free --wait 30s -- true
 echo ok

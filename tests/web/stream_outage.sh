@@ -4,7 +4,7 @@
 . "$(dirname "$0")/web.bash"
 cluster_begin "$1" 1
 node_start 1 --groups 3 || fail "the node does not start"
-eventually 30 "$bin/cli/lockctl" health || fail "the cluster does not serve"
+eventually "$bin/cli/lockctl" health || fail "the cluster does not serve"
 web_start --act
 
 for route in watch observe; do
@@ -14,7 +14,7 @@ done
 last_comment_is() { grep '^:' "$folder/$1" | tail -n 1 | grep -qx "$2"; }
 await_comments() {
 	for route in watch observe; do
-		eventually 60 last_comment_is $route "$1" || fail "$route does not send '$1': $(cat "$folder/$route")"
+		eventually last_comment_is $route "$1" || fail "$route does not send '$1': $(cat "$folder/$route")"
 	done
 }
 
@@ -24,6 +24,6 @@ await_comments ': unavailable: .*'
 kill -CONT "${node_pid[1]}"
 await_comments :
 expect_exit 0 "$bin/cli/lockctl" lock job --timeout 30s -- true
-eventually 30 grep -qx 'event: granted' "$folder/watch" || fail "the watch does not continue"
-eventually 30 grep -qx 'event: leader' "$folder/observe" || fail "the observation does not continue"
+eventually grep -qx 'event: granted' "$folder/watch" || fail "the watch does not continue"
+eventually grep -qx 'event: leader' "$folder/observe" || fail "the observation does not continue"
 echo ok

@@ -4,5 +4,5 @@
 . "$(dirname "$0")/web.bash"
 cluster_begin "$1" 1
 node_start 1
-eventually 20 "$bin/cli/lockctl" lock first -- true || fail "the cluster does not serve"
+eventually "$bin/cli/lockctl" lock first -- true || fail "the cluster does not serve"
 timeout 200 python3 -B "$(dirname "$0")/unpolled_acquires.py" "$bin" "$folder" || fail "$(cat "$folder/web.log")"

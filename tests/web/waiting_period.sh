@@ -13,24 +13,24 @@ fails_with() {
 }
 
 node_start 1 || fail "the node does not start"
-eventually 30 "$lockctl" lock job --ttl 1h -- true || fail "the cluster does not serve"
+eventually "$lockctl" lock job --ttl 1h -- true || fail "the cluster does not serve"
 expect_exit 0 "$lockctl" backup "$folder/backup"
 node_kill 1
 rm -r "$folder/node1"
 expect_exit 0 "$bin/lockd/lockd" restore "$folder/backup" --data "$folder/node1" --node 1 "${peer_flags[@]}" --yes
 node_start 1 || fail "the restored node does not start"
-eventually 30 "$lockctl" ls || fail "the restored node does not serve"
+eventually "$lockctl" ls || fail "the restored node does not serve"
 
 web_start --act
 try='{"name": "job", "wait_ms": 0}'
-eventually 30 fails_with lease/acquire "$try" HELD 'waiting period' || fail "a lease: $(post lease/acquire "$try")"
+eventually fails_with lease/acquire "$try" HELD 'waiting period' || fail "a lease: $(post lease/acquire "$try")"
 session=$(post open '{"ttl_ms": 600000}' | jq -e .session) || fail "no session"
-eventually 30 fails_with acquire "{\"session\": $session, \"names\": [\"a\", \"b\"], \"wait_ms\": 100}" WAIT_EXPIRED \
+eventually fails_with acquire "{\"session\": $session, \"names\": [\"a\", \"b\"], \"wait_ms\": 100}" WAIT_EXPIRED \
 	'waiting period' || fail "an acquire in a session does not name the waiting period"
 
 expect_exit 0 "$lockctl" cluster resume --yes
 expect_exit 0 "$lockctl" lease acquire job --ttl 1h --wait 30s
-eventually 30 fails_with lease/acquire "$try" HELD 'the lock is held' ||
+eventually fails_with lease/acquire "$try" HELD 'the lock is held' ||
 	fail "a held lock: $(post lease/acquire "$try")"
 web_stop || fail "exit $? on SIGTERM"
 echo ok

@@ -7,7 +7,7 @@ web_start() {
 	: >"$folder/web.log" # Otherwise, the loop below could read the address of the previous process.
 	"$bin/web/lockd-web" --listen 127.0.0.1:0 "$@" 2>"$folder/web.log" &
 	web_pid=$!
-	eventually 30 grep -q 'listening on' "$folder/web.log" || fail "lockd-web does not listen: $(cat "$folder/web.log")"
+	eventually grep -q 'listening on' "$folder/web.log" || fail "lockd-web does not listen: $(cat "$folder/web.log")"
 	# shellcheck disable=SC2034 # The caller reads it.
 	url=$(sed -n 's/.*listening on //p' "$folder/web.log")
 }

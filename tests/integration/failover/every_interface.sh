@@ -8,7 +8,7 @@ cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl
 interfaces=(lockctl python http)
 for i in 1 2 3; do node_start $i || fail "node $i does not start"; done
-eventually 30 "$lockctl" lease acquire first --ttl 10s || fail "the cluster does not serve"
+eventually "$lockctl" lease acquire first --ttl 10s || fail "the cluster does not serve"
 web_start --act
 
 post() { curl -sS --fail-with-body "$url/v1/$1" -H 'Content-Type: application/json' -d "$2"; }
@@ -35,18 +35,18 @@ jq -r .token "$folder/out" >"$folder/http.token"
 lease=$(jq -c '{name: "http", token}' "$folder/out")
 
 for name in "${interfaces[@]}"; do
-	eventually 30 test -s "$folder/$name.token" || fail "$name does not acquire its lock"
+	eventually test -s "$folder/$name.token" || fail "$name does not acquire its lock"
 	"$lockctl" lock "$name" --ttl 60s -- printenv LOCKD_TOKEN >"$folder/$name.next" &
 	programs+=($!)
-	eventually 30 lock_is "$name" '.waiting == 1' || fail "no session waits for $name"
+	eventually lock_is "$name" '.waiting == 1' || fail "no session waits for $name"
 done
 
-leader=$(cluster_wait_leader 30) || fail "no leader"
+leader=$(cluster_wait_leader) || fail "no leader"
 node_kill "$leader"
-cluster_wait_leader 30 >/dev/null || fail "no leader after the failure of node $leader"
+cluster_wait_leader >/dev/null || fail "no leader after the failure of node $leader"
 
 for name in "${interfaces[@]}"; do
-	eventually 30 lock_is "$name" ".token == \"$(<"$folder/$name.token")\" and .waiting == 1" ||
+	eventually lock_is "$name" ".token == \"$(<"$folder/$name.token")\" and .waiting == 1" ||
 		fail "$name has changed with the leader: $("$lockctl" show "$name")"
 	expect_exit 75 "$lockctl" lock "$name" --try -- true
 done

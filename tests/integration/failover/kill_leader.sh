@@ -6,7 +6,7 @@
 cluster_begin "$1" 3
 rounds=${2:-20} workers=4
 for i in 1 2 3; do node_start $i; done
-leader=$(cluster_wait_leader 20) || fail "no leader"
+leader=$(cluster_wait_leader) || fail "no leader"
 
 echo "0 0" >"$folder/counter"
 touch "$folder/go-on"
@@ -24,17 +24,17 @@ for ((w = 1; w <= workers; w++)); do
 done
 grants() { cat "$folder"/w*.out 2>/dev/null | wc -l; }
 more_than() { [ "$(grants)" -gt "$1" ]; }
-eventually 20 more_than 20 || fail "the workers do not get on"
+eventually more_than 20 || fail "the workers do not get on"
 
 for ((round = 1; round <= rounds; round++)); do
-	leader=$(cluster_wait_leader 20) || fail "no leader in round $round"
+	leader=$(cluster_wait_leader) || fail "no leader in round $round"
 	now_ms >>"$folder/kills"
 	node_kill "$leader"
 	seen=$(grants)
-	eventually 20 more_than $((seen + 20)) || fail "no grants after the kill of node $leader in round $round"
+	eventually more_than $((seen + 20)) || fail "no grants after the kill of node $leader in round $round"
 	node_start "$leader"
 	seen=$(grants)
-	eventually 20 more_than $((seen + 20)) || fail "no grants after the restart of node $leader in round $round"
+	eventually more_than $((seen + 20)) || fail "no grants after the restart of node $leader in round $round"
 done
 rm "$folder/go-on"
 for pid in "${pids[@]}"; do wait "$pid" || fail "a worker failed: $(tail -n 3 "$folder"/w*.err)"; done

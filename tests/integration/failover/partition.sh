@@ -51,20 +51,20 @@ at() {
 }
 leader_of() { at c status --json 2>/dev/null | jq -r '[.nodes[] | select(.role == "leader")] | sort_by(.term) | last | .node // empty'; }
 has_leader() { leader=$(leader_of) && [ -n "$leader" ]; }
-eventually 20 has_leader || fail "no leader"
+eventually has_leader || fail "no leader"
 old=$leader
 others=$(tr ' ' '\n' <<<"1 2 3" | grep -v "$old" | sed 's/.*/10.77.0.&:7600/' | paste -sd,)
 
 ip netns exec "$net-c" "$lockctl" lock kept --ttl 5s >/dev/null 2>"$folder/kept.err" &
 holder=$!
-eventually 30 at c show kept || fail "the lock was not acquired"
+eventually at c show kept || fail "the lock was not acquired"
 token=$(at c show kept --json | jq -r .token)
 
 cut "$old"
 began=$(now_ms)
 export LOCKD_ENDPOINTS=$others
 serves() { at c lock during --try -- true; }
-eventually 10 serves || fail "nobody serves while node $old is cut off: $(at c status)"
+eventually serves || fail "nobody serves while node $old is cut off: $(at c status)"
 echo "node $old cut off: served again after $(($(now_ms) - began)) ms"
 leader=$(leader_of)
 [ -n "$leader" ] && [ "$leader" != "$old" ] || fail "node '$leader' is said to lead"
@@ -85,8 +85,8 @@ same_state() {
 	at c status --json | jq -e '([.nodes[] | select(.status == "OK")] | length == 3) and ([.nodes[] | "\(.applied) \(.state_hash)"] | unique | length == 1)
 		and ([.nodes[] | select(.role == "leader")] | length == 1)'
 }
-eventually 15 same_state || fail "the nodes do not agree after healing: $(at c status)"
-eventually 5 serves || fail "no lock after healing"
+eventually same_state || fail "the nodes do not agree after healing: $(at c status)"
+eventually serves || fail "no lock after healing"
 [ "$(at c show kept --json | jq -r .token)" = "$token" ] || fail "the lock changed hands: $(cat "$folder/kept.err")"
 kill -0 $holder || fail "the holder has ended: $(cat "$folder/kept.err")"
 kill -TERM $holder

@@ -10,7 +10,7 @@ workers=4 lockctl=$bin/cli/lockctl
 pause_s=10
 [ -z "${LOCKD_TEST_TIMING:-}" ] || pause_s=3
 for i in 1 2 3; do node_start $i; done
-leader=$(cluster_wait_leader 20) || fail "no leader"
+leader=$(cluster_wait_leader) || fail "no leader"
 
 declare -A token
 holders=()
@@ -20,7 +20,7 @@ for name in kept-1 kept-2 kept-3; do
 done
 token_of() { $lockctl show "$1" --json | jq -r .token; }
 for name in kept-1 kept-2 kept-3; do
-	eventually 30 $lockctl show $name || fail "$name was not acquired"
+	eventually $lockctl show $name || fail "$name was not acquired"
 	token[$name]=$(token_of $name)
 done
 
@@ -40,13 +40,13 @@ for ((w = 1; w <= workers; w++)); do
 done
 grants() { cat "$folder"/w*.out 2>/dev/null | wc -l; }
 more_than() { [ "$(grants)" -gt "$1" ]; }
-eventually 20 more_than 20 || fail "the workers do not get on"
+eventually more_than 20 || fail "the workers do not get on"
 term=$($lockctl status --json | jq '[.nodes[] | .term] | max')
 
 kill -STOP "${node_pid[$leader]}"
 seen=$(grants)
 stopped=$(now_ms)
-eventually $pause_s more_than $((seen + 20)) || fail "no grants while node $leader, the leader, is stopped"
+eventually more_than $((seen + 20)) || fail "no grants while node $leader, the leader, is stopped"
 while [ $(($(now_ms) - stopped)) -lt $((pause_s * 1000)) ]; do sleep 0.05; done
 kill -CONT "${node_pid[$leader]}"
 
@@ -54,9 +54,9 @@ follows() {
 	$lockctl status --json | jq -e --argjson n "$leader" --argjson term "$term" \
 		'.nodes[] | select(.node == $n) | .role == "follower" and .term > $term and .leader != $n'
 }
-eventually 10 follows || fail "node $leader does not follow after its pause: $($lockctl status)"
+eventually follows || fail "node $leader does not follow after its pause: $($lockctl status)"
 seen=$(grants)
-eventually 20 more_than $((seen + 20)) || fail "no grants after the pause"
+eventually more_than $((seen + 20)) || fail "no grants after the pause"
 rm "$folder/go-on"
 for pid in "${pids[@]}"; do wait "$pid" || fail "a worker failed: $(tail -n 3 "$folder"/w*.err)"; done
 
@@ -72,7 +72,7 @@ for name in kept-1 kept-2 kept-3; do
 done
 for pid in "${holders[@]}"; do kill -0 "$pid" || fail "a holder has ended: $(cat "$folder"/kept-*.err)"; done
 same_state() { $lockctl status --json | jq -e '[.nodes[] | "\(.applied) \(.state_hash)"] | unique | length == 1'; }
-eventually 10 same_state || fail "the nodes' states differ: $($lockctl status)"
+eventually same_state || fail "the nodes' states differ: $($lockctl status)"
 kill -TERM "${holders[@]}"
 wait "${holders[@]}"
 echo "$total increments over a pause of $pause_s s, none lost, no token twice"

@@ -9,7 +9,7 @@ election_ms=9000
 slow_elections=(--election-ms-min "$election_ms" --election-ms-max $((election_ms + 500)) --check-quorum-ms 8000)
 node_start 1
 for i in 2 3; do node_start $i "${slow_elections[@]}"; done
-eventually 30 members_are "1:voter 2:voter 3:voter" && eventually 30 $lockctl cluster transfer 2 || fail "no leader"
+eventually members_are "1:voter 2:voter 3:voter" && eventually $lockctl cluster transfer 2 || fail "no leader"
 node_kill 1 TERM
 node_start 1 "${slow_elections[@]}"
 leader_is() { [ "$(cluster_leader)" = "$1" ]; }
@@ -34,19 +34,19 @@ under_load() {
 hand_over() {
 	local round before
 	for ((round = 1; round <= rounds; round++)); do
-		before=$(cluster_wait_leader 20) || fail "no leader in round $round"
+		before=$(cluster_wait_leader) || fail "no leader in round $round"
 		if [ $((round % 2)) -eq 0 ]; then
 			expect_exit 0 $lockctl cluster transfer
 			! leader_is "$before" || fail "round $round: node $before still leads"
 		else
 			expect_exit 0 $lockctl cluster transfer $((before % 3 + 1))
-			eventually 20 leader_is $((before % 3 + 1)) || fail "round $round: leadership did not go to node $((before % 3 + 1))"
+			eventually leader_is $((before % 3 + 1)) || fail "round $round: leadership did not go to node $((before % 3 + 1))"
 		fi
 	done
 }
 
 stop_leader() {
-	stopped=$(cluster_wait_leader 20) || fail "no leader"
+	stopped=$(cluster_wait_leader) || fail "no leader"
 	node_kill "$stopped" TERM || fail "node $stopped ended with $? on SIGTERM"
 }
 

@@ -16,7 +16,7 @@ leads() {
 		 | unique | if length == 1 and .[0] > 0 then .[0] else empty end'
 }
 all_are_led() { [ -n "$(leads 1)" ] && [ -n "$(leads 2)" ] && [ -n "$(leads 3)" ]; }
-eventually 20 all_are_led || fail "a group has no leader: $($lockctl status --json)"
+eventually all_are_led || fail "a group has no leader: $($lockctl status --json)"
 
 expect_exit 0 "$lockctl" status
 expect_text "$folder/out" ' LEADS( |$)'
@@ -31,14 +31,14 @@ for group in 2 3; do expect_text "$folder/out" "^lockd_raft_term\\{group=\"$grou
 lost=$(leads 2)
 node_kill "$lost"
 moved() { [ "$(leads 2)" != "$lost" ] && all_are_led; }
-eventually 20 moved || fail "nobody has taken over group 2: $($lockctl status --json)"
+eventually moved || fail "nobody has taken over group 2: $($lockctl status --json)"
 node_start "$lost"
 
 # No group depends on a node after its removal.
-eventually 20 members_are '1:voter 2:voter 3:voter' || fail "$($lockctl cluster members)"
+eventually members_are '1:voter 2:voter 3:voter' || fail "$($lockctl cluster members)"
 expect_exit 0 "$lockctl" --timeout 20s cluster remove 3
 node_kill 3
-eventually 20 all_are_led || fail "a group needs the node that was removed: $($lockctl status --json)"
+eventually all_are_led || fail "a group needs the node that was removed: $($lockctl status --json)"
 
 # A single surviving node has the data of all groups and can be recovered.
 for i in 1 2; do node_kill $i; done
@@ -50,4 +50,4 @@ expect_exit 0 "$lockd" recover --data "$folder/node1" --node 1 --listen-peer "12
 node_start 1
 endpoints_are 1
 alone() { [ "$(leads 1)$(leads 2)$(leads 3)" = 111 ]; }
-eventually 20 alone || fail "node 1 does not lead all groups alone: $($lockctl status --json)"
+eventually alone || fail "node 1 does not lead all groups alone: $($lockctl status --json)"

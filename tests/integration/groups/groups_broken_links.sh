@@ -26,22 +26,22 @@ for i in 1 2 3 4 5; do
 	node_start "$i" --groups 4
 done
 # The voters of group 4 are nodes 4, 5 and 1.
-eventually 30 "$lockctl" cluster copies 3 || fail "no cluster"
+eventually "$lockctl" cluster copies 3 || fail "no cluster"
 expect_exit 0 "$lockctl" cluster move job pay/june --to 4
-eventually 30 "$lockctl" cluster transfer 1 || fail "node 1 does not become the leader"
-eventually 60 lead 1,2,3,4 || fail "the leaders are not spread"
+eventually "$lockctl" cluster transfer 1 || fail "node 1 does not become the leader"
+eventually lead 1,2,3,4 || fail "the leaders are not spread"
 
 { break_link 1 4 && break_link 1 5; } || fail "the links cannot be broken"
-eventually 20 has_logged 4 'event=link-broken peer=1 relay=[23]' || fail "the broken link is not logged"
+eventually has_logged 4 'event=link-broken peer=1 relay=[23]' || fail "the broken link is not logged"
 # Longer than the cluster lease.
 sleep 6
 expect_exit 0 "$lockctl" lock job --try --timeout 20s -- true
 refuses_stop() { "$lockctl" health --can-stop 4 | grep -q 'it leads group 4 and cannot check the voter'; }
-eventually 30 refuses_stop || fail "$("$lockctl" health --can-stop 4)"
+eventually refuses_stop || fail "$("$lockctl" health --can-stop 4)"
 # Group 4 grants this TTL only after it has seen the record in group 1.
 expect_exit 0 "$lockctl" lease acquire job --ttl 15m --try --timeout 20s
-eventually 30 "$lockctl" rule set anybody all || fail "the first rule does not reach every group"
-eventually 30 "$lockctl" rule set anybody see,admin pay/ || fail "the second rule does not reach every group"
+eventually "$lockctl" rule set anybody all || fail "the first rule does not reach every group"
+eventually "$lockctl" rule set anybody see,admin pay/ || fail "the second rule does not reach every group"
 expect_exit 77 "$lockctl" lock pay/june --try --timeout 20s -- true
 expect_exit 0 "$lockctl" cluster move other --to 4
 
@@ -50,5 +50,5 @@ for i in 2 3 4 5; do ip rule add pref 1 uidrange 0-0 dport "${client_port[i]}" b
 expect_exit 0 "$lockctl" --endpoints "127.0.0.1:${client_port[1]}" lock other --try --timeout 20s -- true
 
 while ip rule del pref 1 2>/dev/null; do :; done
-eventually 60 has_logged 4 'event=link-restored peer=1' || fail "the direct link is not used again"
+eventually has_logged 4 'event=link-restored peer=1' || fail "the direct link is not used again"
 echo ok

@@ -15,10 +15,10 @@ for i in 1 2 3; do node_start $i; done
 # says FILTER ARGUMENT…: succeeds if the jq FILTER is true for the output of `lockctl ARGUMENT… --json`.
 says() { $lockctl "${@:2}" --json | jq -e "$1" >/dev/null; }
 expect_json() { says "$@" || fail "not $1: $($lockctl "${@:2}" --json 2>&1)"; }
-await_json() { eventually 40 says "$@" || expect_json "$@"; }
+await_json() { eventually says "$@" || expect_json "$@"; }
 ranges() { $lockctl cluster groups --output group,ranges; }
 
-eventually 40 $lockctl rule set anybody all || fail "no cluster"
+eventually $lockctl rule set anybody all || fail "no cluster"
 expect_exit 0 $lockctl rule set anybody see,admin closed/
 $lockctl lock job --ttl 2m >/dev/null &
 holder=$!
@@ -99,7 +99,7 @@ expect_json "$unchanged" show job
 # A node that joins later replicates all groups. Once nodes 1 and 2 are killed, no group has a majority without it.
 peers_are 1 2 3 4
 node_start 4
-eventually 40 candidates_are 4 || fail "node 4 does not call"
+eventually candidates_are 4 || fail "node 4 does not call"
 expect_exit 0 $lockctl cluster replace 1 4
 for i in 1 2; do node_kill $i; done
 endpoints_are 3 4

@@ -7,14 +7,14 @@ cluster_begin "$1" 3
 export LOCKD_ENDPOINTS=$endpoints
 lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i --groups 3; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 # One request, one list and one watch cover locks in all groups, and all locks show the same session ID.
 "$lockctl" watch many/ >"$folder/news" 2>"$folder/watch.err" &
 watch=$!
 names=()
 for ((i = 1; i <= 12; i++)); do names+=("many/$i"); done
-eventually 20 "$lockctl" lock "${names[@]}" -- true || fail "not all locks are granted"
+eventually "$lockctl" lock "${names[@]}" -- true || fail "not all locks are granted"
 held() {
 	"$lockctl" lock "${names[@]}" -- "$lockctl" ls many/ --json
 }
@@ -28,17 +28,17 @@ heard() {
 	"$lockctl" lock "${names[@]}" -- true
 	[ "$(awk '$2 == "released" {print $3}' "$folder/news" | sort -u | wc -l)" -eq 12 ]
 }
-eventually 20 heard || fail "the watch has not told of all locks: $(cat "$folder/news" "$folder/watch.err")"
+eventually heard || fail "the watch has not told of all locks: $(cat "$folder/news" "$folder/watch.err")"
 kill $watch
 wait $watch 2>/dev/null
 
 # If one of the locks is held, the failed request releases the others.
 "$lockctl" lock many/7 >"$folder/holder" &
 holder=$!
-eventually 10 grep -q many/7 "$folder/holder" || fail "many/7 is not granted"
+eventually grep -q many/7 "$folder/holder" || fail "many/7 is not granted"
 expect_exit 75 "$lockctl" lock "${names[@]}" --try -- true
 only_one() { [ "$("$lockctl" ls many/ --json | jq '.locks | length')" -eq 1 ]; }
-eventually 5 only_one || fail "a request that failed holds locks: $("$lockctl" ls many/)"
+eventually only_one || fail "a request that failed holds locks: $("$lockctl" ls many/)"
 
 # Ending the session that a lock shows makes its holder lose the lock.
 session=$("$lockctl" ls many/ --json | jq -r '.locks[0].session')
@@ -47,7 +47,7 @@ code=0
 wait $holder || code=$?
 [ $code -eq 79 ] || fail "a holder whose session was ended exits with $code"
 
-eventually 20 "$bin/tests/integration/lock_modes" || fail "$("$bin/tests/integration/lock_modes" 2>&1)"
+eventually "$bin/tests/integration/lock_modes" || fail "$("$bin/tests/integration/lock_modes" 2>&1)"
 "$bin/tests/integration/lock_modes" 2>"$folder/err" &
 pid=$!
 kills=0

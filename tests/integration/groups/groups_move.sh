@@ -9,12 +9,12 @@ nodes=${2:-3}
 cluster_begin "$1" "$nodes"
 lockctl=$bin/cli/lockctl
 for ((i = 1; i <= nodes; i++)); do node_start $i --groups 3; done
-[ "$nodes" -le 3 ] || eventually 40 "$lockctl" cluster copies 3 || fail "groups stay on all nodes: $($lockctl cluster groups 2>&1)"
+[ "$nodes" -le 3 ] || eventually "$lockctl" cluster copies 3 || fail "groups stay on all nodes: $($lockctl cluster groups 2>&1)"
 
 tags=()
 for ((i = 0; i < 50; i++)); do tags+=("{$i}"); done
 source=2 target=3
-eventually 40 "$lockctl" cluster move "${tags[@]}" --to $source || fail "empty slots do not move: $($lockctl cluster groups 2>&1)"
+eventually "$lockctl" cluster move "${tags[@]}" --to $source || fail "empty slots do not move: $($lockctl cluster groups 2>&1)"
 
 mkfifo "$folder/orders" "$folder/answers"
 "$bin/tests/integration/move_under_load" <"$folder/orders" >"$folder/answers" &
@@ -34,7 +34,7 @@ round() {
 	local what=$1 left=0 tries=0 role node victims
 	shift
 	while [ "$left" -eq 0 ] && [ $((tries += 1)) -le 3 ]; do
-		eventually 40 all_are_led || fail "a group has no leader: $($lockctl cluster groups 2>&1)"
+		eventually all_are_led || fail "a group has no leader: $($lockctl cluster groups 2>&1)"
 		mapfile -t victims < <(for role; do jq ".groups[${!role} - 1].leader" "$folder/layout"; done | sort -u)
 		# shellcheck disable=SC2046 # Each process ID is an argument.
 		ask "$order" "$target" $(for node in "${victims[@]}"; do echo "${node_pid[$node]}"; done)
@@ -42,7 +42,7 @@ round() {
 		for node in "${victims[@]}"; do wait "${node_shell[$node]}"; done
 		# The move must complete while the first killed node is still down.
 		for node in "${victims[@]:1}"; do node_start "$node"; done
-		eventually 60 settled || fail "$what: the move does not end: $($lockctl cluster groups 2>&1)"
+		eventually settled || fail "$what: the move does not end: $($lockctl cluster groups 2>&1)"
 		jq -e ".hindered == [] and .groups[$source - 1].locks == 0 and .groups[$target - 1].locks >= 1000" "$folder/layout" >/dev/null ||
 			fail "$what: not all have moved: $($lockctl cluster groups 2>&1)"
 		for node in "${victims[@]:0:1}"; do node_start "$node"; done

@@ -6,11 +6,11 @@
 cluster_begin "$1" 3
 for i in 1 2 3; do node_start $i; done
 has_logged() { grep -q "$1" "$folder"/node*.log; }
-eventually 30 has_logged event=machine-version || fail "the cluster is not founded"
+eventually has_logged event=machine-version || fail "the cluster is not founded"
 
 "$bin/tests/integration/move_stress" "${2:-300}" &
 program=$!
-eventually 60 has_logged event=slot-arrived || fail "no slot moves"
+eventually has_logged event=slot-arrived || fail "no slot moves"
 for ((kill = 0; kill < ${3:-2}; kill++)); do
 	node_kill $((1 + kill % 3))
 	node_start $((1 + kill % 3))

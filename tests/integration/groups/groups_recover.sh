@@ -9,7 +9,7 @@ for i in 1 2 3 4 5; do node_start $i --groups 3; done
 
 says() { $lockctl "${@:2}" --json | jq -en "input | $1" >/dev/null; }
 expect_json() { says "$@" || fail "not $1: $($lockctl "${@:2}" --json 2>&1)"; }
-await_json() { eventually 40 says "$@" || expect_json "$@"; }
+await_json() { eventually says "$@" || expect_json "$@"; }
 token_of() { $lockctl show "$1" --json | jq -r .token; }
 
 await_json '[.groups[].voters] == ["1,2,3,4,5", "2,3,4", "3,4,5"]' cluster copies 3
@@ -35,7 +35,7 @@ node_kill 2
 node_kill 4
 remedy="group 2 has no quorum.*'lockctl cluster recover 2'"
 backup_is_refused() { "$bin/cli/lockctl" backup "$folder/backup" --force --timeout 500ms 2>&1 | grep "$remedy"; }
-eventually 40 backup_is_refused || fail "backup does not name the remedy"
+eventually backup_is_refused || fail "backup does not name the remedy"
 expect_exit 75 $lockctl cluster remove 2
 expect_text "$folder/err" "$remedy"
 expect_exit 69 $lockctl cluster move lost --to 1

@@ -14,7 +14,7 @@ for i in 1 2 3 4 5; do start $i; done
 
 says() { $lockctl "${@:2}" --json | jq -e "$1" >/dev/null; }
 expect_json() { says "$@" || fail "not $1: $($lockctl "${@:2}" --json 2>&1)"; }
-await_json() { eventually 40 says "$@" || expect_json "$@"; }
+await_json() { eventually says "$@" || expect_json "$@"; }
 voters_are() { await_json ".settled and ([.groups[].voters] | join(\" \")) == \"$1\"" cluster groups; }
 # Succeeds if the standby replicas of group 2 (nodes 1 and 5) lag behind all its voters. Stale reads that any node may
 # serve must not make them catch up.
@@ -29,7 +29,7 @@ await_json '[.groups[].voters] == ["1,2,3,4,5", "2,3,4", "3,4,5"]' cluster grow 
 expect_exit 0 $lockctl cluster move job --to 2
 expect_exit 0 $lockctl cluster move other --to 3
 await_json '[.nodes[] | select(.groups[0].role == "bystander").node] | sort == [1, 5]' status
-eventually 60 falls_behind || fail "nobody is spared: $($lockctl status --json)"
+eventually falls_behind || fail "nobody is spared: $($lockctl status --json)"
 
 $lockctl lock job --ttl 3m >/dev/null &
 holder=$!
@@ -61,7 +61,7 @@ expect_exit 0 $lockctl lock '{job}busy' -- true
 lockctl="old_lockctl --timeout 40s" expect_json "$held" show job
 impatient="$bin/cli/lockctl --timeout 1s"
 status_warns() { $lockctl status 2>&1 | grep 'group 3 has no leader'; }
-eventually 40 status_warns || fail "status is silent: $($lockctl status 2>&1)"
+eventually status_warns || fail "status is silent: $($lockctl status 2>&1)"
 expect_exit 69 $impatient ls
 expect_text "$folder/err" 'no leader in group 3'
 expect_exit 69 $impatient lock other --wait 1s -- true

@@ -6,7 +6,7 @@
 cluster_begin "$1" 5
 lockctl=$bin/cli/lockctl
 for i in 1 2 3 4 5; do node_start "$i" --groups 2; done
-eventually 30 "$lockctl" cluster copies 3 || fail "no cluster"
+eventually "$lockctl" cluster copies 3 || fail "no cluster"
 expect_exit 0 "$lockctl" cluster move one two pay/june --to 2
 expect_exit 0 "$bin/tests/integration/sessions-across-groups"
 
@@ -23,7 +23,7 @@ expect_text "$folder/err" 'not confirmed by group 2;'
 free_ports 1
 "$bin/web/lockd-web" --act --listen "127.0.0.1:${ports[-1]}" --timeout 20s 2>"$folder/web.log" &
 web=http://127.0.0.1:${ports[-1]}/v1
-eventually 20 curl --noproxy '*' -s "$web/openapi.json" || fail "lockd-web does not start"
+eventually curl --noproxy '*' -s "$web/openapi.json" || fail "lockd-web does not start"
 expect_exit 0 curl --noproxy '*' -s -w '%{http_code}' -H 'Content-Type: application/json' -d "{\"id\": \"$session\"}" \
 	"$web/end-session"
 expect_text "$folder/out" '"INCOMPLETE"'

@@ -6,7 +6,7 @@
 cluster_begin "$1" 3
 export lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i --groups 3; done
-eventually 40 "$lockctl" cluster move svc --to 1 || fail "the cluster does not move slots"
+eventually "$lockctl" cluster move svc --to 1 || fail "the cluster does not move slots"
 expect_exit 0 "$bin/tests/integration/values"
 
 expect_exit 64 "$lockctl" set-value outside
@@ -22,16 +22,16 @@ expect_exit 0 "$lockctl" lock one two -- \
 mkfifo "$folder/values"
 "$lockctl" observe svc --json >"$folder/events" &
 observer=$!
-eventually 20 grep -q vacant "$folder/events" || fail "the observation does not start"
+eventually grep -q vacant "$folder/events" || fail "the observation does not start"
 "$lockctl" campaign svc starting --ttl 60s -- sh -c 'echo "$LOCKD_CONTROL" >"$0.control"
 	while read -r value; do "$lockctl" set-value "$value" --timeout 40s || exit; done <"$0"' "$folder/values" &
 leader=$!
 exec 3>"$folder/values"
 echo ready >&3
-eventually 20 grep -q ready "$folder/events" || fail "the first change is not observed"
-node_kill "$(cluster_wait_leader 20)"
+eventually grep -q ready "$folder/events" || fail "the first change is not observed"
+node_kill "$(cluster_wait_leader)"
 printf '%s\n' serving draining >&3
-eventually 60 grep -q draining "$folder/events" || fail "the last change is not observed: $(cat "$folder/events")"
+eventually grep -q draining "$folder/events" || fail "the last change is not observed: $(cat "$folder/events")"
 expect_exit 0 "$lockctl" leader svc
 expect_text "$folder/out" draining
 exec 3>&-

@@ -4,5 +4,5 @@
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
 for i in 1 2 3; do node_start $i --groups 3; done
-eventually 40 "$bin/cli/lockctl" cluster move ordered --to 2 || fail "the cluster does not move slots"
+eventually "$bin/cli/lockctl" cluster move ordered --to 2 || fail "the cluster does not move slots"
 expect_exit 0 "$bin/tests/integration/watch-order"

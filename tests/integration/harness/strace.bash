@@ -30,7 +30,7 @@ trace_begin() {
 	shift 2
 	strace -f -qq -p "$pid" -o "$file" "$@" 2>>"$file.err" &
 	trace_pid=$!
-	eventually 30 is_traced "$pid" || fail "strace did not attach to $pid: $(cat "$file.err")"
+	eventually is_traced "$pid" || fail "strace did not attach to $pid: $(cat "$file.err")"
 }
 
 trace_end() {

@@ -20,7 +20,7 @@ hosts_begin() {
 			[ -e "$hierarchy/cgroup.procs" ] && cgroups+=("$hierarchy/${work##*/}")
 		done
 		# The containers end with the first process of the namespace; their control groups are empty a moment later.
-		trap 'eventually 5 find "${cgroups[@]}" -depth -type d -exec rmdir {} +; rm -rf "$work"' EXIT
+		trap 'eventually find "${cgroups[@]}" -depth -type d -exec rmdir {} +; rm -rf "$work"' EXIT
 		mkdir "${cgroups[@]}" || { echo "skipped: cannot create control groups"; exit 77; }
 		HOSTS_WORK=$work unshare --mount --net --pid --fork --kill-child --mount-proc "$0" "$@"
 		exit
@@ -73,6 +73,6 @@ host_runs() { kill -0 "${nspawn[$1]}" 2>/dev/null; }
 host_has_booted() { ! host_runs "$1" || here "$1" systemctl is-active basic.target; }
 
 host_await() {
-	eventually 60 host_has_booted "$1" || fail "host $1 does not boot: $(tail -n 5 "$work/$1.log")"
+	eventually host_has_booted "$1" || fail "host $1 does not boot: $(tail -n 5 "$work/$1.log")"
 	host_runs "$1" || { echo "skipped: cannot boot a container: $(tail -n 1 "$work/$1.log")"; exit 77; }
 }

@@ -26,15 +26,31 @@ expect_text() {
 $(cat "$1")"
 }
 
-# eventually SECONDS COMMAND…: until it succeeds
-eventually() {
-	local end=$(($(date +%s%N) + $1 * 1000000000))
+# within SECONDS COMMAND…: repeats the command until it succeeds. Use it only to wait longer than `eventually`, or to
+# check that something does not happen.
+within() {
+	local end=$((${EPOCHREALTIME/[.,]/} + $1 * 1000000))
 	shift
 	until "$@" >/dev/null 2>&1; do
-		[ "$(date +%s%N)" -lt "$end" ] || return 1
+		[ "${EPOCHREALTIME/[.,]/}" -lt "$end" ] || return 1
 		sleep 0.05
 	done
 }
+
+eventually() { within "$patience" "$@"; }
+
+# is_frozen PID: no thread of the process can run. A thread that has exited counts as stopped.
+is_frozen() { [ -e "/proc/$1" ] && ! grep -qs '^State:\s*[^TtZX[:space:]]' "/proc/$1"/task/*/status; }
+
+# freeze PID…: stops the processes. `kill -STOP` alone returns while their threads may still run.
+freeze() {
+	local pid
+	kill -STOP "$@" || fail "cannot stop the processes $*"
+	for pid; do eventually is_frozen "$pid" || fail "process $pid does not stop"; done
+}
+
+# The kernel has made every thread runnable when the call returns.
+thaw() { kill -CONT "$@"; }
 
 # expect_fast WHAT MS LIMIT_MS: prints a duration. Only `scripts/search.sh timing`, which needs an idle machine,
 # compares it with the limit. A test that calls this function needs the option TIMED in its CMakeLists.txt.

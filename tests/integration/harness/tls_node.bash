@@ -13,5 +13,5 @@ require_tls() {
 	node_start 1 --tls require --tls-ca "$certs/ca.crt" --tls-cert "$certs/nodes/1/node.crt" \
 		--tls-key "$certs/nodes/1/node.key"
 	export LOCKD_TLS_CA=$certs/ca.crt LOCKD_TLS_CERT=$certs/users/ann/user.crt LOCKD_TLS_KEY=$certs/users/ann/user.key
-	cluster_wait_leader 20 >/dev/null || fail "no leader with TLS"
+	cluster_wait_leader >/dev/null || fail "no leader with TLS"
 }

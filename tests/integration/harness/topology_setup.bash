@@ -31,7 +31,7 @@ setup_moves_exceed() { [ "$(setup_count_moves)" -gt "$1" ]; }
 
 # Waits until one more slot has moved with a lock. Tests call this if they could otherwise end before the first move.
 setup_await_move() {
-	[ "$setup" != moving ] || eventually 20 setup_moves_exceed "$(setup_count_moves)" || fail "no held lock moves"
+	[ "$setup" != moving ] || eventually setup_moves_exceed "$(setup_count_moves)" || fail "no held lock moves"
 }
 
 # The last command of a test. Fails unless the set-up was in effect.

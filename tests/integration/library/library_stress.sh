@@ -9,14 +9,14 @@ setup_begin "$1" 3
 lockctl=$bin/cli/lockctl seconds=${STRESS_SECONDS:-5} seed=$RANDOM
 for i in 1 2 3; do node_start "$i"; done
 # A new group accepts lock options only after its first upgrade. These names cover all groups.
-eventually 30 "$lockctl" lock ready{1..20} --shared -- true || fail "the cluster does not start"
+eventually "$lockctl" lock ready{1..20} --shared -- true || fail "the cluster does not start"
 
 "$bin/tests/integration/library_stress" "$seconds" "$seed" >"$folder/stress" 2>&1 &
 stress=$!
 end=$((SECONDS + seconds)) changes=0
 while sleep 1 && [ "$SECONDS" -lt "$end" ] && kill -0 "$stress" 2>/dev/null; do
 	if ((changes++ % 2)); then
-		leader=$(cluster_wait_leader 20) || fail "no leader"
+		leader=$(cluster_wait_leader) || fail "no leader"
 		node_kill "$leader"
 		node_start "$leader"
 	else

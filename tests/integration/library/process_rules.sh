@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../harness/tls_node.bash"
 cluster_begin "$1" 1
 node_start 1
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 export MISSING_SOCKET=$folder/missing.socket
 # ASan does not clear the redzones of frames that a cancellation unwinds. This option moves them off the real stack.
 export ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_stack_use_after_return=1

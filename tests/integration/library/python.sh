@@ -6,8 +6,8 @@
 source=$2 python=${3:-python3}
 setup_begin "$1" 1
 node_start 1
-cluster_wait_leader 20 >/dev/null || fail "no leader"
-eventually 20 "$bin/cli/lockctl" rule set anybody all && "$bin/cli/lockctl" rule set anybody admin hidden/ || fail "no rules"
+cluster_wait_leader >/dev/null || fail "no leader"
+eventually "$bin/cli/lockctl" rule set anybody all && "$bin/cli/lockctl" rule set anybody admin hidden/ || fail "no rules"
 export LOCKD_NODE_PID=${node_pid[1]} LD_LIBRARY_PATH=$bin/client-lib PYTHONPATH=$source/sdk/python PYTHONDONTWRITEBYTECODE=1
 export LOCKCTL=$bin/cli/lockctl
 

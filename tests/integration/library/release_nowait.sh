@@ -6,6 +6,6 @@
 cluster_begin "$1" 1
 peer_flags+=(--groups 3)
 node_start 1
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 expect_exit 0 "$bin/tests/integration/release_nowait" "${node_pid[1]}"
 echo ok

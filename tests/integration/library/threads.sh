@@ -6,13 +6,13 @@
 setup_begin "$1" 3
 seconds=${2:-15}
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 "$bin/tests/integration/threads" 8 "$seconds" 256 >"$folder/out" 2>"$folder/err" &
 pid=$!
 end=$(($(date +%s) + seconds - 3)) kills=0
 while sleep 2 && [ "$(date +%s)" -lt "$end" ] && kill -0 $pid 2>/dev/null; do
-	leader=$(cluster_wait_leader 20) || fail "no leader after $kills kills"
+	leader=$(cluster_wait_leader) || fail "no leader after $kills kills"
 	node_kill "$leader"
 	kills=$((kills + 1))
 	sleep 0.5

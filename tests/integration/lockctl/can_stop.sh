@@ -14,7 +14,7 @@ get() { curl -sS -m 5 "http://$(grep -o 'listening metrics=.*' "$folder/node$1.l
 answers() { get "$1" "$2" | grep -qE -- "$3"; }
 has_metric() { for i in "${!node_pid[@]}"; do get "$i" metrics; done | grep -qxF -- "$1"; }
 health() { $lockctl health --json | jq -e "$1"; }
-await() { eventually 30 "$@" || fail "timed out: $*: $($lockctl health)"; }
+await() { eventually "$@" || fail "timed out: $*: $($lockctl health)"; }
 delay_syncs() { trace_begin "${node_pid[3]}" "$folder/trace" -e trace=fdatasync -e "inject=fdatasync:delay_enter=$1"; }
 
 for i in 1 2 3; do start $i; done

@@ -7,7 +7,7 @@ lockctl=$bin/cli/lockctl
 expect_exit 64 $lockctl lock name -é
 expect_text "$folder/err" "unknown option '-"
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 # The command's own code passes through; its environment names lock and token.
 expect_exit 0 $lockctl lock a -- true
@@ -20,7 +20,7 @@ expect_exit 0 $lockctl lock a --try -- true # released each time
 # Held elsewhere.
 $lockctl lock busy --ttl 3s -- sleep 60 &
 holder=$!
-eventually 30 $lockctl show busy || fail "busy was not acquired"
+eventually $lockctl show busy || fail "busy was not acquired"
 expect_exit 75 $lockctl lock busy --try -- true
 expect_text "$folder/err" '^lockctl: '
 expect_exit 9 $lockctl lock busy --try -E 9 -- true
@@ -37,10 +37,10 @@ expect_text "$folder/out" "$(hostname)"
 # FIFO: two waiters are served in the order in which they came.
 (exec $lockctl lock busy -- sh -c 'echo first >>"$0"' "$folder/order") &
 first=$!
-eventually 30 sh -c "$lockctl show busy --json | jq -e '.waiting == 1'" || fail "the first waiter does not queue"
+eventually sh -c "$lockctl show busy --json | jq -e '.waiting == 1'" || fail "the first waiter does not queue"
 (exec $lockctl lock busy -- sh -c 'echo second >>"$0"' "$folder/order") &
 second=$!
-eventually 30 sh -c "$lockctl show busy --json | jq -e '.waiting == 2'" || fail "the second waiter does not queue"
+eventually sh -c "$lockctl show busy --json | jq -e '.waiting == 2'" || fail "the second waiter does not queue"
 
 # A holder that dies is expired after its TTL, and the queue moves.
 pkill -KILL -P $holder sleep
@@ -52,7 +52,7 @@ wait $first && wait $second || fail "a waiter failed"
 # A holder cut off from the cluster stops its command before the lease is over: 79.
 $lockctl lock cut --ttl 3s --kill-after 1s -- sh -c 'trap "echo stopped >$0; exit 0" TERM; while :; do sleep 0.05; done' "$folder/stopped" 2>"$folder/cut.err" &
 holder=$!
-eventually 30 $lockctl show cut || fail "cut was not acquired"
+eventually $lockctl show cut || fail "cut was not acquired"
 for i in 1 2 3; do kill -STOP "${node_pid[$i]}"; done
 wait $holder
 code=$?

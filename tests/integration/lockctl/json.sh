@@ -9,22 +9,22 @@ lockctl=$bin/cli/lockctl
 endpoints_are 1 2 3
 peers_are 1 2 3
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 peers_are 1 2 3 4
 node_start 4
-eventually 20 candidates_are 4 || fail "node 4 does not call"
+eventually candidates_are 4 || fail "node 4 does not call"
 
 # Create a held lock with a waiter, an election with a leader, a shared lock and a lock in cooldown.
 $lockctl lock jobs/held --label 'a "quoted" label' >/dev/null &
-eventually 30 "$lockctl" show jobs/held || fail "nobody holds jobs/held"
+eventually "$lockctl" show jobs/held || fail "nobody holds jobs/held"
 $lockctl lock jobs/held >/dev/null &
 $lockctl campaign service 10.0.0.1:80 >/dev/null &
 $lockctl lock jobs/shared --shared >/dev/null &
 $lockctl lock jobs/nightly --once-per 1h -- true || fail "jobs/nightly"
 waits() { $lockctl show jobs/held --json | jq -e '.waiting == 1'; }
-eventually 30 waits || fail "nobody waits for jobs/held"
-eventually 30 "$lockctl" show service || fail "nobody leads"
-eventually 30 "$lockctl" show jobs/shared || fail "nobody shares"
+eventually waits || fail "nobody waits for jobs/held"
+eventually "$lockctl" show service || fail "nobody leads"
+eventually "$lockctl" show jobs/shared || fail "nobody shares"
 
 $lockctl rule set anybody all --limit sessions=1000 || fail "rule set"
 

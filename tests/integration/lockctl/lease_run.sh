@@ -5,7 +5,7 @@
 cluster_begin "$1" 1
 lockctl=$bin/cli/lockctl
 node_start 1
-eventually 30 "$lockctl" lock first -- true || fail "the cluster does not serve"
+eventually "$lockctl" lock first -- true || fail "the cluster does not serve"
 
 acquire() { token=$("$lockctl" lease acquire "$1" --ttl "$2") || fail "no lease on $1"; }
 # start NAME ACTION [OPTION…]: runs a step that never ends by itself, and that does ACTION on SIGTERM.
@@ -15,7 +15,7 @@ start() {
 	"$lockctl" lease run "$name" "$token" "$@" -- \
 		sh -c "trap '$action' TERM; echo \$\$ >'$folder/$name.pid'; while :; do sleep 0.1; done" 2>"$folder/$name.err" &
 	runner=$!
-	eventually 30 test -s "$folder/$name.pid" || fail "the step does not start: $(cat "$folder/$name.err")"
+	eventually test -s "$folder/$name.pid" || fail "the step does not start: $(cat "$folder/$name.err")"
 }
 # expect_stopped NAME MESSAGE
 expect_stopped() {
@@ -75,7 +75,7 @@ acquire outage 10m
 "$lockctl" lease run outage "$token" -- \
 	sh -c "touch '$folder/started'; until [ -e '$folder/finish' ]; do sleep 0.1; done" 2>"$folder/outage.err" &
 runner=$!
-eventually 30 test -e "$folder/started" || fail "the step does not start: $(cat "$folder/outage.err")"
+eventually test -e "$folder/started" || fail "the step does not start: $(cat "$folder/outage.err")"
 node_kill 1
 touch "$folder/finish"
 wait "$runner" || fail "exit $? for a step that finished under the lease: $(cat "$folder/outage.err")"

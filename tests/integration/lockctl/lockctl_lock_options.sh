@@ -5,9 +5,9 @@
 . "$(dirname "$0")/../harness/topology_setup.bash"
 setup_begin "$1" 3
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 lockctl=$bin/cli/lockctl
-eventually 20 "$lockctl" lock ready --shared -- true || fail "the cluster does not come to know such requests"
+eventually "$lockctl" lock ready --shared -- true || fail "the cluster does not come to know such requests"
 is_held() { "$lockctl" show "$1"; }
 
 # A multi-lock request accepts its names in any order.
@@ -21,7 +21,7 @@ expect_exit 64 "$lockctl" lock a a -- true
 # Shared locks and semaphores.
 "$lockctl" lock shared --shared -- sleep 60 &
 "$lockctl" lock pool --permits 2/3 -- sleep 60 &
-eventually 10 is_held shared && eventually 10 is_held pool || fail "not held"
+eventually is_held shared && eventually is_held pool || fail "not held"
 expect_exit 0 "$lockctl" lock shared --shared --try -- true
 expect_exit 75 "$lockctl" lock shared --try -- true
 expect_exit 0 "$lockctl" lock pool --permits 1/3 --try -- true
@@ -33,7 +33,7 @@ expect_text "$folder/out" '2 of 3 permits'
 # Each holder of a semaphore has its own token. A recall applies to one holder, and says so.
 "$lockctl" lock pool --permits 1/3 >"$folder/second" &
 second=$!
-eventually 10 grep -q '^pool ' "$folder/second" || fail "the second holder has no permit"
+eventually grep -q '^pool ' "$folder/second" || fail "the second holder has no permit"
 token=$(cut -d ' ' -f 2 "$folder/second")
 expect_exit 0 "$lockctl" check pool "$token"
 expect_exit 0 "$lockctl" check pool "$("$lockctl" show pool --json | jq -r .token)"
@@ -54,7 +54,7 @@ holders=()
 for i in 0 1; do
 	"$lockctl" lock pair --permits 1/2 --ttl 30s >"$folder/pair$i" &
 	holders+=($!)
-	eventually 10 grep -q '^pair ' "$folder/pair$i" || fail "holder $i has no permit"
+	eventually grep -q '^pair ' "$folder/pair$i" || fail "holder $i has no permit"
 done
 kill -STOP "${holders[@]}"
 expect_exit 0 "$lockctl" break pair
@@ -67,10 +67,10 @@ kill -9 "${holders[@]}"
 if [ "$setup" != moving ]; then
 	"$lockctl" lock '{w}b' -- sleep 60 &
 	holders=($!)
-	eventually 10 is_held '{w}b' || fail "{w}b is not held"
+	eventually is_held '{w}b' || fail "{w}b is not held"
 	"$lockctl" lock '{w}a' '{w}b' --shared -- true &
 	holders+=($!)
-	eventually 10 is_held '{w}a' || fail "{w}a is not held"
+	eventually is_held '{w}a' || fail "{w}a is not held"
 	expect_exit 0 "$lockctl" lock '{w}a' --shared -- "$lockctl" why '{w}a'
 	expect_text "$folder/out" 'waiting for \{w\}b'
 	kill "${holders[@]}"
@@ -80,7 +80,7 @@ fi
 # it.
 "$lockctl" lock nightly --once-per 1h -- sh -c "echo ran >>$folder/ran; sleep 1; exit 3" &
 first=$!
-eventually 10 is_held nightly || fail "nightly is not held"
+eventually is_held nightly || fail "nightly is not held"
 "$lockctl" lock nightly --once-per 1h -E 9 -- sh -c "echo ran >>$folder/ran" 2>/dev/null &
 second=$!
 wait $first; [ $? -eq 3 ] || fail "the command's status is lost"
@@ -97,7 +97,7 @@ expect_exit 0 "$lockctl" lock nightly --try -- true
 for how in "75 break" "0 break --now"; do
 	read -r expected verb <<<"$how"
 	"$lockctl" lock "revoked$expected" --once-per 1h -- sh -c "touch $folder/job$expected; exec sleep 60" 2>/dev/null &
-	eventually 10 test -e "$folder/job$expected" || fail "the job has not started"
+	eventually test -e "$folder/job$expected" || fail "the job has not started"
 	# shellcheck disable=SC2086 # The variable holds several arguments.
 	expect_exit 0 "$lockctl" $verb "revoked$expected"
 	wait $!
@@ -107,30 +107,30 @@ done
 expect_exit 127 "$lockctl" lock nightly --once-per 1h -- /nonexistent
 expect_exit 0 "$lockctl" lock nightly --try -- true
 "$lockctl" lock nightly --once-per 1h --ttl 3s -- sleep 60 &
-eventually 10 is_held nightly || fail "nightly is not held"
+eventually is_held nightly || fail "nightly is not held"
 kill -9 $!
 # A lock-delay is the opposite: it starts after the holder is killed, but not after a release.
 expect_exit 0 "$lockctl" lock delayed --delay 1h -- true
 "$lockctl" lock delayed --delay 1h --ttl 3s -- sleep 60 &
-eventually 10 is_held delayed || fail "delayed is not held"
+eventually is_held delayed || fail "delayed is not held"
 kill -9 $!
 expect_exit 0 "$lockctl" lock nightly --wait 20s -- true
-eventually 20 sh -c "'$lockctl' why delayed | grep -q 'is in cooldown'" || fail "no delay: $("$lockctl" why delayed)"
+eventually sh -c "'$lockctl' why delayed | grep -q 'is in cooldown'" || fail "no delay: $("$lockctl" why delayed)"
 expect_exit 75 "$lockctl" lock delayed --try -- true
 
 # The value of a candidate is visible while it waits.
 "$lockctl" campaign service 10.0.0.1:5432 &
 leader=$!
-eventually 10 is_held service || fail "nobody leads"
+eventually is_held service || fail "nobody leads"
 "$lockctl" campaign service 10.0.0.2:5432 &
 standby=$!
-eventually 10 sh -c "'$lockctl' why service | grep -q '1. in the queue: .* 10.0.0.2:5432'" || fail "$("$lockctl" why service)"
+eventually sh -c "'$lockctl' why service | grep -q '1. in the queue: .* 10.0.0.2:5432'" || fail "$("$lockctl" why service)"
 kill $leader $standby
 
 # Recall, revocation, max-hold and session termination.
 for how in recall break "break --now"; do
 	"$lockctl" lock deploy -- sleep 60 2>"$folder/deploy" &
-	eventually 10 is_held deploy || fail "deploy is not held"
+	eventually is_held deploy || fail "deploy is not held"
 	# shellcheck disable=SC2086 # The variable holds several arguments.
 	expect_exit 0 "$lockctl" $how deploy
 	wait $!; [ $? -eq 79 ] || fail "$how: $(cat "$folder/deploy")"
@@ -139,7 +139,7 @@ done
 expect_exit 79 "$lockctl" lock deploy --max-hold 300ms -- sleep 60
 expect_exit 1 "$lockctl" recall deploy
 "$lockctl" lock deploy >"$folder/holder" &
-eventually 10 is_held deploy || fail "deploy is not held"
+eventually is_held deploy || fail "deploy is not held"
 kill -STOP $!
 expect_exit 0 "$lockctl" session end "$("$lockctl" show deploy --json | jq -r .holder.id)" --now
 expect_exit 0 "$lockctl" lock deploy --try -- true

@@ -5,6 +5,6 @@
 cluster_begin "$1" 1
 trap cluster_end EXIT
 node_start 1
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 python3 "$(dirname "$0")/notify.py" "$bin/cli/lockctl" "$folder" || fail "a notification was lost"
 echo ok

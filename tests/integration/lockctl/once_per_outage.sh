@@ -7,7 +7,7 @@
 cluster_begin "$1" 1
 lockctl=$bin/cli/lockctl
 node_start 1
-eventually 30 "$lockctl" lock ready --shared -- true || fail "the cluster does not start"
+eventually "$lockctl" lock ready --shared -- true || fail "the cluster does not start"
 
 declare -A pid
 # start NAME OPTION...: starts a job that ends when the file "end" exists.
@@ -16,14 +16,14 @@ start() {
 	"$lockctl" lock "$1" --once-per 1h "${@:2}" -- sh -c 'echo run >>"$0"; until [ -e "$1" ]; do sleep 0.05; done' \
 		"$folder/$1" "$folder/end" 2>"$folder/$1.err" &
 	pid[$1]=$!
-	eventually 20 test -s "$folder/$1" || fail "$1 does not run: $(cat "$folder/$1.err")"
+	eventually test -s "$folder/$1" || fail "$1 does not run: $(cat "$folder/$1.err")"
 }
 exits() {
 	wait "${pid[$1]}" 2>/dev/null
 	local status=$?
 	[ $status = "$2" ] || fail "$1 exits with $status instead of $2: $(cat "$folder/$1.err")"
 }
-is_retrying() { eventually 30 grep -q 'has not confirmed the cooldown' "$folder/$1.err" || fail "$1 does not retry"; }
+is_retrying() { eventually grep -q 'has not confirmed the cooldown' "$folder/$1.err" || fail "$1 does not retry"; }
 is_skipped() { expect_exit 75 "$lockctl" lock "$1" --once-per 1h "${@:2}" -- true; }
 is_free() {
 	"$lockctl" show "$1"
@@ -58,7 +58,7 @@ for name in short long; do
 	is_skipped $name
 done
 for name in delayed expired overtaken killed; do
-	eventually 60 is_free $name || fail "the session that holds $name does not expire"
+	eventually is_free $name || fail "the session that holds $name does not expire"
 	[ $name != delayed ] || kill -CONT "${pid[delayed]}"
 done
 is_skipped killed --delay 1h --try

@@ -8,7 +8,7 @@ trap cluster_end EXIT
 lockctl=$bin/cli/lockctl
 export LC_ALL=C.UTF-8
 node_start 1
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 name=$'pay\u202eroll' value=$'10.0\u200b.0.1' label=$'make\u2066 all'
 # shows WORD… -- VERB…: the output of the verb must contain every WORD and no invisible character.
@@ -22,10 +22,10 @@ shows() {
 }
 
 $lockctl campaign "$name" "$value" --label "$label" --ttl 5m >/dev/null &
-eventually 30 "$lockctl" leader "$name" || fail "nobody leads"
+eventually "$lockctl" leader "$name" || fail "nobody leads"
 $lockctl campaign "$name" "$value" --label "$label" --ttl 5m >/dev/null &
 waits() { $lockctl show "$name" --json | jq -e '.waiting == 1'; }
-eventually 30 waits || fail "nobody waits"
+eventually waits || fail "nobody waits"
 
 shown='pay\xe2\x80\xaeroll' carried='10.0\xe2\x80\x8b.0.1' made='make\xe2\x81\xa6 all'
 shows "$shown" "$carried" "$made" -- ls -o all
@@ -44,7 +44,7 @@ shows "$shown" -- rule test user:ann lock "$name"
 $lockctl watch '' --json --count 1 >"$folder/event" &
 watch=$!
 has_event() { $lockctl lock "$name/2" -- true && [ -s "$folder/event" ]; }
-eventually 30 has_event && wait $watch || fail "no event"
+eventually has_event && wait $watch || fail "no event"
 expect_exit 0 "$lockctl" lock "$name/2" -- true
 shows "$shown/2" -- watch '' --resume "$(jq -r .resume "$folder/event")" --count 1
 
@@ -54,7 +54,7 @@ manager = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
 manager.bind(sys.argv[1])
 print(manager.recv(9999).decode())' "$folder/manager" >"$folder/status" &
 manager=$!
-eventually 30 test -S "$folder/manager" || fail "nobody listens"
+eventually test -S "$folder/manager" || fail "nobody listens"
 NOTIFY_SOCKET=$folder/manager $lockctl lock "$name/3" --notify -- true || fail "no lock"
 wait $manager
 grep -qxF "STATUS=waits for $shown/3" "$folder/status" || fail "the service manager reads $(cat "$folder/status")"

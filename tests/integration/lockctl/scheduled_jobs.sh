@@ -7,7 +7,7 @@
 cluster_begin "$1" 1
 lockctl=$bin/cli/lockctl
 node_start 1
-eventually 30 "$lockctl" lock ready --shared -- true || fail "the cluster does not start"
+eventually "$lockctl" lock ready --shared -- true || fail "the cluster does not start"
 
 has_waiters() { "$lockctl" show "$1" --json | jq -e ".waiting == $2"; }
 
@@ -17,19 +17,19 @@ tick() {
 	hosts=()
 	"$lockctl" lock "$name" >/dev/null &
 	local blocker=$!
-	eventually 10 has_waiters "$name" 0 || fail "$name is not held"
+	eventually has_waiters "$name" 0 || fail "$name is not held"
 	for _ in 1 2 3; do
 		"$lockctl" lock "$name" "${@:3}" -q -- sh -c 'echo run >>"$0"; until [ -e "$0.end" ]; do sleep 0.05; done; exit $1' \
 			"$folder/$name" "$status" &
 		hosts+=($!)
 	done
-	eventually 10 has_waiters "$name" 3 || fail "the hosts do not wait for $name"
+	eventually has_waiters "$name" 3 || fail "the hosts do not wait for $name"
 	kill $blocker
-	eventually 10 test -s "$folder/$name" || fail "$name does not run"
+	eventually test -s "$folder/$name" || fail "$name does not run"
 }
 hosts_exited() { ! ps -p "${hosts[*]}"; }
 ran_once() {
-	eventually 10 hosts_exited
+	eventually hosts_exited
 	[ "$(cat "$folder/$1")" = run ] || fail "the job $1 ran $(wc -l <"$folder/$1") times"
 }
 
@@ -51,7 +51,7 @@ ran_once own-status
 # A waiter runs the job after the lock-delay of a holder that has died.
 "$lockctl" lock delayed --once-per 1h --delay 1s --ttl 3s >/dev/null &
 holder=$!
-eventually 10 has_waiters delayed 0 || fail "the first host does not get the lock"
+eventually has_waiters delayed 0 || fail "the first host does not get the lock"
 kill -KILL $holder
 wait $holder 2>/dev/null
 expect_exit 0 "$lockctl" lock delayed --once-per 1h --delay 1s -- true

@@ -9,7 +9,7 @@ lockctl=$bin/cli/lockctl
 # Only `lockctl top` needs ncurses, so lockctl itself must start without it.
 ! ldd "$lockctl" | grep -E 'ncurses|tinfo' || fail "lockctl itself loads ncurses"
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 # The tmux server is private to this test, and is killed when the test ends.
 terminals=0
@@ -19,7 +19,7 @@ screen() { terminal capture-pane -p; }
 shows() { screen | grep -qE -- "$1"; }
 lacks() { ! shows "$1"; }
 expect_screen() {
-	eventually "${2:-10}" shows "$1" || fail "no match for '$1' on the screen:
+	eventually shows "$1" || fail "no match for '$1' on the screen:
 $(screen)"
 }
 keys() { terminal send-keys "$@"; }
@@ -34,11 +34,11 @@ begin() { # begin COLUMNS LINES [VARIABLE=VALUE…]
 
 for name in calm busy 'ünï' $'turned\u202eback'; do
 	$lockctl lock "$name" --ttl 5m --label "making $name" >/dev/null &
-	eventually 30 "$lockctl" show "$name" || fail "nobody holds $name"
+	eventually "$lockctl" show "$name" || fail "nobody holds $name"
 done
 for i in 1 2; do $lockctl lock busy --ttl 5m >/dev/null & done
 waits() { $lockctl show busy --json | jq -e '.waiting == 2'; }
-eventually 30 waits || fail "nobody waits for busy"
+eventually waits || fail "nobody waits for busy"
 
 begin 80 24
 expect_screen 'node [123] leads in term [0-9]+ +4 grants +6 sessions'
@@ -87,22 +87,22 @@ expect_screen 'LEASE'
 leader=$(cluster_leader)
 node_kill "$leader"
 began=$(now_ms)
-expect_screen "^ x +$leader  unreachable" 10
-expect_screen "node [^$leader] leads" 10
+expect_screen "^ x +$leader  unreachable"
+expect_screen "node [^$leader] leads"
 echo "the killed leader and its successor are shown after $(($(now_ms) - began)) ms"
-expect_screen '^ busy .* [━─]+ +[0-9ms.]+ +2$' 10
+expect_screen '^ busy .* [━─]+ +[0-9ms.]+ +2$'
 # Without a majority, the display keeps the last data and shows its age.
 other=$((leader % 3 + 1))
 node_kill $other
-expect_screen 'NO LEADER' 15
-expect_screen 'as of [0-9.]+s ago: ' 15
+expect_screen 'NO LEADER'
+expect_screen 'as of [0-9.]+s ago: '
 expect_screen '^ busy '
 node_start "$leader"
 node_start $other
-expect_screen 'node [123] leads' 20
+expect_screen 'node [123] leads'
 keys q
 expect_screen '^ended 0'
-eventually 5 test -s "$folder/after" && cmp -s "$folder/before" "$folder/after" || fail "the terminal is left in another state"
+eventually test -s "$folder/after" && cmp -s "$folder/before" "$folder/after" || fail "the terminal is left in another state"
 
 begin 80 24 TERM=vt100 LC_ALL=C
 expect_screen '^ \* +[123]  leader'

@@ -24,7 +24,7 @@ gives_up 1 campaign busy value
 
 node_start 1
 "$lockctl" lock busy --ttl 5m --wait 1m >/dev/null &
-eventually 30 has_waiters 0 || fail "busy is not held"
+eventually has_waiters 0 || fail "busy is not held"
 for signal in STOP KILL; do
 	waiters=()
 	for command in 'lock busy' 'lock also busy' 'campaign busy value'; do
@@ -32,12 +32,12 @@ for signal in STOP KILL; do
 		gives_up 8 $command --ttl 15s &
 		waiters+=($!)
 	done
-	eventually 7 has_waiters 3 || fail "the waiters do not queue"
+	eventually has_waiters 3 || fail "the waiters do not queue"
 	if [ $signal = STOP ]; then kill -STOP "${node_pid[1]}"; else node_kill 1; fi
 	for waiter in "${waiters[@]}"; do wait "$waiter" || exit 1; done
 	if [ $signal = STOP ]; then kill -CONT "${node_pid[1]}"; else node_start 1; fi
-	eventually 60 has_waiters 0 || fail "a waiter stays in the queue"
-	eventually 60 has_sessions 1 || fail "a waiter's session stays"
+	eventually has_waiters 0 || fail "a waiter stays in the queue"
+	eventually has_sessions 1 || fail "a waiter's session stays"
 	expect_exit 0 "$lockctl" lock also --try -- true
 done
 echo ok

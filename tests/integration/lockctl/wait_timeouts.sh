@@ -22,10 +22,10 @@ wait $early || fail "no patience with a cluster that starts late: $(cat "$folder
 # The cluster restarts a wait timer after a leader change, but lockctl keeps its original deadline.
 $lockctl lock busy >/dev/null &
 holder=$!
-eventually 10 "$lockctl" show busy || fail "busy was not acquired"
+eventually "$lockctl" show busy || fail "busy was not acquired"
 $lockctl lock busy --wait 4s --timeout 1s -- true 2>"$folder/wait.err" &
 waiter=$!
-eventually 5 sh -c "$lockctl show busy --json | jq -e '.waiting == 1'" || fail "the waiter does not queue"
+eventually sh -c "$lockctl show busy --json | jq -e '.waiting == 1'" || fail "the waiter does not queue"
 sleep 2
 expect_exit 0 "$lockctl" cluster transfer
 wait $waiter

@@ -6,7 +6,7 @@ command -v script >/dev/null || { echo "skipped: script(1) is missing"; exit 77;
 cluster_begin "$1" 1
 lockctl=$bin/cli/lockctl
 node_start 1
-eventually 30 "$lockctl" lock first -- true || fail "the cluster does not serve"
+eventually "$lockctl" lock first -- true || fail "the cluster does not serve"
 
 # on_terminal LOG ARGUMENTS: runs lockctl in the background, and collects its output in $folder/LOG.
 waiters=()
@@ -14,9 +14,9 @@ on_terminal() {
 	SHELL=/bin/sh script -qefc "exec '$lockctl' $2" /dev/null </dev/null >"$folder/$1" 2>&1 &
 	waiters+=($!)
 }
-expect_shown() { eventually 30 grep -qE -- "$2" "$folder/$1" || fail "no match for '$2' in: $(cat "$folder/$1")"; }
+expect_shown() { eventually grep -qE -- "$2" "$folder/$1" || fail "no match for '$2' in: $(cat "$folder/$1")"; }
 has_waiters() { [ "$("$lockctl" why "$1" --json | jq .waiting)" = "$2" ]; }
-await_waiters() { eventually 30 has_waiters "$@" || fail "$1 does not get $2 waiters"; }
+await_waiters() { eventually has_waiters "$@" || fail "$1 does not get $2 waiters"; }
 
 token=$("$lockctl" lease acquire deploy --ttl 15m --label pipeline) || fail "no lease"
 "$lockctl" lock deploy --ttl 5m -- true >"$folder/piped" 2>&1 &
@@ -42,7 +42,7 @@ explains() {
 	SHELL=/bin/sh script -qefc "exec '$lockctl' $2" /dev/null </dev/null >"$folder/reason" 2>&1
 	grep -qE -- "$1" "$folder/reason"
 }
-expect_reason() { eventually 30 explains "$@" || fail "no match for '$1' in: $(cat "$folder/reason")"; }
+expect_reason() { eventually explains "$@" || fail "no match for '$1' in: $(cat "$folder/reason")"; }
 expect_reason 'is in cooldown or lock-delay for another (19h|20h)' "lock 'night ly' --try -- true"
 expect_reason 'wait ended, and .* for another (19h|20h)' "lock 'night ly' -w 200ms -- true"
 expect_reason 'wait ended, and .* for another (19h|20h)' "lease acquire 'night ly' -w 200ms"
@@ -60,7 +60,7 @@ for waiter in "${waiters[@]}"; do wait "$waiter" || fail "a waiter has failed"; 
 # Requests with another semaphore size wait. --timeout does not end that wait, and causes one warning.
 "$lockctl" lock pool --permits 2/5 --ttl 5m >/dev/null &
 holder=$!
-eventually 30 "$lockctl" show pool || fail "the semaphore is not held"
+eventually "$lockctl" show pool || fail "the semaphore is not held"
 waiters=()
 on_terminal size 'lock pool --permits 1/4 --ttl 5m -- true'
 "$lockctl" lock pool --timeout 5 --ttl 5m -- true 2>"$folder/lock-timeout" &
@@ -85,7 +85,7 @@ expect_text "$folder/err" 'omit the scheme'
 
 # A job that outlasts its period leaves no cooldown.
 "$lockctl" lock overlong --ttl 5m --once-per 1s -- sh -c "sleep 1.1; until [ -e '$folder/finish' ]; do sleep 0.1; done" &
-eventually 30 "$lockctl" show overlong || fail "the job does not start"
+eventually "$lockctl" show overlong || fail "the job does not start"
 "$lockctl" lock overlong --ttl 5m --once-per 1s -- true 2>"$folder/skipped" &
 waiter=$!
 await_waiters overlong 1
@@ -110,6 +110,6 @@ on_terminal health 'health --wait 2m'
 expect_shown outage 'lock: deploy: waiting for the cluster to respond'
 expect_shown health 'health: waiting up to 2m.* for a healthy cluster'
 node_start 1
-eventually 30 "$lockctl" break deploy --now || fail "the cluster does not return"
+eventually "$lockctl" break deploy --now || fail "the cluster does not return"
 for waiter in "${waiters[@]}"; do wait "$waiter" || fail "a waiter has failed after the outage"; done
 echo ok

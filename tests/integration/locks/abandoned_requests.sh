@@ -30,7 +30,7 @@ story restart
 story release
 
 # Session expiry would also have removed the waiter, one TTL later. Check that no session expired.
-eventually 30 grep -q 'listening metrics=' "$folder/node1.log" || fail "the node serves no metrics"
+eventually grep -q 'listening metrics=' "$folder/node1.log" || fail "the node serves no metrics"
 exec {http}<>"/dev/tcp/127.0.0.1/$(grep -o 'listening metrics=.*' "$folder/node1.log" | tail -n 1 | cut -d: -f2)"
 printf 'GET /metrics HTTP/1.0\r\n\r\n' >&"$http"
 cat <&"$http" >"$folder/metrics"

@@ -6,7 +6,7 @@
 cluster_begin "$1" 1
 lockctl=$bin/cli/lockctl
 node_start 1 --groups 2
-eventually 20 "$lockctl" cluster move a --to 1 || fail "no cluster"
+eventually "$lockctl" cluster move a --to 1 || fail "no cluster"
 expect_exit 0 "$lockctl" cluster move z --to 2
 
 left_ms() { "$lockctl" why nightly --json | jq -e '[.. | .rest_left_ms? | numbers][0]'; }
@@ -26,7 +26,7 @@ before=$(left_ms) || fail "no cooldown"
 node_kill 1
 sleep 3
 node_start 1 --groups 2
-eventually 20 left_ms || fail "no cooldown after the restart"
+eventually left_ms || fail "no cooldown after the restart"
 after=$(left_ms)
 [ $((before - after)) -ge 2000 ] || fail "the downtime is not counted: $before ms before, $after ms after"
 [ $((3600000 - after)) -le $(($(now_ms) - began + 20)) ] || fail "the cooldown runs too fast: $after ms are left"

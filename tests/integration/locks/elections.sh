@@ -5,38 +5,38 @@
 setup_begin "$1" 3
 lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i; done
-cluster_leader_id=$(cluster_wait_leader 20) || fail "no leader"
+cluster_leader_id=$(cluster_wait_leader) || fail "no leader"
 
 expect_exit 1 $lockctl leader svc
 $lockctl observe svc --json >"$folder/events" &
 observer=$!
 $lockctl campaign svc one:80 --ttl 5s >"$folder/one" 2>&1 &
 one=$!
-eventually 30 $lockctl leader svc || fail "nobody was elected"
+eventually $lockctl leader svc || fail "nobody was elected"
 expect_exit 0 $lockctl leader svc
 expect_text "$folder/out" 'one:80'
 $lockctl campaign svc two:80 --ttl 5s >"$folder/two" 2>&1 &
 two=$!
-eventually 30 sh -c "$lockctl show svc --json | jq -e '.waiting == 1'" || fail "the second candidate does not queue"
+eventually sh -c "$lockctl show svc --json | jq -e '.waiting == 1'" || fail "the second candidate does not queue"
 
 # The cluster's leader dies; the elected service stays, the observers go on where they were.
 node_kill "$cluster_leader_id"
-cluster_wait_leader 20 >/dev/null || fail "no leader after the kill"
+cluster_wait_leader >/dev/null || fail "no leader after the kill"
 expect_exit 0 $lockctl leader svc
 expect_text "$folder/out" 'one:80'
 expect_exit 0 $lockctl resign svc
 wait $one || fail "the candidate that resigned ended with $?"
 leads_two() { $lockctl leader svc | grep -q two:80; }
-eventually 10 leads_two || fail "the second candidate was not elected"
-eventually 10 grep -q two:80 "$folder/events" || fail "the second leader is not observed"
+eventually leads_two || fail "the second candidate was not elected"
+eventually grep -q two:80 "$folder/events" || fail "the second leader is not observed"
 kill -TERM $two
 wait $two || true
 vacant() { ! $lockctl leader svc; }
-eventually 10 vacant || fail "the election is not vacant"
+eventually vacant || fail "the election is not vacant"
 
 # A move changes the numbering of revisions, and can be reported as a gap (see lockd_observe(3)).
 complete() { [ "$(jq -rc 'select(.kind == "leader") | .value' "$folder/events" | tr '\n' ' ')" = "one:80 two:80 " ] && tail -n 1 "$folder/events" | grep -q vacant; }
-eventually 10 complete || fail "observed: $(cat "$folder/events")"
+eventually complete || fail "observed: $(cat "$folder/events")"
 revisions=$(jq -r .revision "$folder/events")
 if [ "$setup" != moving ]; then
 	! grep -q '"gap"' "$folder/events" || fail "a gap without a move: $(cat "$folder/events")"

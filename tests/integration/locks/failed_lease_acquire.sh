@@ -6,7 +6,7 @@
 cluster_begin "$1" 3
 PATH=$bin/cli:$PATH
 for i in 1 2 3; do node_start $i; done
-eventually 30 lockctl lock first -- true || fail "the cluster does not serve"
+eventually lockctl lock first -- true || fail "the cluster does not serve"
 
 is_free() { lockctl lease acquire --try -- "$1"; }
 has_waiter() { [ "$(lockctl show --json -- "$1" | jq .waiting)" = 1 ]; }
@@ -20,11 +20,11 @@ for i in 0 1 2; do
 	expect_exit 0 lockctl lease acquire --ttl 1h --request-id holder -- "${names[i]}"
 	lockctl lease acquire "${options[@]}" -- "${names[i]}" 2>"$folder/err$i" &
 	waiters+=($!)
-	eventually 20 has_waiter "${names[i]}" || fail "request $i does not wait"
+	eventually has_waiter "${names[i]}" || fail "request $i does not wait"
 done
 
 # The leader still accepts a request at first, and can commit it after the outage.
-leader=$(cluster_wait_leader 20) || fail "no leader"
+leader=$(cluster_wait_leader) || fail "no leader"
 followers=()
 for i in 1 2 3; do [ $i = "$leader" ] || followers+=("${node_pid[$i]}"); done
 kill -STOP "${followers[@]}"
@@ -35,8 +35,8 @@ kill "${waiters[@]}"
 for pid in "${waiters[@]}"; do expect_exit 143 wait "$pid"; done
 expect_text "$folder/err2" '^  lockctl lease release plain --request-id [0-9a-f]{32}$'
 kill -CONT "${followers[@]}"
-eventually 30 lockctl lock first -- true || fail "the cluster does not return"
-eventually 30 is_free deploy || fail "the failed acquire holds its lock"
+eventually lockctl lock first -- true || fail "the cluster does not return"
+eventually is_free deploy || fail "the failed acquire holds its lock"
 
 # The printed command works for any name and ID, and includes the connection options.
 for i in 0 1; do
@@ -53,7 +53,7 @@ lockctl lease acquire unread --ttl 1h >"$folder/token" 2>/dev/null &
 : <"$folder/token"
 expect_exit 0 lockctl lease release unread --request-id holder
 expect_exit 70 wait $!
-eventually 30 is_free unread || fail "the lock is held although its token could not be written"
+eventually is_free unread || fail "the lock is held although its token could not be written"
 
 # Repeating the acquire of a revoked lease does not release the lock under its holder.
 expect_exit 0 lockctl lease acquire revoked --ttl 1h --request-id job

@@ -33,7 +33,7 @@ postgresql_start() {
 		-c dynamic_shared_memory_type=mmap >"$folder/postgresql.log" 2>&1 &
 	postgres=$!
 	export PGHOST=$folder/postgresql PGPORT=5432 PGUSER=postgres PGDATABASE=postgres
-	eventually 20 "$programs/pg_isready" || fail "PostgreSQL does not start: $(cat "$folder/postgresql.log")"
+	eventually "$programs/pg_isready" || fail "PostgreSQL does not start: $(cat "$folder/postgresql.log")"
 }
 
 # balance RESOURCE [VALUE]: prints the balance, after setting it to VALUE if given. Uses the fencing token that lockctl
@@ -62,7 +62,7 @@ for resource in $resources; do
 	esac
 done
 node_start 1
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 # `fenced` refuses to overwrite a file that is not a fence file, and to run a command without a lock.
 if [ -e "$folder/balance" ]; then
@@ -89,7 +89,7 @@ setsid bash -c '
 		done
 	}' 2>"$folder/first.err" &
 first=$!
-eventually 10 test -e "$folder/first.has-read" || fail "the first holder: $(cat "$folder/first.err")"
+eventually test -e "$folder/first.has-read" || fail "the first holder: $(cat "$folder/first.err")"
 kill -STOP -- "-$first"
 
 # The second holder resumes the first after reading the balance, and makes it try again after writing.

@@ -6,7 +6,7 @@
 cluster_begin "$1" 3
 rounds=${2:-20} lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i; done
-leader=$(cluster_wait_leader 20) || fail "no leader"
+leader=$(cluster_wait_leader) || fail "no leader"
 followers=($((leader % 3 + 1)) $(((leader + 1) % 3 + 1)))
 
 touch "$folder/go-on"

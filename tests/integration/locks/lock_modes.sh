@@ -5,14 +5,14 @@
 . "$(dirname "$0")/../harness/topology_setup.bash"
 setup_begin "$1" 3
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
-eventually 20 "$bin/tests/integration/lock_modes" || fail "$("$bin/tests/integration/lock_modes" 2>&1)"
+cluster_wait_leader >/dev/null || fail "no leader"
+eventually "$bin/tests/integration/lock_modes" || fail "$("$bin/tests/integration/lock_modes" 2>&1)"
 
 "$bin/tests/integration/lock_modes" 2>"$folder/err" &
 pid=$!
 kills=0
 while kill -0 $pid 2>/dev/null && [ $kills -lt 3 ]; do
-	leader=$(cluster_wait_leader 20) || fail "no leader after $kills kills"
+	leader=$(cluster_wait_leader) || fail "no leader after $kills kills"
 	node_kill "$leader"
 	kills=$((kills + 1))
 	sleep 0.5

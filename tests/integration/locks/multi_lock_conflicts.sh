@@ -5,7 +5,7 @@
 cluster_begin "$1" 1
 node_start 1
 lockctl=$bin/cli/lockctl
-eventually 30 "$lockctl" lock y --once-per 1h -- true || fail "the cluster does not start"
+eventually "$lockctl" lock y --once-per 1h -- true || fail "the cluster does not start"
 
 for groups in 1 2; do
 	if [ $groups = 2 ]; then

@@ -6,7 +6,7 @@ setup_begin "$1" 3
 export LOCKD_ENDPOINTS=$endpoints
 lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 has_waiters() { [ "$("$lockctl" show "$1" --json | jq .waiting)" = "$2" ]; }
 is_free() { ! "$lockctl" show "$1" >/dev/null 2>&1; }
@@ -16,7 +16,7 @@ acquire() {
 	expect_exit 0 "$lockctl" lease acquire "$@"
 	token=$(cat "$folder/out")
 }
-eventually 20 "$lockctl" lock first -- true || fail "the cluster does not serve"
+eventually "$lockctl" lock first -- true || fail "the cluster does not serve"
 
 # A lease excludes sessions and other leases, carries a value, and survives the loss of the Raft leader.
 acquire deploy 10.0.0.7:80 --ttl 1m
@@ -25,9 +25,9 @@ expect_exit 75 "$lockctl" lock deploy --try -- true
 expect_text "$folder/err" 'held by [^,]*, lease, for '
 for verb in 'show deploy' 'why deploy' 'history deploy' ls 'session ls'; do
 	read -ra words <<<"$verb"
-	eventually 10 prints '\blease\b' "${words[@]}" || fail "$verb shows no lease: $(cat "$folder/out")"
+	eventually prints '\blease\b' "${words[@]}" || fail "$verb shows no lease: $(cat "$folder/out")"
 	! grep -E "pid 0|\(lease\)|$(hostname) +0 " "$folder/out" || fail "$verb gives a lease a pid"
-	eventually 10 prints '"pid": ?0\b' "${words[@]}" --json || fail "$verb --json shows no lease: $(cat "$folder/out")"
+	eventually prints '"pid": ?0\b' "${words[@]}" --json || fail "$verb --json shows no lease: $(cat "$folder/out")"
 done
 expect_exit 75 "$lockctl" lease acquire deploy --try
 expect_exit 3 "$lockctl" lease acquire deploy --wait 200ms -q -E 3
@@ -38,7 +38,7 @@ expect_text "$folder/out" 10.0.0.7:80
 expect_exit 70 "$lockctl" resign deploy
 expect_text "$folder/err" "holds a lease by name"
 setup_await_move
-leader=$(cluster_wait_leader 20)
+leader=$(cluster_wait_leader)
 node_kill "$leader"
 expect_exit 0 "$lockctl" lease renew deploy "$first" --json --timeout 20s
 jq -e --arg token "$first" '.token == $token and .ttl_ms == 60000 and .lease_ms > 30000 and .lease_ms < 60000 and
@@ -50,13 +50,13 @@ expect_exit 79 "$lockctl" lease release deploy $((first + 1))
 # Leases and sessions share one queue. A waiting lease outlasts its TTL, and an interrupted one leaves the queue.
 "$lockctl" lease acquire deploy --ttl 3s >"$folder/second" &
 second=$!
-eventually 10 has_waiters deploy 1 || fail "the lease does not wait"
+eventually has_waiters deploy 1 || fail "the lease does not wait"
 "$lockctl" lock deploy -- printenv LOCKD_TOKEN >"$folder/third" &
 third=$!
-eventually 10 has_waiters deploy 2 || fail "the session does not wait"
+eventually has_waiters deploy 2 || fail "the session does not wait"
 "$lockctl" lease acquire deploy --ttl 1h &
 interrupted=$!
-eventually 10 has_waiters deploy 3 || fail "the second lease does not wait"
+eventually has_waiters deploy 3 || fail "the second lease does not wait"
 kill $interrupted
 wait $interrupted
 [ $? -eq 143 ] || fail "SIGTERM does not end lease acquire"
@@ -100,7 +100,7 @@ expect_exit 64 "$lockctl" lease release by-id --request-id ''
 expect_exit 64 "$lockctl" lease release by-id "$token" --request-id 'run 1'
 "$lockctl" lease acquire by-id --request-id 'run 3' 2>/dev/null &
 withdrawn=$!
-eventually 10 has_waiters by-id 1 || fail "the request does not wait"
+eventually has_waiters by-id 1 || fail "the request does not wait"
 expect_exit 0 "$lockctl" lease release by-id --request-id 'run 3'
 expect_exit 75 wait $withdrawn
 expect_exit 0 "$lockctl" lease renew by-id "$token"
@@ -114,11 +114,11 @@ expect_exit 0 "$lockctl" lease renew changed "$token" --ttl 2h --value second --
 	.value == "second" and (.holders[0] | .ttl_ms == 7200000 and .ttl_version == $lease[0].ttl_version and
 	.ttl_version > 0)' >/dev/null || fail "after the change: $("$lockctl" show changed --json)"
 expect_exit 0 "$lockctl" lease renew changed "$token" --ttl 3s
-eventually 20 is_free changed || fail "the shorter TTL does not apply"
+eventually is_free changed || fail "the shorter TTL does not apply"
 
 # A token that cannot be printed leaves no lease behind.
 "$lockctl" lease acquire unseen --ttl 1h >/dev/full 2>"$folder/err" && fail "a full output counts as success"
 is_free unseen || fail "the lease stays although its token was not printed"
 no_sessions() { [ "$("$lockctl" session ls --json | jq '[.sessions[] | select(.label == "lease")] | length')" = 0 ]; }
-eventually 5 no_sessions || fail "a lease has outlived its lock: $("$lockctl" session ls)"
+eventually no_sessions || fail "a lease has outlived its lock: $("$lockctl" session ls)"
 setup_verify

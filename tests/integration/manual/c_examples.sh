@@ -7,7 +7,7 @@
 cluster_begin "$1" 1
 node_start 1
 lockctl=$bin/cli/lockctl source=$(realpath "$2")
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 cd "$folder" || exit 1
 
 expect_exit 0 cmake --install "$bin" --prefix "$folder/prefix"
@@ -60,24 +60,24 @@ stop() {
 
 ./lead 2>first &
 first=$!
-eventually 20 has_terms first 1 || fail "the example of lockd(3) does not lead"
+eventually has_terms first 1 || fail "the example of lockd(3) does not lead"
 expect_exit 0 "$lockctl" break --now service/api
-eventually 20 has_terms first 2 || fail "the example of lockd(3) does not campaign again"
+eventually has_terms first 2 || fail "the example of lockd(3) does not campaign again"
 stop $first
 expect_exit 0 "$lockctl" lock service/api --wait 0s -- true
 
 "$bin/examples/election" service one >first &
 first=$!
-eventually 20 has_terms first 1 || fail "the first candidate does not lead"
+eventually has_terms first 1 || fail "the first candidate does not lead"
 "$bin/examples/election" service two >second &
 second=$!
-eventually 20 has_waiter service || fail "the second candidate does not wait"
+eventually has_waiter service || fail "the second candidate does not wait"
 expect_exit 0 "$lockctl" break --now service
-eventually 20 grep -q '^not leading' first || fail "the revoked leader still leads"
-eventually 20 has_terms second 1 || fail "the second candidate does not take over"
-eventually 20 has_waiter service || fail "the revoked leader does not campaign again"
+eventually grep -q '^not leading' first || fail "the revoked leader still leads"
+eventually has_terms second 1 || fail "the second candidate does not take over"
+eventually has_waiter service || fail "the revoked leader does not campaign again"
 expect_exit 0 "$lockctl" recall service
-eventually 20 has_terms first 2 || fail "the recalled leader does not hand over"
+eventually has_terms first 2 || fail "the recalled leader does not hand over"
 stop $second
 stop $first
 expect_exit 0 "$lockctl" lock service --wait 0s -- true
@@ -87,12 +87,12 @@ mkfifo input
 first=$!
 "$bin/examples/loop" looped <>input 2>second &
 second=$!
-eventually 20 has_terms first 1 || fail "successor does not lead"
-eventually 20 "$lockctl" show looped || fail "loop does not get its lock"
+eventually has_terms first 1 || fail "successor does not lead"
+eventually "$lockctl" show looped || fail "loop does not get its lock"
 expect_exit 0 "$lockctl" break --now upgraded
 expect_exit 0 "$lockctl" break --now looped
-eventually 20 has_ended $first || fail "successor continues without its lock"
-eventually 20 has_ended $second || fail "loop continues without its lock"
+eventually has_ended $first || fail "successor continues without its lock"
+eventually has_ended $second || fail "loop continues without its lock"
 expect_text first '^not leading'
 expect_text second 'recalled or lost'
 echo ok

@@ -38,7 +38,7 @@ exits() {
 }
 
 on() { exits 0 "$@"; }
-await() { eventually 60 "$@" || fail "timed out: $*"; }
+await() { eventually "$@" || fail "timed out: $*"; }
 printed() { grep -qE -- "$1" "$out" || fail "the output lacks '$1'"; }
 logged() { here "$1" journalctl --output cat -u lockd | grep -qE -- "$2"; }
 section() { echo "$SECONDS s: $*"; }

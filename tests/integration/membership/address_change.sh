@@ -22,7 +22,7 @@ record() {
 		>"$folder/out" 2>&1 || fail "the address of node $1 is not taken: $(cat "$folder/out")"
 }
 all_follow() { $lockctl status --json | jq -e '[.nodes[] | select(.applied != null) | "\(.applied) \(.state_hash)"] | length == 3 and (unique | length == 1)'; }
-together() { eventually 30 all_follow || fail "$1: $($lockctl status)"; }
+together() { eventually all_follow || fail "$1: $($lockctl status)"; }
 
 for i in 1 2 3; do node_start $i; done
 together "at first"
@@ -56,9 +56,9 @@ move 2
 node_start 2
 node_start 3
 endpoints_are 2 3
-eventually 20 sh -c "$lockctl cluster members --json | jq -e .members" || fail "2 and 3 have no leader: $($lockctl status)"
+eventually sh -c "$lockctl cluster members --json | jq -e .members" || fail "2 and 3 have no leader: $($lockctl status)"
 record 2
-eventually 20 "$lockctl" cluster transfer 2 || fail "node 2 does not lead"
+eventually "$lockctl" cluster transfer 2 || fail "node 2 does not lead"
 peer_flags=("${old_flags[@]}")
 node_start 1
 endpoints_are 1 2 3

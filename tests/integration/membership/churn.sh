@@ -9,7 +9,7 @@ changes=${2:-2} lockctl=$bin/cli/lockctl kills=0 again=0
 endpoints_are 3
 peers_are 1 2 3
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 peers_are 1 2 3 4 5
 
 touch "$folder/go-on"
@@ -19,7 +19,7 @@ load=$!
 # The leader at this moment, killed and started again.
 kill_leader() {
 	local leader
-	leader=$(cluster_wait_leader 5) && [ -n "${node_pid[$leader]:-}" ] || return 0
+	leader=$(cluster_wait_leader) && [ -n "${node_pid[$leader]:-}" ] || return 0
 	node_kill "$leader"
 	kills=$((kills + 1))
 	sleep 0.$((RANDOM % 5 + 1))
@@ -54,15 +54,15 @@ for ((n = 1; n <= changes; n++)); do
 		rm -rf "${folder:?}/node$i"
 		node_start "$i"
 	done
-	eventually 30 candidates_are "${in[*]}" || fail "change $n: nodes ${in[*]} do not call: $($lockctl cluster members)"
+	eventually candidates_are "${in[*]}" || fail "change $n: nodes ${in[*]} do not call: $($lockctl cluster members)"
 	change_members "+${in[0]}" "+${in[1]}" "-${out[0]}" "-${out[1]}"
-	cluster_wait_leader 30 >/dev/null || fail "no leader after change $n"
-	eventually 30 members_are "$want" || fail "members after change $n: $($lockctl cluster members)"
+	cluster_wait_leader >/dev/null || fail "no leader after change $n"
+	eventually members_are "$want" || fail "members after change $n: $($lockctl cluster members)"
 	echo "change $n: $want after $(($(now_ms) - began)) ms"
 	kill -0 $load 2>/dev/null || fail "pairs ended during change $n: $(cat "$folder/pairs.out" "$folder/pairs.err")"
 done
 rm "$folder/go-on"
 wait $load || fail "pairs ended with $?: $(cat "$folder/pairs.out" "$folder/pairs.err")"
 same_state() { $lockctl status --json | jq -e --arg want "$want" '($want | split(" ") | map(split(":")[0] | tonumber)) as $members | [.nodes[] | select(.node as $n | $members | index($n)) | "\(.applied) \(.state_hash)"] | unique | length == 1'; }
-eventually 20 same_state || fail "the members' states differ: $($lockctl status)"
+eventually same_state || fail "the members' states differ: $($lockctl status)"
 echo "$changes changes done, $again repeated, $kills kills of the leader; pairs: $(cat "$folder/pairs.out")"

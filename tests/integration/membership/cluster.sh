@@ -8,10 +8,10 @@ lockctl=$bin/cli/lockctl
 endpoints_are 1 2 3
 peers_are 1 2 3
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
-eventually 10 members_are "1:voter 2:voter 3:voter" || fail "members: $($lockctl cluster members)"
+cluster_wait_leader >/dev/null || fail "no leader"
+eventually members_are "1:voter 2:voter 3:voter" || fail "members: $($lockctl cluster members)"
 $lockctl lock kept --ttl 10s >/dev/null &
-eventually 30 $lockctl show kept || fail "the lock was not acquired"
+eventually $lockctl show kept || fail "the lock was not acquired"
 token=$($lockctl show kept --json | jq -r .token)
 
 # Nothing of this may happen.
@@ -27,7 +27,7 @@ members_are "1:voter 2:voter 3:voter" || fail "a refused change has changed the 
 
 peers_are 1 2 3 4 5
 for i in 4 5; do node_start $i; done
-eventually 20 candidates_are "4 5" || fail "candidates: $($lockctl cluster members)"
+eventually candidates_are "4 5" || fail "candidates: $($lockctl cluster members)"
 expect_exit 0 $lockctl cluster members
 expect_text "$folder/out" 'WAITING TO BE ADDED'
 
@@ -43,9 +43,9 @@ members_are "1:voter 2:voter 3:voter 4:learner" || fail "after demote: $($lockct
 node_kill 4
 rm -rf "$folder/node4"
 node_start 4
-eventually 20 candidates_are "4 5" || fail "candidates: $($lockctl cluster members)"
+eventually candidates_are "4 5" || fail "candidates: $($lockctl cluster members)"
 is_silent() { $lockctl cluster members --json | jq -e '.members[] | select(.node == 4) | .contact_ms > 1000'; }
-eventually 10 is_silent || fail "node 4 is heard: $($lockctl cluster members)"
+eventually is_silent || fail "node 4 is heard: $($lockctl cluster members)"
 expect_exit 75 $lockctl cluster promote 4
 expect_text "$folder/err" \
 	'node 4 has a different data directory than when it joined: remove the node first, then add it again'
@@ -54,8 +54,8 @@ began=$(now_ms)
 expect_exit 0 $lockctl cluster change +4 +5 -1 -2
 echo "two nodes replaced in one change: $(($(now_ms) - began)) ms"
 endpoints_are 3 # the others are learned from it
-cluster_wait_leader 20 >/dev/null || fail "no leader after the change"
-eventually 10 members_are "3:voter 4:voter 5:voter" || fail "after change: $($lockctl cluster members)"
+cluster_wait_leader >/dev/null || fail "no leader after the change"
+eventually members_are "3:voter 4:voter 5:voter" || fail "after change: $($lockctl cluster members)"
 expect_exit 0 $lockctl cluster change +4 +5 -1 -2 # it is so already
 
 # Those that left are not needed, and their data cannot come back.
@@ -66,13 +66,13 @@ expect_exit 0 $lockctl lock other -- true
 leader_is() { [ "$(cluster_leader)" = "$1" ]; }
 for preferred in 5 4; do
 	expect_exit 0 $lockctl cluster prefer $preferred $((100 + 10 * (5 - preferred)))
-	eventually 60 leader_is $preferred || fail "node $preferred is preferred and does not lead: $($lockctl cluster members)"
+	eventually leader_is $preferred || fail "node $preferred is preferred and does not lead: $($lockctl cluster members)"
 done
 expect_exit 0 $lockctl cluster remove 4
-eventually 20 members_are "3:voter 5:voter" || fail "after the leader removed itself: $($lockctl cluster members)"
+eventually members_are "3:voter 5:voter" || fail "after the leader removed itself: $($lockctl cluster members)"
 leader_is 5 || fail "node 5 is preferred and does not lead: $($lockctl cluster members)"
 expect_exit 0 $lockctl lock other -- true
 [ "$($lockctl show kept --json | jq -r .token)" = "$token" ] || fail "the lock was granted anew: $($lockctl show kept)"
 same_state() { $lockctl status --json | jq -e '[.nodes[] | select(.node == 3 or .node == 5) | "\(.applied) \(.state_hash)"] | unique | length == 1'; }
-eventually 10 same_state || fail "the members' states differ: $($lockctl status)"
+eventually same_state || fail "the members' states differ: $($lockctl status)"
 echo ok

@@ -28,13 +28,13 @@ copy_is_told() {
 	expect_text "$folder/copy.log" "stopping at once: reason=\"($1)"
 }
 node2_serves() {
-	eventually 20 nodes_serve || fail "$1: $($lockctl status)"
+	eventually nodes_serve || fail "$1: $($lockctl status)"
 	kill -0 "${node_pid[2]}" || fail "$1: node 2 has ended"
 	[ ! -e "$folder/node2/old-copy" ] || fail "$1: node 2's folder is marked"
 }
 
 for i in 1 2 3; do node_start $i; done
-leader=$(cluster_wait_leader 20) || fail "no leader"
+leader=$(cluster_wait_leader) || fail "no leader"
 [ "$leader" != 2 ] || $lockctl cluster transfer 1 >/dev/null || fail "leadership was not handed over"
 $lockctl lock x -- true || fail "no lock"
 node2_serves "at first"
@@ -49,14 +49,14 @@ node2_serves "beside a copy"
 # The original is paused, and does not answer at its address, until the copy has connected to a peer.
 kill -STOP "${node_pid[2]}"
 copy_start
-eventually 20 copy_has_called || fail "the copy does not call: $(cat "$folder/copy.log")"
+eventually copy_has_called || fail "the copy does not call: $(cat "$folder/copy.log")"
 kill -CONT "${node_pid[2]}"
 copy_is_told "$is_a_copy|$is_old"
 node2_serves "after it stood still"
 
 node_kill 2
 copy_start
-eventually 20 copy_has_called || fail "the copy does not call: $(cat "$folder/copy.log")"
+eventually copy_has_called || fail "the copy does not call: $(cat "$folder/copy.log")"
 node_start 2
 copy_is_told "$is_a_copy|$is_old"
 node2_serves "back beside a copy"

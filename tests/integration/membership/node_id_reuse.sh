@@ -6,15 +6,15 @@
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
-eventually 10 members_are "1:voter 2:voter 3:voter" || fail "members: $($lockctl cluster members)"
+cluster_wait_leader >/dev/null || fail "no leader"
+eventually members_are "1:voter 2:voter 3:voter" || fail "members: $($lockctl cluster members)"
 
 for ((round = 0; round < 4; round++)); do
 	node_kill 2
 	rm -rf "$folder/node2"
 	node_start 2
-	eventually 20 candidates_are 2 || fail "node 2 does not call: $($lockctl cluster members)"
-	eventually 20 "$lockctl" cluster remove 2 || fail "node 2 cannot be removed"
+	eventually candidates_are 2 || fail "node 2 does not call: $($lockctl cluster members)"
+	eventually "$lockctl" cluster remove 2 || fail "node 2 cannot be removed"
 	expect_exit 0 "$lockctl" cluster add 2
 	members_are "1:voter 2:voter 3:voter" || fail "members: $($lockctl cluster members)"
 done

@@ -27,7 +27,7 @@ start() {
 		--tls-key "$files/node.key"
 }
 for i in 1 2 3; do start "$i"; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 # The idle timeout is shorter than the interval between keep-alives, but a TLS handshake must fit into it. The short
 # values therefore need an idle machine.
@@ -58,22 +58,22 @@ for n in 1 2 3 4 5 6; do
 		sh -c "touch held$n; until [ -e enough ]; do sleep 0.2; done" 2>>holders.log &
 	holders+=($!)
 done
-for n in 1 2 3 4 5 6; do eventually 60 test -e "held$n" || fail "lock$n was not granted: $(cat holders.log)"; done
+for n in 1 2 3 4 5 6; do eventually test -e "held$n" || fail "lock$n was not granted: $(cat holders.log)"; done
 
 all_nodes_answer() {
 	LOCKD_ENDPOINTS=$balancer "$lockctl" status --json | jq -e '[.nodes[] | select(.status == "OK") | .node] | sort == [1, 2, 3]'
 }
 for i in 1 2 3; do
-	eventually 10 "$lockctl" cluster transfer "$i" || fail "node $i does not become the leader"
+	eventually "$lockctl" cluster transfer "$i" || fail "node $i does not become the leader"
 	node_kill "$i" TERM
 	start "$i"
-	eventually 60 all_nodes_answer || fail "lockctl status does not show all nodes through the balancer"
+	eventually all_nodes_answer || fail "lockctl status does not show all nodes through the balancer"
 done
 
 # HAProxy closes the connections to a node that leads no group. That node then becomes the leader.
 sleep 5
 follower=$("$lockctl" status --json | jq '[.nodes[] | select(all(.role, .groups[].role; . != "leader"))][0].node')
-eventually 10 "$lockctl" cluster transfer "$follower" || fail "node $follower does not become the leader"
+eventually "$lockctl" cluster transfer "$follower" || fail "node $follower does not become the leader"
 sleep "$ttl_s"
 touch enough
 for holder in "${holders[@]}"; do wait "$holder" || fail "a holder lost its lock: $(cat holders.log)"; done

@@ -28,7 +28,7 @@ for file in resolv.conf nsswitch.conf hosts; do mount --bind "$folder/$file" "/e
 host=([1]=localhost [2]=localhost [3]=third) peer_flags=()
 for i in 1 2 3; do peer_flags+=(--peer "$i ${host[i]}:${peer_port[i]} ${host[i]}:${client_port[i]}"); done
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader 20 >/dev/null || fail "no leader among nodes that are listed by name"
+cluster_wait_leader >/dev/null || fail "no leader among nodes that are listed by name"
 expect_exit 0 "$lockctl" --endpoints "localhost:${client_port[1]}" lock a --try -- true
 
 # Node 3 is down, and lookups of its name now hang. Such names must not delay a client's request or its exit.
@@ -45,10 +45,10 @@ expect_text "$folder/err" 'silent:7600: .*(no DNS server responded|DNS lookup ti
 node_kill 2
 node_start 2
 serves() { "$lockctl" --endpoints "127.0.0.1:${client_port[1]},127.0.0.1:${client_port[2]}" lock a --try -- true; }
-eventually 20 serves || fail "a name without an answer keeps the nodes apart"
+eventually serves || fail "a name without an answer keeps the nodes apart"
 for i in 1 2; do
 	kill -TERM "${node_pid[$i]}"
-	eventually 20 test ! -e "/proc/${node_pid[$i]}" || fail "node $i waits for a name server before it ends"
+	eventually test ! -e "/proc/${node_pid[$i]}" || fail "node $i waits for a name server before it ends"
 	grep -q ' info stopped' "$folder/node$i.log" || fail "node $i did not end well"
 done
 
@@ -56,12 +56,12 @@ done
 ip address del 10.77.0.1/32 dev lo
 node_start 1
 node_start 2
-eventually 20 serves || fail "127.0.0.1 is no address on a machine with IPv6"
+eventually serves || fail "127.0.0.1 is no address on a machine with IPv6"
 
 ip address add 10.77.0.1/32 dev lo
 ip address del fd77::1/128 dev lo
 "$bin/lockd/lockd" --data "$folder/six" --listen-client '[::1]:0' --listen-peer '[::1]:0' >"$folder/six.log" 2>&1 &
-eventually 10 grep -q ' info ready' "$folder/six.log" || fail "::1 is no address on a machine with IPv4: $(cat "$folder/six.log")"
+eventually grep -q ' info ready' "$folder/six.log" || fail "::1 is no address on a machine with IPv4: $(cat "$folder/six.log")"
 expect_exit 0 "$lockctl" --endpoints "$(client_address six)" lock a --try -- true
 
 # Log and error messages about host names.
@@ -71,12 +71,12 @@ expect_text "$folder/err" 'unknown:7600: .*the host name cannot be resolved'
 expect_exit 1 "$bin/lockd/lockd" --data "$folder/named" --listen-client unknown:0 --listen-peer 127.0.0.1:0
 expect_text "$folder/err" 'cannot listen on unknown:0: the host name cannot be resolved'
 "$bin/lockd/lockd" --data "$folder/named" --listen-client lock-1:0 --listen-peer 127.0.0.1:0 >"$folder/named.log" 2>&1 &
-eventually 10 grep -q 'listen-client lock-1:[0-9]* is 127.0.1.1:' "$folder/named.log" || fail "no address for a name: $(cat "$folder/named.log")"
+eventually grep -q 'listen-client lock-1:[0-9]* is 127.0.1.1:' "$folder/named.log" || fail "no address for a name: $(cat "$folder/named.log")"
 expect_text "$folder/named.log" 'lock-1:[0-9]* resolves to a loopback address'
 
 # A link-local address, which needs an interface name.
 ip address add fe80::77/64 dev lo nodad
 "$bin/lockd/lockd" --data "$folder/near" --listen-client '[fe80::77%lo]:0' --listen-peer 127.0.0.1:0 >"$folder/near.log" 2>&1 &
-eventually 10 grep -q ' info ready' "$folder/near.log" || fail "no node at [fe80::77%lo]: $(cat "$folder/near.log")"
+eventually grep -q ' info ready' "$folder/near.log" || fail "no node at [fe80::77%lo]: $(cat "$folder/near.log")"
 expect_exit 0 "$lockctl" --endpoints "$(client_address near)" lock a --try -- true
 echo ok

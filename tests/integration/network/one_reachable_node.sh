@@ -21,7 +21,7 @@ for one in waiting:
     one.connect_ex(full.getsockname())
 print(flush=True)
 time.sleep(600)' "${ports[-1]}" >full &
-eventually 10 test -s full || fail "nobody listens"
+eventually test -s full || fail "nobody listens"
 nowhere=("${ports[-3]}" "${ports[-2]}" "${ports[-1]}")
 peer_flags=()
 for i in 1 2 3; do echo "peer = $i 127.0.0.1:${peer_port[i]} 127.0.0.1:${nowhere[i - 1]}"; done >peers.conf
@@ -39,7 +39,7 @@ if [ "$2" = tls ]; then
 	export LOCKD_TLS_KEY=$folder/lockd-certs/users/alice/user.key
 fi
 for i in 1 2 3; do node_start $i --config node$i.conf; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 # On a busy machine, a node can miss the second that `lockctl status` waits for it.
 sees_all_nodes() {
@@ -51,21 +51,21 @@ sees_all_nodes() {
 for i in 1 2 3; do
 	endpoints_are $i
 	expect_exit 0 "$lockctl" lock "of $i" -- true
-	eventually 20 sees_all_nodes ||
+	eventually sees_all_nodes ||
 		fail "over node $i not all nodes are seen: $(jq -c '.nodes[] | [.node, .status, .reason]' out)"
-	eventually 10 "$lockctl" rule test me all anything || fail "the cluster does not come to know rules"
+	eventually "$lockctl" rule test me all anything || fail "the cluster does not come to know rules"
 	expect_exit 0 "$lockctl" rule test me all anything
 	expect_text out "^$who may all anything"
 done
 
 endpoints_are 1 2 3
 expect_exit 0 "$lockctl" cluster transfer 3
-eventually 10 eval '[ "$(cluster_leader)" = 3 ]' || fail "node 3 does not lead"
+eventually eval '[ "$(cluster_leader)" = 3 ]' || fail "node 3 does not lead"
 endpoints_are 1
 # shellcheck disable=SC2094 # The first "held" is a lock name.
 "$lockctl" lock held --ttl 3s -- sh -c 'echo "$LOCKD_TOKEN"; while [ ! -e enough ]; do sleep 0.1; done; echo done' >held &
 holder=$!
-eventually 10 test -s held || fail "no lock over node 1"
+eventually test -s held || fail "no lock over node 1"
 node_kill 3
 expect_exit 0 "$lockctl" lock other --wait 10s -- true
 sleep 3.5

@@ -5,13 +5,13 @@
 cluster_begin "$1" 1
 lockctl=$bin/cli/lockctl readers=6
 node_start 1
-cluster_wait_leader 10 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 # One List reply is nearly a megabyte.
 "$bin/tests/integration/pairs" 300 8 --hold held/ --value-bytes 3000 >/dev/null &
 holder=$!
 all_held() { $lockctl ls held/ --json | jq -e '.locks | length == 300'; }
-eventually 20 all_held || fail "the held locks are not there"
+eventually all_held || fail "the held locks are not there"
 resident() { awk '/VmRSS/ {print $2}' "/proc/${node_pid[1]}/status"; }
 before=$(resident)
 
@@ -30,7 +30,7 @@ sanitized=$(grep -c '^LOCKD_SANITIZE:STRING=.' "$bin/CMakeCache.txt")
 [ "$sanitized" -eq 0 ] || echo "skipped: the memory limit does not apply under a sanitizer"
 [ "$sanitized" -ne 0 ] || [ $((during - before)) -le $((readers * 8 * 1024)) ] || fail "memory went from $before to $during KiB"
 
-eventually 5 $lockctl lock after --try -- true || fail "no lock afterwards"
+eventually $lockctl lock after --try -- true || fail "no lock afterwards"
 kill -0 "${node_pid[1]}" || fail "the node died"
 { kill -KILL $holder && wait $holder; } 2>/dev/null
 echo ok

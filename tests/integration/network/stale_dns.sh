@@ -28,31 +28,31 @@ all_are_current() {
 }
 
 for i in 1 2 3; do start $i 127.0.1.$i; done
-eventually 30 all_are_current || fail "no cluster"
+eventually all_are_current || fail "no cluster"
 
 # A rolling update. Node 2 gets the old address of node 3, so a different node answers there. Nodes 2 and 3
 # both have only the old address of the other.
 node_kill 3 TERM
 start 3 127.0.2.3
-eventually 30 all_are_current || fail "node 3 is not reached at its new address"
+eventually all_are_current || fail "node 3 is not reached at its new address"
 node_kill 2 KILL 2>/dev/null
 start 2 127.0.1.3
-eventually 30 all_are_current || fail "node 2 is not reached at its new address"
+eventually all_are_current || fail "node 2 is not reached at its new address"
 node_kill 1 TERM
-eventually 30 "$lockctl" --timeout 3s lock probe --try -- true || fail "the two nodes that have moved have no quorum"
+eventually "$lockctl" --timeout 3s lock probe --try -- true || fail "the two nodes that have moved have no quorum"
 start 1 127.0.1.1
-eventually 30 all_are_current || fail "node 1 does not learn the new addresses of the others"
+eventually all_are_current || fail "node 1 does not learn the new addresses of the others"
 
 # A clone of node 3 whose name resolves to itself is refused while the original runs.
 "$lockctl" cluster transfer 1 >/dev/null
-eventually 30 all_are_current || fail "no leader after the transfer"
+eventually all_are_current || fail "no leader after the transfer"
 cp -a "$folder/node3" "$folder/clone"
 printf '127.0.1.1 pod1\n127.0.1.3 pod2\n127.0.3.3 pod3\n' >"$folder/hosts"
 mount --bind "$folder/hosts" /etc/hosts
 clone=("$bin/lockd/lockd" --node 3 --data "$folder/clone" --listen-client 127.0.0.1:0 "${peer_flags[@]}")
 expect_exit 70 timeout 30 "${clone[@]}"
 expect_text "$folder/err" 'node 3 already runs at pod3:7601'
-eventually 30 all_are_current || fail "the clone has disturbed node 3"
+eventually all_are_current || fail "the clone has disturbed node 3"
 
 # The same clone is not dialed while the original is cut off.
 rm -r "$folder/clone"
@@ -63,11 +63,11 @@ clone_is_accepted() { [ "$(grep -c 'peer reached' "$folder/clone.log")" -ge 2 ];
 kill -STOP "${node_pid[3]}"
 ip route add unreachable 127.0.2.3 table local
 "${clone[@]}" 2>"$folder/clone.log" &
-eventually 30 clone_is_accepted || fail "the clone does not connect: $(cat "$folder/clone.log")"
-! eventually 4 clone_is_dialed || fail "a peer has dialed the clone"
+eventually clone_is_accepted || fail "the clone does not connect: $(cat "$folder/clone.log")"
+! within 4 clone_is_dialed || fail "a peer has dialed the clone"
 kill -KILL $!
 wait $! 2>/dev/null
 ip route del unreachable 127.0.2.3 table local
 kill -CONT "${node_pid[3]}"
-eventually 30 all_are_current || fail "node 3 is no longer the member"
+eventually all_are_current || fail "node 3 is no longer the member"
 echo ok

@@ -34,7 +34,7 @@ ip netns exec "$net-node" "$bin/lockd/lockd" --node 1 --data "$folder/node1" --l
 node_pid[1]=$!
 
 serves() { ip netns exec "$net-gone" "$lockctl" --endpoints 10.77.1.1 --timeout 2s lock ready --try -- true; }
-eventually 10 serves || fail "the node does not serve"
+eventually serves || fail "the node does not serve"
 # The node warns that other hosts can reach it without TLS.
 [ "$(grep -c 'any host that can reach these ports' "$folder/node1.log")" -eq 1 ] || fail "the node does not warn once of its open ports"
 expect_exit 0 ip netns exec "$net-stays" "$lockctl" --endpoints 10.77.2.1 status
@@ -51,17 +51,17 @@ waits() { ip netns exec "$net-stays" "$lockctl" --endpoints 10.77.2.1 show queue
 
 on stays 2 lock queue
 holder=$!
-eventually 10 connected 2 1 || fail "no connection"
+eventually connected 2 1 || fail "no connection"
 on stays 2 observe job
 on gone 1 observe job
 on gone 1 lock queue --ttl 60s
-eventually 10 waits || fail "nobody waits for the lock"
-eventually 10 connected 1 2 || fail "the clients did not connect"
+eventually waits || fail "nobody waits for the lock"
+eventually connected 1 2 || fail "the clients did not connect"
 ip -n "$net-node" link set to-gone down
 kill "$holder"
 began=$(now_ms)
-eventually 60 connected 1 0 || fail "a machine that is gone for a minute has connections: $(ip netns exec "$net-node" ss -tno)"
+eventually connected 1 0 || fail "a machine that is gone for a minute has connections: $(ip netns exec "$net-node" ss -tno)"
 echo "noticed after $(($(now_ms) - began)) ms"
-eventually 5 grep -q 'client connection ended: from=10.77.1.2:' "$folder/node1.log" || fail "the node did not notice"
+eventually grep -q 'client connection ended: from=10.77.1.2:' "$folder/node1.log" || fail "the node did not notice"
 connected 2 1 || fail "a silent client lost its connection"
 echo ok

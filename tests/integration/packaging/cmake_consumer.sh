@@ -8,7 +8,7 @@
 build=$1 source=$2
 cluster_begin "$build" 1
 node_start 1
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 require_tls
 unset LD_LIBRARY_PATH
 expect_exit 0 cmake --install "$build" --prefix "$folder/prefix"

@@ -55,7 +55,7 @@ expect_text "$folder/log" "Kept: $prefix/etc/lockd/lockd.conf"
 
 # Programs against what is there.
 node_start 1
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 lib=$(dirname "$(find "$prefix" -name 'liblockd.so')")
 # The library finds what it needs for TLS beside itself; this node takes none.
 expect_exit 0 "$prefix/bin/lockctl" cert user ann --dir "$folder/certs"

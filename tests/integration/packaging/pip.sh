@@ -62,7 +62,7 @@ take_locks() {
 	done
 }
 node_start 1
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 take_locks
 require_tls
 take_locks

@@ -15,7 +15,7 @@ for program in cli/lockctl web/lockd-web gateways/redis/lockd-redis; do
 	[ "$("$bin/$program" --version)" = "${program##*/} $version" ] || fail "$program does not report $version"
 done
 node_start 1
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 expect_exit 0 "$bin/cli/lockctl" status --output version
 grep -qxF "$version" "$folder/out" || fail "status does not show $version: $(cat "$folder/out")"
 

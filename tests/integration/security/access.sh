@@ -24,7 +24,7 @@ bob() { as 50002 "$lockctl" "$@"; }
 setup_start_mover setpriv --reuid 50001 --regid 50001 --clear-groups env HOME=/
 
 for i in 1 2 3; do node_start $i --listen-local "$folder/socket$i"; done
-eventually 30 ann rule ls || fail "the cluster does not come to know rules"
+eventually ann rule ls || fail "the cluster does not come to know rules"
 expect_exit 0 ann rule test me all anything
 expect_text "$folder/out" '^user:50001 may all anything: there are no rules$'
 
@@ -47,7 +47,7 @@ expect_exit 0 ann rule ls --json
 # No command shows bob the locks under pay/.
 as 50001 "$lockctl" lock pay/june -- sleep 60 2>"$folder/june" &
 june=$!
-eventually 10 ann show pay/june || fail "pay/june is not held"
+eventually ann show pay/june || fail "pay/june is not held"
 bob watch >"$folder/watched" 2>&1 &
 watch=$!
 for verb in "observe pay/june" "observe pay/nothing" "lock pay/june --try -- true" "show pay/june" "why pay/june" "history pay/june" "recall pay/june" "leader pay/june" \
@@ -70,14 +70,14 @@ expect_text "$folder/err" 'the client is identified as anybody'
 # The rules still apply after a leader change.
 leader=$(LOCKD_ENDPOINTS=$tcp cluster_leader)
 node_kill "$leader"
-eventually 30 bob lock open -- true || fail "nobody leads"
+eventually bob lock open -- true || fail "nobody leads"
 expect_exit 77 bob lock pay/june --try -- true
 node_start "$leader" --listen-local "$folder/socket$leader"
 expect_exit 0 ann recall pay/june
 wait $june
 # Events arrive in order, so bob has received every earlier one when he sees this grant.
 expect_exit 0 bob lock last -- true
-eventually 20 grep -q 'granted last' "$folder/watched" || fail "bob's watch has stalled: $(cat "$folder/watched")"
+eventually grep -q 'granted last' "$folder/watched" || fail "bob's watch has stalled: $(cat "$folder/watched")"
 pkill -P $watch # $watch is the subshell that runs bob(); it exits when lockctl does
 wait $watch
 expect_text "$folder/watched" 'granted open'
@@ -86,7 +86,7 @@ expect_text "$folder/watched" 'granted open'
 # An observer gets an error when a new rule hides its election.
 bob observe open >"$folder/observed" 2>"$folder/refused" &
 observe=$!
-eventually 10 test -s "$folder/observed" || fail "bob observes nothing"
+eventually test -s "$folder/observed" || fail "bob observes nothing"
 expect_exit 0 ann rule set user:50001 all open
 wait $observe
 [ $? -eq 77 ] || fail "bob goes on observing what he may not see"
@@ -96,14 +96,14 @@ expect_exit 0 ann rule remove user:50001 open
 # A waiter that loses its permission while it waits is not granted the lock.
 ann lock desk -- sleep 60 2>/dev/null &
 desk=$!
-eventually 10 ann show desk || fail "desk is not held"
+eventually ann show desk || fail "desk is not held"
 bob lock desk -- true 2>"$folder/turned" &
 bob=$!
 waiting() { ann show desk --json | jq -e ".waiting == $1"; }
-eventually 10 waiting 1 || fail "bob does not wait"
+eventually waiting 1 || fail "bob does not wait"
 as 50003 "$lockctl" lock desk -- true &
 third=$!
-eventually 10 waiting 2 || fail "nobody waits behind bob"
+eventually waiting 2 || fail "nobody waits behind bob"
 expect_exit 0 ann rule set user:50003 lock desk
 expect_exit 0 ann rule set user:50001 all desk
 waiting 2 >/dev/null || fail "somebody left before his turn"
@@ -153,7 +153,7 @@ expect_exit 0 ann rule ls --json
 	fail "$(cat "$folder/out")"
 bob lock '{g}1' -- sleep 60 2>/dev/null &
 bob lock '{g}2' -- sleep 60 2>/dev/null &
-eventually 10 ann show '{g}1' && eventually 10 ann show '{g}2' || fail "g1 and g2 are not held"
+eventually ann show '{g}1' && eventually ann show '{g}2' || fail "g1 and g2 are not held"
 expect_exit 70 bob lock '{g}3' --try -- true
 expect_text "$folder/err" 'limit'
 expect_exit 0 as 50003 "$lockctl" lock '{g}3' --try -- true

@@ -19,7 +19,7 @@ done
 use_certificate() { export LOCKD_TLS_CA=${2:-lockd-certs}/ca.crt LOCKD_TLS_CERT=$1.crt LOCKD_TLS_KEY=$1.key; }
 ann=lockd-certs/users/ann/user
 use_certificate $ann
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 # Programs that were written for unencrypted connections.
 expect_exit 0 "$programs/pairs" 2000 8
@@ -65,7 +65,7 @@ cp lockd-certs/users/eve/* .
 expect_exit 0 "$lockctl" cert revoke user:eve
 kill -HUP "${node_pid[@]}"
 use_certificate user
-eventually 10 sh -c "! '$lockctl' ls --timeout 2s" || fail "the revoked certificate of eve is still accepted"
+eventually sh -c "! '$lockctl' ls --timeout 2s" || fail "the revoked certificate of eve is still accepted"
 refused 'has been revoked'
 use_certificate $ann
 expect_exit 0 "$lockctl" ls

@@ -20,7 +20,7 @@ touch go
 # The load fails if it makes no progress for most of the 10 s that the unfinished handshakes last.
 "$bin/tests/integration/pairs" 0 4 --while go --timeout-ms 9000 >pairs.out 2>&1 &
 load=$!
-eventually 10 eval '"$bin/cli/lockctl" ls --json | grep -q name' || fail "no load"
+eventually eval '"$bin/cli/lockctl" ls --json | grep -q name' || fail "no load"
 "$bin/tests/integration/connection_storm" "${client_port[1]}" "$strangers" 10
 rm go
 wait $load || fail "strangers hurt a program that was in: $(cat pairs.out)"

@@ -20,7 +20,7 @@ tls_is() {
 	said=$(grep -c "TLS: mode=$mode" "node$i.log")
 	printf 'tls = %s\ntls-ca = %s/ca.crt\ntls-cert = %s/node.crt\ntls-key = %s/node.key\n%s\n' "$mode" "$files" "$files" "$files" "${3:-}" >"node$i.conf"
 	kill -HUP "${node_pid[$i]}"
-	eventually 5 eval "[ \$(grep -c 'TLS: mode=$mode' node$i.log) -gt $said ]" || fail "node $i does not go to tls = $mode"
+	eventually eval "[ \$(grep -c 'TLS: mode=$mode' node$i.log) -gt $said ]" || fail "node $i does not go to tls = $mode"
 }
 # as USER COMMAND…: runs the command with a copy of the user's certificate, which remains after a revocation.
 cp -r "$certs/users" people
@@ -35,20 +35,20 @@ bob=(--tls-ca "$certs/ca.crt" --tls-cert people/bob/user.crt --tls-key people/bo
 nodes_with() { "$@" "$lockctl" status --json | jq -r '[.nodes[] | select(.status == "OK") | .plain_nodes] | add'; }
 
 for i in 1 2 3; do : >"node$i.conf"; node_start "$i" --config "node$i.conf"; done
-cluster_wait_leader 10 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 touch plain secure
 "$pairs" 0 16 --while plain --timeout-ms 10000 >plain.out 2>&1 &
 load=$!
 "$lockctl" lock held -- sh -c 'echo "$LOCKD_TOKEN" >token; while [ -e plain ]; do sleep 0.1; done' &
 holder=$!
-eventually 10 test -s token || fail "the lock was not granted"
+eventually test -s token || fail "the lock was not granted"
 for i in 1 2 3; do tls_is accept "$i"; done
 as alice "$pairs" 0 16 --while secure --timeout-ms 10000 >secure.out 2>&1 &
 secured=$!
-eventually 5 eval '[ "$(nodes_with env)" = 6 ]' || fail "who comes without TLS: $("$lockctl" status)"
+eventually eval '[ "$(nodes_with env)" = 6 ]' || fail "who comes without TLS: $("$lockctl" status)"
 for i in 1 2 3; do tls_is dial "$i"; done
-eventually 10 eval '[ "$(nodes_with env)" = 0 ]' || fail "nodes still speak plain: $("$lockctl" status)"
+eventually eval '[ "$(nodes_with env)" = 0 ]' || fail "nodes still speak plain: $("$lockctl" status)"
 "$lockctl" status --output node,tls >status.out || fail "status"
 expect_text status.out 'dial; connected without TLS: 0 nodes, [1-9][0-9]* clients?: 127\.0\.0\.1:'
 rm plain
@@ -66,7 +66,7 @@ expect_exit 0 as alice "$lockctl" rule remove user:alice
 state() { as alice "$lockctl" show kept --json | jq -cS 'del(.answer, (.. | .held_ms?, .age_ms?, .lease_ms?, .revision?))'; }
 "$lockctl" "${alice[@]}" lock kept -- sleep 1000 &
 kept=$!
-eventually 10 eval 'state | grep -q alice || state | grep -q kept' || fail "no lock under TLS"
+eventually eval 'state | grep -q alice || state | grep -q kept' || fail "no lock under TLS"
 before=$(state)
 # refused WORDS COMMAND…
 refused() {
@@ -89,7 +89,7 @@ refused 'has expired' env LOCKD_TLS_CA="$certs/ca.crt" LOCKD_TLS_CERT=late.crt L
 # Bob's certificate is revoked while he is connected.
 "$lockctl" "${bob[@]}" lock bobs -- sleep 1000 &
 bobs=$!
-eventually 10 eval 'as alice "$lockctl" ls | grep -q bobs' || fail "bob does not get in"
+eventually eval 'as alice "$lockctl" ls | grep -q bobs' || fail "bob does not get in"
 expect_exit 0 "$lockctl" cert revoke user:bob
 for i in 1 2 3; do tls_is require "$i" "tls-crl = $certs/ca.crl"; done
 refused 'revoked' as bob
@@ -103,13 +103,13 @@ printf 'tls = dial\ntls-ca = %s\ntls-cert = thief/node.crt\ntls-key = thief/node
 expect_exit 64 "$bin/lockd/lockd" --check-config --config thief.conf
 expect_text err "is a client certificate"
 openssl s_client -connect "127.0.0.1:${peer_port[1]}" -CAfile "$certs/ca.crt" -cert thief/node.crt -key thief/node.key </dev/null >out 2>&1
-eventually 5 grep -q "this port requires a node certificate, but the peer sent a client certificate" node1.log || fail "the peer port takes a user"
+eventually grep -q "this port requires a node certificate, but the peer sent a client certificate" node1.log || fail "the peer port takes a user"
 # A node certificate for another host is rejected too.
 sed -i 's/127\.0\.0\.1/127.0.0.9/g' lockd.conf
 expect_exit 0 "$lockctl" cert nodes lockd.conf
 printf 'tls = dial\ntls-ca = %s/ca.crt\ntls-cert = %s/nodes/3/node.crt\ntls-key = %s/nodes/3/node.key\n' "$certs" "$certs" "$certs" >node3.conf
 node_start 3 --config node3.conf
-eventually 10 grep -q 'the certificate does not match the host in the peer address of node 3' node2.log || fail "node 3 comes from nowhere"
+eventually grep -q 'the certificate does not match the host in the peer address of node 3' node2.log || fail "node 3 comes from nowhere"
 
 [ "$(state)" = "$before" ] || fail "changed by strangers: $before, then $(state)"
 rm secure

@@ -27,28 +27,28 @@ cp -r ca/users/bob .
 printf 'tls = require\ntls-ca = ca.crt\ntls-cert = node.crt\ntls-key = node.key\ntls-crl = ca.crl\n' >etc/lockd.conf
 export LOCKD_TLS_CA=root.crt LOCKD_TLS_CERT=ca/users/ann/user.crt LOCKD_TLS_KEY=ca/users/ann/user.key
 node_start 1 --config "$folder/etc/lockd.conf" --listen-metrics 127.0.0.1:0
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 http=http://$(grep -o 'listening metrics=[0-9.:]*' node1.log | cut -d= -f2)
 metric() { curl -s "$http/metrics" | awk -v name="$1" '$1 == name {print $2}'; }
 metric_is() { [ "$(metric "$1")" = "$2" ]; }
 expiry='lockd_tls_expiry_timestamp_seconds{file="tls-cert"}'
 end_of() { date -d "$(openssl x509 -noout -enddate -in "$1" | cut -d= -f2)" +%s; }
 first_end=$(end_of etc/node.crt)
-eventually 10 grep -q 'tls-cert expires soon' node1.log || fail "no warning"
+eventually grep -q 'tls-cert expires soon' node1.log || fail "no warning"
 metric_is "$expiry" "$first_end" || fail "the metric says $(metric "$expiry")"
 
 cp -r ca elsewhere
 echo 'peer = 1 other.example:1 other.example:2' >other.conf
 expect_exit 0 "$lockctl" cert nodes other.conf --dir elsewhere
 cp elsewhere/nodes/1/node.crt etc
-eventually 10 metric_is lockd_tls_reload_failed 1 || fail "a certificate for another host is not reported"
+eventually metric_is lockd_tls_reload_failed 1 || fail "a certificate for another host is not reported"
 expect_text node1.log 'the certificate is for other.example, but this node is reached at 127.0.0.1'
 expect_exit 0 "$lockctl" ls
 
 # The revocation of a connected user applies while that certificate is rejected.
 "$lockctl" lock bobs --ttl 3s --tls-cert bob/user.crt --tls-key bob/user.key -- sleep 60 2>/dev/null &
 bobs=$!
-eventually 10 "$lockctl" show bobs || fail "bob does not get the lock"
+eventually "$lockctl" show bobs || fail "bob does not get the lock"
 expect_exit 0 "$lockctl" cert revoke user:bob --dir ca
 cp ca/ca.crl etc
 wait $bobs
@@ -59,14 +59,14 @@ expect_exit 0 "$lockctl" ls
 # The renewed certificate is installed as a symbolic link.
 expect_exit 0 "$lockctl" cert renew node:1 --days 50 --dir ca
 ln -sf ../ca/nodes/1/node.crt etc/node.crt
-eventually 10 metric_is "$expiry" "$(end_of ca/nodes/1/node.crt)" || fail "the renewal is not loaded"
+eventually metric_is "$expiry" "$(end_of ca/nodes/1/node.crt)" || fail "the renewal is not loaded"
 metric_is lockd_tls_reload_failed 0 || fail "the failure is still reported"
 
 # Only the clients learn that the node is revoked. An open connection is closed, and new ones are refused.
 cp ca/ca.crl client.crl
 "$lockctl" lock anns --ttl 3s --tls-crl client.crl -- sleep 60 2>/dev/null &
 anns=$!
-eventually 10 "$lockctl" show anns || fail "ann does not get the lock"
+eventually "$lockctl" show anns || fail "ann does not get the lock"
 rm etc/node.crt && cp ca/nodes/1/node.crt etc
 expect_exit 0 "$lockctl" cert revoke node:1 --dir ca
 cp ca/users/ann/ca.crl client.crl
@@ -84,5 +84,5 @@ fi
 
 expect_exit 0 curl -sf "$http/readyz"
 cp ca/ca.crl etc
-eventually 10 sh -c "curl -s $http/readyz | grep -q revoked" || fail "a revoked node is ready"
+eventually sh -c "curl -s $http/readyz | grep -q revoked" || fail "a revoked node is ready"
 echo ok

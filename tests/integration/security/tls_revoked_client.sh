@@ -13,10 +13,10 @@ expect_exit 0 "$lockctl" cert user ann bob
 node=lockd-certs/nodes/1
 node_start 1 --tls require --tls-ca $node/ca.crt --tls-cert $node/node.crt --tls-key $node/node.key --tls-crl $node/ca.crl
 export LOCKD_TLS_CA=$node/ca.crt LOCKD_TLS_CERT=lockd-certs/users/ann/user.crt LOCKD_TLS_KEY=lockd-certs/users/ann/user.key
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 cp -r lockd-certs/users/bob .
 "$lockctl" lock held --ttl 5m >/dev/null &
-eventually 10 "$lockctl" show held || fail "ann does not get the lock"
+eventually "$lockctl" show held || fail "ann does not get the lock"
 
 # start NAME COMMAND…: runs the command with Bob's certificate, and writes its output to the file NAME.
 declare -A pid
@@ -41,12 +41,12 @@ done
 
 has_event() { "$lockctl" lock other -- true && [ -s watch ]; }
 has_waiters() { "$lockctl" show held --json | jq -e '.waiting == 2'; }
-eventually 10 has_event || fail "the watch does not start"
-eventually 10 has_waiters || fail "bob does not wait for the lock"
-eventually 10 test -s observe || fail "the observation does not start"
-eventually 10 grep -q held top || fail "top shows no lock: $(cat -v top)"
+eventually has_event || fail "the watch does not start"
+eventually has_waiters || fail "bob does not wait for the lock"
+eventually test -s observe || fail "the observation does not start"
+eventually grep -q held top || fail "top shows no lock: $(cat -v top)"
 for stream in "${streams[@]}"; do
-	eventually 10 grep -q started "python_$stream" || fail "Python's $stream does not start: $(cat "python_$stream")"
+	eventually grep -q started "python_$stream" || fail "Python's $stream does not start: $(cat "python_$stream")"
 done
 
 expect_exit 0 "$lockctl" cert revoke user:bob
@@ -59,7 +59,7 @@ for name in watch observe top lock lock_with_wait; do
 	expect_text "$name" "lockctl: ${name%%_*}: .*$cause"
 done
 for stream in "${streams[@]}"; do
-	eventually 10 grep -q "$cause" "python_$stream" || fail "Python's $stream reports no cause: $(cat "python_$stream")"
+	eventually grep -q "$cause" "python_$stream" || fail "Python's $stream reports no cause: $(cat "python_$stream")"
 done
 if [ ${#streams[@]} -gt 0 ]; then
 	wait "${pid[python_lead]}"

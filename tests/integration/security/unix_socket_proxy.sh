@@ -14,7 +14,7 @@ start() {
 }
 at() { "$lockctl" --endpoints "$folder/socket$1" --timeout 20s "${@:2}"; }
 for i in 1 2 3; do start $i; done
-eventually 30 at 1 rule test me lock x || fail "the cluster is not founded"
+eventually at 1 rule test me lock x || fail "the cluster is not founded"
 
 for i in 1 2 3; do
 	expect_exit 0 at $i rule test me lock x
@@ -24,7 +24,7 @@ done
 
 at 2 lock x --ttl 60s -- sh -c 'until [ -e "$0" ]; do sleep 0.1; done' "$folder/done" &
 holder=$!
-eventually 20 at 1 show x || fail "x is not held"
+eventually at 1 show x || fail "x is not held"
 node_kill 2
 start 2
 touch "$folder/done"

@@ -6,10 +6,10 @@
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 $lockctl lock kept --ttl 30s >/dev/null &
 holder=$!
-eventually 30 $lockctl show kept || fail "the lock was not acquired"
+eventually $lockctl show kept || fail "the lock was not acquired"
 token=$($lockctl show kept --json | jq -r .token)
 
 # send PORT: stdin goes to the port; returns once the node has closed the connection
@@ -57,21 +57,21 @@ mkdir "$folder/other"
 "$lockd" --node 3 --data "$folder/other/node" --listen-client 127.0.0.1:0 --listen-peer 127.0.0.1:0 --peer "3 127.0.0.1:${peer_port[3]} 127.0.0.1:${client_port[3]}" >"$folder/other.log" 2>&1 &
 other=$!
 founded() { grep -q 'role=leader' "$folder/other.log"; }
-eventually 10 founded || fail "the other cluster was not founded: $(cat "$folder/other.log")"
+eventually founded || fail "the other cluster was not founded: $(cat "$folder/other.log")"
 kill -TERM $other
 wait $other
 mv "$folder/node3" "$folder/node3.kept"
 mv "$folder/other/node" "$folder/node3"
 node_start 3
 refused() { grep -qE 'belong to different clusters' "$folder/node3.log" "$folder"/node[12].log; }
-eventually 10 refused || fail "nobody says that node 3 belongs to another cluster: $(tail -n 5 "$folder"/node*.log)"
+eventually refused || fail "nobody says that node 3 belongs to another cluster: $(tail -n 5 "$folder"/node*.log)"
 [ "$($lockctl --endpoints "127.0.0.1:${client_port[1]},127.0.0.1:${client_port[2]}" show kept --json | jq -r .token)" = "$token" ] || fail "the lock changed hands"
 node_kill 3
 rm -rf "$folder/node3"
 mv "$folder/node3.kept" "$folder/node3"
 node_start 3
 three() { $lockctl status --json | jq -e '[.nodes[] | select(.status == "OK")] | length == 3 and ([.[] | .applied] | (max - min) == 0)'; }
-eventually 15 three || fail "node 3 did not come back: $($lockctl status)"
+eventually three || fail "node 3 did not come back: $($lockctl status)"
 kill -TERM $holder
 wait $holder || true
 echo ok

@@ -18,7 +18,7 @@ start_node() {
 # expect_clean_stop PID NAME
 expect_clean_stop() {
 	kill -TERM "$1"
-	eventually 20 has_ended "$1" || fail "$2 does not stop"
+	eventually has_ended "$1" || fail "$2 does not stop"
 	wait "$1" || fail "$2 exited with status $?"
 }
 has_dropped_lines() { curl -sf "http://$metrics/metrics" | grep -qE '^lockd_log_lines_dropped_total [1-9]'; }
@@ -30,13 +30,13 @@ dd if=/dev/zero of="$folder/pipe" bs=4096 oflag=nonblock 2>/dev/null
 start_node "$folder/pipe"
 "$bin/web/lockd-web" --listen "$web" 2>"$folder/pipe" &
 gateway=$!
-eventually 20 curl -sf -m 2 "http://$web/" || fail "lockd-web does not serve"
+eventually curl -sf -m 2 "http://$web/" || fail "lockd-web does not serve"
 expect_clean_stop $gateway lockd-web
 expect_clean_stop $node "the node with a blocked log"
 exec {pipe}<&-
 
 start_node /dev/full
-eventually 20 has_dropped_lines || fail "failed writes are not counted"
+eventually has_dropped_lines || fail "failed writes are not counted"
 expect_clean_stop $node "the node with a full log"
 
 ldd "$bin/lockd/lockd" | grep -q libsystemd || exit 0
@@ -56,12 +56,12 @@ while True:
     print(manager.recv(4096).decode())
 END
 manager=$!
-eventually 20 grep -q full "$folder/messages" || fail "the manager did not start"
+eventually grep -q full "$folder/messages" || fail "the manager did not start"
 start_node "$folder/node1.log" "NOTIFY_SOCKET=$folder/manager"
 expect_clean_stop $node "the node with a blocked manager"
 
 start_node "$folder/node1.log" "NOTIFY_SOCKET=$folder/manager"
 kill -USR1 $manager
-eventually 20 grep -q READY=1 "$folder/messages" || fail "READY=1 was lost"
+eventually grep -q READY=1 "$folder/messages" || fail "READY=1 was lost"
 expect_clean_stop $node "the node"
-eventually 20 grep -q STOPPING=1 "$folder/messages" || fail "STOPPING=1 was lost"
+eventually grep -q STOPPING=1 "$folder/messages" || fail "STOPPING=1 was lost"

@@ -36,7 +36,7 @@ start() {
 	: >"$log"
 	"$lockd" 2>>"$log" &
 	node_pid[1]=$!
-	eventually 20 grep -q "host name to resolve: address=lockd-4.test:7601 .*cannot be resolved" "$log" ||
+	eventually grep -q "host name to resolve: address=lockd-4.test:7601 .*cannot be resolved" "$log" ||
 		fail "the node does not wait for its name"
 }
 
@@ -46,10 +46,10 @@ wait "${node_pid[1]}" || fail "SIGTERM during the wait caused exit status $?"
 
 start
 echo '192.0.2.1 lockd-4.test' >"$folder/hosts"
-eventually 20 grep -q 'does not resolve to an address of this machine' "$log" ||
+eventually grep -q 'does not resolve to an address of this machine' "$log" ||
 	fail "the node does not outlast a stale address"
 echo '127.0.0.5 lockd-4.test' >"$folder/hosts"
-eventually 20 grep -q 'opened: node=5 ' "$log" || fail "the node did not start as node 5"
+eventually grep -q 'opened: node=5 ' "$log" || fail "the node did not start as node 5"
 expect_exit 0 "$bin/cli/lockctl" --endpoints lockd-4.test:7600 lock a --wait 20s -- true
 
 # The node does not wait for other errors, or for a name that is not its own.

@@ -38,11 +38,11 @@ after=$(token job) || fail "no lock after the folder was moved"
 logged() { grep -qE -- "$1" "$folder/node1.log"; }
 sed -i 's/^data/log-level = debug\nheartbeat-ms = 40\ndata/' "$conf"
 kill -HUP $node
-eventually 10 logged 'reloaded: log-level=debug' || fail "the log level was not read again"
-eventually 10 logged 'require a restart: keys="heartbeat-ms"' || fail "the changed key was not named"
+eventually logged 'reloaded: log-level=debug' || fail "the log level was not read again"
+eventually logged 'require a restart: keys="heartbeat-ms"' || fail "the changed key was not named"
 echo 'heartbeat-ms = fast' >>"$conf"
 kill -HUP $node
-eventually 10 logged 'heartbeat-ms = fast: ' || fail "the fault was not named"
+eventually logged 'heartbeat-ms = fast: ' || fail "the fault was not named"
 token job >/dev/null || fail "the node does not serve after SIGHUP"
 kill $node
 wait $node || fail "status $? after SIGTERM"
@@ -53,7 +53,7 @@ expect_exit 1 "$lockd" --node 2 --data "$folder/data" "${peers[@]}" --listen-cli
 expect_text "$folder/err" 'single-node cluster of node 1, but this is node 2\. .* run lockd reset and start again'
 "$lockd" --node 1 --data "$folder/data" "${peers[@]}" >"$folder/node1.log" 2>&1 &
 node=$!
-eventually 10 logged 'single-node cluster that does not include node 2' || fail "node 2 is not missed"
+eventually logged 'single-node cluster that does not include node 2' || fail "node 2 is not missed"
 kill $node
 wait $node
 
@@ -64,7 +64,7 @@ expect_exit 1 timeout 10 "$lockd" --data "$folder/new" "${wild[@]}"
 expect_text "$folder/err" 'peer line of node 1 advertises 0.0.0.0:.*wildcard address in listen-peer'
 "$lockd" --data "$folder/data" "${wild[@]}" --log-format json >"$folder/node1.log" 2>&1 &
 node=$!
-eventually 10 logged '"message":"ready","node":"1"' || fail "an existing node does not start"
+eventually logged '"message":"ready","node":"1"' || fail "an existing node does not start"
 kill $node
 wait $node
 expect_exit 0 jq -se 'any(.level == "warning" and (.message | contains("advertises 0.0.0.0")))' "$folder/node1.log"

@@ -9,7 +9,7 @@ lockctl=$bin/cli/lockctl
 # with_metrics I: starts node I with metrics on a port that the kernel chooses
 with_metrics() {
 	node_start "$1" --listen-metrics 127.0.0.1:0
-	eventually 30 grep -q 'listening metrics=' "$folder/node$1.log" || fail "node $1 serves no metrics"
+	eventually grep -q 'listening metrics=' "$folder/node$1.log" || fail "node $1 serves no metrics"
 	metrics[$1]=$(grep -o 'listening metrics=.*' "$folder/node$1.log" | tail -n 1 | cut -d: -f2)
 }
 declare -a metrics
@@ -46,8 +46,8 @@ expect_answer 1 /healthz 200 '^ok$'
 expect_answer 1 /readyz 503 'belongs to no cluster yet|no leader is known'
 with_metrics 2
 with_metrics 3
-leader=$(cluster_wait_leader 10) || fail "no leader"
-for i in 1 2 3; do eventually 5 answers $i /readyz 200 '^ok$' || fail "node $i is not ready: $(cat "$folder/body")"; done
+leader=$(cluster_wait_leader) || fail "no leader"
+for i in 1 2 3; do eventually answers $i /readyz 200 '^ok$' || fail "node $i is not ready: $(cat "$folder/body")"; done
 one_leads || fail "$(total lockd_raft_is_leader) nodes lead"
 [ "$(figure "$leader" lockd_raft_is_leader)" = 1 ] || fail "node $leader leads, but not in its metrics"
 for i in 1 2 3; do
@@ -68,7 +68,7 @@ redirects=$(total 'lockd_replies_total{status="NOT_LEADER"}') done=$(total 'lock
 entries=$(figure "$leader" lockd_store_entries_total) commits=$(figure "$leader" lockd_store_write_seconds_count)
 "$bin/tests/integration/pairs" 600 8 >"$folder/out" 2>"$folder/err" || fail "the load failed: $(cat "$folder/err")"
 all_counted() { [ $(($(total 'lockd_replies_total{status="OK"}') - done)) -ge 1216 ]; } # with 8 opens and 8 closes
-eventually 20 all_counted || fail "1216 operations were done, but fewer were counted"
+eventually all_counted || fail "1216 operations were done, but fewer were counted"
 acquires=$(($(total 'lockd_requests_total{verb="acquire"}') - acquires))
 releases=$(($(total 'lockd_requests_total{verb="release"}') - releases))
 redirects=$(($(total 'lockd_replies_total{status="NOT_LEADER"}') - redirects))
@@ -90,9 +90,9 @@ long_holds() {
 waits=$(count wait) long=$(long_holds)
 $lockctl lock busy -- sh -c "until $lockctl show busy --json | jq -e '.waiting == 1'; do sleep 0.1; done
 	sleep 1.2" >/dev/null &
-eventually 30 $lockctl show busy || fail "the lock was not acquired"
+eventually $lockctl show busy || fail "the lock was not acquired"
 expect_exit 0 $lockctl lock busy -- true
-eventually 20 eval '[ "$(long_holds)" -gt "$long" ]'
+eventually eval '[ "$(long_holds)" -gt "$long" ]'
 [ "$(count wait)" = $((waits + 1)) ] || fail "one waited, $(($(count wait) - waits)) were counted"
 [ "$(long_holds)" = $((long + 1)) ] ||
 	fail "one lock was held for 1.2 s: $(grep lockd_hold "$folder/body")"
@@ -104,15 +104,15 @@ fi
 
 $lockctl lock held --ttl 60s >"$folder/held" &
 holder=$!
-eventually 30 $lockctl show held || fail "the lock was not acquired"
+eventually $lockctl show held || fail "the lock was not acquired"
 for i in 1 2 3; do
-	eventually 20 eval "[ \"\$(figure $i lockd_locks)\" = 1 ]" || fail "node $i counts $(figure $i lockd_locks) locks instead of 1"
+	eventually eval "[ \"\$(figure $i lockd_locks)\" = 1 ]" || fail "node $i counts $(figure $i lockd_locks) locks instead of 1"
 done
 [ "$(figure "$leader" lockd_client_connections)" -ge 1 ] || fail "no client is connected to the leader"
 for i in 1 2 3; do
 	[ $i = "$leader" ] && continue
 	[ "$(figure "$leader" "lockd_peer_connected{peer=\"$i\"}")" = 1 ] || fail "node $i is not connected"
-	eventually 20 eval "[ \"\$(figure $leader 'lockd_peer_lag_entries{peer=\"$i\"}')\" = 0 ]" || fail "node $i lags"
+	eventually eval "[ \"\$(figure $leader 'lockd_peer_lag_entries{peer=\"$i\"}')\" = 0 ]" || fail "node $i lags"
 done
 
 # A follower's folder is damaged while it is down. Until the others, which do not run for a while, have caught it up it is
@@ -129,16 +129,16 @@ expect_answer $hurt /readyz 503 '^the data directory was corrupt'
 expect_exit 0 $lockctl status --endpoints "127.0.0.1:${client_port[hurt]}" --timeout 3s
 expect_text "$folder/out" "DISK" && expect_text "$folder/out" "restoring from the other nodes: .*raft.db"
 kill -CONT "${away[@]}"
-eventually 15 answers $hurt /readyz 200 '^ok$' || fail "node $hurt is not ready again: $(cat "$folder/body")"
+eventually answers $hurt /readyz 200 '^ok$' || fail "node $hurt is not ready again: $(cat "$folder/body")"
 expect_answer $hurt /healthz 200 '^ok$'
 [ "$(figure $hurt lockd_restoring)" = 0 ] || fail "node $hurt counts as being restored for ever"
 [ "$(figure $hurt lockd_repairs_total)" = 1 ] || fail "node $hurt counts $(figure $hurt lockd_repairs_total) repairs instead of 1"
 expect_exit 0 $lockctl status
 expect_text "$folder/out" "ok, repaired 1 time, last: .*raft.db"
 [ "$($lockctl status --json | jq "[.nodes[] | .repairs] | add")" = 1 ] || fail "lockctl status --json counts no repair"
-eventually 10 members_are "1:voter 2:voter 3:voter" || fail "members: $($lockctl cluster members)"
-leader=$(cluster_wait_leader 10) || fail "no leader"
-eventually 5 eval "[ \"\$(figure $leader lockd_raft_is_leader)\" = 1 ]" || fail "node $leader leads, but not in its metrics"
+eventually members_are "1:voter 2:voter 3:voter" || fail "members: $($lockctl cluster members)"
+leader=$(cluster_wait_leader) || fail "no leader"
+eventually eval "[ \"\$(figure $leader lockd_raft_is_leader)\" = 1 ]" || fail "node $leader leads, but not in its metrics"
 known=() # leaders, by node
 for i in 1 2 3; do known[$i]=$(figure $i lockd_raft_leader_changes_total); done
 
@@ -168,27 +168,27 @@ expect_answer "$leader" /healthz 200 '^ok$'
 expect_fast "two requests beside silent connections" $(($(now_ms) - began)) 4000
 [ "$(figure "$leader" process_open_fds)" -le $((descriptors + 70)) ] || fail "$(figure "$leader" process_open_fds) descriptors are open"
 for http in "${silent[@]}"; do exec {http}>&-; done
-eventually 10 eval "[ \"\$(figure $leader process_open_fds)\" -le $((descriptors + 2)) ]" || fail "connections stay"
+eventually eval "[ \"\$(figure $leader process_open_fds)\" -le $((descriptors + 2)) ]" || fail "connections stay"
 [ "$(figure "$leader" lockd_raft_is_leader)" = 1 ] || fail "the leader lost its office"
 
 # The leader dies: the others count a change each, and one of them leads.
 node_kill "$leader"
-eventually 10 one_leads || fail "nobody leads after the leader was killed"
+eventually one_leads || fail "nobody leads after the leader was killed"
 others=() next=
 for i in 1 2 3; do
 	[ $i = "$leader" ] && continue
 	others+=($i)
-	eventually 5 eval "[ \"\$(figure $i lockd_raft_leader_changes_total)\" -gt ${known[$i]} ]" || fail "node $i counts no change of leader"
+	eventually eval "[ \"\$(figure $i lockd_raft_leader_changes_total)\" -gt ${known[$i]} ]" || fail "node $i counts no change of leader"
 	[ "$(figure $i lockd_raft_is_leader)" = 0 ] || next=$i
-	eventually 5 answers $i /readyz 200 '^ok$' || fail "node $i is not ready under the next leader"
+	eventually answers $i /readyz 200 '^ok$' || fail "node $i is not ready under the next leader"
 done
-eventually 20 eval "[ \"\$(figure $next 'lockd_peer_connected{peer=\"$leader\"}')\" = 0 ]" || fail "the dead node counts as connected"
+eventually eval "[ \"\$(figure $next 'lockd_peer_connected{peer=\"$leader\"}')\" = 0 ]" || fail "the dead node counts as connected"
 
 # One of three is left: it is well, and not ready.
 node_kill "$next"
 last=${others[0]}
 [ "$last" = "$next" ] && last=${others[1]}
-eventually 5 answers "$last" /readyz 503 '^no leader is known$' || fail "the last node is ready: $(cat "$folder/body")"
+eventually answers "$last" /readyz 503 '^no leader is known$' || fail "the last node is ready: $(cat "$folder/body")"
 expect_answer "$last" /healthz 200 '^ok$'
 [ "$(figure "$last" lockd_ready)" = 0 ] || fail "lockd_ready differs from /readyz"
 kill -KILL $holder

@@ -21,7 +21,7 @@ for i in 1 2 3; do
 	start $i
 	targets+="${targets:+, }127.0.0.1:${metrics_port[i]}"
 done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 cat >"$folder/prometheus.yml" <<end
 global: {scrape_interval: 1s, evaluation_interval: 1s}
 rule_files: [lockd-alerts.yml]
@@ -44,7 +44,7 @@ ask() { promtool query instant "http://$web" "$1" 2>&1; }
 # A result looks like "{…} => 0.0048 @[…]". NaN means that there were no samples.
 shows_something() { ask "$1" | grep -E '=> ' | grep -vq '=> NaN'; }
 while IFS=$'\t' read -r title query; do
-	eventually 40 shows_something "${query//\$__rate_interval/20s}" || fail "the panel '$title' shows nothing: $query: $(ask "${query//\$__rate_interval/20s}")"
+	eventually shows_something "${query//\$__rate_interval/20s}" || fail "the panel '$title' shows nothing: $query: $(ask "${query//\$__rate_interval/20s}")"
 done < <(jq -r '.panels[] | .title as $title | .targets[] | [$title, .expr] | @tsv' "$from/lockd-dashboard.json")
 echo "$(jq '.panels | length' "$from/lockd-dashboard.json") panels have something to show"
 
@@ -55,7 +55,7 @@ for i in 1 2 3; do
 done
 expect_exit 0 "$lockctl" health --wait 60s
 # The counter that includes leadership transfers exceeds the threshold of LockdLeaderUnsteady.
-eventually 30 shows_something 'increase(lockd_raft_leader_changes_total[15m]) > 4' || fail "void: few leader changes"
+eventually shows_something 'increase(lockd_raft_leader_changes_total[15m]) > 4' || fail "void: few leader changes"
 sleep 2 # two evaluations of the rules
 [ -z "$(ask 'max_over_time(ALERTS{alertstate="firing"}[15m])')" ] || fail "alarmed without need: $(ask ALERTS)"
 echo ok

@@ -6,13 +6,13 @@
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 for i in 1 2 3; do
 	expect_exit 0 "$bin/lockd/lockd" --check-config --data "$folder/node$i" --profile wan
 	node_kill $i TERM
 	node_start $i --profile wan
 	expect_exit 0 "$lockctl" lock "after-$i" --try --timeout 30s -- true
-	eventually 30 "$lockctl" cluster transfer $i || fail "node $i cannot lead with the wan profile"
+	eventually "$lockctl" cluster transfer $i || fail "node $i cannot lead with the wan profile"
 done
 for i in 1 2 3; do node_kill $i TERM; done
 

@@ -14,7 +14,7 @@ for ((i = 1; i <= nodes; i++)); do
 	node_under=(env LD_PRELOAD="$bin/tests/integration/libheap-probe.so" HEAP_PROBE="$folder/heap$i")
 	node_start $i --groups "$groups" --checkpoint-log-bytes 131072 --trailing-log-bytes 65536
 done
-eventually 30 "$lockctl" rule set anybody all || fail "cannot set the first rule"
+eventually "$lockctl" rule set anybody all || fail "cannot set the first rule"
 expect_exit 0 "$lockctl" rule set anybody all ruled/ --max-hold 1h
 
 coproc "$bin/tests/integration/soak_options_workload" 64

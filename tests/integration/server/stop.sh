@@ -12,12 +12,12 @@ applied_more_than() { [ "$(applied)" -gt "$1" ]; }
 for i in 1 2 3; do node_start $i "${small[@]}"; done
 
 for ((round = 1; round <= rounds; round++)); do
-	leader=$(cluster_wait_leader 20) || fail "no leader in round $round"
+	leader=$(cluster_wait_leader) || fail "no leader in round $round"
 	follower=$((leader % 3 + 1))
 	"$bin/tests/integration/pairs" 1000000 16 --timeout-ms 30000 >/dev/null 2>&1 &
 	load=$!
 	node_kill $follower
-	eventually 20 applied_more_than $(($(applied) + 500)) || fail "the load does not get on in round $round"
+	eventually applied_more_than $(($(applied) + 500)) || fail "the load does not get on in round $round"
 	node_start $follower "${small[@]}"
 	sleep 0.0$((RANDOM % 10)) # somewhere on the way of the snapshot
 	if [ $((round % 2)) -eq 0 ]; then
@@ -28,14 +28,14 @@ for ((round = 1; round <= rounds; round++)); do
 	began=$(now_ms)
 	for i in 1 2 3; do kill -TERM "${node_pid[$i]}"; done
 	for i in 1 2 3; do
-		eventually 30 has_ended "${node_pid[$i]}" || fail "node $i does not stop in round $round"
+		eventually has_ended "${node_pid[$i]}" || fail "node $i does not stop in round $round"
 		wait "${node_shell[$i]}" || fail "node $i ended with $? on SIGTERM in round $round"
 		unset "node_pid[$i]"
 	done
 	expect_fast "the stop in round $round" $(($(now_ms) - began)) 6000
 	{ kill -KILL $load && wait $load; } 2>/dev/null
 	for i in 1 2 3; do node_start $i "${small[@]}"; done
-	eventually 20 same_state || fail "the nodes' states differ after round $round: $($lockctl status)"
+	eventually same_state || fail "the nodes' states differ after round $round: $($lockctl status)"
 done
 grep -qh 'snapshot-installed' "$folder"/node*.log || fail "no snapshot was sent in any round"
 echo ok

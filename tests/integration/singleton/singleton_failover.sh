@@ -47,13 +47,13 @@ done
 starts() { [ "$(wc -l <"$work/shared/desk.log")" -ge "$1" ]; }
 queued() { here "$1" lockctl show services/worker --json | jq -e ".waiting >= $2"; }
 status_is() { here "$1" systemctl show --property=StatusText lockd-singleton-worker | grep -qE "^StatusText=$2"; }
-eventually 30 starts 1 || give_up "the service does not start"
+eventually starts 1 || give_up "the service does not start"
 
 fail_over() {
 	local number=$1 way=$2 last active token
 	read -r last token _ < <(tail -n 1 "$work/shared/desk.log")
 	active=${last#host}
-	eventually 30 queued "$((active % 3 + 1))" 1 || give_up "nobody waits for the service"
+	eventually queued "$((active % 3 + 1))" 1 || give_up "nobody waits for the service"
 	case $way in
 	restarted) here "$active" systemctl restart worker ;;
 	recalled) here "$active" lockctl recall services/worker ;;
@@ -61,7 +61,7 @@ fail_over() {
 	frozen) here "$active" systemctl kill --signal=STOP lockd-singleton-worker ;;
 	"cut off") touch "$work/shared/desk.stubborn"; ip -n "host$active" link set eth0 down ;;
 	esac || give_up "it cannot be $way"
-	eventually 30 starts "$((number + 1))" || give_up "$way on $last, it starts nowhere"
+	eventually starts "$((number + 1))" || give_up "$way on $last, it starts nowhere"
 	case $way in
 	frozen) here "$active" systemctl kill --signal=CONT lockd-singleton-worker ;;
 	"cut off") rm "$work/shared/desk.stubborn"; ip -n "host$active" link set eth0 up ;;
@@ -76,7 +76,7 @@ done
 
 # A program on the host reaches its node without a network, also a node that was killed, and the node knows who it is.
 here 1 systemctl kill --signal=KILL lockd
-eventually 20 here 1 setpriv --reuid daemon --clear-groups env LOCKD_ENDPOINTS=/run/lockd/socket lockctl lock local -- true || give_up "the socket: $(here 1 setpriv --reuid daemon --clear-groups env LOCKD_ENDPOINTS=/run/lockd/socket lockctl lock local -- true 2>&1; here 1 ls -la /run/lockd)"
+eventually here 1 setpriv --reuid daemon --clear-groups env LOCKD_ENDPOINTS=/run/lockd/socket lockctl lock local -- true || give_up "the socket: $(here 1 setpriv --reuid daemon --clear-groups env LOCKD_ENDPOINTS=/run/lockd/socket lockctl lock local -- true 2>&1; here 1 ls -la /run/lockd)"
 for user in daemon bin; do
 	here 1 setpriv --reuid $user --clear-groups lockctl --endpoints /run/lockd/socket --timeout 20s rule test me lock local >"$work/log" 2>&1
 	grep -qw "user:$user" "$work/log" || give_up "the node does not know $user: $(cat "$work/log")"
@@ -88,14 +88,14 @@ awk '/^```/ {on = !on; next} on && /node\.key/ && /\/etc\/lockd/' "$source/docs/
 here 1 sh -exc 'cp /certs/nodes/1/* /etc/lockd && . /shared/commands &&
 	printf "tls = accept\ntls-ca = ca.crt\ntls-cert = node.crt\n" >>/etc/lockd/lockd.conf && systemctl reload lockd' \
 	>"$work/log" 2>&1 || give_up "no TLS: $(cat "$work/log")"
-eventually 10 here 1 sh -c 'journalctl -u lockd | grep "TLS: mode=accept"' || give_up "a reload does not pass the key to the node"
+eventually here 1 sh -c 'journalctl -u lockd | grep "TLS: mode=accept"' || give_up "a reload does not pass the key to the node"
 here 1 systemctl restart lockd >"$work/log" 2>&1 || give_up "no TLS after a restart: $(cat "$work/log")"
 
 read -r active token _ < <(tail -n 1 "$work/shared/desk.log")
 for i in 1 2 3; do
 	want="waits for services/worker, held by root on $active with token $token"
 	[ "host$i" != "$active" ] || want="holds services/worker with token $token, lease expires in [0-9.]+m?s"
-	eventually 20 status_is "$i" "$want" || give_up "host $i does not say: $want"
+	eventually status_is "$i" "$want" || give_up "host $i does not say: $want"
 done
 
 awk '$1 <= 0 {print "FAILED: no margin: " $0; bad = 1} END {exit bad}' "$work/margins" || give_up "margins"

@@ -15,7 +15,7 @@ start_host() {
 	host_boot 1
 	host_await 1
 	there systemctl start lockd || fail "lockd.service does not start"
-	eventually 30 there lockctl lock ready --shared -- true || fail "the cluster does not start"
+	eventually there lockctl lock ready --shared -- true || fail "the cluster does not start"
 }
 
 # unit NAME LINE...: writes a unit file or a drop-in.
@@ -41,7 +41,7 @@ rival() {
 		"/shared/$1" "${@:2}" &
 	rival_pid=$!
 }
-rival_holds() { eventually 20 test -e "$shared/$1.held" || fail "$1: the lock does not pass to the other host"; }
+rival_holds() { eventually test -e "$shared/$1.held" || fail "$1: the lock does not pass to the other host"; }
 rival_leaves() { touch "$shared/$1.leave" && wait "$rival_pid"; }
 
 report() {

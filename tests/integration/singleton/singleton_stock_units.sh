@@ -24,24 +24,24 @@ daemon() {
 	local pid
 	rival "$1" true && rival_holds "$1"
 	there timeout 20 systemctl restart "$1" || fail "$1: starting on a standby host fails or waits for the lock"
-	eventually 10 waiters_are "$1" 1 || fail "$1 does not wait for the lock"
+	eventually waiters_are "$1" 1 || fail "$1 does not wait for the lock"
 	there pgrep -x "$2" && fail "$1 runs without the lock"
 	rival_leaves "$1"
-	eventually 20 is "$1" SubState running && eventually 10 there "${@:3}" || fail "$1 does not take over"
+	eventually is "$1" SubState running && eventually there "${@:3}" || fail "$1 does not take over"
 
 	pid=$(value "$1" MainPID)
 	if is "$1" CanReload yes; then
-		there systemctl reload "$1" && eventually 10 there "${@:3}" && is "$1" MainPID "$pid" || fail "$1: reload"
+		there systemctl reload "$1" && eventually there "${@:3}" && is "$1" MainPID "$pid" || fail "$1: reload"
 	fi
-	there systemctl restart "$1" && eventually 20 is "$1" SubState running || fail "$1: restart"
-	eventually 10 there "${@:3}" || fail "$1 does not work after a restart"
+	there systemctl restart "$1" && eventually is "$1" SubState running || fail "$1: restart"
+	eventually there "${@:3}" || fail "$1 does not work after a restart"
 
 	rival "$1" sh -c "! pgrep -x $2"
-	eventually 10 waiters_are "$1" 1 && there lockctl recall "services/$1" && rival_holds "$1"
+	eventually waiters_are "$1" 1 && there lockctl recall "services/$1" && rival_holds "$1"
 	is "$1" Result success || fail "$1 did not stop cleanly: $(value "$1" Result)"
-	eventually 10 waiters_are "$1" 1 || fail "$1 does not queue again after a recall"
+	eventually waiters_are "$1" 1 || fail "$1 does not queue again after a recall"
 	there systemctl stop "$1"
-	eventually 10 waiters_are "$1" 0 || fail "$1 still waits for the lock after it was stopped"
+	eventually waiters_are "$1" 0 || fail "$1 still waits for the lock after it was stopped"
 	rival_leaves "$1" || fail "$1 was still running when the other host got the lock"
 }
 
@@ -66,9 +66,9 @@ prepare_cron() {
 }
 check_cron() {
 	# Debian's unit has KillMode=process, so systemd leaves running jobs behind.
-	there systemctl start cron && eventually 20 there pgrep -fx 'sleep 601' || fail "cron does not run its job"
+	there systemctl start cron && eventually there pgrep -fx 'sleep 601' || fail "cron does not run its job"
 	rival cron sh -c '! pgrep -fx "sleep 601"'
-	eventually 10 waiters_are cron 1 && there systemctl stop cron && rival_holds cron
+	eventually waiters_are cron 1 && there systemctl stop cron && rival_holds cron
 	rival_leaves cron || fail "cron's job was still running when the other host got the lock"
 	daemon cron cron pgrep -x cron
 }
@@ -99,11 +99,11 @@ prepare_edited() {
 }
 check_edited() {
 	rival edited true && rival_holds edited
-	there systemctl restart edited && eventually 10 waiters_are edited 1 || fail "the edited service does not wait"
+	there systemctl restart edited && eventually waiters_are edited 1 || fail "the edited service does not wait"
 	there systemctl restart reset 2>/dev/null && fail "a service without its gate starts"
 	[ ! -e "$shared/edited.ran" ] && [ ! -e "$shared/reset.ran" ] || fail "an edited service ran without the lock"
 	rival_leaves edited
-	eventually 20 test -s "$shared/edited.ran" || fail "the edited command does not run"
+	eventually test -s "$shared/edited.ran" || fail "the edited command does not run"
 	there lockctl check services/edited "$(cat "$shared/edited.ran")" || fail "LOCKD_TOKEN is not the current token"
 }
 
@@ -119,9 +119,9 @@ check_leftovers() {
 	local fault pid
 	there systemctl start stubborn
 	for fault in frozen both_killed watchdog_killed; do
-		eventually 20 there pgrep -fx 'sleep 602' || fail "the service does not start before the fault '$fault'"
+		eventually there pgrep -fx 'sleep 602' || fail "the service does not start before the fault '$fault'"
 		rival stubborn sh -c '! pgrep -fx "sleep 60[23]"'
-		eventually 10 waiters_are stubborn 1 || fail "the other host does not wait"
+		eventually waiters_are stubborn 1 || fail "the other host does not wait"
 		pid=$(holder_pid)
 		case $fault in
 		frozen) there systemctl kill --signal=STOP lockd-singleton-stubborn ;;
@@ -132,7 +132,7 @@ check_leftovers() {
 		[ $fault != frozen ] || there sh -c "kill -CONT $pid 2>/dev/null"
 		rival_leaves stubborn || fail "$fault: the service was still running when the other host got the lock"
 	done
-	eventually 20 there pgrep -fx 'sleep 602' || fail "the service does not return"
+	eventually there pgrep -fx 'sleep 602' || fail "the service does not return"
 }
 
 # A crash passes the lock on, and Restart= queues this host again. Reloading systemd disturbs nothing.
@@ -141,12 +141,12 @@ prepare_crash() {
 	singleton crashing
 }
 check_crash() {
-	there systemctl start crashing && eventually 20 is crashing SubState running || fail "the service does not start"
+	there systemctl start crashing && eventually is crashing SubState running || fail "the service does not start"
 	rival crashing true
-	eventually 10 waiters_are crashing 1 && there systemctl kill --signal=KILL crashing && rival_holds crashing
-	eventually 10 waiters_are crashing 1 || fail "the host does not queue again after a crash"
+	eventually waiters_are crashing 1 && there systemctl kill --signal=KILL crashing && rival_holds crashing
+	eventually waiters_are crashing 1 || fail "the host does not queue again after a crash"
 	rival_leaves crashing
-	eventually 20 is crashing SubState running || fail "the service does not return after a crash"
+	eventually is crashing SubState running || fail "the service does not return after a crash"
 }
 
 prepare_timer() {
@@ -161,10 +161,10 @@ prepare_timer() {
 }
 check_timer() {
 	for name in job nightly; do
-		there systemctl start $name.timer && eventually 20 lines_are $name.runs 1 || fail "the timer does not run $name"
-		eventually 20 is lockd-singleton-$name LoadState not-found || fail "the holder of $name remains"
+		there systemctl start $name.timer && eventually lines_are $name.runs 1 || fail "the timer does not run $name"
+		eventually is lockd-singleton-$name LoadState not-found || fail "the holder of $name remains"
 		there systemctl start $name
-		eventually 20 is lockd-singleton-$name LoadState not-found || fail "the second holder of $name remains"
+		eventually is lockd-singleton-$name LoadState not-found || fail "the second holder of $name remains"
 	done
 	lines_are job.runs 2 || fail "two starts ran the job $(wc -l <"$shared/job.runs") times"
 	lines_are nightly.runs 1 || fail "the job ran during its cooldown"
@@ -179,12 +179,12 @@ prepare_busy() {
 }
 check_busy() {
 	rival single true && rival_holds single
-	there systemctl start single && eventually 10 waiters_are single 1 || fail "the job does not wait"
+	there systemctl start single && eventually waiters_are single 1 || fail "the job does not wait"
 	there systemctl start --no-block blocker && rival_leaves single
-	eventually 20 lines_are single.runs 1 && eventually 20 is lockd-singleton-single ActiveState inactive ||
+	eventually lines_are single.runs 1 && eventually is lockd-singleton-single ActiveState inactive ||
 		fail "the job does not run and finish"
 	touch "$shared/blocker.end"
-	eventually 20 is lockd-singleton-single LoadState not-found || fail "the holder of the job remains"
+	eventually is lockd-singleton-single LoadState not-found || fail "the holder of the job remains"
 	lines_are single.runs 1 || fail "one start ran the job $(wc -l <"$shared/single.runs") times"
 }
 
@@ -208,7 +208,7 @@ check_socket() {
 	there systemctl start echo.socket
 	there curl -sf --max-time 40 http://127.0.0.1:8083/ &
 	local client=$!
-	eventually 10 waiters_are echo 1 || fail "the connection does not make the host queue"
+	eventually waiters_are echo 1 || fail "the connection does not make the host queue"
 	sleep 3
 	is echo.socket ActiveState active && is echo MainPID 0 || fail "the socket failed, or the service runs"
 	rival_leaves echo
@@ -227,7 +227,7 @@ prepare_tls() {
 	singleton secure --endpoints 127.0.0.1:7700 --tls-ca $files/ca.crt --tls-cert $files/user.crt --tls-key $files/user.key
 }
 check_tls() {
-	there systemctl start tls-node secure && eventually 30 is secure SubState running || fail "no start with TLS"
+	there systemctl start tls-node secure && eventually is secure SubState running || fail "no start with TLS"
 }
 
 # The drop-in of earlier releases uses the same lock, and can be replaced.
@@ -239,9 +239,9 @@ prepare_released() {
 }
 check_released() {
 	rival old true && rival_holds old
-	there systemctl start old && eventually 10 waiters_are old 1 || fail "the old drop-in does not wait"
+	there systemctl start old && eventually waiters_are old 1 || fail "the old drop-in does not wait"
 	rival_leaves old
-	eventually 20 there pgrep -fx 'sleep 606' || fail "the old drop-in does not start the service"
+	eventually there pgrep -fx 'sleep 606' || fail "the old drop-in does not start the service"
 }
 
 # The service's variables choose the cluster, but cannot load code into the gate, which runs as root.
@@ -253,8 +253,8 @@ prepare_environment() {
 }
 check_environment() {
 	local service='a\x2db@one'
-	there systemctl start "$service" && eventually 20 is "$service" SubState running || fail "the instance does not start"
-	eventually 10 there grep -qzxF "LOCKD_LOCK=services/$service" "/proc/$(value "$service" MainPID)/environ" ||
+	there systemctl start "$service" && eventually is "$service" SubState running || fail "the instance does not start"
+	eventually there grep -qzxF "LOCKD_LOCK=services/$service" "/proc/$(value "$service" MainPID)/environ" ||
 		fail "the instance lacks LOCKD_LOCK"
 	there grep -qz ^LOCKD_ENDPOINTS=/run "/run/lockd-singleton/$service.service.settings" || fail "LOCKD_ENDPOINTS is ignored"
 	[ -z "$(find "$shared/loader" -type f -user root)" ] || fail "the service's variables reached the loader as root"
@@ -265,10 +265,10 @@ check_regenerate() {
 	local pid
 	pid=$(value crashing MainPID)
 	singleton old --ttl 7s
-	there systemctl daemon-reexec && eventually 10 is crashing MainPID "$pid" || fail "re-executing systemd stops a singleton"
+	there systemctl daemon-reexec && eventually is crashing MainPID "$pid" || fail "re-executing systemd stops a singleton"
 	for ttl in 7 8; do
 		[ $ttl = 7 ] || { singleton old --ttl ${ttl}s && there systemctl daemon-reload; }
-		there systemctl restart old && eventually 20 is old SubState running || fail "no start with --ttl ${ttl}s"
+		there systemctl restart old && eventually is old SubState running || fail "no start with --ttl ${ttl}s"
 		there lockctl show services/old --json | jq -e ".holder | .label == \"old.service\" and .ttl_ms == ${ttl}000" >/dev/null ||
 			fail "--ttl ${ttl}s is not in effect: $(there lockctl show services/old --json)"
 	done

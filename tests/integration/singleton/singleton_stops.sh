@@ -24,11 +24,11 @@ hold_all() {
 	rival_pid=$!
 	rival_holds "$1"
 }
-queues() { eventually 20 waiters_are "$1" 1 || fail "$1 does not wait for the lock"; }
-runs() { eventually 20 test -e "$shared/$1.ran" || fail "$1 does not start"; }
+queues() { eventually waiters_are "$1" 1 || fail "$1 does not wait for the lock"; }
+runs() { eventually test -e "$shared/$1.ran" || fail "$1 does not start"; }
 has_left() { [ -e "$shared/$1.ran" ] || is "lockd-singleton-$1" LoadState not-found; }
 stays_stopped() {
-	eventually 20 has_left "$1" || fail "$1: the holder remains"
+	eventually has_left "$1" || fail "$1: the holder remains"
 	[ ! -e "$shared/$1.ran" ] || fail "$1 was started after systemd had stopped it"
 }
 # A unit whose stop lasts until /shared/NAME.end exists, and delays that of the service's holder.
@@ -76,8 +76,8 @@ check_states() {
 	for name in "${services[@]}"; do queues "$name"; done
 	there sh -ec 'systemctl kill bound-peer propagated-peer; systemctl stop unneeded.target; mount -t tmpfs tmpfs /mnt
 		systemctl restart restarted-peer'
-	eventually 20 is bound-peer SubState dead && eventually 20 is propagated-peer SubState dead &&
-		eventually 20 is mnt.mount SubState mounted || fail "the other units do not change their state"
+	eventually is bound-peer SubState dead && eventually is propagated-peer SubState dead &&
+		eventually is mnt.mount SubState mounted || fail "the other units do not change their state"
 	rival_leaves states
 	for name in bound propagated unneeded mounted; do stays_stopped "$name"; done
 	is bound-peer SubState dead || fail "the unit in BindsTo= was started again"
@@ -90,7 +90,7 @@ check_delayed() {
 	hold_all delayed delayed
 	there systemctl start delayed delayed-blocker && queues delayed
 	there systemctl stop delayed-peer && rival_leaves delayed
-	eventually 20 is lockd-singleton-delayed MainPID 0 || fail "the holder keeps the lock, or has started the service"
+	eventually is lockd-singleton-delayed MainPID 0 || fail "the holder keeps the lock, or has started the service"
 	touch "$shared/delayed.end"
 	[ ! -e "$shared/delayed.ran" ] && is delayed-peer SubState dead || fail "the stopped units were started again"
 }
@@ -105,9 +105,9 @@ prepare_starting() {
 check_starting() {
 	hold_all starting starting
 	there systemctl start starting-blocker && there systemctl start --no-block starting
-	eventually 20 is starting SubState condition && there systemctl stop --no-block starting
+	eventually is starting SubState condition && there systemctl stop --no-block starting
 	touch "$shared/starting.go"
-	eventually 20 is starting SubState dead || fail "the start is not skipped"
+	eventually is starting SubState dead || fail "the start is not skipped"
 	touch "$shared/starting.end"
 	stays_stopped starting && rival_leaves starting
 }
@@ -148,11 +148,11 @@ check_interrupted() {
 	hold_all interrupted interrupted
 	start_old_holder interrupted -p "ExecStop=$await_interrupted_end"
 	there systemctl start interrupted-peer interrupted-blocker && there systemctl start --no-block interrupted
-	eventually 20 is lockd-singleton-interrupted SubState stop || fail "the gate does not stop the old holder"
+	eventually is lockd-singleton-interrupted SubState stop || fail "the gate does not stop the old holder"
 	there systemctl restart --no-block interrupted lockd-singleton-interrupted
 	touch "$shared/interrupted.end"
-	eventually 20 is lockd-standby-interrupted ActiveState active || fail "the old holder is not replaced"
-	eventually 20 is interrupted SubState dead && queues interrupted
+	eventually is lockd-standby-interrupted ActiveState active || fail "the old holder is not replaced"
+	eventually is interrupted SubState dead && queues interrupted
 	there systemctl stop interrupted-peer && stays_stopped interrupted
 	rival_leaves interrupted
 }
@@ -175,12 +175,12 @@ start_cleanup_worker() {
 is_dead() { ! there pgrep -fx "tail -f /shared/$1.work"; }
 was_killed() { there journalctl -q --grep "singleton: killed $1.service"; }
 cleanup_begins() {
-	eventually 20 is_dead "$1" && eventually 20 was_killed "$1" || fail "$1: the service is not killed"
-	eventually 20 test -e "$shared/$1.began" || fail "$1: the cleanup does not begin"
+	eventually is_dead "$1" && eventually was_killed "$1" || fail "$1: the service is not killed"
+	eventually test -e "$shared/$1.began" || fail "$1: the cleanup does not begin"
 }
 cleanup_ends() {
 	touch "$shared/$1.end"
-	eventually 20 test -e "$shared/$1.cleaned" || fail "$1: the cleanup was killed"
+	eventually test -e "$shared/$1.cleaned" || fail "$1: the cleanup was killed"
 }
 
 prepare_killed() { cleanup_worker killed 30s; }
@@ -202,7 +202,7 @@ prepare_cleaning() { cleanup_worker cleaning 30s; }
 check_cleaning() {
 	start_cleanup_worker cleaning
 	there systemctl kill --kill-whom=main --signal=KILL cleaning
-	eventually 20 test -e "$shared/cleaning.began" || fail "cleaning: the cleanup does not begin"
+	eventually test -e "$shared/cleaning.began" || fail "cleaning: the cleanup does not begin"
 	there systemctl kill --signal=KILL lockd-singleton-cleaning
 	cleanup_begins cleaning && cleanup_ends cleaning
 }
@@ -213,7 +213,7 @@ check_kept() {
 	start_cleanup_worker kept
 	rival kept test -e /shared/kept.cleaned
 	queues kept && there /usr/libexec/lockd/lockctl-singleton fence kept.service 2>/dev/null
-	eventually 20 is_dead kept && sleep 1 && cleanup_ends kept
+	eventually is_dead kept && sleep 1 && cleanup_ends kept
 	rival_holds kept
 	rival_leaves kept || fail "the lock was released during the cleanup"
 }
@@ -233,7 +233,7 @@ prepare_confined() {
 	expect_text "$shared/err" 'ordered before network.target'
 }
 check_confined() {
-	there systemctl start confined && eventually 20 is confined SubState running || fail "the remedy does not work"
+	there systemctl start confined && eventually is confined SubState running || fail "the remedy does not work"
 }
 
 # The remaining checks affect the whole host or need its processor, so they run one at a time.
@@ -257,7 +257,7 @@ check_isolate() {
 prepare_hasty() { worker hasty && unit hasty.service.d/test.conf '[Service]' TimeoutStartSec=1s Restart=no; }
 check_hasty() {
 	hold_all hasty hasty
-	eventually 30 there systemctl start hasty || fail "the start fails on a standby host"
+	eventually there systemctl start hasty || fail "the start fails on a standby host"
 	rival_leaves hasty
 }
 
@@ -268,7 +268,7 @@ check_frozen() {
 	init=$(pgrep -P "${nspawn[1]}" | tail -n 1)
 	start_cleanup_worker frozen
 	there systemctl kill --signal=STOP lockd-singleton-frozen && kill -STOP "$init"
-	eventually 10 is_dead frozen || survives=1
+	eventually is_dead frozen || survives=1
 	kill -CONT "$init"
 	[ $survives = 0 ] || fail "the kill waits for systemd"
 	cleanup_begins frozen && cleanup_ends frozen
@@ -283,7 +283,7 @@ check_stalled() {
 	start_cleanup_worker stalled
 	rival stalled test -e /shared/stalled.cleaned
 	queues stalled && there /usr/libexec/lockd/lockctl-singleton fence stalled.service 2>/dev/null
-	eventually 20 test -e "$shared/stalled.began" && sleep 1 || fail "stalled: the cleanup does not begin"
+	eventually test -e "$shared/stalled.began" && sleep 1 || fail "stalled: the cleanup does not begin"
 	kill -STOP "$init" && touch "$shared/stalled.end" && sleep 2
 	kill -CONT "$init"
 	rival_holds stalled
@@ -296,7 +296,7 @@ check_shutdown() {
 	hold_all shutdown late
 	there systemctl start late late-blocker && queues late
 	there systemctl start --no-block --job-mode=replace-irreversibly poweroff.target && rival_leaves shutdown
-	eventually 20 is lockd-singleton-late MainPID 0 && [ ! -e "$shared/late.ran" ] ||
+	eventually is lockd-singleton-late MainPID 0 && [ ! -e "$shared/late.ran" ] ||
 		fail "the service was started during the shutdown"
 }
 

@@ -6,7 +6,7 @@
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd pairs=$bin/tests/integration/pairs backup=$folder/backup
 for i in 1 2 3; do node_start $i; done
-leader=$(cluster_wait_leader 20) || fail "no leader"
+leader=$(cluster_wait_leader) || fail "no leader"
 follower=$((leader % 3 + 1))
 
 token_of() { $lockctl show "$1" --json | jq -r '.token // empty'; }
@@ -14,7 +14,7 @@ grant() { $lockctl lock "$1" -- sh -c 'echo $LOCKD_TOKEN'; }
 hold() { # NAME LOG: a holder that stays
 	$lockctl lock "$1" -- sleep 600 >"$2" 2>&1 &
 	holders+=($!)
-	eventually 10 sh -c "[ -n \"\$($lockctl show $1 --json | jq -r '.token // empty')\" ]" || fail "nobody got $1: $(cat "$2")"
+	eventually sh -c "[ -n \"\$($lockctl show $1 --json | jq -r '.token // empty')\" ]" || fail "nobody got $1: $(cat "$2")"
 }
 holders=()
 trap 'kill -KILL "${holders[@]}" 2>/dev/null; cluster_end' EXIT
@@ -75,7 +75,7 @@ expect_text "$folder/out" 'Done'
 export LOCKD_ENDPOINTS=127.0.0.1:${client_port[1]}
 node_start 1
 leads() { $lockctl status --json | jq -e '.nodes[] | select(.node == 1 and .role == "leader")'; }
-eventually 20 leads || fail "node 1 does not serve alone: $($lockctl status)"
+eventually leads || fail "node 1 does not serve alone: $($lockctl status)"
 expect_exit 0 $lockctl cluster resume --yes
 
 # Sessions are gone and the lock is free at once; tokens and revisions go on.
@@ -88,20 +88,20 @@ for before in "$first" "$later"; do [ "$token" -gt "$before" ] || fail "token $t
 
 # The client of the old cluster finds another one where its node was; so does an old node.
 wrong_cluster() { grep -q 'another cluster' "$folder/holder"; }
-eventually 20 wrong_cluster || fail "the old holder goes on: $(cat "$folder/holder")"
+eventually wrong_cluster || fail "the old holder goes on: $(cat "$folder/holder")"
 node_start 2
 refused() { grep -q 'belong to different clusters' "$folder/node2.log"; }
-eventually 10 refused || fail "node 2 does not say that it belongs to another cluster: $(tail -n 5 "$folder/node2.log")"
+eventually refused || fail "node 2 does not say that it belongs to another cluster: $(tail -n 5 "$folder/node2.log")"
 node_kill 2
 
 # A node with an empty folder joins.
 rm -rf "$folder/node3"
 node_start 3
 waits() { grep -q 'not a member yet: run lockctl cluster add 3' "$folder/node3.log"; }
-eventually 10 waits || fail "node 3 does not say that it has to be added: $(tail -n 5 "$folder/node3.log")"
+eventually waits || fail "node 3 does not say that it has to be added: $(tail -n 5 "$folder/node3.log")"
 expect_exit 0 $lockctl cluster add 3
 same_state() { $lockctl --endpoints "127.0.0.1:${client_port[1]},127.0.0.1:${client_port[3]}" status --json | jq -e '([.nodes[] | select(.status == "OK")] | length == 2) and ([.nodes[] | "\(.applied) \(.state_hash)"] | unique | length == 1)'; }
-eventually 30 same_state || fail "node 3 does not catch up: $($lockctl status)"
+eventually same_state || fail "node 3 does not catch up: $($lockctl status)"
 token=$(grant kept)
 node_kill 3
 node_kill 1
@@ -117,7 +117,7 @@ expect_text "$folder/err" 'run `lockd restore` again'
 expect_exit 0 restore --data "$folder/node1" --yes
 rm -rf "$folder/node3"
 node_start 1
-eventually 20 leads || fail "node 1 does not serve alone: $($lockctl status)"
+eventually leads || fail "node 1 does not serve alone: $($lockctl status)"
 expect_exit 0 $lockctl cluster resume --yes
 again=$(grant kept)
 [ "$again" -gt "$token" ] || fail "token $again after $token of the first restore"

@@ -6,7 +6,7 @@
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
 for i in 1 2 3; do node_start $i --groups 3; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 names=(kept-{1..12}) holders=()
 trap 'kill -KILL "${holders[@]}" 2>/dev/null; cluster_end' EXIT
@@ -15,7 +15,7 @@ for name in "${names[@]}"; do
 	holders+=($!)
 done
 all_are_held() { [ "$($lockctl ls --json | jq '.locks | length')" -eq ${#names[@]} ]; }
-eventually 30 all_are_held || fail "not all locks are held: $($lockctl ls)"
+eventually all_are_held || fail "not all locks are held: $($lockctl ls)"
 $lockctl ls --json | jq -r '.locks[] | "\(.name) \(.token)"' >"$folder/tokens"
 
 # backup FILE GROUPS [OPTION…]
@@ -81,7 +81,7 @@ expect_exit 0 "$lockctl" cluster move "${names[@]}" --to 2
 
 rm -rf "$folder/node2"
 node_start 2
-eventually 20 grep -q 'not a member yet' "$folder/node2.log" || fail "node 2 does not call: $(tail -n 5 "$folder/node2.log")"
+eventually grep -q 'not a member yet' "$folder/node2.log" || fail "node 2 does not call: $(tail -n 5 "$folder/node2.log")"
 expect_exit 0 "$lockctl" cluster add 2
 backup joined 4 --node 2
 echo ok

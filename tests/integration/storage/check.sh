@@ -5,12 +5,12 @@
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 $lockctl lock kept -- sleep 600 >"$folder/holder" 2>&1 &
 holder=$!
-eventually 10 sh -c "[ -n \"\$($lockctl show kept --json | jq -r '.token // empty')\" ]" || fail "nobody got the lock: $(cat "$folder/holder")"
+eventually sh -c "[ -n \"\$($lockctl show kept --json | jq -r '.token // empty')\" ]" || fail "nobody got the lock: $(cat "$folder/holder")"
 all_have() { $lockctl status --json | jq -e '[.nodes[] | select(.status == "OK") | .applied] | length == 3 and (max == min)'; }
-eventually 10 all_have || fail "the nodes differ: $($lockctl status)"
+eventually all_have || fail "the nodes differ: $($lockctl status)"
 data=$folder/node1
 
 fingerprint() { (cd "$1" && find . -printf '%p %s %T@ %m\n' | sort && find . -type f -exec sha256sum {} + | sort -k 2); }
@@ -117,7 +117,7 @@ mv "$folder/copy" "$data"
 unset TMPDIR
 for i in 1 2 3; do node_start $i; done
 is_whole() { $lockctl status --json | jq -e '[.nodes[] | select(.status == "OK") | "\(.applied) \(.state_hash)"] | length == 3 and (unique | length == 1)'; }
-eventually 30 is_whole || fail "node 1 was not let in anew: $($lockctl status)"
+eventually is_whole || fail "node 1 was not let in anew: $($lockctl status)"
 [ -d "$data/damaged-1" ] || fail "nothing was set aside: $(ls "$data")"
 node_kill 1 TERM
 export TMPDIR=$folder/tmp

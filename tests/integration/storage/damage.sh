@@ -6,13 +6,13 @@
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i --checkpoint-log-entries 16 --trailing-log-entries 8; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 $lockctl lock kept-through-all-of-it -- sleep 600 >"$folder/holder" 2>&1 &
 holder=$!
 token_of() { $lockctl show "$1" --json | jq -r '.token // empty'; }
 is_held() { [ -n "$(token_of kept-through-all-of-it)" ]; }
-eventually 10 is_held || fail "the lock was not acquired: $(cat "$folder/holder")"
+eventually is_held || fail "the lock was not acquired: $(cat "$folder/holder")"
 kept=$(token_of kept-through-all-of-it)
 
 last=0
@@ -39,12 +39,12 @@ comes_back() {
 	: >"$folder/node$node.log"
 	began=$(now_ms)
 	node_start "$node" --checkpoint-log-entries 16 --trailing-log-entries 8 || fail "node $node does not start"
-	eventually 5 says "$node" "damaged: node=$node data=$folder/node$node reason=\".*$2" || fail "node $node does not say '$2'"
-	eventually 5 says "$node" "set aside: node=$node files=$folder/node$node/damaged-$n " || fail "node $node does not say where its files are"
+	eventually says "$node" "damaged: node=$node data=$folder/node$node reason=\".*$2" || fail "node $node does not say '$2'"
+	eventually says "$node" "set aside: node=$node files=$folder/node$node/damaged-$n " || fail "node $node does not say where its files are"
 	[ -e "$folder/node$node/damaged-$n/state.db" ] || fail "nothing was set aside: $(ls -R "$folder/node$node")"
-	eventually 15 says "$node" "restored: caught up by node [1-3]" || fail "node $node is not restored"
-	eventually 10 members_are "1:voter 2:voter 3:voter" || fail "members: $($lockctl cluster members)"
-	eventually 10 agree || fail "the states differ: $($lockctl status)"
+	eventually says "$node" "restored: caught up by node [1-3]" || fail "node $node is not restored"
+	eventually members_are "1:voter 2:voter 3:voter" || fail "members: $($lockctl cluster members)"
+	eventually agree || fail "the states differ: $($lockctl status)"
 	echo "$2: restored after $(($(now_ms) - began)) ms"
 
 	# Its vote counts: of the two others one is enough.
@@ -52,11 +52,11 @@ comes_back() {
 	use "with node $node instead of node $other"
 	[ "$(token_of kept-through-all-of-it)" = "$kept" ] || fail "the lock was granted anew: $($lockctl show kept-through-all-of-it)"
 	node_start $other --checkpoint-log-entries 16 --trailing-log-entries 8
-	eventually 10 agree || fail "node $other does not come back: $($lockctl status)"
+	eventually agree || fail "node $other does not come back: $($lockctl status)"
 }
 follower() { # the first one
 	local i leader
-	leader=$(cluster_wait_leader 20) || fail "no leader"
+	leader=$(cluster_wait_leader) || fail "no leader"
 	for i in 1 2 3; do [ "$i" = "$leader" ] || { echo "$i"; return; }; done
 }
 
@@ -69,7 +69,7 @@ comes_back "$node" 'raft.db-wal is corrupt: frame [0-9]+ of [0-9]+ has no valid 
 for i in 1 2 3 4 5; do use "before a checkpoint"; done
 node=$(follower)
 has_checkpoint() { grep -q kept-through "$folder/node$node/state.db"; }
-eventually 10 has_checkpoint || fail "node $node has no checkpoint"
+eventually has_checkpoint || fail "node $node has no checkpoint"
 node_kill "$node" TERM
 rm "$folder/node$node/state.db-wal" # its pages are in the file as well
 for at in $(grep -abo kept-through "$folder/node$node/state.db"); do flip "$folder/node$node/state.db" "${at%%:*}"; done
@@ -85,7 +85,7 @@ node_kill "$node"
 rm "$folder/node$node/superblock"
 comes_back "$node" 'it contains the file raft.db but no superblock'
 
-node=$(cluster_wait_leader 20)
+node=$(cluster_wait_leader)
 for i in 1 2 3 4 5; do use "with the old leader"; done
 node_kill "$node"
 : >"$folder/node$node/state.db"

@@ -6,7 +6,7 @@
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 expect_exit 0 $lockctl lock kept -- true
 
 for i in 1 2 3; do node_kill $i; done
@@ -18,7 +18,7 @@ for i in 1 2 3; do
 	node_start $i
 done
 waits() { [ "$(cat "$folder"/node?.log | grep -cE 'not bootstrapping a cluster: reason="the data directories of all listed nodes were corrupt.* next="[^"]*lockd restore')" -eq 3 ]; }
-eventually 10 waits || fail "the nodes do not say that they wait: $(cat "$folder"/node?.log)"
+eventually waits || fail "the nodes do not say that they wait: $(cat "$folder"/node?.log)"
 ! grep -qE 'bootstrapping the cluster|event=founded|role=leader' "$folder"/node?.log || fail "a cluster was founded"
 [ -z "$(cluster_leader)" ] || fail "there is a leader: $($lockctl status)"
 for i in 1 2 3; do [ -d "$folder/node$i/damaged-1" ] || fail "node $i has nothing set aside: $(ls "$folder/node$i")"; done
@@ -29,7 +29,7 @@ rm -rf "$folder/node1"
 : >"$folder/node1.log"
 node_start 1
 sees() { grep -q 'not bootstrapping a cluster: reason="a listed node already belongs to a cluster"' "$folder/node1.log"; }
-eventually 10 sees || fail "node 1 does not say why it founds no cluster: $(cat "$folder/node1.log")"
+eventually sees || fail "node 1 does not say why it founds no cluster: $(cat "$folder/node1.log")"
 grep -q 'can only rejoin its original cluster' "$folder"/node[23].log || fail "nodes 2 and 3 do not refuse an empty node"
 
 # A node of its own.
@@ -37,7 +37,7 @@ data=$folder/alone
 "$lockd" --data "$data" --listen-client 127.0.0.1:0 --listen-peer 127.0.0.1:0 >"$folder/alone.log" 2>&1 &
 alone=$!
 leads() { grep -q 'role=leader' "$folder/alone.log"; }
-eventually 10 leads || fail "the node alone does not serve: $(cat "$folder/alone.log")"
+eventually leads || fail "the node alone does not serve: $(cat "$folder/alone.log")"
 kill -KILL $alone
 wait $alone 2>/dev/null
 : >"$data/raft.db"

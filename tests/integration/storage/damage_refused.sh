@@ -6,14 +6,14 @@
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
 for i in 1 2 3; do node_start $i; done
-leader=$(cluster_wait_leader 20) || fail "no leader"
+leader=$(cluster_wait_leader) || fail "no leader"
 [ "$leader" != 3 ] || $lockctl cluster transfer 1 >/dev/null || fail "leadership was not handed over"
 data=$folder/node3
 expect_exit 0 $lockctl lock kept -- true
 agree() { $lockctl status --json | jq -e '[.nodes[] | "\(.status) \(.applied) \(.state_hash)"] | length == 3 and (unique | length == 1)'; }
 says() { grep -qF -- "$2" "$1"; }
 flags=(--node 3 --listen-peer 127.0.0.1:0 --listen-client 127.0.0.1:0 "${peer_flags[@]}")
-eventually 10 agree || fail "the nodes differ: $($lockctl status)"
+eventually agree || fail "the nodes differ: $($lockctl status)"
 
 # The same folder twice.
 expect_exit 1 timeout 20 "$lockd" "${flags[@]}" --data "$data"
@@ -25,9 +25,9 @@ stranger() { # DATA WORDS
 	: >"$folder/stranger.log"
 	"$lockd" "${flags[@]}" --data "$1" >"$folder/stranger.log" 2>&1 &
 	pid=$!
-	eventually 10 says "$folder/stranger.log" "$2" || fail "a second node 3 is not told '$2': $(cat "$folder/stranger.log")"
+	eventually says "$folder/stranger.log" "$2" || fail "a second node 3 is not told '$2': $(cat "$folder/stranger.log")"
 	sleep 2 # longer than any leader would wait for a member that it has lost
-	eventually 10 agree || fail "the real node 3 has suffered: $($lockctl status)"
+	eventually agree || fail "the real node 3 has suffered: $($lockctl status)"
 	kill $pid
 	wait $pid
 }
@@ -35,7 +35,7 @@ stranger "$folder/empty" 'node 3 has a different data directory than when it joi
 node_kill 3
 cp -a "$data" "$folder/copy"
 node_start 3
-eventually 10 agree || fail "node 3 does not come back: $($lockctl status)"
+eventually agree || fail "node 3 does not come back: $($lockctl status)"
 : >"$folder/copy/raft.db"
 stranger "$folder/copy" 'node 3 is replacing its corrupt data directory'
 cat "$folder"/node[12].log >"$folder/told"
@@ -61,12 +61,12 @@ expect_text "$folder/out" 'already contains the corrupt files of 8 earlier repai
 rm -rf "$data"
 "$lockd" --node 3 --data "$data" --listen-client 127.0.0.1:0 --listen-peer 127.0.0.1:0 >"$folder/other.log" 2>&1 &
 other=$!
-eventually 10 says "$folder/other.log" role=leader || fail "the other cluster was not founded: $(cat "$folder/other.log")"
+eventually says "$folder/other.log" role=leader || fail "the other cluster was not founded: $(cat "$folder/other.log")"
 kill -KILL $other
 wait $other 2>/dev/null
 : >"$data/state.db"
 node_start 3
-eventually 10 says "$data.log" "node 3 is being repaired and can only rejoin its original cluster, but node 1 is not in that cluster" ||
+eventually says "$data.log" "node 3 is being repaired and can only rejoin its original cluster, but node 1 is not in that cluster" ||
 	fail "node 3 does not say that it is in the wrong place: $(cat "$data.log")"
 [ -e "$data/damaged-1/state.db" ] || fail "nothing was set aside: $(ls -R "$data")"
 
@@ -74,18 +74,18 @@ eventually 10 says "$data.log" "node 3 is being repaired and can only rejoin its
 has_no_leader() { [ -z "$(cluster_leader)" ]; }
 votes_not() {
 	node_kill 2
-	eventually 10 has_no_leader || fail "there is a leader with $1: $($lockctl status)"
+	eventually has_no_leader || fail "there is a leader with $1: $($lockctl status)"
 	if $lockctl --timeout 3s lock kept -- true 2>"$folder/err"; then fail "a lock was granted with $1"; fi
 	has_no_leader || fail "there is a leader with $1: $($lockctl status)"
 	node_start 2
-	cluster_wait_leader 20 >/dev/null || fail "no leader after node 2 is back"
+	cluster_wait_leader >/dev/null || fail "no leader after node 2 is back"
 }
 votes_not "a folder of another cluster"
 node_kill 3
 rm -rf "$data"
 : >"$data.log"
 node_start 3
-eventually 10 says "$data.log" 'node 3 has a different data directory than when it joined' ||
+eventually says "$data.log" 'node 3 has a different data directory than when it joined' ||
 	fail "node 3 is not told: $(cat "$data.log")"
 votes_not "an empty folder"
 
@@ -94,5 +94,5 @@ node_kill 3
 rm -rf "$data"
 mv "$folder/kept" "$data"
 node_start 3
-eventually 10 agree || fail "node 3 does not come back: $($lockctl status)"
+eventually agree || fail "node 3 does not come back: $($lockctl status)"
 echo ok

@@ -22,14 +22,14 @@ caught_up() {
 # The node ends as it must, and the others do without it.
 ends() {
 	local status=0
-	eventually 20 is_over "$1" || fail "node $1 goes on: $2"
+	eventually is_over "$1" || fail "node $1 goes on: $2"
 	wait "${node_shell[$1]}" || status=$?
 	unset "node_pid[$1]"
 	[ $status -eq 70 ] || fail "exit $status instead of 70: $2"
 	grep -F 'stopping at once' "$folder/node$1.log" | tail -n 1 >"$folder/words"
 	expect_text "$folder/words" 'reason="(the log|a checkpoint|the reserve) could not be .*error="cannot [a-z]+ .*/(raft\.db|state\.db|superblock|reserve|write-time)'
 	[ "$(tail -n 1 "$folder/node$1.log")" = "$(cat "$folder/words")" ] || fail "node $1 has said something behind its end"
-	eventually 10 "$lockctl" --timeout 1s lock go-on --try -- true || fail "the others do not go on: $2"
+	eventually "$lockctl" --timeout 1s lock go-on --try -- true || fail "the others do not go on: $2"
 	echo "$2: $(sed 's/.*reason=//' "$folder/words" | cut -c1-160)"
 }
 
@@ -42,7 +42,7 @@ comes_back() {
 	mount -o loop "$folder/node$1.img" "$folder/node$1" || fail "mount failed"
 	mounts+=("$folder/node$1")
 	node_start "$1" "${flags[@]}" || fail "no start behind: $2"
-	eventually 20 caught_up "$1" || fail "node $1 neither follows nor is repaired behind: $2: $($lockctl status)"
+	eventually caught_up "$1" || fail "node $1 neither follows nor is repaired behind: $2: $($lockctl status)"
 	echo "$2: $([ -d "$folder/node$1/damaged-1" ] && echo repaired by the others || echo started soundly)"
 }
 
@@ -57,7 +57,7 @@ mv "$folder/node2.link" "$folder/node2.img"
 mount -o loop "$folder/node2.img" "$folder/node2" || fail "mount failed"
 mounts+=("$folder/node2" "$folder/backing")
 for i in 1 2 3; do node_start $i "${flags[@]}"; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 "$bin/tests/integration/ledger" 9 120000 5000 >"$folder/ledger" || fail "the ledger was not written"
 touch "$folder/go-on"
 "$bin/tests/integration/pairs" 0 4 --while "$folder/go-on" --value-bytes 1024 --timeout-ms 20000 >"$folder/pairs.out" 2>"$folder/pairs.err" &
@@ -85,4 +85,4 @@ while read -r name token; do
 	[ "$($lockctl show "$name" --json | jq -r .token)" = "$token" ] || fail "$name is not held with token $token any more"
 done < <(awk '$1 == "held" && substr($2, 2) % 2 == 0 {print $2, $3}' "$folder/ledger")
 same_state() { $lockctl status --json | jq -e '[.nodes[] | "\(.applied) \(.state_hash)"] | unique | length == 1'; }
-eventually 20 same_state || fail "the nodes' states differ: $($lockctl status --json)"
+eventually same_state || fail "the nodes' states differ: $($lockctl status --json)"

@@ -12,7 +12,7 @@ lockctl=$bin/cli/lockctl
 flags=(--checkpoint-log-entries 64 --trailing-log-entries 16 --reserve-mib 1)
 trap trace_clean EXIT
 for i in 1 2 3; do node_start $i "${flags[@]}"; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 "$bin/tests/integration/ledger" 9 120000 5000 >"$folder/ledger" || fail "the ledger was not written"
 touch "$folder/go-on"
 "$bin/tests/integration/pairs" 0 4 --while "$folder/go-on" --timeout-ms 20000 >"$folder/pairs.out" 2>"$folder/pairs.err" &
@@ -25,7 +25,7 @@ caught_up() {
 }
 leader_or_not() {
 	local leader
-	leader=$(cluster_wait_leader 20) || fail "no leader"
+	leader=$(cluster_wait_leader) || fail "no leader"
 	[ "$1" = leader ] && echo "$leader" || echo $((leader % 3 + 1))
 }
 
@@ -40,7 +40,7 @@ breaks() {
 	options+=(-e "trace=$3" -e "inject=${3##*,}:error=EIO:when=1" "${@:5}")
 	lines=$(wc -l <"$folder/node$i.log")
 	trace_begin "${node_pid[$i]}" "$folder/trace" "${options[@]}"
-	eventually 15 is_over "$i" || fail "the $1, node $i, goes on: $3 on $2 $(tail -n 3 "$folder/trace")"
+	eventually is_over "$i" || fail "the $1, node $i, goes on: $3 on $2 $(tail -n 3 "$folder/trace")"
 	wait "${node_shell[$i]}" || status=$?
 	unset "node_pid[$i]"
 	wait "$trace_pid" 2>/dev/null
@@ -50,9 +50,9 @@ breaks() {
 	last_words "$i" "$lines" | grep -F 'stopping at once' >"$folder/words"
 	expect_text "$folder/words" "$4"
 	[ "$(tail -n 1 "$folder/node$i.log")" = "$(cat "$folder/words")" ] || fail "node $i has said something behind its end"
-	eventually 10 "$lockctl" --timeout 1s lock go-on --try -- true || fail "the others do not go on: $3 on $2"
+	eventually "$lockctl" --timeout 1s lock go-on --try -- true || fail "the others do not go on: $3 on $2"
 	node_start "$i" "${flags[@]}" || fail "no start behind $3 on $2"
-	eventually 10 caught_up "$i" || fail "node $i does not follow behind $3 on $2: $($lockctl status)"
+	eventually caught_up "$i" || fail "node $i does not follow behind $3 on $2: $($lockctl status)"
 	printf '%-10s %-9s %-22s %s\n' "${3##*,}" "$1" "$2" "$(sed 's/.*reason=//' "$folder/words" | cut -c1-150)"
 }
 
@@ -66,7 +66,7 @@ unreadable() {
 	if node_start "$i" "${flags[@]}" 2>/dev/null; then
 		outcome='set aside, and repaired'
 		[ -n "$(find "$folder/node$i" -name 'damaged-*')" ] || fail "the node serves, although $2 could not be read"
-		eventually 20 caught_up "$i" || fail "node $i is not repaired after $2 could not be read: $($lockctl status)"
+		eventually caught_up "$i" || fail "node $i is not repaired after $2 could not be read: $($lockctl status)"
 		kill -KILL "$(cat "$folder/node$i/lock")"
 	else
 		outcome=refused
@@ -79,7 +79,7 @@ unreadable() {
 	expect_text "$folder/words" "cannot .*/$2.*(Input/output|I/O) error"
 	[ "$outcome" != refused ] || [ $status -eq 1 ] || fail "exit $status instead of 1 when $2 cannot be read"
 	node_start "$i" "${flags[@]}" || fail "no start after $2 could not be read once"
-	eventually 10 caught_up "$i" || fail "node $i does not follow after $2 could not be read once"
+	eventually caught_up "$i" || fail "node $i does not follow after $2 could not be read once"
 	printf '%-10s %-9s %-22s %s\n' pread64 start "$2" "$outcome: $(grep -m 1 -E 'I/O|Input' "$folder/words" | cut -c1-150)"
 }
 

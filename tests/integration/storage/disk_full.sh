@@ -33,7 +33,7 @@ run_full() {
 	fill 1
 	"$pairs" 0 16 --while "$folder/node1.log" --timeout-ms 20000 >"$folder/out" 2>"$folder/err" &
 	load=$!
-	eventually 20 told_more_than "$told" || fail "the node does not say that its disk is full: $(df "$folder/node1")"
+	eventually told_more_than "$told" || fail "the node does not say that its disk is full: $(df "$folder/node1")"
 	kill -KILL $load
 	{ wait $load; } 2>/dev/null
 }
@@ -48,14 +48,14 @@ alone() {
 	small_file_system 1 12
 	: >"$folder/node1.log"
 	node_start 1 "${flags[@]}"
-	cluster_wait_leader 10 >/dev/null || fail "no leader"
+	cluster_wait_leader >/dev/null || fail "no leader"
 	$lockctl lock kept --ttl 60s >/dev/null &
 	holder=$!
-	eventually 30 $lockctl show kept || fail "the lock was not acquired"
+	eventually $lockctl show kept || fail "the lock was not acquired"
 	token=$(token_of kept)
 
 	run_full
-	eventually 5 is_full 1 || fail "the status does not say that the disk is full: $($lockctl status --json)"
+	eventually is_full 1 || fail "the status does not say that the disk is full: $($lockctl status --json)"
 	is_refused lock refused --try -- true
 	is_refused show kept
 	[ "$($lockctl show kept --read stale --json | jq -r .token)" = "$token" ] || fail "no stale read with a full disk"
@@ -63,7 +63,7 @@ alone() {
 	[ "${flags[1]}" = 0 ] || [ "$(reserve_kib 1)" -eq 0 ] || fail "the reserve was not given up"
 
 	rm "$folder/node1/ballast"
-	eventually 20 $lockctl --timeout 1s lock after --try -- true || fail "no lock after room was made: $(tail -n 5 "$folder/node1.log")"
+	eventually $lockctl --timeout 1s lock after --try -- true || fail "no lock after room was made: $(tail -n 5 "$folder/node1.log")"
 	says 1 'the disk has space again' || fail "the node does not say that there is space again"
 	[ "${flags[1]}" = 0 ] || has_reserve 1 || fail "requests are admitted without a whole reserve"
 	[ "$(grep -c 'the disk is full' "$folder/node1.log")" -le 2 ] || fail "the full disk is reported again and again"
@@ -74,12 +74,12 @@ alone() {
 	local began
 	began=$(now_ms)
 	kill -TERM "${node_pid[1]}"
-	eventually 30 has_ended "${node_pid[1]}" || fail "the node does not stop with a full disk"
+	eventually has_ended "${node_pid[1]}" || fail "the node does not stop with a full disk"
 	node_kill 1 0 || fail "exit $? on SIGTERM with a full disk"
 	expect_fast "the stop with a full disk" $(($(now_ms) - began)) 6000
 	rm "$folder/node1/ballast"
 	node_start 1 "${flags[@]}"
-	eventually 10 $lockctl show kept || fail "the lock is gone after a stop with a full disk"
+	eventually $lockctl show kept || fail "the lock is gone after a stop with a full disk"
 
 	# With its reserve it starts on a full disk, too.
 	node_kill 1 TERM
@@ -87,11 +87,11 @@ alone() {
 	: >"$folder/node1.log"
 	node_start 1 "${flags[@]}" || fail "the node does not start on a full disk"
 	if [ "${flags[1]}" != 0 ]; then
-		eventually 5 is_full 1 || fail "the disk is full, and the node does not say so: $(cat "$folder/node1.log")"
+		eventually is_full 1 || fail "the disk is full, and the node does not say so: $(cat "$folder/node1.log")"
 		is_refused lock refused --try -- true
 		rm "$folder/node1/ballast"
 	fi
-	eventually 20 $lockctl --timeout 1s lock after --try -- true || fail "no lock after room was made for a started node"
+	eventually $lockctl --timeout 1s lock after --try -- true || fail "no lock after room was made for a started node"
 	[ "$(token_of kept)" = "$token" ] || fail "another token after a start with a full disk"
 	kill -KILL $holder
 	{ wait $holder; } 2>/dev/null
@@ -126,30 +126,30 @@ for i in 1 2 3; do
 	: >"$folder/node$i.log"
 	node_start $i --reserve-mib 2 --checkpoint-log-entries 512 --trailing-log-entries 64
 done
-leader=$(cluster_wait_leader 20) || fail "no leader"
+leader=$(cluster_wait_leader) || fail "no leader"
 "$bin/tests/integration/ledger" 9 60000 5000 >"$folder/ledger" || fail "the ledger was not written"
 # Before the load: ballast that is still being written would take the reserve as soon as the node gives it up.
 fill "$leader"
 touch "$folder/go-on"
 "$pairs" 0 4 --while "$folder/go-on" --value-bytes 512 --timeout-ms 20000 >"$folder/out" 2>"$folder/err" &
 load=$!
-eventually 20 says "$leader" 'the disk is full' || fail "node $leader does not notice: $(ls -l "$folder/node$leader") $(df "$folder/node$leader")"
+eventually says "$leader" 'the disk is full' || fail "node $leader does not notice: $(ls -l "$folder/node$leader") $(df "$folder/node$leader")"
 applied() { $lockctl status --json | jq --argjson n "$leader" '.nodes[] | select(.node == $n) | .applied'; }
 other_leads() { local now; now=$(cluster_leader); [ -n "$now" ] && [ "$now" != "$leader" ]; }
-eventually 10 other_leads || fail "node $leader goes on leading with a full disk"
+eventually other_leads || fail "node $leader goes on leading with a full disk"
 seen=$(applied)
 has_followed() { [ "$(applied)" -gt $((seen + 50)) ]; }
-eventually 10 has_followed || fail "node $leader does not follow on its reserve: $($lockctl status)"
+eventually has_followed || fail "node $leader does not follow on its reserve: $($lockctl status)"
 sleep 1
-cluster_wait_leader 5 >/dev/null || fail "no leader beside a full disk"
+cluster_wait_leader >/dev/null || fail "no leader beside a full disk"
 other_leads || fail "the full node was elected"
 rm "$folder/node$leader/ballast"
-eventually 20 says "$leader" 'the disk has space again' || fail "node $leader does not resume: $(tail -n 3 "$folder/node$leader.log")"
+eventually says "$leader" 'the disk has space again' || fail "node $leader does not resume: $(tail -n 3 "$folder/node$leader.log")"
 rm "$folder/go-on"
 wait $load || fail "requests did not go on: $(cat "$folder/err")"
 same_state() { $lockctl status --json | jq -e '[.nodes[] | "\(.applied) \(.state_hash)"] | unique | length == 1'; }
-eventually 20 same_state || fail "the nodes' states differ: $($lockctl status --json)"
-eventually 5 is_not_full "$leader" || fail "the status says that the disk is full"
+eventually same_state || fail "the nodes' states differ: $($lockctl status --json)"
+eventually is_not_full "$leader" || fail "the status says that the disk is full"
 while read -r name token; do
 	[ "$(token_of "$name")" = "$token" ] || fail "$name is not held with token $token any more"
 done < <(awk '$1 == "held" && substr($2, 2) % 2 == 0 {print $2, $3}' "$folder/ledger")

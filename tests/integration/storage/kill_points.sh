@@ -38,12 +38,12 @@ launch() {
 	shell=$!
 	until [ -s "$folder/pid" ]; do sleep 0.01; done
 	node=$(<"$folder/pid")
-	eventually 10 is_stopped "$node" || fail "no process to trace"
+	eventually is_stopped "$node" || fail "no process to trace"
 }
 
 resume() {
 	kill -CONT "$node"
-	eventually 10 is_open_or_over || fail "the node neither listens nor ends"
+	eventually is_open_or_over || fail "the node neither listens nor ends"
 }
 
 begin() {
@@ -94,7 +94,7 @@ phase_first_start() {
 	launch
 	trace_begin "$node" "$folder/trace" "${options[@]}"
 	resume
-	eventually 5 serves_or_over || fail "the node does not serve"
+	eventually serves_or_over || fail "the node does not serve"
 	put_down
 }
 serves_or_over() { is_over "$node" || $lockctl --timeout 500ms lock first --try -- true; }
@@ -142,7 +142,7 @@ expected() {
 check() {
 	local state name token
 	begin
-	eventually 10 $lockctl --timeout 1s lock afterwards --try -- true || fail "no lock after $what: $(tail -n 3 "$folder/node1.log")"
+	eventually $lockctl --timeout 1s lock afterwards --try -- true || fail "no lock after $what: $(tail -n 3 "$folder/node1.log")"
 	$lockctl ls --json | jq -r '.locks[] | "\(.name) \(.token)"' >"$folder/locks" || fail "ls failed"
 	while read -r state name token; do
 		if [ "$state" = held ]; then

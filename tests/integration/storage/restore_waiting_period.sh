@@ -15,8 +15,8 @@ expect_waiting_period() {
 
 for groups in 1 2; do
 	node_start 1 --groups $groups || fail "the node does not start"
-	eventually 30 "$lockctl" lock first -- true || fail "the cluster does not serve"
-	[ $groups = 1 ] || eventually 30 "$lockctl" cluster move job --to 2 || fail "the lock does not move to group 2"
+	eventually "$lockctl" lock first -- true || fail "the cluster does not serve"
+	[ $groups = 1 ] || eventually "$lockctl" cluster move job --to 2 || fail "the lock does not move to group 2"
 
 	expect_exit 0 "$lockctl" lock job --ttl 5m -- true
 	expect_waiting_period "$folder/session$groups" 300
@@ -31,7 +31,7 @@ for groups in 1 2; do
 	rm -r "$folder/node1"
 	mv "$folder/lease$groups.data" "$folder/node1"
 	node_start 1 || fail "the restored node does not start"
-	eventually 30 "$lockctl" ls || fail "the restored node does not serve"
+	eventually "$lockctl" ls || fail "the restored node does not serve"
 	"$lockctl" lease acquire job --wait 2s && fail "the lock is granted during the waiting period"
 	expect_exit 0 "$lockctl" cluster resume --yes
 	expect_exit 0 "$lockctl" lease acquire job --wait 30s

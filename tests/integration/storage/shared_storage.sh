@@ -10,7 +10,7 @@ cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl
 trap trace_clean EXIT
 for i in 1 2 3; do node_start $i --groups 3 --reserve-mib 1; done
-cluster_wait_leader 20 >/dev/null || fail "no leader"
+cluster_wait_leader >/dev/null || fail "no leader"
 
 holders=()
 for i in 1 2 3 4 5 6; do
@@ -25,14 +25,14 @@ for i in 7 8 9; do
 done
 tokens() { $lockctl ls kept --json | jq -r '[.locks[] | "\(.name) \(.token)"] | sort | join(" ")'; }
 all_are_held() { [ "$(tokens | wc -w)" -eq 18 ]; }
-eventually 60 all_are_held || fail "the locks were not acquired"
+eventually all_are_held || fail "the locks were not acquired"
 kept=$(tokens)
 
 delay_syncs() {
 	local i
 	trace_begin "${node_pid[1]}" "$folder/trace" -p "${node_pid[2]}" -p "${node_pid[3]}" -e trace=fdatasync,fsync \
 		-e "inject=fdatasync,fsync:delay_enter=$(($1 * 1000))"
-	for i in 2 3; do eventually 10 is_traced "${node_pid[$i]}" || fail "strace did not attach to node $i"; done
+	for i in 2 3; do eventually is_traced "${node_pid[$i]}" || fail "strace did not attach to node $i"; done
 }
 # Enough names to reach every group.
 use_locks() {
@@ -49,7 +49,7 @@ delay_syncs 600000
 ! use_locks stalled 13s || fail "void: locks were granted during the stall"
 grep -q 'event=disk-stalled' "$folder"/node*.log || fail "void: no node has noticed the stall"
 trace_end
-eventually 30 use_locks after 5s || fail "no lock is granted after the stall"
+eventually use_locks after 5s || fail "no lock is granted after the stall"
 [ "$(tokens)" = "$kept" ] || fail "after the stall, $(tokens) is held instead of $kept"
 for pid in "${holders[@]}"; do
 	kill -0 "$pid" 2>/dev/null || fail "a holder has given up: $(cat "$folder"/kept-*.err)"
@@ -59,7 +59,7 @@ wait "${holders[@]}"
 grep -q "warning the disk is slow.* data=$folder/node[123] write_ms=" "$folder"/node*.log ||
 	fail "the log does not name the slow disk"
 
-leader=$(cluster_wait_leader 20) || fail "no leader"
+leader=$(cluster_wait_leader) || fail "no leader"
 delay_syncs 500
 began=$(now_ms)
 node_kill "$leader"
@@ -68,7 +68,7 @@ has_new_leader() {
 	now=$(cluster_leader)
 	[ -n "$now" ] && [ "$now" != "$leader" ]
 }
-eventually 30 has_new_leader || fail "no leader is elected with slow syncs"
+eventually has_new_leader || fail "no leader is elected with slow syncs"
 expect_fast "an election with slow syncs" $(($(now_ms) - began)) 8000
 use_locks slow 40s || fail "no lock is granted with slow syncs"
 trace_end

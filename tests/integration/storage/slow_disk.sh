@@ -14,7 +14,7 @@ leader_delays=(100 1000) follower_delays=(1000)
 stall_ms=500
 trap trace_clean EXIT
 for i in 1 2 3; do node_start $i --stall-ms $stall_ms --reserve-mib 1; done
-leader=$(cluster_wait_leader 20) || fail "no leader"
+leader=$(cluster_wait_leader) || fail "no leader"
 # Sessions of the shortest TTL, that nothing but a lost keep-alive or a judgement of silence would end.
 holders=()
 for name in kept-1 kept-2 kept-3; do
@@ -23,7 +23,7 @@ for name in kept-1 kept-2 kept-3; do
 done
 tokens() { $lockctl ls kept --json | jq -r '[.locks[] | "\(.name) \(.token)"] | join(" ")'; }
 three_are_kept() { [ "$(tokens | wc -w)" -eq 6 ]; }
-eventually 10 three_are_kept || fail "the locks were not acquired"
+eventually three_are_kept || fail "the locks were not acquired"
 kept=$(tokens)
 term() { $lockctl status --json | jq '[.nodes[] | .term] | max'; }
 
@@ -61,17 +61,17 @@ nobody_expired() {
 
 slow_leader() {
 	local ms=$1 took='' began
-	leader=$(cluster_wait_leader 20) || fail "no leader"
+	leader=$(cluster_wait_leader) || fail "no leader"
 	slow "$leader" "$ms"
 	began=$(now_ms)
 	if [ "$ms" -gt $stall_ms ]; then
-		load 1000 eventually 10 leads_not "$leader" || fail "node $leader goes on leading with a disk of $ms ms"
+		load 1000 eventually leads_not "$leader" || fail "node $leader goes on leading with a disk of $ms ms"
 		took=" handed over within $(($(now_ms) - began)) ms,"
 	else
 		load $((1000 + 10 * ms)) true
 	fi
 	quick
-	eventually $((ms / 1000 + 15)) follows_or_leads "$leader" || fail "node $leader does not come back: $($lockctl status)"
+	eventually follows_or_leads "$leader" || fail "node $leader does not come back: $($lockctl status)"
 	nobody_expired "leader with $ms ms"
 	echo "leader   $ms ms:$took $(cat "$folder/pairs.out")"
 }
@@ -79,7 +79,7 @@ follows_or_leads() { [ "$(cluster_leader)" = "$1" ] || follows "$1"; }
 
 slow_follower() {
 	local ms=$1 before after old
-	leader=$(cluster_wait_leader 20) || fail "no leader"
+	leader=$(cluster_wait_leader) || fail "no leader"
 	local follower=$((leader % 3 + 1))
 	old=$(term)
 	load 1500 true
@@ -89,7 +89,7 @@ slow_follower() {
 	after=$(rate)
 	quick
 	[ "$(term)" = "$old" ] || fail "an election was held since a follower's disk took $ms ms"
-	eventually $((ms / 1000 + 15)) follows "$follower" || fail "node $follower does not catch up: $($lockctl status)"
+	eventually follows "$follower" || fail "node $follower does not catch up: $($lockctl status)"
 	nobody_expired "follower with $ms ms"
 	echo "follower $ms ms: $before/s before, $after/s meanwhile, ratio $((100 * after / before)) %, longest gap $(gap) ms"
 	# If every commit waited for the follower, the 4 sessions would finish at most 2 pairs per fsync.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 # Unmodified Redis lock libraries against lockd-redis and redis-server. scripts/search.sh runs gitea.sh.
-integration_test(run full 600 NAME redis.clients.libraries ARGS libraries)
-integration_test(run full 600 NAME redis.clients.counter ARGS counter)
-integration_test(comparison full 600 NAME redis.clients.comparison WAITS)
+integration_test(run full NAME redis.clients.libraries ARGS libraries)
+integration_test(run full NAME redis.clients.counter ARGS counter)
+integration_test(comparison full NAME redis.clients.comparison WAITS)
