@@ -42,14 +42,14 @@ done
 # The holder is stopped, so only the cluster can release its locks.
 for g in 1 2 3; do
 	hold "ended$g/{g3}" "ended$g/{g2}" "ended$g/{g1}" --ttl 1h -- sleep 3600
-	kill -STOP $!
+	freeze $!
 	expect_exit 0 client session end "$(client show "ended$g/{g$g}" --json | jq -r .holder.id)" --now
 	expect_exit 0 client lock "ended$g/{g$g}" --try -- true
 	# With 27a7588 on either side, sub-sessions have no parent. The holder closes the others when it notices.
-	kill -CONT $!
-	expect_exit 0 client lock "ended$g/{g1}" "ended$g/{g2}" "ended$g/{g3}" --wait 20s -- true
+	thaw $!
+	expect_exit 0 client lock "ended$g/{g1}" "ended$g/{g2}" "ended$g/{g3}" --wait $patience -- true
 done
 hold 'evicted/{g3}' 'evicted/{g2}' --ttl 3s -- sleep 3600
 expect_exit 0 client session end "$(client show 'evicted/{g2}' --json | jq -r .holder.id)"
-expect_exit 0 client lock 'evicted/{g2}' 'evicted/{g3}' --wait 20s -- true
+expect_exit 0 client lock 'evicted/{g2}' 'evicted/{g3}' --wait $patience -- true
 expect_exit 79 wait $!

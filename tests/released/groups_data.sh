@@ -12,7 +12,7 @@ expect_reconciled_rules
 expect_populated "$folder/facts"
 is_recalled() { lockctl history "$1" --json | jq -e 'any(.history[]; .event == "recalled")'; }
 eventually is_recalled 'max-hold/{g3}' || fail "the max-hold timer does not expire"
-expect_exit 0 lockctl lock 'short-cooldown/{g2}' --wait 20s -- true
+expect_exit 0 lockctl lock 'short-cooldown/{g2}' --wait $patience -- true
 # The directory now has rows and log entries of both releases.
 node_kill 1
 node_start 1

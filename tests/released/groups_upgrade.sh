@@ -63,4 +63,4 @@ expect_populated "$folder/facts"
 
 # A session that was opened before the upgrade can be ended in all of its groups.
 expect_exit 0 lockctl session end "$(lockctl show 'multi/{g2}' --json | jq -r .holder.id)" --now
-expect_exit 0 lockctl lock 'multi/{g2}' 'multi/{g3}' --wait 10s -- true
+expect_exit 0 lockctl lock 'multi/{g2}' 'multi/{g3}' --wait $patience -- true

@@ -4,12 +4,13 @@
 source=$build/$commit
 
 # build_release TARGET…: builds the release in $source/build. Exits 77 if the history is not available, as in a shallow
-# clone or a source archive.
+# clone or a source archive. The caller can replace the compiler's flags by setting $cflags.
 build_release() {
 	git -C "$here" cat-file -e "$commit^{commit}" 2>/dev/null || { echo "skipped: the Git history lacks $commit"; exit 77; }
 	mkdir -p "$source"
 	git -C "$here/../.." archive "$commit" | tar -x -C "$source"
-	cmake -S "$source" -B "$source/build" -G Ninja -DCMAKE_BUILD_TYPE=Debug -DCMAKE_C_FLAGS_DEBUG=-O0 >/dev/null
+	cmake -S "$source" -B "$source/build" -G Ninja -DCMAKE_BUILD_TYPE=Debug -DCMAKE_C_FLAGS_DEBUG="${cflags:--O0}" \
+		-DCMAKE_BUILD_RPATH_USE_ORIGIN=ON >/dev/null
 	cmake --build "$source/build" -j "$(nproc)" --target "$@" | tail -n 20
 }
 

@@ -1,17 +1,25 @@
 # SPDX-License-Identifier: Apache-2.0
-# Sourced by the tests of compatibility with 026181a, which has leases by name and state machine version 10. $old is the
-# build directory of that release (see leases_build_and_run.sh).
+# Sourced by the tests of compatibility with the releases that have leases by name. $release is the commit: 026181a has
+# state machine version 10, and 3e22e30 has version 11. $old is the build directory of that release, or the directory
+# `old` of its archive (see make_leases_fixture.sh).
 . "$(dirname "${BASH_SOURCE[0]}")/groups.bash"
 
+# The tests of the library in tests/integration that an archive contains as programs.
+# shellcheck disable=SC2034 # The scripts that source this file use it.
+library_programs=(locks/lock_modes library/run_under_lock library/release_nowait library/gateway_calls)
+
+release_has_updates() { [ "${release:?}" != 026181a ]; }
 token_of() { lockctl show "$1" --json | jq -r .token; }
 lease_field() { lockctl show "$1" --json | jq -r "$2"; }
 
 # Creates in each group of the old cluster a renewed lease with options, and a revoked one. One more lease has moved.
+# If the release can, it changes the TTL and the value of each renewed lease.
 populate_leases() {
-	local g
+	local g request_id=() update=()
+	! release_has_updates || request_id=(--request-id first) update=(--ttl 2h --value updated)
 	for g in 1 2 3; do
-		expect_exit 0 old_lockctl lease acquire "lease/{g$g}" "value $g" --ttl 1h --delay 1h
-		expect_exit 0 old_lockctl lease renew "lease/{g$g}" "$(<"$folder/out")"
+		expect_exit 0 old_lockctl lease acquire "lease/{g$g}" "value $g" --ttl 1h --delay 1h "${request_id[@]}"
+		expect_exit 0 old_lockctl lease renew "lease/{g$g}" "$(<"$folder/out")" "${update[@]}"
 		expect_exit 75 old_lockctl lease acquire "lease/{g$g}" --ttl 2h --try
 		expect_exit 0 old_lockctl lease acquire "revoked/{g$g}" --ttl 1h
 		expect_exit 0 old_lockctl break "revoked/{g$g}"
@@ -38,7 +46,7 @@ expect_leases() {
 	done
 }
 
-# The leases of the old release accept the updates of state machine version 11.
+# The leases of the old release accept updates, which need state machine version 11.
 update_leases() {
 	local name token
 	for name in lease/\{g{1,2,3}\} moved-lease; do

@@ -9,7 +9,7 @@ build_release lockd lockctl lockd-web successor lock_modes released-calls
 combine new-nodes "$source/build" lockd "$build"
 combine new-library "$source/new-nodes" client-lib "$build"
 
-"$here/leases_upgrade.sh" "$build" "$source/build"
+"$here/leases_upgrade.sh" "$build" $commit "$source/build"
 "$here/groups_clients.sh" "$build" "$source/build"
 "$here/groups_clients.sh" "$source/build" "$build"
 

@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# leases_upgrade.sh BUILD OLD_BUILD: a rolling upgrade from 026181a with three groups keeps holders, waiters and leases.
-# Meanwhile, lockctl of both releases compete for one lease, and the nodes of both releases compute the same state.
+# leases_upgrade.sh BUILD RELEASE [OLD_BUILD]: a rolling upgrade from the release with three groups keeps holders,
+# waiters and leases. Meanwhile, lockctl of both releases compete for one lease, and the nodes of both releases compute
+# the same state. Without OLD_BUILD, the programs come from the release's archive.
 . "$(dirname "$0")/leases.bash"
 cluster_begin "$1" 3
-export old=$2
+release=$2 old=${3:-}
+[ -n "$old" ] || archive=$(dirname "$0")/$release.tar.xz unpack old
 flags=(--groups 3 --checkpoint-log-entries 64 --trailing-log-entries 16) # a restarted node needs snapshots
 for i in 1 2 3; do old_node_start $i "${flags[@]}"; done
 place_tags
@@ -17,10 +19,10 @@ lease_facts old_lockctl >"$folder/lease-facts"
 work() {
 	local token
 	while [ -e "$folder/working" ]; do
-		token=$("$1" lease acquire 'contended/{g1}' --ttl 1m --wait 60s --timeout 60s) || return
+		token=$("$1" lease acquire 'contended/{g1}' --ttl 1m --wait $patience --timeout $patience) || return
 		echo "$token $1" >>"$folder/turns"
-		"$1" lease renew 'contended/{g1}' "$token" --timeout 60s || return
-		"$1" lease release 'contended/{g1}' "$token" --timeout 60s || return
+		"$1" lease renew 'contended/{g1}' "$token" --timeout $patience || return
+		"$1" lease release 'contended/{g1}' "$token" --timeout $patience || return
 		sleep 0.1
 	done
 }
@@ -44,8 +46,13 @@ replace() {
 }
 for step in '1 node_start' '1 old_node_start' '1 node_start' '2 node_start'; do
 	replace "${step% *}" "${step#* }"
-	! lockctl lease renew 'lease/{g1}' "$(token_of 'lease/{g1}')" --ttl 3s 2>"$folder/err" || fail "an update succeeded early"
-	expect_text "$folder/err" 'upgrade'
+	if release_has_updates; then
+		expect_exit 0 lockctl lease renew 'lease/{g1}' "$(token_of 'lease/{g1}')" --ttl 2h
+	else
+		! lockctl lease renew 'lease/{g1}' "$(token_of 'lease/{g1}')" --ttl 3s 2>"$folder/err" ||
+			fail "an update succeeded early"
+		expect_text "$folder/err" 'upgrade'
+	fi
 	id=$(now_ms)
 	expect_exit 0 lockctl lease acquire withdrawn --ttl 1h --request-id "$id" --try
 	expect_exit 0 lockctl lease release withdrawn --request-id "$id"

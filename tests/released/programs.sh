@@ -11,14 +11,14 @@ present=$bin
 serve() {
 	local what=$1
 	shift
-	timeout 60 "$@" >"$folder/out" 2>&1 || fail "$what: status $?: $(cat "$folder/out")"
+	timeout $patience "$@" >"$folder/out" 2>&1 || fail "$what: status $?: $(cat "$folder/out")"
 	echo "$what: $(tail -n 1 "$folder/out")"
 }
 # lockctl_works WHAT COMMAND…: checks the first release's lockctl flags, and the JSON fields that scripts read.
 lockctl_works() {
 	local what=$1
 	shift
-	serve "$what lock" "$@" lock scripts/job --ttl 10s --wait 10s --label job -- sh -c '[ "$LOCKD_TOKEN" -gt 0 ] && [ "$LOCKD_LOCK" = scripts/job ]'
+	serve "$what lock" "$@" lock scripts/job --ttl 10s --wait $patience --label job -- sh -c '[ "$LOCKD_TOKEN" -gt 0 ] && [ "$LOCKD_LOCK" = scripts/job ]'
 	serve "$what campaign" "$@" campaign scripts/leader value --try -E 3 -- "$@" leader scripts/leader
 	serve "$what status" "$@" status
 	serve "$what members" "$@" cluster members

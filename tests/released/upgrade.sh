@@ -34,7 +34,7 @@ follows() { $lockctl cluster members --json | jq -e --argjson n "$1" '[.members[
 serves() {
 	local revision i
 	at_work "$1"
-	expect_exit 0 "$lockctl" lock halfway --wait 10s -- true
+	expect_exit 0 "$lockctl" lock halfway --wait $patience -- true
 	revision=$($lockctl ls --json | jq -r .answer.revision)
 	for i in 1 2 3; do expect_exit 0 "$lockctl" ls --read session --at-least "$revision" --node $i; done
 }
