@@ -8,7 +8,7 @@ cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl
 interfaces=(lockctl python http)
 for i in 1 2 3; do node_start $i || fail "node $i does not start"; done
-eventually "$lockctl" lease acquire first --ttl 10s || fail "the cluster does not serve"
+eventually "$lockctl" lease acquire first --ttl 10m --request-id first || fail "the cluster does not serve"
 web_start --act
 
 post() { curl -sS --fail-with-body "$url/v1/$1" -H 'Content-Type: application/json' -d "$2"; }

@@ -55,7 +55,7 @@ eventually has_leader || fail "no leader"
 old=$leader
 others=$(tr ' ' '\n' <<<"1 2 3" | grep -v "$old" | sed 's/.*/10.77.0.&:7600/' | paste -sd,)
 
-ip netns exec "$net-c" "$lockctl" lock kept --ttl 5s >/dev/null 2>"$folder/kept.err" &
+ip netns exec "$net-c" "$lockctl" lock kept --ttl "$(survivor_ttl 5)" >/dev/null 2>"$folder/kept.err" &
 holder=$!
 eventually at c show kept || fail "the lock was not acquired"
 token=$(at c show kept --json | jq -r .token)

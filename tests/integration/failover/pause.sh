@@ -6,16 +6,14 @@
 . "$(dirname "$0")/../harness/topology_setup.bash"
 setup_begin "$1" 3
 workers=4 lockctl=$bin/cli/lockctl
-# The failover must fit into the TTL, so the shortest TTL needs an idle machine.
-pause_s=10
-[ -z "${LOCKD_TEST_TIMING:-}" ] || pause_s=3
+pause_s=$(survivor_ttl 3)
 for i in 1 2 3; do node_start $i; done
 leader=$(cluster_wait_leader) || fail "no leader"
 
 declare -A token
 holders=()
 for name in kept-1 kept-2 kept-3; do
-	$lockctl lock $name --ttl ${pause_s}s 2>"$folder/$name.err" >/dev/null &
+	$lockctl lock $name --ttl "$pause_s" 2>"$folder/$name.err" >/dev/null &
 	holders+=($!)
 done
 token_of() { $lockctl show "$1" --json | jq -r .token; }
@@ -43,12 +41,13 @@ more_than() { [ "$(grants)" -gt "$1" ]; }
 eventually more_than 20 || fail "the workers do not get on"
 term=$($lockctl status --json | jq '[.nodes[] | .term] | max')
 
-kill -STOP "${node_pid[$leader]}"
+freeze "${node_pid[$leader]}"
 seen=$(grants)
 stopped=$(now_ms)
 eventually more_than $((seen + 20)) || fail "no grants while node $leader, the leader, is stopped"
+expect_fast "grants while the leader is stopped" $(($(now_ms) - stopped)) $((pause_s * 1000))
 while [ $(($(now_ms) - stopped)) -lt $((pause_s * 1000)) ]; do sleep 0.05; done
-kill -CONT "${node_pid[$leader]}"
+thaw "${node_pid[$leader]}"
 
 follows() {
 	$lockctl status --json | jq -e --argjson n "$leader" --argjson term "$term" \

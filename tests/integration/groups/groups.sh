@@ -36,7 +36,7 @@ node_start "$lost"
 
 # No group depends on a node after its removal.
 eventually members_are '1:voter 2:voter 3:voter' || fail "$($lockctl cluster members)"
-expect_exit 0 "$lockctl" --timeout 20s cluster remove 3
+expect_exit 0 "$lockctl" --timeout $patience cluster remove 3
 node_kill 3
 eventually all_are_led || fail "a group needs the node that was removed: $($lockctl status --json)"
 

@@ -35,19 +35,19 @@ eventually lead 1,2,3,4 || fail "the leaders are not spread"
 eventually has_logged 4 'event=link-broken peer=1 relay=[23]' || fail "the broken link is not logged"
 # Longer than the cluster lease.
 sleep 6
-expect_exit 0 "$lockctl" lock job --try --timeout 20s -- true
+expect_exit 0 "$lockctl" lock job --try --timeout $patience -- true
 refuses_stop() { "$lockctl" health --can-stop 4 | grep -q 'it leads group 4 and cannot check the voter'; }
 eventually refuses_stop || fail "$("$lockctl" health --can-stop 4)"
 # Group 4 grants this TTL only after it has seen the record in group 1.
-expect_exit 0 "$lockctl" lease acquire job --ttl 15m --try --timeout 20s
+expect_exit 0 "$lockctl" lease acquire job --ttl 15m --try --timeout $patience
 eventually "$lockctl" rule set anybody all || fail "the first rule does not reach every group"
 eventually "$lockctl" rule set anybody see,admin pay/ || fail "the second rule does not reach every group"
-expect_exit 77 "$lockctl" lock pay/june --try --timeout 20s -- true
+expect_exit 77 "$lockctl" lock pay/june --try --timeout $patience -- true
 expect_exit 0 "$lockctl" cluster move other --to 4
 
 # A client that reaches only node 1 is proxied to group 4's leader through a relay.
 for i in 2 3 4 5; do ip rule add pref 1 uidrange 0-0 dport "${client_port[i]}" blackhole; done
-expect_exit 0 "$lockctl" --endpoints "127.0.0.1:${client_port[1]}" lock other --try --timeout 20s -- true
+expect_exit 0 "$lockctl" --endpoints "127.0.0.1:${client_port[1]}" lock other --try --timeout $patience -- true
 
 while ip rule del pref 1 2>/dev/null; do :; done
 eventually has_logged 4 'event=link-restored peer=1' || fail "the direct link is not used again"

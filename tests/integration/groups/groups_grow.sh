@@ -49,9 +49,9 @@ expect_json '[.locks[].name] == ["job", "pair/a", "pair/b"]' ls
 expect_exit 77 $lockctl lock closed/door --try -- true
 
 # The locks of two holders move, and one holder is killed. The other holder's lease is renewed in the new group.
-$lockctl lock '{lease}lives' --ttl 6s >/dev/null &
+$lockctl lock '{lease}lives' --ttl 10s >/dev/null &
 lives=$!
-$lockctl lock '{lease}dies' --ttl 7s >/dev/null &
+$lockctl lock '{lease}dies' --ttl 11s >/dev/null &
 dies=$!
 await_json '.locks | length == 2' ls '{lease}'
 expect_exit 0 $lockctl cluster move '{lease}' --to 3

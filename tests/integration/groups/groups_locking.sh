@@ -36,7 +36,7 @@ wait $watch 2>/dev/null
 "$lockctl" lock many/7 >"$folder/holder" &
 holder=$!
 eventually grep -q many/7 "$folder/holder" || fail "many/7 is not granted"
-expect_exit 75 "$lockctl" lock "${names[@]}" --try -- true
+expect_exit 75 "$lockctl" lock "${names[@]}" --try --ttl 10m -- true
 only_one() { [ "$("$lockctl" ls many/ --json | jq '.locks | length')" -eq 1 ]; }
 eventually only_one || fail "a request that failed holds locks: $("$lockctl" ls many/)"
 
@@ -47,7 +47,7 @@ code=0
 wait $holder || code=$?
 [ $code -eq 79 ] || fail "a holder whose session was ended exits with $code"
 
-eventually "$bin/tests/integration/lock_modes" || fail "$("$bin/tests/integration/lock_modes" 2>&1)"
+expect_exit 0 "$bin/tests/integration/lock_modes"
 "$bin/tests/integration/lock_modes" 2>"$folder/err" &
 pid=$!
 kills=0

@@ -6,6 +6,7 @@
 #   doc_install BUILD             installs BUILD into an empty /usr/local; enters the temporary directory $work
 #   doc_commands FILE [HEADING]   prints the contents of the sh code blocks, starting at HEADING
 set -u
+. "$(dirname "${BASH_SOURCE[0]}")/../../../scripts/cluster.bash" # for $patience
 
 fail() {
 	echo "FAILED: $*" >&2

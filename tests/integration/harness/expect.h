@@ -5,12 +5,15 @@
 
 #include <lockd/lockd.h>
 
+#include <glob.h>
+#include <signal.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>
 
 /* Long enough that only a hang reaches it. */
-enum { PATIENCE_MS = 40000 };
+enum { PATIENCE_MS = 60000 };
 
 #define EXPECT(call, wanted) expect(call, wanted, #call, __FILE__, __LINE__)
 #define OK(call) expect(call, LOCKD_OK, #call, __FILE__, __LINE__)
@@ -35,6 +38,31 @@ static inline int64_t now_us(void) {
 
 	(void)clock_gettime(CLOCK_MONOTONIC, &now);
 	return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
+}
+
+static inline bool is_frozen(pid_t pid) {
+	char pattern[64];
+	bool frozen = true;
+	glob_t threads;
+
+	(void)snprintf(pattern, sizeof pattern, "/proc/%d/task/*/stat", (int)pid);
+	CHECK(glob(pattern, 0, NULL, &threads) == 0);
+	for (size_t i = 0; frozen && i < threads.gl_pathc; i++) {
+		FILE *file = fopen(threads.gl_pathv[i], "re");
+		char state = 0;
+
+		frozen = file && fscanf(file, "%*d (%*[^)]) %c", &state) == 1 && state == 'T';
+		if (file)
+			(void)fclose(file);
+	}
+	globfree(&threads);
+	return frozen;
+}
+
+/* Stops a process. kill() alone returns while its threads may still run. */
+static inline void freeze(pid_t pid) {
+	CHECK(kill(pid, SIGSTOP) == 0);
+	AWAIT(is_frozen(pid));
 }
 
 #endif

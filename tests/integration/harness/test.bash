@@ -59,6 +59,13 @@ expect_fast() {
 	[ -z "${LOCKD_TEST_TIMING:-}" ] || [ "$2" -le "$3" ] || fail "$1: $2 ms exceed the limit of $3 ms"
 }
 
+# survivor_ttl SECONDS: prints the TTL in seconds for a holder that must keep its lock through a fault. That it does so
+# with a short TTL is a limit on a duration, so only the timing run uses SECONDS. The test needs the option TIMED.
+survivor_ttl() { [ -n "${LOCKD_TEST_TIMING:-}" ] && echo "$1" || echo 10; }
+
+# die_holding NAME OPTION…: a holder is killed as soon as it has the lock. Its lease expires 3 s later.
+die_holding() { expect_exit 137 "$bin/cli/lockctl" lock "$@" --ttl 3s -- sh -c 'kill -KILL $PPID'; }
+
 has_ended() { ! kill -0 "$1" 2>/dev/null; }
 
 # peers_are I…: the nodes that are started from here on are configured with these

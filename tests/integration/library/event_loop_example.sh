@@ -14,7 +14,7 @@ eventually "$lockctl" show busy || fail "busy was not acquired"
 coproc "$bin/examples/loop" busy 2>"$folder/err"
 loop=$COPROC_PID
 # answers PATTERN: sends an empty line, and matches the reply against PATTERN.
-answers() { echo >&"${COPROC[1]}" && read -r -t 10 line <&"${COPROC[0]}" && [[ $line =~ $1 ]]; }
+answers() { echo >&"${COPROC[1]}" && read -r -t $patience line <&"${COPROC[0]}" && [[ $line =~ $1 ]]; }
 answers '^waiting$' || fail "it says '${line:-}'"
 eventually sh -c "$lockctl show busy --json | jq -e '.waiting == 1'" || fail "it does not queue"
 answers '^waiting$' || fail "it says '$line' in the queue"

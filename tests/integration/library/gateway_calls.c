@@ -103,25 +103,12 @@ static void test_ttl_covers_the_time(struct lockd_client *client) {
 	CHECK(lockd_lease_ttl_for(client, UINT32_MAX) > UINT32_MAX);
 }
 
-/* kill() returns before the process has stopped. */
-static bool is_stopped(void) {
-	char path[32], state = 0;
-	FILE *file;
-
-	(void)snprintf(path, sizeof path, "/proc/%d/stat", (int)node);
-	file = fopen(path, "re");
-	CHECK(file && fscanf(file, "%*s %*s %c", &state) == 1);
-	(void)fclose(file);
-	return state == 'T';
-}
-
 static void test_timeout_and_close(struct lockd_client *client) {
 	struct look patient = {0}, late = {0}, early = {0}, closed[2] = {0};
 	struct lockd_client *other;
 	int64_t began_us;
 
-	CHECK(kill(node, SIGSTOP) == 0);
-	AWAIT(is_stopped());
+	freeze(node);
 	began_us = now_us();
 	OK(lockd_look_async(client, "lock1", LOCKD_FOREVER, on_looked, &patient));
 	OK(lockd_look_async(client, "lock1", 400, on_looked, &late));

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { TIMEOUT_MS = 30000, GROUPS = 3 };
+enum { TIMEOUT_MS = 60000, GROUPS = 3 };
 
 static void move_away(struct lockd_client *client, const char *name) {
 	uint32_t slot = lockd_slot_of(name);

@@ -13,7 +13,7 @@ export ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_stack_use_after_return=1
 run_all() {
 	local openssl
 	for openssl in '' openssl; do
-		expect_exit 0 timeout 60 "$bin/tests/integration/process_rules" exit job $openssl
+		expect_exit 0 timeout $patience "$bin/tests/integration/process_rules" exit job $openssl
 		"$bin/cli/lockctl" lock job --wait 0s -- true || fail "the exit handler has not released the lock"
 	done
 	expect_exit 0 timeout 80 "$bin/tests/integration/process_rules"

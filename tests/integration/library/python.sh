@@ -17,7 +17,7 @@ grep -o 'skipped: .*' "$folder/out" || true
 awk -v out="$folder/shown" '/^```$/ {on = 0} on {print > (out n ".py")} /^```python$/ {on = 1; n++}' "$source/docs/PYTHON.md"
 [ -s "$folder/shown1.py" ] || fail "docs/PYTHON.md shows no programs"
 for program in "$folder"/shown*.py; do
-	expect_exit 0 timeout 30 "$python" -W always "$program"
+	expect_exit 0 timeout $patience "$python" -W always "$program"
 	[ ! -s "$folder/err" ] || fail "$(cat "$program" "$folder/err")"
 done
 expect_exit 0 "$python" -m pydoc lockd.Client

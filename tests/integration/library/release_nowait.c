@@ -131,20 +131,8 @@ static void test_run_finds_its_lock_free(void) {
 	lockd_close(client);
 }
 
-static bool is_stopped(pid_t pid) {
-	char path[32], state = 0;
-	FILE *stat;
-
-	(void)snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
-	stat = fopen(path, "r");
-	CHECK(stat && fscanf(stat, "%*s %*s %c", &state) == 1);
-	(void)fclose(stat);
-	return state == 'T';
-}
-
 static int stop_node(void *user, struct lockd_hold *hold) {
-	CHECK(kill(node, SIGSTOP) == 0);
-	AWAIT(is_stopped(node));
+	freeze(node);
 	return set_nowait(user, hold);
 }
 

@@ -15,7 +15,7 @@ expect_exit 0 "$bin/cli/lockctl" cert nodes "$folder/lockd.conf" --dir "$other"
 expect_exit 0 "$bin/cli/lockctl" cert user ann --dir "$other"
 # refused REASON SETTING…: the election example fails with REASON under these environment settings.
 refused() {
-	expect_exit 1 timeout 60 env "${@:2}" "$bin/examples/election" service address
+	expect_exit 1 timeout $patience env "${@:2}" "$bin/examples/election" service address
 	expect_text "$folder/err" "$1"
 }
 refused 'requires TLS' LOCKD_TLS_CA=off

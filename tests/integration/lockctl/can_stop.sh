@@ -18,7 +18,7 @@ await() { eventually "$@" || fail "timed out: $*: $($lockctl health)"; }
 delay_syncs() { trace_begin "${node_pid[3]}" "$folder/trace" -e trace=fdatasync -e "inject=fdatasync:delay_enter=$1"; }
 
 for i in 1 2 3; do start $i; done
-expect_exit 0 "$lockctl" health --wait 60s
+expect_exit 0 "$lockctl" health --wait $patience
 expect_text "$folder/out" '^1 more node can fail$'
 await has_metric 'lockd_failure_tolerance{group="2"} 1'
 expect_exit 64 "$lockctl" health --can-stop 9 --wait 1h
@@ -27,7 +27,7 @@ expect_exit 64 "$lockctl" health --can-stop 1 --can-stop 2
 expect_text "$folder/err" 'one node at a time'
 
 delay_syncs 600ms
-expect_exit 0 "$lockctl" health --can-stop 2 --wait 30s
+expect_exit 0 "$lockctl" health --can-stop 2 --wait $patience
 expect_text "$folder/out" '^node 2 can be stopped$'
 await answers 3 readyz '^ok'
 trace_end
@@ -45,13 +45,13 @@ await has_metric 'lockd_failure_tolerance 0'
 expect_exit 0 "$lockctl" status
 expect_text "$folder/err" 'node 3 is stalled: its disk'
 expect_text "$folder/err" 'no more nodes can fail'
-expect_exit 0 "$lockctl" health --can-stop 3 --wait 30s
+expect_exit 0 "$lockctl" health --can-stop 3 --wait $patience
 
 node_kill 2
 await health '[.health, .failure_tolerance] == ["unavailable", -1]'
 expect_exit 69 "$lockctl" health --can-stop 1
 
-$lockctl health --can-stop 1 --wait 60s --json >"$folder/waited" &
+$lockctl health --can-stop 1 --wait $patience --json >"$folder/waited" &
 waiter=$!
 trace_end
 start 2

@@ -18,13 +18,13 @@ expect_exit 127 $lockctl lock a -- /nonexistent/command
 expect_exit 0 $lockctl lock a --try -- true # released each time
 
 # Held elsewhere.
-$lockctl lock busy --ttl 3s -- sleep 60 &
+$lockctl lock busy --ttl 10m -- sleep 600 &
 holder=$!
 eventually $lockctl show busy || fail "busy was not acquired"
 expect_exit 75 $lockctl lock busy --try -- true
 expect_text "$folder/err" '^lockctl: '
 expect_exit 9 $lockctl lock busy --try -E 9 -- true
-expect_exit 75 $lockctl lock busy --wait 300ms --timeout 30s -- true
+expect_exit 75 $lockctl lock busy --wait 300ms --timeout $patience -- true
 expect_exit 0 $lockctl ls bu
 expect_text "$folder/out" 'NAME .*TOKEN'
 expect_text "$folder/out" '^busy '
@@ -42,21 +42,23 @@ eventually sh -c "$lockctl show busy --json | jq -e '.waiting == 1'" || fail "th
 second=$!
 eventually sh -c "$lockctl show busy --json | jq -e '.waiting == 2'" || fail "the second waiter does not queue"
 
-# A holder that dies is expired after its TTL, and the queue moves.
-pkill -KILL -P $holder sleep
-kill -KILL $holder
-wait $holder 2>/dev/null
+kill $holder
+wait $holder
 wait $first && wait $second || fail "a waiter failed"
 [ "$(tr '\n' ' ' <"$folder/order")" = "first second " ] || fail "order: $(cat "$folder/order")"
 
+# A holder that dies is expired after its TTL, and the queue moves.
+die_holding busy
+expect_exit 0 $lockctl lock busy --wait $patience -- true
+
 # A holder cut off from the cluster stops its command before the lease is over: 79.
-$lockctl lock cut --ttl 3s --kill-after 1s -- sh -c 'trap "echo stopped >$0; exit 0" TERM; while :; do sleep 0.05; done' "$folder/stopped" 2>"$folder/cut.err" &
+$lockctl lock cut --ttl 3s --kill-after 1s -- sh -c 'trap "echo stopped >$0; exit 0" TERM; touch $0.ready; while :; do sleep 0.05; done' "$folder/stopped" 2>"$folder/cut.err" &
 holder=$!
-eventually $lockctl show cut || fail "cut was not acquired"
-for i in 1 2 3; do kill -STOP "${node_pid[$i]}"; done
+eventually test -e "$folder/stopped.ready" || fail "cut was not acquired"
+freeze "${node_pid[@]}"
 wait $holder
 code=$?
-for i in 1 2 3; do kill -CONT "${node_pid[$i]}"; done
+thaw "${node_pid[@]}"
 [ $code -eq 79 ] || fail "exit $code instead of 79 after losing the lease: $(cat "$folder/cut.err")"
 [ -e "$folder/stopped" ] || fail "the command was not stopped"
 

@@ -33,8 +33,8 @@ sessions_are() {
 }
 for name in lease{1..8}; do expect_exit 0 "$lockctl" lease acquire "$name" --ttl 10m; done
 eventually sessions_are 13 || fail "wrong total with leases: $($lockctl health --json) $($lockctl session ls)"
-expect_exit 0 "$lockctl" cluster move a{1..6} lease{1,2} --to 1 --timeout 60s
-expect_exit 0 "$lockctl" cluster move a{7,8} lease{3,4} --to 2 --timeout 60s
+expect_exit 0 "$lockctl" cluster move a{1..6} lease{1,2} --to 1 --timeout $patience
+expect_exit 0 "$lockctl" cluster move a{7,8} lease{3,4} --to 2 --timeout $patience
 eventually sessions_are 13 || fail "wrong total after moves: $($lockctl health --json) $($lockctl session ls)"
 
 node_kill 3
@@ -66,7 +66,7 @@ eventually is_old || fail "a session read hides its age: $($lockctl ls --read se
 
 node_start 2
 # One call, because a second one would fail after a first one that timed out and took effect.
-expect_exit 0 "$lockctl" lease release outage "$lease" --timeout 60s
+expect_exit 0 "$lockctl" lease release outage "$lease" --timeout $patience
 expect_exit 0 wait $waiter
 await_health 1 '^degraded: 2 of 3 voters are up'
 eventually grep -q 'has a quorum again' "$folder/node1.log" || fail "node 1 does not log the return of the quorum"

@@ -90,9 +90,9 @@ node_start 1
 wait "$runner" || fail "exit $? for a step that waited for the cluster"
 
 # The lease outlasts a later one with the same TTL. In an outage, the step is killed although it ignores SIGTERM.
-acquire long 8s
+acquire long 10s
 start long ''
-expect_exit 0 "$lockctl" lease acquire unrenewed --ttl 8s
+expect_exit 0 "$lockctl" lease acquire unrenewed --ttl 10s
 expect_exit 0 "$lockctl" lock unrenewed -- true
 expect_exit 0 "$lockctl" check long "$token"
 node_kill 1

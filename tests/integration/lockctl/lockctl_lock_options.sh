@@ -19,8 +19,8 @@ expect_text "$folder/err" 'put -- before the command'
 expect_exit 64 "$lockctl" lock a a -- true
 
 # Shared locks and semaphores.
-"$lockctl" lock shared --shared -- sleep 60 &
-"$lockctl" lock pool --permits 2/3 -- sleep 60 &
+"$lockctl" lock shared --shared -- sleep 600 &
+"$lockctl" lock pool --permits 2/3 -- sleep 600 &
 eventually is_held shared && eventually is_held pool || fail "not held"
 expect_exit 0 "$lockctl" lock shared --shared --try -- true
 expect_exit 75 "$lockctl" lock shared --try -- true
@@ -52,11 +52,11 @@ expect_exit 1 "$lockctl" check pool "$token"
 # `why` marks a revoked holder that has not released yet, also if the lock has several holders.
 holders=()
 for i in 0 1; do
-	"$lockctl" lock pair --permits 1/2 --ttl 30s >"$folder/pair$i" &
+	"$lockctl" lock pair --permits 1/2 --ttl 10m >"$folder/pair$i" &
 	holders+=($!)
 	eventually grep -q '^pair ' "$folder/pair$i" || fail "holder $i has no permit"
 done
-kill -STOP "${holders[@]}"
+freeze "${holders[@]}"
 expect_exit 0 "$lockctl" break pair
 expect_exit 0 "$lockctl" why pair
 expect_text "$folder/out" 'renewal blocked'
@@ -65,7 +65,7 @@ kill -9 "${holders[@]}"
 
 # `why` names the lock that the first of several holders is waiting for. A slot move can reorder the holders.
 if [ "$setup" != moving ]; then
-	"$lockctl" lock '{w}b' -- sleep 60 &
+	"$lockctl" lock '{w}b' -- sleep 600 &
 	holders=($!)
 	eventually is_held '{w}b' || fail "{w}b is not held"
 	"$lockctl" lock '{w}a' '{w}b' --shared -- true &
@@ -78,11 +78,13 @@ fi
 
 # With --once-per, the first holder runs the command and starts the cooldown even if it fails. The waiter does not run
 # it.
-"$lockctl" lock nightly --once-per 1h -- sh -c "echo ran >>$folder/ran; sleep 1; exit 3" &
+"$lockctl" lock nightly --once-per 1h -- sh -c "echo ran >>$folder/ran; until [ -e $folder/end ]; do sleep 0.05; done; exit 3" &
 first=$!
 eventually is_held nightly || fail "nightly is not held"
 "$lockctl" lock nightly --once-per 1h -E 9 -- sh -c "echo ran >>$folder/ran" 2>/dev/null &
 second=$!
+eventually sh -c "'$lockctl' show nightly --json | jq -e '.waiting == 1'" || fail "the second host does not wait"
+touch "$folder/end"
 wait $first; [ $? -eq 3 ] || fail "the command's status is lost"
 wait $second; [ $? -eq 9 ] || fail "who waited did not hear that the lock rests"
 [ "$(cat "$folder/ran")" = ran ] || fail "it ran more than once"
@@ -96,7 +98,7 @@ expect_exit 0 "$lockctl" lock nightly --try -- true
 # A holder that releases after `break` starts the cooldown. After `break --now`, it can no longer do so.
 for how in "75 break" "0 break --now"; do
 	read -r expected verb <<<"$how"
-	"$lockctl" lock "revoked$expected" --once-per 1h -- sh -c "touch $folder/job$expected; exec sleep 60" 2>/dev/null &
+	"$lockctl" lock "revoked$expected" --once-per 1h -- sh -c "touch $folder/job$expected; exec sleep 600" 2>/dev/null &
 	eventually test -e "$folder/job$expected" || fail "the job has not started"
 	# shellcheck disable=SC2086 # The variable holds several arguments.
 	expect_exit 0 "$lockctl" $verb "revoked$expected"
@@ -106,15 +108,11 @@ done
 # No cooldown starts if the command cannot be executed or the holder is killed.
 expect_exit 127 "$lockctl" lock nightly --once-per 1h -- /nonexistent
 expect_exit 0 "$lockctl" lock nightly --try -- true
-"$lockctl" lock nightly --once-per 1h --ttl 3s -- sleep 60 &
-eventually is_held nightly || fail "nightly is not held"
-kill -9 $!
+die_holding nightly --once-per 1h
 # A lock-delay is the opposite: it starts after the holder is killed, but not after a release.
 expect_exit 0 "$lockctl" lock delayed --delay 1h -- true
-"$lockctl" lock delayed --delay 1h --ttl 3s -- sleep 60 &
-eventually is_held delayed || fail "delayed is not held"
-kill -9 $!
-expect_exit 0 "$lockctl" lock nightly --wait 20s -- true
+die_holding delayed --delay 1h
+expect_exit 0 "$lockctl" lock nightly --wait $patience -- true
 eventually sh -c "'$lockctl' why delayed | grep -q 'is in cooldown'" || fail "no delay: $("$lockctl" why delayed)"
 expect_exit 75 "$lockctl" lock delayed --try -- true
 
@@ -129,7 +127,7 @@ kill $leader $standby
 
 # Recall, revocation, max-hold and session termination.
 for how in recall break "break --now"; do
-	"$lockctl" lock deploy -- sleep 60 2>"$folder/deploy" &
+	"$lockctl" lock deploy -- sleep 600 2>"$folder/deploy" &
 	eventually is_held deploy || fail "deploy is not held"
 	# shellcheck disable=SC2086 # The variable holds several arguments.
 	expect_exit 0 "$lockctl" $how deploy
@@ -140,7 +138,7 @@ expect_exit 79 "$lockctl" lock deploy --max-hold 300ms -- sleep 60
 expect_exit 1 "$lockctl" recall deploy
 "$lockctl" lock deploy >"$folder/holder" &
 eventually is_held deploy || fail "deploy is not held"
-kill -STOP $!
+freeze $!
 expect_exit 0 "$lockctl" session end "$("$lockctl" show deploy --json | jq -r .holder.id)" --now
 expect_exit 0 "$lockctl" lock deploy --try -- true
 kill -9 $!

@@ -51,7 +51,7 @@ exits impatient 69
 expect_text "$folder/impatient.err" 'another host may run the job again'
 
 # These processes stay cut off until their sessions have expired on the cluster.
-kill -STOP "${pid[expired]}" "${pid[overtaken]}" "${pid[delayed]}"
+freeze "${pid[expired]}" "${pid[overtaken]}" "${pid[delayed]}"
 node_start 1
 for name in short long; do
 	exits $name 0
@@ -59,11 +59,11 @@ for name in short long; do
 done
 for name in delayed expired overtaken killed; do
 	eventually is_free $name || fail "the session that holds $name does not expire"
-	[ $name != delayed ] || kill -CONT "${pid[delayed]}"
+	[ $name != delayed ] || thaw "${pid[delayed]}"
 done
 is_skipped killed --delay 1h --try
 expect_exit 0 "$lockctl" lock overtaken --once-per 1h -- true
-kill -CONT "${pid[expired]}" "${pid[overtaken]}"
+thaw "${pid[expired]}" "${pid[overtaken]}"
 exits expired 0
 is_skipped expired
 exits delayed 0

@@ -16,7 +16,7 @@ shows() {
 	local words=()
 	until [ "$1" = -- ]; do words+=("$1") && shift; done
 	shift
-	timeout 60 "$lockctl" "$@" >"$folder/out" 2>&1
+	timeout $patience "$lockctl" "$@" >"$folder/out" 2>&1
 	! grep -qP '[\x{200b}-\x{200f}\x{202a}-\x{202e}\x{2060}-\x{206f}]' "$folder/out" || fail "$* hides something: $(cat -v "$folder/out")"
 	for word in "${words[@]}"; do grep -qF -- "$word" "$folder/out" || fail "$* shows no $word: $(cat "$folder/out")"; done
 }

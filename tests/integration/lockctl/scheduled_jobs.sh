@@ -42,18 +42,14 @@ tick slow 0 --once-per 100ms
 sleep 0.2
 touch "$folder/slow.end"
 ran_once slow
-expect_exit 0 "$lockctl" lock slow --wait 10s -- true
+expect_exit 0 "$lockctl" lock slow --wait $patience -- true
 # The job's own exit status 79 does not mean that the lease was lost.
 tick own-status 79 --once-per 1h
 touch "$folder/own-status.end"
 ran_once own-status
 
 # A waiter runs the job after the lock-delay of a holder that has died.
-"$lockctl" lock delayed --once-per 1h --delay 1s --ttl 3s >/dev/null &
-holder=$!
-eventually has_waiters delayed 0 || fail "the first host does not get the lock"
-kill -KILL $holder
-wait $holder 2>/dev/null
+die_holding delayed --once-per 1h --delay 1s
 expect_exit 0 "$lockctl" lock delayed --once-per 1h --delay 1s -- true
 expect_exit 75 "$lockctl" lock delayed --once-per 1h --delay 1s -- true
 
@@ -65,7 +61,7 @@ done
 
 if unshare --pid --fork --mount-proc true 2>/dev/null; then
 	# The orphan's entry in /proc exists until its parent reaps it.
-	expect_exit 7 timeout -s KILL 20 unshare --pid --kill-child --mount-proc "$lockctl" lock init -- \
+	expect_exit 7 timeout -s KILL $patience unshare --pid --kill-child --mount-proc "$lockctl" lock init -- \
 		sh -c 'orphan=$(sh -c "sleep 0.1 & echo \$!"); while [ -e /proc/$orphan ]; do sleep 0.05; done; exit 7'
 else
 	echo "skipped: reaping as process 1 needs a PID namespace"

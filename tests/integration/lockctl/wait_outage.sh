@@ -14,7 +14,8 @@ gives_up() {
 	status=$?
 	elapsed=$(($(now_ms) - begun))
 	[ $status = 69 ] || fail "exit $status instead of 69: $*"
-	((elapsed > $1 * 1000 - 50 && elapsed < $1 * 1000 + 3800)) || fail "gives up after $elapsed ms: $*"
+	((elapsed > $1 * 1000 - 50)) || fail "gives up after $elapsed ms: $*"
+	expect_fast "$*" $elapsed $(($1 * 1000 + 3800))
 }
 has_waiters() { "$lockctl" show busy --json | jq -e ".waiting == $1"; }
 has_sessions() { "$lockctl" session ls --json | jq -e ".sessions | length == $1"; }
@@ -33,9 +34,9 @@ for signal in STOP KILL; do
 		waiters+=($!)
 	done
 	eventually has_waiters 3 || fail "the waiters do not queue"
-	if [ $signal = STOP ]; then kill -STOP "${node_pid[1]}"; else node_kill 1; fi
+	if [ $signal = STOP ]; then freeze "${node_pid[1]}"; else node_kill 1; fi
 	for waiter in "${waiters[@]}"; do wait "$waiter" || exit 1; done
-	if [ $signal = STOP ]; then kill -CONT "${node_pid[1]}"; else node_start 1; fi
+	if [ $signal = STOP ]; then thaw "${node_pid[1]}"; else node_start 1; fi
 	eventually has_waiters 0 || fail "a waiter stays in the queue"
 	eventually has_sessions 1 || fail "a waiter's session stays"
 	expect_exit 0 "$lockctl" lock also --try -- true

@@ -6,10 +6,10 @@ setup_begin "$1" 3
 lockctl=$bin/cli/lockctl
 
 # With --wait, lockctl waits for a cluster that is not up yet, beyond the default timeout of five seconds.
-$lockctl lock early --wait 60s -- true 2>"$folder/early.err" &
+$lockctl lock early --wait $patience -- true 2>"$folder/early.err" &
 early=$!
 # A signal ends that wait, too.
-$lockctl lock never --wait 60s -- true 2>"$folder/never.err" &
+$lockctl lock never --wait $patience -- true 2>"$folder/never.err" &
 never=$!
 sleep 6
 kill -TERM $never

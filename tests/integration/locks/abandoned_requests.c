@@ -22,7 +22,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { TTL_MS = 3000, LONG_TTL_MS = 60000, PATIENCE_MS = 20000 };
+enum { TTL_MS = 3000, LONG_TTL_MS = 600000, PATIENCE_MS = 60000 };
 
 struct program {
 	struct lockd_client *client;

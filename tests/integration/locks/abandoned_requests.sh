@@ -12,8 +12,8 @@ story() {
 	local program=$COPROC_PID
 	while read -r word <&"${COPROC[0]}"; do
 		case $word in
-		stop) kill -STOP "${node_pid[1]}" ;;
-		continue) kill -CONT "${node_pid[1]}" ;;
+		stop) freeze "${node_pid[1]}" ;;
+		continue) thaw "${node_pid[1]}" ;;
 		kill) setup_await_move && node_kill 1 ;;
 		start) node_start 1 --listen-metrics 127.0.0.1:0 ;;
 		esac

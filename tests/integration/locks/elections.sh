@@ -10,12 +10,12 @@ cluster_leader_id=$(cluster_wait_leader) || fail "no leader"
 expect_exit 1 $lockctl leader svc
 $lockctl observe svc --json >"$folder/events" &
 observer=$!
-$lockctl campaign svc one:80 --ttl 5s >"$folder/one" 2>&1 &
+$lockctl campaign svc one:80 --ttl 10m >"$folder/one" 2>&1 &
 one=$!
 eventually $lockctl leader svc || fail "nobody was elected"
 expect_exit 0 $lockctl leader svc
 expect_text "$folder/out" 'one:80'
-$lockctl campaign svc two:80 --ttl 5s >"$folder/two" 2>&1 &
+$lockctl campaign svc two:80 --ttl 10m >"$folder/two" 2>&1 &
 two=$!
 eventually sh -c "$lockctl show svc --json | jq -e '.waiting == 1'" || fail "the second candidate does not queue"
 
@@ -49,7 +49,7 @@ wait $observer 2>/dev/null
 
 # Resuming from the first leader's revision shows what came after it, nothing twice.
 since=$(jq -r 'select(.value == "one:80") | .revision' "$folder/events")
-timeout 10 $lockctl observe svc --since "$since" --count 1 --json >"$folder/resumed" || fail "observe --since --count ended with $?"
+timeout $patience $lockctl observe svc --since "$since" --count 1 --json >"$folder/resumed" || fail "observe --since --count ended with $?"
 if [ "$setup" = moving ]; then
 	expect_text "$folder/resumed" '"kind":"gap"'
 else
@@ -57,7 +57,7 @@ else
 fi
 
 # An explicit gap when the history does not reach back that far.
-timeout 10 $lockctl observe svc --since 1 --count 1 --json >"$folder/gap" || fail "observe --since 1 ended with $?"
+timeout $patience $lockctl observe svc --since 1 --count 1 --json >"$folder/gap" || fail "observe --since 1 ended with $?"
 jq -e '.kind == "gap" or .kind == "leader"' "$folder/gap" >/dev/null || fail "gap: $(cat "$folder/gap")"
 
 # campaign with a command passes its code through.

@@ -27,21 +27,21 @@ done
 leader=$(cluster_wait_leader) || fail "no leader"
 followers=()
 for i in 1 2 3; do [ $i = "$leader" ] || followers+=("${node_pid[$i]}"); done
-kill -STOP "${followers[@]}"
-# If the default timeout of 5 s applied instead of the wait, timeout(1) would end the command.
-expect_exit 69 timeout 4.9 lockctl lease acquire deploy --ttl 15m --wait 1s \
-	--endpoints "127.0.0.1:${client_port[leader]}"
+freeze "${followers[@]}"
+began=$(now_ms)
+expect_exit 69 lockctl lease acquire deploy --ttl 15m --wait 1s --endpoints "127.0.0.1:${client_port[leader]}"
+expect_fast "a wait of 1 s, to which the default timeout of 5 s does not apply" $(($(now_ms) - began)) 4900
 kill "${waiters[@]}"
 for pid in "${waiters[@]}"; do expect_exit 143 wait "$pid"; done
 expect_text "$folder/err2" '^  lockctl lease release plain --request-id [0-9a-f]{32}$'
-kill -CONT "${followers[@]}"
+thaw "${followers[@]}"
 eventually lockctl lock first -- true || fail "the cluster does not return"
 eventually is_free deploy || fail "the failed acquire holds its lock"
 
 # The printed command works for any name and ID, and includes the connection options.
 for i in 0 1; do
 	expect_exit 0 lockctl lease release --request-id holder -- "${names[i]}"
-	expect_exit 0 lockctl lease acquire --ttl 1h --request-id "$id" --wait 20s -- "${names[i]}"
+	expect_exit 0 lockctl lease acquire --ttl 1h --request-id "$id" --wait $patience -- "${names[i]}"
 	expect_exit 0 env LOCKD_ENDPOINTS="$folder/no-socket" bash -c "$(tail -n 1 "$folder/err$i")"
 	is_free "${names[i]}" >/dev/null || fail "the lock is still held after: $(tail -n 1 "$folder/err$i")"
 done

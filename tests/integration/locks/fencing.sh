@@ -93,7 +93,7 @@ eventually test -e "$folder/first.has-read" || fail "the first holder: $(cat "$f
 kill -STOP -- "-$first"
 
 # The second holder resumes the first after reading the balance, and makes it try again after writing.
-expect_exit 0 "$bin/cli/lockctl" lock "$lock" --wait 20s -- bash -c '
+expect_exit 0 "$bin/cli/lockctl" lock "$lock" --wait $patience -- bash -c '
 	first_tries() {
 		touch "$folder/try.$1"
 		until [ -e "$folder/tried.$1" ]; do sleep 0.02; done

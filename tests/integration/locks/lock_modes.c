@@ -10,7 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { TIMEOUT_MS = 20000, TTL_MS = 5000 };
+enum { TIMEOUT_MS = 60000, TTL_MS = 600000 };
 
 static struct lockd_client *client;
 static struct lockd_session *a, *b;
@@ -101,15 +101,16 @@ static void rests(void) {
 
 	job.flags = LOCKD_UNLESS_RESTING;
 	EXPECT(lockd_acquire_with(a, &job, TIMEOUT_MS, &hold), LOCKD_OK);
-	EXPECT(lockd_hold_release(hold, 700, TIMEOUT_MS), LOCKD_OK);
 	begun = now_ms();
-	EXPECT(lockd_acquire_with(b, &job, TIMEOUT_MS, &hold), LOCKD_RESTING);
+	EXPECT(lockd_hold_release(hold, 700, TIMEOUT_MS), LOCKD_OK);
 	job.flags = 0;
 	EXPECT(lockd_acquire_with(b, &job, TIMEOUT_MS, &hold), LOCKD_OK);
-	CHECK(now_ms() - begun >= 600);
+	CHECK(now_ms() - begun >= 700);
 	EXPECT(lockd_hold_release(hold, 31 * 86400000U, TIMEOUT_MS), LOCKD_MISUSE); /* the hold stays usable */
 	EXPECT(lockd_hold_release_async(hold, 31 * 86400000U), LOCKD_MISUSE);
 	EXPECT(lockd_hold_release(hold, 3600000, TIMEOUT_MS), LOCKD_OK);
+	job.flags = LOCKD_UNLESS_RESTING;
+	EXPECT(lockd_acquire_with(b, &job, TIMEOUT_MS, &hold), LOCKD_RESTING);
 	EXPECT(lockd_give_order(client, &wake, TIMEOUT_MS), LOCKD_OK);
 	EXPECT(lockd_acquire_with(a, &job, TIMEOUT_MS, &hold), LOCKD_OK);
 	EXPECT(lockd_hold_release(hold, 0, TIMEOUT_MS), LOCKD_OK);

@@ -5,8 +5,8 @@
 . "$(dirname "$0")/../harness/topology_setup.bash"
 setup_begin "$1" 3
 for i in 1 2 3; do node_start $i; done
-cluster_wait_leader >/dev/null || fail "no leader"
-eventually "$bin/tests/integration/lock_modes" || fail "$("$bin/tests/integration/lock_modes" 2>&1)"
+eventually "$bin/cli/lockctl" lock ready --shared -- true || fail "the cluster does not start"
+expect_exit 0 "$bin/tests/integration/lock_modes"
 
 "$bin/tests/integration/lock_modes" 2>"$folder/err" &
 pid=$!

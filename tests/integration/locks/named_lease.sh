@@ -19,7 +19,7 @@ acquire() {
 eventually "$lockctl" lock first -- true || fail "the cluster does not serve"
 
 # A lease excludes sessions and other leases, carries a value, and survives the loss of the Raft leader.
-acquire deploy 10.0.0.7:80 --ttl 1m
+acquire deploy 10.0.0.7:80 --ttl 10m
 first=$token
 expect_exit 75 "$lockctl" lock deploy --try -- true
 expect_text "$folder/err" 'held by [^,]*, lease, for '
@@ -40,8 +40,8 @@ expect_text "$folder/err" "holds a lease by name"
 setup_await_move
 leader=$(cluster_wait_leader)
 node_kill "$leader"
-expect_exit 0 "$lockctl" lease renew deploy "$first" --json --timeout 20s
-jq -e --arg token "$first" '.token == $token and .ttl_ms == 60000 and .lease_ms > 30000 and .lease_ms < 60000 and
+expect_exit 0 "$lockctl" lease renew deploy "$first" --json --timeout $patience
+jq -e --arg token "$first" '.token == $token and .ttl_ms == 600000 and .lease_ms > 300000 and .lease_ms < 600000 and
 	.recalled == false' "$folder/out" >/dev/null || fail "the renewal reports $(cat "$folder/out")"
 node_start "$leader"
 expect_exit 79 "$lockctl" lease renew deploy $((first + 1))
@@ -78,19 +78,19 @@ expect_exit 64 "$lockctl" lease acquire deploy -- make
 expect_exit 79 "$lockctl" lock native -- sh -c '"$0" lease release native "$LOCKD_TOKEN"' "$lockctl"
 
 # Recall, revocation and cooldown.
-acquire job --ttl 1m
+acquire job --ttl 10m
 expect_exit 0 "$lockctl" recall job
 expect_exit 0 "$lockctl" lease renew job "$token"
 expect_text "$folder/err" "has been recalled"
 expect_exit 0 "$lockctl" break job --now
 expect_exit 79 "$lockctl" lease renew job "$token"
-acquire job --ttl 1m
+acquire job --ttl 10m
 expect_exit 0 "$lockctl" lease release job "$token" --cooldown 1h
 expect_exit 75 "$lockctl" lease acquire job --try
 expect_text "$folder/err" cooldown
 
 # A request ID finds the same grant, and releases it in place of the token.
-acquire by-id --ttl 1m --request-id 'run 1'
+acquire by-id --ttl 10m --request-id 'run 1'
 expect_exit 0 "$lockctl" lease acquire by-id --try --request-id 'run 1'
 expect_text "$folder/out" "^$token$"
 expect_exit 75 "$lockctl" lease acquire by-id --try --request-id 'run 2'
@@ -108,7 +108,7 @@ expect_exit 0 "$lockctl" lease release by-id --request-id 'run 1'
 is_free by-id || fail "the request ID does not release the lease"
 
 # A renewal changes the TTL and the value, and keeps the token.
-acquire changed first --ttl 1m
+acquire changed first --ttl 10m
 expect_exit 0 "$lockctl" lease renew changed "$token" --ttl 2h --value second --json
 "$lockctl" show changed --json | jq -e --arg token "$token" --slurpfile lease "$folder/out" '.token == $token and
 	.value == "second" and (.holders[0] | .ttl_ms == 7200000 and .ttl_version == $lease[0].ttl_version and

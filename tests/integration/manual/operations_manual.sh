@@ -47,7 +47,7 @@ is_waiting() { members "any(.candidates[]; .node == $1)"; }
 is_healthy() { here 1 lockctl --timeout 1s health; }
 is_held() { here 1 lockctl show "$1"; }
 # shellcheck disable=SC2016 # The child expands the variable.
-token() { here 1 lockctl lock job --wait 60s -- sh -c 'echo $LOCKD_TOKEN'; }
+token() { here 1 lockctl lock job --wait $patience -- sh -c 'echo $LOCKD_TOKEN'; }
 
 has_members() {
 	await members "[.members[].node] | sort == [$1]"
@@ -124,7 +124,7 @@ on 2 systemctl stop by-hand
 
 section "Bootstrap, after a start without configuration"
 block 1 "lockd/BOOTSTRAPPING A CLUSTER.1"
-on 1 lockctl --endpoints 127.0.0.1 lock job --wait 60s -- true
+on 1 lockctl --endpoints 127.0.0.1 lock job --wait $patience -- true
 exits 74 1 lockd reset --config $conf --yes
 printed "in use by process"
 on 1 systemctl stop lockd
@@ -239,7 +239,7 @@ await lacks_quorum
 block 1 "OPERATIONS/One group.1"
 on 1 lockctl cluster resume --yes
 has_members 1,2,3
-on 1 lockctl lock jobs/import --wait 60s -- true
+on 1 lockctl lock jobs/import --wait $patience -- true
 old_token=$(token)
 
 # The restore precedes the recoveries, because it would need --epoch within minutes after them.

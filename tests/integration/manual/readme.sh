@@ -10,7 +10,7 @@ doc_install "$build"
 doc_commands "$source/README.md" "## A first lock" >typed
 [ "$(grep -c . typed)" -ge 10 ] || fail "README.md shows no commands"
 ln -s "$source/examples" examples
-timeout 60 bash -ex typed >out 2>&1 </dev/null || fail "a command of README.md ends with $?"
+timeout $patience bash -ex typed >out 2>&1 </dev/null || fail "a command of README.md ends with $?"
 grep -qx 'my turn' out || fail "the first lock"
 [ "$(grep -cE '^token [0-9]+$' out)" = 2 ] || fail "the tokens of the command and of the C program"
 [ "$(grep -c '^127.0.0.1:76[123]0 ' out)" = 3 ] || fail "three nodes"
@@ -26,7 +26,7 @@ for program in COMMAND backup.sh; do
 done
 # shellcheck disable=SC2016 # The backquotes are Markdown.
 sed -n 's/^| .* | `\(lockctl .*\)` |$/\1/p' "$source/README.md" | grep -v '^lockctl singleton ' >tasks
-PATH=$work/programs:$PATH timeout 60 bash -ex tasks >out 2>&1 </dev/null || fail "a task of README.md ends with $?"
+PATH=$work/programs:$PATH timeout $patience bash -ex tasks >out 2>&1 </dev/null || fail "a task of README.md ends with $?"
 [ "$(grep -cx 'ran under a lock' out)" = "$(grep -c ' -- ' tasks)" ] && [ -s tasks ] || fail "the commands of the tasks"
 
 # lint.documents compares the C block with examples/lock.c, which has run above.

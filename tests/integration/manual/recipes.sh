@@ -8,7 +8,7 @@ doc_isolate "$(realpath "$0")" "$build" "$source"
 doc_install "$build"
 
 /usr/local/sbin/lockd 2>lockd.log &
-lockctl lock ready --wait 10s -- true || fail "no cluster"
+lockctl lock ready --wait $patience -- true || fail "no cluster"
 ln -s "$source/examples" examples
 
 # follow PAGE: runs the page's commands in order, and writes their output to ./out.
@@ -16,7 +16,7 @@ follow() {
 	doc_commands "$source/docs/recipes/$1.md" >"$1.typed"
 	[ "$(grep -c . "$1.typed")" -ge 3 ] || fail "$1 shows no commands"
 	echo wait >>"$1.typed"
-	timeout 60 bash -e -o pipefail "$1.typed" >out 2>&1 </dev/null || fail "a command of $1 ends with $?"
+	timeout $patience bash -e -o pipefail "$1.typed" >out 2>&1 </dev/null || fail "a command of $1 ends with $?"
 	told=" $1"
 }
 # says N PATTERN: exactly N lines of the output must match PATTERN.

@@ -15,13 +15,13 @@ eventually $lockctl show kept || fail "the lock was not acquired"
 token=$($lockctl show kept --json | jq -r .token)
 
 # Nothing of this may happen.
-expect_exit 75 $lockctl cluster add 4 --timeout 10s
+expect_exit 75 $lockctl cluster add 4 --timeout $patience
 expect_text "$folder/err" '^lockctl: cluster add: the members are not ready for this change: node 4 has not connected'
 expect_exit 64 $lockctl cluster prefer 9 1
 expect_text "$folder/err" '^lockctl: cluster prefer: node 9 is not a member; see'
-expect_exit 75 $lockctl cluster change -1 -2 -3 --timeout 10s
+expect_exit 75 $lockctl cluster change -1 -2 -3 --timeout $patience
 expect_text "$folder/err" '^lockctl: cluster change: the members are not ready for this change: the change would leave the cluster without a voter'
-if $lockctl cluster transfer 9 --timeout 10s >"$folder/out" 2>"$folder/err"; then fail "leadership went to node 9"; fi
+if $lockctl cluster transfer 9 --timeout $patience >"$folder/out" 2>"$folder/err"; then fail "leadership went to node 9"; fi
 expect_text "$folder/err" '^lockctl: cluster transfer: .*the target node is not a voter'
 members_are "1:voter 2:voter 3:voter" || fail "a refused change has changed the members: $($lockctl cluster members)"
 

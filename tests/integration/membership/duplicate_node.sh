@@ -13,7 +13,7 @@ nodes_serve() { $lockctl status --json | jq -e '[.nodes[] | select(.applied != n
 copy_start() { # starts the copy in the background; copy_is_told waits for its exit
 	rm -rf "$folder/copy"
 	cp -a "$folder/latest" "$folder/copy"
-	timeout 60 "$lockd" --node 2 --data "$folder/copy" --listen-peer "127.0.0.1:$copy_peer" --listen-client "127.0.0.1:$copy_client" \
+	timeout $patience "$lockd" --node 2 --data "$folder/copy" --listen-peer "127.0.0.1:$copy_peer" --listen-client "127.0.0.1:$copy_client" \
 		"${peer_flags[@]}" 2>"$folder/copy.log" &
 	copy=$!
 }
@@ -47,10 +47,10 @@ copy_is_told "$is_a_copy"
 node2_serves "beside a copy"
 
 # The original is paused, and does not answer at its address, until the copy has connected to a peer.
-kill -STOP "${node_pid[2]}"
+freeze "${node_pid[2]}"
 copy_start
 eventually copy_has_called || fail "the copy does not call: $(cat "$folder/copy.log")"
-kill -CONT "${node_pid[2]}"
+thaw "${node_pid[2]}"
 copy_is_told "$is_a_copy|$is_old"
 node2_serves "after it stood still"
 

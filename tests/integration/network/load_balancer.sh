@@ -54,7 +54,7 @@ haproxy -db -f haproxy.cfg >haproxy.log 2>&1 &
 
 holders=()
 for n in 1 2 3 4 5 6; do
-	LOCKD_ENDPOINTS=$balancer "$lockctl" lock "lock$n" --ttl "${ttl_s}s" --wait 60s -- \
+	LOCKD_ENDPOINTS=$balancer "$lockctl" lock "lock$n" --ttl "${ttl_s}s" --wait $patience -- \
 		sh -c "touch held$n; until [ -e enough ]; do sleep 0.2; done" 2>>holders.log &
 	holders+=($!)
 done

@@ -37,8 +37,8 @@ hosts_are '::1 localhost' '127.0.0.1 localhost' '127.0.1.1 lock-1'
 # client_address LOG: prints the client address from that node's log.
 client_address() { sed -n 's/.* listening client=\([^ ]*\) .*/\1/p' "$folder/$1.log"; }
 silent=$(printf 'silent-%d:7600,' 1 2 3 4 5)
-expect_exit 0 timeout 20 "$lockctl" --endpoints "${silent}127.0.0.1:${client_port[1]}" lock a --try -- true
-expect_exit 69 timeout 20 "$lockctl" --endpoints silent:7600 --timeout 12s lock a --try -- true
+expect_exit 0 timeout $patience "$lockctl" --endpoints "${silent}127.0.0.1:${client_port[1]}" lock a --try -- true
+expect_exit 69 timeout $patience "$lockctl" --endpoints silent:7600 --timeout 12s lock a --try -- true
 expect_text "$folder/err" 'silent:7600: .*(no DNS server responded|DNS lookup timed out)'
 
 # By now node 1 has started several lookups of node 3. They must not delay its reconnection to node 2 or its shutdown.

@@ -62,16 +62,17 @@ endpoints_are 1 2 3
 expect_exit 0 "$lockctl" cluster transfer 3
 eventually eval '[ "$(cluster_leader)" = 3 ]' || fail "node 3 does not lead"
 endpoints_are 1
+ttl_s=$(survivor_ttl 3)
 # shellcheck disable=SC2094 # The first "held" is a lock name.
-"$lockctl" lock held --ttl 3s -- sh -c 'echo "$LOCKD_TOKEN"; while [ ! -e enough ]; do sleep 0.1; done; echo done' >held &
+"$lockctl" lock held --ttl "$ttl_s" -- sh -c 'echo "$LOCKD_TOKEN"; while [ ! -e enough ]; do sleep 0.1; done; echo done' >held &
 holder=$!
 eventually test -s held || fail "no lock over node 1"
 node_kill 3
-expect_exit 0 "$lockctl" lock other --wait 10s -- true
-sleep 3.5
+expect_exit 0 "$lockctl" lock other --wait $patience -- true
+sleep "$ttl_s.5"
 expect_exit 75 "$lockctl" lock held --try -- true
 touch enough
 wait $holder || fail "the holder has lost its lock with the leader"
 expect_text held 'done'
-expect_exit 0 "$lockctl" lock held --wait 5s -- true
+expect_exit 0 "$lockctl" lock held --wait $patience -- true
 echo "one node is enough"

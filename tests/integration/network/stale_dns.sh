@@ -50,7 +50,7 @@ cp -a "$folder/node3" "$folder/clone"
 printf '127.0.1.1 pod1\n127.0.1.3 pod2\n127.0.3.3 pod3\n' >"$folder/hosts"
 mount --bind "$folder/hosts" /etc/hosts
 clone=("$bin/lockd/lockd" --node 3 --data "$folder/clone" --listen-client 127.0.0.1:0 "${peer_flags[@]}")
-expect_exit 70 timeout 30 "${clone[@]}"
+expect_exit 70 timeout $patience "${clone[@]}"
 expect_text "$folder/err" 'node 3 already runs at pod3:7601'
 eventually all_are_current || fail "the clone has disturbed node 3"
 
@@ -60,7 +60,7 @@ cp -a "$folder/node3" "$folder/clone"
 clone_is_dialed() { ss -Htn state established 'src 127.0.3.3:7601' | grep -q .; }
 clone_is_accepted() { [ "$(grep -c 'peer reached' "$folder/clone.log")" -ge 2 ]; }
 # The original's connections stay open, but it does not answer on them, and accepts no new ones.
-kill -STOP "${node_pid[3]}"
+freeze "${node_pid[3]}"
 ip route add unreachable 127.0.2.3 table local
 "${clone[@]}" 2>"$folder/clone.log" &
 eventually clone_is_accepted || fail "the clone does not connect: $(cat "$folder/clone.log")"
@@ -68,6 +68,6 @@ eventually clone_is_accepted || fail "the clone does not connect: $(cat "$folder
 kill -KILL $!
 wait $! 2>/dev/null
 ip route del unreachable 127.0.2.3 table local
-kill -CONT "${node_pid[3]}"
+thaw "${node_pid[3]}"
 eventually all_are_current || fail "node 3 is no longer the member"
 echo ok

@@ -58,7 +58,7 @@ assert not any(name in file for name in ("libprotobuf-c.", "libxxhash.", "libmd.
 END
 take_locks() {
 	for method in git wheel; do
-		expect_exit 0 timeout 60 "$method/bin/python" lock.py "$version"
+		expect_exit 0 timeout $patience "$method/bin/python" lock.py "$version"
 	done
 }
 node_start 1

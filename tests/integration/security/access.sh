@@ -45,7 +45,7 @@ expect_exit 0 ann rule ls --json
 	"|anybody|see,lock |user:50001|see,lock,break,admin pay/|user:50001|see,lock,break,admin" ] || fail "$(cat "$folder/out")"
 
 # No command shows bob the locks under pay/.
-as 50001 "$lockctl" lock pay/june -- sleep 60 2>"$folder/june" &
+as 50001 "$lockctl" lock pay/june -- sleep 600 2>"$folder/june" &
 june=$!
 eventually ann show pay/june || fail "pay/june is not held"
 bob watch >"$folder/watched" 2>&1 &
@@ -94,7 +94,7 @@ expect_text "$folder/refused" 'observe: permission denied by the access rules: t
 expect_exit 0 ann rule remove user:50001 open
 
 # A waiter that loses its permission while it waits is not granted the lock.
-ann lock desk -- sleep 60 2>/dev/null &
+ann lock desk -- sleep 600 2>/dev/null &
 desk=$!
 eventually ann show desk || fail "desk is not held"
 bob lock desk -- true 2>"$folder/turned" &
@@ -151,14 +151,14 @@ expect_text "$folder/out" ' user:5000\* +none +3 +2 +- +-$'
 expect_exit 0 ann rule ls --json
 [ "$(jq -c '.rules[] | select(.sessions == 3) | [.waiters, .max_hold_ms]' "$folder/out")" = '[0,0]' ] ||
 	fail "$(cat "$folder/out")"
-bob lock '{g}1' -- sleep 60 2>/dev/null &
-bob lock '{g}2' -- sleep 60 2>/dev/null &
+bob lock '{g}1' -- sleep 600 2>/dev/null &
+bob lock '{g}2' -- sleep 600 2>/dev/null &
 eventually ann show '{g}1' && eventually ann show '{g}2' || fail "g1 and g2 are not held"
 expect_exit 70 bob lock '{g}3' --try -- true
 expect_text "$folder/err" 'limit'
 expect_exit 0 as 50003 "$lockctl" lock '{g}3' --try -- true
 expect_exit 0 ann rule set anybody see,lock short/ --max-hold 300ms
-as 50003 "$lockctl" lock short/x --ttl 3s -- sleep 60 2>/dev/null &
+as 50003 "$lockctl" lock short/x -- sleep 600 2>/dev/null &
 short=$!
 wait $short
 [ $? -eq 79 ] || fail "short/x is not taken back"

@@ -38,7 +38,7 @@ else
 fi
 # Connections that end during exit() cannot return their memory to OpenSSL.
 for i in $(seq 40); do
-	ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 timeout 30 "$programs/exit_while_connected" $((i * 211 % 5000)) 2>err || fail "program $i exited with status $? while it had open connections: $(cat err)"
+	ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 timeout $patience "$programs/exit_while_connected" $((i * 211 % 5000)) 2>err || fail "program $i exited with status $? while it had open connections: $(cat err)"
 done
 
 # TLS settings from a configuration file, and then from flags, which take precedence. Both reach a nested lockctl.

@@ -12,7 +12,7 @@ expect_exit 0 "$bin/cli/lockctl" cert user alice
 files=lockd-certs/nodes/1 alice=lockd-certs/users/alice
 node_start 1 --tls require --tls-ca $files/ca.crt --tls-cert $files/node.crt --tls-key $files/node.key
 export LOCKD_TLS_CA=$PWD/$alice/ca.crt LOCKD_TLS_CERT=$PWD/$alice/user.crt LOCKD_TLS_KEY=$PWD/$alice/user.key
-expect_exit 0 "$bin/cli/lockctl" lock ready --wait 10s -- true
+expect_exit 0 "$bin/cli/lockctl" lock ready --wait $patience -- true
 
 "$bin/tests/integration/connection_storm" "${client_port[1]}" "$clients" 60 "$LOCKD_TLS_CA" "$LOCKD_TLS_CERT" "$LOCKD_TLS_KEY" || fail "not all $clients clients got in"
 
@@ -26,5 +26,5 @@ rm go
 wait $load || fail "strangers hurt a program that was in: $(cat pairs.out)"
 cat pairs.out
 expect_fast "the longest gap" "$(sed -nE 's/.*longest gap ([0-9]+) ms.*/\1/p' pairs.out)" 3000
-expect_exit 0 "$bin/cli/lockctl" lock ready --wait 10s -- true
+expect_exit 0 "$bin/cli/lockctl" lock ready --wait $patience -- true
 echo ok

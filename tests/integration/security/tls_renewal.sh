@@ -46,7 +46,7 @@ expect_text node1.log 'the certificate is for other.example, but this node is re
 expect_exit 0 "$lockctl" ls
 
 # The revocation of a connected user applies while that certificate is rejected.
-"$lockctl" lock bobs --ttl 3s --tls-cert bob/user.crt --tls-key bob/user.key -- sleep 60 2>/dev/null &
+"$lockctl" lock bobs --ttl 3s --tls-cert bob/user.crt --tls-key bob/user.key -- sleep 600 2>/dev/null &
 bobs=$!
 eventually "$lockctl" show bobs || fail "bob does not get the lock"
 expect_exit 0 "$lockctl" cert revoke user:bob --dir ca
@@ -64,7 +64,7 @@ metric_is lockd_tls_reload_failed 0 || fail "the failure is still reported"
 
 # Only the clients learn that the node is revoked. An open connection is closed, and new ones are refused.
 cp ca/ca.crl client.crl
-"$lockctl" lock anns --ttl 3s --tls-crl client.crl -- sleep 60 2>/dev/null &
+"$lockctl" lock anns --ttl 3s --tls-crl client.crl -- sleep 600 2>/dev/null &
 anns=$!
 eventually "$lockctl" show anns || fail "ann does not get the lock"
 rm etc/node.crt && cp ca/nodes/1/node.crt etc

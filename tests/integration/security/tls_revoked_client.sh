@@ -21,14 +21,12 @@ eventually "$lockctl" show held || fail "ann does not get the lock"
 # start NAME COMMAND…: runs the command with Bob's certificate, and writes its output to the file NAME.
 declare -A pid
 start() {
-	LOCKD_TLS_CERT=bob/user.crt LOCKD_TLS_KEY=bob/user.key timeout 40 "${@:2}" >"$1" 2>&1 &
+	LOCKD_TLS_CERT=bob/user.crt LOCKD_TLS_KEY=bob/user.key timeout $((2 * patience)) "${@:2}" >"$1" 2>&1 &
 	pid[$1]=$!
 }
 start watch "$lockctl" watch
 start observe "$lockctl" observe held
 start top env TERM=xterm script -qefc "stty rows 24 cols 80; '$lockctl' top" /dev/null
-start lock "$lockctl" lock held --ttl 3s --timeout 5s -- true
-start lock_with_wait "$lockctl" lock held --ttl 3s --wait 1h -- true
 streams=()
 # Python cannot load a library that was built with a sanitizer.
 ldd "$lockctl" | grep -q 'lib[at]san' || streams=(watch observe aio_watch aio_observe)
@@ -42,12 +40,14 @@ done
 has_event() { "$lockctl" lock other -- true && [ -s watch ]; }
 has_waiters() { "$lockctl" show held --json | jq -e '.waiting == 2'; }
 eventually has_event || fail "the watch does not start"
-eventually has_waiters || fail "bob does not wait for the lock"
 eventually test -s observe || fail "the observation does not start"
 eventually grep -q held top || fail "top shows no lock: $(cat -v top)"
 for stream in "${streams[@]}"; do
 	eventually grep -q started "python_$stream" || fail "Python's $stream does not start: $(cat "python_$stream")"
 done
+start lock "$lockctl" lock held --ttl 3s --timeout 5s -- true
+start lock_with_wait "$lockctl" lock held --ttl 3s --wait 1h -- true
+eventually has_waiters || fail "bob does not wait for the lock"
 
 expect_exit 0 "$lockctl" cert revoke user:bob
 kill -HUP "${node_pid[1]}"

@@ -12,7 +12,7 @@ start() {
 	local own=$folder/certs/nodes/$1
 	node_start "$1" --listen-local "$folder/socket$1" --tls require --tls-ca "$own/ca.crt" --tls-cert "$own/node.crt" --tls-key "$own/node.key"
 }
-at() { "$lockctl" --endpoints "$folder/socket$1" --timeout 20s "${@:2}"; }
+at() { "$lockctl" --endpoints "$folder/socket$1" --timeout $patience "${@:2}"; }
 for i in 1 2 3; do start $i; done
 eventually at 1 rule test me lock x || fail "the cluster is not founded"
 

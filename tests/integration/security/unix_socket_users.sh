@@ -22,27 +22,27 @@ daemon=$(id -nu 1)
 node_start 1 --listen-local "$socket"
 eventually as 1 "$lockctl" lock ready -- true || fail "the socket does not serve: $(as 1 "$lockctl" lock ready -- true 2>&1)"
 
-as 1 "$lockctl" lock deploy -- sleep 60 2>"$folder/deploy" &
+as 1 "$lockctl" lock deploy -- sleep 600 2>"$folder/deploy" &
 eventually as 1 "$lockctl" show deploy || fail "deploy is not held"
 eventually as 54321 "$lockctl" break deploy --now || fail "deploy is not broken"
 expect_text "$folder/node1.log" 'event=audit who="user:54321" from=pid:[0-9]+ did=break lock="deploy" token=[0-9]+ revision=[0-9]+( group=[0-9]+)?$'
 wait $!
 
 # A lock name cannot inject a field into the audit record.
-as 1 "$lockctl" lock 'a" who="root' -- sleep 60 2>/dev/null &
+as 1 "$lockctl" lock 'a" who="root' -- sleep 600 2>/dev/null &
 eventually as 1 "$lockctl" recall 'a" who="root' || fail "not recalled"
 expect_text "$folder/node1.log" "event=audit who=\"user:$daemon\" from=pid:[0-9]+ did=recall lock=\"a\\\\\" who=\\\\\"root\" "
 wait $!
 
 # A TCP client is anonymous.
-LOCKD_ENDPOINTS=127.0.0.1:${client_port[1]} as 1 "$lockctl" lock deploy -- sleep 60 2>/dev/null &
+LOCKD_ENDPOINTS=127.0.0.1:${client_port[1]} as 1 "$lockctl" lock deploy -- sleep 600 2>/dev/null &
 eventually "$lockctl" show deploy || fail "deploy is not held"
 LOCKD_ENDPOINTS=127.0.0.1:${client_port[1]} expect_exit 0 as 1 "$lockctl" recall deploy
 expect_text "$folder/node1.log" 'event=audit who=anybody from=127.0.0.1:[0-9]+ did=recall lock="deploy" '
 wait $!
 
 # A killed node leaves its socket file behind. The restarted node replaces it, and clients reconnect.
-as 1 "$lockctl" lock kept --ttl 30s -- sleep 60 2>/dev/null &
+as 1 "$lockctl" lock kept --ttl 30s -- sleep 600 2>/dev/null &
 holder=$!
 eventually as 1 "$lockctl" show kept || fail "kept is not held"
 setup_await_move
@@ -55,7 +55,7 @@ wait $holder
 node_kill 1 TERM || fail "exit $? on SIGTERM"
 [ ! -e "$socket" ] || fail "the socket is left behind"
 
-expect_exit 1 timeout 10 "$bin/lockd/lockd" --data "$folder/other" --listen-client 127.0.0.1:0 --listen-peer 127.0.0.1:0 --listen-local /nonexistent/socket
+expect_exit 1 timeout $patience "$bin/lockd/lockd" --data "$folder/other" --listen-client 127.0.0.1:0 --listen-peer 127.0.0.1:0 --listen-local /nonexistent/socket
 expect_text "$folder/err" 'cannot listen on /nonexistent/socket: .*listen-local'
 expect_exit 64 "$bin/lockd/lockd" --listen-local socket
 expect_text "$folder/err" 'an absolute path'

@@ -16,7 +16,7 @@ token=$($lockctl show kept --json | jq -r .token)
 send() {
 	exec 3<>"/dev/tcp/127.0.0.1/$1" || fail "cannot connect to port $1"
 	cat >&3 2>/dev/null
-	timeout 10 cat <&3 >/dev/null
+	timeout $patience cat <&3 >/dev/null
 	local status=$?
 	exec 3>&- 3<&-
 	[ $status -ne 124 ] || fail "port $1 kept a connection open that sent garbage"

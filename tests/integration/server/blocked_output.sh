@@ -13,7 +13,7 @@ start_node() {
 	env "${@:2}" "$bin/lockd/lockd" --data "$folder/node1" --listen-client "$endpoints" --listen-peer 127.0.0.1:0 \
 		--listen-metrics "$metrics" 2>"$1" &
 	node=$!
-	expect_exit 0 "$lockctl" --timeout 20s lock job -- true
+	expect_exit 0 "$lockctl" --timeout $patience lock job -- true
 }
 # expect_clean_stop PID NAME
 expect_clean_stop() {

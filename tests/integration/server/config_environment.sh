@@ -50,11 +50,11 @@ eventually grep -q 'does not resolve to an address of this machine' "$log" ||
 	fail "the node does not outlast a stale address"
 echo '127.0.0.5 lockd-4.test' >"$folder/hosts"
 eventually grep -q 'opened: node=5 ' "$log" || fail "the node did not start as node 5"
-expect_exit 0 "$bin/cli/lockctl" --endpoints lockd-4.test:7600 lock a --wait 20s -- true
+expect_exit 0 "$bin/cli/lockctl" --endpoints lockd-4.test:7600 lock a --wait $patience -- true
 
 # The node does not wait for other errors, or for a name that is not its own.
-expect_exit 1 timeout 20 "$lockd" --data "$folder/other"
+expect_exit 1 timeout $patience "$lockd" --data "$folder/other"
 expect_text "$folder/err" 'cannot listen on lockd-4.test:7601: Address in use'
-expect_exit 1 timeout 20 "$lockd" --data "$folder/other" --listen-peer other.test:7601
+expect_exit 1 timeout $patience "$lockd" --data "$folder/other" --listen-peer other.test:7601
 expect_text "$folder/err" 'cannot listen on other.test:7601: the host name cannot be resolved'
 echo ok

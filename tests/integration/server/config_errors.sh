@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 1
 lockd=$bin/lockd/lockd lockctl=$bin/cli/lockctl conf=$folder/lockd.conf
-token() { $lockctl --timeout 10s lock "$1" -- sh -c 'echo "$LOCKD_TOKEN"'; }
+token() { $lockctl --timeout $patience lock "$1" -- sh -c 'echo "$LOCKD_TOKEN"'; }
 
 # A trailing comment is not part of the data directory's name. If an earlier version created a directory with the
 # comment in its name, lockd refuses to start and suggests a rename.
@@ -60,7 +60,7 @@ wait $node
 # A new cluster refuses to advertise a wildcard. An existing node starts with a warning, here in JSON.
 wild=(--peer "1 0.0.0.0:${peer_port[1]} 127.0.0.1:${client_port[1]}" --peer '2 127.0.0.1:1 127.0.0.1:2'
 	--listen-peer "127.0.0.1:${peer_port[1]}")
-expect_exit 1 timeout 10 "$lockd" --data "$folder/new" "${wild[@]}"
+expect_exit 1 timeout $patience "$lockd" --data "$folder/new" "${wild[@]}"
 expect_text "$folder/err" 'peer line of node 1 advertises 0.0.0.0:.*wildcard address in listen-peer'
 "$lockd" --data "$folder/data" "${wild[@]}" --log-format json >"$folder/node1.log" 2>&1 &
 node=$!
@@ -74,5 +74,5 @@ expect_exit 1 "$lockd" --data "$folder/new" --listen-peer "127.0.0.1:${peer_port
 expect_text "$folder/err" 'configured to use the address twice'
 expect_exit 1 "$lockd" --data "$folder/new" --listen-peer 192.0.2.1:7601
 expect_text "$folder/err" 'no interface of this machine has this address'
-expect_exit 1 timeout 10 "$lockd" --data "$folder/new" --listen-peer 127.0.0.1:0 --listen-client 127.0.0.1:0 --listen-local "$conf"
+expect_exit 1 timeout $patience "$lockd" --data "$folder/new" --listen-peer 127.0.0.1:0 --listen-client 127.0.0.1:0 --listen-local "$conf"
 expect_text "$folder/err" 'the path exists and is not a socket'

@@ -19,8 +19,8 @@ ask() {
 	local line
 	exec {http}<>"/dev/tcp/127.0.0.1/${metrics[$1]}" || return 1
 	printf '%s %s HTTP/1.1\r\nHost: test\r\n\r\n' "${3:-GET}" "$2" >&"$http"
-	read -r -t 10 -u "$http" _ status _ || { exec {http}>&-; return 1; }
-	while read -r -t 10 -u "$http" line && [ "$line" != $'\r' ]; do :; done
+	read -r -t $patience -u "$http" _ status _ || { exec {http}>&-; return 1; }
+	while read -r -t $patience -u "$http" line && [ "$line" != $'\r' ]; do :; done
 	cat <&"$http" >"$folder/body"
 	exec {http}>&-
 }
@@ -121,14 +121,14 @@ hurt=$((leader % 3 + 1)) away=()
 for i in 1 2 3; do [ $i = $hurt ] || away+=("${node_pid[$i]}"); done
 node_kill $hurt
 : >"$folder/node$hurt/raft.db"
-kill -STOP "${away[@]}"
+freeze "${away[@]}"
 with_metrics $hurt
 expect_answer $hurt /healthz 503 '^the data directory was corrupt'
 expect_answer $hurt /readyz 503 '^the data directory was corrupt'
 [ "$(figure $hurt lockd_restoring)" = 1 ] || fail "node $hurt does not count as being restored"
 expect_exit 0 $lockctl status --endpoints "127.0.0.1:${client_port[hurt]}" --timeout 3s
 expect_text "$folder/out" "DISK" && expect_text "$folder/out" "restoring from the other nodes: .*raft.db"
-kill -CONT "${away[@]}"
+thaw "${away[@]}"
 eventually answers $hurt /readyz 200 '^ok$' || fail "node $hurt is not ready again: $(cat "$folder/body")"
 expect_answer $hurt /healthz 200 '^ok$'
 [ "$(figure $hurt lockd_restoring)" = 0 ] || fail "node $hurt counts as being restored for ever"
@@ -156,7 +156,7 @@ for garbage in '\x16\x03\x01\x02' 'GET' 'GET /metrics HTTP/9\r\n\r\n' '\r\n\r\n\
 done
 exec {http}<>"/dev/tcp/127.0.0.1/${metrics[$leader]}"
 { printf 'GET /metrics HTTP/1.1\r\nX: '; head -c 1M /dev/zero | tr '\0' a; } >&"$http" 2>/dev/null
-read -r -t 10 -u "$http" _ status _ && [ "$status" = 200 ] && fail "a head of a megabyte is answered 200"
+read -r -t $patience -u "$http" _ status _ && [ "$status" = 200 ] && fail "a head of a megabyte is answered 200"
 exec {http}>&-
 silent=()
 for ((n = 0; n < 100; n++)); do

@@ -49,11 +49,11 @@ done < <(jq -r '.panels[] | .title as $title | .targets[] | [$title, .expr] | @t
 echo "$(jq '.panels | length' "$from/lockd-dashboard.json") panels have something to show"
 
 for i in 1 2 3; do
-	expect_exit 0 "$lockctl" health --can-stop $i --wait 60s
+	expect_exit 0 "$lockctl" health --can-stop $i --wait $patience
 	node_kill $i TERM
 	start $i
 done
-expect_exit 0 "$lockctl" health --wait 60s
+expect_exit 0 "$lockctl" health --wait $patience
 # The counter that includes leadership transfers exceeds the threshold of LockdLeaderUnsteady.
 eventually shows_something 'increase(lockd_raft_leader_changes_total[15m]) > 4' || fail "void: few leader changes"
 sleep 2 # two evaluations of the rules

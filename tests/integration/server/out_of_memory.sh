@@ -43,7 +43,7 @@ job=0
 serve_with() {
 	node_under=(env "LD_PRELOAD=$scarce" SCARCE_ON_SIGNAL=1 "$@")
 	node_start 1 || fail "no start"
-	$lockctl --timeout 10s lock before -- true || fail "no lock"
+	$lockctl --timeout $patience lock before -- true || fail "no lock"
 	kill -USR1 "${node_pid[1]}"
 	# Use a new name each time, because a lock that was held when the node exited stays held until its lease
 	# expires.
@@ -63,4 +63,4 @@ for ((n = 0; n < 60; n += 20 / step)); do serve_with SCARCE_AFTER=$n; done
 echo "$ends nodes ended for want of memory"
 node_under=()
 node_start 1
-$lockctl --timeout 10s lock before -- true || fail "the node does not serve any more"
+$lockctl --timeout $patience lock before -- true || fail "the node does not serve any more"

@@ -11,7 +11,7 @@ for i in 1 2 3; do
 	expect_exit 0 "$bin/lockd/lockd" --check-config --data "$folder/node$i" --profile wan
 	node_kill $i TERM
 	node_start $i --profile wan
-	expect_exit 0 "$lockctl" lock "after-$i" --try --timeout 30s -- true
+	expect_exit 0 "$lockctl" lock "after-$i" --try --timeout $patience -- true
 	eventually "$lockctl" cluster transfer $i || fail "node $i cannot lead with the wan profile"
 done
 for i in 1 2 3; do node_kill $i TERM; done
@@ -20,7 +20,7 @@ rm -r "$folder/node1"
 peers_are 1
 endpoints_are 1
 node_start 1 --profile wan
-expect_exit 0 "$lockctl" lock alone --try --timeout 30s -- true
+expect_exit 0 "$lockctl" lock alone --try --timeout $patience -- true
 expect_exit 64 "$bin/lockd/lockd" --check-config --data "$folder/node1"
 expect_text "$folder/err" 'bootstrapped with promise-ms = 1500.* check-quorum-ms must be at least 1834'
 expect_exit 0 "$bin/lockd/lockd" --check-config --data "$folder/node1" --profile wan

@@ -9,7 +9,7 @@ node_start 1
 [ "$(cluster_wait_leader)" = 1 ] || fail "node 1 does not lead"
 
 # A holder that outlives the restart of the server keeps its lock.
-$lockctl lock keep --ttl 30s >"$folder/holder" 2>&1 &
+$lockctl lock keep --ttl 10m >"$folder/holder" 2>&1 &
 holder=$!
 eventually $lockctl show keep || fail "the lock was not acquired"
 token=$($lockctl show keep --json | jq -r .token)
@@ -30,7 +30,7 @@ wait $holder || true
 eventually $lockctl lock keep --try -- true || fail "the lock was not released by the holder"
 
 # The same data folder cannot be opened twice.
-expect_exit 1 timeout 5 "$bin/lockd/lockd" --data "$folder/node1" --listen-client 127.0.0.1:0 --listen-peer 127.0.0.1:0
+expect_exit 1 timeout $patience "$bin/lockd/lockd" --data "$folder/node1" --listen-client 127.0.0.1:0 --listen-peer 127.0.0.1:0
 expect_text "$folder/err" 'in use'
 node_kill 1 TERM || fail "exit $? on SIGTERM"
 

@@ -12,10 +12,10 @@ allowed_us=8000000
 # Nothing listens on this socket; strace shows which notifications the node sends, and when.
 node_under=(env "NOTIFY_SOCKET=$folder/manager" WATCHDOG_USEC="$allowed_us")
 node_start 1
-"$bin/cli/lockctl" --timeout 20s lock before -- true || fail "no lock"
+"$bin/cli/lockctl" --timeout $patience lock before -- true || fail "no lock"
 trace_begin "${node_pid[1]}" "$folder/trace" -s 64 -e trace=sendmsg,sendto,fdatasync,fsync \
 	-e "inject=fdatasync,fsync:delay_enter=$((allowed_us * 3 / 4)):when=1"
-"$bin/cli/lockctl" --timeout 30s lock during -- true || fail "no lock after the disk has answered"
+"$bin/cli/lockctl" --timeout $patience lock during -- true || fail "no lock after the disk has answered"
 trace_end
 reports=$(awk '/sync\(.*unfinished/ { stalled = 1 } /sync resumed/ { if (stalled) exit } stalled && /WATCHDOG=1/ { n++ }
 	END { print n + 0 }' "$folder/trace")

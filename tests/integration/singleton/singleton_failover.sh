@@ -78,7 +78,7 @@ done
 here 1 systemctl kill --signal=KILL lockd
 eventually here 1 setpriv --reuid daemon --clear-groups env LOCKD_ENDPOINTS=/run/lockd/socket lockctl lock local -- true || give_up "the socket: $(here 1 setpriv --reuid daemon --clear-groups env LOCKD_ENDPOINTS=/run/lockd/socket lockctl lock local -- true 2>&1; here 1 ls -la /run/lockd)"
 for user in daemon bin; do
-	here 1 setpriv --reuid $user --clear-groups lockctl --endpoints /run/lockd/socket --timeout 20s rule test me lock local >"$work/log" 2>&1
+	here 1 setpriv --reuid $user --clear-groups lockctl --endpoints /run/lockd/socket --timeout $patience rule test me lock local >"$work/log" 2>&1
 	grep -qw "user:$user" "$work/log" || give_up "the node does not know $user: $(cat "$work/log")"
 done
 

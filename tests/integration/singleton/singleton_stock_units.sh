@@ -23,7 +23,7 @@ start_host
 daemon() {
 	local pid
 	rival "$1" true && rival_holds "$1"
-	there timeout 20 systemctl restart "$1" || fail "$1: starting on a standby host fails or waits for the lock"
+	there timeout $patience systemctl restart "$1" || fail "$1: starting on a standby host fails or waits for the lock"
 	eventually waiters_are "$1" 1 || fail "$1 does not wait for the lock"
 	there pgrep -x "$2" && fail "$1 runs without the lock"
 	rival_leaves "$1"
@@ -80,7 +80,7 @@ prepare_boot() {
 	singleton standby --endpoints '/shared/no "node" at $HOME, /shared/100%n\x'
 }
 check_boot() {
-	there timeout 20 systemctl start standby.target || fail "the target waits for the lock"
+	there timeout $patience systemctl start standby.target || fail "the target waits for the lock"
 	there grep -qzxF '/shared/no "node" at $HOME, /shared/100%n\x' /run/lockd-singleton/standby.service.settings ||
 		fail "systemd changed the text of --endpoints"
 	sleep 1
@@ -264,10 +264,10 @@ check_environment() {
 check_regenerate() {
 	local pid
 	pid=$(value crashing MainPID)
-	singleton old --ttl 7s
+	singleton old --ttl 17s
 	there systemctl daemon-reexec && eventually is crashing MainPID "$pid" || fail "re-executing systemd stops a singleton"
-	for ttl in 7 8; do
-		[ $ttl = 7 ] || { singleton old --ttl ${ttl}s && there systemctl daemon-reload; }
+	for ttl in 17 18; do
+		[ $ttl = 17 ] || { singleton old --ttl ${ttl}s && there systemctl daemon-reload; }
 		there systemctl restart old && eventually is old SubState running || fail "no start with --ttl ${ttl}s"
 		there lockctl show services/old --json | jq -e ".holder | .label == \"old.service\" and .ttl_ms == ${ttl}000" >/dev/null ||
 			fail "--ttl ${ttl}s is not in effect: $(there lockctl show services/old --json)"

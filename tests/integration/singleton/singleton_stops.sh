@@ -267,9 +267,9 @@ check_frozen() {
 	local init survives=0
 	init=$(pgrep -P "${nspawn[1]}" | tail -n 1)
 	start_cleanup_worker frozen
-	there systemctl kill --signal=STOP lockd-singleton-frozen && kill -STOP "$init"
+	there systemctl kill --signal=STOP lockd-singleton-frozen && freeze "$init"
 	eventually is_dead frozen || survives=1
-	kill -CONT "$init"
+	thaw "$init"
 	[ $survives = 0 ] || fail "the kill waits for systemd"
 	cleanup_begins frozen && cleanup_ends frozen
 	there systemctl kill --signal=KILL lockd-singleton-frozen && there systemctl stop frozen
@@ -284,8 +284,8 @@ check_stalled() {
 	rival stalled test -e /shared/stalled.cleaned
 	queues stalled && there /usr/libexec/lockd/lockctl-singleton fence stalled.service 2>/dev/null
 	eventually test -e "$shared/stalled.began" && sleep 1 || fail "stalled: the cleanup does not begin"
-	kill -STOP "$init" && touch "$shared/stalled.end" && sleep 2
-	kill -CONT "$init"
+	freeze "$init" && touch "$shared/stalled.end" && sleep 2
+	thaw "$init"
 	rival_holds stalled
 	rival_leaves stalled || fail "the lock was released because systemd did not answer during the cleanup"
 	there systemctl stop stalled

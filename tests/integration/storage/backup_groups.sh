@@ -20,7 +20,7 @@ $lockctl ls --json | jq -r '.locks[] | "\(.name) \(.token)"' >"$folder/tokens"
 
 # backup FILE GROUPS [OPTION…]
 backup() {
-	expect_exit 0 "$lockctl" backup "$folder/$1" --json --timeout 60s "${@:3}"
+	expect_exit 0 "$lockctl" backup "$folder/$1" --json --timeout $patience "${@:3}"
 	jq -e --argjson groups "$2" --argjson bytes "$(stat -c %s "$folder/$1")" '.groups == $groups and .bytes == $bytes' \
 		"$folder/out" >/dev/null || fail "$1: $(cat "$folder/out")"
 	expect_exit 0 "$lockctl" backup --verify "$folder/$1"
@@ -38,7 +38,7 @@ restore() {
 	node_start 1
 	expect_exit 0 "$lockctl" cluster resume --yes
 	while read -r name before; do
-		after=$($lockctl lock "$name" --try --timeout 30s -- sh -c 'echo $LOCKD_TOKEN') || fail "$1: $name is not free"
+		after=$($lockctl lock "$name" --try --timeout $patience -- sh -c 'echo $LOCKD_TOKEN') || fail "$1: $name is not free"
 		[ "$after" -gt "$before" ] || fail "$1: $name has token $after after $before"
 	done <"$folder/tokens"
 	[ "$($lockctl ls --json | jq '.locks | length')" -eq 0 ] || fail "$1: locks are left: $($lockctl ls)"

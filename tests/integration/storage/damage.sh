@@ -18,7 +18,7 @@ kept=$(token_of kept-through-all-of-it)
 last=0
 use() { # the next token of a lock that is taken over and over
 	local token
-	token=$($lockctl lock used --wait 10s -- sh -c 'echo $LOCKD_TOKEN' 2>"$folder/err") || fail "no lock $1: $(cat "$folder/err")"
+	token=$($lockctl lock used --wait $patience -- sh -c 'echo $LOCKD_TOKEN' 2>"$folder/err") || fail "no lock $1: $(cat "$folder/err")"
 	[ "$token" -gt "$last" ] || fail "token $token after $last $1"
 	last=$token
 }

@@ -42,7 +42,7 @@ kill -KILL $alone
 wait $alone 2>/dev/null
 : >"$data/raft.db"
 before=$(ls "$data")
-expect_exit 1 timeout 20 "$lockd" --data "$data" --listen-client 127.0.0.1:0 --listen-peer 127.0.0.1:0
+expect_exit 1 timeout $patience "$lockd" --data "$data" --listen-client 127.0.0.1:0 --listen-peer 127.0.0.1:0
 expect_text "$folder/err" "^lockd: $data/raft.db is corrupt: it is empty; the data directory was left unchanged, because a repair needs another node and no peer is configured.*restore a backup with .lockd restore."
 [ "$(ls "$data")" = "$before" ] || fail "files were moved: $(ls -R "$data")"
 echo ok

@@ -16,7 +16,7 @@ flags=(--node 3 --listen-peer 127.0.0.1:0 --listen-client 127.0.0.1:0 "${peer_fl
 eventually agree || fail "the nodes differ: $($lockctl status)"
 
 # The same folder twice.
-expect_exit 1 timeout 20 "$lockd" "${flags[@]}" --data "$data"
+expect_exit 1 timeout $patience "$lockd" "${flags[@]}" --data "$data"
 expect_text "$folder/err" "the data directory $data is in use by process ${node_pid[3]}: stop that process"
 
 # The same number twice: with an empty folder, and with a damaged copy of that of a member which is well.
@@ -45,13 +45,13 @@ expect_text "$folder/told" 'refused a node: .*node 3 is replacing its corrupt da
 node_kill 3
 cp -a "$data" "$folder/kept"
 : >"$data/raft.db"
-expect_exit 1 timeout 20 "$lockd" "${flags[@]}" --data "$data" --repair no
+expect_exit 1 timeout $patience "$lockd" "${flags[@]}" --data "$data" --repair no
 expect_text "$folder/err" "^lockd: $data/raft.db is corrupt: it is empty; the data directory was left unchanged because of .repair = no."
 [ ! -e "$data/damaged-1" ] && [ -s "$data/raft.db-wal" ] || fail "files were moved: $(ls -R "$data")"
 
 # Not for the ninth time, unless somebody has looked.
 mkdir "$data"/damaged-{1..8}
-expect_exit 1 timeout 20 "$lockd" "${flags[@]}" --data "$data"
+expect_exit 1 timeout $patience "$lockd" "${flags[@]}" --data "$data"
 expect_text "$folder/err" "^lockd: $data/raft.db is corrupt: it is empty; no repair was started, because $data already contains the corrupt files of 8 earlier repairs"
 [ ! -e "$data/past" ] && [ -s "$data/raft.db-wal" ] || fail "files were moved: $(ls -R "$data")"
 expect_exit 65 "$lockd" check "$data"

@@ -105,7 +105,7 @@ echo "alone without: the same"
 
 # ---- New: without any room, and with room for all but its reserve ----
 new() {
-	expect_exit 1 timeout 10 "$bin/lockd/lockd" --data "$folder/node1" --reserve-mib 2 --listen-peer "127.0.0.1:${peer_port[1]}" \
+	expect_exit 1 timeout $patience "$bin/lockd/lockd" --data "$folder/node1" --reserve-mib 2 --listen-peer "127.0.0.1:${peer_port[1]}" \
 		--listen-client "127.0.0.1:${client_port[1]}"
 	expect_text "$folder/err" "$1"
 	echo "new: $(cat "$folder/err")"

@@ -18,7 +18,6 @@ data=$folder/node1
 node='' shell=''
 trap 'kill -KILL $node 2>/dev/null; trace_clean' EXIT
 
-is_stopped() { grep -q '^State:	T' "/proc/$1/status"; }
 is_open() { ! port_is_free "${client_port[1]}"; }
 is_over() { ! kill -0 "$1" 2>/dev/null; }
 is_open_or_over() { is_open || is_over "$node"; }
@@ -38,11 +37,11 @@ launch() {
 	shell=$!
 	until [ -s "$folder/pid" ]; do sleep 0.01; done
 	node=$(<"$folder/pid")
-	eventually is_stopped "$node" || fail "no process to trace"
+	eventually is_frozen "$node" || fail "no process to trace"
 }
 
 resume() {
-	kill -CONT "$node"
+	thaw "$node"
 	eventually is_open_or_over || fail "the node neither listens nor ends"
 }
 

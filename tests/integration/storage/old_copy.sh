@@ -15,7 +15,7 @@ hold() { # NAME: a holder that stays
 	eventually sh -c "[ -n \"\$($lockctl show $1 --json | jq -r '.token // empty')\" ]" || fail "nobody got $1: $(cat "$folder/$1.out")"
 }
 is_up_to_date() { $lockctl status --json | jq -e '[.nodes[] | "\(.applied) \(.state_hash)"] | length == 3 and (unique | length == 1)'; }
-node3() { timeout 20 "$lockd" --node 3 --data "$data" --listen-peer "127.0.0.1:${peer_port[3]}" --listen-client "127.0.0.1:${client_port[3]}" "${peer_flags[@]}"; }
+node3() { timeout $patience "$lockd" --node 3 --data "$data" --listen-peer "127.0.0.1:${peer_port[3]}" --listen-client "127.0.0.1:${client_port[3]}" "${peer_flags[@]}"; }
 restart_as_it_was() {
 	node_start 3
 	eventually is_up_to_date || fail "node 3 does not come back: $($lockctl status)"

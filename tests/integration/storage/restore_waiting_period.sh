@@ -34,7 +34,7 @@ for groups in 1 2; do
 	eventually "$lockctl" ls || fail "the restored node does not serve"
 	"$lockctl" lease acquire job --wait 2s && fail "the lock is granted during the waiting period"
 	expect_exit 0 "$lockctl" cluster resume --yes
-	expect_exit 0 "$lockctl" lease acquire job --wait 30s
+	expect_exit 0 "$lockctl" lease acquire job --wait $patience
 	node_kill 1
 	rm -r "$folder/node1"
 done

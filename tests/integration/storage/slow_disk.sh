@@ -15,10 +15,10 @@ stall_ms=500
 trap trace_clean EXIT
 for i in 1 2 3; do node_start $i --stall-ms $stall_ms --reserve-mib 1; done
 leader=$(cluster_wait_leader) || fail "no leader"
-# Sessions of the shortest TTL, that nothing but a lost keep-alive or a judgement of silence would end.
+# Sessions that nothing but a lost keep-alive or a judgement of silence would end.
 holders=()
 for name in kept-1 kept-2 kept-3; do
-	$lockctl lock $name --ttl 3s >/dev/null 2>"$folder/$name.err" &
+	$lockctl lock $name --ttl "$(survivor_ttl 3)" >/dev/null 2>"$folder/$name.err" &
 	holders+=($!)
 done
 tokens() { $lockctl ls kept --json | jq -r '[.locks[] | "\(.name) \(.token)"] | join(" ")'; }
