@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-all_parts=(release platforms packages clusters gitea models simulator faults mutants fuzzers sanitizers timing)
+all_parts=(release platforms packages clusters gitea models simulator faults mutants fuzzers sanitizers busy timing)
 usage() {
 	cat <<'END'
 usage: scripts/search.sh [PART...] [FROM..TO]
@@ -22,6 +22,8 @@ Runs the given parts, or all of them:
   mutants     every deliberate bug must be detected
   fuzzers     libFuzzer on each parser; FUZZ_SECONDS in total (default 4200)
   sanitizers  all tests under ASan, UBSan and TSan
+  busy        the tests with real processes, ROUNDS times (default 3), beside
+              one busy loop per core; prints the failures of each test
   timing      limits on durations and system calls; needs an idle machine
 
 FROM..TO are the single-group seeds for simulator and faults (default 1..10000).
@@ -35,6 +37,11 @@ seeds=1..10000
 percent=${SEED_PERCENT:-100}
 [[ $percent =~ ^([1-9][0-9]?|100)$ ]] || {
 	echo "$0: SEED_PERCENT is '$percent'; set it to a whole number from 1 to 100" >&2
+	exit 64
+}
+rounds=${ROUNDS:-3}
+[[ $rounds =~ ^[1-9][0-9]*$ ]] || {
+	echo "$0: ROUNDS is '$rounds'; set it to a positive whole number" >&2
 	exit 64
 }
 
@@ -140,6 +147,23 @@ part_sanitizers() {
 				scripts/sanitize.sh "$preset" -R '^integration\.library_stress$'
 		done
 	done
+}
+
+part_busy() {
+	local failed=$LOCKD_TEST_REPORTS/busy last=build/dev/Testing/Temporary/LastTestsFailed.log part=$BASHPID i
+	prepare all
+	build dev all tests
+	# The loops end with this part, even if it is killed.
+	for ((i = 0; i < jobs; i++)); do while [ -e "/proc/$part" ]; do :; done & done
+	: >"$failed"
+	for ((i = 1; i <= rounds; i++)); do
+		printf '\n== round %d of %d\n' "$i" "$rounds"
+		rm -f $last
+		run_ctest dev -j $((2 * jobs)) -L integration </dev/null || cut -d : -f 2 $last >>"$failed"
+	done
+	sort "$failed" | uniq -c | sort -rn | while read -r count name; do
+		echo "$name failed in $count of $rounds rounds"
+	done >>"$failures"
 }
 
 part_timing() {
