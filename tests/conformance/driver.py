@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds the driver of each language, and controls its processes. README.md describes their protocol."""
-import fcntl
 import os
 import subprocess
 from pathlib import Path
 
-from cluster import BEARER_TOKEN, eventually
+from processes import eventually
+from servers import BEARER_TOKEN
 
 DRIVERS = Path(__file__).resolve().parent / "drivers"
 SDK = DRIVERS.parents[2] / "sdk"
@@ -14,26 +14,18 @@ LANGUAGES = ("c", "python", "asyncio", *OVER_HTTP)
 
 
 def build_driver(language, build):
-    """Returns the command that runs the driver. Several runs of the suite may share the build directory."""
-    output = build / "tests/conformance"
-    output.mkdir(parents=True, exist_ok=True)
-    with (output / "build.lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if language == "go":
-            subprocess.run(["go", "build", "-race", "-buildvcs=false", "-o", output / "driver-go"], check=True,
-                           cwd=DRIVERS / "go", env={**os.environ, "GOCACHE": str(build / "go-cache"), "GOPROXY": "off"})
-            return ["env", "GORACE=atexit_sleep_ms=0", output / "driver-go"]
-        if language == "java":
-            sources = [DRIVERS / "Driver.java", *(SDK / "java/src/main/java").glob("*/**/*.java")]
-            driver = output / "classes/Driver.class"
-            if not driver.exists() or any(source.stat().st_mtime > driver.stat().st_mtime for source in sources):
-                subprocess.run(["javac", "-encoding", "UTF-8", "-d", driver.parent, *sources], check=True)
-            return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-cp", driver.parent,
-                    "Driver"]
+    """Returns the command that runs the driver. Under CTest, a fixture has already compiled it."""
+    if language in ("go", "java"):
+        subprocess.run([DRIVERS.parents[1] / "sdk/build_programs.sh", build, language], check=True)
+    if language == "go":
+        return ["env", "GORACE=atexit_sleep_ms=0", build / "tests/sdk/go/driver"]
+    if language == "java":
+        return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-cp",
+                build / "tests/sdk/java", "Driver"]
     if language == "node":
         return ["node", DRIVERS / "driver.js"]
     if language == "c":
-        return [output / "driver-c"]
+        return [build / "tests/conformance/driver-c"]
     return ["env", f"PYTHONPATH={SDK}/python", f"LD_LIBRARY_PATH={build}/client-lib", "python3", "-B",
             DRIVERS / "driver.py", *(["--asyncio"] if language == "asyncio" else [])]
 
@@ -82,7 +74,7 @@ class Driver:
     def unread(self):
         return [event for identifier, event in self.transcript.lines() if identifier == self.id][self.consumed:]
 
-    def expect(self, *alternatives, seconds=60):
+    def expect(self, *alternatives):
         """The next event must begin with one of the alternatives. Returns the rest of it."""
         def arrived():
             ended = self.process.poll() is not None
@@ -90,7 +82,7 @@ class Driver:
             assert events or not ended, f"{self.id} exited before {alternatives}: {self.errors.read_text()}"
             return events
 
-        event = eventually(arrived, f"{self.id} does not report {alternatives}", seconds)[0]
+        event = eventually(arrived, f"{self.id} does not report {alternatives}")[0]
         self.consumed += 1
         for alternative in alternatives:
             if f"{event} ".startswith(f"{alternative} "):

@@ -5,10 +5,11 @@ import functools
 import time
 from pathlib import Path
 
-from cluster import Cluster, eventually, frozen, killed
 from driver import LANGUAGES, OVER_HTTP, Driver, Transcript, build_driver
+from processes import eventually, expect_fast, frozen, killed
+from servers import ClusterWithGateways
 
-TTL_MS = 10_000
+TTL_MS = 10_000  # for scenarios that need a renewal or an expiry
 LONG_TTL_MS = 600_000  # a lock or a waiter that is left behind outlasts every wait of the suite
 NO_LIMIT = -1
 HEDGE_SECONDS = 0.3  # no package repeats an unanswered request sooner
@@ -59,11 +60,11 @@ class Run:
     def lead(self, ttl_ms=TTL_MS, value="value", **options):
         return self.start_all("lead", ttl_ms, value, **options)
 
-    def pairs(self, form):
+    def pairs(self, form, waiter_ttl_ms=TTL_MS):
         """Returns a holder for each language, and a waiter in the next language for each holder."""
         holders = form()
         expect(holders, "started")
-        waiters = form(shift=1)
+        waiters = form(waiter_ttl_ms, shift=1)
         self.await_waiters(waiters)
         return holders, waiters
 
@@ -207,7 +208,7 @@ def values(run):
     """Another language observes the leader and its value. Names and values arrive unchanged."""
     observers = run.start_all("observe", shift=1, suffix=UNUSUAL_TEXT)
     expect(observers, "none")
-    leaders = run.lead(value=UNUSUAL_TEXT, suffix=UNUSUAL_TEXT)
+    leaders = run.lead(LONG_TTL_MS, value=UNUSUAL_TEXT, suffix=UNUSUAL_TEXT)
     for leader, observer, token in zip(leaders, observers, expect(leaders, "started")):
         assert token == str(run.cluster.show(leader.name)["token"]), f"{leader.id} has the wrong token"
         assert observed_value(observer, token) == UNUSUAL_TEXT, observer.id
@@ -298,7 +299,7 @@ def recall(run):
 @scenario("signals")
 def revocation(run):
     """The signal fires before the next holder starts, and the form reports the loss."""
-    holders, waiters = run.pairs(run.lock)
+    holders, waiters = run.pairs(run.lock, LONG_TTL_MS)
     for holder in holders:
         run.cluster.lockctl("break", holder.name)
     expect(holders, "signal revoked", "signal recalled")
@@ -351,7 +352,7 @@ def revocation_before_renewal(run):
 @scenario("signals")
 def paused_holder(run):
     """The first check after a long pause fails, whether or not the timer has fired yet."""
-    holders, waiters = run.pairs(run.lock)
+    holders, waiters = run.pairs(run.lock, LONG_TTL_MS)
     with frozen(*holders):
         expect(waiters, "started")
         send(holders, "check")
@@ -375,20 +376,19 @@ def outage(run):
     waiters = run.lock()
     run.await_waiters(waiters)
     with frozen(*run.cluster.nodes):
-        lease_end = time.monotonic() + TTL_MS / 1000
+        began = time.monotonic()
         running = set(prompt)
         while running:
-            driver = eventually(lambda: next((d for d in running if d.unread()), None), "a signal is late",
-                                lease_end - time.monotonic())
+            driver = eventually(lambda: next((d for d in running if d.unread()), None), "a signal is missing")
             driver.expect("signal lost")
             driver.send("finish")
             running.remove(driver)
-        for driver in holders + leaders:
-            driver.expect("signal lost", seconds=lease_end - time.monotonic())
+        expect(holders + leaders, "signal lost")
+        expect_fast("the last signal in an outage", (time.monotonic() - began) * 1000, TTL_MS)
         send(waiters, "cancel")
         expect(waiters, "done cancelled")
         expect(run.lock(wait_ms=1000, suffix="/late"), "done timeout", "done error")
-        time.sleep(max(0, lease_end - time.monotonic()))
+        time.sleep(max(0, began + TTL_MS / 1000 - time.monotonic()))
         for driver in holders + leaders:
             driver.expect_valid("no")
         finish(holders + leaders)
@@ -418,7 +418,7 @@ def main():
             parser.error(f"'{unknown}' is not one of {', '.join(known)}")
 
     commands = {language: build_driver(language, options.build) for language in languages}
-    cluster = Cluster(options.build, options.directory, [int(port) for port in options.ports.split()])
+    cluster = ClusterWithGateways(options.build, options.directory, [int(port) for port in options.ports.split()])
     try:
         for name in names:
             run, began = Run(name, cluster, commands, options.directory), time.monotonic()

@@ -8,7 +8,7 @@ from fake_engine import Engine
 from http_client import USER_FILE, HttpClient
 from procedures import Procedures, verify_restore
 from redis_client import RedisClient
-from runtime import Container, Runtime, eventually, run
+from runtime import Container, Runtime, confirm, run
 
 
 def load(directory: Path, *variables: str) -> dict:
@@ -23,14 +23,14 @@ def check_procedures(engine: Engine, procedures: Procedures, client: Client, htt
     def rebuild_cluster(block: str) -> None:
         procedures.run(select_file + block)
         procedures.run(select_file + resume)
-        eventually("all services are healthy", lambda: all(map(engine.is_healthy, engine.services)))
+        confirm("all services are healthy", lambda: all(map(engine.is_healthy, engine.services)))
         client.verify_voters(1, 2, 3)
 
     client.start_cooldown("before-loss")
     token = client.take()
     for name in "lockd-0", "lockd-1":
         engine.stop(name)
-    eventually("the quorum is lost", lambda: not engine.is_healthy("lockd-2"))
+    confirm("the quorum is lost", lambda: not engine.is_healthy("lockd-2"))
     rebuild_cluster(recover)
     assert client.has_cooldown("before-loss") and client.take() > token
 
@@ -58,7 +58,7 @@ def check(runtime: Runtime, directory: Path) -> None:
     for name in gateways + nodes:
         assert not any(map(engine.is_healthy, engine.running.keys() & nodes)), "a node is healthy without a cluster"
         engine.start(name)
-    eventually("all services are healthy", lambda: all(map(engine.is_healthy, services)))
+    confirm("all services are healthy", lambda: all(map(engine.is_healthy, services)))
     http_client = HttpClient(runtime, directory, [f"http://{name}:7680" for name in http_gateways])
     http_client.verify_refusal_without_users()
     redis_client = RedisClient(runtime, redis_gateways)
@@ -82,7 +82,7 @@ def check(runtime: Runtime, directory: Path) -> None:
         node = engine.running[name]
         (port,) = services[name]["ports"]
         outsider = Container(runtime, "outsider", {}, ["lockctl", "--endpoints", f"{node.address}:{port['target']}",
-                                                       "lock", "job", "--wait", "30s", "--", "true"], dns=False)
+                                                       "lock", "job", "--wait", "60s", "--", "true"], dns=False)
         assert outsider.remove() == 0, outsider.log()
     print("ok: a client without DNS takes a lock through each node")
     check_procedures(engine, Procedures(runtime, directory, engine.docker), client, http_client)

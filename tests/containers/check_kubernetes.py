@@ -16,7 +16,7 @@ from fake_kubelet import API, Kubelet, search_path
 from http_client import USER_FILE, HttpClient
 from procedures import EXIT_DRY_RUN, Procedures, verify_restore
 from redis_client import RedisClient
-from runtime import GATEWAY, Runtime, eventually, run
+from runtime import GATEWAY, Runtime, confirm, run
 
 NAMESPACE = "locks"
 
@@ -40,8 +40,8 @@ def start_control_plane(runtime: Runtime) -> Kubelet:
     run("kubectl", "config", "set-credentials", "test", f"--token={token}")
     run("kubectl", "config", "set-context", "test", "--cluster=test", "--user=test", f"--namespace={NAMESPACE}")
     run("kubectl", "config", "use-context", "test")
-    eventually("the API server is ready",
-               lambda: subprocess.run(["kubectl", "get", "--raw=/readyz"], capture_output=True).returncode == 0)
+    confirm("the API server is ready",
+            lambda: subprocess.run(["kubectl", "get", "--raw=/readyz"], capture_output=True).returncode == 0)
     runtime.spawn("kube-controller-manager", "kube-controller-manager", f"--kubeconfig={work}/kubeconfig",
                   "--secure-port=0", "--leader-elect=false",
                   "--controllers=statefulset,endpointslice,disruption,serviceaccount,pvc-protection")
@@ -61,7 +61,7 @@ class Cluster:
             self.kubelet.sync()
             return condition()
 
-        eventually(what, step)
+        confirm(what, step)
 
     def status(self, group: str, kind: str) -> dict:
         return self.kubelet.request("GET", f"/apis/{group}/v1/namespaces/{NAMESPACE}/{kind}/lockd")["status"]

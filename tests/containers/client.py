@@ -3,7 +3,7 @@
 import re
 import time
 
-from runtime import Container, Runtime, eventually
+from runtime import Container, Runtime, confirm
 
 TTL_S = 10  # lockctl's default
 PRINT_TOKEN = 'echo "token $LOCKD_TOKEN"'
@@ -55,7 +55,7 @@ class Client:
 
     def hold(self) -> Container:
         holder = self.lock("--", "sh", "-c", f"{PRINT_TOKEN}; exec sleep infinity")
-        eventually("a client holds the lock", lambda: token_of(holder))
+        confirm("a client holds the lock", lambda: token_of(holder))
         return holder
 
     def verify_and_release(self, holder: Container) -> None:

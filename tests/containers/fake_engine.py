@@ -6,7 +6,7 @@ import uuid
 from pathlib import Path
 from typing import Optional
 
-from runtime import Container, Runtime, eventually
+from runtime import Container, Runtime, confirm
 
 IDLE = ["sh", "-c", "trap 'exit 0' TERM; echo idle; sleep infinity & wait"]
 
@@ -43,7 +43,7 @@ class Engine:
         self.running[name] = self.create(name, self.entry_point(name) + (self.services[name].get("command") or []))
         self.publish()
         ready = "listening on" if "secrets" in self.services[name] else "listening metrics"
-        eventually(f"{name} listens", lambda: ready in self.running[name].log())
+        confirm(f"{name} listens", lambda: ready in self.running[name].log())
 
     def stop(self, name: str) -> None:
         self.running[name].terminate()
@@ -59,12 +59,12 @@ class Engine:
         for name in names:
             self.stop(name)
             self.start(name)
-            eventually(f"{name} is healthy at a new address", lambda: self.is_healthy(name))
+            confirm(f"{name} is healthy at a new address", lambda: self.is_healthy(name))
 
     def run(self, name: str, command: list[str]) -> str:
         """The caller's shell runs the command in an idle container, so that it has the shell's input and output."""
         container = self.one_off = self.create(name, IDLE)
-        eventually(f"a one-off container of {name} runs", lambda: "idle" in container.log())
+        confirm(f"a one-off container of {name} runs", lambda: "idle" in container.log())
         return shlex.join(container.inside(*command))
 
     def docker(self, arguments: list[str]) -> str:

@@ -4,7 +4,7 @@ import secrets
 import subprocess
 from pathlib import Path
 
-from runtime import Runtime, eventually, resolver_configuration
+from runtime import Runtime, confirm, resolver_configuration
 
 BEARER_TOKEN = secrets.token_hex(16)
 USER_FILE = f"visitor = app {BEARER_TOKEN}\n"
@@ -43,7 +43,7 @@ class HttpClient:
 
     def lead(self) -> subprocess.Popen:
         leader = self.campaign(self.urls, BEARER_TOKEN, "sleep", "infinity")
-        eventually("an HTTP client leads", lambda: "leading with token" in self.log())
+        confirm("an HTTP client leads", lambda: "leading with token" in self.log())
         return leader
 
     def verify_and_resign(self, leader: subprocess.Popen) -> None:

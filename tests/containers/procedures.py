@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Callable
 
 from client import Client
-from runtime import Runtime, eventually
+from runtime import Runtime, confirm
 
 # Each argument ends with a NUL byte, and an empty one ends the request.
 PRELUDE = r"""set -e -o pipefail
@@ -57,7 +57,7 @@ class Procedures:
                     ours.sendall(self.stand_in(request[:-2].decode().split("\0")).encode() + b"\0")
                 return shell.poll() is not None
 
-            eventually(f"ran `{block.splitlines()[0]}` ...", has_ended, seconds=300)
+            confirm(f"ran `{block.splitlines()[0]}` ...", has_ended, seconds=300)
         assert shell.returncode == status, f"exit {shell.returncode}:\n{block}{log.read_text()}"
         return log.read_text()
 

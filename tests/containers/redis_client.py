@@ -3,7 +3,7 @@
 import subprocess
 
 from http_client import BEARER_TOKEN
-from runtime import Runtime, eventually, resolver_configuration
+from runtime import Runtime, confirm, resolver_configuration
 
 PROGRAM = """import sys, redis
 locks = redis.Sentinel([(sys.argv[1], 7379)]).master_for("mymaster", password=sys.argv[2] or None)
@@ -27,11 +27,11 @@ class RedisClient:
 
     def verify_refusal_without_users(self) -> None:
         for host in self.hosts:
-            eventually(f"{host} refuses an anonymous Redis client", lambda: any(
+            confirm(f"{host} refuses an anonymous Redis client", lambda: any(
                 reason in self.lock(host, "") for reason in ("Authentication required", "only its own host")))
 
     def verify_each_gateway(self) -> None:
         for host in self.hosts:
-            eventually(f"{host} grants a lock to a Redis client", lambda: self.lock(host, BEARER_TOKEN) == "locked")
+            confirm(f"{host} grants a lock to a Redis client", lambda: self.lock(host, BEARER_TOKEN) == "locked")
             refusal = self.lock(host, "")
             assert "Authentication required" in refusal, refusal

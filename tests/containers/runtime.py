@@ -6,9 +6,10 @@ import json
 import os
 import signal
 import subprocess
-import time
 from pathlib import Path
 from typing import Callable, Optional, Sequence
+
+from processes import PATIENCE, eventually
 
 GATEWAY = "10.77.0.1"
 
@@ -33,11 +34,9 @@ def run(*command: str) -> str:
     return result.stdout
 
 
-def eventually(what: str, condition: Callable[[], object], seconds: float = 120) -> None:
-    deadline = time.monotonic() + seconds
-    while not condition():
-        assert time.monotonic() < deadline, f"timed out: {what}"
-        time.sleep(0.2)
+def confirm(what: str, condition: Callable[[], object], seconds: float = 2 * PATIENCE) -> None:
+    """Waits for a step and reports it. A step can restart every container, and most conditions start programs."""
+    eventually(condition, f"timed out: {what}", seconds, interval=0.2)
     print(f"ok: {what}", flush=True)
 
 
@@ -61,7 +60,7 @@ class Runtime:
         self.dns = self.spawn("dnsmasq", "dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts",
                               "--local=/#/", f"--addn-hosts={self.records}", f"--listen-address={GATEWAY}",
                               "--bind-interfaces")
-        eventually("the DNS server runs", lambda: "read " in (work / "dnsmasq.log").read_text())
+        confirm("the DNS server runs", lambda: "read " in (work / "dnsmasq.log").read_text())
 
     def spawn(self, name: str, *command: str) -> subprocess.Popen:
         with open(self.work / f"{name}.log", "w") as log:
@@ -135,7 +134,7 @@ class Container:
         return ["nsenter", f"--target={self.pid()}", "--all", "--root", "--wd", *self.as_user, *command]
 
     def execute(self, *command: str) -> subprocess.CompletedProcess:
-        return subprocess.run(self.inside(*command), capture_output=True, text=True, timeout=60)
+        return subprocess.run(self.inside(*command), capture_output=True, text=True, timeout=PATIENCE)
 
     def terminate(self) -> None:
         os.kill(self.pid(), signal.SIGTERM)

@@ -6,49 +6,32 @@ A test that waits forever is ended by the timeout of tests/integration/library/p
 
 import contextlib
 import os
-import pathlib
 import signal
 import subprocess
 import sys
 import textwrap
 import threading
-import time
 import unittest
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 import lockd
+from processes import PATIENCE, eventually, frozen
+
+LONG_TTL = 600  # seconds; neither a busy machine nor a wait for a forgotten lock lets it expire
 
 
-def eventually(holds: Callable[[], object]) -> None:
-    while not holds():
-        time.sleep(0.01)
-
-
-def freeze(pid: int) -> None:
-    """Stops the process and waits for all its threads: kill() returns earlier, and a running thread could reply."""
-    os.kill(pid, signal.SIGSTOP)
-    threads = pathlib.Path(f"/proc/{pid}/task")
-    eventually(lambda: all("State:\tT" in status.read_text() for status in threads.glob("*/status")))
-
-
-@contextlib.contextmanager
-def frozen_node() -> Iterator[None]:
-    node = int(os.environ["LOCKD_NODE_PID"])
-    freeze(node)
-    try:
-        yield
-    finally:
-        os.kill(node, signal.SIGCONT)
+def frozen_node() -> contextlib.AbstractContextManager:
+    return frozen(int(os.environ["LOCKD_NODE_PID"]))
 
 
 def lockctl(*arguments: str) -> None:
-    subprocess.run([os.environ["LOCKCTL"], *arguments], check=True, capture_output=True)
+    subprocess.run([os.environ["LOCKCTL"], f"--timeout={PATIENCE}s", *arguments], check=True, capture_output=True)
 
 
 class Cluster(unittest.TestCase):
     def setUp(self) -> None:
         self.client = self.enterContext(lockd.Client())
-        self.session = self.enterContext(self.client.session(label="test"))
+        self.session = self.enterContext(self.client.session(LONG_TTL, label="test"))
         self.name = f"python/{self.id()}"
 
     def enterContext(self, manager):  # new in Python 3.11
@@ -63,7 +46,7 @@ class Cluster(unittest.TestCase):
     def assert_released(self, context: object = "") -> None:
         """The lock is free, or becomes free without any further call by its holder."""
         try:
-            self.session.acquire(self.name, wait=5).release()
+            self.session.acquire(self.name, wait=PATIENCE).release()
         except lockd.WaitExpired:
             self.fail(f"the lock is still held: {context}")
 
@@ -83,6 +66,6 @@ class Cluster(unittest.TestCase):
     def run_program(self, source: str, python: str = sys.executable) -> None:
         """Run a program that has the lock name in `name`. It must succeed without any output."""
         source = f"name = {self.name!r}\n" + textwrap.dedent(source)
-        result = subprocess.run([python, "-c", source], capture_output=True, text=True, timeout=40)
+        result = subprocess.run([python, "-c", source], capture_output=True, text=True, timeout=PATIENCE)
         output = result.stdout + result.stderr
         self.assertEqual((result.returncode, output), (0, ""), output)

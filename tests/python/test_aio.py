@@ -10,14 +10,15 @@ from unittest import mock
 
 import lockd
 import lockd.aio
-from fixtures import Cluster, frozen_node, lockctl
+from fixtures import LONG_TTL, Cluster, frozen_node, lockctl
+from processes import eventually_async
 
 
 def with_session(test: Callable[..., Awaitable[None]]) -> Callable[[Cluster], None]:
     """Run a coroutine as a test, and pass it a client and a session."""
 
     async def main(self: Cluster) -> None:
-        async with lockd.aio.Client() as client, client.session() as session:
+        async with lockd.aio.Client() as client, client.session(LONG_TTL) as session:
             await test(self, client, session)
 
     return functools.wraps(test)(lambda self: asyncio.run(main(self)))
@@ -131,8 +132,7 @@ class Cancellation(Cluster):
         with self.session.acquire(self.name):
             with self.assertRaises(asyncio.TimeoutError):
                 await asyncio.wait_for(session.acquire(self.name), 0.05)
-            while self.waiting():
-                await asyncio.sleep(0.01)
+            await eventually_async(lambda: not self.waiting())
 
     @with_session
     async def test_abandoned_sessions_are_reused_or_closed(self, client, session) -> None:
@@ -145,8 +145,7 @@ class Cancellation(Cluster):
             await asyncio.sleep(0)
         async with await reusing as reused, reused.acquire(self.name):
             self.assertEqual(self.client.holder(self.name).label, "a")
-        while lockd.core.session_state._abandoned or len(client._engine.parts) > 1:
-            await asyncio.sleep(0.01)
+        await eventually_async(lambda: not lockd.core.session_state._abandoned and len(client._engine.parts) <= 1)
 
 
 class Streams(Cluster):

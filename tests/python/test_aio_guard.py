@@ -9,8 +9,9 @@ import unittest
 
 import lockd
 import lockd.aio
-from fixtures import Cluster, frozen_node, lockctl
+from fixtures import LONG_TTL, Cluster, frozen_node, lockctl
 from lockd import StopReason
+from processes import TIMING, eventually_async
 
 
 def with_client(test):
@@ -33,11 +34,6 @@ async def forever():
 async def until_cancelled():
     with contextlib.suppress(asyncio.CancelledError):
         await forever()
-
-
-async def eventually(holds):
-    while not holds():
-        await asyncio.sleep(0.01)
 
 
 class Lock(Cluster):
@@ -86,8 +82,9 @@ class Lock(Cluster):
                 helper = asyncio.create_task(guard.wait_ending())
                 with frozen_node():
                     await until_cancelled()
-                    self.assertEqual((guard.stop_reason, await helper, guard.valid), (StopReason.LOST, True, True))
-                    await eventually(lambda: not guard.valid)
+                    self.assertEqual((guard.stop_reason, await helper), (StopReason.LOST, True))
+                    self.assertTrue(guard.valid or not TIMING)  # a busy machine can use up the margin
+                    await eventually_async(lambda: not guard.valid)
         async with client.lock(self.name, ttl=4) as guard:
             self.assertTrue(guard.valid)
 
@@ -117,10 +114,10 @@ class Lock(Cluster):
             await asyncio.sleep(0)
 
         async def block(label):
-            async with client.lock(self.name, label=label):
+            async with client.lock(self.name, ttl=LONG_TTL, label=label):
                 await work()
 
-        for form in block, lambda label: client.lead(self.name, work, label=label):
+        for form in block, lambda label: client.lead(self.name, work, ttl=LONG_TTL, label=label):
             for iterations in range(100):
                 task = asyncio.create_task(form(f"{form} {iterations}"))  # each label needs a new session
                 for _ in range(iterations):
@@ -160,7 +157,7 @@ class Lead(Cluster):
                 drained.append((guard.stop_reason, guard.valid))
 
             loop = asyncio.create_task(client.lead(self.name, work, max_hold=max_hold))
-            await eventually(lambda: guards and (guards[0].stop_reason or not max_hold))
+            await eventually_async(lambda: guards and (guards[0].stop_reason or not max_hold))
             loop.cancel()
             await asyncio.wait([loop])
             self.assertEqual((loop.cancelled(), drained), (True, [(reason, True)]))

@@ -6,23 +6,23 @@ import dataclasses
 import os
 import pickle
 import pydoc
-import signal
 import threading
 import unittest
 from unittest import mock
 
 import lockd
-from fixtures import Cluster, eventually, freeze, frozen_node, lockctl
+from fixtures import LONG_TTL, Cluster, frozen_node, lockctl
 from lockd.library import library
+from processes import PATIENCE, eventually
 
 
 class Locks(Cluster):
     def test_changes_its_value_and_keeps_its_token(self):
         self.name += "{pinned}"
         with self.session.campaign(self.name, "one") as lock, self.client.observe(self.name) as events:
-            self.assertEqual(events.next_event(30).value, "one")
+            self.assertEqual(events.next_event(PATIENCE).value, "one")
             lock.set_value("two")
-            event = events.next_event(30)
+            event = events.next_event(PATIENCE)
             self.assertEqual((event.kind, event.token, event.value), (lockd.EventKind.LEADER, lock.token, "two"))
             self.assertRaises(lockd.Misuse, lock.set_value, "a\nb")
         self.assertRaises(lockd.NotHolder, lock.set_value, "late")
@@ -61,7 +61,7 @@ class Locks(Cluster):
         self.assertIsNone(self.client.holder(self.name))
 
     def test_wait_says_how_long(self):
-        with self.client.session() as other, other.acquire(self.name):
+        with self.client.session(LONG_TTL) as other, other.acquire(self.name):
             with self.assertRaises(lockd.Held) as caught:
                 self.session.acquire(self.name, wait=0)
             self.assertIn(self.name, str(caught.exception))
@@ -70,7 +70,7 @@ class Locks(Cluster):
                 self.session.acquire(self.name, wait=0.0001)
 
     def test_interrupted_wait_leaves_the_queue(self):
-        with self.client.session() as other, other.acquire(self.name):
+        with self.client.session(LONG_TTL) as other, other.acquire(self.name):
             self.interrupt(lambda: self.session.acquire(self.name))
             self.assertEqual(self.waiting(), 0)
         self.assertIsNone(self.client.holder(self.name))
@@ -79,7 +79,7 @@ class Locks(Cluster):
 class Holds(Cluster):
     def setUp(self):
         super().setUp()
-        self.other = self.enterContext(self.client.session())
+        self.other = self.enterContext(self.client.session(LONG_TTL))
 
     def test_several_locks_are_held_as_one(self):
         names = [f"{self.name}/{letter}" for letter in "ba"]
@@ -130,7 +130,7 @@ class Holds(Cluster):
     def test_a_cached_lock_needs_no_node(self):
         self.name += "{pinned}"
         self.session.acquire_with(self.name, keep=True).release()
-        with frozen_node(), self.session.acquire_with(self.name, keep=True, timeout=2):
+        with frozen_node(), self.session.acquire_with(self.name, keep=True, timeout=PATIENCE):
             pass
 
     def test_a_cache_miss_does_not_fail_a_try(self):
@@ -228,16 +228,16 @@ class Recalls(Cluster):
 
 class Timeouts(Cluster):
     def test_acquire_is_withdrawn(self):
-        with self.client.session() as other:
+        with self.client.session(LONG_TTL) as other:
             for acquire in (self.session.acquire, self.session.acquire_with):
                 with other.acquire(self.name):
                     self.assertRaises(lockd.Deadline, acquire, self.name, timeout=0.05)
                 other.acquire(self.name).release()
 
     def test_every_call_returns_in_an_outage_and_leaves_nothing_held(self):
-        session = self.enterContext(self.client.session(60))
+        session = self.enterContext(self.client.session(LONG_TTL))
         lock, hold = session.acquire(self.name + "/lock"), session.acquire_with(self.name + "/hold")
-        doomed = self.client.session(60)
+        doomed = self.client.session(LONG_TTL)
         with frozen_node():
             for call in (
                 lambda: session.acquire(self.name + "/late", timeout=0.05),
@@ -257,7 +257,7 @@ class Timeouts(Cluster):
             self.session.acquire(self.name + suffix).release()
 
     def test_wait_ends_without_an_answer(self):
-        session = self.enterContext(self.client.session(120))
+        session = self.enterContext(self.client.session(LONG_TTL))
         with frozen_node(), mock.patch("lockd.core.claim._ANSWER_MIN", 0):
             for acquire in (session.acquire, session.acquire_with):
                 with self.assertRaises(lockd.WaitExpired) as raised:
@@ -274,7 +274,7 @@ class Timeouts(Cluster):
         hold.release()
         self.assertIsNone(self.client.holder(self.name))
         with frozen_node():
-            hold.release(timeout=2)
+            hold.release(timeout=PATIENCE)
 
     def test_repeated_release_reports_a_late_failure_once(self):
         hold = self.session.acquire_with(self.name)
@@ -293,7 +293,7 @@ class Timeouts(Cluster):
             with session.acquire_with(name, shared=True) as reader:
                 return hold, reader.token
 
-        session = self.enterContext(self.client.session())
+        session = self.enterContext(self.client.session(LONG_TTL))
         hold, token = downgrade(self.name)
         self.assertEqual((hold.token, hold.tokens), (token, {self.name: token}))
         for number, end in enumerate((lockd.Hold.release, lambda _: session.close())):
@@ -309,7 +309,7 @@ class Watches(Cluster):
             with lockd.Client() as client, client.watch(self.name, timeout=None) as watch:
                 start = watch.resume
                 lock.release()
-                event = watch.next_event(20)
+                event = watch.next_event(PATIENCE)
                 self.assertEqual((event.kind, event.resume), (lockd.NewsKind.RELEASED, watch.resume))
         with self.client.watch(self.name, start) as watch:
             self.assertEqual(watch.next_event().token, lock.token)
@@ -347,20 +347,15 @@ class Sessions(Cluster):
             except lockd.Misuse as error:
                 refused.append(error)
 
-        node = int(os.environ["LOCKD_NODE_PID"])
         session = self.client.session(3, on_state=on_state)
         self.assertEqual(session.state, lockd.SessionState.SAFE)
         self.assertTrue(0 < session.remaining <= 3)
         lock, hold = session.acquire(self.name), session.acquire_with(self.name + "/hold")
-        freeze(node)
-        try:
-            with self.assertRaises(lockd.SessionExpired), lock:
-                with self.assertRaises(lockd.SessionExpired):
-                    session.acquire(self.name + "/another")
-                self.assertEqual((session.state, session.remaining), (lockd.SessionState.EXPIRED, 0))
-                self.assertTrue(lock.wait_lost() and hold.wait_lost())
-        finally:
-            os.kill(node, signal.SIGCONT)
+        with frozen_node(), self.assertRaises(lockd.SessionExpired), lock:
+            with self.assertRaises(lockd.SessionExpired):
+                session.acquire(self.name + "/another")
+            self.assertEqual((session.state, session.remaining), (lockd.SessionState.EXPIRED, 0))
+            self.assertTrue(lock.wait_lost() and hold.wait_lost())
         eventually(lambda: len(refused) == 2)
         self.assertRegex(str(refused[0]), "^acquiring the lock '[^']*': a callback cannot wait")
         self.assertEqual(states, [lockd.SessionState.JEOPARDY, lockd.SessionState.EXPIRED])
@@ -410,8 +405,8 @@ class Sessions(Cluster):
 
     def test_closing_ends_what_a_cancelled_task_waits_for(self):
         async def program():
-            with self.client.session() as other, other.acquire(self.name):
-                with self.client.session() as session:
+            with self.client.session(LONG_TTL) as other, other.acquire(self.name):
+                with self.client.session(LONG_TTL) as session:
                     task = asyncio.create_task(asyncio.to_thread(session.acquire, self.name))
                     await asyncio.to_thread(eventually, lambda: self.waiting() == 1)
                     task.cancel()

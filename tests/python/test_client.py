@@ -16,8 +16,9 @@ from unittest import mock
 
 import lockd
 import lockd.aio
-from fixtures import Cluster, eventually, frozen_node, lockctl
+from fixtures import LONG_TTL, Cluster, frozen_node, lockctl
 from lockd.core.engine import open_engines
+from processes import eventually
 
 
 def without_revisions(locks):
@@ -28,7 +29,7 @@ def without_revisions(locks):
 class Listing(Cluster):
     def test_locks_and_sessions(self):
         names = [f"{self.name}/{number:04}" for number in range(1280)]
-        session = self.enterContext(self.client.session(30, label=self.name))
+        session = self.enterContext(self.client.session(600, label=self.name))
         for first in range(0, len(names), 64):
             session.acquire_with(*names[first:first + 64], value="é")
         self.session.acquire(self.name + "-other")
@@ -37,7 +38,7 @@ class Listing(Cluster):
         self.assertEqual(without_revisions(locks[-1:]), without_revisions([self.client.holder(names[-1])]))
         self.assertEqual(self.client.list_locks(self.name + "/none"), [])
         found, = [each for each in self.client.list_sessions() if each.id == session.id]
-        self.assertEqual((found.label, found.pid, found.ttl, found.held), (self.name, os.getpid(), 30, len(names)))
+        self.assertEqual((found.label, found.pid, found.ttl, found.held), (self.name, os.getpid(), 600, len(names)))
 
         async def main():
             async with lockd.aio.Client() as client:
@@ -179,7 +180,7 @@ class DroppedClients(Cluster):
     def test_keeps_a_lock_until_it_is_lost(self):
         for end in ("break", "--now"), ("session", "end", "--now"):
             with self.expect_warnings(1):
-                lockd.Client().session(3).acquire(self.name)
+                lockd.Client().session(LONG_TTL).acquire(self.name)
             self.assertRaises(lockd.WaitExpired, self.session.acquire, self.name, wait=0.3)
             lockctl(*end, self.name if "break" in end else self.client.holder(self.name).session)
             self.await_close()

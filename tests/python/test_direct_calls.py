@@ -10,10 +10,11 @@ import time
 import unittest
 
 import lockd
-from fixtures import Cluster, eventually, frozen_node, lockctl
+from fixtures import Cluster, frozen_node, lockctl
 from lockd.core import claim, direct_call
 from lockd.core.callbacks import receivers
 from lockd.library import HAS_GIL, atomic
+from processes import eventually
 
 
 class DirectCalls(Cluster):

@@ -10,8 +10,9 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import lockd
-from fixtures import Cluster, eventually, frozen_node, lockctl
+from fixtures import LONG_TTL, Cluster, frozen_node, lockctl
 from lockd import StopReason
+from processes import TIMING, eventually
 
 
 class Lock(Cluster):
@@ -31,7 +32,7 @@ class Lock(Cluster):
         self.assertRaises(lockd.NotHolder, guard.set_value, "third")
 
     def test_exception_releases_the_lock_and_takes_precedence_over_a_loss(self):
-        with self.assertRaises(ZeroDivisionError), self.client.lock(self.name):
+        with self.assertRaises(ZeroDivisionError), self.client.lock(self.name, ttl=LONG_TTL):
             1 / 0
         self.assert_released()
         with self.assertRaises(ZeroDivisionError), self.client.lock(self.name):
@@ -73,7 +74,7 @@ class Lock(Cluster):
         with self.assertRaisesRegex(lockd.LockLost, "lease ended"):
             with self.client.lock(self.name, ttl=4, margin=2) as lost, frozen_node():
                 self.assertEqual(lost.wait_stop(), StopReason.LOST)
-                self.assertTrue(lost.valid)
+                self.assertTrue(lost.valid or not TIMING)  # a busy machine can use up the margin
                 eventually(lambda: not lost.valid)
         with self.client.lock(self.name, ttl=4) as guard:
             self.assertGreater(guard.token, lost.token)
@@ -86,14 +87,14 @@ class Lock(Cluster):
         self.assert_released()
 
     def test_waits_end_in_an_outage_and_leave_nothing_behind(self):
-        with self.client.lock(self.name, ttl=60):
+        with self.client.lock(self.name, ttl=LONG_TTL):
             pass  # the first wait has a session, and the second has none
         cancellation = lockd.Cancellation()
         with frozen_node(), mock.patch("lockd.core.claim._ANSWER_MIN", 0):
             for _ in range(2):
-                self.assertRaises(lockd.WaitDeadline, self.client.lock, self.name, ttl=60, wait=0.01)
+                self.assertRaises(lockd.WaitDeadline, self.client.lock, self.name, ttl=LONG_TTL, wait=0.01)
             threading.Timer(0.05, cancellation.cancel).start()
-            self.assertRaises(lockd.Cancelled, self.client.lock, self.name, ttl=60, cancellation=cancellation)
+            self.assertRaises(lockd.Cancelled, self.client.lock, self.name, ttl=LONG_TTL, cancellation=cancellation)
         self.assert_released()
 
     def test_long_wait_for_the_cluster_is_logged_once(self):
@@ -143,7 +144,7 @@ class Lock(Cluster):
 
     def test_closing_the_client_does_not_release_the_lock_of_running_code(self):
         client = lockd.Client()
-        with self.assertRaises(lockd.LockLost), client.lock(self.name, ttl=60) as guard:
+        with self.assertRaises(lockd.LockLost), client.lock(self.name, ttl=LONG_TTL) as guard:
             client.close()
             self.assertEqual(guard.wait_stop(), StopReason.LOST)
             self.assertEqual(self.client.holder(self.name).token, guard.token)
@@ -192,8 +193,10 @@ class Lead(Cluster):
             guard.wait_stop()
             1 / 0
 
-        self.assertRaises(ZeroDivisionError, self.client.lead, self.name, fail_after_a_recall, max_hold=0.05)
-        self.assertRaises(lockd.Held, self.client.lead, self.name, lambda _: self.client.lock(self.name, wait=0))
+        self.assertRaises(ZeroDivisionError, self.client.lead, self.name, fail_after_a_recall, ttl=LONG_TTL,
+                          max_hold=0.05)
+        self.assertRaises(lockd.Held, self.client.lead, self.name, lambda _: self.client.lock(self.name, wait=0),
+                          ttl=LONG_TTL)
         self.assert_released()
 
     def test_signal_handler_cancels_the_leader_which_drains_under_the_lock(self):
@@ -217,7 +220,8 @@ class Lead(Cluster):
             guard.wait_stop()
 
         with ThreadPoolExecutor(3) as pool:
-            loops = [pool.submit(self.client.lead, self.name, work, cancellation=cancellation) for _ in range(3)]
+            loops = [pool.submit(self.client.lead, self.name, work, ttl=LONG_TTL, cancellation=cancellation)
+                     for _ in range(3)]
             eventually(lambda: self.waiting() == 2 and not terms.empty())
             cancellation.cancel()
         self.assertEqual(([loop.result() for loop in loops], terms.qsize()), ([None] * 3, 1))
@@ -225,7 +229,7 @@ class Lead(Cluster):
 
     def test_closing_the_client_ends_the_loop(self):
         client = lockd.Client()
-        self.assertRaises(lockd.Closed, client.lead, self.name, lambda _: client.close(), ttl=3)
+        self.assertRaises(lockd.Closed, client.lead, self.name, lambda _: client.close(), ttl=LONG_TTL)
 
     def test_coroutines_are_refused(self):
         async def work(_guard):

@@ -20,8 +20,9 @@ from unittest import mock
 
 import lockd
 import lockd.aio
-from fixtures import Cluster, eventually
+from fixtures import LONG_TTL, Cluster
 from lockd.core import claim, claim_with_options
+from processes import eventually
 
 PACKAGE = os.path.dirname(lockd.__file__)
 # An exception at a return instruction is equivalent to one in the caller, before its `with` statement has the result.
@@ -86,7 +87,7 @@ def tracers(handler: Callable[[], object], events: tuple[str, ...] = ("call", "o
 class Exceptions(Cluster):
     def setUp(self) -> None:
         super().setUp()
-        self.victim = self.enterContext(self.client.session())
+        self.victim = self.enterContext(self.client.session(LONG_TTL))
 
     def sweep(self, program: Callable[[], object], events: tuple[str, ...] = ("call", "opcode")) -> None:
         for tracer in tracers(interrupt, events):
@@ -134,9 +135,9 @@ class Exceptions(Cluster):
 
     def test_lock_and_lead(self) -> None:
         def program() -> None:
-            with self.client.lock(self.name) as guard:
+            with self.client.lock(self.name, ttl=LONG_TTL) as guard:
                 guard.wait_stop(0)
-            self.client.lead(self.name, lambda _guard: None)
+            self.client.lead(self.name, lambda _guard: None, ttl=LONG_TTL)
 
         self.sweep(program, ("call", "line"))
 
@@ -149,7 +150,7 @@ class Exceptions(Cluster):
 
     def test_session(self) -> None:
         def program() -> None:
-            with self.client.session() as session:
+            with self.client.session(LONG_TTL) as session:
                 session.acquire(self.name)
 
         self.sweep(program, ("call", "line"))
@@ -184,7 +185,7 @@ class Exceptions(Cluster):
 class Reentry(Cluster):
     def test_handler_closes_the_session(self) -> None:
         for tracer in tracers(lambda: self.assertTrue(session.close()), ("line",)):
-            with self.client.session() as session, contextlib.suppress(lockd.Closed), tracer:
+            with self.client.session(LONG_TTL) as session, contextlib.suppress(lockd.Closed), tracer:
                 with session.acquire_with(self.name) as hold:
                     hold.share()
                     self.assertIn(hold.recall, (None, lockd.Recall.TAKEN))
@@ -194,7 +195,8 @@ class Reentry(Cluster):
     def test_handler_closes_the_client(self) -> None:
         for number, tracer in enumerate(tracers(lambda: client.close(None), ("call",))):
             with lockd.Client() as client, contextlib.suppress(lockd.Closed), tracer:
-                with client.session(3) as session, client.watch(self.name), session.acquire(f"{self.name}/{number}"):
+                with client.session(LONG_TTL) as session, client.watch(self.name), \
+                        session.acquire(f"{self.name}/{number}"):
                     client.holder(self.name)
 
     def test_handler_acquires_a_lock(self) -> None:
@@ -210,7 +212,7 @@ class EventLoop(Cluster):
         warnings.filterwarnings("ignore", "coroutine .* was never awaited")
 
         async def program(tracer: Tracer) -> None:
-            async with client.session() as session:
+            async with client.session(LONG_TTL) as session:
                 with tracer:
                     async with session.acquire_with(self.name):
                         pass

@@ -6,7 +6,8 @@ import threading
 
 import lockd
 import lockd.aio
-from fixtures import Cluster, eventually, frozen_node, lockctl
+from fixtures import Cluster, frozen_node, lockctl
+from processes import PATIENCE, eventually
 
 HOUR = 3600
 
@@ -29,7 +30,7 @@ class Blocking(Cluster):
 
     def test_a_shortened_lease_expires(self):
         self.client.acquire_lease(self.name, ttl=HOUR).renew(ttl=3)
-        self.session.acquire(self.name, wait=60).release()
+        self.session.acquire(self.name, wait=PATIENCE).release()
 
     def test_a_failed_shortening_shortens_the_remaining_time(self):
         lease = self.client.acquire_lease(self.name, ttl=HOUR)
@@ -46,8 +47,9 @@ class Blocking(Cluster):
     def test_a_request_with_an_id_stays_queued_until_it_is_withdrawn(self):
         with self.session.acquire(self.name):
             self.assertRaises(lockd.Held, self.client.acquire_lease, self.name, wait=0)
-            self.assertRaises(lockd.WaitExpired, self.client.acquire_lease, self.name, wait=0.1, timeout=30)
-            self.assertRaises(lockd.Queued, self.client.acquire_lease, self.name, wait=0.1, timeout=30, request_id="a")
+            self.assertRaises(lockd.WaitExpired, self.client.acquire_lease, self.name, wait=0.1, timeout=PATIENCE)
+            self.assertRaises(lockd.Queued, self.client.acquire_lease, self.name, ttl=HOUR, wait=0.1, timeout=PATIENCE,
+                              request_id="a")
             self.assertEqual(self.waiting(), 1)
             for _ in range(2):
                 self.client.withdraw_lease(self.name, "a")
@@ -110,7 +112,7 @@ class Asynchronous(Cluster):
                 await lease.renew(value="new")
                 self.assertEqual((await client.holder(self.name)).value, "new")
                 with self.assertRaises(lockd.Queued):
-                    await client.acquire_lease(self.name, wait=0.1, timeout=30, request_id="a")
+                    await client.acquire_lease(self.name, wait=0.1, timeout=PATIENCE, request_id="a")
                 await client.withdraw_lease(self.name, "a")
 
         asyncio.run(main())
@@ -129,6 +131,6 @@ class Asynchronous(Cluster):
                     await asyncio.sleep(0.0002 * 1.5**step)
                     task.cancel()
                     await asyncio.wait([task])
-                    await (await client.acquire_lease(self.name, wait=60)).release()
+                    await (await client.acquire_lease(self.name, wait=PATIENCE)).release()
 
         asyncio.run(main())

@@ -143,7 +143,7 @@ class Exit(Cluster):
             import asyncio, lockd, lockd.aio, threading, time
             client = lockd.Client()
             def nested():
-                with lockd.Client().session(3) as session, session.acquire(name + "/outer"):
+                with lockd.Client().session(60) as session, session.acquire(name + "/outer"):
                     session.acquire_with(name)
             async def main():
                 await (await lockd.aio.Client().session()).acquire(name)

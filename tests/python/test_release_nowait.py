@@ -14,9 +14,8 @@ import unittest
 
 import lockd
 import lockd.aio
-from fixtures import Cluster, eventually, frozen_node, lockctl
-
-TTL = 60  # the default could expire on a busy machine while the node is frozen
+from fixtures import LONG_TTL, Cluster, frozen_node, lockctl
+from processes import PATIENCE, eventually
 
 
 class ReleaseNowait(Cluster):
@@ -60,12 +59,12 @@ class ReleaseNowait(Cluster):
 
     def test_lock_in_another_session_waits_for_the_release(self) -> None:
         def second() -> None:
-            with self.client.lock(self.name, ttl=TTL, timeout=TTL, wait=0, label="second") as guard:
+            with self.client.lock(self.name, ttl=LONG_TTL, timeout=PATIENCE, wait=0, label="second") as guard:
                 tokens.append(guard.token)
 
         tokens = []
         second()  # leaves an idle session
-        guard = self.client.lock(self.name, ttl=TTL, release_nowait=True)
+        guard = self.client.lock(self.name, ttl=LONG_TTL, release_nowait=True)
         thread = threading.Thread(target=second)
         with frozen_node():
             with guard:
@@ -92,7 +91,7 @@ class ReleaseNowait(Cluster):
     def test_closing_waits(self) -> None:
         for closes_session in True, False:
             with self.subTest(closes_session), lockd.Client() as client:
-                session = client.session(TTL)
+                session = client.session(LONG_TTL)
                 hold = session.acquire_with(self.name, release_nowait=True)
                 closing = threading.Thread(target=(session if closes_session else client).close, args=(None,))
                 with frozen_node():
@@ -108,12 +107,12 @@ class ReleaseNowait(Cluster):
         """Only a daemon thread of the program resumes the node, so the node stays frozen unless the exit waits."""
         node = int(os.environ["LOCKD_NODE_PID"])
         self.addCleanup(os.kill, node, signal.SIGCONT)
-        for acquire in "client.session(60).acquire_with(name", "client.lock(name, ttl=60":
+        for acquire in f"client.session({LONG_TTL}).acquire_with(name", f"client.lock(name, ttl={LONG_TTL}":
             self.run_program(
                 f"""
                 import os, signal, sys, threading, lockd
                 sys.path.insert(0, {os.path.dirname(__file__)!r})
-                from fixtures import freeze
+                from processes import freeze
                 client = lockd.Client()
                 with {acquire}, release_nowait=True):
                     freeze({node})
@@ -127,14 +126,14 @@ class ReleaseNowait(Cluster):
 
     def test_asyncio(self) -> None:
         async def program() -> None:
-            async with lockd.aio.Client() as client, client.session(TTL) as session:
+            async with lockd.aio.Client() as client, client.session(LONG_TTL) as session:
                 with contextlib.ExitStack() as stack:
-                    async with client.lock(self.name, ttl=TTL, release_nowait=True) as guard:
+                    async with client.lock(self.name, ttl=LONG_TTL, release_nowait=True) as guard:
                         async with session.acquire_with(self.name + "/hold", release_nowait=True):
                             stack.enter_context(frozen_node())
                     self.assertTrue(guard._tenure.left.is_done())
                 self.assertEqual(await client.list_locks(self.name), [])
-                async with client.lock(self.name, ttl=TTL, wait=0), session.acquire(self.name + "/hold", wait=0):
+                async with client.lock(self.name, ttl=LONG_TTL, wait=0), session.acquire(self.name + "/hold", wait=0):
                     pass
 
         asyncio.run(program())

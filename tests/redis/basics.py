@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The lock idiom from end to end, on one node."""
-from fixture import RELEASE, Cluster, Gateway, run_tests
+from fixture import RELEASE, SELECTED, Gateway, start_cluster
+from processes import run_tests
 from resp import refused
 
 
 def test_a_key_is_a_lock():
-    cluster = Cluster()
+    cluster = start_cluster()
     with Gateway() as gateway, gateway.connect() as first, gateway.connect() as second:
         assert first("SET", "job", "a", "NX", "PX", 600000) == "OK"
         assert cluster.show("redis/0/job")
@@ -16,4 +17,4 @@ def test_a_key_is_a_lock():
         refused(second("SET", "job", "b"), "TTL")
 
 
-run_tests(globals())
+run_tests(globals(), SELECTED)

@@ -2,7 +2,8 @@
 """What lockd-redis adds to the commands of Redis, and what it refuses. differential.py tests the rest."""
 import time
 
-from fixture import EXTEND, HOUR_MS, RELEASE, Cluster, Gateway, eventually, run_tests
+from fixture import EXTEND, HOUR_MS, RELEASE, SELECTED, Gateway, start_cluster
+from processes import eventually, run_tests
 from resp import refused
 
 LOCK = ("NX", "PX", HOUR_MS)
@@ -167,6 +168,6 @@ def test_sentinel():
         assert sentinel("SENTINEL", "masters")[0][b"name"] == b"locks"
 
 
-cluster = Cluster()
+cluster = start_cluster()
 with Gateway() as gateway, gateway.connect() as redis:
-    run_tests(globals())
+    run_tests(globals(), SELECTED)

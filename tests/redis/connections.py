@@ -4,7 +4,8 @@ import contextlib
 import socket
 import struct
 
-from fixture import HOUR_MS, Cluster, Gateway, eventually, frozen, run_tests
+from fixture import HOUR_MS, SELECTED, Gateway, start_cluster
+from processes import PATIENCE, eventually, frozen, run_tests
 from resp import encode, refused
 
 LOCK = ("NX", "PX", HOUR_MS)
@@ -75,7 +76,7 @@ def test_slow_reader():
             while True:
                 sent += connection.socket.send(request[sent % len(request):])
                 assert sent < 256 << 20, "the gateway buffers without a limit"
-        connection.socket.settimeout(60)
+        connection.socket.settimeout(PATIENCE)
         gateway.await_idle()
         assert redis("PING") == "PONG"
         for _ in range(sent // len(request)):
@@ -115,6 +116,6 @@ def test_shutdown_completes_the_current_command():
     assert redis("GET", "last") == b"v"
 
 
-cluster = Cluster()
+cluster = start_cluster()
 with Gateway() as gateway, gateway.connect() as redis:
-    run_tests(globals())
+    run_tests(globals(), SELECTED)

@@ -9,7 +9,8 @@ import os
 import random
 import time
 
-from fixture import EXTEND, HOUR_MS, RELEASE, Cluster, Gateway, RedisServer, run_tests
+from fixture import EXTEND, HOUR_MS, RELEASE, SELECTED, Gateway, RedisServer, start_cluster
+from processes import run_tests
 from resp import Error
 
 STEPS = 400
@@ -89,7 +90,7 @@ class Run:
 
 def test_replies_agree():
     first, last = map(int, os.environ.get("SEEDS", "1..6").split(".."))
-    Cluster()
+    start_cluster()
     server = RedisServer()
     for seed in range(first, last + 1):
         print(f"seed {seed}", flush=True)
@@ -102,4 +103,4 @@ def test_replies_agree():
                 run.step()
 
 
-run_tests(globals())
+run_tests(globals(), SELECTED)

@@ -4,7 +4,8 @@ import itertools
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from fixture import EXTEND, HOUR_MS, RELEASE, Cluster, Gateway, eventually, killed, run_tests
+from fixture import EXTEND, HOUR_MS, RELEASE, SELECTED, Gateway, start_cluster
+from processes import eventually, killed, run_tests
 from resp import Error
 
 LOCK = ("NX", "PX", HOUR_MS)
@@ -54,5 +55,5 @@ def test_exclusion():
     assert all(a < b for a, b in itertools.pairwise(tokens)), tokens
 
 
-cluster = Cluster(3, "--groups=3")
-run_tests(globals())
+cluster = start_cluster(3, "--groups=3")
+run_tests(globals(), SELECTED)

@@ -4,7 +4,8 @@ import contextlib
 import subprocess
 from pathlib import Path
 
-from fixture import BUILD, EXTEND, HOUR_MS, RELEASE, Cluster, Gateway, eventually, run_tests
+from fixture import BUILD, EXTEND, HOUR_MS, RELEASE, SELECTED, Gateway, start_cluster
+from processes import eventually, run_tests
 from resp import refused
 
 LOCK = ("NX", "PX", HOUR_MS)
@@ -69,7 +70,7 @@ def test_redis_clients_exclude_sessions():
 def test_idle_cached_lock_is_given_up():
     for key, words in ("idle1", ("SET", "idle1", "v", *LOCK)), ("idle2", ("EVAL", CHECK_AND_SET, 1, "idle2")):
         with caching(key, "idle"):
-            eventually(lambda: redis(*words) == "OK", "the cached lock is not given up", 30)
+            eventually(lambda: redis(*words) == "OK", "the cached lock is not given up")
             assert cluster.show(f"redis/0/{key}")["value"] == "v"
 
 
@@ -109,6 +110,6 @@ def test_lockctl_shows_the_client():
         assert "redis/0/shown" in cluster.lockctl("ls", "redis/")
 
 
-cluster = Cluster()
+cluster = start_cluster()
 with Gateway() as gateway, gateway.connect() as redis:
-    run_tests(globals())
+    run_tests(globals(), SELECTED)

@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Lost replies and an unreachable cluster. The reply is then either correct or an error, and never nil."""
-import signal
 import socket
 import time
-from pathlib import Path
 
-from fixture import EXTEND, HOUR_MS, RELEASE, Cluster, Gateway, eventually, killed, run_tests
+from fixture import EXTEND, HOUR_MS, RELEASE, SELECTED, Gateway, start_cluster
+from processes import eventually, frozen, killed, run_tests
 from proxy import Proxy
 from resp import Error, refused
 
@@ -76,23 +75,19 @@ def test_idle_gateway_notices_an_outage():
 
 def test_commands_of_clients_that_have_left():
     """A gateway that was frozen finds commands whose clients have given up and have continued elsewhere."""
-    with Gateway() as frozen, Gateway() as other, other.connect() as redis:
-        await_service(frozen)
+    with Gateway() as paused, Gateway() as other, other.connect() as redis:
+        await_service(paused)
         await_service(other)
         assert redis("SET", "extended", "v", "PX", 600000) == "OK"
-        connections = [frozen.connect(), frozen.connect()]
+        connections = [paused.connect(), paused.connect()]
         assert [connection("PING") for connection in connections] == ["PONG", "PONG"]
-        frozen.process.send_signal(signal.SIGSTOP)
-        try:
-            eventually(lambda: ") T " in Path(f"/proc/{frozen.process.pid}/stat").read_text(), "the gateway runs")
+        with frozen(paused):
             connections[0].socket.sendall(b"PEXPIRE extended 5000\r\n")
             connections[1].socket.sendall(b"SET abandoned v NX PX 3600000\r\n")
             for connection in connections:
                 connection.socket.shutdown(socket.SHUT_WR)
             assert redis("PEXPIRE", "extended", HOUR_MS) == 1
             time.sleep(0.7)  # longer than the gateway waits for a client that closes only its sending side
-        finally:
-            frozen.process.send_signal(signal.SIGCONT)
         for connection in connections:
             with connection:
                 reply = connection.receive()
@@ -108,6 +103,6 @@ def test_start_and_stop_in_an_outage():
 
 
 proxy = Proxy()
-cluster = Cluster(proxy=proxy)
+cluster = start_cluster(proxy=proxy)
 cluster.lockctl("lease", "acquire", "long", "--ttl=2h")  # the first long TTL needs an additional request
-run_tests(globals())
+run_tests(globals(), SELECTED)

@@ -2,6 +2,8 @@
 """A client of the Redis protocol, versions 2 and 3, that keeps the types of replies apart."""
 import socket
 
+from processes import PATIENCE
+
 
 class Status(str):
     pass
@@ -26,7 +28,7 @@ class Connection:
     """Calling it runs a command. Bulk strings are bytes, and an error is returned and not raised."""
 
     def __init__(self, port, tls=None):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=60)
+        self.socket = socket.create_connection(("127.0.0.1", port), timeout=PATIENCE)
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_hostname="127.0.0.1")
         self.input = self.socket.makefile("rb")

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The sandbox of scripts, its limits, and the rule that a script makes at most one change."""
-from fixture import HOUR_MS, Cluster, Gateway, run_tests
+from fixture import HOUR_MS, SELECTED, Gateway, start_cluster
+from processes import run_tests
 from resp import refused
 
 TAKE = f"redis.call('set', 'key', 'v', 'px', {HOUR_MS}) "
@@ -105,6 +106,6 @@ def test_cache_limit():
         assert connection("SCRIPT", "LOAD", "return 0") == hashes[0]
 
 
-Cluster()
+start_cluster()
 with Gateway() as gateway, gateway.connect() as redis:
-    run_tests(globals())
+    run_tests(globals(), SELECTED)

@@ -7,7 +7,8 @@ import ssl
 import subprocess
 from pathlib import Path
 
-from fixture import BUILD, FOLDER, HOUR_MS, Cluster, Gateway, eventually, run_tests
+from fixture import BUILD, FOLDER, HOUR_MS, SELECTED, Gateway, start_cluster
+from processes import eventually, run_tests
 from resp import Error, refused
 
 LOCK = ("NX", "PX", HOUR_MS)
@@ -153,6 +154,6 @@ certify("user", "admin", "ann", "bob", "cyd", "eve")
 make_server_certificate()
 os.environ["LOCKD_TLS_CA"] = f"{NODE}/ca.crt"
 os.environ["LOCKD_TLS_CERT"], os.environ["LOCKD_TLS_KEY"] = files_of("admin")
-cluster = Cluster(1, "--tls=require", f"--tls-ca={NODE}/ca.crt", f"--tls-cert={NODE}/node.crt",
-                  f"--tls-key={NODE}/node.key")
-run_tests(globals())
+cluster = start_cluster(1, "--tls=require", f"--tls-ca={NODE}/ca.crt", f"--tls-cert={NODE}/node.crt",
+                        f"--tls-key={NODE}/node.key")
+run_tests(globals(), SELECTED)

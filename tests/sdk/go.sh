@@ -4,6 +4,7 @@
 . "$(dirname "$0")/go_node.bash"
 source=$(realpath "$2")
 require go
+build_programs "$1" go
 package_begin "$1" "$source" go
 export GOCACHE=$bin/go-cache GOPATH=$folder/gopath GOPROXY=off GOFLAGS=-buildvcs=false GOWORK=off
 
@@ -27,6 +28,5 @@ expect_exit 0 go work init .
 expect_exit 0 go work use ../lockd/sdk/go
 expect_exit 0 go build ./...
 
-cd "$source/tests/sdk/go" || exit 1
-GOWORK=off go test -race -count 1 -parallel 8 -timeout 200s . || fail "the package's tests"
+"$bin/tests/sdk/go/tests" -test.parallel 8 -test.timeout 10m || fail "the package's tests"
 echo ok

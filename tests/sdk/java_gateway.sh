@@ -3,6 +3,7 @@
 # java_gateway.sh BUILD: the Java package against a real gateway: extreme requests, every option, client certificates.
 . "$(dirname "$0")/java.bash"
 require java javac openssl
+build_programs "$1" java
 election_begin "$1" 1
 
 : >lockd.conf

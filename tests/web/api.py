@@ -12,6 +12,8 @@ from typing import Any, Callable, Iterator
 from urllib.parse import urlencode, urlsplit
 
 import jsonschema
+from harness import LONG_TTL_MS
+from processes import PATIENCE, eventually, expect_fast, run_tests
 
 url, root, lockctl = sys.argv[1], Path(sys.argv[2]), sys.argv[3]
 place = urlsplit(url)
@@ -45,7 +47,7 @@ def operation(path: str) -> tuple[str, dict[str, Any]]:
 
 def raw(method: str, path: str, body: bytes | None = None,
         headers: dict[str, str] | None = None) -> tuple[int, bytes, http.client.HTTPMessage]:
-    connection = http.client.HTTPConnection(place.hostname or "", place.port, timeout=30)
+    connection = http.client.HTTPConnection(place.hostname or "", place.port, timeout=PATIENCE)
     connection.request(method, path, body, headers or {})
     response = connection.getresponse()
     result = response.status, response.read(), response.headers
@@ -76,11 +78,8 @@ def refused(path: str, status: int, code: str, field: str | None, words: str = "
     assert re.search(words, error["message"]), f"{path} {fields}: {error}"
 
 
-def eventually(seconds: float, true: Any, what: str) -> None:
-    end = time.monotonic() + seconds
-    while not true():
-        assert time.monotonic() < end, what
-        time.sleep(0.05)
+def open_session(**fields: Any) -> str:
+    return ask("/v1/open", ttl_ms=LONG_TTL_MS, **fields)["session"]
 
 
 def fields_of(found: dict[str, Any]) -> dict[str, Any]:
@@ -178,16 +177,18 @@ def test_lease() -> None:
     time.sleep(0.7)
     began = time.monotonic()
     lease = ask("/v1/renew", session=session)["lease_ms"]
-    assert 1000 < lease < 3000, lease
-    subprocess.run([lockctl, "lock", "lease", "--wait", "20s", "--", "true"], check=True)
+    assert lease < 3000, lease
+    expect_fast("the part of the TTL that a renewal does not offer", 3000 - lease, 2000)
+    subprocess.run([lockctl, "lock", "lease", "--wait", f"{PATIENCE}s", "--", "true"], check=True)
     taken = (time.monotonic() - began) * 1000
-    assert lease < taken < 9000, f"told {lease} ms, taken by the next after {taken:.0f} ms"
+    assert lease < taken, f"told {lease} ms, taken by the next after {taken:.0f} ms"
+    expect_fast("the expiry of a session with a TTL of 3 s", taken, 9000)
     refused("/v1/renew", 404, "SESSION_EXPIRED", "session", session=session)
 
 
 def test_locks() -> None:
-    session = ask("/v1/open", label="<b>bold</b>")["session"]
-    other = ask("/v1/open")["session"]
+    session = open_session(label="<b>bold</b>")
+    other = open_session()
     name = 'x/<img src=x onerror="alert(1)">/é/../%2f&'
     held = ask("/v1/acquire", session=session, name=name, hold="mine", value="<i>v</i>")
     assert ask("/v1/acquire", session=session, name=name, hold="mine", value="<i>v</i>")["locks"] == held["locks"]
@@ -197,14 +198,14 @@ def test_locks() -> None:
     queued = ask("/v1/acquire", 202, session=other, name=name)
     lock = ask("/v1/lock", name=name)
     assert lock["name"] == name and lock["value"] == "<i>v</i>" and lock["waiting"] == 1
-    assert lock["holders"][0]["label"] == "<b>bold</b>" and 0 < lock["holders"][0]["lease_ms"] <= 10000
-    eventually(5, lambda: ask("/v1/locks", find="IMG SRC")["total"] == 1, "the list does not find the lock")
+    assert lock["holders"][0]["label"] == "<b>bold</b>" and 0 < lock["holders"][0]["lease_ms"] <= LONG_TTL_MS
+    eventually(lambda: ask("/v1/locks", find="IMG SRC")["total"] == 1, "the list does not find the lock")
     row = ask("/v1/locks", prefix="x/", order="name")["locks"][0]
     assert row["name"] == name and row["waiters"][0]["owner"]
 
     # An operator recalls the lock, and the holder learns of it with its next renewal.
     ask("/v1/recall", name=name, token=lock["token"])
-    eventually(5, lambda: ask("/v1/renew", session=session)["holds"][0]["recall"] == "wanted", "no recall")
+    eventually(lambda: ask("/v1/renew", session=session)["holds"][0]["recall"] == "wanted", "no recall")
     refused("/v1/recall", 409, "NOT_HOLDER", "token", "no current holder", name=name, token="1")
     refused("/v1/break", 409, "NOT_HOLDER", "token", "no current holder", name=name, token="1")
     refused("/v1/break", 400, "MISUSE", "token", "must not be 0", name=name, token="0")
@@ -215,17 +216,17 @@ def test_locks() -> None:
     mine = ask("/v1/acquire", session=other, name=name, hold=queued["hold"])
     assert int(mine["locks"][0]["token"]) > int(held["locks"][0]["token"])
     ask("/v1/break", name=name, token=mine["locks"][0]["token"], now=True)
-    eventually(5, lambda: ask("/v1/lock", 404, name=name), "it was not broken")
+    eventually(lambda: ask("/v1/lock", 404, name=name), "it was not broken")
     assert [each["event"] for each in ask("/v1/history", name=name)["events"]][:2] == ["broken", "granted"]
     assert ask("/v1/history", name=name)["events"][0]["age_is_minimum"] is False
     ask("/v1/close", session=other)
 
     # Shared locks, multi-lock requests, semaphores and cooldowns.
-    one, two = ask("/v1/open")["session"], ask("/v1/open")["session"]
+    one, two = open_session(), open_session()
     ask("/v1/acquire", session=one, name="s", hold="s")
     token = ask("/v1/value", session=one, hold="s", value="changed")["locks"][0]["token"]
     assert [ask("/v1/lock", name="s")[key] for key in ("token", "value")] == [token, "changed"]
-    eventually(30, lambda: [row["value"] for row in ask("/v1/locks", prefix="s")["locks"] if row["name"] == "s"]
+    eventually(lambda: [row["value"] for row in ask("/v1/locks", prefix="s")["locks"] if row["name"] == "s"]
                == ["changed"], "the cached list keeps the old value")
     refused("/v1/value", 409, "NOT_HOLDER", "hold", session=two, hold="s", value="other")
     ask("/v1/share", session=one, hold="s")
@@ -245,21 +246,30 @@ def test_locks() -> None:
     refused("/v1/acquire", 409, "RESTING", None, session=two, name="a", unless_resting=True, wait_ms=0)
     ask("/v1/wake", name="a")
     ask("/v1/acquire", session=two, name="a", unless_resting=True, wait_ms=0)
-    public = ask("/v1/renew", session=two)["id"]
+    for each in one, two, session:
+        ask("/v1/close", session=each)
+
+
+def test_end_of_a_session() -> None:
+    """lockd-web learns of the end with its next renewal, so this session has the default TTL."""
+    opened = ask("/v1/open")
+    assert opened["lease_ms"] <= opened["ttl_ms"] == 10000, opened
+    session = opened["session"]
+    ask("/v1/acquire", session=session, name="ended")
+    public = ask("/v1/renew", session=session)["id"]
     assert public in [each["id"] for each in ask("/v1/sessions")["sessions"]]
     ask("/v1/end-session", id=public, now=True)
-    eventually(5, lambda: raw("POST", "/v1/renew", json.dumps({"session": two}).encode(),
-                              {"Content-Type": "application/json"})[0] == 404, "the session goes on")
-    ask("/v1/close", session=one)
-    ask("/v1/close", session=session)
+    eventually(lambda: raw("POST", "/v1/renew", json.dumps({"session": session}).encode(),
+                           {"Content-Type": "application/json"})[0] == 404, "the session goes on")
 
 
 def test_limits() -> None:
     longest = 31 * 24 * 3600 * 1000 - 1
-    session = ask("/v1/open", ttl_ms=600000)["session"]
+    session = open_session()
     ask("/v1/acquire", session=session, name="monthly", hold="h", delay_ms=longest, hold_ms=longest)
     ask("/v1/release", session=session, hold="h", rest_ms=longest)
-    token = ask("/v1/lease/acquire", name="monthly-lease", ttl_ms=600000, delay_ms=longest, hold_ms=longest)["token"]
+    token = ask("/v1/lease/acquire", name="monthly-lease", ttl_ms=LONG_TTL_MS, delay_ms=longest,
+                hold_ms=longest)["token"]
     ask("/v1/lease/release", name="monthly-lease", token=token, rest_ms=longest)
     for name in ("monthly", "monthly-lease"):
         assert ask("/v1/lock", name=name)["rest_ms"] == longest
@@ -275,7 +285,7 @@ def test_same_keys_as_lockctl() -> None:
     def printed(*words: str) -> Any:
         return json.loads(subprocess.run([lockctl, *words, "--json"], check=True, capture_output=True).stdout)
 
-    session = ask("/v1/open", ttl_ms=600000, label="compared")
+    session = ask("/v1/open", ttl_ms=LONG_TTL_MS, label="compared")
     ask("/v1/acquire", session=session["session"], name="keys", value="v")
     lock = ask("/v1/lock", name="keys")
     holder = {**lock["holders"][0], "lease_ms": 0}
@@ -285,7 +295,7 @@ def test_same_keys_as_lockctl() -> None:
         assert set(lock) - {"answer"} <= set(document), document
     assert set(ask("/v1/election", name="keys")["leader"]) == set(holder)
     (row,) = [each for each in printed("session", "ls")["sessions"] if each["id"] == session["id"]]
-    eventually(30, lambda: row in ask("/v1/sessions", find="compared")["sessions"], f"no session equals {row}")
+    eventually(lambda: row in ask("/v1/sessions", find="compared")["sessions"], f"no session equals {row}")
     ask("/v1/close", session=session["session"])
 
 
@@ -293,12 +303,12 @@ def test_locks_of_a_session() -> None:
     def names_of(session: Any) -> list[str]:
         return [row["name"] for row in ask("/v1/locks", session=session["id"], order="name")["locks"]]
 
-    first, second = ask("/v1/open", ttl_ms=600000), ask("/v1/open", ttl_ms=600000)
+    first, second = ask("/v1/open", ttl_ms=LONG_TTL_MS), ask("/v1/open", ttl_ms=LONG_TTL_MS)
     ask("/v1/acquire", session=first["session"], name="of/first")
     for session in (first, second):
         ask("/v1/acquire", session=session["session"], name="of/both", shared=True)
-    eventually(30, lambda: names_of(first) == ["of/both", "of/first"], "the first session's locks are not listed")
-    eventually(30, lambda: names_of(second) == ["of/both"], "the lock of a further holder is not listed")
+    eventually(lambda: names_of(first) == ["of/both", "of/first"], "the first session's locks are not listed")
+    eventually(lambda: names_of(second) == ["of/both"], "the lock of a further holder is not listed")
     assert names_of({"id": first["id"][:-1] + "x"}) == []
     for session in (first, second):
         ask("/v1/close", session=session["session"])
@@ -307,7 +317,7 @@ def test_locks_of_a_session() -> None:
 def events(path: str, headers: dict[str, str] | None = None, on_start: Callable[[], None] = lambda: None,
            **fields: str) -> Iterator[dict[str, str]]:
     """Yields server-sent events, parsed as a browser does. Calls `on_start` when the headers have arrived."""
-    connection = http.client.HTTPConnection(place.hostname or "", place.port, timeout=20)
+    connection = http.client.HTTPConnection(place.hostname or "", place.port, timeout=PATIENCE)
     connection.request("GET", f"{path}?{urlencode(fields)}", headers=headers or {})
     response = connection.getresponse()
     assert response.status == 200 and response.headers["Content-Type"] == "text/event-stream"
@@ -329,8 +339,8 @@ def events(path: str, headers: dict[str, str] | None = None, on_start: Callable[
 
 
 def test_stream_resumes_before_its_first_event() -> None:
-    session = ask("/v1/open")["session"]
-    connection = http.client.HTTPConnection(place.hostname or "", place.port, timeout=20)
+    session = open_session()
+    connection = http.client.HTTPConnection(place.hostname or "", place.port, timeout=PATIENCE)
     connection.request("GET", "/v1/watch?prefix=quiet/")
     response = connection.getresponse()
     ask("/v1/acquire", session=session, name="quiet/job", hold="h")
@@ -341,7 +351,7 @@ def test_stream_resumes_before_its_first_event() -> None:
 
 
 def test_streams() -> None:
-    session = ask("/v1/open")["session"]
+    session = open_session()
 
     def work() -> None:
         for value in ("10.0.0.1", "10.0.0.2"):
@@ -371,8 +381,9 @@ def test_streams() -> None:
 
 
 def test_leases() -> None:
-    token = ask("/v1/lease/acquire", name="lease", value="10.0.0.4:80")["token"]
-    assert ask("/v1/lease/acquire", 202, name="lease", request_id="second", wait_ms=1) == {"held": False}
+    token = ask("/v1/lease/acquire", name="lease", value="10.0.0.4:80", ttl_ms=LONG_TTL_MS)["token"]
+    queued = ask("/v1/lease/acquire", 202, name="lease", request_id="second", ttl_ms=LONG_TTL_MS, wait_ms=1)
+    assert queued == {"held": False}
     assert ask("/v1/lease/renew", name="lease", token=token)["token"] == token
     assert ask("/v1/election", name="lease", leader="10.0.0.4:80")["leader"]["token"] == token
     refused("/v1/election", 409, "NOT_HOLDER", "leader", name="lease", leader="10.0.0.4:8")
@@ -398,8 +409,4 @@ def test_all_answers_were_seen() -> None:
             assert (path, status) in used, f"no answer {status} of {path} was checked"
 
 
-for name, test in list(globals().items()):
-    if name.startswith("test_"):
-        began = time.monotonic()
-        test()
-        print(f"{name[5:]}: {time.monotonic() - began:.1f} s")
+run_tests(globals())

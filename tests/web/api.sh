@@ -29,7 +29,8 @@ expect_text "$folder/out" 'writes are disabled; .*--act'
 web_stop || fail "exit $? on SIGTERM"
 
 web_start --act
-timeout 120 python3 "$root/tests/web/api.py" "$url" "$root" "$bin/cli/lockctl" || fail "the API differs from what is written: $(cat "$folder/web.log")"
+python3 -B "$root/tests/web/api.py" "$url" "$root" "$bin/cli/lockctl" ||
+	fail "the API differs from what is written: $(cat "$folder/web.log")"
 curl -sN "$url/v1/watch" >"$folder/stream" & # an open stream must not delay the shutdown
 eventually grep -q retry "$folder/stream" || fail "no stream"
 began=$(now_ms)

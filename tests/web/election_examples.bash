@@ -4,6 +4,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/web.bash"
 PATH=$PATH:/usr/sbin
 declare -A gateway_pid gateway_port candidate_pid
+# The examples learn of a recall only from a renewal, so a longer TTL would slow the tests down.
+export LOCKD_TTL_MS=30000
 
 require() {
 	local program
@@ -65,24 +67,22 @@ nginx_start() {
 	nginx_url=http://127.0.0.1:${ports[-1]}
 }
 
-# compile_examples LANGUAGE...: compiles into the current directory.
-compile_examples() {
+# build_programs BUILD LANGUAGE...: compiles the Go and Java programs, unless a CTest fixture has done so.
+build_programs() {
 	local language
-	for language; do
-		case $language in
-		go) (cd "$examples/election" && GOCACHE=$bin/go-cache go build -o "$folder/election" election.go) ;;
-		java) javac -encoding UTF-8 -d . "$examples"/{election/Election,../sdk/java/src/main/java/lockd/*}.java ;;
-		esac || fail "the $language example does not compile"
+	for language in "${@:2}"; do
+		[ "$language" = node ] ||
+			"$(dirname "${BASH_SOURCE[0]}")/../sdk/build_programs.sh" "$1" "$language" || exit
 	done
 }
 
-# run_example LANGUAGE ARGUMENT...: replaces the shell with an example. Go and Java must have been compiled here.
+# run_example LANGUAGE ARGUMENT...: replaces the shell with an example. Go and Java need build_programs.
 run_example() {
 	case $1 in
 	node) exec node "$examples/election/election.js" "${@:2}" ;;
-	go) exec ./election "${@:2}" ;;
-	java) exec java -XX:TieredStopAtLevel=1 -XX:-UsePerfData -cp . Election "${@:2}" ;;
-	lockctl) exec "$lockctl" campaign "$2" "$3" -- "${@:4}" ;;
+	go) exec "$bin/tests/sdk/go/election" "${@:2}" ;;
+	java) exec java -XX:TieredStopAtLevel=1 -XX:-UsePerfData -cp "$bin/tests/sdk/java" Election "${@:2}" ;;
+	lockctl) exec "$lockctl" campaign "$2" "$3" --ttl 10m -- "${@:4}" ;;
 	esac
 }
 

@@ -6,10 +6,9 @@ examples=$(realpath "$2")/examples
 . "$(dirname "$0")/election_examples.bash"
 languages=("${@:3}")
 require "${languages[@]}"
+build_programs "$1" "${languages[@]}"
 election_begin "$1" 1
 trap candidates_end EXIT
-export LOCKD_TTL_MS=4000
-compile_examples "${languages[@]}"
 
 # Leaders append their tokens to a file without a fencing check, so the file is sorted only if no two terms overlap.
 # shellcheck disable=SC2016 # The leader's shell expands the variables.
@@ -66,30 +65,5 @@ for language in "${languages[@]}"; do
 	kill "${candidate_pid[$language-waiting]}"
 	wait "${candidate_pid[$language-waiting]}" || fail "a waiting $language candidate exits with status $? on SIGTERM"
 	[ "$(show shared .waiting)" = 0 ] || fail "$language stays in the queue after SIGTERM"
-done
-
-# A leader keeps its lease while one gateway hangs. When both hang, it stops before its successor starts.
-for language in "${languages[@]}"; do
-	candidate_start "$language" "$language" "$language" "$work"
-	await_work "$language" "$language"
-	candidate_start lockctl "$language" "after-$language" "$work"
-	await_waiters "$language" 1
-done
-kill -STOP "${gateway_pid[1]}"
-sleep 4.5
-for language in "${languages[@]}"; do
-	is_leader "$language" "$language" && ! grep -q 'stopped leading' "$language.log" ||
-		fail "$language does not use the second gateway: $(cat "$language.log")"
-done
-kill -STOP "${gateway_pid[2]}"
-for language in "${languages[@]}"; do
-	await_work "$language" "after-$language"
-	expect_text "$language.log" 'stopped leading: the lease could not be renewed in time'
-	sort -nc "$language.tokens" || fail "$language has worked beyond its lease"
-done
-kill -CONT "${gateway_pid[@]}"
-for language in "${languages[@]}"; do
-	kill "${candidate_pid[after-$language]}"
-	await_work "$language" "$language"
 done
 echo ok

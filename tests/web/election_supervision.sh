@@ -6,10 +6,9 @@ examples=$(realpath "$2")/examples
 . "$(dirname "$0")/election_examples.bash"
 languages=("${@:3}")
 require "${languages[@]}"
+build_programs "$1" "${languages[@]}"
 election_begin "$1" 1
 trap candidates_end EXIT
-export LOCKD_TTL_MS=10000
-compile_examples "${languages[@]}"
 
 # The command and a grandchild ignore all signals that they can, and end with the temporary directory at the latest.
 # shellcheck disable=SC2016 # The leader's shell expands the variables.

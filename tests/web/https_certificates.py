@@ -14,7 +14,8 @@ import time
 import warnings
 from pathlib import Path
 
-from harness import Instance, read_to_end, read_until, receive, run_tests
+from harness import Instance, read_to_end, read_until, receive
+from processes import PATIENCE, run_tests
 
 build, directory = os.path.abspath(sys.argv[1]), Path(sys.argv[2])
 os.chdir(directory)
@@ -75,7 +76,7 @@ def start(*options: str) -> Instance:
 
 def refusal(*options: str) -> str:
     result = subprocess.run([f"{build}/web/lockd-web", "--listen", "127.0.0.1:0", *options], capture_output=True,
-                            text=True, timeout=10)
+                            text=True, timeout=PATIENCE)
     assert result.returncode == 64, result
     return result.stderr
 
@@ -102,18 +103,15 @@ def test_invalid_files() -> None:
 
 
 def test_stalled_handshake_uses_no_cpu() -> None:
-    def cpu_ticks() -> int:
-        return sum(map(int, Path(f"/proc/{web.process.pid}/stat").read_text().split()[13:15]))
-
     hello = ssl.MemoryBIO()
     with contextlib.suppress(ssl.SSLWantReadError):
         client().wrap_bio(ssl.MemoryBIO(), hello).do_handshake()
     with start(*HTTPS) as web, web.connect() as stalled:
         stalled.sendall(hello.read())
         assert stalled.recv(1), "lockd-web does not answer the handshake"
-        before = cpu_ticks()
+        before = web.cpu_seconds()
         time.sleep(3)
-        assert cpu_ticks() - before < 0.15 * os.sysconf("SC_CLK_TCK"), "lockd-web is busy while a client stalls"
+        assert web.cpu_seconds() - before < 0.15, "lockd-web is busy while a client stalls"
 
 
 def test_log_formats() -> None:

@@ -1,26 +1,25 @@
 # SPDX-License-Identifier: Apache-2.0
 """leases.py BUILD DIRECTORY: the checks of leases.sh."""
-import os
 import resource
 import select
-import signal
 import socket
 import sys
 import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Iterator
+from typing import Any
 
-from harness import Instance, eventually, receive, run_tests
+from harness import LONG_TTL_MS, Instance, receive
+from processes import PATIENCE, eventually, expect_fast, frozen, run_tests
 
 build, directory = sys.argv[1], Path(sys.argv[2])
+nodes = [int(path.read_text()) for path in directory.glob("node*.pid")]
 files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
 resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
 ACQUIRE, RENEW, RELEASE = "lease/acquire", "lease/renew", "lease/release"
 TRY_PATIENCE = 0.6  # seconds after which a closed connection cancels a try-lock
-LONG: dict[str, Any] = {"ttl_ms": 600000, "wait_ms": 600000}
+LONG: dict[str, Any] = {"ttl_ms": LONG_TTL_MS, "wait_ms": 600000}
 
 
 def start(name: str, timeout: str = "20s") -> Instance:
@@ -31,23 +30,8 @@ def error_of(document: Any) -> tuple[str, str]:
     return document["error"]["status"], document["error"]["outcome"]
 
 
-def await_waiters(name: str, count: int, seconds: float = 30) -> None:
-    eventually(lambda: one.get(f"lock?name={name}").get("waiting") == count, f"{name}: not {count} waiters", seconds)
-
-
-@contextmanager
-def stopped_nodes() -> Iterator[None]:
-    nodes = [int(path.read_text()) for path in directory.glob("node*.pid")]
-    for node in nodes:
-        os.kill(node, signal.SIGSTOP)
-    try:
-        # kill() returns before the threads have stopped, and a running thread could still reply.
-        threads = [status for node in nodes for status in Path(f"/proc/{node}/task").glob("*/status")]
-        eventually(lambda: all("State:\tT" in status.read_text() for status in threads), "the nodes do not stop")
-        yield
-    finally:
-        for node in nodes:
-            os.kill(node, signal.SIGCONT)
+def await_waiters(name: str, count: int) -> None:
+    eventually(lambda: one.get(f"lock?name={name}").get("waiting") == count, f"{name}: not {count} waiters")
 
 
 def is_free(name: str) -> bool:
@@ -136,7 +120,7 @@ def test_disconnect_cancels_a_long_poll() -> None:
         with two.begin(ACQUIRE, name="gone", **LONG):
             await_waiters("gone", 1)
         one.post(RELEASE, name="gone", token=token)
-        token = one.post(ACQUIRE, name="gone", ttl_ms=600000, wait_ms=30000)["token"]
+        token = one.post(ACQUIRE, name="gone", **LONG)["token"]
 
 
 def test_disconnected_caller_never_starts_its_ttl() -> None:
@@ -152,14 +136,10 @@ def test_disconnected_caller_never_starts_its_ttl() -> None:
 
 
 def test_closed_connection_starts_no_acquire() -> None:
-    two.process.send_signal(signal.SIGSTOP)
-    try:
-        os.waitid(os.P_PID, two.process.pid, os.WSTOPPED)  # until then, a thread could still start the acquire
+    with frozen(two):
         connection = two.begin(ACQUIRE, name="closed", request_id="a", ttl_ms=3600000, wait_ms=0)
         connection.shutdown(socket.SHUT_WR)
         time.sleep(TRY_PATIENCE)
-    finally:
-        two.process.send_signal(signal.SIGCONT)
     with connection:
         assert b" 200 " not in connection.recv(65536)
     assert is_free("closed")
@@ -177,7 +157,7 @@ def test_try_lock_serves_a_client_that_closes_its_sending_side() -> None:
 
 def test_try_lock_of_a_disconnected_caller_is_given_up() -> None:
     for name, fields in ("{try}a", {"request_id": "a"}), ("{try}b", {}):
-        with stopped_nodes(), two.begin(ACQUIRE, name=name, ttl_ms=3600000, wait_ms=0, **fields):
+        with frozen(*nodes), two.begin(ACQUIRE, name=name, ttl_ms=3600000, wait_ms=0, **fields):
             time.sleep(TRY_PATIENCE)
         one.post(ACQUIRE, name=name + "-later", **LONG)
         time.sleep(0.5)  # lets a claim commit
@@ -201,13 +181,14 @@ def test_withdrawal() -> None:
 def test_workers_with_short_waits_keep_getting_grants() -> None:
     tokens: list[int] = []
     withdrawn: list[str] = []
-    end = time.monotonic() + 60
+    end = time.monotonic() + PATIENCE
 
     def work(web: Instance) -> None:
         while len(tokens) < 30:
             assert time.monotonic() < end, f"{len(tokens)} grants and {len(withdrawn)} withdrawals"
             request_id = str(uuid.uuid4())
-            with web.begin(ACQUIRE, name="workers", request_id=request_id, wait_ms=300) as connection:
+            with web.begin(ACQUIRE, name="workers", request_id=request_id, ttl_ms=LONG_TTL_MS,
+                           wait_ms=300) as connection:
                 status, document, _ = receive(connection)
             assert status in (200, 202, 504), document
             if status == 200:
@@ -263,11 +244,11 @@ def test_grant_after_a_long_wait_is_usable() -> None:
 
 def test_wait_ends_on_time_in_an_outage() -> None:
     one.post(ACQUIRE, name="outage", **LONG)
-    with stopped_nodes():
+    with frozen(*nodes):
         for fields in {"request_id": "a"}, {}:
             sent = time.monotonic()
             assert error_of(one.post(ACQUIRE, 504, name="outage", wait_ms=100, **fields))[0] == "DEADLINE"
-            assert time.monotonic() < sent + 20, "the wait lasts for the whole --timeout"
+            expect_fast("a wait of 100 ms with a --timeout of 20 s", (time.monotonic() - sent) * 1000, 20000)
     one.post(RELEASE, name="outage", request_id="a")
 
 
@@ -281,14 +262,14 @@ def test_renew_and_release_beside_4096_waiters() -> None:
     responses = select.poll()
     for fd in connections:
         responses.register(fd, select.POLLIN)
-    ((fd, _),) = responses.poll(30000)
+    ((fd, _),) = responses.poll(PATIENCE * 1000)
     status, document, headers = receive(connections[fd])
     assert (status, error_of(document)[0], headers["Retry-After"]) == (503, "BUSY", "1"), document
     responses.unregister(fd)
     await_waiters(name, limit)
     web.post(RENEW, name=name, token=token)
     web.post(RELEASE, name=name, token=token)
-    ((fd, _),) = responses.poll(30000)
+    ((fd, _),) = responses.poll(PATIENCE * 1000)
     assert receive(connections[fd])[0] == 200
     for connection in connections.values():
         connection.close()
@@ -299,7 +280,7 @@ def test_unknown_outcome_is_an_error() -> None:
     with start("impatient", "500ms") as web:
         token = one.post(ACQUIRE, name="{unknown}held", **LONG)["token"]
         eventually(lambda: receive(web.begin(RENEW, name="{unknown}held", token=token))[0] == 200, "no renewal")
-        with stopped_nodes():
+        with frozen(*nodes):
             connections = [web.begin(ACQUIRE, name="{unknown}a", request_id="a", wait_ms=1),
                            web.begin(ACQUIRE, name="{unknown}b", wait_ms=1),
                            web.begin(ACQUIRE, name="{unknown}c", wait_ms=0),

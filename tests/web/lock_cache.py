@@ -10,7 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from harness import Instance, eventually, run_tests
+from harness import Instance
+from processes import eventually, run_tests
 
 build, node_pid, n_locks = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
 
@@ -80,7 +81,7 @@ def measure_memory() -> None:
         lockctl(f"rule set {rule}")
 
     def browse(user: str) -> None:
-        eventually(lambda: page(user, "limit=0").get("held", 0) >= n_locks, f"{user} sees too few locks", 60)
+        eventually(lambda: page(user, "limit=0").get("held", 0) >= n_locks, f"{user} sees too few locks")
         end = time.monotonic() + 40
         while time.monotonic() < end:
             assert len(names(user, "order=hot") or []) == 50, user

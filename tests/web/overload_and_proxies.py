@@ -4,9 +4,11 @@ import resource
 import select
 import socket
 import sys
+import time
 from pathlib import Path
 
-from harness import Instance, eventually, read_to_end, read_until, receive, run_tests
+from harness import LONG_TTL_MS, Instance, read_to_end, read_until, receive
+from processes import eventually, expect_fast, run_tests
 
 build, directory = sys.argv[1], Path(sys.argv[2])
 files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
@@ -17,11 +19,15 @@ def start(name: str = "web", files: int | None = None) -> Instance:
     return Instance(build, directory / f"{name}.log", "--act", "--timeout", "20s", files=files)
 
 
+def open_session(web: Instance) -> str:
+    return web.post("open", ttl_ms=LONG_TTL_MS)["session"]
+
+
 def check_waiters(web: Instance, name: str, limit: int, excess: int) -> None:
     """Starts `excess` more waiters than the limit, and checks that the holder can still renew and release."""
-    holder = web.post("open", ttl_ms=120000)["session"]
+    holder = open_session(web)
     web.post("acquire", session=holder, name=name, hold="h")
-    sessions = [web.post("open", ttl_ms=120000)["session"] for _ in range(8)]
+    sessions = [open_session(web) for _ in range(8)]
     connections = [web.begin("acquire", session=sessions[i % 8], name=name, hold=str(i))
                    for i in range(limit + excess)]
     by_fd = {connection.fileno(): connection for connection in connections}
@@ -65,8 +71,9 @@ def test_idle_connections_make_room() -> None:
         read_until(stream, b"id: ")
         idle = [web.connect() for _ in range(150)]
         idle += [web.send("POST /v1/open HTTP/1.1", "Content-Length: 2") for _ in range(150)]
-        idle[0].settimeout(20)  # less than the idle timeout
+        began = time.monotonic()
         assert idle[0].recv(1) == b""
+        expect_fast("making room before the idle timeout", (time.monotonic() - began) * 1000, 20000)
         check_waiters(web, "crowded", 64, 8)
         web.await_log("rejecting requests with status 503")
         assert b"event: granted" in read_to_end(stream)
@@ -74,7 +81,7 @@ def test_idle_connections_make_room() -> None:
 
 def test_session_of_another_instance() -> None:
     with start() as first, start("web2") as second:
-        session = first.post("open")["session"]
+        session = open_session(first)
         for path, fields in ("renew", {}), ("close", {}), ("acquire", {"name": "a"}), ("release", {"hold": "a"}):
             error = second.post(path, 404, session=session, **fields)["error"]
             assert error["status"] == "NOT_FOUND" and "does not know the session" in error["message"], error
@@ -89,7 +96,7 @@ def test_lock_delay_of_a_silent_holder() -> None:
         web.post("acquire", session=session, name="plain")
         public = web.post("renew", session=session)["id"]
         eventually(lambda: web.get(f"sessions?find={public}")["total"] == 0, "the session does not end")
-        other = web.post("open")["session"]
+        other = open_session(web)
         web.post("acquire", session=other, name="plain", wait_ms=0)
         for name in "delayed/1", "delayed/2":
             error = web.post("acquire", 409, session=other, name=name, unless_resting=True)["error"]
@@ -98,7 +105,7 @@ def test_lock_delay_of_a_silent_holder() -> None:
 
 def test_hold_key_of_a_different_request() -> None:
     with start() as web:
-        session = web.post("open")["session"]
+        session = open_session(web)
         web.post("acquire", session=session, name="doc", hold="doc", shared=True, value="v")
         for fields in ({}, {"permits": 1, "of": 2}, {"shared": True, "value": "w"}, {"shared": True, "delay_ms": 5}):
             error = web.post("acquire", 409, session=session, name="doc", hold="doc", **fields)["error"]
@@ -148,13 +155,13 @@ def test_requests_of_a_proxy() -> None:
         assert "unknown bearer token" in web.get("visitor", "Authorization: Baerer x")["error"]["message"]
         stream = web.send("GET /v1/watch?prefix=proxied HTTP/1.0", password)
         assert b"X-Accel-Buffering: no\r\n" in read_until(stream, b"id: ")
-        web.post("acquire", session=web.post("open")["session"], name="proxied")
+        web.post("acquire", session=open_session(web), name="proxied")
         read_until(stream, b"event: granted")
 
 
 def test_client_disconnects_while_waiting() -> None:
     with start() as web:
-        holder, waiter = (web.post("open", ttl_ms=60000)["session"] for _ in range(2))
+        holder, waiter = (open_session(web) for _ in range(2))
         web.post("acquire", session=holder, name="left", hold="h")
         with web.begin("acquire", session=waiter, name="left", hold="w") as connection:
             eventually(lambda: web.get("lock?name=left")["waiting"] == 1, "the waiter is not queued")

@@ -10,7 +10,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-from webdriver import DOWN, ENTER, ESCAPE, Browser, wait
+from processes import PATIENCE, eventually, expect_fast
+from webdriver import DOWN, ENTER, ESCAPE, Browser
 
 acting, looking, folder, locks = sys.argv[1], sys.argv[2], Path(sys.argv[3]), int(sys.argv[4])
 pids = [int(pid) for pid in sys.argv[5].split()]
@@ -20,7 +21,7 @@ TURNED = "turned\u202eback"  # U+202E makes a browser render the rest from right
 
 
 def ask(path: str) -> Any:
-    with urllib.request.urlopen(f"{acting}/v1/{path}", timeout=10) as answer:
+    with urllib.request.urlopen(f"{acting}/v1/{path}", timeout=PATIENCE) as answer:
         return json.load(answer)
 
 
@@ -30,50 +31,51 @@ def shown(browser: Browser) -> list[str]:
 
 def test_list(browser: Browser) -> None:
     """The page renders only about one screen of locks, however many there are."""
-    wait(10, lambda: len(shown(browser)) > 5, lambda: "no locks are shown")
+    eventually(lambda: len(shown(browser)) > 5, "no locks are shown")
     count = browser.text("#count")
     assert int(count.replace(",", "").split()[0]) >= locks, count
     assert browser.run("return document.querySelectorAll('*').length") < 700
     first = shown(browser)[0]
     assert ask(f"lock?name={quote(first, safe='')}")["waiting"] > 0, f"the hottest is {first}"
     browser.run("const list = document.querySelector('#list'); list.scrollTop = list.scrollHeight")
-    took = wait(5, lambda: any(f"{10000000 + (locks - 1) * 37}" in name for name in shown(browser)),
-                lambda: f"the end shows {shown(browser)}")
-    print(f"the last of {count} is shown after {took * 1000:.0f} ms")
+    began = time.monotonic()
+    eventually(lambda: any(f"{10000000 + (locks - 1) * 37}" in name for name in shown(browser)),
+               lambda: f"the end shows {shown(browser)}")
+    print(f"the last of {count} is shown after {(time.monotonic() - began) * 1000:.0f} ms")
     assert len(shown(browser)) < 60
 
 
 def test_search_and_keys(browser: Browser) -> None:
     browser.press("/")
     browser.type("#find", "alert(")
-    wait(10, lambda: shown(browser) == [SCRIPT], lambda: f"found: {shown(browser)}")
+    eventually(lambda: shown(browser) == [SCRIPT], lambda: f"found: {shown(browser)}")
     browser.run("document.querySelector('#find').value = ''")
     browser.type("#find", "Checkout")
-    wait(5, lambda: shown(browser) and all("orders/" in name for name in shown(browser)),
-         lambda: f"found: {shown(browser)}")
+    eventually(lambda: shown(browser) and all("orders/" in name for name in shown(browser)),
+               lambda: f"found: {shown(browser)}")
     browser.press(ENTER)
     browser.press(DOWN)
     browser.press(ENTER)
-    wait(5, lambda: browser.text("#lock h2") == shown(browser)[1], lambda: f"opened: {browser.text('#lock h2')}")
-    wait(5, lambda: "orders on app-03" in browser.text("#lock .people"), lambda: browser.text("#lock"))
+    eventually(lambda: browser.text("#lock h2") == shown(browser)[1], lambda: f"opened: {browser.text('#lock h2')}")
+    eventually(lambda: "orders on app-03" in browser.text("#lock .people"), lambda: browser.text("#lock"))
     browser.press(ESCAPE)
-    wait(5, lambda: browser.run("return location.hash") == "", lambda: "Escape leaves the lock open")
+    eventually(lambda: browser.run("return location.hash") == "", "Escape leaves the lock open")
     browser.run("const find = document.querySelector('#find'); find.value = ''; find.dispatchEvent(new Event('input'))")
 
 
 def test_text_stays_text(browser: Browser) -> None:
     browser.open(f"{acting}/#lock={quote(SCRIPT, safe='')}")
-    wait(5, lambda: browser.text("#lock h2") == SCRIPT, lambda: browser.text("#lock"))
+    eventually(lambda: browser.text("#lock h2") == SCRIPT, lambda: browser.text("#lock"))
     assert browser.run("return document.title") == f"{SCRIPT} – lockd"
     shown_as = r"turned\xe2\x80\xaeback"
     browser.open(f"{acting}/#lock={quote(TURNED, safe='')}")
-    wait(5, lambda: browser.text("#lock h2") == shown_as, lambda: browser.text("#lock"))
+    eventually(lambda: browser.text("#lock h2") == shown_as, lambda: browser.text("#lock"))
     assert browser.run("return document.title") == f"{shown_as} – lockd"
     browser.type("#find", "turned")
-    wait(5, lambda: shown(browser) == [shown_as], lambda: f"found: {shown(browser)}")
+    eventually(lambda: shown(browser) == [shown_as], lambda: f"found: {shown(browser)}")
     assert browser.run("return document.querySelector('.row strong').title") == shown_as
     browser.open(f"{acting}/#lock=deploy%2Fproduction")
-    wait(20, lambda: "<b>bob</b>" in browser.text("#lock"), lambda: browser.text("#lock"))
+    eventually(lambda: "<b>bob</b>" in browser.text("#lock"), lambda: browser.text("#lock"))
     assert browser.run("return document.querySelectorAll('#locks b, #lock b, body script').length") == 0
 
 
@@ -113,8 +115,8 @@ def test_looks(browser: Browser) -> None:
                             ".filter((at) => at.checkVisibility())"
                             ".map((at) => at.getBoundingClientRect().right))")
         assert width <= 360, f"{where}: {width} pixels wide"
-    assert browser.run("return document.elementFromPoint(180, 700).closest('#lock') !== null"), \
-        "the lock does not fill the phone"
+    eventually(lambda: browser.run("return document.elementFromPoint(180, 700).closest('#lock') !== null"),
+               "the lock does not fill the phone")
     browser.size(1360, 860)
 
 
@@ -131,15 +133,13 @@ def test_leader_killed(browser: Browser) -> None:
     """, f"Node {leader}")
     killed = time.time() * 1000
     os.kill(pids[leader - 1], signal.SIGKILL)
-    wait(10, lambda: browser.run("return window.goneAt"), lambda: browser.text("#nodes"))
-    took = browser.run("return window.goneAt") - killed
-    print(f"node {leader} was killed, and shown as gone after {took:.0f} ms")
-    assert took < 1000 or not os.environ.get("LOCKD_TEST_TIMING"), f"{took:.0f} ms"
-    took = wait(10, lambda: browser.run("return document.querySelector('.node.leads h2')?.textContent")
-                not in (None, f"Node {leader}"), lambda: browser.text("#state"))
-    print(f"the next leader is shown {took * 1000:.0f} ms later")
-    wait(10, lambda: browser.run("return document.querySelectorAll('.timeline .change').length") == 1,
-         lambda: "the change of leader is not in the history")
+    gone = eventually(lambda: browser.run("return window.goneAt"), lambda: browser.text("#nodes"))
+    expect_fast("showing that the leader is gone", gone - killed, 1000)
+    eventually(lambda: browser.run("return document.querySelector('.node.leads h2')?.textContent")
+               not in (None, f"Node {leader}"), lambda: browser.text("#state"))
+    print(f"the next leader is shown {time.time() * 1000 - gone:.0f} ms later")
+    eventually(lambda: browser.run("return document.querySelectorAll('.timeline .change').length") == 1,
+               "the change of leader is not in the history")
     assert "2 of 3 nodes reachable" in browser.text("#state")
 
 
@@ -147,7 +147,7 @@ def test_orders(browser: Browser) -> None:
     """Revoking a lock takes two clicks, and Cancel leaves it held. A read-only page has no actions before sign-in."""
     name = f"orders/{10000000 + 37}"
     browser.open(f"{acting}/#lock={quote(name, safe='')}")
-    wait(10, lambda: "Revoke now" in browser.text("#lock .actions"), lambda: browser.text("#lock"))
+    eventually(lambda: "Revoke now" in browser.text("#lock .actions"), lambda: browser.text("#lock"))
     token = ask(f"lock?name={name}")["token"]
     browser.click("#lock .actions .danger")
     assert "may still be running" in browser.text("#ask")
@@ -156,12 +156,12 @@ def test_orders(browser: Browser) -> None:
     assert ask(f"lock?name={name}")["token"] == token
     browser.click("#lock .actions .danger")
     browser.click("#ask button.danger")
-    wait(5, lambda: [each["event"] for each in ask(f"history?name={name}")["events"][:1]] == ["broken"],
-         lambda: str(ask(f"history?name={name}")))
-    wait(5, lambda: browser.text("#lock .state") == "Free", lambda: browser.text("#lock"))
+    eventually(lambda: [each["event"] for each in ask(f"history?name={name}")["events"][:1]] == ["broken"],
+               lambda: str(ask(f"history?name={name}")))
+    eventually(lambda: browser.text("#lock .state") == "Free", lambda: browser.text("#lock"))
 
     browser.open(f"{looking}/#lock=orders%2F10000074")
-    wait(10, lambda: "Read-only" in browser.text("#lock .actions"), lambda: browser.text("#lock"))
+    eventually(lambda: "Read-only" in browser.text("#lock .actions"), lambda: browser.text("#lock"))
     assert browser.run("return document.querySelectorAll('#lock .actions button').length") == 0
 
     # After sign-in, the user can perform admin operations.
@@ -169,15 +169,15 @@ def test_orders(browser: Browser) -> None:
         browser.click("#visitor")
         browser.type("#ask input", token + ENTER)
         if token.endswith("X"):
-            wait(10, lambda: "unknown bearer token" in browser.text("#ask"), lambda: browser.text("#ask"))
+            eventually(lambda: "unknown bearer token" in browser.text("#ask"), lambda: browser.text("#ask"))
             browser.press(ESCAPE)
             browser.open(f"{looking}/?again#lock=orders%2F10000074")
-        wait(10, lambda: browser.text("#visitor") == sign, lambda: browser.text("header"))
-    wait(10, lambda: "Recall" in browser.text("#lock .actions"), lambda: browser.text("#lock"))
+        eventually(lambda: browser.text("#visitor") == sign, lambda: browser.text("header"))
+    eventually(lambda: "Recall" in browser.text("#lock .actions"), lambda: browser.text("#lock"))
     browser.click("#lock .actions button")
-    wait(5, lambda: "recalled" in browser.text("#lock .state"), lambda: browser.text("#lock"))
+    eventually(lambda: "recalled" in browser.text("#lock .state"), lambda: browser.text("#lock"))
     browser.click("#visitor")
-    wait(10, lambda: browser.text("#visitor") == "Sign in", lambda: browser.text("header"))
+    eventually(lambda: browser.text("#visitor") == "Sign in", lambda: browser.text("header"))
 
 
 browser = Browser(folder)

@@ -21,7 +21,7 @@ web_start --visitors "$folder/visitors"
 within 120 grep -q ready "$folder/workload" || fail "the workload: $(cat "$folder/workload")"
 pids=''
 for i in 1 2 3; do pids+="${node_pid[$i]} "; done
-timeout 150 python3 "$root/tests/web/page.py" "$acting" "$url" "$folder" "$locks" "$pids" "${4:-}" || fail "the page"
+python3 -B "$root/tests/web/page.py" "$acting" "$url" "$folder" "$locks" "$pids" "${4:-}" || fail "the page"
 web_stop || fail "exit $? on SIGTERM"
 web_pid=$acting_pid
 web_stop || fail "exit $? on SIGTERM"

@@ -8,31 +8,32 @@ import urllib.request
 from pathlib import Path
 from typing import Any
 
-from webdriver import Browser, wait
+from processes import PATIENCE, eventually, run_tests
+from webdriver import Browser
 
 url, folder, pictures = sys.argv[1].rstrip("/"), Path(sys.argv[2]), Path(sys.argv[4])
 pids = [int(pid) for pid in sys.argv[3].split()]
 
 
 def ask(path: str) -> Any:
-    with urllib.request.urlopen(f"{url}/v1/{path}", timeout=10) as answer:
+    with urllib.request.urlopen(f"{url}/v1/{path}", timeout=PATIENCE) as answer:
         return json.load(answer)
 
 
 def post(path: str, **fields: Any) -> Any:
     request = urllib.request.Request(f"{url}/v1/{path}", json.dumps(fields).encode(),
                                      {"Content-Type": "application/json"})
-    with urllib.request.urlopen(request, timeout=30) as answer:
+    with urllib.request.urlopen(request, timeout=PATIENCE) as answer:
         return json.load(answer)
 
 
 def await_text(selector: str, text: str) -> None:
-    wait(30, lambda: text in browser.text(selector), lambda: f"no '{text}' in: {browser.text(selector)}")
+    eventually(lambda: text in browser.text(selector), lambda: f"no '{text}' in: {browser.text(selector)}")
 
 
 def await_count(selector: str, count: int) -> None:
     script = "return document.querySelectorAll(arguments[0]).length"
-    wait(30, lambda: browser.run(script, selector) == count, lambda: f"not {count} of {selector}")
+    eventually(lambda: browser.run(script, selector) == count, lambda: f"not {count} of {selector}")
 
 
 def test_totals_and_leases() -> None:
@@ -47,8 +48,8 @@ def test_lock_details() -> None:
     terms = [ask(f"terms?name={lock['name']}") for lock in locks]
     assert {each["group"] for each in terms} == {1, 2, 3}
     lock = next(lock for lock, each in zip(locks, terms) if each["group"] == 3)
-    wait(30, lambda: ask(f"terms?name={lock['name']}")["terms"][0]["leader"] == ask("nodes")["groups"][2]["leader"],
-         lambda: "the timeline does not show the leader of group 3")
+    eventually(lambda: ask(f"terms?name={lock['name']}")["terms"][0]["leader"] == ask("nodes")["groups"][2]["leader"],
+               "the timeline does not show the leader of group 3")
     browser.run("location.hash = arguments[0]", f"#lock={lock['name']}")
     await_text("#lock .token", f"Fencing token {lock['token']}")
     await_text("#lock .spans h3", "leaders of group 3")
@@ -149,9 +150,7 @@ try:
     browser.size(1360, 860)
     browser.scheme("light")
     browser.open(url)
-    for test in (test_totals_and_leases, test_lock_details, test_sessions, test_lease_by_name, test_semaphore,
-                 test_session_links_and_ends, test_no_quorum):
-        test()
+    run_tests(globals())
     faults = [each for each in browser.complaints()
               if "Failed to load resource" not in each and not each.startswith("chrome://")]
     assert not faults, faults

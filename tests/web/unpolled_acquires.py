@@ -4,10 +4,11 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from harness import Instance, eventually, run_tests
+from harness import Instance
+from processes import eventually, run_tests
 
 build, directory = sys.argv[1], Path(sys.argv[2])
-TTL_MS = 6000
+TTL_MS = 20000  # also the time after which an unpolled acquire ends, so the test waits this long
 
 
 def take(name: str) -> str:

@@ -4,10 +4,11 @@ import base64
 import json
 import re
 import subprocess
-import time
 import urllib.request
 from pathlib import Path
-from typing import Any, Callable
+from typing import Any
+
+from processes import PATIENCE, eventually
 
 ENTER, ESCAPE, DOWN = "\ue007", "\ue00c", "\ue015"
 
@@ -17,11 +18,7 @@ class Browser:
         log = folder / "chromedriver.log"
         with log.open("wb") as out:
             self.driver = subprocess.Popen(["chromedriver", "--port=0"], stdout=out, stderr=out)
-        self.at = ""
-        end = time.monotonic() + 30
-        while not (found := re.search(r"successfully on port (\d+)", log.read_text())):
-            assert time.monotonic() < end and self.driver.poll() is None, log.read_text()
-            time.sleep(0.05)
+        found = eventually(lambda: re.search(r"successfully on port (\d+)", log.read_text()), log.read_text)
         self.at = f"http://127.0.0.1:{found[1]}/session"
         arguments = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--hide-scrollbars",
                      "--disable-background-networking", "--disable-component-update", "--no-first-run",
@@ -34,7 +31,7 @@ class Browser:
         data = json.dumps(body).encode() if body is not None else None
         request = urllib.request.Request(self.at + path, data, {"Content-Type": "application/json"}, method=method)
         try:
-            with urllib.request.urlopen(request, timeout=60) as answer:
+            with urllib.request.urlopen(request, timeout=PATIENCE) as answer:
                 return json.load(answer)["value"]
         except urllib.error.HTTPError as error:
             raise AssertionError(f"{method} {path} {body}: {json.load(error)['value']['message']}") from None
@@ -44,7 +41,7 @@ class Browser:
             self.call("DELETE", "")
         finally:
             self.driver.terminate()
-            self.driver.wait(20)
+            self.driver.wait(PATIENCE)
 
     def open(self, url: str) -> None:
         self.call("POST", "/url", {"url": url})
@@ -87,12 +84,3 @@ class Browser:
     def complaints(self) -> list[str]:
         """Returns the messages in the browser's console."""
         return [each["message"] for each in self.call("POST", "/se/log", {"type": "browser"})]
-
-
-def wait(seconds: float, true: Callable[[], Any], what: Callable[[], str]) -> float:
-    """Waits until the condition is true, and returns the elapsed seconds."""
-    began = time.monotonic()
-    while not true():
-        assert time.monotonic() < began + seconds, what()
-        time.sleep(0.02)
-    return time.monotonic() - began

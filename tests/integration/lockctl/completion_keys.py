@@ -12,7 +12,8 @@ import select
 import struct
 import sys
 import termios
-import time
+
+from processes import eventually
 
 SHELL, SHARE = sys.argv[1:3]
 
@@ -70,13 +71,12 @@ class Terminal:
         self.said += re.sub(r"\x1b(\[[0-9;?>=]*[a-zA-Z]|\][^\x07\x1b]*(\x07|\x1b\\)|[()][A-Z0-9]|[=>])", "", data)
         return True
 
-    def await_text(self, pattern: str, seconds: float = 20) -> bool:
-        end = time.monotonic() + seconds
-        while not re.search(pattern, self.said):
-            if time.monotonic() > end:
-                return False
+    def await_text(self, pattern: str) -> None:
+        def has_arrived() -> object:
             self.read(0.2)
-        return True
+            return re.search(pattern, self.said)
+
+        eventually(has_arrived, lambda: f"no match for '{pattern}' in: {self.said}", interval=0)
 
     def settle(self) -> None:
         """Reads until the shell is silent, so that a completion finishes before the next key is sent."""
@@ -90,29 +90,21 @@ class Terminal:
                 self.settle()
 
 
-def main() -> int:
+def main() -> None:
     terminal = Terminal()
     terminal.settle()
     terminal.type(SETUP[SHELL] + "; echo rea''dy\r")
-    if not terminal.await_text(r"\nready|\rready"):
-        print("the shell does not start:", terminal.said)
-        return 1
+    terminal.await_text(r"\nready|\rready")
     terminal.settle()
-    failed = False
     for keys, wanted in CASES:
         terminal.said = ""
         terminal.type(keys + "\r")
-        good = terminal.await_text(wanted, 15)
-        print("ok  " if good else "FAILED", keys.replace("\t", "<Tab>"), "" if good else terminal.said)
-        failed |= not good
-        # Send Ctrl-C only after a failure: if it arrives while zsh returns to its prompt, the next key is lost.
-        if not good:
-            terminal.type("\x03")
+        terminal.await_text(wanted)
+        print("ok", keys.replace("\t", "<Tab>"))
         terminal.settle()
     os.close(terminal.fd)
     os.waitpid(terminal.pid, 0)
-    return failed
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -12,6 +12,7 @@ import sys
 from typing import Any, Iterator
 
 import jsonschema
+from processes import PATIENCE
 
 LOCKCTL, SCHEMA, FOLDER = sys.argv[1:4]
 LEASE_TOKEN = subprocess.check_output([LOCKCTL, "lease", "acquire", "jobs/renewed", "--ttl", "10m"], text=True).strip()
@@ -65,7 +66,7 @@ def documents(verb: str, line: list[str]) -> list[Any]:
         process.terminate()
     else:
         text = process.stdout.read()
-    process.wait(20)
+    process.wait(PATIENCE)
     return [json.loads(text)] if verb not in ("watch", "observe") else [json.loads(part) for part in text.splitlines()]
 
 

@@ -10,8 +10,10 @@ import time
 import unittest
 from pathlib import Path
 
+sys.dont_write_bytecode = True
+from processes import PATIENCE, eventually  # noqa: E402
+
 LOCKCTL, DIRECTORY = sys.argv[1], Path(sys.argv[2])
-TIMEOUT = 30
 
 
 class BusyManager(unittest.TestCase):
@@ -23,7 +25,7 @@ class BusyManager(unittest.TestCase):
         self.addCleanup(self.manager.close)
         self.manager.bind(str(self.address))
         self.addCleanup(self.address.unlink)
-        self.manager.settimeout(TIMEOUT)
+        self.manager.settimeout(PATIENCE)
 
     def fill_queue(self):
         while True:
@@ -46,14 +48,12 @@ class BusyManager(unittest.TestCase):
         return process
 
     def await_state(self, condition):
-        deadline = time.monotonic() + TIMEOUT
-        while True:
+        def matching_state():
             output = subprocess.run([LOCKCTL, "show", self.lock, "--json"], capture_output=True).stdout
             state = json.loads(output or "{}")
-            if state.get("holder") and condition(state):
-                return state
-            self.assertLess(time.monotonic(), deadline, state)
-            time.sleep(0.05)
+            return state.get("holder") and condition(state) and state
+
+        return eventually(matching_state, "the lock does not reach the state")
 
     def test_readiness_is_delivered_before_the_wait_for_the_lock_begins(self):
         self.fill_queue()
@@ -61,7 +61,7 @@ class BusyManager(unittest.TestCase):
         time.sleep(4)
         self.assertFalse(self.marker.exists())
         self.receive("READY=1")
-        self.assertEqual(process.wait(TIMEOUT), 0)
+        self.assertEqual(process.wait(PATIENCE), 0)
         self.assertTrue(self.marker.exists())
 
     def test_signal_ends_the_wait_for_the_manager(self):
@@ -69,17 +69,17 @@ class BusyManager(unittest.TestCase):
         process = self.start("--notify", "--", "touch", self.marker)
         time.sleep(1)
         process.terminate()
-        self.assertEqual(process.wait(TIMEOUT), -signal.SIGTERM)
+        self.assertEqual(process.wait(PATIENCE), -signal.SIGTERM)
         self.assertFalse(self.marker.exists())
 
     def test_absent_manager_delays_nothing(self):
         self.manager.close()
-        self.assertEqual(self.start("--notify", "--", "true").wait(TIMEOUT), 0)
+        self.assertEqual(self.start("--notify", "--", "true").wait(PATIENCE), 0)
 
     def test_change_of_holder_is_delivered(self):
-        first = self.start("--label", "first")
+        first = self.start("--label", "first", "--ttl", "10m")
         self.await_state(lambda state: state["waiting"] == 0)
-        self.start("--label", "second")
+        self.start("--label", "second", "--ttl", "10m")
         self.await_state(lambda state: state["waiting"] == 1)
         self.start("--notify", "--", "true")
         self.receive("held by")

@@ -7,7 +7,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from driver import COMMANDS, all_drivers
-from fixture import Cluster, Gateway, RedisServer, eventually, killed, run_tests, take_port
+from fixture import SELECTED, Gateway, RedisServer, start_cluster, take_port
+from processes import PATIENCE, eventually, killed, run_tests
 
 TTL = 3  # seconds; a kill can leave the lock without a living holder for this long
 
@@ -53,7 +54,7 @@ def counting(servers):
 
         before = dict(counter.increments)
         try:
-            eventually(has_progressed, "a library makes no progress", seconds=120)
+            eventually(has_progressed, "a library makes no progress", 2 * PATIENCE)
         finally:
             print(f"counter {counter.value}, increments {counter.increments}")
 
@@ -78,7 +79,7 @@ def test_on_redis():
 
 def test_on_lockd():
     """The clients use the first living gateway, so each kill hits the one in use."""
-    cluster = Cluster(3)
+    cluster = start_cluster(3)
     gateways = [Gateway(f"--listen=127.0.0.1:{take_port()}") for _ in range(3)]
     with gateways[2], counting(gateways) as (counter, await_progress):
         await_progress()
@@ -93,4 +94,4 @@ def test_on_lockd():
     assert counter.lost_updates() == 0, f"{counter.lost_updates()} updates were lost"
 
 
-run_tests(globals())
+run_tests(globals(), SELECTED)

@@ -8,7 +8,8 @@ import subprocess
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor, wait
 
-from fixture import FOLDER, Cluster, Gateway, Server, run_tests, take_port
+from fixture import FOLDER, SELECTED, Gateway, start_cluster, take_port
+from processes import Server, run_tests
 
 USER, PASSWORD = "tester", "gitea-0123456789"
 WIKI = f"repos/{USER}/project/wiki"
@@ -63,7 +64,7 @@ ENABLED = false
 def test_wiki():
     """Each page is a Git commit and push, so concurrent pages would conflict without the lock."""
     os.chdir("/")  # Gitea's user may have no access to the current directory.
-    cluster = Cluster(3)
+    cluster = start_cluster(3)
     first = Gateway(f"--listen=127.0.0.1:{take_port()}")
     with Gateway() as second, second.connect() as observer, ThreadPoolExecutor(3) as pool:
         gitea = Gitea(f"redis+sentinel://127.0.0.1:{first.port},127.0.0.1:{second.port}/0?mastername=mymaster")
@@ -83,4 +84,4 @@ def test_wiki():
         assert len(gitea.request(f"{WIKI}/pages")) == 7
 
 
-run_tests(globals())
+run_tests(globals(), SELECTED)

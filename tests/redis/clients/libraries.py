@@ -3,15 +3,15 @@
 import os
 import re
 import subprocess
-import time
 
 from driver import PYTHON, WITHOUT_SENTINEL, all_drivers, key_of, run_each
-from fixture import FOLDER, Cluster, Gateway, RedisServer, run_tests, take_port
+from fixture import FOLDER, SELECTED, Gateway, RedisServer, start_cluster, take_port
+from processes import PATIENCE, eventually, run_tests
 
 TTL = 900  # seconds; no lock expires unless the test shortens it
 PASSWORD = "clients-0123456789abcdef"
 
-cluster, redis = Cluster(3), RedisServer()
+cluster, redis = start_cluster(3), RedisServer()
 
 
 def expect(driver, answer, *allowed):
@@ -39,7 +39,7 @@ def check_lock(driver, server):
         expect(driver, driver.acquire("first", name, TTL), "yes")
         first_value = observer("GET", key)
         assert observer("PEXPIRE", key, 500) == 1, name
-        expect(driver, driver.acquire("second", name, TTL, wait=60), "yes")
+        expect(driver, driver.acquire("second", name, TTL, wait=PATIENCE), "yes")
         second_value = observer("GET", key)
         assert second_value not in (first_value, None), name
         if can_extend(driver):
@@ -86,10 +86,9 @@ def test_tooz_own_tests():
 
 def first_answer(attempt):
     """A library may report errors until it has found a working gateway."""
-    deadline = time.monotonic() + 60
-    while (answer := attempt()).startswith("error") and time.monotonic() < deadline:
-        time.sleep(0.1)
-    return answer
+    answers = []
+    eventually(lambda: answers.append(attempt()) or not answers[-1].startswith("error"), lambda: answers[-1])
+    return answers[-1]
 
 
 def test_sentinel_failover():
@@ -121,4 +120,4 @@ def test_sentinel_failover():
         run_each(check_kept, drivers)
 
 
-run_tests(globals())
+run_tests(globals(), SELECTED)
