@@ -37,10 +37,10 @@ expect_blocks() {
 
 # verify_lock_example COMMAND...
 verify_lock_example() {
-	expect_exit 0 timeout 60 "$@"
+	expect_exit 0 timeout "$patience" "$@"
 	expect_text "$folder/out" '^working with token [1-9][0-9]*$'
 	expect_exit 0 "$lockctl" lock jobs/report --try -- true
-	LOCKD_BEARER_TOKEN=wrong expect_exit 1 timeout 60 "$@"
+	LOCKD_BEARER_TOKEN=wrong expect_exit 1 timeout "$patience" "$@"
 	expect_text "$folder/err" 'unknown bearer token'
 }
 

@@ -69,7 +69,8 @@ maven --file application/pom.xml compile
 application=(java "${jvm_options[@]}" --module-path "$jar:application/target/classes" --module demo/demo.Main)
 
 # The program ends although it never closes the client.
-expect_exit 0 timeout 60 "${application[@]}" lock
+# shellcheck disable=SC2154 # cluster.bash sets $patience.
+expect_exit 0 timeout "$patience" "${application[@]}" lock
 expect_text out '^backup [1-9][0-9]*$'
 expect_exit 0 "$lockctl" lock jobs/backup --try -- true
 

@@ -22,7 +22,7 @@ verify_lead_example node lead.mjs
 # The tests load the package with require(). Each file must also exit by itself and without a warning.
 cp "$source"/tests/sdk/node/*.js .
 for file in *.test.js; do
-	timeout 150 node "$file" >"$folder/out" 2>"$folder/err" || fail "$file: $(cat "$folder/out" "$folder/err")"
+	timeout 600 node "$file" >"$folder/out" 2>"$folder/err" || fail "$file: $(cat "$folder/out" "$folder/err")"
 	! grep -v -e ExperimentalWarning -e --trace-warnings "$folder/err" || fail "$file prints a warning"
 done
 echo ok

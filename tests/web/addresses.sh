@@ -16,8 +16,8 @@ post() { # PATH BODY CURL_ARGUMENT…
 expect_host() {
 	local host=$1 session name
 	shift
-	post lease/acquire "{\"name\": \"$((++n))\"}" "$@" >/dev/null
-	session=$(post open '{}' "$@" | jq -r .session)
+	post lease/acquire "{\"name\": \"$((++n))\", \"ttl_ms\": 600000}" "$@" >/dev/null
+	session=$(post open '{"ttl_ms": 600000}' "$@" | jq -r .session)
 	post acquire "{\"session\": \"$session\", \"names\": [\"$n/a\", \"$n/b\", \"$n/c\", \"$n/d\"]}" "$@" >/dev/null
 	for name in $n $n/{a,b,c,d}; do
 		expect_exit 0 "$bin/cli/lockctl" show "$name" --json

@@ -10,7 +10,7 @@ token=5d0f8a52c41be9d37a6612fe0c9b84d1
 other=77e1c0a94b3d5f6281ac90d3e4b5f607
 touch users && chmod 600 users
 
-refused() { expect_exit 64 timeout 60 "$bin/web/lockd-web" --listen 127.0.0.1:0 "$@"; }
+refused() { expect_exit 64 timeout "$patience" "$bin/web/lockd-web" --listen 127.0.0.1:0 "$@"; }
 refused --host --open && expect_text err 'did you mean: lockd-web --listen 127.0.0.1:0 --host NAME --open$'
 refused --act=no && expect_text err 'takes no value'
 refused --listen ::1:7680 && expect_text err 'in brackets: \[::1\]:7680'

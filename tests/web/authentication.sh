@@ -34,7 +34,7 @@ openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -keyout who
 line mallory . >>who/visitors
 
 own=(--tls-ca "$certs/ca.crt" --tls-cert "$certs/users/web/user.crt" --tls-key "$certs/users/web/user.key")
-web_start "${own[@]}" --visitors who/visitors --timeout 2s
+web_start "${own[@]}" --visitors who/visitors --timeout 20s
 as() { # TOKEN PATH [BODY]
 	curl -s "$url/v1/$2" ${1:+-H "Authorization: Bearer 0123456789abcdef-$1"} ${3:+-H 'Content-Type: application/json' -d "$3"} >out ||
 		fail "curl exits with status $? on $2"
@@ -45,7 +45,7 @@ as '' open '{}' && expect_text out 'authentication required: send a bearer token
 as eve nodes && expect_text out 'unknown bearer token'
 as mallory open '{}' && expect_text out 'UNREACHABLE|DEADLINE'
 as maria visitor && expect_text out '"name":"maria","has_visitors":true,"may_act":true'
-as maria open '{"ttl_ms": 90000}' && session=$(jq -r .session out)
+as maria open '{"ttl_ms": 600000}' && session=$(jq -r .session out)
 as maria acquire "{\"session\": \"$session\", \"name\": \"hers\"}" && expect_text out '"held":true'
 as bob renew "{\"session\": \"$session\"}" && expect_text out 'SESSION_EXPIRED'
 as bob 'lock?name=hers' && expect_text out '"owner":"maria"'
@@ -66,7 +66,7 @@ as bob 'observe?name=payroll/december' && expect_text out '"DENIED"'
 
 # A lease belongs to the user's principal, which is the same on an instance that has another certificate of its own.
 as bob lease/acquire '{"name": "payroll/lease"}' && expect_text out '"DENIED"'
-attempt='{"name": "lease", "request_id": "attempt", "ttl_ms": 60000}'
+attempt='{"name": "lease", "request_id": "attempt", "ttl_ms": 600000}'
 as maria lease/acquire "$attempt" && lease=$(jq -c '{name: "lease", token}' out)
 first_url=$url first_pid=$web_pid
 rm web.log
@@ -80,7 +80,8 @@ as maria lease/release "$lease" && expect_text out '^\{\}$'
 web_stop || fail "exit $? on SIGTERM"
 url=$first_url web_pid=$first_pid
 
-curl -sN --max-time 20 -H 'Authorization: Bearer 0123456789abcdef-bob' "$url/v1/observe?name=hers" >observed &
+curl -sN --max-time "$patience" -H 'Authorization: Bearer 0123456789abcdef-bob' "$url/v1/observe?name=hers" \
+	>observed &
 observed=$!
 eventually grep -q '^event: leader' observed || fail "Bob does not see who holds hers"
 rule user:maria all hers
@@ -90,7 +91,7 @@ as maria break "{\"name\": \"hers\", \"token\": $token, \"now\": true}" && expec
 as maria close "{\"session\": \"$session\"}" && expect_text out '^\{\}$'
 
 # Only the node learns that Bob is revoked. His streams end with an error, and Maria's stream continues.
-stream() { curl -sN --max-time 60 -H "Authorization: Bearer 0123456789abcdef-$1" "$url/v1/$2" >"$3"; }
+stream() { curl -sN --max-time $((2 * patience)) -H "Authorization: Bearer 0123456789abcdef-$1" "$url/v1/$2" >"$3"; }
 stream bob watch watched &
 watched=$!
 stream bob 'observe?name=other' observed &

@@ -6,6 +6,7 @@ examples=$(realpath "$2")/examples
 require node haproxy
 election_begin "$1" 1
 trap candidates_end EXIT
+export LOCKD_TTL_MS=600000
 
 # Both servers respond at all times, whether or not they lead.
 free_ports 4
@@ -20,7 +21,9 @@ haproxy -db -n 200 -f test.cfg >haproxy.log 2>&1 &
 eventually is_listening "$service" || fail "HAProxy does not listen: $(cat haproxy.log)"
 
 routes_to() {
-	for _ in 1 2 3 4; do [ "$(curl -s --max-time 5 "http://127.0.0.1:$service")" = "$1" ] || return 1; done
+	for _ in 1 2 3 4; do
+		[ "$(curl -s --max-time "$patience" "http://127.0.0.1:$service")" = "$1" ] || return 1
+	done
 }
 await_route() { eventually routes_to "$1" || fail "HAProxy does not route to '$1' only: $(cat haproxy.log)"; }
 
@@ -31,14 +34,14 @@ candidate_start node service/api app2 'exec sleep 600'
 await_waiters service/api 1
 
 # A hung gateway accepts connections. The route survives it, and HAProxy stops sending checks to it.
-kill -STOP "${gateway_pid[1]}"
-end=$(($(now_ms) + 30000))
+freeze "${gateway_pid[1]}"
+end=$(($(now_ms) + patience * 1000))
 until grep -q 'gateways/web1 is DOWN' haproxy.log; do
 	routes_to app1 || fail "a hung gateway changes the route: $(cat haproxy.log)"
 	[ "$(now_ms)" -lt $end ] || fail "HAProxy does not detect a hung gateway: $(cat haproxy.log)"
 	sleep 0.1
 done
-kill -CONT "${gateway_pid[1]}"
+thaw "${gateway_pid[1]}"
 eventually grep -q 'gateways/web1 is UP' haproxy.log || fail "the gateway stays down: $(cat haproxy.log)"
 
 kill -KILL "${gateway_pid[1]}"

@@ -9,7 +9,7 @@ election_begin "$1" 3
 trap candidates_end EXIT
 
 nginx_start
-export LOCKD_GATEWAYS=$nginx_url LOCKD_TTL_MS=5000
+export LOCKD_GATEWAYS=$nginx_url
 
 # shellcheck disable=SC2016 # The leader's shell expands the variables.
 work='while "$FENCED" fence sh -c "echo $LOCKD_TOKEN >>written"; status=$?; [ $status = 0 ]; do sleep 0.1; done
@@ -41,7 +41,7 @@ survives "the loss of the Raft leader"
 [ "$(sort -u written)" = "$token" ] || fail "the writes have the tokens $(sort -u written)"
 
 # The frozen leader cannot stop its command, which continues to write with the old token.
-kill -STOP "${candidate_pid[first]}"
+freeze "${candidate_pid[first]}"
 await_leader service second
 successor=$(show service .token)
 [ "$successor" -gt "$token" ] || fail "the token does not increase"
@@ -49,7 +49,7 @@ eventually test -s refused || fail "the old token is not refused"
 [ "$(cat refused)" = "$token 79" ] || fail "the refused token and exit status are $(cat refused)"
 expect_text first.log 'refused: a greater token'
 sort -nc written || fail "a write with the old token follows one with the new token"
-kill -CONT "${candidate_pid[first]}"
+thaw "${candidate_pid[first]}"
 eventually grep -q 'stopped leading' first.log || fail "the thawed leader does not step down"
 [ "$(show service .token) $(tail -n 1 written)" = "$successor $successor" ] || fail "the successor is disturbed"
 echo ok

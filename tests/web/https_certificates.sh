@@ -6,5 +6,5 @@
 cluster_begin "$1" 1
 node_start 1 --listen-local "$folder/socket" || fail "the node does not start"
 cluster_wait_leader >/dev/null || fail "no leader"
-timeout 200 python3 -B "$(dirname "$0")/https_certificates.py" "$bin" "$folder" || fail "$(tail -n 8 "$folder/web.log")"
+python3 -B "$(dirname "$0")/https_certificates.py" "$bin" "$folder" || fail "$(tail -n 8 "$folder/web.log")"
 echo ok

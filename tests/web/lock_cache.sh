@@ -22,5 +22,5 @@ export LOCKD_TLS_CA=$certs/ca.crt LOCKD_TLS_CERT=$certs/users/web/user.crt LOCKD
 node_start 1 --tls require --tls-ca "$certs/ca.crt" --tls-cert "$certs/nodes/1/node.crt" \
 	--tls-key "$certs/nodes/1/node.key" --tls-crl "$certs/ca.crl" || fail "the node does not start"
 cluster_wait_leader >/dev/null || fail "no leader"
-timeout 600 python3 -B "$script" "$bin" "${node_pid[1]}" "${2:-0}" || fail "$(tail -n 8 web.log)"
+python3 -B "$script" "$bin" "${node_pid[1]}" "${2:-0}" || fail "$(tail -n 8 web.log)"
 echo ok

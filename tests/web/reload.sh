@@ -33,10 +33,11 @@ visitors maria maria bob bob
 put old
 web_start --visitors visitors --https-cert node.crt --https-key node.key
 first=$(shown)
-as maria open '{}' && session=$(jq -r .session out)
+as maria open '{"ttl_ms": 600000}' && session=$(jq -r .session out)
 as maria acquire "{\"session\": \"$session\", \"name\": \"hers\"}" && expect_text out '"held":true'
 for name in maria bob; do
-	curl -skN --max-time 20 -H "Authorization: Bearer $name-0123456789abcdef" "$url/v1/observe?name=hers" >"$name" &
+	curl -skN --max-time $((2 * patience)) -H "Authorization: Bearer $name-0123456789abcdef" \
+		"$url/v1/observe?name=hers" >"$name" &
 	eventually grep -q '^event: leader' $name || fail "$name sees no leader"
 done
 stream=$!
@@ -44,7 +45,7 @@ stream=$!
 # An open connection survives the reload, and is closed after its next response.
 visitors maria other cyd cyd
 put new
-timeout 20 python3 - "${url#https://}" "$web_pid" web.log <<'END' || fail "a connection of before: $(cat web.log)"
+timeout "$patience" python3 - "${url#https://}" "$web_pid" web.log <<'END' || fail "an open connection: $(cat web.log)"
 import http.client, os, signal, ssl, sys, time
 address, pid, log = sys.argv[1:]
 connection = http.client.HTTPSConnection(address, context=ssl._create_unverified_context())

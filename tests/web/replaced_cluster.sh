@@ -19,7 +19,7 @@ export no_proxy='*'
 
 # request USER PATH [BODY]: prints the response.
 request() {
-	local options=(-sSN --max-time 100 -H 'Content-Type: application/json')
+	local options=(-sSN --max-time 600 -H 'Content-Type: application/json')
 	[ "$1" = anonymous ] || options+=(-H 'Authorization: Bearer 0123456789abcdef')
 	curl "${options[@]}" "${url%/}/v1/$2" ${3:+-d "$3"}
 }

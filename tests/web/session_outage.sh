@@ -27,5 +27,5 @@ expect_json .error "$(post close "$worker")"
 node_start 1
 eventually is_cooling_down || fail "the cooldown is lost"
 expect_json '.holds == []' "$(post renew "$waiter")"
-expect_exit 0 "$lockctl" lock free --wait 30s -- true
+expect_exit 0 "$lockctl" lock free --wait "${patience}s" -- true
 echo ok

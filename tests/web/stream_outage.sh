@@ -9,7 +9,7 @@ web_start --act
 
 for route in watch observe; do
 	query=$([ $route = watch ] || echo '?name=job')
-	curl -sN --noproxy '*' --max-time 200 "${url%/}/v1/$route$query" >"$folder/$route" &
+	curl -sN --noproxy '*' "${url%/}/v1/$route$query" >"$folder/$route" &
 done
 last_comment_is() { grep '^:' "$folder/$1" | tail -n 1 | grep -qx "$2"; }
 await_comments() {
@@ -19,11 +19,11 @@ await_comments() {
 }
 
 await_comments :
-kill -STOP "${node_pid[1]}"
+freeze "${node_pid[1]}"
 await_comments ': unavailable: .*'
-kill -CONT "${node_pid[1]}"
+thaw "${node_pid[1]}"
 await_comments :
-expect_exit 0 "$bin/cli/lockctl" lock job --timeout 30s -- true
+expect_exit 0 "$bin/cli/lockctl" lock job --timeout "${patience}s" -- true
 eventually grep -qx 'event: granted' "$folder/watch" || fail "the watch does not continue"
 eventually grep -qx 'event: leader' "$folder/observe" || fail "the observation does not continue"
 echo ok

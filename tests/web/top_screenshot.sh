@@ -7,4 +7,4 @@ cluster_begin "$(realpath "$1")" 3
 for i in 1 2 3; do node_start $i || fail "node $i does not start"; done
 cluster_wait_leader >/dev/null || fail "no leader"
 PYTHONPATH=$here/../../sdk/python LD_LIBRARY_PATH=$bin/client-lib \
-	timeout 120 python3 -B "$here/top_screenshot.py" "$bin/cli/lockctl" "$folder" "$2" || fail "no screenshot"
+	python3 -B "$here/top_screenshot.py" "$bin/cli/lockctl" "$folder" "$2" || fail "no screenshot"

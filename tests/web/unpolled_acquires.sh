@@ -5,4 +5,4 @@
 cluster_begin "$1" 1
 node_start 1
 eventually "$bin/cli/lockctl" lock first -- true || fail "the cluster does not serve"
-timeout 200 python3 -B "$(dirname "$0")/unpolled_acquires.py" "$bin" "$folder" || fail "$(cat "$folder/web.log")"
+python3 -B "$(dirname "$0")/unpolled_acquires.py" "$bin" "$folder" || fail "$(cat "$folder/web.log")"

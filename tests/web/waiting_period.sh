@@ -29,7 +29,7 @@ eventually fails_with acquire "{\"session\": $session, \"names\": [\"a\", \"b\"]
 	'waiting period' || fail "an acquire in a session does not name the waiting period"
 
 expect_exit 0 "$lockctl" cluster resume --yes
-expect_exit 0 "$lockctl" lease acquire job --ttl 1h --wait 30s
+expect_exit 0 "$lockctl" lease acquire job --ttl 1h --wait "${patience}s"
 eventually fails_with lease/acquire "$try" HELD 'the lock is held' ||
 	fail "a held lock: $(post lease/acquire "$try")"
 web_stop || fail "exit $? on SIGTERM"

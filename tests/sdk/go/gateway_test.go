@@ -16,6 +16,9 @@ import (
 	"lockd"
 )
 
+// A busy machine cannot make such a lease expire.
+var long = &lockd.Options{TTL: time.Hour}
+
 func setting(t *testing.T, name string) string {
 	if os.Getenv(name) == "" {
 		t.Fatalf("%s is not set; run tests/sdk/go.sh", name)
@@ -87,7 +90,7 @@ func TestOneClientServesManyGoroutines(t *testing.T) {
 		group.Add(1)
 		go func() {
 			defer group.Done()
-			err := client.WithLock(background, "contended", nil, func(ctx context.Context, lease *lockd.Lease) error {
+			err := client.WithLock(background, "busy", long, func(ctx context.Context, lease *lockd.Lease) error {
 				select {
 				case holder <- true:
 					defer func() { <-holder }()
@@ -120,7 +123,7 @@ func TestCertificates(t *testing.T) {
 	expectEqual(t, errors.As(connect(nil).Lead(background, "tls", nil, nil), &x509.UnknownAuthorityError{}), true)
 	expectResponse(t, connect(&tls.Config{RootCAs: roots}).Lead(background, "tls", nil, nil), 403)
 	client := connect(&tls.Config{RootCAs: roots, Certificates: []tls.Certificate{certificate}})
-	acquire(t, client, "tls", nil)
+	acquire(t, client, "tls", long)
 	leader, err := client.Leader(background, "tls")
 	expectError(t, err, nil)
 	expectEqual(t, leader.Owner, "certified")

@@ -22,7 +22,7 @@ import lockd.NotAcquiredException;
 
 /** The Java package against real gateways. The argument is the URL of one that accepts client certificates. */
 final class GatewayTests {
-    private static final LockOptions DEFAULTS = LockOptions.defaults();
+    private static final LockOptions DEFAULTS = LockOptions.defaults().ttl(Duration.ofMinutes(10));
     private static final Duration DAY = Duration.ofDays(1);
     private static final Duration LONGEST = Duration.ofDays(31).minusMillis(1);
 
@@ -74,7 +74,8 @@ final class GatewayTests {
     }
 
     static void testMaxHoldRecallsTheLock() throws Exception {
-        try (Lease lease = client.acquire("limited", DEFAULTS.maxHold(Duration.ofMillis(100)))) {
+        // The recall arrives with a renewal, so this holder has the default TTL.
+        try (Lease lease = client.acquire("limited", LockOptions.defaults().maxHold(Duration.ofMillis(100)))) {
             Suite.equal(CancelReason.RECALLED, Suite.await(lease.onCancel()));
         }
     }

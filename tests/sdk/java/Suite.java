@@ -12,7 +12,7 @@ import java.util.logging.LogManager;
 
 /** A test runner and its assertions. */
 final class Suite {
-    private static final int PATIENCE_S = 30;
+    private static final int PATIENCE_S = 60;
 
     interface Action {
         void run() throws Exception;

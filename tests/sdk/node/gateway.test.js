@@ -56,7 +56,7 @@ test('maxHoldMs recalls', () => client.withLock('recalled', {maxHoldMs: 1}, asyn
 
 test('one client serves many calls', async () => {
   let holders = 0;
-  await Promise.all(Array.from({length: 40}, () => client.withLock('contended', async lease => {
+  await Promise.all(Array.from({length: 40}, () => client.withLock('contended', {ttlMs: DAY_MS}, async lease => {
     assert.equal(++holders, 1);
     await lease.setValue('working');
     holders--;
@@ -73,5 +73,5 @@ test('certificates', async () => {
   await assert.rejects(connect().lead('tls', assert.fail), {code: 'REFUSED', message: /certificate/});
   await assert.rejects(connect({ca}).lead('tls', assert.fail), {code: 'REFUSED', httpStatus: 403});
   const certified = connect({ca, cert, key});
-  assert.equal((await certified.withLock('tls', () => certified.leader('tls'))).owner, 'certified');
+  assert.equal((await certified.withLock('tls', {ttlMs: DAY_MS}, () => certified.leader('tls'))).owner, 'certified');
 });
