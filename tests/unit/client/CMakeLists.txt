@@ -10,8 +10,10 @@ unit_test(client-connector driver/test_connector.c harness/fake.c ../net/fake_re
 target_compile_definitions(test-client-connector PRIVATE _GNU_SOURCE)
 
 # The core alone, with simulated time.
-unit_test(client-load_balancer transport/test_load_balancer.c harness/virtual_cluster.c LIBS lockd-core api)
-target_compile_definitions(test-client-load_balancer PRIVATE _GNU_SOURCE)
+foreach(noun load_balancer reply_dispatch)
+  unit_test(client-${noun} test_${noun}.c harness/virtual_cluster.c LIBS lockd-core api)
+  target_compile_definitions(test-client-${noun} PRIVATE _GNU_SOURCE)
+endforeach()
 
 # A forked child runs the same code. TSan terminates a child that starts threads, and a child can inherit ASan's
 # allocator in a locked state.

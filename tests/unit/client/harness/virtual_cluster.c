@@ -50,6 +50,7 @@ static void send_hello_reply(struct lockd__socket *sock) {
 	Client__Node nodes[VIRTUAL_NODES], *node_list[VIRTUAL_NODES];
 	Client__Group groups[VIRTUAL_GROUPS_MAX], *group_list[VIRTUAL_GROUPS_MAX];
 	uint8_t cluster_id[LIMIT_UUID_BYTES] = {1};
+	uint32_t slot_generation = 1;
 
 	for (uint32_t i = 0; i < VIRTUAL_NODES; i++) {
 		const char *address = virtual_cluster.advertises_balancer ? VIRTUAL_BALANCER : addresses[i];
@@ -68,6 +69,10 @@ static void send_hello_reply(struct lockd__socket *sock) {
 	reply.nodes = node_list;
 	reply.groups = group_list;
 	reply.dealt = virtual_cluster.n_groups;
+	reply.n_slots = reply.n_slot_groups = reply.n_slot_stays = virtual_cluster.moved_to != 0;
+	reply.slots = &virtual_cluster.moved_slot;
+	reply.slot_groups = &virtual_cluster.moved_to;
+	reply.slot_stays = &slot_generation;
 	reply.protocol = PROTOCOL_VERSION_MAX;
 	reply.incarnation = (ProtobufCBinaryData){.len = sizeof cluster_id, .data = cluster_id};
 	reply.process = reply.node = sock->node;
@@ -116,6 +121,9 @@ static void answer_request(struct lockd__socket *sock, const struct frame *frame
 	} else if (leader != sock->node) {
 		reply.status = LOCKD_NOT_LEADER;
 		reply.leader = leader;
+	} else if (virtual_cluster.refusals > 0) {
+		virtual_cluster.refusals--;
+		reply.status = LOCKD_BUSY;
 	} else if (request->body_case == CLIENT__REQUEST__BODY_OPEN) {
 		session.epoch = 1;
 		session.group = group_of(request);
@@ -153,9 +161,10 @@ static void serve(struct lockd__socket *sock) {
 	uint8_t bytes[BYTES_MAX];
 	struct frame frame;
 
-	if (connection->phase == LOCKD__CREATED)
+	if (connection->phase == LOCKD__CREATED &&
+	    now_us - sock->used_us >= (int64_t)virtual_cluster.dial_delay_ms * 1000)
 		lockd__connection_advance(connection, LOCKD__CONNECTING);
-	if (is_silent(sock))
+	if (connection->phase == LOCKD__CREATED || is_silent(sock))
 		return;
 	if (idle || passes_state(sock, VIRTUAL_STOPPED))
 		lockd__connection_fail(connection, "closed");
@@ -199,6 +208,8 @@ static void step(struct lockd_client *client) {
 			serve(sock);
 	if (client->kicked || now_us >= tick_us)
 		tick_us = lockd__client_tick(client);
+	if (client->callbacks_due)
+		lockd__callbacks_run(client);
 	free_closed_sockets();
 }
 
@@ -271,7 +282,7 @@ void lockd__driver_stop(struct lockd_client *client) {
 	free_closed_sockets();
 }
 
-/* There is only one thread, and the tests use no callbacks. */
+/* There is only one thread, which also runs the callbacks. */
 
 const void *lockd__driver_thread(void) {
 	return &now_us;

@@ -141,6 +141,33 @@ static void test_load_balancer__reads_from_the_requested_node(void **test) {
 	}
 }
 
+static void balance_only_to(uint32_t backend) {
+	for (uint32_t node = 1; node <= VIRTUAL_NODES; node++)
+		virtual_cluster.ejected[node] = node != backend;
+}
+
+/* Only a failure of the proxy during a dial may end that dial, even if the timers run before the driver begins it. */
+static void test_load_balancer__is_a_proxy_after_an_earlier_failure(void **test) {
+	(void)test;
+	for (seed = 0; seed < SEEDS; seed++) {
+		client = virtual_begin(seed);
+		virtual_cluster.dial_delay_ms = 20;
+		balance_only_to(1);
+		assert_int_equal(lockd_session_open(client, NULL, 5000, &session), LOCKD_OK);
+		balance_only_to(2);
+		virtual_cluster.leaders[0] = 2;
+		run_and_check(DEFAULT_TTL_MS);
+
+		/* The balancer's own connection fails. It stays closed, because it would lead to a connected node. */
+		virtual_cluster.states[1] = VIRTUAL_STOPPED;
+		run_and_check(DEFAULT_TTL_MS);
+
+		virtual_cluster.leaders[0] = 3;
+		run_and_check(DEFAULT_TTL_MS);
+		lockd_close(client);
+	}
+}
+
 static void test_load_balancer__settles_after_many_reconnections(void **test) {
 	(void)test;
 	for (seed = 0; seed < SEEDS; seed++) {
@@ -191,6 +218,7 @@ int main(void) {
 		cmocka_unit_test(test_load_balancer__abandons_a_silent_leader_without_a_session),
 		cmocka_unit_test(test_load_balancer__leaves_a_node_that_has_not_joined),
 		cmocka_unit_test(test_load_balancer__reads_from_the_requested_node),
+		cmocka_unit_test(test_load_balancer__is_a_proxy_after_an_earlier_failure),
 		cmocka_unit_test(test_load_balancer__settles_after_many_reconnections),
 	};
 

@@ -135,6 +135,51 @@ static void test_upgrade__is_busy_until_the_members_can_have_answered(void **unu
 	cluster_deinit(&cluster);
 }
 
+/* Completes the saves that the node has begun. Later ones stay held. */
+static void complete_saves(struct cluster *cluster, uint32_t id) {
+	struct node_event saved = {.kind = NODE_SAVED, .group = CLUSTER_GROUP};
+	struct cluster_node *node = cluster_node(cluster, id);
+
+	while (node->n_saves > 0) {
+		saved.seq = node->saves[0].save.seq;
+		cluster_write_save(cluster, id);
+		cluster_post(cluster, id, &saved);
+	}
+	cluster_settle(cluster);
+}
+
+/* After a restart, the leader has the version of its checkpoint until it commits an entry. That can take longer than it
+ * waits for the version of a silent member. */
+static void test_upgrade__is_busy_until_the_leader_has_applied_its_log(void **unused) {
+	struct cluster cluster;
+	uint32_t leader;
+
+	(void)unused;
+	cluster_init(&cluster, 3);
+	cluster_found(&cluster);
+	cluster_advance(&cluster, SECOND);
+	for (uint32_t id = 1; id <= 3; id++)
+		cluster_stop(&cluster, id);
+	for (uint32_t id = 1; id <= 2; id++) {
+		cluster_restart(&cluster, id);
+		cluster_node(&cluster, id)->hold_saves = true;
+	}
+	for (uint32_t ms = 0; (leader = cluster_leader(&cluster)) == 0; ms++) {
+		assert_in_range(ms, 0, 10000);
+		cluster_advance(&cluster, CLUSTER_MS);
+		complete_saves(&cluster, 1 + ms % 2);
+	}
+	cluster_node(&cluster, leader)->hold_saves = false;
+	cluster_advance(&cluster, 3 * SECOND);
+	assert_int_equal(version_of(&cluster, leader), OLD);
+	assert_int_equal(list_rules(&cluster, leader, 5), LOCKD_BUSY);
+
+	cluster_node(&cluster, 3 - leader)->hold_saves = false;
+	cluster_advance(&cluster, SECOND);
+	assert_int_equal(list_rules(&cluster, leader, 6), LOCKD_OK);
+	cluster_deinit(&cluster);
+}
+
 static void test_upgrade__waits_for_a_member_that_is_silent(void **unused) {
 	struct cluster cluster;
 	uint32_t leader, other;
@@ -363,6 +408,7 @@ int main(void) {
 		cmocka_unit_test(test_upgrade__waits_for_the_last_member),
 		cmocka_unit_test(test_upgrade__parks_a_request_that_already_waits),
 		cmocka_unit_test(test_upgrade__is_busy_until_the_members_can_have_answered),
+		cmocka_unit_test(test_upgrade__is_busy_until_the_leader_has_applied_its_log),
 		cmocka_unit_test(test_upgrade__waits_for_a_member_that_is_silent),
 		cmocka_unit_test(test_upgrade__takes_a_member_at_its_latest_word),
 		cmocka_unit_test(test_upgrade__waits_for_a_learner),

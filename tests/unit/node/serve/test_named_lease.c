@@ -31,13 +31,22 @@ static struct node *leader_node(void) {
 	return cluster_node(&cluster, leader)->node;
 }
 
-static void start(size_t nodes) {
+static uint32_t lock_group(void) {
+	return node_group_of(leader_node(), "lock", 4);
+}
+
+static void start_groups(size_t nodes, uint32_t groups) {
 	cluster_init(&cluster, nodes);
+	cluster.groups = groups;
 	cluster_found(&cluster);
 	advance_ms(1000);
 	leader = cluster_leader(&cluster);
 	assert_int_equal(state_get_version(node_state(leader_node(), 1)).current, STATE_MACHINE_VERSION_MAX);
 	cluster_hello(&cluster, leader, CONNECTION);
+}
+
+static void start(size_t nodes) {
+	start_groups(nodes, 1);
 }
 
 static int stop(void **unused) {
@@ -49,7 +58,7 @@ static int stop(void **unused) {
 static bool is_held(void) {
 	struct state_lock lock;
 
-	return state_get_lock(node_state(leader_node(), 1), "lock", 4, &lock) && lock.holder;
+	return state_get_lock(node_state(leader_node(), lock_group()), "lock", 4, &lock) && lock.holder;
 }
 
 static void assert_held_for_ms(raft_usec ms) {
@@ -67,6 +76,7 @@ static uint64_t send_lease(Command__Lease *lease, uint64_t call) {
 	request.body_case = CLIENT__REQUEST__BODY_LEASE;
 	request.lease = lease;
 	request.call = call;
+	request.group = lock_group();
 	cluster_request(&cluster, leader, CONNECTION, ++last_id, &request);
 	cluster_settle(&cluster);
 	return last_id;
@@ -111,6 +121,20 @@ static void abandon(uint8_t caller) {
 
 static void withdraw(uint8_t caller) {
 	assert_int_equal(take(send_as(caller, COMMAND__LEASE__ACTION__RELEASE, 0)).status, LOCKD_OK);
+}
+
+static void block_renewal(uint64_t token) {
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Command__Order order = COMMAND__ORDER__INIT;
+
+	order.kind = COMMAND__ORDER__KIND__SEIZE;
+	order.name = cluster_bytes("lock");
+	order.token = token;
+	request.body_case = CLIENT__REQUEST__BODY_ORDER;
+	request.order = &order;
+	cluster_request(&cluster, leader, CONNECTION, ++last_id, &request);
+	cluster_settle(&cluster);
+	assert_int_equal(take(last_id).status, LOCKD_OK);
 }
 
 /* With a `ttl_version` of 0, this is a plain renewal. */
@@ -247,6 +271,31 @@ static void test_named_lease__grant_does_not_expire_while_its_claim_commits(void
 	advance_ms(100);
 	hold_commits(false);
 	assert_int_equal(take(claim).ttl_ms, LONG_TTL_MS);
+}
+
+/* The claim is refused until group 1 has recorded its TTL, and the caller may leave without another request. */
+static void test_named_lease__refused_claim_keeps_the_claim_period(void **unused) {
+	struct result claim;
+
+	(void)unused;
+	start_groups(1, 2);
+	assert_int_equal(lock_group(), 2);
+	claim = acquire_long(1);
+	assert_int_equal(claim.status, LOCKD_BUSY);
+	assert_int_equal(claim.ttl_ms, LONG_TTL_MS);
+	assert_held_for_ms(CLAIM_MS);
+}
+
+static void test_named_lease__claim_of_a_revoked_grant_keeps_the_claim_period(void **unused) {
+	struct state_lock lock;
+
+	(void)unused;
+	start(1);
+	assert_int_equal(acquire(1, LONG_TTL_MS).status, LOCKD_OK);
+	assert_true(state_get_lock(node_state(leader_node(), 1), "lock", 4, &lock));
+	block_renewal(lock.token);
+	assert_int_equal(acquire(1, LONG_TTL_MS).status, LOCKD_RECALLED);
+	assert_held_for_ms(CLAIM_MS);
 }
 
 /* ---- Renewals and marks ----------------------------------------------------------------------------------------- */
@@ -454,6 +503,8 @@ int main(void) {
 		cmocka_unit_test_teardown(test_named_lease__abandoned_grant_loses_its_long_ttl, stop),
 		cmocka_unit_test_teardown(test_named_lease__long_ttl_needs_a_request_after_the_grant, stop),
 		cmocka_unit_test_teardown(test_named_lease__grant_does_not_expire_while_its_claim_commits, stop),
+		cmocka_unit_test_teardown(test_named_lease__refused_claim_keeps_the_claim_period, stop),
+		cmocka_unit_test_teardown(test_named_lease__claim_of_a_revoked_grant_keeps_the_claim_period, stop),
 		cmocka_unit_test_teardown(test_named_lease__timely_renewal_costs_one_command, stop),
 		cmocka_unit_test_teardown(test_named_lease__late_renewal_costs_one_more_command, stop),
 		cmocka_unit_test_teardown(test_named_lease__renewal_outlasts_a_mark_in_flight, stop),

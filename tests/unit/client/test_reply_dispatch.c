@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* How the client retries a request that a leader has refused. */
+#include "tests/unit/client/harness/virtual_cluster.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+#include <lockd/groups.h>
+#include <lockd/lease.h>
+
+enum { TOKEN = 1, TIMEOUT_MS = 5000 };
+
+static void ignore_result(void *user, enum lockd_status status, const struct lockd_lease *lease) {
+	(void)user;
+	(void)status;
+	(void)lease;
+}
+
+/* The refused request follows its slot to a group that has no request in flight. If the window of that group shrank to
+ * its number of requests, the client would never send to it again. */
+static void test_reply_dispatch__busy_after_a_move_leaves_the_new_group_usable(void **unused) {
+	struct lockd_client *client = virtual_begin(0);
+
+	(void)unused;
+	virtual_cluster.n_groups = 2;
+	virtual_cluster.leaders[1] = virtual_cluster.leaders[0];
+	assert_int_equal(lockd_lease_release(client, "lock", TOKEN, 0, TIMEOUT_MS), LOCKD_OK);
+
+	/* BUSY shrinks a window only if it has several requests. */
+	for (int i = 0; i < 2; i++)
+		assert_int_equal(lockd_lease_release_async(client, "lock", TOKEN, 0, TIMEOUT_MS, ignore_result, NULL),
+				 LOCKD_OK);
+	virtual_cluster.moved_slot = lockd_slot_of("lock");
+	virtual_cluster.moved_to = lockd_group_of(client, "lock") == 1 ? 2 : 1;
+	virtual_cluster.refusals = 1;
+	virtual_run(client, 100);
+	assert_int_equal(virtual_cluster.refusals, 0);
+	assert_int_equal(lockd_group_of(client, "lock"), virtual_cluster.moved_to);
+
+	assert_int_equal(lockd_lease_release(client, "lock", TOKEN, 0, TIMEOUT_MS), LOCKD_OK);
+	lockd_close(client);
+}
+
+int main(void) {
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_reply_dispatch__busy_after_a_move_leaves_the_new_group_usable),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
