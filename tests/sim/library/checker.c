@@ -130,9 +130,15 @@ bool checker_is_valid(const struct program_session *session) {
 	return session->handle && session->valid_until > sim_of(session)->now;
 }
 
+/* After a recall or a cancellation, the lock is still held. */
+static bool is_held_by_signal(const struct claim *claim) {
+	return claim->state == CLAIM_HELD && claim->hold &&
+	       process_peek_signal(&claim->session->program->process, claim->hold) < LOCKD_SIGNAL_LOST;
+}
+
 static bool believes(const struct claim *claim, uint32_t lock) {
-	return claim->state == CLAIM_HELD && (claim->locks >> lock & 1) && checker_is_valid(claim->session) &&
-	       !is_lock_revoked(claim, lock);
+	return claim->state == CLAIM_HELD && (claim->locks >> lock & 1) &&
+	       (checker_is_valid(claim->session) || is_held_by_signal(claim)) && !is_lock_revoked(claim, lock);
 }
 
 static void check_belief(const struct claim *claim, uint32_t lock) {
@@ -156,6 +162,28 @@ static void check_belief(const struct claim *claim, uint32_t lock) {
 		values_check(claim, claim->confirmed_change, grant->value, "the cluster has");
 }
 
+/* Covers the holds of all programs, because a paused program may ask for the signal before its library runs again. */
+static void check_signals(const struct library *library) {
+	const struct claim *claim;
+
+	TAILQ_FOREACH (claim, &library->live, live) {
+		if (!is_held_by_signal(claim))
+			continue;
+		FOR_EACH_LOCK(lock, claim->locks)
+		if (believes(claim, lock))
+			check_belief(claim, lock);
+	}
+}
+
+static bool has_hold_by_signal(const struct program_session *session) {
+	const struct claim *claim;
+
+	TAILQ_FOREACH (claim, &library_of(session)->live, live)
+		if (claim->session == session && is_held_by_signal(claim))
+			return true;
+	return false;
+}
+
 static int poll_recall(const struct claim *claim) {
 	uint32_t lock = (uint32_t)__builtin_ctz(claim->locks);
 
@@ -172,6 +200,10 @@ void checker_sample(struct program_session *session) {
 	bool expired = lockd_session_get_state(session->handle) == LOCKD_EXPIRED;
 	struct claim *claim;
 
+	/* The cluster keeps a lock for longer than its lease, so such a hold only rarely meets another believer. */
+	if (remaining_ms <= 0 && has_hold_by_signal(session))
+		verdict_fail(VERDICT_SAFETY, "P3 signal-outlasts-lease",
+			     "the lease of s%u has ended, but one of its holds signals no loss", session->number);
 	if (session->told_expired && !expired)
 		verdict_fail(VERDICT_SAFETY, "P16 session-revived", "s%u has expired and is valid again",
 			     session->number);
@@ -196,6 +228,7 @@ void checker_sample(struct program_session *session) {
 		if (believes(claim, lock))
 			check_belief(claim, lock);
 	}
+	check_signals(library_of(session));
 }
 
 /* Permits of a semaphore are granted concurrently, so programs can receive their tokens in any order. */

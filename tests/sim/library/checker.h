@@ -18,7 +18,8 @@ void checker_status(const struct program *program, const char *call, enum lockd_
 void checker_session_status(struct program_session *session, const char *call, enum lockd_status status,
 			    uint64_t others);
 
-/* Asks the library for the session's lease and recalls, and checks the locks that the program then believes it holds. */
+/* Asks the library for the session's lease and recalls, and checks the locks that the program then believes it holds.
+ * Also checks every hold, of any program, whose signal does not report a loss. */
 void checker_sample(struct program_session *session);
 bool checker_is_valid(const struct program_session *session);
 

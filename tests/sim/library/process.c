@@ -182,6 +182,10 @@ void lockd__driver_unlock(struct lockd_client *client) {
 	struct process *process = process_of(client);
 
 	assert(process->locked);
+	if (process->peeking) {
+		process->locked = false;
+		return;
+	}
 	if (client->output_pending && !lockd__client_is_caller(client))
 		sockets_write(process);
 	if (client->callbacks_due) {
@@ -192,6 +196,18 @@ void lockd__driver_unlock(struct lockd_client *client) {
 	if (client->kicked)
 		process_wake_io(process, after_scheduling(process));
 	process->locked = false;
+}
+
+enum lockd_signal process_peek_signal(struct process *process, struct lockd_hold *hold) {
+	struct process *caller = running;
+	enum lockd_signal signal;
+
+	running = process;
+	process->peeking = true;
+	signal = lockd_hold_signal(hold);
+	process->peeking = false;
+	running = caller;
+	return signal;
 }
 
 static void check_not_spinning(struct process *process) {

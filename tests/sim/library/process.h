@@ -27,6 +27,7 @@ struct process {
 
 	struct lockd_client *client; /* NULL unless it is open */
 	bool locked;                 /* the client's mutex */
+	bool peeking;                /* in process_peek_signal() */
 	bool callbacks_wanted, stopping;
 	struct lockd__condition callbacks, callback_thread_ended;
 	struct lockd__socket *sockets;
@@ -48,6 +49,9 @@ void process_pause(struct process *process, sim_usec until);
 void process_wake_io(struct process *process, sim_usec at);
 /* Converts a duration on the process's clock to true time. */
 sim_usec process_true_us(const struct process *process, int64_t duration_us);
+/* Returns what lockd_hold_signal() would return to the process at this instant, even if it is paused. Any simulated
+ * thread may call it. It draws no random number and schedules nothing, so it does not change the run. */
+enum lockd_signal process_peek_signal(struct process *process, struct lockd_hold *hold);
 
 /* For the threads of the process. */
 void process_sleep(sim_usec duration);
