@@ -4,7 +4,9 @@
 #
 # usage: run.sh [--sample] SOURCE WORK [JOBS] [PATCH…]
 #
-# --sample: one bug for each guarantee (P1 ...) that a short range of single-group seeds checks, and of the others whether they can still be planted.
+# --sample: runs only the mutants with a header such as `# sample: P3`, and checks that the other patches still apply.
+# Every guarantee that an `expect:` header names must have a sampled mutant. If the simulator detects that mutant, it
+# must report a violation of that guarantee, and within the first 50 seeds of the range.
 #
 # The sources are copied to WORK once and built there; each patch (tests/mutants/*.patch) is applied, rebuilt, run and
 # taken back. Its header says what must be found, as an extended regular expression for the name of the violation, and
@@ -27,6 +29,19 @@ work=$(realpath "$2")
 jobs=${3:-2}
 [ $# -ge 3 ] && shift 3 || shift 2
 [ $# -gt 0 ] || set -- "$source"/tests/mutants/*.patch
+
+header() {
+	sed -n "s/^# $2: //p" "$1" | head -n 1
+}
+
+if [ -n "$sample" ]; then
+	for guarantee in $(sed -n 's/^# expect: //p' "$@" | grep -Eow 'P[0-9]+' | sort -u); do
+		grep -qx "# sample: $guarantee" "$@" || {
+			echo "no mutant is sampled for $guarantee: add '# sample: $guarantee' to a cheap one"
+			exit 1
+		}
+	done
+fi
 
 # All of it anew: by their times, objects of the last mutant of a run before would pass for built from these sources.
 rm -rf "${work:?}/tree" "${work:?}/build"
@@ -61,10 +76,6 @@ CMAKE
 cmake -S "$work/tree" -B "$work/build" -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo >"$work/cmake.log"
 cmake --build "$work/build" --target lockd-sim --parallel "$jobs" >"$work/build.log"
 
-header() {
-	sed -n "s/^# $2: //p" "$1" | head -n 1
-}
-
 # judge NAME FOUND WHERE NOWHERE: one line of the table
 judge() {
 	found=$2
@@ -75,6 +86,9 @@ judge() {
 	fi
 	if ! printf '%s\n' "$found" | grep -Eq "^($expect)( |$)"; then
 		found="$found, expected $expect"
+		failed=1
+	elif [ -n "$sample" ] && [ -z "$unit$program" ] && [ "${found%% *}" != "$guarantee" ]; then
+		found="$found, sampled for $guarantee"
 		failed=1
 	fi
 	printf '%-34s %-30s %s\n' "$1" "$found" "$where"
@@ -97,7 +111,6 @@ broken_counts() {
 }
 
 failed=0
-shown=' '
 printf '%-34s %-30s %s\n' mutant 'caught by' 'seed or scenario'
 for patch in "$@"; do
 	patch=$(realpath "$patch")
@@ -108,18 +121,12 @@ for patch in "$@"; do
 		failed=1
 		continue
 	fi
-	if [ -n "$sample" ]; then
-		check=$(printf '%s' "$expect" | sed 's/[|( ].*//')
-		case "$check $(header "$patch" seeds)" in
-		P*' 1..'?? | P*' 1..'???) ;;
-		*) continue ;;
-		esac
-		case $shown in
-		*" $check "*) continue ;;
-		esac
-		shown="$shown$check "
-	fi
 	seeds=$(header "$patch" seeds)
+	if [ -n "$sample" ]; then
+		guarantee=$(header "$patch" sample)
+		[ -n "$guarantee" ] || continue
+		seeds=${seeds:+${seeds%..*}..$((${seeds%..*} + 49))}
+	fi
 	scenarios=$(sed -n 's/^# scenario: //p' "$patch")
 	program=$(header "$patch" program)
 	unit=$(header "$patch" unit)
