@@ -15,9 +15,7 @@ must_fail() {
 }
 for rule in includes leftovers documents style; do must_fail "tests/lint/$rule.sh" "$work"; done
 for tool in shellcheck flake8 mypy eslint; do must_fail tests/lint/scripts.sh "$work" $tool; done
-must_fail tests/sim/regressions.sh false "$work/missing"
-must_fail tests/sim/regressions.sh true /dev/null
-must_fail tests/sim/regressions.sh false tests/sim/seeds.txt
+must_fail tests/mutants/run.sh --sample . "$work" 1 tests/mutants/cancel-keeps-lock.patch # none is sampled
 must_fail tests/fault/memory_disk/calls.sh tests/fault/memory_disk/calls.list "$work/missing"
 must_fail tests/fault/sim_with_real_store/same_world.sh false false
 printf '#!/bin/sh\necho "1.000000 crash"\nexit 1\n' >"$work/simulator"

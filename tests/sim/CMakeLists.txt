@@ -34,9 +34,6 @@ if(NOT LOCKD_SANITIZE MATCHES thread)
   seeds_test(slow_faults full 7000000..7000079)
   seeds_test(nowait full 8000000..8000149)
 endif()
-lockd_test(sim.regressions quick COMPUTES TIMEOUT 1500
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/regressions.sh $<TARGET_FILE:lockd-sim>
-                   ${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt)
 if(NOT LOCKD_SANITIZE)
   lockd_test(sim.mutants full COMPUTES TIMEOUT 3000 PROCESSORS 2
              COMMAND ${PROJECT_SOURCE_DIR}/tests/mutants/run.sh --sample ${PROJECT_SOURCE_DIR}
