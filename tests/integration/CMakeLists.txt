@@ -187,7 +187,7 @@ integration_test(packaging/version full ARGS ${PROJECT_SOURCE_DIR})
 integration_test(packaging/debian_metadata full ARGS ${PROJECT_SOURCE_DIR})
 if(NOT LOCKD_SANITIZE) # Python and the services' sandbox are incompatible with sanitizers.
   integration_test(failover/every_interface quick WAITS NEEDS lockd-web ARGS ${PROJECT_SOURCE_DIR})
-  integration_test(library/python full WAITS ARGS ${PROJECT_SOURCE_DIR})
+  integration_test(library/python full WAITS TIMED ARGS ${PROJECT_SOURCE_DIR})
   integration_test(singleton/singleton_failover full ARGS ${PROJECT_SOURCE_DIR})
   integration_test(singleton/singleton_stock_units full)
   integration_test(manual/operations_manual full NAME docs.operations ARGS ${PROJECT_SOURCE_DIR})
