@@ -136,8 +136,9 @@ class GatewayProcess:
     def await_log(self, pattern, count=1):
         """Returns the matches of a regular expression, once there are `count` of them."""
         def matches():
+            has_ended = self.process.poll() is not None
             found = re.findall(pattern, self.log.read_text())
-            assert self.process.poll() is None, self.log.read_text()
+            assert len(found) >= count or not has_ended, self.log.read_text()
             return len(found) >= count and found
 
         return eventually(matches, f"{self.log.name} lacks '{pattern}'")

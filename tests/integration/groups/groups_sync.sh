@@ -21,7 +21,7 @@ expect_text "$folder/err" 'not yet in force in every group: not confirmed by gro
 expect_exit 69 "$lockctl" session end "$session" --timeout 30s
 expect_text "$folder/err" 'not confirmed by group 2;'
 free_ports 1
-"$bin/web/lockd-web" --act --listen "127.0.0.1:${ports[-1]}" --timeout ${patience}s 2>"$folder/web.log" &
+"$bin/web/lockd-web" --act --listen "127.0.0.1:${ports[-1]}" --timeout 20s 2>"$folder/web.log" &
 web=http://127.0.0.1:${ports[-1]}/v1
 eventually curl --noproxy '*' -s "$web/openapi.json" || fail "lockd-web does not start"
 expect_exit 0 curl --noproxy '*' -s -w '%{http_code}' -H 'Content-Type: application/json' -d "{\"id\": \"$session\"}" \
