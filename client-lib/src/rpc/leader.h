@@ -25,6 +25,8 @@ struct lockd__leader {
 	uint32_t node;     /* 0: not known. Otherwise its endpoint is greeted */
 	uint32_t expected; /* named as leader before it was connected; 0: none */
 	uint64_t term_max; /* the greatest term that a node has told of */
+	/* The term of the last leader that a node has named in its greeting or news. */
+	uint64_t named_term;
 	/* The question on its way: at most one. */
 	struct lockd__connection *asked;
 	uint64_t ask_id;

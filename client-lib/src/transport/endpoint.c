@@ -638,21 +638,26 @@ static void take_cluster(struct lockd_client *client, struct lockd__endpoint *en
 		endpoint->bystander |= (uint64_t)reply->groups[i]->bystander << (i + 1);
 }
 
-/* 0: the node knows none. */
-static uint32_t named_leader(const Client__HelloReply *reply, const struct lockd__group *group) {
+/* Returns the group's leader and its term. The leader is 0 if the node knows none. */
+static Client__Group named_leader(const Client__HelloReply *reply, const struct lockd__group *group) {
 	if (group->number == LOCKD__GROUP_MEMBERS)
-		return reply->leader;
+		return (Client__Group){.leader = reply->leader, .term = reply->term};
 	for (size_t i = 0; i < reply->n_groups; i++)
 		if (reply->groups[i]->group == group->number)
-			return reply->groups[i]->leader;
-	return 0;
+			return *reply->groups[i];
+	return (Client__Group){.leader = 0};
 }
 
 /* What a node says of a leader counts at once when it is news; at its greeting only if nobody is known, or if it was
- * named before and says so itself. */
-static void take_leader(struct lockd__group *group, uint32_t node, uint32_t leader, bool is_news) {
-	if (group->leader.node == 0 || is_news || (leader == node && group->leader.expected == node))
-		lockd__leader_hint(group, leader);
+ * named before and says so itself. News that a slow link has delayed can name the leader of an earlier term. */
+static void take_leader(struct lockd__group *group, uint32_t node, Client__Group named, bool is_news) {
+	struct lockd__leader *leader = &group->leader;
+
+	if (named.leader == 0 || (leader->node != 0 && named.term > 0 && named.term < leader->named_term))
+		return;
+	leader->named_term = named.term;
+	if (leader->node == 0 || is_news || (named.leader == node && leader->expected == node))
+		lockd__leader_hint(group, named.leader);
 }
 
 static void take_leaders(struct lockd_client *client, const Client__HelloReply *reply, bool is_news) {
@@ -736,7 +741,7 @@ void lockd__endpoint_news(struct lockd_client *client, struct lockd__endpoint *e
 	}
 	take_cluster(client, endpoint, reply);
 	for (struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
-		if (group->leader.node == reply->node && named_leader(reply, group) != reply->node)
+		if (group->leader.node == reply->node && named_leader(reply, group).leader != reply->node)
 			lockd__leader_lost(group);
 	take_nodes(client, reply);
 	take_leaders(client, reply, true);

@@ -47,6 +47,7 @@ static void hello_fill_groups(struct node *node, Client__HelloReply *reply) {
 		client__group__init(&rows[i]);
 		rows[i].group = node->replicas[i]->group;
 		rows[i].leader = bystander_find_leader(node->replicas[i]);
+		rows[i].term = node->replicas[i]->status.term;
 		rows[i].bystander = node->replicas[i]->bystander.is;
 		reply->groups[reply->n_groups++] = &rows[i];
 	}
@@ -62,6 +63,7 @@ static void hello_fill(struct node *node, Client__HelloReply *reply) {
 	reply->group = replica->group;
 	reply->process = node->process;
 	reply->leader = replica->status.leader;
+	reply->term = replica->status.term;
 	reply->disk_full = node->blocked;
 	reply->ttl_ms_min = field_ttl_ms_min(&node->config.timing);
 	reply->passes = true;
