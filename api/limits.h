@@ -44,12 +44,17 @@ enum {
 	/* Stores in whose place a blank node may stand, each found damaged in its turn. */
 	LIMIT_PAST_STORES_MAX = 8,
 
+	/* The bound on clock drift, unless the operator sets drift-ppm. */
+	LIMIT_DRIFT_PPM_DEFAULT = 100000,
+
 	/* Sessions. A TTL outside the range is answered INVALID, a session above the maximum LIMIT. */
 	LIMIT_TTL_MS_MIN = 3000,
 	LIMIT_TTL_MS_MAX = 24 * 60 * 60 * 1000,
 	LIMIT_SESSIONS_MAX = 1 << 20,
 	/* The default TTL of a lease by name, and the longest that it has while it waits. A higher minimum TTL replaces it. */
 	LIMIT_LEASE_QUEUE_TTL_MS = 10000,
+	/* An acquire with LOCKD_LEASE_ONCE and at most this TTL takes one commit: 60 s, plus 25% for drift. */
+	LIMIT_LEASE_ONE_COMMIT_TTL_MS = 75000,
 	/* A grant to a lease by name ends unless a caller claims it within this time. Slow timing settings lengthen it. */
 	LIMIT_LEASE_CLAIM_MS = 2000,
 	/* Sequences a session may have open above its floor. Beyond it: WINDOW. */

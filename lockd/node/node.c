@@ -143,7 +143,8 @@ struct node *node_free(struct node *node) {
 	arena_deinit(&node->configuration_arena);
 	node_free_addresses(node);
 	candidates_deinit(&node->candidates);
-	withdrawals_deinit(&node->withdrawals);
+	recent_nonces_deinit(&node->withdrawals);
+	recent_nonces_deinit(&node->executed);
 	free((char *)node->config.version);
 	free((char *)node->config.damage);
 	free(node->found_body);

@@ -375,7 +375,10 @@ static void replica_route(struct replica *replica, const struct node_entry *entr
 			   state_get_version(replica->state).current);
 		break;
 	case STATE_WITHDRAWN:
-		withdrawals_add(&replica->node->withdrawals, outcome->value.bytes, replica->node->clocks.mono);
+		recent_nonces_add(&replica->node->withdrawals, outcome->value.bytes, replica->node->clocks.mono);
+		break;
+	case STATE_EXECUTED:
+		recent_nonces_add(&replica->node->executed, outcome->value.bytes, replica->node->clocks.mono);
 		break;
 	case STATE_JUDGED: audit_judge(replica, outcome); break;
 	case STATE_WANTED:

@@ -46,7 +46,7 @@
 #include "lockd/node/write/lock_timers.h"
 #include "lockd/node/serve/prefix_watch.h"
 #include "lockd/node/base/tally.h"
-#include "lockd/node/base/withdrawals.h"
+#include "lockd/node/base/recent_nonces.h"
 #include "lockd/node/members/testimony.h"
 #include "lockd/node/base/turn.h"
 #include "lockd/node/log/upgrade.h"
@@ -148,7 +148,8 @@ struct node {
 
 	struct node_cover cover;
 	struct denial_log denials;
-	struct withdrawals withdrawals;
+	struct recent_nonces withdrawals; /* of lease requests */
+	struct recent_nonces executed;    /* Lease commands that must not take effect again */
 
 	bool blocked; /* a save is being retried: the disk is full */
 	bool stalled; /* a save of some group is outstanding, and none has become durable for config.stall */

@@ -265,14 +265,14 @@ static void request_propose(const struct request *request) {
 	if (request->body->body_case == CLIENT__REQUEST__BODY_ACQUIRE || request->body->body_case == CLIENT__REQUEST__BODY_TAKE)
 		kind = PENDING_ACQUIRE;
 	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE &&
-	    !named_lease_admit(request->replica, request->client->connection, request->id, request->body->lease))
+	    !named_lease_admit(request->replica, request->client->connection, request->id, request->body))
 		return;
 	asker = asker_admit(request->replica->node, request->client, request->id, bytes);
 	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE && request->body->lease_keep_alive &&
 	    named_lease_queue_keep_alive(request->replica, &asker, request->body->lease))
 		return;
 	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE &&
-	    named_lease_restarts_timer(request->replica, request->body->lease, &asker))
+	    named_lease_restarts_timer(request->replica, request->body, &asker))
 		kind = PENDING_LEASE;
 	asker.park_ignored = request->body->park && !command.command.park;
 	note = request_waits_for(request);

@@ -670,7 +670,7 @@ void outcome_step(struct state *state, Command__Move__Step step, uint32_t move, 
 void outcome_raise(struct state *state);
 void outcome_rule(struct state *state);
 void outcome_terminate(struct state *state);
-void outcome_withdraw(struct state *state, struct state_text nonce);
+void outcome_nonce(struct state *state, enum state_outcome_kind kind, struct state_text nonce);
 void outcome_judge(struct state *state, uint64_t index, struct state_hash hash);
 
 /* restore.c */

@@ -17,6 +17,12 @@ enum lockd_lease_flag {
 	/* For gateways: the result goes to a caller that measures `lease_ms` on another clock. After a long wait, an
 	 * acquire with an ID then returns QUEUED and must be repeated, and one without an ID gets a longer TTL. */
 	LOCKD_LEASE_RELAYED = 1 << 16,
+	/* For gateways whose callers can see each other's changes: the call takes effect at most once, and is never
+	 * undone. STALE means that its outcome is unknown. An acquire must be a try-lock without an ID. A change needs a
+	 * ttl_version, and gets MISMATCH for any other version. */
+	LOCKD_LEASE_ONCE = 1 << 17,
+	/* In a change with LOCKD_LEASE_ONCE: release the lease instead. */
+	LOCKD_LEASE_RELEASE = 1 << 18,
 };
 
 /* Set `size` to sizeof(struct lockd_lease_request) and give a name. Other members may be 0. */
@@ -31,7 +37,7 @@ struct lockd_lease_request {
 	const char *request_id;
 	uint32_t ttl_ms;   /* 0: 10000, or the cluster's minimum if higher */
 	int wait_ms;       /* maximum time in the queue, or LOCKD_TRY or LOCKD_FOREVER */
-	unsigned flags;    /* LOCKD_UNLESS_RESTING, LOCKD_LEASE_RELAYED */
+	unsigned flags;    /* LOCKD_UNLESS_RESTING, LOCKD_LEASE_RELAYED, LOCKD_LEASE_ONCE */
 	uint32_t delay_ms; /* lock-delay: how long the lock stays unavailable if the lease expires */
 	uint32_t hold_ms;  /* the lock is recalled after this time; 0: never */
 	const char *host;  /* for gateways: shown with the holder in place of the handle's host */
@@ -86,6 +92,7 @@ struct lockd_lease_change {
 	 * gets MISMATCH if the lease has been renewed or changed since. */
 	uint64_t ttl_version;
 	uint32_t ttl_ms; /* the new TTL; 0: unchanged */
+	uint64_t flags;  /* LOCKD_LEASE_ONCE, LOCKD_LEASE_RELEASE */
 };
 
 /* Renews the lease like lockd_lease_renew(), and changes its TTL, its value or both. The fencing token stays the same.

@@ -192,6 +192,9 @@ void lockd__send_release(const struct lockd__request *request, Client__Request *
 
 void lockd__send_lease(const struct lockd__request *request, Client__Request *message) {
 	message->call = request->as.lease.call;
+	if (request->as.lease.once)
+		message->lease_once = (ProtobufCBinaryData){LIMIT_NONCE_BYTES, request->as.lease.once};
+	message->lease_version = request->as.lease.version;
 	message->lease_keep_alive = request->as.lease.keep_alive;
 	lockd__send_prebuilt(request, message);
 }

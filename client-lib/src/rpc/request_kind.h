@@ -103,8 +103,10 @@ union lockd__arguments {
 		uint64_t offset;
 	} backup;
 	struct {
-		uint64_t call;   /* client.Request.call */
-		bool keep_alive; /* client.Request.lease_keep_alive */
+		uint64_t call;    /* client.Request.call */
+		uint8_t *once;    /* client.Request.lease_once, or NULL */
+		uint64_t version; /* client.Request.lease_version */
+		bool keep_alive;  /* client.Request.lease_keep_alive */
 	} lease;
 };
 

@@ -62,6 +62,18 @@ static const char *host_of(const struct lockd_lease_request *request) {
 												  : NULL;
 }
 
+/* The structure of an older program ends before `flags`. */
+static uint64_t flags_of(const struct lockd_lease_change *change) {
+	return change->size >= offsetof(struct lockd_lease_change, flags) + sizeof change->flags ? change->flags : 0;
+}
+
+static bool is_valid_change(const struct lockd_lease_change *change) {
+	if (flags_of(change) == (LOCKD_LEASE_ONCE | LOCKD_LEASE_RELEASE))
+		return change->ttl_version > 0 && change->ttl_ms == 0 && !change->value;
+	return is_text(change->value, LIMIT_VALUE_BYTES_MAX) &&
+	       (flags_of(change) == 0 || (flags_of(change) == LOCKD_LEASE_ONCE && change->ttl_version > 0));
+}
+
 static bool is_valid(const struct arguments *arguments) {
 	const struct lockd_lease_request *acquire = arguments->acquire;
 
@@ -71,12 +83,13 @@ static bool is_valid(const struct arguments *arguments) {
 	if (arguments->request_id)
 		return is_request_id(arguments->request_id);
 	if (!acquire)
-		return arguments->token > 0 &&
-		       (!arguments->change || is_text(arguments->change->value, LIMIT_VALUE_BYTES_MAX));
+		return arguments->token > 0 && (!arguments->change || is_valid_change(arguments->change));
+	if ((acquire->flags & LOCKD_LEASE_ONCE) && (acquire->request_id || acquire->wait_ms != LOCKD_TRY))
+		return false;
 	return is_text(acquire->value, LIMIT_VALUE_BYTES_MAX) && is_text(acquire->label, LIMIT_LABEL_BYTES_MAX) &&
 	       is_text(host_of(acquire), LIMIT_HOST_BYTES_MAX) &&
 	       (!acquire->request_id || is_request_id(acquire->request_id)) && acquire->wait_ms >= LOCKD_FOREVER &&
-	       (acquire->flags & ~((unsigned)LOCKD_UNLESS_RESTING | LOCKD_LEASE_RELAYED)) == 0;
+	       (acquire->flags & ~((unsigned)LOCKD_UNLESS_RESTING | LOCKD_LEASE_RELAYED | LOCKD_LEASE_ONCE)) == 0;
 }
 
 /* Draws a random nonce if there is no ID. */
@@ -100,13 +113,19 @@ static void fill_change(struct lockd__lease_call *call, const struct lockd_lease
 	call->new_ttl_ms = change->ttl_ms;
 	call->sets_value = change->value != NULL;
 	call->body.value = text_of("");
-	if (change->ttl_version > 0)
+	if (change->ttl_version > 0 && call->body.action == COMMAND__LEASE__ACTION__RENEW)
 		lockd__lease_call_set_update(call, change->token, change->ttl_version);
+	if (flags_of(change) & LOCKD_LEASE_ONCE) {
+		lockd__driver_random(call->nonce, LIMIT_NONCE_BYTES);
+		call->request->as.lease.once = call->nonce;
+		call->request->as.lease.version = change->ttl_version;
+	}
 }
 
 static void fill_acquire(struct lockd__lease_call *call, const struct lockd_lease_request *acquire) {
 	fill_nonce(call, acquire->request_id);
 	call->relayed = (acquire->flags & LOCKD_LEASE_RELAYED) != 0;
+	call->request->as.lease.once = acquire->flags & LOCKD_LEASE_ONCE ? call->nonce : NULL;
 	call->sets_value = call->has_id && acquire->value;
 	call->request->as.lease.call = call->has_id ? call_id(call->client, call->number) : 0;
 	call->wait_end_us = lockd__clock_deadline_us(call->started_us, acquire->wait_ms);
@@ -278,10 +297,12 @@ enum lockd_status lockd_lease_release_async(struct lockd_client *client, const c
 }
 
 static struct arguments arguments_of_change(const struct lockd_lease_change *change, int timeout_ms) {
-	if (!change || change->size < sizeof *change)
+	if (!change || change->size < offsetof(struct lockd_lease_change, flags))
 		return (struct arguments){0};
-	return (struct arguments){COMMAND__LEASE__ACTION__RENEW, .name = change->name, .change = change,
-				  .token = change->token, .timeout_ms = timeout_ms};
+	return (struct arguments){flags_of(change) & LOCKD_LEASE_RELEASE ? COMMAND__LEASE__ACTION__RELEASE
+									 : COMMAND__LEASE__ACTION__RENEW,
+				  .name = change->name, .change = change, .token = change->token,
+				  .timeout_ms = timeout_ms};
 }
 
 enum lockd_status lockd_lease_update(struct lockd_client *client, const struct lockd_lease_change *change,

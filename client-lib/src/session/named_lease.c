@@ -126,8 +126,10 @@ void lockd__lease_call_give_up(struct lockd__lease_call *call, enum lockd_status
 	struct lockd__request *request = call->request;
 	bool sent = request->state == LOCKD__SENT || request->in_doubt;
 	const Command__Lease *first = call->updating ? &call->probe : &call->body;
+	/* Other callers may have seen the grant of an acquire with LOCKD_LEASE_ONCE. */
+	bool may_undo = first->action == COMMAND__LEASE__ACTION__ACQUIRE && !request->as.lease.once;
 
-	if (sent && (first->action == COMMAND__LEASE__ACTION__ACQUIRE || call->outcome != LOCKD_OK))
+	if (sent && (may_undo || call->outcome != LOCKD_OK))
 		leave(call, status);
 	else
 		lockd__request_finish(call->client, request,
@@ -138,6 +140,7 @@ void lockd__lease_call_give_up(struct lockd__lease_call *call, enum lockd_status
 /* Ends an acquire with `outcome` once the cluster has confirmed that the request neither waits nor holds. */
 static void withdraw(struct lockd__lease_call *call, enum lockd_status outcome) {
 	call->outcome = outcome;
+	call->request->as.lease.once = NULL;
 	call->body = (Command__Lease)COMMAND__LEASE__INIT;
 	call->body.action = COMMAND__LEASE__ACTION__RELEASE;
 	call->body.name = text_of(call->request->name);
@@ -329,7 +332,12 @@ bool lockd__lease_answered(struct lockd_client *client, struct lockd__request *r
 	if (reply->status == LOCKD_MOVED && action != COMMAND__LEASE__ACTION__RELEASE)
 		request->in_doubt = true;
 
-	if (action == COMMAND__LEASE__ACTION__RELEASE) {
+	if (request->as.lease.once && (reply->status == LOCKD_NOT_HOLDER || reply->status == LOCKD_MISMATCH)) {
+		/* An earlier transmission may be the cause, if it is still pending or the leader has no record of it. */
+		lockd__request_finish(client, request,
+				      request->in_doubt ? LOCKD_STALE : (enum lockd_status)reply->status, 0,
+				      reply->revision);
+	} else if (action == COMMAND__LEASE__ACTION__RELEASE) {
 		if (!is_released(call, reply))
 			return false;
 		lockd__request_finish(client, request, call->outcome, 0, reply->revision);

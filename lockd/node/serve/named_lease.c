@@ -33,10 +33,48 @@ static bool is_granted(const struct replica *replica, const Command__Lease *leas
 	return state_get_session(replica->state, state_find_lease(replica->state, lease), &session) && session.held > 0;
 }
 
+static bool is_once(const Client__Request *request) {
+	return request->lease_once.len == LIMIT_NONCE_BYTES;
+}
+
+static bool was_executed(const struct replica *replica, const Client__Request *request) {
+	return is_once(request) &&
+	       recent_nonces_contain(&replica->node->executed, request->lease_once.data, replica->node->clocks.mono);
+}
+
+/* A copy of an acquire or update that has taken effect becomes a plain renewal. Its reply can then promise a lease, but
+ * it can neither acquire the lock again nor undo a later change. */
+static void reduce_to_renewal(const struct replica *replica, Command__Lease *lease) {
+	ProtobufCBinaryData name = lease->name;
+	uint64_t token = lease->token;
+
+	if (lease->action == COMMAND__LEASE__ACTION__ACQUIRE) {
+		state_session_id id = state_find_lease(replica->state, lease);
+		struct state_session session;
+		struct state_grant grant;
+
+		if (!state_get_session(replica->state, id, &session) || session.unclaimed ||
+		    !state_next_held(replica->state, id, 1, (struct state_text){0}, &grant))
+			return;
+		token = grant.token;
+	} else if (lease->action != COMMAND__LEASE__ACTION__RENEW) {
+		return;
+	}
+	*lease = (Command__Lease)COMMAND__LEASE__INIT;
+	lease->action = COMMAND__LEASE__ACTION__RENEW;
+	lease->name = name;
+	lease->token = token;
+}
+
 void named_lease_complete(const struct replica *replica, const Client__Request *request, Command__Command *command) {
 	uint32_t default_ms = field_ttl_ms_min(&replica->node->config.timing);
 	Command__Lease *lease = command->lease;
+	uint32_t immediate_ms;
 
+	if (lease->action != COMMAND__LEASE__ACTION__ACQUIRE)
+		lease->label = is_once(request) ? request->lease_once : (ProtobufCBinaryData){0};
+	if (was_executed(replica, request))
+		reduce_to_renewal(replica, lease);
 	/* With a session, the command would bypass the permission check of admission. */
 	command->session = NULL;
 	/* An update with a call is the last step of an acquire, which must remain able to abandon the grant. */
@@ -52,11 +90,13 @@ void named_lease_complete(const struct replica *replica, const Client__Request *
 	if (!supports_updates(replica))
 		return;
 	lease->call = request->call;
+	immediate_ms = is_once(request) && default_ms < LIMIT_LEASE_ONE_COMMIT_TTL_MS ? LIMIT_LEASE_ONE_COMMIT_TTL_MS
+										      : default_ms;
 	/* A command can commit long after its caller has given up. A long TTL therefore starts only with a request that
 	 * arrives after the grant, and only such a request makes group 1 record the TTL. A leader that is not
 	 * ready may have yet to apply the request's withdrawal. */
 	lease->deferred = lease->action == COMMAND__LEASE__ACTION__ACQUIRE &&
-			  (lease->ttl_ms > default_ms || !is_declared(replica, lease->ttl_ms) || !replica->ready) &&
+			  (lease->ttl_ms > immediate_ms || !is_declared(replica, lease->ttl_ms) || !replica->ready) &&
 			  !is_granted(replica, lease);
 }
 
@@ -99,16 +139,47 @@ void named_lease_serve_keep_alive(struct replica *replica, const struct query *q
 	named_lease_reply(replica, &query->asker, query->session);
 }
 
-bool named_lease_admit(struct replica *replica, node_connection connection, uint64_t id, const Command__Lease *lease) {
+/* Decides whether a command that must take effect at most once is answered without the log, and with which status. */
+static bool answers_once(const struct replica *replica, const Client__Request *request, int *ret_status) {
+	state_session_id id = state_find_lease(replica->state, request->lease);
+	const struct lease *timer = lease_find(&replica->leases, id);
+	struct state_session session;
+
+	/* The leader may have yet to apply an earlier copy. */
+	if (!replica->ready) {
+		*ret_status = LOCKD_BUSY;
+		return true;
+	}
+	if (was_executed(replica, request)) {
+		bool releases = request->lease->action == COMMAND__LEASE__ACTION__RELEASE;
+
+		*ret_status = releases ? LOCKD_OK : LOCKD_STALE;
+		return releases || id == 0;
+	}
+	/* The state machine ignores the version of a release, and of an update to the current TTL. A renewal, update or
+	 * release that is admitted but not applied is about to change the version. */
+	*ret_status = LOCKD_MISMATCH;
+	return request->lease_version > 0 && timer && state_get_session(replica->state, id, &session) &&
+	       (session.ttl_version != request->lease_version || timer->waiting > 0);
+}
+
+bool named_lease_admit(struct replica *replica, node_connection connection, uint64_t id,
+		       const Client__Request *request) {
+	const Command__Lease *lease = request->lease;
 	bool claims = lease->action == COMMAND__LEASE__ACTION__ACQUIRE && !lease->deferred;
 	bool sets_ttl = lease->action == COMMAND__LEASE__ACTION__RENEW && lease->ttl_version > 0 && lease->ttl_ms > 0;
 	Client__Reply reply = CLIENT__REPLY__INIT;
+	int status;
 
+	if (is_once(request) && answers_once(replica, request, &status)) {
+		client_reply_status(replica->node, connection, id, status, NULL);
+		return false;
+	}
 	/* An acquire that is admitted after this withdrawal would also follow it in the log. */
 	if (lease->action == COMMAND__LEASE__ACTION__RELEASE && lease->nonce.len > 0)
-		withdrawals_add(&replica->node->withdrawals, lease->nonce.data, replica->node->clocks.mono);
+		recent_nonces_add(&replica->node->withdrawals, lease->nonce.data, replica->node->clocks.mono);
 	if (lease->action == COMMAND__LEASE__ACTION__ACQUIRE &&
-	    withdrawals_contain(&replica->node->withdrawals, lease->nonce.data, replica->node->clocks.mono)) {
+	    recent_nonces_contain(&replica->node->withdrawals, lease->nonce.data, replica->node->clocks.mono)) {
 		client_reply_status(replica->node, connection, id, LOCKD_CANCELLED, NULL);
 		return false;
 	}
@@ -128,18 +199,19 @@ bool named_lease_admit(struct replica *replica, node_connection connection, uint
 	return true;
 }
 
-bool named_lease_restarts_timer(struct replica *replica, const Command__Lease *lease, struct asker *asker) {
+bool named_lease_restarts_timer(struct replica *replica, const Client__Request *request, struct asker *asker) {
+	const Command__Lease *lease = request->lease;
+	bool is_conditional = is_once(request) && request->lease_version > 0;
+	state_session_id session =
+		is_plain_renewal(lease) || is_conditional ? state_find_lease(replica->state, lease) : 0;
+
+	asker->renews = session > 0 && lease_expect_renewal(replica, session) ? session : 0;
 	if (lease->action == COMMAND__LEASE__ACTION__RELEASE || lease->action == COMMAND__LEASE__ACTION__DECLARE)
 		return false;
 	asker->promises_nothing = lease->deferred || lease->action == COMMAND__LEASE__ACTION__ABANDON;
 	asker->clears_marks = supports_updates(replica);
-	if (is_plain_renewal(lease)) {
-		state_session_id session = state_find_lease(replica->state, lease);
-
-		asker->renews = lease_expect_renewal(replica, session) ? session : 0;
-		if (session > 0 && access_owns(replica, asker->connection, session))
-			lease_hear_renewal(replica, session);
-	}
+	if (is_plain_renewal(lease) && session > 0 && access_owns(replica, asker->connection, session))
+		lease_hear_renewal(replica, session);
 	return true;
 }
 

@@ -21,12 +21,13 @@ bool named_lease_queue_keep_alive(struct replica *replica, const struct asker *a
 /* Answers such a keep-alive after the leadership has been confirmed. */
 void named_lease_serve_keep_alive(struct replica *replica, const struct query *query);
 
-/* The last step before the command is queued. Returns false after replying, which happens if the request was
- * withdrawn or group 1 must record the lease's TTL first. */
-bool named_lease_admit(struct replica *replica, node_connection connection, uint64_t id, const Command__Lease *lease);
+/* The last step before the command is queued. Returns false after replying, which happens if the request was withdrawn,
+ * has been executed, has an outdated version, or if group 1 must record the lease's TTL first. */
+bool named_lease_admit(struct replica *replica, node_connection connection, uint64_t id,
+		       const Client__Request *request);
 
-/* Whether the lease's timer restarts when the command succeeds. If so, describes the command in `asker`. */
-bool named_lease_restarts_timer(struct replica *replica, const Command__Lease *lease, struct asker *asker);
+/* Whether the lease's timer restarts when the command succeeds. Describes the command in `asker`. */
+bool named_lease_restarts_timer(struct replica *replica, const Client__Request *request, struct asker *asker);
 
 /* Replies after the timer of a lease that holds its lock has been restarted. */
 void named_lease_reply(struct replica *replica, const struct asker *asker, state_session_id id);

@@ -30,7 +30,7 @@ struct lease {
 	uint32_t place;
 	bool barred : 1;   /* not renewed: by an operator, or until it has given back what was taken from it */
 	bool detached : 1; /* over: what it held waits for its heir */
-	uint8_t waiting;   /* renewals of a lease by name that are admitted and not applied yet */
+	uint8_t waiting;   /* renewals and conditional changes of a lease by name, admitted and not applied yet */
 	uint8_t quarters; /* last mark put into the log, applied or not: LATE 1–3, EXPIRE 4, RENEWED 0 */
 	uint8_t batch;    /* leases.batch of the last LATE or EXPIRE */
 };

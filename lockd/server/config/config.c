@@ -87,7 +87,7 @@ static const struct key keys[] = {
 		  "disk space reserved for use when the disk is full; 0 disables the reserve"),
 	{"repair", KEY_SWITCH, offsetof(struct config, repair), 0, 0, true, "yes",
 	 "whether to repair a corrupt data directory from other nodes (yes or no)"},
-	NUMBER("drift-ppm", drift_ppm, 0, 300000, 100000,
+	NUMBER("drift-ppm", drift_ppm, 0, 300000, LIMIT_DRIFT_PPM_DEFAULT,
 	       "maximum clock drift in parts per million; fixed at bootstrap"),
 	SIZE("checkpoint-log-bytes", node.checkpoint_log_bytes, 4096, LIMIT_RETAINED_LOG_BYTES_MAX / 2,
 	     LIMIT_CHECKPOINT_LOG_BYTES, "log growth that triggers a checkpoint"),

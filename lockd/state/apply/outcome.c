@@ -156,8 +156,8 @@ static struct state_text outcome_text(struct state *state, struct state_text tex
 	return (struct state_text){.bytes = chunk_copy(&state->outcomes.texts, text.bytes, text.n), .n = text.n};
 }
 
-void outcome_withdraw(struct state *state, struct state_text nonce) {
-	struct state_outcome *outcome = outcome_append(state, STATE_WITHDRAWN);
+void outcome_nonce(struct state *state, enum state_outcome_kind kind, struct state_text nonce) {
+	struct state_outcome *outcome = outcome_append(state, kind);
 
 	outcome->value = outcome_text(state, nonce);
 }

@@ -108,6 +108,12 @@ static void named_lease_repeat(struct state *state, struct session *session, con
 	outcome_answer_result(state, result_find(session, LEASE_SEQUENCE));
 }
 
+/* The label of an update or release is the nonce of a call that must take effect only once. */
+static void named_lease_note_executed(struct state *state, const Command__Lease *lease) {
+	if (lease->label.len == LIMIT_NONCE_BYTES)
+		outcome_nonce(state, STATE_EXECUTED, text_of(lease->label));
+}
+
 /* Every renewal increments the version, so a delayed update cannot shorten a lease that was promised after it was sent.
  * An update that changes nothing needs no current version, which lets a caller repeat an update. */
 static void named_lease_renew(struct state *state, struct session *session, const Command__Lease *lease) {
@@ -122,6 +128,7 @@ static void named_lease_renew(struct state *state, struct session *session, cons
 		outcome_answer(state, 0, 0, LOCKD_MISMATCH, state->revision);
 		return;
 	}
+	named_lease_note_executed(state, lease);
 	named_lease_note_call(state, session, lease);
 	named_lease_deliver(state, session, ttl_ms);
 	if (updates && lease->call == 0) {
@@ -157,6 +164,7 @@ static void named_lease_open(struct state *state, struct state_text principal, c
 	Command__Take take = COMMAND__TAKE__INIT;
 	struct session *session;
 
+	outcome_nonce(state, STATE_EXECUTED, text_of(lease->nonce));
 	open.nonce = lease->nonce;
 	open.ttl_ms = lease->queue_ttl_ms;
 	open.owner = lease->owner;
@@ -186,9 +194,10 @@ static void named_lease_open(struct state *state, struct state_text principal, c
 	named_lease_note_end(state, session);
 }
 
-static void named_lease_release(struct state *state, struct session *session, uint32_t rest_ms) {
+static void named_lease_release(struct state *state, struct session *session, const Command__Lease *lease) {
+	named_lease_note_executed(state, lease);
 	outcome_answer(state, session->id, 0, LOCKD_OK, state->revision);
-	lock_let_go_all(state, session, LEASE_SEQUENCE, rest_ms);
+	lock_let_go_all(state, session, LEASE_SEQUENCE, lease->rest_ms);
 	session_end_now(state, session);
 }
 
@@ -197,7 +206,7 @@ void named_lease_apply(struct state *state, struct state_text principal, const C
 	struct session *session = named_lease_find(state, lease);
 
 	if (lease->action == COMMAND__LEASE__ACTION__RELEASE && lease->nonce.len > 0)
-		outcome_withdraw(state, text_of(lease->nonce));
+		outcome_nonce(state, STATE_WITHDRAWN, text_of(lease->nonce));
 	/* Version 10 also recorded the TTL of an acquire that was never granted. */
 	if (lease->action == COMMAND__LEASE__ACTION__DECLARE ||
 	    (lease->action == COMMAND__LEASE__ACTION__ACQUIRE && state->version < STATE_MACHINE_VERSION_UPDATES))
@@ -211,7 +220,7 @@ void named_lease_apply(struct state *state, struct state_text principal, const C
 	else if (!named_lease_is_for(session, lease->name))
 		outcome_answer(state, 0, 0, LOCKD_MISMATCH, state->revision);
 	else if (lease->action == COMMAND__LEASE__ACTION__RELEASE)
-		named_lease_release(state, session, lease->rest_ms);
+		named_lease_release(state, session, lease);
 	else if (lease->action == COMMAND__LEASE__ACTION__ABANDON)
 		named_lease_abandon(state, session, lease);
 	else if (lease->action == COMMAND__LEASE__ACTION__RENEW)

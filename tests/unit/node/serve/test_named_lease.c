@@ -3,7 +3,7 @@
 #include "tests/unit/node/harness/cluster.h"
 
 #include "api/command.pb-c.h"
-#include "lockd/node/base/withdrawals.h"
+#include "lockd/node/base/recent_nonces.h"
 
 enum {
 	CONNECTION = 5,
@@ -474,25 +474,26 @@ static void test_named_lease__next_leader_refuses_a_withdrawn_request(void **unu
 	cluster_hello(&cluster, leader, CONNECTION);
 	assert_int_equal(acquire(1, TTL_MS).status, LOCKD_CANCELLED);
 	assert_false(is_held());
-	advance_ms(2 * WITHDRAWALS_KEPT_US / 1000);
+	advance_ms(2 * RECENT_NONCES_KEPT_US / 1000);
 	assert_int_equal(acquire(1, TTL_MS).status, LOCKD_OK);
 }
 
 static void test_named_lease__withdrawals_are_bounded_by_number_and_time(void **unused) {
-	const raft_usec start = 5 * (raft_usec)WITHDRAWALS_KEPT_US, last = start + WITHDRAWALS_KEPT_US - 1;
+	const raft_usec start = 5 * (raft_usec)RECENT_NONCES_KEPT_US, last = start + RECENT_NONCES_KEPT_US - 1;
 	uint32_t first[LIMIT_NONCE_BYTES / 4] = {0}, nonce[LIMIT_NONCE_BYTES / 4] = {0};
-	struct withdrawals withdrawals = {0};
+	struct recent_nonces withdrawals = {0};
 
 	(void)unused;
-	for (; nonce[0] < 2 * WITHDRAWALS_PER_GENERATION; nonce[0]++)
-		withdrawals_add(&withdrawals, (uint8_t *)nonce, start);
-	assert_true(withdrawals_contain(&withdrawals, (uint8_t *)first, start));
-	assert_false(withdrawals_contain(&withdrawals, (uint8_t *)nonce, start));
-	withdrawals_add(&withdrawals, (uint8_t *)nonce, last);
-	assert_false(withdrawals_contain(&withdrawals, (uint8_t *)first, last));
-	assert_true(withdrawals_contain(&withdrawals, (uint8_t *)nonce, last + WITHDRAWALS_KEPT_US));
-	assert_false(withdrawals_contain(&withdrawals, (uint8_t *)nonce, last + 2 * (raft_usec)WITHDRAWALS_KEPT_US));
-	withdrawals_deinit(&withdrawals);
+	for (; nonce[0] < 2 * RECENT_NONCES_PER_GENERATION; nonce[0]++)
+		recent_nonces_add(&withdrawals, (uint8_t *)nonce, start);
+	assert_true(recent_nonces_contain(&withdrawals, (uint8_t *)first, start));
+	assert_false(recent_nonces_contain(&withdrawals, (uint8_t *)nonce, start));
+	recent_nonces_add(&withdrawals, (uint8_t *)nonce, last);
+	assert_false(recent_nonces_contain(&withdrawals, (uint8_t *)first, last));
+	assert_true(recent_nonces_contain(&withdrawals, (uint8_t *)nonce, last + RECENT_NONCES_KEPT_US));
+	assert_false(
+		recent_nonces_contain(&withdrawals, (uint8_t *)nonce, last + 2 * (raft_usec)RECENT_NONCES_KEPT_US));
+	recent_nonces_deinit(&withdrawals);
 }
 
 int main(void) {
