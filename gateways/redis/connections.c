@@ -4,8 +4,9 @@
 #include "gateways/base/ip_address.h"
 #include "gateways/base/program.h"
 #include "gateways/base/users.h"
+#include "gateways/redis/commands/multi.h"
 #include "gateways/redis/event_loop.h"
-#include "gateways/redis/execution.h"
+#include "gateways/redis/pipeline.h"
 
 #include <netinet/tcp.h>
 #include <stdlib.h>
@@ -23,12 +24,11 @@ enum {
 };
 
 struct connection {
-	struct execution execution; /* must be first */
+	struct origin origin; /* must be first */
+	struct pipeline pipeline;
 	struct connections *connections;
 	TAILQ_ENTRY(connection) in_all, in_ready;
-	struct stream stream;
 	struct watcher watcher;
-	struct client client;
 	char host[INET6_ADDRSTRLEN];
 	struct buffer input, output;
 	size_t consumed;     /* of `input` */
@@ -51,7 +51,7 @@ static void set_unauthorized(struct connection *connection, bool unauthorized) {
 }
 
 static void check_authorization(struct connection *connection) {
-	struct user *user = execution_find_user(&connection->execution);
+	struct user *user = origin_find_user(&connection->origin);
 
 	set_unauthorized(connection, !user);
 	if (user)
@@ -59,7 +59,7 @@ static void check_authorization(struct connection *connection) {
 }
 
 static void fail(struct connection *connection) {
-	(void)watcher_set(connection->connections->epoll_fd, connection->stream.fd, &connection->watcher, 0);
+	(void)watcher_set(connection->connections->epoll_fd, connection->origin.stream.fd, &connection->watcher, 0);
 	set_unauthorized(connection, false);
 	connection->broken = true;
 	make_ready(connection);
@@ -68,12 +68,14 @@ static void fail(struct connection *connection) {
 static void connection_free(struct connection *connection) {
 	TAILQ_REMOVE(&connection->connections->all, connection, in_all);
 	connection->connections->gateway->n_connections--;
-	execution_deinit(&connection->execution);
-	stream_deinit(&connection->stream);
+	pipeline_deinit(&connection->pipeline);
+	prediction_deinit(&connection->origin.prediction);
+	multi_deinit(&connection->origin.client.multi);
+	stream_deinit(&connection->origin.stream);
 	buffer_deinit(&connection->input);
 	buffer_deinit(&connection->output);
-	free(connection->client.token);
-	free(connection->client.name);
+	free(connection->origin.client.token);
+	free(connection->origin.client.name);
 	free(connection);
 }
 
@@ -84,7 +86,7 @@ static void close_with_error(struct connection *connection, const char *error) {
 
 	reply_error(&reply, "ERR Protocol error: %s", error);
 	connection->output = reply.buffer;
-	connection->client.closing = true;
+	connection->origin.client.closing = true;
 }
 
 static bool wants_input(const struct connection *connection) {
@@ -98,8 +100,8 @@ static void receive(struct connection *connection) {
 	buffer_drop(input, connection->consumed);
 	connection->consumed = 0;
 	if (buffer_reserve(input, READ_BYTES))
-		n = stream_read(&connection->stream, input->bytes + input->n, input->max - input->n);
-	connection->client.tls = connection->stream.tls;
+		n = stream_read(&connection->origin.stream, input->bytes + input->n, input->max - input->n);
+	connection->origin.client.tls = connection->origin.stream.tls;
 	if (n > 0 && !connection->output_ended)
 		input->n += (size_t)n;
 	else if (n == 0)
@@ -108,7 +110,7 @@ static void receive(struct connection *connection) {
 		close_with_error(connection, "this port requires TLS; use a rediss:// address");
 	else if (n == STREAM_FAILED)
 		fail(connection);
-	if (connection->stream.state == STREAM_READY && !connection->client.closing)
+	if (connection->origin.stream.state == STREAM_READY && !connection->origin.client.closing)
 		connection->deadline_ms = 0;
 }
 
@@ -117,7 +119,7 @@ static void transmit(struct connection *connection) {
 	ssize_t n = output->failed ? STREAM_FAILED : 1;
 
 	while (n > 0 && output->n > 0) {
-		n = stream_write(&connection->stream, output->bytes, output->n);
+		n = stream_write(&connection->origin.stream, output->bytes, output->n);
 		if (n > 0)
 			buffer_drop(output, (size_t)n);
 	}
@@ -127,36 +129,52 @@ static void transmit(struct connection *connection) {
 
 /* ---- Requests --------------------------------------------------------------------------------------------------- */
 
-/* Returns false if the connection must wait for input or for the cluster. */
-static bool run_request(struct connection *connection) {
-	struct execution *execution = &connection->execution;
+/* Returns false if the connection must wait for input or for its earlier requests. */
+static bool start_request(struct connection *connection) {
+	struct pipeline *pipeline = &connection->pipeline;
 	struct slice input = buffer_slice(&connection->input);
 	struct request request;
-	enum request_result result = request_parse(
-		(struct slice){input.bytes + connection->consumed, input.n - connection->consumed}, &request);
+	enum request_result result;
 
-	if (result == REQUEST_INVALID)
+	input = (struct slice){input.bytes + connection->consumed, input.n - connection->consumed};
+	result = request_parse(input, &request);
+	if (result == REQUEST_INVALID && pipeline->n == 0)
 		close_with_error(connection, request.error);
-	if (result == REQUEST_INCOMPLETE && connection->input_ended)
-		connection->client.closing = true;
-	if (result != REQUEST_COMPLETE || (request.n > 0 && !execution_run(execution, &request)))
+	if (result == REQUEST_INCOMPLETE && pipeline->n == 0 && connection->input_ended)
+		connection->origin.client.closing = true;
+	if (result != REQUEST_COMPLETE ||
+	    (request.n > 0 && !pipeline_accepts(pipeline, &connection->origin.client, &request)))
 		return false;
+	if (request.n > 0 && !pipeline_add(pipeline, &connection->origin, &request, input.bytes))
+		fail(connection);
 	connection->consumed += request.bytes;
-	if (request.n > 0) {
-		buffer_append(&connection->output, execution->reply.buffer.bytes, execution->reply.buffer.n);
-		connection->output.failed |= execution->reply.buffer.failed;
-		buffer_clear(&execution->reply.buffer);
-	}
 	if (connection->unauthorized)
 		check_authorization(connection);
 	return true;
 }
 
-static bool may_run(const struct connection *connection) {
-	if (connection->broken || connection->execution.pending > 0)
-		return false;
-	return connection->execution.active ||
-	       (!connection->client.closing && connection->output.n < REDIS_OUTPUT_BYTES_HIGH);
+static bool has_room_for_output(const struct connection *connection) {
+	return connection->output.n < REDIS_OUTPUT_BYTES_HIGH;
+}
+
+/* Returns whether it has stopped for lack of time or of room for output. */
+static bool run_requests(struct connection *connection) {
+	const int64_t end_ms = clock_ms() + TURN_MS;
+	bool progress = true;
+
+	while (progress && !connection->broken) {
+		if (clock_ms() > end_ms || pipeline_run(&connection->pipeline, end_ms))
+			return true;
+		progress = false;
+		while (has_room_for_output(connection) &&
+		       pipeline_take_reply(&connection->pipeline, &connection->output))
+			progress = true;
+		if (!has_room_for_output(connection))
+			return true;
+		if (!connection->origin.client.closing && start_request(connection))
+			progress = true;
+	}
+	return false;
 }
 
 static void continue_closing(struct connection *connection) {
@@ -165,8 +183,8 @@ static void continue_closing(struct connection *connection) {
 	if (connection->output.n > 0)
 		return;
 	if (!connection->output_ended)
-		stream_shut_down(&connection->stream);
-	connection->client.tls = NULL;
+		stream_shut_down(&connection->origin.stream);
+	connection->origin.client.tls = NULL;
 	connection->output_ended = true;
 	connection->consumed = connection->input.n;
 	if (connection->input_ended)
@@ -174,24 +192,22 @@ static void continue_closing(struct connection *connection) {
 }
 
 static void advance(struct connection *connection) {
-	const int64_t end_ms = clock_ms() + TURN_MS;
-	bool more = true;
+	const bool more = run_requests(connection);
 	uint32_t events = EPOLLHUP;
 
-	while (more && may_run(connection) && clock_ms() <= end_ms)
-		more = run_request(connection);
 	if (!connection->broken)
 		transmit(connection);
-	if (!connection->broken && connection->client.closing && !connection->execution.active)
+	if (!connection->broken && connection->origin.client.closing && connection->pipeline.n == 0)
 		continue_closing(connection);
 	if (wants_input(connection))
 		events |= EPOLLIN;
-	if (connection->output.n > 0 || stream_awaits_output(&connection->stream))
+	if (connection->output.n > 0 || stream_awaits_output(&connection->origin.stream))
 		events |= EPOLLOUT;
 	if (connection->broken ||
-	    !watcher_set(connection->connections->epoll_fd, connection->stream.fd, &connection->watcher, events))
+	    !watcher_set(connection->connections->epoll_fd, connection->origin.stream.fd, &connection->watcher, events))
 		fail(connection);
-	else if ((more && may_run(connection)) || (wants_input(connection) && stream_has_input(&connection->stream)))
+	else if ((more && has_room_for_output(connection)) ||
+		 (wants_input(connection) && stream_has_input(&connection->origin.stream)))
 		make_ready(connection);
 }
 
@@ -200,28 +216,16 @@ static void on_event(void *arg, uint32_t events) {
 
 	if (connection->broken)
 		return;
-	if (wants_input(connection) && (events != EPOLLOUT || stream_awaits_output(&connection->stream)))
+	if (wants_input(connection) && (events != EPOLLOUT || stream_awaits_output(&connection->origin.stream)))
 		receive(connection);
 	else if (events & (EPOLLERR | EPOLLHUP))
 		fail(connection);
 	advance(connection);
 }
 
-static void resume(struct execution *execution) {
-	advance((struct connection *)execution);
-}
-
-/* Asks the kernel, which also knows about the time in which this process was paused. */
-static bool has_left(const struct execution *execution, unsigned silent_ms) {
-	const struct connection *connection = (const struct connection *)execution;
-	struct tcp_info info;
-	socklen_t n = sizeof info;
-
-	if (connection->broken || getsockopt(connection->stream.fd, IPPROTO_TCP, TCP_INFO, &info, &n) < 0)
-		return connection->broken;
-	if (info.tcpi_state == TCP_CLOSE_WAIT)
-		return info.tcpi_last_data_recv >= silent_ms && info.tcpi_last_data_sent >= silent_ms;
-	return info.tcpi_state == TCP_CLOSE;
+/* Waiting for the end of the batch of events lets the replies to several requests share a write. */
+static void resume(struct origin *origin) {
+	make_ready((struct connection *)origin);
 }
 
 bool connections_run_ready(struct connections *connections) {
@@ -233,8 +237,8 @@ bool connections_run_ready(struct connections *connections) {
 		TAILQ_REMOVE(&batch, connection, in_ready);
 		connection->ready = false;
 		if (!connection->broken)
-			on_event(connection, stream_has_input(&connection->stream) ? EPOLLIN : EPOLLOUT);
-		else if (connection->execution.pending == 0)
+			on_event(connection, stream_has_input(&connection->origin.stream) ? EPOLLIN : EPOLLOUT);
+		else if (!pipeline_is_waiting(&connection->pipeline))
 			connection_free(connection);
 	}
 	return !TAILQ_EMPTY(&connections->ready);
@@ -275,7 +279,7 @@ static void refuse(int fd, bool has_tls) {
 }
 
 static void set_up_socket(struct connection *connection, int fd, const struct sockaddr *address) {
-	struct client *client = &connection->client;
+	struct client *client = &connection->origin.client;
 	struct sockaddr_in6 local = {0}; /* has room for IPv4, whose port is at the same offset */
 	socklen_t n = sizeof local;
 
@@ -287,7 +291,7 @@ static void set_up_socket(struct connection *connection, int fd, const struct so
 	client->address = ip_address_of(address);
 	client->local_address = ip_address_of((const struct sockaddr *)&local);
 	client->local_port = ntohs(local.sin6_port);
-	connection->execution.host = ip_address_holder_host(fd, &client->address, connection->host);
+	connection->origin.host = ip_address_holder_host(fd, &client->address, connection->host);
 }
 
 void connections_add(struct connections *connections, int fd, const struct sockaddr *address,
@@ -299,16 +303,16 @@ void connections_add(struct connections *connections, int fd, const struct socka
 		return;
 	}
 	connection->connections = connections;
-	connection->execution = (struct execution){
-		.gateway = connections->gateway, .client = &connection->client, .resume = resume, .has_left = has_left};
+	connection->origin = (struct origin){.gateway = connections->gateway, .resume = resume};
+	pipeline_init(&connection->pipeline);
 	connection->watcher = (struct watcher){.on_event = on_event, .arg = connection};
-	connection->client.id = ++connections->last_id;
+	connection->origin.client.id = ++connections->last_id;
 	connection->deadline_ms = credentials ? clock_ms() + HANDSHAKE_MS : 0;
 	TAILQ_INSERT_TAIL(&connections->all, connection, in_all);
 	connections->gateway->n_connections++;
 	set_up_socket(connection, fd, address);
 	check_authorization(connection);
-	if (!stream_init(&connection->stream, fd, credentials))
+	if (!stream_init(&connection->origin.stream, fd, credentials))
 		fail(connection);
 	advance(connection);
 }
@@ -326,7 +330,7 @@ void connections_stop(struct connections *connections) {
 	struct connection *connection;
 
 	TAILQ_FOREACH (connection, &connections->all, in_all) {
-		connection->client.closing = connection->input_ended = true;
+		connection->origin.client.closing = connection->input_ended = true;
 		make_ready(connection);
 	}
 }

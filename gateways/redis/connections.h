@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The clients' connections. Each runs its requests one at a time, in order. */
+/* The clients' connections. Each passes its requests to a pipeline. */
 #ifndef GATEWAYS_REDIS_CONNECTIONS_H
 #define GATEWAYS_REDIS_CONNECTIONS_H
 
@@ -28,7 +28,7 @@ void connections_add(struct connections *connections, int fd, const struct socka
 bool connections_run_ready(struct connections *connections);
 /* Closes the connections that have exceeded a time limit. Call it periodically. */
 void connections_expire(struct connections *connections);
-/* Makes each connection close after its current request. */
+/* Makes each connection close after its running requests. */
 void connections_stop(struct connections *connections);
 
 #endif

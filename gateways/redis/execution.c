@@ -3,6 +3,9 @@
 #include "gateways/base/clock.h"
 #include "gateways/base/ip_address.h"
 #include "gateways/base/users.h"
+#include "gateways/redis/allowance.h"
+#include "gateways/redis/commands/multi.h"
+#include "gateways/redis/error_log.h"
 #include "gateways/redis/protocol/percent.h"
 #include "gateways/redis/reachability.h"
 
@@ -11,60 +14,75 @@
 #include <lockd/watch.h>
 #include <stdlib.h>
 
-enum { CONFLICTS_MAX = 32 };
-
-/* A client that closes only its sending side looks like one that has left. It is served unless it has waited this long. */
-enum { PATIENCE_MS = 500 };
+enum {
+	/* An execution that needs more reads than this pauses before each, because another change is in progress. */
+	PROMPT_READS = 2,
+	PAUSE_MS = 3,
+	REFUSED_ACQUIRES_MAX = 16,
+	/* A client that closes only its sending side looks like one that has left. It gets a lock unless it has waited
+	 * this long. */
+	PATIENCE_MS = 500,
+	UNCLAIMED_VERSION = 1,
+};
 
 struct read {
 	struct execution *execution;
 	struct key *key;
 };
 
-/* ---- Reads ------------------------------------------------------------------------------------------------------ */
-
 static int time_left_ms(const struct execution *execution) {
-	int64_t left_ms = execution->started_ms + execution->gateway->options->common.timeout_ms - clock_ms();
+	int64_t left_ms = execution->started_ms + execution->origin->gateway->options->common.timeout_ms - clock_ms();
 
 	return left_ms > 0 ? (int)left_ms : 1;
 }
 
-static void fill_key(struct lockd_client *client, const struct lockd_view *view, struct key *key) {
+static void end_call(struct execution *execution) {
+	if (--execution->pending == 0)
+		execution->origin->resume(execution->origin);
+}
+
+/* ---- Reads ------------------------------------------------------------------------------------------------------ */
+
+static void fill_key(const struct execution *execution, const struct lockd_view *view, struct key *key) {
 	const struct lockd_person *holder = view && view->n_holders > 0 ? view->holders[0] : NULL;
 
 	buffer_clear(&key->value);
 	key->state = !view ? KEY_FREE : holder && holder->ttl_version > 0 ? KEY_LEASE : KEY_FOREIGN;
 	key->cached = holder && view->kept && view->waiting == 0;
 	key->left_ms = view ? view->rest_left_ms : 0;
+	key->token = key->ttl_version = 0;
 	if (!holder)
 		return;
 	percent_decode(view->value, &key->value);
 	key->token = view->token;
 	key->ttl_version = holder->ttl_version;
 	key->revoked = holder->barred;
-	key->left_ms = lockd_lease_valid_for(client, holder->lease_ms);
-	if (key->left_ms < 0)
-		key->left_ms = 0;
+	key->left_ms = allowance_left_ms(execution->user->client,
+					 execution->origin->gateway->options->allowance_percent, holder);
+	key->age_ms = holder->lease_ms > 0 ? (int64_t)holder->ttl_ms - holder->lease_ms : 0;
+	/* An unclaimed grant can end long before its TTL, so no reply may depend on it. */
+	if (holder->ttl_version == UNCLAIMED_VERSION)
+		key->state = KEY_UNREAD;
 }
 
 static void on_read(void *arg, enum lockd_status status, const struct lockd_view *view) {
 	struct read *read = arg;
 	struct execution *execution = read->execution;
 
-	reachability_note(execution->gateway, execution->user, status);
+	reachability_note(execution->origin->gateway, execution->user, status);
 	if (status == LOCKD_OK || status == LOCKD_NOT_FOUND)
-		fill_key(execution->user->client, view, read->key);
+		fill_key(execution, view, read->key);
 	else
 		execution->failure = status;
 	if (read->key->value.failed)
 		execution->failure = LOCKD_NO_MEMORY;
 	free(read);
-	if (--execution->pending == 0)
-		execution->resume(execution);
+	end_call(execution);
 }
 
 static void read_keys(struct execution *execution) {
 	execution->change = CHANGE_NONE;
+	execution->reads++;
 	for (size_t i = 0; i < execution->transaction.n_keys && !execution->failure; i++) {
 		struct key *key = execution->transaction.keys[i];
 		struct read *read;
@@ -86,55 +104,78 @@ static void read_keys(struct execution *execution) {
 	}
 }
 
-/* ---- Changes ---------------------------------------------------------------------------------------------------- */
+static void read_or_pause(struct execution *execution) {
+	struct gateway *gateway = execution->origin->gateway;
 
-static void ignore_result(void *arg, enum lockd_status status, const struct lockd_lease *lease) {
-	(void)arg;
-	(void)status;
-	(void)lease;
+	if (execution->reads > 0 && time_left_ms(execution) < gateway->options->common.timeout_ms / 5) {
+		/* A change would have too little time to be confirmed. */
+		transaction_refuse(
+			&execution->transaction,
+			"TRYAGAIN the lock kept changing during the command, which has changed nothing; repeat it");
+	} else if (execution->change == CHANGE_ACQUIRE || execution->reads < PROMPT_READS) {
+		/* After a refused acquire, only a prompt read is likely to find the holder. */
+		read_keys(execution);
+	} else {
+		execution->pending++;
+		execution->paused_until_ms = clock_ms() + PAUSE_MS;
+		TAILQ_INSERT_TAIL(&gateway->paused, execution, in_paused);
+	}
 }
+
+void executions_end_pauses(struct gateway *gateway, int64_t now_ms) {
+	struct execution *execution;
+
+	while ((execution = TAILQ_FIRST(&gateway->paused)) && execution->paused_until_ms <= now_ms) {
+		TAILQ_REMOVE(&gateway->paused, execution, in_paused);
+		read_keys(execution);
+		end_call(execution);
+	}
+}
+
+int64_t executions_next_pause_end(const struct gateway *gateway) {
+	return TAILQ_EMPTY(&gateway->paused) ? INT64_MAX : TAILQ_FIRST(&gateway->paused)->paused_until_ms;
+}
+
+/* ---- Changes ---------------------------------------------------------------------------------------------------- */
 
 static void on_changed(void *arg, enum lockd_status status, const struct lockd_lease *lease) {
 	struct execution *execution = arg;
+	struct prediction *prediction = &execution->origin->prediction;
 	struct key *key = execution->transaction.keys[0];
 
 	key->predicted = false;
-	execution->prediction.until_ms = 0;
-	execution->prediction.uncontended &= status == LOCKD_OK;
-	if (status == LOCKD_OK && execution->change == CHANGE_ACQUIRE && execution->has_left(execution, PATIENCE_MS)) {
-		/* If the release fails, the lease expires. */
-		(void)lockd_lease_release_async(execution->user->client, key->name, lease->token, 0,
-						execution->gateway->options->common.timeout_ms, ignore_result, NULL);
-		execution->failure = LOCKD_CANCELLED;
-	} else if (status == LOCKD_OK) {
+	prediction_forget(prediction, key);
+	if (execution->change == CHANGE_ACQUIRE)
+		prediction->uncontended = status == LOCKD_OK;
+	if (status == LOCKD_OK) {
 		execution->committed = true;
-		if (execution->change == CHANGE_ACQUIRE)
-			prediction_note_grant(&execution->prediction, key, lease->token, execution->started_ms);
-	} else if (status == LOCKD_HELD || status == LOCKD_RESTING) {
-		key->state = KEY_TAKEN;
-		execution->conflicts++;
-	} else if (status == LOCKD_NOT_HOLDER || status == LOCKD_MISMATCH) {
+		if (execution->change != CHANGE_RELEASE)
+			prediction_note_lease(prediction, key, lease->token, lockd_lease_ttl_version(lease),
+					      execution->started_ms + key->new_ttl_ms);
+	} else if (status == LOCKD_HELD || status == LOCKD_RESTING || status == LOCKD_NOT_HOLDER ||
+		   status == LOCKD_MISMATCH) {
 		key->state = KEY_UNREAD;
-		execution->conflicts++;
+		execution->refused_acquires += execution->change == CHANGE_ACQUIRE;
 	} else {
 		execution->failure = status;
 	}
-	execution->pending--;
-	execution->resume(execution);
+	end_call(execution);
 }
 
-/* The request has no ID, so the library withdraws it if its outcome stays unknown. The value cannot serve as an ID,
- * because some clients all write the same one. */
+/* The grant is never undone, even if its client is gone: a client that has continued through another gateway may have
+ * found its value in the key, and then relies on the TTL. */
 static enum lockd_status acquire(struct execution *execution, const struct key *key, uint32_t ttl_ms) {
+	const struct origin *origin = execution->origin;
 	char value[LIMIT_VALUE_BYTES_MAX + 1];
 	const struct lockd_lease_request request = {
 		.size = sizeof request,
 		.name = key->name,
 		.value = value,
-		.label = execution->client->name ? execution->client->name : "Redis client",
+		.label = origin->client.name ? origin->client.name : "Redis client",
 		.ttl_ms = ttl_ms,
 		.wait_ms = LOCKD_TRY,
-		.host = execution->host,
+		.flags = LOCKD_LEASE_ONCE,
+		.host = origin->host,
 	};
 
 	(void)percent_encode(key_value(key), value, sizeof value); /* transaction_set() has checked the length */
@@ -142,82 +183,107 @@ static enum lockd_status acquire(struct execution *execution, const struct key *
 					 execution, NULL);
 }
 
+/* A TTL of 0 releases the lease. */
 static enum lockd_status update(struct execution *execution, const struct key *key, uint32_t ttl_ms) {
 	const struct lockd_lease_change change = {.size = sizeof change,
 						  .name = key->name,
 						  .token = key->token,
 						  .ttl_version = key->ttl_version,
-						  .ttl_ms = ttl_ms};
+						  .ttl_ms = ttl_ms,
+						  .flags = LOCKD_LEASE_ONCE | (ttl_ms == 0 ? LOCKD_LEASE_RELEASE : 0)};
 
 	return lockd_lease_update_async(execution->user->client, &change, time_left_ms(execution), on_changed,
 					execution);
 }
 
-/* A client that has given up may since have extended the lock through another gateway, so its old command must not
- * shorten the TTL. If it extends the lock only after this check, the TTL version makes the change fail. */
-static bool is_outdated(struct execution *execution, const struct key *key, enum key_change change) {
-	return change == CHANGE_UPDATE && key->new_ttl_ms < key->left_ms && execution->has_left(execution, 0);
+/* A client that has closed its connection may have continued through another gateway, so its command must not touch a
+ * lease that was acquired or extended since. If the connection closes only after this check, the token and the version
+ * make the change fail. */
+static bool is_abandoned(const struct execution *execution, const struct key *key, enum key_change change) {
+	struct silence silence;
+
+	if (prediction_is_own(&execution->origin->prediction, key) && change != CHANGE_ACQUIRE)
+		return false;
+	if (!stream_is_closed(&execution->origin->stream, &silence))
+		return false;
+	if (change == CHANGE_ACQUIRE)
+		return silence.received_ms >= PATIENCE_MS && silence.sent_ms >= PATIENCE_MS;
+	/* Half of the age is safe with any drift bound. */
+	return key->age_ms / 2 <= silence.received_ms;
 }
 
-/* A Redis client relies on its whole TTL, so the lease's TTL includes the allowance for clock drift. */
 static void commit(struct execution *execution, enum key_change change) {
-	struct lockd_client *client = execution->user->client;
+	const unsigned percent = execution->origin->gateway->options->allowance_percent;
 	const struct key *key = execution->transaction.keys[0];
-	const int64_t ttl_ms = change == CHANGE_RELEASE ? 0 : lockd_lease_ttl_for(client, (uint32_t)key->new_ttl_ms);
+	const int64_t ttl_ms =
+		change == CHANGE_RELEASE ? 0 : allowance_add(execution->user->client, percent, key->new_ttl_ms);
 
 	execution->change = change;
-	if (ttl_ms > LIMIT_TTL_MS_MAX)
-		transaction_refuse(&execution->transaction, error_long_ttl);
-	else if (execution->reply.buffer.failed)
+	if (execution->reply.buffer.failed)
 		execution->failure = LOCKD_NO_MEMORY;
 	else if (ttl_ms < 0)
 		execution->failure = LOCKD_UNREACHABLE;
-	else if (is_outdated(execution, key, change))
+	else if (is_abandoned(execution, key, change))
 		execution->failure = LOCKD_CANCELLED;
 	else if (change == CHANGE_ACQUIRE)
 		execution->failure = acquire(execution, key, (uint32_t)ttl_ms);
-	else if (change == CHANGE_UPDATE)
-		execution->failure = update(execution, key, (uint32_t)ttl_ms);
 	else
-		execution->failure = lockd_lease_release_async(client, key->name, key->token, 0,
-							       time_left_ms(execution), on_changed, execution);
-	execution->pending = !execution->failure && !execution->transaction.refusal;
+		execution->failure = update(execution, key, (uint32_t)ttl_ms);
+	execution->pending = !execution->failure;
 }
 
 /* ---- Requests --------------------------------------------------------------------------------------------------- */
 
-static void reply_failure(struct execution *execution) {
+static void describe_failure(struct execution *execution) {
 	const enum lockd_status status = execution->failure;
 	const bool may_have_changed =
 		execution->change != CHANGE_NONE && lockd_status_outcome(status) == LOCKD_OUTCOME_UNKNOWN;
-	struct reply *reply = &execution->reply;
+	struct transaction *transaction = &execution->transaction;
 	char detail[384];
 
 	lockd_last_error(execution->user->client, detail, sizeof detail);
 	if (may_have_changed)
-		reply_error(reply, "ERR the command may or may not have taken effect, so do not rely on the lock: %s",
-			    lockd_status_text(status));
+		transaction_refuse(
+			transaction,
+			"UNCERTAIN the command may or may not have taken effect, so do not rely on the lock: %s",
+			lockd_status_text(status));
 	else if (status_is_unanswered(status))
-		reply_error(reply, "CLUSTERDOWN lockd-redis cannot reach the cluster, and has changed nothing: %s",
-			    *detail ? detail : lockd_status_text(status));
+		transaction_refuse(transaction,
+				   "CLUSTERDOWN lockd-redis cannot reach the cluster, and has changed nothing: %s",
+				   *detail ? detail : lockd_status_text(status));
 	else if (status == LOCKD_DENIED)
-		reply_error(reply, "NOPERM %s; see 'lockctl rule ls'", lockd_status_text(status));
+		transaction_refuse(transaction, "NOPERM %s; see 'lockctl rule ls'", lockd_status_text(status));
 	else if (status == LOCKD_CANCELLED)
-		reply_error(
-			reply,
-			"ERR the command was cancelled because the client closed the connection; keep it open until the reply arrives");
+		transaction_refuse(transaction, "REFUSED the command was cancelled because the client closed the "
+						"connection; keep it open until the reply arrives");
 	else if (status == LOCKD_RECALLED)
-		reply_error(reply, "ERR the lock was revoked and cannot be extended; stop using it and release it");
+		transaction_refuse(transaction,
+				   "REFUSED the lock was revoked and cannot be extended; stop using it and release it");
 	else
-		reply_error(reply, "ERR nothing was changed: %s", lockd_status_text(status));
+		transaction_refuse(transaction, "REFUSED nothing was changed: %s", lockd_status_text(status));
 	/* A client looks for another gateway only when its connection ends. */
-	if (status_is_unanswered(status) && execution->gateway->cut_off)
-		execution->client->closing = true;
+	if (status_is_unanswered(status) && execution->origin->gateway->cut_off)
+		execution->origin->client.closing = true;
+}
+
+static void finish(struct execution *execution, const struct request *request) {
+	struct transaction *transaction = &execution->transaction;
+
+	if (execution->failure)
+		describe_failure(execution);
+	if (transaction->refusal) {
+		buffer_clear(&execution->reply.buffer);
+		reply_error(&execution->reply, "%s", transaction->error);
+	}
+	if (transaction->refusal && execution->user)
+		error_log_write(&execution->origin->client, transaction);
+	multi_finish(&execution->origin->client.multi, request, transaction->refusal != NULL);
+	execution->finished = true;
 }
 
 static enum key_change run_command(struct execution *execution, const struct request *request) {
-	const struct call call = {.gateway = execution->gateway,
-				  .client = execution->client,
+	const struct call call = {.gateway = execution->origin->gateway,
+				  .client = &execution->origin->client,
 				  .transaction = &execution->transaction,
 				  .request = request,
 				  .reply = &execution->reply,
@@ -234,7 +300,7 @@ static enum key_change run_command(struct execution *execution, const struct req
 static bool would_acquire_cached(struct execution *execution, const struct request *request) {
 	struct key *key = execution->transaction.n_keys == 1 ? execution->transaction.keys[0] : NULL;
 
-	if (!key || key->state != KEY_FOREIGN || !key->cached || execution->conflicts > 0)
+	if (!key || key->state != KEY_FOREIGN || !key->cached || execution->refused_acquires > 0)
 		return false;
 	key->state = KEY_FREE;
 	if (run_command(execution, request) == CHANGE_ACQUIRE)
@@ -243,19 +309,20 @@ static bool would_acquire_cached(struct execution *execution, const struct reque
 	return false;
 }
 
-/* Follows an incomplete run. Returns the change of a run with the predicted key, or CHANGE_NONE if it must be read. */
+/* Returns the change of a run with the predicted key, or CHANGE_NONE if the keys must be read. */
 static enum key_change try_prediction(struct execution *execution, const struct request *request) {
+	const struct prediction *prediction = &execution->origin->prediction;
 	struct transaction *transaction = &execution->transaction;
 	struct key *key = transaction->keys[0];
-	enum key_change change;
 
-	if (transaction->n_keys != 1 || !transaction->single_key || execution->conflicts > 0 ||
-	    execution->gateway->cut_off)
+	if (transaction->n_keys != 1 || !transaction->single_key || execution->origin->gateway->cut_off)
 		return CHANGE_NONE;
-	change = prediction_apply(&execution->prediction, key, clock_ms());
 	key->predicted = true;
-	if (change != CHANGE_NONE && run_command(execution, request) == change)
-		return change;
+	if (prediction_apply_lease(prediction, key, clock_ms()) && run_command(execution, request) == CHANGE_RELEASE)
+		return CHANGE_RELEASE;
+	key->state = KEY_FREE;
+	if (prediction->uncontended && run_command(execution, request) == CHANGE_ACQUIRE)
+		return CHANGE_ACQUIRE;
 	key->predicted = false;
 	key->state = KEY_UNREAD;
 	transaction->incomplete = true;
@@ -265,27 +332,33 @@ static enum key_change try_prediction(struct execution *execution, const struct 
 
 static void step(struct execution *execution, const struct request *request) {
 	struct transaction *transaction = &execution->transaction;
-	enum key_change change =
-		would_acquire_cached(execution, request) ? CHANGE_ACQUIRE : run_command(execution, request);
+	enum key_change change;
 
-	if (transaction->incomplete && !transaction->refusal)
-		change = try_prediction(execution, request);
-	if (transaction->refusal || (change == CHANGE_NONE && !transaction->incomplete))
+	if (execution->started_ms == 0 && execution->origin->client.closing) {
+		transaction_refuse(transaction, "TRYAGAIN lockd-redis is closing the connection, and has not run the "
+						"command; repeat it");
 		return;
-	if (execution->conflicts >= CONFLICTS_MAX)
-		transaction_refuse(
-			transaction,
-			"TRYAGAIN the lock kept changing during the command, which has changed nothing; repeat it");
-	else if (transaction->incomplete)
-		read_keys(execution);
-	else
+	}
+	if (execution->started_ms == 0) {
+		execution->started_ms = clock_ms();
+		change = try_prediction(execution, request);
+	} else {
+		change = would_acquire_cached(execution, request) ? CHANGE_ACQUIRE : run_command(execution, request);
+	}
+	if (change == CHANGE_ACQUIRE && execution->refused_acquires == REFUSED_ACQUIRES_MAX)
+		transaction_refuse(transaction,
+				   "TRYAGAIN the cluster keeps refusing a lock that has no holder, as in the "
+				   "waiting period after a recovery; see 'lockctl health'");
+	else if (change != CHANGE_NONE)
 		commit(execution, change);
+	else if (transaction->incomplete && !transaction->refusal)
+		read_or_pause(execution);
 }
 
-struct user *execution_find_user(const struct execution *execution) {
-	const struct options *options = &execution->gateway->options->common;
-	const struct client *client = execution->client;
-	struct users *users = execution->gateway->users;
+struct user *origin_find_user(const struct origin *origin) {
+	const struct options *options = &origin->gateway->options->common;
+	const struct client *client = &origin->client;
+	struct users *users = origin->gateway->users;
 	bool revoked = false;
 	struct user *user =
 		client->token || client->tls ? users_find(users, client->token, client->tls, &revoked) : NULL;
@@ -297,50 +370,37 @@ struct user *execution_find_user(const struct execution *execution) {
 	return NULL;
 }
 
-static void begin(struct execution *execution) {
-	const struct redis_options *options = execution->gateway->options;
+void execution_init(struct execution *execution, struct origin *origin, struct slice request) {
+	struct request parsed;
 
-	execution->active = true;
-	execution->user = execution_find_user(execution);
-	execution->transaction.prefix = options->prefix;
-	execution->transaction.database = execution->client->database;
-	execution->reply.resp3 = execution->client->resp3;
-	execution->started_ms = clock_ms();
-	execution->conflicts = 0;
-	execution->change = CHANGE_NONE;
-	execution->committed = false;
-	execution->failure = LOCKD_OK;
+	*execution = (struct execution){
+		.origin = origin,
+		.request = request,
+		.reply.resp3 = origin->client.resp3,
+		.user = origin_find_user(origin),
+		.transaction = {.prefix = origin->gateway->options->prefix, .database = origin->client.database},
+	};
+	(void)request_parse(request, &parsed);
+	(void)run_command(execution, &parsed);
+	if (!execution->transaction.incomplete || execution->transaction.refusal)
+		finish(execution, &parsed);
 }
 
-static void end(struct execution *execution) {
-	transaction_clear(&execution->transaction);
-	if (execution->user)
-		user_unref(execution->user);
-	execution->user = NULL;
-	execution->active = false;
-}
+void execution_run(struct execution *execution) {
+	struct request parsed;
 
-bool execution_run(struct execution *execution, const struct request *request) {
 	assert(execution->pending == 0);
-	if (!execution->active)
-		begin(execution);
+	(void)request_parse(execution->request, &parsed);
 	if (!execution->committed && !execution->failure)
-		step(execution, request);
-	if (execution->pending > 0)
-		return false;
-	if (execution->failure || execution->transaction.refusal)
-		buffer_clear(&execution->reply.buffer);
-	if (execution->failure)
-		reply_failure(execution);
-	else if (execution->transaction.refusal)
-		reply_error(&execution->reply, "%s", execution->transaction.refusal);
-	end(execution);
-	return true;
+		step(execution, &parsed);
+	if (execution->pending == 0)
+		finish(execution, &parsed);
 }
 
 void execution_deinit(struct execution *execution) {
 	assert(execution->pending == 0);
-	end(execution);
+	transaction_clear(&execution->transaction);
 	buffer_deinit(&execution->reply.buffer);
-	prediction_deinit(&execution->prediction);
+	if (execution->user)
+		user_unref(execution->user);
 }

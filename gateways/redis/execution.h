@@ -6,38 +6,51 @@
 
 #include "gateways/redis/commands/command.h"
 #include "gateways/redis/prediction.h"
+#include "gateways/redis/stream.h"
 
 #include <lockd/status.h>
 
-struct execution {
+/* What the executions of one connection share. */
+struct origin {
 	struct gateway *gateway;
-	struct client *client;
-	const char *host;                            /* shown with the client's locks; NULL: this host */
-	void (*resume)(struct execution *execution); /* called when execution_run() can continue */
-	/* Whether the client has closed the connection, and at least `silent_ms` have passed without any data. */
-	bool (*has_left)(const struct execution *execution, unsigned silent_ms);
-	struct reply reply;
+	struct client client;
+	struct stream stream;
+	const char *host; /* shown with the client's locks; NULL: this host */
 	struct prediction prediction;
+	void (*resume)(struct origin *origin); /* called when one of the executions can continue */
+};
 
-	/* The current request. */
-	bool active;
+struct execution {
+	struct origin *origin;
+	struct slice request; /* as it was received; the owner keeps the bytes */
+	struct reply reply;
 	struct user *user; /* referenced; NULL: the client is not authorized */
 	struct transaction transaction;
-	int64_t started_ms;
-	unsigned pending; /* calls of the library */
-	unsigned conflicts;
+	bool finished;    /* `reply` is complete */
+	unsigned pending; /* calls of the library, or a pause */
+
+	int64_t started_ms; /* 0: it has not used the cluster yet */
+	unsigned reads;
+	unsigned refused_acquires;
 	enum key_change change; /* the last one that was sent */
 	bool committed;
 	enum lockd_status failure;
+	TAILQ_ENTRY(execution) in_paused;
+	int64_t paused_until_ms;
 };
 
-/* Returns true when `reply` is complete. Otherwise, the caller waits for `resume`, and then calls again with the same
- * request. */
-bool execution_run(struct execution *execution, const struct request *request);
+/* Runs the request without any key. Unless that finishes it, the transaction then lists the keys that it needs. */
+void execution_init(struct execution *execution, struct origin *origin, struct slice request);
 /* No call may be pending. */
 void execution_deinit(struct execution *execution);
+/* Continues until the execution is finished or a call is pending. */
+void execution_run(struct execution *execution);
+
+void executions_end_pauses(struct gateway *gateway, int64_t now_ms);
+/* Returns INT64_MAX if no execution is paused. */
+int64_t executions_next_pause_end(const struct gateway *gateway);
 
 /* Returns a reference to the user for whom the client acts, or NULL if it is not authorized. */
-struct user *execution_find_user(const struct execution *execution);
+struct user *origin_find_user(const struct origin *origin);
 
 #endif

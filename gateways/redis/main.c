@@ -5,7 +5,7 @@
 #include "gateways/redis/server.h"
 
 int main(int argc, char **argv) {
-	struct redis_options options = {.prefix = "redis/", .master_name = "mymaster"};
+	struct redis_options options = {.prefix = "redis/", .master_name = "mymaster", .allowance_percent = 1};
 
 	return program_run(argc, argv, &options.common, server_run);
 }

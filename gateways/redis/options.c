@@ -31,12 +31,23 @@ static int take_announce(const struct option_value *value, struct options *commo
 	return 0;
 }
 
+static int take_allowance(const struct option_value *value, struct options *options) {
+	char *end;
+	const long percent = strtol(value->text, &end, 10);
+
+	if (percent < 1 || percent > 100 || (*end && strcmp(end, "%") != 0))
+		return options_refuse(value, "expected a whole percentage from 1 to 100");
+	((struct redis_options *)options)->allowance_percent = (unsigned)percent;
+	return 0;
+}
+
 #define MEMBER(name) .offset = offsetof(struct redis_options, name)
 
 static const struct gateway_option rows[] = {
 	{"listen", "HOST:PORT", "listen address (default 127.0.0.1:7379)", MEMBER(common.listen)},
 	{"open", NULL, "let anonymous clients on any host use locks", MEMBER(common.open)},
 	{"prefix", "TEXT", "prefix of the lock names (default redis/)", .take = take_prefix},
+	{"drift-allowance", "PERCENT", "keep keys this much longer than their TTL (default 1)", .take = take_allowance},
 	{"master-name", "NAME", "name in Sentinel's answers (default mymaster)", MEMBER(master_name)},
 	{"announce", "HOST:PORT", "address in Sentinel's answers, as behind NAT", .take = take_announce},
 	{"server-cert", "FILE", "require TLS from clients, with this certificate", MEMBER(common.server_cert)},

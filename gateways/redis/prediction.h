@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Predicts the state of a key from a connection's last acquire, so that an uncontended lock and unlock need no reads.
+/* Predicts the state of a key from a connection's own changes, so that an uncontended lock and unlock need no reads.
  * A prediction is used only for a change whose condition verifies it: an acquire of a free lock, or a release under
- * the lease's token. */
+ * the lease's token and version. */
 #ifndef GATEWAYS_REDIS_PREDICTION_H
 #define GATEWAYS_REDIS_PREDICTION_H
 
@@ -9,16 +9,19 @@
 
 /* A zeroed struct predicts nothing. */
 struct prediction {
-	bool uncontended; /* the last acquire succeeded */
-	struct buffer name, value;
-	uint64_t token;
-	int64_t until_ms; /* the lease of `name` lasts until then; 0: no lease */
+	bool uncontended;         /* the last acquire succeeded */
+	struct own_lease *leases; /* that the connection has acquired or extended, newest first */
 };
 
 void prediction_deinit(struct prediction *prediction);
-/* `started_ms` is not later than the start of the acquire. */
-void prediction_note_grant(struct prediction *prediction, const struct key *key, uint64_t token, int64_t started_ms);
-/* Fills in an unread key. Returns the change that would verify its state, or CHANGE_NONE if there is no prediction. */
-enum key_change prediction_apply(const struct prediction *prediction, struct key *key, int64_t now_ms);
+void prediction_forget(struct prediction *prediction, const struct key *key);
+/* Notes a successful acquire or update of a key that is not predicted. The lease lasts until `until_ms`. */
+void prediction_note_lease(struct prediction *prediction, const struct key *key, uint64_t token, uint64_t ttl_version,
+			   int64_t until_ms);
+
+/* Fills in a key that the connection should still hold. Returns false if there is no such prediction. */
+bool prediction_apply_lease(const struct prediction *prediction, struct key *key, int64_t now_ms);
+/* Whether the connection has made the last change of the key's lease. */
+bool prediction_is_own(const struct prediction *prediction, const struct key *key);
 
 #endif

@@ -9,6 +9,7 @@
 #include "gateways/redis/commands/scripts.h"
 #include "gateways/redis/connections.h"
 #include "gateways/redis/event_loop.h"
+#include "gateways/redis/execution.h"
 #include "gateways/redis/reachability.h"
 
 #include <errno.h>
@@ -145,6 +146,7 @@ static void serve(struct server *server) {
 	for (;;) {
 		struct epoll_event events[EVENTS_MAX];
 		const int64_t now_ms = clock_ms();
+		int64_t due_ms;
 		bool ready;
 		int n;
 
@@ -152,10 +154,13 @@ static void serve(struct server *server) {
 			tick(server);
 			tick_ms = now_ms + TICK_MS;
 		}
+		executions_end_pauses(&server->gateway, now_ms);
 		ready = connections_run_ready(&server->connections);
 		if (server->stopping && server->gateway.n_connections == 0)
 			return;
-		n = epoll_wait(server->epoll_fd, events, EVENTS_MAX, ready ? 0 : (int)(tick_ms - now_ms));
+		due_ms = executions_next_pause_end(&server->gateway);
+		due_ms = due_ms < tick_ms ? due_ms : tick_ms;
+		n = epoll_wait(server->epoll_fd, events, EVENTS_MAX, ready ? 0 : (int)(due_ms - now_ms));
 		for (int i = 0; i < n; i++) {
 			const struct watcher *watcher = events[i].data.ptr;
 
@@ -176,6 +181,7 @@ static int start(struct server *server, const sigset_t *signals) {
 		report("cannot start the event loop: out of memory or file descriptors");
 		return EXIT_OTHER;
 	}
+	TAILQ_INIT(&server->gateway.paused);
 	connections_init(&server->connections, &server->gateway, server->epoll_fd);
 	file_watch_reset(&server->credentials_watch, TLS_SERVER_FILES(server->options));
 	r = credentials_load(server->options, &server->credentials);

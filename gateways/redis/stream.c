@@ -4,9 +4,12 @@
 #include "gateways/base/options.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <time.h>
 #include <unistd.h>
 
 enum { TLS_HANDSHAKE_RECORD = 0x16 };
@@ -140,6 +143,19 @@ void stream_shut_down(struct stream *stream) {
 		(void)gnutls_bye(stream->tls, GNUTLS_SHUT_WR); /* the client may have left already */
 	end_tls(stream);
 	(void)shutdown(stream->fd, SHUT_WR);
+}
+
+bool stream_is_closed(const struct stream *stream, struct silence *ret) {
+	struct timespec tick = {0}; /* the resolution of the kernel's times */
+	struct tcp_info info;
+	socklen_t n = sizeof info;
+
+	if (getsockopt(stream->fd, IPPROTO_TCP, TCP_INFO, &info, &n) < 0 || info.tcpi_state == TCP_ESTABLISHED)
+		return false;
+	(void)clock_getres(CLOCK_MONOTONIC_COARSE, &tick);
+	ret->received_ms = info.tcpi_last_data_recv + (unsigned)(tick.tv_nsec / 1000000) + 1;
+	ret->sent_ms = info.tcpi_last_data_sent + (unsigned)(tick.tv_nsec / 1000000) + 1;
+	return true;
 }
 
 bool stream_has_input(const struct stream *stream) {

@@ -44,6 +44,15 @@ ssize_t stream_write(struct stream *stream, const void *bytes, size_t n);
 /* Ends the output. The stream continues as a plain one, so that the remaining input can be discarded. */
 void stream_shut_down(struct stream *stream);
 
+/* The times since the socket last received and sent data. They are upper bounds. */
+struct silence {
+	unsigned received_ms, sent_ms;
+};
+
+/* Whether the client has closed the connection, or its sending side. The kernel answers this, so it includes what has
+ * arrived while this process was paused. */
+bool stream_is_closed(const struct stream *stream, struct silence *ret);
+
 /* Whether stream_read() has input even if the socket has none. */
 bool stream_has_input(const struct stream *stream);
 /* Whether stream_read() waits until the socket is writable. */

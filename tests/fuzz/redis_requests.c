@@ -6,6 +6,7 @@
 #include "api/text.h"
 #include "gateways/base/users.h"
 #include "gateways/redis/commands/command.h"
+#include "gateways/redis/commands/multi.h"
 #include "gateways/redis/commands/scripts.h"
 #include "gateways/redis/protocol/percent.h"
 
@@ -128,6 +129,7 @@ static void run_request(struct gateway *gateway, struct client *client, const st
 			(n_replies == request->n - 1 &&
 			 (slice_is(request->words[0], "subscribe") || slice_is(request->words[0], "unsubscribe"))));
 	}
+	multi_finish(&client->multi, request, transaction.refusal != NULL);
 	transaction_clear(&transaction);
 	buffer_deinit(&reply.buffer);
 }
@@ -150,6 +152,7 @@ void target_run(const uint8_t *bytes, size_t n) {
 		input = (struct slice){input.bytes + request.bytes, input.n - request.bytes};
 	}
 	scripts_free(gateway.scripts);
+	multi_deinit(&client.multi);
 	free(client.token);
 	free(client.name);
 }
@@ -186,6 +189,12 @@ size_t target_make(struct prng *prng, uint8_t *out, size_t room) {
 		"TTL K",
 		"PEXPIRE K N",
 		"DEL K",
+		"SET K V IFEQ V KEEPTTL GET",
+		"EXPIRE K N GT",
+		"DELEX K IFNE V",
+		"MSETNX K V",
+		"GETRANGE K N N",
+		"WATCH K",
 		"LOCKD.TOKEN K V",
 		"EVAL S 1 K V N",
 		"EVAL S 1 K V N",

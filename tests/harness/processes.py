@@ -150,12 +150,12 @@ class GatewayProcess:
 
 class Cluster:
     """Starts nodes on ports that it removes from `ports`, and sets LOCKD_ENDPOINTS for gateways and lockctl. All
-    clients of a single node can be made to pass through a proxy."""
+    clients can be made to pass through a proxy."""
 
     def __init__(self, build, directory, ports, size=1, *options, proxy=None):
         self.build = build
         clients, peers = [ports.pop() for _ in range(size)], [ports.pop() for _ in range(size)]
-        public = [proxy.forward_to(clients[0])] if proxy else clients
+        public = [proxy.forward_to(port) for port in clients] if proxy is not None else clients
         self.endpoints = os.environ["LOCKD_ENDPOINTS"] = ",".join(f"127.0.0.1:{port}" for port in public)
         members = [f"--peer={i + 1} 127.0.0.1:{peers[i]} 127.0.0.1:{public[i]}" for i in range(size)]
         self.nodes = [

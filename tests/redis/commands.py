@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """What lockd-redis adds to the commands of Redis, and what it refuses. differential.py tests the rest."""
+import os
+import subprocess
 import time
 
-from fixture import EXTEND, HOUR_MS, RELEASE, SELECTED, Gateway, start_cluster
+from fixture import BUILD, EXTEND, HOUR_MS, RELEASE, SELECTED, Gateway, start_cluster
 from processes import eventually, run_tests
 from resp import refused
 
@@ -21,22 +23,14 @@ def test_wire_format():
 
 def test_connection_commands():
     assert redis("CLIENT", "SETINFO", "lib-name", "test") == "OK"
+    assert redis("CLIENT", "ID") > 0
     assert redis("ROLE") == [b"master", 0, []]
     assert b"\r\nrole:master\r\n" in redis("INFO", "replication")
     refused(redis("HELLO", 4), "NOPROTO")
-    refused(redis("HELLO", 3, "SETNAME"), "does not support 'SETNAME'")
-    refused(redis("CLIENT", "KILL", "x"), "does not support 'KILL'")
+    refused(redis("HELLO", 3, "SETNAME"), "ERR Syntax error in HELLO option 'SETNAME'")
+    refused(redis("CLIENT", "KILL", "x"), "ERR unknown subcommand 'KILL'")
     refused(redis("CLIENT", "SETNAME", "n" * 257), "at most 256 bytes")
     refused(redis("AUTH", "secret"), "has no users")
-
-
-def test_pipeline_keeps_its_order():
-    commands, replies = [], []
-    for i in range(40):
-        commands += [("SET", "piped", i, *LOCK), ("PING", i), ("SET", "piped", "x", *LOCK), ("GET", "piped"),
-                     ("EVAL", RELEASE, 1, "piped", i)]
-        replies += ["OK", b"%d" % i, None, b"%d" % i, 1]
-    assert redis.pipeline(*commands) == replies
 
 
 def test_wrong_predictions_are_corrected():
@@ -53,51 +47,114 @@ def test_wrong_predictions_are_corrected():
 
 
 def test_refusals_change_nothing():
+    """phpredis reports the code ERR like a held lock, so only an unknown command or option has it."""
     assert redis("SET", "held", "v", *LOCK) == "OK"
-    for words, text in [
+    refusals = [
         (("SET", "free", "v", "NX"), "needs a TTL"),
         (("SETNX", "free", "v"), "needs a TTL"),
+        (("MSETNX", "free", "v"), "needs a TTL"),
         (("SET", "held", "v"), "needs a TTL"),
+        (("SET", "free", "v", "KEEPTTL"), "needs a TTL"),
         (("SET", "held", "other", "PX", 5000), "cannot change the value"),
+        (("SET", "held", "other", "KEEPTTL"), "cannot change the value"),
+        (("SET", "held", "other", "IFEQ", "v", "PX", 5000), "cannot change the value"),
         (("SETEX", "held", 5, "other"), "cannot change the value"),
-        (("SET", "held", "v", "KEEPTTL"), "does not support 'KEEPTTL'"),
-        (("SET", "free", "v", "PX", 5000, "GET"), "does not support 'GET'"),
-        (("SET", "free", "v", "EX", 20 * 3600), "at most 19 hours"),
-        (("SET", "free", "v", "EX", 2**62), "at most 19 hours"),
-        (("EXPIRE", "held", 20 * 3600), "at most 19 hours"),
-        (("EXPIRE", "held", 5, "GT"), "does not support 'GT'"),
+        (("SET", "free", "v", "NX", "EXAT", 2**32), "use EX or PX"),
+        (("SET", "free", "v", "PX", 24 * HOUR_MS + 1), "at most 24 hours"),
+        (("SET", "free", "v", "EX", 2**62), "at most 24 hours"),
+        (("EXPIRE", "held", 25 * 3600), "at most 24 hours"),
         (("SET", "free", "v" * 4097, *LOCK), "value is too long"),
         (("SET", "free", b"\0" * 1366, *LOCK), "value is too long"),
         (("SET", "k" * 505, "v", *LOCK), "key is too long"),
         (("DEL", "held", "free"), "only one key"),
+        (("MSET", "held", "v", "free", "v"), "only one key"),
         (("MGET", *range(65)), "at most 64 keys"),
+        (("SUBSCRIBE", "released"), "a lock that polls"),
+    ]
+    unknown = [
+        (("SET", "free", "v", *LOCK, "OFTEN"), "ERR syntax error"),
+        (("DELEX", "held", "IFDEQ", "digest"), "ERR syntax error"),
+        (("EXPIRE", "held", 5, "SOON"), "ERR Unsupported option"),
+        (("SCRIPT", "FLUSH"), "ERR unknown subcommand 'FLUSH'"),
+        ((b"a\r\n+OK",), "ERR unknown command 'a%0D%0A+OK'"),
         (("HSET", "free", "f", "v"), "Redisson"),
         (("ZADD", "free", 1, "v"), "semaphore"),
-        (("WATCH", "held"), "use a script"),
+        (("PSUBSCRIBE", "*"), "a lock that polls"),
         (("PERSIST", "held"), "use PEXPIRE"),
         (("WAIT", 1, 0), "omit WAIT"),
         (("KEYS", "*"), "lockctl ls"),
         (("CLUSTER", "SLOTS"), "single server"),
         (("FLUSHALL",), "send other commands to Redis"),
-        (("SUBSCRIBE", "released"), "a lock that polls"),
-        (("SCRIPT", "FLUSH"), "does not support 'FLUSH'"),
-        ((b"a\r\n+OK",), "unknown command 'a%0D%0A+OK'"),
-    ]:
-        refused(redis(*words), text)
+    ]
+    for code, (words, text) in [("REFUSED", row) for row in refusals] + [("ERR", row) for row in unknown]:
+        reply = redis(*words)
+        refused(reply, text)
+        assert reply.code == code, reply
         assert redis("MGET", "free", "held") == [None, b"v"] and redis("PTTL", "held") > HOUR_MS / 2, words
 
 
+def test_refusals_are_logged_with_a_rate_limit_per_kind():
+    with Gateway() as own, own.connect() as connection:
+        began = time.monotonic()
+        connection.pipeline(*[("SETNX", "job", "v")] * 500, ("SET", "job", "secret", "EX", 25 * 3600),
+                            ("EVAL", "redis.call('set', 'job', 'secret')", 0), ("CONFIG", "GET", "save"))
+        own.await_log("warning.* from 127.0.0.1 failed: REFUSED the TTL is too long")
+        own.await_log("ERR unknown command 'CONFIG'")
+        assert 1 <= own.log.read_text().count("needs a TTL") <= 1 + (time.monotonic() - began) / 10
+        refused(connection("DEL", "one", "two"), "only one key")
+        own.await_log("on redis/0/one failed")
+        assert "secret" not in own.log.read_text()
+
+
 def test_largest_arguments():
-    assert redis("SET", "k" * 504, "v" * 4096, "NX", "EX", 19 * 3600) == "OK"
+    assert redis("SET", "k" * 504, "v" * 4096, "NX", "EX", 24 * 3600) == "OK"
     assert redis("MGET", *range(63), "k" * 504) == [None] * 63 + [b"v" * 4096]
 
 
-def test_multi_runs_nothing():
-    _, queued, end, after = redis.pipeline(("MULTI",), ("SET", "multi", "v", *LOCK), ("EXEC",), ("EXISTS", "multi"))
-    refused(queued, "does not support MULTI")
-    refused(end, "EXECABORT")
-    assert after == 0
-    assert redis.pipeline(("MULTI",), ("DISCARD",), ("PING",)) == ["OK", "OK", "PONG"]
+def test_comparisons():
+    """The Redis server of differential.py is too old for these."""
+    assert redis.pipeline(
+        ("SET", "compared", "v", "IFEQ", "v", "PX", HOUR_MS), ("DELEX", "compared", "IFNE", "v"),
+        ("SET", "compared", "v", "IFNE", "v", "PX", HOUR_MS), ("SET", "compared", "v", "IFNE", "v", "PX", 5000),
+        ("SET", "compared", "x", "IFEQ", "x", "PX", 5000, "GET"), ("SET", "compared", "v", "IFEQ", "v", "EX", 7200),
+        ("DELEX", "compared", "IFEQ", "x"), ("DELEX", "compared", "IFNE", "v"), ("DELIFEQ", "compared", "x"),
+    ) == [None, 0, "OK", None, b"v", "OK", 0, 0, 0]
+    assert redis("PTTL", "compared") > HOUR_MS
+    for words in ("DELEX", "compared", "IFEQ", "v"), ("DELEX", "compared", "IFNE", "x"), ("DELEX", "compared"), \
+            ("DELIFEQ", "compared", "v"):
+        assert redis.pipeline(words, ("EXISTS", "compared"), ("SET", "compared", "v", *LOCK)) == [1, 0, "OK"], words
+    for words in ("NX", "IFEQ", "v", "PX", 5000), ("PX", 5000, "IFEQ"):
+        refused(redis("SET", "compared", "v", *words), "ERR syntax error")
+
+
+def test_watch_notices_other_clients():
+    with gateway.connect() as other:
+        for changes in [("PEXPIRE", "watched", HOUR_MS)], [("DEL", "watched")], \
+                [("DEL", "watched"), ("SET", "watched", "v", *LOCK)]:
+            assert redis("SET", "watched", "v", "PX", HOUR_MS) == "OK" and redis("WATCH", "watched") == "OK"
+            other.pipeline(*changes)
+            assert redis.pipeline(("WATCH", "watched"), ("MULTI",), ("DEL", "watched"), ("EXEC",))[-1] is None, changes
+        assert redis.pipeline(("MULTI",), ("DEL", "watched"), ("EXEC",)) == ["OK", "QUEUED", [1]]
+
+
+def test_refused_transaction_changes_nothing():
+    take = ("SET", "multi", "v", *LOCK)
+    for before, queued, text in [
+        ([], [take, ("DEL", "second")], "only one key"),
+        ([], [take, ("EXPIRE", "multi", 5, "SOON")], "REFUSED Unsupported option"),
+        ([], [take, ("EVAL", "return cjson", 0)], "not available"),
+        ([], [("SETNX", "multi", "v")], "needs a TTL"),
+        ([], [take, ("INCR", "multi")], "EXECABORT"),
+        ([], [take, ("SELECT", 1)], "EXECABORT"),
+        ([], [take] * 17, "EXECABORT"),
+        ([], [take, *[("ECHO", "x" * 70000)] * 2], "EXECABORT"),
+        ([("WATCH", "multi", "second")], [take], "EXECABORT"),
+        ([("WATCH", "multi"), ("WATCH", "second")], [take], "EXECABORT"),
+        ([("WATCH", "multi")], [take], "only a key that exists"),
+    ]:
+        *_, result, after = redis.pipeline(*before, ("MULTI",), *queued, ("EXEC",), ("EXISTS", "multi"))
+        refused(result, text)
+        assert after == 0
 
 
 def test_binary_keys_and_values():
@@ -141,15 +198,38 @@ def test_fencing_token():
                   0), "no fencing token until")
 
 
-def test_lease_outlasts_the_ttl():
-    """A client whose clock is 10% slow relies on its lock for longer than the TTL."""
+def test_keys_expire_after_their_ttl():
     began = time.monotonic()
     assert redis("SET", "short", "v", "NX", "PX", 3000) == "OK"
     assert redis("SET", "shortened", "v", *LOCK) == "OK"
     assert redis("SET", "shortened", "v", "XX", "PX", 3000) == "OK"
     eventually(lambda: redis("EXISTS", "short", "shortened") < 2, "no lock expires")
-    assert time.monotonic() - began > 3 * 1.1 / 0.9
+    assert time.monotonic() - began > 3.03
     eventually(lambda: redis("EXISTS", "short", "shortened") == 0, "a lock does not expire")
+
+
+def test_allowance_for_clock_drift():
+    """The lease has the allowance, and PTTL does not."""
+    def check(cluster, options, leases):
+        with Gateway(*options) as own, own.connect() as connection:
+            for ttl, lease in leases.items():
+                began = time.monotonic()
+                assert connection("SET", "allowance", "v", "PX", ttl) == "OK"
+                left = connection("PTTL", "allowance")
+                assert ttl - (time.monotonic() - began) * 1000 - 2 <= left <= ttl, (options, ttl, left)
+                assert cluster.show("redis/0/allowance")["holder"]["ttl_ms"] == lease, (options, ttl)
+
+    day = 24 * HOUR_MS
+    check(cluster, [], {100000: 101002, day - 100000: day - 50000, day: day})
+    check(cluster, ["--drift-allowance=25%"], {100000: 125002, 22 * HOUR_MS: 23 * HOUR_MS})
+    drifting = start_cluster(1, "--drift-ppm=200000")
+    check(drifting, [], {100000: 150020, day: day})
+    check(drifting, ["--drift-allowance=60"], {100000: 160002})
+    os.environ["LOCKD_ENDPOINTS"] = cluster.endpoints
+    for percent in "0", "101", "1.5", "":
+        result = subprocess.run([BUILD / "gateways/redis/lockd-redis", f"--drift-allowance={percent}"],
+                                capture_output=True, text=True)
+        assert result.returncode == 64 and "--drift-allowance" in result.stderr, result
 
 
 def test_sentinel():
@@ -158,7 +238,7 @@ def test_sentinel():
     assert redis("SENTINEL", "masters")[0][:8] == [b"name", b"mymaster", b"ip", b"127.0.0.1", b"port", port, b"flags",
                                                    b"master"]
     assert [redis("SENTINEL", what, "any") for what in ("sentinels", "replicas", "slaves")] == [[], [], []]
-    refused(redis("SENTINEL", "failover", "any"), "does not support 'failover'")
+    refused(redis("SENTINEL", "failover", "any"), "ERR unknown subcommand 'failover'")
     with Gateway("--announce=locks.example:1", "--master-name=locks") as other, other.connect() as sentinel:
         assert sentinel("SENTINEL", "get-master-addr-by-name", "locks") == [b"locks.example", b"1"]
         assert sentinel("SUBSCRIBE", "+switch-master") == [b"subscribe", b"+switch-master", 1]

@@ -112,7 +112,9 @@ def test_shutdown_completes_the_current_command():
             assert idle("PING") == idle("PING") == "PONG"
             own.process.terminate()
             assert idle.has_ended()
-        assert busy.input.read() == b"+OK\r\n"
+        assert busy.receive() == "OK"
+        refused(busy.receive(), "has not run the command")
+        assert busy.has_ended()
     assert redis("GET", "last") == b"v"
 
 

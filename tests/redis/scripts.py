@@ -2,7 +2,7 @@
 """The sandbox of scripts, its limits, and the rule that a script makes at most one change."""
 from fixture import HOUR_MS, SELECTED, Gateway, start_cluster
 from processes import run_tests
-from resp import refused
+from resp import Error, refused
 
 TAKE = f"redis.call('set', 'key', 'v', 'px', {HOUR_MS}) "
 
@@ -11,18 +11,40 @@ def run(script, *arguments):
     return redis("EVAL", script, 0, *arguments)
 
 
-def test_failed_script_changes_nothing():
-    for script, text in [
-        (TAKE + "error('late')", "late"),
-        (TAKE + "redis.call('incr', 'key')", "does not support it in scripts"),
-        (TAKE + "redis.call('select', 1)", "does not support it in scripts"),
-        (TAKE + "while true do end", "was stopped"),
-        (TAKE + "pcall(redis.call, 'get', 'second') return 1", "only one key"),
-        (TAKE + "redis.pcall('expire', 'key', 100000) return 1", "TTL is too long"),
-        ("pcall(redis.call, 'setnx', 'key', 'v') return 1", "needs a TTL"),
+def test_refusal_cannot_be_caught_and_changes_nothing():
+    """Redis would execute each of these, so a script that caught the error would go on as it never does in Redis."""
+    for code, text in [
+        ("redis.pcall('incr', 'key')", "does not support it in scripts"),
+        ("redis.pcall('publish', 'channel', 'released')", "a lock that polls"),
+        ("redis.pcall('ping')", "does not support it in scripts"),
+        ("redis.pcall('set', 'key', 'v', 'pxat', 1)", "use EX or PX"),
+        ("redis.pcall('set', 'key', 'v', 'ifdeq', 'digest')", "syntax error"),
+        ("redis.pcall('expire', 'key', 100000)", "TTL is too long"),
+        ("redis.pcall('set', 'key', 'v')", "needs a TTL"),
+        ("redis.pcall('get', 'second')", "only one key"),
+        ("redis.call('select', 1) redis.pcall('get', 'key')", "only one key"),
+        ("local t = {} for i = 1, 300 do t[i] = 'key' end redis.pcall('del', unpack(t))", "255 arguments"),
+        ("cjson.encode({})", "not available"),
+        ("redis.sha1hex('')", "not available"),
+        ("local at = ('text'):find('x')", "not available"),
+        ("unpack({}, 1, 1)", "no range"),
+        ("table.insert({}, 1, 1)", "only appending"),
+        ("while true do end", "was stopped"),
     ]:
-        refused(run(script), text)
-        assert redis("EXISTS", "key") == 0, script
+        for script in code, f"pcall(function() {code} end) return 1", f"return pcall(function() {code} end)":
+            reply = run(TAKE + script)
+            refused(reply, text)
+            assert reply.code == "REFUSED" and redis("EXISTS", "key") == 0, script
+
+
+def test_select_lasts_until_the_script_ends():
+    script = f"redis.pcall('select', 0) return redis.call('set', 'shared', 'v', 'nx', 'px', {HOUR_MS})"
+    for database, reply in (1, "OK"), (2, None):
+        with gateway.connect() as connection:
+            assert connection.pipeline(("SELECT", database), ("EVAL", script, 0), ("GET", "shared"), ("MULTI",),
+                                       ("EVAL", "redis.call('select', 0)", 0), ("GET", "shared"), ("EXEC",)
+                                       ) == ["OK", reply, None, "OK", "QUEUED", "QUEUED", [None, None]]
+    assert redis("GET", "shared") == b"v"
 
 
 def test_ttl_can_follow_the_value():
@@ -79,7 +101,7 @@ def test_memory_limit():
 
 
 def test_nesting_limits():
-    refused(run("local function f() f() end f()"), "ERR")
+    assert isinstance(run("local function f() f() end f()"), Error)
     refused(run("return " + "(" * 5000), "too many syntax levels")
     assert run("local function f() return pcall(f) end return (f())") == 1
     refused(run("local t = {} t[1] = t return t"), "16 levels")

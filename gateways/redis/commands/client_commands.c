@@ -46,12 +46,12 @@ static void auth(const struct call *call) {
 		reply_status(call->reply, "OK");
 }
 
-/* The name becomes the label of the client's locks. Returns false after replying with an error. */
+/* The name becomes the label of the client's locks. Returns false after a refusal. */
 static bool set_name(const struct call *call, struct slice name) {
 	char label[LIMIT_LABEL_BYTES_MAX + 1];
 
 	if (!percent_encode(name, label, sizeof label)) {
-		reply_error(call->reply, "ERR a client name can have at most 256 bytes");
+		transaction_refuse(call->transaction, "REFUSED a client name can have at most 256 bytes; shorten it");
 		return false;
 	}
 	free(call->client->name);
@@ -100,7 +100,8 @@ static void hello(const struct call *call) {
 			if (!set_name(call, request->words[++i]))
 				return;
 		} else {
-			command_refuse_word(call, i, "AUTH with a user and a password, and SETNAME with a name");
+			command_refuse_option(call, i, "Syntax error in HELLO option",
+					      "AUTH with a user and a password, and SETNAME with a name");
 			return;
 		}
 	}
@@ -121,8 +122,10 @@ static void client(const struct call *call) {
 			reply_status(call->reply, "OK");
 	} else if (slice_is(request->words[1], "setinfo") && request->n == 4) {
 		reply_status(call->reply, "OK");
+	} else if (slice_is(request->words[1], "id") && request->n == 2) {
+		reply_integer(call->reply, (int64_t)call->client->id);
 	} else {
-		command_refuse_word(call, 1, "SETNAME with a name, and SETINFO with an attribute and a value");
+		command_refuse_subcommand(call, "ID, SETNAME with a name, and SETINFO with an attribute and a value");
 	}
 }
 
@@ -135,7 +138,10 @@ static void select_database(const struct call *call) {
 		reply_error(call->reply, "ERR DB index is out of range; use 0 to %d", REDIS_DATABASES - 1);
 		return;
 	}
-	call->client->database = (unsigned)number;
+	if (call->caller == CALLER_SCRIPT)
+		call->transaction->database = (unsigned)number;
+	else
+		call->client->database = (unsigned)number;
 	reply_status(call->reply, "OK");
 }
 
@@ -155,6 +161,10 @@ static void ping(const struct call *call) {
 	} else {
 		reply_status(call->reply, "PONG");
 	}
+}
+
+static void echo(const struct call *call) {
+	reply_bytes(call->reply, call->request->words[1]);
 }
 
 static void quit(const struct call *call) {
@@ -184,21 +194,15 @@ static void role(const struct call *call) {
 	reply_array(call->reply, 0);
 }
 
-/* command_run() refuses the commands that follow. */
-static void multi(const struct call *call) {
-	call->client->in_multi = true;
-	reply_status(call->reply, "OK");
-}
-
 const struct command client_commands[] = {
-	{"ping", ping, 1, 2, COMMAND_PUBLIC},
+	{"ping", ping, 1, 2, COMMAND_PUBLIC | COMMAND_STATELESS},
+	{"echo", echo, 2, 2, COMMAND_STATELESS},
 	{"auth", auth, 2, 3, COMMAND_PUBLIC},
 	{"hello", hello, 1, 0, COMMAND_PUBLIC},
 	{"client", client, 2, 0, COMMAND_PUBLIC},
-	{"quit", quit, 1, 0, COMMAND_PUBLIC},
-	{"select", select_database, 2, 2, 0},
+	{"quit", quit, 1, 0, COMMAND_PUBLIC | COMMAND_NOT_QUEUED},
+	{"select", select_database, 2, 2, COMMAND_IN_SCRIPT},
 	{"info", info, 1, 0, 0},
 	{"role", role, 1, 1, 0},
-	{"multi", multi, 1, 1, 0},
 	{0},
 };

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/redis/commands/command.h"
+#include "gateways/redis/commands/multi.h"
 #include "gateways/redis/protocol/percent.h"
 
 #include <string.h>
@@ -13,9 +14,9 @@ static const struct {
 } remedies[] = {
 	{" hset hget hdel hexists hincrby hgetall hmset hsetnx ",
 	 "it has no hashes, which Redisson's locks need; use lockd's Java package, or a lock based on SET NX PX"},
-	{" zadd zrem zcard zscore zremrangebyscore zrange ",
-	 "it has no sorted sets, which semaphores need; use a mutex, or a semaphore of liblockd"},
-	{" watch unwatch ", "use a script to check and change a lock in one step"},
+	{" zadd zrem zcard zscore zremrangebyscore zrange time ",
+	 "it has no sorted sets and no clock, which semaphores and Symfony's locks need; use a lock based on SET NX PX"},
+	{" publish psubscribe pubsub blpop lpush ", "it cannot notify waiters; use a lock that polls"},
 	{" persist expireat pexpireat ", "a lock needs a relative TTL; use PEXPIRE"},
 	{" wait ", "every change is already replicated before its reply, so omit WAIT"},
 	{" keys scan dbsize ", "use 'lockctl ls' to list locks"},
@@ -37,11 +38,20 @@ static const char *show(struct slice word, char text[3 * SHOWN_BYTES_MAX + 1]) {
 	return text;
 }
 
-void command_refuse_word(const struct call *call, size_t index, const char *supported) {
+/* A client chooses a fallback by the code and the first words of the error for its own command. */
+static const char *unknown_code(const struct call *call) {
+	return call->caller == CALLER_CLIENT ? "ERR" : "REFUSED";
+}
+
+void command_refuse_option(const struct call *call, size_t index, const char *words, const char *supported) {
 	char command[3 * SHOWN_BYTES_MAX + 1], word[3 * SHOWN_BYTES_MAX + 1];
 
-	reply_error(call->reply, "ERR lockd-redis does not support '%s' in %s; it supports %s",
-		    show(call->request->words[index], word), show(call->request->words[0], command), supported);
+	transaction_refuse(call->transaction, "%s %s '%s' in %s; lockd-redis supports %s", unknown_code(call), words,
+			   show(call->request->words[index], word), show(call->request->words[0], command), supported);
+}
+
+void command_refuse_subcommand(const struct call *call, const char *supported) {
+	command_refuse_option(call, 1, "unknown subcommand", supported);
 }
 
 bool command_get_integer(const struct call *call, size_t index, int64_t *ret) {
@@ -60,53 +70,57 @@ void command_refuse_anonymous(const struct call *call) {
 					 "(authenticated users) or --open (all clients)");
 }
 
-static const struct command *find(const struct call *call) {
-	static const struct command *const tables[] = {key_commands, script_commands, client_commands,
-						       sentinel_commands};
-	const size_t n = call->in_script ? 1 : sizeof tables / sizeof *tables;
+void command_reply_value(const struct call *call, const struct key *key) {
+	if (key && key->exists)
+		reply_bytes(call->reply, key_value(key));
+	else
+		reply_null(call->reply);
+}
 
-	for (size_t i = 0; i < n; i++)
+int64_t command_unit_ms(struct slice word) {
+	return *word.bytes == 'p' || *word.bytes == 'P' ? 1 : 1000;
+}
+
+static const struct command *find(struct slice name) {
+	static const struct command *const tables[] = {write_commands, read_commands,   script_commands,
+						       multi_commands, client_commands, sentinel_commands};
+
+	for (size_t i = 0; i < sizeof tables / sizeof *tables; i++)
 		for (const struct command *command = tables[i]; command->name; command++)
-			if (slice_is(call->request->words[0], command->name))
+			if (slice_is(name, command->name))
 				return command;
 	return NULL;
 }
 
-/* A client sends a transaction's commands without waiting for the reply to MULTI. Refusing only MULTI would therefore
- * run them, although the client reports a failure. */
-static void refuse_in_multi(const struct call *call) {
-	const struct slice name = call->request->words[0];
+bool command_can_overlap(const struct client *client, const struct request *request) {
+	const struct command *command = find(request->words[0]);
 
-	call->client->in_multi = !slice_is(name, "exec") && !slice_is(name, "discard");
-	if (slice_is(name, "discard"))
-		reply_status(call->reply, "OK");
-	else
-		reply_error(call->reply,
-			    "%s lockd-redis does not support MULTI, and has changed nothing; use a script, or a "
-			    "pipeline without a transaction",
-			    call->client->in_multi ? "ERR" : "EXECABORT");
+	return command && (command->flags & COMMAND_STATELESS) && !client->multi.open;
 }
 
 static void refuse_unknown(const struct call *call) {
 	char name[3 * SHOWN_BYTES_MAX + 1];
 
-	reply_error(call->reply, "ERR unknown command '%s': lockd-redis does not support it%s; %s",
-		    show(call->request->words[0], name), call->in_script ? " in scripts" : "",
-		    remedy_for(call->request->words[0]));
+	transaction_refuse(call->transaction, "%s unknown command '%s': lockd-redis does not support it%s; %s",
+			   unknown_code(call), show(call->request->words[0], name),
+			   call->caller == CALLER_SCRIPT ? " in scripts" : "", remedy_for(call->request->words[0]));
 }
 
 void command_run(const struct call *call) {
-	const struct command *command = find(call);
+	const struct command *command = find(call->request->words[0]);
+	const bool is_queued = call->client->multi.open && call->caller == CALLER_CLIENT;
 	const size_t n = call->request->n;
 
-	if (call->client->in_multi && !slice_is(call->request->words[0], "quit")) {
-		refuse_in_multi(call);
-	} else if (!command) {
+	if (!command || (call->caller == CALLER_SCRIPT && !(command->flags & COMMAND_IN_SCRIPT))) {
 		refuse_unknown(call);
 	} else if (!call->authorized && !(command->flags & COMMAND_PUBLIC)) {
 		command_refuse_anonymous(call);
+		call->client->multi.failed |= is_queued;
 	} else if (n < command->words_min || (command->words_max && n > command->words_max)) {
 		reply_error(call->reply, "ERR wrong number of arguments for '%s' command", command->name);
+		call->client->multi.failed |= is_queued;
+	} else if (is_queued && !(command->flags & COMMAND_NOT_QUEUED)) {
+		multi_queue(call, command);
 	} else {
 		call->transaction->single_key |= (command->flags & COMMAND_SINGLE_KEY) != 0;
 		command->run(call);

@@ -8,6 +8,7 @@
 #include "gateways/redis/protocol/reply.h"
 #include "gateways/redis/protocol/request.h"
 
+#include <bsd/sys/queue.h>
 #include <gnutls/gnutls.h>
 #include <netinet/in.h>
 
@@ -17,6 +18,7 @@ struct redis_options {
 	const char *master_name;                       /* in Sentinel's replies */
 	char announced_host[LIMIT_HOST_BYTES_MAX + 1]; /* empty: the address that the client has connected to */
 	unsigned announced_port;
+	unsigned allowance_percent; /* of a TTL, for clock drift */
 };
 
 /* The state that all connections share. */
@@ -25,12 +27,30 @@ struct gateway {
 	struct users *users;
 	struct scripts *scripts;
 	unsigned n_connections;
-	bool cut_off; /* the last read got no answer from the cluster */
+	bool cut_off;                   /* the last read got no answer from the cluster */
+	TAILQ_HEAD(, execution) paused; /* in the order in which their pauses end */
 	struct {
 		struct user *user; /* referenced while its read is in flight; otherwise NULL */
 		unsigned turn;     /* selects the user */
 		int64_t due_ms;
 	} probe;
+};
+
+/* The key of WATCH, and its lock at that time. */
+struct watch {
+	enum key_state state; /* KEY_UNREAD: no key is watched */
+	struct buffer key;
+	unsigned database;
+	uint64_t token, ttl_version;
+	bool failed;
+};
+
+/* The state of a connection's MULTI and WATCH. A zeroed struct has neither. */
+struct multi {
+	bool open, failed;
+	struct reply queue; /* the queued requests */
+	size_t n_queued;
+	struct watch watch;
 };
 
 /* The state of one connection. */
@@ -42,8 +62,9 @@ struct client {
 	char *token;          /* of the last successful AUTH, or NULL */
 	char *name;           /* of CLIENT SETNAME, as a valid label, or NULL */
 	unsigned database, subscriptions;
-	bool resp3, in_multi;
-	bool closing; /* the connection closes after the current reply */
+	struct multi multi;
+	bool resp3;
+	bool closing; /* the connection closes after the replies to its running commands */
 };
 
 struct call {
@@ -53,12 +74,15 @@ struct call {
 	const struct request *request;
 	struct reply *reply;
 	bool authorized; /* the client is a user, or anonymous clients are allowed */
-	bool in_script;
+	enum { CALLER_CLIENT, CALLER_SCRIPT, CALLER_EXEC } caller;
 };
 
 enum command_flag {
 	COMMAND_PUBLIC = 1 << 0,     /* needs no authentication */
 	COMMAND_SINGLE_KEY = 1 << 1, /* can change a lock */
+	COMMAND_STATELESS = 1 << 2,  /* does not change the connection, so it can overlap with others, or be queued */
+	COMMAND_IN_SCRIPT = 1 << 3,
+	COMMAND_NOT_QUEUED = 1 << 4, /* runs at once after MULTI */
 };
 
 struct command {
@@ -69,16 +93,24 @@ struct command {
 };
 
 /* Each table ends with a row without a name. */
-extern const struct command key_commands[], script_commands[], client_commands[], sentinel_commands[];
+extern const struct command write_commands[], read_commands[], script_commands[], multi_commands[], client_commands[],
+	sentinel_commands[];
 
-/* Runs a request of a client, or of a script if `in_script` is set. The request must not be empty. */
+/* The request must not be empty. */
 void command_run(const struct call *call);
+/* Whether the request may start before the client's earlier ones have finished, if it has another key. */
+bool command_can_overlap(const struct client *client, const struct request *request);
 
-/* Replies with an error for a command's unsupported subcommand or option, which is words[index]. */
-void command_refuse_word(const struct call *call, size_t index, const char *supported);
+/* Refuses the unsupported option words[index]. `words` are those with which Redis begins that error. */
+void command_refuse_option(const struct call *call, size_t index, const char *words, const char *supported);
+void command_refuse_subcommand(const struct call *call, const char *supported);
 /* Returns false after replying with an error. */
 bool command_get_integer(const struct call *call, size_t index, int64_t *ret);
 /* Replies with the error for a client that is not authorized. */
 void command_refuse_anonymous(const struct call *call);
+/* Replies with the key's value, or with null if it does not exist. `key` may be NULL. */
+void command_reply_value(const struct call *call, const struct key *key);
+/* Returns 1 for a word such as PX or PTTL, and 1000 for one such as EX or TTL. */
+int64_t command_unit_ms(struct slice word);
 
 #endif

@@ -2,6 +2,7 @@
 #include "gateways/redis/commands/sandbox.h"
 #include "gateways/base/clock.h"
 #include "gateways/redis/protocol/limits.h"
+#include "gateways/redis/protocol/percent.h"
 
 #include <lualib.h>
 #include <stdio.h>
@@ -23,9 +24,10 @@ struct sandbox {
 	bool limited;
 	size_t allowance_bytes;
 	unsigned instructions;
-	int64_t checked_ms;   /* when the CPU time was last read, or the run began */
-	int64_t cpu_end_ms;   /* 0 until the first reading */
-	const char *exceeded; /* the error for a limit, or NULL */
+	int64_t checked_ms;  /* when the CPU time was last read, or the run began */
+	int64_t cpu_end_ms;  /* 0 until the first reading */
+	const char *refusal; /* the reason why the run was ended, or NULL */
+	char reason[256];
 	char error[512];
 };
 
@@ -48,15 +50,17 @@ static void *allocate(void *arg, void *old, size_t old_bytes, size_t bytes) {
 
 	if (sandbox->limited && bytes > old_bytes) {
 		if (bytes - old_bytes > sandbox->allowance_bytes) {
-			sandbox->exceeded = "ERR the script was stopped because it allocated more than 1 MiB";
+			sandbox->refusal = "the script was stopped because it allocated more than 1 MiB";
 			return NULL;
 		}
 		sandbox->allowance_bytes -= bytes - old_bytes;
 	}
-	if (bytes == 0)
+	if (bytes == 0) {
 		free(old);
-	else if (!(block = realloc(old, bytes)))
+	} else if (!(block = realloc(old, bytes))) {
+		sandbox->refusal = "the script was stopped because lockd-redis is out of memory";
 		return NULL;
+	}
 	sandbox->bytes += bytes - old_bytes;
 	return block;
 }
@@ -86,14 +90,25 @@ static void check_limits(lua_State *lua, lua_Debug *event) {
 	struct sandbox *sandbox = sandbox_of(lua);
 
 	(void)event;
-	if (!sandbox->exceeded && ++sandbox->instructions > REDIS_SCRIPT_INSTRUCTIONS_MAX)
-		sandbox->exceeded = "ERR the script was stopped after 100000 instructions";
-	if (!sandbox->exceeded && is_out_of_time(sandbox))
-		sandbox->exceeded = "ERR the script was stopped after 50 ms of CPU time";
-	if (!sandbox->exceeded)
+	if (!sandbox->refusal && ++sandbox->instructions > REDIS_SCRIPT_INSTRUCTIONS_MAX)
+		sandbox->refusal = "the script was stopped after 100000 instructions";
+	if (!sandbox->refusal && is_out_of_time(sandbox))
+		sandbox->refusal = "the script was stopped after 50 ms of CPU time";
+	if (!sandbox->refusal)
 		return;
 	lua_pushnil(lua);
 	(void)lua_error(lua);
+}
+
+int sandbox_refuse(lua_State *lua, const char *reason) {
+	struct sandbox *sandbox = sandbox_of(lua);
+
+	if (!sandbox->refusal) {
+		(void)snprintf(sandbox->reason, sizeof sandbox->reason, "%s", reason);
+		sandbox->refusal = sandbox->reason;
+	}
+	lua_pushnil(lua);
+	return lua_error(lua);
 }
 
 /* ---- Libraries -------------------------------------------------------------------------------------------------- */
@@ -103,7 +118,8 @@ static int unpack_all(lua_State *lua) {
 	int n;
 
 	luaL_checktype(lua, 1, LUA_TTABLE);
-	luaL_argcheck(lua, lua_gettop(lua) == 1, 2, "lockd-redis supports no range");
+	if (lua_gettop(lua) != 1)
+		return sandbox_refuse(lua, "lockd-redis supports no range in unpack()");
 	n = (int)lua_objlen(lua, 1);
 	luaL_checkstack(lua, n < 0 ? LUAI_MAXCSTACK : n, "too many results to unpack");
 	for (int i = 1; i <= n; i++)
@@ -113,7 +129,8 @@ static int unpack_all(lua_State *lua) {
 
 static int append(lua_State *lua) {
 	luaL_checktype(lua, 1, LUA_TTABLE);
-	luaL_argcheck(lua, lua_gettop(lua) == 2, 2, "lockd-redis supports only appending");
+	if (lua_gettop(lua) != 2)
+		return sandbox_refuse(lua, "lockd-redis supports only appending in table.insert()");
 	lua_pushnumber(lua, (lua_Number)lua_objlen(lua, 1) + 1);
 	lua_insert(lua, 2);
 	lua_rawset(lua, 1);
@@ -121,8 +138,13 @@ static int append(lua_State *lua) {
 }
 
 static int refuse_read(lua_State *lua) {
-	return luaL_error(lua, "'%s' is not available in the scripts of lockd-redis; see lockd-redis(1)",
-			  lua_isstring(lua, 2) ? lua_tostring(lua, 2) : "?");
+	char name[64], reason[160];
+
+	if (!lua_isstring(lua, 2) || !percent_encode(slice_of(lua_tostring(lua, 2)), name, sizeof name))
+		(void)snprintf(name, sizeof name, "?");
+	(void)snprintf(reason, sizeof reason, "'%s' is not available in the scripts of lockd-redis; see lockd-redis(1)",
+		       name);
+	return sandbox_refuse(lua, reason);
 }
 
 static int refuse_write(lua_State *lua) {
@@ -268,9 +290,9 @@ static void save_error(struct sandbox *sandbox) {
 	(void)snprintf(sandbox->error, sizeof sandbox->error, "%s%s", prefix, text);
 }
 
-const char *sandbox_run(struct sandbox *sandbox, lua_CFunction function, void *arg) {
+const char *sandbox_run(struct sandbox *sandbox, lua_CFunction function, void *arg, bool *ret_refused) {
 	lua_State *lua = sandbox->lua;
-	bool failed;
+	int status;
 
 	sandbox->arg = arg;
 	/* Any run may have to enlarge the table of all strings, which grows with the cached scripts. */
@@ -278,12 +300,14 @@ const char *sandbox_run(struct sandbox *sandbox, lua_CFunction function, void *a
 	sandbox->instructions = 0;
 	sandbox->checked_ms = clock_ms();
 	sandbox->cpu_end_ms = 0;
-	sandbox->exceeded = NULL;
+	sandbox->refusal = NULL;
 	(void)lua_sethook(lua, check_limits, LUA_MASKCOUNT, 1);
 	sandbox->limited = true;
-	failed = lua_cpcall(lua, function, NULL) != 0;
+	status = lua_cpcall(lua, function, NULL);
 	sandbox->limited = false;
-	if (failed)
+	if (sandbox->refusal)
+		(void)snprintf(sandbox->error, sizeof sandbox->error, "REFUSED %s", sandbox->refusal);
+	else if (status != 0)
 		save_error(sandbox);
 	if (sandbox->bytes > sandbox->collect_at_bytes) {
 		(void)lua_cpcall(lua, collect, NULL); /* a failure leaves the garbage for the next time */
@@ -291,5 +315,6 @@ const char *sandbox_run(struct sandbox *sandbox, lua_CFunction function, void *a
 		sandbox->collect_at_bytes = 2 * sandbox->bytes + GARBAGE_BYTES_MIN;
 	}
 	lua_settop(lua, 0);
-	return sandbox->exceeded ? sandbox->exceeded : failed ? sandbox->error : NULL;
+	*ret_refused = sandbox->refusal != NULL;
+	return sandbox->refusal || status != 0 ? sandbox->error : NULL;
 }

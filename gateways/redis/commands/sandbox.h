@@ -19,12 +19,15 @@ struct sandbox *sandbox_new(const luaL_Reg *redis);
 void sandbox_free(struct sandbox *sandbox);
 
 /* Calls `function` in protected mode, within the limits of one run. Returns NULL on success, and otherwise an error reply
- * that is valid until the next call. Lua code may be loaded and run only inside `function`. */
-const char *sandbox_run(struct sandbox *sandbox, lua_CFunction function, void *arg);
+ * that is valid until the next call. *ret_refused tells whether a restriction of the sandbox has caused the error. Lua
+ * code may be loaded and run only inside `function`. */
+const char *sandbox_run(struct sandbox *sandbox, lua_CFunction function, void *arg, bool *ret_refused);
 
 /* The following functions are for use inside sandbox_run(), and can raise Lua errors. */
 
 void *sandbox_arg(lua_State *lua);
+/* Ends the run with an error that the script cannot catch. Never returns. */
+int sandbox_refuse(lua_State *lua, const char *reason);
 /* Compiles source text and pushes it as a function. */
 void sandbox_load(lua_State *lua, struct slice source);
 /* Pops a value and makes it a global variable. */

@@ -53,8 +53,10 @@ static void push_reply(lua_State *lua, const char *at) {
 static const char *take_request(lua_State *lua, struct request *request) {
 	const int n = lua_gettop(lua);
 
-	if (n == 0 || n > REDIS_WORDS_MAX)
-		return "ERR a command must have a name and at most 255 arguments";
+	if (n == 0)
+		return "ERR a command must have a name";
+	if (n > REDIS_WORDS_MAX)
+		(void)sandbox_refuse(lua, "a command can have at most 255 arguments");
 	request->n = (size_t)n;
 	for (int i = 1; i <= n; i++) {
 		/* Lua's own conversion has only 14 digits. */
@@ -86,12 +88,12 @@ static bool run_command(lua_State *lua) {
 	buffer_clear(&run->nested.buffer);
 	call.request = &request;
 	call.reply = &run->nested;
-	call.in_script = true;
+	call.caller = CALLER_SCRIPT;
 	/* A script that has caught the error of a void run continues on a path that a complete run would not take. */
 	if (!transaction_is_void(call.transaction))
 		command_run(&call);
 	if (run->nested.buffer.failed)
-		transaction_refuse(call.transaction, error_no_memory);
+		transaction_refuse_no_memory(call.transaction);
 	if (transaction_is_void(call.transaction))
 		(void)luaL_error(lua, "the run is void"); /* the client never sees this text */
 	push_reply(lua, run->nested.buffer.bytes);
@@ -123,11 +125,18 @@ static int make_status(lua_State *lua) {
 	return make_tagged(lua, "ok");
 }
 
+/* Scripts for Redis before version 5 ask for this, and later versions always agree. */
+static int replicate_commands(lua_State *lua) {
+	lua_pushboolean(lua, true);
+	return 1;
+}
+
 const luaL_Reg script_library[] = {
 	{"call", call_or_raise},
 	{"pcall", call_protected},
 	{"error_reply", make_error},
 	{"status_reply", make_status},
+	{"replicate_commands", replicate_commands},
 	{0},
 };
 
@@ -160,7 +169,7 @@ static void write_value(lua_State *lua, struct reply *reply, int depth) {
 	struct slice text;
 
 	if (depth > REDIS_SCRIPT_REPLY_DEPTH_MAX)
-		(void)luaL_error(lua, "the script's result has more than 16 levels");
+		(void)sandbox_refuse(lua, "the script's result has more than 16 levels");
 	if (type == LUA_TSTRING) {
 		text.bytes = lua_tolstring(lua, -1, &text.n);
 		reply_bytes(reply, text);
@@ -185,7 +194,7 @@ static void write_value(lua_State *lua, struct reply *reply, int depth) {
 		}
 	}
 	if (reply->buffer.n > REDIS_SCRIPT_REPLY_BYTES_MAX || reply->buffer.failed)
-		(void)luaL_error(lua, "the script's result is larger than 256 KiB");
+		(void)sandbox_refuse(lua, "the script's result is larger than 256 KiB");
 	lua_pop(lua, 1);
 }
 

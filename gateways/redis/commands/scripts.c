@@ -93,27 +93,33 @@ static int run_job(lua_State *lua) {
 	return 0;
 }
 
-/* Returns false after replying with an error. Unlike in Redis, a script that fails changes nothing. */
+/* Returns false after an error. As in Redis, a script that fails keeps the changes that it has made. */
 static bool run(const struct call *call, struct job *job) {
+	const unsigned database = call->transaction->database;
+	const size_t reply_bytes = call->reply->buffer.n; /* of earlier commands in the transaction */
 	const char *error;
+	bool refused;
 
 	job->run.call = call;
 	job->scripts = call->gateway->scripts;
-	error = sandbox_run(job->scripts->sandbox, run_job, job);
+	error = sandbox_run(job->scripts->sandbox, run_job, job, &refused);
 	buffer_deinit(&job->run.nested.buffer);
+	call->transaction->database = database;
 	if (!error)
 		return true;
-	if (!transaction_is_void(call->transaction))
-		transaction_rewind(call->transaction);
-	buffer_clear(&call->reply->buffer);
+	/* A void run ends with an error, and a script that catches it can go on to anything. */
+	if (refused && !transaction_is_void(call->transaction))
+		transaction_refuse(call->transaction, "%s", error);
+	call->reply->buffer.n = reply_bytes;
 	reply_error(call->reply, "%s", error);
 	return false;
 }
 
-/* Returns false after replying with an error. */
+/* Returns false after a refusal. */
 static bool take_source(const struct call *call, struct slice source, struct job *job) {
 	if (source.n > REDIS_SCRIPT_BYTES_MAX) {
-		reply_error(call->reply, "ERR a script can have at most 16 KiB; pass data in its arguments");
+		transaction_refuse(call->transaction,
+				   "REFUSED a script can have at most 16 KiB; pass data in its arguments");
 		return false;
 	}
 	job->source = source;
@@ -152,9 +158,10 @@ static void load(const struct call *call) {
 	if (job.script)
 		reply_text(call->reply, job.hash);
 	else
-		reply_error(call->reply,
-			    "ERR the cache is full with 1024 scripts that were used in the last minute; pass "
-			    "changing values as arguments, or use EVAL");
+		transaction_refuse(
+			call->transaction,
+			"REFUSED the cache is full with 1024 scripts that were used in the last minute; pass "
+			"changing values as arguments, or use EVAL");
 }
 
 static void script(const struct call *call) {
@@ -167,13 +174,13 @@ static void script(const struct call *call) {
 		for (size_t i = 2; i < request->n; i++)
 			reply_integer(call->reply, find(call->gateway->scripts, request->words[i]) != NULL);
 	} else {
-		command_refuse_word(call, 1, "LOAD with a script, and EXISTS with hashes");
+		command_refuse_subcommand(call, "LOAD with a script, and EXISTS with hashes");
 	}
 }
 
 const struct command script_commands[] = {
-	{"evalsha", eval, 3, 0, COMMAND_SINGLE_KEY},
-	{"eval", eval, 3, 0, COMMAND_SINGLE_KEY},
+	{"evalsha", eval, 3, 0, COMMAND_SINGLE_KEY | COMMAND_STATELESS},
+	{"eval", eval, 3, 0, COMMAND_SINGLE_KEY | COMMAND_STATELESS},
 	{"script", script, 2, 0, 0},
 	{0},
 };

@@ -61,8 +61,8 @@ static void sentinel(const struct call *call) {
 		   (slice_is(what, "sentinels") || slice_is(what, "replicas") || slice_is(what, "slaves"))) {
 		reply_array(call->reply, 0);
 	} else {
-		command_refuse_word(call, 1,
-				    "MASTERS, and with a name GET-MASTER-ADDR-BY-NAME, MASTER, SENTINELS and REPLICAS");
+		command_refuse_subcommand(
+			call, "MASTERS, and with a name GET-MASTER-ADDR-BY-NAME, MASTER, SENTINELS and REPLICAS");
 	}
 }
 
@@ -82,7 +82,9 @@ static void subscribe(const struct call *call) {
 
 	for (size_t i = 1; i < request->n; i++) {
 		if (request->words[i].n == 0 || (*request->words[i].bytes != '+' && *request->words[i].bytes != '-')) {
-			command_refuse_word(call, i, "only Sentinel's channels, so use a lock that polls");
+			transaction_refuse(call->transaction,
+					   "REFUSED lockd-redis has only Sentinel's channels, and cannot "
+					   "notify waiters; use a lock that polls");
 			return;
 		}
 	}

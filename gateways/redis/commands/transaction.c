@@ -2,15 +2,10 @@
 #include "gateways/redis/commands/transaction.h"
 #include "gateways/redis/protocol/percent.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-const char error_no_ttl[] = "ERR lockd-redis stores only locks, and a lock needs a TTL; set EX or PX, or the lock's "
-			    "timeout in the client library";
-const char error_long_ttl[] = "ERR the TTL is too long: with the allowance for clock drift, a lock can last at most 24 "
-			      "hours; set at most 19 hours and extend the lock";
-const char error_no_memory[] = "OOM lockd-redis is out of memory; nothing was changed";
 
 void transaction_clear(struct transaction *transaction) {
 	while (transaction->n_keys > 0) {
@@ -34,9 +29,31 @@ void transaction_rewind(struct transaction *transaction) {
 	}
 }
 
-void transaction_refuse(struct transaction *transaction, const char *error) {
-	if (!transaction->refusal)
-		transaction->refusal = error;
+void transaction_refuse(struct transaction *transaction, const char *format, ...) {
+	va_list arguments;
+
+	if (transaction->refusal)
+		return;
+	transaction->refusal = format;
+	va_start(arguments, format);
+	(void)vsnprintf(transaction->error, sizeof transaction->error, format, arguments);
+	va_end(arguments);
+}
+
+void transaction_refuse_no_memory(struct transaction *transaction) {
+	transaction_refuse(transaction, "OOM lockd-redis is out of memory; nothing was changed");
+}
+
+void transaction_refuse_no_ttl(struct transaction *transaction) {
+	transaction_refuse(transaction,
+			   "REFUSED lockd-redis stores only locks, and a lock needs a TTL; set EX or PX, or "
+			   "the lock's timeout in the client library");
+}
+
+void transaction_refuse_second_key(struct transaction *transaction) {
+	transaction_refuse(transaction,
+			   "REFUSED lockd-redis allows only one key in a script, a transaction or a write; "
+			   "use a separate lock for each key");
 }
 
 bool transaction_is_void(const struct transaction *transaction) {
@@ -47,17 +64,16 @@ static struct key *add(struct transaction *transaction, const char *name) {
 	struct key *key;
 
 	if (transaction->single_key && transaction->n_keys > 0) {
-		transaction_refuse(transaction, "ERR lockd-redis allows only one key in a script or a write; use a "
-						"separate lock for each key");
+		transaction_refuse_second_key(transaction);
 		return NULL;
 	}
 	if (transaction->n_keys == REDIS_KEYS_MAX) {
-		transaction_refuse(transaction, "ERR lockd-redis reads at most 64 keys at once; split the command");
+		transaction_refuse(transaction, "REFUSED lockd-redis reads at most 64 keys at once; split the command");
 		return NULL;
 	}
 	key = calloc(1, sizeof *key);
 	if (!key) {
-		transaction_refuse(transaction, error_no_memory);
+		transaction_refuse_no_memory(transaction);
 		return NULL;
 	}
 	memcpy(key->name, name, strlen(name) + 1);
@@ -71,8 +87,9 @@ struct key *transaction_open(struct transaction *transaction, struct slice name)
 	struct key *key = NULL;
 
 	if (n >= sizeof lock || !percent_encode(name, lock + n, sizeof lock - n)) {
-		transaction_refuse(transaction, "ERR the key is too long: a lock name has at most 512 bytes, including "
-						"the prefix and 3 for each binary byte; use a hash of the key");
+		transaction_refuse(transaction,
+				   "REFUSED the key is too long: a lock name has at most 512 bytes, including "
+				   "the prefix and 3 for each binary byte; use a hash of the key");
 		return NULL;
 	}
 	for (size_t i = 0; !key && i < transaction->n_keys; i++)
@@ -89,9 +106,8 @@ struct key *transaction_read(struct transaction *transaction, struct slice name)
 	struct key *key = transaction_open(transaction, name);
 
 	/* A command that would also change a held key gains nothing from predicting a free one. */
-	if (!key || (key->state != KEY_TAKEN && !(key->predicted && key->state == KEY_FREE)))
+	if (!key || !key->predicted || key->state != KEY_FREE)
 		return key;
-	key->state = KEY_UNREAD;
 	transaction->incomplete = true;
 	return NULL;
 }
@@ -105,16 +121,27 @@ struct key *transaction_inspect(struct transaction *transaction, struct slice na
 	return NULL;
 }
 
+struct key *transaction_inspect_ttl(struct transaction *transaction, struct slice name) {
+	struct key *key = transaction_inspect(transaction, name);
+
+	if (!key || !key->exists || key_left_ms(key) != 0)
+		return key;
+	/* The lease is about to expire, or a node other than the leader has answered. */
+	key->state = KEY_UNREAD;
+	transaction->incomplete = true;
+	return NULL;
+}
+
 bool transaction_set(struct transaction *transaction, struct key *key, struct slice value, int64_t ttl_ms) {
 	char encoded[LIMIT_VALUE_BYTES_MAX + 1];
 
 	if (!percent_encode(value, encoded, sizeof encoded))
-		transaction_refuse(transaction, "ERR the value is too long: a lock's value has at most 4096 bytes, "
+		transaction_refuse(transaction, "REFUSED the value is too long: a lock's value has at most 4096 bytes, "
 						"including 3 for each binary byte; keep data in Redis");
 	buffer_clear(&key->new_value);
 	buffer_append(&key->new_value, value.bytes, value.n);
 	if (key->new_value.failed)
-		transaction_refuse(transaction, error_no_memory);
+		transaction_refuse_no_memory(transaction);
 	key->exists = key->written = true;
 	key->new_ttl_ms = ttl_ms;
 	return !transaction_is_void(transaction);
@@ -143,13 +170,14 @@ enum key_change transaction_finish(struct transaction *transaction) {
 	if (change == CHANGE_NONE)
 		return CHANGE_NONE;
 	if (key->state == KEY_FOREIGN)
-		transaction_refuse(transaction, "ERR the lock is held by a lockd session or is in cooldown, so Redis "
-						"clients cannot change it; see 'lockctl why'");
+		transaction_refuse(transaction,
+				   "REFUSED the lock is held by a lockd session or is in cooldown, so Redis "
+				   "clients cannot change it; see 'lockctl why'");
 	else if (key->exists && key->new_ttl_ms == KEY_NO_TTL)
-		transaction_refuse(transaction, error_no_ttl);
+		transaction_refuse_no_ttl(transaction);
 	else if (change == CHANGE_UPDATE && !slice_equals(key_value(key), buffer_slice(&key->value)))
 		transaction_refuse(transaction,
-				   "ERR lockd-redis stores only locks, and cannot change the value of a held "
+				   "REFUSED lockd-redis stores only locks, and cannot change the value of a held "
 				   "one; acquire it with SET NX, and keep data in Redis");
 	return transaction->refusal ? CHANGE_NONE : change;
 }

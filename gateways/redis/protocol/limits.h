@@ -12,6 +12,10 @@ enum {
 	/* Keys in one MGET or EXISTS. */
 	REDIS_KEYS_MAX = 64,
 	REDIS_DATABASES = 65536,
+	/* Commands between MULTI and EXEC. They run without interruption, and each can be a script. */
+	REDIS_QUEUED_MAX = 16,
+	/* Unanswered commands of one connection that the gateway works on. */
+	REDIS_OVERLAPPING_MAX = 64,
 	/* A connection runs no commands while it has this much unsent output. */
 	REDIS_OUTPUT_BYTES_HIGH = 64 << 10,
 

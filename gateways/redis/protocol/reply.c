@@ -68,6 +68,13 @@ void reply_null(struct reply *reply) {
 		put_number(reply, '$', -1);
 }
 
+void reply_null_array(struct reply *reply) {
+	if (reply->resp3)
+		reply_null(reply);
+	else
+		put_number(reply, '*', -1);
+}
+
 void reply_array(struct reply *reply, size_t n) {
 	put_number(reply, '*', (int64_t)n);
 }

@@ -19,6 +19,7 @@ void reply_text(struct reply *reply, const char *text);
 /* Writes a number as a string. */
 void reply_decimal(struct reply *reply, uint64_t number);
 void reply_null(struct reply *reply);
+void reply_null_array(struct reply *reply);
 
 /* The caller then writes the `n` elements, or the `n` pairs of a map. */
 void reply_array(struct reply *reply, size_t n);

@@ -24,7 +24,7 @@ fencing='REDIS/What Redis clients still lack'
 start() {
 	# shellcheck disable=SC1090 # The block comes from the page.
 	. "$1" >out 2>&1 || fail "$1"
-	for _ in {1..600}; do
+	for ((i = 0; i < 10 * patience; i++)); do
 		grep -qs 'listening on' "$2" && return
 		sleep 0.1
 	done

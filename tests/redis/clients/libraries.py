@@ -77,6 +77,16 @@ def test_on_lockd():
         check_libraries(gateway)
 
 
+def test_laravel_gets_the_lock_or_an_exception():
+    """Laravel's scheduler locks for 24 hours, and its unique jobs set no TTL."""
+    with Gateway() as gateway, all_drivers([gateway]) as drivers:
+        for driver in drivers:
+            if driver.library.startswith("laravel"):
+                expect(driver, driver.acquire("first", f"day-{driver.library}", 24 * 3600), "yes")
+                answer = driver.acquire("first", f"unique-{driver.library}", 0)
+                assert answer.startswith("error") and "needs a TTL" in answer, f"{driver.library}: {answer}"
+
+
 def test_tooz_own_tests():
     with Gateway() as gateway:
         passed, failed = run_tooz_tests(gateway)

@@ -1,0 +1,75 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Commands on one connection overlap if their keys differ, and keep the order of each key and of all replies."""
+import json
+import random
+import socket
+
+from fixture import HOUR_MS, RELEASE, SELECTED, Gateway, RedisServer, start_cluster
+from processes import frozen, run_tests
+from resp import encode
+
+LOCK = ("NX", "PX", HOUR_MS)
+
+
+def applied():
+    return json.loads(cluster.lockctl("status", "--json"))["nodes"][0]["applied"]
+
+
+def test_random_pipelines_agree_with_redis():
+    server = RedisServer()
+    for seed in range(5):
+        choose = random.Random(seed)
+
+        def commands():
+            key, other, value = f"{seed} {choose.randrange(8)}", f"{seed} {choose.randrange(8)}", choose.choice("ab")
+            return choose.choice([[("SET", key, value, *LOCK)], [("EVAL", RELEASE, 1, key, value)], [("GET", key)],
+                                  [("DEL", key)], [("PEXPIRE", key, HOUR_MS)]] * 8 +
+                                 [[("MGET", key, other)], [("PING", key)], [("SELECT", choose.randrange(2))],
+                                  [("MULTI",), ("GET", key), ("DEL", key), ("EXEC",)]])
+
+        pipeline = [words for _ in range(500) for words in commands()]
+        with gateway.connect() as ours, server.connect() as theirs:
+            assert ours.pipeline(*pipeline) == theirs.pipeline(*pipeline), f"seed {seed}"
+
+
+def test_acquires_share_commits():
+    with gateway.connect() as redis:
+        assert redis("SET", "first", "v", *LOCK) == "OK"
+        before = applied()
+        with frozen(*cluster.nodes):
+            redis.socket.sendall(b"".join(encode("SET", f"shared {i}", "v", *LOCK) for i in range(60)))
+            gateway.await_idle()
+        assert [redis.receive() for _ in range(60)] == ["OK"] * 60
+        assert applied() - before < 60
+
+
+def test_acquire_for_a_minute_takes_one_commit():
+    with gateway.connect() as redis:
+        for ttl, commits in (60000, 1), (HOUR_MS, 2):
+            before = applied()
+            assert redis("SET", f"commits {ttl}", "v", "NX", "PX", ttl) == "OK"
+            assert applied() - before == commits, ttl
+            assert redis("DEL", f"commits {ttl}") == 1
+
+
+def test_half_closed_pipeline_releases_its_own_locks():
+    keys = [f"own {i}" for i in range(100)]
+    with gateway.connect() as redis:
+        redis.socket.sendall(b"".join([encode("SET", key, "v", *LOCK) for key in keys] +
+                                      [encode("DEL", key) for key in keys]))
+        redis.socket.shutdown(socket.SHUT_WR)
+        assert redis.input.read() == b"+OK\r\n" * 100 + b":1\r\n" * 100
+
+
+def test_large_replies_keep_their_order():
+    """Each reply exceeds the limit above which only the oldest command of a connection runs."""
+    script = "redis.call('get', KEYS[1]) local s = ARGV[1] for i = 1, 8 do s = s .. s end return s"
+    texts = [b"%900d" % i for i in range(70)]
+    with gateway.connect() as redis:
+        assert redis.pipeline(*(("EVAL", script, 1, i, text) for i, text in enumerate(texts))) == \
+            [text * 256 for text in texts]
+
+
+cluster = start_cluster()
+with Gateway() as gateway:
+    run_tests(globals(), SELECTED)
