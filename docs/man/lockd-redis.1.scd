@@ -17,7 +17,7 @@ It is an ordinary client of the cluster and stores no data. Several instances ca
 lock. By default, it listens on 127.0.0.1:7379 and serves only clients on its own host. The cluster must use state
 machine version 11 or later.
 
-_/usr/local/share/doc/lockd/REDIS.md_ lists the tested libraries and explains how to move a program.
+_/usr/local/share/doc/lockd/REDIS.md_ lists the libraries that work and explains how to move a program.
 
 # OPTIONS
 
@@ -35,6 +35,9 @@ _/usr/local/share/doc/lockd/REDIS.md_ lists the tested libraries and explains ho
 *--prefix* _TEXT_
 	The prefix of the lock names, of at most 256 bytes. Default: _redis/_. Instances with different prefixes serve
 	different locks, so give all instances of an application the same one.
+
+*--drift-allowance* _PERCENT_
+	How much longer than its TTL a key lasts, from 1 to 100. Default: 1. Give all instances the same value. See *KEYS*.
 
 *--master-name* _NAME_
 	The name that *SENTINEL MASTERS* reports. Default: _mymaster_.
@@ -76,37 +79,45 @@ _/usr/local/share/doc/lockd/REDIS.md_ lists the tested libraries and explains ho
 The key _KEY_ in database _N_ is the lock _redis/N/KEY_. It is held as a lease by name (*lockd_lease_acquire*(3)), whose
 value is the key's value. In both, control characters, invalid UTF-8 and the percent sign are written as _%XX_.
 
-A lease lasts longer than the requested TTL, because it includes the cluster's allowance for clock drift. With the
-default settings, it lasts about 1.23 times as long, and at least 3 seconds. *TTL* and *PTTL* subtract the allowance.
+A lease lasts longer than the requested TTL, to allow for clock drift: by *--drift-allowance* and 2 ms, or by the
+cluster's allowance if that is larger and _drift-ppm_ is above its default. The allowance is at most half of the distance
+from the TTL to 24 hours. *TTL* and *PTTL* subtract it. A lease lasts at least 3 seconds.
 
 A lock that a session holds, or that is in cooldown, exists as a key, but Redis clients cannot change it. A lock that a
 session has only cached is recalled by an attempt to acquire it.
 
-Each command or script runs against one linearizable read of its key, and then makes at most one conditional change. If
+Each command, script or transaction runs against one linearizable read of its key, and then makes at most one conditional change. If
 the lock has changed in between, the command runs again.
 An uncontended acquire or release skips the read, because the condition of its change has the same effect.
+
+Up to 64 commands of one connection run at once. Their replies keep their order, and so do the commands on one key.
+Unlike in Redis, commands on different keys can take effect in any order. A command that has several keys or changes the
+connection's state, such as *SELECT* or *EXEC*, runs after all earlier ones and before all later ones.
 
 # COMMANDS
 
 ## Locks
 
-*SET* _key_ _value_ [*NX* | *XX*] *EX* _seconds_ | *PX* _milliseconds_
-	Acquires a free lock. Without *NX*, it changes the TTL of a held lock that has the same value. It never waits.
+*SET* _key_ _value_ [*NX* | *XX* | *IFEQ* _old_ | *IFNE* _old_] [*GET*] *EX* _seconds_ | *PX* _milliseconds_ | *KEEPTTL*
+	Acquires a free lock, or changes the TTL of a held lock that has the same value. It never waits.
 
 *SETEX*, *PSETEX*
-	Like *SET* without *NX*.
+	Like *SET* without a condition.
 
-*SETNX*
-	Works only in a script that goes on to set a TTL. The same applies to *SET* without a TTL.
+*SETNX*, *MSET*, *MSETNX*
+	Work for one key, in a script or transaction that goes on to set a TTL. The same applies to *SET* without a TTL.
 
-*GET*, *MGET*, *EXISTS*, *TTL*, *PTTL*
+*GET*, *MGET*, *GETRANGE*, *STRLEN*, *EXISTS*, *TYPE*, *TTL*, *PTTL*
 	Read locks. Several keys are not read at one instant.
 
-*EXPIRE*, *PEXPIRE*
-	Lengthen or shorten the TTL. A TTL of 0 or less releases the lock. They take no options.
+*EXPIRE*, *PEXPIRE* _key_ _time_ [*NX* | *XX* | *GT* | *LT*]
+	Lengthen or shorten the TTL. A TTL of 0 or less releases the lock.
 
-*DEL*, *UNLINK*
+*DEL*, *UNLINK*, *GETDEL*
 	Release one lock. As in Redis, they do not check who holds it.
+
+*DELEX* _key_ [*IFEQ* _value_ | *IFNE* _value_], *DELIFEQ* _key_ _value_
+	Release a lock if its value meets the condition.
 
 *LOCKD.TOKEN* _key_ _value_
 	Returns the fencing token as a decimal string if the key has this value. Returns nil otherwise, and if the lock has
@@ -117,22 +128,28 @@ An uncontended acquire or release skips the read, because the condition of its c
 *EVAL*, *EVALSHA*, *SCRIPT LOAD*, *SCRIPT EXISTS*
 	See *SCRIPTS*.
 
+## Transactions
+
+*MULTI*, *EXEC*, *DISCARD*
+	Run commands and scripts on one key as one step. A transaction can also contain *PING* and *ECHO*.
+
+*WATCH*, *UNWATCH*
+	Make *EXEC* fail if the transaction's key has changed. If the key exists neither at *WATCH* nor at *EXEC*, the
+	transaction is refused, because the cluster cannot tell whether it has existed in between.
+
 ## Connections
 
-*AUTH*, *HELLO*, *SELECT*, *QUIT*
+*AUTH*, *HELLO*, *SELECT*, *ECHO*, *QUIT*
 	As in Redis. See *USERS*.
 
 *PING*
 	Fails while the instance is cut off from the cluster; see *FAILOVER*.
 
-*CLIENT SETNAME*, *CLIENT SETINFO*
+*CLIENT ID*, *CLIENT SETNAME*, *CLIENT SETINFO*
 	The name becomes the label of the connection's locks. *SETINFO* has no effect.
 
 *INFO*, *ROLE*
 	Report a Redis 7.0.0 master without replicas. *INFO* always returns all sections.
-
-*MULTI*
-	Transactions are refused: every command up to *EXEC* or *DISCARD* gets an error and has no effect.
 
 ## Sentinel
 
@@ -150,15 +167,15 @@ Any other command gets an error, and the connection stays open.
 
 # SCRIPTS
 
-Scripts are Lua 5.1 source text. They can call the commands under *Locks*, on one key. Unlike in Redis, a script that
-fails changes nothing. The environment is read-only and has only these names:
+Scripts are Lua 5.1 source text. They can call *SELECT* and the commands under *Locks*, on one key. The environment is
+read-only and has only these names:
 
 [[ *Table*
 :< *Members*
 |  globals
 :  KEYS, ARGV, assert, error, ipairs, next, pairs, pcall, select, tonumber, tostring, type, unpack (without a range)
 |  redis
-:  call, pcall, error_reply, status_reply
+:  call, pcall, error_reply, status_reply, replicate_commands
 |  math
 :  abs, ceil, floor, huge, max, min
 |  string
@@ -166,7 +183,8 @@ fails changes nothing. The environment is read-only and has only these names:
 |  table
 :  concat, getn, insert (without a position)
 
-A script cannot catch the errors for a missing TTL, a new value for a held lock, a second key or an exceeded limit.
+A script that uses anything else, or that causes any other refusal, ends with _REFUSED_ and changes nothing. It cannot
+catch that error. As in Redis, a script that fails by its own error keeps the changes that it has made.
 
 Each instance has its own script cache, which is empty after a restart. Libraries send the script again when they get
 _NOSCRIPT_.
@@ -181,8 +199,10 @@ seconds, or once a minute if the access rules deny it. A cut-off instance names 
 closes each connection whose command gets no answer, so that clients move to another instance. It serves Sentinel
 clients again as soon as the cluster answers.
 
-If a client has closed its connection, the instance does not shorten a TTL for it. It also releases a lock that is
-granted to such a client after more than half a second.
+A client that has closed its connection, or only its sending side, may have continued on another instance. Its remaining
+commands therefore change only a lock that was last acquired or extended on the same connection, or clearly before the
+command was sent. They acquire a lock only within half a second. A lock that was granted stays held for its TTL, even if
+its client never got the reply.
 
 A client that waits for Sentinel to announce a new master, such as Jedis, needs a TCP load balancer instead.
 
@@ -202,10 +222,17 @@ commands need none. Protect bearer tokens on the network with *--server-cert*.
 
 An error reply begins with one of these codes, and names the cause and the remedy.
 
+*REFUSED*
+	Redis would have executed the command, but *lockd-redis* does not, for example because a lock has no TTL or
+	exceeds a limit. Nothing was changed.
+
+*UNCERTAIN*
+	The cluster did not confirm a change, which may or may not have taken effect. Do not rely on the lock. An unknown
+	outcome is never reported as nil.
+
 *ERR*
-	The command is invalid, unsupported or over a limit, and has changed nothing. The exception is the message _the
-	command may or may not have taken effect_: the cluster did not confirm a change, so do not rely on the lock. An
-	unknown outcome is never reported as nil.
+	Redis would reject the command too, or the command, subcommand or option is unknown to *lockd-redis*. The error
+	then begins with the same words as in Redis.
 
 *CLUSTERDOWN*
 	The cluster is unreachable or has no quorum. Nothing was changed.
@@ -214,7 +241,8 @@ An error reply begins with one of these codes, and names the cause and the remed
 	The instance is cut off from the cluster, so the client should ask the next Sentinel for the master.
 
 *TRYAGAIN*
-	The lock kept changing while the command ran. Nothing was changed.
+	The lock kept changing while the command ran, the cluster is in the waiting period after a recovery, or the
+	instance is closing the connection. Nothing was changed.
 
 *DENIED*
 	The client is on another host, and neither *--visitors* nor *--open* is given.
@@ -229,9 +257,12 @@ An error reply begins with one of these codes, and names the cause and the remed
 	The script is not in this instance's cache.
 
 *EXECABORT*, *NOPROTO*, *OOM*
-	A transaction, a protocol version other than 2 or 3, or a lack of memory.
+	A transaction with an earlier error, a protocol version other than 2 or 3, or a lack of memory.
 
 A malformed or oversized request gets _ERR Protocol error_, and its connection is closed.
+
+Each error that Redis would not have given is logged as a warning, with the client's address and the lock's name if the
+command got that far. The log has at most one line in 10 seconds for each kind of error, and counts the omitted ones.
 
 # LIMITS
 
@@ -242,13 +273,15 @@ A malformed or oversized request gets _ERR Protocol error_, and its connection i
 |  Value
 :  4096 bytes, counted in the same way
 |  TTL
-:  24 hours including the allowance for clock drift, which leaves about 19 hours by default
+:  24 hours
 |  Databases
 :  0 to 65535
 |  Keys in a command
 :  64 in *MGET* and *EXISTS*, otherwise 1
 |  Request
 :  128 KiB and 255 arguments; 4 KiB for an inline command
+|  Transaction
+:  16 commands and 128 KiB
 |  Script
 :  16 KiB of source text
 |  One run of a script

@@ -33,6 +33,7 @@ struct lockd_lease_change {
 	const char *value;
 	uint64_t ttl_version;
 	uint32_t ttl_ms;
+	uint64_t flags;
 };
 
 enum lockd_status lockd_lease_acquire(struct lockd_client *client, const struct lockd_lease_request *request,
@@ -98,7 +99,8 @@ _wait_ms_
 	The maximum time in the queue, *LOCKD_TRY* or *LOCKD_FOREVER*. Make _timeout_ms_ longer than this.
 
 _value_, _flags_, _delay_ms_, _hold_ms_
-	As in *lockd_acquire_with*(3). The flags are *LOCKD_UNLESS_RESTING* and, for gateways, *LOCKD_LEASE_RELAYED*.
+	As in *lockd_acquire_with*(3). The flags are *LOCKD_UNLESS_RESTING* and, for gateways, *LOCKD_LEASE_RELAYED* and
+	*LOCKD_LEASE_ONCE*.
 
 _label_
 	A text that is shown with the holder.
@@ -120,7 +122,7 @@ returns *LOCKD_QUEUED* and stays in the queue. Repeat the call at once, or withd
 *lockd_lease_withdraw*() removes the request with this ID from the queue, or releases its lease. It also succeeds if
 there is neither. Call it whenever you give up after *LOCKD_QUEUED* or *LOCKD_DEADLINE*, and do not use the ID again.
 For one to two minutes, an acquire with that ID returns *LOCKD_CANCELLED*, even one that was sent earlier. A node forgets
-the ID sooner if it restarts or sees more than 8,192 further withdrawals.
+the ID sooner if it restarts or sees more than 32,768 further withdrawals.
 
 A request that is neither repeated nor withdrawn keeps its position for the *queue TTL*, which is the shorter of _ttl_ms_
 and the default TTL. If it is granted the lock, a call must claim the grant within the *claim period*: 2 s, or two thirds
@@ -174,6 +176,18 @@ for the pointer that a running _done_ callback has received, and *lockd_look*(3)
 with a nonzero _ttl_version_ fails with *LOCKD_MISMATCH* if it would change a lease that has another version, so a
 delayed request cannot undo a later one. With 0, the library reads the version first.
 
+*LOCKD_LEASE_ONCE* is for a gateway whose callers can see each other's changes. The call takes effect at most once,
+however often the library has to send it, and the library never undoes it. *LOCKD_STALE* means that the outcome is
+unknown. The leader recognizes a copy for one to two minutes, unless it has restarted or has applied more than 32,768
+further changes. Nodes of version 0.3.0 or earlier ignore the flag.
+
+- An acquire must be a try-lock without an ID. It takes one commit if its TTL is at most 75 s. After *LOCKD_DEADLINE*,
+  it can hold the lock for that TTL.
+- An update needs a _ttl_version_, and gets *LOCKD_MISMATCH* for any other version, or while another change of the lease
+  is being committed. With *LOCKD_LEASE_RELEASE* as well, it releases the lease instead, and takes no TTL or value.
+
+A lease has version 1 until its grant is claimed. Such a grant can end long before its TTL.
+
 *lockd_lease_ttl_for*() serves callers that rely on their whole TTL. It adds the allowance for clock drift to _valid_ms_,
 and returns a TTL that gives a _lease_ms_ of at least _valid_ms_. The result is never below the cluster's minimum TTL,
 but can exceed its maximum. *lockd_lease_valid_for*() is the inverse, rounded down. Neither function blocks, and both
@@ -201,6 +215,9 @@ _ret_call_. The grant becomes unclaimed again, unless another call has found it 
 
 *LOCKD_MISMATCH*
 	The _ttl_version_ of an update is outdated. The lease was not changed.
+
+*LOCKD_STALE*
+	A call with *LOCKD_LEASE_ONCE* was sent again, and may or may not have taken effect.
 
 *LOCKD_DEADLINE*
 	The outcome is unknown, and the call can be repeated. The library withdraws an acquire without an ID in the
