@@ -61,6 +61,7 @@ struct asker {
 	bool promises_nothing; /* it is deferred or an ABANDON, so the reply must not report a lease */
 	bool clears_marks;     /* applying it resets the session's LATE marks */
 	uint64_t renews;       /* the session whose timer counts this renewal as waiting; 0: none */
+	uint64_t changes;      /* the session whose timer counts this command as pending; 0: none */
 };
 /* Counts the request as pending until asker_settle(), whether or not the client is still there by then. */
 struct asker asker_admit(struct node *node, struct client *client, uint64_t id, size_t bytes);

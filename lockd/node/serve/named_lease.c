@@ -10,6 +10,7 @@
 #include "lockd/state/locks/named_lease.h"
 
 #include <lockd/status.h>
+#include <string.h>
 
 uint32_t named_lease_version(const Command__Lease *lease) {
 	return lease->action == COMMAND__LEASE__ACTION__ABANDON || lease->ttl_version > 0 || lease->set_value
@@ -139,6 +140,28 @@ void named_lease_serve_keep_alive(struct replica *replica, const struct query *q
 	named_lease_reply(replica, &query->asker, query->session);
 }
 
+/* Pending commands end with the leadership, so the key of an admitted acquire includes the group and the term. */
+static void admission_key(const struct replica *replica, const Client__Request *request, uint64_t ret_key[2]) {
+	_Static_assert(2 * sizeof *ret_key == LIMIT_NONCE_BYTES, "a key is as long as a nonce");
+	memcpy(ret_key, request->lease_once.data, LIMIT_NONCE_BYTES);
+	ret_key[0] ^= replica->status.term;
+	ret_key[1] ^= replica->group;
+}
+
+static bool was_admitted(const struct replica *replica, const Client__Request *request) {
+	uint64_t key[2];
+
+	admission_key(replica, request, key);
+	return recent_nonces_contain(&replica->node->admitted, (uint8_t *)key, replica->node->clocks.mono);
+}
+
+static void note_admitted(struct replica *replica, const Client__Request *request) {
+	uint64_t key[2];
+
+	admission_key(replica, request, key);
+	recent_nonces_add(&replica->node->admitted, (uint8_t *)key, replica->node->clocks.mono);
+}
+
 /* Decides whether a command that must take effect at most once is answered without the log, and with which status. */
 static bool answers_once(const struct replica *replica, const Client__Request *request, int *ret_status) {
 	state_session_id id = state_find_lease(replica->state, request->lease);
@@ -156,11 +179,16 @@ static bool answers_once(const struct replica *replica, const Client__Request *r
 		*ret_status = releases ? LOCKD_OK : LOCKD_STALE;
 		return releases || id == 0;
 	}
-	/* The state machine ignores the version of a release, and of an update to the current TTL. A renewal, update or
-	 * release that is admitted but not applied is about to change the version. */
+	/* If the pending copy is refused, this one could take the lock after the caller has been told HELD. */
+	if (was_admitted(replica, request)) {
+		*ret_status = LOCKD_BUSY;
+		return true;
+	}
+	/* The state machine ignores the version of a release, and of an update to the current TTL. Any command for the
+	 * lease that is admitted but not applied may be about to change the version. */
 	*ret_status = LOCKD_MISMATCH;
 	return request->lease_version > 0 && timer && state_get_session(replica->state, id, &session) &&
-	       (session.ttl_version != request->lease_version || timer->waiting > 0);
+	       (session.ttl_version != request->lease_version || timer->commands > 0);
 }
 
 bool named_lease_admit(struct replica *replica, node_connection connection, uint64_t id,
@@ -202,10 +230,14 @@ bool named_lease_admit(struct replica *replica, node_connection connection, uint
 bool named_lease_restarts_timer(struct replica *replica, const Client__Request *request, struct asker *asker) {
 	const Command__Lease *lease = request->lease;
 	bool is_conditional = is_once(request) && request->lease_version > 0;
-	state_session_id session =
-		is_plain_renewal(lease) || is_conditional ? state_find_lease(replica->state, lease) : 0;
+	state_session_id session = state_find_lease(replica->state, lease);
 
-	asker->renews = session > 0 && lease_expect_renewal(replica, session) ? session : 0;
+	if (is_once(request) && lease->action == COMMAND__LEASE__ACTION__ACQUIRE)
+		note_admitted(replica, request);
+	if (session > 0 && lease_expect_command(replica, session))
+		asker->changes = session;
+	if (session > 0 && (is_plain_renewal(lease) || is_conditional) && lease_expect_renewal(replica, session))
+		asker->renews = session;
 	if (lease->action == COMMAND__LEASE__ACTION__RELEASE || lease->action == COMMAND__LEASE__ACTION__DECLARE)
 		return false;
 	asker->promises_nothing = lease->deferred || lease->action == COMMAND__LEASE__ACTION__ABANDON;

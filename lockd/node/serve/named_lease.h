@@ -26,7 +26,8 @@ void named_lease_serve_keep_alive(struct replica *replica, const struct query *q
 bool named_lease_admit(struct replica *replica, node_connection connection, uint64_t id,
 		       const Client__Request *request);
 
-/* Whether the lease's timer restarts when the command succeeds. Describes the command in `asker`. */
+/* Whether the lease's timer restarts when the command succeeds. Records the command as pending, and describes
+ * it in `asker`. */
 bool named_lease_restarts_timer(struct replica *replica, const Client__Request *request, struct asker *asker);
 
 /* Replies after the timer of a lease that holds its lock has been restarted. */

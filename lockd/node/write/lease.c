@@ -183,6 +183,22 @@ void lease_expect_ttl(struct replica *replica, state_session_id session) {
 		lease_hear(lease, leases_clock(replica));
 }
 
+bool lease_expect_command(const struct replica *replica, state_session_id session) {
+	struct lease *lease = lease_find(&replica->leases, session);
+
+	if (!lease || lease->commands == LEASE_COMMANDS_MAX)
+		return false;
+	lease->commands++;
+	return true;
+}
+
+void lease_settle_command(const struct replica *replica, state_session_id session) {
+	struct lease *lease = lease_find(&replica->leases, session);
+
+	if (lease && lease->commands > 0)
+		lease->commands--;
+}
+
 bool lease_expect_renewal(const struct replica *replica, state_session_id session) {
 	struct lease *lease = lease_find(&replica->leases, session);
 

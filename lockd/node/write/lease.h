@@ -66,6 +66,10 @@ void lease_expect_claim(struct replica *replica, state_session_id session);
 /* A change of the TTL was admitted. */
 void lease_expect_ttl(struct replica *replica, state_session_id session);
 
+/* A command for the lease was admitted. Returns whether lease_settle_command() must follow. */
+bool lease_expect_command(const struct replica *replica, state_session_id session);
+void lease_settle_command(const struct replica *replica, state_session_id session);
+
 /* A renewal was admitted. The lease does not expire while the renewal waits for a stalled disk. Returns whether
  * lease_settle_renewal() must follow. */
 bool lease_expect_renewal(const struct replica *replica, state_session_id session);

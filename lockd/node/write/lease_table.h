@@ -17,6 +17,7 @@
 enum {
 	LEASE_QUARTERS = 4,
 	LEASE_BLOCK_LEASES = 512,
+	LEASE_COMMANDS_MAX = 63,
 };
 
 #define LEASE_NEVER UINT64_MAX
@@ -30,6 +31,7 @@ struct lease {
 	uint32_t place;
 	bool barred : 1;   /* not renewed: by an operator, or until it has given back what was taken from it */
 	bool detached : 1; /* over: what it held waits for its heir */
+	unsigned commands : 6; /* for a lease by name, admitted and not applied yet; at most LEASE_COMMANDS_MAX */
 	uint8_t waiting;   /* renewals and conditional changes of a lease by name, admitted and not applied yet */
 	uint8_t quarters; /* last mark put into the log, applied or not: LATE 1–3, EXPIRE 4, RENEWED 0 */
 	uint8_t batch;    /* leases.batch of the last LATE or EXPIRE */

@@ -267,6 +267,8 @@ static void pending_settle(struct replica *replica, const struct state_outcome *
 		pendings->applied = pending->ticket;
 	} else {
 		asker_settle(replica->node, &pending->asker);
+		if (pending->asker.changes)
+			lease_settle_command(replica, pending->asker.changes);
 		if (pending->asker.renews)
 			lease_settle_renewal(replica, pending->asker.renews, pending->arrived);
 		if (pending->kind == PENDING_DEED || pending->kind == PENDING_SYNC)

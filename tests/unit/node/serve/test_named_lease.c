@@ -69,17 +69,21 @@ static void assert_held_for_ms(raft_usec ms) {
 }
 
 /* Returns the ID of the request. */
+static uint64_t send_request(Client__Request *request, Command__Lease *lease) {
+	lease->name = cluster_bytes("lock");
+	request->body_case = CLIENT__REQUEST__BODY_LEASE;
+	request->lease = lease;
+	request->group = lock_group();
+	cluster_request(&cluster, leader, CONNECTION, ++last_id, request);
+	cluster_settle(&cluster);
+	return last_id;
+}
+
 static uint64_t send_lease(Command__Lease *lease, uint64_t call) {
 	Client__Request request = CLIENT__REQUEST__INIT;
 
-	lease->name = cluster_bytes("lock");
-	request.body_case = CLIENT__REQUEST__BODY_LEASE;
-	request.lease = lease;
 	request.call = call;
-	request.group = lock_group();
-	cluster_request(&cluster, leader, CONNECTION, ++last_id, &request);
-	cluster_settle(&cluster);
-	return last_id;
+	return send_request(&request, lease);
 }
 
 static struct result take(uint64_t id) {
@@ -183,7 +187,7 @@ static void commit_one_round(void) {
 		struct cluster_node *follower = cluster_node(&cluster, node);
 		struct node_event saved = {.kind = NODE_SAVED, .group = CLUSTER_GROUP};
 
-		if (node == leader)
+		if (node == leader || follower->n_saves == 0)
 			continue;
 		while (follower->n_saves > 0) {
 			saved.seq = follower->saves[0].save.seq;
@@ -496,6 +500,239 @@ static void test_named_lease__withdrawals_are_bounded_by_number_and_time(void **
 	recent_nonces_deinit(&withdrawals);
 }
 
+/* ---- Calls that take effect at most once ------------------------------------------------------------------------ */
+
+/* Requests with the same `call` are copies of each other. */
+static uint64_t send_once(uint8_t call, Command__Lease *lease, uint64_t version) {
+	Client__Request request = CLIENT__REQUEST__INIT;
+	uint8_t nonce[LIMIT_NONCE_BYTES] = {call, 1};
+
+	request.lease_once = (ProtobufCBinaryData){sizeof nonce, nonce};
+	request.lease_version = version;
+	if (lease->action == COMMAND__LEASE__ACTION__ACQUIRE)
+		lease->nonce = request.lease_once;
+	return send_request(&request, lease);
+}
+
+static uint64_t send_acquire_once(uint8_t call, uint32_t ttl_ms) {
+	Command__Lease lease = COMMAND__LEASE__INIT;
+
+	lease.action = COMMAND__LEASE__ACTION__ACQUIRE;
+	lease.ttl_ms = ttl_ms;
+	return send_once(call, &lease, 0);
+}
+
+/* A TTL of 0 releases the lease. */
+static uint64_t send_change_once(uint8_t call, struct result held, uint32_t ttl_ms) {
+	Command__Lease lease = COMMAND__LEASE__INIT;
+
+	lease.action = ttl_ms > 0 ? COMMAND__LEASE__ACTION__RENEW : COMMAND__LEASE__ACTION__RELEASE;
+	lease.token = held.token;
+	lease.ttl_version = ttl_ms > 0 ? held.ttl_version : 0;
+	lease.ttl_ms = ttl_ms;
+	return send_once(call, &lease, held.ttl_version);
+}
+
+static struct result acquire_once(uint8_t call, uint32_t ttl_ms) {
+	return take(send_acquire_once(call, ttl_ms));
+}
+
+static struct result update_once(uint8_t call, struct result held, uint32_t ttl_ms) {
+	return take(send_change_once(call, held, ttl_ms));
+}
+
+static int release_once(uint8_t call, struct result held) {
+	return take(send_change_once(call, held, 0)).status;
+}
+
+static void fail_over(void) {
+	replace_leader();
+	advance_ms(100);
+	cluster_hello(&cluster, leader, CONNECTION);
+}
+
+static void test_named_lease__once_takes_one_commit_up_to_a_limit(void **unused) {
+	raft_index before;
+
+	(void)unused;
+	start(1);
+	before = applied();
+	assert_int_equal(acquire_once(1, LIMIT_LEASE_ONE_COMMIT_TTL_MS).ttl_ms, LIMIT_LEASE_ONE_COMMIT_TTL_MS);
+	assert_int_equal(count_commands(before, COMMAND__COMMAND__BODY__NOT_SET), 1);
+	assert_held_for_ms(LIMIT_LEASE_ONE_COMMIT_TTL_MS);
+
+	assert_int_equal(acquire_once(2, LIMIT_LEASE_ONE_COMMIT_TTL_MS + 1).ttl_ms, 0);
+	assert_int_equal(acquire_once(2, LIMIT_LEASE_ONE_COMMIT_TTL_MS + 1).ttl_ms, LIMIT_LEASE_ONE_COMMIT_TTL_MS + 1);
+	assert_held_for_ms(LIMIT_LEASE_ONE_COMMIT_TTL_MS + 1);
+}
+
+static void test_named_lease__copy_of_an_acquire_renews_with_the_current_ttl(void **unused) {
+	struct result lease, copy;
+
+	(void)unused;
+	start(1);
+	lease = acquire_once(1, LONG_TTL_MS);
+	assert_int_equal(update_once(2, lease, TTL_MS).status, LOCKD_OK);
+	advance_ms(TTL_MS / 2);
+	copy = acquire_once(1, LONG_TTL_MS);
+	assert_int_equal(copy.token, lease.token);
+	assert_int_equal(copy.ttl_ms, TTL_MS);
+	assert_held_for_ms(TTL_MS);
+}
+
+static void test_named_lease__copy_of_an_acquire_does_not_follow_its_release(void **unused) {
+	struct result lease;
+	uint64_t release, copy;
+
+	(void)unused;
+	start(3);
+	lease = acquire_once(1, TTL_MS);
+	hold_commits(true);
+	release = send_change_once(2, lease, 0);
+	copy = send_acquire_once(1, TTL_MS);
+	hold_commits(false);
+	assert_int_equal(take(release).status, LOCKD_OK);
+	assert_int_equal(take(copy).status, LOCKD_NOT_HOLDER);
+	assert_int_equal(acquire_once(1, TTL_MS).status, LOCKD_STALE);
+	assert_false(is_held());
+}
+
+static void test_named_lease__copy_of_a_refused_acquire_has_no_effect(void **unused) {
+	struct result holder;
+
+	(void)unused;
+	start(1);
+	holder = acquire_once(1, TTL_MS);
+	assert_int_equal(acquire_once(2, TTL_MS).status, LOCKD_HELD);
+	assert_int_equal(release_once(3, holder), LOCKD_OK);
+	assert_int_equal(acquire_once(2, TTL_MS).status, LOCKD_STALE);
+	assert_false(is_held());
+}
+
+/* The caller is told HELD, so the copy behind the holder's release must not take the lock. */
+static void test_named_lease__copy_of_a_pending_acquire_has_no_effect(void **unused) {
+	struct result holder;
+	uint64_t first, copy;
+
+	(void)unused;
+	start(3);
+	holder = acquire_once(1, TTL_MS);
+	hold_commits(true);
+	first = send_acquire_once(2, TTL_MS);
+	send_change_once(3, holder, 0);
+	copy = send_acquire_once(2, TTL_MS);
+	hold_commits(false);
+	assert_int_equal(take(first).status, LOCKD_HELD);
+	assert_int_equal(take(copy).status, LOCKD_BUSY);
+	assert_false(is_held());
+}
+
+static void test_named_lease__next_leader_recognizes_copies(void **unused) {
+	struct result lease;
+
+	(void)unused;
+	start(3);
+	lease = acquire_once(1, TTL_MS);
+	assert_int_equal(release_once(2, lease), LOCKD_OK);
+	fail_over();
+	assert_int_equal(acquire_once(1, TTL_MS).status, LOCKD_STALE);
+	assert_int_equal(release_once(2, lease), LOCKD_OK);
+	assert_false(is_held());
+}
+
+static void test_named_lease__copy_of_an_update_keeps_a_later_update(void **unused) {
+	struct result lease, copy;
+
+	(void)unused;
+	start(1);
+	lease = acquire_once(1, TTL_MS);
+	assert_int_equal(update_once(3, update_once(2, lease, 2 * TTL_MS), LONG_TTL_MS).ttl_ms, LONG_TTL_MS);
+	advance_ms(TTL_MS);
+	copy = update_once(2, lease, 2 * TTL_MS);
+	assert_int_equal(copy.status, LOCKD_OK);
+	assert_int_equal(copy.ttl_ms, LONG_TTL_MS);
+	assert_held_for_ms(LONG_TTL_MS);
+	assert_int_equal(update_once(2, lease, 2 * TTL_MS).status, LOCKD_STALE);
+}
+
+static void test_named_lease__only_a_copy_of_a_release_succeeds_again(void **unused) {
+	struct result lease;
+
+	(void)unused;
+	start(1);
+	lease = acquire_once(1, TTL_MS);
+	assert_int_equal(release_once(2, lease), LOCKD_OK);
+	assert_int_equal(acquire_once(3, TTL_MS).status, LOCKD_OK);
+	assert_int_equal(release_once(2, lease), LOCKD_OK);
+	assert_int_equal(release_once(4, lease), LOCKD_NOT_HOLDER);
+	assert_true(is_held());
+}
+
+static void test_named_lease__change_needs_the_current_version(void **unused) {
+	struct result old, current;
+
+	(void)unused;
+	start(1);
+	old = acquire_once(1, TTL_MS);
+	current = update_once(2, old, TTL_MS);
+	assert_int_equal(current.status, LOCKD_OK);
+	assert_int_equal(update_once(3, old, TTL_MS).status, LOCKD_MISMATCH);
+	assert_int_equal(release_once(4, old), LOCKD_MISMATCH);
+	assert_true(is_held());
+	assert_int_equal(release_once(5, current), LOCKD_OK);
+}
+
+/* Asserts that the lease cannot be changed behind the request, which is pending and then succeeds. */
+static struct result assert_excludes_changes(uint64_t pending, struct result lease) {
+	uint64_t update = send_change_once(100, lease, TTL_MS), release = send_change_once(101, lease, 0);
+	struct result result;
+
+	hold_commits(false);
+	assert_int_equal(take(update).status, LOCKD_MISMATCH);
+	assert_int_equal(take(release).status, LOCKD_MISMATCH);
+	result = take(pending);
+	assert_int_equal(result.status, LOCKD_OK);
+	hold_commits(true);
+	return result;
+}
+
+static void test_named_lease__change_fails_behind_a_pending_command(void **unused) {
+	struct result lease;
+
+	(void)unused;
+	start(3);
+	lease = acquire(1, TTL_MS);
+	hold_commits(true);
+	lease = assert_excludes_changes(send_change_once(2, lease, TTL_MS), lease);
+	lease = assert_excludes_changes(send_update(lease.token, 0, 0), lease);
+	lease = assert_excludes_changes(send_update(lease.token, lease.ttl_version, TTL_MS), lease);
+	lease = assert_excludes_changes(send_as(1, COMMAND__LEASE__ACTION__ACQUIRE, TTL_MS), lease);
+	assert_excludes_changes(send_change_once(3, lease, 0), lease);
+}
+
+/* The next leader has the first copy in its log, but cannot apply it before it has committed an entry of its own. */
+static void test_named_lease__once_waits_until_the_leader_is_ready(void **unused) {
+	struct result lease;
+
+	(void)unused;
+	start(3);
+	lease = acquire_once(1, TTL_MS);
+	hold_commits(true);
+	send_change_once(2, lease, 0);
+	cluster_stop(&cluster, leader);
+	for (int ms = 0; cluster_leader(&cluster) == 0; ms++) {
+		assert_in_range(ms, 0, TTL_MS);
+		advance_ms(1);
+		commit_one_round();
+	}
+	leader = cluster_leader(&cluster);
+	cluster_hello(&cluster, leader, CONNECTION);
+	assert_int_equal(release_once(2, lease), LOCKD_BUSY);
+	hold_commits(false);
+	assert_false(is_held());
+	assert_int_equal(release_once(2, lease), LOCKD_OK);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_teardown(test_named_lease__unclaimed_grant_ends_after_the_claim_period, stop),
@@ -517,6 +754,17 @@ int main(void) {
 		cmocka_unit_test_teardown(test_named_lease__waiting_renewal_does_not_report_a_later_longer_ttl, stop),
 		cmocka_unit_test_teardown(test_named_lease__next_leader_refuses_a_withdrawn_request, stop),
 		cmocka_unit_test(test_named_lease__withdrawals_are_bounded_by_number_and_time),
+		cmocka_unit_test_teardown(test_named_lease__once_takes_one_commit_up_to_a_limit, stop),
+		cmocka_unit_test_teardown(test_named_lease__copy_of_an_acquire_renews_with_the_current_ttl, stop),
+		cmocka_unit_test_teardown(test_named_lease__copy_of_an_acquire_does_not_follow_its_release, stop),
+		cmocka_unit_test_teardown(test_named_lease__copy_of_a_refused_acquire_has_no_effect, stop),
+		cmocka_unit_test_teardown(test_named_lease__copy_of_a_pending_acquire_has_no_effect, stop),
+		cmocka_unit_test_teardown(test_named_lease__next_leader_recognizes_copies, stop),
+		cmocka_unit_test_teardown(test_named_lease__copy_of_an_update_keeps_a_later_update, stop),
+		cmocka_unit_test_teardown(test_named_lease__only_a_copy_of_a_release_succeeds_again, stop),
+		cmocka_unit_test_teardown(test_named_lease__change_needs_the_current_version, stop),
+		cmocka_unit_test_teardown(test_named_lease__change_fails_behind_a_pending_command, stop),
+		cmocka_unit_test_teardown(test_named_lease__once_waits_until_the_leader_is_ready, stop),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
