@@ -180,14 +180,16 @@ struct lease_wait {
 	uint64_t call;
 };
 
-/* As after a timeout, a grant remains only if the caller can find it again by its request ID. */
+/* As after a timeout, a grant remains only if the caller can find it again by its request ID, or if the acquire
+ * has LOCKD_LEASE_ONCE. */
 static void unwind_acquire(void *arg) {
 	struct lease_wait *wait = arg;
 	struct lockd_client *client = wait->client;
+	bool remains = wait->arguments.acquire->request_id || (wait->arguments.acquire->flags & LOCKD_LEASE_ONCE);
 
 	if (!wait->waiter.done) {
 		lockd__lease_call_give_up(lockd__lease_call_find(client, wait->call), LOCKD_DEADLINE);
-	} else if (wait->waiter.status == LOCKD_OK && !wait->arguments.acquire->request_id && !client->closing) {
+	} else if (wait->waiter.status == LOCKD_OK && !remains && !client->closing) {
 		const struct arguments release = {COMMAND__LEASE__ACTION__RELEASE, .name = wait->arguments.name,
 						  .token = wait->waiter.grant.token,
 						  .timeout_ms = LOCKD__LEASE_BACKGROUND_MS};

@@ -140,7 +140,6 @@ void lockd__lease_call_give_up(struct lockd__lease_call *call, enum lockd_status
 /* Ends an acquire with `outcome` once the cluster has confirmed that the request neither waits nor holds. */
 static void withdraw(struct lockd__lease_call *call, enum lockd_status outcome) {
 	call->outcome = outcome;
-	call->request->as.lease.once = NULL;
 	call->body = (Command__Lease)COMMAND__LEASE__INIT;
 	call->body.action = COMMAND__LEASE__ACTION__RELEASE;
 	call->body.name = text_of(call->request->name);
@@ -358,7 +357,11 @@ bool lockd__lease_answered(struct lockd_client *client, struct lockd__request *r
 		/* An operator ended the waiter, or this process was paused for longer than its TTL. */
 		lockd__request_finish(client, request, LOCKD_CANCELLED, 0, reply->revision);
 	} else if (reply->status == LOCKD_RECALLED && action == COMMAND__LEASE__ACTION__ACQUIRE && !call->has_id) {
-		withdraw(call, LOCKD_RECALLED);
+		/* Other callers may rely on the rest of the TTL of an acquire with LOCKD_LEASE_ONCE. */
+		if (request->as.lease.once)
+			lockd__request_finish(client, request, LOCKD_STALE, 0, reply->revision);
+		else
+			withdraw(call, LOCKD_RECALLED);
 	} else {
 		return false;
 	}

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "virtual_cluster.h"
 
+#include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
 
@@ -20,8 +21,11 @@ struct lockd__socket {
 	int64_t used_us;
 };
 
+static const char *const addresses[VIRTUAL_NODES] = {"node1:7600", "node2:7600", "node3:7600"};
+
 struct virtual_cluster virtual_cluster;
 static LIST_HEAD(, lockd__socket) sockets;
+static const struct lockd__condition *signalled; /* most recently */
 static int64_t now_us;
 static unsigned short random_state[3];
 
@@ -45,7 +49,6 @@ static uint32_t known_leader(uint32_t node, uint32_t group) {
 }
 
 static void send_hello_reply(struct lockd__socket *sock) {
-	static const char *const addresses[VIRTUAL_NODES] = {"node1:7600", "node2:7600", "node3:7600"};
 	Client__HelloReply reply = CLIENT__HELLO_REPLY__INIT;
 	Client__Node nodes[VIRTUAL_NODES], *node_list[VIRTUAL_NODES];
 	Client__Group groups[VIRTUAL_GROUPS_MAX], *group_list[VIRTUAL_GROUPS_MAX];
@@ -64,6 +67,7 @@ static void send_hello_reply(struct lockd__socket *sock) {
 		client__group__init(&groups[i]);
 		groups[i].group = i + 1;
 		groups[i].leader = known_leader(sock->node, i + 1);
+		groups[i].term = virtual_cluster.term;
 		group_list[reply.n_groups++] = &groups[i];
 	}
 	reply.nodes = node_list;
@@ -77,6 +81,7 @@ static void send_hello_reply(struct lockd__socket *sock) {
 	reply.incarnation = (ProtobufCBinaryData){.len = sizeof cluster_id, .data = cluster_id};
 	reply.process = reply.node = sock->node;
 	reply.leader = known_leader(sock->node, 1);
+	reply.term = virtual_cluster.term;
 	reply.passes = true;
 	if (virtual_cluster.states[sock->node] == VIRTUAL_BLANK)
 		reply.n_nodes = reply.n_groups = reply.incarnation.len = reply.dealt = 0;
@@ -111,6 +116,7 @@ static void answer_request(struct lockd__socket *sock, const struct frame *frame
 	Client__NodeStatus status = CLIENT__NODE_STATUS__INIT;
 	Client__SessionId session = CLIENT__SESSION_ID__INIT;
 	uint32_t leader = known_leader(sock->node, group_of(request)), renewed[] = {LOCKD_OK};
+	bool replies = true;
 
 	if (request->body_case == CLIENT__REQUEST__BODY_STATUS) {
 		status.node = sock->node;
@@ -119,6 +125,7 @@ static void answer_request(struct lockd__socket *sock, const struct frame *frame
 	} else if (request->body_case == CLIENT__REQUEST__BODY_LIST) {
 		virtual_cluster.last_reader = sock->node;
 	} else if (leader != sock->node) {
+		virtual_cluster.redirects++;
 		reply.status = LOCKD_NOT_LEADER;
 		reply.leader = leader;
 	} else if (virtual_cluster.refusals > 0) {
@@ -134,10 +141,13 @@ static void answer_request(struct lockd__socket *sock, const struct frame *frame
 		assert(request->keep_alive->n_sessions == 1);
 		reply.keep_alives = renewed;
 		reply.n_keep_alives = 1;
+	} else if (request->body_case == CLIENT__REQUEST__BODY_LEASE && virtual_cluster.answer_lease) {
+		replies = virtual_cluster.answer_lease(request, &reply);
 	} else {
 		reply.token = 1;
 	}
-	send_frame(sock, FRAME_REPLY, frame->id, &reply.base);
+	if (replies)
+		send_frame(sock, FRAME_REPLY, frame->id, &reply.base);
 	client__request__free_unpacked(request, NULL);
 }
 
@@ -235,6 +245,21 @@ void virtual_run(struct lockd_client *client, int ms) {
 		step(client);
 }
 
+void virtual_send_news(uint32_t node, uint32_t leader, uint64_t term) {
+	const struct virtual_cluster present = virtual_cluster;
+	struct lockd__socket *sock;
+
+	LIST_FOREACH (sock, &sockets, link)
+		if (!sock->connection->dead && sock->node == node)
+			break;
+	assert(sock);
+	for (uint32_t i = 0; i < VIRTUAL_GROUPS_MAX; i++)
+		virtual_cluster.leaders[i] = leader;
+	virtual_cluster.term = term;
+	send_hello_reply(sock);
+	virtual_cluster = present;
+}
+
 void virtual_cut(struct lockd_client *client) {
 	while (!TAILQ_EMPTY(&client->connections))
 		lockd__connection_fail(TAILQ_FIRST(&client->connections), "closed");
@@ -267,6 +292,9 @@ bool lockd__driver_connect(struct lockd__connection *connection, const char *add
 			sock->backend = 1 + virtual_random(VIRTUAL_NODES);
 		while (virtual_cluster.ejected[sock->backend]);
 	}
+	for (uint32_t i = 0; i < VIRTUAL_NODES && virtual_cluster.direct; i++)
+		if (strcmp(address, addresses[i]) == 0)
+			sock->backend = i + 1;
 	LIST_INSERT_HEAD(&sockets, sock, link);
 	return true;
 }
@@ -302,7 +330,7 @@ void lockd__driver_unlock(struct lockd_client *client) {
 }
 
 void lockd__driver_signal(struct lockd__condition *condition) {
-	(void)condition;
+	signalled = condition;
 }
 
 void lockd__driver_disconnect(struct lockd__connection *connection) {
@@ -318,12 +346,14 @@ void lockd__driver_poll_reset(struct lockd_client *client) {
 	(void)client;
 }
 
-/* The thread is never cancelled, and there are no descriptors. */
-
 void lockd__driver_wait_cancellable(struct lockd_client *client, struct lockd__condition *condition,
 				    int64_t deadline_us, const struct lockd__cancellation *cancellation) {
-	(void)cancellation;
+	signalled = NULL;
 	lockd__driver_wait(client, condition, deadline_us);
+	if (virtual_cluster.cancelled && signalled == condition) {
+		cancellation->unwind(cancellation->arg);
+		longjmp(*virtual_cluster.cancelled, 1);
+	}
 }
 
 int lockd__driver_defer_cancellation(void) {
@@ -333,6 +363,8 @@ int lockd__driver_defer_cancellation(void) {
 void lockd__driver_restore_cancellation(int state) {
 	(void)state;
 }
+
+/* There are no descriptors. */
 
 int lockd__driver_event_open(void) {
 	return -1;

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A driver for the library's core with simulated time and three scripted nodes. The client can reach the nodes only
- * through the address VIRTUAL_BALANCER, which picks a backend at random for each connection. */
+/* A driver for the library's core with simulated time and three scripted nodes. By default, the client can reach the
+ * nodes only through the address VIRTUAL_BALANCER, which picks a backend at random for each connection. */
 #ifndef TESTS_CLIENT_VIRTUAL_CLUSTER_H
 #define TESTS_CLIENT_VIRTUAL_CLUSTER_H
 
+#include "api/client.pb-c.h"
+
 #include <lockd/lockd.h>
+#include <setjmp.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -31,6 +34,13 @@ struct virtual_cluster {
 	unsigned refusals;                            /* a leader answers this many further requests with BUSY */
 	unsigned dials;                               /* connections to the balancer so far */
 	uint32_t last_reader;                         /* the node that answered the latest List request */
+	bool direct;                                  /* the nodes' own addresses are reachable too */
+	uint64_t term;                                /* of every group */
+	unsigned redirects;                           /* NOT_LEADER replies so far */
+	/* If set, fills a leader's reply to a Lease request. It returns false to send no reply. */
+	bool (*answer_lease)(const Client__Request *request, Client__Reply *reply);
+	/* If set, the thread is cancelled in its next cancellable wait that ends, and continues here. */
+	jmp_buf *cancelled;
 };
 
 extern struct virtual_cluster virtual_cluster;
@@ -40,6 +50,9 @@ struct lockd_client *virtual_begin(unsigned seed);
 
 /* Applies changes of `virtual_cluster` to the open connections, then lets `ms` pass. */
 void virtual_run(struct lockd_client *client, int ms);
+
+/* Delivers news in which `node` names `leader` for every group. The client must be connected to that node. */
+void virtual_send_news(uint32_t node, uint32_t leader, uint64_t term);
 
 /* Closes all connections, as a restart of the balancer does. */
 void virtual_cut(struct lockd_client *client);
