@@ -18,8 +18,8 @@ enum lockd_lease_flag {
 	 * acquire with an ID then returns QUEUED and must be repeated, and one without an ID gets a longer TTL. */
 	LOCKD_LEASE_RELAYED = 1 << 16,
 	/* For gateways whose callers can see each other's changes: the call takes effect at most once, and is never
-	 * undone. STALE means that its outcome is unknown. An acquire must be a try-lock without an ID. A change needs a
-	 * ttl_version, and gets MISMATCH for any other version. */
+	 * undone. STALE means that its outcome is unknown. An acquire must be a try-lock without an ID. A change needs
+	 * a ttl_version, and gets MISMATCH for any other version. */
 	LOCKD_LEASE_ONCE = 1 << 17,
 	/* In a change with LOCKD_LEASE_ONCE: release the lease instead. */
 	LOCKD_LEASE_RELEASE = 1 << 18,

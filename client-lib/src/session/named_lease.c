@@ -332,7 +332,7 @@ bool lockd__lease_answered(struct lockd_client *client, struct lockd__request *r
 		request->in_doubt = true;
 
 	if (request->as.lease.once && (reply->status == LOCKD_NOT_HOLDER || reply->status == LOCKD_MISMATCH)) {
-		/* An earlier transmission may be the cause, if it is still pending or the leader has no record of it. */
+		/* An earlier transmission may be the cause, if it is pending or the leader has no record of it. */
 		lockd__request_finish(client, request,
 				      request->in_doubt ? LOCKD_STALE : (enum lockd_status)reply->status, 0,
 				      reply->revision);
