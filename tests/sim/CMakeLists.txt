@@ -33,6 +33,7 @@ if(NOT LOCKD_SANITIZE MATCHES thread)
   seeds_test(leases full 6000000..6000149)
   seeds_test(slow_faults full 7000000..7000079)
   seeds_test(nowait full 8000000..8000149)
+  seeds_test(once full 9000000..9000059)
 endif()
 if(NOT LOCKD_SANITIZE)
   lockd_test(sim.mutants full COMPUTES TIMEOUT 3000 PROCESSORS 2

@@ -272,7 +272,8 @@ static void plan_draw_library(struct plan *plan, uint64_t seed, struct prng *prn
 	plan->orders = coin(prng);
 	plan->handovers = prng_chance(prng, 400000);
 	plan->bursts = prng_chance(prng, 250000);
-	if (seed >= SIM_SEEDS_OF_NOWAIT)
+	plan->once = seed >= SIM_SEEDS_OF_ONCE;
+	if (seed >= SIM_SEEDS_OF_NOWAIT && !plan->once)
 		plan->nowait = true;
 	else if (seed >= SIM_SEEDS_OF_LEASES)
 		plan_draw_leases(plan, prng);

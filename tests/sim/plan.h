@@ -36,6 +36,8 @@ static const uint64_t SIM_SEEDS_OF_LEASES = 6000000;
 static const uint64_t SIM_SEEDS_OF_SLOW_FAULTS = 7000000;
 /* From here on those programs have neither leases by name nor slow disturbances, and release without waiting. */
 static const uint64_t SIM_SEEDS_OF_NOWAIT = 8000000;
+/* From here on they are like those from SIM_SEEDS_OF_LEASES on, and most callers use LOCKD_LEASE_ONCE. */
+static const uint64_t SIM_SEEDS_OF_ONCE = 9000000;
 
 struct plan {
 	uint32_t nodes;    /* machines, spares included: they have the highest ids */
@@ -129,6 +131,7 @@ struct plan {
 	bool orders;    /* the operator recalls and revokes locks */
 	bool handovers; /* sessions are handed over to successors */
 	bool leases;    /* programs also use leases by name */
+	bool once;      /* most callers of leases by name use LOCKD_LEASE_ONCE */
 	bool nowait;    /* programs also release holds without waiting */
 	bool bursts;    /* a session sometimes has more waiters than its sequence window can hold */
 

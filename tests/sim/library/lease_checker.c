@@ -146,6 +146,10 @@ void lease_checker_refused(const struct lease_call *call) {
 		allowed |= STATUS(QUEUED);
 	if (!sim->plan.calm || lease->releasing || !is_alone(call))
 		allowed |= STATUS(CANCELLED);
+	/* The library does not know of the copies that socket.c sends, so it can take NOT_HOLDER for definite. */
+	if (lease->flags & LOCKD_LEASE_ONCE)
+		allowed |= STATUS(STALE) | (sim->plan.calm ? 0 : STATUS(NOT_HOLDER));
+	call->lease->refused = call->status == LOCKD_HELD || call->status == LOCKD_RESTING;
 	checker_status(call->program, "lease_acquire", call->status, allowed | (revoked ? STATUS(RECALLED) : 0));
 	if (!is_alone(call) || revoked || lease->releasing)
 		return;
@@ -246,6 +250,65 @@ void lease_checker_withdrawn(const struct lease_call *call) {
 			     lease->label, lease->lock);
 }
 
+/* ---- Calls that take effect at most once ------------------------------------------------------------------------ */
+
+uint64_t lease_checker_nonce_losses(const struct sim *sim) {
+	return sim->totals.restarts + sim->totals.clones + sim->totals.snapshots_installed;
+}
+
+void lease_checker_resolve_doubt(struct lease_call *call) {
+	const struct model_grant *grant = grant_of(sim_of(call), call->lease);
+
+	if (call->status != LOCKD_DEADLINE || !grant || grant->session->undelivered)
+		return;
+	/* The timer started after the call began. Half of the shortest TTL is safe with any drift. */
+	call->result = (struct lockd_lease){.token = grant->token, .lease_ms = sim_of(call)->plan.ttl_ms / 2};
+	call->ttl_version = grant->session->ttl_version;
+	call->status = LOCKD_OK;
+	call->done = true;
+}
+
+/* After a slot move, the leader of the new group may have yet to apply the nonce in the old one. */
+static void check_once(const struct sim *sim, struct named_lease *lease) {
+	const struct model_grant *grant = grant_of(sim, lease);
+
+	if (!(lease->flags & LOCKD_LEASE_ONCE) || !grant || grant->session->undelivered)
+		return;
+	if (lease->refused_value != 0 && grant->value == lease->refused_value)
+		verdict_fail(VERDICT_SAFETY, "P16 refused-yet-changed", "a refused update of lease %s is in force",
+			     lease->label);
+	if (lease->claimed_token == 0)
+		lease->claimed_token = lease->token > 0 ? lease->token : grant->token;
+	if (!sim->plan.moves && lease->nonce_losses == lease_checker_nonce_losses(sim) &&
+	    (lease->refused || lease->claimed_token != grant->token))
+		verdict_fail(VERDICT_SAFETY, "P16 acquired-twice",
+			     "a copy of the acquire of lease %s has taken lock-%u", lease->label, lease->lock);
+}
+
+void lease_checker_changed_once(const struct lease_call *call, const struct lockd_lease_change *change,
+				bool rival_succeeded) {
+	struct named_lease *lease = call->lease;
+	const struct model_grant *grant = grant_of(sim_of(call), lease);
+	bool releases = change->flags & LOCKD_LEASE_RELEASE;
+
+	if (releases)
+		checker_status(call->program, "lease_update", call->status,
+			       STATUS_NO_REPLY | STATUS(MISMATCH) | STATUS(STALE) | STATUS(NOT_HOLDER));
+	else
+		check_renewal(call, "lease_update", STATUS(MISMATCH) | STATUS(STALE));
+	if (call->status == LOCKD_OK && (rival_succeeded || change->ttl_version <= lease->spent_version))
+		verdict_fail(VERDICT_SAFETY, "P16 version-used-twice",
+			     "lease %s is changed with version %" PRIu64 ", which another call has used", lease->label,
+			     change->ttl_version);
+	if (releases && (call->status == LOCKD_OK || call->status == LOCKD_NOT_HOLDER) && grant &&
+	    grant->token == lease->token)
+		verdict_fail(VERDICT_SAFETY, "P16 released-yet-held", "lease %s is released and still holds lock-%u",
+			     lease->label, lease->lock);
+	if (change->value && (call->status == LOCKD_MISMATCH || call->status == LOCKD_NOT_HOLDER))
+		lease->refused_value = model_value(change->value, strlen(change->value));
+	check_once(sim_of(call), lease);
+}
+
 /* ---- Progress --------------------------------------------------------------------------------------------------- */
 
 static sim_usec later(sim_usec a, sim_usec b) {
@@ -287,8 +350,8 @@ static void check_progress(struct library *library, const struct named_lease *le
 				     lease->lock, (double)(sim->now - sample->granted_at) / 1e6);
 		return;
 	}
-	/* No call can abandon a grant that two calls have found. */
-	if (!session->undelivered && !session->found_twice)
+	/* No call can abandon a grant that two calls have found, and none may undo one with LOCKD_LEASE_ONCE. */
+	if (!session->undelivered && !session->found_twice && !(lease->flags & LOCKD_LEASE_ONCE))
 		verdict_fail(VERDICT_LIVENESS, "P12 lease-without-caller",
 			     "the caller of lease %s left %.3f s ago, and lock-%u is held for %u ms", lease->label,
 			     (double)(sim->now - lease->left_at) / 1e6, lease->lock, session->ttl_ms);
@@ -301,7 +364,7 @@ static void check_progress(struct library *library, const struct named_lease *le
 
 static void look(struct sim *sim, void *item) {
 	struct library *library = sim->library;
-	const struct named_lease *lease;
+	struct named_lease *lease;
 
 	for (uint32_t lock = 0; lock < SIM_LOCKS_MAX; lock++) {
 		struct lease_sample *sample = &library->lease_samples[lock];
@@ -316,6 +379,7 @@ static void look(struct sim *sim, void *item) {
 
 		check_belief(library, lease);
 		check_retained(library, lease);
+		check_once(sim, lease);
 		if (grant && sim->plan.calm && library->phase < PHASE_CLOSING)
 			check_progress(library, lease, grant);
 	}

@@ -31,5 +31,14 @@ void lease_checker_renewed(const struct lease_call *call);
 void lease_checker_updated(const struct lease_call *call, const struct lockd_lease_change *change);
 void lease_checker_released(const struct lease_call *call, bool repeated);
 void lease_checker_withdrawn(const struct lease_call *call);
+void lease_checker_changed_once(const struct lease_call *call, const struct lockd_lease_change *change,
+				bool rival_succeeded);
+
+/* Counts the events after which a node may lack the nonces of earlier calls. */
+uint64_t lease_checker_nonce_losses(const struct sim *sim);
+
+/* If an acquire with LOCKD_LEASE_ONCE has an unknown outcome but holds the lock, makes the call successful, like a
+ * caller that reads the lock. The caller then relies on the grant, so the library must not undo it. */
+void lease_checker_resolve_doubt(struct lease_call *call);
 
 #endif

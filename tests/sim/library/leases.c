@@ -41,6 +41,8 @@ static void note_version(const struct lease_call *call) {
 		return;
 	call->lease->ttl_versions[1] = call->lease->ttl_versions[0];
 	call->lease->ttl_versions[0] = call->ttl_version;
+	if (call->lease->spent_version < call->ttl_version - 1)
+		call->lease->spent_version = call->ttl_version - 1;
 }
 
 /* ---- Acquiring -------------------------------------------------------------------------------------------------- */
@@ -108,6 +110,8 @@ static void acquire(struct lease_call *call) {
 	number = send_acquire(call);
 	lease->n_acquiring--;
 	lease->left_at = sim->now;
+	if (lease->flags & LOCKD_LEASE_ONCE)
+		lease_checker_resolve_doubt(call);
 	if (overlaps || position != lease->n_acquires || lease->n_acquiring > 0 || lease->giving_up ||
 	    call->status == LOCKD_DEADLINE)
 		lease->doubt_at = sim->now;
@@ -218,12 +222,57 @@ static void release(struct lease_call *call) {
 	lease->ended = call->status == LOCKD_OK || call->status == LOCKD_NOT_HOLDER;
 }
 
+/* Updates or releases the lease with LOCKD_LEASE_ONCE. Sometimes a rival renews it at the same time, with the same
+ * version. */
+static void change_once(struct lease_call *call, unsigned flags) {
+	struct lockd_client *client = call->program->process.client;
+	struct program *program = call->program;
+	struct named_lease *lease = call->lease;
+	int timeout_ms = program_draw_timeout_ms(program);
+	struct lockd_lease_change change = {
+		.size = sizeof change,
+		.name = name_of(call),
+		.token = lease->token,
+		.ttl_version = lease->ttl_versions[lease->ttl_versions[1] > 0 && program_chance(program, 20)],
+		.flags = LOCKD_LEASE_ONCE,
+	};
+	struct lease_call rival = *call;
+	enum lockd_status rival_started = LOCKD_CANCELLED;
+	bool was_releasing = lease->releasing;
+	char value[PROGRAM_NAME_BYTES];
+
+	if (program_chance(program, 30))
+		rival_started = lockd_lease_update_async(client, &change, timeout_ms, on_done, &rival);
+	(void)snprintf(value, sizeof value, "v%u", ++lease->n_updates);
+	change.flags |= flags;
+	if (flags & LOCKD_LEASE_RELEASE) {
+		lease->releasing = true;
+	} else if (program_chance(program, 70)) {
+		change.value = value;
+		change.ttl_ms = sim_of(call)->plan.ttl_ms + program_draw(program, 0, 2) * 3000;
+		lease_checker_shorten(call, change.ttl_ms);
+	}
+	await(call, lockd_lease_update_async(client, &change, timeout_ms, on_done, call));
+	await(&rival, rival_started);
+	/* The caller goes on relying on a lease whose release had no effect. */
+	if (call->status == LOCKD_MISMATCH)
+		lease->releasing = was_releasing;
+	lease_checker_changed_once(call, &change, rival.status == LOCKD_OK);
+	note_version(&rival);
+	lease->may_shorten = (lease->may_shorten || change.ttl_ms > 0) && call->status != LOCKD_OK;
+	lease->ended = call->status == LOCKD_NOT_HOLDER || (call->status == LOCKD_OK && (flags & LOCKD_LEASE_RELEASE));
+}
+
 /* The next call of a caller that holds the lock or has given up. */
 static void proceed(struct lease_call *call) {
 	struct named_lease *lease = call->lease;
 	struct program *program = call->program;
 
-	if (lease->giving_up || (lease->renewals == 0 && lease->has_id && program_chance(program, 20))) {
+	if ((lease->flags & LOCKD_LEASE_ONCE) && lease->ttl_versions[0] > 0 && program_chance(program, 75)) {
+		change_once(call, lease->renewals > 0 ? 0 : LOCKD_LEASE_RELEASE);
+		note_version(call);
+		lease->renewals -= lease->renewals > 0;
+	} else if (lease->giving_up || (lease->renewals == 0 && lease->has_id && program_chance(program, 20))) {
 		withdraw(call);
 	} else if (lease->renewals > 0) {
 		lease->renewals--;
@@ -263,6 +312,12 @@ static struct named_lease *lease_new(struct program *program) {
 		lease->hold_ms = 0;
 	}
 	lease->flags |= program_chance(program, 50) ? LOCKD_LEASE_RELAYED : 0;
+	if (library->sim->plan.once && program_chance(program, 80)) {
+		lease->flags |= LOCKD_LEASE_ONCE;
+		lease->has_id = false;
+		lease->wait_ms = LOCKD_TRY;
+		lease->nonce_losses = lease_checker_nonce_losses(library->sim);
+	}
 	(void)snprintf(lease->label, sizeof lease->label, "l%u", ++library->n_sessions);
 	hash = XXH3_64bits_withSeed("owner", strlen("owner"), 0);
 	hash = XXH3_64bits_withSeed("host", strlen("host"), hash);

@@ -106,7 +106,13 @@ struct named_lease {
 	bool steady;       /* it renews many times and never updates */
 	bool giving_up;    /* it withdraws its request next */
 	bool releasing, ended;
-	bool busy; /* a call other than an acquire is running */
+	/* With LOCKD_LEASE_ONCE. */
+	bool refused;           /* the caller was told that the lock is not available */
+	uint64_t claimed_token; /* of the first claimed grant that the checker has seen */
+	uint64_t spent_version; /* no change may succeed with this version or an earlier one */
+	uint64_t refused_value; /* model_value() of the latest update that had no effect; 0: none */
+	uint64_t nonce_losses;  /* lease_checker_nonce_losses() before the acquire */
+	bool busy;              /* a call other than an acquire is running */
 	LIST_ENTRY(named_lease) link;
 };
 

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SYN_RETRY_US = 1000000, RETRANSMIT_US_MIN = 200000 };
+enum { SYN_RETRY_US = 1000000, RETRANSMIT_US_MIN = 200000, COPY_DELAY_US_MAX = 1500000 };
 
 static const sim_usec NEVER = UINT64_MAX;
 
@@ -89,6 +89,38 @@ static bool refuse_release(struct lockd__socket *socket, const struct frame *fra
 	return true;
 }
 
+struct delayed_copy {
+	node_connection connection;
+	size_t n;
+	uint8_t body[];
+};
+
+/* The library ignores the reply, because it has no request with this ID. */
+static void send_copy(struct sim *sim, void *item) {
+	const struct delayed_copy *copy = item;
+
+	network_client_to_node(sim, copy->connection, FRAME_REQUEST, UINT64_MAX, copy->body, copy->n);
+}
+
+/* A transmission rarely arrives after its call has ended, so the socket repeats some acquires later. */
+static void delay_copy(const struct lockd__socket *socket, const struct frame *frame) {
+	struct process *process = socket->process;
+	struct sim *sim = process->sim;
+	struct delayed_copy *copy;
+	Client__Request *request;
+
+	if (!sim->plan.once || sim->plan.calm || sim->healed || frame->type != FRAME_REQUEST)
+		return;
+	request = client__request__unpack(NULL, frame->body_bytes, frame->body);
+	if (request->lease_once.len > 0 && request->lease_version == 0 && prng_chance(&process->prng, 300000)) {
+		copy = memory_new(sizeof *copy + frame->body_bytes);
+		*copy = (struct delayed_copy){.connection = socket->id, .n = frame->body_bytes};
+		memcpy(copy->body, frame->body, copy->n);
+		queue_push(&sim->queue, sim->now + prng_range(&process->prng, 1, COPY_DELAY_US_MAX), send_copy, copy);
+	}
+	client__request__free_unpacked(request, NULL);
+}
+
 static void write_output(struct lockd__socket *socket) {
 	const struct lockd__buffer *output = &socket->connection->output;
 	struct frame frame;
@@ -102,6 +134,7 @@ static void write_output(struct lockd__socket *socket) {
 			trace_request(socket, &frame);
 		if (refuse_release(socket, &frame))
 			continue;
+		delay_copy(socket, &frame);
 		network_client_to_node(socket->process->sim, socket->id, frame.type, frame.id, frame.body,
 				       frame.body_bytes);
 	}
