@@ -131,7 +131,9 @@ connection's state, such as *SELECT* or *EXEC*, runs after all earlier ones and 
 ## Transactions
 
 *MULTI*, *EXEC*, *DISCARD*
-	Run commands and scripts on one key as one step. A transaction can also contain *PING* and *ECHO*.
+	Run commands and scripts on one key as one step. A transaction can also contain *PING* and *ECHO*. If *EXEC* is
+	refused or the cluster does not confirm it, the connection is closed after the error, because phpredis would wait
+	for an array.
 
 *WATCH*, *UNWATCH*
 	Make *EXEC* fail if the transaction's key has changed. If the key exists neither at *WATCH* nor at *EXEC*, the
@@ -201,8 +203,8 @@ clients again as soon as the cluster answers.
 
 A client that has closed its connection, or only its sending side, may have continued on another instance. Its remaining
 commands therefore change only a lock that was last acquired or extended on the same connection, or clearly before the
-command was sent. They acquire a lock only within half a second. A lock that was granted stays held for its TTL, even if
-its client never got the reply.
+command was sent. A connection remembers 1024 of its locks. The commands acquire a lock only within half a second. A
+lock that was granted stays held for its TTL, even if its client never got the reply.
 
 A client that waits for Sentinel to announce a new master, such as Jedis, needs a TCP load balancer instead.
 
@@ -286,7 +288,7 @@ command got that far. The log has at most one line in 10 seconds for each kind o
 :  16 KiB of source text
 |  One run of a script
 :  100000 instructions, 50 ms of CPU time and about 1 MiB of allocations
-|  Result of a script
+|  Result of a script or transaction
 :  256 KiB and 16 levels
 |  Script cache
 :  1024 scripts; a new one replaces a script that has been unused for a minute

@@ -36,6 +36,7 @@ struct connection {
 	bool ready;
 	bool unauthorized; /* it has never been authorized, so a new connection can replace it */
 	bool input_ended, output_ended;
+	bool reset;  /* replies are discarded; as in Redis, the requests that have arrived still run */
 	bool broken; /* it is freed when no call of the library refers to it */
 };
 
@@ -109,22 +110,28 @@ static void receive(struct connection *connection) {
 	else if (n == STREAM_NOT_TLS)
 		close_with_error(connection, "this port requires TLS; use a rediss:// address");
 	else if (n == STREAM_FAILED)
-		fail(connection);
+		connection->reset = connection->input_ended = true;
 	if (connection->origin.stream.state == STREAM_READY && !connection->origin.client.closing)
 		connection->deadline_ms = 0;
 }
 
 static void transmit(struct connection *connection) {
 	struct buffer *output = &connection->output;
-	ssize_t n = output->failed ? STREAM_FAILED : 1;
+	ssize_t n = connection->reset ? STREAM_FAILED : 1;
 
+	if (output->failed) {
+		fail(connection);
+		return;
+	}
 	while (n > 0 && output->n > 0) {
 		n = stream_write(&connection->origin.stream, output->bytes, output->n);
 		if (n > 0)
 			buffer_drop(output, (size_t)n);
 	}
-	if (n == STREAM_FAILED)
-		fail(connection);
+	if (n == STREAM_FAILED) {
+		connection->reset = true;
+		buffer_clear(output);
+	}
 }
 
 /* ---- Requests --------------------------------------------------------------------------------------------------- */
@@ -193,15 +200,16 @@ static void continue_closing(struct connection *connection) {
 
 static void advance(struct connection *connection) {
 	const bool more = run_requests(connection);
-	uint32_t events = EPOLLHUP;
+	uint32_t events;
 
 	if (!connection->broken)
 		transmit(connection);
 	if (!connection->broken && connection->origin.client.closing && connection->pipeline.n == 0)
 		continue_closing(connection);
+	events = connection->reset ? 0 : EPOLLHUP;
 	if (wants_input(connection))
 		events |= EPOLLIN;
-	if (connection->output.n > 0 || stream_awaits_output(&connection->origin.stream))
+	if (!connection->reset && (connection->output.n > 0 || stream_awaits_output(&connection->origin.stream)))
 		events |= EPOLLOUT;
 	if (connection->broken ||
 	    !watcher_set(connection->connections->epoll_fd, connection->origin.stream.fd, &connection->watcher, events))
@@ -219,7 +227,7 @@ static void on_event(void *arg, uint32_t events) {
 	if (wants_input(connection) && (events != EPOLLOUT || stream_awaits_output(&connection->origin.stream)))
 		receive(connection);
 	else if (events & (EPOLLERR | EPOLLHUP))
-		fail(connection);
+		connection->reset = true;
 	advance(connection);
 }
 

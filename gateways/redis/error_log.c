@@ -42,3 +42,14 @@ void error_log_write(const struct client *client, const struct transaction *tran
 	kind->next_ms = now_ms + INTERVAL_MS;
 	kind->omitted = 0;
 }
+
+void error_log_short_ttl(const struct key *key) {
+	static bool warned;
+
+	if (!warned)
+		gateway_log(
+			LOG_LEVEL_WARNING,
+			"%s has a TTL of %d ms, but every key lasts at least 3 s unless it is deleted; this is logged once",
+			key->name, (int)key->new_ttl_ms);
+	warned = true;
+}

@@ -8,5 +8,7 @@
 
 /* The transaction must be refused. */
 void error_log_write(const struct client *client, const struct transaction *transaction);
+/* Warns once that a key lasts much longer than its TTL, which can make a periodic job skip runs. */
+void error_log_short_ttl(const struct key *key);
 
 #endif

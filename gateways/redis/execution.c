@@ -83,6 +83,7 @@ static void on_read(void *arg, enum lockd_status status, const struct lockd_view
 static void read_keys(struct execution *execution) {
 	execution->change = CHANGE_NONE;
 	execution->reads++;
+	execution->read_covers = execution->origin->n_requests;
 	for (size_t i = 0; i < execution->transaction.n_keys && !execution->failure; i++) {
 		struct key *key = execution->transaction.keys[i];
 		struct read *read;
@@ -102,6 +103,23 @@ static void read_keys(struct execution *execution) {
 		else
 			execution->pending++;
 	}
+}
+
+void execution_share_read(const struct execution *finished, struct execution *next) {
+	const struct key *read = finished->transaction.keys[0];
+	struct key *key = next->transaction.keys[0];
+
+	if (finished->change != CHANGE_NONE || finished->transaction.refusal || finished->user != next->user ||
+	    next->number > finished->read_covers)
+		return;
+	buffer_deinit(&key->value);
+	buffer_deinit(&key->new_value);
+	*key = *read;
+	key->value = key->new_value = (struct buffer){0};
+	buffer_append(&key->value, buffer_slice(&read->value).bytes, read->value.n);
+	if (key->value.failed)
+		next->failure = LOCKD_NO_MEMORY;
+	next->read_covers = finished->read_covers;
 }
 
 static void read_or_pause(struct execution *execution) {
@@ -144,7 +162,7 @@ static void on_changed(void *arg, enum lockd_status status, const struct lockd_l
 	struct key *key = execution->transaction.keys[0];
 
 	key->predicted = false;
-	prediction_forget(prediction, key);
+	prediction_forget(prediction, key, clock_ms());
 	if (execution->change == CHANGE_ACQUIRE)
 		prediction->uncontended = status == LOCKD_OK;
 	if (status == LOCKD_OK) {
@@ -219,6 +237,8 @@ static void commit(struct execution *execution, enum key_change change) {
 		change == CHANGE_RELEASE ? 0 : allowance_add(execution->user->client, percent, key->new_ttl_ms);
 
 	execution->change = change;
+	if (change == CHANGE_ACQUIRE && key->new_ttl_ms < LIMIT_TTL_MS_MIN * 9 / 10)
+		error_log_short_ttl(key);
 	if (execution->reply.buffer.failed)
 		execution->failure = LOCKD_NO_MEMORY;
 	else if (ttl_ms < 0)
@@ -246,7 +266,8 @@ static void describe_failure(struct execution *execution) {
 		transaction_refuse(
 			transaction,
 			"UNCERTAIN the command may or may not have taken effect, so do not rely on the lock: %s",
-			lockd_status_text(status));
+			status == LOCKD_STALE ? "the cluster's reply was lost; repeat the command"
+					      : lockd_status_text(status));
 	else if (status_is_unanswered(status))
 		transaction_refuse(transaction,
 				   "CLUSTERDOWN lockd-redis cannot reach the cluster, and has changed nothing: %s",
@@ -277,6 +298,10 @@ static void finish(struct execution *execution, const struct request *request) {
 	}
 	if (transaction->refusal && execution->user)
 		error_log_write(&execution->origin->client, transaction);
+	/* phpredis takes any reply to EXEC for the start of an array, and would wait for the elements. An array of errors
+	 * is no alternative, because StackExchange.Redis would report it as a success. */
+	if (transaction->refusal && slice_is(request->words[0], "exec"))
+		execution->origin->client.closing = true;
 	multi_finish(&execution->origin->client.multi, request, transaction->refusal != NULL);
 	execution->finished = true;
 }
@@ -332,19 +357,20 @@ static enum key_change try_prediction(struct execution *execution, const struct 
 
 static void step(struct execution *execution, const struct request *request) {
 	struct transaction *transaction = &execution->transaction;
+	const bool is_first = execution->started_ms == 0;
 	enum key_change change;
 
-	if (execution->started_ms == 0 && execution->origin->client.closing) {
+	if (is_first && execution->origin->client.closing) {
 		transaction_refuse(transaction, "TRYAGAIN lockd-redis is closing the connection, and has not run the "
 						"command; repeat it");
 		return;
 	}
-	if (execution->started_ms == 0) {
+	if (is_first)
 		execution->started_ms = clock_ms();
+	if (is_first && transaction->keys[0]->state == KEY_UNREAD)
 		change = try_prediction(execution, request);
-	} else {
+	else
 		change = would_acquire_cached(execution, request) ? CHANGE_ACQUIRE : run_command(execution, request);
-	}
 	if (change == CHANGE_ACQUIRE && execution->refused_acquires == REFUSED_ACQUIRES_MAX)
 		transaction_refuse(transaction,
 				   "TRYAGAIN the cluster keeps refusing a lock that has no holder, as in the "
@@ -376,6 +402,7 @@ void execution_init(struct execution *execution, struct origin *origin, struct s
 	*execution = (struct execution){
 		.origin = origin,
 		.request = request,
+		.number = ++origin->n_requests,
 		.reply.resp3 = origin->client.resp3,
 		.user = origin_find_user(origin),
 		.transaction = {.prefix = origin->gateway->options->prefix, .database = origin->client.database},

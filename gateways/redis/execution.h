@@ -17,6 +17,7 @@ struct origin {
 	struct stream stream;
 	const char *host; /* shown with the client's locks; NULL: this host */
 	struct prediction prediction;
+	uint64_t n_requests;                   /* received so far */
 	void (*resume)(struct origin *origin); /* called when one of the executions can continue */
 };
 
@@ -29,7 +30,9 @@ struct execution {
 	bool finished;    /* `reply` is complete */
 	unsigned pending; /* calls of the library, or a pause */
 
-	int64_t started_ms; /* 0: it has not used the cluster yet */
+	int64_t started_ms;   /* 0: it has not used the cluster yet */
+	uint64_t number;      /* counts the connection's requests from 1 */
+	uint64_t read_covers; /* the requests up to this number had arrived when the last read began */
 	unsigned reads;
 	unsigned refused_acquires;
 	enum key_change change; /* the last one that was sent */
@@ -45,6 +48,9 @@ void execution_init(struct execution *execution, struct origin *origin, struct s
 void execution_deinit(struct execution *execution);
 /* Continues until the execution is finished or a call is pending. */
 void execution_run(struct execution *execution);
+/* Passes the read of a finished execution on to the next one with the same single key, if it is valid for that too. The
+ * polls of many tasks that share a connection then need few reads, and do not delay the holder's release. */
+void execution_share_read(const struct execution *finished, struct execution *next);
 
 void executions_end_pauses(struct gateway *gateway, int64_t now_ms);
 /* Returns INT64_MAX if no execution is paused. */

@@ -57,8 +57,10 @@ static void continue_stage(struct pipeline *pipeline, struct stage *stage) {
 	pipeline->reply_bytes -= stage->execution.reply.buffer.n;
 	execution_run(&stage->execution);
 	pipeline->reply_bytes += stage->execution.reply.buffer.n;
-	if (stage->execution.finished && stage->successor)
-		stage->successor->blocked = false;
+	if (!stage->execution.finished || !stage->successor)
+		return;
+	execution_share_read(&stage->execution, &stage->successor->execution);
+	stage->successor->blocked = false;
 }
 
 /* Makes the new last stage wait for the latest unfinished one with the same key. */

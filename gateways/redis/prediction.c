@@ -4,38 +4,44 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { LEASES_MAX = 2 * REDIS_OVERLAPPING_MAX, VALUE_BYTES_MAX = 256 };
+#define HASH_NONFATAL_OOM 1
+#include <uthash.h>
+
+enum { LEASES_MAX = 1024, VALUE_BYTES_MAX = 256 };
 
 struct own_lease {
-	struct own_lease *next;
+	UT_hash_handle hh;
 	uint64_t token, ttl_version;
 	int64_t until_ms;
 	struct slice value; /* stored after the name */
 	char name[];
 };
 
-static void remove_lease(struct own_lease **link) {
-	struct own_lease *lease = *link;
+static struct own_lease *find(const struct prediction *prediction, const struct key *key) {
+	struct own_lease *lease;
 
-	*link = lease->next;
+	HASH_FIND_STR(prediction->leases, key->name, lease);
+	return lease;
+}
+
+static void remove_lease(struct prediction *prediction, struct own_lease *lease) {
+	HASH_DEL(prediction->leases, lease);
 	free(lease);
 }
 
 void prediction_deinit(struct prediction *prediction) {
 	while (prediction->leases)
-		remove_lease(&prediction->leases);
+		remove_lease(prediction, prediction->leases);
 }
 
-/* Also makes room for another lease, by removing the oldest one. */
-void prediction_forget(struct prediction *prediction, const struct key *key) {
-	size_t n = 1;
+void prediction_forget(struct prediction *prediction, const struct key *key, int64_t now_ms) {
+	struct own_lease *lease = find(prediction, key);
 
-	for (struct own_lease **link = &prediction->leases; *link; link = &(*link)->next) {
-		if (!strcmp((*link)->name, key->name) || n++ == LEASES_MAX) {
-			remove_lease(link);
-			return;
-		}
-	}
+	if (lease)
+		remove_lease(prediction, lease);
+	/* Other connections may have released the oldest leases. */
+	while ((lease = prediction->leases) && (HASH_COUNT(lease) == LEASES_MAX || lease->until_ms <= now_ms))
+		remove_lease(prediction, lease);
 }
 
 void prediction_note_lease(struct prediction *prediction, const struct key *key, uint64_t token, uint64_t ttl_version,
@@ -46,19 +52,12 @@ void prediction_note_lease(struct prediction *prediction, const struct key *key,
 
 	if (!lease)
 		return;
-	*lease = (struct own_lease){
-		prediction->leases, token, ttl_version, until_ms, {lease->name + name_bytes, value.n}};
+	*lease = (struct own_lease){.token = token, .ttl_version = ttl_version, .until_ms = until_ms};
+	lease->value = (struct slice){memcpy(lease->name + name_bytes, value.bytes, value.n), value.n};
 	memcpy(lease->name, key->name, name_bytes);
-	memcpy(lease->name + name_bytes, value.bytes, value.n);
-	prediction->leases = lease;
-}
-
-static const struct own_lease *find(const struct prediction *prediction, const struct key *key) {
-	const struct own_lease *lease = prediction->leases;
-
-	while (lease && strcmp(lease->name, key->name) != 0)
-		lease = lease->next;
-	return lease;
+	HASH_ADD_STR(prediction->leases, name, lease);
+	if (!lease->hh.tbl)
+		free(lease);
 }
 
 bool prediction_apply_lease(const struct prediction *prediction, struct key *key, int64_t now_ms) {

@@ -10,12 +10,13 @@
 /* A zeroed struct predicts nothing. */
 struct prediction {
 	bool uncontended;         /* the last acquire succeeded */
-	struct own_lease *leases; /* that the connection has acquired or extended, newest first */
+	struct own_lease *leases; /* that the connection has acquired or extended, oldest first */
 };
 
 void prediction_deinit(struct prediction *prediction);
-void prediction_forget(struct prediction *prediction, const struct key *key);
-/* Notes a successful acquire or update of a key that is not predicted. The lease lasts until `until_ms`. */
+/* Removes the key's lease, and makes room for another. */
+void prediction_forget(struct prediction *prediction, const struct key *key, int64_t now_ms);
+/* Notes a successful acquire or update, after prediction_forget(). The lease lasts until `until_ms`. */
 void prediction_note_lease(struct prediction *prediction, const struct key *key, uint64_t token, uint64_t ttl_version,
 			   int64_t until_ms);
 

@@ -103,6 +103,8 @@ def test_refusals_are_logged_with_a_rate_limit_per_kind():
         assert 1 <= own.log.read_text().count("needs a TTL") <= 1 + (time.monotonic() - began) / 10
         refused(connection("DEL", "one", "two"), "only one key")
         own.await_log("on redis/0/one failed")
+        assert connection("SET", "brief", "secret", "PX", 1000) == "OK"
+        own.await_log("redis/0/brief has a TTL of 1000 ms")
         assert "secret" not in own.log.read_text()
 
 
@@ -144,6 +146,7 @@ def test_refused_transaction_changes_nothing():
         ([], [take, ("EXPIRE", "multi", 5, "SOON")], "REFUSED Unsupported option"),
         ([], [take, ("EVAL", "return cjson", 0)], "not available"),
         ([], [("SETNX", "multi", "v")], "needs a TTL"),
+        ([], [("SET", "multi", "v" * 4000, *LOCK), ("MGET", *["multi"] * 70)], "256 KiB"),
         ([], [take, ("INCR", "multi")], "EXECABORT"),
         ([], [take, ("SELECT", 1)], "EXECABORT"),
         ([], [take] * 17, "EXECABORT"),
@@ -152,9 +155,12 @@ def test_refused_transaction_changes_nothing():
         ([("WATCH", "multi"), ("WATCH", "second")], [take], "EXECABORT"),
         ([("WATCH", "multi")], [take], "only a key that exists"),
     ]:
-        *_, result, after = redis.pipeline(*before, ("MULTI",), *queued, ("EXEC",), ("EXISTS", "multi"))
-        refused(result, text)
-        assert after == 0
+        with gateway.connect() as connection:
+            result = connection.pipeline(*before, ("MULTI",), *queued, ("EXEC",))[-1]
+            refused(result, text)
+            # phpredis would otherwise wait for the elements of an array.
+            assert connection("PING") == "PONG" if result.code == "EXECABORT" else connection.has_ended()
+        assert redis("EXISTS", "multi") == 0
 
 
 def test_binary_keys_and_values():

@@ -45,6 +45,8 @@ def release_by_watching(connection, key, value):
         connection("UNWATCH")
         return NO_EFFECT
     result = connection.pipeline(("MULTI",), ("DEL", key), ("EXEC",))[-1]
+    if isinstance(result, Error):
+        connection.close()  # as the gateway does
     if result is None or "can watch only a key that exists" in result:
         return NO_EFFECT
     return result if isinstance(result, Error) else result[0]
@@ -107,33 +109,38 @@ class Workload:
                 assert connection("SELECT", database) == "OK"
             return connection
 
+    def perform(self, choose, kind, server, timeout):
+        """Returns whether a reply has arrived."""
+        key, value = choose.choice(list(self.histories)), choose.choice([b"a", b"a", b"b"])
+        ttl, database = 20000 if kind == "add" else choose.choice(TTLS), int(kind in SCRIPTS and choose.random() < 0.1)
+        connection, answered = self._connect(server, database), True
+        connection.socket.settimeout(timeout)
+        began = now_ms()
+        try:
+            reply = send(connection, database, kind, key, value, ttl)
+        except (TimeoutError, EOFError, ConnectionError) as error:
+            assert timeout < PATIENCE or not isinstance(error, TimeoutError), f"{kind} gets no reply"
+            connection.close()
+            reply, answered = NO_REPLY, False
+        ended = now_ms() + (0 if answered else CLOSING_MS)
+        if not connection.input.closed:
+            self.pools[server, database].append(connection)
+        if isinstance(reply, Error):
+            errors[reply.code] += 1
+            assert reply.code in ("UNCERTAIN", "TRYAGAIN", "CLUSTERDOWN"), f"{kind}: {reply}"
+            reply = NO_REPLY if reply.code == "UNCERTAIN" else NO_EFFECT
+        if reply is not NO_EFFECT and not (reply is NO_REPLY and kind in ("get", "pttl")):
+            self.histories[key].append(Operation({"watch": "release"}.get(kind, kind), value, ttl, began, ended, reply))
+            outcomes[kind, reply if reply is NO_REPLY else reply not in (None, 0, -2)] += 1
+        return answered
+
     def _work(self, choose):
-        servers, patience = self.servers, [IMPATIENCE] * 2
+        """After a timeout, a client fails over to the other server."""
+        servers, timeouts = self.servers, [IMPATIENCE, IMPATIENCE]
         while not self.stop.wait(choose.random() / 200):
-            kind, key = choose.choice(KINDS), choose.choice(list(self.histories))
-            value, ttl = choose.choice([b"a", b"a", b"b"]), 20000 if kind == "add" else choose.choice(TTLS)
-            server, database = choose.choice(servers), int(kind in SCRIPTS and choose.random() < 0.1)
-            connection = self._connect(server, database)
-            connection.socket.settimeout(patience[-1] if patience else PATIENCE)
-            began = now_ms()
-            try:
-                reply = send(connection, database, kind, key, value, ttl)
-            except (TimeoutError, EOFError, ConnectionError) as error:
-                assert patience or not isinstance(error, TimeoutError), f"{kind} gets no reply"
-                connection.close()
-                reply, ended = NO_REPLY, now_ms() + CLOSING_MS
-                servers, patience = [other for other in self.servers if other is not server] or servers, patience[1:]
-            else:
-                ended = now_ms()
-                self.pools[server, database].append(connection)
-            if isinstance(reply, Error):
-                errors[reply.code] += 1
-                assert reply.code in ("UNCERTAIN", "TRYAGAIN", "CLUSTERDOWN"), f"{kind}: {reply}"
-                reply = NO_REPLY if reply.code == "UNCERTAIN" else NO_EFFECT
-            if reply is not NO_EFFECT and not (reply is NO_REPLY and kind in ("get", "pttl")):
-                self.histories[key].append(Operation({"watch": "release"}.get(kind, kind), value, ttl, began, ended,
-                                                     reply))
-                outcomes[kind, reply if reply is NO_REPLY else reply not in (None, 0, -2)] += 1
+            server = choose.choice(servers)
+            if not self.perform(choose, choose.choice(KINDS), server, timeouts[0] if timeouts else PATIENCE):
+                servers, timeouts = [other for other in self.servers if other is not server] or servers, timeouts[1:]
 
 
 def check(name, history):
@@ -196,13 +203,14 @@ class Faults:
     def __init__(self, cluster, links, gateways):
         self._cluster, self._links, self._gateways = cluster, links, gateways
 
-    def _transfer(self, choose, nodes):
-        leader = self._cluster.leader()
-        target = choose.choice([node for node in nodes if node is not leader])
-        self._cluster.attempt("cluster", "transfer", str(self._cluster.nodes.index(target) + 1))
+    def _move(self, workload, group):
+        self._cluster.attempt("cluster", "move", *(f"redis/0/{key}" for key in workload.histories), f"--to={group}")
 
-    def pause_gateway(self, choose, _):
-        with frozen(choose.choice(self._gateways)):
+    def pause_gateway(self, choose, workload):
+        gateway = choose.choice(self._gateways)
+        with frozen(gateway):
+            for _ in range(4):
+                workload.perform(choose, "delete", gateway, 0.01)
             time.sleep(choose.uniform(0.6, 1.2))
 
     def pause_leader(self, choose, _):
@@ -215,7 +223,7 @@ class Faults:
 
     def move_keys(self, choose, workload):
         for group in choose.sample([1, 2], 2):
-            self._cluster.attempt("cluster", "move", *(f"redis/0/{key}" for key in workload.histories), f"--to={group}")
+            self._move(workload, group)
             workload.await_progress()
 
     def delay_requests(self, *_):
@@ -227,18 +235,22 @@ class Faults:
             link.delay(0)
 
     def delay_news_of_leaders(self, choose, workload):
-        slow = choose.choice([node for node in self._cluster.nodes if node is not self._cluster.leader()])
-        link = self._links[self._cluster.nodes.index(slow)]
-        link.delay(1.5)
-        for _ in range(2):
-            self._transfer(choose, [node for node in self._cluster.nodes if node is not slow])
-            workload.await_progress()
-        time.sleep(1.5)
-        link.delay(0)
+        """The gateways hear from one follower about leaders that have been replaced since."""
+        self._move(workload, 1)  # a transfer concerns only group 1
+        slow, *others = choose.sample(range(3), 3)
+        self._cluster.attempt("cluster", "transfer", str(others[0] + 1))
+        self._links[slow].delay(1)
+        for node in others[::-1] * 5:
+            self._cluster.attempt("cluster", "transfer", str(node + 1), "--timeout=2s")
+            time.sleep(0.15)
+        time.sleep(1)
+        self._links[slow].delay(0)
 
     def lose_replies(self, choose, _):
+        """Each unknown outcome can double the time of the check, so their number is limited."""
+        limit = errors["UNCERTAIN"] + 8
         for link in self._links:
-            link.loses_reply = lambda: choose.random() < 0.05
+            link.loses_reply = lambda: choose.random() < 0.05 and errors["UNCERTAIN"] < limit
         time.sleep(2)
         for link in self._links:
             link.loses_reply = lambda: False
@@ -253,6 +265,7 @@ def test_gateways_fit_the_model():
             choose = random.Random(seed)
             names = [name for name in vars(Faults) if not name.startswith("_")] + ["pause_gateway"] * 2
             for number, name in enumerate(choose.sample(names, len(names))):
+                print(f"seed {seed}: {name}", flush=True)
                 with Workload(f"seed {seed} phase {number} {name}", [first, second]) as workload:
                     getattr(faults, name)(random.Random(f"{seed} {number}"), workload)
                 for key, history in workload.histories.items():

@@ -20,6 +20,7 @@ class _Connection:
     def _receive(self, source, pending):
         with contextlib.suppress(OSError):
             while (data := source.recv(65536)) and not (source is self.sockets[1] and self.link.loses_reply()):
+                self.link.replies += source is self.sockets[1]
                 pending.put((time.monotonic() + self.lag, data))
         pending.put(None)
 
@@ -38,6 +39,7 @@ class Link:
 
     def __init__(self, port):
         self.loses_reply = lambda: False  # if it returns true, the connection ends instead
+        self.replies = 0  # how often the node has sent data
         self._connections, self._listener = set(), socket.create_server(("127.0.0.1", 0))
         self.port = self._listener.getsockname()[1]
         threading.Thread(target=self._accept, args=(port,), daemon=True).start()

@@ -5,7 +5,8 @@ import random
 import socket
 
 from fixture import HOUR_MS, RELEASE, SELECTED, Gateway, RedisServer, start_cluster
-from processes import frozen, run_tests
+from links import Links
+from processes import eventually, frozen, run_tests
 from resp import encode
 
 LOCK = ("NX", "PX", HOUR_MS)
@@ -61,6 +62,36 @@ def test_half_closed_pipeline_releases_its_own_locks():
         assert redis.input.read() == b"+OK\r\n" * 100 + b":1\r\n" * 100
 
 
+def test_client_that_exits_releases_its_locks():
+    """The gateway's first replies make the client's host reset the connection."""
+    keys = [f"exit {i}" for i in range(300)]
+    with gateway.connect() as redis:
+        assert redis.pipeline(*(("SET", key, "v", *LOCK) for key in keys)) == ["OK"] * 300
+        redis.socket.sendall(b"".join(encode("DEL", key) for key in keys))
+    eventually(lambda: not json.loads(cluster.lockctl("ls", "redis/0/exit ", "--json"))["locks"], "locks stay held")
+
+
+def test_polls_share_reads():
+    with gateway.connect() as redis, gateway.connect() as holder:
+        assert holder("SET", "polled", "holder", *LOCK) == "OK"
+        before = links[0].replies
+        assert redis.pipeline(*[("SET", "polled", "v", *LOCK)] * 1000) == [None] * 1000
+        assert links[0].replies - before < 500
+
+
+def test_read_is_not_shared_with_a_later_command():
+    token = cluster.lockctl("lease", "acquire", "redis/0/later", "v", "--ttl=1h")
+    with gateway.connect() as redis:
+        replies = links[0].replies
+        links[0].delay(0.4)  # of the gateway's connection, but not of lockctl's
+        redis.send("GET", "later")
+        eventually(lambda: links[0].replies > replies, "the node does not answer the read", interval=0.001)
+        cluster.lockctl("lease", "release", "redis/0/later", token)
+        redis.send("GET", "later")
+        links[0].delay(0)
+        assert redis.receive() in (b"v", None) and redis.receive() is None
+
+
 def test_large_replies_keep_their_order():
     """Each reply exceeds the limit above which only the oldest command of a connection runs."""
     script = "redis.call('get', KEYS[1]) local s = ARGV[1] for i = 1, 8 do s = s .. s end return s"
@@ -70,6 +101,7 @@ def test_large_replies_keep_their_order():
             [text * 256 for text in texts]
 
 
-cluster = start_cluster()
+links = Links()
+cluster = start_cluster(proxy=links)
 with Gateway() as gateway:
     run_tests(globals(), SELECTED)

@@ -144,6 +144,9 @@ static void exec(const struct call *call) {
 		/* An inline command is at most 4 KiB, so no request has grown beyond a limit in the queue. */
 		(void)request_parse(queue, &request);
 		command_run(&queued);
+		if (call->reply->buffer.n > REDIS_SCRIPT_REPLY_BYTES_MAX)
+			transaction_refuse(call->transaction,
+					   "REFUSED the transaction's result is larger than 256 KiB; split it");
 		queue = (struct slice){queue.bytes + request.bytes, queue.n - request.bytes};
 	}
 }
