@@ -145,6 +145,7 @@ struct node *node_free(struct node *node) {
 	candidates_deinit(&node->candidates);
 	recent_nonces_deinit(&node->withdrawals);
 	recent_nonces_deinit(&node->executed);
+	recent_nonces_deinit(&node->refused);
 	recent_nonces_deinit(&node->admitted);
 	free((char *)node->config.version);
 	free((char *)node->config.damage);

@@ -380,6 +380,9 @@ static void replica_route(struct replica *replica, const struct node_entry *entr
 	case STATE_EXECUTED:
 		recent_nonces_add(&replica->node->executed, outcome->value.bytes, replica->node->clocks.mono);
 		break;
+	case STATE_REFUSED:
+		recent_nonces_add(&replica->node->refused, outcome->value.bytes, replica->node->clocks.mono);
+		break;
 	case STATE_JUDGED: audit_judge(replica, outcome); break;
 	case STATE_WANTED:
 	case STATE_TAKEN: attend_tell(replica, outcome); break;

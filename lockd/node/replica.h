@@ -150,7 +150,8 @@ struct node {
 	struct denial_log denials;
 	struct recent_nonces withdrawals; /* of lease requests */
 	struct recent_nonces executed;    /* Lease commands that must not take effect again */
-	struct recent_nonces admitted;    /* such acquires that this node has queued as a leader */
+	struct recent_nonces refused;     /* acquires that found their lock unavailable */
+	struct recent_nonces admitted;    /* acquires with Request.lease_once that this node has queued as a leader */
 
 	bool blocked; /* a save is being retried: the disk is full */
 	bool stalled; /* a save of some group is outstanding, and none has become durable for config.stall */

@@ -125,6 +125,7 @@ enum state_outcome_kind {
 	STATE_TERMINATED, /* the group has applied a further termination (session_end_sync.h) */
 	STATE_WITHDRAWN,  /* the lease request whose nonce is in `value` was withdrawn, whether or not it existed */
 	STATE_EXECUTED,   /* the acquire, update or release of a lease with the nonce in `value` was executed */
+	STATE_REFUSED,    /* the acquire of a lease with the nonce in `value` found the lock unavailable */
 };
 
 struct state_outcome {

@@ -331,7 +331,8 @@ bool lockd__lease_answered(struct lockd_client *client, struct lockd__request *r
 	if (reply->status == LOCKD_MOVED && action != COMMAND__LEASE__ACTION__RELEASE)
 		request->in_doubt = true;
 
-	if (request->as.lease.once && (reply->status == LOCKD_NOT_HOLDER || reply->status == LOCKD_MISMATCH)) {
+	if (request->as.lease.once && (reply->status == LOCKD_NOT_HOLDER || reply->status == LOCKD_MISMATCH ||
+				       (reply->status == LOCKD_RECALLED && request->in_doubt))) {
 		/* An earlier transmission may be the cause, if it is pending or the leader has no record of it. */
 		lockd__request_finish(client, request,
 				      request->in_doubt ? LOCKD_STALE : (enum lockd_status)reply->status, 0,

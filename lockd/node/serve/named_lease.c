@@ -140,12 +140,12 @@ void named_lease_serve_keep_alive(struct replica *replica, const struct query *q
 	named_lease_reply(replica, &query->asker, query->session);
 }
 
-/* Pending commands end with the leadership, so the key of an admitted acquire includes the group and the term. */
+/* A pending command ends with the leadership, or with its slot's generation, so the key includes both. */
 static void admission_key(const struct replica *replica, const Client__Request *request, uint64_t ret_key[2]) {
 	_Static_assert(2 * sizeof *ret_key == LIMIT_NONCE_BYTES, "a key is as long as a nonce");
 	memcpy(ret_key, request->lease_once.data, LIMIT_NONCE_BYTES);
 	ret_key[0] ^= replica->status.term;
-	ret_key[1] ^= replica->group;
+	ret_key[1] ^= (uint64_t)request->stay << 32 | replica->group;
 }
 
 static bool was_admitted(const struct replica *replica, const Client__Request *request) {
@@ -178,6 +178,10 @@ static bool answers_once(const struct replica *replica, const Client__Request *r
 
 		*ret_status = releases ? LOCKD_OK : LOCKD_STALE;
 		return releases || id == 0;
+	}
+	if (recent_nonces_contain(&replica->node->refused, request->lease_once.data, replica->node->clocks.mono)) {
+		*ret_status = LOCKD_HELD;
+		return true;
 	}
 	/* If the pending copy is refused, this one could take the lock after the caller has been told HELD. */
 	if (was_admitted(replica, request)) {

@@ -164,7 +164,6 @@ static void named_lease_open(struct state *state, struct state_text principal, c
 	Command__Take take = COMMAND__TAKE__INIT;
 	struct session *session;
 
-	outcome_nonce(state, STATE_EXECUTED, text_of(lease->nonce));
 	open.nonce = lease->nonce;
 	open.ttl_ms = lease->queue_ttl_ms;
 	open.owner = lease->owner;
@@ -173,6 +172,7 @@ static void named_lease_open(struct state *state, struct state_text principal, c
 	open.guest = &key;
 	session = session_open_new(state, principal, &open);
 	if (!session) {
+		outcome_nonce(state, STATE_EXECUTED, text_of(lease->nonce));
 		outcome_answer(state, 0, 0, LOCKD_LIMIT, state->revision);
 		return;
 	}
@@ -190,6 +190,8 @@ static void named_lease_open(struct state *state, struct state_text principal, c
 	take.hold_ms = lease->hold_ms;
 	take.decline_rest = lease->decline_rest;
 	take_run(state, session, LEASE_SEQUENCE, RESULT_DIGEST_ANY, &take);
+	outcome_nonce(state, session->n_held + session->n_waiting > 0 ? STATE_EXECUTED : STATE_REFUSED,
+		      text_of(lease->nonce));
 	named_lease_claim(state, session, lease);
 	named_lease_note_end(state, session);
 }

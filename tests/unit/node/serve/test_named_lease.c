@@ -605,7 +605,7 @@ static void test_named_lease__copy_of_a_refused_acquire_has_no_effect(void **unu
 	holder = acquire_once(1, TTL_MS);
 	assert_int_equal(acquire_once(2, TTL_MS).status, LOCKD_HELD);
 	assert_int_equal(release_once(3, holder), LOCKD_OK);
-	assert_int_equal(acquire_once(2, TTL_MS).status, LOCKD_STALE);
+	assert_int_equal(acquire_once(2, TTL_MS).status, LOCKD_HELD);
 	assert_false(is_held());
 }
 
