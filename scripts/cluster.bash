@@ -2,7 +2,7 @@
 # Sourced by the demo and the integration tests: a cluster of real lockd processes on loopback, on free ports, in a
 # temporary folder that goes away with it.
 #
-#   cluster_begin BIN N       choose ports and folder; sets $folder, $endpoints
+#   cluster_begin BIN N       choose ports and folder; sets $folder, $endpoints, $lockctl
 #   node_start I [FLAGS…]     start node I and wait until it listens
 #   node_kill I [SIGNAL]      default KILL; waits until it is gone
 #   cluster_leader            print the id of the leader that a majority names, or nothing
@@ -66,7 +66,8 @@ return_ports() {
 }
 
 cluster_begin() {
-	bin=$1 nodes=$2
+	# shellcheck disable=SC2034 # The callers use $lockctl.
+	bin=$1 nodes=$2 lockctl=$1/cli/lockctl
 	folder=$(mktemp -d "${TMPDIR:-/tmp}/lockd.XXXXXX")
 	trap cluster_end EXIT
 	trap 'exit 130' INT

@@ -5,7 +5,6 @@
 # backup of a cluster with several groups.
 . "$(dirname "$0")/released.bash"
 cluster_begin "$1" 1
-lockctl=$bin/cli/lockctl
 unpack ./old ./backup ./three/facts ./three/last-token
 expect_exit 0 "$lockctl" backup --verify "$folder/backup"
 expect_exit 0 "$bin/lockd/lockd" restore "$folder/backup" --data "$folder/node1" --node 1 \

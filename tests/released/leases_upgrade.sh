@@ -33,7 +33,7 @@ work lockctl 2>>"$folder/work" &
 workers+=($!)
 
 all_caught_up() { lockctl cluster members --json | jq -e '[.members[] | select(.caught_up and .fit)] | length == 3'; }
-states_agree() { lockctl status --json | jq -e '[.nodes[] | {applied, state_hash}] | unique | length == 1 and .[0].state_hash'; }
+hashes_agree() { lockctl status --json | jq -e '[.nodes[] | {applied, state_hash}] | unique | length == 1 and .[0].state_hash'; }
 # replace NODE START_FUNCTION
 replace() {
 	node_kill "$1" TERM || fail "node $1 exits $? on SIGTERM"
@@ -42,7 +42,7 @@ replace() {
 	eventually lockctl cluster transfer "$1" || fail "node $1 does not become the leader"
 	for g in 1 3; do expect_exit 0 lockctl cluster move moved-lease --to $g; done
 	expect_leases "$folder/lease-facts"
-	eventually states_agree || fail "the states differ: $(lockctl status --json)"
+	eventually hashes_agree || fail "the states differ: $(lockctl status --json)"
 }
 for step in '1 node_start' '1 old_node_start' '1 node_start' '2 node_start'; do
 	replace "${step% *}" "${step#* }"

@@ -5,7 +5,6 @@
 # current leader, and one node is downgraded again.
 . "$(dirname "$0")/released.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 unpack ./old
 # Keep the log short, so that a node needs a snapshot after even a brief restart.
 often=(--checkpoint-log-entries 64 --trailing-log-entries 16)

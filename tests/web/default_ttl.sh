@@ -5,7 +5,6 @@
 source=$(realpath "$(dirname "$0")/../..")
 cluster_begin "$1" 1
 node_start 1 --profile wan
-lockctl=$bin/cli/lockctl
 
 expect_exit 0 "$lockctl" lock job --timeout 60s -- "$lockctl" session ls --json
 minimum=$(jq '.sessions[0].ttl_ms' "$folder/out")

@@ -8,7 +8,6 @@ for program in chromium chromedriver; do
 done
 cluster_begin "$1" 3
 for i in 1 2 3; do node_start $i --groups 3 || fail "node $i"; done
-lockctl=$bin/cli/lockctl
 eventually "$lockctl" health || fail "the cluster does not start"
 prefix=customers/europe/invoices/2025/december/reconciliation/with-the-general-ledger/second-attempt/after-the-audit/part
 $lockctl lock "$prefix"-{1..9} --label 'monthly close' --ttl 1m -- sleep 600 &

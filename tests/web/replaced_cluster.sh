@@ -5,7 +5,6 @@
 . "$(dirname "$0")/web.bash"
 source=$(realpath "$(dirname "$0")/../..")
 cluster_begin "$1" 2
-lockctl=$bin/cli/lockctl
 cd "$folder" || fail "cannot enter $folder"
 
 # Nodes 1 and 2 are separate clusters. The programs have both addresses, but find node 1 first.

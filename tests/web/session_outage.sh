@@ -5,7 +5,6 @@
 # shellcheck source=tests/web/web.bash
 . "$(dirname "$0")/web.bash"
 cluster_begin "$1" 1
-lockctl=$bin/cli/lockctl
 node_start 1
 eventually "$lockctl" lock ready --shared -- true || fail "the cluster does not start"
 web_start --act --timeout 2s

@@ -3,7 +3,6 @@
 # waiting_period.sh BIN: an acquire that fails during the waiting period after a recovery says so.
 . "$(dirname "$0")/web.bash"
 cluster_begin "$1" 1
-lockctl=$bin/cli/lockctl
 
 post() { curl -sS "$url/v1/$1" -H 'Content-Type: application/json' -d "$2"; }
 # fails_with PATH BODY STATUS TEXT

@@ -5,7 +5,6 @@
 source=$2
 . "$source/tests/web/web.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 interfaces=(lockctl python http)
 for i in 1 2 3; do node_start $i || fail "node $i does not start"; done
 eventually "$lockctl" lease acquire first --ttl 10m --request-id first || fail "the cluster does not serve"

@@ -5,7 +5,6 @@
 # answer; after healing all three have the same state. Needs root; elsewhere the case is skipped (exit 77) and says so.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 net=lockd$$
 
 remove_namespaces() {

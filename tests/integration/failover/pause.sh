@@ -70,8 +70,7 @@ for name in kept-1 kept-2 kept-3; do
 	[ "$(token_of $name)" = "${token[$name]}" ] || fail "$name changed hands: $(cat "$folder/$name.err")"
 done
 for pid in "${holders[@]}"; do kill -0 "$pid" || fail "a holder has ended: $(cat "$folder"/kept-*.err)"; done
-same_state() { $lockctl status --json | jq -e '[.nodes[] | "\(.applied) \(.state_hash)"] | unique | length == 1'; }
-eventually same_state || fail "the nodes' states differ: $($lockctl status)"
+eventually states_agree 3 || fail "the nodes' states differ: $($lockctl status)"
 kill -TERM "${holders[@]}"
 wait "${holders[@]}"
 echo "$total increments over a pause of $pause_s s, none lost, no token twice"

@@ -4,7 +4,7 @@
 # after a membership change. Status, metrics, `lockd check` and `lockd recover` cover all groups.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
+lockd=$bin/lockd/lockd
 
 node_start 1 --groups 3 --listen-metrics 127.0.0.1:0
 for i in 2 3; do node_start $i --groups 3; done

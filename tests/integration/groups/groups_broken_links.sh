@@ -10,7 +10,6 @@ fi
 . "$(dirname "$0")/../harness/test.bash"
 ip link set lo up
 cluster_begin "$1" 5
-lockctl=$bin/cli/lockctl
 
 # Each node runs under its own user ID, so that a routing rule can drop its packets to one peer.
 ip rule add pref 100 lookup local

@@ -4,8 +4,6 @@
 # group. The library test is then repeated while nodes are killed with SIGKILL.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-export LOCKD_ENDPOINTS=$endpoints
-lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i --groups 3; done
 cluster_wait_leader >/dev/null || fail "no leader"
 

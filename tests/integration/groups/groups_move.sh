@@ -7,7 +7,6 @@
 . "$(dirname "$0")/../harness/test.bash"
 nodes=${2:-3}
 cluster_begin "$1" "$nodes"
-lockctl=$bin/cli/lockctl
 for ((i = 1; i <= nodes; i++)); do node_start $i --groups 3; done
 [ "$nodes" -le 3 ] || eventually "$lockctl" cluster copies 3 || fail "groups stay on all nodes: $($lockctl cluster groups 2>&1)"
 

@@ -4,7 +4,6 @@
 # shellcheck source=tests/integration/harness/test.bash
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 5
-lockctl=$bin/cli/lockctl
 for i in 1 2 3 4 5; do node_start "$i" --groups 2; done
 eventually "$lockctl" cluster copies 3 || fail "no cluster"
 expect_exit 0 "$lockctl" cluster move one two pay/june --to 2

@@ -68,6 +68,12 @@ die_holding() { expect_exit 137 "$bin/cli/lockctl" lock "$@" --ttl 3s -- sh -c '
 
 has_ended() { ! kill -0 "$1" 2>/dev/null; }
 
+# states_agree N: N nodes answer, and all have applied the same entries with the same result.
+states_agree() {
+	"$bin/cli/lockctl" status --json | jq -e --argjson n "$1" '([.nodes[] | select(.status == "OK")] | length == $n) and
+		([.nodes[] | "\(.applied) \(.state_hash)"] | unique | length == 1)'
+}
+
 # peers_are I…: the nodes that are started from here on are configured with these
 peers_are() {
 	local i

@@ -5,7 +5,6 @@
 . "$(dirname "$0")/../harness/topology_setup.bash"
 setup_begin "$1" 1
 node_start 1
-lockctl=$bin/cli/lockctl
 cluster_wait_leader >/dev/null || fail "no leader"
 $lockctl lock busy >/dev/null &
 holder=$!

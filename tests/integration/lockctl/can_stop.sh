@@ -7,7 +7,6 @@
 strace_or_skip
 cluster_begin "$1" 3
 trap trace_clean EXIT
-lockctl=$bin/cli/lockctl
 
 start() { node_start "$1" --groups 2 --listen-metrics 127.0.0.1:0; }
 get() { curl -sS -m 5 "http://$(grep -o 'listening metrics=.*' "$folder/node$1.log" | tail -n 1 | cut -d= -f2)/$2"; }

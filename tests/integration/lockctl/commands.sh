@@ -3,7 +3,6 @@
 # lockctl against three nodes: lock with a command, exit codes, waiting, lists, what happens when the lease is lost.
 . "$(dirname "$0")/../harness/topology_setup.bash"
 setup_begin "$1" 3
-lockctl=$bin/cli/lockctl
 expect_exit 64 $lockctl lock name -é
 expect_text "$folder/err" "unknown option '-"
 for i in 1 2 3; do node_start $i; done

@@ -5,7 +5,6 @@
 shell=$2
 command -v "$shell" >/dev/null || { echo "skipped: $shell is missing"; exit 77; }
 cluster_begin "$1" 1
-lockctl=$bin/cli/lockctl
 node_start 1
 cluster_wait_leader >/dev/null || fail "no leader"
 cmake --install "$bin" --prefix "$folder/usr" >"$folder/install.log" 2>&1 || fail "install: $(tail -n 5 "$folder/install.log")"

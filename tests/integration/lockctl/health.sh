@@ -3,7 +3,6 @@
 # health.sh BUILD: lockctl and the log report the state of a cluster with three groups as it loses nodes.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 peer_flags+=(--groups 3)
 health_is() {
 	$lockctl health >"$folder/out" 2>&1

@@ -5,7 +5,6 @@
 . "$(dirname "$0")/../harness/test.bash"
 python3 -c 'import jsonschema' 2>/dev/null || { echo "skipped: python3-jsonschema is missing"; exit 77; }
 cluster_begin "$1" 4
-lockctl=$bin/cli/lockctl
 endpoints_are 1 2 3
 peers_are 1 2 3
 for i in 1 2 3; do node_start $i; done

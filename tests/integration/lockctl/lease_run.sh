@@ -3,7 +3,6 @@
 # lease_run.sh BUILD: checks that `lockctl lease run` keeps a lease alive, and stops its command when the lease ends.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 1
-lockctl=$bin/cli/lockctl
 node_start 1
 eventually "$lockctl" lock first -- true || fail "the cluster does not serve"
 

@@ -6,7 +6,6 @@
 setup_begin "$1" 3
 for i in 1 2 3; do node_start $i; done
 cluster_wait_leader >/dev/null || fail "no leader"
-lockctl=$bin/cli/lockctl
 eventually "$lockctl" lock ready --shared -- true || fail "the cluster does not come to know such requests"
 is_held() { "$lockctl" show "$1"; }
 

@@ -5,7 +5,6 @@
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 1
 trap cluster_end EXIT
-lockctl=$bin/cli/lockctl
 export LC_ALL=C.UTF-8
 node_start 1
 cluster_wait_leader >/dev/null || fail "no leader"

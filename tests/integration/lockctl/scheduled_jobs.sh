@@ -5,7 +5,6 @@
 # shellcheck source=tests/integration/harness/test.bash
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 1
-lockctl=$bin/cli/lockctl
 node_start 1
 eventually "$lockctl" lock ready --shared -- true || fail "the cluster does not start"
 

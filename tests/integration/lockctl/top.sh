@@ -5,7 +5,6 @@
 command -v tmux >/dev/null || { echo "skipped: tmux is missing"; exit 77; }
 export LC_ALL=C.UTF-8 # for tmux, for grep and for the escapes in this script
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 # Only `lockctl top` needs ncurses, so lockctl itself must start without it.
 ! ldd "$lockctl" | grep -E 'ncurses|tinfo' || fail "lockctl itself loads ncurses"
 for i in 1 2 3; do node_start $i; done

@@ -4,7 +4,6 @@
 # shellcheck source=tests/integration/harness/test.bash
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 1
-lockctl=$bin/cli/lockctl
 
 # gives_up SECONDS ARGUMENT...: lockctl exits with status 69 after the wait, without adding the default --timeout.
 gives_up() {

@@ -3,7 +3,6 @@
 # Checks that --wait determines how long lockctl waits for a lock and for the cluster, even across a leader change.
 . "$(dirname "$0")/../harness/topology_setup.bash"
 setup_begin "$1" 3
-lockctl=$bin/cli/lockctl
 
 # With --wait, lockctl waits for a cluster that is not up yet, beyond the default timeout of five seconds.
 $lockctl lock early --wait $patience -- true 2>"$folder/early.err" &

@@ -4,7 +4,6 @@
 . "$(dirname "$0")/../harness/test.bash"
 command -v script >/dev/null || { echo "skipped: script(1) is missing"; exit 77; }
 cluster_begin "$1" 1
-lockctl=$bin/cli/lockctl
 node_start 1
 eventually "$lockctl" lock first -- true || fail "the cluster does not serve"
 

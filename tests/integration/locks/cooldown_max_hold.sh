@@ -4,7 +4,6 @@
 # shellcheck source=tests/integration/harness/test.bash
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 1
-lockctl=$bin/cli/lockctl
 node_start 1 --groups 2
 eventually "$lockctl" cluster move a --to 1 || fail "no cluster"
 expect_exit 0 "$lockctl" cluster move z --to 2

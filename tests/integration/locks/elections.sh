@@ -3,7 +3,6 @@
 # Elections by lockctl over a change of the cluster's own leader: campaign, leader, observe with resume, resign.
 . "$(dirname "$0")/../harness/topology_setup.bash"
 setup_begin "$1" 3
-lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i; done
 cluster_leader_id=$(cluster_wait_leader) || fail "no leader"
 

@@ -4,7 +4,6 @@
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 1
 node_start 1
-lockctl=$bin/cli/lockctl
 eventually "$lockctl" lock y --once-per 1h -- true || fail "the cluster does not start"
 
 for groups in 1 2; do

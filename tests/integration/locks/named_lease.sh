@@ -3,8 +3,6 @@
 # named_lease.sh BUILD: checks leases by name, with a separate lockctl process for every step.
 . "$(dirname "$0")/../harness/topology_setup.bash"
 setup_begin "$1" 3
-export LOCKD_ENDPOINTS=$endpoints
-lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i; done
 cluster_wait_leader >/dev/null || fail "no leader"
 

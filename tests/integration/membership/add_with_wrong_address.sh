@@ -4,7 +4,6 @@
 # even if it knows only a follower.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 5
-lockctl=$bin/cli/lockctl
 peers_are 1 2 3
 endpoints_are 1 2 3
 for i in 1 2 3; do node_start $i; done

@@ -5,7 +5,6 @@
 # finds a leader whose address has changed meanwhile.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 
 # move I…: assigns new ports to these nodes, in the configuration of every node that is started afterwards.
 move() {

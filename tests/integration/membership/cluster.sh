@@ -4,7 +4,6 @@
 # a leader that removes itself; refusals with their words.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 5
-lockctl=$bin/cli/lockctl
 endpoints_are 1 2 3
 peers_are 1 2 3
 for i in 1 2 3; do node_start $i; done

@@ -5,7 +5,7 @@
 # nodes were killed. In each case the copy must exit and the original must keep serving.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
+lockd=$bin/lockd/lockd
 free_ports 2
 copy_peer=${ports[-2]} copy_client=${ports[-1]}
 

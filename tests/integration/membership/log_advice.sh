@@ -3,7 +3,6 @@
 # log_advice.sh BUILD: checks what removed, joining and restarted nodes tell an operator.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i; done
 eventually "$lockctl" lock first -- true || fail "the cluster does not serve"
 expect_logged() { eventually grep -qE -- "$2" "$folder/node$1.log" || fail "node $1 does not log '$2'"; }

@@ -4,7 +4,6 @@
 # remove` followed immediately by `cluster add`. If two running nodes have the same ID, status shows both.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i; done
 cluster_wait_leader >/dev/null || fail "no leader"
 eventually members_are "1:voter 2:voter 3:voter" || fail "members: $($lockctl cluster members)"

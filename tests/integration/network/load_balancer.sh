@@ -7,7 +7,6 @@
 PATH=$PATH:/usr/sbin
 command -v haproxy >/dev/null || { echo "skipped: haproxy is not installed"; exit 77; }
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 cd "$folder" || exit 1
 
 # Nothing listens at the client addresses that the nodes advertise.

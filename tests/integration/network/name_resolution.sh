@@ -9,7 +9,6 @@ if [ -z "${LOCKD_OWN_NETWORK:-}" ]; then
 fi
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 
 # Configure a DNS server that never responds, so that a lookup blocks for minutes.
 ip link set lo up

@@ -5,7 +5,6 @@
 # client keeps its lock across a leader change.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 cd "$folder" || exit 1
 
 # Advertise two ports on which nothing listens, and one that accepts no connection because its backlog is full.

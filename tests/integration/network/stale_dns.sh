@@ -8,7 +8,6 @@ if [ -z "${LOCKD_OWN_NETWORK:-}" ]; then
 fi
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 ip link set lo up
 peer_flags=()
 for i in 1 2 3; do peer_flags+=(--peer "$i pod$i:7601 127.0.0.1:${client_port[i]}"); done

@@ -5,7 +5,6 @@
 # Skipped (exit 77) without root.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 1
-lockctl=$bin/cli/lockctl
 net=lockd$$
 
 remove_namespaces() {

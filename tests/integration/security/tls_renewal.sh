@@ -6,7 +6,6 @@
 . "$(dirname "$0")/../harness/test.bash"
 source=$(realpath "$2")
 cluster_begin "$1" 1
-lockctl=$bin/cli/lockctl
 cd "$folder" || exit 1
 
 mkdir ca etc

@@ -5,7 +5,6 @@
 . "$(dirname "$0")/../harness/test.bash"
 source=$(realpath "$2")
 cluster_begin "$(realpath "$1")" 1
-lockctl=$bin/cli/lockctl
 cd "$folder" || exit 1
 echo "peer = 1 127.0.0.1:${peer_port[1]} 127.0.0.1:${client_port[1]}" >lockd.conf
 expect_exit 0 "$lockctl" cert nodes lockd.conf

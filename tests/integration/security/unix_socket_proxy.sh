@@ -5,7 +5,6 @@
 # restarts.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 for i in 1 2 3; do echo "peer = $i 127.0.0.1:${peer_port[i]} 127.0.0.1:${client_port[i]}"; done >"$folder/lockd.conf"
 expect_exit 0 "$lockctl" cert nodes "$folder/lockd.conf" --dir "$folder/certs"
 start() {

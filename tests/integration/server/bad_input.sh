@@ -4,7 +4,7 @@
 # another cluster. Each gets a clear message, and the cluster goes on serving.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
+lockd=$bin/lockd/lockd
 for i in 1 2 3; do node_start $i; done
 cluster_wait_leader >/dev/null || fail "no leader"
 $lockctl lock kept --ttl 30s >/dev/null &

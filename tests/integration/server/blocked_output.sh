@@ -4,7 +4,6 @@
 # does so while its service manager reads no notifications.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 1
-lockctl=$bin/cli/lockctl
 free_ports 2
 metrics=127.0.0.1:${ports[-2]} web=127.0.0.1:${ports[-1]}
 

@@ -4,7 +4,6 @@
 # leader that is killed, a node without a majority, and visitors that mean no good.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 
 # with_metrics I: starts node I with metrics on a port that the kernel chooses
 with_metrics() {

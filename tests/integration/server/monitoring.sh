@@ -7,7 +7,6 @@
 command -v prometheus >/dev/null || { echo "skipped: prometheus is missing"; exit 77; }
 from=$2/examples/monitoring
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 free_ports 4
 web=127.0.0.1:${ports[-1]}
 metrics_port=("" "${ports[@]: -4:3}")

@@ -8,7 +8,6 @@ cluster_begin "$1" 1
 step=${2:-1}
 scarce=$(find "$bin/tests/integration" -name 'libfailing_malloc.*' | head -n 1)
 ! ldd "$bin/lockd/lockd" | grep -qE 'lib[at]san' || { echo "the sanitizer has its own allocator"; exit 77; }
-lockctl=$bin/cli/lockctl
 
 # ended STATUS WHAT: accepts a clean exit, or an exit that reports a lack of memory.
 ended() {

@@ -4,7 +4,6 @@
 # impossible for a cluster that was bootstrapped with that profile, and --check-config says so while the node runs.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i; done
 cluster_wait_leader >/dev/null || fail "no leader"
 for i in 1 2 3; do

@@ -3,7 +3,6 @@
 # lockd on its own: a single-node cluster, SIGTERM, restart with everything kept.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 1
-lockctl=$bin/cli/lockctl
 
 node_start 1
 [ "$(cluster_wait_leader)" = 1 ] || fail "node 1 does not lead"

@@ -5,7 +5,6 @@
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
 pairs=${2:-100000}
-lockctl=$bin/cli/lockctl
 # Small thresholds, so that checkpoints and trimming happen many times in the run.
 for i in 1 2 3; do node_start $i --checkpoint-log-bytes 1048576 --trailing-log-bytes 524288; done
 cluster_wait_leader >/dev/null || fail "no leader"
@@ -43,5 +42,4 @@ node_start "$follower"
 serves() { $lockctl --endpoints "127.0.0.1:${client_port[$follower]}" status --json | jq -e --argjson n "$follower" '.nodes[] | select(.node == $n) | .leader != 0 and .applied > 0'; }
 eventually serves || fail "node $follower does not serve after its restart"
 expect_fast "the restart of node $follower" $(($(now_ms) - began)) 1000
-same_state() { $lockctl status --json | jq -e '[.nodes[] | "\(.applied) \(.state_hash)"] | unique | length == 1'; }
-eventually same_state || fail "the nodes' states differ: $($lockctl status --json)"
+eventually states_agree 3 || fail "the nodes' states differ: $($lockctl status --json)"

@@ -7,7 +7,6 @@
 nodes=${2:-1} groups=${3:-1} phases=${4:-1}
 tolerance_bytes=$((512 * 1024)) # per group, for the retained log and the page caches; independent of PHASES
 cluster_begin "$1" "$nodes"
-lockctl=$bin/cli/lockctl
 for ((i = 1; i <= nodes; i++)); do
 	mkfifo "$folder/heap$i"
 	# shellcheck disable=SC2034 # used by node_start

@@ -6,7 +6,6 @@
 cluster_begin "$1" 3
 rounds=${2:-3} lockctl=$bin/cli/lockctl
 small=(--checkpoint-log-bytes 65536 --trailing-log-bytes 16384)
-same_state() { $lockctl status --json | jq -e '([.nodes[] | select(.status == "OK")] | length == 3) and ([.nodes[] | "\(.applied) \(.state_hash)"] | unique | length == 1)'; }
 applied() { $lockctl status --json | jq '[.nodes[] | .applied // 0] | max'; }
 applied_more_than() { [ "$(applied)" -gt "$1" ]; }
 for i in 1 2 3; do node_start $i "${small[@]}"; done
@@ -35,7 +34,7 @@ for ((round = 1; round <= rounds; round++)); do
 	expect_fast "the stop in round $round" $(($(now_ms) - began)) 6000
 	{ kill -KILL $load && wait $load; } 2>/dev/null
 	for i in 1 2 3; do node_start $i "${small[@]}"; done
-	eventually same_state || fail "the nodes' states differ after round $round: $($lockctl status)"
+	eventually states_agree 3 || fail "the nodes' states differ after round $round: $($lockctl status)"
 done
 grep -qh 'snapshot-installed' "$folder"/node*.log || fail "no snapshot was sent in any round"
 echo ok

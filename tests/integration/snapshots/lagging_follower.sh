@@ -3,7 +3,6 @@
 # A follower that was away while the log was trimmed gets a snapshot, in chunks, and ends with the same state.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 small=(--checkpoint-log-bytes 262144 --trailing-log-bytes 65536)
 for i in 1 2 3; do node_start $i "${small[@]}"; done
 leader=$(cluster_wait_leader) || fail "no leader"
@@ -20,8 +19,7 @@ first=$($lockctl status --json | jq -r --argjson n "$leader" '.nodes[] | select(
 [ "$first" -gt 1 ] || fail "the leader has not trimmed its log"
 
 node_start "$follower" "${small[@]}"
-same_state() { $lockctl status --json | jq -e '([.nodes[] | select(.status == "OK")] | length == 3) and ([.nodes[] | "\(.applied) \(.state_hash)"] | unique | length == 1)'; }
-eventually same_state || fail "node $follower does not catch up: $($lockctl status)"
+eventually states_agree 3 || fail "node $follower does not catch up: $($lockctl status)"
 expect_text "$folder/node$follower.log" 'snapshot'
 kill -KILL $holder
 wait $holder 2>/dev/null

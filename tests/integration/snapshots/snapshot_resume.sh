@@ -3,7 +3,6 @@
 # A snapshot over a line that breaks three times: each attempt goes on where the last one ended, from the same cut.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 small=(--checkpoint-log-bytes 262144 --trailing-log-bytes 65536)
 # A new leader would make a cut of its own, so a machine that is busy is not to bring one about.
 small+=(--check-quorum-ms 4000 --election-ms-min 4000 --election-ms-max 8000)
@@ -41,8 +40,7 @@ kill $line
 wait $line 2>/dev/null
 line 3
 node_start 3 "${small[@]}"
-same_state() { $lockctl status --json | jq -e '([.nodes[] | select(.status == "OK")] | length == 3) and ([.nodes[] | "\(.applied) \(.state_hash)"] | unique | length == 1)'; }
-within 120 same_state || fail "node 3 does not catch up: $($lockctl status)"
+within 120 states_agree 3 || fail "node 3 does not catch up: $($lockctl status)"
 [ "$(cluster_leader)" = "$sender" ] || fail "node $sender led and made the cut; now: $($lockctl status)"
 [ "$(grep -c '^cut after' "$folder/line")" -eq 3 ] || fail "the line broke otherwise than it should: $(cat "$folder/line")"
 offsets=$(sed -n 's/.* sending a snapshot: peer=3 .*index=\([0-9]*\) .* offset=\([0-9]*\)$/\1 \2/p' "$folder"/node[12].log | tail -n 4)

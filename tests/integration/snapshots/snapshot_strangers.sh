@@ -4,7 +4,6 @@
 # replaced by them while it is away: it lets the strangers in, since they have its incarnation, and follows them.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 5
-lockctl=$bin/cli/lockctl
 small=(--checkpoint-log-bytes 65536 --trailing-log-bytes 16384)
 all=("${peer_flags[@]}")
 peer_flags=("${all[@]:0:6}")

@@ -4,7 +4,7 @@
 # cluster is let in, and what was held is free.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd pairs=$bin/tests/integration/pairs backup=$folder/backup
+lockd=$bin/lockd/lockd pairs=$bin/tests/integration/pairs backup=$folder/backup
 for i in 1 2 3; do node_start $i; done
 leader=$(cluster_wait_leader) || fail "no leader"
 follower=$((leader % 3 + 1))

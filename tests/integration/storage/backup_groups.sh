@@ -4,7 +4,7 @@
 # slots move. In the restored cluster, every lock is free and gets a greater fencing token, and a node can join.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
+lockd=$bin/lockd/lockd
 for i in 1 2 3; do node_start $i --groups 3; done
 cluster_wait_leader >/dev/null || fail "no leader"
 

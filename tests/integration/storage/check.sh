@@ -3,7 +3,7 @@
 # lockd check on real folders: a running node's is refused, a killed one's is described, damage is named, and nothing changes.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
+lockd=$bin/lockd/lockd
 for i in 1 2 3; do node_start $i; done
 cluster_wait_leader >/dev/null || fail "no leader"
 $lockctl lock kept -- sleep 600 >"$folder/holder" 2>&1 &

@@ -4,7 +4,6 @@
 # the node says what it found, sets the files aside, and serves as a voter again without anybody's help; no lock is lost.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 for i in 1 2 3; do node_start $i --checkpoint-log-entries 16 --trailing-log-entries 8; done
 cluster_wait_leader >/dev/null || fail "no leader"
 

@@ -4,7 +4,7 @@
 # founded, and the nodes say what an operator can do.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
+lockd=$bin/lockd/lockd
 for i in 1 2 3; do node_start $i; done
 cluster_wait_leader >/dev/null || fail "no leader"
 expect_exit 0 $lockctl lock kept -- true

@@ -4,7 +4,7 @@
 # empty one, a second process with the same folder or with the same number. Each is refused in words, and none has a vote.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
+lockd=$bin/lockd/lockd
 for i in 1 2 3; do node_start $i; done
 leader=$(cluster_wait_leader) || fail "no leader"
 [ "$leader" != 3 ] || $lockctl cluster transfer 1 >/dev/null || fail "leadership was not handed over"

@@ -8,7 +8,6 @@
 . "$(dirname "$0")/../harness/mount.bash"
 cluster_begin "$1" 3
 trap mount_clean EXIT
-lockctl=$bin/cli/lockctl
 mount_or_skip
 [ $kind = ext4 ] || { echo "skipped: no ext4 on a loop device here"; exit 77; }
 flags=(--reserve-mib 1 --checkpoint-log-entries 512 --trailing-log-entries 64)
@@ -84,5 +83,4 @@ cat "$folder/pairs.out"
 while read -r name token; do
 	[ "$($lockctl show "$name" --json | jq -r .token)" = "$token" ] || fail "$name is not held with token $token any more"
 done < <(awk '$1 == "held" && substr($2, 2) % 2 == 0 {print $2, $3}' "$folder/ledger")
-same_state() { $lockctl status --json | jq -e '[.nodes[] | "\(.applied) \(.state_hash)"] | unique | length == 1'; }
-eventually same_state || fail "the nodes' states differ: $($lockctl status --json)"
+eventually states_agree 3 || fail "the nodes' states differ: $($lockctl status --json)"

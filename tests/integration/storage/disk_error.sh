@@ -8,7 +8,6 @@
 . "$(dirname "$0")/../harness/strace.bash"
 strace_or_skip
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 flags=(--checkpoint-log-entries 64 --trailing-log-entries 16 --reserve-mib 1)
 trap trace_clean EXIT
 for i in 1 2 3; do node_start $i "${flags[@]}"; done

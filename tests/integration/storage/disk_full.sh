@@ -8,7 +8,6 @@
 . "$(dirname "$0")/../harness/mount.bash"
 cluster_begin "$1" 3
 trap mount_clean EXIT
-lockctl=$bin/cli/lockctl
 pairs=$bin/tests/integration/pairs
 mount_or_skip
 
@@ -147,8 +146,7 @@ rm "$folder/node$leader/ballast"
 eventually says "$leader" 'the disk has space again' || fail "node $leader does not resume: $(tail -n 3 "$folder/node$leader.log")"
 rm "$folder/go-on"
 wait $load || fail "requests did not go on: $(cat "$folder/err")"
-same_state() { $lockctl status --json | jq -e '[.nodes[] | "\(.applied) \(.state_hash)"] | unique | length == 1'; }
-eventually same_state || fail "the nodes' states differ: $($lockctl status --json)"
+eventually states_agree 3 || fail "the nodes' states differ: $($lockctl status --json)"
 eventually is_not_full "$leader" || fail "the status says that the disk is full"
 while read -r name token; do
 	[ "$(token_of "$name")" = "$token" ] || fail "$name is not held with token $token any more"

@@ -4,7 +4,7 @@
 # it. The others tell it, it stops and stays stopped, and they go on; added anew with an empty folder it catches up.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
+lockd=$bin/lockd/lockd
 for i in 1 2 3; do node_start $i; done
 leader=$(cluster_wait_leader) || fail "no leader"
 [ "$leader" != 3 ] || $lockctl cluster transfer 1 >/dev/null || fail "leadership was not handed over"

@@ -4,7 +4,7 @@
 # on, and a node with an empty folder can be added.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl lockd=$bin/lockd/lockd
+lockd=$bin/lockd/lockd
 for i in 1 2 3; do node_start $i; done
 leader=$(cluster_wait_leader) || fail "no leader"
 

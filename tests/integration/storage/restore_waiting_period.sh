@@ -4,7 +4,6 @@
 # was held at the time of the backup. A refused acquire does not count.
 . "$(dirname "$0")/../harness/test.bash"
 cluster_begin "$1" 1
-lockctl=$bin/cli/lockctl
 
 # expect_waiting_period BACKUP SECONDS: restores the backup into the directory BACKUP.data.
 expect_waiting_period() {

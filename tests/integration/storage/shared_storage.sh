@@ -7,7 +7,6 @@
 . "$(dirname "$0")/../harness/strace.bash"
 strace_or_skip
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 trap trace_clean EXIT
 for i in 1 2 3; do node_start $i --groups 3 --reserve-mib 1; done
 cluster_wait_leader >/dev/null || fail "no leader"

@@ -8,7 +8,6 @@
 . "$(dirname "$0")/../harness/strace.bash"
 strace_or_skip
 cluster_begin "$1" 3
-lockctl=$bin/cli/lockctl
 leader_delays=(100 1000) follower_delays=(1000)
 [ "${2:-}" != all ] || leader_delays=(100 300 1000 3000 10000) follower_delays=(100 1000 5000)
 stall_ms=500
