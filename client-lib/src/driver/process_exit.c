@@ -6,6 +6,7 @@
 #include "client-lib/src/driver/socket.h"
 #include "client-lib/src/driver/threads.h"
 
+#include <stdlib.h>
 #include <time.h>
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the list; locked before the mutex of a client */
@@ -41,7 +42,8 @@ static bool lock_until(pthread_mutex_t *wanted, int64_t deadline_us) {
 
 /* A destructor runs after the handlers of atexit(), which may release locks too. */
 __attribute__((destructor)) static void drain_clients(void) {
-	int64_t deadline_us = lockd__clock_us() + LOCKD__NOWAIT_DRAIN_US;
+	static int64_t left_us = LOCKD__NOWAIT_DRAIN_US; /* for both calls at an exit */
+	int64_t deadline_us = lockd__clock_us() + left_us;
 	int state = lockd__driver_defer_cancellation();
 	struct lockd__driver *driver;
 
@@ -55,5 +57,13 @@ __attribute__((destructor)) static void drain_clients(void) {
 		}
 		pthread_mutex_unlock(&mutex);
 	}
+	left_us = deadline_us - lockd__clock_us();
 	lockd__driver_restore_cancellation(state);
+}
+
+void lockd__exit_precede_openssl(void) {
+	static atomic_flag registered = ATOMIC_FLAG_INIT;
+
+	if (!atomic_flag_test_and_set(&registered))
+		(void)atexit(drain_clients); /* after a failure, the destructor still tries */
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/driver/tls_plugin.h"
 
+#include "client-lib/src/driver/process_exit.h"
+
 #include <dlfcn.h>
 #include <limits.h>
 #include <stdio.h>
@@ -54,6 +56,7 @@ const struct lockd__plugin *lockd__plugin_load(char *why) {
 	handle = open_any(flags);
 	plugin = handle ? dlsym(handle, LOCKD__PLUGIN_SYMBOL) : NULL;
 	if (plugin && plugin->size > offsetof(struct lockd__plugin, reason)) {
+		lockd__exit_precede_openssl();
 		loaded = plugin;
 		return plugin;
 	}

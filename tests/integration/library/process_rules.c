@@ -3,7 +3,9 @@
  *
  *   process_rules                      tests cancellation, signals and fork
  *   process_rules exit NAME [openssl]  acquires NAME and closes its session in an exit handler. With "openssl", the
- *                                      program initialises OpenSSL first. */
+ *                                      program initialises OpenSSL first.
+ *   process_rules nowait NAME [openssl]
+ *                                      releases NAME without waiting, and exits with an open client */
 #include "tests/integration/library/lock_probe.h"
 
 #include <dlfcn.h>
@@ -296,12 +298,28 @@ static void initialise_openssl(void) {
 	CHECK(initialise && initialise(0, NULL) == 1);
 }
 
+/* The library delays the output of a release only in a loop of acquires and releases. */
+static void release_in_a_loop(const char *lock) {
+	for (int i = 0; i < 20; i++) {
+		struct lockd_hold *hold = acquire(session, lock, 0);
+
+		OK(lockd_hold_set_release_mode(hold, LOCKD_RELEASE_NOWAIT));
+		OK(lockd_hold_release(hold, 0, PATIENCE_MS));
+	}
+}
+
 int main(int argc, char **argv) {
+	bool nowait = argc > 2 && strcmp(argv[1], "nowait") == 0;
+
 	if (argc > 3)
 		initialise_openssl();
-	CHECK(atexit(close_all) == 0);
+	CHECK(nowait || atexit(close_all) == 0);
 	OK(lockd_open(NULL, &client));
 	session = open_session(client);
+	if (nowait) {
+		release_in_a_loop(argv[2]);
+		return 0;
+	}
 	if (argc > 2) {
 		(void)acquire(session, argv[2], 0);
 		return 0;

@@ -15,6 +15,10 @@ run_all() {
 	for openssl in '' openssl; do
 		expect_exit 0 timeout $patience "$bin/tests/integration/process_rules" exit job $openssl
 		"$bin/cli/lockctl" lock job --wait 0s -- true || fail "the exit handler has not released the lock"
+		for _ in 1 2 3 4 5; do
+			expect_exit 0 timeout $patience "$bin/tests/integration/process_rules" nowait job $openssl
+			"$bin/cli/lockctl" lock job --wait $patience -- true || fail "a release is lost at the exit"
+		done
 	done
 	expect_exit 0 timeout 80 "$bin/tests/integration/process_rules"
 }
