@@ -5,13 +5,14 @@ import asyncio
 import contextlib
 import functools
 import sys
+import time
 import unittest
 
 import lockd
 import lockd.aio
 from fixtures import LONG_TTL, Cluster, frozen_node, lockctl
 from lockd import StopReason
-from processes import TIMING, eventually_async
+from processes import PATIENCE, TIMING, eventually, eventually_async
 
 
 def with_client(test):
@@ -89,6 +90,32 @@ class Lock(Cluster):
             self.assertTrue(guard.valid)
 
     @with_client
+    async def test_cancellation_is_repeated_after_the_loss(self, client):
+        with self.assertRaises(lockd.LockLost):
+            async with client.lock(self.name):
+                lockctl("break", "--now", self.name)
+                for _ in range(3):
+                    with self.assertRaises(asyncio.CancelledError):
+                        await asyncio.sleep(PATIENCE)
+
+    @with_client
+    async def test_lock_is_kept_until_its_thread_returns(self, client):
+        def work(guard, *, seconds):
+            eventually(lambda: guard.stop_reason)
+            time.sleep(seconds)
+            holders.append(self.client.holder(self.name))
+
+        holders = []
+        with self.assertRaises(lockd.Recalled):
+            async with client.lock(self.name) as guard:
+                self.assertEqual(await guard.to_thread(divmod, 7, 2), (3, 1))
+                with self.assertRaises(ZeroDivisionError):
+                    await guard.to_thread(divmod, 7, 0)
+                lockctl("recall", self.name)
+                await guard.to_thread(work, guard, seconds=0.2)
+        self.assertEqual([holder and holder.token for holder in holders], [guard.token])
+
+    @with_client
     async def test_recall_at_the_end_of_the_block_cancels_nothing_after_it(self, client):
         async with client.lock(self.name) as guard:
             lockctl("recall", self.name)
@@ -144,6 +171,27 @@ class Lead(Cluster):
 
         self.assertEqual(await client.lead(self.name, work), "result")
         self.assertIsNone(self.client.holder(self.name))
+
+    @unittest.skipIf(sys.version_info < (3, 11), "older versions have no TaskGroup")
+    @with_client
+    async def test_campaigns_again_after_a_handled_failure_of_a_task_group(self, client):
+        async def fail():
+            1 / 0
+
+        async def work(guard):
+            reasons.append(guard.stop_reason)
+            if len(reasons) > 1:
+                return "second term"
+            with contextlib.suppress(Exception):
+                async with asyncio.TaskGroup() as group:
+                    group.create_task(fail())
+            reasons.append(guard.stop_reason)
+            lockctl("recall", self.name)
+            await forever()
+
+        reasons = []
+        self.assertEqual(await client.lead(self.name, work), "second term")
+        self.assertEqual(reasons, [None] * 3)
 
     @with_client
     async def test_cancelled_loop_waits_for_the_drain(self, client):

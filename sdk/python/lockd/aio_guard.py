@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
 import inspect
 import sys
 from collections.abc import Awaitable, Callable
@@ -22,19 +23,23 @@ if TYPE_CHECKING:
 Result = TypeVar("Result")
 
 _TIMER_MAX = 1.0  # the clock of the event loop stands still while the machine is suspended
+_REPEAT_SECONDS = 0.25  # between the cancellations of code that has lost its lock
 _COUNTS_CANCELLATIONS = sys.version_info >= (3, 11)
 
 
 class Guard(GuardBase):
-    """See lockd.Guard. The task is cancelled when it should stop, and again if the lock ends while it drains."""
+    """See lockd.Guard. The task is cancelled when it should stop, and again if the lock ends while it drains. Once the
+    lock is lost, the cancellation is repeated until the code returns."""
 
-    def __init__(self, client: Client, tenure: Tenure) -> None:
+    def __init__(self, client: Client, tenure: Tenure, owns_task: bool = False) -> None:
         self._client, self._tenure = client, tenure
+        self._owns_task = owns_task
         self._task: Any = asyncio.current_task()
         self._loop = asyncio.get_running_loop()
         self._earlier_cancellations = self._count_cancellations()
         self._own_cancellations = 0
         self._has_signalled_stop = self._has_signalled_ending = False
+        self._cancelled_at = 0.0
         self._timer: asyncio.Handle | None = self._loop.call_soon(self._signal)  # None once the code has returned
         tenure.wakers.add(self._schedule_signal)
 
@@ -61,6 +66,24 @@ class Guard(GuardBase):
         operation, job = self._tenure.claim.new_value_change(value)
         await run(operation, job, check_timeout(timeout))
 
+    async def to_thread(self, function: Callable[..., Result], /, *args: Any, **kwargs: Any) -> Result:
+        """Like asyncio.to_thread(), but a cancellation takes effect only after the function has returned.
+
+        The lock is therefore not released while the thread works. The function should return soon after `stop_reason`
+        is set, because the lease can still be lost.
+        """
+        context = contextvars.copy_context()
+        thread = self._loop.run_in_executor(None, lambda: context.run(function, *args, **kwargs))
+        cancellation = None
+        while not thread.done():
+            try:
+                await asyncio.wait([thread])
+            except asyncio.CancelledError as error:
+                cancellation = error
+        if cancellation:
+            raise cancellation from thread.exception()
+        return thread.result()
+
     async def _wait(self, ready: Callable[[], object], timeout: float | None) -> bool:
         self._tenure.engine.check_may_wait(f"waiting for the end of {self._tenure.options.subject}")
         return await wait_for(self._tenure, ready, check_timeout(timeout))
@@ -70,7 +93,9 @@ class Guard(GuardBase):
         return count
 
     def _is_cancelled_by_others(self) -> bool:
-        return self._count_cancellations() > self._earlier_cancellations + self._own_cancellations
+        """In Python 3.11 and 3.12, a failed TaskGroup can leave the count too high, so lead() does not use it."""
+        expected = self._earlier_cancellations + self._own_cancellations
+        return not self._owns_task and self._count_cancellations() > expected
 
     def _schedule_signal(self) -> None:
         """A job can run inside the task. A cancellation from there could be delivered after the block has ended."""
@@ -80,16 +105,23 @@ class Guard(GuardBase):
 
     def _signal(self) -> None:
         tenure = self._tenure
-        if self._has_signalled_ending or tenure.engine.is_forked():
+        if tenure.engine.is_forked():
             return
-        self._has_signalled_ending = tenure.is_ending()
-        if self._has_signalled_ending or (tenure.stop_reason() and not self._has_signalled_stop):
-            self._has_signalled_stop = True
+        is_ending = tenure.is_ending()
+        if self._has_signalled_ending:
+            # Before Python 3.12, asyncio.wait_for() can drop a cancellation.
+            is_due = not self.valid and self._loop.time() >= self._cancelled_at + _REPEAT_SECONDS
+        else:
+            is_due = is_ending or (tenure.stop_reason() is not None and not self._has_signalled_stop)
+        if is_due:
+            self._has_signalled_stop, self._has_signalled_ending = True, is_ending
             self._own_cancellations += 1
+            self._cancelled_at = self._loop.time()
             self._task.cancel()
             tenure.notify()  # wakes wait_stop() and wait_ending(), and schedules the next call
         else:
-            self._timer = self._loop.call_later(min(tenure.until_margin(), _TIMER_MAX), self._signal)
+            delay = _REPEAT_SECONDS if is_ending else min(tenure.until_margin(), _TIMER_MAX)
+            self._timer = self._loop.call_later(delay, self._signal)
 
     def _end_signals(self) -> bool:
         """Take back the guard's cancellations. Return whether there were some, and no others."""
@@ -121,8 +153,9 @@ class Guard(GuardBase):
 class GuardedBlock:
     """The context manager that Client.lock() returns. Entering it acquires the lock."""
 
-    def __init__(self, client: Client, new_request: Callable[[], LockRequest]) -> None:
-        self._client, self._new_request = client, new_request
+    def __init__(self, client: Client, new_request: Callable[[], LockRequest], owns_task: bool = False) -> None:
+        """`owns_task` means that only lockd cancels the task that enters the block."""
+        self._client, self._new_request, self._owns_task = client, new_request, owns_task
         self._is_used = False
         self.guard: Guard | None = None
 
@@ -134,7 +167,7 @@ class GuardedBlock:
         try:
             for step in request.steps():
                 await wait_for(*step)
-            self.guard = Guard(self._client, request.tenure)
+            self.guard = Guard(self._client, request.tenure, self._owns_task)
             return self.guard
         except BaseException:
             request.abandon()
@@ -152,7 +185,7 @@ async def lead(client: Client, options: LockOptions, work: Callable[[Guard], Awa
     if not callable(work):
         raise TypeError(f"work must be an async function that takes a Guard, not {type(work).__name__}")
     while True:
-        block = GuardedBlock(client, lambda: LockRequest(client._pool, options, is_campaign=True))
+        block = GuardedBlock(client, lambda: LockRequest(client._pool, options, is_campaign=True), owns_task=True)
         term = asyncio.ensure_future(_serve(block, work))
         try:
             await asyncio.wait([term])
