@@ -37,7 +37,8 @@ _/usr/local/share/doc/lockd/REDIS.md_ lists the libraries that work and explains
 	different locks, so give all instances of an application the same one.
 
 *--drift-allowance* _PERCENT_
-	How much longer than its TTL a key lasts, from 1 to 100. Default: 1. Give all instances the same value. See *KEYS*.
+	How much longer than its TTL a key lasts, from 1 to 100. Default: 1. Give all instances the same value. See
+	*KEYS*.
 
 *--master-name* _NAME_
 	The name that *SENTINEL MASTERS* reports. Default: _mymaster_.
@@ -80,15 +81,15 @@ The key _KEY_ in database _N_ is the lock _redis/N/KEY_. It is held as a lease b
 value is the key's value. In both, control characters, invalid UTF-8 and the percent sign are written as _%XX_.
 
 A lease lasts longer than the requested TTL, to allow for clock drift: by *--drift-allowance* and 2 ms, or by the
-cluster's allowance if that is larger and _drift-ppm_ is above its default. The allowance is at most half of the distance
-from the TTL to 24 hours. *TTL* and *PTTL* subtract it. A lease lasts at least 3 seconds.
+cluster's allowance if that is larger and _drift-ppm_ is above its default. The allowance is at most half of the
+distance from the TTL to 24 hours. *TTL* and *PTTL* subtract it. A lease lasts at least 3 seconds.
 
 A lock that a session holds, or that is in cooldown, exists as a key, but Redis clients cannot change it. A lock that a
 session has only cached is recalled by an attempt to acquire it.
 
-Each command, script or transaction runs against one linearizable read of its key, and then makes at most one conditional change. If
-the lock has changed in between, the command runs again.
-An uncontended acquire or release skips the read, because the condition of its change has the same effect.
+Each command, script or transaction runs against one linearizable read of its key, and then makes at most one
+conditional change. If the lock has changed in between, the command runs again. An uncontended acquire or release skips
+the read, because the condition of its change has the same effect.
 
 Up to 64 commands of one connection run at once. Their replies keep their order, and so do the commands on one key.
 Unlike in Redis, commands on different keys can take effect in any order. A command that has several keys or changes the

@@ -49,7 +49,7 @@ void error_log_short_ttl(const struct key *key) {
 	if (!warned)
 		gateway_log(
 			LOG_LEVEL_WARNING,
-			"%s has a TTL of %d ms, but every key lasts at least 3 s unless it is deleted; this is logged once",
+			"%s has a TTL of %d ms, but every key lasts at least 3 s unless it is deleted (logged once)",
 			key->name, (int)key->new_ttl_ms);
 	warned = true;
 }

@@ -298,8 +298,8 @@ static void finish(struct execution *execution, const struct request *request) {
 	}
 	if (transaction->refusal && execution->user)
 		error_log_write(&execution->origin->client, transaction);
-	/* phpredis takes any reply to EXEC for the start of an array, and would wait for the elements. An array of errors
-	 * is no alternative, because StackExchange.Redis would report it as a success. */
+	/* phpredis takes any reply to EXEC for the start of an array, and would wait for the elements. An array of
+	 * errors is no alternative, because StackExchange.Redis would report it as a success. */
 	if (transaction->refusal && slice_is(request->words[0], "exec"))
 		execution->origin->client.closing = true;
 	multi_finish(&execution->origin->client.multi, request, transaction->refusal != NULL);
