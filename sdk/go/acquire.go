@@ -18,10 +18,11 @@ const (
 	defaultTTL = 10 * time.Second
 	// The cluster keeps the queue position of a silent waiter for this time or the TTL, whichever is shorter.
 	queueTTL = 10 * time.Second
-	// A limited wait allows this long for a response that is on its way, and lasts long enough for one failover.
+	// A limited wait allows this long for a response that is on its way. Any call lasts long enough for a failover.
 	waitGrace   = 500 * time.Millisecond
-	minWait     = 1500 * time.Millisecond
-	tryTimeout  = 3 * time.Second
+	minCallTime = 5 * time.Second
+	// A request that may need a new connection waits only this long for the lock, so that it soon leaves its window.
+	shortPoll   = 20 * time.Millisecond
 	cleanUpWait = 500 * time.Millisecond // for a withdrawal, or the release of a lost lease
 )
 
@@ -70,8 +71,8 @@ func (o Options) margin(ttl time.Duration) time.Duration {
 	return ttl / 10
 }
 
-func (o Options) fields(name, id string, wait time.Duration) fields {
-	body := fields{"name": name, "request_id": id, "wait_ms": milliseconds(wait)}
+func (o Options) fields(name, id string) fields {
+	body := fields{"name": name, "request_id": id}
 	for key, duration := range map[string]time.Duration{"ttl_ms": o.TTL, "delay_ms": o.LockDelay, "hold_ms": o.MaxHold} {
 		if duration != 0 {
 			body[key] = milliseconds(duration)
@@ -94,7 +95,7 @@ func (c *Client) Acquire(ctx context.Context, name string, options *Options) (*L
 	finish := c.track()
 	ctx, cancel := c.untilClosed(ctx)
 	defer cancel()
-	lease, err := c.acquire(ctx, context.Background(), name, options.orDefaults())
+	lease, err := c.acquire(ctx, context.Background(), c.background, name, options.orDefaults())
 	if err != nil {
 		finish()
 		return nil, err
@@ -103,7 +104,8 @@ func (c *Client) Acquire(ctx context.Context, name string, options *Options) (*L
 		defer finish()
 		select {
 		case <-c.closing:
-			_ = lease.release(0, ErrClosed) // there is no caller to tell
+			lease.cancel(ErrClosed)
+			<-lease.renewal.Done()
 		case <-lease.renewal.Done():
 		}
 	}()
@@ -111,25 +113,22 @@ func (c *Client) Acquire(ctx context.Context, name string, options *Options) (*L
 }
 
 // TryAcquire is Acquire with NoWait. It fails with ErrHeld if the lock is not free, and with ErrUnavailable if no
-// gateway serves the request within 3 s.
+// gateway serves the request within 5 s.
 func (c *Client) TryAcquire(ctx context.Context, name string, options *Options) (*Lease, error) {
 	o := options.orDefaults()
 	o.Wait = NoWait
 	return c.Acquire(ctx, name, &o)
 }
 
-// acquire waits until ctx ends. The context of the lease is derived from `parent`.
-func (c *Client) acquire(ctx, parent context.Context, name string, o Options) (*Lease, error) {
+// acquire waits until ctx ends. The context of the lease is derived from `parent`, and its renewals end with `renewal`.
+func (c *Client) acquire(ctx, parent, renewal context.Context, name string, o Options) (*Lease, error) {
 	if o.Margin < 0 || o.Margin > o.expectedTTL()/2 {
 		return nil, fmt.Errorf("lockd: the margin %v is invalid; use at most half of the TTL", o.Margin)
 	}
-	defer c.track()()
 	limited, cancel := ctx, func() {}
-	if o.Wait < 0 {
-		limited, cancel = context.WithTimeout(ctx, tryTimeout)
-	} else if o.Wait > 0 {
+	if o.Wait != 0 {
 		o.Wait = shorter(o.Wait, 1<<62) // avoids an overflow
-		limited, cancel = context.WithTimeout(ctx, longer(o.Wait, minWait)+waitGrace)
+		limited, cancel = context.WithTimeout(ctx, longer(o.Wait+waitGrace, minCallTime))
 	}
 	defer cancel()
 
@@ -137,7 +136,7 @@ func (c *Client) acquire(ctx, parent context.Context, name string, o Options) (*
 	for {
 		grant, err := w.await(limited)
 		if err == nil && ctx.Err() == nil {
-			return newLease(parent, &w, grant), nil
+			return newLease(parent, renewal, &w, grant), nil
 		}
 		if w.mayBeQueued {
 			w.withdraw(cleanUpWait)
@@ -182,15 +181,14 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 
 	o := w.options
 	hedgeDelay := hedgeDelayFor(o.expectedTTL())
-	// The first poll is short, so that a frozen gateway delays the grant of a free lock only briefly. The others leave
-	// time for a failover before the queue position expires.
-	for poll := hedgeDelay / 4; ; poll = shorter(o.expectedTTL(), queueTTL) / 3 {
+	// The later polls leave time for a failover before the queue position expires.
+	for poll := shortPoll; ; poll = shorter(o.expectedTTL(), queueTTL) / 3 {
 		if o.Wait < 0 {
 			poll = 0
 		} else if o.Wait > 0 {
 			poll = longer(shorter(poll, w.end-now()), time.Millisecond)
 		}
-		r, err := w.client.call(ctx, request{path: "lease/acquire", fields: o.fields(w.name, w.id, poll),
+		r, err := w.client.call(ctx, request{path: pathAcquire, fields: o.fields(w.name, w.id),
 			wait: poll, hedgeDelay: hedgeDelay, maxBackoff: maxBackoff})
 		w.mayArrive = w.mayArrive || r.repeated
 		w.mayBeQueued = w.mayBeQueued || r.repeated || err == nil
@@ -220,7 +218,8 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 // withdraw removes the request from the queue or releases its grant, and makes the cluster refuse late copies.
 func (w *waiter) withdraw(wait time.Duration) {
 	// After a failure, which OnError has received, the request expires.
-	_, _ = w.client.cleanUp(fields{"name": w.name, "request_id": w.id}, w.options.expectedTTL(), wait)
+	_, _ = w.client.cleanUp(cleanUp{fields: fields{"name": w.name, "request_id": w.id}, wait: wait,
+		limit: w.options.expectedTTL()})
 }
 
 func hedgeDelayFor(ttl time.Duration) time.Duration {

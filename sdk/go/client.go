@@ -11,9 +11,8 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
+	"log"
 	"net/http"
-	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,33 +21,38 @@ import (
 
 const (
 	defaultGateway = "http://127.0.0.1:7680"
-	idleTimeout    = 30 * time.Second // lockd-web closes idle connections after 45 s
 	closeTimeout   = 2 * time.Second
+	logInterval    = 10 * time.Second
 )
 
 // Config describes how a Client reaches the cluster.
 type Config struct {
-	// Gateways are the base URLs of lockd-web instances or load balancers. The default is http://127.0.0.1:7680.
+	// Gateways are the base URLs of lockd-web instances or load balancers. Each address of a DNS name counts as a
+	// gateway. The default is http://127.0.0.1:7680.
 	Gateways []string
 	// BearerToken authenticates a user of lockd-web.
 	BearerToken string
 	// TLS applies to https gateways. Set RootCAs for a private CA, and Certificates for a client certificate.
 	TLS *tls.Config
-	// OnError, if set, receives the failures that the client handles itself, such as an unreachable gateway. It is
-	// called from any goroutine and must not block.
+	// OnError receives the failures that the client handles itself, such as an unreachable gateway. It is called from
+	// any goroutine and must not block. The default writes at most one failure in 10 s to the standard logger.
 	OnError func(error)
+	// WrapTransport, if set, receives the client's transport and returns the one to use, for example with tracing. If
+	// it returns an unrelated transport, TLS does not apply, and that transport must not limit its connections.
+	WrapTransport func(http.RoundTripper) http.RoundTripper
 }
 
 // A Client sends requests to the gateways and fails over between them. It stays usable after any outage.
 type Client struct {
-	gateways    []string
-	bearerToken string
-	onError     func(error)
-	transport   *http.Transport
-	preferred   atomic.Int32 // index of the gateway that gets the next request
+	gateways                     gateways
+	bearerToken                  string
+	onError                      func(error)
+	nextLog                      atomic.Int64
+	transport                    http.RoundTripper
+	acquires, renewals, releases window
 
 	closing        chan struct{}   // closed when Close begins
-	background     context.Context // of releases and withdrawals; ends when Close returns
+	background     context.Context // of releases, withdrawals and the renewals for Acquire; ends when Close returns
 	stopBackground context.CancelFunc
 
 	mutex   sync.Mutex
@@ -60,43 +64,40 @@ func New(config Config) (*Client, error) {
 	c := &Client{
 		bearerToken: config.BearerToken,
 		onError:     config.OnError,
+		transport:   router{},
+		acquires:    make(window, windowSize),
+		renewals:    make(window, windowSize),
+		releases:    make(window, windowSize),
 		closing:     make(chan struct{}),
 		pending:     map[chan struct{}]bool{},
-		// HTTP/1.1 without a connection limit: a renewal never shares a connection with a waiting acquire.
-		transport: &http.Transport{
-			Proxy:               http.ProxyFromEnvironment,
-			DialContext:         (&net.Dialer{Timeout: attemptTimeout}).DialContext,
-			TLSClientConfig:     config.TLS.Clone(),
-			TLSHandshakeTimeout: attemptTimeout,
-			IdleConnTimeout:     idleTimeout,
-			MaxIdleConnsPerHost: 64,
-		},
 	}
-	if c.transport.TLSClientConfig != nil {
-		c.transport.TLSClientConfig.NextProtos = nil
+	if len(config.Gateways) == 0 {
+		config.Gateways = []string{defaultGateway}
 	}
-	for i, gateway := range config.Gateways {
-		// The message omits the URL, which may contain a password.
-		u, err := url.Parse(strings.TrimSpace(gateway))
-		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil ||
-			strings.ContainsAny(gateway, "?#") {
-			return nil, fmt.Errorf("lockd: gateway %d is invalid; use the form http[s]://HOST[:PORT][/PATH]", i+1)
+	for i, url := range config.Gateways {
+		g, err := newGateway(url, config.TLS)
+		if err != nil {
+			return nil, fmt.Errorf("lockd: gateway %d is invalid; %w", i+1, err)
 		}
-		c.gateways = append(c.gateways, strings.TrimRight(u.String(), "/"))
-	}
-	if len(c.gateways) == 0 {
-		c.gateways = []string{defaultGateway}
+		c.gateways.all = append(c.gateways.all, g)
 	}
 	if strings.IndexFunc(c.bearerToken, func(r rune) bool { return r < ' ' || r == 0x7f }) >= 0 {
 		return nil, errors.New("lockd: the bearer token contains a control character; remove any trailing newline")
+	}
+	if config.WrapTransport != nil {
+		if c.transport = config.WrapTransport(c.transport); c.transport == nil {
+			return nil, errors.New("lockd: WrapTransport has returned nil; return its argument or another transport")
+		}
 	}
 	c.background, c.stopBackground = context.WithCancel(context.Background())
 	return c, nil
 }
 
-// Close cancels all calls with ErrClosed and releases the leases that Acquire and TryAcquire have returned. It waits
-// for up to 2 s until the cluster has confirmed releases and withdrawals. A function that runs under WithLock or Lead
-// is cancelled, but keeps its lock until it returns. The result is always nil.
+// Close cancels all calls and the contexts of all leases with ErrClosed. It waits for up to 2 s until the holders have
+// released their locks and the cluster has confirmed releases and withdrawals. It never releases a lock itself.
+//
+// Afterwards, a function that runs under WithLock or Lead keeps its lock until it returns. A lease from Acquire or
+// TryAcquire is no longer renewed, and expires unless it is released. The result is always nil.
 func (c *Client) Close() error {
 	c.mutex.Lock()
 	if !isClosed(c.closing) {
@@ -104,7 +105,7 @@ func (c *Client) Close() error {
 	}
 	c.mutex.Unlock()
 
-	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	ctx, cancel := context.WithTimeout(c.background, closeTimeout)
 	defer cancel()
 	for done := c.anyPending(); done != nil && ctx.Err() == nil; done = c.anyPending() {
 		select {
@@ -113,7 +114,7 @@ func (c *Client) Close() error {
 		}
 	}
 	c.stopBackground()
-	c.transport.CloseIdleConnections()
+	c.gateways.closeIdleConnections()
 	return nil
 }
 
@@ -167,6 +168,8 @@ func interruption(ctx context.Context) error {
 func (c *Client) report(err error) {
 	if c.onError != nil {
 		c.onError(err)
+	} else if next := c.nextLog.Load(); int64(now()) >= next && c.nextLog.CompareAndSwap(next, int64(now()+logInterval)) {
+		go log.Print(err) // a stalled log must not delay a renewal
 	}
 }
 

@@ -5,6 +5,7 @@ package lockd
 import (
 	"context"
 	"fmt"
+	"math"
 	"math/rand"
 	"time"
 )
@@ -15,6 +16,7 @@ const (
 	cleanUpHedgeDelay = 300 * time.Millisecond
 	minBackoff        = 50 * time.Millisecond
 	maxBackoff        = time.Second
+	never             = time.Duration(math.MaxInt64)
 )
 
 // call repeats a request through the gateways until it has an answer. If ctx ends first, it returns ErrUnavailable.
@@ -29,62 +31,80 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 	defer cancel()
 
 	type outcome struct {
-		attempt, gateway int
-		response         response
-		err              error
+		attempt  int
+		target   target
+		response response
+		err      error
 	}
 	outcomes := make(chan outcome)
 	failures := failures{client: c, request: r}
-	first := int(c.preferred.Load())
-	attempts, latestFailed := 0, true
-	for next := now(); ctx.Err() == nil; {
-		timer := time.NewTimer(next - now())
+	var latest target
+	var latestSent time.Duration
+	attempts, latestFailed := 0, false
+	admission := c.windowFor(r)   // not nil while an attempt is due
+	timer := time.NewTimer(never) // runs while none is due
+	defer func() { timer.Stop() }()
+	restartTimer := func(delay time.Duration) {
+		timer.Stop()
+		timer, admission = time.NewTimer(delay), nil
+	}
+	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-		case <-timer.C:
-			if !latestFailed {
-				failures.add((first+attempts-1)%len(c.gateways), errNoResponse)
-				c.transport.CloseIdleConnections() // a network fault may have broken them too
+		case admission <- struct{}{}:
+			if attempts == 0 {
+				latest = c.gateways.first()
+			} else {
+				latest = c.gateways.after(latest)
 			}
-			go func(r request, o outcome) {
-				o.response, o.err = c.send(ctx, o.gateway, r)
+			attempts++
+			latestSent, latestFailed = now(), false
+			go func(r request, o outcome, leave func()) {
+				o.response, o.err = c.send(ctx, o.target, r)
+				leave()
 				select {
 				case outcomes <- o:
 				case <-ctx.Done():
 				}
-			}(r, outcome{attempt: attempts, gateway: (first + attempts) % len(c.gateways)})
-			attempts++
-			next, latestFailed = now()+r.wait+r.hedgeDelay, false
-			if attempts%len(c.gateways) == 0 && !r.persistent {
+			}(r, outcome{attempt: attempts, target: latest}, admission.leaveLater())
+			restartTimer(r.wait + r.hedgeDelay)
+			r.wait = shorter(r.wait, shortPoll) // a retry may need a new connection, so it must enter the window
+		case <-timer.C:
+			if !latestFailed {
+				latestFailed = true
+				failures.add(latest, errNoResponse)
+				latest.poolFor(r).closeIfSilent(latestSent)
+			}
+			if attempts%len(c.gateways.targets()) == 0 && !r.persistent {
 				r.hedgeDelay = shorter(2*r.hedgeDelay, maxHedgeDelay)
 			}
+			admission = c.windowFor(r)
 		case o := <-outcomes:
-			timer.Stop()
 			o.response.repeated = attempts > 1
 			if o.err == nil || r.ends(o.err) {
-				c.preferred.Store(int32(o.gateway))
-				return o.response, r.describe(c.gateways[o.gateway], o.err)
+				c.gateways.prefer(o.target)
+				return o.response, r.describe(o.target, o.err)
 			}
 			if ctx.Err() != nil {
 				break
 			}
-			if failures.add(o.gateway, o.err); failures.arePermanent() {
+			if failures.add(o.target, o.err); failures.arePermanent() {
 				return o.response, failures.last
 			}
-			if o.attempt == attempts-1 {
-				next, latestFailed = now()+failures.backoff(), true
+			if o.attempt == attempts && !latestFailed {
+				latestFailed = true
+				restartTimer(failures.backoff())
 			}
 		}
-		timer.Stop()
 	}
 	return response{repeated: attempts > 0}, because(ErrUnavailable, failures.last)
 }
 
-func (r request) describe(gateway string, err error) error {
+func (r request) describe(t target, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("lockd: %s of %q through %s: %w", r.path, r.fields["name"], gateway, err)
+	return fmt.Errorf("lockd: %s of %q through %s: %w", r.path, r.fields["name"], t, err)
 }
 
 // failures records the consecutive failed attempts of one request.
@@ -93,33 +113,38 @@ type failures struct {
 	request       request
 	count         int
 	last          error
-	misconfigured map[int]bool // by gateway
+	misconfigured map[*gateway]bool
 }
 
-// add reports the failure, and directs other requests away from the gateway.
-func (f *failures) add(gateway int, err error) {
-	c := f.client
-	c.preferred.CompareAndSwap(int32(gateway), int32((gateway+1)%len(c.gateways)))
+// add reports the failure, and directs other requests away from the target.
+func (f *failures) add(t target, err error) {
+	f.client.gateways.avoid(t)
 	if f.misconfigured == nil {
-		f.misconfigured = map[int]bool{}
-	}
-	if isMisconfiguration(err) {
-		f.misconfigured[gateway] = true
-	} else {
-		delete(f.misconfigured, gateway)
+		f.misconfigured = map[*gateway]bool{}
 	}
 	f.count++
-	f.last = f.request.describe(c.gateways[gateway], err)
-	c.report(f.last)
+	described := f.request.describe(t, err)
+	f.client.report(described)
+	// Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
+	if t.address == "" && isMisconfiguration(err) {
+		f.misconfigured[t.gateway] = true
+	} else if t.address == "" {
+		delete(f.misconfigured, t.gateway)
+	} else if f.misconfigured[t.gateway] {
+		return
+	}
+	f.last = described
 }
 
+// arePermanent reports whether every target has failed, and every URL because of its configuration.
 func (f *failures) arePermanent() bool {
-	return !f.request.persistent && len(f.misconfigured) == len(f.client.gateways)
+	gateways := &f.client.gateways
+	return !f.request.persistent && len(f.misconfigured) == len(gateways.all) && f.count >= len(gateways.targets())
 }
 
 // backoff returns the pause before the next attempt. There is one only after each round through the gateways.
 func (f *failures) backoff() time.Duration {
-	gateways := len(f.client.gateways)
+	gateways := len(f.client.gateways.targets())
 	if f.count%gateways != 0 {
 		return 0
 	}
@@ -131,12 +156,20 @@ func (f *failures) backoff() time.Duration {
 	return pause/2 + time.Duration(rand.Int63n(int64(pause/2)+1))
 }
 
-// cleanUp sends a release or a withdrawal, and waits for its result for at most `wait`. It continues in the background
-// for the TTL or a minute, because the cluster restarts the TTL of all leases after an outage.
-func (c *Client) cleanUp(body fields, ttl, wait time.Duration) (response, error) {
-	parent, limit := c.background, longer(ttl, time.Minute)
+// A cleanUp is a release or a withdrawal.
+type cleanUp struct {
+	fields fields
+	wait   time.Duration // how long the caller waits for the result
+	// The attempts continue in the background for this time or a minute, because the cluster restarts the TTL of all
+	// leases after an outage.
+	limit time.Duration
+	then  func(error) // if set, receives the final result before Close stops waiting for it
+}
+
+func (c *Client) cleanUp(u cleanUp) (response, error) {
+	parent, limit := c.background, longer(u.limit, time.Minute)
 	if isClosed(c.closing) {
-		parent, limit = context.Background(), longer(wait, closeTimeout)
+		parent, limit = context.Background(), longer(u.wait, closeTimeout)
 	}
 	var result response
 	var err error
@@ -146,13 +179,16 @@ func (c *Client) cleanUp(body fields, ttl, wait time.Duration) (response, error)
 		defer close(done)
 		ctx, cancel := context.WithTimeout(parent, limit)
 		defer cancel()
-		result, err = c.call(ctx, request{path: "lease/release", fields: body,
+		result, err = c.call(ctx, request{path: pathRelease, fields: u.fields,
 			hedgeDelay: cleanUpHedgeDelay, maxBackoff: maxBackoff})
-		if isClosed(c.closing) {
-			c.transport.CloseIdleConnections()
+		if u.then != nil {
+			u.then(err)
+		}
+		if c.background.Err() != nil {
+			c.gateways.closeIdleConnections()
 		}
 	}()
-	timer := time.NewTimer(wait)
+	timer := time.NewTimer(u.wait)
 	defer timer.Stop()
 	select {
 	case <-done:

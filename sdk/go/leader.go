@@ -60,15 +60,15 @@ func (c *Client) Observe(ctx context.Context, name string, onChange func(leader 
 		return err
 	}
 	o := observer{client: c, request: r, onChange: onChange, failures: failures{client: c, request: r}}
-	for gateway := int(c.preferred.Load()); ; gateway = (gateway + 1) % len(c.gateways) {
-		err := o.follow(ctx, gateway)
+	for t := c.gateways.first(); ; t = c.gateways.after(t) {
+		err := o.follow(ctx, t)
 		if ctx.Err() != nil {
 			return interruption(ctx)
 		}
 		if r.ends(err) {
-			return r.describe(c.gateways[gateway], err)
+			return r.describe(t, err)
 		}
-		if o.failures.add(gateway, err); o.failures.arePermanent() {
+		if o.failures.add(t, err); o.failures.arePermanent() {
 			return o.failures.last
 		}
 		sleepUntil(ctx, now()+o.failures.backoff())
@@ -84,7 +84,7 @@ type observer struct {
 }
 
 // follow reads the server-sent events of one gateway until the stream fails.
-func (o *observer) follow(parent context.Context, gateway int) (err error) {
+func (o *observer) follow(parent context.Context, t target) (err error) {
 	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
 	watchdog := time.AfterFunc(streamStartTimeout+shorter(time.Duration(o.failures.count)*time.Second, attemptTimeout),
@@ -95,7 +95,7 @@ func (o *observer) follow(parent context.Context, gateway int) (err error) {
 			err = errNoResponse
 		}
 	}()
-	body, err := o.client.open(ctx, gateway, o.request)
+	body, err := o.client.open(ctx, t, o.request)
 	if err != nil {
 		return err
 	}
@@ -111,7 +111,7 @@ func (o *observer) follow(parent context.Context, gateway int) (err error) {
 			id = value
 		case key == "data":
 			data += value
-		case key == "" && strings.HasPrefix(value, "unavailable") && len(o.client.gateways) > 1:
+		case key == "" && strings.HasPrefix(value, "unavailable") && len(o.client.gateways.targets()) > 1:
 			return errIsolated
 		case lines.Text() == "":
 			if err := o.dispatch(id, data); err != nil {

@@ -21,14 +21,17 @@ var errNotRenewed = because(ErrLost, errors.New("the lease could not be renewed 
 
 // A Lease is a held lock. It is renewed in the background until it is released, also after its context is cancelled.
 type Lease struct {
-	client      *Client
+	client      *Client // nil for a fake lease
 	waiter      *waiter
+	name        string
 	token       uint64
 	ttl, margin time.Duration
 
+	beginOnce   sync.Once
 	ctx         context.Context
 	cancel      func(error)
-	ended       chan struct{}
+	held        context.Context // ends when the lock must not be used
+	endHold     context.CancelFunc
 	renewal     context.Context // ends with the release
 	stopRenewal context.CancelFunc
 	changing    chan struct{} // a semaphore that orders the calls of SetValue
@@ -38,40 +41,48 @@ type Lease struct {
 	mutex   sync.Mutex
 	end     time.Duration // of the lease, on the clock of now()
 	version uint64        // the highest ttl_version seen
-	err     error         // why the lock must not be used; set once, when `ended` is closed
+	err     error         // why the lock must not be used; set once, when `held` ends
 }
 
-func newLease(parent context.Context, w *waiter, grant response) *Lease {
+func newLease(parent, renewal context.Context, w *waiter, grant response) *Lease {
 	ttl := time.Duration(grant.TTLMs) * time.Millisecond
-	l := &Lease{client: w.client, waiter: w, token: grant.Token, ttl: ttl, margin: w.options.margin(ttl),
-		end: grant.leaseEnd(), ended: make(chan struct{}), changing: make(chan struct{}, 1)}
-	l.ctx, l.cancel = withCancelCause(parent)
-	l.renewal, l.stopRenewal = context.WithCancel(context.Background())
+	l := &Lease{client: w.client, waiter: w, name: w.name, token: grant.Token, ttl: ttl, margin: w.options.margin(ttl),
+		changing: make(chan struct{}, 1)}
+	l.begin(parent, grant.leaseEnd())
+	l.renewal, l.stopRenewal = context.WithCancel(renewal)
 	l.extend(grant)
 	go l.keepRenewing()
 	go func() {
 		for l.Valid() {
-			sleepUntil(l.renewal, l.validUntil())
+			sleepUntil(l.held, l.validUntil())
 		}
 	}()
 	return l
 }
 
+func (l *Lease) begin(parent context.Context, end time.Duration) {
+	l.beginOnce.Do(func() {
+		l.end = end
+		l.ctx, l.cancel = withCancelCause(parent)
+		l.held, l.endHold = context.WithCancel(context.Background())
+	})
+}
+
 // Name returns the name of the lock.
-func (l *Lease) Name() string { return l.waiter.name }
+func (l *Lease) Name() string { return l.name }
 
 // Token returns the fencing token, which is higher than that of every earlier holder. Pass it to the protected
 // resource, which must reject lower tokens: a paused process cannot stop its work in time.
 func (l *Lease) Token() uint64 { return l.token }
 
 // Context returns a context that is cancelled when the holder should stop: on recall, on revocation, when less than
-// Options.Margin remains of the lease, and on release. Cause returns the reason. WithLock and Lead pass this context to
-// their function.
-func (l *Lease) Context() context.Context { return l.ctx }
+// Options.Margin remains of the lease, on Client.Close and on release. Cause returns the reason. WithLock and Lead pass
+// this context to their function.
+func (l *Lease) Context() context.Context { return l.begun().ctx }
 
 // Ended returns a channel that is closed when the lock is lost, revoked or released. A holder that finishes its work
 // after a recall or a cancellation must stop at once when this happens.
-func (l *Lease) Ended() <-chan struct{} { return l.ended }
+func (l *Lease) Ended() <-chan struct{} { return l.begun().held.Done() }
 
 // Valid reports whether the lock may still be used. It reads the clock, so it is correct immediately after a pause, and
 // on Linux after a suspend. Once it has returned false, it never returns true.
@@ -79,7 +90,7 @@ func (l *Lease) Valid() bool { return l.check() == nil }
 
 // check returns why the lock must not be used, or nil.
 func (l *Lease) check() error {
-	l.mutex.Lock()
+	l.begun().mutex.Lock()
 	defer l.mutex.Unlock()
 	if now() >= l.end-l.margin {
 		l.endLocked(errNotRenewed)
@@ -103,7 +114,7 @@ func (l *Lease) endLocked(reason error) {
 	if l.err == nil {
 		l.err = reason
 		l.cancel(reason)
-		close(l.ended)
+		l.endHold()
 	}
 }
 
@@ -144,7 +155,7 @@ func (l *Lease) keepRenewing() {
 
 // renew sends a renewal or a change, and applies its result.
 func (l *Lease) renew(ctx context.Context, r request) error {
-	r.path = "lease/renew"
+	r.path = pathRenew
 	result, err := l.client.call(ctx, r)
 	switch {
 	case err == nil:
@@ -168,11 +179,14 @@ func (l *Lease) fields() fields {
 // change may have taken effect in those cases. To change the value after a recall, pass a context other than the
 // lease's.
 func (l *Lease) SetValue(ctx context.Context, value string) error {
+	if l.client == nil {
+		return l.check()
+	}
 	limited, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
 		select {
-		case <-l.ended:
+		case <-l.held.Done():
 			cancel()
 		case <-limited.Done():
 		}
@@ -211,43 +225,50 @@ func (l *Lease) SetValue(ctx context.Context, value string) error {
 // Release ends the lease. It returns an error that matches ErrLost if the lock was lost before. If the cluster does not
 // confirm the release within 3 s, it returns ErrUnavailable and continues in the background. Further calls return the
 // same result.
-func (l *Lease) Release() error { return l.release(0, ErrReleased) }
+func (l *Lease) Release() error { return l.ReleaseWithCooldown(0) }
 
 // ReleaseWithCooldown is like Release, but keeps the lock unavailable for the cooldown, which must be under 31 days.
+// An unconfirmed release is repeated until the cluster answers, the cooldown is over or the client is closed.
 func (l *Lease) ReleaseWithCooldown(cooldown time.Duration) error {
 	// The gateway's check would come too late: the lease would be neither released nor renewed.
 	if cooldown < 0 || cooldown > maxCooldown {
 		return fmt.Errorf("lockd: the cooldown %v is invalid; use 0 to %v", cooldown, maxCooldown)
 	}
-	return l.release(cooldown, ErrReleased)
-}
-
-func (l *Lease) release(cooldown time.Duration, reason error) error {
 	l.releaseOnce.Do(func() {
-		defer l.client.track()()
-		lost := l.check()
-		l.endWith(reason)
-		l.stopRenewal()
-
-		body, wait := l.fields(), releaseWait
-		if lost != nil {
-			wait = cleanUpWait
+		if l.client != nil {
+			defer l.client.track()()
 		}
-		if cooldown > 0 {
-			body["rest_ms"] = milliseconds(cooldown)
-		}
-		r, err := l.client.cleanUp(body, l.ttl, wait)
-		if l.waiter.mayArrive && err != ErrUnavailable {
-			l.waiter.withdraw(0) // a late copy of the acquire would take the lock again
-		}
-		switch {
-		case lost != nil:
-			l.releaseErr = lost
-		case statusOf(err) != "NOT_HOLDER":
-			l.releaseErr = err
-		case !r.repeated:
-			l.releaseErr = because(ErrLost, err)
+		l.releaseErr = l.check()
+		if l.endWith(ErrReleased); l.client != nil {
+			l.releaseErr = l.sendRelease(cooldown, l.releaseErr)
 		}
 	})
 	return l.releaseErr
+}
+
+func (l *Lease) sendRelease(cooldown time.Duration, lost error) error {
+	l.stopRenewal()
+	release := cleanUp{fields: l.fields(), wait: releaseWait, limit: longer(l.ttl, cooldown)}
+	if lost != nil {
+		release.wait = cleanUpWait
+	}
+	if cooldown > 0 {
+		release.fields["rest_ms"] = milliseconds(cooldown)
+	}
+	release.then = func(err error) {
+		// A late copy of the acquire would take the lock again. An earlier withdrawal would skip the cooldown.
+		if l.waiter.mayArrive && !errors.Is(err, ErrUnavailable) {
+			l.waiter.withdraw(0)
+		}
+	}
+	r, err := l.client.cleanUp(release)
+	switch {
+	case lost != nil:
+		return lost
+	case statusOf(err) != "NOT_HOLDER":
+		return err
+	case r.repeated:
+		return nil // an earlier copy may have released the lock
+	}
+	return because(ErrLost, err)
 }

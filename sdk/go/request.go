@@ -19,7 +19,13 @@ import (
 	"unicode/utf8"
 )
 
-const responseBytesMax = 64 << 20 // an election lists all of its candidates
+const (
+	pathAcquire = "lease/acquire"
+	pathRenew   = "lease/renew"
+	pathRelease = "lease/release"
+
+	responseBytesMax = 64 << 20 // an election lists all of its candidates
+)
 
 type fields map[string]any
 
@@ -29,7 +35,7 @@ type request struct {
 	fields fields // the JSON body, or the query if `get` is set
 	get    bool
 
-	wait       time.Duration // how long a working gateway may hold back its response
+	wait       time.Duration // how long an acquire waits for the lock
 	hedgeDelay time.Duration // after `wait` and this time, the next gateway gets the request too
 	maxBackoff time.Duration
 	isFinal    func(*Error) bool // whether an error from lockd-web ends the call; nil: isClientError
@@ -59,9 +65,9 @@ func (r response) isGrant() bool { return r.Held != nil && *r.Held && r.Token > 
 // answers rejects a successful response that does not come from lockd-web.
 func (r response) answers(path string) bool {
 	switch path {
-	case "lease/acquire":
+	case pathAcquire:
 		return r.isGrant() || r.Held != nil && !*r.Held
-	case "lease/renew":
+	case pathRenew:
 		return r.isGrant()
 	case "election":
 		return r.Name != ""
@@ -79,9 +85,21 @@ func (r request) validate() error {
 	return nil
 }
 
+func (r request) body() ([]byte, error) {
+	if r.path != pathAcquire {
+		return json.Marshal(r.fields)
+	}
+	body := fields{"wait_ms": milliseconds(r.wait)}
+	for key, value := range r.fields {
+		body[key] = value
+	}
+	return json.Marshal(body)
+}
+
 // open sends the request to one gateway and returns the body of a successful response. It follows no redirect.
-func (c *Client) open(ctx context.Context, gateway int, r request) (io.ReadCloser, error) {
-	method, target := http.MethodPost, c.gateways[gateway]+"/v1/"+r.path
+func (c *Client) open(ctx context.Context, t target, r request) (io.ReadCloser, error) {
+	ctx = context.WithValue(ctx, routeKey{}, route{t.poolFor(r), t.address})
+	method, location := http.MethodPost, t.gateway.url+"/v1/"+r.path
 	var body []byte
 	var err error
 	if r.get {
@@ -89,11 +107,11 @@ func (c *Client) open(ctx context.Context, gateway int, r request) (io.ReadClose
 		for key, value := range r.fields {
 			query.Set(key, fmt.Sprint(value))
 		}
-		method, target = http.MethodGet, target+"?"+strings.ReplaceAll(query.Encode(), "+", "%20")
-	} else if body, err = json.Marshal(r.fields); err != nil {
+		method, location = http.MethodGet, location+"?"+strings.ReplaceAll(query.Encode(), "+", "%20")
+	} else if body, err = r.body(); err != nil {
 		return nil, err
 	}
-	message, err := http.NewRequestWithContext(ctx, method, target, bytes.NewReader(body))
+	message, err := http.NewRequestWithContext(ctx, method, location, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
@@ -120,11 +138,11 @@ func (c *Client) open(ctx context.Context, gateway int, r request) (io.ReadClose
 }
 
 // send sends the request to one gateway and reads the response.
-func (c *Client) send(ctx context.Context, gateway int, r request) (response, error) {
+func (c *Client) send(ctx context.Context, t target, r request) (response, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.wait+attemptTimeout)
 	defer cancel()
 	result := response{sent: now()}
-	body, err := c.open(ctx, gateway, r)
+	body, err := c.open(ctx, t, r)
 	if err == nil {
 		defer body.Close()
 		err = decode(body, &result)

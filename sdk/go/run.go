@@ -16,9 +16,10 @@ import (
 // ErrLost, even if work returned nil. A recall is no error, and neither is an unconfirmed release.
 func (c *Client) WithLock(ctx context.Context, name string, options *Options,
 	work func(ctx context.Context, lease *Lease) error) error {
+	defer c.track()()
 	ctx, cancel := c.untilClosed(ctx)
 	defer cancel()
-	lease, err := c.acquire(ctx, ctx, name, options.orDefaults())
+	lease, err := c.acquire(ctx, ctx, context.Background(), name, options.orDefaults())
 	if err != nil {
 		return err
 	}
@@ -34,12 +35,13 @@ func (c *Client) WithLock(ctx context.Context, name string, options *Options,
 // releases the lock and returns ctx.Err().
 func (c *Client) Lead(ctx context.Context, name string, options *Options,
 	work func(ctx context.Context, lease *Lease) error) error {
+	defer c.track()()
 	ctx, cancel := c.untilClosed(ctx)
 	defer cancel()
 	o := options.orDefaults()
 	o.Wait, o.FailInCooldown = 0, false
 	for {
-		lease, err := c.acquire(ctx, ctx, name, o)
+		lease, err := c.acquire(ctx, ctx, context.Background(), name, o)
 		if err != nil {
 			return err
 		}

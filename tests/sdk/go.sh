@@ -8,20 +8,26 @@ build_programs "$1" go
 package_begin "$1" "$source" go
 export GOCACHE=$bin/go-cache GOPATH=$folder/gopath GOPROXY=off GOFLAGS=-buildvcs=false GOWORK=off
 
-expect_blocks 3
+expect_blocks 5
 expect_exit 0 go mod init service
-expect_exit 0 sh -ec "$(readme_block sh 1)"
-expect_exit 0 go doc -all lockd
-expect_text "$folder/out" 'func \(c \*Client\) WithLock'
-mkdir lock lead
+mkdir lock lead jobs
 readme_block go 1 >lock/main.go
 readme_block go 2 >lead/main.go
+readme_block go 3 >jobs/jobs_test.go
+publish_repository "$folder/lockd"
+GOFLAGS="$GOFLAGS -modcacherw" expect_exit 0 sh -ec "$(readme_block sh 2)"
+expect_exit 0 go doc -all lockd
+expect_text "$folder/out" 'func \(c \*Client\) WithLock'
 [ -z "$(gofmt -l .)" ] || fail "the README's examples are not formatted"
 expect_exit 0 go vet ./...
+expect_exit 0 go test ./jobs
 expect_exit 0 go build -o bin/ ./...
+verify_first_run "$(readme_block sh 1)" bin/lock
 verify_lock_example bin/lock
 verify_lead_example bin/lead
 
+expect_exit 0 go mod edit -replace lockd=../lockd/sdk/go
+expect_exit 0 go build ./...
 expect_exit 0 go mod edit -droprequire lockd -dropreplace lockd
 export GOWORK=$PWD/go.work
 expect_exit 0 go work init .

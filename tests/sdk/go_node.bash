@@ -35,6 +35,16 @@ expect_blocks() {
 	[ "$(grep -c '^```.' "$readme")" = "$1" ] || fail "the README has an example that this test does not run"
 }
 
+# publish_repository DIRECTORY: commits the directory, and makes git find it at https://git.example.com/lockd.git. Git can
+# then reach nothing but local files.
+publish_repository() {
+	export GIT_CONFIG_GLOBAL=$folder/gitconfig GIT_CONFIG_NOSYSTEM=1
+	printf '%s\n' '[user]' 'name = test' 'email = test@example.com' '[protocol]' 'allow = never' '[protocol "file"]' \
+		'allow = always' "[url \"file://$1\"]" 'insteadOf = https://git.example.com/lockd.git' \
+		'insteadOf = https://git.example.com/lockd' >"$GIT_CONFIG_GLOBAL"
+	expect_exit 0 sh -ec 'cd "$0"; git init -b main; git add .; git commit -m package' "$1"
+}
+
 # verify_lock_example COMMAND...
 verify_lock_example() {
 	expect_exit 0 timeout "$patience" "$@"

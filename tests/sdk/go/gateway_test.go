@@ -26,11 +26,13 @@ func setting(t *testing.T, name string) string {
 	return os.Getenv(name)
 }
 
-func realClient(t *testing.T) *lockd.Client {
+func realConfig(t *testing.T) lockd.Config {
 	t.Parallel()
-	return newClient(t, lockd.Config{Gateways: strings.Split(setting(t, "LOCKD_GATEWAYS"), ","),
-		BearerToken: setting(t, "LOCKD_BEARER_TOKEN")})
+	return lockd.Config{Gateways: strings.Split(setting(t, "LOCKD_GATEWAYS"), ","),
+		BearerToken: setting(t, "LOCKD_BEARER_TOKEN")}
 }
+
+func realClient(t *testing.T) *lockd.Client { return newClient(t, realConfig(t)) }
 
 func TestLargestRequest(t *testing.T) {
 	client := realClient(t)

@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package lockd
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"math"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	idleTimeout    = 30 * time.Second // lockd-web closes idle connections after 45 s
+	lookupInterval = time.Second
+)
+
+// A gateway is one URL of the configuration.
+type gateway struct {
+	url     string
+	dnsName string // empty if the host is an address, or if a proxy resolves it
+	// Waiters occupy connections for seconds, so renewals and releases have their own.
+	forWaiters, forHolders pool
+
+	addresses  []string      // of dnsName, if it has several; protected by the mutex of gateways
+	nextLookup time.Duration // likewise
+}
+
+// A pool keeps connections to a gateway.
+type pool struct {
+	*http.Transport
+	answered atomic.Int64 // when the latest response arrived
+}
+
+// A target is where an attempt goes: a gateway's URL, or one of the addresses of its DNS name.
+type target struct {
+	gateway *gateway
+	address string
+}
+
+func newGateway(text string, config *tls.Config) (*gateway, error) {
+	u, err := url.Parse(strings.TrimSpace(text))
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil ||
+		strings.ContainsAny(text, "?#") {
+		return nil, errors.New("use the form http[s]://HOST[:PORT][/PATH]") // the URL may contain a password
+	}
+	// HTTP/1.1 without a connection limit, so that no request waits for the connection of another.
+	transport := &http.Transport{
+		DialContext:         (&net.Dialer{Timeout: attemptTimeout}).DialContext,
+		TLSClientConfig:     &tls.Config{},
+		TLSHandshakeTimeout: attemptTimeout,
+		IdleConnTimeout:     idleTimeout,
+		MaxIdleConnsPerHost: math.MaxInt,
+	}
+	if config != nil {
+		transport.TLSClientConfig = config.Clone()
+		transport.TLSClientConfig.NextProtos = nil
+	}
+	g := &gateway{url: strings.TrimRight(u.String(), "/")}
+	if proxy, err := http.ProxyFromEnvironment(&http.Request{URL: u}); proxy != nil || err != nil {
+		transport.Proxy = http.ProxyFromEnvironment
+	} else if net.ParseIP(u.Hostname()) == nil {
+		g.dnsName = u.Hostname()
+		if transport.TLSClientConfig.ServerName == "" {
+			transport.TLSClientConfig.ServerName = g.dnsName
+		}
+	}
+	g.forWaiters.Transport, g.forHolders.Transport = transport, transport.Clone()
+	return g, nil
+}
+
+func (t target) String() string {
+	if t.address == "" {
+		return t.gateway.url
+	}
+	return t.gateway.url + " (" + t.address + ")"
+}
+
+func (t target) poolFor(r request) *pool {
+	if r.path == pathRenew || r.path == pathRelease {
+		return &t.gateway.forHolders
+	}
+	return &t.gateway.forWaiters
+}
+
+// closeIfSilent closes the idle connections unless the pool has had a response since the time. A network fault may have
+// broken all of them, but those of a gateway that is merely busy must stay, because new ones would add to its load.
+func (p *pool) closeIfSilent(since time.Duration) {
+	if time.Duration(p.answered.Load()) < since {
+		p.CloseIdleConnections()
+	}
+}
+
+// A route travels in the context of an HTTP request, so that it passes through Config.WrapTransport.
+type route struct {
+	pool    *pool
+	address string
+}
+
+type routeKey struct{}
+
+// router is the client's own http.RoundTripper.
+type router struct{}
+
+func (router) RoundTrip(message *http.Request) (*http.Response, error) {
+	r, ok := message.Context().Value(routeKey{}).(route)
+	if !ok {
+		return nil, errors.New("the transport of Config.WrapTransport must keep the context of each request")
+	}
+	if r.address != "" {
+		message = message.Clone(message.Context()) // keeps the name in the Host header
+		message.URL.Host = net.JoinHostPort(r.address, message.URL.Port())
+	}
+	reply, err := r.pool.RoundTrip(message)
+	if err == nil {
+		r.pool.answered.Store(int64(now()))
+	}
+	return reply, err
+}
+
+// gateways chooses the target of each attempt.
+type gateways struct {
+	all []*gateway
+
+	mutex     sync.Mutex
+	preferred target // of the next request; the zero value before the first
+}
+
+// targets returns the URLs, followed by the addresses of those that have several.
+func (s *gateways) targets() []target {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	var names, addresses []target
+	for _, g := range s.all {
+		names = append(names, target{g, ""})
+		// The URL itself usually leads to the first address, so that one comes last.
+		for i := range g.addresses {
+			addresses = append(addresses, target{g, g.addresses[(i+1)%len(g.addresses)]})
+		}
+	}
+	return append(names, addresses...)
+}
+
+func (s *gateways) first() target {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.preferred.gateway == nil {
+		s.preferred = target{s.all[0], ""}
+		for _, g := range s.all {
+			s.lookUpLocked(g)
+		}
+	}
+	return s.preferred
+}
+
+func (s *gateways) after(t target) target {
+	targets := s.targets()
+	for i := range targets {
+		if targets[i] == t {
+			return targets[(i+1)%len(targets)]
+		}
+	}
+	return targets[0] // the name no longer has this address
+}
+
+func (s *gateways) prefer(t target) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.preferred = t
+}
+
+// avoid directs further requests away from a target that has failed.
+func (s *gateways) avoid(t target) {
+	next := s.after(t)
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.preferred == t {
+		s.preferred = next
+	}
+	s.lookUpLocked(t.gateway)
+}
+
+// lookUpLocked updates the gateway's addresses in the background. They stay as they are if the lookup fails.
+func (s *gateways) lookUpLocked(g *gateway) {
+	if g.dnsName == "" || now() < g.nextLookup {
+		return
+	}
+	g.nextLookup = now() + attemptTimeout
+	go func() {
+		ctx, cancel := context.WithTimeout(context.Background(), attemptTimeout)
+		defer cancel()
+		addresses, err := net.DefaultResolver.LookupHost(ctx, g.dnsName)
+		s.mutex.Lock()
+		defer s.mutex.Unlock()
+		g.nextLookup = now() + lookupInterval
+		if len(addresses) > 1 {
+			g.addresses = addresses
+		} else if err == nil {
+			g.addresses = nil
+		}
+	}()
+}
+
+func (s *gateways) closeIdleConnections() {
+	for _, g := range s.all {
+		g.forWaiters.CloseIdleConnections()
+		g.forHolders.CloseIdleConnections()
+	}
+}
