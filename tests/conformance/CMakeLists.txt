@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The conformance suite, in three parts that can run side by side. tests/sdk builds the drivers of Go and Java.
+# The conformance suite, in parts that can run side by side. tests/sdk builds the drivers of Go and Java.
 add_executable(driver-c drivers/driver.c)
 target_link_libraries(driver-c PRIVATE lockd-shared Threads::Threads)
 target_compile_definitions(driver-c PRIVATE _GNU_SOURCE)
@@ -8,8 +8,13 @@ if(LOCKD_SANITIZE) # Python cannot load a library with sanitizers.
   set(languages --languages c,go,java,node)
 endif()
 set(options WAITS PROCESSORS 2 ARGS ${languages})
-integration_test(run full NAME conformance.waits ${options} waits)
-integration_test(run full NAME conformance.signals TIMED ${options} signals)
-integration_test(run full NAME conformance.faults ${options} faults)
-set_tests_properties(conformance.waits conformance.signals conformance.faults
-                     PROPERTIES FIXTURES_REQUIRED "go_programs;java_programs")
+foreach(part waits faults outage)
+  integration_test(run full NAME conformance.${part} ${options} ${part})
+endforeach()
+foreach(part signals requests renewals)
+  integration_test(run full NAME conformance.${part} TIMED ${options} ${part})
+endforeach()
+integration_test(run full NAME conformance.burst PROCESSORS 2 ARGS ${languages} burst)
+foreach(part waits faults outage signals requests renewals burst)
+  set_tests_properties(conformance.${part} PROPERTIES FIXTURES_REQUIRED "go_programs;java_programs")
+endforeach()

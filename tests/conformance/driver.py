@@ -20,8 +20,8 @@ def build_driver(language, build):
     if language == "go":
         return ["env", "GORACE=atexit_sleep_ms=0", build / "tests/sdk/go/driver"]
     if language == "java":
-        return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-cp",
-                build / "tests/sdk/java", "Driver"]
+        return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData",
+                "-XX:ActiveProcessorCount=4", "-cp", build / "tests/sdk/java", "Driver"]
     if language == "node":
         return ["node", DRIVERS / "driver.js"]
     if language == "c":
@@ -58,12 +58,13 @@ class Transcript:
 
 
 class Driver:
-    def __init__(self, identifier, command, transcript, ca, token=BEARER_TOKEN):
+    def __init__(self, identifier, command, transcript, ca, token=BEARER_TOKEN, log=False, stay=False):
         self.id, self.transcript, self.consumed = identifier, transcript, 0
         self.errors = transcript.path.with_name(f"{identifier}.err")
-        environment = {**os.environ, "LC_ALL": "C.UTF-8", "CONFORMANCE_TOKEN": token}
-        if ca:
-            environment["CONFORMANCE_CA"] = str(ca)
+        environment = {**os.environ, "LC_ALL": "C.UTF-8", "NO_PROXY": "*", "CONFORMANCE_TOKEN": token}
+        for key, value in ("CA", ca), ("LOG", log), ("STAY", stay):
+            if value:
+                environment[f"CONFORMANCE_{key}"] = str(value)
         with transcript.path.open("a") as output, self.errors.open("w") as errors:
             self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=output, stderr=errors,
                                             env=environment, bufsize=0)
@@ -88,6 +89,15 @@ class Driver:
             if f"{event} ".startswith(f"{alternative} "):
                 return event[len(alternative) + 1:]
         raise AssertionError(f"{self.id} reports '{event}' instead of {alternatives}")
+
+    def expect_all(self, *events):
+        """The next events are these, in any order."""
+        missing = list(events)
+        while missing:
+            self.expect(*missing)
+            self.consumed -= 1
+            missing = [event for event in missing if not f"{self.unread()[0]} ".startswith(f"{event} ")]
+            self.consumed += 1
 
     def expect_silence(self):
         assert not self.unread(), f"{self.id} reports {self.unread()}"

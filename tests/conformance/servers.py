@@ -7,6 +7,7 @@ import subprocess
 from processes import Cluster, Server
 
 BEARER_TOKEN = "conformance-0123456789abcdef"
+SHARED_NAME, SHARED_ADDRESSES = "gateways.test", ("127.0.0.1", "127.0.0.2")
 
 
 class ClusterWithGateways(Cluster):
@@ -15,18 +16,23 @@ class ClusterWithGateways(Cluster):
         http, https, *self._spare_ports = ports
         self._directory = directory
 
-        users, key, self.ca = directory / "users", directory / "web.key", directory / "web.crt"
+        users = directory / "users"
         users.touch(0o600)
         users.write_text(f"visitor = tester {BEARER_TOKEN}\n")
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc",
-                        "-subj", "/CN=gateway", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key,
-                        "-out", self.ca], check=True, capture_output=True)
+        self.ca, https_options = self._certify("IP:127.0.0.1")
         gateway = self._gateway_command = [build / "web/lockd-web", f"--visitors={users}"]
         self.gateways = [
             Server([*gateway, f"--listen=127.0.0.1:{http}"], http, directory / "http.log"),
-            Server([*gateway, f"--listen=127.0.0.1:{https}", f"--https-cert={self.ca}", f"--https-key={key}"], https,
-                   directory / "https.log")]
+            Server([*gateway, f"--listen=127.0.0.1:{https}", *https_options], https, directory / "https.log")]
         self.urls = [f"http://127.0.0.1:{http}", f"https://127.0.0.1:{https}"]
+
+    def _certify(self, name):
+        """Returns a self-signed certificate, and the options that make a gateway use it."""
+        certificate, key = (self._directory / f"{name.partition(':')[2]}.{suffix}" for suffix in ("crt", "key"))
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc",
+                        "-subj", "/CN=gateway", "-addext", f"subjectAltName={name}", "-keyout", key,
+                        "-out", certificate], check=True, capture_output=True)
+        return certificate, [f"--https-cert={certificate}", f"--https-key={key}"]
 
     def stop(self):
         for server in self.gateways + self.nodes:
@@ -44,3 +50,24 @@ class ClusterWithGateways(Cluster):
                 yield f"http://127.0.0.1:{http}"
             finally:
                 gateway.kill()
+
+    def resolver_wrapper(self):
+        """Returns the prefix of a command for which SHARED_NAME resolves, or None if the system forbids that."""
+        hosts = self._directory / "hosts"
+        hosts.write_text("".join(f"{address} {SHARED_NAME}\n" for address in SHARED_ADDRESSES))
+        wrapper = ["unshare", "--map-root-user", "--mount", "sh", "-c",
+                   'mount --bind "$0" /etc/hosts && RESOLV_MULTI=on exec "$@"', hosts]
+        return wrapper if subprocess.run([*wrapper, "true"], capture_output=True).returncode == 0 else None
+
+    @contextlib.contextmanager
+    def gateways_with_one_name(self):
+        """Yields the URL, the CA file and the processes of an HTTPS gateway at each address of SHARED_NAME."""
+        port = self._spare_ports[0]
+        ca, options = self._certify(f"DNS:{SHARED_NAME}")
+        with contextlib.ExitStack() as stack:
+            gateways = []
+            for address in SHARED_ADDRESSES:
+                command = [*self._gateway_command, f"--listen={address}:{port}", f"--host={SHARED_NAME}", *options]
+                gateways.append(Server(command, port, self._directory / f"{address}.log", address))
+                stack.callback(gateways[-1].kill)
+            yield f"https://{SHARED_NAME}:{port}", ca, gateways

@@ -78,8 +78,8 @@ def frozen(*targets):
 class Server:
     """A process that listens on a given port, and that can be restarted."""
 
-    def __init__(self, command, port, log):
-        self.command, self.port, self.log = command, port, log
+    def __init__(self, command, port, log, host="127.0.0.1"):
+        self.command, self.port, self.log, self.host = command, port, log, host
         self.start()
 
     def start(self):
@@ -90,7 +90,7 @@ class Server:
     def _listens(self):
         assert self.process.poll() is None, self.log.read_text()
         with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", self.port)) == 0
+            return probe.connect_ex((self.host, self.port)) == 0
 
     def kill(self):
         self.process.kill()

@@ -4,18 +4,21 @@
 #include <lockd/lockd.h>
 #include <poll.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-enum { LINE_BYTES_MAX = 16384, TIMEOUT_MS = 20000 };
+enum { LINE_BYTES_MAX = 16384, TIMEOUT_MS = 20000, RELEASE_MS = 3000, STACK_BYTES = 256 * 1024 };
 
 static const char *id;
 static struct lockd_client *client;
 static struct lockd_canceller canceller;
+static atomic_bool closing;
 static int commands[2];  /* a pipe of pointers to the lines that the function under the lock serves */
 static int cancelled[2]; /* a pipe that becomes readable after `cancel` */
 
@@ -33,26 +36,48 @@ __attribute__((format(printf, 1, 2))) static void emit(const char *format, ...) 
 	free(line);
 }
 
+static void *close_client(void *unused) {
+	lockd_close(client);
+	emit("closed");
+	return unused;
+}
+
 static void *read_commands(void *unused) {
 	char line[LINE_BYTES_MAX];
 
 	(void)unused;
 	while (fgets(line, sizeof line, stdin)) {
-		char *copy = strndup(line, strcspn(line, "\n"));
-		bool cancels = copy && strcmp(copy, "cancel") == 0;
+		char *copy;
+		pthread_t closer;
 
-		if (cancels) {
+		if (strcmp(line, "cancel\n") == 0) {
 			lockd_run_cancel(&canceller);
-			free(copy);
-		}
-		if (cancels ? write(cancelled[1], "", 1) < 0 : !copy || write(commands[1], &copy, sizeof copy) < 0)
+			if (write(cancelled[1], "", 1) < 0)
+				_exit(1);
+		} else if (strcmp(line, "close\n") == 0) {
+			closing = true;
+			if (pthread_create(&closer, NULL, close_client, NULL) != 0)
+				_exit(1);
+		} else if (!(copy = strndup(line, strcspn(line, "\n"))) || write(commands[1], &copy, sizeof copy) < 0) {
 			_exit(1);
+		}
 	}
 	_exit(0);
 }
 
+static void release(struct lockd_hold **hold, uint32_t cooldown_ms) {
+	enum lockd_status status = lockd_hold_release(*hold, cooldown_ms, RELEASE_MS);
+
+	if (status != LOCKD_MISUSE)
+		*hold = NULL;
+	if (status == LOCKD_OK || status == LOCKD_DEADLINE)
+		emit(status == LOCKD_OK ? "released" : "unconfirmed");
+	else
+		emit("refused %s", lockd_status_text(status));
+}
+
 /* Returns false after `finish`. */
-static bool serve_command(struct lockd_hold *hold) {
+static bool serve_command(struct lockd_hold **hold) {
 	char *line;
 	bool more;
 
@@ -60,9 +85,11 @@ static bool serve_command(struct lockd_hold *hold) {
 		_exit(1);
 	more = strcmp(line, "finish") != 0;
 	if (strcmp(line, "check") == 0) {
-		emit("valid %s", lockd_hold_remaining_ms(hold) > 0 ? "yes" : "no");
+		emit("valid %s", *hold && lockd_hold_remaining_ms(*hold) > 0 ? "yes" : "no");
+	} else if (strncmp(line, "release ", strlen("release ")) == 0) {
+		release(hold, (uint32_t)strtoul(line + strlen("release "), NULL, 10));
 	} else if (strncmp(line, "value ", strlen("value ")) == 0) {
-		enum lockd_status status = lockd_hold_set_value(hold, NULL, line + strlen("value "), TIMEOUT_MS);
+		enum lockd_status status = lockd_hold_set_value(*hold, NULL, line + strlen("value "), TIMEOUT_MS);
 
 		if (status == LOCKD_OK)
 			emit("changed");
@@ -93,20 +120,90 @@ static int serve(void *user, struct lockd_hold *hold) {
 			ready[0].fd = -1;
 		}
 		if (ready[1].revents)
-			more = serve_command(hold);
+			more = serve_command(&hold);
 	}
 	emit("returned");
 	return 0;
 }
 
-static void report(int result) {
-	char reason[512];
+static int hold_without_form(const char *name, uint32_t ttl_ms) {
+	const struct lockd_with with = {.size = sizeof with, .names = &name, .n_names = 1, .wait_ms = LOCKD_FOREVER};
+	struct lockd_session *session;
+	struct lockd_hold *hold;
+	enum lockd_status status =
+		lockd_session_open(client, &(struct lockd_session_options){.ttl_ms = ttl_ms}, TIMEOUT_MS, &session);
 
-	lockd_last_error(client, reason, sizeof reason);
+	if (status == LOCKD_OK)
+		status = lockd_acquire_with(session, &with, TIMEOUT_MS, &hold);
+	if (status != LOCKD_OK)
+		return status;
+	emit("started %" PRIu64, lockd_hold_token(hold, NULL));
+	while (serve_command(&hold))
+		;
+	emit("returned");
+	return lockd_hold_release(hold, 0, TIMEOUT_MS);
+}
+
+struct burst {
+	const char *name;
+	const struct lockd_run_options *options;
+	long locks;
+	atomic_long calls, started;
+	atomic_int result; /* of a call that has failed */
+	sem_t finished;
+};
+
+static int hold_until_finished(void *user, struct lockd_hold *hold) {
+	struct burst *burst = user;
+
+	(void)hold;
+	if (++burst->started == burst->locks)
+		emit("holding");
+	return sem_wait(&burst->finished) || sem_post(&burst->finished);
+}
+
+static void *call_in_burst(void *user) {
+	struct burst *burst = user;
+	char name[LINE_BYTES_MAX];
+	int result;
+
+	(void)snprintf(name, sizeof name, "%s/%ld", burst->name, burst->calls++ % burst->locks);
+	result = lockd_run(client, name, LOCKD_FOREVER, burst->options, hold_until_finished, burst);
+	if (result != LOCKD_OK)
+		burst->result = result;
+	return NULL;
+}
+
+static int run_burst(struct burst *burst, size_t calls) {
+	pthread_t *threads = calloc(calls, sizeof *threads);
+	pthread_attr_t attributes;
+	char *line;
+
+	if (!threads || sem_init(&burst->finished, 0, 0) != 0 || pthread_attr_init(&attributes) != 0 ||
+	    pthread_attr_setstacksize(&attributes, STACK_BYTES) != 0)
+		_exit(1);
+	for (size_t i = 0; i < calls; i++)
+		if (pthread_create(&threads[i], &attributes, call_in_burst, burst) != 0)
+			_exit(1);
+	if (read(commands[0], &line, sizeof line) != sizeof line || sem_post(&burst->finished) != 0)
+		_exit(1);
+	free(line);
+	for (size_t i = 0; i < calls; i++)
+		pthread_join(threads[i], NULL);
+	free(threads);
+	return burst->result;
+}
+
+static void report(int result) {
+	char reason[512] = "";
+
+	if (!closing)
+		lockd_last_error(client, reason, sizeof reason);
 	switch (result) {
 	case LOCKD_OK: emit("done ok"); break;
 	case LOCKD_HELD:
 	case LOCKD_WAIT_EXPIRED: emit("done timeout"); break;
+	case LOCKD_CLOSED:
 	case LOCKD_CANCELLED: emit("done cancelled"); break;
 	case LOCKD_NOT_HOLDER:
 	case LOCKD_SESSION_EXPIRED: emit("done lost"); break;
@@ -143,8 +240,8 @@ int main(int argc, char **argv) {
 	const char *form = argc > 3 ? argv[3] : "";
 	pthread_t reader;
 
-	if (argc != (strcmp(form, "lock") == 0 ? 9 : strcmp(form, "lead") == 0 ? 7 : 5)) {
-		(void)fprintf(stderr, "usage: driver ID ENDPOINTS lock|lead|observe NAME ...\n");
+	if (argc < 5) {
+		(void)fprintf(stderr, "usage: driver ID ENDPOINTS FORM NAME [ARGUMENT...]\n");
 		return 2;
 	}
 	id = argv[1];
@@ -162,9 +259,17 @@ int main(int argc, char **argv) {
 	} else if (strcmp(form, "lead") == 0) {
 		options.value = argv[6];
 		report(lockd_lead(client, argv[4], &options, serve, NULL));
+	} else if (strcmp(form, "acquire") == 0) {
+		report(hold_without_form(argv[4], options.ttl_ms));
+	} else if (strcmp(form, "burst") == 0) {
+		struct burst burst = {.name = argv[4], .options = &options, .locks = strtol(argv[6], NULL, 10)};
+
+		report(run_burst(&burst, strtoul(argv[7], NULL, 10)));
 	} else {
 		report(observe(argv[4]));
 	}
+	if (closing || getenv("CONFORMANCE_STAY"))
+		pthread_join(reader, NULL);
 	lockd_close(client);
 	_exit(0); /* exit() may wait for the lock of stdin, which the reader holds */
 }

@@ -2,7 +2,9 @@
 """The conformance driver for the Python package: driver.py [--asyncio] ID ENDPOINTS FORM NAME [ARGUMENT...]"""
 
 import asyncio
+import concurrent.futures
 import contextlib
+import itertools
 import logging
 import os
 import queue
@@ -14,6 +16,7 @@ import lockd.aio
 
 USES_ASYNCIO = sys.argv[1] == "--asyncio"
 IDENTIFIER, ENDPOINTS, FORM, NAME, *ARGUMENTS = sys.argv[1 + USES_ASYNCIO:]
+STAYS = "CONFORMANCE_STAY" in os.environ
 
 
 def report(*words):
@@ -27,8 +30,8 @@ def report_event(event):
         report("none")
 
 
-def read_commands(cancel, deliver):
-    """Calls `cancel` or `deliver` on a new thread for each line of stdin."""
+def read_commands(cancel, close, deliver):
+    """Calls one of the functions on a new thread for each line of stdin."""
 
     def read():
         with open(0, "rb", buffering=0, closefd=False) as lines:
@@ -36,6 +39,8 @@ def read_commands(cancel, deliver):
                 command, _, text = line.decode().removesuffix("\n").partition(" ")
                 if command == "cancel":
                     cancel()
+                elif command == "close":
+                    close()
                 else:
                     deliver((command, text))
         os._exit(0)
@@ -47,7 +52,7 @@ def read_commands(cancel, deliver):
 def reporting_result():
     try:
         yield
-    except (lockd.Cancelled, asyncio.CancelledError):
+    except (lockd.Cancelled, lockd.Closed, asyncio.CancelledError):
         report("done cancelled")
     except (lockd.Held, lockd.WaitExpired, lockd.Deadline):
         report("done timeout")
@@ -69,6 +74,33 @@ def reporting_change():
         report("changed")
 
 
+@contextlib.contextmanager
+def reporting_release():
+    try:
+        yield
+    except lockd.Deadline:
+        report("unconfirmed")
+    except (lockd.Error, ValueError) as error:
+        report("refused", error)
+    else:
+        report("released")
+
+
+def ttl():
+    return int(ARGUMENTS[0]) / 1000
+
+
+def burst_names():
+    """Returns the name for each call, and the function that each call runs when it has its lock."""
+    locks, calls, started = int(ARGUMENTS[1]), int(ARGUMENTS[2]), itertools.count(1)
+
+    def count():
+        if next(started) == locks:
+            report("holding")
+
+    return [f"{NAME}/{i % locks}" for i in range(calls)], count
+
+
 def lock_options():
     ttl_ms, wait_ms, value, rounds = ARGUMENTS
     wait = None if wait_ms == "-1" else int(wait_ms) / 1000
@@ -78,6 +110,56 @@ def lock_options():
 def lead_options():
     ttl_ms, value = ARGUMENTS
     return {"value": value, "ttl": int(ttl_ms) / 1000}
+
+
+def hold_with_threads(client, commands):
+    with client.session(ttl()) as session, session.acquire_with(NAME) as hold:
+        report("started", hold.token)
+        for command, argument in iter(commands.get, ("finish", "")):
+            if command == "check":
+                report("valid", "yes" if session.remaining > 0 and not hold.recall else "no")
+            elif command == "release":
+                with reporting_release():
+                    hold.release(int(argument) / 1000, timeout=3)
+        report("returned")
+
+
+def burst_with_threads(client, commands):
+    (names, count), finished = burst_names(), threading.Event()
+
+    def call(name):
+        with client.lock(name, ttl=ttl()):
+            count()
+            finished.wait()
+
+    with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
+        results = pool.map(call, names)
+        commands.get()
+        finished.set()
+        list(results)
+
+
+async def hold_with_asyncio(client, commands):
+    async with client.session(ttl()) as session, session.acquire_with(NAME) as hold:
+        report("started", hold.token)
+        while (line := await commands.get()) != ("finish", ""):
+            if line[0] == "check":
+                report("valid", "yes" if session.remaining > 0 and not hold.recall else "no")
+            elif line[0] == "release":
+                with reporting_release():
+                    await hold.release(int(line[1]) / 1000, timeout=3)
+        report("returned")
+
+
+async def burst_with_asyncio(client, commands):
+    (names, count), finished = burst_names(), asyncio.ensure_future(commands.get())
+
+    async def call(name):
+        async with client.lock(name, ttl=ttl()):
+            count()
+            await asyncio.shield(finished)
+
+    await asyncio.gather(*map(call, names))
 
 
 def run_with_threads(client):
@@ -97,14 +179,22 @@ def run_with_threads(client):
         report("returned")
         return True
 
+    def close():
+        client.close()
+        report("closed")
+
     if FORM == "observe":
         with client.observe(NAME) as events:
-            read_commands(events.close, commands.put)
+            read_commands(events.close, close, commands.put)
             for event in events:
                 report_event(event)
         report("done cancelled")
         return
-    read_commands(cancellation.cancel, commands.put)
+    read_commands(cancellation.cancel, close, commands.put)
+    if FORM in ("acquire", "burst"):
+        with reporting_result():
+            (hold_with_threads if FORM == "acquire" else burst_with_threads)(client, commands)
+        return
     if FORM == "lead":
         with reporting_result():
             if not client.lead(NAME, work, cancellation=cancellation, **lead_options()):
@@ -147,13 +237,20 @@ async def run_with_asyncio(client):
                 has_signalled = True
         report("returned")
 
-    read_commands(lambda: loop.call_soon_threadsafe(cancel),
+    async def close():
+        await client.close()
+        report("closed")
+
+    read_commands(lambda: loop.call_soon_threadsafe(cancel), lambda: asyncio.run_coroutine_threadsafe(close(), loop),
                   lambda line: loop.call_soon_threadsafe(commands.put_nowait, line))
     if FORM == "observe":
         with reporting_result():
             async with client.observe(NAME) as events:
                 async for event in events:
                     report_event(event)
+    elif FORM in ("acquire", "burst"):
+        with reporting_result():
+            await (hold_with_asyncio if FORM == "acquire" else burst_with_asyncio)(client, commands)
     elif FORM == "lead":
         with reporting_result():
             await client.lead(NAME, work, **lead_options())
@@ -171,16 +268,21 @@ async def main_with_asyncio():
     async with lockd.aio.Client(ENDPOINTS) as client:
         report("ready")
         await run_with_asyncio(client)
+        if STAYS:
+            await asyncio.Event().wait()
 
 
 def main():
-    logging.getLogger("lockd").setLevel(logging.ERROR)  # a long outage causes a warning
+    if "CONFORMANCE_LOG" not in os.environ:
+        logging.getLogger("lockd").setLevel(logging.ERROR)
     if USES_ASYNCIO:
         asyncio.run(main_with_asyncio())
         return
     with lockd.Client(ENDPOINTS) as client:
         report("ready")
         run_with_threads(client)
+        if STAYS:
+            threading.Event().wait()
 
 
 main()

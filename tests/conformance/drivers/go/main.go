@@ -14,6 +14,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"lockd"
@@ -25,11 +26,17 @@ func say(words ...any) {
 	fmt.Println(append([]any{os.Args[1]}, words...)...)
 }
 
-func readCommands(cancel func()) {
+func readCommands(client *lockd.Client, cancel func()) {
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		if lines.Text() == "cancel" {
+		switch lines.Text() {
+		case "cancel":
 			cancel()
-		} else {
+		case "close":
+			go func() {
+				client.Close()
+				say("closed")
+			}()
+		default:
 			commands <- lines.Text()
 		}
 	}
@@ -54,7 +61,9 @@ func work(ctx context.Context, lease *lockd.Lease) error {
 	for {
 		select {
 		case <-signal:
-			say("signal", reason(lockd.Cause(ctx)))
+			if cause := lockd.Cause(ctx); cause != lockd.ErrReleased {
+				say("signal", reason(cause))
+			}
 			signal = nil
 		case line := <-commands:
 			switch command, text, _ := strings.Cut(line, " "); command {
@@ -63,6 +72,14 @@ func work(ctx context.Context, lease *lockd.Lease) error {
 				return nil
 			case "check":
 				say("valid", map[bool]string{true: "yes", false: "no"}[lease.Valid()])
+			case "release":
+				if err := lease.ReleaseWithCooldown(milliseconds(text)); errors.Is(err, lockd.ErrUnavailable) {
+					say("unconfirmed")
+				} else if err != nil {
+					say("refused", err)
+				} else {
+					say("released")
+				}
 			case "value":
 				if err := lease.SetValue(context.Background(), text); err != nil {
 					say("unchanged", err)
@@ -74,6 +91,39 @@ func work(ctx context.Context, lease *lockd.Lease) error {
 	}
 }
 
+func holdWithoutForm(ctx context.Context, client *lockd.Client, name string, options *lockd.Options) error {
+	lease, err := client.Acquire(ctx, name, options)
+	if err != nil {
+		return err
+	}
+	_ = work(lease.Context(), lease)
+	return lease.Release()
+}
+
+func burst(ctx context.Context, client *lockd.Client, name string, options *lockd.Options, locks, calls int) error {
+	var started atomic.Int64
+	finished, results := make(chan struct{}), make(chan error, calls)
+	for i := 0; i < calls; i++ {
+		go func(name string) {
+			results <- client.WithLock(ctx, name, options, func(context.Context, *lockd.Lease) error {
+				if started.Add(1) == int64(locks) {
+					say("holding")
+				}
+				<-finished
+				return nil
+			})
+		}(fmt.Sprint(name, "/", i%locks))
+	}
+	<-commands
+	close(finished)
+	for i := 0; i < calls; i++ {
+		if err := <-results; err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func done(err error) {
 	switch {
 	case err == nil:
@@ -82,7 +132,7 @@ func done(err error) {
 		say("done lost")
 	case errors.Is(err, lockd.ErrTimeout), errors.Is(err, lockd.ErrHeld), errors.Is(err, lockd.ErrUnavailable):
 		say("done timeout")
-	case errors.Is(err, context.Canceled):
+	case errors.Is(err, context.Canceled), errors.Is(err, lockd.ErrClosed):
 		say("done cancelled")
 	default:
 		say("done error", err)
@@ -109,11 +159,14 @@ func main() {
 		config.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
 		config.TLS.RootCAs.AppendCertsFromPEM(must(os.ReadFile(path)))
 	}
+	if os.Getenv("CONFORMANCE_LOG") == "" {
+		config.OnError = func(error) {}
+	}
 	client := must(lockd.New(config))
 	defer client.Close()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	go readCommands(cancel)
+	go readCommands(client, cancel)
 
 	say("ready")
 	switch form, name, arguments := os.Args[3], os.Args[4], os.Args[5:]; form {
@@ -131,6 +184,11 @@ func main() {
 		}
 	case "lead":
 		done(client.Lead(ctx, name, &lockd.Options{TTL: milliseconds(arguments[0]), Value: arguments[1]}, work))
+	case "acquire":
+		done(holdWithoutForm(ctx, client, name, &lockd.Options{TTL: milliseconds(arguments[0])}))
+	case "burst":
+		done(burst(ctx, client, name, &lockd.Options{TTL: milliseconds(arguments[0])},
+			must(strconv.Atoi(arguments[1])), must(strconv.Atoi(arguments[2]))))
 	case "observe":
 		done(client.Observe(ctx, name, func(leader *lockd.Leader) {
 			if leader == nil {
@@ -141,5 +199,8 @@ func main() {
 		}))
 	default:
 		log.Fatalf("unknown form: %s", form)
+	}
+	if os.Getenv("CONFORMANCE_STAY") != "" {
+		select {}
 	}
 }

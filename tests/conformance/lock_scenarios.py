@@ -1,110 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The scenarios of the conformance suite. Each one runs all selected languages side by side."""
-import argparse
-import functools
+"""The rules for all libraries."""
 import time
-from pathlib import Path
 
-from driver import LANGUAGES, OVER_HTTP, Driver, Transcript, build_driver
+from driver import OVER_HTTP
 from processes import eventually, expect_fast, frozen, killed
-from servers import ClusterWithGateways
+from proxy import SlowHandshakes
+from scenario import LONG_TTL_MS, NO_LIMIT, TTL_MS, complete, expect, finish, outlast_ttl, scenario, send
 
-TTL_MS = 10_000  # for scenarios that need a renewal or an expiry
-LONG_TTL_MS = 600_000  # a lock or a waiter that is left behind outlasts every wait of the suite
-NO_LIMIT = -1
 HEDGE_SECONDS = 0.3  # no package repeats an unanswered request sooner
+HOUR_MS = 3_600_000
 UNUSUAL_TEXT = "a b+c%20&d=\"e\"\\#?/../é€𝄞"
-
-SCENARIOS = {}
-PARTS = {"waits": [], "signals": [], "faults": []}  # CMakeLists.txt declares one test for each
-
-
-def scenario(part):
-    def register(function):
-        SCENARIOS[function.__name__] = function
-        PARTS[part].append(function.__name__)
-        return function
-
-    return register
-
-
-class Run:
-    """One execution of a scenario."""
-
-    def __init__(self, name, cluster, commands, directory):
-        self.name, self.cluster, self.commands = name, cluster, commands
-        self.languages = list(commands)
-        self.transcript = Transcript(directory / f"{name}.transcript")
-        self.drivers = []
-
-    def start(self, language, form, name, *arguments, urls=None, **credentials):
-        addresses = ",".join(urls or self.cluster.urls) if language in OVER_HTTP else self.cluster.endpoints
-        identifier = f"{language}{len(self.drivers)}"
-        command = [*self.commands[language], identifier, addresses, form, name, *map(str, arguments)]
-        driver = Driver(identifier, command, self.transcript, **{"ca": self.cluster.ca, **credentials})
-        driver.name = name
-        self.drivers.append(driver)
-        return driver
-
-    def start_all(self, form, *arguments, shift=0, suffix="", languages=None, **options):
-        """Starts a driver for the lock of each language. With `shift`, another language uses that lock."""
-        languages = self.languages if languages is None else languages
-        drivers = [self.start(languages[(i + shift) % len(languages)], form, f"{self.name}/{language}{suffix}",
-                              *arguments, **options) for i, language in enumerate(languages)]
-        expect(drivers, "ready")
-        return drivers
-
-    def lock(self, ttl_ms=TTL_MS, wait_ms=NO_LIMIT, value="value", rounds=1, **options):
-        return self.start_all("lock", ttl_ms, wait_ms, value, rounds, **options)
-
-    def lead(self, ttl_ms=TTL_MS, value="value", **options):
-        return self.start_all("lead", ttl_ms, value, **options)
-
-    def pairs(self, form, waiter_ttl_ms=TTL_MS):
-        """Returns a holder for each language, and a waiter in the next language for each holder."""
-        holders = form()
-        expect(holders, "started")
-        waiters = form(waiter_ttl_ms, shift=1)
-        self.await_waiters(waiters)
-        return holders, waiters
-
-    def await_waiters(self, drivers, count=1):
-        for driver in drivers:
-            eventually(lambda: self.cluster.waiters(driver.name) == count, f"{driver.id} does not wait")
-
-    def hand_over(self, holders, waiters):
-        """The holders have kept their locks, which now pass to the waiters."""
-        for holder, waiter in zip(holders, waiters):
-            holder.expect_valid()
-            waiter.expect_silence()
-            holder.finish()
-        complete(holders, "ok")
-        expect(waiters, "started")
-        finish(waiters)
-        complete(waiters, "ok")
-        for pair in zip(holders, waiters):
-            self.transcript.verify_exclusion(pair)
-
-
-def expect(drivers, *alternatives):
-    return [driver.expect(*alternatives) for driver in drivers]
-
-
-def send(drivers, command):
-    for driver in drivers:
-        driver.send(command)
-
-
-def finish(drivers):
-    send(drivers, "finish")
-    expect(drivers, "returned")
-
-
-def complete(drivers, *results):
-    messages = expect(drivers, *(f"done {result}" for result in results))
-    for driver in drivers:
-        driver.expect_exit()
-    return messages
 
 
 def observed_value(observer, token):
@@ -114,10 +19,6 @@ def observed_value(observer, token):
         if seen == token:
             return value
         assert not seen or int(seen) < int(token), f"{observer.id} reports token {seen} before {token}"
-
-
-def outlast_ttl():
-    time.sleep(TTL_MS / 1000 + 1)
 
 
 @scenario("waits")
@@ -229,41 +130,6 @@ def refusals(run):
     for message in complete(run.lead(languages=over_http, token="unknown-0123456789abcdef"), "error"):
         assert "0123456789abcdef" not in message, "an error message contains the bearer token"
     complete(run.lock(wait_ms=2000, languages=over_http, urls=run.cluster.urls[1:], ca=None), "error", "timeout")
-
-
-@scenario("faults")
-def gateway_faults(run):
-    """Holders, waiters and observers continue through the other gateway, whichever they began with."""
-    # HTTPS comes first, because on a busy machine the first handshake of a JVM can take most of a TTL.
-    http, https = run.cluster.gateways
-    urls = run.cluster.urls[::-1]
-    holders, waiters = run.pairs(functools.partial(run.lock, urls=urls))
-    observers = run.start_all("observe", urls=urls)
-    tokens = [state.split()[0] for state in expect(observers, "leader")]
-
-    def change_values(value):
-        send(holders, f"value {value}")
-        expect(holders, "changed")
-        for observer, token in zip(observers, tokens):
-            observer.expect(f"leader {token} {value}")
-
-    with killed(https):
-        time.sleep(TTL_MS / 2000)
-        change_values("moved")
-    for fault, value in (frozen(http), "frozen"), (killed(https), "killed"):
-        with fault:
-            outlast_ttl()
-            change_values(value)
-    run.hand_over(holders, waiters)
-
-
-@scenario("faults")
-def isolated_gateway(run):
-    """An observer leaves a gateway that still responds but cannot reach the nodes."""
-    languages = [language for language in run.languages if language in OVER_HTTP]
-    with run.cluster.isolated_gateway() as url:
-        observers = run.start_all("observe", languages=languages, urls=[url, *run.cluster.urls])
-        expect(observers, "none")
 
 
 @scenario("faults")
@@ -403,38 +269,72 @@ def outage(run):
         assert len(run.transcript.verify_exclusion([driver])) == 2
 
 
-def main():
-    parser = argparse.ArgumentParser(prog="run.sh")
-    parser.add_argument("build", type=Path)
-    parser.add_argument("directory", type=Path)
-    parser.add_argument("ports")
-    parser.add_argument("--languages", default=",".join(LANGUAGES))
-    parser.add_argument("scenarios", nargs="*")
-    options = parser.parse_intermixed_args()
-    languages = options.languages.split(",")
-    names = [name for word in options.scenarios or PARTS for name in PARTS.get(word, [word])]
-    for chosen, known in (languages, LANGUAGES), (names, SCENARIOS):
-        for unknown in set(chosen) - set(known):
-            parser.error(f"'{unknown}' is not one of {', '.join(known)}")
+@scenario("waits")
+def closed_client(run):
+    """The holder is signalled and keeps its lock for longer than closing takes. A waiter leaves the queue."""
+    holders = run.lock(LONG_TTL_MS, stay=True)
+    expect(holders, "started")
+    waiters = run.lock(LONG_TTL_MS, stay=True)
+    run.await_waiters(waiters)
+    send(waiters, "close")
+    for waiter in waiters:
+        waiter.expect_all("closed", "done cancelled")
+    run.await_waiters(waiters, 0)
 
-    commands = {language: build_driver(language, options.build) for language in languages}
-    cluster = ClusterWithGateways(options.build, options.directory, [int(port) for port in options.ports.split()])
-    try:
-        for name in names:
-            run, began = Run(name, cluster, commands, options.directory), time.monotonic()
-            try:
-                SCENARIOS[name](run)
-            except BaseException:
-                print(f"--- transcript of {name}", run.transcript.path.read_text()[-4000:], sep="\n", flush=True)
-                raise
-            finally:
-                for driver in run.drivers:
-                    driver.kill()
-            print(f"{name}: {time.monotonic() - began:.1f} s", flush=True)
-            cluster.await_health()
-    finally:
-        cluster.stop()
+    send(holders, "close")
+    for language, holder in zip(run.languages, holders):
+        # Only lockd_close() waits for the code without a limit.
+        holder.expect_all("signal", *([] if language == "c" else ["closed"]))
+    time.sleep(3)
+    for language, holder in zip(run.languages, holders):
+        assert run.cluster.is_held(holder.name), f"{holder.id} has released the lock while its code runs"
+        holder.finish()
+        holder.expect_all("done", *(["closed"] if language == "c" else []))
+        if language in OVER_HTTP:
+            eventually(lambda: not run.cluster.is_held(holder.name), f"{holder.id} does not release its lock")
 
 
-if __name__ == "__main__":
-    main()
+def await_cooldown(run, holders):
+    for holder in holders:
+        eventually(lambda: not run.cluster.is_held(holder.name), f"{holder.id} does not release its lock")
+        state = run.cluster.attempt("why", holder.name).stdout
+        assert "is in cooldown" in state, f"{holder.id} has not started the cooldown: {state}"
+
+
+@scenario("waits")
+def cooldown(run):
+    holders = run.acquire(LONG_TTL_MS)
+    send(holders, f"release {31 * 24 * HOUR_MS}")
+    expect(holders, "refused")
+    for holder in holders:
+        holder.expect_valid()
+        assert run.cluster.is_held(holder.name), f"{holder.id} has released its lock"
+    send(holders, f"release {HOUR_MS}")
+    expect(holders, "released", "unconfirmed")
+    await_cooldown(run, holders)
+
+
+@scenario("outage")
+def cooldown_in_outage(run):
+    """The outage is longer than the TTL, and than the minute for which a plain release is repeated."""
+    holders = run.acquire()
+    with killed(*run.cluster.nodes):
+        send(holders, f"release {HOUR_MS}")
+        expect(holders, "unconfirmed")
+        time.sleep(62)
+    await_cooldown(run, holders)
+
+
+@scenario("burst")
+def burst(run):
+    """The languages take turns. The HTTP packages use HTTPS, on a host that completes 150 handshakes per second."""
+    for language in run.languages:
+        with SlowHandshakes(run.cluster.gateways[1].port, per_second=150) as relay:
+            driver = run.start(language, "burst", f"burst/{language}", TTL_MS, 1000, 1200, urls=[relay.url])
+            driver.expect("ready")
+            driver.expect("holding")
+            outlast_ttl()
+            driver.send("finish")
+            complete([driver], "ok")
+            if language in OVER_HTTP:
+                print(f"{language}: {relay.connections} connections to the gateway", flush=True)

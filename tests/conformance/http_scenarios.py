@@ -1,0 +1,364 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The rules for the packages that use the HTTP gateway."""
+import contextlib
+import functools
+import socket
+import threading
+import time
+
+from driver import OVER_HTTP
+from processes import PATIENCE, eventually, expect_fast, frozen, killed
+from proxy import Proxy
+from scenario import LONG_TTL_MS, TTL_MS, complete, expect, finish, outlast_ttl, scenario, send
+
+
+def start_proxy(run, **rules):
+    return run.enter_context(Proxy(run.cluster.gateways[0].port, rules))
+
+
+def await_withdrawal(proxy, driver):
+    """Waits until the cluster has confirmed the withdrawal of the driver's first request."""
+    identifier = proxy.received(driver.name, "acquire")[0].fields["request_id"]
+    eventually(lambda: any(release.fields.get("request_id") == identifier and release.status == 200
+                           for release in proxy.received(driver.name, "release")), f"{driver.id} does not withdraw")
+
+
+@scenario("faults", OVER_HTTP)
+def gateway_faults(run):
+    """Holders, waiters and observers continue through the other gateway, whichever they began with."""
+    # HTTPS comes first, because on a busy machine the first handshake of a JVM can take most of a TTL.
+    http, https = run.cluster.gateways
+    urls = run.cluster.urls[::-1]
+    holders, waiters = run.pairs(functools.partial(run.lock, urls=urls))
+    observers = run.start_all("observe", urls=urls)
+    tokens = [state.split()[0] for state in expect(observers, "leader")]
+
+    def change_values(value):
+        send(holders, f"value {value}")
+        expect(holders, "changed")
+        for observer, token in zip(observers, tokens):
+            observer.expect(f"leader {token} {value}")
+
+    with killed(https):
+        time.sleep(TTL_MS / 2000)
+        change_values("moved")
+    for fault, value in (frozen(http), "frozen"), (killed(https), "killed"):
+        with fault:
+            outlast_ttl()
+            change_values(value)
+    run.hand_over(holders, waiters)
+
+
+@scenario("faults", OVER_HTTP)
+def isolated_gateway(run):
+    """An observer leaves a gateway that still responds but cannot reach the nodes."""
+    with run.cluster.isolated_gateway() as url:
+        observers = run.start_all("observe", urls=[url, *run.cluster.urls])
+        expect(observers, "none")
+
+
+@scenario("faults", OVER_HTTP)
+def gateways_behind_one_name(run):
+    """The certificate is valid only for the name."""
+    if not (wrapper := run.cluster.resolver_wrapper()):
+        print("gateways_behind_one_name: skipped, because it needs mount namespaces")
+        return
+    with run.cluster.gateways_with_one_name() as (url, ca, gateways):
+        holders, waiters = run.pairs(functools.partial(run.lock, urls=[url], ca=ca, wrapper=wrapper))
+        for fault in frozen(gateways[0]), frozen(gateways[1]), killed(gateways[0]):
+            with fault:
+                outlast_ttl()
+        run.hand_over(holders, waiters)
+
+
+@scenario("requests", OVER_HTTP)
+def wrong_servers(run):
+    working = start_proxy(run)
+    redirecting = start_proxy(run, acquire=lambda x: x.reply(307, "", Location=f"{working.url}/v1/lease/acquire"))
+    complete(run.lock(urls=[redirecting.url]), "error")
+    assert not working.exchanges, "a redirect was followed"
+
+    def stall_body(exchange):
+        exchange.reply(200, '{"held"', length=100)
+        exchange.hang()
+
+    wrong = [start_proxy(run, acquire=rule).url for rule in (
+        lambda x: x.hang(), stall_body, lambda x: x.reply(404, "<html>"), lambda x: x.reply(200, {}))]
+    holders = run.lock(LONG_TTL_MS, urls=[*wrong, redirecting.url, f"{working.url}/prefix/"])
+    expect(holders, "started")
+    assert all(exchange.path.startswith("/prefix/v1/") for exchange in working.exchanges)
+    finish(holders)
+    complete(holders, "ok")
+
+
+@scenario("requests", OVER_HTTP)
+def stalled_burst(run):
+    """A burst opens connections no faster than its window admits requests."""
+    windows = 8
+    for language in run.languages:
+        with socket.create_server(("127.0.0.1", 0), backlog=1024) as server, contextlib.ExitStack() as connections:
+            server.settimeout(PATIENCE)
+            began = time.monotonic()
+            driver = run.start(language, "burst", "stalled", TTL_MS, 1000, 1000,
+                               urls=[f"http://127.0.0.1:{server.getsockname()[1]}"])
+            for _ in range(32 * windows + 1):
+                connections.enter_context(server.accept()[0])
+            assert time.monotonic() - began > 0.24 * windows, f"{driver.id} exceeds its window"
+            driver.kill()
+
+
+@scenario("requests", OVER_HTTP)
+def dead_connections(run):
+    """One lock remains of 30, with more idle connections than its attempts could use up within the TTL."""
+    dead = set()
+
+    def renew(exchange):
+        if exchange.connection in dead:
+            exchange.hang()
+        elif exchange.name.endswith("/0"):
+            exchange.relay()
+        else:
+            time.sleep(0.2)
+            exchange.fail(409, "NOT_HOLDER")
+
+    proxy = start_proxy(run, renew=renew)
+    drivers = run.start_all("burst", TTL_MS, 30, 30, urls=[proxy.url])
+    expect(drivers, "holding")
+    eventually(lambda: all(any(x.status for x in proxy.received(f"{driver.name}/{i}", "renew"))
+                           for driver in drivers for i in range(30)), "a lease is not renewed")
+    dead.update(exchange.connection for exchange in proxy.exchanges)
+    outlast_ttl()
+    time.sleep(2)  # the cluster lets a lease outlast its TTL by a little
+    for driver in drivers:
+        assert run.cluster.is_held(f"{driver.name}/0"), f"{driver.id} has lost its lock"
+
+
+@scenario("requests", OVER_HTTP)
+def limits_in_outage(run):
+    """Calls end on time although no gateway answers, and their releases and withdrawals arrive later."""
+    healed = threading.Event()
+    proxy = start_proxy(run, acquire=lambda x: x.relay() if x.name.endswith("/held") else x.hang(),
+                        release=lambda x: x.relay() if healed.is_set() else x.drop())
+    holders = run.acquire(LONG_TTL_MS, urls=[proxy.url], suffix="/held")
+
+    def verify(drivers, events, began, seconds):
+        pending = set(drivers)
+        while pending:
+            driver = eventually(lambda: next((d for d in pending if d.unread()), None), "a call does not end")
+            assert time.monotonic() - began >= seconds, f"{driver.id} gives up before {seconds} s"
+            driver.expect(*events)
+            pending.remove(driver)
+
+    began = time.monotonic()
+    send(holders, "release 0")
+    verify(holders, ["unconfirmed"], began, 3)
+    expect_fast("an unconfirmed release", (time.monotonic() - began) * 1000, 3500)
+    waiters = []
+    for wait_ms, seconds in (0, 5), (100, 5), (6000, 6.5):
+        began = time.monotonic()
+        drivers = run.lock(wait_ms=wait_ms, urls=[proxy.url], suffix=f"/{wait_ms}", stay=True)
+        ready = time.monotonic()
+        verify(drivers, ["done timeout", "done error"], began, seconds)
+        expect_fast(f"a wait of {wait_ms} ms and its withdrawal", (time.monotonic() - ready) * 1000,
+                    seconds * 1000 + 1000)
+        waiters += drivers
+    healed.set()
+    for waiter in waiters:
+        await_withdrawal(proxy, waiter)
+    for holder in holders:
+        eventually(lambda: not run.cluster.is_held(holder.name), f"{holder.id} does not repeat its release")
+
+
+@scenario("requests", OVER_HTTP)
+def lost_responses(run):
+    """A release whose first response was lost finds the lease gone, which is no loss of the lock."""
+    def acquire(exchange):
+        failures = [exchange.drop, lambda: exchange.fail(504, "DEADLINE"), lambda: exchange.reply(200, "<html>"),
+                    lambda: exchange.reply(502, "")]
+        response = exchange.forward()
+        failures[exchange.number]() if exchange.number < len(failures) else exchange.reply(*response)
+
+    def release(exchange):
+        response = exchange.forward()
+        exchange.reply(*response) if exchange.number else exchange.drop()
+
+    proxy = start_proxy(run, acquire=acquire, release=release)
+    holders = run.lock(LONG_TTL_MS, urls=[proxy.url])
+    expect(holders, "started")
+    finish(holders)
+    complete(holders, "ok")
+    for holder in holders:
+        assert len({x.fields["request_id"] for x in proxy.received(holder.name, "acquire")}) == 1, holder.id
+
+
+@scenario("requests", OVER_HTTP)
+def removed_waiter(run):
+    proxy = start_proxy(run)
+    holders = run.lock(LONG_TTL_MS)
+    expect(holders, "started")
+    waiters = run.lock(LONG_TTL_MS, urls=[proxy.url])
+    run.await_waiters(waiters)
+    for waiter in waiters:
+        first = proxy.received(waiter.name, "acquire")[0]
+        assert first.post("release", {"name": waiter.name, "request_id": first.fields["request_id"]})[0] == 200
+    run.await_waiters(waiters)
+    run.hand_over(holders, waiters)
+
+
+@scenario("requests", OVER_HTTP)
+def late_grant(run):
+    """The first grant leaves 100 ms more than the margin and a tenth of the TTL, and is delayed for longer."""
+    def acquire(exchange):
+        status, grant = exchange.forward()
+        if exchange.number == 0:
+            grant["lease_ms"] = LONG_TTL_MS // 5 + 100
+            time.sleep(0.2)
+        exchange.reply(status, grant)
+
+    proxy = start_proxy(run, acquire=acquire)
+    for holder in run.acquire(LONG_TTL_MS, urls=[proxy.url]):
+        assert len(proxy.received(holder.name, "acquire")) > 1, f"{holder.id} uses the late grant"
+
+
+@scenario("requests", OVER_HTTP)
+def late_acquire(run):
+    """The first copy of the acquire reaches the cluster after a release that took longer than its caller waits."""
+    healed = threading.Event()
+    proxy = start_proxy(run, acquire=lambda x: x.relay() if x.number else x.hang(),
+                        release=lambda x: x.relay() if healed.is_set() else x.drop())
+    holders = run.acquire(LONG_TTL_MS, urls=[proxy.url])
+    send(holders, "release 0")
+    expect(holders, "unconfirmed")
+    assert not any("request_id" in x.fields for x in proxy.exchanges if x.action == "release"), \
+        "a withdrawal could overtake a release, which would lose its cooldown"
+    healed.set()
+    for holder in holders:
+        await_withdrawal(proxy, holder)
+        proxy.received(holder.name, "acquire")[0].forward()
+        assert not run.cluster.is_held(holder.name), f"the late copy of {holder.id} has taken the lock"
+
+
+@scenario("renewals", OVER_HTTP)
+def refused_renewals(run):
+    """After two refusals, every response takes longer than the hedge delay."""
+    def renew(exchange):
+        if exchange.number == 0:
+            exchange.fail(401, "DENIED")
+        elif exchange.number == 1:
+            exchange.reply(404, "")
+        else:
+            response = exchange.forward()
+            time.sleep(1.2)
+            exchange.reply(*response)
+
+    proxy = start_proxy(run, renew=renew)
+    holders = run.lock(urls=[proxy.url])
+    expect(holders, "started")
+    outlast_ttl()
+    finish(holders)
+    complete(holders, "ok")
+
+
+@scenario("renewals", OVER_HTTP)
+def loss_while_draining(run):
+    """Renewals reach the cluster, but their responses are lost for longer than the TTL."""
+    broken = threading.Event()
+
+    def renew(exchange):
+        response = exchange.forward()
+        exchange.drop() if broken.is_set() else exchange.reply(*response)
+
+    proxy = start_proxy(run, renew=renew)
+    holders = run.lock(urls=[proxy.url])
+    expect(holders, "started")
+    for holder in holders:
+        run.cluster.lockctl("recall", holder.name)
+    expect(holders, "signal recalled")
+    broken.set()
+    outlast_ttl()
+    broken.clear()
+    for holder in holders:
+        count = len(proxy.received(holder.name, "renew"))
+        eventually(lambda: any(x.status == 200 for x in proxy.received(holder.name, "renew")[count:]),
+                   f"{holder.id} stops renewing while its code runs")
+        holder.expect_valid("no")
+        holder.send("value late")
+        holder.expect("unchanged")
+    finish(holders)
+    complete(holders, "lost")
+
+
+@scenario("renewals", OVER_HTTP)
+def overtaken_change(run):
+    def renew(exchange):
+        if exchange.fields.get("value") == "refused":
+            return exchange.fail(503, "TOO_OLD")
+        if exchange.number == 0:
+            exchange.post("renew", {**exchange.fields, "value": "other"})
+        exchange.relay()
+
+    proxy = start_proxy(run, renew=renew)
+    holders = run.acquire(LONG_TTL_MS, urls=[proxy.url])
+    for holder in holders:
+        for value, answer in ("new", "changed"), ("refused", "unchanged"):
+            holder.send(f"value {value}")
+            holder.expect(answer)
+            assert run.cluster.show(holder.name)["value"] == "new", holder.id
+        holder.expect_valid()
+
+
+@scenario("renewals", OVER_HTTP)
+def closed_client_with_lease(run):
+    """One holder releases its lease after closing has ended. The lease of the other expires."""
+    finishing, staying = run.acquire(LONG_TTL_MS), run.acquire(suffix="/staying")
+    send(finishing + staying, "close")
+    for holder in finishing + staying:
+        holder.expect_all("signal cancelled", "closed")
+    for holder in finishing:
+        holder.expect_valid()
+        assert run.cluster.is_held(holder.name), f"{holder.id} has released the lock while its holder works"
+    finish(finishing)
+    complete(finishing, "ok")
+    for holder in finishing + staying:
+        eventually(lambda: not run.cluster.is_held(holder.name), f"{holder.id} keeps its lock")
+    for holder in staying:
+        holder.expect_valid("no")
+
+
+@scenario("renewals", OVER_HTTP)
+def interrupted_stream(run):
+    token = 2**53 + 1  # a double cannot represent it
+
+    def leader(position, value):
+        return f'id: {position}\ndata: {{"event":"leader","token":"{token}","value":"{value}"}}\n\n'
+
+    streams = {None: "retry: 500\n\n:\n\n" + leader(5, "a") + 'id: 99\ndata: {"ev',
+               "5": leader(6, "a") + leader(7, "b") + "id: 1\n\n",
+               "1": 'id: 8\ndata: {"event":"gap"}\n\nid: 9\ndata: {"event":"vacant","token":null}\n\n'}
+
+    def observe(exchange):
+        stream = streams.get(exchange.fields.get("since") or exchange.headers["Last-Event-ID"])
+        exchange.reply(200, stream, **{"Content-Type": "text/event-stream"}) if stream else exchange.fail(403, "DENIED")
+
+    observers = run.start_all("observe", urls=[start_proxy(run, observe=observe).url])
+    for event in f"leader {token} a", f"leader {token} b", "none":
+        expect(observers, event)
+    complete(observers, "error")
+
+
+@scenario("renewals", OVER_HTTP)
+def diagnosis(run):
+    """No gateway runs. The log names the address, and does not grow with the attempts."""
+    with socket.socket() as unused:
+        unused.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{unused.getsockname()[1]}"
+        began = time.monotonic()
+        waiters = run.lock(urls=[f"http://{address}"], log=True)
+        ready = time.monotonic()
+        for waiter in waiters:
+            eventually(lambda: address in waiter.errors.read_text(), f"{waiter.id} logs nothing")
+        expect_fast("the first message", (time.monotonic() - ready) * 1000, 2000)
+        time.sleep(2)
+        for waiter in waiters:
+            messages = [line for line in waiter.errors.read_text().splitlines() if f"http://{address}" in line]
+            assert 1 <= len(messages) <= 1 + (time.monotonic() - began) / 10, messages

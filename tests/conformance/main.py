@@ -1,0 +1,52 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs scenarios of the conformance suite. run.sh provides the directory and the ports."""
+import argparse
+import resource
+import time
+from pathlib import Path
+
+import http_scenarios  # noqa: F401 (registers its scenarios)
+import lock_scenarios  # noqa: F401
+from driver import LANGUAGES, build_driver
+from scenario import PARTS, SCENARIOS, Run
+from servers import ClusterWithGateways
+
+
+def main():
+    parser = argparse.ArgumentParser(prog="run.sh")
+    parser.add_argument("build", type=Path)
+    parser.add_argument("directory", type=Path)
+    parser.add_argument("ports")
+    parser.add_argument("--languages", default=",".join(LANGUAGES))
+    parser.add_argument("scenarios", nargs="*")
+    options = parser.parse_intermixed_args()
+    languages = options.languages.split(",")
+    names = [name for word in options.scenarios or PARTS for name in PARTS.get(word, [word])]
+    for chosen, known in (languages, LANGUAGES), (names, SCENARIOS):
+        for unknown in set(chosen) - set(known):
+            parser.error(f"'{unknown}' is not one of {', '.join(known)}")
+
+    _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (min(files_max, 16384), files_max))  # for bursts
+    commands = {language: build_driver(language, options.build) for language in languages}
+    cluster = ClusterWithGateways(options.build, options.directory, [int(port) for port in options.ports.split()])
+    try:
+        for name in names:
+            selected = {key: command for key, command in commands.items() if key in SCENARIOS[name].languages}
+            if not selected:
+                continue
+            began = time.monotonic()
+            with Run(name, cluster, selected, options.directory) as run:
+                try:
+                    SCENARIOS[name](run)
+                except BaseException:
+                    print(f"--- transcript of {name}", run.transcript.path.read_text()[-4000:], sep="\n", flush=True)
+                    raise
+            print(f"{name}: {time.monotonic() - began:.1f} s", flush=True)
+            cluster.await_health()
+    finally:
+        cluster.stop()
+
+
+if __name__ == "__main__":
+    main()

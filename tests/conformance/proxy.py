@@ -1,0 +1,140 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Servers that stand between a package and a real gateway, and inject faults."""
+import asyncio
+import contextlib
+import http.client
+import http.server
+import json
+import socket
+import threading
+import urllib.parse
+
+from processes import PATIENCE
+
+
+class Exchange:
+    """One request, and the ways to answer it. `number` counts the earlier ones with the same lock name and action."""
+
+    def __init__(self, handler):
+        self._handler, self._proxy = handler, handler.server
+        self.connection, self.path, self.headers = handler, handler.path, handler.headers
+        location = urllib.parse.urlsplit(handler.path)
+        body = handler.rfile.read(int(handler.headers["Content-Length"] or 0))
+        self.fields = json.loads(body) if body else dict(urllib.parse.parse_qsl(location.query))
+        self.action, self.name = location.path.rpartition("/")[2], self.fields["name"]
+        self.status = None  # of the response, once it has been sent
+        with self._proxy.mutex:
+            self.number = len(self._proxy.received(self.name, self.action))
+            self._proxy.exchanges.append(self)
+
+    def post(self, action, fields):
+        """Sends a request to the gateway as the same user. Returns the status and the body of the response."""
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self._proxy.gateway, PATIENCE)) as gateway:
+            headers = {key: self.headers[key] for key in ("Authorization", "Content-Type")}
+            gateway.request("POST", f"/v1/lease/{action}", json.dumps(fields), headers)
+            response = gateway.getresponse()
+            return response.status, json.load(response)
+
+    def forward(self):
+        return self.post(self.action, self.fields)
+
+    def relay(self):
+        self.reply(*self.forward())
+
+    def reply(self, status, body, length=None, **headers):
+        data = (body if isinstance(body, str) else json.dumps(body)).encode()
+        self.status = status
+        self._handler.send_response(status)
+        for key, value in {"Content-Length": length or len(data), **headers}.items():
+            self._handler.send_header(key, value)
+        self._handler.end_headers()
+        self._handler.wfile.write(data)
+
+    def fail(self, http_status, status):
+        self.reply(http_status, {"error": {"status": status, "field": None, "message": "injected failure"}})
+
+    def drop(self):
+        self._handler.close_connection = True
+
+    def hang(self):
+        """Returns when the client has closed the connection."""
+        self._handler.rfile.read()
+        self.drop()
+
+
+class _Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def handle(self):
+        with contextlib.suppress(ConnectionError):  # clients abandon their attempts
+            super().handle()
+
+    def do_POST(self):
+        exchange = Exchange(self)
+        self.server.rules.get(exchange.action, Exchange.relay)(exchange)
+
+    do_GET = do_POST
+
+    def log_message(self, *_):
+        pass
+
+
+class Proxy(http.server.ThreadingHTTPServer):
+    """Relays the requests for leases. `rules` maps an action, such as "renew", to a function that answers instead."""
+
+    request_queue_size = 1024
+
+    def __init__(self, gateway, rules):
+        super().__init__(("127.0.0.1", 0), _Handler)
+        self.gateway, self.rules, self.exchanges, self.mutex = gateway, rules, [], threading.Lock()
+        self.url = f"http://127.0.0.1:{self.server_port}"
+        threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
+
+    def __exit__(self, *_):
+        self.shutdown()
+        self.server_close()
+
+    def received(self, name, action):
+        return [exchange for exchange in self.exchanges if (exchange.name, exchange.action) == (name, action)]
+
+
+class SlowHandshakes:
+    """Relays to an HTTPS gateway. New connections wait for their turn, and open ones are not delayed."""
+
+    def __init__(self, gateway, per_second):
+        self._gateway, self._interval, self._next_turn = gateway, 1 / per_second, 0
+        self.connections = 0
+        listener = socket.create_server(("127.0.0.1", 0))
+        self.url = f"https://127.0.0.1:{listener.getsockname()[1]}"
+        self._stopping = threading.Event()
+        self._thread = threading.Thread(target=asyncio.run, args=[self._serve(listener)], daemon=True)
+        self._thread.start()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self._stopping.set()
+        self._thread.join()
+
+    async def _serve(self, listener):
+        server = await asyncio.start_server(self._relay, sock=listener, backlog=4096)
+        while not self._stopping.is_set():
+            await asyncio.sleep(0.1)
+        server.close()
+
+    async def _relay(self, from_client, to_client):
+        now = asyncio.get_running_loop().time()
+        self.connections += 1
+        self._next_turn = max(self._next_turn + self._interval, now)
+        with contextlib.suppress(asyncio.CancelledError), contextlib.closing(to_client):
+            await asyncio.sleep(self._next_turn - now)
+            from_gateway, to_gateway = await asyncio.open_connection("127.0.0.1", self._gateway)
+            await asyncio.gather(self._copy(from_client, to_gateway), self._copy(from_gateway, to_client))
+
+    @staticmethod
+    async def _copy(source, destination):
+        with contextlib.suppress(ConnectionError), contextlib.closing(destination):
+            while data := await source.read(65536):
+                destination.write(data)

@@ -1,0 +1,115 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The steps that scenarios share. Each scenario runs all selected languages side by side."""
+import contextlib
+import time
+
+from driver import LANGUAGES, OVER_HTTP, Driver, Transcript
+from processes import eventually
+
+TTL_MS = 10_000  # for scenarios that need a renewal or an expiry
+LONG_TTL_MS = 600_000  # a lock or a waiter that is left behind outlasts every wait of the suite
+NO_LIMIT = -1
+
+SCENARIOS = {}
+PARTS = {}  # CMakeLists.txt declares one test for each
+
+
+def scenario(part, languages=LANGUAGES):
+    def register(function):
+        function.languages = languages
+        SCENARIOS[function.__name__] = function
+        PARTS.setdefault(part, []).append(function.__name__)
+        return function
+
+    return register
+
+
+class Run(contextlib.ExitStack):
+    """One execution of a scenario. Its end kills the drivers."""
+
+    def __init__(self, name, cluster, commands, directory):
+        super().__init__()
+        self.name, self.cluster, self.commands = name, cluster, commands
+        self.languages = list(commands)
+        self.transcript = Transcript(directory / f"{name}.transcript")
+        self.drivers = []
+
+    def start(self, language, form, name, *arguments, urls=None, wrapper=(), **settings):
+        addresses = ",".join(urls or self.cluster.urls) if language in OVER_HTTP else self.cluster.endpoints
+        identifier = f"{language}{len(self.drivers)}"
+        command = [*wrapper, *self.commands[language], identifier, addresses, form, name, *map(str, arguments)]
+        driver = Driver(identifier, command, self.transcript, **{"ca": self.cluster.ca, **settings})
+        self.callback(driver.kill)
+        driver.name = name
+        self.drivers.append(driver)
+        return driver
+
+    def start_all(self, form, *arguments, shift=0, suffix="", languages=None, **options):
+        """Starts a driver for the lock of each language. With `shift`, another language uses that lock."""
+        languages = self.languages if languages is None else languages
+        drivers = [self.start(languages[(i + shift) % len(languages)], form, f"{self.name}/{language}{suffix}",
+                              *arguments, **options) for i, language in enumerate(languages)]
+        expect(drivers, "ready")
+        return drivers
+
+    def lock(self, ttl_ms=TTL_MS, wait_ms=NO_LIMIT, value="value", rounds=1, **options):
+        return self.start_all("lock", ttl_ms, wait_ms, value, rounds, **options)
+
+    def lead(self, ttl_ms=TTL_MS, value="value", **options):
+        return self.start_all("lead", ttl_ms, value, **options)
+
+    def acquire(self, ttl_ms=TTL_MS, **options):
+        """Returns drivers that hold their locks without a form."""
+        holders = self.start_all("acquire", ttl_ms, **options)
+        expect(holders, "started")
+        return holders
+
+    def pairs(self, form, waiter_ttl_ms=TTL_MS):
+        """Returns a holder for each language, and a waiter in the next language for each holder."""
+        holders = form()
+        expect(holders, "started")
+        waiters = form(waiter_ttl_ms, shift=1)
+        self.await_waiters(waiters)
+        return holders, waiters
+
+    def await_waiters(self, drivers, count=1):
+        for driver in drivers:
+            eventually(lambda: self.cluster.waiters(driver.name) == count, f"{driver.id} does not wait")
+
+    def hand_over(self, holders, waiters):
+        """The holders have kept their locks, which now pass to the waiters."""
+        for holder, waiter in zip(holders, waiters):
+            holder.expect_valid()
+            waiter.expect_silence()
+            holder.finish()
+        complete(holders, "ok")
+        expect(waiters, "started")
+        finish(waiters)
+        complete(waiters, "ok")
+        for pair in zip(holders, waiters):
+            self.transcript.verify_exclusion(pair)
+
+
+def expect(drivers, *alternatives):
+    return [driver.expect(*alternatives) for driver in drivers]
+
+
+def send(drivers, command):
+    for driver in drivers:
+        driver.send(command)
+
+
+def finish(drivers):
+    send(drivers, "finish")
+    expect(drivers, "returned")
+
+
+def complete(drivers, *results):
+    messages = expect(drivers, *(f"done {result}" for result in results))
+    for driver in drivers:
+        driver.expect_exit()
+    return messages
+
+
+def outlast_ttl():
+    time.sleep(TTL_MS / 1000 + 1)
