@@ -6,36 +6,25 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"math"
 	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
-const (
-	idleTimeout    = 30 * time.Second // lockd-web closes idle connections after 45 s
-	lookupInterval = time.Second
-)
+const lookupInterval = time.Second
 
 // A gateway is one URL of the configuration.
 type gateway struct {
 	url     string
 	dnsName string // empty if the host is an address, or if a proxy resolves it
 	// Waiters occupy connections for seconds, so renewals and releases have their own.
-	forWaiters, forHolders pool
+	forWaiters, forHolders *pool
 
 	addresses  []string      // of dnsName, if it has several; protected by the mutex of gateways
 	nextLookup time.Duration // likewise
-}
-
-// A pool keeps connections to a gateway.
-type pool struct {
-	*http.Transport
-	answered atomic.Int64 // when the latest response arrived
 }
 
 // A target is where an attempt goes: a gateway's URL, or one of the addresses of its DNS name.
@@ -50,28 +39,19 @@ func newGateway(text string, config *tls.Config) (*gateway, error) {
 		strings.ContainsAny(text, "?#") {
 		return nil, errors.New("use the form http[s]://HOST[:PORT][/PATH]") // the URL may contain a password
 	}
-	// HTTP/1.1 without a connection limit, so that no request waits for the connection of another.
-	transport := &http.Transport{
-		DialContext:         (&net.Dialer{Timeout: attemptTimeout}).DialContext,
-		TLSClientConfig:     &tls.Config{},
-		TLSHandshakeTimeout: attemptTimeout,
-		IdleConnTimeout:     idleTimeout,
-		MaxIdleConnsPerHost: math.MaxInt,
+	if config = config.Clone(); config == nil {
+		config = &tls.Config{}
 	}
-	if config != nil {
-		transport.TLSClientConfig = config.Clone()
-		transport.TLSClientConfig.NextProtos = nil
-	}
+	config.NextProtos = nil
 	g := &gateway{url: strings.TrimRight(u.String(), "/")}
-	if proxy, err := http.ProxyFromEnvironment(&http.Request{URL: u}); proxy != nil || err != nil {
-		transport.Proxy = http.ProxyFromEnvironment
-	} else if net.ParseIP(u.Hostname()) == nil {
-		g.dnsName = u.Hostname()
-		if transport.TLSClientConfig.ServerName == "" {
-			transport.TLSClientConfig.ServerName = g.dnsName
+	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: u})
+	proxied := proxy != nil || err != nil
+	if !proxied && net.ParseIP(u.Hostname()) == nil {
+		if g.dnsName = u.Hostname(); config.ServerName == "" {
+			config.ServerName = g.dnsName
 		}
 	}
-	g.forWaiters.Transport, g.forHolders.Transport = transport, transport.Clone()
+	g.forWaiters, g.forHolders = newPool(config, proxied), newPool(config, proxied)
 	return g, nil
 }
 
@@ -84,17 +64,9 @@ func (t target) String() string {
 
 func (t target) poolFor(r request) *pool {
 	if r.path == pathRenew || r.path == pathRelease {
-		return &t.gateway.forHolders
+		return t.gateway.forHolders
 	}
-	return &t.gateway.forWaiters
-}
-
-// closeIfSilent closes the idle connections unless the pool has had a response since the time. A network fault may have
-// broken all of them, but those of a gateway that is merely busy must stay, because new ones would add to its load.
-func (p *pool) closeIfSilent(since time.Duration) {
-	if time.Duration(p.answered.Load()) < since {
-		p.CloseIdleConnections()
-	}
+	return t.gateway.forWaiters
 }
 
 // A route travels in the context of an HTTP request, so that it passes through Config.WrapTransport.
