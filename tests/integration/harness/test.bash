@@ -3,6 +3,11 @@
 set -u
 . "$(dirname "${BASH_SOURCE[0]}")/../../../scripts/cluster.bash"
 
+if [ -z "${LOCKD_TEST_JQ:-}" ] && LOCKD_TEST_JQ=$(command -v jq); then
+	export LOCKD_TEST_JQ
+	PATH=$(realpath "$(dirname "${BASH_SOURCE[0]}")/bin"):$PATH
+fi
+
 fail() {
 	echo "FAILED: $*" >&2
 	for log in "${folder:-/nonexistent}"/node*.log; do
