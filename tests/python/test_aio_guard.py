@@ -193,6 +193,39 @@ class Lead(Cluster):
         self.assertEqual(await client.lead(self.name, work), "second term")
         self.assertEqual(reasons, [None] * 3)
 
+    @unittest.skipIf(sys.version_info < (3, 11), "older versions have no TaskGroup")
+    @with_client
+    async def test_block_reports_a_recall_after_a_handled_failure_of_a_task_group(self, client):
+        async def fail():
+            1 / 0
+
+        async def hold():
+            async with client.lock(self.name):
+                with contextlib.suppress(Exception):
+                    async with asyncio.TaskGroup() as group:
+                        group.create_task(fail())
+                lockctl("recall", self.name)
+                await asyncio.wait_for(asyncio.gather(forever()), 3600)
+
+        with self.assertRaises(lockd.Recalled):
+            await asyncio.create_task(hold())
+
+    @unittest.skipIf(sys.version_info < (3, 11), "older versions do not count cancellations")
+    @with_client
+    async def test_recall_during_the_clean_up_does_not_hide_a_cancellation(self, client):
+        async def hold():
+            async with client.lock(self.name):
+                try:
+                    asyncio.current_task().cancel()
+                    await forever()
+                finally:
+                    lockctl("recall", self.name)
+                    await forever()
+
+        task = asyncio.create_task(hold())
+        await asyncio.wait([task])
+        self.assertTrue(task.cancelled())
+
     @with_client
     async def test_cancelled_loop_waits_for_the_drain(self, client):
         for max_hold, reason in (0, StopReason.CANCELLED), (0.05, StopReason.RECALLED):

@@ -25,6 +25,7 @@ Result = TypeVar("Result")
 _TIMER_MAX = 1.0  # the clock of the event loop stands still while the machine is suspended
 _REPEAT_SECONDS = 0.25  # between the cancellations of code that has lost its lock
 _COUNTS_CANCELLATIONS = sys.version_info >= (3, 11)
+_COUNT_CAN_LEAK = (3, 11) <= sys.version_info < (3, 13)  # a failed TaskGroup can leave Task.cancelling() too high
 
 
 class Guard(GuardBase):
@@ -38,6 +39,8 @@ class Guard(GuardBase):
         self._loop = asyncio.get_running_loop()
         self._earlier_cancellations = self._count_cancellations()
         self._own_cancellations = 0
+        self._message = f"the code must stop holding {tenure.options.subject}"  # of the guard's cancellations
+        self._count_before_signal = -1  # when the guard first cancelled the task, if no other request was pending
         self._has_signalled_stop = self._has_signalled_ending = False
         self._cancelled_at = 0.0
         self._timer: asyncio.Handle | None = self._loop.call_soon(self._signal)  # None once the code has returned
@@ -93,9 +96,22 @@ class Guard(GuardBase):
         return count
 
     def _is_cancelled_by_others(self) -> bool:
-        """In Python 3.11 and 3.12, a failed TaskGroup can leave the count too high, so lead() does not use it."""
         expected = self._earlier_cancellations + self._own_cancellations
         return not self._owns_task and self._count_cancellations() > expected
+
+    def _is_sole_cause(self, error: BaseException | None) -> bool:
+        """Whether the error is a cancellation that only the guard has requested."""
+        if self._own_cancellations == 0 or not isinstance(error, asyncio.CancelledError):
+            return False
+        if not self._is_cancelled_by_others():
+            return True
+        if not _COUNT_CAN_LEAK or self._count_cancellations() > self._count_before_signal + self._own_cancellations:
+            return False
+        while error:  # the code may have been handling another cancellation
+            if isinstance(error, asyncio.CancelledError) and not any(text is self._message for text in error.args):
+                return False
+            error = error.__context__
+        return True
 
     def _schedule_signal(self) -> None:
         """A job can run inside the task. A cancellation from there could be delivered after the block has ended."""
@@ -115,28 +131,29 @@ class Guard(GuardBase):
             is_due = is_ending or (tenure.stop_reason() is not None and not self._has_signalled_stop)
         if is_due:
             self._has_signalled_stop, self._has_signalled_ending = True, is_ending
+            if _COUNT_CAN_LEAK and self._own_cancellations == 0 and not getattr(self._task, "_must_cancel", False):
+                self._count_before_signal = self._count_cancellations()
             self._own_cancellations += 1
             self._cancelled_at = self._loop.time()
-            self._task.cancel()
+            self._task.cancel(self._message)
             tenure.notify()  # wakes wait_stop() and wait_ending(), and schedules the next call
         else:
             delay = _REPEAT_SECONDS if is_ending else min(tenure.until_margin(), _TIMER_MAX)
             self._timer = self._loop.call_later(delay, self._signal)
 
-    def _end_signals(self) -> bool:
-        """Take back the guard's cancellations. Return whether there were some, and no others."""
+    def _end_signals(self) -> None:
+        """Take back the guard's cancellations."""
         self._tenure.wakers.discard(self._schedule_signal)
         if self._timer:
             self._timer.cancel()
         self._timer = None
-        is_sole_cause = self._own_cancellations > 0 and not self._is_cancelled_by_others()
         for _ in range(min(self._own_cancellations, self._count_cancellations() - self._earlier_cancellations)):
             self._task.uncancel()
-        return is_sole_cause
 
     async def _exit(self, error: BaseException | None) -> None:
         tenure = self._tenure
-        was_interrupted = self._end_signals() and isinstance(error, asyncio.CancelledError)
+        was_interrupted = self._is_sole_cause(error)
+        self._end_signals()
         if tenure.engine.is_forked():
             return
         tenure.engine.post(tenure.leave)
