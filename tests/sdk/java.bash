@@ -9,6 +9,6 @@ jvm_options=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData)
 
 strict_javac() { javac "${jvm_options[@]/#/-J}" --release 17 -encoding UTF-8 -Xlint:all -Werror "$@"; }
 
-# run_suite CLASS ARGUMENT...: runs one class that build_programs has compiled.
+# run_suite [JVM_OPTION...] CLASS ARGUMENT...: runs one class that build_programs has compiled.
 # shellcheck disable=SC2154 # The caller sets $bin.
-run_suite() { java "${jvm_options[@]}" -cp "$bin/tests/sdk/java" "$@" || fail "$1"; }
+run_suite() { java "${jvm_options[@]}" -cp "$bin/tests/sdk/java" "$@" || fail "$*"; }

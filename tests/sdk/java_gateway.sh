@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# java_gateway.sh BUILD: the Java package against a real gateway: extreme requests, every option, client certificates.
+# java_gateway.sh BUILD: the Java package against a real gateway: extreme requests, every option, threads, TLS.
 . "$(dirname "$0")/java.bash"
 require java javac openssl
 build_programs "$1" java
@@ -19,6 +19,8 @@ node_start 1 --tls accept --tls-ca ca.crt --tls-cert lockd-certs/nodes/1/node.cr
 web_start --visitors https-users --https-cert web.crt --https-key web.key --https-ca ca.crt --tls-ca ca.crt \
 	--tls-cert user.crt --tls-key user.key
 eventually "$lockctl" lock first -- true || fail "the cluster does not serve"
+printf '%s gateway.test\n' 127.0.0.2 127.0.0.1 >hosts
+# With fewer than three processors, Java 17 does not use its common pool for futures.
 # shellcheck disable=SC2154 # web_start sets it.
-run_suite GatewayTests "$url"
+run_suite -XX:ActiveProcessorCount=4 -Djdk.net.hosts.file=hosts GatewayTests "$url"
 echo ok

@@ -25,34 +25,26 @@ jar=package/target/lockd-$version.jar
 [ -e "$jar" ] || fail "pom.xml does not have the project's version, $version"
 expect_text $readme "target/lockd-$version.jar"
 
-# example N: prints the README's Nth block of Java, with the addresses of the test's gateways.
-example() {
-	awk -v n="$1" '/^```/ {on = 0} on {print} /^```java$/ {on = ++i == n}' $readme |
-		sed "s/10.0.0.\(1\):7680/127.0.0.1:${gateway_port[1]}/; s/10.0.0.\(2\):7680/127.0.0.1:${gateway_port[2]}/"
-}
-[ "$(grep -c '^```java$' $readme)" = 3 ] || fail "the README has an example that this test does not run"
+# block LANGUAGE N: prints a code block of the README.
+block() { awk -v fence="\`\`\`$1" -v n="$2" '/^```/ {on = 0} on {print} $0 == fence {on = ++i == n}' $readme; }
+[ "$(grep -c '^```.' $readme)" = 7 ] || fail "the README has an example that this test does not run"
+
+expect_text $readme "java -cp target/lockd-$version.jar Main.java"
+block java 1 >Main.java
+verify_first_run "$(block sh 1)" java "${jvm_options[@]}" -cp "$jar" Main.java
+
+# Each of the later examples replaces the first one's call of withLock.
 sources=application/src/main/java
 mkdir -p $sources/demo
 echo 'module demo { requires lockd; }' >$sources/module-info.java
-cat >$sources/demo/Main.java <<end
-package demo;
-import java.time.Duration;
-import lockd.*;
-public final class Main {
-    static int backUp(long token) { System.out.println("backup " + token); return 1; }
-    static void serveOneBatch(long token) throws InterruptedException {
-        System.out.println("serving " + token);
-        Thread.sleep(100);
-    }
-    public static void main(String[] arguments) throws Exception {
-        $(example 1)
-        if (arguments[0].equals("lead")) { $(example 2) }
-        if (arguments[0].equals("other")) { $(example 3) }
-    }
-}
-end
-strict_javac --module-path "$jar" -d classes $sources/module-info.java $sources/demo/Main.java ||
-	fail "the examples do not compile"
+for i in 2 3 4 5; do
+	{
+		echo 'package demo;'
+		sed "/lockd.withLock/,\$d; s/class Main/class Example$i/" Main.java
+		block java $i
+		echo '}}}'
+	} >$sources/demo/Example$i.java
+done
 
 # A Maven project finds the package through the README's dependency. It takes the plugin versions from the package.
 cat >application/pom.xml <<end
@@ -61,33 +53,34 @@ cat >application/pom.xml <<end
   <groupId>demo</groupId>
   <artifactId>demo</artifactId>
   <version>1</version>
-  <dependencies>$(awk '/^```/ {on = 0} on {print} /^```xml$/ {on = 1}' $readme)</dependencies>
+  <dependencies>$(block xml 1)</dependencies>
   $(sed -n '/<properties>/,/<\/build>/p' package/pom.xml)
 </project>
 end
 maven --file application/pom.xml compile
-application=(java "${jvm_options[@]}" --module-path "$jar:application/target/classes" --module demo/demo.Main)
+application=(java "${jvm_options[@]}" --module-path "$jar:application/target/classes" --module)
 
-# The program ends although it never closes the client.
 # shellcheck disable=SC2154 # cluster.bash sets $patience.
-expect_exit 0 timeout "$patience" "${application[@]}" lock
-expect_text out '^backup [1-9][0-9]*$'
-expect_exit 0 "$lockctl" lock jobs/backup --try -- true
+expect_exit 0 timeout "$patience" "${application[@]}" demo/demo.Example3
+expect_text out '^working with token [1-9][0-9]*$'
+expect_exit 0 "$lockctl" lock accounts/42 --try -- true
+expect_exit 0 timeout "$patience" "${application[@]}" demo/demo.Example5
+expect_text out '^cancelled: true$'
 
 # The election example runs from its source file, as its README says.
 expect_text "$root/examples/election/README.md" "java -cp ../../sdk/java/target/lockd-$version.jar Election.java"
 expect_exit 7 java "${jvm_options[@]}" -cp "$jar" "$root/examples/election/Election.java" name value sh -c 'exit 7'
 
-"${application[@]}" other >other.log 2>&1 &
+"${application[@]}" demo/demo.Example4 >other.log 2>&1 &
 eventually grep -qx 'no leader' other.log || fail "the observer does not start: $(cat other.log)"
 expect_text other.log '^copying$'
 expect_exit 75 "$lockctl" lock jobs/import --try -- true
 
-"${application[@]}" lead >lead.log 2>&1 &
+"${application[@]}" demo/demo.Example2 >lead.log 2>&1 &
 leader=$!
-serves() { grep -qx "serving $(show service/api .token)" lead.log; }
+serves() { grep -qx "leading with token $(show service/api .token)" lead.log; }
 eventually serves || fail "the leader does not serve: $(cat lead.log)"
-eventually grep -qx '10.0.1.1:8000' other.log || fail "the observer misses the leader: $(cat other.log)"
+eventually grep -qx '10.0.0.1:80' other.log || fail "the observer misses the leader: $(cat other.log)"
 first=$(show service/api .token)
 expect_exit 0 "$lockctl" recall service/api
 leads_again() { [ "$(show service/api .token)" != "$first" ] && serves; }

@@ -9,11 +9,18 @@ import java.io.InputStreamReader;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Locale;
+import java.util.Queue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.logging.LogManager;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import lockd.CancelReason;
 import lockd.Lease;
 import lockd.LockLostException;
@@ -24,37 +31,60 @@ import lockd.NotAcquiredException;
 
 /** The conformance driver of the Java package. Java decodes arguments by the locale, which must use UTF-8. */
 public final class Driver {
+    private static final int BURST_THREADS = 128;
+
     private final FileOutputStream output = new FileOutputStream(FileDescriptor.out);
     private final BlockingQueue<String> commands = new LinkedBlockingQueue<>();
     private final Thread caller = Thread.currentThread();
     private final String id;
+    private final LockdClient client;
     private volatile boolean cancelled;
+    private volatile CompletableFuture<Void> closing; // null before the command "close"
 
     private interface Form {
         void run() throws LockdException, InterruptedException;
     }
 
-    private Driver(String id) {
+    private Driver(String id, LockdClient client) {
         this.id = id;
+        this.client = client;
     }
 
     public static void main(String[] arguments) throws IOException {
-        LogManager.getLogManager().reset(); // warnings about failed gateways would go to stderr
         LockdClient.Builder builder =
                 LockdClient.builder(arguments[1].split(",")).bearerToken(System.getenv("CONFORMANCE_TOKEN"));
-        String ca = System.getenv().getOrDefault("CONFORMANCE_CA", "");
-        if (!ca.isEmpty()) {
-            builder.caFile(Path.of(ca));
+        if (isSet("CONFORMANCE_CA")) {
+            builder.caFile(Path.of(System.getenv("CONFORMANCE_CA")));
+        }
+        if (!isSet("CONFORMANCE_LOG")) {
+            builder.onError(error -> { });
         }
         try (LockdClient client = builder.build()) {
-            new Driver(arguments[0]).run(client, arguments);
+            Driver driver = new Driver(arguments[0], client);
+            CompletableFuture<Void> input = start(driver::readCommands);
+            driver.run(arguments);
+            if (isSet("CONFORMANCE_STAY")) {
+                input.join();
+            }
+            if (driver.closing != null) {
+                driver.closing.join();
+            }
         }
     }
 
-    private void run(LockdClient client, String[] arguments) {
-        Thread reader = new Thread(this::readCommands);
-        reader.setDaemon(true);
-        reader.start();
+    private static boolean isSet(String variable) {
+        return !System.getenv().getOrDefault(variable, "").isEmpty();
+    }
+
+    private static CompletableFuture<Void> start(Runnable action) {
+        return CompletableFuture.runAsync(action, work -> {
+            Thread thread = new Thread(work);
+            thread.setDaemon(true);
+            thread.start();
+        });
+    }
+
+    private void run(String[] arguments) {
         String name = arguments[3];
         print("ready");
         switch (arguments[2]) {
@@ -65,14 +95,65 @@ public final class Driver {
                 int rounds = Integer.parseInt(arguments[7]);
                 do {
                     report(() -> client.withLock(name, options, this::serve));
-                } while (--rounds > 0 && !cancelled);
+                } while (--rounds > 0 && !cancelled && closing == null);
             }
-            case "lead" -> report(() -> client.lead(name, options(arguments[4], arguments[5]), this::serve));
-            case "observe" -> report(() -> client.observe(name, state -> print(state
-                    .map(leader -> "leader " + Long.toUnsignedString(leader.token()) + " " + leader.value())
-                    .orElse("none"))));
+            case "lead" -> report(() -> {
+                client.lead(name, options(arguments[4], arguments[5]), this::serve);
+                failIfClosed();
+            });
+            case "acquire" -> report(() -> {
+                Lease lease = client.acquire(name, options(arguments[4], ""));
+                serve(lease);
+                release(lease);
+            });
+            case "burst" -> print("done " + burst(name, options(arguments[4], ""), Integer.parseInt(arguments[5]),
+                    Integer.parseInt(arguments[6])));
+            case "observe" -> report(() -> {
+                client.observe(name, state -> print(state
+                        .map(leader -> "leader " + Long.toUnsignedString(leader.token()) + " " + leader.value())
+                        .orElse("none")));
+                failIfClosed();
+            });
             default -> throw new IllegalArgumentException("unknown mode " + arguments[2]);
         }
+    }
+
+    /** Some calls return normally when the client is closed. */
+    private void failIfClosed() throws InterruptedException {
+        if (closing != null) {
+            throw new InterruptedException();
+        }
+    }
+
+    /** A bounded pool makes the first call for each lock. Each further call then waits on a thread of its own. */
+    private String burst(String name, LockOptions options, int locks, int calls) {
+        ExecutorService pool = Executors.newFixedThreadPool(BURST_THREADS);
+        AtomicReference<String> result = new AtomicReference<>("ok");
+        Consumer<Form> call = form -> result.compareAndSet("ok", outcome(form));
+        Queue<Lease> held = new ConcurrentLinkedQueue<>();
+        List<CompletableFuture<Void>> holders = new ArrayList<>();
+        List<CompletableFuture<Void>> rest = new ArrayList<>();
+        for (int i = 0; i < calls; i++) {
+            String lock = name + "/" + i % locks;
+            if (i < locks) {
+                holders.add(CompletableFuture.runAsync(
+                        () -> call.accept(() -> held.add(client.acquire(lock, options))), pool));
+            } else {
+                holders.get(i % locks).join();
+                rest.add(start(() -> call.accept(() -> release(client.acquire(lock, options)))));
+            }
+        }
+        holders.forEach(CompletableFuture::join);
+        if (held.size() == locks) {
+            print("holding");
+            while (!nextCommand().equals("finish")) {
+                print("unknown command");
+            }
+        }
+        held.forEach(lease -> rest.add(CompletableFuture.runAsync(() -> call.accept(() -> release(lease)), pool)));
+        rest.forEach(CompletableFuture::join);
+        pool.shutdown();
+        return result.get();
     }
 
     private static LockOptions options(String ttlMs, String value) {
@@ -81,26 +162,44 @@ public final class Driver {
     }
 
     private void report(Form form) {
+        print("done " + outcome(form));
+    }
+
+    private static String outcome(Form form) {
         try {
             form.run();
-            print("done ok");
+            return "ok";
         } catch (NotAcquiredException error) {
-            print("done timeout");
+            return "timeout";
         } catch (LockLostException error) {
-            print("done lost");
+            return "lost";
         } catch (InterruptedException error) {
-            print("done cancelled");
+            return "cancelled";
         } catch (LockdException error) {
-            print("done error " + error.getMessage());
+            return error.status().equals("CLOSED") ? "cancelled" : "error " + error.getMessage();
+        }
+    }
+
+    /** Like the forms, this reports a loss, but not an unconfirmed release. */
+    private static void release(Lease lease) throws LockLostException {
+        try {
+            lease.release(Duration.ZERO);
+        } catch (LockdException error) {
+            if (error instanceof LockLostException loss) {
+                throw loss;
+            }
         }
     }
 
     private Void serve(Lease lease) throws InterruptedException {
         print("started " + Long.toUnsignedString(lease.token()));
-        CompletableFuture<CancelReason> signal = lease.onCancel();
-        CompletableFuture<Void> printed =
-                signal.thenAccept(reason -> print("signal " + reason.name().toLowerCase(Locale.ROOT)));
-        for (String command = commands.take(); !command.equals("finish"); command = commands.take()) {
+        CompletableFuture<Void> printed = lease.onCancel().thenAccept(reason -> {
+            // A release fires the signal too.
+            if (reason != CancelReason.CANCELLED || cancelled || closing != null) {
+                print("signal " + reason.name().toLowerCase(Locale.ROOT));
+            }
+        });
+        for (String command = nextCommand(); !command.equals("finish"); command = nextCommand()) {
             if (command.equals("check")) {
                 print(lease.isValid() ? "valid yes" : "valid no");
             } else if (command.startsWith("value ")) {
@@ -110,14 +209,31 @@ public final class Driver {
                 } catch (LockdException error) {
                     print("unchanged " + error.getMessage());
                 }
+            } else if (command.startsWith("release ")) {
+                try {
+                    lease.release(Duration.ofMillis(Long.parseLong(command.substring("release ".length()))));
+                    print("released");
+                } catch (LockdException error) {
+                    print(error.status().equals("DEADLINE") ? "unconfirmed" : "refused " + error.getMessage());
+                }
             }
         }
-        // The release fires the signal too, and nothing may be printed after "returned".
-        if (lease.isCancelled() || !signal.cancel(false)) {
+        // Nothing may be printed after "returned".
+        if (lease.isCancelled() || !printed.cancel(false)) {
             printed.join();
         }
         print("returned");
         return null;
+    }
+
+    private String nextCommand() {
+        while (true) {
+            try {
+                return commands.take();
+            } catch (InterruptedException ignored) {
+                // The code under the lock ignores its cancellation.
+            }
+        }
     }
 
     private void readCommands() {
@@ -126,6 +242,14 @@ public final class Driver {
                 if (line.equals("cancel")) {
                     cancelled = true;
                     caller.interrupt();
+                } else if (line.equals("close")) {
+                    CompletableFuture<Void> closed = new CompletableFuture<>();
+                    closing = closed;
+                    start(() -> {
+                        client.close();
+                        print("closed");
+                        closed.complete(null);
+                    });
                 } else {
                     commands.add(line);
                 }

@@ -1,30 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
+import java.net.CookieManager;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpClient;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import lockd.CancelReason;
 import lockd.Leader;
 import lockd.Lease;
+import lockd.LeaseLock;
+import lockd.LockLostException;
 import lockd.LockOptions;
 import lockd.LockdClient;
 import lockd.LockdException;
 import lockd.NotAcquiredException;
 
-/** The Java package against real gateways. The argument is the URL of one that accepts client certificates. */
+/**
+ * The Java package against real gateways. The argument is the URL of one that accepts client certificates. The name
+ * gateway.test has the addresses 127.0.0.2, where nothing listens, and 127.0.0.1.
+ */
 final class GatewayTests {
     private static final LockOptions DEFAULTS = LockOptions.defaults().ttl(Duration.ofMinutes(10));
     private static final Duration DAY = Duration.ofDays(1);
     private static final Duration LONGEST = Duration.ofDays(31).minusMillis(1);
+
+    private static final String HTTP_URL = System.getenv("LOCKD_GATEWAYS").split(",")[0];
 
     private static LockdClient client;
     private static String httpsUrl;
@@ -34,11 +51,27 @@ final class GatewayTests {
 
     public static void main(String[] arguments) throws Exception {
         httpsUrl = arguments[0];
-        client = LockdClient.builder(System.getenv("LOCKD_GATEWAYS").split(","))
-                .bearerToken(System.getenv("LOCKD_BEARER_TOKEN")).build();
+        client = builder(HTTP_URL + "/").build();
         Suite.run(GatewayTests.class);
         client.close();
     }
+
+    static LockdClient.Builder builder(String url) {
+        return LockdClient.builder(url).bearerToken(System.getenv("LOCKD_BEARER_TOKEN") + "\n");
+    }
+
+    private static int runExitProgram(String mode, String url) throws Exception {
+        Process program = new ProcessBuilder(Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-cp", System.getProperty("java.class.path"),
+                "ExitProgram", mode, url).inheritIO().start();
+        try {
+            return Suite.await(program.onExit()).exitValue();
+        } finally {
+            program.destroyForcibly();
+        }
+    }
+
+    // Requests
 
     static void testTextIsUnchanged() throws Exception {
         for (String name : List.of("a \"b\" \\c+d%20&since=1#?/../é🔒", "🔒".repeat(128), "\\u0041")) {
@@ -89,8 +122,94 @@ final class GatewayTests {
         Lease lease = client.acquire("a", DEFAULTS);
         Suite.fails(LockdException.class, "value", () -> lease.setValue("x".repeat(4097)));
         Suite.check(lease.isValid(), "an invalid value has ended the lease");
-        Suite.fails(LockdException.class, "rest_ms", () -> lease.release(LONGEST.plusMillis(1)));
-        Suite.equal(Optional.empty(), client.leader("a"));
+        Suite.fails(LockdException.class, "cooldown", () -> lease.release(Duration.ofNanos(-1)));
+        lease.close();
+        Suite.fails(LockLostException.class, "was released", () -> lease.setValue("late"));
+    }
+
+    /** lockd-web uses neither these escapes nor such a token, so the test has its own server. */
+    static void testJsonIsDecodedInFull() throws Exception {
+        List<String> bodies = new CopyOnWriteArrayList<>(List.of("{\"leader\":" + "[".repeat(100_000),
+                " {\"later\": [{\"a\": -1.5e3}, null], \"leader\": {\"host\": null,\n"
+                        + "\"token\": \"18446744073709551615\","
+                        + " \"value\": \"\\\"\\\\\\/\\b\\f\\n\\r\\t\\u00e9\\uD83D\\uDD12\"}}\n"));
+        HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        server.createContext("/", exchange -> {
+            try (exchange) {
+                exchange.sendResponseHeaders(200, 0);
+                exchange.getResponseBody().write(
+                        (bodies.size() > 1 ? bodies.remove(0) : bodies.get(0)).getBytes(US_ASCII));
+            }
+        });
+        server.start();
+        try (LockdClient reader = builder("http://127.0.0.1:" + server.getAddress().getPort()).build()) {
+            Leader leader = reader.leader("a").orElseThrow();
+            Suite.equal(List.of("\"\\/\b\f\n\r\té🔒", -1L, ""),
+                    List.of(leader.value(), leader.token(), leader.host()));
+        } finally {
+            server.stop(0);
+        }
+    }
+
+    // Threads
+
+    static void testNothingDependsOnTheCommonPool() throws Exception {
+        int size = ForkJoinPool.getCommonPoolParallelism();
+        Suite.check(size > 1, "with one thread, futures do not use the common pool");
+        CountDownLatch done = new CountDownLatch(1);
+        for (int i = 0; i < 2 * size; i++) {
+            ForkJoinPool.commonPool().submit(() -> done.await(10, TimeUnit.MINUTES));
+        }
+        try {
+            LockOptions recalled = LockOptions.defaults().maxHold(Duration.ofMillis(100));
+            Suite.fails(LockdException.class, "was recalled", new Suite.Background(
+                    () -> client.withLock("pool", recalled, lease -> Suite.sleepUntilInterrupted()))::get);
+            Suite.fails(LockdException.class, "name", new Suite.Background(() -> {
+                client.observe("", state -> { });
+                return null;
+            })::get);
+        } finally {
+            done.countDown();
+        }
+    }
+
+    static void testHeldLocksNeedNoThreads() throws Exception {
+        List<Lease> leases = new ArrayList<>();
+        for (int i = 0; i < 200; i++) {
+            leases.add(client.acquire("many/" + i, DEFAULTS.ttl(DAY)));
+        }
+        Suite.eventually("fewer threads than locks", () -> Thread.activeCount() < leases.size() / 2);
+        leases.forEach(Lease::close);
+    }
+
+    static void testThreadDoesNotWaitForItself() throws Exception {
+        new Suite.Background(() -> client.withLock("self", DEFAULTS, lease -> {
+            Suite.fails(IllegalStateException.class, "already holds", () -> client.acquire("self", DEFAULTS));
+            Suite.equal(Optional.empty(), client.tryAcquire("self", DEFAULTS));
+            lease.close();
+            return client.withLock("self", DEFAULTS, Lease::token);
+        })).get();
+    }
+
+    static void testReentrantLockExcludesOtherThreads() throws Exception {
+        LeaseLock lock = client.reentrantLock("reentrant", DEFAULTS);
+        lock.lock();
+        lock.lock();
+        long token = lock.lease().token();
+        Suite.equal(token, client.leader("reentrant").orElseThrow().token());
+        lock.unlock();
+        Suite.equal(false, new Suite.Background(() -> lock.tryLock() || lock.tryLock(50, TimeUnit.MILLISECONDS)).get());
+        Suite.Background next = new Suite.Background(() -> {
+            lock.lock();
+            try {
+                return List.of(lock.lease().token() > token, Thread.interrupted());
+            } finally {
+                lock.unlock();
+            }
+        });
+        next.interrupt();
+        lock.unlock();
+        Suite.equal(List.of(true, true), next.get());
     }
 
     static void testThreadsOfOneClientExcludeEachOther() throws Exception {
@@ -106,6 +225,80 @@ final class GatewayTests {
         for (Suite.Background thread : threads) {
             Suite.equal(0, thread.get());
         }
+    }
+
+    // Closing and exit
+
+    static void testReentrantLockIsRenewedAfterClose() throws Exception {
+        LockdClient closed = builder(HTTP_URL).build();
+        LeaseLock lock = closed.reentrantLock("closed/lock", LockOptions.defaults());
+        lock.lock();
+        Lease plain = closed.acquire("closed/lease", LockOptions.defaults());
+        closed.close();
+        Suite.equal(CancelReason.LOST, Suite.await(plain.onLoss()));
+        Suite.check(lock.lease().isValid() && lock.lease().isCancelled(), "the lock is valid and cancelled");
+        lock.unlock();
+        Suite.eventually("the release", () -> client.leader("closed/lock").isEmpty());
+        Suite.fails(LockdException.class, "closed", () -> closed.leader("a"));
+        Suite.fails(LockdException.class, "closed", () -> closed.acquire("a", DEFAULTS));
+    }
+
+    static void testTaskCanExitAlthoughAShutdownHookClosesTheClient() throws Exception {
+        Suite.equal(7, runExitProgram("task", HTTP_URL));
+    }
+
+    static void testExitWaitsForAWithdrawal() throws Exception {
+        try (ServerSocket silent = new ServerSocket(0, 0, InetAddress.getByName("127.0.0.1"))) {
+            Suite.equal(0, runExitProgram("withdrawal", "http://127.0.0.1:" + silent.getLocalPort()));
+        }
+    }
+
+    // Configuration
+
+    static void testAddressesOfANameAreGatewaysThatMustHaveItsCertificate() throws Exception {
+        try (LockdClient named = builder(HTTP_URL.replace("127.0.0.1", "gateway.test")).build()) {
+            Suite.equal(Optional.empty(), named.leader("named"));
+        }
+        // The certificate is valid for the address, but not for the name. The hook blocks, which delays no attempt.
+        List<String> errors = new CopyOnWriteArrayList<>();
+        CompletableFuture<Void> unblock = new CompletableFuture<>();
+        try (LockdClient named = builder(httpsUrl.replace("127.0.0.1", "gateway.test")).caFile(Path.of("web.crt"))
+                .onError(error -> errors.add(unblock.thenApply(any -> error.getMessage()).join())).build()) {
+            Suite.fails(LockdException.class, "cannot acquire", () -> named.tryAcquire("named", DEFAULTS));
+            unblock.complete(null);
+            Suite.eventually("the refusal", () -> errors.stream().anyMatch(
+                    message -> message.contains("(" + httpsUrl + ")") && message.contains("check the CA")));
+        }
+    }
+
+    static void testApplicationSuppliesTheHttpClient() throws Exception {
+        AtomicInteger requests = new AtomicInteger();
+        HttpClient own = HttpClient.newBuilder().cookieHandler(new CookieManager() {
+            @Override
+            public Map<String, List<String>> get(URI uri, Map<String, List<String>> headers) {
+                requests.incrementAndGet();
+                return Map.of();
+            }
+        }).build();
+        try (LockdClient counted = builder(HTTP_URL).httpClient(ignored -> own).build()) {
+            counted.withLock("own", DEFAULTS, Lease::token);
+            Suite.eventually("an acquire and a release", () -> requests.get() >= 2);
+        }
+        Suite.fails(IllegalArgumentException.class, "redirects", () -> builder(HTTP_URL)
+                .httpClient(http -> http.followRedirects(HttpClient.Redirect.NORMAL).build()).build());
+    }
+
+    static void testInvalidSettingsAreRejected() {
+        for (String url : List.of("", "localhost:7680", "ftp://localhost", "http://", "http://localhost/?a", "a b")) {
+            Suite.fails(IllegalArgumentException.class, "invalid gateway URL", () -> LockdClient.builder(url));
+        }
+        Suite.fails(IllegalArgumentException.class, "no gateway", () -> LockdClient.builder());
+        Suite.fails(IllegalArgumentException.class, "credentials", () -> LockdClient.builder("http://a:b@localhost"));
+        Exception error = Suite.fails(IllegalArgumentException.class, "bearer token",
+                () -> LockdClient.builder(HTTP_URL).bearerToken("secret\nx"));
+        Suite.check(!error.toString().contains("secret"), error);
+        Suite.fails(IllegalArgumentException.class, "half of the TTL",
+                () -> client.acquire("margin", LockOptions.defaults().safetyMargin(Duration.ofSeconds(6))));
     }
 
     static void testClientCertificateAuthenticates() throws Exception {

@@ -60,10 +60,12 @@ final class Suite {
         for (Method test : methods) {
             try {
                 test.invoke(null);
+                check(!Thread.interrupted(), test.getName() + " has left an interrupt behind");
                 System.out.println("ok: " + test.getName());
             } catch (InvocationTargetException error) {
                 System.out.println("FAILED: " + test.getName());
                 error.getCause().printStackTrace(System.out);
+                Thread.interrupted();
                 failed = true;
             }
         }
@@ -104,6 +106,12 @@ final class Suite {
             check(System.nanoTime() - untilNs < 0, "timed out: " + what);
             Thread.sleep(10);
         }
+    }
+
+    /** Interrupts the current thread from another one, as an application does. */
+    static void interruptFromOutside() {
+        Thread current = Thread.currentThread();
+        CompletableFuture.runAsync(current::interrupt, work -> new Thread(work).start()).join();
     }
 
     static Void sleepUntilInterrupted() throws InterruptedException {

@@ -2,7 +2,7 @@
 
 /** Distributed locks and leader election with fencing tokens. */
 module lockd {
-    requires java.net.http;
+    requires transitive java.net.http;
 
     exports lockd;
 }

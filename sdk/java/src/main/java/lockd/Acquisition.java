@@ -11,114 +11,125 @@ import java.util.concurrent.CompletableFuture;
  * gateway, and withdraws the ID if it ends without a lease.
  */
 final class Acquisition {
-    /** A frozen gateway is detected only after a poll, and the queue position must last until then. */
-    private static final long POLL_MS_MAX = 5000;
-    /** Limits the rate of requests if a gateway ends polls early. */
-    private static final long POLL_MS_MIN = 20;
-    /** How long after the end of the wait a response is still awaited. */
-    private static final long GRACE_MS = 2500;
-    /** The same for a try-lock, which should outlast a Raft election. */
-    private static final long TRY_MS = 5000;
+    /** The cluster keeps the queue position of a silent waiter for this time or the TTL, whichever is shorter. */
+    private static final long QUEUE_TTL_MS = 10_000;
+    /** How long after the end of a limited wait a response is still awaited. */
+    private static final long GRACE_MS = 500;
+    /** Any call lasts long enough for a failover. */
+    private static final long CALL_MS_MIN = 5000;
 
-    private final Gateways.Attempts attempts;
+    private final Gateways gateways;
     private final Releases releases;
     private final CompletableFuture<?> closed;
     private final String name;
     private final LockOptions options;
-    private final long deadlineMs;
-    private final long graceEndMs;
+    private final long waitEndMs;
+    private final long callEndMs;
     private String id = UUID.randomUUID().toString();
-    private boolean outstanding; // the cluster may have a waiter or a grant with this ID
-    private boolean answered; // the cluster has reported that the lock is unavailable
+    private boolean mayBeQueued; // the cluster may have a waiter or a grant with this ID
+    private boolean mayArrive; // a copy of the request is unanswered, and could reach the cluster later
 
     Acquisition(Gateways gateways, Releases releases, CompletableFuture<?> closed, String name, LockOptions options) {
-        this.attempts = gateways.attempts(closed);
+        this.gateways = gateways;
         this.releases = releases;
         this.closed = closed;
         this.name = name;
         this.options = options;
-        this.deadlineMs = Time.now() + options.maxWaitMs;
-        this.graceEndMs = deadlineMs + (options.maxWaitMs == 0 ? TRY_MS : GRACE_MS);
+        this.waitEndMs = Time.now() + options.maxWaitMs;
+        this.callEndMs = Math.max(waitEndMs + GRACE_MS, Time.now() + CALL_MS_MIN);
     }
 
-    Grant run() throws LockdException, InterruptedException {
+    RenewedLease run() throws LockdException, InterruptedException {
         if (options.fields.containsKey("ttl_ms")) {
             options.marginMs(Math.max(0, options.expectedTtlMs())); // rejects an invalid margin before the wait
         }
         try {
             Grant grant = poll();
-            outstanding = false;
-            return grant;
+            mayBeQueued = false;
+            return RenewedLease.start(gateways, releases, name, options, grant, mayArrive ? identity() : null);
         } finally {
-            if (outstanding) {
-                releases.awaitBriefly(withdraw());
-            }
+            withdraw();
         }
     }
 
     private Grant poll() throws LockdException, InterruptedException {
-        // A gateway first gets the shortest wait, so that a frozen one does not use up the caller's.
-        long pollMs = 1;
+        long pollMs = Request.SHORT_POLL_MS;
         while (true) {
             Reply reply = send(pollMs);
-            pollMs = 1;
-            if (reply.code() == Reply.OK) {
-                Grant grant = Grant.of(reply);
-                if (grant.endMs() - options.marginMs(grant.ttlMs()) - Time.now() > grant.ttlMs() / 10) {
-                    return grant;
-                }
-                // The response was delayed. Repeating the request renews the lease.
-            } else if (reply.code() == Reply.QUEUED) {
-                answered = true;
-                pollMs = Math.min(POLL_MS_MAX, options.expectedTtlMs() / 2);
-            } else if (reply.isConflict("HELD", "RESTING")) {
-                throw new NotAcquiredException(reply.error().status(),
-                        "cannot acquire " + name + ": " + reply.error().getMessage(), null);
-            } else if (reply.isConflict("CANCELLED", "RECALLED", "NOT_HOLDER", "WAIT_EXPIRED")) {
-                // The request lost its position, or its grant ended before the caller could use it.
+            if (reply.isConflict("CANCELLED", "RECALLED")) {
+                // The request has lost its position or its grant, for example while this process was paused.
+                gateways.errors.report(reply.toException("acquire " + name));
                 withdraw();
                 id = UUID.randomUUID().toString();
-                outstanding = false;
-            } else if (attempts.isPermanent(reply)) {
-                throw reply.toException("acquire " + name);
+                pollMs = Request.SHORT_POLL_MS;
+                Time.await(Failures.BACKOFF_MS_MIN, closed);
+            } else if (reply.error() != null) {
+                throw failure(reply);
+            } else if (Boolean.FALSE.equals(reply.body().get("held"))) {
+                if (Time.now() >= waitEndMs) {
+                    throw timeout(null);
+                }
+                Time.await(reply.sentMs() + Math.min(pollMs, Failures.BACKOFF_MS_MIN) - Time.now(), closed);
+                // This leaves time for a failover before the queue position expires.
+                pollMs = Math.min(options.expectedTtlMs(), QUEUE_TTL_MS) / 3;
+            } else if (isUsable(reply)) {
+                return Grant.of(reply);
             }
-            checkDeadline(reply);
-            attempts.backOff(limitMs() - Time.now());
-            Time.await(reply.sentMs() + POLL_MS_MIN - Time.now(), closed);
         }
     }
 
     private Reply send(long pollMs) throws InterruptedException {
-        long waitMs = options.maxWaitMs == 0 ? 0 : Math.max(1, Math.min(pollMs, deadlineMs - Time.now()));
-        Map<String, Object> body = new HashMap<>(options.fields);
-        body.putAll(Map.of("name", name, "request_id", id, "wait_ms", waitMs));
-        boolean wasOutstanding = outstanding;
-        outstanding = true;
-        Reply reply = attempts.post("acquire", body,
-                Math.min(waitMs + attempts.patienceMs(), graceEndMs - Time.now()), Grant::of);
-        if (reply.error() != null && !reply.isTransient()) {
-            outstanding = wasOutstanding;
+        if (closed.isDone()) {
+            return Reply.closed();
         }
+        Map<String, Object> fields = new HashMap<>(options.fields);
+        fields.putAll(identity());
+        long waitMs = options.maxWaitMs == 0 ? 0 : Math.max(1, Math.min(pollMs, waitEndMs - Time.now()));
+        boolean wasQueued = mayBeQueued;
+        mayBeQueued = true;
+        Call call = Call.start(gateways, new Request(Request.Kind.ACQUIRE, fields, waitMs,
+                Request.hedgeMsFor(options.expectedTtlMs())), callEndMs - Time.now());
+        Reply reply = call.await(closed);
+        mayArrive |= call.repeated;
+        mayBeQueued = wasQueued || call.repeated || reply.error() == null || closed.isDone();
         return reply;
     }
 
-    /** Even the shortest wait does not end before the cluster has had a chance to grant a free lock. */
-    private long limitMs() {
-        return answered || options.maxWaitMs > 0 && attempts.hasTriedAll() ? deadlineMs : graceEndMs;
+    /** Returns false if the response was delayed for most of the lease. Repeating the request then renews it. */
+    private boolean isUsable(Reply reply) {
+        Grant grant = Grant.of(reply);
+        long neededMs = options.marginMs(grant.ttlMs()) + grant.ttlMs() / 10;
+        if (grant.endMs() - reply.sentMs() <= neededMs) {
+            throw new IllegalArgumentException("the safety margin is too long for a lease of "
+                    + (grant.endMs() - reply.sentMs()) + " ms; lower the margin or raise the TTL");
+        }
+        return grant.endMs() - Time.now() > neededMs;
     }
 
-    private void checkDeadline(Reply last) throws LockdException {
-        if (Time.now() < limitMs()) {
-            return;
+    private LockdException failure(Reply reply) {
+        if (reply.isConflict("HELD", "RESTING")) {
+            return new NotAcquiredException(reply.error().status(),
+                    "cannot acquire " + name + ": " + reply.error().getMessage(), null);
         }
-        if (options.maxWaitMs == 0 && last.error() != null) {
-            throw last.toException("acquire " + name);
-        }
-        throw new NotAcquiredException("WAIT_EXPIRED", "cannot acquire " + name + " within " + options.maxWaitMs + " ms"
-                + (last.error() == null ? "" : ": " + last.error().getMessage()), last.error());
+        boolean timedOut = options.maxWaitMs > 0 && reply.code() == 0 && !reply.misconfigured() && !closed.isDone();
+        return timedOut ? timeout(reply.error()) : reply.toException("acquire " + name);
     }
 
-    private CompletableFuture<Reply> withdraw() {
-        return releases.start(Map.of("name", name, "request_id", id), options.expectedTtlMs());
+    private NotAcquiredException timeout(LockdException cause) {
+        return new NotAcquiredException("WAIT_EXPIRED", "cannot acquire " + name + " within " + options.maxWaitMs
+                + " ms" + (cause == null ? "" : ": " + cause.getMessage()), cause);
+    }
+
+    /** Removes the request from the queue or releases its grant, and makes the cluster refuse late copies. */
+    private void withdraw() {
+        if (mayBeQueued) {
+            Releases.awaitBriefly(releases.start(identity(), options.expectedTtlMs(), null));
+        }
+        mayBeQueued = false;
+        mayArrive = false;
+    }
+
+    private Map<String, String> identity() {
+        return Map.of("name", name, "request_id", id);
     }
 }

@@ -3,6 +3,7 @@ package lockd;
 
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 
 /** The holder of a lock, or the leader of the election with the same name. */
 public final class Leader {
@@ -11,11 +12,31 @@ public final class Leader {
     private final String owner;
     private final String host;
 
+    /**
+     * Creates a leader, for a unit test.
+     *
+     * @param token the fencing token
+     * @param value the published value
+     * @param owner the user name
+     * @param host the host
+     */
+    public Leader(long token, String value, String owner, String host) {
+        this.token = token;
+        this.value = Objects.requireNonNull(value, "value");
+        this.owner = Objects.requireNonNull(owner, "owner");
+        this.host = Objects.requireNonNull(host, "host");
+    }
+
     Leader(Map<?, ?> json) {
-        token = Json.token(json);
-        value = Json.text(json, "value");
-        owner = Json.text(json, "owner");
-        host = Json.text(json, "host");
+        this(Json.token(json), Json.text(json, "value"), Json.text(json, "owner"), Json.text(json, "host"));
+    }
+
+    /** Decodes the response to a read of an election. */
+    static Optional<Leader> of(Reply reply) {
+        if (!reply.body().containsKey("leader")) {
+            throw new IllegalArgumentException("the leader is missing");
+        }
+        return reply.body().get("leader") instanceof Map<?, ?> json ? Optional.of(new Leader(json)) : Optional.empty();
     }
 
     /**

@@ -8,7 +8,14 @@ public final class LockLostException extends LockdException {
     /** Why the lease is no longer valid. */
     private final CancelReason reason;
 
-    LockLostException(CancelReason reason, String message, Throwable cause) {
+    /**
+     * Creates the exception, for example in a unit test.
+     *
+     * @param reason the result of {@link #reason}
+     * @param message the message
+     * @param cause the cause, or null
+     */
+    public LockLostException(CancelReason reason, String message, Throwable cause) {
         super("NOT_HOLDER", message, cause);
         this.reason = reason;
     }

@@ -46,8 +46,8 @@ public final class LockOptions {
     }
 
     /**
-     * Limits the wait for the lock. If the gateways do not respond, the call takes up to 3 s longer, or 6 s if the
-     * limit is zero.
+     * Limits the wait for the lock. If the gateways do not respond, the call gives them the limit plus 0.5 s, and
+     * at least 5 s. It then waits up to 0.5 s for the withdrawal of its request.
      *
      * @param maxWait the limit; zero or less fails at once if the lock is unavailable
      * @return the changed options

@@ -4,42 +4,41 @@ package lockd;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URISyntaxException;
+import java.net.http.HttpClient;
 import java.nio.file.Path;
+import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import javax.net.ssl.SSLContext;
 
 /**
  * A client of a lockd cluster. It repeats requests through the next gateway if one fails or freezes, and stays usable
- * after any outage. Share one client between threads. Locks are not reentrant.
+ * after any outage. Share one client between threads.
  *
- * <p>The first failure of a gateway is logged as a warning to the {@link System.Logger} named {@code lockd}.
+ * <p>A unit test can mock this class, or extend it. If {@link #acquire} returns a {@link FakeLease}, the inherited
+ * methods work without a server.
  */
-public final class LockdClient implements AutoCloseable {
-    private static final long READ_MS_MAX = 10_000;
+public abstract class LockdClient implements AutoCloseable {
+    final CompletableFuture<Void> closed = new CompletableFuture<>();
+    final Set<Lease> leases = ConcurrentHashMap.newKeySet(); // that have not been released
+    final Holds holds = new Holds();
 
-    private final Gateways gateways;
-    private final Releases releases;
-    private final CompletableFuture<Void> closed = new CompletableFuture<>();
-    private final Set<Call> calls = ConcurrentHashMap.newKeySet();
-    private final Set<Lease> acquired = ConcurrentHashMap.newKeySet(); // by acquire(), and not yet released
-
-    private LockdClient(Gateways gateways) {
-        this.gateways = gateways;
-        this.releases = new Releases(gateways);
+    /** Creates a substitute for unit tests. A real client comes from {@link #builder}. */
+    protected LockdClient() {
     }
 
     /**
      * Begins to configure a client.
      *
-     * @param gateways the base URLs of one or more lockd-web instances, such as {@code http://127.0.0.1:7680}
+     * @param gateways the base URLs of one or more lockd-web instances, such as {@code http://127.0.0.1:7680};
+     *     each address of a DNS name counts as a gateway
      * @return a builder
      * @throws IllegalArgumentException if a URL is invalid, or none is given
      */
@@ -50,11 +49,14 @@ public final class LockdClient implements AutoCloseable {
     /**
      * Acquires a lock, runs a task, and releases the lock. The lease is renewed until the task has ended.
      *
-     * <p>The task runs on a new thread. When the {@linkplain Lease#onCancel cancellation signal} fires, that thread is
-     * interrupted. It is interrupted again if the lock is lost while the task drains.
+     * <p>The task runs on the calling thread. When the {@linkplain Lease#onCancel cancellation signal} fires, the
+     * thread is interrupted. It is interrupted again if the lock is lost while the task drains. These interrupts are
+     * cleared when the task ends.
      *
-     * <p>To cancel the call, interrupt the calling thread. This ends the wait, or fires the signal and waits for the
-     * task. If the task still returns a result, so does this call, and the thread's interrupt flag stays set.
+     * <p>To cancel the call, interrupt the thread. This ends the wait, or fires the signal. If the task still returns a
+     * result, so does this call, and the thread's interrupt flag is set. After I/O on an NIO channel, and until its
+     * next call of {@link Lease#isCancelled}, a task must not discard an interrupt; and if the signal has already
+     * interrupted it, the application's interrupt is cleared too. {@link #close} has neither restriction.
      *
      * @param <T> the type of the result
      * @param <E> the task's checked exception
@@ -68,6 +70,7 @@ public final class LockdClient implements AutoCloseable {
      * @throws LockdException if the request is invalid or denied, or the client is closed; with the status
      *     {@code RECALLED} if a recall made the task throw an exception that reports its interruption
      * @throws InterruptedException if the call was cancelled
+     * @throws IllegalStateException if the thread would wait for itself; see {@link #acquire}
      */
     public <T, E extends Exception> T withLock(String name, LockOptions options, Task<T, E> task)
             throws E, LockdException, InterruptedException {
@@ -114,12 +117,28 @@ public final class LockdClient implements AutoCloseable {
             if (!term.wasDeposed()) {
                 return term.result();
             }
+            Time.await(Failures.BACKOFF_MS_MIN, closed);
         }
     }
 
     /**
+     * Returns a reentrant {@link java.util.concurrent.locks.Lock}, without contacting a gateway.
+     *
+     * @param name the name of the lock
+     * @param options the options; {@code maxWait}, {@code failOnCooldown} and {@code interruptOnCancel} do not apply
+     * @return the lock
+     */
+    public LeaseLock reentrantLock(String name, LockOptions options) {
+        return new LeaseLock(this, name, options);
+    }
+
+    /**
      * Waits for a lock. The caller must watch {@link Lease#onCancel} or {@link Lease#isCancelled}, and close the lease.
-     * Prefer {@link #withLock} unless the work must stay on the calling thread or outlast one block of code.
+     * Prefer {@link #withLock} unless the work outlasts one block of code.
+     *
+     * <p>If the thread already holds the lock through this client's {@link #withLock}, {@link #lead} or
+     * {@link #reentrantLock}, the call fails at once: with NotAcquiredException if its wait is limited, and otherwise
+     * with IllegalStateException.
      *
      * @param name the name of the lock
      * @param options the options
@@ -128,17 +147,7 @@ public final class LockdClient implements AutoCloseable {
      * @throws LockdException if the request is invalid or denied, or the client is closed
      * @throws InterruptedException if the thread is interrupted; the request is withdrawn
      */
-    public Lease acquire(String name, LockOptions options) throws LockdException, InterruptedException {
-        Call call = new Call();
-        try {
-            Lease lease = obtain(name, options);
-            acquired.add(lease);
-            lease.released.thenRun(() -> acquired.remove(lease));
-            return lease;
-        } finally {
-            call.end();
-        }
-    }
+    public abstract Lease acquire(String name, LockOptions options) throws LockdException, InterruptedException;
 
     /**
      * Acquires a lock like {@link #acquire} if it is available now.
@@ -165,21 +174,7 @@ public final class LockdClient implements AutoCloseable {
      * @throws LockdException if the request is invalid or denied, gets no result for 10 s, or the client is closed
      * @throws InterruptedException if the thread is interrupted
      */
-    public Optional<Leader> leader(String name) throws LockdException, InterruptedException {
-        Gateways.Attempts attempts = gateways.attempts(closed);
-        long untilMs = Time.now() + READ_MS_MAX;
-        while (true) {
-            Reply reply = attempts.get("election" + Gateways.nameQuery(name),
-                    Math.min(attempts.patienceMs(), untilMs - Time.now()), LockdClient::leaderOf);
-            if (reply.code() == Reply.OK) {
-                return leaderOf(reply);
-            }
-            attempts.backOff(untilMs - Time.now());
-            if (attempts.isPermanent(reply) || Time.now() >= untilMs) {
-                throw reply.toException("read the leader of " + name);
-            }
-        }
-    }
+    public abstract Optional<Leader> leader(String name) throws LockdException, InterruptedException;
 
     /**
      * Reports the current leader of an election, and then each change of the leader or its value. The call continues
@@ -191,70 +186,52 @@ public final class LockdClient implements AutoCloseable {
      * @throws LockdException if the request is invalid or denied
      * @throws InterruptedException if the thread is interrupted
      */
-    public void observe(String name, Consumer<? super Optional<Leader>> listener)
-            throws LockdException, InterruptedException {
-        new Observation(gateways, closed, name, Objects.requireNonNull(listener, "listener")).run();
-    }
+    public abstract void observe(String name, Consumer<? super Optional<Leader>> listener)
+            throws LockdException, InterruptedException;
 
     /**
-     * Cancels all calls, waits for running tasks to end, and releases all locks. During an outage, it waits about 3 s
-     * for the releases, and then leaves the leases to expire. Afterwards, no thread of the client keeps the JVM alive.
-     * This method is suitable for a shutdown hook. If a task calls it, it returns at once and closes in the background.
+     * Cancels all calls, and fires the cancellation signal of all leases. It waits up to 2 s until the other threads
+     * have released their locks and the cluster has confirmed all releases. It never releases a lock itself.
+     *
+     * <p>Afterwards, a task or a {@link LeaseLock} keeps its lock until it ends or is unlocked. A lease from
+     * {@link #acquire} is no longer renewed, and expires unless it is released. This method suits a shutdown hook.
      */
     @Override
     public void close() {
         closed.complete(null);
-        if (TaskRun.IN_TASK.get()) {
-            gateways.executor.execute(this::close);
-            return;
+        leases.forEach(lease -> lease.signal(CancelReason.CANCELLED, false));
+    }
+
+    /** Makes close() signal the lease. */
+    final Lease register(Lease lease) {
+        if (leases.add(lease)) {
+            lease.released.thenRun(() -> leases.remove(lease));
         }
-        calls.forEach(call -> call.ended.join());
-        acquired.forEach(lease -> lease.startRelease(0));
-        releases.close();
+        if (closed.isDone()) {
+            lease.signal(CancelReason.CANCELLED, false);
+        }
+        return lease;
+    }
+
+    /** Acquires a lock that the current thread will release. */
+    final Holds.Hold hold(String name, LockOptions options) throws LockdException, InterruptedException {
+        if (closed.isDone()) {
+            throw Reply.closed().toException("acquire " + name);
+        }
+        holds.rejectSelfDeadlock(name, options); // the acquire() of a substitute does not check this
+        return holds.add(register(acquire(name, options)));
     }
 
     private <T, E extends Exception> TaskRun<T, E> run(String name, LockOptions options, Task<T, E> task)
             throws LockdException, InterruptedException {
         Objects.requireNonNull(task, "task");
-        Call call = new Call();
+        Holds.Hold hold = hold(name, options);
         try {
-            TaskRun<T, E> run = new TaskRun<>(obtain(name, options));
-            run.run(task, options, closed);
+            TaskRun<T, E> run = new TaskRun<>(hold.lease);
+            run.run(task, options);
             return run;
         } finally {
-            call.end();
-        }
-    }
-
-    private Lease obtain(String name, LockOptions options) throws LockdException, InterruptedException {
-        Objects.requireNonNull(name, "name");
-        if (closed.isDone()) {
-            throw new LockdException("CLOSED", "cannot acquire " + name + ": the client is closed", null);
-        }
-        Grant grant = new Acquisition(gateways, releases, closed, name, options).run();
-        Lease lease = new Lease(gateways, releases, name, options, grant);
-        gateways.executor.execute(lease::keepAlive);
-        return lease;
-    }
-
-    private static Optional<Leader> leaderOf(Reply reply) {
-        if (!reply.body().containsKey("leader")) {
-            throw new IllegalArgumentException("the leader is missing");
-        }
-        return reply.body().get("leader") instanceof Map<?, ?> json ? Optional.of(new Leader(json)) : Optional.empty();
-    }
-
-    /** A call that may hold a lock. It registers before it checks `closed`, so close() cannot miss it. */
-    private final class Call {
-        final CompletableFuture<Void> ended = new CompletableFuture<>();
-
-        Call() {
-            calls.add(this);
-        }
-
-        void end() {
-            calls.remove(this);
-            ended.complete(null);
+            holds.remove(hold);
         }
     }
 
@@ -266,6 +243,8 @@ public final class LockdClient implements AutoCloseable {
         private Path certificate;
         private Path key;
         private SSLContext tls;
+        private Consumer<? super LockdException> errorHook;
+        private Function<HttpClient.Builder, HttpClient> httpFactory = HttpClient.Builder::build;
 
         private Builder(List<String> urls) {
             if (urls.isEmpty()) {
@@ -328,18 +307,58 @@ public final class LockdClient implements AutoCloseable {
         }
 
         /**
+         * Receives the failures that the client handles itself, such as each attempt at an unreachable gateway. By
+         * default, at most one in 10 s is logged as a warning to the {@link System.Logger} named {@code lockd}.
+         *
+         * @param hook runs on one background thread; failures are dropped while 4,096 are waiting for it
+         * @return this builder
+         */
+        public Builder onError(Consumer<? super LockdException> hook) {
+            errorHook = Objects.requireNonNull(hook, "hook");
+            return this;
+        }
+
+        /**
+         * Creates the HTTP clients, for example to set a proxy or to add tracing. Each gateway has one for waiters and
+         * one for holders, which are replaced if their connections seem dead. The package never closes them.
+         *
+         * <p>The function may ignore its argument and return the application's client. Renewals then depend on that
+         * client's executor and connections, and the TLS settings of this builder do not apply. With another TLS
+         * context, the addresses of a DNS name do not count as separate gateways.
+         *
+         * @param factory receives a builder with the package's settings, and returns a client that follows no redirects
+         * @return this builder
+         */
+        public Builder httpClient(Function<HttpClient.Builder, HttpClient> factory) {
+            httpFactory = Objects.requireNonNull(factory, "factory");
+            return this;
+        }
+
+        /**
          * Creates the client, without contacting a gateway.
          *
          * @return the client
          * @throws IOException if a certificate or key file cannot be used
          * @throws IllegalStateException if both a TLS context and files were given
+         * @throws IllegalArgumentException if an HTTP client follows redirects
          */
         public LockdClient build() throws IOException {
             boolean hasFiles = ca != null || certificate != null;
             if (hasFiles && tls != null) {
                 throw new IllegalStateException("sslContext() cannot be combined with caFile() or clientCertificate()");
             }
-            return new LockdClient(new Gateways(urls, bearerToken, hasFiles ? Pem.context(ca, certificate, key) : tls));
+            SSLContext context = hasFiles ? Pem.context(ca, certificate, key) : tls != null ? tls : defaultTls();
+            return new GatewayClient(new Gateways(
+                    urls.stream().map(url -> new Gateway(url, bearerToken, context, httpFactory)).toList(),
+                    new ErrorLog(errorHook)));
+        }
+
+        private static SSLContext defaultTls() throws IOException {
+            try {
+                return SSLContext.getDefault();
+            } catch (NoSuchAlgorithmException error) {
+                throw new IOException("cannot set up TLS: " + error.getMessage(), error);
+            }
         }
 
         private static String baseUrl(String text) {

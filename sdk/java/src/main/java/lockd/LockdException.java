@@ -10,7 +10,14 @@ public class LockdException extends IOException {
     /** A status name from lockd(3). */
     private final String status;
 
-    LockdException(String status, String message, Throwable cause) {
+    /**
+     * Creates the exception, for example in a unit test.
+     *
+     * @param status the result of {@link #status}
+     * @param message the message
+     * @param cause the cause, or null
+     */
+    public LockdException(String status, String message, Throwable cause) {
         super(message, cause);
         this.status = status;
     }

@@ -8,7 +8,14 @@ package lockd;
 public final class NotAcquiredException extends LockdException {
     private static final long serialVersionUID = 1;
 
-    NotAcquiredException(String status, String message, Throwable cause) {
+    /**
+     * Creates the exception, for example in a unit test.
+     *
+     * @param status the result of {@link #status}
+     * @param message the message
+     * @param cause the cause, or null
+     */
+    public NotAcquiredException(String status, String message, Throwable cause) {
         super(status, message, cause);
     }
 }

@@ -15,59 +15,64 @@ import java.util.function.Consumer;
 final class Observation {
     /** The gateway sends a comment after 5 s without an event. */
     private static final long SILENCE_MS_MAX = 7000;
-    /** Added to the usual patience, because the gateway may check the access rules for this long. */
-    private static final long START_MS = 1000;
+    /** The gateway starts a stream within a second. After each failure, it gets another second. */
+    private static final long START_MS = 2000;
 
-    private final Gateways.Attempts attempts;
+    private final Gateways gateways;
     private final CompletableFuture<?> closed;
     private final String name;
     private final Consumer<? super Optional<Leader>> listener;
-    private String revision = "0"; // of the last complete event; 0 starts with the current state
+    private Failures failures;
+    private String revision = ""; // of the last complete event; empty to start with the current state
     private boolean started;
     private Optional<Leader> current = Optional.empty();
 
     Observation(Gateways gateways, CompletableFuture<?> closed, String name,
             Consumer<? super Optional<Leader>> listener) {
-        this.attempts = gateways.attempts(closed);
+        this.gateways = gateways;
         this.closed = closed;
         this.name = name;
         this.listener = listener;
+        this.failures = new Failures(gateways);
     }
 
     void run() throws LockdException, InterruptedException {
-        while (!closed.isDone()) {
-            long sentMs = Time.now();
+        for (Target target = gateways.first(); !closed.isDone(); target = gateways.after(target)) {
+            Request request = Request.read(Request.Kind.OBSERVE,
+                    revision.isEmpty() ? Map.of("name", name) : Map.of("name", name, "since", revision));
             Lines lines = new Lines();
-            CompletableFuture<HttpResponse<String>> response =
-                    attempts.open("observe" + Gateways.nameQuery(name) + "&since=" + revision, lines::subscriberFor);
+            CompletableFuture<Reply> response = target.gateway().send(target, request, lines::subscriberFor);
+            Reply failure;
             try {
-                if (follow(lines, response)) {
-                    continue;
-                }
-                Reply reply = attempts.conclude(response, sentMs, any -> {
-                    throw new IllegalArgumentException("the event stream has ended");
-                });
-                if (attempts.isPermanent(reply) && !closed.isDone()) {
-                    throw reply.toException("observe " + name);
-                }
+                failure = follow(target, lines, response);
             } finally {
                 lines.subscription.thenAccept(Flow.Subscription::cancel);
                 response.cancel(true);
             }
-            attempts.backOff(Time.FOREVER_MS);
+            if (closed.isDone()) {
+                return;
+            }
+            if (request.isAnsweredBy(failure)) {
+                throw failure.toException(request.operation());
+            }
+            failures.add(target, request, failure);
+            if (failures.arePermanent()) {
+                throw failures.last.toException(request.operation());
+            }
+            Time.await(failures.backoffMs(Failures.BACKOFF_MS_MAX), closed);
         }
     }
 
-    /** Reports the events of one stream. Returns true to try another gateway, and false if the stream has failed. */
-    private boolean follow(Lines lines, CompletableFuture<?> response) throws InterruptedException {
-        long timeoutMs = START_MS + attempts.patienceMs();
+    /** Reports the events of one stream, and returns why it has ended. */
+    private Reply follow(Target target, Lines lines, CompletableFuture<Reply> response) throws InterruptedException {
+        long timeoutMs = START_MS + Math.min(1000L * failures.count, Call.ATTEMPT_MS_MAX);
         String id = revision;
         String data = "";
         while (true) {
             CompletableFuture<String> next = lines.request();
             Time.await(timeoutMs, CompletableFuture.anyOf(next, response, closed));
             if (!next.isDone() || closed.isDone()) {
-                return false;
+                return response.getNow(Reply.silence(target));
             }
             timeoutMs = SILENCE_MS_MAX;
             String line = next.join();
@@ -75,34 +80,35 @@ final class Observation {
                 id = line.substring("id:".length()).strip();
             } else if (line.startsWith("data:")) {
                 data += line.substring("data:".length());
-            } else if (line.equals(":")) {
-                attempts.succeeded();
-            } else if (line.startsWith(": unavailable") && attempts.leaveIsolated()) {
-                return true;
+            } else if (line.startsWith(": unavailable") && gateways.targets().size() > 1) {
+                return Reply.failure("UNREACHABLE", target + ": the gateway cannot reach the cluster", null, false);
             } else if (line.isEmpty()) {
-                if (!data.isEmpty() && !report(data)) {
-                    return false;
+                if (!dispatch(id, data)) {
+                    return Reply.failure("PROTOCOL", target + ": invalid event", null, false);
                 }
-                revision = id;
+                id = revision;
                 data = "";
             }
         }
     }
 
     /** Returns false if the event is invalid. */
-    private boolean report(String data) {
+    private boolean dispatch(String id, String data) {
         Optional<Leader> leader;
         try {
-            Map<?, ?> event = Json.decode(data);
+            Map<?, ?> event = data.isEmpty() ? Map.of() : Json.decode(data);
             String kind = Json.text(event, "event");
             if (!kind.equals("leader") && !kind.equals("vacant")) {
-                return true; // the current state follows a gap
+                // The current state follows a gap, and must not be skipped after a reconnect.
+                revision = kind.equals("gap") ? "" : id;
+                return true;
             }
             leader = kind.equals("leader") ? Optional.of(new Leader(event)) : Optional.empty();
         } catch (IllegalArgumentException invalid) {
             return false;
         }
-        attempts.succeeded();
+        revision = id;
+        failures = new Failures(gateways);
         if (!started || !leader.equals(current)) {
             started = true;
             current = leader;

@@ -1,72 +1,64 @@
 // SPDX-License-Identifier: Apache-2.0
 package lockd;
 
-import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Releases leases and withdraws requests in the background, through any outage, until they would have expired. */
+/** Releases leases and withdraws requests in the background. */
 final class Releases {
-    /** How long a release may delay its caller, the closing of the client, or the exit of the JVM. */
+    /** How long a release may delay its caller or the exit of the JVM. */
     static final long WAIT_MS = 3000;
-    /** How long a call waits for a release if it must return promptly, because it has failed or was cancelled. */
-    static final long BRIEF_WAIT_MS = 500;
+    /** The same for the caller of a withdrawal, or of the release of a lost lease. */
+    private static final long BRIEF_WAIT_MS = 500;
+    /** The cluster restarts the TTL of all leases after an outage, so a release is still useful after one TTL. */
+    private static final long RETRY_MS_MIN = 60_000;
+
+    /** Each of these completes when a release and the withdrawal after it have ended. */
+    final Set<CompletableFuture<?>> pending = ConcurrentHashMap.newKeySet();
 
     private final Gateways gateways;
-    private final Set<CompletableFuture<Reply>> pending = ConcurrentHashMap.newKeySet();
-    private final CompletableFuture<Void> stop = new CompletableFuture<>();
+    private final Set<Call> calls = ConcurrentHashMap.newKeySet();
+    private volatile boolean stopped;
 
     Releases(Gateways gateways) {
         this.gateways = gateways;
     }
 
-    /** Returns a future for the last reply. It is NOT_HOLDER only if the lease had ended before the release. */
-    CompletableFuture<Reply> start(Map<String, ?> body, long ttlMs) {
-        CompletableFuture<Reply> result = CompletableFuture.supplyAsync(() -> send(body, ttlMs), gateways.executor);
-        pending.add(result);
-        result.whenComplete((reply, error) -> pending.remove(result));
-        return result;
+    /**
+     * Repeats a release for {@code retryMs}, and at least for a minute. If {@code withdrawal} is not null, it is sent
+     * once the release has been answered. Any earlier, it could end the lease without its cooldown.
+     */
+    Call start(Map<String, ?> fields, long retryMs, Map<String, ?> withdrawal) {
+        Call call = Call.start(gateways, new Request(Request.Kind.RELEASE, fields, 0, Request.HEDGE_MS_MIN),
+                stopped ? WAIT_MS : Math.max(retryMs, RETRY_MS_MIN));
+        calls.add(call);
+        CompletableFuture<Void> ended = call.result.thenAccept(reply -> {
+            calls.remove(call);
+            if (withdrawal != null && reply.code() != 0) {
+                start(withdrawal, 0, null);
+            }
+        });
+        pending.add(ended);
+        ended.thenRun(() -> pending.remove(ended));
+        return call;
     }
 
     /** Waits briefly for a release, and then keeps the JVM from exiting before the release has had its time. */
-    void awaitBriefly(CompletableFuture<Reply> release) {
-        if (!Time.awaitUninterruptibly(BRIEF_WAIT_MS, release)) {
-            Thread keeper = new Thread(() -> Time.awaitUninterruptibly(WAIT_MS, release), "lockd-release");
+    static void awaitBriefly(Call release) {
+        if (!Time.awaitUninterruptibly(BRIEF_WAIT_MS, release.result)) {
+            Thread keeper = new Thread(() -> Time.awaitUninterruptibly(WAIT_MS, release.result), "lockd-release");
             keeper.setDaemon(false);
             keeper.start();
         }
     }
 
-    void close() {
-        Time.awaitUninterruptibly(WAIT_MS, CompletableFuture.allOf(pending.toArray(new CompletableFuture<?>[0])));
-        stop.complete(null);
-    }
-
-    private Reply send(Map<String, ?> body, long ttlMs) {
-        Gateways.Attempts attempts = gateways.attempts(stop);
-        long untilMs = Time.now() + ttlMs + Gateways.ATTEMPT_MS_MAX;
-        try {
-            for (boolean repeated = false; true; repeated = true) {
-                Reply reply = attempts.post("release", body, attempts.patienceMs(), any -> { });
-                if (reply.code() == Reply.BAD_REQUEST && body.containsKey("rest_ms")) {
-                    // An invalid cooldown must not leave the lock held until the lease expires.
-                    Map<String, ?> plain = new HashMap<>(body);
-                    plain.remove("rest_ms");
-                    send(plain, ttlMs);
-                }
-                if (repeated && reply.isConflict("NOT_HOLDER")) {
-                    // After a lost response, the repeated request finds no lease.
-                    return new Reply(reply.sentMs(), Reply.OK, Map.of(), null);
-                }
-                if (attempts.isPermanent(reply) || Time.now() >= untilMs) {
-                    return reply;
-                }
-                attempts.backOff(Time.FOREVER_MS);
-            }
-        } catch (InterruptedException error) {
-            return Reply.failure(Time.now(), 0, "CANCELLED", "the background thread was interrupted", error);
+    /** Abandons the unconfirmed releases. Later ones are repeated only while their caller may wait. */
+    void stop() {
+        if (!stopped) {
+            stopped = true;
+            calls.forEach(Call::cancel);
         }
     }
 }

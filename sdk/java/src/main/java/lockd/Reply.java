@@ -1,53 +1,86 @@
 // SPDX-License-Identifier: Apache-2.0
 package lockd;
 
+import java.net.ConnectException;
+import java.nio.channels.UnresolvedAddressException;
+import java.security.cert.CertificateException;
 import java.util.List;
 import java.util.Map;
+import javax.net.ssl.SSLException;
 
 /**
- * The result of one request to one gateway.
+ * The result of a request.
  *
  * @param sentMs when the request was sent
- * @param code the HTTP status, or 0 without a usable response
+ * @param code the HTTP status, or 0 without a response from lockd-web
  * @param body the response's JSON object, which is empty after a failure
  * @param error null after a success
+ * @param misconfigured whether the error shows a wrong URL or certificate, as opposed to an outage
  */
-record Reply(long sentMs, int code, Map<?, ?> body, LockdException error) {
+record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, boolean misconfigured) {
     static final int OK = 200;
     static final int QUEUED = 202;
-    static final int BAD_REQUEST = 400;
+    static final int CONFLICT = 409;
 
     /** Decodes a response. A body that is not lockd-web's is never quoted, because a proxy may echo credentials. */
-    static Reply of(String gateway, long sentMs, int code, String text) {
+    static Reply of(Target target, long sentMs, int code, String text) {
         Map<?, ?> body;
         try {
             body = Json.decode(text);
         } catch (IllegalArgumentException notJson) {
             body = null;
         }
-        if (body != null && (code == OK || code == QUEUED)) {
-            return new Reply(sentMs, code, body, null);
+        boolean successful = code == OK || code == QUEUED;
+        if (body != null && successful) {
+            return new Reply(sentMs, code, body, null, false);
         }
         if (body != null && body.get("error") instanceof Map<?, ?> error && error.get("status") instanceof String s) {
-            return failure(sentMs, code, s, gateway + ": " + Json.text(error, "message"), null);
+            return new Reply(sentMs, code, Map.of(),
+                    new LockdException(s, target + ": " + Json.text(error, "message"), null), false);
         }
-        return failure(sentMs, code < 300 ? 0 : code, code < 500 ? "PROTOCOL" : "UNREACHABLE",
-                gateway + ": unexpected response with HTTP status " + code + "; check that this URL leads to lockd-web",
-                null);
+        return failure(code < 500 ? "PROTOCOL" : "UNREACHABLE", target + ": unexpected response with HTTP status "
+                + code + "; check that this URL leads to lockd-web", null, !successful && isClientError(code));
     }
 
-    static Reply failure(long sentMs, int code, String status, String message, Throwable cause) {
-        return new Reply(sentMs, code, Map.of(), new LockdException(status, message, cause));
+    /** Describes an exception of the HTTP client. The JDK has no classes for TLS alerts or a peer without TLS. */
+    static Reply of(Target target, Exception failure) {
+        String problem = failure instanceof ConnectException ? "cannot connect; check that lockd-web runs there"
+                : failure.toString();
+        String remedy = "";
+        for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+            String tlsMessage = cause instanceof SSLException ? String.valueOf(cause.getMessage()) : "";
+            if (cause instanceof UnresolvedAddressException) {
+                problem = "cannot resolve the host name";
+            } else if (cause instanceof CertificateException) {
+                remedy = "; check the CA file and the gateway's certificate";
+            } else if (tlsMessage.contains("plaintext")) {
+                remedy = "; this gateway does not serve HTTPS, so check the URL";
+            } else if (tlsMessage.contains("alert") && tlsMessage.contains("certificate")) {
+                remedy = "; check the client certificate";
+            }
+        }
+        return failure("UNREACHABLE", target + ": " + problem + remedy, failure, !remedy.isEmpty());
     }
 
-    /** Returns whether the request may succeed later or through another gateway. It may have taken effect. */
-    boolean isTransient() {
-        return code == 0 || code == 408 || code == 429 || code >= 500;
+    static Reply silence(Target target) {
+        return failure("UNREACHABLE", target + ": no response in time", null, false);
+    }
+
+    static Reply closed() {
+        return failure("CLOSED", "the client is closed", null, false);
+    }
+
+    static Reply failure(String status, String message, Throwable cause, boolean misconfigured) {
+        return new Reply(0, 0, Map.of(), new LockdException(status, message, cause), misconfigured);
+    }
+
+    static boolean isClientError(int code) {
+        return code < 500 && code != 408 && code != 429;
     }
 
     /** Returns whether the cluster has refused the request with one of these statuses. */
     boolean isConflict(String... statuses) {
-        return code == 409 && List.of(statuses).contains(error.status());
+        return code == CONFLICT && List.of(statuses).contains(error.status());
     }
 
     /** Returns the error, with the operation in its message and the caller's stack trace. */

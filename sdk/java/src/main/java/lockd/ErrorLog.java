@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+package lockd;
+
+import java.lang.System.Logger.Level;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+
+/** Reports the failures that the client handles itself. It has its own thread, because a hook or a log can block. */
+final class ErrorLog {
+    private static final long INTERVAL_MS = 10_000;
+    private static final int BACKLOG_MAX = 4096;
+
+    private final Consumer<? super LockdException> hook; // or null
+    private final Executor thread = Threads.pool(1, 1, new LinkedBlockingQueue<>(BACKLOG_MAX), "lockd-errors");
+    private final AtomicLong nextLogMs = new AtomicLong();
+
+    ErrorLog(Consumer<? super LockdException> hook) {
+        this.hook = hook;
+    }
+
+    void report(LockdException error) {
+        long dueMs = nextLogMs.get();
+        if (hook != null) {
+            thread.execute(() -> hook.accept(error));
+        } else if (Time.now() >= dueMs && nextLogMs.compareAndSet(dueMs, Time.now() + INTERVAL_MS)) {
+            thread.execute(() -> System.getLogger("lockd").log(Level.WARNING, error.getMessage()));
+        }
+    }
+}

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+package lockd;
+
+import java.io.IOException;
+import java.net.Inet6Address;
+import java.net.InetAddress;
+import java.net.Proxy;
+import java.net.ProxySelector;
+import java.net.URI;
+import java.net.UnknownHostException;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
+import javax.net.ssl.SSLContext;
+
+/** One URL of the configuration, with its connections and the addresses of its DNS name. */
+final class Gateway {
+    private static final long LOOKUP_INTERVAL_MS = 1000;
+    private static final boolean MAY_SET_HOST = maySetHost();
+
+    final String url;
+    volatile List<Target> addresses = List.of(); // empty unless the name has several
+
+    private final URI uri;
+    private final String bearerToken; // or null
+    // Waiters occupy connections for seconds, so renewals and releases have their own.
+    private final Pool forWaiters;
+    private final Pool forHolders;
+    private final AtomicLong nextLookupMs = new AtomicLong();
+
+    Gateway(String url, String bearerToken, SSLContext tls, Function<HttpClient.Builder, HttpClient> factory) {
+        this.url = url;
+        this.uri = URI.create(url);
+        this.bearerToken = bearerToken;
+        boolean hasName = !uri.getHost().matches("[0-9.]+|\\[.*");
+        SSLContext context = hasName ? NamedTls.of(tls, uri.getHost().replaceFirst("\\.$", "")) : tls;
+        forWaiters = new Pool(() -> newHttpClient(context, factory));
+        forHolders = new Pool(() -> newHttpClient(context, factory));
+        // With another TLS context, a connection to an address would not verify the name.
+        boolean verifiesName = forWaiters.http().sslContext() == context || uri.getScheme().equals("http");
+        nextLookupMs.set(hasName && verifiesName ? 0 : Time.FOREVER_MS);
+    }
+
+    Pool poolFor(Request request) {
+        return request.isFromHolder() ? forHolders : forWaiters;
+    }
+
+    /** Starts one attempt, which has no time limit. Cancelling the future aborts it. */
+    CompletableFuture<Reply> send(Target target, Request request, HttpResponse.BodyHandler<String> handler) {
+        CompletableFuture<Reply> reply = new CompletableFuture<>();
+        Future<?> work = Threads.WORKERS.submit(() -> reply.complete(exchange(target, request, handler)));
+        reply.exceptionally(cancelled -> {
+            work.cancel(true);
+            return null;
+        });
+        return reply;
+    }
+
+    /** Updates the addresses in the background. They stay as they are if the lookup fails. */
+    void lookUp() {
+        long dueMs = nextLookupMs.get();
+        if (Time.now() >= dueMs && nextLookupMs.compareAndSet(dueMs, Time.FOREVER_MS)) {
+            Threads.WORKERS.execute(() -> {
+                try {
+                    addresses = isDirect(url) ? targetsAt(InetAddress.getAllByName(uri.getHost())) : List.of();
+                } catch (UnknownHostException ignored) {
+                    // The attempts that go to the name report this.
+                } finally {
+                    nextLookupMs.set(Time.now() + LOOKUP_INTERVAL_MS);
+                }
+            });
+        }
+    }
+
+    private Reply exchange(Target target, Request request, HttpResponse.BodyHandler<String> handler) {
+        long sentMs = Time.now();
+        HttpResponse<String> response;
+        try {
+            HttpRequest.Builder message = request.toHttp(target.url());
+            if (bearerToken != null) {
+                message.header("Authorization", "Bearer " + bearerToken);
+            }
+            if (target.isAddress() && MAY_SET_HOST) {
+                message.header("Host", uri.getRawAuthority());
+            }
+            response = poolFor(request).send(message.build(), handler);
+        } catch (IOException | InterruptedException | RuntimeException error) {
+            return Reply.of(target, error);
+        }
+        Reply reply = Reply.of(target, sentMs, response.statusCode(), response.body());
+        try {
+            if (reply.error() == null) {
+                request.verify(reply);
+            }
+            return reply;
+        } catch (IllegalArgumentException error) {
+            return Reply.failure("PROTOCOL", target + ": invalid response: " + error.getMessage(), error, false);
+        }
+    }
+
+    private List<Target> targetsAt(InetAddress[] found) {
+        List<Target> targets = new ArrayList<>();
+        for (int i = 1; found.length > 1 && i <= found.length; i++) {
+            InetAddress address = found[i % found.length]; // the name itself leads to the first, so that comes last
+            String host = address instanceof Inet6Address ? "[" + address.getHostAddress() + "]"
+                    : address.getHostAddress();
+            String direct = uri.getScheme() + "://" + host + (uri.getPort() < 0 ? "" : ":" + uri.getPort())
+                    + uri.getRawPath();
+            if (isDirect(direct)) {
+                targets.add(new Target(this, direct));
+            }
+        }
+        return targets.stream().distinct().toList();
+    }
+
+    private boolean isDirect(String location) {
+        ProxySelector proxies = forWaiters.http().proxy().orElseGet(ProxySelector::getDefault);
+        return proxies == null
+                || proxies.select(URI.create(location)).stream().noneMatch(proxy -> proxy.type() == Proxy.Type.HTTP);
+    }
+
+    /** HTTP/1.1 gives each request its own connection, so that none waits for another. */
+    private static HttpClient newHttpClient(SSLContext tls, Function<HttpClient.Builder, HttpClient> factory) {
+        HttpClient http = factory.apply(HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1)
+                .executor(Threads.WORKERS::execute).sslContext(tls));
+        if (http.followRedirects() != HttpClient.Redirect.NEVER) {
+            throw new IllegalArgumentException("the HTTP client follows redirects, which could expose the bearer "
+                    + "token; use HttpClient.Redirect.NEVER");
+        }
+        return http;
+    }
+
+    /** HttpClient refuses the header unless the property jdk.httpclient.allowRestrictedHeaders names it. */
+    private static boolean maySetHost() {
+        try {
+            HttpRequest.newBuilder().header("Host", "localhost");
+            return true;
+        } catch (IllegalArgumentException restricted) {
+            return false;
+        }
+    }
+}

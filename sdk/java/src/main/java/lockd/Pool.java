@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+package lockd;
+
+import java.io.IOException;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.util.function.Supplier;
+
+/** Connections to a gateway, which an HttpClient keeps. */
+final class Pool {
+    private static final long REPLACEMENT_INTERVAL_MS = 1000;
+
+    private final Supplier<HttpClient> factory;
+    private volatile HttpClient http; // null until it is needed
+    private volatile long answeredMs = -1; // when the latest response arrived
+    private long replacedMs = -1; // owned by the event loop, like the next field
+    private long nextReplacementMs;
+
+    Pool(Supplier<HttpClient> factory) {
+        this.factory = factory;
+    }
+
+    synchronized HttpClient http() {
+        HttpClient current = http;
+        if (current == null) {
+            current = factory.get();
+            http = current;
+        }
+        return current;
+    }
+
+    /** This blocks, because the future of sendAsync() is completed in the common pool. An interrupt cancels it. */
+    HttpResponse<String> send(HttpRequest request, HttpResponse.BodyHandler<String> handler)
+            throws IOException, InterruptedException {
+        HttpResponse<String> response = http().send(request, handler);
+        answeredMs = Time.now();
+        return response;
+    }
+
+    /**
+     * Abandons the idle connections unless there has been a response since the time. A network fault may have broken
+     * all of them, but those of a gateway that is merely busy must stay, because new ones would add to its load.
+     *
+     * <p>An HttpClient cannot close its idle connections. It is replaced instead, and closes them when it is garbage
+     * collected. One that has had no response has none.
+     */
+    void discardIfSilent(long sinceMs) {
+        if (answeredMs < sinceMs && answeredMs > replacedMs && Time.now() >= nextReplacementMs) {
+            replacedMs = Time.now();
+            nextReplacementMs = replacedMs + REPLACEMENT_INTERVAL_MS;
+            http = null;
+        }
+    }
+}

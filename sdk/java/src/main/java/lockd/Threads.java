@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+package lockd;
+
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The package's daemon threads. Nothing runs in the common pool, which the application can fill. Idle threads end, so
+ * they need no shutdown.
+ */
+final class Threads {
+    private static final long IDLE_S = 5;
+
+    /** Runs whatever may block. It is unbounded, so that a blocked callback delays no renewal. */
+    static final ExecutorService WORKERS = pool(0, Integer.MAX_VALUE, new SynchronousQueue<>(), "lockd-worker");
+
+    /** The event loop, which runs timers and owns the state of calls and windows. Its actions never block. */
+    static final ScheduledThreadPoolExecutor LOOP = new ScheduledThreadPoolExecutor(1, factory("lockd-loop"));
+
+    static {
+        LOOP.setKeepAliveTime(IDLE_S, TimeUnit.SECONDS);
+        LOOP.allowCoreThreadTimeOut(true);
+        LOOP.setRemoveOnCancelPolicy(true);
+    }
+
+    private Threads() {
+    }
+
+    /** Runs an action on the event loop after a delay. */
+    static Future<?> after(long delayMs, Runnable action) {
+        return LOOP.schedule(action, delayMs, TimeUnit.MILLISECONDS);
+    }
+
+    /** Returns a pool that discards work while its queue is full. */
+    static ExecutorService pool(int core, int max, BlockingQueue<Runnable> queue, String name) {
+        ThreadPoolExecutor pool = new ThreadPoolExecutor(core, max, IDLE_S, TimeUnit.SECONDS, queue, factory(name),
+                new ThreadPoolExecutor.DiscardPolicy());
+        pool.allowCoreThreadTimeOut(true);
+        return pool;
+    }
+
+    private static ThreadFactory factory(String name) {
+        return work -> {
+            Thread thread = new Thread(null, work, name, 0, false);
+            thread.setDaemon(true);
+            thread.setPriority(Thread.NORM_PRIORITY);
+            return thread;
+        };
+    }
+}
