@@ -2,13 +2,25 @@
 
 /** How a {@link Client} reaches the cluster. */
 export interface ClientOptions {
-  /** Base URLs of `lockd-web` instances or load balancers. Default: `http://127.0.0.1:7680`. */
+  /**
+   * Base URLs of `lockd-web` instances or load balancers. Each address of a DNS name counts as a gateway. Default:
+   * `http://127.0.0.1:7680`.
+   */
   gateways?: readonly string[] | undefined;
   /** Authenticates a user of `lockd-web`. */
   bearerToken?: string | undefined;
   /** Applies to https gateways. */
   tls?: TlsOptions | undefined;
-  /** Receives the failures that the client handles itself, such as an unreachable gateway. */
+  /**
+   * An `http.Agent` or `https.Agent` that makes all connections, for example through a proxy. It excludes `tls`, and
+   * resolves DNS names itself. Enable `keepAlive` and do not limit its sockets, or renewals wait for other requests.
+   * The client never closes its idle connections.
+   */
+  agent?: {destroy(): void} | undefined;
+  /**
+   * Receives the failures that the client handles itself, such as an unreachable gateway. The default writes at most
+   * one failure in 10 s to `console.error`.
+   */
   onError?: ((error: Error) => void) | undefined;
 }
 
@@ -72,7 +84,10 @@ export interface ReleaseOptions {
   cooldownMs?: number | undefined;
 }
 
-/** A held lock. It is renewed, and keeps the process alive, until it is released. */
+/**
+ * A held lock. It is renewed, and keeps the process alive, until it is released; see also {@link Client.close}. A unit
+ * test can substitute any object with these members.
+ */
 export interface Lease {
   /** The name of the lock. */
   readonly name: string;
@@ -103,8 +118,9 @@ export interface Lease {
   setValue(value: string, options?: CallOptions): Promise<void>;
   /**
    * Ends the lease. Rejects with `LOST` if the lock was lost or revoked before. If the cluster does not confirm the
-   * release within 3 s, it rejects with `UNAVAILABLE` and continues in the background. Further calls have the same
-   * result.
+   * release within 3 s, it rejects with `UNAVAILABLE` and continues in the background for the longest of a minute, the
+   * TTL and the cooldown, unless the client is closed or the process has nothing else to do. Further calls have the
+   * same result.
    */
   release(options?: ReleaseOptions): Promise<void>;
 }
@@ -124,7 +140,10 @@ export interface Leader {
 /** The code that runs under a lock. */
 export type Work<T> = (lease: Lease) => T | PromiseLike<T>;
 
-/** Sends requests to the gateways and fails over between them. A client stays usable after any outage. */
+/**
+ * Sends requests to the gateways and fails over between them. A client stays usable after any outage. A unit test can
+ * substitute any object with these methods.
+ */
 export class Client {
   /** Throws for invalid options, and does not contact the gateways. */
   constructor(options?: ClientOptions);
@@ -160,7 +179,7 @@ export class Client {
 
   /**
    * Acquires the lock if it is free, and otherwise resolves to null. Rejects with `UNAVAILABLE` if no gateway serves
-   * the request within 3 s.
+   * the request within 5 s.
    */
   tryAcquire(name: string, options?: LeaseOptions): Promise<Lease | null>;
 
@@ -178,9 +197,12 @@ export class Client {
   observe(name: string, options?: CallOptions): AsyncGenerator<Leader | null, void, undefined>;
 
   /**
-   * Cancels all calls with `CLOSED` and releases the leases from {@link acquire} and {@link tryAcquire}. It waits for
-   * up to 2 s until the cluster has confirmed releases and withdrawals. Work that runs under {@link withLock} or
-   * {@link lead} gets its signal, but keeps its lock until it finishes. An idle client does not keep the process alive.
+   * Cancels all calls and aborts the signals of all leases with `CLOSED`. It waits for up to 2 s until the holders have
+   * released their locks and the cluster has confirmed releases and withdrawals. It never releases a lock itself.
+   *
+   * Afterwards, work that runs under {@link withLock} or {@link lead} keeps its lock until it finishes. A lease from
+   * {@link acquire} or {@link tryAcquire} is no longer renewed, and expires unless it is released. An idle client does
+   * not keep the process alive.
    */
   close(): Promise<void>;
 }

@@ -4,9 +4,10 @@
 /* eslint-env node */
 'use strict';
 const {CALL_OPTIONS, LOCK_OPTIONS, checkOptions, checkText, checkType} = require('./arguments');
-const {Scope, throwIfAborted, wait, within} = require('./cancellation');
+const {Scope, scopeOf, sleep, within} = require('./cancellation');
+const {Cluster} = require('./cluster');
 const {codeOf} = require('./error');
-const {Cluster, MIN_BACKOFF_MS} = require('./failover');
+const {MIN_BACKOFF_MS} = require('./failures');
 const {observeLeader, readLeader} = require('./leader');
 const {Lease} = require('./lease');
 const {Waiter} = require('./waiter');
@@ -62,7 +63,7 @@ class Client {
    */
   async withLock(name, optionsOrWork, lastArgument) {
     const [options, work] = formArguments(name, optionsOrWork, lastArgument);
-    return this.#untilClosed(options, async signal => (await this.#runTerm(name, options, signal, work)).result());
+    return this.#untilClosed(options, async scope => (await this.#runTerm(name, options, scope, work)).result());
   }
 
   /**
@@ -75,12 +76,12 @@ class Client {
   async lead(name, optionsOrWork, lastArgument) {
     const [options, work] = formArguments(name, optionsOrWork, lastArgument);
     options.waitMs = options.failInCooldown = undefined;
-    return this.#untilClosed(options, async signal => {
+    return this.#untilClosed(options, async scope => {
       for (;;) {
-        const term = await this.#runTerm(name, options, signal, work);
+        const term = await this.#runTerm(name, options, scope, work);
         if (!term.interrupted) return term.result();
-        await wait(MIN_BACKOFF_MS, signal);
-        throwIfAborted(signal);
+        await sleep(MIN_BACKOFF_MS, scope);
+        scope.throwIfAborted();
       }
     });
   }
@@ -90,13 +91,13 @@ class Client {
    * @template T
    * @param {string} name
    * @param {LockOptions} options
-   * @param {AbortSignal} signal
+   * @param {Scope} scope
    * @param {Work<T>} work
    * @returns {Promise<{interrupted: boolean, result: () => T}>}
    */
-  async #runTerm(name, options, signal, work) {
+  async #runTerm(name, options, scope, work) {
     const waiter = new Waiter(this.#cluster, name, options);
-    const lease = new Lease(waiter, await this.#cluster.track(waiter.acquire(signal)), signal);
+    const lease = new Lease(waiter, await waiter.acquire(scope), scope);
     const [outcome] = await Promise.allSettled([(async () => work(lease))()]);
     lease.isValid(); // aborts the signal if the timer is late
     const failed = outcome.status === 'rejected' && !isCancellation(outcome.reason, lease);
@@ -122,10 +123,10 @@ class Client {
   async acquire(name, options = {}) {
     checkText('name', name);
     checkOptions(options, LOCK_OPTIONS);
-    const closing = this.#cluster.closing.signal;
+    const {closing, background} = this.#cluster;
     const waiter = new Waiter(this.#cluster, name, {...options});
-    return this.#cluster.track(this.#untilClosed(options, async signal =>
-      new Lease(waiter, await waiter.acquire(signal), closing, {releaseWithParent: true})));
+    return this.#untilClosed(options, async scope =>
+      new Lease(waiter, await waiter.acquire(scope), closing, background));
   }
 
   /**
@@ -149,7 +150,7 @@ class Client {
   async leader(name, options = {}) {
     checkText('name', name);
     checkOptions(options, CALL_OPTIONS);
-    return this.#untilClosed(options, signal => readLeader(this.#cluster, name, signal));
+    return this.#untilClosed(options, scope => readLeader(this.#cluster, name, scope));
   }
 
   /**
@@ -160,9 +161,9 @@ class Client {
   async* observe(name, options = {}) {
     checkText('name', name);
     checkOptions(options, CALL_OPTIONS);
-    const scope = new Scope([this.#cluster.closing.signal, options.signal]);
+    const scope = new Scope([this.#cluster.closing, scopeOf(options.signal)]);
     try {
-      yield* observeLeader(this.#cluster, name, scope.signal);
+      yield* observeLeader(this.#cluster, name, scope);
     } finally {
       scope.abort();
     }
@@ -173,13 +174,13 @@ class Client {
   }
 
   /**
-   * Runs the function with a signal that the caller or close() can abort.
+   * Runs the function with a scope that the caller or close() can abort, and makes close() wait for it.
    * @template T
    * @param {CallOptions} options
-   * @param {(signal: AbortSignal) => Promise<T>} action
+   * @param {(scope: Scope) => Promise<T>} action
    */
   #untilClosed(options, action) {
-    return within([this.#cluster.closing.signal, options.signal], Infinity, action);
+    return this.#cluster.track(within([this.#cluster.closing, scopeOf(options.signal)], Infinity, action));
   }
 }
 

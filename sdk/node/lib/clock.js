@@ -5,6 +5,7 @@ const os = require('node:os');
 const {performance} = require('node:perf_hooks');
 
 const UPTIME_RESOLUTION_MS = 1100; // some systems report whole seconds
+const UPTIME_INTERVAL_MS = 1000;
 
 // The system's uptime counts the time in suspend, but Node's monotonic clock does not.
 function uptimeLeadMs() {
@@ -17,15 +18,24 @@ function uptimeLeadMs() {
 
 let knownLeadMs = uptimeLeadMs();
 let suspendedMs = 0;
+let uptimeRead = {monotonic: performance.now(), wall: Date.now()};
 
-/** Reads the clock of leases, in milliseconds. */
+/**
+ * Reads the clock of leases, in milliseconds. Reading the uptime is expensive, so it happens only after a second on
+ * either of the other clocks. A suspend advances the wall clock, so it is noticed at once.
+ */
 function now() {
-  const gainMs = uptimeLeadMs() - knownLeadMs;
-  if (gainMs > UPTIME_RESOLUTION_MS) {
-    knownLeadMs += gainMs;
-    suspendedMs += gainMs;
+  const monotonic = performance.now();
+  const wall = Date.now();
+  if (Math.max(monotonic - uptimeRead.monotonic, Math.abs(wall - uptimeRead.wall)) >= UPTIME_INTERVAL_MS) {
+    uptimeRead = {monotonic, wall};
+    const gainMs = uptimeLeadMs() - knownLeadMs;
+    if (gainMs > UPTIME_RESOLUTION_MS) {
+      knownLeadMs += gainMs;
+      suspendedMs += gainMs;
+    }
   }
-  return performance.now() + suspendedMs;
+  return monotonic + suspendedMs;
 }
 
 /**
@@ -33,16 +43,34 @@ function now() {
  * after 25 days, so it reads the clock every second.
  * @param {number} time
  * @param {() => void} callback
+ * @param {{ref: boolean}} [options] whether the timer keeps the process alive
  * @returns {() => void} cancels the call
  */
-function at(time, callback) {
-  /** @type {() => NodeJS.Timeout} */
-  const schedule = () => setTimeout(() => {
-    if (now() >= time) callback();
-    else timer = schedule();
-  }, Math.max(1, Math.min(time - now(), 1000)));
-  let timer = schedule();
+function at(time, callback, options) {
+  /** @type {NodeJS.Timeout} */
+  let timer;
+  const schedule = () => {
+    timer = setTimeout(() => now() >= time ? callback() : schedule(),
+      Math.ceil(Math.max(1, Math.min(time - now(), 1000))));
+    if (options?.ref === false) timer.unref();
+  };
+  schedule();
   return () => clearTimeout(timer);
 }
 
-module.exports = {at, now};
+/**
+ * Calls the function after the time has passed and pending I/O has been read. After a blocked event loop, timers run
+ * first, so a plain timer would miss a response that has arrived in time.
+ * @param {number} ms
+ * @param {() => void} callback
+ * @returns {() => void} cancels the call
+ */
+function onTimeout(ms, callback) {
+  let cancel = at(now() + ms, () => {
+    const immediate = setImmediate(callback);
+    cancel = () => clearImmediate(immediate);
+  });
+  return () => cancel();
+}
+
+module.exports = {at, now, onTimeout};

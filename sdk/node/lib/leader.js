@@ -2,12 +2,13 @@
 // Reads and observes the holder of a lock.
 /* eslint-env node */
 'use strict';
-const {Scope, throwIfAborted, wait, within} = require('./cancellation');
-const {at, now} = require('./clock');
-const {Failures} = require('./failover');
+const {Scope, sleep, within} = require('./cancellation');
+const {onTimeout} = require('./clock');
+const {call} = require('./failover');
+const {Failures} = require('./failures');
 const {malformed, noResponse, parse} = require('./gateway');
 
-/** @typedef {import('./failover').Cluster} Cluster */
+/** @typedef {import('./cluster').Cluster} Cluster */
 /** @typedef {import('../index').Leader} Leader */
 
 const READ_TIMEOUT_MS = 10000;
@@ -28,34 +29,34 @@ const toLeader = ({token, value, owner, host}) =>
 /**
  * @param {Cluster} cluster
  * @param {string} name
- * @param {AbortSignal} signal
+ * @param {Scope} scope
  */
-async function readLeader(cluster, name, signal) {
+async function readLeader(cluster, name, scope) {
   /** @type {import('./gateway').Request} */
   const request = {
     path: 'election', fields: {name}, get: true, isAnswer: body => body.leader === null || isHolder(body.leader),
   };
   try {
-    const {body} = await within([signal], READ_TIMEOUT_MS, limited => cluster.call(request, limited));
+    const {body} = await within([scope], READ_TIMEOUT_MS, limited => call(cluster, request, limited));
     return body.leader ? toLeader(body.leader) : null;
   } catch (error) {
-    throw signal.aborted ? signal.reason : error;
+    throw scope.aborted ? scope.reason : error;
   }
 }
 
 /**
  * Yields the server-sent events of one gateway until the stream fails.
- * @param {import('./gateway').Gateway} gateway
+ * @param {import('./targets').Target} target
  * @param {import('./gateway').Request} request
  * @param {number} startTimeoutMs
- * @param {AbortSignal} signal
+ * @param {Scope} parent
  */
-async function* readEvents(gateway, request, startTimeoutMs, signal) {
-  const scope = new Scope([signal]);
-  let cancelWatchdog = at(now() + startTimeoutMs, () => scope.abort());
+async function* readEvents({gateway, address}, request, startTimeoutMs, parent) {
+  const scope = new Scope([parent]);
+  let cancelWatchdog = onTimeout(startTimeoutMs, () => scope.abort());
   let [rest, id, data, isolated] = ['', '', '', false];
   try {
-    for await (const chunk of await gateway.open(request, scope.signal)) {
+    for await (const chunk of await gateway.open(request, address, scope)) {
       cancelWatchdog(); // the consumer may be slow
       const lines = (rest + chunk).split(/\r?\n/);
       rest = lines.pop() ?? '';
@@ -67,11 +68,11 @@ async function* readEvents(gateway, request, startTimeoutMs, signal) {
         yield {id, data, isolated};
         [id, data, isolated] = ['', '', false];
       }
-      cancelWatchdog = at(now() + STREAM_IDLE_TIMEOUT_MS, () => scope.abort());
+      cancelWatchdog = onTimeout(STREAM_IDLE_TIMEOUT_MS, () => scope.abort());
     }
     throw new Error('the gateway has ended the stream');
   } catch (error) {
-    throw scope.signal.aborted ? noResponse() : error;
+    throw scope.aborted ? noResponse() : error;
   } finally {
     cancelWatchdog();
     scope.abort();
@@ -81,20 +82,21 @@ async function* readEvents(gateway, request, startTimeoutMs, signal) {
 /**
  * @param {Cluster} cluster
  * @param {string} name
- * @param {AbortSignal} signal
+ * @param {Scope} scope
  * @returns {AsyncGenerator<Leader | null, void, undefined>}
  */
-async function* observeLeader(cluster, name, signal) {
+async function* observeLeader(cluster, name, scope) {
   /** @type {import('./gateway').Request} */
   const request = {path: 'observe', fields: {name}, get: true};
   let failures = new Failures(cluster, request);
   let lastState;
-  for (let index = cluster.preferred; ; index = (index + 1) % cluster.gateways.length) {
+  const {targets} = cluster;
+  for (let target = targets.first(); ; target = targets.after(target)) {
     const startTimeoutMs = STREAM_START_TIMEOUT_MS + 1000 * Math.min(failures.count, 10);
     try {
-      for await (const {id, data, isolated} of readEvents(cluster.gateways[index], request, startTimeoutMs, signal)) {
-        throwIfAborted(signal);
-        if (isolated && cluster.gateways.length > 1) throw new Error('the gateway cannot reach the cluster');
+      for await (const {id, data, isolated} of readEvents(target, request, startTimeoutMs, scope)) {
+        scope.throwIfAborted();
+        if (isolated && targets.all().length > 1) throw new Error('the gateway cannot reach the cluster');
         const change = data ? parse(data) : {};
         if (!change || change.event === 'leader' && !isHolder(change)) throw malformed();
         // The current state follows a gap, and must not be skipped after a reconnect.
@@ -107,10 +109,10 @@ async function* observeLeader(cluster, name, signal) {
         lastState = state;
       }
     } catch (error) {
-      throwIfAborted(signal);
-      if (failures.add(index, error)) throw failures.last;
+      scope.throwIfAborted();
+      if (failures.add(target, error)) throw failures.last;
     }
-    await wait(failures.backoffMs(), signal);
+    await sleep(failures.backoffMs(), scope);
   }
 }
 

@@ -4,25 +4,33 @@
 /* eslint-env node */
 'use strict';
 const {CALL_OPTIONS, checkOptions, checkText} = require('./arguments');
-const {Scope, onAbort, throwIfAborted, wait, within} = require('./cancellation');
-const {now} = require('./clock');
+const {Scope, scopeOf, sleep, waitFor, within} = require('./cancellation');
+const {cleanUp} = require('./clean_up');
+const {at, now} = require('./clock');
 const {LockdError, because, codeOf, statusOf} = require('./error');
-const {hedgeDelayFor, isClientError} = require('./failover');
+const {blockedMs, monitorEventLoop} = require('./event_loop');
+const {call, hedgeDelayFor} = require('./failover');
+const {isClientError} = require('./failures');
+const {RENEW} = require('./gateway');
 const {CLEAN_UP_WAIT_MS, isGrant} = require('./waiter');
 
 const RELEASE_WAIT_MS = 3000;
 const MAX_COOLDOWN_MS = 31 * 24 * 60 * 60 * 1000 - 1;
 
 const LOST_TEXT = 'the lock was lost';
+const RELEASED = new LockdError('RELEASED', 'the lease was released'); // shared, because a stack trace is expensive
 
 /** index.d.ts documents the public members. */
 class Lease {
   #waiter;
   #ttlMs;
   #stop; // tells the holder to stop
-  #ended = new AbortController();
-  #renewal = new AbortController(); // aborted by the release
+  #ended = new Scope();
+  /** @type {AbortSignal | undefined} created on demand, because few holders need it */
+  #endedSignal;
+  #renewal; // aborted by the release
   #validUntil = -Infinity; // the end of the lease less the margin, on the clock of now()
+  #blockedAtRenewalMs = 0; // blockedMs() when the latest successful renewal began
   #version = 0; // the highest ttl_version seen
   /** @type {Promise<unknown>} settles after all calls of setValue() so far */
   #changes = Promise.resolve();
@@ -32,32 +40,45 @@ class Lease {
   /**
    * @param {import('./waiter').Waiter} waiter
    * @param {import('./gateway').Response} grant
-   * @param {AbortSignal} parent also aborts the lease's signal
-   * @param {{releaseWithParent?: boolean}} [options]
+   * @param {Scope} parent also aborts the lease's signal
+   * @param {Scope} [renewalParent] ends the renewals without a release
    */
-  constructor(waiter, grant, parent, options = {}) {
+  constructor(waiter, grant, parent, renewalParent) {
     this.#waiter = waiter;
     this.#ttlMs = grant.body.ttl_ms;
     this.#stop = new Scope([parent]);
+    this.#renewal = new Scope([renewalParent]);
     this.name = waiter.name;
     this.token = BigInt(grant.body.token);
-    this.signal = this.#stop.signal;
-    this.ended = this.#ended.signal;
+    this.signal = this.#stop.toSignal();
+    Object.defineProperty(this, 'ended', ENDED_PROPERTY);
     Object.freeze(this);
+    this.#ended.onAbort(monitorEventLoop());
+    this.#blockedAtRenewalMs = blockedMs();
     this.#extend(grant);
     this.#watchClock();
     this.#keepRenewing();
-    if (options.releaseWithParent) {
-      // There is no caller to tell of a failure.
-      const forget = onAbort(parent, () => this.release().catch(() => {}));
-      onAbort(this.#renewal.signal, forget);
-    }
+    // close() waits for the holder's release.
+    waiter.cluster.track(new Promise(resolve => this.#renewal.onAbort(() => resolve(undefined))));
+  }
+
+  get ended() {
+    return this.#endedSignal ??= this.#ended.toSignal();
   }
 
   isValid() {
-    if (!this.ended.aborted && now() >= this.#validUntil)
-      this.#end(new LockdError('LOST', `${LOST_TEXT}: the lease could not be renewed in time`));
-    return !this.ended.aborted;
+    if (!this.#ended.aborted && now() >= this.#validUntil)
+      this.#end(new LockdError('LOST', `${LOST_TEXT}: ${this.#explainExpiry()}`));
+    return !this.#ended.aborted;
+  }
+
+  #explainExpiry() {
+    if (this.#renewal.aborted) return 'the lease was not renewed, because the client is closed';
+    const text = 'the lease could not be renewed in time';
+    const ms = blockedMs() - this.#blockedAtRenewalMs;
+    if (ms < this.#ttlMs / 5) return text;
+    return `${text}; the event loop was blocked for ${(ms / 1000).toFixed(1)} s since the last renewal; ` +
+      'raise ttlMs, or move synchronous work to a worker thread';
   }
 
   /** @param {LockdError} reason */
@@ -74,36 +95,54 @@ class Lease {
     if (body.recalled) this.#stop.abort(new LockdError('RECALLED', 'the lock was recalled'));
   }
 
-  async #watchClock() {
-    while (this.isValid()) await wait(this.#validUntil - now(), this.ended);
+  // The loss does not wait for pending I/O, because the holder's code could run first and would miss the signal.
+  #watchClock() {
+    if (!this.isValid()) return;
+    const forget = this.#ended.onAbort(at(this.#validUntil, () => {
+      forget();
+      this.#watchClock();
+    }, {ref: false}));
   }
 
   // Continues after the lock counts as lost. If the lease has survived, the next holder then does not start while this
   // one is still stopping.
   async #keepRenewing() {
-    const {signal} = this.#renewal;
     const hedgeDelayMs = hedgeDelayFor(this.#ttlMs);
-    for (let status; status !== 'RECALLED' && status !== 'NOT_HOLDER' && !signal.aborted;) {
-      await wait(Math.min(this.#ttlMs / 5, this.isValid() ? (this.#validUntil - now()) / 3 : Infinity), signal);
-      // A gateway can refuse the user by mistake, so only the cluster's verdict on the lease ends the attempts.
-      // keep_alive is safe because this package never shortens a TTL.
-      status = await this.#renew({keep_alive: true}, signal, {
-        hedgeDelayMs, maxBackoffMs: hedgeDelayMs / 4, persistent: true, isFinal: error => error.httpStatus === 409,
-      }).then(() => undefined, statusOf);
+    // A gateway can refuse the user by mistake, so only the cluster's verdict on the lease ends the attempts.
+    /** @type {Partial<import('./gateway').Request>} */
+    const policy =
+      {hedgeDelayMs, maxBackoffMs: hedgeDelayMs / 4, persistent: true, isFinal: error => error.httpStatus === 409};
+    for (let previous = now(); ;) {
+      const pauseMs =
+        Math.min(previous + this.#ttlMs / 5 - now(), this.isValid() ? (this.#validUntil - now()) / 3 : Infinity);
+      // An overdue renewal starts without a timer, because the next iteration of the event loop may be far away.
+      if (pauseMs > 0) await sleep(pauseMs, this.#renewal);
+      if (this.#renewal.aborted) return;
+      try {
+        // keep_alive is safe because this package never shortens a TTL.
+        previous = await this.#renew({keep_alive: true}, this.#renewal, policy);
+      } catch (error) {
+        if (statusOf(error) === 'RECALLED' || statusOf(error) === 'NOT_HOLDER') return;
+        previous = now();
+      }
     }
   }
 
   /**
-   * Sends a renewal or a change, and applies its result.
+   * Sends a renewal or a change, and applies its result. Resolves to the time at which it was sent.
    * @param {{value?: string, ttl_version?: number, keep_alive?: boolean}} change
-   * @param {AbortSignal} signal
+   * @param {Scope} scope
    * @param {Partial<import('./gateway').Request>} policy
    */
-  async #renew(change, signal, policy) {
+  async #renew(change, scope, policy) {
     const fields = {name: this.name, token: String(this.token), ...change};
-    const request = {...policy, path: 'lease/renew', fields, isAnswer: isGrant};
+    const request = {...policy, path: RENEW, fields, isAnswer: isGrant};
+    const blockedBeforeMs = blockedMs();
     try {
-      this.#extend(await this.#waiter.cluster.call(request, signal));
+      const response = await call(this.#waiter.cluster, request, scope);
+      this.#blockedAtRenewalMs = Math.max(this.#blockedAtRenewalMs, blockedBeforeMs);
+      this.#extend(response);
+      return response.sent;
     } catch (error) {
       if (statusOf(error) === 'RECALLED') this.#end(new LockdError('REVOKED', 'the lock was revoked'));
       if (statusOf(error) === 'NOT_HOLDER') this.#end(because('LOST', LOST_TEXT, error));
@@ -119,12 +158,12 @@ class Lease {
     checkText('value', value);
     checkOptions(options, CALL_OPTIONS);
     const earlier = this.#changes;
-    const change = within([this.ended, options.signal], Infinity, async signal => {
-      await wait(Infinity, signal, earlier);
+    const change = within([this.#ended, scopeOf(options.signal)], Infinity, async scope => {
+      await waitFor(earlier, Infinity, scope);
       try {
-        await this.#change(value, signal);
+        await this.#change(value, scope);
       } catch (error) {
-        throw signal.aborted ? signal.reason : error;
+        throw scope.aborted ? scope.reason : error;
       }
     });
     this.#changes = Promise.allSettled([earlier, change]).then(() => {});
@@ -133,20 +172,21 @@ class Lease {
 
   /**
    * @param {string} value
-   * @param {AbortSignal} signal
+   * @param {Scope} scope
    */
-  async #change(value, signal) {
+  async #change(value, scope) {
     const policy = {isFinal: (/** @type {LockdError} */ error) => isClientError(error) || error.status === 'TOO_OLD'};
     for (;;) {
-      this.isValid(); // aborts the signal if the timer is late
-      throwIfAborted(signal);
+      this.isValid(); // aborts the scope if the timer is late
+      scope.throwIfAborted();
       try {
-        return await this.#renew({value, ttl_version: this.#version}, signal, policy);
+        await this.#renew({value, ttl_version: this.#version}, scope, policy);
+        return;
       } catch (error) {
         if (statusOf(error) !== 'MISMATCH') throw error;
       }
       // A renewal has overtaken the change. Another one reports the current version.
-      await this.#renew({}, signal, policy);
+      await this.#renew({}, scope, policy);
     }
   }
 
@@ -168,16 +208,22 @@ class Lease {
   /** @param {number} cooldownMs */
   async #sendRelease(cooldownMs) {
     const waiter = this.#waiter;
-    const lost = this.isValid() ? undefined : this.ended.reason;
-    this.#end(new LockdError('RELEASED', 'the lease was released'));
+    const lost = this.isValid() ? undefined : /** @type {LockdError} */ (this.#ended.reason);
+    this.#end(RELEASED);
     this.#renewal.abort();
 
     const fields = {name: this.name, token: String(this.token), rest_ms: cooldownMs || undefined};
-    const {error, repeated} =
-      await waiter.cluster.cleanUp(fields, this.#ttlMs, lost ? CLEAN_UP_WAIT_MS : RELEASE_WAIT_MS);
-    // A late copy of the acquire would take the lock again.
-    if (waiter.mayArrive && codeOf(error) !== 'UNAVAILABLE') await waiter.withdraw(0);
+    /** @type {{error: unknown, repeated: boolean} | undefined} */
+    let result;
+    const sending = cleanUp(waiter.cluster, fields, Math.max(this.#ttlMs, cooldownMs), (error, repeated) => {
+      result = {error, repeated};
+      // A late copy of the acquire would take the lock again. An earlier withdrawal would skip the cooldown.
+      if (waiter.mayArrive && codeOf(error) !== 'UNAVAILABLE') waiter.withdraw();
+    });
+    await waitFor(waiter.cluster.track(sending), lost ? CLEAN_UP_WAIT_MS : RELEASE_WAIT_MS);
     if (lost) throw lost.code === 'LOST' ? lost : because('LOST', LOST_TEXT, lost);
+    if (!result) throw new LockdError('UNAVAILABLE', 'no gateway served the request');
+    const {error, repeated} = result;
     if (statusOf(error) === 'NOT_HOLDER') {
       if (!repeated) throw because('LOST', LOST_TEXT, error);
     } else if (error) {
@@ -185,5 +231,8 @@ class Lease {
     }
   }
 }
+
+// Each lease has the getter as its own property, so that {...lease} copies it.
+const ENDED_PROPERTY = {...Object.getOwnPropertyDescriptor(Lease.prototype, 'ended'), enumerable: true};
 
 module.exports = {Lease};

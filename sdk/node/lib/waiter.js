@@ -2,18 +2,22 @@
 /* eslint-env node */
 'use strict';
 const {randomUUID} = require('node:crypto');
-const {throwIfAborted, wait, within} = require('./cancellation');
+const {sleep, waitFor, within} = require('./cancellation');
+const {cleanUp} = require('./clean_up');
 const {now} = require('./clock');
 const {LockdError, because, codeOf, statusOf} = require('./error');
-const {MIN_BACKOFF_MS, hedgeDelayFor} = require('./failover');
+const {SHORT_POLL_MS, call, hedgeDelayFor} = require('./failover');
+const {MIN_BACKOFF_MS} = require('./failures');
+const {ACQUIRE} = require('./gateway');
+
+/** @typedef {import('./cancellation').Scope} Scope */
 
 const DEFAULT_TTL_MS = 10000;
 // The cluster keeps the queue position of a silent waiter for this time or the TTL, whichever is shorter.
 const QUEUE_TTL_MS = 10000;
-// A limited wait allows this long for a response that is on its way, and lasts long enough for one failover.
+// A limited wait allows this long for a response that is on its way. Any call lasts long enough for a failover.
 const WAIT_GRACE_MS = 500;
-const MIN_WAIT_MS = 1500;
-const TRY_TIMEOUT_MS = 3000;
+const MIN_CALL_MS = 5000;
 const CLEAN_UP_WAIT_MS = 500; // for a withdrawal, or the release of a lost lease
 
 const TIMEOUT_TEXT = 'the wait ended before the lock was granted';
@@ -28,7 +32,7 @@ const whole = ms => ms === undefined ? undefined : Math.ceil(ms);
 /** A request for a lock. */
 class Waiter {
   /**
-   * @param {import('./failover').Cluster} cluster
+   * @param {import('./cluster').Cluster} cluster
    * @param {string} name
    * @param {import('../index').LockOptions} options
    */
@@ -54,26 +58,25 @@ class Waiter {
 
   /**
    * Resolves to the grant.
-   * @param {AbortSignal} signal
+   * @param {Scope} scope
    */
-  acquire(signal) {
-    const limitMs = this.waitMs === 0 ? TRY_TIMEOUT_MS : Math.max(this.waitMs, MIN_WAIT_MS) + WAIT_GRACE_MS;
-    return within([signal], limitMs, async limited => {
+  acquire(scope) {
+    return within([scope], Math.max(this.waitMs + WAIT_GRACE_MS, MIN_CALL_MS), async limited => {
       for (;;) {
         try {
           const grant = await this.poll(limited);
-          throwIfAborted(signal);
+          scope.throwIfAborted();
           return grant;
         } catch (error) {
-          if (this.mayBeQueued) await this.withdraw(CLEAN_UP_WAIT_MS);
-          throwIfAborted(signal);
+          if (this.mayBeQueued) await waitFor(this.withdraw(), CLEAN_UP_WAIT_MS);
+          scope.throwIfAborted();
           const status = statusOf(error);
           if (codeOf(error) === 'UNAVAILABLE') throw this.waitMs > 0 ? because('TIMEOUT', TIMEOUT_TEXT, error) : error;
           if (status === 'HELD' || status === 'RESTING') throw because('HELD', 'the lock is not available', error);
           if (status !== 'CANCELLED' && status !== 'RECALLED') throw error;
           // The request has lost its position or its grant, for example while this process was paused.
           this.cluster.report(error);
-          await wait(MIN_BACKOFF_MS, limited);
+          await sleep(MIN_BACKOFF_MS, limited);
         }
       }
     });
@@ -81,22 +84,21 @@ class Waiter {
 
   /**
    * Queues with a new ID, and polls until it has a grant.
-   * @param {AbortSignal} signal
+   * @param {Scope} scope
    */
-  async poll(signal) {
+  async poll(scope) {
     this.id = randomUUID();
     this.mayBeQueued = this.mayArrive = false;
     const hedgeDelayMs = hedgeDelayFor(this.expectedTtlMs);
-    // The first poll is short, so that a frozen gateway delays the grant of a free lock only briefly. The others leave
-    // time for a failover before the queue position expires.
-    for (let pollMs = hedgeDelayMs / 4; ; pollMs = Math.min(this.expectedTtlMs, QUEUE_TTL_MS) / 3) {
+    // The later polls leave time for a failover before the queue position expires.
+    for (let pollMs = SHORT_POLL_MS; ; pollMs = Math.min(this.expectedTtlMs, QUEUE_TTL_MS) / 3) {
       const waitMs = this.waitMs === 0 ? 0 : Math.ceil(Math.max(Math.min(pollMs, this.end - now()), 1));
-      const response = await this.send(waitMs, hedgeDelayMs, signal);
+      const response = await this.send(waitMs, hedgeDelayMs, scope);
       const {body, sent} = response;
       this.mayBeQueued = true;
       if (!body.held) {
         if (this.waitMs > 0 && now() >= this.end) throw new LockdError('TIMEOUT', TIMEOUT_TEXT);
-        if (now() < sent + MIN_BACKOFF_MS) await wait(Math.min(waitMs, MIN_BACKOFF_MS), signal);
+        if (now() < sent + Math.min(waitMs, SHORT_POLL_MS)) await sleep(Math.min(waitMs, MIN_BACKOFF_MS), scope);
         continue;
       }
       const marginMs = this.marginMs(body.ttl_ms);
@@ -111,22 +113,21 @@ class Waiter {
   /**
    * @param {number} waitMs
    * @param {number} hedgeDelayMs
-   * @param {AbortSignal} signal
+   * @param {Scope} scope
    */
-  async send(waitMs, hedgeDelayMs, signal) {
+  async send(waitMs, hedgeDelayMs, scope) {
     const {ttlMs, value, label, lockDelayMs, maxHoldMs, failInCooldown} = this.options;
     const fields = {
-      name: this.name, request_id: this.id, wait_ms: waitMs, ttl_ms: whole(ttlMs), value: value || undefined,
-      label: label || undefined, delay_ms: whole(lockDelayMs), hold_ms: whole(maxHoldMs),
-      unless_resting: failInCooldown,
+      name: this.name, request_id: this.id, ttl_ms: whole(ttlMs), value: value || undefined, label: label || undefined,
+      delay_ms: whole(lockDelayMs), hold_ms: whole(maxHoldMs), unless_resting: failInCooldown,
     };
     /** @type {import('./gateway').Request} */
     const request = {
-      path: 'lease/acquire', fields, waitMs, hedgeDelayMs, isAnswer: body => body.held === false || isGrant(body),
+      path: ACQUIRE, fields, waitMs, hedgeDelayMs, isAnswer: body => body.held === false || isGrant(body),
     };
     let answers = 1;
     try {
-      return await this.cluster.call(request, signal);
+      return await call(this.cluster, request, scope);
     } catch (error) {
       if (codeOf(error) === 'UNAVAILABLE') answers = 0;
       throw error;
@@ -138,10 +139,9 @@ class Waiter {
   /**
    * Removes the request from the queue or releases its grant, and makes the cluster refuse late copies. After a
    * failure, the request expires.
-   * @param {number} waitMs
    */
-  withdraw(waitMs) {
-    return this.cluster.cleanUp({name: this.name, request_id: this.id}, this.expectedTtlMs, waitMs);
+  withdraw() {
+    return this.cluster.track(cleanUp(this.cluster, {name: this.name, request_id: this.id}, this.expectedTtlMs));
   }
 }
 

@@ -8,23 +8,33 @@ const {createInterface} = require('node:readline');
 const {Client, LockdError} = require('../../../sdk/node');
 
 const [id, addresses, form, name, ...parameters] = process.argv.slice(2);
-const {CONFORMANCE_CA, CONFORMANCE_TOKEN} = process.env;
+const {CONFORMANCE_CA, CONFORMANCE_LOG, CONFORMANCE_STAY, CONFORMANCE_TOKEN} = process.env;
 const cancellation = new AbortController();
 const commands = [];
 const arrivals = new EventEmitter();
 
 const say = text => writeSync(1, `${id} ${text}\n`);
 
+async function nextCommand() {
+  if (commands.length === 0) await once(arrivals, 'command');
+  return commands.shift();
+}
+
+const release = (lease, cooldownMs) => lease.release({cooldownMs})
+  .then(() => 'released', error => error.code === 'UNAVAILABLE' ? 'unconfirmed' : `refused ${error.message}`);
+
 async function work(lease) {
   const {signal} = lease;
-  const reason = () => signal.reason instanceof LockdError ? signal.reason.code.toLowerCase() : 'cancelled';
-  const report = () => say(`signal ${reason()}`);
+  const report = () => {
+    const code = signal.reason instanceof LockdError ? signal.reason.code : 'CLOSED';
+    if (code !== 'RELEASED') say(`signal ${code === 'CLOSED' ? 'cancelled' : code.toLowerCase()}`);
+  };
   say(`started ${lease.token}`);
   if (signal.aborted) report();
   signal.addEventListener('abort', report);
   for (let line; line !== 'finish';) {
-    if (commands.length === 0) await once(arrivals, 'command');
-    line = commands.shift();
+    line = await nextCommand();
+    if (line.startsWith('release ')) say(await release(lease, Number(line.slice(8))));
     if (line === 'check') say(`valid ${lease.isValid() ? 'yes' : 'no'}`);
     if (line.startsWith('value '))
       say(await lease.setValue(line.slice(6)).then(() => 'changed', error => `unchanged ${error.message}`));
@@ -33,8 +43,23 @@ async function work(lease) {
   say('returned');
 }
 
+async function holdWithoutForm(client, options) {
+  const lease = await client.acquire(name, options);
+  await work(lease);
+  await lease.release();
+}
+
+async function burst(client, options, locks, calls) {
+  const finished = nextCommand();
+  let started = 0;
+  await Promise.all(Array.from({length: calls}, (_, i) => client.withLock(`${name}/${i % locks}`, options, () => {
+    if (++started === locks) say('holding');
+    return finished;
+  })));
+}
+
 function resultOf(error) {
-  if (error.name === 'AbortError') return 'cancelled';
+  if (error.name === 'AbortError' || error.code === 'CLOSED') return 'cancelled';
   if (error.code === 'LOST') return 'lost';
   return ['TIMEOUT', 'HELD', 'UNAVAILABLE'].includes(error.code) ? 'timeout' : `error ${error.message}`;
 }
@@ -52,9 +77,11 @@ async function main() {
     gateways: addresses.split(','),
     bearerToken: CONFORMANCE_TOKEN,
     tls: CONFORMANCE_CA ? {ca: readFileSync(CONFORMANCE_CA)} : undefined,
+    onError: CONFORMANCE_LOG ? undefined : () => {},
   });
   createInterface({input: process.stdin}).on('close', () => process.exit(0)).on('line', line => {
     if (line === 'cancel') return cancellation.abort();
+    if (line === 'close') return client.close().then(() => say('closed'));
     commands.push(line);
     arrivals.emit('command');
   });
@@ -67,9 +94,15 @@ async function main() {
       await done(client.withLock(name, options, work));
   } else if (form === 'lead') {
     await done(client.lead(name, {ttlMs: Number(parameters[0]), value: parameters[1], signal}, work));
+  } else if (form === 'acquire') {
+    await done(holdWithoutForm(client, {ttlMs: Number(parameters[0]), signal}));
+  } else if (form === 'burst') {
+    const [ttlMs, locks, calls] = parameters.map(Number);
+    await done(burst(client, {ttlMs, signal}, locks, calls));
   } else {
     await done(observe(client, signal));
   }
+  if (CONFORMANCE_STAY) return;
   await client.close();
   process.stdin.unref(); // the process must exit by itself
 }

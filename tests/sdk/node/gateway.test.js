@@ -1,17 +1,45 @@
 // SPDX-License-Identifier: Apache-2.0
-// Tests against the real gateways that node.sh starts.
+// The calls of a client and of a lease.
 /* eslint-env node */
 'use strict';
 const assert = require('node:assert/strict');
-const {readFileSync} = require('node:fs');
+const {getEventListeners, once} = require('node:events');
+const http = require('node:http');
 const {test} = require('node:test');
-const {Client} = require('lockd');
-const {aborted} = require('./mock_gateway');
+const {setTimeout: sleep} = require('node:timers/promises');
+const {Client, LockdError} = require('lockd');
+const {DAY_MS, connect, eventually, port, startRelay} = require('./harness');
 
-const {LOCKD_GATEWAYS, LOCKD_BEARER_TOKEN, TEST_CERTIFICATES, TEST_HTTPS_GATEWAY} = process.env;
-const client = new Client({gateways: LOCKD_GATEWAYS.split(','), bearerToken: LOCKD_BEARER_TOKEN});
-const DAY_MS = 86400000;
+const client = connect();
+const aborted = signal => signal.aborted || once(signal, 'abort');
 const LONGEST_MS = 31 * DAY_MS - 1;
+
+test('import and require load the same classes', async () => {
+  const module = await import('lockd');
+  assert.deepEqual([module.Client, module.LockdError], [Client, LockdError]);
+});
+
+test('an invalid configuration is rejected without showing a secret', () => {
+  const urls = ['', '127.0.0.1:7680', 'ftp://127.0.0.1', 'http://u:secret@127.0.0.1', 'http://127.0.0.1?a'];
+  for (const options of [...urls.map(url => ({gateways: [url]})), {bearerToken: 'secret\n'}, {gateway: 'a'}, null])
+    assert.throws(() => new Client(options), error => error instanceof TypeError && !/secret/.test(error.message));
+  assert.throws(() => new Client({gateways: 'http://127.0.0.1'}), {name: 'TypeError', message: /must be an array/});
+});
+
+test('invalid arguments send nothing', async t => {
+  const requests = [];
+  const client = connect({gateways: [await startRelay(t, {admits: request => requests.push(request)})]});
+  for (const options of [{ttl: 5000}, {ttlMs: '5000'}, {waitMs: NaN}, {signal: {}}, {value: null}])
+    await assert.rejects(client.acquire('a', options), TypeError);
+  for (const options of [{ttlMs: Infinity}, {marginMs: -1}, {ttlMs: 60000, marginMs: 31000}])
+    await assert.rejects(client.acquire('a', options), RangeError);
+  await assert.rejects(client.withLock('a', {}), TypeError);
+  await assert.rejects(client.leader('\ud800'), TypeError);
+  await assert.rejects(client.acquire('a', {signal: AbortSignal.abort()}), {name: 'AbortError'});
+  await client.close();
+  await assert.rejects(client.acquire('a'), {code: 'CLOSED'});
+  assert.deepEqual(requests, []);
+});
 
 test('the largest request', async () => {
   const name = '𝄞+%& "\\<é\u2028'.repeat(32);
@@ -36,7 +64,7 @@ test('the largest request', async () => {
   assert(lease.isValid());
   await lease.release({cooldownMs: LONGEST_MS});
   await lease.release();
-  assert.equal(lease.signal.reason.code, 'RELEASED');
+  assert.deepEqual([lease.signal.reason.code, {...lease}.ended.reason.code], ['RELEASED', 'RELEASED']);
   assert.equal(await client.leader(name), null);
   await assert.rejects(client.acquire(name, {failInCooldown: true}), {code: 'HELD', status: 'RESTING'});
 });
@@ -63,15 +91,40 @@ test('one client serves many calls', async () => {
   })));
 });
 
-test('gateways as a string', () => {
-  assert.throws(() => new Client({gateways: LOCKD_GATEWAYS}), {name: 'TypeError', message: /must be an array/});
+test('changes of the value apply in the order of the calls', () => client.withLock('ordered', async lease => {
+  await Promise.all(['first', 'second', 'third'].map(value => lease.setValue(value)));
+  assert.equal((await client.leader('ordered')).value, 'third');
+}));
+
+test('an exception releases the lock', async () => {
+  await assert.rejects(client.withLock('thrown', {ttlMs: DAY_MS}, () => assert.fail('failure')), {message: 'failure'});
+  await eventually(async () => await client.leader('thrown') === null);
 });
 
-test('certificates', async () => {
-  const [ca, cert, key] = ['ca.crt', 'user.crt', 'user.key'].map(file => readFileSync(`${TEST_CERTIFICATES}/${file}`));
-  const connect = tls => new Client({gateways: [TEST_HTTPS_GATEWAY], tls});
-  await assert.rejects(connect().lead('tls', assert.fail), {code: 'REFUSED', message: /certificate/});
-  await assert.rejects(connect({ca}).lead('tls', assert.fail), {code: 'REFUSED', httpStatus: 403});
-  const certified = connect({ca, cert, key});
-  assert.equal((await certified.withLock('tls', {ttlMs: DAY_MS}, () => certified.leader('tls'))).owner, 'certified');
+test('the release of an ended lease is a loss', async () => {
+  const releaseElsewhere = ({name, token}) => new Promise((resolve, reject) => {
+    const headers = {'Authorization': `Bearer ${process.env.LOCKD_BEARER_TOKEN}`, 'Content-Type': 'application/json'};
+    http.request(`http://127.0.0.1:${port}/v1/lease/release`, {method: 'POST', headers}, response =>
+      response.resume().on('end', resolve)).on('error', reject).end(JSON.stringify({name, token: String(token)}));
+  });
+  // A release that was slow enough to be repeated cannot tell.
+  await eventually(() => client.withLock('ended', releaseElsewhere).catch(error => error.code === 'LOST'));
 });
+
+test('lead continues only after cancellation', async () => {
+  const terms = [() => {}, signal => sleep(1, null, {signal}), signal => signal.throwIfAborted(), () => JSON.parse('')];
+  await assert.rejects(client.lead('terms', {maxHoldMs: 1}, async ({signal}) => {
+    await aborted(signal);
+    return terms.shift()(signal);
+  }), SyntaxError);
+  assert.equal(terms.length, 0);
+});
+
+test('many waits share a signal', () => client.withLock('shared', {ttlMs: DAY_MS}, async () => {
+  const controller = new AbortController();
+  const {signal} = controller;
+  const waits = Promise.allSettled(Array.from({length: 100}, () => client.acquire('shared', {signal})));
+  assert.equal(getEventListeners(signal, 'abort').length, 1);
+  controller.abort('enough');
+  assert((await waits).every(({reason}) => reason === 'enough'));
+}));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Must compile: the declarations accept correct calls and reject wrong ones.
-import {Client, Lease, LockdError} from '../../../sdk/node';
+import {Client, Lease, LockdError, LockOptions, Work} from '../../../sdk/node';
 
 export async function use(signal: AbortSignal, bearerToken: string | undefined): Promise<void> {
   const client = new Client({gateways: ['https://127.0.0.1'], bearerToken, tls: {ca: new Uint8Array()}});
@@ -17,3 +17,14 @@ export async function use(signal: AbortSignal, bearerToken: string | undefined):
   // @ts-expect-error: a campaign has no maximum wait
   await client.lead('a', {waitMs: 1}, () => {});
 }
+
+// A unit test can substitute plain objects.
+const {signal} = new AbortController();
+const lease: Lease =
+  {name: 'a', token: 7n, signal, ended: signal, isValid: () => true, async setValue() {}, async release() {}};
+const withLock = async <T>(_: string, second: LockOptions | Work<T> | undefined, third?: Work<T>) =>
+  (third ?? second as Work<T>)(lease);
+export const substitute: Client = {
+  withLock, lead: withLock, acquire: async () => lease, tryAcquire: async () => null, leader: async () => null,
+  async* observe() {}, async close() {},
+};

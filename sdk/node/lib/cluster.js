@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+/* eslint-env node */
+'use strict';
+const {createSecureContext} = require('node:tls');
+const {checkOptions} = require('./arguments');
+const {Scope, waitFor} = require('./cancellation');
+const {now} = require('./clock');
+const {LockdError} = require('./error');
+const {Gateway} = require('./gateway');
+const {Targets} = require('./targets');
+const {Window} = require('./window');
+
+const DEFAULT_GATEWAY = 'http://127.0.0.1:7680';
+const CLOSE_TIMEOUT_MS = 2000;
+const LOG_INTERVAL_MS = 10000;
+
+/**
+ * @param {string} text
+ * @param {number} index
+ */
+function parseGateway(text, index) {
+  let url;
+  try {
+    url = new URL(text);
+  } catch {
+    // The message below omits the URL, which may contain a password.
+  }
+  if (url && /^https?:$/.test(url.protocol) && !url.username && !url.password && !/[?#]/.test(text)) return url;
+  throw new TypeError(`gateway ${index + 1} is invalid; use the form http[s]://HOST[:PORT][/PATH]`);
+}
+
+/** @param {import('../index').ClientOptions} options */
+function createGateways({gateways = [], bearerToken, tls, agent}) {
+  if (/\p{Cc}/u.test(bearerToken ?? ''))
+    throw new TypeError('the bearer token contains a control character; remove any trailing newline');
+  if (agent && !('addRequest' in agent)) throw new TypeError('agent must be an http.Agent or an https.Agent');
+  if (agent && tls) throw new TypeError('tls does not apply to an agent; pass the TLS options to the agent instead');
+  // The header carries the token's bytes in UTF-8, as in the user file.
+  const header = bearerToken && Buffer.from(bearerToken).toString('latin1');
+  const secureContext = tls && createSecureContext(/** @type {import('node:tls').SecureContextOptions} */ (tls));
+  const tlsOptions = {secureContext, servername: tls?.servername};
+  return (gateways.length > 0 ? gateways : [DEFAULT_GATEWAY]).map(parseGateway)
+    .map(url => new Gateway(url, header, tlsOptions, /** @type {import('node:http').Agent | undefined} */ (agent)));
+}
+
+/** The state that all calls and leases of a client share. */
+class Cluster {
+  /** @param {import('../index').ClientOptions} options */
+  constructor(options) {
+    checkOptions(options,
+      {gateways: 'array', bearerToken: 'string', tls: 'object', agent: 'object', onError: 'function'});
+    this.targets = new Targets(createGateways(options));
+    this.windows = {acquire: new Window(), renew: new Window(), release: new Window()};
+    this.onError = options.onError;
+    this.nextLog = -Infinity;
+    this.closing = new Scope(); // aborted when close() begins
+    this.background = new Scope(); // aborted when close() ends
+    /** @type {Set<Promise<unknown>>} operations that close() waits for */
+    this.pending = new Set();
+    /** @type {Set<Promise<unknown>>} the running rounds of cleanUp(), except for first ones */
+    this.retries = new Set();
+  }
+
+  /**
+   * Makes close() wait for the promise.
+   * @template T
+   * @param {Promise<T>} promise
+   */
+  track(promise) {
+    const forget = () => this.pending.delete(promise);
+    this.pending.add(promise);
+    promise.then(forget, forget);
+    return promise;
+  }
+
+  async close() {
+    this.closing.abort(new LockdError('CLOSED', 'the client is closed'));
+    const limit = new Scope([], CLOSE_TIMEOUT_MS);
+    while (this.pending.size > 0 && !limit.aborted) await waitFor(Promise.allSettled(this.pending), Infinity, limit);
+    limit.abort();
+    this.background.abort();
+    for (const gateway of this.targets.gateways) gateway.closeIdleConnections();
+  }
+
+  /** @param {any} error */
+  report(error) {
+    const {onError} = this;
+    if (onError) {
+      queueMicrotask(() => onError(error)); // an exception of the callback must not interrupt a renewal
+    } else if (now() >= this.nextLog) {
+      this.nextLog = now() + LOG_INTERVAL_MS;
+      console.error(`lockd: ${error.message}`);
+    }
+  }
+}
+
+module.exports = {Cluster};

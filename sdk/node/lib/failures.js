@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+/* eslint-env node */
+'use strict';
+const {LockdError, because} = require('./error');
+
+const MIN_BACKOFF_MS = 50;
+const MAX_BACKOFF_MS = 1000;
+
+/** @param {LockdError} error */
+const isClientError = ({httpStatus = 500}) => httpStatus < 500 && httpStatus !== 408 && httpStatus !== 429;
+
+/**
+ * Whether the error shows a wrong URL, certificate or agent, as opposed to an outage.
+ * @param {any} error
+ */
+function isMisconfiguration(error) {
+  if (error instanceof LockdError) return isClientError(error);
+  return /CERT|UNABLE_TO_VERIFY|UNKNOWN_CA|INVALID_CA|INVALID_PURPOSE|CRL|ERR_INVALID_PROTOCOL/.test(error.code) ||
+    /wrong version number|alert .*(certificate|unknown ca)/.test(error.message);
+}
+
+/** The consecutive failed attempts of one request. */
+class Failures {
+  /**
+   * @param {import('./cluster').Cluster} cluster
+   * @param {import('./gateway').Request} request
+   */
+  constructor(cluster, request) {
+    this.cluster = cluster;
+    this.request = request;
+    this.count = 0;
+    /** @type {LockdError | undefined} */
+    this.last = undefined;
+    /** @type {Set<import('./gateway').Gateway>} */
+    this.misconfigured = new Set();
+  }
+
+  /**
+   * Returns true if further attempts are futile. Unless the error is the cluster's answer, it reports the failure and
+   * directs other requests away from the target.
+   * @param {import('./targets').Target} target
+   * @param {unknown} error
+   */
+  add(target, error) {
+    const {cluster, request, misconfigured} = this;
+    const {targets} = cluster;
+    const {gateway, address} = target;
+    const isFinal = error instanceof LockdError && error.status !== undefined &&
+      (request.isFinal ?? isClientError)(error);
+    const operation = `${request.path} of ${JSON.stringify(request.fields.name)}`;
+    const failure = because(isFinal || isMisconfiguration(error) ? 'REFUSED' : 'UNAVAILABLE',
+      `${operation} through ${gateway.url}${address ? ` (${address})` : ''}`, error);
+    if (isFinal) {
+      targets.preferred = target;
+      this.last = failure;
+      return true;
+    }
+    this.count++;
+    targets.avoid(target);
+    cluster.report(failure);
+    // Only the URL decides, because a name such as localhost can have an address at which nothing ever listens.
+    if (!address && failure.code === 'REFUSED') misconfigured.add(gateway);
+    else if (!address) misconfigured.delete(gateway);
+    if (!address || !misconfigured.has(gateway)) this.last = failure;
+    return !request.persistent && misconfigured.size === targets.gateways.length && this.count >= targets.all().length;
+  }
+
+  /** The pause before the next attempt. There is one only after each round through the targets. */
+  backoffMs() {
+    const rounds = this.count / this.cluster.targets.all().length;
+    if (!Number.isInteger(rounds)) return 0;
+    const pauseMs = Math.min(MIN_BACKOFF_MS * 2 ** (rounds - 1), this.request.maxBackoffMs ?? MAX_BACKOFF_MS);
+    return pauseMs * (1 + Math.random()) / 2;
+  }
+}
+
+module.exports = {Failures, MIN_BACKOFF_MS, isClientError};

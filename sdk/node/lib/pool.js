@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+/* eslint-env node */
+'use strict';
+
+const IDLE_TIMEOUT_MS = 30000; // lockd-web closes idle connections after 45 s
+
+/** Connections to one gateway. */
+class Pool {
+  /**
+   * @param {typeof import('node:http') | typeof import('node:https')} protocol
+   * @param {import('node:https').AgentOptions} options
+   */
+  constructor(protocol, options) {
+    // Without a connection limit, no request waits for the connection of another.
+    this.agent = new protocol.Agent({...options, keepAlive: true, maxFreeSockets: Infinity, timeout: IDLE_TIMEOUT_MS});
+    this.answered = -Infinity; // when the latest response arrived
+  }
+
+  /** @param {string} host */
+  hasIdle(host) {
+    return Object.keys(this.agent.freeSockets).some(name => name.startsWith(`${host}:`));
+  }
+
+  closeIdle() {
+    for (const socket of Object.values(this.agent.freeSockets).flat()) socket?.destroy();
+  }
+
+  /**
+   * Closes the idle connections unless a response has arrived since the time. A network fault may have broken all of
+   * them, but those of a gateway that is merely busy must stay, because new ones would add to its load.
+   * @param {number} since
+   */
+  closeIfSilent(since) {
+    if (this.answered < since) this.closeIdle();
+  }
+}
+
+module.exports = {Pool};

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+/* eslint-env node */
+'use strict';
+const {onTimeout} = require('./clock');
+
+const WINDOW_SIZE = 32;
+const WINDOW_MS = 250;
+
+/** @typedef {() => Promise<unknown> | undefined} Send sends a request, unless it is no longer needed */
+
+/**
+ * Limits the unanswered requests of one kind, so that a burst reuses a few connections instead of opening one for each
+ * request. A request also leaves after WINDOW_MS, so that a stalled gateway or Raft group delays others only briefly.
+ */
+class Window {
+  constructor() {
+    this.free = WINDOW_SIZE;
+    /** @type {Set<Send>} in the order of arrival */
+    this.queue = new Set();
+  }
+
+  /** @param {Send} send is called when the window has room */
+  enter(send) {
+    if (this.free > 0 && this.queue.size === 0) this.admit(send);
+    else this.queue.add(send);
+  }
+
+  /** @param {Send} send */
+  admit(send) {
+    const answer = send();
+    if (!answer) return;
+    let inside = true;
+    const leave = () => {
+      if (!inside) return;
+      inside = false;
+      cancelTimer();
+      this.free++;
+      // Runs after all promise callbacks, so that a waiter's next poll gets the connection that has become idle.
+      if (this.queue.size > 0) process.nextTick(() => this.admitQueued());
+    };
+    const cancelTimer = onTimeout(WINDOW_MS, leave);
+    this.free--;
+    answer.then(leave, leave);
+  }
+
+  admitQueued() {
+    for (const send of this.queue) {
+      if (this.free === 0) return;
+      this.queue.delete(send);
+      this.admit(send);
+    }
+  }
+}
+
+module.exports = {Window};

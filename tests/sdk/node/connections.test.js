@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+// Certificates, agents, name lookups, and the exit of the process.
+/* eslint-env node */
+'use strict';
+const assert = require('node:assert/strict');
+const {execFile, execFileSync} = require('node:child_process');
+const dns = require('node:dns');
+const fs = require('node:fs');
+const http = require('node:http');
+const https = require('node:https');
+const {test} = require('node:test');
+const {promisify} = require('node:util');
+const {DAY_MS, PATIENCE_MS, connect, port, startRelay} = require('./harness');
+
+const {TEST_CERTIFICATES, TEST_HTTPS_GATEWAY} = process.env;
+const [ca, cert, key] = ['ca.crt', 'user.crt', 'user.key'].map(file => fs.readFileSync(`${TEST_CERTIFICATES}/${file}`));
+const connectWithTls = options => connect({gateways: [TEST_HTTPS_GATEWAY], bearerToken: undefined, ...options});
+const ownerOfLock = client => client.withLock('tls', {ttlMs: DAY_MS}, async () => (await client.leader('tls')).owner);
+
+test('certificates', async () => {
+  await assert.rejects(connectWithTls().lead('tls', assert.fail), {code: 'REFUSED', message: /certificate/});
+  await assert.rejects(connectWithTls({tls: {ca}}).lead('tls', assert.fail), {code: 'REFUSED', httpStatus: 403});
+  assert.equal(await ownerOfLock(connectWithTls({tls: {ca, cert, key}})), 'certified');
+});
+
+test('the user supplies an agent', async () => {
+  const agent = new https.Agent({keepAlive: true, ca, cert, key});
+  const client = connectWithTls({agent});
+  assert.equal(await ownerOfLock(client), 'certified');
+  await client.close();
+  assert(Object.values(agent.freeSockets).flat().some(socket => !socket.destroyed));
+  await assert.rejects(connectWithTls({agent: new http.Agent()}).acquire('tls'), {code: 'REFUSED', message: /https/});
+  for (const options of [{agent, tls: {ca}}, {agent: {}}]) assert.throws(() => connectWithTls(options), TypeError);
+});
+
+test('a new connection does not need the thread pool', async () => {
+  const lease = await connect({gateways: [`http://localhost:${port}`]}).acquire('pool', {ttlMs: DAY_MS});
+  execFileSync('mkfifo', ['fifo']);
+  const threads = Number(process.env.UV_THREADPOOL_SIZE ?? 4);
+  const opening = Array.from({length: threads}, () => fs.promises.open('fifo', 'r'));
+  try {
+    await lease.setValue('renewed', {signal: AbortSignal.timeout(PATIENCE_MS)});
+  } finally {
+    const writer = fs.openSync('fifo', 'w');
+    for (const reader of await Promise.all(opening)) await reader.close();
+    fs.closeSync(writer);
+    fs.rmSync('fifo');
+    await lease.release();
+  }
+});
+
+test('a failed lookup is repeated once a second', async t => {
+  const times = [];
+  t.mock.method(dns, 'lookup', (name, options, callback) => {
+    const error = times.push(performance.now()) === 1 ? new Error('no such name') : null;
+    setImmediate(callback, error, [{address: '127.0.0.1', family: 4}]);
+  });
+  const errors = [];
+  const client = connect({gateways: [`http://localhost:${port}`], onError: error => errors.push(error.message)});
+  assert.equal(await client.withLock('lookup', {ttlMs: DAY_MS, waitMs: PATIENCE_MS}, () => 7), 7);
+  assert.match(errors.join(), /no such name/);
+  assert(times[1] - times[0] >= 1000, `lookups at ${times}`);
+});
+
+test('background work does not keep the process alive', async t => {
+  const url = await startRelay(t, {admits: request => !/lease\/release|"silent"/.test(request)});
+  const programs = [
+    'await Promise.allSettled([100, 5700].map(waitMs => client.acquire("silent", {waitMs, ttlMs})))',
+    'await client.acquire("silent", {waitMs: 100, ttlMs}).catch(() => client.close())',
+    'await (await client.acquire("cooldown", {ttlMs})).release({cooldownMs: ttlMs}).catch(() => {})',
+    'await client.acquire("unreleased", {ttlMs}); await client.close()',
+  ];
+  await Promise.all(programs.map(async program => {
+    const {stdout, stderr} = await promisify(execFile)(process.execPath, ['-e', `
+      const client = require('./harness').connect({gateways: ['${url}']}), ttlMs = ${DAY_MS};
+      (async () => { ${program}; console.log('finished'); })();
+    `], {timeout: PATIENCE_MS});
+    assert.deepEqual([stdout, stderr], ['finished\n', ''], program);
+  }));
+});
