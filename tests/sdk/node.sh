@@ -4,18 +4,35 @@
 # tests in node/.
 . "$(dirname "$0")/go_node.bash"
 source=$(realpath "$2")
-require node npm
+require git node npm
 package_begin "$1" "$source" node
 export npm_config_cache=$folder/npm npm_config_offline=true npm_config_audit=false npm_config_update_notifier=false
 
-expect_blocks 3
-echo '{"private": true}' >package.json
-expect_exit 0 sh -ec "$(readme_block sh 1)"
+version=$3
+
+# verify_installation BLOCK DIRECTORY: runs a command of the README, which installs the package's files in the directory.
+verify_installation() {
+	rm -rf node_modules package-lock.json
+	echo '{"private": true}' >package.json
+	expect_exit 0 sh -ec "$(readme_block sh "$1")"
+	[ "$(node -p 'require("lockd/package.json").version')" = "$version" ] ||
+		fail "command $1 installs a package.json without the version $version"
+	for file in index.d.ts README.md LICENSE; do [ -s "$2/$file" ] || fail "$file is not installed"; done
+	[ ! -e node_modules/lockd/CMakeLists.txt ] || fail "command $1 installs the whole repository"
+	expect_exit 0 node -e 'new (require("lockd").Client)()'
+}
+
+expect_blocks 6
+cp "$source"/{package.json,CMakeLists.txt} ../lockd
+publish_repository "$folder/lockd"
+verify_installation 3 node_modules/lockd
+verify_installation 2 node_modules/lockd/sdk/node
 rm -r ../lockd/sdk/node/lib # only the installed copy may be used
-[ "$(node -p 'require("lockd/package.json").version')" = "$3" ] || fail "package.json does not have the version $3"
-for file in index.d.ts README.md LICENSE; do [ -s node_modules/lockd/$file ] || fail "$file is not installed"; done
 readme_block js 1 >lock.mjs
 readme_block js 2 >lead.mjs
+readme_block js 3 >unit.mjs
+expect_exit 0 node unit.mjs
+verify_first_run "$(readme_block sh 1)" node lock.mjs
 verify_lock_example node lock.mjs
 verify_lead_example node lead.mjs
 
