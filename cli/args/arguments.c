@@ -6,6 +6,7 @@
 #include "api/duration.h"
 #include "cli/base/duration.h"
 #include "cli/base/report.h"
+#include "cli/base/stop_signal.h"
 #include "cli/args/mistakes.h"
 #include "cli/args/suggestion.h"
 #include "cli/output/table.h"
@@ -17,6 +18,7 @@
 #include <jansson.h>
 #include <limits.h>
 #include <lockd/lockd.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -143,7 +145,11 @@ static void prepare_getopt(struct option *longs, char *shorts) {
 				*shorts++ = ':';
 		}
 	}
-	longs[N_OPTIONS] = (struct option){0};
+	for (int i = 0; i < N_OPTION_ABBREVIATIONS; i++) {
+		longs[N_OPTIONS + i] = longs[option_abbreviations[i].id];
+		longs[N_OPTIONS + i].name = option_abbreviations[i].text;
+	}
+	longs[N_OPTIONS + N_OPTION_ABBREVIATIONS] = (struct option){0};
 	*shorts = '\0';
 }
 
@@ -219,7 +225,7 @@ static int take_option(struct parse *parse, enum option_id id) {
 
 /* Splits argv into words, options and the command. */
 static int split(int argc, char **argv, struct parse *parse) {
-	struct option longs[N_OPTIONS + 1];
+	struct option longs[N_OPTIONS + N_OPTION_ABBREVIATIONS + 1];
 	char shorts[2 + 2 * N_OPTIONS + 1];
 	int code, r;
 
@@ -500,8 +506,8 @@ static int check_options_allowed(const struct parse *parse) {
 }
 
 static int refuse_duration(const struct parse *parse, enum option_id id) {
-	return usage(parse->arguments.verb, "--%s '%s': invalid duration; expected %s", option_rows[id].name,
-		     parse->texts[id], DURATION_FORM);
+	return usage(parse->arguments.verb, "--%s '%s': invalid duration; expected %s%s", option_rows[id].name,
+		     parse->texts[id], DURATION_FORM, id == OPTION_WAIT ? ", or 'forever'" : "");
 }
 
 /* Parses a cooldown, lock-delay or max-hold period, which can exceed INT_MAX milliseconds. */
@@ -579,14 +585,37 @@ static int take_kill_after(struct parse *parse) {
 	return take_duration(parse, OPTION_KILL_AFTER, 0, ms_max, &parse->arguments.kill_after_ms);
 }
 
+static int take_stopping(struct parse *parse) {
+	struct arguments *arguments = &parse->arguments;
+	const char *mode = parse->texts[OPTION_KILL_MODE], *signal = parse->texts[OPTION_SIGNAL];
+
+	if (mode && strcmp(mode, "group") != 0 && strcmp(mode, "mixed") != 0)
+		return usage(arguments->verb, "--kill-mode '%s': expected group or mixed", mode);
+	if (mode ? !strcmp(mode, "mixed") : arguments_given(arguments, OPTION_FOREVER))
+		arguments->kill_mode = KILL_MODE_MIXED;
+	arguments->stop_signal = signal ? stop_signal_parse(signal) : SIGTERM;
+	if (!arguments->stop_signal)
+		return usage(arguments->verb,
+			     "--signal '%s': expected the name or number of a signal that ends a program, such as TERM, "
+			     "INT or QUIT",
+			     signal);
+	return 0;
+}
+
 static int take_waiting(struct parse *parse) {
 	struct arguments *arguments = &parse->arguments;
+	const char *wait = parse->texts[OPTION_WAIT];
+	bool forever = arguments_given(arguments, OPTION_FOREVER), unlimited = wait && !strcmp(wait, "forever");
 
 	if (arguments_given(arguments, OPTION_TRY) && arguments_given(arguments, OPTION_WAIT))
 		return usage(arguments->verb, "--try and --wait cannot be combined");
+	if (forever && (arguments_given(arguments, OPTION_TRY) || (wait && !unlimited)))
+		return usage(arguments->verb, "--forever and %s cannot be combined: --forever waits without a limit",
+			     wait ? "--wait" : "--try");
 	if (arguments_given(arguments, OPTION_TRY))
 		arguments->wait_ms = LOCKD_TRY;
-	return take_duration(parse, OPTION_WAIT, 0, INT_MAX, &arguments->wait_ms);
+	arguments->outlasts_outages = forever || (unlimited && !arguments_given(arguments, OPTION_TIMEOUT));
+	return unlimited ? 0 : take_duration(parse, OPTION_WAIT, 0, INT_MAX, &arguments->wait_ms);
 }
 
 static int take_level(struct parse *parse) {
@@ -655,6 +684,23 @@ static int take_address(const struct parse *parse, enum option_id id, const char
 			"[fd00::4]:7601",
 			name, text);
 	*ret = text;
+	return 0;
+}
+
+static int take_listen(struct parse *parse) {
+	const char *text = parse->texts[OPTION_LISTEN];
+	char hint[IPV6_HINT_BYTES];
+	uint64_t port;
+
+	if (!text)
+		return 0;
+	if (strlen(text) > ARGUMENT_ADDRESS_BYTES_MAX ||
+	    !(strncmp(text, "*:", 2) ? is_address(text) : parse_number(text + 2, 1, UINT16_MAX, &port)))
+		return usage(parse->arguments.verb, "--listen '%.300s': invalid address%s", text,
+			     *ipv6_hint(text, hint)
+				     ? hint
+				     : "; expected HOST:PORT, such as 127.0.0.1:7690, or *:7690 for all addresses");
+	parse->arguments.listen = text;
 	return 0;
 }
 
@@ -804,7 +850,7 @@ static int take_values(struct parse *parse) {
 	    (r = take_duration(parse, OPTION_TIMEOUT, 1, INT_MAX, &arguments->timeout_ms)) || (r = take_read(parse)) ||
 	    (r = take_member(parse)) || (r = take_kill_after(parse)) || (r = take_waiting(parse)) ||
 	    (r = take_terms(parse)) || (r = take_output(parse)) || (r = take_move(parse)) ||
-	    (r = take_lease(parse)) ||
+	    (r = take_lease(parse)) || (r = take_stopping(parse)) || (r = take_listen(parse)) ||
 	    (r = take_node_id(parse, OPTION_CAN_STOP, &arguments->can_stop)) ||
 	    (r = take_number(parse, OPTION_CONFLICT_EXIT_CODE, 0, 255, &conflict)) ||
 	    (r = take_number(parse, OPTION_SINCE, 0, UINT64_MAX, &arguments->since)) ||
@@ -838,8 +884,12 @@ static int check_combinations(const struct arguments *arguments) {
 		return usage(arguments->verb, "--tls-cert and --tls-key must be given together");
 	if (arguments_given(arguments, OPTION_VERIFY) && arguments_given(arguments, OPTION_FORCE))
 		return usage(arguments->verb, "--verify and --force cannot be combined: --verify writes no file");
-	if (!arguments->command && arguments_given(arguments, OPTION_KILL_AFTER))
+	if (!arguments->command && !arguments->listen && arguments_given(arguments, OPTION_KILL_AFTER))
 		return usage(arguments->verb, "--kill-after needs a COMMAND");
+	if (!arguments->command && arguments_given(arguments, OPTION_KILL_MODE))
+		return usage(arguments->verb, "--kill-mode needs a COMMAND");
+	if (!arguments->command && arguments_given(arguments, OPTION_SIGNAL))
+		return usage(arguments->verb, "--signal needs a COMMAND");
 	if (!arguments->command && arguments_given(arguments, OPTION_NOTIFY))
 		return usage(arguments->verb, "--notify needs a COMMAND");
 	return 0;

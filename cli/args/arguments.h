@@ -37,6 +37,8 @@ enum {
 	ARGUMENT_KILL_AFTER_MS_DEFAULT = 5000,
 };
 
+enum kill_mode { KILL_MODE_GROUP, KILL_MODE_MIXED };
+
 struct arguments {
 	char **argv;                        /* all of it */
 	const struct verb *verb;            /* NULL: only --help or --version was given */
@@ -52,7 +54,11 @@ struct arguments {
 	uint64_t given; /* bit per enum option_id */
 	int ttl_ms;
 	int wait_ms; /* LOCKD_TRY, LOCKD_FOREVER or the --wait */
+	bool outlasts_outages; /* --forever, or --wait forever without --timeout */
 	int kill_after_ms;
+	enum kill_mode kill_mode;
+	int stop_signal;    /* SIGTERM or the --signal */
+	const char *listen; /* NULL: none */
 	uint32_t permits, permits_of;               /* 0: the lock alone */
 	uint32_t once_per_ms, delay_ms, max_hold_ms, cooldown_ms; /* 0: not given */
 	struct {

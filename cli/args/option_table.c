@@ -7,13 +7,22 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_TTL] = {"ttl", 0, "DURATION",
 			"session lease TTL, 3s to 24h (default: 10s, or the cluster's minimum if that is higher)"},
 	[OPTION_TRY] = {"try", 'n', NULL, "fail if the lock is held or has waiters"},
-	[OPTION_WAIT] = {"wait", 'w', "DURATION", "maximum wait\n(default: no limit for a lock, no wait for health)"},
+	[OPTION_WAIT] = {"wait", 'w', "DURATION",
+			 "maximum wait, or 'forever', which also outlasts outages\n"
+			 "(default: no limit for a lock, no wait for health)"},
 	[OPTION_LABEL] = {"label", 0, "TEXT", "session label (default: the command's name)"},
 	[OPTION_CONFLICT_EXIT_CODE] = {"conflict-exit-code", 'E', "N", "exit status if not acquired (default 75)"},
 	[OPTION_QUIET] = {"quiet", 'q', NULL, "print no message if the lock is not acquired"},
+	[OPTION_FOREVER] = {"forever", 0, NULL, "campaign again after a recall, a loss or an outage"},
+	[OPTION_LISTEN] = {"listen", 0, "HOST:PORT", "answer HTTP requests with 200 while leading, otherwise 503"},
 	[OPTION_KILL_AFTER] = {"kill-after", 0, "DURATION",
-			       "time from SIGTERM to SIGKILL on lease expiry\n"
+			       "time from SIGTERM to SIGKILL, and the lease margin\n"
 			       "(at most TTL/3; default: the shorter of 5s and TTL/5)"},
+	[OPTION_KILL_MODE] = {"kill-mode", 0, "MODE",
+			      "group: signal the command's process group\n"
+			      "mixed: signal the main process first\n"
+			      "(default: group, but mixed for campaign --forever)"},
+	[OPTION_SIGNAL] = {"signal", 0, "SIGNAL", "signal that stops the command, in place of TERM"},
 	[OPTION_SHARED] = {"shared", 0, NULL, "acquire the lock in shared mode"},
 	[OPTION_PERMITS] = {"permits", 0, "K/N", "acquire K permits of a semaphore of size N"},
 	[OPTION_ONCE_PER] = {"once-per", 0, "DURATION",
@@ -83,6 +92,13 @@ const struct option_row option_rows[N_OPTIONS] = {
 			    "(default 5s; cluster changes 60s; backup 10m)"},
 	[OPTION_HELP] = {"help", 'h', NULL, "show this help"},
 	[OPTION_VERSION] = {"version", 'V', NULL, "print the version"},
+};
+
+const struct option_abbreviation option_abbreviations[N_OPTION_ABBREVIATIONS] = {
+	{"f", OPTION_FORCE},         {"fo", OPTION_FORCE},         {"for", OPTION_FORCE},
+	{"k", OPTION_KILL_AFTER},    {"ki", OPTION_KILL_AFTER},    {"kil", OPTION_KILL_AFTER},
+	{"kill", OPTION_KILL_AFTER}, {"kill-", OPTION_KILL_AFTER}, {"li", OPTION_LIMIT},
+	{"si", OPTION_SINCE},
 };
 
 int option_find(const char *text) {

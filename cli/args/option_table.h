@@ -13,7 +13,11 @@ enum option_id {
 	OPTION_LABEL,
 	OPTION_CONFLICT_EXIT_CODE,
 	OPTION_QUIET,
+	OPTION_FOREVER,
+	OPTION_LISTEN,
 	OPTION_KILL_AFTER,
+	OPTION_KILL_MODE,
+	OPTION_SIGNAL,
 	OPTION_SHARED,
 	OPTION_PERMITS,
 	OPTION_ONCE_PER,
@@ -78,6 +82,16 @@ struct option_row {
 };
 
 extern const struct option_row option_rows[N_OPTIONS];
+
+/* An abbreviation that was unique in an earlier release, and keeps its meaning although a later option shares it. */
+struct option_abbreviation {
+	const char *text;
+	enum option_id id;
+};
+
+enum { N_OPTION_ABBREVIATIONS = 10 };
+
+extern const struct option_abbreviation option_abbreviations[N_OPTION_ABBREVIATIONS];
 
 /* Returns the ID of the long option in "NAME" or "NAME=VALUE", or -1. */
 int option_find(const char *text);

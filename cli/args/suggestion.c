@@ -49,7 +49,8 @@ static const struct {
 	{"move-leader", NULL, "cluster transfer"},
 };
 
-/* The options of flock and etcdctl. A row applies to the subcommands that have the option `related`. */
+/* The options of flock, etcdctl and other subcommands. A row applies to the subcommands that have the option
+ * `related`. */
 static const struct {
 	const char *spellings[3];
 	enum option_id related;
@@ -59,6 +60,7 @@ static const struct {
 	{{"-s"}, OPTION_SHARED, "use --shared"},
 	{{"-x", "-e", "--exclusive"}, OPTION_TRY, "locks are exclusive by default, so omit it"},
 	{{"--nonblock", "--nonblocking", "--nb"}, OPTION_TRY, "use --try"},
+	{{"--forever"}, OPTION_WAIT, "use --wait forever; to restart a command after a loss, use campaign --forever"},
 	{{"--write-out"}, OPTION_JSON, "for JSON output, use --json"},
 };
 

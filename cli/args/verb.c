@@ -11,11 +11,11 @@
 #define OPTIONS_CHANGING OPTIONS_COMMON
 /* No cluster is asked. */
 #define OPTIONS_CERT (OPTION_BIT(OPTION_DIR) | OPTION_BIT(OPTION_HELP))
+#define OPTIONS_STOPPING (OPTION_BIT(OPTION_KILL_AFTER) | OPTION_BIT(OPTION_KILL_MODE) | OPTION_BIT(OPTION_SIGNAL))
 #define OPTIONS_HOLDING                                                                                                \
 	(OPTIONS_LOOKING | OPTION_BIT(OPTION_TTL) | OPTION_BIT(OPTION_TRY) | OPTION_BIT(OPTION_WAIT) |                 \
 	 OPTION_BIT(OPTION_LABEL) | OPTION_BIT(OPTION_CONFLICT_EXIT_CODE) | OPTION_BIT(OPTION_QUIET) |                 \
-	 OPTION_BIT(OPTION_KILL_AFTER) | OPTION_BIT(OPTION_DELAY) | OPTION_BIT(OPTION_MAX_HOLD) |                   \
-	 OPTION_BIT(OPTION_NOTIFY))
+	 OPTIONS_STOPPING | OPTION_BIT(OPTION_DELAY) | OPTION_BIT(OPTION_MAX_HOLD) | OPTION_BIT(OPTION_NOTIFY))
 
 const struct verb verbs[] = {
 	{
@@ -237,7 +237,7 @@ const struct verb verbs[] = {
 		.operands = {"NAME", "TOKEN"},
 		.operands_min = 2,
 		.takes_command = true,
-		.options = OPTIONS_COMMON | OPTION_BIT(OPTION_KILL_AFTER),
+		.options = OPTIONS_COMMON | OPTIONS_STOPPING,
 		.summary = "keep renewing a lease while a command runs",
 		.description = "If the lease is lost, revoked or recalled, lockctl stops the command and exits\n"
 			       "with status 79. Otherwise it exits with the command's status. The lease stays\n"
@@ -267,15 +267,20 @@ const struct verb verbs[] = {
 		.operands = {"NAME", "VALUE"},
 		.operands_min = 2,
 		.takes_command = true,
-		.options = OPTIONS_HOLDING,
+		.options = OPTIONS_HOLDING | OPTION_BIT(OPTION_FOREVER) | OPTION_BIT(OPTION_LISTEN),
 		.summary = "lead an election while a command runs, or until interrupted",
 		.description = "An election is a lock whose holder publishes a VALUE, such as its address.\n"
 			       "lockctl waits until it is elected, and resigns when the command exits or\n"
 			       "lockctl is interrupted. Signals and exit statuses are the same as for 'lockctl\n"
 			       "lock'.\n"
 			       "\n"
+			       "For a service, use --forever: after a recall, a loss or an outage, lockctl\n"
+			       "stops the command and campaigns again. It exits when the command ends by\n"
+			       "itself, or on a signal. The command must stay in the foreground.\n"
+			       "\n"
 			       "Examples:\n"
-			       "  lockctl campaign db/primary 10.0.0.1:5432 -- run-primary\n"
+			       "  lockctl campaign db/primary 10.0.0.1:5432 --forever -- run-primary\n"
+			       "  lockctl campaign web/vip host1 --forever --listen 127.0.0.1:7690\n"
 			       "  lockctl campaign db/primary 10.0.0.1:5432\n",
 		.run = verb_campaign,
 	},

@@ -19,11 +19,12 @@
 enum { FIRST_MS = 1000, REPEAT_MS = 3000, LOOK_MS_MIN = 100, LOOK_MS_MAX = 1000 };
 
 void wait_notice_init(struct wait_notice *notice, const struct arguments *arguments) {
-	bool shown =
-		isatty(STDERR_FILENO) && !arguments_given(arguments, OPTION_QUIET) && arguments->wait_ms != LOCKD_TRY;
+	bool forever = arguments_given(arguments, OPTION_FOREVER);
+	bool shown = (forever || isatty(STDERR_FILENO)) && !arguments_given(arguments, OPTION_QUIET) &&
+		     arguments->wait_ms != LOCKD_TRY;
 	bool may_mean_wait = arguments_given(arguments, OPTION_TIMEOUT) && arguments->wait_ms == LOCKD_FOREVER &&
-			     (arguments->verb->options & OPTION_BIT(OPTION_WAIT)) &&
-			     !arguments_given(arguments, OPTION_QUIET);
+			     (arguments->verb->options & OPTION_BIT(OPTION_WAIT)) && !forever &&
+			     !arguments_given(arguments, OPTION_WAIT) && !arguments_given(arguments, OPTION_QUIET);
 
 	*notice = (struct wait_notice){
 		.arguments = arguments,

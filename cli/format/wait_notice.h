@@ -24,8 +24,8 @@ struct wait_notice {
 	} reported;
 };
 
-/* The notice stays silent with --quiet or --try, and unless standard error is a terminal. The warning
- * about --timeout also goes to pipes. */
+/* The notice stays silent with --quiet or --try, and unless standard error is a terminal or --forever is
+ * given. The warning about --timeout also goes to pipes. */
 void wait_notice_init(struct wait_notice *notice, const struct arguments *arguments);
 
 /* Checks the locks if that is due, which can take a second during an outage. That wait ends at `deadline_ms`.

@@ -66,55 +66,54 @@ static void free_environment(char **made) {
 }
 
 struct start {
-	char **command, **environment;
-	const struct signals *signals;
-	struct guard *guard;
-	pid_t lockctl;
+	const struct child_options *options;
+	char **environment;
 	int terminal; /* to take; -1: not */
 	int failed;   /* where to write the errno when the command cannot be executed */
 };
 
 /* In the child of a process with threads: only what signal handlers may call. */
-_Noreturn static void become_command(const struct start *start) {
+_Noreturn static void become_command(void *user) {
+	const struct start *start = user;
+	const struct child_options *options = start->options;
+	sigset_t mask = options->signals->mask_before;
 	int error;
 
-	(void)setpgid(0, 0);
-	guard_set_group(start->guard, getpid());
 	if (start->terminal >= 0)
 		(void)tcsetpgrp(start->terminal, getpid());
-	/* Sent when the thread that forked ends, which is the one that ends last. It may have by now. */
-	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (getppid() != start->lockctl)
-		_exit(EXIT_OTHER);
 
 	/* Whatever the library does to SIGPIPE in this process is not the command's affair. */
-	if (!start->signals->pipe_ignored_before)
+	if (!options->signals->pipe_ignored_before)
 		(void)signal(SIGPIPE, SIG_DFL);
-	(void)sigprocmask(SIG_SETMASK, &start->signals->mask_before, NULL);
-	(void)execvpe(start->command[0], start->command, start->environment);
+	/* A shell script starts its background jobs with SIGINT and SIGQUIT ignored. */
+	if (options->stop_signal) {
+		(void)signal(options->stop_signal, SIG_DFL);
+		(void)sigdelset(&mask, options->stop_signal);
+	}
+	(void)sigprocmask(SIG_SETMASK, &mask, NULL);
+	(void)execvpe(options->command[0], options->command, start->environment);
 	error = errno;
 	(void)!write(start->failed, &error, sizeof error);
 	_exit(EXIT_NOT_FOUND);
 }
 
-/* 0 when the command is at work, else the errno. */
+/* 0 when the command is at work, the errno of the command, or the negative errno of the watchdog. */
 static int spawn(struct child *child, struct start *start) {
-	int ends[2], error = 0;
+	struct guard_command command = {.name = start->options->command[0], .execute = become_command, .user = start};
+	int ends[2], error;
 
 	if (pipe2(ends, O_CLOEXEC) < 0)
-		return errno;
-	start->failed = ends[1];
-	child->pid = fork();
-	if (child->pid == 0)
-		become_command(start);
-	if (child->pid < 0)
-		error = errno;
+		return -errno;
+	start->failed = command.error_fd = ends[1];
+	error = -guard_start(child->guard, &command, start->options->kill_at_ms);
 	(void)close(ends[1]);
-	/* Nothing to read: the command has been executed, and so closed the pipe. */
-	if (child->pid > 0 && read(ends[0], &error, sizeof error) == sizeof error)
-		(void)waitpid(child->pid, NULL, 0);
+	if (error == 0) {
+		/* Nothing to read: the command has been executed, and so closed the pipe. */
+		(void)!read(ends[0], &error, sizeof error);
+		child->pid = guard_command_pid(child->guard);
+	}
 	(void)close(ends[0]);
-	return error;
+	return error == 0 && child->pid == 0 ? -ECHILD : error;
 }
 
 static void close_terminal(struct child *child) {
@@ -125,16 +124,16 @@ static void close_terminal(struct child *child) {
 	child->terminal = -1;
 }
 
-int child_start(struct child *child, char **command, const struct child_lock *lock, const struct signals *signals,
+int child_start(struct child *child, const struct child_options *options, const struct child_lock *lock,
 		struct guard *guard) {
-	struct start start = {
-		.command = command, .signals = signals, .guard = guard, .lockctl = getpid(), .terminal = -1};
+	struct start start = {.options = options, .terminal = -1};
+	char **command = options->command;
 	int r;
 
 	start.environment = make_environment(lock);
 	if (!start.environment)
 		return report_resource_error("prepare the command's environment", ENOMEM);
-	*child = (struct child){.terminal = terminal_open()};
+	*child = (struct child){.terminal = terminal_open(), .guard = guard};
 	if (has_foreground(child->terminal))
 		start.terminal = child->terminal;
 	r = spawn(child, &start);
@@ -143,6 +142,8 @@ int child_start(struct child *child, char **command, const struct child_lock *lo
 		return 0;
 
 	close_terminal(child);
+	if (r < 0)
+		return report_resource_error("start the watchdog process", -r);
 	report("%s: %s%s", command[0], strerror(r),
 	       r == ENOENT && strpbrk(command[0], " |;&") ? "; to run a shell command, put sh -c before it" : "");
 	switch (r) {
@@ -155,34 +156,35 @@ int child_start(struct child *child, char **command, const struct child_lock *lo
 	}
 }
 
-void child_signal(const struct child *child, int signal) {
+/* The watchdog reaps the command, after which its number may be used again. */
+static void send_signal(const struct child *child, pid_t target, int signal) {
 	assert(child->pid > 0);
-	/* ESRCH: the whole group has ended, and SIGCHLD will tell. */
-	(void)kill(-child->pid, signal);
+	/* ESRCH: it has just ended, and SIGCHLD will tell. */
+	if (!guard_change_is_end(guard_command_change(child->guard)))
+		(void)kill(target, signal);
+}
+
+void child_signal(const struct child *child, int signal) {
+	send_signal(child, -child->pid, signal);
+}
+
+void child_signal_main(const struct child *child, int signal) {
+	send_signal(child, child->pid, signal);
 }
 
 enum child_event child_poll(struct child *child, int *ret_detail) {
-	const int changes = WSTOPPED | WCONTINUED;
-	siginfo_t info = {0};
-	int r;
+	struct guard_change change = guard_command_change(child->guard);
 
-	r = waitid(P_PID, (id_t)child->pid, &info, WEXITED | changes | WNOHANG | WNOWAIT);
-	assert(r == 0); /* nobody else waits for it, and SIGCHLD is not ignored */
-	if (info.si_pid == 0)
+	if (change.number == child->polled && !guard_change_is_end(change))
 		return CHILD_NOTHING;
-	*ret_detail = info.si_status;
-	switch (info.si_code) {
-	case CLD_STOPPED:
-	case CLD_CONTINUED:
-		(void)waitid(P_PID, (id_t)child->pid, &info, changes | WNOHANG);
-		child->stopped = info.si_code == CLD_STOPPED;
-		return child->stopped ? CHILD_STOPPED : CHILD_CONTINUED;
-	case CLD_EXITED: return CHILD_EXITED;
-	default: return CHILD_KILLED;
-	}
+	child->polled = change.number;
+	child->stopped = change.code == CLD_STOPPED;
+	*ret_detail = change.status;
+	if (guard_change_is_end(change))
+		return change.code == CLD_EXITED ? CHILD_EXITED : CHILD_KILLED;
+	return child->stopped ? CHILD_STOPPED : CHILD_CONTINUED;
 }
 
 void child_end(struct child *child) {
-	(void)waitpid(child->pid, NULL, 0);
 	close_terminal(child);
 }

@@ -22,6 +22,15 @@ struct child {
 	pid_t pid;    /* also the number of its group */
 	int terminal; /* -1: there is none */
 	bool stopped;
+	struct guard *guard; /* its parent */
+	uint16_t polled;     /* the number of the last change that child_poll() has returned */
+};
+
+struct child_options {
+	char **command;
+	const struct signals *signals;
+	int stop_signal;    /* is neither ignored nor blocked in the command; 0: none */
+	int64_t kill_at_ms; /* the watchdog's first deadline */
 };
 
 /* What the command finds in its environment. */
@@ -32,19 +41,19 @@ struct child_lock {
 	char *tokens; /* of several locks, a line for each; NULL: it is one */
 };
 
-/* Starts the command, and has the guard watch its group. 0; EXIT_NOT_FOUND, EXIT_NOT_EXECUTABLE or EXIT_OTHER after a
- * message. */
-int child_start(struct child *child, char **command, const struct child_lock *lock, const struct signals *signals,
+/* Starts the watchdog and, through it, the command. 0; EXIT_NOT_FOUND, EXIT_NOT_EXECUTABLE or EXIT_OTHER after a
+ * message. The caller ends the watchdog in either case. */
+int child_start(struct child *child, const struct child_options *options, const struct child_lock *lock,
 		struct guard *guard);
 
-/* To the command's group. */
+/* To the command's group, and to its main process. Neither has an effect once that process has ended. */
 void child_signal(const struct child *child, int signal);
+void child_signal_main(const struct child *child, int signal);
 
 enum child_event { CHILD_NOTHING, CHILD_STOPPED, CHILD_CONTINUED, CHILD_EXITED, CHILD_KILLED };
 
 /* Looks what became of the command, without waiting; call it on every SIGCHLD until it says NOTHING. *ret_detail: the
- * signal that stopped or killed it, or its exit status. One that has ended is left as a zombie, which keeps its number
- * from being used by another group, until child_end(). */
+ * signal that stopped or killed it, or its exit status. */
 enum child_event child_poll(struct child *child, int *ret_detail);
 
 /* After CHILD_EXITED or CHILD_KILLED. The terminal is ours again if it was the command's. */

@@ -18,6 +18,7 @@
 #include "cli/run/control.h"
 #include "cli/run/cooldown.h"
 #include "cli/run/job.h"
+#include "cli/run/leader_check.h"
 #include "cli/run/systemd_notify.h"
 
 #include <errno.h>
@@ -48,6 +49,12 @@ struct hold {
 	bool acquired;       /* not the same as status 0: --conflict-exit-code may be that */
 	bool started;        /* the command was */
 	bool lost;           /* the lease ran out, or nearly; a recall does not count */
+	bool interrupted;    /* the work was stopped because of the lease or a recall */
+	bool may_be_queued;  /* the cluster has not confirmed the end of the last session that waited */
+	int backoff_ms;      /* before the next attempt of an unlimited wait */
+	enum lockd_status retried; /* the last failure that was reported before such an attempt */
+	struct job job;
+	struct leader_check *check; /* NULL without --listen */
 	struct notice notice;
 	struct wait_notice wait_notice;
 
@@ -64,6 +71,8 @@ enum {
 	GRACE_MS = 500,
 	COMMIT_MS = 1000,
 	SHOW_MS = 1000,
+	BACKOFF_MS_MIN = 50,
+	BACKOFF_MS_MAX = 1600,
 };
 
 static void wake(void *user) {
@@ -141,6 +150,37 @@ static int fail(struct hold *hold, enum lockd_status status) {
 	return report_status(hold->client, what, status);
 }
 
+/* Whether an unlimited wait continues after this failure. The rules are those of lockd_lead(). */
+static bool is_temporary(const struct hold *hold, enum lockd_status status) {
+	if (status == LOCKD_OK || !hold->arguments->outlasts_outages || lockd_is_rejected(hold->client))
+		return false;
+	if (exit_status_of(status) == EXIT_UNREACHABLE || lockd_is_replaced(hold->client))
+		return true;
+	return arguments_given(hold->arguments, OPTION_FOREVER) &&
+	       (status == LOCKD_LIMIT || status == LOCKD_CANCELLED || status == LOCKD_NO_MEMORY);
+}
+
+/* Returns QUEUE_AGAIN or an exit status. A failure that repeats itself is reported once. */
+static int retry_or_fail(struct hold *hold, enum lockd_status status) {
+	char what[ARGUMENT_NAME_BYTES_MAX + 64];
+
+	if (!is_temporary(hold, status))
+		return fail(hold, status);
+	(void)snprintf(what, sizeof what, "%s: %s: trying again", hold->arguments->verb->name, subject_of(hold));
+	if (status != hold->retried && !lockd_is_replaced(hold->client) &&
+	    !arguments_given(hold->arguments, OPTION_QUIET))
+		(void)report_status(hold->client, what, status);
+	hold->retried = status;
+	return QUEUE_AGAIN;
+}
+
+/* Leaves the session to expire, if one is open. */
+static void close_client(struct hold *hold) {
+	leader_check_observe(hold->check, NULL);
+	lockd_close(hold->client);
+	hold->client = NULL;
+}
+
 enum { ESCAPED_LABEL_BYTES = VISIBLE_GROWTH * ARGUMENT_LABEL_BYTES_MAX + 1 };
 
 static const char *label_of(const struct arguments *arguments, char escaped[ESCAPED_LABEL_BYTES]) {
@@ -184,7 +224,8 @@ static int limit_to_wait(const struct hold *hold, int timeout_ms) {
 static int open_timeout(const struct hold *hold) {
 	const struct arguments *arguments = hold->arguments;
 
-	if (hold->wait_end_ms == INT64_MAX || arguments_given(arguments, OPTION_TIMEOUT))
+	if ((hold->wait_end_ms == INT64_MAX && !arguments->outlasts_outages) ||
+	    arguments_given(arguments, OPTION_TIMEOUT))
 		return limit_to_wait(hold, arguments->timeout_ms);
 	return limit_to_wait(hold, INT_MAX);
 }
@@ -193,6 +234,9 @@ static int open_timeout(const struct hold *hold) {
 static enum lockd_status leave_queue(struct hold *hold, int timeout_ms) {
 	enum lockd_status status = lockd_session_close(hold->session, timeout_ms);
 
+	/* A session that has expired while this process was stopped has also ended in the cluster. */
+	if (hold->session)
+		hold->may_be_queued = status != LOCKD_OK && !(status == LOCKD_SESSION_EXPIRED && hold->signals.continued);
 	hold->session = NULL;
 	return status;
 }
@@ -226,8 +270,7 @@ static int open_session(struct hold *hold) {
 			exit_status = EXIT_SIGNALLED + hold->signal;
 		else
 			exit_status = lockd_is_replaced(hold->client) ? QUEUE_AGAIN : fail(hold, LOCKD_UNREACHABLE);
-		lockd_close(hold->client); /* makes the call return */
-		hold->client = NULL;
+		close_client(hold); /* makes the call return */
 	}
 	(void)pthread_join(thread, NULL);
 	if (r == 0 && status == LOCKD_INVALID) {
@@ -239,7 +282,7 @@ static int open_session(struct hold *hold) {
 		return exit_status_of(status);
 	}
 	if (r == 0)
-		return status ? fail(hold, status) : 0;
+		return status ? retry_or_fail(hold, status) : 0;
 	hold->session = NULL; /* went with the client */
 	return exit_status;
 }
@@ -421,7 +464,7 @@ static int acquire(struct hold *hold) {
 
 	status = ask(hold, wait_ms);
 	if (status)
-		return fail(hold, status);
+		return retry_or_fail(hold, status);
 	r = await_answer(hold, hold->session, deadline, &status);
 	if (r == EINTR)
 		return EXIT_SIGNALLED + hold->signal;
@@ -430,6 +473,8 @@ static int acquire(struct hold *hold) {
 	/* A lease that ran out while this process was stopped has cost it its place in the queue, no more. */
 	if (status == LOCKD_SESSION_EXPIRED && (hold->signal = signals_next_end(&hold->signals)))
 		return EXIT_SIGNALLED + hold->signal;
+	if (is_temporary(hold, status))
+		return retry_or_fail(hold, status);
 	if (status == LOCKD_SESSION_EXPIRED && (hold->signals.continued || waits_out_outage(hold)))
 		return QUEUE_AGAIN;
 	if (status == LOCKD_UNREACHABLE && waits_out_outage(hold))
@@ -481,7 +526,10 @@ static int hold_until_interrupted(struct hold *hold, struct lease *lease) {
 	while (!signals_next_end(&hold->signals)) {
 		switch (lease_look(lease, &wake_ms)) {
 		case LADDER_NONE: signals_wait(&hold->signals, hold->call.wake_fd, wake_ms); break;
-		case LADDER_TERM: hold->lost = !lease->recalled; return EXIT_LEASE_LOST;
+		case LADDER_TERM:
+			hold->lost = !lease->recalled;
+			hold->interrupted = true;
+			return EXIT_LEASE_LOST;
 		default: break;
 		}
 	}
@@ -512,7 +560,13 @@ static int run_command(struct hold *hold, struct child_lock lock, struct lease *
 
 	control_start(&control);
 	lock.control = control.key;
-	r = command_run(hold->arguments->command, &lock, lease, &hold->signals, hold->call.wake_fd, &hold->signal);
+	hold->job = (struct job){
+		.arguments = hold->arguments, .lease = lease, .signals = &hold->signals, .wake_fd = hold->call.wake_fd};
+	r = job_run(&hold->job, &lock);
+	if (!hold->job.must_expire)
+		job_end(&hold->job);
+	hold->signal = hold->job.signal;
+	hold->interrupted = hold->job.interrupted;
 	control_stop(&control);
 	return r;
 }
@@ -530,18 +584,25 @@ static int hold_lock(struct hold *hold) {
 		.held = hold->held,
 		.token = hold->grant.token,
 		.notifies = arguments_given(arguments, OPTION_NOTIFY),
+		.check = hold->check,
 	};
 
 	lease.ladder.kill_after_ms = arguments->kill_after_ms;
 	if (!arguments_given(arguments, OPTION_KILL_AFTER))
 		lease.ladder.kill_after_ms = arguments_default_kill_after_ms(hold->ttl_ms);
+	leader_check_lead(hold->check,
+			  (struct leadership){hold->session, hold->held, lease.token, lease.ladder.kill_after_ms});
 	if (!arguments->command)
 		return hold_until_interrupted(hold, &lease);
 	/* A grant that was delivered late is worth nothing: the command would start without the lock. */
 	if (lockd_session_remaining_ms(hold->session) == 0) {
 		report("%s: %s: the lease was lost before the command started", lease.verb, lease.name);
+		hold->interrupted = true;
 		return EXIT_LEASE_LOST;
 	}
+	if (arguments_given(arguments, OPTION_FOREVER) && !arguments_given(arguments, OPTION_QUIET))
+		report("%s: %s: elected with token %" PRIu64 ": starting %s", lease.verb, lease.name, lease.token,
+		       arguments->command[0]);
 	lease.command = arguments->command[0];
 	if (arguments->n_names > 1 && !(lock.tokens = list_tokens(hold)))
 		return report_resource_error("pass the fencing tokens to the command", ENOMEM);
@@ -562,6 +623,15 @@ static void say_not_released(struct hold *hold, enum lockd_status status) {
 	duration_format((uint64_t)hold->ttl_ms, ttl, sizeof ttl);
 	report("%s: %s: the release was not confirmed; the lock becomes free when the lease expires in about %s",
 	       hold->arguments->verb->name, hold->name, ttl);
+}
+
+static void say_still_queued(const struct hold *hold) {
+	char ttl[16];
+
+	duration_format((uint64_t)hold->ttl_ms, ttl, sizeof ttl);
+	report("%s: %s: the cluster has not confirmed the end of the wait; the request may stay queued, and be granted, "
+	       "until its session expires about %s after the cluster is available again",
+	       hold->arguments->verb->name, subject_of(hold), ttl);
 }
 
 /* Returns 0 or an exit status. */
@@ -599,7 +669,14 @@ static int run_in_session(struct hold *hold) {
 		(void)leave_queue(hold, leave_timeout(hold));
 		return r;
 	}
+	hold->may_be_queued = false;
 	r = hold_lock(hold);
+	leader_check_resign(hold->check);
+	if (hold->job.must_expire) {
+		close_client(hold);
+		hold->session = NULL;
+		return r;
+	}
 	if (hold->arguments->once_per_ms > 0 && !hold->lost && (hold->started || !hold->arguments->command)) {
 		int failure = start_cooldown(hold);
 
@@ -618,6 +695,46 @@ static int run_in_session(struct hold *hold) {
 	return r;
 }
 
+/* With --forever, prepares the campaign that follows a leadership. Returns QUEUE_AGAIN or an exit status. */
+static int campaign_again(struct hold *hold) {
+	const char *verb = hold->arguments->verb->name;
+
+	if (hold->job.must_expire) {
+		report("%s: %s: campaigning again when these processes have ended", verb, hold->name);
+		hold->signal = job_await_survivors(&hold->job);
+		if (hold->signal)
+			return EXIT_SIGNALLED + hold->signal;
+	}
+	job_end(&hold->job);
+	hold->job = (struct job){0};
+	hold->acquired = hold->started = hold->lost = hold->interrupted = false;
+	hold->backoff_ms = 0;
+	hold->retried = LOCKD_OK;
+	wait_notice_init(&hold->wait_notice, hold->arguments);
+	return QUEUE_AGAIN;
+}
+
+/* Pauses between the attempts of an unlimited wait. Returns QUEUE_AGAIN, or an exit status after a signal. */
+static int back_off(struct hold *hold) {
+	int64_t end_ms = clock_ms() + hold->backoff_ms, left_ms;
+
+	while (!(hold->signal = signals_next_end(&hold->signals)) && (left_ms = end_ms - clock_ms()) > 0)
+		signals_wait(&hold->signals, -1, left_ms);
+	if (hold->backoff_ms < BACKOFF_MS_MAX)
+		hold->backoff_ms = hold->backoff_ms > 0 ? 2 * hold->backoff_ms : BACKOFF_MS_MIN;
+	if (hold->client && lockd_is_replaced(hold->client))
+		close_client(hold);
+	return hold->signal ? EXIT_SIGNALLED + hold->signal : QUEUE_AGAIN;
+}
+
+static int open_client(struct hold *hold) {
+	int r = connection_open(hold->arguments, &hold->client);
+
+	if (r == 0)
+		leader_check_observe(hold->check, hold->client);
+	return r;
+}
+
 static int run_with_signals(struct hold *hold) {
 	int r;
 
@@ -626,14 +743,21 @@ static int run_with_signals(struct hold *hold) {
 		return report_resource_error("create a file descriptor to wait for the lock", errno);
 	do {
 		/* open_session() closes the client of a cluster that was replaced. */
-		r = hold->client ? 0 : connection_open(hold->arguments, &hold->client);
+		r = hold->client ? 0 : open_client(hold);
 		if (r == 0)
 			r = open_session(hold);
 		if (r == 0)
 			r = run_in_session(hold);
+		if (hold->interrupted && !hold->signal && arguments_given(hold->arguments, OPTION_FOREVER))
+			r = campaign_again(hold);
+		if (r == QUEUE_AGAIN && hold->arguments->outlasts_outages)
+			r = back_off(hold);
 	} while (r == QUEUE_AGAIN);
+	if (hold->signal && hold->may_be_queued)
+		say_still_queued(hold);
+	job_end(&hold->job);
 	/* Behind this no callback runs, and the descriptor may go. */
-	lockd_close(hold->client);
+	close_client(hold);
 	(void)close(hold->call.wake_fd);
 	return r;
 }
@@ -661,12 +785,17 @@ static int run(const struct arguments *arguments, const char *value, hold_task_f
 	r = signals_block(&hold.signals);
 	if (r)
 		return r;
+	if (arguments->listen && (r = leader_check_open(arguments, &hold.check))) {
+		signals_unblock(&hold.signals);
+		return r;
+	}
 	if (arguments_given(arguments, OPTION_NOTIFY))
 		hold.signal = notice_ready(hold.name, &hold.signals);
 	hold.wait_end_ms = arguments->wait_ms > 0 ? clock_ms() + arguments->wait_ms : INT64_MAX;
 	hold.answer_end_ms = find_answer_end_ms(arguments);
 	wait_notice_init(&hold.wait_notice, arguments);
 	r = hold.signal ? EXIT_SIGNALLED + hold.signal : run_with_signals(&hold);
+	leader_check_close(hold.check);
 	if (hold.signal)
 		signals_die(hold.signal);
 	signals_unblock(&hold.signals);

@@ -3,6 +3,7 @@
 #include "cli/base/clock.h"
 #include "cli/base/report.h"
 #include "cli/base/tty_foreground.h"
+#include "cli/run/leader_check.h"
 
 #include <sys/wait.h>
 #include <unistd.h>
@@ -10,18 +11,63 @@
 enum {
 	STOP_MS = 1000,  /* time allowed for the command to handle SIGTSTP, for example to restore the screen */
 	WATCHDOG_MS = 5, /* lets lockctl act before the watchdog; well within the library's lease margin */
+	LINGER_MS = 500, /* helpers that end this soon after the main process are not taken for a daemon */
 };
 
 struct run {
+	struct job *job;
 	struct lease *lease;
-	struct signals *signals;
-	int wake_fd;
 	struct child child;
-	struct guard guard;
 	bool in_foreground; /* the command's group is the terminal's foreground group */
 	int stop;           /* signal that stops lockctl once the command has stopped; 0: none */
 	int64_t stop_at_ms; /* when to send SIGSTOP to the command; 0: already sent */
+	int end_signal;     /* the first of SIGINT, SIGQUIT and SIGTERM that lockctl has received; 0: none */
+	int64_t kill_at_ms; /* when to kill all processes although the lease is valid; INT64_MAX: never */
+	bool is_killing;
 };
+
+static bool is_forever(const struct run *run) {
+	return arguments_given(run->job->arguments, OPTION_FOREVER);
+}
+
+static bool is_mixed(const struct run *run) {
+	return run->job->arguments->kill_mode == KILL_MODE_MIXED;
+}
+
+static int translate(const struct run *run, int signal) {
+	return signal == SIGTERM ? run->job->arguments->stop_signal : signal;
+}
+
+static void signal_command(const struct run *run, int signal) {
+	if (is_mixed(run))
+		child_signal_main(&run->child, translate(run, signal));
+	else
+		child_signal(&run->child, translate(run, signal));
+}
+
+static void kill_all(struct run *run) {
+	child_signal(&run->child, SIGKILL);
+	guard_kill_all(&run->job->guard);
+	run->is_killing = true;
+}
+
+/* A service's log should say why its next start has to recover. */
+static void kill_late_command(struct run *run) {
+	const struct lease *lease = run->lease;
+	bool is_reported = is_forever(run) && !run->is_killing;
+
+	kill_all(run);
+	if (is_reported)
+		report("%s: %s: %s has not stopped in time and is being killed; see --signal and --kill-after",
+		       lease->verb, lease->name, lease->command);
+}
+
+/* Starts the period of --kill-after, unless it has started already. */
+static void limit_stop(struct run *run) {
+	if (run->kill_at_ms == INT64_MAX)
+		run->kill_at_ms = clock_ms() + run->lease->ladder.kill_after_ms;
+	leader_check_withdraw(run->lease->check);
+}
 
 /* If the lease has expired, the command stays stopped and the next lease check kills it. */
 static void resume_command(struct run *run) {
@@ -79,17 +125,15 @@ static void on_stopped(struct run *run, int signal) {
 	}
 }
 
-/* As process 1 of a container, lockctl inherits every orphan. The command is left for child_poll(). */
-static void reap_orphans(struct run *run) {
+/* As process 1 of a container, lockctl inherits every orphan. The watchdog is left for guard_poll(). */
+static void reap_orphans(const struct run *run) {
 	for (;;) {
 		siginfo_t info = {0};
 
 		if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) < 0 || info.si_pid == 0 ||
-		    info.si_pid == run->child.pid)
+		    info.si_pid == run->job->guard.pid)
 			return;
 		(void)waitpid(info.si_pid, NULL, 0);
-		if (info.si_pid == run->guard.pid)
-			run->guard.pid = 0;
 	}
 }
 
@@ -102,8 +146,13 @@ static void on_signal(struct run *run, int signal) {
 		on_stop_signal(run, signal);
 		return;
 	}
+	if (!run->end_signal && (signal == SIGINT || signal == SIGQUIT || signal == SIGTERM)) {
+		run->end_signal = signal;
+		if (is_forever(run))
+			limit_stop(run);
+	}
 	if (signal != SIGCONT)
-		child_signal(&run->child, signal);
+		signal_command(run, signal);
 	/* A stopped command must be resumed to handle the signal. */
 	if (signal != SIGUSR1 && signal != SIGUSR2)
 		resume_command(run);
@@ -118,13 +167,13 @@ static int64_t check_lease(struct run *run) {
 		bool lost = lease_remaining_ms(run->lease) == 0;
 
 		if (action == LADDER_KILL || (action == LADDER_TERM && lost && run->child.stopped)) {
-			child_signal(&run->child, SIGKILL);
+			kill_late_command(run);
 		} else if (action == LADDER_TERM) {
-			child_signal(&run->child, SIGTERM);
+			signal_command(run, SIGTERM);
 			child_signal(&run->child, SIGCONT);
 		}
 	}
-	guard_set_deadline(&run->guard, lease_end_ms(run->lease) + WATCHDOG_MS);
+	guard_set_deadline(&run->job->guard, lease_end_ms(run->lease) + WATCHDOG_MS);
 	if (run->lease->ladder.stopping)
 		return wake_ms;
 
@@ -144,61 +193,167 @@ static int64_t check_lease(struct run *run) {
 	return wake_ms;
 }
 
+/* Handles the signals that have arrived and the deadlines that have passed. Returns the milliseconds until the next
+ * deadline, or a negative number if there is none. */
+static int64_t step(struct run *run) {
+	int64_t wake_ms, left_ms;
+	int signal;
+
+	while ((signal = signals_next(run->job->signals)))
+		on_signal(run, signal);
+	wake_ms = check_lease(run);
+	if (run->kill_at_ms == INT64_MAX)
+		return wake_ms;
+	left_ms = run->kill_at_ms - clock_ms();
+	if (left_ms > 0)
+		return wake_ms >= 0 && wake_ms < left_ms ? wake_ms : left_ms;
+	kill_late_command(run);
+	return wake_ms;
+}
+
+/* Waits until the watchdog has a result, or `end_ms` is reached. */
+static enum guard_state await_descendants(struct run *run, int64_t end_ms) {
+	enum guard_state state = guard_poll(&run->job->guard);
+
+	while (state == GUARD_WATCHING && clock_ms() < end_ms) {
+		int64_t wake_ms = step(run), left_ms = end_ms - clock_ms();
+
+		state = guard_poll(&run->job->guard);
+		if (state == GUARD_WATCHING && left_ms > 0)
+			signals_wait(run->job->signals, run->job->wake_fd,
+				     wake_ms >= 0 && wake_ms < left_ms ? wake_ms : left_ms);
+	}
+	return state;
+}
+
+/* The watchdog is the command's parent, so killing it has the same effect as killing lockctl. */
+static int die_with_watchdog(struct run *run) {
+	const struct lease *lease = run->lease;
+
+	child_signal(&run->child, SIGKILL);
+	guard_kill_orphans(&run->job->guard, lease->command);
+	child_end(&run->child);
+	report("%s: %s: %s was killed together with its parent, lockctl-guard; the lock becomes free when the lease "
+	       "expires",
+	       lease->verb, lease->name, lease->command);
+	run->job->signal = SIGKILL;
+	run->job->must_expire = true;
+	return EXIT_SIGNALLED + SIGKILL;
+}
+
+/* Ends the processes that the main process has left. Returns `status` unless the watchdog was killed. */
+static int end_descendants(struct run *run, int status) {
+	enum guard_state state;
+
+	if (is_mixed(run)) {
+		limit_stop(run);
+		guard_signal_all(&run->job->guard, translate(run, run->end_signal ? run->end_signal : SIGTERM));
+	} else {
+		kill_all(run);
+	}
+	state = await_descendants(run, INT64_MAX);
+	if (state == GUARD_KILLED)
+		return die_with_watchdog(run);
+	run->job->must_expire = state == GUARD_FAILED;
+	return status;
+}
+
+/* A service that daemonizes would run on every candidate's host. Returns the exit status. */
+static int check_for_daemon(struct run *run) {
+	const struct lease *lease = run->lease;
+
+	if (await_descendants(run, clock_ms() + LINGER_MS) != GUARD_WATCHING)
+		return 0;
+	report("%s: %s: %s%s has exited and left processes in the background, %s; use the program's option to stay in "
+	       "the foreground, such as nginx -g 'daemon off;'",
+	       lease->verb, lease->name, is_forever(run) ? "" : "warning: ", lease->command,
+	       is_forever(run) ? "which are being stopped" : "which keep running without the lock");
+	return is_forever(run) ? EXIT_OTHER : 0;
+}
+
 static bool is_terminal_signal(int signal) {
 	return signal == SIGINT || signal == SIGQUIT || signal == SIGHUP;
 }
 
 /* Returns lockctl's exit status. */
-static int finish(struct run *run, enum child_event event, int detail, int *ret_signal) {
+static int finish(struct run *run, enum child_event event, int detail) {
+	struct job *job = run->job;
 	int status = event == CHILD_EXITED ? detail : EXIT_SIGNALLED + detail;
 
-	if (run->lease->ladder.stopping) {
-		child_signal(&run->child, SIGKILL); /* kill the remaining processes of its group */
+	leader_check_withdraw(run->lease->check);
+	/* The watchdog can time out under a valid lease if lockctl's main thread was blocked. */
+	job->interrupted = run->lease->ladder.stopping || (is_forever(run) && guard_has_timed_out(&job->guard));
+	if (job->interrupted) {
 		status = EXIT_LEASE_LOST;
 	} else if (event == CHILD_KILLED) {
-		*ret_signal = detail;
-		if (run->in_foreground && is_terminal_signal(detail))
-			(void)kill(0, detail);
+		job->signal = run->end_signal && detail == translate(run, run->end_signal) ? run->end_signal : detail;
+		status = EXIT_SIGNALLED + job->signal;
+		if (run->in_foreground && is_terminal_signal(job->signal))
+			(void)kill(0, job->signal);
 	}
 	child_end(&run->child);
+
+	if (status == 0 && !run->end_signal && job->arguments->verb->run == verb_campaign)
+		status = check_for_daemon(run);
+	if (run->lease->ladder.stopping || guard_has_timed_out(&job->guard) || is_forever(run) ||
+	    (run->end_signal && is_mixed(run)))
+		status = end_descendants(run, status);
+	if (job->interrupted && is_forever(run) && !job->signal)
+		job->signal = run->end_signal;
 	return status;
 }
 
-static int supervise(struct run *run, int *ret_signal) {
-	enum child_event event;
-	int64_t wake_ms;
-	int signal, detail;
+static int supervise(struct run *run) {
+	struct job *job = run->job;
 
 	for (;;) {
-		while ((signal = signals_next(run->signals)))
-			on_signal(run, signal);
 		/* Check the lease first: a command that outlived the lease did not finish under the lock. */
-		wake_ms = check_lease(run);
-		event = child_poll(&run->child, &detail);
+		int64_t wake_ms = step(run);
+		enum guard_state state = guard_poll(&job->guard);
+		int detail;
+		enum child_event event = child_poll(&run->child, &detail);
+
+		if (state == GUARD_KILLED)
+			return die_with_watchdog(run);
 		if (event == CHILD_EXITED || event == CHILD_KILLED)
-			return finish(run, event, detail, ret_signal);
+			return finish(run, event, detail);
+		/* The main process is among those that cannot be killed. */
+		if (state == GUARD_FAILED)
+			return finish(run, CHILD_EXITED, EXIT_LEASE_LOST);
 		if (event == CHILD_STOPPED)
 			on_stopped(run, detail);
 		if (event == CHILD_NOTHING)
-			signals_wait(run->signals, run->wake_fd, wake_ms);
+			signals_wait(job->signals, job->wake_fd, wake_ms);
 	}
 }
 
-int command_run(char **command, const struct child_lock *lock, struct lease *lease, struct signals *signals,
-		int wake_fd, int *ret_signal) {
-	struct run run = {.lease = lease, .signals = signals, .wake_fd = wake_fd};
+int job_run(struct job *job, const struct child_lock *lock) {
+	const struct arguments *arguments = job->arguments;
+	const struct child_options options = {
+		.command = arguments->command,
+		.signals = job->signals,
+		.stop_signal = arguments_given(arguments, OPTION_SIGNAL) ? arguments->stop_signal : 0,
+		.kill_at_ms = lease_end_ms(job->lease) + WATCHDOG_MS,
+	};
+	struct run run = {.job = job, .lease = job->lease, .kill_at_ms = INT64_MAX};
 	int r;
 
-	*ret_signal = 0;
-	r = guard_start(&run.guard, lease_end_ms(lease) + WATCHDOG_MS);
+	r = child_start(&run.child, &options, lock, &job->guard);
 	if (r)
 		return r;
-	r = child_start(&run.child, command, lock, signals, &run.guard);
-	if (r == 0) {
-		lease->started = true;
-		run.in_foreground = terminal_is_with(run.child.terminal, run.child.pid);
-		r = supervise(&run, ret_signal);
-	}
-	guard_end(&run.guard);
-	return r;
+	job->lease->started = true;
+	run.in_foreground = terminal_is_with(run.child.terminal, run.child.pid);
+	return supervise(&run);
+}
+
+int job_await_survivors(struct job *job) {
+	int signal;
+
+	while (!(signal = signals_next_end(job->signals)) && guard_poll(&job->guard) == GUARD_FAILED)
+		signals_wait(job->signals, -1, -1);
+	return signal;
+}
+
+void job_end(struct job *job) {
+	guard_end(&job->guard);
 }

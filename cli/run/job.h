@@ -16,16 +16,38 @@
  *
  * While the command is in the foreground, terminal signals reach only its group. If one kills (INT, QUIT, HUP) or stops
  * the command, lockctl sends it to the job too. A command stopped by TTIN or TTOU is given the terminal if the job has
- * it; otherwise the job stops until the shell's `fg`. A command stopped by another process keeps the lock. */
+ * it; otherwise the job stops until the shell's `fg`. A command stopped by another process keeps the lock.
+ *
+ * Signals go to the command's group, or with --kill-mode mixed to its main process. --signal replaces TERM. After the
+ * main process has ended, its descendants are killed if the lock was lost or recalled, if INT, QUIT or TERM was
+ * forwarded in mixed mode, and always with --forever. */
 #ifndef CLI_RUN_JOB_H
 #define CLI_RUN_JOB_H
 
+#include "cli/args/arguments.h"
 #include "cli/run/child.h"
 #include "cli/run/lease_monitor.h"
 
-/* Runs the command under the lease. `wake_fd` becomes readable when the lease needs checking. Returns lockctl's exit
- * status, and sets *ret_signal to the signal that killed the command, or 0. */
-int command_run(char **command, const struct child_lock *lock, struct lease *lease, struct signals *signals,
-		int wake_fd, int *ret_signal);
+struct job {
+	/* Set by the caller. */
+	const struct arguments *arguments;
+	struct lease *lease;
+	struct signals *signals;
+	int wake_fd; /* becomes readable when the lease needs checking */
+
+	int signal;       /* by which lockctl must terminate, or 0 */
+	bool interrupted; /* the command was stopped because of the lease or a recall */
+	bool must_expire; /* the lock must not be released, because processes remain or the watchdog was killed */
+	struct guard guard;
+};
+
+/* Runs the command under the lease, and returns lockctl's exit status. Call job_end() afterwards. */
+int job_run(struct job *job, const struct child_lock *lock);
+
+/* Waits until the processes that could not be killed have ended. Returns 0, or the signal that has ended the wait. */
+int job_await_survivors(struct job *job);
+
+/* May be repeated, and accepts a job that is all zeros. */
+void job_end(struct job *job);
 
 #endif

@@ -3,6 +3,7 @@
 #include "cli/base/clock.h"
 #include "cli/base/duration.h"
 #include "cli/base/report.h"
+#include "cli/run/leader_check.h"
 #include "cli/run/lease_keeper.h"
 #include "cli/run/systemd_notify.h"
 
@@ -43,6 +44,7 @@ static bool is_recalled(struct lease *lease, int64_t *ret_wake_ms) {
 	if (lease->keeper && remaining_ms < lease->ladder.kill_after_ms)
 		lease->ladder.kill_after_ms = remaining_ms;
 	lease->recalled = true;
+	leader_check_withdraw(lease->check);
 	ladder_stop(&lease->ladder, clock_ms(), ret_wake_ms);
 	report("%s: %s: %s%s%s", lease->verb, lease->name,
 	       recall == LOCKD_TAKEN
@@ -60,6 +62,8 @@ static enum ladder_action escalate(struct lease *lease, enum lockd_session_state
 	if (is_recalled(lease, ret_wake_ms))
 		return LADDER_TERM;
 	action = ladder_step(&lease->ladder, state, remaining, clock_ms(), ret_wake_ms);
+	if (lease->ladder.stopping)
+		leader_check_withdraw(lease->check);
 	switch (action) {
 	case LADDER_WARN: warn(lease, remaining); break;
 	case LADDER_SAFE: report("%s: %s: lease renewal has resumed", lease->verb, lease->name); break;

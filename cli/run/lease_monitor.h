@@ -8,6 +8,7 @@
 
 #include <lockd/lockd.h>
 
+struct leader_check;
 struct lease_keeper;
 
 struct lease {
@@ -21,6 +22,7 @@ struct lease {
 	bool recalled;           /* the command is being stopped because of a recall or revocation */
 	bool notifies;           /* also send status updates to the service manager */
 	uint64_t token;
+	struct leader_check *check; /* fails once the command is being stopped; NULL: none */
 	struct ladder ladder;
 };
 

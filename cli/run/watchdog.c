@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The watchdog is forked from a multi-threaded process without exec, so it may call only async-signal-safe
- * functions. */
+/* The watchdog is forked from a multi-threaded process without exec, so it must not allocate memory or take a lock. It
+ * communicates with lockctl through shared memory, and each side wakes the other with SIGCHLD. */
 #include "cli/run/watchdog.h"
 #include "cli/base/clock.h"
+#include "cli/base/escape.h"
 #include "cli/base/report.h"
+#include "cli/run/descendants.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -18,91 +20,306 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* A container may allow 2^30 descriptors; closing each would delay the watchdog by minutes. */
-enum { CLOSED_FDS_MAX = 1 << 16 };
-
-/* Stored in memory shared by lockctl and the watchdog. */
-struct guard_target {
-	_Atomic int64_t kill_at_ms;
-	_Atomic pid_t group; /* 0: not known yet */
+enum {
+	/* A container may allow 2^30 descriptors; closing each would delay the watchdog by minutes. */
+	CLOSED_FDS_MAX = 1 << 16,
+	KILL_REPEAT_MS = 20,     /* catches the processes that were created during the previous round */
+	KILL_LIMIT_MS = 5000,    /* a process that is left after this time is reported */
+	FAILED_REPEAT_MS = 1000, /* the interval of the rounds after that report */
 };
 
-/* musl has no wrapper for close_range, and Linux before 5.9 and some seccomp filters reject the call. */
-static void close_from(int first) {
+struct guard_shared {
+	/* Written by lockctl. */
+	_Atomic int64_t kill_at_ms;
+	atomic_bool kill_requested;
+	atomic_int signal; /* for all descendants; the watchdog resets it to 0 */
+
+	/* Written by the watchdog. */
+	struct process_start start; /* of the watchdog; set before `command` */
+	_Atomic pid_t command;
+	_Atomic struct guard_change change;
+	atomic_bool timed_out;
+	_Atomic enum guard_state state;
+};
+
+/* ---- The watchdog ----------------------------------------------------------------------------------------------- */
+
+struct watchdog {
+	struct guard_shared *shared;
+	const char *name;
+	pid_t lockctl;
+	pid_t group; /* the command's; 0 once it is empty, because the ID can then be reused */
+	bool is_subreaper;
+	struct process_start since;
+};
+
+static void report_survivors(const char *name, struct process_start since) {
+	char list[512], line[1024], shown[VISIBLE_GROWTH * sizeof line + 1];
+	size_t n;
+
+	descendants_describe(since, list, sizeof list);
+	(void)snprintf(
+		line, sizeof line,
+		"lockctl: cannot kill all processes of %.200s: %s; they run as another user or are blocked in the "
+		"kernel; stop them yourself, because the lock passes on when the lease expires",
+		name, *list ? list : "/proc does not show them");
+	visible_copy(line, shown);
+	n = strlen(shown);
+	shown[n] = '\n';
+	(void)!write(STDERR_FILENO, shown, n + 1);
+}
+
+static bool is_orphaned(const struct watchdog *watchdog) {
+	return getppid() != watchdog->lockctl;
+}
+
+static void signal_lockctl(const struct watchdog *watchdog, int signal) {
+	if (!is_orphaned(watchdog))
+		(void)kill(watchdog->lockctl, signal);
+}
+
+/* Collects the changes of all children. Returns whether any descendant is left. */
+static bool reap(struct watchdog *watchdog) {
+	struct guard_shared *shared = watchdog->shared;
+	struct guard_change before = shared->change, change = before;
+	siginfo_t info;
+	bool is_done;
+	int r;
+
+	do {
+		info.si_pid = 0;
+		r = waitid(P_ALL, 0, &info, WEXITED | WSTOPPED | WCONTINUED | WNOHANG);
+		if (r == 0 && info.si_pid == shared->command && !guard_change_is_end(change))
+			change = (struct guard_change){(uint16_t)(change.number + 1), (uint8_t)info.si_code,
+						       (uint8_t)info.si_status};
+	} while (r == 0 && info.si_pid != 0);
+	if (watchdog->group && kill(-watchdog->group, 0) < 0 && errno == ESRCH)
+		watchdog->group = 0;
+
+	/* The state comes first, or lockctl could take the command for a daemon. The watchdog's exit wakes lockctl. */
+	is_done = r < 0 && (watchdog->is_subreaper || !watchdog->group);
+	if (is_done)
+		shared->state = GUARD_DONE;
+	shared->change = change;
+	if (!is_done && change.number != before.number)
+		signal_lockctl(watchdog, SIGCHLD);
+	return !is_done;
+}
+
+/* A command that signals its parent means lockctl. Other senders, such as pkill or systemd, signal lockctl too. */
+static void await_signal(const struct watchdog *watchdog, int64_t wait_ms) {
+	const struct timespec limit = {.tv_sec = wait_ms / 1000, .tv_nsec = wait_ms % 1000 * 1000000};
+	pid_t command = watchdog->shared->command;
+	siginfo_t info;
+	sigset_t all;
+
+	(void)sigfillset(&all);
+	if (sigtimedwait(&all, &info, &limit) > 0 && info.si_signo != SIGCHLD && info.si_code == SI_USER &&
+	    info.si_pid > 0 && (info.si_pid == command || getpgid(info.si_pid) == command))
+		signal_lockctl(watchdog, info.si_signo);
+}
+
+/* Returns when the descendants have ended or must be killed. */
+static void watch(struct watchdog *watchdog) {
+	struct guard_shared *shared = watchdog->shared;
+
+	while (reap(watchdog) && !shared->kill_requested && !is_orphaned(watchdog)) {
+		int64_t left_ms = shared->kill_at_ms - clock_ms();
+		int signal = atomic_exchange(&shared->signal, 0);
+
+		if (left_ms <= 0) {
+			shared->timed_out = true;
+			return;
+		}
+		if (signal) {
+			(void)descendants_signal(watchdog->since, signal);
+			(void)descendants_signal(watchdog->since, SIGCONT);
+		} else {
+			await_signal(watchdog, left_ms);
+		}
+	}
+}
+
+static void kill_descendants(struct watchdog *watchdog) {
+	struct guard_shared *shared = watchdog->shared;
+	int64_t limit_ms = clock_ms() + KILL_LIMIT_MS;
+
+	while (reap(watchdog)) {
+		if (watchdog->group)
+			(void)kill(-watchdog->group, SIGKILL);
+		(void)descendants_signal(watchdog->since, SIGKILL);
+		await_signal(watchdog, shared->state == GUARD_FAILED ? FAILED_REPEAT_MS : KILL_REPEAT_MS);
+		if (shared->state == GUARD_WATCHING && clock_ms() >= limit_ms && reap(watchdog)) {
+			report_survivors(watchdog->name, watchdog->since);
+			shared->state = GUARD_FAILED;
+			signal_lockctl(watchdog, SIGCHLD);
+		}
+		if (shared->state == GUARD_FAILED && is_orphaned(watchdog))
+			return;
+	}
+}
+
+/* Inherited descriptors would keep lockctl's sockets and pipes open. Standard error stays for report_survivors(). musl
+ * has no wrapper for close_range, and Linux before 5.9 and some seccomp filters reject the call. */
+static void close_descriptors(int error_fd) {
 	struct rlimit limit;
 
-	if (syscall(SYS_close_range, first, ~0U, 0) == 0 || getrlimit(RLIMIT_NOFILE, &limit) < 0)
+	(void)close(error_fd);
+	(void)close(STDIN_FILENO);
+	(void)close(STDOUT_FILENO);
+	if (syscall(SYS_close_range, STDERR_FILENO + 1, ~0U, 0) == 0 || getrlimit(RLIMIT_NOFILE, &limit) < 0)
 		return;
-	for (int fd = first; (rlim_t)fd < limit.rlim_cur && fd < CLOSED_FDS_MAX; fd++)
+	for (int fd = STDERR_FILENO + 1; (rlim_t)fd < limit.rlim_cur && fd < CLOSED_FDS_MAX; fd++)
 		(void)close(fd);
 }
 
-static void detach(int pipe_end) {
+/* Returns the ID of the command's process, or -1. */
+static pid_t start_command(struct guard_shared *shared, const struct guard_command *command) {
+	pid_t parent = getpid(), pid = fork();
+
+	if (pid < 0)
+		return -1;
+	/* Both processes do this, so that each can rely on it. */
+	(void)setpgid(pid, pid);
+	shared->command = pid > 0 ? pid : getpid();
+	if (pid > 0)
+		return pid;
+	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if (getppid() == parent)
+		command->execute(command->user);
+	_exit(EXIT_OTHER);
+}
+
+_Noreturn static void run_watchdog(struct guard_shared *shared, const struct guard_command *command, pid_t lockctl) {
+	struct watchdog watchdog = {.shared = shared, .name = command->name, .lockctl = lockctl};
 	sigset_t all;
 
 	(void)sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, NULL);
-	(void)setsid();
+	(void)setpgid(0, 0);
 	(void)prctl(PR_SET_NAME, "lockctl-guard");
-	/* Inherited descriptors would keep lockctl's connections and output pipes open after it exits. */
-	(void)dup2(pipe_end, STDIN_FILENO);
-	close_from(STDIN_FILENO + 1);
-}
+	(void)prctl(PR_SET_PDEATHSIG, SIGCHLD);
+	/* Some emulators reject this. The watchdog then reaches little more than the command's process group. */
+	watchdog.is_subreaper = prctl(PR_SET_CHILD_SUBREAPER, 1) == 0;
+	shared->start = descendants_own_start();
+	watchdog.since.ticks = shared->start.ticks;
+	if (is_orphaned(&watchdog))
+		_exit(0);
 
-_Noreturn static void run_watchdog(const struct guard_target *target, int pipe_end) {
-	struct pollfd lockctl = {.fd = STDIN_FILENO, .events = POLLIN};
-	int64_t left_ms;
-	pid_t group;
+	watchdog.group = start_command(shared, command);
+	if (watchdog.group < 0) {
+		int error = errno;
 
-	detach(pipe_end);
-	while ((left_ms = target->kill_at_ms - clock_ms()) > 0)
-		if (poll(&lockctl, 1, left_ms > INT_MAX ? INT_MAX : (int)left_ms) > 0)
-			break;
-	group = target->group;
-	if (group > 0)
-		(void)kill(-group, SIGKILL);
+		(void)!write(command->error_fd, &error, sizeof error);
+		_exit(0);
+	}
+	close_descriptors(command->error_fd);
+	watch(&watchdog);
+	kill_descendants(&watchdog);
 	_exit(0);
 }
 
-int guard_start(struct guard *guard, int64_t kill_at_ms) {
-	int ends[2];
-	void *shared;
+/* ---- lockctl ---------------------------------------------------------------------------------------------------- */
 
-	shared = mmap(NULL, sizeof *guard->target, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+int guard_start(struct guard *guard, const struct guard_command *command, int64_t kill_at_ms) {
+	struct guard_shared *shared =
+		mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	pid_t lockctl = getpid(), pid;
+	int error;
+
 	if (shared == MAP_FAILED)
-		return report_resource_error("share memory with the watchdog process", errno);
-	if (pipe2(ends, O_CLOEXEC) < 0) {
-		(void)munmap(shared, sizeof *guard->target);
-		return report_resource_error("create a pipe to the watchdog process", errno);
-	}
-	*guard = (struct guard){.fd = ends[1], .target = shared};
-	guard->target->kill_at_ms = kill_at_ms;
-	guard->pid = fork();
-	if (guard->pid == 0)
-		run_watchdog(guard->target, ends[0]);
-	(void)close(ends[0]);
-	if (guard->pid > 0)
+		return errno;
+	shared->kill_at_ms = kill_at_ms;
+	(void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* for guard_kill_orphans() */
+	pid = fork();
+	if (pid == 0)
+		run_watchdog(shared, command, lockctl);
+	if (pid > 0) {
+		*guard = (struct guard){.pid = pid, .shared = shared};
 		return 0;
-	(void)report_resource_error("start the watchdog process", errno);
-	(void)close(guard->fd);
-	(void)munmap(shared, sizeof *guard->target);
-	return EXIT_OTHER;
+	}
+	error = errno;
+	(void)munmap(shared, sizeof *shared);
+	return error;
 }
 
-void guard_set_group(struct guard *guard, pid_t group) {
-	guard->target->group = group;
+/* As process 1, lockctl may have reaped a watchdog that is done. */
+static void wake_watchdog(const struct guard *guard) {
+	if (guard->shared->state != GUARD_DONE)
+		(void)kill(guard->pid, SIGCHLD);
 }
 
 void guard_set_deadline(struct guard *guard, int64_t kill_at_ms) {
-	guard->target->kill_at_ms = kill_at_ms;
+	enum { JITTER_MS = 2 }; /* two readings of the same deadline can differ by this much */
+
+	if (atomic_exchange(&guard->shared->kill_at_ms, kill_at_ms) > kill_at_ms + JITTER_MS)
+		wake_watchdog(guard);
+}
+
+pid_t guard_command_pid(const struct guard *guard) {
+	return guard->shared->command;
+}
+
+struct guard_change guard_command_change(const struct guard *guard) {
+	return guard->shared->change;
+}
+
+bool guard_change_is_end(struct guard_change change) {
+	return change.code == CLD_EXITED || change.code == CLD_KILLED || change.code == CLD_DUMPED;
+}
+
+void guard_signal_all(struct guard *guard, int signal) {
+	guard->shared->signal = signal;
+	wake_watchdog(guard);
+}
+
+void guard_kill_all(struct guard *guard) {
+	guard->shared->kill_requested = true;
+	wake_watchdog(guard);
+}
+
+bool guard_has_timed_out(const struct guard *guard) {
+	return guard->shared->timed_out;
+}
+
+enum guard_state guard_poll(struct guard *guard) {
+	siginfo_t info = {0};
+	int r = waitid(P_PID, (id_t)guard->pid, &info, WEXITED | WSTOPPED | WNOHANG | WNOWAIT);
+	enum guard_state state = guard->shared->state;
+
+	/* A stopped watchdog would neither report the command's exit nor kill it. */
+	if (r == 0 && info.si_pid != 0 && info.si_code == CLD_STOPPED)
+		(void)kill(guard->pid, SIGCONT);
+	else if ((r < 0 || info.si_pid != 0) && state != GUARD_DONE)
+		return GUARD_KILLED;
+	return state;
+}
+
+void guard_kill_orphans(struct guard *guard, const char *name) {
+	int64_t limit_ms = clock_ms() + KILL_LIMIT_MS;
+
+	/* A round can miss a process whose parent ends during it, so the last two must both find nothing. */
+	for (int empty_rounds = 0; empty_rounds < 2;) {
+		if (descendants_signal(guard->shared->start, SIGKILL) == 0) {
+			empty_rounds++;
+		} else if (clock_ms() < limit_ms) {
+			empty_rounds = 0;
+			(void)poll(NULL, 0, KILL_REPEAT_MS);
+		} else {
+			report_survivors(name, guard->shared->start);
+			return;
+		}
+	}
 }
 
 void guard_end(struct guard *guard) {
-	/* Kill the watchdog before closing the pipe, which it would interpret as the death of lockctl. */
-	if (guard->pid > 0) {
+	if (guard->pid == 0)
+		return;
+	(void)prctl(PR_SET_CHILD_SUBREAPER, 0);
+	if (waitpid(guard->pid, NULL, WNOHANG) == 0) {
 		(void)kill(guard->pid, SIGKILL);
 		(void)waitpid(guard->pid, NULL, 0);
 	}
-	(void)close(guard->fd);
-	(void)munmap(guard->target, sizeof *guard->target);
+	(void)munmap(guard->shared, sizeof *guard->shared);
+	*guard = (struct guard){0};
 }

@@ -1,30 +1,76 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The watchdog (lockctl-guard) is a process that kills the command if lockctl dies, or is stopped or hung when the
- * lease expires. It calls setsid(), so terminal and process group signals do not reach it. Its only open descriptor
- * is a pipe from lockctl. */
+/* The watchdog (lockctl-guard) is the parent of the command and a subreaper, so every process that the command starts
+ * stays its descendant (ADR 50). It kills them all when lockctl asks for that, dies, or is stopped or hung when the
+ * lease expires. It exits when no descendant is left.
+ *
+ * The watchdog has its own process group, which signals to the shell job do not reach. It stays in lockctl's session,
+ * because job control works only for a command whose parent is there. lockctl receives SIGCHLD for each change that
+ * guard_poll() reports. */
 #ifndef CLI_RUN_WATCHDOG_H
 #define CLI_RUN_WATCHDOG_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
-struct guard_target;
-
-struct guard {
-	pid_t pid; /* 0: the watchdog has exited and was reaped */
-	int fd;    /* write end of the pipe; the kernel closes it when lockctl dies */
-	struct guard_target *target;
+enum guard_state {
+	GUARD_WATCHING, /* the command or one of its descendants may be running */
+	GUARD_DONE,     /* all of them have ended */
+	GUARD_FAILED,   /* some have survived SIGKILL, and the watchdog has reported them */
+	GUARD_KILLED,   /* the watchdog itself was killed; see guard_kill_orphans() */
 };
 
-/* Starts a watchdog that sends SIGKILL to the command's process group when clock_ms() reaches `kill_at_ms`. Returns
- * 0, or reports the error and returns an exit status. */
-int guard_start(struct guard *guard, int64_t kill_at_ms);
+/* The latest change of the command's main process, as waitid(2) reports it. */
+struct guard_change {
+	uint16_t number; /* differs from that of the previous change; 0 before the first */
+	uint8_t code;    /* CLD_EXITED, CLD_STOPPED and so on */
+	uint8_t status;
+};
 
-/* Sets the process group to kill. The child calls this before exec, so that the command never runs unwatched. */
-void guard_set_group(struct guard *guard, pid_t group);
+bool guard_change_is_end(struct guard_change change);
+
+struct guard_shared;
+
+struct guard {
+	pid_t pid; /* 0: not started, or ended */
+	struct guard_shared *shared;
+};
+
+struct guard_command {
+	const char *name; /* for messages */
+	/* Runs in the command's process, which leads a new process group and is killed when the watchdog dies. It must
+	 * call only async-signal-safe functions, and must not return. */
+	void (*execute)(void *user);
+	void *user;
+	int error_fd; /* receives an errno value if the process cannot be created */
+};
+
+/* Starts the watchdog, which starts the command and then closes `error_fd`. It kills all descendants when clock_ms()
+ * reaches `kill_at_ms`. Returns 0 or an errno value. */
+int guard_start(struct guard *guard, const struct guard_command *command, int64_t kill_at_ms);
+
 void guard_set_deadline(struct guard *guard, int64_t kill_at_ms);
 
-/* Stops the watchdog without killing the command. */
+/* Returns the ID of the command's main process, or 0 if it has not been created. */
+pid_t guard_command_pid(const struct guard *guard);
+struct guard_change guard_command_change(const struct guard *guard);
+
+/* Has the watchdog send a signal and SIGCONT to all descendants. */
+void guard_signal_all(struct guard *guard, int signal);
+
+/* Has the watchdog kill all descendants. The state then leaves GUARD_WATCHING within a few seconds. */
+void guard_kill_all(struct guard *guard);
+
+/* Whether the watchdog has begun to kill without a request, because the deadline has passed. */
+bool guard_has_timed_out(const struct guard *guard);
+
+/* Does not block. GUARD_FAILED becomes GUARD_DONE when the remaining processes end. */
+enum guard_state guard_poll(struct guard *guard);
+
+/* After GUARD_KILLED, kills the descendants, which lockctl has inherited. Blocks for at most a few seconds. */
+void guard_kill_orphans(struct guard *guard, const char *name);
+
+/* Ends the watchdog without killing the descendants of a command that has exited. May be repeated. */
 void guard_end(struct guard *guard);
 
 #endif

@@ -5,6 +5,7 @@
 #include "cli/args/connection.h"
 #include "cli/base/escape.h"
 #include "cli/base/report.h"
+#include "cli/base/stop_signal.h"
 #include "cli/output/table.h"
 
 #include <ctype.h>
@@ -287,6 +288,14 @@ int verb_complete(const struct arguments *arguments) {
 		offer(&typed, "linearizable", NULL);
 		offer(&typed, "session", NULL);
 		offer(&typed, "stale", NULL);
+	} else if (typed.value_of == OPTION_KILL_MODE) {
+		offer(&typed, "group", NULL);
+		offer(&typed, "mixed", NULL);
+	} else if (typed.value_of == OPTION_SIGNAL) {
+		for (const struct stop_signal *row = stop_signals; row->name; row++)
+			offer(&typed, row->name, NULL);
+	} else if (typed.value_of == OPTION_WAIT) {
+		offer(&typed, "forever", NULL);
 	} else if (typed.value_of == OPTION_OUTPUT) {
 		offer_columns(&typed);
 	} else if ((typed.value_of == OPTION_NODE || typed.value_of == OPTION_CAN_STOP) && typed.verb) {

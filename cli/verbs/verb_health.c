@@ -102,6 +102,8 @@ static bool is_settling(const struct cluster_summary *summary) {
 static int64_t find_time_limit_ms(const struct examination *result, const struct arguments *arguments) {
 	int64_t limit_ms = is_settling(&result->summary) ? result->election_ms : 0;
 
+	if (arguments_given(arguments, OPTION_WAIT) && arguments->wait_ms == LOCKD_FOREVER)
+		return INT64_MAX;
 	if (arguments->timeout_ms != LOCKD_FOREVER && limit_ms > arguments->timeout_ms)
 		limit_ms = arguments->timeout_ms;
 	if (result->unconfirmed && !result->needed_by)

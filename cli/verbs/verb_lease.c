@@ -169,7 +169,10 @@ static enum lockd_status acquire(const struct arguments *arguments, struct attem
 	attempt->wait_end_ms = arguments->wait_ms == LOCKD_FOREVER ? INT64_MAX : clock_ms() + arguments->wait_ms;
 	wait_notice_init(&attempt->notice, arguments);
 	attempt->notice.lease_label = request.label;
-	status = call_acquire(attempt, &request, wait_is_timeout ? answer_ms : arguments->timeout_ms);
+	if (arguments->outlasts_outages)
+		status = call_acquire(attempt, &request, INT64_MAX);
+	else
+		status = call_acquire(attempt, &request, wait_is_timeout ? answer_ms : arguments->timeout_ms);
 	attempt->contended = status == LOCKD_HELD || status == LOCKD_RESTING || status == LOCKD_QUEUED;
 	if (!attempt->contended || arguments->wait_ms == LOCKD_TRY || attempt->signal)
 		return status;
@@ -443,6 +446,7 @@ static int run_under_lease(const struct arguments *arguments, struct lease_keepe
 		.keeper = keeper,
 		.token = keeper->token,
 	};
+	struct job job = {.arguments = arguments, .lease = &lease, .signals = signals, .wake_fd = keeper->call.wake_fd};
 	int r;
 
 	/* A renewal counts from its start, so one that has waited for an election leaves little of a short TTL. */
@@ -460,7 +464,9 @@ static int run_under_lease(const struct arguments *arguments, struct lease_keepe
 	lease.ladder.kill_after_ms = arguments_given(arguments, OPTION_KILL_AFTER)
 					     ? arguments->kill_after_ms
 					     : arguments_default_kill_after_ms((int)keeper->ttl_ms);
-	r = command_run(arguments->command, &lock, &lease, signals, keeper->call.wake_fd, ret_signal);
+	r = job_run(&job, &lock);
+	job_end(&job);
+	*ret_signal = job.signal;
 	if (!lease.started || lease.ladder.stopping || *ret_signal)
 		return r;
 	last->client = keeper->client;

@@ -298,7 +298,8 @@ A lease has no process, so text output shows "lease" in place of the pid. In JSO
 
 *lease run* _NAME_ _TOKEN_ -- _COMMAND_...
 	Renews the lease, runs the command, and keeps renewing until the command exits. The lease then stays held for
-	its TTL. Signals, *--kill-after* and the exit status are the same as for *lock*; see *RUNNING A COMMAND*.
+	its TTL. Signals, *--kill-after*, *--kill-mode*, *--signal* and the exit status are the same as for *lock*; see
+	*RUNNING A COMMAND*.
 	*LOCKD_SESSION* and *LOCKD_CONTROL* are empty, and the command changes the value with *lease renew --value*.
 
 	If the lease has ended, or was revoked or recalled (also by *--max-hold*), *lockctl* stops the command, or does
@@ -324,6 +325,11 @@ applications and are unrelated to the Raft leadership of the cluster.
 *campaign* _NAME_ _VALUE_ [-- _COMMAND_...]
 	Waits to be elected, then leads while the command runs. Without a command, it leads until interrupted. *lockctl*
 	resigns before it exits. Signals, exit statuses and most options are the same as for *lock*.
+
+	Without *--forever*, a candidate leads at most once. For a service, see *Options for campaign only*.
+
+	The command must stay in the foreground. If it exits with status 0 and leaves processes running, as a daemon
+	does, *lockctl* prints a warning, because these processes then run without the lock.
 
 *leader* _NAME_
 	Shows the leader's value, fencing token, owner, host and process ID. Exits with status 1 if there is no leader.
@@ -357,14 +363,15 @@ applications and are unrelated to the Raft leadership of the cluster.
 	Makes the election's leader resign. The leader must be a *lockctl* process on this host. It receives SIGTERM and
 	forwards the signal to its command. *resign* waits up to *--timeout* for the leadership to end. If the leader
 	runs on another host or is not *lockctl*, no signal is sent: the error identifies the leader, and the exit
-	status is 70. Exits with status 1 if there is no leader.
+	status is 70. Exits with status 1 if there is no leader. SIGTERM also ends a candidate with *--forever*; to keep
+	it as a standby, use *recall*.
 
 ## Lock and session administration
 
 *recall* _NAME_
 	Asks the holder to release the lock, or exits with status 1 if the lock is not held. If the holder is *lockctl*,
-	it stops its command as it would on lease expiry, and exits with status 79. Other clients may ignore the
-	request.
+	it stops its command as it would on lease expiry, and exits with status 79 or, with *--forever*, campaigns
+	again. Other clients may ignore the request.
 
 *break* _NAME_
 	Revokes the lock. The cluster asks the holder to release the lock, and rejects the holder's lease renewals in
@@ -684,7 +691,8 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 
 *-w*, *--wait* _DURATION_
 	The maximum wait for the lock. By default there is no limit. Cannot be combined with *--try*.
-	See also *Waiting during an outage*. For *health*, see *Options for health*.
+	The value _forever_ sets no limit either, but also continues the wait through any outage;
+	see *Waiting during an outage*. For *health*, see *Options for health*.
 
 *--label* _TEXT_
 	A label shown with the session. The default is the command's name, without its arguments.
@@ -696,8 +704,18 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	Print no message during the wait, or if the lock is not acquired. Other errors are still reported.
 
 *--kill-after* _DURATION_
-	The time between SIGTERM and SIGKILL when the lease is about to expire, at most a third of the TTL. The default
-	is 5s or a fifth of the TTL, whichever is shorter. Requires a command.
+	The time between SIGTERM and SIGKILL when *lockctl* stops the command, at most a third of the TTL. It is also
+	the safety margin: the stop begins this long before the lease expires. The default is 5s or a fifth of the TTL,
+	whichever is shorter. Requires a command or *--listen*.
+
+*--kill-mode* _MODE_
+	Which processes receive a signal first: _group_ or _mixed_; see *Stopping the command*. The default is _group_,
+	or _mixed_ with *--forever*. Requires a command.
+
+*--signal* _SIGNAL_
+	The signal to send in place of SIGTERM, both when *lockctl* stops the command and when it forwards SIGTERM.
+	_SIGNAL_ is a name such as _INT_ or _SIGQUIT_, or a number. The command starts with this signal neither ignored
+	nor blocked. Requires a command.
 
 *--delay* _DURATION_
 	The lock-delay: if the session expires, the lock stays unavailable for this long. Use it for resources that
@@ -713,6 +731,28 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	the lock is acquired, the status shows the fencing token and the remaining lease time. Requires a command,
 	*Type=notify* and *NotifyAccess=all*. If systemd is too busy to accept the first message, *lockctl* waits
 	for it before requesting the lock. That time does not count towards *--wait*.
+
+## Options for campaign only
+
+*--forever*
+	Stay a candidate, like *lockd_lead*(3). *lockctl* waits without a limit, also through an outage, a restore or a
+	forced recovery. After a recall, a revocation, *--max-hold* or the loss of the lease, it stops the command and
+	queues again. Cannot be combined with *--try* or a limited *--wait*.
+
+	If the command ends by itself, *lockctl* stops its remaining processes, resigns and exits with the command's
+	status. If that status is 0 but processes remain, the command has daemonized, and the exit status is 70.
+
+	SIGTERM, SIGINT and SIGQUIT are forwarded to the command, which then has *--kill-after* to exit, and *lockctl*
+	ends with it. SIGHUP is only forwarded, so that the command can reload. Any of the four ends a standby. So does
+	a permanent error, such as a denied permission or a certificate that the nodes reject. Other TLS errors count as
+	an outage.
+
+	*lockctl* reports on standard error why it waits and when it starts the command, unless *--quiet* is given.
+	Without a command, it prints a line each time it is elected.
+
+*--listen* _HOST:PORT_
+	Answer HTTP requests on this address with status 200 while this candidate leads, and otherwise with 503; see
+	*THE HTTP CHECK*. Use _\*:PORT_ for all addresses of the host.
 
 ## Options for lock only
 
@@ -856,7 +896,8 @@ JSON output always includes this information, in the field "answer".
 	Check that the node with this ID can be stopped without the loss of a quorum.
 
 *-w*, *--wait* _DURATION_
-	Repeat the check for up to this long, until its exit status is 0. By default, *health* does not wait.
+	Repeat the check for up to this long, or _forever_, until its exit status is 0. By default, *health* does not
+	wait.
 
 ## Options for cluster recover and cluster resume
 
@@ -909,12 +950,15 @@ status 69.
 The option *--wait* changes this: *lockctl* keeps retrying until the given time is up. When the cluster returns,
 *lockctl* opens a new session and goes to the back of the queue.
 
+With *--wait forever*, the time is never up, and the wait also continues after *session end*.
+
 When the time is up and the cluster does not respond, *lockctl* exits with status 69, usually within half a second. The
 cluster gets at least one second to respond, however short the wait is. After the outage, the abandoned request leaves
 the queue when the rest of its wait has passed. If it is granted before that, the lock is free again after the TTL.
 
 An explicit *--timeout*, whatever its value, turns these retries off. The cluster then gets that long for each response,
-even after the end of the wait. A rejected certificate always ends the wait with status 69.
+even after the end of the wait. Only *--forever* retries in spite of *--timeout*. A rejected certificate always ends the
+wait with status 69.
 
 A restore or forced recovery counts as such an outage, after which *--wait* continues in the new cluster and systemd
 restarts the companion unit of a singleton. *top*, *watch*, *observe* and a waiting *lease acquire* report the new
@@ -954,6 +998,31 @@ lost without warning, for example while the machine is suspended. SIGTERM is the
 after *--kill-after*. Until then, only fencing protects the resource. Once SIGTERM has been sent, the exit status is 79,
 even if a later renewal succeeds.
 
+## Stopping the command
+
+After a recall, a revocation, *--max-hold* or the loss of the lease, *lockctl* sends SIGTERM, or the signal of
+*--signal*. *--kill-mode* selects the recipients, also of forwarded signals:
+
+_group_
+	The signal goes to the command's process group. When the main process has exited, or after *--kill-after*, all
+	processes of the command receive SIGKILL.
+
+_mixed_
+	The signal goes only to the main process, so that it can stop its helpers in order. When it has exited, the
+	other processes receive the same signal. After *--kill-after*, all receive SIGKILL. Unlike *KillMode=mixed* in
+	systemd, the other processes thus get the rest of that time.
+
+"All processes" are the command's descendants, including daemons and others that have left its process group or session.
+*lockctl* releases the lock only after all of them have ended. This needs _/proc_, but no privileges.
+
+A process can survive SIGKILL if it runs as another user (*sudo*(8)) or is blocked in the kernel. After 5s, *lockctl*
+reports it and lets the lease expire instead of releasing the lock. With *--forever*, it campaigns again when that
+process has ended.
+
+Without *--forever*, a forwarded signal sets no time limit for the main process. In mixed mode, if that process exits
+after SIGTERM, SIGINT or SIGQUIT, the others receive the same signal, and SIGKILL after *--kill-after*. In all other
+cases, processes that outlive the command keep running without the lock.
+
 ## Signals
 
 Signals, ^C and ^Z affect the command as if the shell had started it directly.
@@ -962,7 +1031,8 @@ SIGINT (^C), SIGQUIT, SIGTERM, SIGHUP
 	The signal is forwarded to the command. If it kills the command, *lockctl* releases the lock and terminates by
 	the same signal, so ^C also ends a calling script. If the command handles the signal, its exit status is used.
 	If no command is running, *lockctl* releases the lock or leaves the queue, and terminates. If the cluster does
-	not confirm that within *--timeout*, the session expires after its TTL, and can be granted the lock until then.
+	not confirm that within *--timeout*, *lockctl* says so. The session then expires after its TTL, and can be
+	granted the lock until then.
 
 SIGTSTP (^Z)
 	The command stops first, followed by *lockctl* and the rest of the shell job.
@@ -982,9 +1052,8 @@ killed. If only the command is stopped (*kill -STOP*), it keeps the lock.
 
 ## Process group and terminal
 
-The command runs in its own process group. Signals go to the whole group, so a script's child processes do not keep
-working without the lock. If the lease is lost, any processes left in the group after the command exits receive SIGKILL.
-After a normal exit, background processes keep running without the lock.
+The command runs in its own process group. By default, signals go to the whole group, so they also reach a script's child
+processes.
 
 If standard input and output are a terminal and *lockctl* is in the foreground, the command's group becomes the
 foreground group. In a pipeline, this happens only when the command reads from the terminal or changes its settings.
@@ -993,12 +1062,46 @@ As process 1 of a container, *lockctl* reaps orphaned processes.
 
 ## If lockctl is killed
 
-A watchdog process, _lockctl-guard_, kills the command's process group if *lockctl* is killed. It does the same if
-*lockctl* is stopped or hung when the lease expires.
+The command's parent is a watchdog process, _lockctl-guard_. It kills all processes of the command if *lockctl* is
+killed, or is stopped or hung when the lease expires. If the watchdog itself is killed, *lockctl* kills the command's
+processes and terminates by SIGKILL. In all these cases, the lock becomes free when the lease expires. The watchdog
+passes on to *lockctl* the signals that the command sends to its parent, except SIGSTOP.
 
-The watchdog cannot kill processes that have left the group (*setsid*(1), daemons) or that run as another user
-(*sudo*(8)). To cover these, run *lockctl* under *systemd-run --wait --pipe*, because systemd kills every process left
-in a service's control group. For full protection, make the resource check fencing tokens.
+These processes are not killed:
+
+- those that run as another user, unless *lockctl* runs as root
+- those that another program starts for the command, such as a Docker container or a systemd unit
+- all but the main process, if *lockctl* and the watchdog are killed together, as by *pkill -9 lockctl*
+
+For the first and the last case, run *lockctl* as process 1 of a container or under *systemd-run --wait --pipe*, because
+every process there is killed when *lockctl* ends. For full protection, make the resource check fencing tokens.
+
+# THE HTTP CHECK
+
+With *campaign --listen*, keepalived, a load balancer or another container in the pod can ask whether this candidate
+leads. Every method and path gets the same answer. The status is 200 for the leader and otherwise 503, and the body is
+one line of JSON:
+
+```
+{"name":"web/vip","leading":true,"token":"42","leader":{"value":"host1","token":"42"}}
+{"name":"web/vip","leading":false,"token":null,"leader":{"value":"host1","token":"42"}}
+```
+
+_token_ is this candidate's fencing token while it leads. _leader_ is the last leader that the candidate has heard of, or
+null. During an outage it can be out of date.
+
+*lockctl* answers from its own lease and does not ask the cluster, so a short stall changes nothing. The status becomes
+503 when one of these happens:
+
+- The lock is recalled or revoked, or *--max-hold* is reached.
+- No more than *--kill-after* is left of the lease.
+- The command exits, or *lockctl* begins to stop it.
+
+*lockctl* then keeps the lock for at least *--kill-after*, unless the lease ends first. A poller that reacts within that
+time has reacted before the next leader starts. This does not hold after *break --now* or *session end --now*. Pollers
+must treat a refused connection or a timeout like 503, because *lockctl* may have been killed or frozen.
+
+Status 200 does not mean that the command is ready to serve. The check has neither TLS nor authentication.
 
 # CERTIFICATES
 
@@ -1170,8 +1273,8 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 :  The cluster is unreachable or unavailable (no quorum, overload or a full disk), the nodes reject your
    certificate, the session expired during the wait, or the cooldown of *--once-per* was not confirmed in time.
 |  *70*
-:  Any other failure, including an invalid session ID or cursor, a TTL below the cluster's minimum, and an exceeded
-   limit.
+:  Any other failure, including an invalid session ID or cursor, a TTL below the cluster's minimum, an exceeded
+   limit, an unusable *--listen* address, and a command that daemonizes under *--forever*.
 |  *75*
 :  The lock was not acquired (*--try*, *--wait*, *--once-per*); *-E* selects a different status. For *cluster*: the
    change is not possible at present, or slots could not be moved.
@@ -1279,7 +1382,7 @@ maintenance 1099511627777
 Keep one of several servers active, and follow the leader changes:
 
 ```
-lockctl campaign db/primary 10.0.0.1:5432 -- run-primary
+lockctl campaign db/primary 10.0.0.1:5432 --forever -- run-primary
 lockctl observe db/primary --json
 ```
 
@@ -1294,5 +1397,5 @@ lockctl cluster replace 2 4
 
 *lockd*(8), *lockd.conf*(5), *lockd*(3)
 
-_share/doc/lockd/recipes_ contains complete examples: a nightly job, a single active service, a pool of N workers and a
-rolling restart.
+_share/doc/lockd/recipes_ contains complete examples: a nightly job, a single active service, PostgreSQL on shared
+storage, a virtual IP address, a pool of N workers and a rolling restart.

@@ -37,6 +37,7 @@ CASES: list[tuple[str, str]] = [
     ("lockctl sess\tl\t", r"SESSION +OWNER"),
     ("lockctl ls man\t1\t0\t --outp\tnam\t", r"NAME\s+many/10\b"),
     ("lockctl ls --read sta\t jobs/", r"ls: stale, node 1"),
+    ("lockctl lock free --kill-m\tm\t--sig\tQ\t--wait f\t-- expr 6 '*' 70707", r"424242"),
     ("lockctl health --can-s\t\t", r"node 1 cannot be stopped"),
     ("lockctl lock free -- base6\t --version", r"base64 \(GNU coreutils\)"),
     ('lockctl show "dou\t', r'Name: +double/\$\(touch ran\)"!!;touch ran;"'),

@@ -7,6 +7,7 @@
 #include "cli/base/report.h"
 
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -33,7 +34,8 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 		 "shows the holder, and 'lockctl break NAME' revokes the lock; try 'lockctl --help'\n"},
 		{"lock -z", "lockctl: lock: unknown option '-z', allowed: --ttl, --try, --wait, --label, "
 			    "--conflict-exit-code, --quiet, "
-			    "--kill-after, --shared, --permits, --once-per, --delay, --max-hold, --notify, --json, "
+			    "--kill-after, --kill-mode, --signal, --shared, --permits, --once-per, --delay, --max-hold, "
+			    "--notify, --json, "
 			    "--endpoints, --tls-ca, --tls-cert, --tls-key, --tls-crl, --timeout, --help; put -- before a NAME "
 			    "that begins with a dash, as in 'lockctl lock -- -x'; try 'lockctl lock --help'\n"},
 		{"lock -- true", "lockctl: lock: NAME is missing: lockctl lock NAME… [OPTION…] [-- COMMAND…]; try "
@@ -67,7 +69,23 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 		 "lockctl: lock: --ttl '2999ms': out of range; expected 3s to 24h; try 'lockctl lock --help'\n"},
 		{"lock a --wait -1s",
 		 "lockctl: lock: --wait '-1s': invalid duration; expected numbers with units in the order "
-		 "d, h, m, s, ms (default: s), such as 10s, 500ms or 1h30m; try 'lockctl lock --help'\n"},
+		 "d, h, m, s, ms (default: s), such as 10s, 500ms or 1h30m, or 'forever'; try 'lockctl lock --help'\n"},
+		{"campaign a b --forever --try", "lockctl: campaign: --forever and --try cannot be combined: --forever waits "
+						 "without a limit; try 'lockctl campaign --help'\n"},
+		{"campaign a b --forever -w 1m", "lockctl: campaign: --forever and --wait cannot be combined: --forever waits "
+						 "without a limit; try 'lockctl campaign --help'\n"},
+		{"lock a --forever", "lockctl: lock: unknown option '--forever': use --wait forever; to restart a command "
+				     "after a loss, use campaign --forever; try 'lockctl lock --help'\n"},
+		{"campaign a b --listen 7690",
+		 "lockctl: campaign: --listen '7690': invalid address; expected HOST:PORT, such as 127.0.0.1:7690, or "
+		 "*:7690 for all addresses; try 'lockctl campaign --help'\n"},
+		{"lock a --kill-mode process -- true",
+		 "lockctl: lock: --kill-mode 'process': expected group or mixed; try 'lockctl lock --help'\n"},
+		{"lock a --kill-mode mixed", "lockctl: lock: --kill-mode needs a COMMAND; try 'lockctl lock --help'\n"},
+		{"lock a --signal INT", "lockctl: lock: --signal needs a COMMAND; try 'lockctl lock --help'\n"},
+		{"lock a --signal STOP -- true",
+		 "lockctl: lock: --signal 'STOP': expected the name or number of a signal that ends a program, such as "
+		 "TERM, INT or QUIT; try 'lockctl lock --help'\n"},
 		{"lock a --try --wait 1s",
 		 "lockctl: lock: --try and --wait cannot be combined; try 'lockctl lock --help'\n"},
 		{"lock a --kill-after 1s", "lockctl: lock: --kill-after needs a COMMAND; try 'lockctl lock --help'\n"},
@@ -246,6 +264,36 @@ static void test_arguments__takes_options_anywhere_before_the_command(void **sta
 	assert_string_equal(arguments.command[1], "--json");
 	assert_null(arguments.command[2]);
 	assert_false(arguments_given(&arguments, OPTION_JSON));
+}
+
+static void test_arguments__keeps_released_abbreviations(void **state) {
+	struct arguments arguments;
+
+	(void)state;
+	assert_int_equal(parse("lockctl lock a --kill 1s -- true", &arguments), 0);
+	assert_int_equal(arguments.kill_after_ms, 1000);
+	assert_int_equal(parse("lockctl lock a --k=3s -- true", &arguments), 0);
+	assert_int_equal(arguments.kill_after_ms, 3000);
+	assert_int_equal(parse("lockctl observe a --si 7", &arguments), 0);
+	assert_int_equal(arguments.since, 7);
+	assert_int_equal(parse("lockctl backup file --for", &arguments), 0);
+	assert_true(arguments_given(&arguments, OPTION_FORCE));
+	assert_int_equal(parse("lockctl rule set anybody lock --li locks=3", &arguments), 0);
+	assert_int_equal(arguments.limits.locks, 3);
+}
+
+static void test_arguments__takes_a_signal_by_name_or_number(void **state) {
+	static const char *const lines[] = {"lockctl lock a --signal INT -- true", "lockctl lock a --signal sigint -- true",
+					    "lockctl lease run a 1 --signal 2 -- true"};
+	struct arguments arguments;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
+		assert_int_equal(parse(lines[i], &arguments), 0);
+		assert_int_equal(arguments.stop_signal, SIGINT);
+	}
+	assert_int_equal(parse("lockctl lock a --signal 0 -- true", &arguments), EXIT_USAGE);
+	assert_int_equal(parse("lockctl lock a --signal 65536 -- true", &arguments), EXIT_USAGE);
 }
 
 static void test_arguments__takes_names_that_begin_with_a_dash(void **state) {
@@ -441,6 +489,8 @@ int main(void) {
 		cmocka_unit_test(test_arguments__refuses_what_nobody_could_dial),
 		cmocka_unit_test(test_arguments__takes_options_anywhere_before_the_command),
 		cmocka_unit_test(test_arguments__takes_names_that_begin_with_a_dash),
+		cmocka_unit_test(test_arguments__keeps_released_abbreviations),
+		cmocka_unit_test(test_arguments__takes_a_signal_by_name_or_number),
 		cmocka_unit_test(test_arguments__has_the_letters_of_flock),
 		cmocka_unit_test(test_arguments__has_the_documented_defaults),
 		cmocka_unit_test(test_arguments__finds_verbs_of_two_words),

@@ -60,9 +60,10 @@ static void stop_and_continue(const char *line, const char *foreground) {
 	 * sleep ends. */
 	static const char job[] = "echo $$ >$FOLDER/pid\n"
 				  "trap 'echo going >/dev/tty' CONT\n"
+				  "read pid name state lockctl rest </proc/$PPID/stat\n"
 				  "group=0\n"
 				  "until [ $group = \"$front\" ] || [ $$ = \"$front\" ]; do\n"
-				  "	read pid name state parent group session tty front rest </proc/$PPID/stat\n"
+				  "	read pid name state parent group session tty front rest </proc/$lockctl/stat\n"
 				  "done\n"
 				  "echo ready >/dev/tty\n"
 				  "while :; do :; done\n";

@@ -409,6 +409,13 @@ static void test_verb_lock__lost_lease_kills_what_the_command_leaves_behind(void
 	       "", "lockctl: lock: deploy: the lease is lost: stopping sh\n");
 }
 
+static void test_verb_lock__lost_lease_kills_other_sessions(void **state) {
+	(void)state;
+	/* The process in the other session would keep the output open for ten minutes. */
+	expect("lock deploy -- sh -c 'setsid sh -c \"echo EXPIRED >$FAKE_FIFO; exec sleep 600\" & wait'", EXIT_LEASE_LOST,
+	       "", "lockctl: lock: deploy: the lease is lost: stopping sh\n");
+}
+
 static void test_verb_lock__stops_the_command_before_the_lease_ends(void **state) {
 	(void)state;
 	/* Less is left than the ladder needs: it starts at once, with most of the lease still to run. */
@@ -560,6 +567,7 @@ int main(void) {
 		TEST(lost_lease_stops_the_command),
 		TEST(lost_lease_kills_a_command_that_does_not_stop),
 		TEST(lost_lease_kills_what_the_command_leaves_behind),
+		TEST(lost_lease_kills_other_sessions),
 		TEST(stops_the_command_before_the_lease_ends),
 		TEST(a_stopped_command_is_stopped_all_the_same),
 		TEST(without_command_holds_until_interrupted),

@@ -1,0 +1,94 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One node, and lockctl processes that run shell scripts under its locks. candidates.sh passes the arguments."""
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from processes import PATIENCE, Cluster, eventually, run_tests
+
+BUILD, DIRECTORY, PORTS = Path(sys.argv[1]), Path(sys.argv[2]), [int(port) for port in sys.argv[3].split()]
+LOCKCTL = BUILD / "cli/lockctl"
+
+# Every script can use these functions. `idle` ends with the test, even if a faulty lockctl leaves it behind.
+FUNCTIONS = """
+idle() { while [ -e functions ]; do sleep 0.1; done; }
+note() { echo "$2" >>"$1"; }
+"""
+# A process in its own session, whose parent has exited. It ignores SIGTERM, and notes its ID in the file `daemon`.
+DAEMON = """(setsid sh -c '. ./functions; trap "" TERM; note daemon $$; idle' &)
+until [ -s daemon ]; do sleep 0.02; done;"""
+
+_started = []
+cluster = Cluster(BUILD, DIRECTORY, PORTS)
+
+
+def is_running(pid):
+    try:
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] != "Z"
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
+class Lockctl:
+    """Runs lockctl in its own directory. `under` is a program that executes it."""
+
+    def __init__(self, *arguments, script=None, under=()):
+        self.directory = Path(tempfile.mkdtemp(dir=DIRECTORY))
+        self.directory.chmod(0o777)
+        (self.directory / "functions").write_text(FUNCTIONS)
+        command = ["--", "sh", "-c", f". ./functions; {script}"] if script else []
+        with (self.directory / "out").open("w") as out, (self.directory / "err").open("w") as err:
+            self.process = subprocess.Popen([*under, LOCKCTL, *arguments, *command], cwd=self.directory,
+                                            stdin=subprocess.DEVNULL, stdout=out, stderr=err, start_new_session=True)
+        _started.append(self)
+
+    def lines(self, name):
+        path = self.directory / name
+        return path.read_text().splitlines() if path.exists() else []
+
+    def await_lines(self, name, count=1):
+        eventually(lambda: len(self.lines(name)) >= count, lambda: f"{name} has {self.lines(name)}: {self.errors()}")
+        return self.lines(name)
+
+    def pid_in(self, name):
+        return int(self.await_lines(name)[-1])
+
+    def errors(self):
+        return "\n".join(self.lines("err"))
+
+    def await_error(self, text):
+        eventually(lambda: text in self.errors(), lambda: f"no '{text}' in: {self.errors()}")
+
+    def touch(self, name):
+        (self.directory / name).touch()
+
+    def send(self, number):
+        self.process.send_signal(number)
+
+    def expect_exit(self, status):
+        """A negative status is a signal."""
+        actual = self.process.wait(PATIENCE)
+        assert actual == status, f"status {actual} instead of {status}: {self.errors()}"
+
+
+def await_waiters(name, count):
+    eventually(lambda: cluster.waiters(name) == count, f"{name} does not have {count} waiters")
+
+
+def main(names):
+    # The test may have inherited these as ignored, and would pass that on.
+    for number in signal.SIGINT, signal.SIGQUIT:
+        signal.signal(number, signal.SIG_DFL)
+    try:
+        run_tests(names, sys.argv[4:])
+    finally:
+        for started in _started:
+            started.process.kill()
+            started.process.wait()
+            with contextlib.suppress(FileNotFoundError):
+                os.unlink(started.directory / "functions")
+        cluster.nodes[0].kill()

@@ -1,0 +1,120 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`campaign --forever`, `--wait forever`, and the interruption of a wait during an outage."""
+import signal
+import subprocess
+
+from candidates import Lockctl, await_waiters, cluster, is_running, main
+from processes import eventually, frozen, killed
+
+SERVICE = "note pid $$; note tokens $LOCKD_TOKEN; idle"
+NODE = cluster.nodes[0]
+
+
+def start(name, *options, script=SERVICE):
+    return Lockctl("campaign", name, "value", "--forever", *options, script=script)
+
+
+def start_pair(name, *options):
+    leader = start(name, *options)
+    leader.await_lines("tokens")
+    standby = start(name, *options)
+    await_waiters(name, 1)
+    return leader, standby
+
+
+def stop(*candidates):
+    for candidate in candidates:
+        candidate.send(signal.SIGTERM)
+        candidate.expect_exit(-signal.SIGTERM)
+
+
+def test_recalled_leader_queues_again():
+    first, second = start_pair("turns", "--ttl=10m")
+    for order, (successor, runs) in ("recall", (second, 1)), ("break", (first, 2)), ("recall", (second, 2)):
+        cluster.lockctl(order, "turns")
+        assert successor.await_lines("tokens", runs)[-1] == cluster.show("turns")["token"]
+        await_waiters("turns", 1)
+    stop(first, second)
+    assert not cluster.is_held("turns")
+
+
+def test_max_hold_without_a_command():
+    candidate = start("rounds", "--max-hold=50ms", script=None)
+    assert len(set(candidate.await_lines("out", 3))) >= 3
+    candidate.send(signal.SIGTERM)
+    eventually(lambda: candidate.process.poll() in (0, -signal.SIGTERM), "SIGTERM does not end the candidate")
+
+
+def test_ends_with_the_command():
+    for script, status in ("true", 0), ("exit 79", 79), ("kill -KILL $$", -signal.SIGKILL):
+        start("ends", "--ttl=10m", script=script).expect_exit(status)
+        assert not cluster.is_held("ends")
+    Lockctl("campaign", "ends", "value", "--forever", "--", "/nonexistent").expect_exit(127)
+
+
+def test_signal_during_a_recall_ends_it():
+    candidate = start("both", "--ttl=10m", "--kill-after=2m",
+                      script="trap 'note signals' TERM; note runs; until [ -e go ]; do sleep 0.02; done")
+    candidate.await_lines("runs")
+    cluster.lockctl("recall", "both")
+    candidate.await_lines("signals")
+    candidate.send(signal.SIGTERM)
+    candidate.await_lines("signals", 2)
+    candidate.touch("go")
+    candidate.expect_exit(-signal.SIGTERM)
+    assert len(candidate.lines("runs")) == 1
+
+
+def test_ended_session_is_replaced():
+    leader, standby = start_pair("ended")
+    session = cluster.show("ended")["waiters"][0]["session"]
+    cluster.lockctl("session", "end", session, "--now")
+    eventually(lambda: [w for w in cluster.show("ended")["waiters"] if w["session"] != session], "no new waiter")
+    stop(standby, leader)
+
+
+def test_outage():
+    leader, standby = start_pair("outage", "--timeout=1s")
+    blocker = Lockctl("lock", "blocked")
+    blocker.await_lines("out")
+    waiter = Lockctl("lock", "blocked", "--wait=forever", script="true")
+    await_waiters("blocked", 1)
+    with killed(NODE):
+        late = [Lockctl("lock", "late", "--wait=forever", script="true"), Lockctl("health", "--wait=forever"),
+                Lockctl("lease", "acquire", "late-lease", "--wait=forever"), start("late-election", script="true")]
+        eventually(lambda: not is_running(leader.pid_in("pid")), "the service outlives its lease")
+        standby.await_error("trying again")
+        waiter.await_error("trying again")
+        blocker.expect_exit(79)
+    eventually(lambda: len(leader.lines("tokens") + standby.lines("tokens")) >= 2, "no candidate serves again")
+    for process in waiter, *late:
+        process.expect_exit(0)
+    stop(leader, standby)
+
+
+def test_interrupted_wait_reports_its_waiter():
+    holder = Lockctl("lock", "queue", "--ttl=10m")
+    holder.await_lines("out")
+    confirmed, unconfirmed = (Lockctl("lock", "queue", "--ttl=10m", f"--timeout={timeout}", "--quiet")
+                              for timeout in ("1m", "2s"))
+    await_waiters("queue", 2)
+    stop(confirmed)
+    assert confirmed.errors() == ""
+    with frozen(NODE):
+        stop(unconfirmed)
+    assert "the request may stay queued" in unconfirmed.errors()
+
+
+def test_recovery():
+    """This replaces the cluster, so it is the last test."""
+    leader, standby = start_pair("recovered")
+    with killed(NODE):
+        subprocess.run([NODE.command[0], "recover", *NODE.command[1:], "--yes"], check=True, capture_output=True)
+    eventually(lambda: not is_running(int(leader.lines("pid")[0])), "the service outlives its lease")
+    cluster.lockctl("cluster", "resume", "--yes")
+    eventually(lambda: len(leader.lines("tokens") + standby.lines("tokens")) >= 2, leader.errors)
+    await_waiters("recovered", 1)
+    stop(leader, standby)
+
+
+main(globals())
