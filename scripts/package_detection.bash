@@ -16,6 +16,7 @@ probe_of() {
 	systemd-container) echo program systemd-nspawn ;;
 	nodejs) echo program node ;;
 	cron) echo program crontab ;;
+	postgresql) echo program psql ;;
 	dnsmasq-base) echo program dnsmasq ;;
 	chromium-driver) echo program chromedriver ;;
 	golang-go) echo program go ;;

@@ -6,6 +6,7 @@
 #   scripts/packages.sh quick    for scripts/test.sh
 #   scripts/packages.sh [all]    for scripts/test.sh --all
 #   scripts/packages.sh search   for scripts/search.sh
+# The set `services` adds to `quick` only what `scripts/search.sh services` needs.
 set -euo pipefail
 
 packages=(
@@ -26,13 +27,14 @@ case ${1:-} in
 	packages+=(python3-redis python3-tooz python3-fixtures python3-testtools)
 	packages+=(php-cli php-illuminate-cache php-illuminate-redis php-predis php-redis)
 	packages+=(python3-gevent python3-eventlet chromium chromium-driver) ;&
-quick) packages+=(python3 python3-jsonschema curl xz-utils) ;;
+quick | services) packages+=(python3 python3-jsonschema curl xz-utils) ;;
 build) ;;
-*) echo "usage: scripts/packages.sh [build|quick|all|search]" >&2; exit 64 ;;
+*) echo "usage: scripts/packages.sh [build|quick|all|search|services]" >&2; exit 64 ;;
 esac
 [ "${1:-}" != search ] || packages+=(python3-venv python3-setuptools python3-setuptools-whl python3-wheel-whl)
 [ "${1:-}" != search ] || packages+=(buildah dnsmasq-base)
 [ "${1:-}" != search ] || packages+=(debhelper debootstrap dh-python lintian musl-tools)
+[ "${1:-}" != services ] || packages+=(iproute2 celery python3-redis redis-server postgresql keepalived ctdb)
 
 # shellcheck source=scripts/apt.bash
 . "$(dirname "$0")/apt.bash"

@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-all_parts=(release platforms packages clusters gitea models simulator faults mutants fuzzers sanitizers busy timing)
+all_parts=(release platforms packages clusters gitea services models simulator faults mutants fuzzers sanitizers busy timing)
 usage() {
 	cat <<'END'
 usage: scripts/search.sh [PART...] [FROM..TO]
@@ -16,6 +16,7 @@ Runs the given parts, or all of them:
   packages    the Debian packages, the container image, pip and FetchContent
   clusters    long runs of real clusters, and the upgrade from older releases
   gitea       Gitea from conda-forge, with its global lock on lockd-redis
+  services    the recipes for Celery, PostgreSQL, keepalived and CTDB; needs root
   models      the model checker and the largest log entries, with wider bounds
   simulator   simulated clusters from many seeds
   faults      disk faults, bit flips and a kill at every disk system call
@@ -101,6 +102,13 @@ part_clusters() {
 part_gitea() {
 	prepare all lockd lockctl lockd-redis
 	step run_test tests/redis/clients/gitea.sh build/release
+}
+
+part_services() {
+	prepare services all
+	for recipe in celery_beat postgresql virtual_ip ctdb; do
+		step run_test tests/services/run.sh build/release "$recipe"
+	done
 }
 
 part_models() {

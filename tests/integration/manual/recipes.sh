@@ -34,7 +34,8 @@ says 1 ' woken '
 follow active
 says 1 '^first host serves$'
 says 1 '^second host serves$'
-says 3 '10\.0\.0\.1:5432'
+says 1 '^\{"name":"db/primary","leading":true,.*"10\.0\.0\.1:5432"'
+says 1 '^\{"name":"db/primary","leading":false,.*"10\.0\.0\.2:5432"'
 
 follow ci-pipeline
 says 2 '^(migrating|deploying) with token [1-9][0-9]*$'
@@ -60,5 +61,10 @@ says 2 '^leading with token '
 [ "$(grep '^leading' out | sort -u | wc -l)" -eq 1 ] || fail "the successor has another token"
 says 1 ' granted '
 
-[ "$(compgen -G "$source/docs/recipes/*.md" | wc -l)" -eq "$((1 + $(compgen -G '*.typed' | wc -l)))" ] || fail "a page was not followed"
+# The recipes that need several hosts and large packages have their tests in tests/services.
+for page in "$source"/docs/recipes/*.md; do
+	page=$(basename "$page" .md)
+	[ "$page" = README ] || [ -e "$page.typed" ] || [ -e "$source/tests/services/${page//-/_}.py" ] ||
+		fail "$page.md was not followed"
+done
 echo ok
