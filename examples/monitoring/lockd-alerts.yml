@@ -3,24 +3,48 @@
 groups:
   - name: lockd
     rules:
+      # Every other rule is silent without series, for example after service discovery has dropped all targets.
+      - alert: LockdMetricsMissing
+        expr: absent(lockd_raft_is_leader{job="lockd"}) unless max by (job) (up{job="lockd"}) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No lockd node reports metrics, so the state of the cluster is unknown
+          description: Check that the nodes run, and that the job named lockd scrapes their listen-metrics addresses.
+
+      - alert: LockdNodeNotScraped
+        expr: count by (job) (up{job="lockd"}) <= max by (job) (count by (job, instance) (lockd_peer_connected == 1))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster has more running nodes than Prometheus has targets
+          description: Add every node to the job named lockd. Some alerts depend on the metrics of the leader.
+
+      # A ready node knows the leader, whose own metrics may be missing.
       - alert: LockdNoLeader
-        expr: sum by (job) (lockd_raft_is_leader{group=""}) == 0 or (count by (job) (up{job="lockd"}) and sum by (job) (up{job="lockd"}) == 0)
+        expr: >-
+          (sum by (job) (lockd_raft_is_leader{group=""}) == 0 unless max by (job) (lockd_ready) == 1)
+          or max by (job) (up{job="lockd"}) == 0
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: The cluster has no leader and cannot grant locks
           description: Run lockctl status to find nodes that are down or cannot reach each other.
 
+      # Only a ready voter of the group can vouch for a leader. A standby replica reports no commit index.
       - alert: LockdGroupWithoutLeader
-        expr: sum by (job, group) (lockd_raft_is_leader{group!=""}) == 0
+        expr: >-
+          sum by (job, group) (lockd_raft_is_leader{group!=""}) == 0 unless on (job, group)
+          (lockd_raft_leader_id > 0 and lockd_raft_commit_index and on (job, instance) lockd_ready == 1)
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: "Group {{ $labels.group }} has no leader and cannot grant locks"
           description: Restart a majority of its voters. Run lockctl cluster groups to list them.
 
+      # Only a leader reports the tolerance, and one that cannot commit may lose its leadership again and again.
       - alert: LockdCannotCommit
-        expr: min by (job) (lockd_failure_tolerance) < 0
+        expr: last_over_time((min by (job) (lockd_failure_tolerance))[1m:5s]) < 0
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -50,7 +74,9 @@ groups:
 
       # Without a leader no node is ready, and LockdNoLeader reports that. A learner is never ready.
       - alert: LockdNodeNotReady
-        expr: (lockd_ready == 0 unless lockd_learner == 1) and on (job) sum by (job) (lockd_raft_is_leader{group=""}) > 0
+        expr: >-
+          (lockd_ready == 0 unless lockd_learner == 1)
+          and on (job) (lockd_raft_is_leader{group=""} == 1 or lockd_ready == 1)
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -104,15 +130,17 @@ groups:
           summary: A group has lost its leader {{ $value | printf "%.0f" }} times in 15 minutes
           description: Check for network failures and for stalled or overloaded hosts.
 
+      # The series moves with the leadership.
       - alert: LockdNodeLags
-        expr: lockd_peer_lag_entries > 10000
+        expr: max by (job, group, peer) (lockd_peer_lag_entries) > 10000
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: Node {{ $labels.peer }} is {{ $value }} log entries behind
 
+      # The node may have been down for longer than an hour before the repair.
       - alert: LockdRepaired
-        expr: increase(lockd_repairs_total[1h]) > 0
+        expr: increase(lockd_repairs_total[1h]) > 0 or lockd_repairs_total - last_over_time(lockd_repairs_total[7d] offset 1h) > 0
         labels: {severity: warning}
         annotations:
           summary: The data directory of {{ $labels.instance }} was found corrupt

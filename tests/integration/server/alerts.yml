@@ -205,3 +205,100 @@ tests:
             exp_annotations:
               summary: a rejects its changed TLS files
               description: Renewals and revocations do not take effect. The node's log gives the reason.
+
+  - name: all nodes fail, and then service discovery drops their targets
+    interval: 30s
+    input_series:
+      - {series: 'up{job="lockd", instance="a"}', values: 1x9 0x9 stale}
+      - {series: 'lockd_raft_is_leader{job="lockd", instance="a"}', values: 1x9 stale}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: LockdMetricsMissing}
+      - {eval_time: 9m, alertname: LockdMetricsMissing}
+      - eval_time: 9m
+        alertname: LockdNoLeader
+        exp_alerts:
+          - exp_labels: {job: lockd, severity: critical}
+            exp_annotations:
+              summary: The cluster has no leader and cannot grant locks
+              description: Run lockctl status to find nodes that are down or cannot reach each other.
+      - eval_time: 13m
+        alertname: LockdMetricsMissing
+        exp_alerts:
+          - exp_labels: {job: lockd, severity: critical}
+            exp_annotations:
+              summary: No lockd node reports metrics, so the state of the cluster is unknown
+              description: Check that the nodes run, and that the job named lockd scrapes their listen-metrics addresses.
+
+  - name: the leader works but is not scraped, and only a standby replica names a leader of group 3
+    interval: 30s
+    input_series:
+      - {series: 'up{job="lockd", instance="b"}', values: 1x30}
+      - {series: 'up{job="lockd", instance="c"}', values: 1x30}
+      - {series: 'lockd_ready{job="lockd", instance="b"}', values: 1x30}
+      - {series: 'lockd_ready{job="lockd", instance="c"}', values: 0x30}
+      - {series: 'lockd_peer_connected{job="lockd", instance="b", peer="1"}', values: 1x30}
+      - {series: 'lockd_peer_connected{job="lockd", instance="b", peer="3"}', values: 1x30}
+      - {series: 'lockd_raft_is_leader{job="lockd", instance="b"}', values: 0x30}
+      - {series: 'lockd_raft_is_leader{job="lockd", instance="b", group="2"}', values: 0x30}
+      - {series: 'lockd_raft_leader_id{job="lockd", instance="b", group="2"}', values: 1x30}
+      - {series: 'lockd_raft_commit_index{job="lockd", instance="b", group="2"}', values: 9x30}
+      - {series: 'lockd_raft_is_leader{job="lockd", instance="b", group="3"}', values: 0x30}
+      - {series: 'lockd_raft_leader_id{job="lockd", instance="b", group="3"}', values: 1x30}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: LockdNoLeader}
+      - eval_time: 12m
+        alertname: LockdGroupWithoutLeader
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockd, group: "3"}
+            exp_annotations:
+              summary: Group 3 has no leader and cannot grant locks
+              description: Restart a majority of its voters. Run lockctl cluster groups to list them.
+      - eval_time: 12m
+        alertname: LockdNodeNotReady
+        exp_alerts:
+          - exp_labels: {job: lockd, instance: c, severity: warning}
+            exp_annotations:
+              summary: c is running but not participating in the cluster
+              description: With one more failure the cluster may lose its majority. Run lockctl health for the cause.
+      - eval_time: 12m
+        alertname: LockdNodeNotScraped
+        exp_alerts:
+          - exp_labels: {job: lockd, severity: warning}
+            exp_annotations:
+              summary: The cluster has more running nodes than Prometheus has targets
+              description: Add every node to the job named lockd. Some alerts depend on the metrics of the leader.
+
+  - name: the series of the leader come and go
+    interval: 30s
+    input_series:
+      - {series: 'lockd_failure_tolerance{job="lockd", instance="a"}', values: -1 stale -1 stale -1 stale -1 stale}
+      - {series: 'lockd_peer_lag_entries{job="lockd", instance="a", peer="3"}', values: 20000x6 stale}
+      - {series: 'lockd_peer_lag_entries{job="lockd", instance="b", peer="3"}', values: _x7 20000x6}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: LockdCannotCommit
+        exp_alerts:
+          - exp_labels: {job: lockd, severity: critical}
+            exp_annotations:
+              summary: Too few voters can store log entries, so locks are not granted
+              description: Run lockctl health for the remedy.
+      - {eval_time: 6m, alertname: LockdCannotCommit}
+      - eval_time: 6m
+        alertname: LockdNodeLags
+        exp_alerts:
+          - exp_labels: {job: lockd, peer: "3", severity: warning}
+            exp_annotations: {summary: Node 3 is 20000 log entries behind}
+
+  - name: a node is repaired after two hours without metrics
+    interval: 1m
+    input_series:
+      - {series: 'lockd_repairs_total{job="lockd", instance="a"}', values: 0x4 stale _x120 1x90}
+    alert_rule_test:
+      - eval_time: 140m
+        alertname: LockdRepaired
+        exp_alerts:
+          - exp_labels: {job: lockd, instance: a, severity: warning}
+            exp_annotations:
+              summary: The data directory of a was found corrupt
+              description: The node restores its data from its peers. Check or replace its disk.
+      - {eval_time: 200m, alertname: LockdRepaired}
