@@ -33,6 +33,7 @@ struct quorum_member {
 	uint8_t condition;     /* enum quorum_condition */
 	uint16_t unheard;      /* bit i: this member does not hear member i */
 	uint32_t confirmed_ms; /* age of the oldest evidence for `condition`; UINT32_MAX: none */
+	uint32_t slow_write_ms; /* the time for a write if its disk is slow, which does not exclude it; otherwise 0 */
 };
 
 struct quorum {

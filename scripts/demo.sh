@@ -50,10 +50,7 @@ step "6/7 let the workers finish, then start node $first again"
 failed=0
 for pid in "${worker_pids[@]}"; do wait "$pid" || failed=$((failed + 1)); done
 node_start "$first"
-caught_up() {
-	$lockctl status --json | jq -en 'input | [.nodes[] | select(.status == "OK") | .applied] | length == 3 and (max - min) == 0' >/dev/null
-}
-for ((try = 0; try < 250; try++)); do caught_up && break; sleep 0.02; done
+$lockctl health --wait $patience >/dev/null || true # the status below explains a failure
 $lockctl ls
 $lockctl status
 

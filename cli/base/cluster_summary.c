@@ -7,7 +7,11 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { LAG_ENTRIES_MAX = 10000 }; /* as in the alert LockdNodeLags */
+enum {
+	LAG_ENTRIES_MAX = 10000, /* as in the alert LockdNodeLags */
+	/* A node's peers dial it again within a second, and the health reports take another to show the new links. */
+	STARTING_MS = 5000,
+};
 
 static void add_problem(struct cluster_summary *summary, enum cluster_problem_kind kind, uint32_t node,
 			const char *format, ...) __attribute__((format(printf, 4, 5)));
@@ -86,6 +90,12 @@ static const struct lockd_node_info *find_node(const struct lockd_node_list *lis
 	return found;
 }
 
+static bool is_starting(const struct lockd_node_list *list, uint32_t id) {
+	const struct lockd_node_info *node = find_node(list, id);
+
+	return node && node->status == LOCKD_OK && node->uptime_ms < STARTING_MS;
+}
+
 static const struct cluster_exclusion *find_exclusion(const struct cluster_summary *summary, uint32_t node) {
 	for (size_t i = 0; i < summary->n_exclusions; i++)
 		if (summary->exclusions[i].member.node == node)
@@ -125,12 +135,15 @@ static bool is_up(const struct lockd_node_list *list, const struct lockd_node_in
 static void check_quorum(const struct lockd_node_list *list, const struct lockd_node_info *source,
 			 struct cluster_summary *summary) {
 	char missing[128] = "";
+	uint32_t starting = 0;
 	size_t used = 0;
 
 	for (const struct lockd_peer_info *member = source->peers; member < source->peers + source->n_peers; member++) {
 		if (!member->voter)
 			continue;
 		summary->voters++;
+		if (is_starting(list, member->node))
+			starting = member->node;
 		if (is_up(list, source, member, summary))
 			summary->voters_up++;
 		else if (used < sizeof missing)
@@ -149,6 +162,11 @@ static void check_quorum(const struct lockd_node_list *list, const struct lockd_
 			    "lost permanently, see FORCED RECOVERY in lockd(8))",
 			    summary->voters_up, summary->voters, summary->voters_up == 1 ? "is" : "are",
 			    summary->voters - summary->voters_up == 1 ? "" : "s", missing);
+	else if (starting)
+		add_problem(summary, PROBLEM_NO_LEADER, 0,
+			    "no leader: %" PRIu32 " of %" PRIu32 " voters are up, but node %" PRIu32
+			    " has just started; wait a few seconds for the election",
+			    summary->voters_up, summary->voters, starting);
 	else
 		add_problem(summary, PROBLEM_NO_LEADER, 0,
 			    "no leader: %" PRIu32 " of %" PRIu32 " voters are up but have not elected a leader; if "
@@ -224,6 +242,41 @@ static void check_groups(const struct lockd_node_list *list, const struct lockd_
 	}
 }
 
+/* Returns false unless a member's missing contact is explained by the start of that member, or of the other node. */
+static bool explain_start(const struct lockd_node_list *list, struct cluster_summary *summary, uint32_t id, bool up) {
+	const struct cluster_exclusion *exclusion = find_exclusion(summary, id);
+	enum lockd_condition condition = exclusion ? exclusion->member.condition : LOCKD_CONDITION_OK;
+	uint32_t other = summary->groups[exclusion ? exclusion->group - 1 : 0].leader;
+
+	if (condition == LOCKD_CONDITION_DISCONNECTED)
+		other = exclusion->member.peer;
+	else if (up && condition != LOCKD_CONDITION_UNREACHABLE && condition != LOCKD_CONDITION_CATCHING_UP)
+		return false;
+	if (is_starting(list, id))
+		add_problem(summary, PROBLEM_MEMBER, id,
+			    "node %" PRIu32 " has just started and is still joining the others; wait a few seconds", id);
+	else if (is_starting(list, other))
+		add_problem(summary, PROBLEM_MEMBER, id,
+			    "node %" PRIu32 " is still connecting to node %" PRIu32
+			    ", which has just started; wait a few seconds",
+			    id, other);
+	else
+		return false;
+	return true;
+}
+
+static void check_disk_speed(const struct lockd_node_list *list, struct cluster_summary *summary) {
+	struct lockd_quorum quorum = {.size = sizeof quorum};
+
+	(void)lockd_group_quorum(list, 1, &quorum); /* Without a leader, there are no members. */
+	for (size_t i = 0; i < quorum.n_members; i++)
+		if (quorum.slow_write_ms[i] > 0 && !cluster_node_problem(summary, quorum.members[i].node))
+			add_problem(summary, PROBLEM_MEMBER, quorum.members[i].node,
+				    "node %" PRIu32 " is slow: its disk takes %" PRIu32
+				    " ms for a write, so it leaves leadership to the others; check the disk",
+				    quorum.members[i].node, quorum.slow_write_ms[i]);
+}
+
 static void check_member(const struct lockd_node_list *list, const struct lockd_node_info *source,
 			 const struct lockd_peer_info *member, struct cluster_summary *summary) {
 	const struct lockd_node_info *node = find_node(list, member->node);
@@ -246,6 +299,8 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32 " is unreachable (%.160s); start or replace it", id,
 			    node ? node->reason : "no response");
+	else if (explain_start(list, summary, id, up))
+		return;
 	else if (!up && is_empty && member->voter)
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32
@@ -292,6 +347,7 @@ void cluster_summarize(const struct lockd_node_list *list, struct cluster_summar
 	check_commit(ret);
 	for (size_t i = 0; i < source->n_peers; i++)
 		check_member(list, source, &source->peers[i], ret);
+	check_disk_speed(list, ret);
 }
 
 void cluster_summarize_failure(const char *reason, struct cluster_summary *ret) {

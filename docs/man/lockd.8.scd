@@ -337,6 +337,11 @@ If one write takes longer than *stall-ms*, a leader transfers leadership as soon
 faster. If all disks stall, the leader stays: writes wait, but reads and keep-alives continue. A slow follower causes no
 delay as long as the other nodes form a majority. Elections allow for slow writes without a change of settings.
 
+A voter counts as slow once its writes have taken at least 100 ms for 10 s, while enough other voters for a quorum have
+been at least four times as fast. It logs _event=disk-speed slow=1_ and hands over its groups, and *lockctl health* names
+it. It still counts towards a quorum. Its priority applies again a minute after it was last slow. Nodes of older releases
+do not take part in this comparison.
+
 A write that takes 150 ms or more causes the warning _the disk is slow_, at most once a minute.
 
 # SIGNALS

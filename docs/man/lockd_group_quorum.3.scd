@@ -35,6 +35,10 @@ _members_, _n_members_
 	*LOCKD_CONDITION_OK* counts towards a quorum. _confirmed_ms_ bounds the age of the oldest evidence for the
 	condition.
 
+_slow_write_ms_
+	For each of _members_, the time that its disk takes for a write if that disk is slow, and otherwise 0. A slow
+	voter counts towards a quorum, but hands over leadership; see *lockd*(8).
+
 *lockd_group_can_stop*() checks whether the group keeps a quorum without _node_. A voter counts only if its
 _confirmed_ms_ is at most _within_ms_. Nodes take several seconds to notice a failure. To exclude every failure that
 began before some moment, pass the time from that moment to the call of *lockd_nodes*(3), and repeat both calls until

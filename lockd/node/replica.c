@@ -309,8 +309,8 @@ void replica_saved(struct replica *replica, uint64_t seq) {
 	if (seq <= replica->saved_seq)
 		return;
 	replica->saved_seq = seq;
+	health_note_saved(replica->node, replica->leadership.disk_quiet);
 	leadership_note_saved(replica);
-	health_note_saved(replica->node);
 	(void)replica_raft(replica, &event, NULL);
 	outbox_release(replica);
 }

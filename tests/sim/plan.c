@@ -302,7 +302,7 @@ static void plan_draw_stop_drills(struct plan *plan, struct prng *prng) {
 static void plan_draw_slow_faults(struct plan *plan, struct prng *prng) {
 	plan->disturb_every = prng_range(prng, 1 * SECOND, 5 * SECOND);
 	plan->leases = coin(prng);
-	plan->covered = coin(prng);
+	plan->covered = coin(prng) || plan->slow_leader;
 	if (plan->covered) {
 		remove_faults(plan);
 		plan->transfer_every = 0;
@@ -332,6 +332,15 @@ static void plan_draw_slow_faults(struct plan *plan, struct prng *prng) {
 }
 
 void plan_vary(struct plan *plan, uint64_t seed, struct prng *prng) {
+	if (seed / 1000000 == SIM_SEEDS_OF_SLOW_LEADER / 1000000) {
+		plan->slow_leader = true;
+		plan_vary(plan, seed - SIM_SEEDS_OF_SLOW_LEADER + SIM_SEEDS_OF_SLOW_FAULTS, prng);
+		for (size_t i = 0; i < SIM_NODES_MAX; i++)
+			plan->old_boots[i] = 0; /* older releases send no health reports */
+		plan->priorities = coin(prng);
+		plan->chaos = 45 * SECOND; /* a leader would have handed back by then */
+		return;
+	}
 	if (seed >= SIM_SEEDS_OF_LIBRARY) {
 		plan_draw_library(plan, seed, prng);
 		if (seed >= SIM_SEEDS_OF_SLOW_FAULTS && seed < SIM_SEEDS_OF_NOWAIT)

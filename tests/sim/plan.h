@@ -38,6 +38,8 @@ static const uint64_t SIM_SEEDS_OF_SLOW_FAULTS = 7000000;
 static const uint64_t SIM_SEEDS_OF_NOWAIT = 8000000;
 /* From here on they are like those from SIM_SEEDS_OF_LEASES on, and most callers use LOCKD_LEASE_ONCE. */
 static const uint64_t SIM_SEEDS_OF_ONCE = 9000000;
+/* A million seeds from here on are covered runs in which a leader's disk stays slow. */
+static const uint64_t SIM_SEEDS_OF_SLOW_LEADER = 12000000;
 
 struct plan {
 	uint32_t nodes;    /* machines, spares included: they have the highest ids */
@@ -139,6 +141,7 @@ struct plan {
 	sim_usec disturb_every; /* mean time between two of them, unless the run is covered; 0: there are none */
 	bool stop_drills;       /* the only faults are those of faults/stop_drill.h */
 	bool covered;           /* nothing happens that P17 does not cover, so no running holder may lose a lock */
+	bool slow_leader;       /* a covered run whose only disturbance is that of slow_leader.h */
 	bool only_broken_links; /* a covered run with several groups, and no other kind of disturbance */
 };
 

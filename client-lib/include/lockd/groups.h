@@ -55,6 +55,8 @@ struct lockd_quorum {
 	int estimated; /* the leader runs an older release, so the result is derived from the status of the nodes */
 	size_t n_members;
 	struct lockd_quorum_member members[LOCKD_QUORUM_MEMBERS_MAX]; /* group 1: all members; otherwise the voters */
+	/* For each of `members`: the time for a write if a quorum of the other voters is clearly faster; otherwise 0. */
+	uint32_t slow_write_ms[LOCKD_QUORUM_MEMBERS_MAX];
 };
 
 /* Gets the failure tolerance of a group from a result of lockd_nodes(). Returns NOT_FOUND if no responding node leads

@@ -32,7 +32,8 @@ void lockd__node_health_fill(struct lockd__pool *pool, const Client__NodeStatus 
 									      .roles = (uint8_t)member->roles,
 									      .condition = (uint8_t)member->condition,
 									      .unheard = (uint16_t)member->unheard,
-									      .confirmed_ms = member->confirmed_ms};
+									      .confirmed_ms = member->confirmed_ms,
+									      .slow_write_ms = member->slow_write_ms};
 		}
 	}
 }
@@ -180,6 +181,7 @@ enum lockd_status lockd_group_quorum(const struct lockd_node_list *list, uint32_
 		member->roles = quorum.members[i].roles;
 		member->condition = (enum lockd_condition)quorum_get_condition(&quorum, i, &member->peer);
 		member->confirmed_ms = quorum.members[i].confirmed_ms;
+		result.slow_write_ms[i] = quorum.members[i].slow_write_ms;
 	}
 	memcpy(ret, &result, result.size < sizeof result ? result.size : sizeof result);
 	return LOCKD_OK;

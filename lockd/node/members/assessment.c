@@ -193,6 +193,14 @@ static uint32_t find_confirmed_ms(const struct replica *replica, uint16_t positi
 	return at > 0 && ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
 }
 
+static uint32_t find_slow_write_ms(const struct node *node, uint32_t id) {
+	const struct health_peer *peer = health_find_peer(node, id);
+
+	if (id == node->id && node->health.speed.slow)
+		return (uint32_t)(disk_speed_write_time(&node->health.speed) / 1000);
+	return health_hears(node, peer) && peer->slow ? (uint32_t)(peer->write_time / 1000) : 0;
+}
+
 bool node_get_quorum(const struct node *node, uint32_t group, struct quorum *ret) {
 	const struct replica *replica = node_find_replica(node, group);
 	const struct raft_configuration *members;
@@ -209,7 +217,8 @@ bool node_get_quorum(const struct node *node, uint32_t group, struct quorum *ret
 				(struct quorum_member){.node = member->node,
 						       .roles = member->roles,
 						       .condition = (uint8_t)assess_member(replica, i, member->node),
-						       .confirmed_ms = find_confirmed_ms(replica, i, member->node)};
+						       .confirmed_ms = find_confirmed_ms(replica, i, member->node),
+						       .slow_write_ms = find_slow_write_ms(node, member->node)};
 	}
 	for (uint16_t i = 0; i < ret->n; i++)
 		ret->members[i].unheard = find_unheard(node, ret, ret->members[i].node);
@@ -232,6 +241,7 @@ static Client__Quorum *pack_quorum(struct turn *turn, uint32_t group, const stru
 		rows[i].condition = member->condition;
 		rows[i].unheard = member->unheard;
 		rows[i].confirmed_ms = member->confirmed_ms;
+		rows[i].slow_write_ms = member->slow_write_ms;
 		out->members[out->n_members++] = &rows[i];
 	}
 	return out;

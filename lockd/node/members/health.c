@@ -46,20 +46,22 @@ enum quorum_condition node_get_condition(const struct node *node) {
 	return QUORUM_OK;
 }
 
-static void note_write(struct node *node) {
+static void note_write(struct node *node, raft_usec since) {
+	if (since > 0)
+		disk_speed_note_write(&node->health.speed, since, node->clocks.mono);
 	node->health.written_at = node->clocks.mono;
 	for (size_t i = 0; i < RAFT_MEMBERS_MAX; i++)
 		node->health.peers[i].disk_clock = node->health.peers[i].clock;
 }
 
-void health_note_saved(struct node *node) {
+void health_note_saved(struct node *node, raft_usec since) {
 	node->health.saving_since = 0;
-	note_write(node);
+	note_write(node, since);
 }
 
 void health_note_probed(struct node *node) {
+	note_write(node, node->health.probing_since);
 	node->health.probing_since = 0;
-	note_write(node);
 }
 
 /* The installation of a large snapshot is one long save, so only the probes judge the disk during that time. */
@@ -147,6 +149,9 @@ static void take_report(struct node *node, struct health_peer *peer, const Peer_
 		peer->disk_clock = 0;
 	peer->confirmed_at = report->confirmed_us <= now ? report->confirmed_us : 0;
 	peer->condition = report->condition <= UINT8_MAX ? (uint8_t)report->condition : QUORUM_UNKNOWN;
+	peer->write_time = report->write_us;
+	peer->slow = report->slow;
+	peer->avoided = report->avoided;
 	peer->n_hears = 0;
 	for (size_t i = 0; i < report->n_hears && i < RAFT_MEMBERS_MAX; i++) {
 		struct health_peer *other = get_peer(node, report->hears[i]);
@@ -185,6 +190,9 @@ static void send_report(struct node *node, struct health_peer *to) {
 	report.condition = node_get_condition(node);
 	report.clock_us = node->clocks.mono;
 	report.confirmed_us = to->disk_clock < links_clock ? to->disk_clock : links_clock;
+	report.write_us = disk_speed_write_time(&node->health.speed);
+	report.slow = node->health.speed.slow;
+	report.avoided = node->clocks.mono < node->health.speed.avoided_until;
 	report.hears = hears;
 	for (size_t i = 0; i < RAFT_MEMBERS_MAX; i++)
 		if (health_hears(node, &node->health.peers[i]))
@@ -229,6 +237,7 @@ void health_advance(struct node *node) {
 		enum quorum_condition condition = node_get_condition(node);
 		bool changed = condition != health->condition;
 
+		disk_speed_advance(node);
 		for (size_t i = 0; i < node->n_replicas; i++)
 			changed |= assessment_advance(node->replicas[i]);
 		if (changed)

@@ -3,11 +3,13 @@
  *
  * Raft's own messages do not show a disk that hangs while nothing is written, or a broken link between two followers.
  * A node therefore probes its disk when it is idle, and reports its condition and the members that it hears. The
- * leaders use the reports to assess their groups (assessment.h). Nothing here influences Raft. */
+ * leaders use the reports to assess their groups (assessment.h). They influence the choice of a leader
+ * (disk_speed.h), but not the safety of Raft. */
 #ifndef LOCKD_NODE_MEMBERS_HEALTH_H
 #define LOCKD_NODE_MEMBERS_HEALTH_H
 
 #include "api/peer.pb-c.h"
+#include "lockd/node/members/disk_speed.h"
 #include "lockd/node/node.h"
 
 /* Times are on this node's monotonic clock unless noted. */
@@ -23,6 +25,8 @@ struct health_peer {
 	raft_usec heard_at; /* 0: none */
 	raft_usec clock;    /* on the peer's clock */
 	raft_usec confirmed_at;
+	raft_usec write_time; /* 0: unknown */
+	bool slow, avoided;   /* as in struct disk_speed */
 	uint8_t condition;
 	uint16_t n_hears;
 	uint32_t hears[RAFT_MEMBERS_MAX];
@@ -35,6 +39,7 @@ struct health {
 	bool probe;              /* the effect of this step */
 	raft_usec check_at, report_at;
 	uint8_t condition; /* at the last check */
+	struct disk_speed speed;
 	struct health_peer peers[RAFT_MEMBERS_MAX];
 };
 
@@ -46,7 +51,8 @@ const struct health_peer *health_find_peer(const struct node *node, uint32_t id)
 /* Whether the peer's latest report is recent. `peer` may be NULL. */
 bool health_hears(const struct node *node, const struct health_peer *peer);
 
-void health_note_saved(struct node *node);
+/* `since` is the time from which the group has waited for the save. */
+void health_note_saved(struct node *node, raft_usec since);
 void health_note_probed(struct node *node);
 void health_note_peer_down(struct node *node, uint32_t id);
 /* Takes any message from a peer. Returns true if it was a health report, which belongs to no group. */

@@ -274,6 +274,12 @@ static bool leadership_is_healthy(const struct replica *replica, const struct ra
 	       !peer.unfit && peer.caught_up && peer.match + LEADERSHIP_LAG_ENTRIES_MAX >= replica->status.last;
 }
 
+static bool leadership_may_succeed(const struct replica *replica, const struct raft_member *member) {
+	const struct health_peer *peer = health_find_peer(replica->node, member->node);
+
+	return leadership_is_healthy(replica, member) && !(peer && peer->avoided);
+}
+
 static void leadership_watch_health(struct replica *replica) {
 	const struct raft_configuration *members = raft_members(replica->raft, NULL);
 
@@ -281,9 +287,9 @@ static void leadership_watch_health(struct replica *replica) {
 		struct leadership_health *health = &replica->leadership.health[i];
 		const struct raft_member *member = &members->members[i];
 
-		if (health->node != member->node || !leadership_is_healthy(replica, member))
+		if (health->node != member->node || !leadership_may_succeed(replica, member))
 			*health = (struct leadership_health){.node = member->node};
-		if (health->since == 0 && leadership_is_healthy(replica, member))
+		if (health->since == 0 && leadership_may_succeed(replica, member))
 			health->since = replica->node->clocks.mono;
 	}
 }
@@ -374,6 +380,50 @@ static uint32_t leadership_find_home(const struct replica *replica) {
 	return home;
 }
 
+/* Returns the faster voter with the highest priority, and among those the one that leads fewest groups, or 0. */
+static uint32_t leadership_find_faster(const struct replica *replica) {
+	const struct raft_configuration *members = raft_members(replica->raft, NULL);
+	const struct node *node = replica->node;
+	const struct raft_member *best = NULL;
+
+	for (const struct raft_member *member = members->members; member < members->members + members->n; member++) {
+		if (!leadership_is_healthy(replica, member) || !disk_speed_is_faster(node, member->node))
+			continue;
+		if (!best || member->priority > best->priority ||
+		    (member->priority == best->priority &&
+		     leadership_count(node, member->node) < leadership_count(node, best->node)))
+			best = member;
+	}
+	return best ? best->node : 0;
+}
+
+static bool leadership_serves_snapshot(const struct replica *replica) {
+	const struct raft_configuration *members = raft_members(replica->raft, NULL);
+
+	for (uint16_t i = 0; i < members->n; i++)
+		if (replica->effects.need_snapshot >> i & 1 && !bystanders_spare(replica, i) &&
+		    membership_hears(replica, members->members[i].node))
+			return true;
+	return false;
+}
+
+static void leadership_leave_slow_disk(struct replica *replica) {
+	const struct node *node = replica->node;
+	uint32_t faster;
+
+	if (!node->health.speed.slow || !replica->ready || replica->status.transfer_to > 0 ||
+	    membership_is_busy(replica) || node->clocks.mono < replica->leadership.yield_at)
+		return;
+	/* This node may lead because only it can send a snapshot to some member. */
+	if (leadership_serves_snapshot(replica))
+		return;
+	/* A stall may be shared by all nodes, so the probe of leadership_leave_stalled_disk() decides. */
+	faster = node->stalled ? 0 : leadership_find_faster(replica);
+	if (faster > 0 && leadership_transfer(replica, faster, "slow-disk") == 0)
+		replica->leadership.yield_at =
+			node->clocks.mono + LEADERSHIP_YIELD_ELECTIONS * node->config.timing.election_max;
+}
+
 static void leadership_prefer(struct replica *replica) {
 	struct leadership *leadership = &replica->leadership;
 	raft_usec now = replica->node->clocks.mono;
@@ -455,6 +505,8 @@ void leadership_advance(struct replica *replica) {
 		leadership_begin_asked(replica);
 	if (replica->leading)
 		leadership_yield_for_snapshot(replica);
+	if (replica->leading)
+		leadership_leave_slow_disk(replica);
 	if (replica->leading)
 		leadership_prefer(replica);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who should lead: handing over on request (dissertation §3.10), before a stop, from a node whose disk stalls, and to a
- * voter that the configuration prefers; and telling the core whether this node could lead at all.
+/* Who should lead: handing over on request (dissertation §3.10), before a stop, from a node whose disk stalls or is
+ * slow, and to a voter that the configuration prefers; and telling the core whether this node could lead at all.
  *
  * Where there are several groups, their leaders are spread over the voters of the same priority: the node that leads most
  * gives one of them away, until nobody leads two more than another. */
@@ -21,7 +21,7 @@ enum {
 	LEADERSHIP_CONTACT_HEARTBEATS = 2,
 	/* Longest election time-outs within which whoever asked wants to hear who leads. */
 	LEADERSHIP_ANSWER_ELECTIONS = 2,
-	/* Longest election time-outs before a leader repeats a failed transfer for a member that needs a snapshot. */
+	/* Longest election time-outs before a leader repeats a failed transfer because of a snapshot or a slow disk. */
 	LEADERSHIP_YIELD_ELECTIONS = 4,
 };
 
@@ -50,7 +50,7 @@ struct leadership {
 		raft_usec due;    /* mono: a quorum that stores it later is no faster than this node */
 		raft_usec next;   /* mono: the earliest time for another one */
 	} probe;
-	raft_usec yield_at;   /* mono: the earliest next transfer for a member that needs a snapshot */
+	raft_usec yield_at;   /* mono: the earliest next transfer because of a snapshot or a slow disk */
 	struct leadership_health {
 		uint32_t node;
 		raft_usec since;    /* mono; 0: not healthy */

@@ -36,6 +36,16 @@ expect_exit 0 "$lockctl" cluster move a{1..6} lease{1,2} --to 1 --timeout $patie
 expect_exit 0 "$lockctl" cluster move a{7,8} lease{3,4} --to 2 --timeout $patience
 eventually sessions_are 13 || fail "wrong total after moves: $($lockctl health --json) $($lockctl session ls)"
 
+# A node that has just started is no reason to check anything. On a busy machine, the start may last too long to tell.
+restarted=$(now_ms)
+for i in 2 3; do node_kill $i; done
+for i in 2 3; do node_start $i; done
+until $lockctl status --json | tee "$folder/out" | jq -e '.cluster.health == "ok"' >/dev/null; do
+	(($(now_ms) - restarted < 5000)) || break
+	! jq -r '.cluster.problems[]' "$folder/out" | grep -E 'check|remove' || fail "a starting node causes an alarm"
+done
+await_health 0 '^ok'
+
 node_kill 3
 await_health 1 '^node 3 is unreachable .*refused'
 rm -r "$folder/node3"

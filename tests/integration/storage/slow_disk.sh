@@ -96,8 +96,23 @@ slow_follower() {
 	expect_fast "the longest gap with a slow follower" "$(gap)" 999
 }
 
+# A disk that never reaches stall-ms also costs its node the leadership, even the preferred one, until it has recovered.
+slow_preferred_leader() {
+	leader=$(cluster_wait_leader) || fail "no leader"
+	expect_exit 0 $lockctl cluster prefer "$leader" 9
+	slow "$leader" 300
+	is_named() { $lockctl health | grep "^node $leader is slow: its disk takes"; }
+	eventually is_named || fail "health does not name node $leader: $($lockctl health)"
+	eventually leads_not "$leader" || fail "node $leader goes on leading with a disk of 300 ms"
+	expect_text "$folder/node$leader.log" 'event=disk-speed slow=1'
+	quick
+	expect_exit 0 $lockctl health --wait $patience
+	nobody_expired "preferred leader with 300 ms"
+}
+
 for ms in "${leader_delays[@]}"; do slow_leader "$ms"; done
 for ms in "${follower_delays[@]}"; do slow_follower "$ms"; done
+slow_preferred_leader
 kill -TERM "${holders[@]}"
 wait "${holders[@]}"
 exit 0

@@ -4,6 +4,7 @@
 #include "tests/sim/faults/broken_links.h"
 #include "tests/sim/faults/client_network.h"
 #include "tests/sim/faults/slow_disks.h"
+#include "tests/sim/faults/slow_leader.h"
 #include "tests/sim/faults/slow_snapshots.h"
 #include "tests/sim/sim.h"
 
@@ -36,6 +37,8 @@ static const struct kind {
 	{"a slow snapshot", slow_snapshots_restart_follower, true},
 };
 
+static const struct kind slow_leader = {"a slow disk of the leader", slow_leader_begin, true};
+
 enum { N_KINDS = sizeof kinds / sizeof *kinds };
 
 /* In a covered run, the cluster and the holders get time to recover before the next disturbance. */
@@ -51,18 +54,19 @@ static sim_usec draw_next(struct sim *sim, sim_usec end) {
 static void disturb(struct sim *sim, void *item) {
 	struct disturbances *disturbances = &sim->disturbances;
 	uint32_t i = (uint32_t)prng_range(&disturbances->prng, 0, N_KINDS - 1);
+	const struct kind *kind = sim->plan.slow_leader ? &slow_leader : &kinds[i];
 	sim_usec end = 0;
 
 	if (sim->healed)
 		return;
 	if (disturbances->kinds >> i & 1 && sim->nemesis.begun && !nemesis_is_resting(sim)) {
 		(void)groups_turn_to(sim, (uint32_t)prng_range(&disturbances->prng, 1, plan_groups(&sim->plan)));
-		end = kinds[i].begin(sim, &disturbances->prng);
+		end = kind->begin(sim, &disturbances->prng);
 		(void)groups_turn_to(sim, SIM_GROUP);
 	}
 	if (end > 0) {
-		TRACE("disturbance: %s until %.6f", kinds[i].name, (double)end / 1e6);
-		disturbances->last = kinds[i].name;
+		TRACE("disturbance: %s until %.6f", kind->name, (double)end / 1e6);
+		disturbances->last = kind->name;
 		disturbances->until = end;
 	}
 	queue_push(&sim->queue, end > 0 ? draw_next(sim, end) : sim->now + RETRY_US, disturb, item);

@@ -99,8 +99,9 @@ static void administer(struct program *program) {
 	struct lockd_node_list *nodes = NULL;
 	struct lockd_backup_info backup;
 
-	/* Another leader of group 1 would end the effect of a broken link before it shows. */
-	switch (program_draw(program, sim->plan.only_broken_links ? 4 : 0, 5)) {
+	/* Another leader of group 1 would end the effect of a broken link before it shows. A transfer could
+	 * also make a slow node the leader. */
+	switch (program_draw(program, sim->plan.only_broken_links || sim->plan.slow_leader ? 4 : 0, 5)) {
 	case 0:
 		checker_status(program, "transfer", lockd_transfer_leader(client, 0, timeout_ms), STATUS_REFUSED);
 		break;

@@ -219,6 +219,7 @@
 	X(slow_elections, "leaders crashed during slow syncs")                                                         \
 	X(stalled_storage, "stalls of all disks")                                                                      \
 	X(stalled_leaders, "stalls of the leader's disk")                                                              \
+	X(slow_leader_checks, "checks that a node with a slow disk does not lead")                                     \
 	X(stalled_renewals, "renewals of leases by name that timed out in a stall")                                    \
 	X(client_outages, "network outages of a client")                                                               \
 	X(slow_lookups, "periods of slow name resolution")                                                             \
