@@ -225,8 +225,8 @@ static bool is_unsupported(const struct lockd__request *request, const Client__R
 	static const char unknown[] = "unknown to this version";
 	size_t n = sizeof unknown - 1;
 
-	return request->command.body && reply->status == LOCKD_INVALID && reply->text.len >= n &&
-	       memcmp(reply->text.data + reply->text.len - n, unknown, n) == 0;
+	return (request->command.body || request->kind == LOCKD__CHANGE_MEMBERS) && reply->status == LOCKD_INVALID &&
+	       reply->text.len >= n && memcmp(reply->text.data + reply->text.len - n, unknown, n) == 0;
 }
 
 /* An earlier transmission of the request may have removed the rule. */

@@ -684,6 +684,10 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	Unplanned leader changes: elections that this node has won without a leadership transfer, and transfers that its
 	stalled disk has caused. Sum it across nodes. An orderly restart does not count.
 
+*lockd_voters_replaced_total* (counter)
+	Replacements of a voter by a spare that this node has seen. Each member counts them, so take the maximum across
+	nodes. A node that catches up from a snapshot can miss one. Each is logged as _event=voter-replaced_.
+
 *lockd_raft_commit_index* (gauge)
 	Highest log index known to be committed.
 

@@ -161,6 +161,10 @@ check-quorum-ms ≤ election-ms-min < election-ms-max
 	A leader transfers leadership if one disk write takes longer than this, and a majority can write faster. 0
 	selects the value of election-ms-max.
 
+*spare-after-ms* (1000 to 86400000, default 300000)
+	A spare replaces a voter that no majority has reached for this long; see *cluster spare* in *lockctl*(1). Choose
+	a time that is longer than a reboot. The value of the current leader applies, so set it on every node.
+
 *leader-lease* (default yes)
 	With *yes*, the leader answers reads and keep-alives locally while its leader lease is valid. With *no*, it
 	confirms its leadership with a majority each time, which adds a round trip but does not depend on clocks.

@@ -36,6 +36,12 @@ gives its desired role:
 *LOCKD_MEMBER_LEARNER*
 	Makes the node a learner, which receives the log but does not count towards a quorum.
 
+*LOCKD_MEMBER_SPARE*
+	Makes a learner or a joining node a spare, which replaces a dead voter automatically; see *cluster spare* in
+	*lockctl*(1). In *lockd_nodes*(3), its _roles_ are *LOCKD_ROLE_LEARNER* and *LOCKD_ROLE_SPARE*. A voter that a
+	spare has replaced also has *LOCKD_ROLE_REPLACED*. *LOCKD_MEMBER_VOTER* and *LOCKD_MEMBER_LEARNER* remove
+	the mark.
+
 *LOCKD_MEMBER_ABSENT*
 	Removes the node.
 
@@ -70,7 +76,11 @@ has changed. If the leader rejects the request, *lockd_last_error*(3) starts wit
 	take over in time.
 
 *INVALID*, *LIMIT*
-	The resulting membership would be invalid or too large. The request had no effect.
+	The resulting membership would be invalid or too large. The request had no effect. A spare is *INVALID* if the
+	node is a voter, or if the replication factor is reduced.
+
+*TOO_OLD*
+	A spare was requested, and a member runs a release without spares. The request had no effect.
 
 *DEADLINE*
 	The outcome is unknown. The change may still complete, or may stop with a joining node left as a learner. Repeat

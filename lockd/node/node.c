@@ -14,6 +14,7 @@
 #include "lockd/node/base/memory.h"
 #include "lockd/node/log/peer.h"
 #include "lockd/node/log/relay.h"
+#include "lockd/node/members/spare.h"
 #include "lockd/node/replica.h"
 #include "lockd/node/request.h"
 
@@ -122,6 +123,7 @@ int node_new(const struct node_config *config, struct node **ret) {
 	node->config.damage = node_copy_text(config->damage);
 	node_fill_limits(&node->config);
 	node->map.dealt = 1;
+	node->spares = spares_new();
 	node->process = checksum_chain(config->seed, 0) | 1;
 	node_copy_addresses(node, config);
 	arena_init(&node->arena);
@@ -150,6 +152,7 @@ struct node *node_free(struct node *node) {
 	free((char *)node->config.version);
 	free((char *)node->config.damage);
 	free(node->found_body);
+	free(node->spares);
 	free(node);
 	return NULL;
 }
@@ -362,6 +365,7 @@ void node_step(struct node *node, const struct raft_clocks *clocks, const struct
 		replica_flush(node->replicas[i]);
 	relay_advance(node);
 	health_advance(node);
+	spares_watch(node);
 	hello_repeat(node);
 	if (node->clocks.mono >= node->census.weigh_at)
 		census_weigh(node);

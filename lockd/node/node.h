@@ -57,6 +57,7 @@ struct node_config {
 	uint32_t machine_version_max; /* that this node applies and tells of; 0: STATE_MACHINE_VERSION_MAX */
 	uint32_t state_hash_interval; /* LIMIT_STATE_HASH_INTERVAL */
 	raft_usec stall; /* a save that takes longer makes a leader hand over; 0: the longest election time-out */
+	raft_usec spare_after; /* a spare replaces a voter that no majority has reached for this long (members/spare.h) */
 	/* The store stands in the place of one that was found damaged: while it is blank it joins only the cluster that
 	 * this one belonged to, and founds none. Zero: it may join any. */
 	struct node_uuid past_incarnation;
@@ -369,6 +370,7 @@ struct node_tally {
 	uint64_t kept_alive;                 /* leader: sessions that it told that they were heard, one by one */
 	uint64_t expired;                    /* leader: sessions that it gave up for their silence */
 	uint64_t leaders;                    /* another leader, or the same one in another term, became known */
+	uint64_t voters_replaced;            /* by spares */
 	struct latency latencies[NODE_LATENCIES];
 	/* As it is at the moment. */
 	uint64_t pending;   /* requests admitted and not yet answered */

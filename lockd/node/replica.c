@@ -5,6 +5,7 @@
 #include "api/checksum.h"
 #include "lockd/node/boot/boot.h"
 #include "lockd/node/base/memory.h"
+#include "lockd/node/members/spare.h"
 #include "lockd/node/base/tally.h"
 #include "lockd/node/shard/group_rebuild.h"
 #include "lockd/state/shard/recovery.h"
@@ -582,6 +583,7 @@ void replica_flush(struct replica *replica) {
 	replacement_advance(replica);
 	/* While leadership is handed over the core takes no proposals: a change of members makes its step before. */
 	membership_advance(replica);
+	spares_advance(replica);
 	/* Whoever leads no more after this proposes nothing below. */
 	leadership_advance(replica);
 	/* These three add commands, in any order. */

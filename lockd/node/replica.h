@@ -55,6 +55,7 @@
 enum { NODE_ERROR_BYTES_MAX = 256 };
 
 struct boot;
+struct spares;
 
 /* One group: consensus core, state machine, log bytes, and whoever waits for any of them. */
 struct replica {
@@ -172,6 +173,7 @@ struct node {
 	struct testimonies testimonies;
 	struct routes routes;
 	struct health health;
+	struct spares *spares;   /* owned */
 	struct node_tally tally; /* its counters */
 	uint8_t *found_body;     /* of node_found_body() */
 

@@ -331,7 +331,30 @@ static void plan_draw_slow_faults(struct plan *plan, struct prng *prng) {
 	plan->calm = false;
 }
 
+/* Half of the runs are calm, so that the checker knows which voters are reachable. */
+static void plan_draw_spares(struct plan *plan, uint64_t seed, struct prng *prng) {
+	if (prng_chance(prng, 400000))
+		plan_split(plan, seed);
+	plan->spares = (uint32_t)prng_range(prng, 1, 2);
+	plan->nodes = plan->spares + (prng_chance(prng, 400000) ? 5 : 3);
+	plan->spare_after = prng_range(prng, 1 * SECOND, 4 * SECOND);
+	plan->chaos = prng_range(prng, 25, 35) * SECOND;
+	plan->clients = (uint32_t)prng_range(prng, 1, 3);
+	plan->change_every *= 3;
+	plan->loss_ppm /= 4;
+	plan->old_copy_every = 0;
+	memset(plan->old_boots, 0, sizeof(plan->old_boots));
+	if (coin(prng)) {
+		remove_faults(plan);
+		plan->desert_every = plan->crash_on_ack_ppm = 0;
+	}
+}
+
 void plan_vary(struct plan *plan, uint64_t seed, struct prng *prng) {
+	if (seed >= SIM_SEEDS_OF_SPARES && seed < SIM_SEEDS_OF_SPARES + 1000000) {
+		plan_draw_spares(plan, seed, prng);
+		return;
+	}
 	if (seed / 1000000 == SIM_SEEDS_OF_SLOW_LEADER / 1000000) {
 		plan->slow_leader = true;
 		plan_vary(plan, seed - SIM_SEEDS_OF_SLOW_LEADER + SIM_SEEDS_OF_SLOW_FAULTS, prng);

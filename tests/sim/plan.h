@@ -38,6 +38,8 @@ static const uint64_t SIM_SEEDS_OF_SLOW_FAULTS = 7000000;
 static const uint64_t SIM_SEEDS_OF_NOWAIT = 8000000;
 /* From here on they are like those from SIM_SEEDS_OF_LEASES on, and most callers use LOCKD_LEASE_ONCE. */
 static const uint64_t SIM_SEEDS_OF_ONCE = 9000000;
+/* The million seeds from here on have protocol clients, and spares that replace voters (faults/dead_voters.h). */
+static const uint64_t SIM_SEEDS_OF_SPARES = 10000000;
 /* A million seeds from here on are covered runs in which a leader's disk stays slow. */
 static const uint64_t SIM_SEEDS_OF_SLOW_LEADER = 12000000;
 
@@ -102,6 +104,7 @@ struct plan {
 	sim_usec change_every;   /* of members */
 	sim_usec transfer_every; /* of leadership, on request */
 	sim_usec backup_every;
+	sim_usec spare_after; /* as in node_config; 0: no learner is marked as a spare */
 
 	/* Slots that move. */
 	bool moves;

@@ -141,6 +141,7 @@ void sim_run(uint64_t seed, uint32_t seconds, char *const *replay, struct totals
 	library_start(sim, prng_fork(&sim->prng));
 	disturbances_start(sim, prng_fork(&sim->prng));
 	stop_drill_start(sim, prng_fork(&sim->prng));
+	dead_voters_start(sim);
 	while (!liveness_is_reached(sim))
 		sim_step(sim);
 	sim->totals.seeds = 1;
@@ -152,6 +153,7 @@ void sim_run(uint64_t seed, uint32_t seconds, char *const *replay, struct totals
 	sim->totals.seeds_of_leases = sim->plan.leases;
 	sim->totals.seeds_of_nowait = sim->plan.nowait;
 	sim->totals.seeds_of_slow_faults = sim->plan.disturb_every > 0;
+	sim->totals.seeds_of_spares = sim->plan.spare_after > 0;
 	sim->totals.covered_runs = sim->plan.covered;
 	sim->totals.virtual_us = sim->now;
 	totals_add(totals, &sim->totals);

@@ -15,6 +15,7 @@
 #include "tests/sim/clients/client.h"
 #include "tests/sim/faults/duplicate_node.h"
 #include "tests/sim/faults/damage.h"
+#include "tests/sim/faults/dead_voters.h"
 #include "tests/sim/faults/disturbance.h"
 #include "tests/sim/disk/disk.h"
 #include "tests/sim/environment/groups.h"
@@ -53,6 +54,7 @@ struct sim {
 	struct old_copy old_copy;
 	struct clone clone;
 	struct damage damage;
+	struct dead_voters dead_voters;
 	struct liveness liveness;
 	struct host hosts[SIM_NODES_MAX];
 	struct disk disks[SIM_NODES_MAX];

@@ -18,6 +18,7 @@ enum lockd_member_kind {
 	LOCKD_MEMBER_LEARNER, /* receives the log, is counted nowhere */
 	LOCKD_MEMBER_ABSENT,  /* is no member */
 	LOCKD_MEMBER_SAME,    /* keeps its role: for priority and addresses */
+	LOCKD_MEMBER_SPARE,   /* a learner that may replace a dead voter; see lockd_change_members(3) */
 };
 
 /* What one node shall be. */

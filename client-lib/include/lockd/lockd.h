@@ -342,6 +342,8 @@ enum lockd_role {
 	LOCKD_ROLE_OUTGOING = 2, /* votes in the configuration that is being left */
 	LOCKD_ROLE_LEARNER = 4,  /* receives the log, is counted nowhere */
 	LOCKD_ROLE_LOST = 8,     /* its data folder was lost: it is being given `store` in the place of the old one */
+	LOCKD_ROLE_SPARE = 16,   /* with LEARNER: may replace a dead voter */
+	LOCKD_ROLE_REPLACED = 32, /* with SPARE: was a voter until another spare replaced it */
 };
 
 struct lockd_peer_info {

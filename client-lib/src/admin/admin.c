@@ -18,7 +18,7 @@ static bool is_address(const char *text) {
 }
 
 static bool is_change(const struct lockd_member_change *change) {
-	return (unsigned)change->kind <= LOCKD_MEMBER_SAME && change->node != 0 && change->priority <= UINT8_MAX &&
+	return (unsigned)change->kind <= LOCKD_MEMBER_SPARE && change->node != 0 && change->priority <= UINT8_MAX &&
 	       is_address(change->peer_address) && is_address(change->client_address);
 }
 

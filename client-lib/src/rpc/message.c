@@ -203,6 +203,7 @@ _Static_assert((int)LOCKD_MEMBER_VOTER == (int)CLIENT__MEMBER_CHANGE__KIND__VOTE
 _Static_assert((int)LOCKD_MEMBER_LEARNER == (int)CLIENT__MEMBER_CHANGE__KIND__LEARNER, "kinds are those of the wire");
 _Static_assert((int)LOCKD_MEMBER_ABSENT == (int)CLIENT__MEMBER_CHANGE__KIND__ABSENT, "kinds are those of the wire");
 _Static_assert((int)LOCKD_MEMBER_SAME == (int)CLIENT__MEMBER_CHANGE__KIND__SAME, "kinds are those of the wire");
+_Static_assert((int)LOCKD_MEMBER_SPARE == (int)CLIENT__MEMBER_CHANGE__KIND__SPARE, "kinds are those of the wire");
 
 void lockd__send_changes(const struct lockd__request *request, Client__Request *message) {
 	Client__MemberChange changes[LOCKD_MEMBER_CHANGES_MAX], *pointers[LOCKD_MEMBER_CHANGES_MAX];

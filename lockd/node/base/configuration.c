@@ -96,6 +96,8 @@ static int configuration_decode(struct node *node, const void *bytes, size_t n, 
 		member->node = from->node;
 		member->roles = (uint8_t)from->roles;
 		member->priority = (uint8_t)from->priority;
+		if ((from->roles & RAFT_ROLE_LEARNER) && from->spare <= CONFIGURATION_REPLACED)
+			member->tag = (uint8_t)from->spare;
 		memcpy(member->store.bytes, from->store.data, sizeof member->store.bytes);
 		configuration.n++;
 	}
@@ -173,6 +175,9 @@ static void configuration_pack_member(const struct configuration *configuration,
 	ret->node = member->node;
 	ret->roles = member->roles;
 	ret->priority = member->priority;
+	/* Each node encodes a recovered group's configuration itself, and older releases must get the same bytes. */
+	if (configuration->follows == 0)
+		ret->spare = member->tag;
 	ret->store = (ProtobufCBinaryData){.len = sizeof member->store.bytes, .data = (uint8_t *)member->store.bytes};
 	ret->peer_address = configuration_bytes(address->peer_address);
 	ret->client_address = configuration_bytes(address->client_address);

@@ -10,6 +10,13 @@
 
 struct node;
 
+/* The values of raft_member.tag and command.Member.spare. */
+enum configuration_tag {
+	CONFIGURATION_UNMARKED,
+	CONFIGURATION_SPARE,    /* a learner that may replace a dead voter */
+	CONFIGURATION_REPLACED, /* a spare that was a voter until another spare replaced it */
+};
+
 struct configuration {
 	struct raft_configuration core;
 	struct node_address addresses[RAFT_MEMBERS_MAX]; /* of core.members, by position; NULL: it gives none */

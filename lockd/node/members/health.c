@@ -11,7 +11,6 @@ enum {
 	/* One save can take several syncs, and a disk that needs 600 ms for each is slow but usable. */
 	HEALTH_TIME_LIMIT_US_MIN = 4000 * 1000,
 	HEALTH_PROBE_INTERVAL_US = 2000 * 1000,
-	HEALTH_REPORT_INTERVAL_US = 250 * 1000,
 	HEALTH_SILENCE_US_MIN = 4 * HEALTH_REPORT_INTERVAL_US,
 };
 
@@ -127,7 +126,10 @@ void health_note_peer_down(struct node *node, uint32_t id) {
 	struct health_peer *peer = get_peer(node, id);
 
 	if (peer)
-		*peer = (struct health_peer){.node = id, .reports = peer->reports, .down_at = node->clocks.mono};
+		*peer = (struct health_peer){.node = id,
+					     .reports = peer->reports,
+					     .supports_spares = peer->supports_spares,
+					     .down_at = node->clocks.mono};
 }
 
 /* An older release never answers a report, and the driver takes unanswered messages for a broken connection. A peer
@@ -143,6 +145,7 @@ static void take_report(struct node *node, struct health_peer *peer, const Peer_
 	if (!health_hears(node, peer))
 		node->health.report_at = now; /* the other members learn of the link without delay */
 	peer->heard_at = now;
+	peer->supports_spares = report->spares;
 	peer->clock = report->clock_us;
 	/* The clocks of both nodes start again after a reboot. */
 	if (peer->disk_clock > peer->clock)
@@ -193,6 +196,7 @@ static void send_report(struct node *node, struct health_peer *to) {
 	report.write_us = disk_speed_write_time(&node->health.speed);
 	report.slow = node->health.speed.slow;
 	report.avoided = node->clocks.mono < node->health.speed.avoided_until;
+	report.spares = true;
 	report.hears = hears;
 	for (size_t i = 0; i < RAFT_MEMBERS_MAX; i++)
 		if (health_hears(node, &node->health.peers[i]))

@@ -4,7 +4,7 @@
  * Raft's own messages do not show a disk that hangs while nothing is written, or a broken link between two followers.
  * A node therefore probes its disk when it is idle, and reports its condition and the members that it hears. The
  * leaders use the reports to assess their groups (assessment.h). They influence the choice of a leader
- * (disk_speed.h), but not the safety of Raft. */
+ * (disk_speed.h) and the replacement of dead voters (spare.h), but not the safety of Raft. */
 #ifndef LOCKD_NODE_MEMBERS_HEALTH_H
 #define LOCKD_NODE_MEMBERS_HEALTH_H
 
@@ -12,10 +12,13 @@
 #include "lockd/node/members/disk_speed.h"
 #include "lockd/node/node.h"
 
+enum { HEALTH_REPORT_INTERVAL_US = 250 * 1000 };
+
 /* Times are on this node's monotonic clock unless noted. */
 struct health_peer {
 	uint32_t node;        /* 0: unused */
 	bool reports;         /* its latest message came from a release that sends health reports */
+	bool supports_spares; /* according to its latest report, however old */
 	raft_usec send_until; /* it is known to run such a release, and gets reports, until then */
 	raft_usec down_at;    /* its connection closed; 0: never */
 	bool report_due;      /* send the next report without delay */

@@ -9,6 +9,7 @@
 #include "lockd/node/members/group_voters.h"
 #include "lockd/node/replica.h"
 #include "lockd/node/members/recovery_request.h"
+#include "lockd/node/members/spare.h"
 
 #include <assert.h>
 #include <lockd/status.h>
@@ -128,8 +129,11 @@ static void membership_edit(struct replica *replica, const Client__MemberChange 
 
 	if (change->kind == CLIENT__MEMBER_CHANGE__KIND__VOTER)
 		member->roles = RAFT_ROLE_VOTER;
-	if (change->kind == CLIENT__MEMBER_CHANGE__KIND__LEARNER)
+	if (change->kind == CLIENT__MEMBER_CHANGE__KIND__LEARNER || change->kind == CLIENT__MEMBER_CHANGE__KIND__SPARE)
 		member->roles = RAFT_ROLE_LEARNER;
+	if (change->kind != CLIENT__MEMBER_CHANGE__KIND__SAME)
+		member->tag =
+			change->kind == CLIENT__MEMBER_CHANGE__KIND__SPARE ? CONFIGURATION_SPARE : CONFIGURATION_UNMARKED;
 	if (change->set_priority)
 		member->priority = (uint8_t)change->priority;
 	if (change->peer_address.len == 0 && change->kind != CLIENT__MEMBER_CHANGE__KIND__SAME)
@@ -473,13 +477,24 @@ static void membership_confirm(struct replica *replica) {
 		membership_end(replica, LOCKD_OK, NULL);
 }
 
+/* A member that has just started gets some time to report its release. */
+static bool membership_allows_spares(const struct replica *replica, const struct configuration *from,
+				     const struct configuration *to, struct membership_fault *fault) {
+	int status = spares_check_change(replica, from, to, fault->text, sizeof fault->text);
+
+	if (status == LOCKD_INVALID ||
+	    replica->node->clocks.mono - replica->membership.began >= health_time_limit(replica->node))
+		fault->status = status;
+	return status == LOCKD_OK;
+}
+
 static void membership_step(struct replica *replica, const struct configuration *from) {
 	struct configuration *to = turn_alloc(&replica->node->turn, 2 * sizeof *to), *next = to + 1;
 	struct membership_fault fault = {0};
 
 	if (replica->membership.began == 0)
 		replica->membership.began = replica->node->clocks.mono;
-	if (membership_aim(replica, from, to, &fault)) {
+	if (membership_aim(replica, from, to, &fault) && membership_allows_spares(replica, from, to, &fault)) {
 		if (membership_is_there(replica, from, to)) {
 			membership_confirm(replica);
 			return;

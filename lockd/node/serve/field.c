@@ -343,7 +343,7 @@ static bool field_address(const char *name, const ProtobufCBinaryData *address, 
 }
 
 static bool field_member_change(const Client__MemberChange *change, struct field_fault *ret) {
-	if (change->kind < CLIENT__MEMBER_CHANGE__KIND__VOTER || change->kind > CLIENT__MEMBER_CHANGE__KIND__SAME)
+	if (change->kind < CLIENT__MEMBER_CHANGE__KIND__VOTER || change->kind > CLIENT__MEMBER_CHANGE__KIND__SPARE)
 		return FIELD_FAULT(ret, "kind: %d is unknown to this version", (int)change->kind);
 	if (change->priority > UINT8_MAX)
 		return FIELD_FAULT(ret, "priority: %u is out of range; expected 0 to %d", change->priority, UINT8_MAX);

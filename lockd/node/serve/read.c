@@ -10,6 +10,7 @@
 #include "lockd/node/serve/routing.h"
 #include "lockd/node/serve/field.h"
 #include "lockd/node/base/memory.h"
+#include "lockd/node/base/configuration.h"
 #include "lockd/node/replica.h"
 #include "lockd/node/members/recovery_request.h"
 #include "lockd/node/serve/watch.h"
@@ -492,13 +493,17 @@ static void read_fill_progress(const struct replica *replica, Client__Peer *ret)
 	ret->snapshot = peer.snapshot;
 }
 
+/* The flags that enum lockd_role adds to the roles of Raft. */
+enum { READ_ROLE_SPARE = 16, READ_ROLE_REPLACED = 32 };
+
 static void read_fill_peer(const struct replica *replica, const struct raft_member *member, Client__Peer *ret) {
 	const struct node_address *address = members_find_address(replica->node, member->node);
 
 	client__peer__init(ret);
 	ret->node = member->node;
 	ret->voter = (member->roles & RAFT_ROLE_VOTER) != 0;
-	ret->roles = member->roles;
+	ret->roles = member->roles | (member->tag != CONFIGURATION_UNMARKED ? READ_ROLE_SPARE : 0) |
+		     (member->tag == CONFIGURATION_REPLACED ? READ_ROLE_REPLACED : 0);
 	ret->priority = member->priority;
 	ret->store = (ProtobufCBinaryData){.len = sizeof member->store.bytes, .data = (uint8_t *)member->store.bytes};
 	if (address) {

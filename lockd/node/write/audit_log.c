@@ -74,10 +74,9 @@ static void audit_log_add_rule(struct deed *record, const char *action, const Re
 
 static void audit_log_add_members(struct deed *record, const Client__ChangeMembers *change) {
 	static const char *const names[] = {
-		[CLIENT__MEMBER_CHANGE__KIND__VOTER] = "voter",
-		[CLIENT__MEMBER_CHANGE__KIND__LEARNER] = "learner",
-		[CLIENT__MEMBER_CHANGE__KIND__ABSENT] = "absent",
-		[CLIENT__MEMBER_CHANGE__KIND__SAME] = "same",
+		[CLIENT__MEMBER_CHANGE__KIND__VOTER] = "voter",   [CLIENT__MEMBER_CHANGE__KIND__LEARNER] = "learner",
+		[CLIENT__MEMBER_CHANGE__KIND__ABSENT] = "absent", [CLIENT__MEMBER_CHANGE__KIND__SAME] = "same",
+		[CLIENT__MEMBER_CHANGE__KIND__SPARE] = "spare",
 	};
 
 	audit_log_add(record, " did=change-members members=");

@@ -81,6 +81,8 @@ static const struct key keys[] = {
 	MILLISECONDS("election-ms-max", node.timing.election_max, 3, 240000, 800, "maximum election timeout"),
 	MILLISECONDS("stall-ms", node.stall, 0, 240000, 0,
 		     "write latency at which a leader transfers leadership; 0 uses election-ms-max"),
+	MILLISECONDS("spare-after-ms", node.spare_after, 1000, 86400000, 300000,
+		     "time for which a voter must be unreachable before a spare replaces it"),
 	{"leader-lease", KEY_SWITCH, offsetof(struct config, node.leader_lease), 0, 0, true, "yes",
 	 "whether the leader may serve reads without contacting a quorum (yes or no)"},
 	MEBIBYTES("reserve-mib", reserve_bytes, 0, 1024, 16,

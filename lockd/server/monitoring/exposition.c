@@ -134,6 +134,8 @@ static void write_raft(const struct survey *survey, FILE *out) {
 		      "Unplanned leader changes: elections won without a transfer, and transfers after a disk stall.",
 		      survey->failovers);
 	write_groups(survey, out, "lockd_raft_failovers_total", FAILOVERS);
+	write_counter(out, "lockd_voters_replaced_total", "Replacements of a voter by a spare that this node has seen.",
+		      survey->tally.voters_replaced);
 	write_gauge(out, "lockd_raft_commit_index", "Highest log index known to be committed.", raft->commit);
 	write_groups(survey, out, "lockd_raft_commit_index", COMMIT);
 	write_gauge(out, "lockd_raft_applied_index", "Highest log index applied.", survey->applied);

@@ -56,6 +56,7 @@ struct raft_member {
 	struct raft_uuid store;
 	uint8_t roles;
 	uint8_t priority; /* whom the others would rather follow: the highest; it ranks quick elections */
+	uint8_t tag;      /* for the embedder; the core only copies it */
 };
 
 struct raft_configuration {

@@ -504,6 +504,8 @@ static void note_committed(struct sim *sim, const struct raft *raft, raft_index 
 
 	if (index <= checker->members_index)
 		return;
+	if (sim->group == SIM_GROUP)
+		dead_voters_check_commit(sim, members, index);
 	checker->members = *members;
 	checker->members_index = index;
 	sim->totals.configurations++;

@@ -120,7 +120,7 @@ static void wish_rank(struct sim *sim) {
 }
 
 static void trace_wish(const struct sim *sim) {
-	static const char kinds[] = {'v', 'l', '-', '='};
+	static const char kinds[] = {'v', 'l', '-', '=', 's'};
 	char text[8 * SIM_NODES_MAX + 1] = "";
 	size_t n = 0;
 	for (uint32_t i = 0; i < sim->admin.n_changes; i++)
@@ -205,11 +205,38 @@ static void draw_removal_of_damaged(struct sim *sim) {
 		trace_wish(sim);
 }
 
+/* Keeps as many spares as the plan has. Returns false if there is nothing to do. */
+static bool draw_spare(struct sim *sim) {
+	struct admin *admin = &sim->admin;
+	const struct raft_configuration *members = &sim->checker_raft.members;
+	uint32_t n = 0, node;
+
+	for (uint16_t i = 0; i < members->n; i++)
+		n += members->members[i].tag != 0;
+	if (!sim->plan.spare_after || n >= sim->plan.spares || sim->now < admin->spare_at)
+		return false;
+	admin->spare_at = sim->now + AGAIN_US;
+	node = pick(sim, 0);
+	/* A machine that connected before the bootstrap does not repeat its handshake in the simulated network. */
+	if (node && leading(sim) && sim_host(sim, node)->up && node_is_blank(sim_host(sim, node)->node))
+		host_meet(sim, leading(sim), node);
+	wish(sim, node ? node : pick(sim, RAFT_ROLE_LEARNER), CLIENT__MEMBER_CHANGE__KIND__SPARE);
+	if (admin->n_changes == 0)
+		return false;
+	admin->wish = ADMIN_CHANGE;
+	admin->sends = 0;
+	admin->patience = CALLER_PATIENCE_US;
+	if (verdict_is_tracing())
+		trace_wish(sim);
+	return true;
+}
+
 static void draw(struct sim *sim) {
 	struct admin *admin = &sim->admin;
 	const struct plan *plan = &sim->plan;
 
 	admin->n_changes = 0;
+	admin->swaps_before = sim->totals.voters_replaced;
 	/* With a voter of three in doubt no other may go. */
 	if (sim->old_copy.stage >= OLD_COPY_RETURNED)
 		return;
@@ -217,6 +244,8 @@ static void draw(struct sim *sim) {
 		draw_repair(sim);
 	} else if (damage_is_open(sim)) {
 		draw_removal_of_damaged(sim);
+	} else if (draw_spare(sim)) {
+		return;
 	} else if (plan->change_every && sim->now >= admin->change_at) {
 		admin->change_at = sim->now + prng_exponential(prng_of(sim), plan->change_every);
 		draw_change(sim);
@@ -286,6 +315,9 @@ static bool is_fulfilled(struct sim *sim, const struct admin_change *change) {
 static void change_done(struct sim *sim) {
 	const struct admin *admin = &sim->admin;
 	sim->totals.changes++;
+	/* A swap can change the roles again before the reply arrives. */
+	if (sim->totals.voters_replaced > admin->swaps_before)
+		return;
 	for (uint32_t i = 0; i < admin->n_changes; i++) {
 		if (!is_fulfilled(sim, &admin->changes[i]))
 			verdict_fail(VERDICT_SAFETY, "P9 change-not-made",
@@ -301,10 +333,20 @@ static void refused(struct sim *sim) {
 	admin->wish = ADMIN_NOTHING;
 }
 
+/* The node may have become a voter meanwhile. */
+static bool may_refuse_spare(const struct admin *admin, uint32_t status) {
+	return admin->wish == ADMIN_CHANGE && admin->changes[0].kind == CLIENT__MEMBER_CHANGE__KIND__SPARE &&
+	       status == LOCKD_INVALID;
+}
+
 void admin_answered(struct sim *sim, const Client__Reply *reply) {
 	struct admin *admin = &sim->admin;
 	TRACE("admin < n%u %s %.*s", admin->caller.node, lockd_status_name((int)reply->status), (int)reply->text.len,
 	      (const char *)reply->text.data);
+	if (may_refuse_spare(admin, reply->status)) {
+		refused(sim);
+		return;
+	}
 	switch (reply->status) {
 	case LOCKD_OK:
 		if (admin->wish == ADMIN_CHANGE)
@@ -376,6 +418,6 @@ static void tick(struct sim *sim, void *item) {
 
 void admin_start(struct sim *sim, struct prng prng) {
 	sim->admin.caller = (struct caller){.id = CALLER_ADMIN, .prng = prng};
-	if (sim->plan.change_every || sim->plan.transfer_every || sim->plan.old_copy_every)
+	if (sim->plan.change_every || sim->plan.transfer_every || sim->plan.old_copy_every || sim->plan.spare_after)
 		tick(sim, NULL);
 }

@@ -416,7 +416,9 @@ void host_boot(struct sim *sim, uint32_t id) {
 		.append_entries_max = sim->plan.append_entries,
 		.held_rows_per_page = sim->plan.held_rows,
 		.leader_lease = sim->plan.leader_lease,
-		.health_reports = sim->plan.disturb_every > 0 && known_version(sim, host) == STATE_MACHINE_VERSION_MAX,
+		.health_reports = (sim->plan.disturb_every > 0 || sim->plan.spare_after > 0) &&
+				  known_version(sim, host) == STATE_MACHINE_VERSION_MAX,
+		.spare_after = sim->plan.spare_after,
 		.machine_version_max = known_version(sim, host),
 		.state_hash_interval = sim->plan.state_hash_interval,
 		.past_incarnation = host->past_incarnation,

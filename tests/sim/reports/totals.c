@@ -14,6 +14,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	TOTALS_LEASE_MAP(TOTALS_ADD)
 	TOTALS_SLOW_MAP(TOTALS_ADD)
 	TOTALS_NOWAIT_MAP(TOTALS_ADD)
+	TOTALS_SPARE_MAP(TOTALS_ADD)
 	TOTALS_STORE_MAP(TOTALS_ADD)
 #undef TOTALS_ADD
 	sum->seeds += more->seeds;
@@ -25,6 +26,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	sum->seeds_of_leases += more->seeds_of_leases;
 	sum->seeds_of_slow_faults += more->seeds_of_slow_faults;
 	sum->seeds_of_nowait += more->seeds_of_nowait;
+	sum->seeds_of_spares += more->seeds_of_spares;
 	sum->virtual_us += more->virtual_us;
 }
 
@@ -59,6 +61,10 @@ void totals_print(const struct totals *totals) {
 		printf("  of releases without waiting:\n");
 		TOTALS_NOWAIT_MAP(TOTALS_PRINT)
 	}
+	if (totals->seeds_of_spares) {
+		printf("  of spares:\n");
+		TOTALS_SPARE_MAP(TOTALS_PRINT)
+	}
 	if (totals->store_boots) {
 		printf("  on the store:\n");
 		TOTALS_STORE_MAP(TOTALS_PRINT)
@@ -72,6 +78,10 @@ const char *totals_find_zero(const struct totals *totals) {
 		return text;
 	if (totals->seeds_of_slow_faults == totals->seeds) {
 		TOTALS_SLOW_MAP(TOTALS_ZERO)
+		return NULL;
+	}
+	if (totals->seeds_of_spares == totals->seeds) {
+		TOTALS_SPARE_MAP(TOTALS_ZERO)
 		return NULL;
 	}
 	if (totals->seeds_of_nowait == totals->seeds) {

@@ -229,6 +229,14 @@
 	X(stops_refused, "refused stops")                                                                              \
 	X(covered_runs, "runs in which no holder may lose a lock")
 
+#define TOTALS_SPARE_MAP(X)                                                                                            \
+	X(voters_replaced, "voters replaced")                                                                          \
+	X(voters_replaced_in_groups, "of them with several groups")                                                    \
+	X(replaced_voters_promoted, "replaced voters that became voters again")                                        \
+	X(sites_lost, "pairs of voters cut off together")                                                              \
+	X(swaps_demanded, "faults that required a swap")                                                               \
+	X(swaps_forbidden, "faults that allowed no swap")
+
 /* Of lockd-sim-store alone. X(name, text) */
 #define TOTALS_STORE_MAP(X)                                                                                            \
 	X(store_boots, "boots compared")                                                                               \
@@ -271,10 +279,12 @@ struct totals {
 	TOTALS_LEASE_MAP(TOTALS_FIELD)
 	TOTALS_SLOW_MAP(TOTALS_FIELD)
 	TOTALS_NOWAIT_MAP(TOTALS_FIELD)
+	TOTALS_SPARE_MAP(TOTALS_FIELD)
 	TOTALS_STORE_MAP(TOTALS_FIELD)
 #undef TOTALS_FIELD
 	uint64_t seeds, seeds_of_groups, seeds_of_moves, seeds_of_copies, seeds_of_recovery, seeds_of_library;
 	uint64_t seeds_of_leases, seeds_of_slow_faults, seeds_of_nowait;
+	uint64_t seeds_of_spares;
 	uint64_t virtual_us;
 };
 

@@ -109,7 +109,7 @@ static void answer(struct fake *fake, Client__Request__BodyCase kind, enum lockd
 static void test_admin__refuses_bad_arguments(void **test) {
 	const struct lockd_member_change bad[] = {
 		{.kind = LOCKD_MEMBER_VOTER},
-		{.kind = (enum lockd_member_kind)4, .node = 4},
+		{.kind = (enum lockd_member_kind)5, .node = 4},
 		{.kind = LOCKD_MEMBER_SAME, .node = 4, .set_priority = 1, .priority = 256},
 		{.kind = LOCKD_MEMBER_SAME, .node = 4, .peer_address = "a\nb:1"},
 	};

@@ -92,7 +92,7 @@ static void test_membership__refuses_fields_that_make_no_sense(void **unused) {
 	cluster_send_change(&cluster, leader, leader, 2, many, RAFT_MEMBERS_MAX + 1);
 	CHANGE(&cluster, leader, 3, VOTER(1), ABSENT(1));
 	CHANGE(&cluster, leader, 4, VOTER(0));
-	CHANGE(&cluster, leader, 5, {(Client__MemberChange__Kind)4, 1, -1});
+	CHANGE(&cluster, leader, 5, {(Client__MemberChange__Kind)5, 1, -1});
 	CHANGE(&cluster, leader, 6, PRIORITY(1, 256));
 	CHANGE(&cluster, leader, 7, PRIORITY(9, 1));
 	cluster_settle(&cluster);
@@ -100,7 +100,7 @@ static void test_membership__refuses_fields_that_make_no_sense(void **unused) {
 	assert_refused(&cluster, leader, 2, LOCKD_INVALID, "changes: the request lists 17 changes");
 	assert_refused(&cluster, leader, 3, LOCKD_INVALID, "node 1 is listed twice");
 	assert_refused(&cluster, leader, 4, LOCKD_INVALID, "node: must be greater than 0");
-	assert_refused(&cluster, leader, 5, LOCKD_INVALID, "kind: 4");
+	assert_refused(&cluster, leader, 5, LOCKD_INVALID, "kind: 5");
 	assert_refused(&cluster, leader, 6, LOCKD_INVALID, "priority: 256");
 	assert_refused(&cluster, leader, 7, LOCKD_INVALID, "node 9 is not a member");
 	cluster_deinit(&cluster);

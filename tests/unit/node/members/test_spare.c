@@ -1,0 +1,341 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/unit/node/harness/cluster.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { SECOND = 1000 * CLUSTER_MS, DELAY = 10 * SECOND, CONNECTION = 9 };
+
+struct fixture {
+	struct cluster cluster;
+	uint64_t id;    /* of the last request */
+	char text[400]; /* of its reply */
+};
+
+static int await_reply(struct fixture *f, node_connection connection) {
+	Client__Reply *reply = NULL;
+	int status;
+
+	for (int i = 0; i < 100 && !(reply = cluster_take_reply(&f->cluster, connection, f->id)); i++)
+		cluster_advance(&f->cluster, 100 * CLUSTER_MS);
+	assert_non_null(reply);
+	status = (int)reply->status;
+	snprintf(f->text, sizeof f->text, "%.*s", (int)reply->text.len,
+		 reply->text.len ? (const char *)reply->text.data : "");
+	client__reply__free_unpacked(reply, NULL);
+	return status;
+}
+
+static node_connection connect_to_leader(struct fixture *f) {
+	node_connection connection = CONNECTION + ++f->id;
+
+	cluster_hello(&f->cluster, cluster_leader(&f->cluster), connection);
+	return connection;
+}
+
+static int change(struct fixture *f, Client__MemberChange__Kind kind, uint32_t node, int priority) {
+	node_connection connection = connect_to_leader(f);
+
+	cluster_send_change(&f->cluster, cluster_leader(&f->cluster), connection, f->id,
+			    &(struct cluster_change){kind, node, priority}, 1);
+	return await_reply(f, connection);
+}
+
+static int mark(struct fixture *f, uint32_t node) {
+	return change(f, CLIENT__MEMBER_CHANGE__KIND__SPARE, node, -1);
+}
+
+static int set_copies(struct fixture *f, uint32_t copies) {
+	node_connection connection = connect_to_leader(f);
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Client__Arrange arrange = CLIENT__ARRANGE__INIT;
+
+	arrange.kind = CLIENT__ARRANGE__KIND__COPIES;
+	arrange.group = copies;
+	request.body_case = CLIENT__REQUEST__BODY_ARRANGE;
+	request.arrange = &arrange;
+	cluster_request(&f->cluster, cluster_leader(&f->cluster), connection, f->id, &request);
+	return await_reply(f, connection);
+}
+
+static void transfer(struct fixture *f, uint32_t node) {
+	node_connection connection = connect_to_leader(f);
+
+	cluster_send_transfer(&f->cluster, cluster_leader(&f->cluster), connection, f->id, node);
+	assert_int_equal(await_reply(f, connection), LOCKD_OK);
+}
+
+/* Node 1 leads, and the nodes after the voters are plain learners. */
+static void begin(struct fixture *f, uint32_t voters, uint32_t n) {
+	struct node_config config = {
+		.health_reports = true, .spare_after = DELAY, .checkpoint_log_entries = 4, .trailing_log_entries = 2};
+
+	*f = (struct fixture){0};
+	cluster_init_spare(&f->cluster, voters, n, &config);
+	cluster_found(&f->cluster);
+	transfer(f, 1);
+	for (uint32_t node = voters + 1; node <= n; node++)
+		cluster_node(&f->cluster, node)->calling = true;
+	cluster_advance(&f->cluster, SECOND);
+	for (uint32_t node = voters + 1; node <= n; node++)
+		assert_int_equal(change(f, CLIENT__MEMBER_CHANGE__KIND__LEARNER, node, -1), LOCKD_OK);
+	cluster_advance(&f->cluster, 2 * SECOND);
+	assert_int_equal(cluster_leader(&f->cluster), 1);
+}
+
+/* One letter for each member in the order of joining: voter, learner, spare or replaced voter. */
+static void assert_roles(struct fixture *f, const char *expected) {
+	node_connection connection = connect_to_leader(f);
+	Client__Reply *reply = cluster_status(&f->cluster, cluster_leader(&f->cluster), connection);
+	char roles[RAFT_MEMBERS_MAX + 1] = "";
+
+	for (size_t i = 0; i < reply->node->n_peers; i++)
+		switch (reply->node->peers[i]->roles) {
+		case 1: roles[i] = 'v'; break;
+		case 4: roles[i] = 'l'; break;
+		case 4 | 16: roles[i] = 's'; break;
+		case 4 | 16 | 32: roles[i] = 'r'; break;
+		default: roles[i] = '?';
+		}
+	client__reply__free_unpacked(reply, NULL);
+	assert_string_equal(roles, expected);
+}
+
+static uint64_t count_on(struct fixture *f, uint32_t node) {
+	struct node_tally tally;
+
+	node_get_tally(cluster_node(&f->cluster, node)->node, &tally);
+	return tally.voters_replaced;
+}
+
+static void break_link(struct fixture *f, uint32_t a, uint32_t b) {
+	cluster_node(&f->cluster, a)->broken_links |= 1u << b;
+	cluster_node(&f->cluster, b)->broken_links |= 1u << a;
+}
+
+static void test_spare__refuses_a_voter(void **unused) {
+	struct fixture f;
+
+	(void)unused;
+	begin(&f, 3, 3);
+	assert_int_equal(mark(&f, 2), LOCKD_INVALID);
+	assert_non_null(strstr(f.text, "node 2 is a voter"));
+	assert_roles(&f, "vvv");
+	cluster_deinit(&f.cluster);
+}
+
+static void test_spare__excludes_a_reduced_replication_factor(void **unused) {
+	struct fixture f;
+
+	(void)unused;
+	begin(&f, 3, 4);
+	assert_int_equal(set_copies(&f, 3), LOCKD_OK);
+	assert_int_equal(mark(&f, 4), LOCKD_INVALID);
+	assert_non_null(strstr(f.text, "cluster copies all"));
+	assert_int_equal(set_copies(&f, 0), LOCKD_OK);
+	assert_int_equal(mark(&f, 4), LOCKD_OK);
+	assert_int_equal(set_copies(&f, 3), LOCKD_INVALID);
+	assert_non_null(strstr(f.text, "cluster demote 4"));
+	cluster_deinit(&f.cluster);
+}
+
+static void test_spare__needs_the_support_of_every_member(void **unused) {
+	struct fixture f;
+
+	(void)unused;
+	begin(&f, 3, 4);
+	cluster_stop(&f.cluster, 3);
+	f.cluster.config.health_reports = false;
+	cluster_restart(&f.cluster, 3);
+	cluster_advance(&f.cluster, 2 * SECOND);
+	assert_int_equal(mark(&f, 4), LOCKD_TOO_OLD);
+	assert_non_null(strstr(f.text, "node 3 runs a release without spares"));
+	cluster_stop(&f.cluster, 3);
+	assert_int_equal(mark(&f, 4), LOCKD_NOT_READY);
+	assert_non_null(strstr(f.text, "node 3 does not respond"));
+	assert_roles(&f, "vvvl");
+	cluster_deinit(&f.cluster);
+}
+
+static void test_spare__takes_the_place_of_a_dead_voter_after_the_delay(void **unused) {
+	struct fixture f;
+
+	(void)unused;
+	begin(&f, 3, 5);
+	assert_int_equal(mark(&f, 5), LOCKD_OK);
+	cluster_stop(&f.cluster, 2);
+	cluster_advance(&f.cluster, DELAY - SECOND);
+	assert_roles(&f, "vvvls");
+	cluster_advance(&f.cluster, 3 * SECOND);
+	assert_roles(&f, "vrvlv");
+	assert_non_null(strstr(cluster_node(&f.cluster, 1)->traces, "event=voter-replaced voter=2 spare=5"));
+	assert_int_equal(count_on(&f, 1), 1);
+	assert_int_equal(count_on(&f, 3), 1);
+
+	/* The old voter returns as a spare, and a restart does not count the swap again. */
+	cluster_restart(&f.cluster, 2);
+	cluster_stop(&f.cluster, 3);
+	cluster_restart(&f.cluster, 3);
+	cluster_advance(&f.cluster, 2 * DELAY);
+	assert_roles(&f, "vrvlv");
+	assert_int_equal(count_on(&f, 3), 0);
+	cluster_stop(&f.cluster, 3);
+	cluster_advance(&f.cluster, DELAY + 2 * SECOND);
+	assert_roles(&f, "vvrlv");
+	cluster_deinit(&f.cluster);
+}
+
+static void test_spare__leaves_plain_learners_alone(void **unused) {
+	struct fixture f;
+
+	(void)unused;
+	begin(&f, 3, 4);
+	assert_int_equal(mark(&f, 4), LOCKD_OK);
+	assert_int_equal(change(&f, CLIENT__MEMBER_CHANGE__KIND__LEARNER, 4, -1), LOCKD_OK);
+	cluster_stop(&f.cluster, 2);
+	cluster_advance(&f.cluster, 2 * DELAY);
+	assert_roles(&f, "vvvl");
+
+	/* The voter has already been away for long enough. */
+	assert_int_equal(mark(&f, 4), LOCKD_OK);
+	cluster_advance(&f.cluster, SECOND);
+	assert_roles(&f, "vrvv");
+	cluster_deinit(&f.cluster);
+}
+
+static void test_spare__keeps_a_voter_behind_one_broken_link(void **unused) {
+	struct fixture f;
+
+	(void)unused;
+	begin(&f, 3, 4);
+	assert_int_equal(mark(&f, 4), LOCKD_OK);
+	break_link(&f, 1, 2);
+	cluster_advance(&f.cluster, 3 * DELAY);
+	assert_roles(&f, "vvvs");
+	cluster_deinit(&f.cluster);
+}
+
+static void test_spare__restarts_the_delay_when_the_voter_returns(void **unused) {
+	struct fixture f;
+
+	(void)unused;
+	begin(&f, 3, 4);
+	assert_int_equal(mark(&f, 4), LOCKD_OK);
+	for (int i = 0; i < 3; i++) {
+		cluster_stop(&f.cluster, 2);
+		cluster_advance(&f.cluster, DELAY - SECOND);
+		cluster_restart(&f.cluster, 2);
+		cluster_advance(&f.cluster, SECOND);
+	}
+	assert_roles(&f, "vvvs");
+	cluster_deinit(&f.cluster);
+}
+
+static void test_spare__continues_the_delay_under_a_new_leader(void **unused) {
+	struct fixture f;
+
+	(void)unused;
+	begin(&f, 3, 4);
+	assert_int_equal(mark(&f, 4), LOCKD_OK);
+	cluster_stop(&f.cluster, 2);
+	cluster_advance(&f.cluster, DELAY - 2 * SECOND);
+	transfer(&f, 3);
+	cluster_advance(&f.cluster, 4 * SECOND);
+	assert_roles(&f, "vrvv");
+	cluster_deinit(&f.cluster);
+}
+
+static void test_spare__must_be_healthy_and_reached_by_a_majority(void **unused) {
+	struct fixture f;
+
+	(void)unused;
+	begin(&f, 5, 6);
+	assert_int_equal(mark(&f, 6), LOCKD_OK);
+	cluster_stop(&f.cluster, 2);
+	for (uint32_t voter = 3; voter <= 5; voter++)
+		break_link(&f, voter, 6);
+	cluster_advance(&f.cluster, 2 * DELAY);
+	assert_roles(&f, "vvvvvs");
+
+	cluster_node(&f.cluster, 6)->hold_saves = true;
+	cluster_advance(&f.cluster, DELAY);
+	for (uint32_t node = 3; node <= 6; node++)
+		cluster_node(&f.cluster, node)->broken_links = 0;
+	cluster_advance(&f.cluster, DELAY);
+	assert_roles(&f, "vvvvvs");
+
+	cluster_node(&f.cluster, 6)->hold_saves = false;
+	cluster_advance(&f.cluster, 2 * SECOND);
+	assert_roles(&f, "vrvvvv");
+	cluster_deinit(&f.cluster);
+}
+
+static void test_spare__restarts_the_delay_after_a_pause(void **unused) {
+	struct fixture f;
+
+	(void)unused;
+	begin(&f, 5, 6);
+	assert_int_equal(mark(&f, 6), LOCKD_OK);
+	cluster_stop(&f.cluster, 2);
+	cluster_advance(&f.cluster, DELAY - 4 * SECOND);
+	cluster_node(&f.cluster, 3)->paused = true;
+	cluster_restart(&f.cluster, 2);
+	cluster_advance(&f.cluster, SECOND);
+	cluster_stop(&f.cluster, 2);
+	cluster_advance(&f.cluster, 3 * SECOND);
+	cluster_node(&f.cluster, 3)->paused = false;
+	cluster_advance(&f.cluster, 100 * CLUSTER_MS);
+	transfer(&f, 3);
+	cluster_advance(&f.cluster, 2 * SECOND);
+	assert_roles(&f, "vvvvvs");
+	cluster_deinit(&f.cluster);
+}
+
+static void test_spare__waits_until_the_other_voters_can_commit(void **unused) {
+	struct fixture f;
+
+	(void)unused;
+	begin(&f, 3, 4);
+	assert_int_equal(mark(&f, 4), LOCKD_OK);
+	cluster_node(&f.cluster, 3)->hold_saves = true;
+	cluster_stop(&f.cluster, 2);
+	cluster_advance(&f.cluster, 2 * DELAY);
+	assert_roles(&f, "vvvs");
+	cluster_node(&f.cluster, 3)->hold_saves = false;
+	cluster_advance(&f.cluster, 2 * SECOND);
+	assert_roles(&f, "vrvv");
+	cluster_deinit(&f.cluster);
+}
+
+static void test_spare__is_chosen_by_priority(void **unused) {
+	struct fixture f;
+
+	(void)unused;
+	begin(&f, 3, 6);
+	assert_int_equal(mark(&f, 4), LOCKD_OK);
+	for (uint32_t node = 5; node <= 6; node++)
+		assert_int_equal(change(&f, CLIENT__MEMBER_CHANGE__KIND__SPARE, node, 7), LOCKD_OK);
+	cluster_stop(&f.cluster, 2);
+	cluster_advance(&f.cluster, DELAY + 2 * SECOND);
+	assert_roles(&f, "vrvsvs");
+	cluster_deinit(&f.cluster);
+}
+
+int main(void) {
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_spare__refuses_a_voter),
+		cmocka_unit_test(test_spare__excludes_a_reduced_replication_factor),
+		cmocka_unit_test(test_spare__needs_the_support_of_every_member),
+		cmocka_unit_test(test_spare__takes_the_place_of_a_dead_voter_after_the_delay),
+		cmocka_unit_test(test_spare__leaves_plain_learners_alone),
+		cmocka_unit_test(test_spare__keeps_a_voter_behind_one_broken_link),
+		cmocka_unit_test(test_spare__restarts_the_delay_when_the_voter_returns),
+		cmocka_unit_test(test_spare__continues_the_delay_under_a_new_leader),
+		cmocka_unit_test(test_spare__must_be_healthy_and_reached_by_a_majority),
+		cmocka_unit_test(test_spare__restarts_the_delay_after_a_pause),
+		cmocka_unit_test(test_spare__waits_until_the_other_voters_can_commit),
+		cmocka_unit_test(test_spare__is_chosen_by_priority),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
