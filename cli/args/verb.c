@@ -463,6 +463,8 @@ const struct verb verbs[] = {
 			       "The node joins as a learner and becomes a voter when it has caught up. If the\n"
 			       "node is already a member, its settings are updated from the options.\n"
 			       "\n"
+			       "To take the place of a failed voter, use 'lockctl cluster replace' instead.\n"
+			       "\n"
 			       "Examples:\n"
 			       "  lockctl cluster add 4\n"
 			       "  lockctl cluster add 5 --learner --priority 0\n",
@@ -511,6 +513,22 @@ const struct verb verbs[] = {
 		.run = verb_cluster_demote,
 	},
 	{
+		.name = "cluster spare",
+		.operands = {"ID"},
+		.operands_min = 1,
+		.options = OPTIONS_CHANGING,
+		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
+		.summary = "let a learner replace a dead voter automatically",
+		.description = "If no majority has reached a voter for spare-after-ms (5 minutes by default),\n"
+			       "the leader makes a spare a voter, and the unreachable voter a spare. A node that\n"
+			       "is not a member is added as a spare. 'lockctl cluster demote' makes a spare a\n"
+			       "plain learner.\n"
+			       "\n"
+			       "Example:\n"
+			       "  lockctl cluster spare 4\n",
+		.run = verb_cluster_spare,
+	},
+	{
 		.name = "cluster replace",
 		.operands = {"OLD", "NEW"},
 		.operands_min = 2,
@@ -519,6 +537,9 @@ const struct verb verbs[] = {
 		.summary = "replace one node with another in a single change",
 		.description = "NEW is added as with 'lockctl cluster add', and becomes a voter in the same\n"
 			       "change that removes OLD. NEW is added even if OLD is not a member.\n"
+			       "\n"
+			       "NEW gets the priority of OLD, unless that is 0. If OLD is a spare, NEW becomes\n"
+			       "a spare, or stays a voter if it is one.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cluster replace 2 4\n",

@@ -85,6 +85,7 @@ int verb_cluster_add(const struct arguments *arguments);
 int verb_cluster_remove(const struct arguments *arguments);
 int verb_cluster_promote(const struct arguments *arguments);
 int verb_cluster_demote(const struct arguments *arguments);
+int verb_cluster_spare(const struct arguments *arguments);
 int verb_cluster_replace(const struct arguments *arguments);
 int verb_cluster_change(const struct arguments *arguments);
 int verb_cluster_prefer(const struct arguments *arguments);

@@ -295,6 +295,11 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 		add_problem(summary, PROBLEM_MEMBER, id, "the disk of node %" PRIu32 " is full; free some space", id);
 	else if (stalled)
 		(void)explain_exclusion(summary, id);
+	else if (!up && !responds && !is_empty && (member->roles & LOCKD_ROLE_REPLACED))
+		add_problem(summary, PROBLEM_MEMBER, id,
+			    "node %" PRIu32
+			    " is unreachable (%.160s), and a spare has replaced it as a voter; start or remove it",
+			    id, node ? node->reason : "no response");
 	else if (!up && !responds && !is_empty)
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32 " is unreachable (%.160s); start or replace it", id,

@@ -4,6 +4,7 @@
 #include "cli/args/connection.h"
 #include "cli/output/document.h"
 #include "cli/format/status/machine.h"
+#include "cli/format/status/spare_status.h"
 #include "cli/base/cluster_summary.h"
 #include "cli/base/delayed_report.h"
 #include "cli/base/report.h"
@@ -11,7 +12,9 @@
 
 #include <inttypes.h>
 #include <lockd/admin.h>
+#include <lockd/groups.h>
 #include <stdio.h>
+#include <string.h>
 
 /* ---- Looking ---------------------------------------------------------------------------------------------------- */
 
@@ -26,6 +29,7 @@ static const struct column member_columns[] = {
 	{"CONTACT", "contact_ms", COLUMN_DURATION, 0},
 	{"FIT", "fit", COLUMN_BOOL, 0},
 	MACHINE_COLUMNS,
+	{"SPARE", "spare", COLUMN_BOOL, 0},
 	/* For people only where they ask for them: too much for a line. */
 	{"CAUGHT UP", "caught_up", COLUMN_BOOL, 0},
 	{"SNAPSHOT", "snapshot", COLUMN_BOOL, 0},
@@ -121,6 +125,7 @@ static void put_member(struct table *table, const struct lockd_node_list *list, 
 	table_put_text(table, peer->client_address);
 	put_following(table, view, peer);
 	machine_put(table, node_of(list, peer->node));
+	table_put_bool(table, (peer->roles & LOCKD_ROLE_SPARE) != 0);
 	table_put_bool(table, peer->caught_up || peer->node == view->leader);
 	table_put_bool(table, peer->snapshot);
 	table_put_text(table, peer->store);
@@ -164,6 +169,8 @@ static int print_members(const struct lockd_node_list *list, const struct lockd_
 		table_hide(&table, "machine_version");
 		table_hide(&table, "machine_version_max");
 	}
+	if (!spare_status_has_any(list))
+		table_hide(&table, "spare");
 	if (json)
 		table_set_rest(&table, view_document(view));
 	return table_print(&table);
@@ -239,21 +246,85 @@ int verb_cluster_members(const struct arguments *arguments) {
 
 /* ---- Changing --------------------------------------------------------------------------------------------------- */
 
-static int change(const struct arguments *arguments, const struct lockd_member_change *changes, size_t n) {
+static int report_change(struct lockd_client *client, const struct arguments *arguments, enum lockd_status status) {
+	char reason[512];
+
+	lockd_last_error(client, reason, sizeof reason);
+	/* An older leader cannot explain its refusal. */
+	if (status != LOCKD_TOO_OLD || !strstr(reason, "spares"))
+		return report_refusal(client, arguments->verb->name, "cluster members", status);
+	report("%s: %s", arguments->verb->name, reason);
+	return exit_status_of(status);
+}
+
+static int send_change(struct lockd_client *client, const struct arguments *arguments,
+		       const struct lockd_member_change *changes, size_t n) {
 	struct delayed_report delayed;
-	struct lockd_client *client;
 	enum lockd_status status;
+
+	delayed_report_begin(&delayed, arguments->verb->name, arguments->timeout_ms,
+			     "the membership change; 'lockctl cluster members' shows its progress");
+	status = lockd_change_members(client, changes, n, arguments->timeout_ms);
+	delayed_report_end(&delayed);
+	return status ? report_change(client, arguments, status) : 0;
+}
+
+static const struct lockd_peer_info *find_member(const struct lockd_node_info *view, uint32_t node) {
+	for (size_t i = 0; i < view->n_peers; i++)
+		if (view->peers[i].node == node)
+			return &view->peers[i];
+	return NULL;
+}
+
+/* Returns a voter that the leader does not reach, or 0. */
+static uint32_t find_dead_voter(const struct lockd_node_list *list, const struct lockd_node_info *leader) {
+	struct lockd_quorum quorum = {.size = sizeof quorum};
+
+	(void)lockd_group_quorum(list, 1, &quorum); /* On an error, there are no members. */
+	for (size_t i = 0; i < quorum.n_members; i++) {
+		const struct lockd_quorum_member *member = &quorum.members[i];
+		const struct lockd_node_info *node = node_of(list, member->node);
+
+		if ((member->roles & LOCKD_ROLE_VOTER) && member->condition == LOCKD_CONDITION_UNREACHABLE &&
+		    !(node && node->leader == leader->node))
+			return member->node;
+	}
+	return 0;
+}
+
+/* A dead voter still counts when the size of a majority is calculated. */
+static void warn_of_dead_voter(struct lockd_client *client, const struct arguments *arguments, uint32_t added) {
+	enum { TIMEOUT_MS = 2000 };
+	const struct lockd_peer_info *member;
+	const struct lockd_node_info *view;
+	struct lockd_node_list *list;
+	uint32_t dead, voters = 1;
+
+	if (lockd_nodes(client, arguments->timeout_ms < TIMEOUT_MS ? arguments->timeout_ms : TIMEOUT_MS, &list))
+		return;
+	view = best_view(list);
+	member = view ? find_member(view, added) : NULL;
+	dead = view && leads(view) && !(member && member->voter) ? find_dead_voter(list, view) : 0;
+	for (size_t i = 0; dead && i < view->n_peers; i++)
+		voters += view->peers[i].voter != 0;
+	if (dead)
+		report("%s: warning: node %" PRIu32 " does not respond but remains a voter, so a majority will be "
+		       "%" PRIu32 " of %" PRIu32 " voters; if it is lost, run 'lockctl cluster replace %" PRIu32
+		       " %" PRIu32 "'",
+		       arguments->verb->name, dead, voters / 2 + 1, voters, dead, added);
+	lockd_node_list_free(list);
+}
+
+static int change(const struct arguments *arguments, const struct lockd_member_change *changes, size_t n) {
+	struct lockd_client *client;
 	int r;
 
 	r = connection_open(arguments, &client);
 	if (r)
 		return r;
-	delayed_report_begin(&delayed, arguments->verb->name, arguments->timeout_ms,
-			     "the membership change; 'lockctl cluster members' shows its progress");
-	status = lockd_change_members(client, changes, n, arguments->timeout_ms);
-	delayed_report_end(&delayed);
-	if (status)
-		r = report_refusal(client, arguments->verb->name, "cluster members", status);
+	if (n == 1 && changes->kind == LOCKD_MEMBER_VOTER)
+		warn_of_dead_voter(client, arguments, changes->node);
+	r = send_change(client, arguments, changes, n);
 	lockd_close(client);
 	return r;
 }
@@ -288,8 +359,57 @@ int verb_cluster_demote(const struct arguments *arguments) {
 	return change_one(arguments, LOCKD_MEMBER_LEARNER);
 }
 
+int verb_cluster_spare(const struct arguments *arguments) {
+	return change_one(arguments, LOCKD_MEMBER_SPARE);
+}
+
+/* A spare may already have taken over from the old node. Replacing that node must then not add a voter, even if the
+ * command is repeated. */
+static void inherit(const struct lockd_node_info *view, uint32_t old_node, struct lockd_member_change *change) {
+	const struct lockd_peer_info *old = find_member(view, old_node), *present = find_member(view, change->node);
+	const struct lockd_peer_info *model = old ? old : present;
+
+	if (model && (model->roles & LOCKD_ROLE_SPARE) && !(present && present->voter))
+		change->kind = LOCKD_MEMBER_SPARE;
+	if (old && old->priority > 0) {
+		change->set_priority = 1;
+		change->priority = old->priority;
+	}
+}
+
+static enum lockd_status try_to_inherit(struct lockd_client *client, const struct arguments *arguments,
+					struct lockd_member_change *change) {
+	struct lockd_node_list *list;
+	enum lockd_status status = lockd_nodes(client, arguments->timeout_ms, &list);
+
+	if (status)
+		return status;
+	if (best_view(list))
+		inherit(best_view(list), arguments->numbers[0], change);
+	else
+		status = LOCKD_UNREACHABLE;
+	lockd_node_list_free(list);
+	return status;
+}
+
+/* Unlike lockd_nodes(), a read waits for nodes that are still starting. Any answer to it shows that one is up. */
+static enum lockd_status wait_to_inherit(struct lockd_client *client, const struct arguments *arguments,
+					 struct lockd_member_change *change) {
+	struct lockd_layout *layout = NULL;
+	enum lockd_status status = try_to_inherit(client, arguments, change);
+
+	if (status != LOCKD_UNREACHABLE)
+		return status;
+	status = lockd_get_layout(client, arguments->timeout_ms, &layout);
+	lockd_layout_free(layout);
+	return status == LOCKD_UNREACHABLE ? status : try_to_inherit(client, arguments, change);
+}
+
 int verb_cluster_replace(const struct arguments *arguments) {
-	const struct lockd_member_change both[] = {
+	struct lockd_client *client;
+	enum lockd_status status;
+	int r;
+	struct lockd_member_change both[] = {
 		{.kind = LOCKD_MEMBER_ABSENT, .node = arguments->numbers[0]},
 		{.kind = LOCKD_MEMBER_VOTER, .node = arguments->numbers[1]},
 	};
@@ -299,7 +419,13 @@ int verb_cluster_replace(const struct arguments *arguments) {
 		       both[0].node);
 		return EXIT_USAGE;
 	}
-	return change(arguments, both, 2);
+	r = connection_open(arguments, &client);
+	if (r)
+		return r;
+	status = wait_to_inherit(client, arguments, &both[1]);
+	r = status ? report_status(client, arguments->verb->name, status) : send_change(client, arguments, both, 2);
+	lockd_close(client);
+	return r;
 }
 
 int verb_cluster_change(const struct arguments *arguments) {

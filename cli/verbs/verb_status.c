@@ -8,6 +8,7 @@
 #include "cli/format/status/status_groups.h"
 #include "cli/format/status/machine.h"
 #include "cli/format/status/recovery_status.h"
+#include "cli/format/status/spare_status.h"
 #include "cli/base/cluster_summary.h"
 #include "cli/base/report.h"
 #include "cli/output/table.h"
@@ -38,6 +39,7 @@ static const struct column columns[] = {
 	DISK_COLUMN,
 	COVER_COLUMN,
 	GROUPS_COLUMN,
+	{"SPARE", "spare", COLUMN_TEXT, 0},
 	{"REASON", "reason", COLUMN_TEXT, 0},
 };
 
@@ -101,14 +103,16 @@ static void put_node(struct table *table, const struct lockd_node_list *list, co
 	table_put_text(table, node->version);
 }
 
-static void put_silent_node(struct table *table, const struct lockd_node_info *node) {
+static void put_silent_node(struct table *table, const struct lockd_node_list *list,
+			    const struct lockd_node_info *node) {
 	if (node->node)
 		table_put_number(table, node->node);
 	else
 		table_put_text(table, NULL);
 	table_put_text(table, "unreachable");
-	while (table->filled < node_sheet.n - 1)
+	while (table->filled < node_sheet.n - 2)
 		table_put_text(table, NULL);
+	table_put_text(table, spare_status_describe(list, node->node));
 	table_put_text(table, node->reason);
 }
 
@@ -157,7 +161,7 @@ static int print_nodes(const struct lockd_node_list *list, const struct cluster_
 		table_begin_line(&table);
 		table_put_text(&table, node->endpoint);
 		if (node->status) {
-			put_silent_node(&table, node);
+			put_silent_node(&table, list, node);
 			continue;
 		}
 		put_node(&table, list, node, cluster_node_locks(list, i, summary));
@@ -165,6 +169,7 @@ static int print_nodes(const struct lockd_node_list *list, const struct cluster_
 		disk_put(&table, node);
 		cover_put(&table, list, i);
 		groups_put(&table, list, i);
+		table_put_text(&table, spare_status_describe(list, node->node));
 		table_put_text(&table, NULL);
 	}
 	if (machine_is_settled(list)) {
@@ -177,6 +182,8 @@ static int print_nodes(const struct lockd_node_list *list, const struct cluster_
 		table_hide(&table, "tls");
 	if (groups_are_one(list))
 		table_hide(&table, "leads");
+	if (!spare_status_has_any(list))
+		table_hide(&table, "spare");
 	if (all_answered(list))
 		table_hide(&table, "reason");
 	return table_print(&table);
@@ -250,7 +257,7 @@ static int print_nodes_document(const struct lockd_node_list *list, const struct
 	for (size_t i = 0; i < list->n; i++)
 		(void)json_array_append_new(nodes, node_document(list, i));
 	document = json_pack("{s:o, s:o}", "nodes", nodes, "cluster", cluster_summary_document(summary));
-	return document_print(recovery_status_add_to(document, list), DOCUMENT_INDENTED);
+	return document_print(spare_status_add_to(recovery_status_add_to(document, list), list), DOCUMENT_INDENTED);
 }
 
 static void report_health(const struct cluster_summary *summary) {

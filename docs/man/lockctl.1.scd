@@ -37,6 +37,7 @@ lockctl - run commands under distributed locks and administer a lockd cluster
 *lockctl* *cluster remove* _ID_ [_OPTION_...]++
 *lockctl* *cluster promote* _ID_ [_OPTION_...]++
 *lockctl* *cluster demote* _ID_ [_OPTION_...]++
+*lockctl* *cluster spare* _ID_ [_OPTION_...]++
 *lockctl* *cluster replace* _OLD_ _NEW_ [_OPTION_...]++
 *lockctl* *cluster change* _CHANGE_... [_OPTION_...]++
 *lockctl* *cluster prefer* _ID_ _PRIORITY_ [_OPTION_...]++
@@ -199,6 +200,10 @@ regardless of the locale.
 	from other hosts. The column shows the node's TLS mode, the numbers of nodes and clients connected without TLS,
 	and the first few addresses of such clients. The JSON fields are "tls", "plain_nodes" and "plain_clients". The
 	field "open" is true if unauthenticated clients on other hosts can use the cluster.
+
+	The _SPARE_ column appears if the cluster has spares (see *cluster spare*). A spare is "ready" if it responds to
+	the leader, has caught up and can write to its disk. "was a voter" means that another spare has replaced it.
+	JSON output lists them in the top-level field "spares", which is absent if there are none.
 
 	The _LEADS_ column appears if the cluster has several Raft groups, and lists the groups that the node leads (see
 	*Sharding across Raft groups*). The role, term, leader, lease, indexes and session count then describe group 1.
@@ -438,7 +443,7 @@ applications and are unrelated to the Raft leadership of the cluster.
 	The role is "leader", "voter" or "learner". During a membership change it can be "joining" or "leaving". The
 	role "returning" marks a node that is being repaired after corruption. _MACHINE_ and _KNOWN_ are reported by
 	each member, as for *status*. An upgrade cannot finish while a member shows "-" or an older version under
-	_KNOWN_.
+	_KNOWN_. A spare has the role "learner". The column _SPARE_ appears if there is one.
 
 	A second table lists nodes that have connected and are waiting to be added. A member that lost its data
 	directory appears in both tables; remove it, then add it again. This is not necessary after corruption: the
@@ -452,6 +457,9 @@ applications and are unrelated to the Raft leadership of the cluster.
 	node joins as a learner, and becomes a voter when it has caught up, unless *--learner* is given. If the node is
 	already a member, its settings are updated from the options.
 
+	If another voter does not respond, *lockctl* adds the voter but prints a warning, because the larger cluster may
+	need a larger majority. Use *cluster replace* for a voter that is lost.
+
 *cluster remove* _ID_
 	Removes a node. A leader that is being removed steps down when the change is complete. Stop the node afterwards;
 	to rejoin, it needs *lockd reset*. Removing a node that is not a member succeeds and has no effect.
@@ -460,10 +468,19 @@ applications and are unrelated to the Raft leadership of the cluster.
 	Makes a learner a voter once it has caught up. A node that is not a member is added, as with *cluster add*.
 
 *cluster demote* _ID_
-	Makes a voter a learner. A node that is not a member is added as a learner.
+	Makes a voter or a spare a plain learner. A node that is not a member is added as a learner.
+
+*cluster spare* _ID_
+	Makes a learner a spare, or adds a node as one. If no majority has reached a voter for *spare-after-ms* (see
+	*lockd.conf*(5)), the leader makes a spare a voter, and that voter a spare. The command is refused for a voter,
+	with a reduced replication factor, and until the leader knows that every member supports spares.
 
 *cluster replace* _OLD_ _NEW_
-	Removes _OLD_ and adds _NEW_ in a single change. _NEW_ is added even if _OLD_ is not a member.
+	Removes _OLD_ and adds _NEW_ in a single change. _NEW_ is added even if _OLD_ is not a member. _NEW_ gets the
+	priority of _OLD_, unless that is 0.
+
+	If _OLD_ is a spare, for example because another spare has replaced it, the voters do not change: _NEW_ becomes
+	a spare, or stays a voter if it is one. A spare also stays a spare if _OLD_ is not a member.
 
 *cluster change* _CHANGE_...
 	Applies up to 18 changes together. _+ID_ makes a node a voter, and _-ID_ removes it.

@@ -189,6 +189,16 @@ configure 5 5 5 1
 on 5 systemctl start lockd
 add 5
 
+section "Spares"
+on 1 lockctl cluster demote 5
+block 1 "OPERATIONS/Spares.1"
+await members '.members[] | select(.node == 5) | .spare'
+on 1 lockctl cluster promote 5
+on 1 lockctl cluster demote 2
+block 1 "OPERATIONS/Spares.2"
+await members '[.members[] | select(.role == "learner") | [.node, .spare]] == [[5, true]]'
+on 1 lockctl cluster promote 5
+
 section "Check and repair"
 block 2 "lockd/CHECKING A DATA DIRECTORY.1"
 printed "node 2 .*this directory"

@@ -962,7 +962,7 @@ void lockd_node_list_free(struct lockd_node_list *list) {
 
 enum lockd_status lockd_change_members(struct lockd_client *client, const struct lockd_member_change *changes, size_t n,
 				       int timeout_ms) {
-	static const char *const kinds[] = {"voter", "learner", "absent", "same"};
+	static const char *const kinds[] = {"voter", "learner", "absent", "same", "spare"};
 
 	assert(client);
 	note("change %zu timeout %d", n, timeout_ms);

@@ -79,6 +79,9 @@ static void test_verb_cluster__asks_for_what_the_line_says(void **state) {
 		{"cluster demote 5", "change 1 timeout 60000\nlearner 5 peer NULL client NULL\n"},
 		{"cluster replace 2 4",
 		 "change 2 timeout 60000\nabsent 2 peer NULL client NULL\nvoter 4 peer NULL client NULL\n"},
+		{"cluster replace 1 4",
+		 "change 2 timeout 60000\nabsent 1 peer NULL client NULL\nvoter 4 peer NULL client NULL\npriority 9\n"},
+		{"cluster spare 5", "change 1 timeout 60000\nspare 5 peer NULL client NULL\n"},
 		{"cluster change +4 -1",
 		 "change 2 timeout 60000\nvoter 4 peer NULL client NULL\nabsent 1 peer NULL client "
 		 "NULL\n"},
