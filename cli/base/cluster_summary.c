@@ -254,7 +254,8 @@ static bool explain_start(const struct lockd_node_list *list, struct cluster_sum
 		return false;
 	if (is_starting(list, id))
 		add_problem(summary, PROBLEM_MEMBER, id,
-			    "node %" PRIu32 " has just started and is still joining the others; wait a few seconds", id);
+			    "node %" PRIu32 " has just started and is still joining the others; wait a few seconds",
+			    id);
 	else if (is_starting(list, other))
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32 " is still connecting to node %" PRIu32
