@@ -49,7 +49,7 @@ type Client struct {
 	onError                      func(error)
 	nextLog                      atomic.Int64
 	transport                    http.RoundTripper
-	acquires, renewals, releases window
+	acquires, renewals, releases *window
 
 	closing        chan struct{}   // closed when Close begins
 	background     context.Context // of releases, withdrawals and the renewals for Acquire; ends when Close returns
@@ -65,9 +65,9 @@ func New(config Config) (*Client, error) {
 		bearerToken: config.BearerToken,
 		onError:     config.OnError,
 		transport:   router{},
-		acquires:    make(window, windowSize),
-		renewals:    make(window, windowSize),
-		releases:    make(window, windowSize),
+		acquires:    newWindow(windowSize),
+		renewals:    newWindow(windowSize),
+		releases:    newWindow(windowSize),
 		closing:     make(chan struct{}),
 		pending:     map[chan struct{}]bool{},
 	}

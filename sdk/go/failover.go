@@ -27,8 +27,13 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 	if err := r.validate(); err != nil {
 		return response{}, err
 	}
+	ofAttempts := ctx
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	// A renewal that is overtaken continues, because cancelling it would close a connection that the next one needs.
+	if !r.persistent {
+		ofAttempts = ctx
+	}
 
 	type outcome struct {
 		attempt  int
@@ -41,7 +46,8 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 	var latest target
 	var latestSent time.Duration
 	attempts, latestFailed := 0, false
-	admission := c.windowFor(r)   // not nil while an attempt is due
+	window := c.windowFor(r)
+	admission := window.slots     // not nil while an attempt is due
 	timer := time.NewTimer(never) // runs while none is due
 	defer func() { timer.Stop() }()
 	restartTimer := func(delay time.Duration) {
@@ -60,13 +66,13 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			attempts++
 			latestSent, latestFailed = now(), false
 			go func(r request, o outcome, leave func()) {
-				o.response, o.err = c.send(ctx, o.target, r)
+				o.response, o.err = c.send(ofAttempts, o.target, r)
 				leave()
 				select {
 				case outcomes <- o:
 				case <-ctx.Done():
 				}
-			}(r, outcome{attempt: attempts, target: latest}, admission.leaveLater())
+			}(r, outcome{attempt: attempts, target: latest}, window.leaveAfter(window.stay()))
 			restartTimer(r.wait + r.hedgeDelay)
 			r.wait = shorter(r.wait, shortPoll) // a retry may need a new connection, so it must enter the window
 		case <-timer.C:
@@ -78,7 +84,8 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 			if attempts%len(c.gateways.targets()) == 0 && !r.persistent {
 				r.hedgeDelay = shorter(2*r.hedgeDelay, maxHedgeDelay)
 			}
-			admission = c.windowFor(r)
+			window = c.windowFor(r)
+			admission = window.slots
 		case o := <-outcomes:
 			o.response.repeated = attempts > 1
 			if o.err == nil || r.ends(o.err) {

@@ -28,7 +28,7 @@ type dialFunc = func(ctx context.Context, network, address string) (net.Conn, er
 
 // newPool returns a pool that connects through the proxy of the environment, or directly.
 func newPool(config *tls.Config, proxied bool) *pool {
-	handshakes := make(window, handshakesMax)
+	handshakes := newWindow(handshakesMax)
 	transport := &http.Transport{
 		DialContext:         detached((&net.Dialer{}).DialContext, handshakes),
 		TLSClientConfig:     config,
@@ -46,11 +46,11 @@ func newPool(config *tls.Config, proxied bool) *pool {
 
 // detached paces the dials, and lets a dial that has begun outlast its request. A request often gets another's
 // connection first. If its end cancelled the handshake, the pool would never grow, and every request would dial.
-func detached(dial dialFunc, handshakes window) dialFunc {
+func detached(dial dialFunc, handshakes *window) dialFunc {
 	return func(request context.Context, network, address string) (net.Conn, error) {
 		select {
-		case handshakes <- struct{}{}:
-			defer handshakes.leaveLater()()
+		case handshakes.slots <- struct{}{}:
+			defer handshakes.leaveAfter(windowTime)()
 		case <-request.Done():
 			return nil, request.Err()
 		}

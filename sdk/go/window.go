@@ -3,7 +3,7 @@
 package lockd
 
 import (
-	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -13,26 +13,39 @@ const (
 )
 
 // A window limits the unanswered requests of one kind, so that a burst reuses a few connections instead of opening one
-// for each request. A request enters by sending to the channel.
-type window chan struct{}
+// for each request.
+type window struct {
+	slots   chan struct{} // a request enters by sending to it
+	overdue atomic.Int32  // requests that have left, but are still unanswered
+}
 
-// leaveLater returns the function that takes an admitted request out of the window. That also happens after
-// windowTime, so that requests to a stalled gateway or Raft group delay others only briefly.
-func (w window) leaveLater() (leave func()) {
-	var once sync.Once
-	free := func() { once.Do(func() { <-w }) }
-	timer := time.AfterFunc(windowTime, free)
+func newWindow(size int) *window { return &window{slots: make(chan struct{}, size)} }
+
+// leaveAfter returns the function that an admitted request calls when it ends. The request leaves the window then, or
+// after the time, so that a stalled gateway or Raft group delays others only briefly.
+func (w *window) leaveAfter(stay time.Duration) (end func()) {
+	timer := time.AfterFunc(stay, func() {
+		w.overdue.Add(1)
+		<-w.slots
+	})
 	return func() {
-		timer.Stop()
-		free()
+		if timer.Stop() {
+			<-w.slots
+		} else {
+			w.overdue.Add(-1)
+		}
 	}
 }
 
+// stay doubles for each full window of overdue requests. If they are late because this host is overloaded, further
+// handshakes would only add to the load.
+func (w *window) stay() time.Duration { return windowTime << (w.overdue.Load() / windowSize) }
+
 // windowFor returns the window that the next attempt of the request must enter.
-func (c *Client) windowFor(r request) window {
+func (c *Client) windowFor(r request) *window {
 	switch {
 	case r.wait > shortPoll:
-		return make(window, 1) // the waiter's previous request has left an idle connection
+		return newWindow(1) // the waiter's previous request has left an idle connection
 	case r.path == pathRenew:
 		return c.renewals
 	case r.path == pathRelease:

@@ -94,16 +94,16 @@ def wrong_servers(run):
 @scenario("requests", OVER_HTTP)
 def stalled_burst(run):
     """A burst opens connections no faster than its window admits requests."""
-    windows = 8
+    stays = [0.25, 0.25, 0.5, 1, 2]  # of the first windows
     for language in run.languages:
         with socket.create_server(("127.0.0.1", 0), backlog=1024) as server, contextlib.ExitStack() as connections:
             server.settimeout(PATIENCE)
             began = time.monotonic()
             driver = run.start(language, "burst", "stalled", TTL_MS, 1000, 1000,
                                urls=[f"http://127.0.0.1:{server.getsockname()[1]}"])
-            for _ in range(32 * windows + 1):
+            for _ in range(32 * len(stays) + 1):
                 connections.enter_context(server.accept()[0])
-            assert time.monotonic() - began > 0.24 * windows, f"{driver.id} exceeds its window"
+            assert time.monotonic() - began > 0.95 * sum(stays), f"{driver.id} exceeds its window"
             driver.kill()
 
 

@@ -3,7 +3,7 @@
 import time
 
 from driver import OVER_HTTP
-from processes import eventually, expect_fast, frozen, killed
+from processes import TIMING, eventually, expect_fast, frozen, killed
 from proxy import SlowHandshakes
 from scenario import LONG_TTL_MS, NO_LIMIT, TTL_MS, complete, expect, finish, outlast_ttl, scenario, send
 
@@ -327,13 +327,15 @@ def cooldown_in_outage(run):
 
 @scenario("burst")
 def burst(run):
-    """The languages take turns. The HTTP packages use HTTPS, on a host that completes 150 handshakes per second."""
+    """The languages take turns. The HTTP packages use HTTPS, on a host that completes 150 handshakes per second.
+    With the default TTL, they need 500 requests per second, which only the timing run can rely on."""
     for language in run.languages:
+        ttl_ms = 3 * TTL_MS if language in OVER_HTTP and not TIMING else TTL_MS
         with SlowHandshakes(run.cluster.gateways[1].port, per_second=150) as relay:
-            driver = run.start(language, "burst", f"burst/{language}", TTL_MS, 1000, 1200, urls=[relay.url])
+            driver = run.start(language, "burst", f"burst/{language}", ttl_ms, 1000, 1200, urls=[relay.url])
             driver.expect("ready")
             driver.expect("holding")
-            outlast_ttl()
+            outlast_ttl(ttl_ms)
             driver.send("finish")
             complete([driver], "ok")
             if language in OVER_HTTP:

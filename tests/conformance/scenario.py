@@ -111,5 +111,5 @@ def complete(drivers, *results):
     return messages
 
 
-def outlast_ttl():
-    time.sleep(TTL_MS / 1000 + 1)
+def outlast_ttl(ttl_ms=TTL_MS):
+    time.sleep(ttl_ms / 1000 + 1)

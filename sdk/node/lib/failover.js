@@ -54,7 +54,8 @@ function call(cluster, request, parent) {
           hedgeDelayMs = Math.min(2 * hedgeDelayMs, MAX_HEDGE_DELAY_MS);
         retry();
       });
-      return target.gateway.send(request, target.address, scope).then(response => {
+      // A renewal that is overtaken continues, because cancelling it would close a connection that the next one needs.
+      return target.gateway.send(request, target.address, request.persistent ? parent : scope).then(response => {
         if (!settled) targets.preferred = target;
         settled = true;
         resolve(response);

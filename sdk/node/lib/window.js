@@ -15,6 +15,7 @@ const WINDOW_MS = 250;
 class Window {
   constructor() {
     this.free = WINDOW_SIZE;
+    this.overdue = 0; // requests that have left, but are still unanswered
     /** @type {Set<Send>} in the order of arrival */
     this.queue = new Set();
   }
@@ -29,18 +30,25 @@ class Window {
   admit(send) {
     const answer = send();
     if (!answer) return;
-    let inside = true;
+    let isOverdue = false;
     const leave = () => {
-      if (!inside) return;
-      inside = false;
-      cancelTimer();
       this.free++;
       // Runs after all promise callbacks, so that a waiter's next poll gets the connection that has become idle.
       if (this.queue.size > 0) process.nextTick(() => this.admitQueued());
     };
-    const cancelTimer = onTimeout(WINDOW_MS, leave);
+    // If requests are overdue because this host is overloaded, further handshakes would only add to the load.
+    const cancelTimer = onTimeout(WINDOW_MS * 2 ** Math.floor(this.overdue / WINDOW_SIZE), () => {
+      isOverdue = true;
+      this.overdue++;
+      leave();
+    });
+    const end = () => {
+      cancelTimer();
+      if (isOverdue) this.overdue--;
+      else leave();
+    };
     this.free--;
-    answer.then(leave, leave);
+    answer.then(end, end);
   }
 
   admitQueued() {

@@ -141,7 +141,10 @@ final class Call {
         if (timer != null) {
             timer.cancel(false);
         }
-        unanswered.forEach(attempt -> attempt.cancel(true));
+        // An overtaken attempt continues. Cancelling it would close its connection, and handshakes are slow in a JVM.
+        if (reply.error() != null) {
+            unanswered.forEach(attempt -> attempt.cancel(true));
+        }
         repeated = hasOtherCopies;
         result.complete(reply);
     }

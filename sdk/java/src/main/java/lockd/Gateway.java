@@ -14,7 +14,9 @@ import java.net.http.HttpResponse;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import javax.net.ssl.SSLContext;
@@ -127,8 +129,10 @@ final class Gateway {
 
     /** HTTP/1.1 gives each request its own connection, so that none waits for another. */
     private static HttpClient newHttpClient(SSLContext tls, Function<HttpClient.Builder, HttpClient> factory) {
+        // The client's many small tasks never block. An unbounded pool would start a thread for each on a busy host.
+        Executor tasks = Threads.pool(1, 1, new LinkedBlockingQueue<>(), "lockd-http")::execute;
         HttpClient http = factory.apply(HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1)
-                .executor(Threads.WORKERS::execute).sslContext(tls));
+                .executor(tasks).sslContext(tls));
         if (http.followRedirects() != HttpClient.Redirect.NEVER) {
             throw new IllegalArgumentException("the HTTP client follows redirects, which could expose the bearer "
                     + "token; use HttpClient.Redirect.NEVER");

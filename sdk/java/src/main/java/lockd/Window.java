@@ -18,6 +18,7 @@ final class Window {
 
     private final Set<Call> waiting = new LinkedHashSet<>();
     private final Set<CompletableFuture<Reply>> admitted = new HashSet<>();
+    private int unanswered; // including the overdue attempts, which have left
 
     /** Starts the call's next attempt as soon as there is room. */
     void add(Call call) {
@@ -35,8 +36,11 @@ final class Window {
             waiting.remove(call);
             CompletableFuture<Reply> attempt = call.attempt();
             admitted.add(attempt);
-            Future<?> timer = Threads.after(STAY_MS, () -> leave(attempt));
+            // If attempts are overdue because this host is overloaded, further handshakes would only add to the load.
+            int overdue = ++unanswered - admitted.size();
+            Future<?> timer = Threads.after(STAY_MS << overdue / SIZE, () -> leave(attempt));
             attempt.whenCompleteAsync((reply, cancelled) -> {
+                unanswered--;
                 timer.cancel(false);
                 leave(attempt);
             }, Threads.LOOP);
