@@ -122,6 +122,20 @@ bool health_hears(const struct node *node, const struct health_peer *peer) {
 	return peer && peer->heard_at > 0 && node->clocks.mono - peer->heard_at <= silence_limit(node);
 }
 
+bool health_is_cut_off_from(const struct node *node, uint32_t id) {
+	const struct health_peer *peer = health_find_peer(node, id);
+
+	if (!peer || peer->contact_at == 0)
+		return false;
+	if (node->clocks.mono - peer->contact_at > silence_limit(node))
+		return true;
+	for (uint16_t i = 0; i < peer->n_hears; i++)
+		if (peer->hears[i] == node->id)
+			return false;
+	/* A member that has just connected has not had the time to hear this node. */
+	return peer->heard_at - peer->heard_since > silence_limit(node);
+}
+
 void health_note_peer_down(struct node *node, uint32_t id) {
 	struct health_peer *peer = get_peer(node, id);
 
@@ -129,7 +143,16 @@ void health_note_peer_down(struct node *node, uint32_t id) {
 		*peer = (struct health_peer){.node = id,
 					     .reports = peer->reports,
 					     .supports_spares = peer->supports_spares,
-					     .down_at = node->clocks.mono};
+					     .down_at = node->clocks.mono,
+					     .contact_at = peer->contact_at};
+}
+
+/* The link works, and the process may run a release that sends no reports. */
+void health_note_handshake(struct node *node, uint32_t id) {
+	struct health_peer *peer = (struct health_peer *)health_find_peer(node, id);
+
+	if (peer)
+		peer->contact_at = 0;
 }
 
 /* An older release never answers a report, and the driver takes unanswered messages for a broken connection. A peer
@@ -142,9 +165,11 @@ static void note_reporter(struct node *node, struct health_peer *peer) {
 static void take_report(struct node *node, struct health_peer *peer, const Peer__Health *report) {
 	raft_usec now = node->clocks.mono;
 
-	if (!health_hears(node, peer))
+	if (!health_hears(node, peer)) {
 		node->health.report_at = now; /* the other members learn of the link without delay */
-	peer->heard_at = now;
+		peer->heard_since = now;
+	}
+	peer->heard_at = peer->contact_at = now;
 	peer->supports_spares = report->spares;
 	peer->clock = report->clock_us;
 	/* The clocks of both nodes start again after a reboot. */

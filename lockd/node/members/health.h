@@ -24,6 +24,9 @@ struct health_peer {
 	bool report_due;      /* send the next report without delay */
 	raft_usec disk_clock; /* the value of `clock` when this node's disk last completed a write */
 
+	raft_usec contact_at;  /* its latest report, even on a closed connection; 0: none since a handshake */
+	raft_usec heard_since; /* its reports have arrived without a gap since then; 0: none has */
+
 	/* Its latest report. */
 	raft_usec heard_at; /* 0: none */
 	raft_usec clock;    /* on the peer's clock */
@@ -53,11 +56,15 @@ raft_usec health_time_limit(const struct node *node);
 const struct health_peer *health_find_peer(const struct node *node, uint32_t id);
 /* Whether the peer's latest report is recent. `peer` may be NULL. */
 bool health_hears(const struct node *node, const struct health_peer *peer);
+/* Whether the reports show that the link to the member is broken in either direction. False if they show nothing, as
+ * for a member that runs an older release. */
+bool health_is_cut_off_from(const struct node *node, uint32_t id);
 
 /* `since` is the time from which the group has waited for the save. */
 void health_note_saved(struct node *node, raft_usec since);
 void health_note_probed(struct node *node);
 void health_note_peer_down(struct node *node, uint32_t id);
+void health_note_handshake(struct node *node, uint32_t id);
 /* Takes any message from a peer. Returns true if it was a health report, which belongs to no group. */
 bool health_recv(struct node *node, uint32_t from, const Peer__Message *in);
 

@@ -166,6 +166,7 @@ void node_meet_process(struct node *node, uint32_t peer, const struct node_uuid 
 
 	if (testimony)
 		testimony->greeted = *memory;
+	health_note_handshake(node, peer);
 }
 
 /* ---- Relayed messages ---- */

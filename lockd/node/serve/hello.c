@@ -3,6 +3,7 @@
 
 #include "api/frame.h"
 #include "lockd/node/base/configuration.h"
+#include "lockd/node/members/health.h"
 #include "lockd/node/members/members.h"
 #include "lockd/node/members/route.h"
 #include "lockd/node/base/memory.h"
@@ -190,6 +191,23 @@ static uint32_t hello_next_hop(const struct node *node, const struct client *cli
 	return relay > 0 ? relay : target;
 }
 
+/* Dialling across a broken link would only time out, while the client's lease runs and another node could serve it. */
+static void hello_proxy(struct node *node, struct client *client, const struct node_event *event, uint32_t target) {
+	Client__HelloReply refusal = CLIENT__HELLO_REPLY__INIT;
+	uint32_t next_hop = hello_next_hop(node, client, target);
+	char text[HELLO_TEXT_BYTES_MAX];
+
+	if (!health_is_cut_off_from(node, next_hop)) {
+		client_pass_on(node, client, event, next_hop);
+		return;
+	}
+	(void)snprintf(text, sizeof text, "node %u cannot be reached from node %u: it does not respond", next_hop,
+		       node->id);
+	refusal.status = LOCKD_UNREACHABLE;
+	refusal.text = hello_text(text);
+	client_greet(node, client, event->id, &refusal);
+}
+
 void hello_recv(struct node *node, struct client *client, const struct node_event *event) {
 	Client__Hello *hello;
 
@@ -200,7 +218,7 @@ void hello_recv(struct node *node, struct client *client, const struct node_even
 	node_arena_reset(&node->arena, event->body_bytes);
 	hello = client__hello__unpack(&node->arena.allocator, event->body_bytes, event->body);
 	if (hello && hello->toward != 0 && hello->toward != node->id)
-		client_pass_on(node, client, event, hello_next_hop(node, client, hello->toward));
+		hello_proxy(node, client, event, hello->toward);
 	else if (hello)
 		hello_answer(node, client, event->id, hello);
 	else
