@@ -127,6 +127,8 @@ void lockd__leader_gone(struct lockd_client *client, struct lockd__connection *c
 		}
 		if (node != group->leader.node || lockd__leader_connection(group))
 			continue;
+		if (node != 0)
+			lockd__endpoint_retry_all(client);
 		lockd__leader_lost(group);
 		/* The proxy may have failed rather than the leader, and no other node may be left to name it. */
 		if (node != 0 && group->leader.expected == 0 && lockd__endpoint_of_node(client, node)->through[0])

@@ -199,7 +199,8 @@ static int64_t reach_by_us(struct lockd_client *client, const struct lockd__endp
 	if (has_proxy_failed(client, endpoint))
 		return connection->phase_us;
 	if (connection->phase == LOCKD__CONNECTING && connection->phase_us + RECONNECT_US < connection->greet_by_us &&
-	    (endpoint->through[0] || (endpoint->reached && endpoint->failures <= RECONNECT_ATTEMPTS)))
+	    (endpoint->through[0] || (endpoint->reached && (endpoint->failures <= RECONNECT_ATTEMPTS ||
+							    lockd__proxy_find_follower(client, endpoint)))))
 		return connection->phase_us + RECONNECT_US;
 	if (connection->phase > LOCKD__CONNECTING || endpoint->reached || endpoint->through[0] ||
 	    !lockd__proxy_is_wanted(client, endpoint))
@@ -300,6 +301,7 @@ static void dial(struct lockd_client *client, struct lockd__endpoint *endpoint, 
 
 	(void)snprintf(endpoint->through, sizeof endpoint->through, "%s", way ? way->address : "");
 	endpoint->proxied_attempts = way ? endpoint->proxied_attempts + 1 : 0;
+	endpoint->proxies_tried = way ? endpoint->proxies_tried | lockd__proxy_bit(client, way) : 0;
 	endpoint->first_address = way ? way->rotation + endpoint->proxy_failures : endpoint->rotation;
 	endpoint->timed_out = way && endpoint->timed_out;
 	endpoint->refused = false;
@@ -409,6 +411,12 @@ static void hurry_all(struct lockd_client *client) {
 		e->backoff_us = BACKOFF_US_MIN;
 		lockd__endpoint_hurry(client, e);
 	}
+}
+
+void lockd__endpoint_retry_all(struct lockd_client *client) {
+	for (struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++)
+		if (e->used && e->backoff_us >= BACKOFF_US_EAGER)
+			lockd__endpoint_hurry(client, e);
 }
 
 void lockd__endpoint_search(struct lockd_client *client) {
@@ -660,9 +668,14 @@ static void take_leader(struct lockd__group *group, uint32_t node, Client__Group
 		lockd__leader_hint(group, named.leader);
 }
 
-static void take_leaders(struct lockd_client *client, const Client__HelloReply *reply, bool is_news) {
-	for (struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++)
-		take_leader(group, reply->node, named_leader(reply, group), is_news);
+static void take_leaders(struct lockd_client *client, struct lockd__endpoint *endpoint, const Client__HelloReply *reply,
+			 bool is_news) {
+	for (size_t i = 0; i < client->n_groups; i++) {
+		Client__Group named = named_leader(reply, &client->groups[i]);
+
+		endpoint->leaders[i] = named.leader;
+		take_leader(&client->groups[i], reply->node, named, is_news);
+	}
 	if (reply->leader == reply->node && client->groups[0].leader.node == reply->node && names(reply, reply->node))
 		take_members(client, reply);
 	mark_nodes_that_left(client);
@@ -726,9 +739,10 @@ void lockd__endpoint_greet(struct lockd_client *client, struct lockd__endpoint *
 	}
 	endpoint->tried = true;
 	endpoint->failures = 0;
+	endpoint->proxies_tried = 0;
 	endpoint->error[0] = '\0';
 	take_cluster(client, endpoint, reply);
-	take_leaders(client, reply, false);
+	take_leaders(client, endpoint, reply, false);
 }
 
 void lockd__endpoint_news(struct lockd_client *client, struct lockd__endpoint *endpoint,
@@ -744,5 +758,5 @@ void lockd__endpoint_news(struct lockd_client *client, struct lockd__endpoint *e
 		if (group->leader.node == reply->node && named_leader(reply, group).leader != reply->node)
 			lockd__leader_lost(group);
 	take_nodes(client, reply);
-	take_leaders(client, reply, true);
+	take_leaders(client, endpoint, reply, true);
 }

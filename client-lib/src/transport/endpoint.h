@@ -51,6 +51,7 @@ struct lockd__endpoint {
 	char through[LOCKD__ADDRESS_BYTES_MAX]; /* of the other node that is dialled in its place; empty: none */
 	uint32_t node;                          /* which node answers there; 0: not known yet */
 	uint64_t process;                       /* and which of its processes; 0: an older one, which does not say */
+	uint32_t leaders[LIMIT_GROUPS_MAX];     /* of each group, as its node has last named them; 0: none */
 	uint32_t drift_ppm;
 	uint32_t ttl_ms_min; /* 0: the node does not report it */
 	struct lockd__connection *connection; /* being dialled, or open */
@@ -60,6 +61,7 @@ struct lockd__endpoint {
 	unsigned failures;                    /* in a row … */
 	int64_t failing_us;                   /* … since then */
 	unsigned proxied_attempts;            /* since the last direct attempt */
+	uint64_t proxies_tried;               /* since then as well; bit i: client->endpoints[i] */
 	unsigned proxy_failures;              /* proxied attempts that failed */
 	unsigned rotation;                    /* direct connections that were established and have ended */
 	unsigned first_address;               /* of the host name's addresses, which to try first, modulo their number */
@@ -113,6 +115,9 @@ void lockd__endpoint_want(struct lockd_client *client);
 
 /* Its node has been named as leader, or is being asked for: dial as soon as possible. */
 void lockd__endpoint_hurry(struct lockd_client *client, struct lockd__endpoint *endpoint);
+
+/* A leader's connection is lost. Retries the nodes that are away, because one of them may be needed as a proxy. */
+void lockd__endpoint_retry_all(struct lockd_client *client);
 
 /* The connected nodes know no leader. Retries the nodes that only a proxy may be able to reach. */
 void lockd__endpoint_search(struct lockd_client *client);

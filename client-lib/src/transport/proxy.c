@@ -12,7 +12,12 @@ enum {
 	PROXIED_ATTEMPTS_MAX = 3,
 };
 
+_Static_assert(LOCKD__ENDPOINTS_MAX <= 64, "proxies_tried has one bit for each endpoint");
+
 enum rank { UNUSABLE, LAST_RESORT, USABLE };
+
+typedef enum rank rank_function(const struct lockd_client *client, const struct lockd__endpoint *proxy,
+				const struct lockd__endpoint *target);
 
 static enum rank rank_proxy(const struct lockd_client *client, const struct lockd__endpoint *proxy,
 			    const struct lockd__endpoint *target) {
@@ -28,14 +33,14 @@ static enum rank rank_proxy(const struct lockd_client *client, const struct lock
 	return works ? LAST_RESORT : UNUSABLE; /* for example, its last node has left the cluster */
 }
 
-const struct lockd__endpoint *lockd__proxy_find(const struct lockd_client *client,
-						const struct lockd__endpoint *target) {
+static const struct lockd__endpoint *find_best(const struct lockd_client *client, const struct lockd__endpoint *target,
+					       rank_function *rank_of) {
 	const struct lockd__endpoint *best[LOCKD__ENDPOINTS_MAX];
 	enum rank best_rank = LAST_RESORT;
 	size_t n = 0;
 
 	for (const struct lockd__endpoint *e = client->endpoints; e < client->endpoints + LOCKD__ENDPOINTS_MAX; e++) {
-		enum rank rank = rank_proxy(client, e, target);
+		enum rank rank = rank_of(client, e, target);
 
 		if (rank > best_rank) {
 			best_rank = rank;
@@ -46,6 +51,38 @@ const struct lockd__endpoint *lockd__proxy_find(const struct lockd_client *clien
 	}
 	/* The process ID spreads clients over the proxies. */
 	return n > 0 ? best[(client->pid + target->proxy_failures) % n] : NULL;
+}
+
+const struct lockd__endpoint *lockd__proxy_find(const struct lockd_client *client,
+						const struct lockd__endpoint *target) {
+	return find_best(client, target, rank_proxy);
+}
+
+uint64_t lockd__proxy_bit(const struct lockd_client *client, const struct lockd__endpoint *proxy) {
+	return UINT64_C(1) << (proxy - client->endpoints);
+}
+
+static bool follows(const struct lockd_client *client, const struct lockd__endpoint *proxy, uint32_t leader) {
+	for (size_t i = 0; leader != 0 && i < client->n_groups; i++)
+		if (client->groups[i].leader.expected == leader && proxy->leaders[i] == leader)
+			return true;
+	return false;
+}
+
+static enum rank rank_follower(const struct lockd_client *client, const struct lockd__endpoint *proxy,
+			       const struct lockd__endpoint *target) {
+	if (!proxy->greeted || !proxy->passes || proxy->node == target->node || !follows(client, proxy, target->node) ||
+	    target->proxies_tried & lockd__proxy_bit(client, proxy))
+		return UNUSABLE;
+	/* A connection stays proxied after its link is repaired, so the node's own address may work again. */
+	if (proxy->through[0])
+		return target->reached ? LAST_RESORT : UNUSABLE;
+	return USABLE;
+}
+
+const struct lockd__endpoint *lockd__proxy_find_follower(const struct lockd_client *client,
+							 const struct lockd__endpoint *target) {
+	return find_best(client, target, rank_follower);
 }
 
 static bool is_requested(const struct lockd_client *client, const struct lockd__endpoint *target) {
@@ -70,12 +107,18 @@ bool lockd__proxy_is_wanted(const struct lockd_client *client, const struct lock
 
 const struct lockd__endpoint *lockd__proxy_next(const struct lockd_client *client, const struct lockd__endpoint *target,
 						int64_t now_us) {
+	const struct lockd__endpoint *follower;
+
 	if (target->failures == 0 || target->refused || !lockd__proxy_is_wanted(client, target))
 		return NULL;
 	if (target->reached && now_us - target->failing_us < DIRECT_ONLY_US)
 		return NULL;
+	follower = lockd__proxy_find_follower(client, target);
+	/* After a failed attempt, a direct one before the next follower would cost a second of the lease. */
+	if (follower && target->failures > 1)
+		return follower;
 	if (target->through[0] &&
 	    !(target->timed_out && target->proxied_attempts < PROXIED_ATTEMPTS_MAX && is_requested(client, target)))
 		return NULL;
-	return lockd__proxy_find(client, target);
+	return follower ? follower : lockd__proxy_find(client, target);
 }

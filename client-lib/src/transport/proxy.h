@@ -16,6 +16,14 @@ struct lockd__endpoint;
 const struct lockd__endpoint *lockd__proxy_find(const struct lockd_client *client,
 						const struct lockd__endpoint *target);
 
+/* Returns a connected proxy that names the target's node as a leader that the client needs, and that is not in
+ * `proxies_tried`. Returns NULL if there is none. */
+const struct lockd__endpoint *lockd__proxy_find_follower(const struct lockd_client *client,
+							 const struct lockd__endpoint *target);
+
+/* Returns the proxy's bit in `proxies_tried`. */
+uint64_t lockd__proxy_bit(const struct lockd_client *client, const struct lockd__endpoint *proxy);
+
 /* Whether the client needs the target's node and has a proxy for it. */
 bool lockd__proxy_is_wanted(const struct lockd_client *client, const struct lockd__endpoint *target);
 

@@ -94,8 +94,10 @@ static void answer_hello(struct lockd__socket *sock, const struct frame *frame) 
 	uint32_t node = hello->toward ? hello->toward : sock->backend;
 
 	client__hello__free_unpacked(hello, NULL);
+	virtual_cluster.proxy_requests[sock->backend] += node != sock->backend;
 	if (node == sock->backend ||
-	    (virtual_cluster.states[node] == VIRTUAL_UP && virtual_cluster.states[sock->backend] == VIRTUAL_UP)) {
+	    (virtual_cluster.states[node] == VIRTUAL_UP && virtual_cluster.states[sock->backend] == VIRTUAL_UP &&
+	     !virtual_cluster.refuses_to_proxy[sock->backend])) {
 		sock->node = node;
 		send_hello_reply(sock);
 		return;
@@ -160,8 +162,8 @@ static bool passes_state(const struct lockd__socket *sock, enum virtual_state st
 static bool is_silent(const struct lockd__socket *sock) {
 	bool proxied = sock->node != 0 && sock->node != sock->backend;
 
-	return sock->backend == 0 || passes_state(sock, VIRTUAL_VANISHED) ||
-	       (proxied && passes_state(sock, VIRTUAL_ISOLATED));
+	return sock->backend == 0 || virtual_cluster.unreachable[sock->backend] ||
+	       passes_state(sock, VIRTUAL_VANISHED) || (proxied && passes_state(sock, VIRTUAL_ISOLATED));
 }
 
 static void serve(struct lockd__socket *sock) {
@@ -223,15 +225,26 @@ static void step(struct lockd_client *client) {
 	free_closed_sockets();
 }
 
-struct lockd_client *virtual_begin(unsigned seed) {
+static struct lockd_client *begin(const char *endpoints, unsigned seed) {
 	struct lockd_client *client;
 
 	virtual_cluster = (struct virtual_cluster){.n_groups = 1, .leaders = {1}};
 	now_us = 1000000000;
 	memcpy(random_state, (unsigned short[]){1, (unsigned short)seed, (unsigned short)(seed * 251)},
 	       sizeof random_state);
-	if (lockd__client_new(VIRTUAL_BALANCER, "ann", "here", seed, &client) != LOCKD_OK)
+	if (lockd__client_new(endpoints, "ann", "here", seed, &client) != LOCKD_OK)
 		abort();
+	return client;
+}
+
+struct lockd_client *virtual_begin(unsigned seed) {
+	return begin(VIRTUAL_BALANCER, seed);
+}
+
+struct lockd_client *virtual_begin_direct(unsigned seed) {
+	struct lockd_client *client = begin(addresses[0], seed);
+
+	virtual_cluster.direct = true;
 	return client;
 }
 

@@ -27,6 +27,9 @@ struct virtual_cluster {
 	uint32_t n_groups, leaders[VIRTUAL_GROUPS_MAX];
 	enum virtual_state states[VIRTUAL_NODES + 1]; /* by node ID, like `ejected` */
 	bool ejected[VIRTUAL_NODES + 1];              /* the balancer does not pick this node */
+	bool unreachable[VIRTUAL_NODES + 1];          /* packets between the client and this node are dropped */
+	bool refuses_to_proxy[VIRTUAL_NODES + 1];     /* although it names the leader */
+	unsigned proxy_requests[VIRTUAL_NODES + 1];   /* that this node has received so far */
 	bool advertises_balancer;                     /* as the client address of every node */
 	int idle_ms;                                  /* the balancer closes a connection after this; 0: never */
 	int dial_delay_ms;                            /* a new connection stays in LOCKD__CREATED for this long */
@@ -47,6 +50,8 @@ extern struct virtual_cluster virtual_cluster;
 
 /* Resets the cluster to one group that node 1 leads, and opens a client. */
 struct lockd_client *virtual_begin(unsigned seed);
+/* The same without a balancer. The client is given the address of node 1. */
+struct lockd_client *virtual_begin_direct(unsigned seed);
 
 /* Applies changes of `virtual_cluster` to the open connections, then lets `ms` pass. */
 void virtual_run(struct lockd_client *client, int ms);
