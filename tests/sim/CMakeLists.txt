@@ -36,6 +36,7 @@ if(NOT LOCKD_SANITIZE MATCHES thread)
   seeds_test(slow_leader full 12000000..12000019)
   seeds_test(nowait full 8000000..8000149)
   seeds_test(once full 9000000..9000059)
+  seeds_test(sites full 11000000..11000039)
 endif()
 if(NOT LOCKD_SANITIZE)
   lockd_test(sim.mutants full COMPUTES TIMEOUT 3000 PROCESSORS 2

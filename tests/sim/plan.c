@@ -302,7 +302,7 @@ static void plan_draw_stop_drills(struct plan *plan, struct prng *prng) {
 static void plan_draw_slow_faults(struct plan *plan, struct prng *prng) {
 	plan->disturb_every = prng_range(prng, 1 * SECOND, 5 * SECOND);
 	plan->leases = coin(prng);
-	plan->covered = coin(prng) || plan->slow_leader;
+	plan->covered = coin(prng) || plan->slow_leader || plan->sites;
 	if (plan->covered) {
 		remove_faults(plan);
 		plan->transfer_every = 0;
@@ -350,9 +350,30 @@ static void plan_draw_spares(struct plan *plan, uint64_t seed, struct prng *prng
 	}
 }
 
+/* Each site has a program, and each program is the gateway of a holder that needs a lock of its own. */
+static void plan_draw_sites(struct plan *plan, uint64_t seed, struct prng *prng) {
+	plan->sites = true;
+	plan_draw_library(plan, seed - SIM_SEEDS_OF_SITES + SIM_SEEDS_OF_SLOW_FAULTS, prng);
+	plan_draw_slow_faults(plan, prng);
+	if (coin(prng))
+		plan->nodes = 5;
+	plan->programs = SIM_SITES;
+	plan->site_shift = (uint32_t)prng_range(prng, 0, SIM_SITES - 1);
+	plan->locks = SIM_LOCKS_MAX;
+	plan->leases = true;
+	plan->handovers = false; /* with such round trips, most of the programs' timeouts are too short for one */
+	plan->orders = plan->only_broken_links = false;
+	plan->latency_min = prng_range(prng, 1 * MS, 25 * MS);
+	plan->chaos = prng_range(prng, 30, 40) * SECOND;
+}
+
 void plan_vary(struct plan *plan, uint64_t seed, struct prng *prng) {
 	if (seed >= SIM_SEEDS_OF_SPARES && seed < SIM_SEEDS_OF_SPARES + 1000000) {
 		plan_draw_spares(plan, seed, prng);
+		return;
+	}
+	if (seed / 1000000 == SIM_SEEDS_OF_SITES / 1000000) {
+		plan_draw_sites(plan, seed, prng);
 		return;
 	}
 	if (seed / 1000000 == SIM_SEEDS_OF_SLOW_LEADER / 1000000) {

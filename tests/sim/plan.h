@@ -17,6 +17,7 @@ enum {
 	SIM_READERS_MAX = 2,
 	SIM_LOCKS_MAX = 6,
 	SIM_GROUPS_MAX = 8,
+	SIM_SITES = 3,
 	SIM_GROUP = 1, /* the first group, which has every lock where there is no other */
 };
 
@@ -40,6 +41,8 @@ static const uint64_t SIM_SEEDS_OF_NOWAIT = 8000000;
 static const uint64_t SIM_SEEDS_OF_ONCE = 9000000;
 /* The million seeds from here on have protocol clients, and spares that replace voters (faults/dead_voters.h). */
 static const uint64_t SIM_SEEDS_OF_SPARES = 10000000;
+/* A million seeds from here on are covered runs in which links between three sites break (faults/site_links.h). */
+static const uint64_t SIM_SEEDS_OF_SITES = 11000000;
 /* A million seeds from here on are covered runs in which a leader's disk stays slow. */
 static const uint64_t SIM_SEEDS_OF_SLOW_LEADER = 12000000;
 
@@ -146,6 +149,8 @@ struct plan {
 	bool covered;           /* nothing happens that P17 does not cover, so no running holder may lose a lock */
 	bool slow_leader;       /* a covered run whose only disturbance is that of slow_leader.h */
 	bool only_broken_links; /* a covered run with several groups, and no other kind of disturbance */
+	bool sites;             /* a covered run whose only disturbance is that of site_links.h */
+	uint32_t site_shift;    /* added to a process ID to find its site */
 };
 
 static inline uint32_t plan_founders(const struct plan *plan) {
@@ -158,6 +163,16 @@ static inline uint32_t plan_groups(const struct plan *plan) {
 
 static inline uint32_t plan_founded_groups(const struct plan *plan) {
 	return plan_groups(plan) - plan->added;
+}
+
+/* Returns the site of a node, counted from 0. Five nodes are spread as 2, 2 and 1. */
+static inline uint32_t plan_site_of(uint32_t id) {
+	return id % SIM_SITES;
+}
+
+/* By default, lockctl stops its command when only this much of the lease is left. */
+static inline uint32_t plan_stop_margin_ms(const struct plan *plan) {
+	return plan->ttl_ms / 5;
 }
 
 void plan_draw(struct plan *plan, struct prng *prng);

@@ -485,6 +485,7 @@ void network_send_snapshot(struct sim *sim, uint32_t from, const struct node_sna
  */
 
 enum { SILENCE_US = 15 * 1000 * 1000 }; /* until a node's TCP gives up a client that vanished without a word */
+enum { PROXY_DIAL_US = 2 * 1000 * 1000 }; /* PEERS_DIAL_MS_MAX */
 
 struct message {
 	node_connection connection;
@@ -534,10 +535,32 @@ static void received(struct sim *sim, const struct connection *connection, const
 				message->n);
 }
 
+/* Returns when TCP works again between two nodes. It needs both directions. */
+static sim_usec cut_end(struct sim *sim, uint32_t a, uint32_t b) {
+	sim_usec there = link_of(sim, a, b)->cut_until, back = link_of(sim, b, a)->cut_until;
+
+	return there > back ? there : back;
+}
+
 /* Between the two nodes that carry it. */
 static bool is_interrupted(struct sim *sim, const struct connection *connection) {
 	uint32_t a = connection->through, b = connection->node;
 	return a && (is_cut(sim, a, b) || is_cut(sim, b, a));
+}
+
+static void delay_until(struct connection *connection, sim_usec until) {
+	if (connection->to_client_at < until)
+		connection->to_client_at = until;
+	if (connection->to_node_at < until)
+		connection->to_node_at = until;
+}
+
+/* Neither end of a proxied connection is told that a link between sites drops its packets. */
+static void stall_if_cut(struct sim *sim, struct connection *connection, uint32_t a, uint32_t b) {
+	if (!a || !b || cut_end(sim, a, b) <= sim->now)
+		return;
+	connection->lost_data = true;
+	delay_until(connection, cut_end(sim, a, b));
 }
 
 static void message_arrives(struct sim *sim, void *item) {
@@ -545,6 +568,10 @@ static void message_arrives(struct sim *sim, void *item) {
 	struct connection *connection = network_get(sim, message->connection);
 	if (!connection)
 		return;
+	if (sim->plan.sites && !message->closes) {
+		stall_if_cut(sim, connection, connection->entry, connection->through);
+		stall_if_cut(sim, connection, connection->through, connection->node);
+	}
 	if (!message->closes && (connection->lost_data || is_interrupted(sim, connection))) {
 		connection->lost_data = true;
 		network_break(sim, connection->id);
@@ -597,6 +624,7 @@ node_connection network_connect(struct sim *sim, uint32_t client, uint32_t node)
 	*connection = (struct connection){.id = sim->network.last_connection,
 					  .client = client,
 					  .node = node,
+					  .entry = node,
 					  .boot = host->boot,
 					  .principal = model_principal_of(sim, client),
 					  .open_at_client = true,
@@ -618,6 +646,8 @@ static void pass_on(struct sim *sim, struct connection *connection, const struct
 	uint32_t by = connection->node;
 
 	close_at_node(sim, connection);
+	if (sim->plan.sites && cut_end(sim, by, hello->toward) > sim->now)
+		delay_until(connection, sim->now + PROXY_DIAL_US);
 	if (!link_of(sim, by, hello->toward)->connected || !to->up || is_cut(sim, by, hello->toward) ||
 	    is_cut(sim, hello->toward, by)) {
 		send_message(sim, connection, &(struct message){.closes = true}, NULL);

@@ -34,6 +34,7 @@ struct connection {
 	uint32_t client, node;
 	uint64_t boot;
 	uint32_t through; /* the node that passes it on; 0: none does */
+	uint32_t entry;   /* the node that the client has dialled */
 	bool open_at_client, open_at_node;
 	const char *principal; /* static */
 	bool met;              /* the node knows it */

@@ -3,6 +3,7 @@
 
 #include "tests/sim/faults/broken_links.h"
 #include "tests/sim/faults/client_network.h"
+#include "tests/sim/faults/site_links.h"
 #include "tests/sim/faults/slow_disks.h"
 #include "tests/sim/faults/slow_leader.h"
 #include "tests/sim/faults/slow_snapshots.h"
@@ -37,6 +38,7 @@ static const struct kind {
 	{"a slow snapshot", slow_snapshots_restart_follower, true},
 };
 
+static const struct kind site_links = {"a broken link between sites", site_links_begin, true};
 static const struct kind slow_leader = {"a slow disk of the leader", slow_leader_begin, true};
 
 enum { N_KINDS = sizeof kinds / sizeof *kinds };
@@ -54,7 +56,7 @@ static sim_usec draw_next(struct sim *sim, sim_usec end) {
 static void disturb(struct sim *sim, void *item) {
 	struct disturbances *disturbances = &sim->disturbances;
 	uint32_t i = (uint32_t)prng_range(&disturbances->prng, 0, N_KINDS - 1);
-	const struct kind *kind = sim->plan.slow_leader ? &slow_leader : &kinds[i];
+	const struct kind *kind = sim->plan.sites ? &site_links : sim->plan.slow_leader ? &slow_leader : &kinds[i];
 	sim_usec end = 0;
 
 	if (sim->healed)

@@ -289,7 +289,7 @@ static void proceed(struct lease_call *call) {
 
 /* ---- The thread ------------------------------------------------------------------------------------------------- */
 
-static struct named_lease *lease_new(struct program *program) {
+struct named_lease *named_lease_new(struct program *program) {
 	struct library *library = program->library;
 	struct named_lease *lease = memory_new(sizeof *lease);
 	uint32_t wait_ms_max = program_chance(program, 10) ? 15000 : program_chance(program, 50) ? 2500 : 400;
@@ -347,7 +347,7 @@ static void step(struct program *program) {
 	}
 	if (!call.lease && n_active >= 2 * library->sim->plan.programs)
 		return;
-	lease = call.lease = call.lease ? call.lease : lease_new(program);
+	lease = call.lease = call.lease ? call.lease : named_lease_new(program);
 	if (lease->token == 0 && !lease->giving_up) {
 		acquire(&call);
 	} else {

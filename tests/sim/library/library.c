@@ -79,6 +79,8 @@ static void run_startup(void *argument) {
 		process_start_thread(&program->process, reads_run, program);
 	for (uint32_t n = program->library->sim->plan.leases ? 2 : 0; n > 0; n--)
 		process_start_thread(&program->process, leases_run, program);
+	if (program->library->sim->plan.sites)
+		process_start_thread(&program->process, gateway_holder_run, program);
 	run_main(program);
 }
 
@@ -95,8 +97,10 @@ static void start_program(struct library *library) {
 		.sim = library->sim, .id = (uint32_t)library->n_programs, .prng = prng_fork(&library->prng)};
 	process->drift_ppm =
 		(int32_t)program_draw(program, 0, 2 * plan->drift_ppm_real) - (int32_t)plan->drift_ppm_real;
+	/* The process ID also selects the proxy, so it must not determine the site. */
+	process->site = plan_site_of(process->id + plan->site_shift);
 	process->polled = program_chance(program, 25);
-	process->behind_balancer = program_chance(program, 20);
+	process->behind_balancer = program_chance(program, 20) && !plan->sites;
 	library->sim->totals.library_behind_balancer += process->behind_balancer;
 	TRACE("p%u starts%s%s", process->id, process->polled ? ", polled" : "",
 	      process->behind_balancer ? ", behind the balancer" : "");

@@ -23,6 +23,12 @@ struct process {
 	sim_usec confined_until; /* until then it reaches only `confined_to` */
 	uint32_t confined_to;
 	sim_usec offline_until; /* until then all its packets are lost */
+	uint32_t site;          /* if the plan has sites */
+	struct process_cut {
+		uint32_t nodes; /* bit i: the process cannot reach node i */
+		sim_usec until;
+		bool rejects; /* connections are reset and refused; otherwise packets are dropped */
+	} cut;
 	struct resolver resolver;
 
 	struct lockd_client *client; /* NULL unless it is open */

@@ -197,6 +197,7 @@ void program_delay_callback(struct program *program);
 void sessions_run(void *argument);
 void locks_run(void *argument);
 void leases_run(void *argument);
+void gateway_holder_run(void *argument);
 void reads_run(void *argument);
 void operator_run(void *argument);
 
@@ -214,6 +215,11 @@ void program_session_abandon(struct program_session *session, bool hands_over);
 struct claim *claim_new(struct program_session *session, uint32_t locks);
 void claim_set_state(struct claim *claim, enum claim_state state);
 lockd_grant_recall_fn locks_on_grant_recall;
+
+/* leases.c */
+
+/* Adds a caller with random options. */
+struct named_lease *named_lease_new(struct program *program);
 
 /* values.c */
 

@@ -239,6 +239,12 @@ static bool is_reachable(const struct process *process, uint32_t node) {
 	return node == 0 || process->confined_until <= process->sim->now || process->confined_to == node;
 }
 
+static bool is_cut_off(const struct lockd__socket *socket) {
+	const struct process *process = socket->process;
+
+	return process->cut.until > process->sim->now && process->cut.nodes >> socket->node & 1;
+}
+
 static uint32_t choose_backend(struct process *process) {
 	struct sim *sim = process->sim;
 	uint32_t node = (uint32_t)prng_range(&process->prng, 1, sim->plan.nodes);
@@ -290,7 +296,11 @@ static sim_usec resolve(struct lockd__socket *socket) {
 static void try_connect(struct lockd__socket *socket) {
 	struct process *process = socket->process;
 
-	if (process->offline_until > process->sim->now) {
+	if (is_cut_off(socket) && process->cut.rejects) {
+		lockd__connection_fail(socket->connection, "no route to host");
+		return;
+	}
+	if (process->offline_until > process->sim->now || is_cut_off(socket)) {
 		socket->connect_at = process->sim->now + socket->syn_retry;
 		socket->syn_retry *= 2;
 		return;
@@ -357,8 +367,23 @@ void sockets_go_offline(struct process *process, sim_usec until) {
 	process_wake_io(process, process->sim->now);
 }
 
+void sockets_cut(struct process *process, struct process_cut cut) {
+	sim_usec now = process->sim->now;
+
+	process->cut = cut;
+	for (struct lockd__socket *socket = process->sockets; socket; socket = socket->next) {
+		if (!socket->id || !is_cut_off(socket))
+			continue;
+		if (cut.rejects)
+			socket->reset_at = now;
+		else
+			socket->stalled_until = cut.until + prng_range(&process->prng, 0, cut.until - now);
+	}
+	process_wake_io(process, now);
+}
+
 void sockets_heal(struct process *process) {
-	process->offline_until = 0;
+	process->offline_until = process->cut.until = 0;
 	resolver_heal(&process->resolver, process->sim->now);
 	for (struct lockd__socket *socket = process->sockets; socket; socket = socket->next)
 		if (socket->stalled_until)

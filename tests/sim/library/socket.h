@@ -24,7 +24,9 @@ void socket_closed(struct process *process, node_connection id);
 void sockets_interrupt(struct process *process, sim_usec until);
 /* Drops all packets until `until`. Connections survive, and deliver their data with TCP's next retransmission. */
 void sockets_go_offline(struct process *process, sim_usec until);
-/* Ends an outage and slow name resolution. */
+/* Cuts the process off from some nodes. */
+void sockets_cut(struct process *process, struct process_cut cut);
+/* Ends an outage, a cut and slow name resolution. */
 void sockets_heal(struct process *process);
 /* Resets the interrupted connections, and those to nodes that the process can no longer reach. */
 void sockets_reset(struct process *process);

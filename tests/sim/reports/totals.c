@@ -15,6 +15,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	TOTALS_SLOW_MAP(TOTALS_ADD)
 	TOTALS_NOWAIT_MAP(TOTALS_ADD)
 	TOTALS_SPARE_MAP(TOTALS_ADD)
+	TOTALS_SITES_MAP(TOTALS_ADD)
 	TOTALS_STORE_MAP(TOTALS_ADD)
 #undef TOTALS_ADD
 	sum->seeds += more->seeds;
@@ -27,6 +28,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	sum->seeds_of_slow_faults += more->seeds_of_slow_faults;
 	sum->seeds_of_nowait += more->seeds_of_nowait;
 	sum->seeds_of_spares += more->seeds_of_spares;
+	sum->seeds_of_sites += more->seeds_of_sites;
 	sum->virtual_us += more->virtual_us;
 }
 
@@ -57,6 +59,10 @@ void totals_print(const struct totals *totals) {
 		printf("  of slow disturbances:\n");
 		TOTALS_SLOW_MAP(TOTALS_PRINT)
 	}
+	if (totals->seeds_of_sites) {
+		printf("  of three sites:\n");
+		TOTALS_SITES_MAP(TOTALS_PRINT)
+	}
 	if (totals->seeds_of_nowait) {
 		printf("  of releases without waiting:\n");
 		TOTALS_NOWAIT_MAP(TOTALS_PRINT)
@@ -76,6 +82,10 @@ const char *totals_find_zero(const struct totals *totals) {
 #define TOTALS_ZERO(name, text)                                                                                        \
 	if (totals->name == 0)                                                                                         \
 		return text;
+	if (totals->seeds_of_sites == totals->seeds) {
+		TOTALS_SITES_MAP(TOTALS_ZERO)
+		return NULL;
+	}
 	if (totals->seeds_of_slow_faults == totals->seeds) {
 		TOTALS_SLOW_MAP(TOTALS_ZERO)
 		return NULL;

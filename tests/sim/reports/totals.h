@@ -237,6 +237,14 @@
 	X(swaps_demanded, "faults that required a swap")                                                               \
 	X(swaps_forbidden, "faults that allowed no swap")
 
+#define TOTALS_SITES_MAP(X)                                                                                            \
+	X(site_links_silent, "links that drop all packets")                                                            \
+	X(site_links_one_way, "links that drop packets in one direction")                                              \
+	X(site_links_rejecting, "links that reject connections")                                                       \
+	X(site_links_of_clients, "links that are broken only for clients")                                             \
+	X(site_links_to_one_node, "periods in which each program reaches one node")                                    \
+	X(gateway_renewals, "renewals through a gateway that was cut off from a node")
+
 /* Of lockd-sim-store alone. X(name, text) */
 #define TOTALS_STORE_MAP(X)                                                                                            \
 	X(store_boots, "boots compared")                                                                               \
@@ -280,11 +288,11 @@ struct totals {
 	TOTALS_SLOW_MAP(TOTALS_FIELD)
 	TOTALS_NOWAIT_MAP(TOTALS_FIELD)
 	TOTALS_SPARE_MAP(TOTALS_FIELD)
+	TOTALS_SITES_MAP(TOTALS_FIELD)
 	TOTALS_STORE_MAP(TOTALS_FIELD)
 #undef TOTALS_FIELD
 	uint64_t seeds, seeds_of_groups, seeds_of_moves, seeds_of_copies, seeds_of_recovery, seeds_of_library;
-	uint64_t seeds_of_leases, seeds_of_slow_faults, seeds_of_nowait;
-	uint64_t seeds_of_spares;
+	uint64_t seeds_of_leases, seeds_of_slow_faults, seeds_of_nowait, seeds_of_spares, seeds_of_sites;
 	uint64_t virtual_us;
 };
 
