@@ -85,6 +85,9 @@ The client falls back to a proxy when a direct connection is refused or is not e
 address has worked before). After a disconnect, it tries the direct address first again. If that address timed out,
 it does so only after three proxied connections.
 
+To reach a leader, the client first tries each connected node that names that leader. A node whose own link to the
+leader has been broken for a second refuses at once.
+
 An endpoint may be a TCP load balancer or a host name that leads to a different node on each connection. With TLS, every
 node's certificate must include that host.
 
