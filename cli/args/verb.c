@@ -129,7 +129,7 @@ const struct verb verbs[] = {
 		.summary = "show the status of every node",
 		.description = "If a node does not respond, its row shows the reason. A DISK column appears if\n"
 			       "a disk is full or a data directory was found corrupt. The exit status is 69 if\n"
-			       "no node responds.\n"
+			       "no node responds, and 1 if nodes of different clusters respond.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl status --endpoints 10.0.0.1,10.0.0.2,10.0.0.3\n",
@@ -142,7 +142,8 @@ const struct verb verbs[] = {
 		.description = "Prints ok, degraded or unavailable, how many more nodes can fail, and each\n"
 			       "problem with its remedy. The exit status is 0 if there is no problem, 1 if the\n"
 			       "cluster grants locks but a member is down or has another problem, and 69 if a\n"
-			       "Raft group cannot grant locks.\n"
+			       "Raft group cannot grant locks. The check also fails if nodes of different\n"
+			       "clusters respond.\n"
 			       "\n"
 			       "With --can-stop, the exit status is 0 if every Raft group keeps a quorum without\n"
 			       "NODE, and 1 if not. With --wait, the check is repeated until it succeeds.\n"

@@ -18,7 +18,8 @@ static void add_problem(struct cluster_summary *summary, enum cluster_problem_ki
 
 static void add_problem(struct cluster_summary *summary, enum cluster_problem_kind kind, uint32_t node,
 			const char *format, ...) {
-	enum cluster_health health = kind == PROBLEM_MEMBER ? CLUSTER_DEGRADED : CLUSTER_UNAVAILABLE;
+	enum cluster_health health =
+		kind == PROBLEM_MEMBER || kind == PROBLEM_CLUSTERS ? CLUSTER_DEGRADED : CLUSTER_UNAVAILABLE;
 	struct cluster_problem *problem = &summary->problems[summary->n_problems];
 	va_list arguments;
 
@@ -278,6 +279,29 @@ static void check_disk_speed(const struct lockd_node_list *list, struct cluster_
 				    quorum.members[i].node, quorum.slow_write_ms[i]);
 }
 
+/* The library and a node refuse each other if their cluster IDs differ. A client that has not found a leader yet can
+ * change its cluster, and may then have reports from both. */
+static bool is_in_other_cluster(const struct lockd_node_info *node, const struct lockd_node_info *source) {
+	if (node->status != LOCKD_OK)
+		return strstr(node->reason, lockd_status_text(LOCKD_WRONG_CLUSTER)) != NULL;
+	return *node->incarnation && *source->incarnation && strcmp(node->incarnation, source->incarnation) != 0;
+}
+
+static void check_clusters(const struct lockd_node_list *list, const struct lockd_node_info *source,
+			   struct cluster_summary *summary) {
+	for (const struct lockd_node_info *node = list->nodes; node < list->nodes + list->n; node++) {
+		if (!is_in_other_cluster(node, source))
+			continue;
+		summary->several_clusters = true;
+		add_problem(summary, PROBLEM_CLUSTERS, 0,
+			    "%.80s and %.80s belong to different clusters, which can grant the same locks; after a "
+			    "recovery or restore, stop and reset the old nodes (see SUPERSEDED CLUSTER in lockd(8)), "
+			    "and otherwise correct the endpoints",
+			    source->endpoint, node->endpoint);
+		return;
+	}
+}
+
 static void check_member(const struct lockd_node_list *list, const struct lockd_node_info *source,
 			 const struct lockd_peer_info *member, struct cluster_summary *summary) {
 	const struct lockd_node_info *node = find_node(list, member->node);
@@ -296,6 +320,9 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 		add_problem(summary, PROBLEM_MEMBER, id, "the disk of node %" PRIu32 " is full; free some space", id);
 	else if (stalled)
 		(void)explain_exclusion(summary, id);
+	else if (!up && node && is_in_other_cluster(node, source))
+		add_problem(summary, PROBLEM_MEMBER, id,
+			    "node %" PRIu32 " belongs to another cluster; find out which of the two is in use", id);
 	else if (!up && !responds && !is_empty && (member->roles & LOCKD_ROLE_REPLACED))
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32
@@ -348,6 +375,7 @@ void cluster_summarize(const struct lockd_node_list *list, struct cluster_summar
 
 	for (uint32_t group = 1; group <= ret->n_groups; group++)
 		add_quorum(list, group, ret);
+	check_clusters(list, source, ret);
 	check_quorum(list, source, ret);
 	check_groups(list, source, ret);
 	check_commit(ret);

@@ -16,7 +16,7 @@ enum cluster_health {
 	CLUSTER_UNAVAILABLE, /* at least one group grants no locks */
 };
 
-enum cluster_problem_kind { PROBLEM_NO_LEADER, PROBLEM_NO_COMMIT, PROBLEM_RECOVERY, PROBLEM_MEMBER };
+enum cluster_problem_kind { PROBLEM_NO_LEADER, PROBLEM_NO_COMMIT, PROBLEM_RECOVERY, PROBLEM_MEMBER, PROBLEM_CLUSTERS };
 
 struct cluster_problem {
 	enum cluster_problem_kind kind;
@@ -39,6 +39,7 @@ struct cluster_exclusion {
 
 struct cluster_summary {
 	enum cluster_health health;
+	bool several_clusters; /* the nodes that respond are not all in one cluster */
 	uint32_t voters, voters_up;
 	int tolerance; /* how many more nodes can fail: the minimum over all groups; -1: a group has no quorum */
 	uint32_t weakest_group; /* the first group with that tolerance */

@@ -9,7 +9,7 @@
 
 enum exit_status {
 	EXIT_NOTHING = 1,       /* show, leader, resign: nobody holds it */
-	EXIT_DEGRADED = 1,      /* health: the cluster serves, but a member has a problem */
+	EXIT_DEGRADED = 1,      /* health: the cluster serves, but has a problem; status: two clusters respond */
 	EXIT_USAGE = 64,        /* sysexits: EX_USAGE */
 	EXIT_DAMAGED = 65,      /* sysexits: EX_DATAERR */
 	EXIT_UNREACHABLE = 69,  /* sysexits: EX_UNAVAILABLE */

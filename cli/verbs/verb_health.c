@@ -77,7 +77,7 @@ static void examine(struct lockd_client *client, const struct arguments *argumen
 static int exit_status_for(const struct examination *result, const struct arguments *arguments) {
 	if (result->summary.health == CLUSTER_UNAVAILABLE)
 		return EXIT_UNREACHABLE;
-	if (!arguments->can_stop)
+	if (!arguments->can_stop || result->summary.several_clusters)
 		return result->summary.health == CLUSTER_OK ? 0 : EXIT_DEGRADED;
 	if (!result->is_member)
 		return EXIT_USAGE;
@@ -135,6 +135,8 @@ static void describe_stop(const struct examination *result, uint64_t node, char 
 
 	if (result->summary.health == CLUSTER_UNAVAILABLE)
 		(void)snprintf(text + used, n - (size_t)used, "the cluster is unavailable");
+	else if (result->summary.several_clusters)
+		(void)snprintf(text + used, n - (size_t)used, "nodes of different clusters respond");
 	else if (result->leads)
 		(void)snprintf(text + used, n - (size_t)used,
 			       "it leads group %" PRIu32

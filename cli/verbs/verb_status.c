@@ -296,6 +296,8 @@ int verb_status(const struct arguments *arguments) {
 			report_health(&summary);
 			recovery_status_report(list, "status");
 		}
+		if (r == 0 && summary.several_clusters)
+			r = EXIT_DEGRADED;
 		lockd_node_list_free(list);
 	}
 	lockd_close(client);

@@ -174,7 +174,8 @@ regardless of the locale.
 
 	If a node does not respond, its row shows the reason. *lockctl* stops waiting for such a node one second after
 	the other nodes have responded. Two machines that use the same node ID by mistake get separate rows. Exits with
-	status 69 if no node responds.
+	status 69 if no node responds, and with status 1 if nodes of different clusters respond (see SUPERSEDED CLUSTER
+	in *lockd*(8)).
 
 	Recoveries are reported on standard error. After a recovery, a group grants no locks for a *waiting period*, and
 	the report shows the remaining time. With *--json*, these groups are listed in the field "recoveries".
@@ -223,6 +224,9 @@ regardless of the locale.
 	cluster, and 1 if not. It is 69 as above, and 64 if the node is not a member. The check takes up to 3 s in a
 	healthy cluster, because the remaining voters must confirm that their disks and connections work. It reserves
 	nothing, so check and stop one node at a time.
+
+	If nodes of different clusters respond, as when old nodes run after a recovery, the exit status is never 0,
+	also with *--can-stop*. A node that has stopped serving because it is superseded does not count as responding.
 
 	With *--wait*, the check is repeated until it succeeds or the time is up.
 
@@ -1280,7 +1284,7 @@ When *lock* or *campaign* runs a command, the exit status is normally the comman
 |  *1*
 :  The command worked, but its answer is "no". For example, the lock is not held, the token is not current, access would
    be denied, or the session or rule does not exist. For *lockctl health*, the cluster is degraded, or
-   the node cannot be stopped.
+   the node cannot be stopped. For *lockctl status*, nodes of different clusters respond.
 |  *64*
 :  The arguments or a configuration file are invalid, or a membership change is impossible, such as *cluster prefer* for
    a node that is not a member. The message gives the invalid argument and the expected values.

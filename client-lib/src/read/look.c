@@ -584,6 +584,7 @@ static void ask_nodes(struct lockd_client *client, struct lockd__pool *pool, str
 		question->address = lockd__pool_text(
 			pool, &(ProtobufCBinaryData){.len = strlen(e->address), .data = (uint8_t *)e->address});
 		question->endpoint = e;
+		e->other_cluster = false;
 		question->request = ask_node(client, e, &question->page.waiter, &survey->answered);
 		if (!question->request)
 			pool->failed = 1;
@@ -619,6 +620,9 @@ static const char *reason_of(struct lockd__pool *pool, const struct lockd__endpo
 			     enum lockd_status status) {
 	const char *reason = endpoint->error;
 
+	/* The error is cleared if the node is not a member, or if the client has since chosen the node's cluster. */
+	if (!*reason && endpoint->other_cluster)
+		reason = lockd_status_text(LOCKD_WRONG_CLUSTER);
 	if (!*reason)
 		reason = status == LOCKD_UNREACHABLE ? "no answer in time" : lockd_status_text((int)status);
 	return lockd__pool_text(pool, &(ProtobufCBinaryData){.len = strlen(reason), .data = (uint8_t *)reason});

@@ -360,6 +360,8 @@ void lockd__endpoint_failed(struct lockd_client *client, struct lockd__endpoint 
 	endpoint->connection = NULL;
 	endpoint->greeted = false;
 	endpoint->foreign = endpoint->foreign && endpoint->through[0];
+	if (strstr(reason, lockd_status_text(LOCKD_WRONG_CLUSTER)))
+		endpoint->other_cluster = true;
 	endpoint->tried = true;
 	endpoint->failures++;
 	endpoint->dial_us = now_us + 1 + lockd__client_jitter_us(client, endpoint->backoff_us);

@@ -46,6 +46,7 @@ struct lockd__endpoint {
 	bool reached;                           /* its node has answered at this address */
 	bool refused;                           /* so it has in the last attempt, and does not want us */
 	bool foreign;                           /* given by the user, and its node is in another cluster with a leader */
+	bool other_cluster;                     /* has led to another cluster since lockd_nodes() last asked it */
 	bool timed_out;                         /* the last direct attempt timed out, and none has ever succeeded */
 	char address[LOCKD__ADDRESS_BYTES_MAX]; /* "host:port", "[v6]:port", or the path of a Unix socket */
 	char through[LOCKD__ADDRESS_BYTES_MAX]; /* of the other node that is dialled in its place; empty: none */

@@ -657,6 +657,7 @@ static struct lockd_node_info nodes[] = {
 	 .leader = 1,
 	 .role = "follower",
 	 .version = "",
+	 .incarnation = "",
 	 .term = 7,
 	 .commit = 1203,
 	 .applied = 1202,
@@ -910,6 +911,8 @@ enum lockd_status lockd_nodes(struct lockd_client *client, int timeout_ms, struc
 		nodes[1].repairs = (uint32_t)strtoul(getenv("FAKE_DAMAGE"), NULL, 10);
 		nodes[1].damage = "raft.db is damaged";
 	}
+	if (getenv("FAKE_CLUSTER"))
+		nodes[1].incarnation = getenv("FAKE_CLUSTER");
 	/* Without the leader; the leader alone; all. */
 	/* The only node of its cluster. */
 	nodes[0].lease_ms = getenv("FAKE_EMPTY") ? UINT32_MAX : 140;

@@ -289,6 +289,17 @@ static void test_verb_list__status_shows_what_ails_the_disks(void **state) {
 	json_decref(document);
 }
 
+static void test_verb_list__status_fails_if_reports_come_from_two_clusters(void **state) {
+	struct process process;
+
+	(void)state;
+	setenv("FAKE_CLUSTER", "11ee", 1);
+	process_run(&process, "status");
+	assert_int_equal(process.status, EXIT_DEGRADED);
+	assert_non_null(strstr(process.err, "10.0.0.1:7600 and 10.0.0.2:7600 belong to different clusters"));
+	process_free(&process);
+}
+
 static void test_verb_list__status_json_has_every_node(void **state) {
 	json_t *document = run_json("status --json"), *nodes = json_object_get(document, "nodes"), *node, *peers;
 
@@ -440,6 +451,7 @@ int main(void) {
 		TEST(status_has_a_row_for_a_silent_node),
 		TEST(status_shows_versions_until_all_are_upgraded),
 		TEST(status_shows_what_ails_the_disks),
+		TEST(status_fails_if_reports_come_from_two_clusters),
 		TEST(status_json_has_every_node),
 		TEST(says_what_a_read_is_worth),
 		TEST(json_always_says_what_a_read_is_worth),

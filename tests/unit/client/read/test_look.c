@@ -12,6 +12,7 @@
 #include <lockd/admin.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 /* A call that waits, on a thread of its own. */
 struct call {
@@ -484,6 +485,52 @@ static void test_look__a_read_of_one_node_goes_nowhere_else(void **test) {
 
 /* ---- Nodes ------------------------------------------------------------------------------------------------------ */
 
+static bool is_let_go(struct lockd_client *client, size_t position) {
+	const struct lockd__endpoint *endpoint = &client->endpoints[position];
+	bool let_go;
+
+	assert_int_equal(lockd__client_enter(client), LOCKD_OK);
+	let_go = endpoint->left && endpoint->pinned == 0 && !endpoint->error[0];
+	lockd__client_leave(client);
+	return let_go;
+}
+
+/* The library forgets the error of an endpoint whose node is not a member, but the row must still have the reason. */
+static void test_look__nodes_names_another_cluster_whose_node_is_not_a_member(void **test) {
+	struct fake *other = fake_new(&(struct fake_manner){
+		.node = 4, .process = 4, .cluster = 8, .hello_status = LOCKD_WRONG_CLUSTER});
+	struct fake_manner manner = fake_leader;
+	struct fake *ours = fake_new(&manner);
+	struct fake_request request;
+	char endpoints[80];
+	pthread_t thread;
+	struct call call;
+
+	(void)test;
+	manner.takes_status = true;
+	manner.nodes[0] = 1;
+	manner.addresses[0] = fake_address(ours);
+	fake_set(ours, &manner);
+	snprintf(endpoints, sizeof endpoints, "%s,%s", fake_address(ours), fake_address(other));
+	call = (struct call){.client = fake_client(endpoints)};
+	pthread_create(&thread, NULL, list_nodes, &call);
+	request = fake_take_kind(ours, CLIENT__REQUEST__BODY_STATUS);
+	while (!is_let_go(call.client, 1)) {
+		fake_greet_again(ours, 0);
+		usleep(1000);
+	}
+	fake_reply_status(ours, &request, LOCKD_OK);
+	fake_request_free(&request);
+	pthread_join(thread, NULL);
+	assert_int_equal(call.status, LOCKD_OK);
+	assert_int_equal(call.nodes->n, 2);
+	assert_string_equal(call.nodes->nodes[1].reason, lockd_status_text(LOCKD_WRONG_CLUSTER));
+	lockd_node_list_free(call.nodes);
+	lockd_close(call.client);
+	fake_free(ours);
+	fake_free(other);
+}
+
 static void test_look__nodes_says_all_that_a_node_knows(void **test) {
 	struct fake_manner manner = fake_leader;
 	Client__Peer peer = CLIENT__PEER__INIT, *peers[] = {&peer};
@@ -754,6 +801,7 @@ int main(void) {
 		cmocka_unit_test(test_look__the_next_node_has_longer_to_answer_a_weak_read),
 		cmocka_unit_test(test_look__pages_of_a_weak_list_come_from_one_node),
 		cmocka_unit_test(test_look__a_read_of_one_node_goes_nowhere_else),
+		cmocka_unit_test(test_look__nodes_names_another_cluster_whose_node_is_not_a_member),
 		cmocka_unit_test(test_look__nodes_says_all_that_a_node_knows),
 		cmocka_unit_test(test_look__nodes_lists_the_unreachable),
 		cmocka_unit_test(test_look__nodes_gives_a_node_that_hangs_little_time),
