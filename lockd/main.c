@@ -107,6 +107,7 @@ static int recover(const struct config *config) {
 						  .client_address = config->listen_client,
 						  .timing = config->node.timing,
 						  .epoch = config->recovery_epoch,
+						  .drill = config->recovery_drill,
 						  .confirmed = config->recovery_confirmed};
 	struct recovery_error error;
 	int r;

@@ -8,8 +8,8 @@ lockd - node of a replicated lock and lease service
 
 *lockd* [*--config* _FILE_] [*--*_KEY_ _VALUE_]...++
 *lockd* *--check-config* [*--config* _FILE_] [*--*_KEY_ _VALUE_]...++
-*lockd* *recover* [*--config* _FILE_] [*--*_KEY_ _VALUE_]... [*--epoch* _E_] *--yes*++
-*lockd* *restore* _BACKUP_ [*--config* _FILE_] [*--*_KEY_ _VALUE_]... [*--epoch* _E_] *--yes*++
+*lockd* *recover* [*--config* _FILE_] [*--*_KEY_ _VALUE_]... [*--epoch* _E_] [*--drill*] *--yes*++
+*lockd* *restore* _BACKUP_ [*--config* _FILE_] [*--*_KEY_ _VALUE_]... [*--epoch* _E_] [*--drill*] *--yes*++
 *lockd* *reset* [*--config* _FILE_] [*--*_KEY_ _VALUE_]... *--yes*++
 *lockd* *check* [*--json*] _DIR_ | *--config* _FILE_++
 *lockd* *--version*++
@@ -171,7 +171,8 @@ The recovered node advertises the addresses in its own *peer* line, or else *lis
   one, or the number of 256-second intervals since 2025-01-01 UTC if that is greater.
 
 *Never start the other members with their old data directories.* They could form a quorum of the old cluster and grant
-the same locks. If a lost machine returns, reset its node before the node can start.
+the same locks. If a lost machine returns, reset its node before the node can start. An old node that does start stops
+serving only when it reaches the new cluster; see *SUPERSEDED CLUSTER*.
 
 If a recovery is interrupted, run it again. The node does not start until the recovery is complete.
 
@@ -230,8 +231,9 @@ lockctl cluster add 2
 lockctl cluster add 3
 ```
 
-*Never start an old member with its old data directory.* The new cluster rejects old members but cannot stop them. They
-could form a quorum of the old cluster and grant the same locks.
+*Never start an old member with its old data directory.* The old members could form a quorum and grant the same locks
+until they reach the new cluster; see *SUPERSEDED CLUSTER*. To restore a copy for a test while the original keeps
+running, add *--drill*.
 
 If a restore is interrupted, run the same command again. Until it completes, the directory contains a file named
 _restoring_ and cannot be opened.
@@ -257,6 +259,48 @@ In the following cases the default epoch may be too low. Pass an *--epoch* great
 - A previous recovery or restore used *--epoch*.
 - A previous recovery or restore ran with a clock that was ahead.
 - The cluster was recovered or restored several times within a few minutes.
+
+# SUPERSEDED CLUSTER
+
+A cluster created by *lockd recover* or *lockd restore* is the _successor_ of the old cluster, and of all clusters that
+the old one had replaced. With *--drill*, the new cluster is the successor of none. Use this option for exercises and
+for copies, such as a staging cluster.
+
+An old node stops serving when it connects to a member's peer address and finds a node of the successor there. That node
+must announce the address that the old cluster has recorded, or be the recovered member itself. A restored copy at other
+addresses therefore never stops the original. If *tls* is _dial_ or _require_ on the old node, the successor also needs
+a valid node certificate for that address.
+
+The old node logs _superseded:_ with the address, and creates the file _superseded_ in its data directory. It keeps its
+data and keeps running, but refuses all clients and peers and is not ready, also after a restart. Each of its peers
+learns the reason when it connects, and stops serving too. Holders lose their locks when their leases end.
+
+To use the machine in the new cluster, follow *RESETTING A NODE* and then *JOINING A CLUSTER*.
+
+While nodes of both clusters respond to clients, *lockctl health* and *lockctl status* report this and fail. Stop and
+reset the old nodes in that case. They do not stop by themselves if they cannot reach the successor, if it is a drill,
+or if they run an earlier release. _GUARANTEES.md_ in _share/doc/lockd_ lists what can happen until they stop.
+
+## Undoing a replacement
+
+If the recovery or restore was a mistake, you can return to the old cluster. It has no record of the successor's grants,
+and *its fencing tokens are lower than the successor's*. If clients have already used the successor, keep the successor.
+
+Stop and reset every node of the successor (see *RESETTING A NODE*). Then run on *every* node of the old cluster:
+
+```
+systemctl stop lockd
+rm -f /var/lib/lockd/superseded
+```
+
+Start the old nodes only after you have done this on all of them, because one superseded node stops the others again:
+
+```
+systemctl start lockd
+```
+
+A member whose data directory was recovered or reset must follow *Rejoining with the same ID*. If too few members remain
+for a quorum, follow *FORCED RECOVERY*, which refuses a directory that contains the file _superseded_.
 
 # FAILURE TOLERANCE
 
@@ -386,6 +430,9 @@ _found-damaged_
 
 _old-copy_
 	Present if other nodes have reported that this directory was rolled back. The directory cannot be opened.
+
+_superseded_
+	Present if a recovery or restore has replaced the node's cluster. The node refuses to serve.
 
 _restoring_
 	Present while a restore is incomplete.
@@ -544,7 +591,7 @@ The metrics port has no authentication. See *listen-metrics* in *lockd.conf*(5).
 *65*
 	*check*: the directory is corrupt, or a node would reject it for another reason.++
 *restore*: the file is corrupt or is not a backup.++
-*recover*: the directory is corrupt or empty, or does not belong to a member.
+*recover*: the directory is corrupt, empty or superseded, or does not belong to a member.
 
 *66*
 	*check*: there is no readable data directory.++
@@ -629,8 +676,8 @@ If *listen-metrics* is set in *lockd.conf*(5), the node serves these HTTP endpoi
 *GET /readyz*
 	Returns 200 and _ok_ if the node knows the leader and counts towards the quorum of every group in which it votes
 	(see *FAILURE TOLERANCE*). A broken link between two followers leaves both ready. Returns 503 and the reason
-	otherwise, and if the node is unhealthy, is a learner or is not a member. It also returns 503 if the node's TLS
-	certificate or a CA in its chain has expired, is not valid yet, or is revoked.
+	otherwise, and if the node is unhealthy, is a learner, is not a member or is superseded. It also returns 503 if
+	the node's TLS certificate or a CA in its chain has expired, is not valid yet, or is revoked.
 
 	A new cluster has no leader until all nodes run, so starting a node or publishing its name must not depend on
 	this endpoint. _CONTAINERS.md_ in _share/doc/lockd_ has the settings for Kubernetes.

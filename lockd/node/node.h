@@ -115,9 +115,12 @@ struct node_recovery {
 	const char *peer_address, *client_address;
 	bool end_sessions; /* restored from a backup: sessions end at once, and with them what they hold and wait for */
 	uint64_t token;    /* every slot goes on above this one, too; 0: above `epoch` << 40 is enough */
+	bool drill;        /* the new cluster replaces none: see node_replaces() */
 };
 int node_recover(struct node *node, const struct node_recovery *recovery, const struct node_save **ret,
 		 size_t *ret_n);
+/* Whether this node's cluster has replaced that one, through one or several recoveries or restores. */
+bool node_replaces(struct node *node, const struct node_uuid *cluster);
 /* The waiting period that a recovery of the applied state starts, in ms: the longest TTL on record. */
 uint32_t node_find_waiting_period(const struct node *node);
 /* The same for a restore from a backup. */

@@ -209,6 +209,14 @@ int recovery_draw(struct node_uuid *ret_incarnation, struct recovery_error *ret_
 	return recovery_fail(ret_error, EX_OSERR, "cannot obtain random numbers");
 }
 
+void recovery_describe_succession(const struct recovery_config *config, FILE *out) {
+	if (config->drill)
+		fprintf(out, "This is a drill: the new cluster never stops the old one.\n");
+	else
+		fprintf(out, "The old cluster stops serving if it finds the new one at a member's address.\n"
+			     "If the old cluster must keep running, add --drill.\n");
+}
+
 void recovery_describe_waiting_period(uint32_t wait_ms, FILE *out) {
 	if (wait_ms > 0)
 		fprintf(out,
@@ -245,7 +253,8 @@ static void describe_plan(const struct recovery *recovery, const struct node *no
 static int recover(struct recovery *recovery) {
 	struct node_recovery change = {.epoch = choose_epoch(recovery),
 				       .peer_address = recovery->config->peer_address,
-				       .client_address = recovery->config->client_address};
+				       .client_address = recovery->config->client_address,
+				       .drill = recovery->config->drill};
 	const struct node_save *saves;
 	struct node *node;
 	size_t n;
@@ -266,6 +275,7 @@ static int recover(struct recovery *recovery) {
 	}
 	if (r == 0) {
 		describe_plan(recovery, node, change.epoch);
+		recovery_describe_succession(recovery->config, recovery->out);
 		recovery_describe_waiting_period(node_find_waiting_period(node), recovery->out);
 		administrators_describe(node, recovery->out);
 	}
@@ -273,6 +283,17 @@ static int recover(struct recovery *recovery) {
 		r = recovery_write(recovery->config, recovery->store, saves, n, recovery->error);
 	node_free(node);
 	return r;
+}
+
+/* The recovered node would not serve either, and its cluster would be a rival of the existing successor. */
+static int check_not_superseded(struct recovery *recovery) {
+	char successor[ADDRESS_BYTES_MAX];
+	struct store_error error;
+	int r = store_check_superseded(recovery->store, successor, sizeof successor, &error);
+
+	if (r == STORE_SUPERSEDED)
+		return recovery_fail(recovery->error, EX_DATAERR, "%s", error.text);
+	return r < 0 ? recovery_fail_store(recovery->error, r, &error) : 0;
 }
 
 int recovery_run(const struct recovery_config *config, FILE *out, struct recovery_error *ret_error) {
@@ -288,7 +309,9 @@ int recovery_run(const struct recovery_config *config, FILE *out, struct recover
 	if (r < 0)
 		return recovery_fail_store(recovery.error, r, &error);
 	recovery.spent = store_take_back_identity(recovery.store);
-	r = inspect(&recovery);
+	r = check_not_superseded(&recovery);
+	if (r == 0)
+		r = inspect(&recovery);
 	if (r == 0)
 		r = recover(&recovery);
 	store_close(recovery.store, r == 0);

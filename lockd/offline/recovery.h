@@ -17,6 +17,7 @@ struct recovery_config {
 	const char *peer_address, *client_address; /* under which the node will be reached */
 	struct raft_timing timing;
 	uint32_t epoch; /* 0: the next one, at least that of this day */
+	bool drill;     /* the new cluster never stops the old one */
 	bool confirmed; /* otherwise nothing is changed */
 };
 
@@ -40,6 +41,7 @@ int recovery_check_addresses(const struct recovery_config *config, struct recove
 int recovery_load_node(const struct recovery_config *config, struct store *store, struct node **ret,
 		       struct recovery_error *ret_error);
 int recovery_draw(struct node_uuid *ret_incarnation, struct recovery_error *ret_error);
+void recovery_describe_succession(const struct recovery_config *config, FILE *out);
 void recovery_describe_waiting_period(uint32_t wait_ms, FILE *out);
 int recovery_write(const struct recovery_config *config, struct store *store, const struct node_save *saves, size_t n,
 		   struct recovery_error *ret_error);

@@ -196,6 +196,7 @@ static int recover_node(struct restoration *restoration, struct node *node, cons
 				       .peer_address = restoration->config->peer_address,
 				       .client_address = restoration->config->client_address,
 				       .end_sessions = true,
+				       .drill = restoration->config->drill,
 				       .token = restoration_token(restoration->epoch, restoration->wall)};
 	int r = recovery_draw(&change.incarnation, restoration->error);
 
@@ -265,6 +266,7 @@ static int rehearse(struct restoration *restoration) {
 	if (r == 0) {
 		describe_backup(restoration, node);
 		describe_plan(restoration);
+		recovery_describe_succession(config, restoration->out);
 		recovery_describe_waiting_period(node_find_restore_waiting_period(node), restoration->out);
 		administrators_describe(node, restoration->out);
 	}

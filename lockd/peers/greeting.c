@@ -9,6 +9,7 @@
 #include "proxy.h"
 #include "peer_auth.h"
 #include "peer_snapshots.h"
+#include "succession.h"
 
 #include <lockd/status.h>
 #include <stdio.h>
@@ -172,6 +173,7 @@ static void answer_hello(struct peers *peers, struct link *link, const struct he
 	answer.status = (uint32_t)verdict->status;
 	answer.forgetful = verdict->forgetful;
 	answer.copied = verdict->copied;
+	answer.supersedes = verdict->supersedes;
 	snprintf(answer.text, sizeof answer.text, "%s", verdict->text);
 	if (verdict->status == LOCKD_OK && link->purpose == PEER_PURPOSE_SNAPSHOT && peers->gathering) {
 		answer.snapshot = peers->gathering->digest;
@@ -221,9 +223,10 @@ static void tell_of_candidate(struct peers *peers, const struct hello *hello, bo
 }
 
 static void refuse(struct peers *peers, struct link *link, const struct hello *hello,
-		   const struct hello_verdict *verdict) {
+		   struct hello_verdict *verdict) {
 	if (verdict->status != LOCKD_BUSY && is_news(peers, hello->node, verdict->text))
 		link_complain_of_stranger(peers, link, verdict->text);
+	verdict->supersedes = !hello->blank && node_replaces(peers->node, &hello->incarnation);
 	answer_hello(peers, link, verdict);
 	link->deaf = true;
 	connection_finish(link->connection);
@@ -376,6 +379,9 @@ void greeting_on_hello(struct peers *peers, struct link *link, const struct fram
 		connection_close(link->connection, "the peer repeated its handshake (HELLO) before the reply");
 	} else if (!passport_is_good(peers, link, &hello, &verdict)) {
 		refuse(peers, link, &hello, &verdict);
+	} else if (peers->superseded) {
+		verdict = (struct hello_verdict){.status = LOCKD_WRONG_CLUSTER, .text = SUCCESSION_REFUSAL};
+		refuse(peers, link, &hello, &verdict);
 	} else if (hello.purpose == PEER_PURPOSE_LOOK) {
 		show(peers, link);
 	} else {
@@ -522,6 +528,7 @@ void greeting_on_reply(struct peers *peers, struct link *link, const struct fram
 		note_cluster(peers, &hello);
 		report_refusal(peers, peer, &hello);
 		call_leader(peers, &hello);
+		succession_on_refusal(peers, link, &hello);
 	} else if (hello.node != peer->node) {
 		snprintf(verdict.text, sizeof verdict.text,
 			 "a different node (node %u) answers at this address: check the addresses", hello.node);

@@ -132,6 +132,7 @@ int hello_unpack(const uint8_t *body, size_t n, struct arena *arena, struct hell
 		.forgetful = hello->forgetful,
 		.copied = hello->copied,
 		.leader = hello->leader,
+		.supersedes = hello->supersedes,
 	};
 	memcpy(ret->store.bytes, hello->store.data, LIMIT_UUID_BYTES);
 	if (!ret->blank)
@@ -144,6 +145,7 @@ int hello_unpack(const uint8_t *body, size_t n, struct arena *arena, struct hell
 	take_resolved_address(&hello->resolved_address, &ret->resolved_address);
 	take_relayed(hello, ret);
 	take_address(&hello->leader_address, ret->leader_address);
+	take_address(&hello->superseded_at, ret->superseded_at);
 	if (hello->snapshot_digest.len > 0) {
 		memcpy(ret->snapshot.bytes, hello->snapshot_digest.data, SNAPSHOT_DIGEST_BYTES);
 		ret->snapshot_offset = hello->snapshot_offset;
@@ -210,6 +212,8 @@ size_t hello_pack(const struct hello *hello, uint8_t *out) {
 	packed.snapshot_offset = hello->snapshot_offset;
 	packed.leader = hello->leader;
 	packed.leader_address = text_of(hello->leader_address);
+	packed.supersedes = hello->supersedes;
+	packed.superseded_at = text_of(hello->superseded_at);
 	packed.n_replaces = hello->blank ? hello->n_replaces : 0;
 	packed.replaces = replaces;
 	for (size_t i = 0; i < packed.n_replaces; i++)

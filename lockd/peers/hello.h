@@ -58,6 +58,9 @@ struct hello {
 	size_t n_replaces;
 	struct node_uuid past_incarnation;
 	struct hello_visitor visitor; /* with PEER_PURPOSE_CLIENT */
+	/* In a refusal (succession.h). */
+	bool supersedes;                       /* its cluster has replaced ours */
+	char superseded_at[ADDRESS_BYTES_MAX]; /* where the successor of its own cluster was found; empty: nowhere */
 };
 
 /* It is blank, and waits for the cluster that the store before belonged to. */
@@ -66,7 +69,7 @@ bool hello_waits_for_its_cluster(const struct hello *hello);
 /* 0 or -EBADMSG. */
 int hello_unpack(const uint8_t *body, size_t n, struct arena *arena, struct hello *ret);
 /* Bytes written to `out`; enough room is HELLO_BYTES_MAX. */
-enum { HELLO_BYTES_MAX = 4480 };
+enum { HELLO_BYTES_MAX = 4616 };
 size_t hello_pack(const struct hello *hello, uint8_t *out);
 
 /* How sure we are of our own configuration. A node that was away may know of an old one, and must not refuse whoever
@@ -91,6 +94,7 @@ struct hello_verdict {
 	bool joining; /* an uninitialized member: the leader may have a wrong address for it, so it must dial the leader */
 	bool forgetful; /* it is refused, and must not go on */
 	bool copied;    /* likewise */
+	bool supersedes; /* it is refused, and our cluster has replaced its own */
 };
 
 void hello_judge(const struct hello *own, const struct hello *theirs, const struct hello_view *view,

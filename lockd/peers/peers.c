@@ -301,7 +301,7 @@ static void drop_silent_strangers(struct peers *peers) {
 void peers_accept(struct peers *peers, nng_stream *stream) {
 	struct link *link;
 
-	if (peers->finishing) {
+	if (peers->finishing && !peers->superseded) {
 		nng_stream_free(stream);
 		return;
 	}

@@ -91,6 +91,7 @@ struct peers {
 	raft_usec founded_at;                /* when this node ceased to be blank, if in this process */
 	bool founder;                        /* it founded the cluster itself */
 	bool cluster_seen;                   /* a listed node belongs to one already, or waits for its own */
+	bool superseded; /* the cluster has been replaced; own.superseded_at says where (succession.h) */
 	bool finishing;
 };
 

@@ -234,7 +234,7 @@ static void refuse(struct client_connections *clients, struct client *client, en
 	/* A proxy request for a node that is down is routine, and the peer's failure has its own log line. */
 	if (status == LOCKD_UNREACHABLE)
 		log_debug("cannot proxy a client connection: from=%s reason=\"%s\"", connection_remote(client->connection), why);
-	else
+	else if (why != clients->wrong_cluster) /* That reason has been logged once, with its remedy. */
 		complain(clients, client->connection, why);
 	client->refused = true;
 	reply.status = (uint32_t)status;
@@ -341,6 +341,10 @@ void client_connections_frames(struct client_connections *clients, const struct 
 		return;
 	if (fault) {
 		refuse(clients, client, LOCKD_PROTOCOL, fault);
+		return;
+	}
+	if (clients->wrong_cluster) {
+		refuse(clients, client, LOCKD_WRONG_CLUSTER, clients->wrong_cluster);
 		return;
 	}
 	if (client->pair || client->hello.body) {

@@ -49,6 +49,7 @@ struct client_connections {
 	raft_usec now;              /* of the last tick */
 	struct client_list dirty;   /* have output to flush */
 	bool refusing;              /* at n_max; reported once */
+	const char *wrong_cluster;  /* if not NULL, every client is refused with this static text */
 	struct throttle complaints;
 };
 

@@ -9,6 +9,7 @@
 #include "lockd/peers/peer_auth.h"
 #include "loop_state.h"
 #include "lockd/server/monitoring/survey.h"
+#include "superseded.h"
 
 #include <stdlib.h>
 
@@ -281,6 +282,8 @@ static void turn(struct loop *loop) {
 		stop_as_copy(loop);
 	else if (loop->peers.accusation[0])
 		stop_as_old_copy(loop);
+	if (loop->peers.superseded && !loop->superseded)
+		superseded_begin(loop);
 	founding_tick(&loop->founding, &loop->peers, &loop->events);
 
 	tell_cover(loop);
@@ -351,6 +354,7 @@ void loop_publish_survey(struct loop *loop) {
 
 	survey_take(loop->config.node.node, loop->node, &loop->peers, &loop->clients, &survey);
 	survey.stopping = loop->stage != STAGE_SERVING;
+	survey.superseded = loop->superseded;
 	survey.taken = loop->clocks.mono;
 	survey.full_since = loop->full_since;
 	survey.owed_since = storage_waits_since(loop->storage);
@@ -415,7 +419,7 @@ static bool run_turn(void *arg, raft_usec *ret_deadline) {
 	turn(loop);
 	tell_ready(loop);
 	tell_restored(loop);
-	if (loop->stage == STAGE_SERVING)
+	if (loop->stage == STAGE_SERVING && !loop->superseded)
 		quorum_log_update(&loop->quorum_log, loop->node, &loop->peers.table, loop->config.node.node,
 				  loop->clocks.mono, 2 * loop->config.node.timing.election_max);
 	tell_alive(loop);

@@ -56,6 +56,7 @@ struct loop {
 	enum stage stage;
 	raft_usec stage_until;
 	bool node_stopped;
+	bool superseded; /* the node has stopped serving for good (superseded.h) */
 	bool ready;
 	bool restoring;        /* the store replaces a corrupt one and has not caught up yet */
 	raft_usec full_since;  /* when the log's disk became full; 0: it has space */

@@ -174,7 +174,8 @@ bool folder_is_node_file(const char *name) {
 	static const char *const names[] = {"superblock", "raft.db",      "raft.db-wal",      "raft.db-journal",
 					    "state.db",   "state.db-wal", "state.db-journal", "lock",
 					    "past",       "past.new",     "old-copy",         "found-damaged",
-					    "restoring",  "reserve",      "write-time",       "resetting"};
+					    "restoring",  "reserve",      "write-time",       "resetting",
+					    "superseded"};
 
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
 		if (strcmp(name, names[i]) == 0)

@@ -62,6 +62,7 @@ struct store {
 };
 
 static const char old_copy[] = "old-copy", found_damaged[] = "found-damaged", restoring[] = "restoring";
+static const char superseded[] = "superseded";
 
 static bool is_set(const struct node_uuid *uuid) {
 	static const struct node_uuid zero;
@@ -188,6 +189,25 @@ static int store_check_age(struct store *store, struct store_error *error) {
 
 int store_condemn(const struct store *store, const char *sentence, struct store_error *error) {
 	return folder_write_line(&store->folder, old_copy, sentence, error);
+}
+
+int store_mark_superseded(const struct store *store, const char *address, struct store_error *error) {
+	return folder_write_line(&store->folder, superseded, address, error);
+}
+
+int store_check_superseded(const struct store *store, char *ret_address, size_t address_bytes,
+			   struct store_error *error) {
+	bool marked;
+	int r = folder_find(&store->folder, superseded, &marked, error);
+
+	if (r != 0 || !marked)
+		return r;
+	folder_read_line(&store->folder, superseded, ret_address, address_bytes);
+	return failure(error, STORE_SUPERSEDED,
+		       "a recovery or restore has replaced the cluster of this data directory. Run lockd reset, and "
+		       "add the node to the new cluster. If the replacement was a mistake, see SUPERSEDED CLUSTER in "
+		       "lockd(8) before you delete %s/%s",
+		       store->folder.path, superseded);
 }
 
 /* What the start reads may be sound while what a write needs is not. */

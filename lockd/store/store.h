@@ -17,6 +17,7 @@ struct store_error {
 
 enum {
 	STORE_FULL = 1, /* disk full: the same call may be made again, and only then is it done */
+	STORE_SUPERSEDED, /* see store_check_superseded() */
 };
 
 /* Opens or creates the folder. Negative errno with *error filled in: in use by another process (-EBUSY), damaged (-EBADMSG),
@@ -45,6 +46,13 @@ uint64_t store_get_boot_count(const struct store *store);
 /* The folder is an older copy of itself: from now on store_open() refuses it, and says so in this sentence. Any thread.
  * 0, STORE_FULL or negative errno: it may not be marked. */
 int store_condemn(const struct store *store, const char *sentence, struct store_error *error);
+
+/* Records that a successor of the cluster was found at this peer address. Any thread. Returns as store_condemn(). */
+int store_mark_superseded(const struct store *store, const char *address, struct store_error *error);
+/* Returns 0, a negative errno, or STORE_SUPERSEDED with the remedy in *error and the recorded address in `ret_address`.
+ * The address is empty if the disk had no space for it. */
+int store_check_superseded(const struct store *store, char *ret_address, size_t address_bytes,
+			   struct store_error *error);
 
 /* A call has failed, and the process is about to end for that. If the failure was damage (`r` is -EBADMSG), the next
  * store_open() refuses the folder with this sentence, even if it does not come across the place again. Best effort: the disk

@@ -130,6 +130,16 @@ uint32_t configuration_count_dealt(struct node *node, struct node_bytes founding
 	return in->dealt > 0 && in->dealt < in->groups ? in->dealt : in->groups;
 }
 
+struct node_bytes configuration_get_predecessors(struct node *node, struct node_bytes founding) {
+	const Command__Configuration *in;
+	struct raft_configuration ignored;
+
+	if (configuration_decode(node, founding.bytes, founding.n, &ignored, &in) < 0 ||
+	    in->predecessors.len % LIMIT_UUID_BYTES != 0)
+		return (struct node_bytes){0};
+	return (struct node_bytes){.bytes = in->predecessors.data, .n = in->predecessors.len};
+}
+
 const char *configuration_text(struct node *node, ProtobufCBinaryData bytes) {
 	char *text;
 
@@ -150,6 +160,7 @@ int configuration_read(struct node *node, struct node_bytes bytes, struct config
 	ret->follows = in->follows;
 	ret->copies = in->copies;
 	ret->groups = ret->dealt = 0; /* they stand in the founding entry alone */
+	ret->predecessors = (struct node_bytes){0};
 	for (size_t i = 0; i < in->n_members; i++)
 		ret->addresses[i] = (struct node_address){
 			.node = in->members[i]->node,
@@ -201,6 +212,8 @@ struct node_bytes configuration_pack(struct node *node, const struct configurati
 	out.copies = configuration->copies;
 	out.groups = configuration->groups;
 	out.dealt = configuration->dealt;
+	out.predecessors = (ProtobufCBinaryData){.len = configuration->predecessors.n,
+						 .data = (uint8_t *)configuration->predecessors.bytes};
 
 	bytes.n = command__configuration__get_packed_size(&out);
 	bytes.bytes = memory = turn_alloc(&node->turn, bytes.n);

@@ -23,6 +23,7 @@ struct configuration {
 	raft_index follows; /* in further groups: the entry of the first group whose members these are */
 	uint32_t copies;    /* voters of each further group; 0: all (group_voters.h) */
 	uint32_t groups, dealt; /* of a founding entry that is being made, as in command.Configuration */
+	struct node_bytes predecessors; /* likewise */
 };
 
 /* 0; -EBADMSG when the bytes are no valid configuration, -ENOTSUP when they are one of a later machine version than this
@@ -32,6 +33,9 @@ int configuration_unpack(struct node *node, const void *bytes, size_t n, struct 
 uint32_t configuration_count_groups(struct node *node, struct node_bytes founding);
 /* Among how many of them it divides the slots; 1 at least. */
 uint32_t configuration_count_dealt(struct node *node, struct node_bytes founding);
+/* The cluster IDs that a bootstrap entry records as replaced, one after the other. Valid until the node next decodes a
+ * configuration. */
+struct node_bytes configuration_get_predecessors(struct node *node, struct node_bytes founding);
 /* With addresses, which stand in memory of the turn. */
 int configuration_read(struct node *node, struct node_bytes bytes, struct configuration *ret);
 

@@ -139,9 +139,33 @@ static int recover_end_sessions(struct replica *replica) {
 /* ---- The new incarnation ------------------------------------------------------------------------------------------
  */
 
+/* The present cluster and all that it has replaced, in memory of the turn. The list is part of the bootstrap entry,
+ * which every member, checkpoint and backup keeps unchanged, also in releases that do not know the field. */
+static struct node_bytes recover_list_predecessors(struct node *node) {
+	struct node_bytes earlier = configuration_get_predecessors(node, replica_get_founding(node->replicas[0]));
+	uint8_t *list = turn_alloc(&node->turn, LIMIT_UUID_BYTES + earlier.n);
+
+	memcpy(list, node->incarnation.bytes, LIMIT_UUID_BYTES);
+	if (earlier.n > 0)
+		memcpy(list + LIMIT_UUID_BYTES, earlier.bytes, earlier.n);
+	return (struct node_bytes){.bytes = list, .n = LIMIT_UUID_BYTES + earlier.n};
+}
+
+bool node_replaces(struct node *node, const struct node_uuid *cluster) {
+	struct node_bytes list;
+
+	if (node_is_blank(node))
+		return false;
+	list = configuration_get_predecessors(node, replica_get_founding(node->replicas[0]));
+	for (size_t at = 0; at < list.n; at += LIMIT_UUID_BYTES)
+		if (memcmp(list.bytes + at, cluster->bytes, LIMIT_UUID_BYTES) == 0)
+			return true;
+	return false;
+}
+
 /* This node alone, with the times that the cluster had. */
 static struct node_bytes recover_pack_configuration(struct replica *replica, const struct node_recovery *recovery,
-						     raft_index follows) {
+						     raft_index follows, struct node_bytes predecessors) {
 	/* One that was never founded here has none, and those of the first group stand for it. */
 	const struct raft_configuration *last =
 		raft_members((replica_is_blank(replica) ? replica->node->replicas[0] : replica)->raft, NULL);
@@ -156,6 +180,8 @@ static struct node_bytes recover_pack_configuration(struct replica *replica, con
 	alone->addresses[0].peer_address = recovery->peer_address;
 	alone->addresses[0].client_address = recovery->client_address;
 	alone->follows = follows;
+	if (follows == 0)
+		alone->predecessors = predecessors;
 	if (follows == 0 && replica->node->n_replicas > 1) {
 		alone->groups = (uint32_t)replica->node->n_replicas;
 		alone->dealt = replica->node->map.dealt;
@@ -164,14 +190,15 @@ static struct node_bytes recover_pack_configuration(struct replica *replica, con
 }
 
 /* The first group's configuration is the founding one of the new incarnation as well: it brings in whoever joins. */
-static void recover_begin_incarnation(struct replica *replica, const struct node_recovery *recovery) {
+static void recover_begin_incarnation(struct replica *replica, const struct node_recovery *recovery,
+				      struct node_bytes predecessors) {
 	const struct replica *first = replica->node->replicas[0];
 	raft_index index = state_applied(replica->state) + 1, follows = 0;
 	struct node_bytes packed, founding;
 
 	if (replica != first)
 		follows = members_at(&first->members, UINT64_MAX)->index;
-	packed = founding = recover_pack_configuration(replica, recovery, follows);
+	packed = founding = recover_pack_configuration(replica, recovery, follows, predecessors);
 	if (replica != first)
 		founding = first->founding;
 	state_raise_epoch(replica->state, recovery->epoch);
@@ -275,6 +302,7 @@ static void recover_begin_waiting_period(struct node *node, uint32_t wait_ms) {
 int node_recover(struct node *node, const struct node_recovery *recovery, const struct node_save **ret,
 		 size_t *ret_n) {
 	struct state *states[LIMIT_GROUPS_MAX];
+	struct node_bytes predecessors = {0};
 	struct raft_clocks epoch = {0};
 	int r = node_start(node, &epoch);
 	uint32_t wait_ms;
@@ -293,10 +321,12 @@ int node_recover(struct node *node, const struct node_recovery *recovery, const 
 	if (r < 0)
 		return r;
 	recover_begin_waiting_period(node, wait_ms);
+	if (!recovery->drill)
+		predecessors = recover_list_predecessors(node);
 	node->incarnation = recovery->incarnation;
 	node->epoch = recovery->epoch;
 	for (size_t i = 0; i < node->n_replicas; i++) {
-		recover_begin_incarnation(node->replicas[i], recovery);
+		recover_begin_incarnation(node->replicas[i], recovery, predecessors);
 		recover_save(node->replicas[i]);
 	}
 	*ret = node->turn.saves;

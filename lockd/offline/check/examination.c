@@ -511,6 +511,7 @@ static void judge_refusal(struct examiner *examiner, int r, const struct store_e
 	examiner->part = "folder";
 	result->verdict = EXAMINATION_REFUSED;
 	result->mark_of_old_copy = r == -ESTALE;
+	result->superseded = r == STORE_SUPERSEDED;
 	if (r == -EBADMSG) {
 		find(examiner, true, refusal->text);
 		r = store_set_aside(examiner->twin.path, refusal->text, &error);
@@ -528,12 +529,15 @@ static void judge_refusal(struct examiner *examiner, int r, const struct store_e
 static void try_start(struct examiner *examiner) {
 	struct store_error error;
 	struct store *store = NULL;
+	char successor[LIMIT_DIAL_ADDRESS_BYTES_MAX + 1];
 	int r = store_open(examiner->twin.path, &store, &error);
 
 	if (r == 0) {
 		store_get_past(store, &examiner->result->past);
 		r = load_content(examiner->result, store, &error);
 	}
+	if (r == 0)
+		r = store_check_superseded(store, successor, sizeof successor, &error);
 	store_close(store, false);
 	if (r != 0)
 		judge_refusal(examiner, r, &error);

@@ -62,6 +62,7 @@ struct examination {
 	enum examination_verdict verdict;
 	char reason[512];    /* why not, if it does not start; in its own words */
 	bool mark_of_old_copy; /* it is refused as an older copy of itself */
+	bool superseded;       /* a node starts with it, but refuses to serve */
 
 	/* The content, if a node can load it. */
 	bool loaded;

@@ -247,7 +247,8 @@ static void print_advice(const struct examination *examination, FILE *out) {
 	if (examination->verdict != EXAMINATION_REFUSED)
 		fputs(advice[examination->verdict], out);
 	else
-		fprintf(out, "A node refuses to start with this directory: %s.\n", examination->reason);
+		fprintf(out, "A node refuses to %s with this directory: %s.\n",
+			examination->superseded ? "serve" : "start", examination->reason);
 	if (examination->mark_of_old_copy)
 		fprintf(out, "To do: start the node with its latest data if that still exists, or follow the\n"
 			     "instructions above.\n");

@@ -702,8 +702,10 @@ void config_print_help(void) {
 	printf("lockd: a lock and lease service, replicated by Raft\n\n"
 	       "usage: lockd [--config FILE] [--KEY VALUE]...\n"
 	       "       lockd --check-config [...] | --version | --help\n"
-	       "       lockd recover [--config FILE] [--KEY VALUE]... [--epoch E] --yes\n"
-	       "       lockd restore BACKUP [--config FILE] [--KEY VALUE]... [--epoch E] --yes\n"
+	       "       lockd recover [--config FILE] [--KEY VALUE]... [--epoch E] [--drill]\n"
+	       "             --yes\n"
+	       "       lockd restore BACKUP [--config FILE] [--KEY VALUE]... [--epoch E]\n"
+	       "             [--drill] --yes\n"
 	       "       lockd reset [--config FILE] [--KEY VALUE]... --yes\n"
 	       "       lockd check [--json] DIR | --config FILE\n\n"
 	       "Without arguments, lockd runs a single-node cluster on the loopback interface.\n"
@@ -735,7 +737,9 @@ void config_print_help(void) {
 	       "  restore  create a single-node cluster from a backup, in an empty directory\n"
 	       "  reset    set a stopped node's data aside, so that it belongs to no cluster\n"
 	       "  check    verify the data directory of a stopped node without changing it\n"
-	       "With the --config of lockd.service, they use the service's data directory.\n\n"
+	       "With the --config of lockd.service, they use the service's data directory.\n"
+	       "The old cluster stops serving if it finds the recovered or restored one at a\n"
+	       "member's address. --drill creates a cluster that never has this effect.\n\n"
 	       "SIGTERM and SIGINT stop the node gracefully. SIGHUP reloads log-level and the\n"
 	       "TLS settings. Changed certificate files are reloaded without a signal.\n");
 }

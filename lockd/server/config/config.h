@@ -47,6 +47,7 @@ struct config {
 	/* Of the commands recover, reset and restore alone. */
 	uint32_t recovery_epoch; /* 0: not given */
 	bool recovery_confirmed; /* --yes */
+	bool recovery_drill;     /* --drill */
 	const char *backup;      /* restore: the file; points into argv */
 	/* Of the command check alone. */
 	bool examination_json; /* --json */

@@ -75,7 +75,8 @@ static int check_flag(struct parse *parse, const char *name) {
 }
 
 static bool is_flag(const char *word) {
-	static const char *const others[] = {"config", "check-config", "epoch", "help", "json", "version", "yes"};
+	static const char *const others[] = {"config", "check-config", "drill",   "epoch",
+					     "help",   "json",         "version", "yes"};
 	char name[64];
 
 	if (strncmp(word, "--", 2) != 0)
@@ -175,6 +176,8 @@ static bool take_word(struct parse *parse, const char *arg, int *outcome) {
 		*outcome = CONFIG_CHECK;
 	else if ((parse->recovers || parse->resets) && strcmp(arg, "--yes") == 0)
 		parse->config->recovery_confirmed = true;
+	else if (parse->recovers && strcmp(arg, "--drill") == 0)
+		parse->config->recovery_drill = true;
 	else if (parse->restores && strncmp(arg, "--", 2) != 0)
 		return take_backup(parse, arg);
 	else

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "survey.h"
 
+#include "lockd/peers/succession.h"
+
 static void take_peer(const struct raft *raft, const struct peers *peers, uint32_t node, struct survey *ret) {
 	const struct peer *peer = peer_table_find(&peers->table, node);
 	struct survey_peer *row = &ret->peers[ret->n_peers++];
@@ -112,6 +114,8 @@ const char *survey_why_not_ready(const struct survey *survey, raft_usec now) {
 		why = find_certificate_fault(&survey->tls);
 	if (why)
 		return why;
+	if (survey->superseded)
+		return SUCCESSION_REFUSAL;
 	if (survey->stopping)
 		return "the node is shutting down";
 	if (survey->blank)

@@ -9,6 +9,7 @@
 #include "lockd/io/system/notify.h"
 #include "lockd/server/cluster_check.h"
 #include "lockd/server/loop_state.h"
+#include "lockd/server/superseded.h"
 #include "lockd/server/tls_setup.h"
 #include "repair.h"
 
@@ -263,6 +264,7 @@ void loop_start(struct loop *loop) {
 	peers_config.boot_count = store_get_boot_count(loop->store);
 	peers_config.checkpointer = loop->checkpointer;
 	peers_init(&loop->peers, &peers_config);
+	superseded_resume(loop);
 	loop->watchdog.allowed = notify_watchdog();
 	listener_start(&loop->peer_listener);
 	listener_start(&loop->client_listener);

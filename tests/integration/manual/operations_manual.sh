@@ -271,6 +271,21 @@ for i in 2 3; do block "$i" "OPERATIONS/The whole cluster.3"; done
 add 2 3
 is_one_new_cluster
 
+section "Undo a recovery that has stopped a healthy cluster"
+on 3 systemctl stop lockd
+block 3 "lockd/FORCED RECOVERY.2"
+for i in 1 2; do await here "$i" test -e "$data/superseded"; done
+on 1 systemctl restart lockd
+exits 69 1 lockctl --endpoints 10.0.0.1,10.0.0.2 health
+printed "has replaced its cluster"
+block 3 "lockd/RESETTING A NODE.1"
+for i in 1 2; do block "$i" "lockd/Undoing a replacement.1"; done
+for i in 1 2; do block "$i" "lockd/Undoing a replacement.2"; done
+block 1 "lockd/Rejoining with the same ID.1"
+on 3 systemctl start lockd
+add 3
+has_members 1,2,3
+
 section "Recover from a rolled-back copy, as in lockd(8)"
 roll_back 3
 block 3 "lockd/Rolled-back or cloned directory.1"

@@ -72,7 +72,7 @@ node_start 1
 refused() { grep -q 'belong to different clusters' "$folder/node1.log"; }
 eventually refused || fail "node 1 does not say that it belongs to another cluster: $(tail -n 5 "$folder/node1.log")"
 [ "$(token_of kept)" = "$after" ] || fail "the lock changed hands"
-# It runs on, and whoever asks both finds the cluster that lives, whichever of them is the first to answer.
+# It stops serving, and whoever asks both finds the cluster that lives, whichever of them is the first to answer.
 for ((i = 0; i < 10; i++)); do
 	expect_exit 0 $lockctl --endpoints "127.0.0.1:${client_port[1]},127.0.0.1:${client_port[3]}" show kept
 done

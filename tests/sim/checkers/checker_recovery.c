@@ -251,6 +251,16 @@ static void check_progress(struct recovery *recovery) {
 	sim->totals.moves_after_recovery++;
 }
 
+/* The restarted node must know which cluster it has replaced. A drill replaces none. */
+static void check_predecessor(const struct recovery *recovery, const struct node_recovery *change,
+			      const struct node_uuid *before) {
+	if (node_replaces(recovery->after.node, before) == change->drill)
+		verdict_fail(VERDICT_SAFETY, "I15 wrong-predecessor", "%s",
+			     change->drill ? "a drill replaces the old cluster" : "the old cluster is not recorded");
+	if (node_replaces(recovery->after.node, &change->incarnation))
+		verdict_fail(VERDICT_SAFETY, "I15 wrong-predecessor", "the new cluster replaces itself");
+}
+
 static void recover(struct recovery *recovery, uint32_t id, const struct disk *input) {
 	struct sim *sim = recovery->sim;
 	const struct node_config config = {
@@ -261,6 +271,7 @@ static void recover(struct recovery *recovery, uint32_t id, const struct disk *i
 		.peer_address = "recovered:7001",
 		.client_address = "recovered:7000",
 		.end_sessions = recovery->is_restore,
+		.drill = (sim->totals.recoveries + sim->totals.restores) % 3 == 0,
 	};
 	struct disk output = {.group = SIM_GROUP};
 	const struct node_save *saves;
@@ -278,6 +289,7 @@ static void recover(struct recovery *recovery, uint32_t id, const struct disk *i
 	recovery->groups = (uint32_t)n;
 	single_node_start(&recovery->after, &config, &output);
 	disk_deinit(&output);
+	check_predecessor(recovery, &change, &input->incarnation);
 }
 
 /* `required` has a bit for each lock whose slot must be in the input. */

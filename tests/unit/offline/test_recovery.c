@@ -244,6 +244,36 @@ static void test_recovery__takes_the_epoch_that_is_given_and_can_be_run_again(vo
 	assert_folder(1, clock_epoch() + 1001);
 }
 
+/* Returns the cluster ID on the disk. That cluster must replace exactly the first `n_replaced` of `earlier`. */
+static struct node_uuid assert_replaces(const struct node_uuid *earlier, size_t n, size_t n_replaced) {
+	struct node_uuid cluster;
+	struct store *store;
+	struct node *node = load(&store);
+	uint32_t epoch;
+
+	for (size_t i = 0; i < n; i++)
+		assert_int_equal(node_replaces(node, &earlier[i]), i < n_replaced);
+	node_get_identity(node, &cluster, &epoch);
+	assert_false(node_replaces(node, &cluster));
+	unload(node, store);
+	return cluster;
+}
+
+static void test_recovery__records_every_replaced_cluster_except_in_a_drill(void **state) {
+	struct node_uuid clusters[4] = {0};
+
+	(void)state;
+	for (size_t n = 0; n < 3; n++) {
+		clusters[n] = assert_replaces(clusters, n, n);
+		assert_int_equal(run(), 0);
+	}
+	clusters[3] = assert_replaces(clusters, 3, 3);
+	config.drill = true;
+	assert_int_equal(run(), 0);
+	assert_non_null(strstr(said, "This is a drill"));
+	(void)assert_replaces(clusters, 4, 0);
+}
+
 /* The slots of the superblock alone have heard of it: as a crash behind their sync leaves it. */
 static void test_recovery__goes_on_where_one_was_interrupted(void **state) {
 	struct node_recovery change = {
@@ -298,6 +328,7 @@ int main(void) {
 		test(refuses_a_damaged_folder),
 		test(says_what_it_would_do_and_changes_nothing),
 		test(leaves_this_node_alone),
+		test(records_every_replaced_cluster_except_in_a_drill),
 		test(takes_the_epoch_that_is_given_and_can_be_run_again),
 		test(goes_on_where_one_was_interrupted),
 	};

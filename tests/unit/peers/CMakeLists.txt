@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(unit announced_address hello snapshot_receive)
+foreach(unit announced_address hello snapshot_receive succession)
   unit_test(peers-${unit} test_${unit}.c LIBS peers PkgConfig::XXHASH)
 endforeach()
 
@@ -24,6 +24,6 @@ unit_test(peers-peer_snapshots test_peer_snapshots.c ${peers}/peer_snapshots.c $
           ${PROJECT_SOURCE_DIR}/lockd/node/base/latency.c
           LIBS raft api PkgConfig::XXHASH)
 
-foreach(unit founding hello peer_snapshots peer_table snapshot_receive urgent)
+foreach(unit founding hello peer_snapshots peer_table snapshot_receive succession urgent)
   target_compile_definitions(test-peers-${unit} PRIVATE _GNU_SOURCE)
 endforeach()

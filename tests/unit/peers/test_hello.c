@@ -354,7 +354,7 @@ static void test_hello__has_room_for_everything(void **state) {
 	(void)state;
 	memset(&own, 0xff, sizeof own);
 	own.protocol_min = own.protocol_max = UINT32_MAX;
-	own.blank = own.forgetful = own.copied = true;
+	own.blank = own.forgetful = own.copied = own.supersedes = true;
 	own.n_replaces = LIMIT_PAST_STORES_MAX;
 	own.memory.n_further = LIMIT_GROUPS_MAX - 1;
 	memset(own.text, 'x', sizeof own.text);
@@ -370,12 +370,15 @@ static void test_hello__has_room_for_everything(void **state) {
 		if (address == own.leader_address)
 			break;
 	}
+	memcpy(own.superseded_at, own.leader_address, sizeof own.superseded_at);
 	memset(own.resolved_address.number, 'a', sizeof own.resolved_address.number);
 	own.resolved_address.number[sizeof own.resolved_address.number - 1] = '\0';
 	for (own.n_relayed = 0; own.n_relayed < LIMIT_NODES_MAX; own.n_relayed++)
 		own.relayed[own.n_relayed].address = own.resolved_address;
 	back = there_and_back(&own);
 	assert_string_equal(back.leader_address, own.leader_address);
+	assert_string_equal(back.superseded_at, own.superseded_at);
+	assert_true(back.supersedes);
 	assert_string_equal(back.text, own.text);
 	assert_int_equal(back.n_replaces, LIMIT_PAST_STORES_MAX);
 }

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "succession.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static bool is_same_uuid(const struct node_uuid *a, const struct node_uuid *b) {
+	return memcmp(a->bytes, b->bytes, sizeof a->bytes) == 0;
+}
+
+static bool has_address(const struct node_member *member, const char *address) {
+	return member->peer_address && *address && strcmp(member->peer_address, address) == 0;
+}
+
+static const struct node_member *find_member(const struct node_member *members, size_t n, uint32_t node) {
+	for (size_t i = 0; i < n; i++)
+		if (members[i].node == node)
+			return &members[i];
+	return NULL;
+}
+
+/* An outdated DNS record or `peer` line can lead to a restored copy, which has another address and another store. A
+ * recovered node keeps its store, and is recognized even if its address was recorded differently, as behind NAT. */
+static bool is_in_place_of(const struct node_member *member, const char *address, const struct hello *reply) {
+	return is_same_uuid(&member->store, &reply->store) ||
+	       (has_address(member, address) && has_address(member, reply->peer_address));
+}
+
+const char *succession_find(const struct hello *own, const struct node_member *members, size_t n_members,
+			    uint32_t dialled, const char *address, const struct hello *reply) {
+	const struct node_member *self = find_member(members, n_members, own->node);
+	const struct node_member *member = find_member(members, n_members, dialled);
+
+	/* A joining node passes through earlier configurations, whose addresses may have been given away since. */
+	if (own->blank || reply->blank || !self || !is_same_uuid(&self->store, &own->store))
+		return NULL;
+	if (!member || !is_in_place_of(member, address, reply))
+		return NULL;
+	if (!is_same_uuid(&own->incarnation, &reply->incarnation))
+		return reply->supersedes ? member->peer_address : NULL;
+
+	/* A peer that has missed the removal of a member may have met a copy there. It must not stop the others. */
+	for (size_t i = 0; i < n_members; i++)
+		if (has_address(&members[i], reply->superseded_at))
+			return members[i].peer_address;
+	return NULL;
+}
+
+void succession_on_refusal(struct peers *peers, const struct link *link, const struct hello *reply) {
+	struct node_member members[RAFT_MEMBERS_MAX];
+	const char *address;
+	size_t n = 0;
+
+	/* The link may have been dialled before the TLS mode was raised. */
+	if (security_get_mode(peers->security) >= SECURITY_DIAL && connection_cover(link->connection) != CONNECTION_TLS)
+		return;
+	while (n < RAFT_MEMBERS_MAX && node_get_member(peers->node, n, &members[n]))
+		n++;
+	address = succession_find(&peers->own, members, n, link->peer->node, link->address, reply);
+	if (!address || peers->superseded)
+		return;
+	peers->superseded = true;
+	(void)snprintf(peers->own.superseded_at, sizeof peers->own.superseded_at, "%s", address);
+}
