@@ -275,9 +275,12 @@ static bool leadership_is_healthy(const struct replica *replica, const struct ra
 }
 
 static bool leadership_may_succeed(const struct replica *replica, const struct raft_member *member) {
-	const struct health_peer *peer = health_find_peer(replica->node, member->node);
+	const struct health_peer *peer;
 
-	return leadership_is_healthy(replica, member) && !(peer && peer->avoided);
+	if (!leadership_is_healthy(replica, member))
+		return false;
+	peer = health_find_peer(replica->node, member->node);
+	return !(peer && peer->avoided);
 }
 
 static void leadership_watch_health(struct replica *replica) {
@@ -286,10 +289,11 @@ static void leadership_watch_health(struct replica *replica) {
 	for (uint16_t i = 0; i < members->n; i++) {
 		struct leadership_health *health = &replica->leadership.health[i];
 		const struct raft_member *member = &members->members[i];
+		bool may_succeed = leadership_may_succeed(replica, member);
 
-		if (health->node != member->node || !leadership_may_succeed(replica, member))
+		if (health->node != member->node || !may_succeed)
 			*health = (struct leadership_health){.node = member->node};
-		if (health->since == 0 && leadership_may_succeed(replica, member))
+		if (health->since == 0 && may_succeed)
 			health->since = replica->node->clocks.mono;
 	}
 }

@@ -124,7 +124,7 @@ void hello_again(struct node *node, struct client *client) {
 }
 
 void hello_repeat(struct node *node) {
-	Client__HelloReply reply = CLIENT__HELLO_REPLY__INIT;
+	Client__HelloReply reply;
 	uint64_t told = node->news.told;
 	struct client *client, *next;
 
@@ -132,6 +132,7 @@ void hello_repeat(struct node *node) {
 	node->news.told = node->news.number;
 	if (node->news.number == told)
 		return;
+	client__hello_reply__init(&reply);
 	hello_fill(node, &reply);
 	HASH_ITER (hh, node->clients, client, next) {
 		if (!client->greeted || client->closing || client->news == node->news.number)
