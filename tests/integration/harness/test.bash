@@ -31,6 +31,11 @@ expect_text() {
 $(cat "$1")"
 }
 
+# expect_last_error I FILE: FILE holds the last error in the log of node I. Other threads may log until the process exits.
+expect_last_error() {
+	[ "$(grep -E '^\S+ error ' "$folder/node$1.log" | tail -n 1)" = "$(cat "$2")" ] || fail "node $1 has logged a later error"
+}
+
 # within SECONDS COMMAND…: repeats the command until it succeeds. Use it only to wait longer than `eventually`, or to
 # check that something does not happen.
 within() {

@@ -13,7 +13,7 @@ scarce=$(find "$bin/tests/integration" -name 'libfailing_malloc.*' | head -n 1)
 ended() {
 	case $1 in
 	0) return ;;
-	70 | 1) tail -n 1 "$folder/node1.log" | grep -qi 'out of memory' || fail "$2: status $1 without the reason" ;;
+	70 | 1) grep -vE '^\S+ (info|warning) ' "$folder/node1.log" | tail -n 1 | grep -qi 'out of memory' || fail "$2: status $1 without the reason" ;;
 	*) fail "$2: status $1" ;;
 	esac
 	ends=$((ends + 1))

@@ -27,7 +27,7 @@ ends() {
 	[ $status -eq 70 ] || fail "exit $status instead of 70: $2"
 	grep -F 'stopping at once' "$folder/node$1.log" | tail -n 1 >"$folder/words"
 	expect_text "$folder/words" 'reason="(the log|a checkpoint|the reserve) could not be .*error="cannot [a-z]+ .*/(raft\.db|state\.db|superblock|reserve|write-time)'
-	[ "$(tail -n 1 "$folder/node$1.log")" = "$(cat "$folder/words")" ] || fail "node $1 has said something behind its end"
+	expect_last_error "$1" "$folder/words"
 	eventually "$lockctl" --timeout 1s lock go-on --try -- true || fail "the others do not go on: $2"
 	echo "$2: $(sed 's/.*reason=//' "$folder/words" | cut -c1-160)"
 }

@@ -48,7 +48,7 @@ breaks() {
 	[ $status -eq 70 ] || fail "exit $status instead of 70: $3 on $2"
 	last_words "$i" "$lines" | grep -F 'stopping at once' >"$folder/words"
 	expect_text "$folder/words" "$4"
-	[ "$(tail -n 1 "$folder/node$i.log")" = "$(cat "$folder/words")" ] || fail "node $i has said something behind its end"
+	expect_last_error "$i" "$folder/words"
 	eventually "$lockctl" --timeout 1s lock go-on --try -- true || fail "the others do not go on: $3 on $2"
 	node_start "$i" "${flags[@]}" || fail "no start behind $3 on $2"
 	eventually caught_up "$i" || fail "node $i does not follow behind $3 on $2: $($lockctl status)"
