@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/base/report.h"
 #include "cli/base/escape.h"
+#include "cli/base/report_queue.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -16,6 +17,8 @@ void report(const char *format, ...) {
 	(void)vsnprintf(line, sizeof line, format, arguments);
 	va_end(arguments);
 	visible_copy(line, shown);
+	if (report_queue_add(shown))
+		return;
 	/* One call, so that lines of several processes on one terminal do not mix. */
 	(void)fprintf(stderr, "lockctl: %s\n", shown);
 }

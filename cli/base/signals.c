@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/base/signals.h"
 #include "cli/base/report.h"
+#include "cli/base/report_queue.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -56,6 +57,28 @@ int signals_block(struct signals *signals) {
 void signals_unblock(struct signals *signals) {
 	(void)close(signals->fd);
 	(void)sigprocmask(SIG_SETMASK, &signals->mask_before, NULL);
+}
+
+int signals_block_for_lock(struct signals *signals) {
+	int r = signals_block(signals);
+
+	if (r)
+		return r;
+	block_one(SIG_BLOCK, SIGPIPE);
+	r = report_queue_start();
+	if (r == 0)
+		return 0;
+	signals_unblock(signals);
+	return report_resource_error("start a thread to write messages", r);
+}
+
+int signals_flush_reports(struct signals *signals, int signal) {
+	enum { SIGNAL_CHECK_MS = 50, LAST_WAIT_MS = 1000 };
+
+	while (!signal && !signals->terminating && !report_queue_flush(SIGNAL_CHECK_MS))
+		signal = signals_next_end(signals);
+	(void)report_queue_flush(LAST_WAIT_MS);
+	return signal;
 }
 
 int signals_next(struct signals *signals) {

@@ -23,6 +23,14 @@ struct signals {
 int signals_block(struct signals *signals);
 void signals_unblock(struct signals *signals);
 
+/* Like signals_block(), for a subcommand that holds or awaits a lock. From here on, report() does not wait for standard
+ * error, and SIGPIPE stays pending until signals_unblock(). Call signals_flush_reports() before the process ends. */
+int signals_block_for_lock(struct signals *signals);
+
+/* Waits until the messages are written. After a request to terminate, it waits at most a second. `signal` is the one by
+ * which the process is going to end, or 0. Returns `signal`, or else the signal that has ended the wait, or 0. */
+int signals_flush_reports(struct signals *signals, int signal);
+
 /* The next signal that has arrived; 0: none. Does not wait. */
 int signals_next(struct signals *signals);
 

@@ -11,6 +11,7 @@
 #include "cli/base/duration.h"
 #include "cli/base/escape.h"
 #include "cli/base/report.h"
+#include "cli/base/report_queue.h"
 #include "cli/format/refusal.h"
 #include "cli/format/wait_notice.h"
 #include "cli/output/document.h"
@@ -71,6 +72,7 @@ enum {
 	GRACE_MS = 500,
 	COMMIT_MS = 1000,
 	SHOW_MS = 1000,
+	PRINT_RETRY_MS = 100,
 	BACKOFF_MS_MIN = 50,
 	BACKOFF_MS_MAX = 1600,
 };
@@ -517,15 +519,25 @@ static int print_grant(struct hold *hold) {
 }
 
 static int hold_until_interrupted(struct hold *hold, struct lease *lease) {
+	bool is_printed = false;
 	int64_t wake_ms;
-	int r;
 
-	r = print_grant(hold);
-	if (r)
-		return r;
-	while (!signals_next_end(&hold->signals)) {
+	for (;;) {
+		if (!is_printed && !output_is_blocked(STDOUT_FILENO)) {
+			int r = print_grant(hold);
+
+			if (r)
+				return r;
+			is_printed = true;
+		}
+		if (signals_next_end(&hold->signals))
+			return 0;
 		switch (lease_look(lease, &wake_ms)) {
-		case LADDER_NONE: signals_wait(&hold->signals, hold->call.wake_fd, wake_ms); break;
+		case LADDER_NONE:
+			if (!is_printed && wake_ms > PRINT_RETRY_MS)
+				wake_ms = PRINT_RETRY_MS;
+			signals_wait(&hold->signals, hold->call.wake_fd, wake_ms);
+			break;
 		case LADDER_TERM:
 			hold->lost = !lease->recalled;
 			hold->interrupted = true;
@@ -533,7 +545,6 @@ static int hold_until_interrupted(struct hold *hold, struct lease *lease) {
 		default: break;
 		}
 	}
-	return 0;
 }
 
 /* A line "NAME TOKEN" for each lock, to be freed; NULL: out of memory. */
@@ -782,10 +793,11 @@ static int run(const struct arguments *arguments, const char *value, hold_task_f
 	};
 	int r;
 
-	r = signals_block(&hold.signals);
+	r = signals_block_for_lock(&hold.signals);
 	if (r)
 		return r;
 	if (arguments->listen && (r = leader_check_open(arguments, &hold.check))) {
+		(void)signals_flush_reports(&hold.signals, 0);
 		signals_unblock(&hold.signals);
 		return r;
 	}
@@ -796,6 +808,7 @@ static int run(const struct arguments *arguments, const char *value, hold_task_f
 	wait_notice_init(&hold.wait_notice, arguments);
 	r = hold.signal ? EXIT_SIGNALLED + hold.signal : run_with_signals(&hold);
 	leader_check_close(hold.check);
+	hold.signal = signals_flush_reports(&hold.signals, hold.signal);
 	if (hold.signal)
 		signals_die(hold.signal);
 	signals_unblock(&hold.signals);

@@ -26,6 +26,7 @@ enum {
 	KILL_REPEAT_MS = 20,     /* catches the processes that were created during the previous round */
 	KILL_LIMIT_MS = 5000,    /* a process that is left after this time is reported */
 	FAILED_REPEAT_MS = 1000, /* the interval of the rounds after that report */
+	MESSAGE_BYTES = 1024,
 };
 
 struct guard_shared {
@@ -40,6 +41,9 @@ struct guard_shared {
 	_Atomic struct guard_change change;
 	atomic_bool timed_out;
 	_Atomic enum guard_state state;
+	char survivors[MESSAGE_BYTES]; /* the message for GUARD_FAILED; set before `has_message` */
+
+	atomic_bool has_message; /* reset by the process that reports `survivors` */
 };
 
 /* ---- The watchdog ----------------------------------------------------------------------------------------------- */
@@ -53,20 +57,25 @@ struct watchdog {
 	struct process_start since;
 };
 
-static void report_survivors(const char *name, struct process_start since) {
-	char list[512], line[1024], shown[VISIBLE_GROWTH * sizeof line + 1];
-	size_t n;
+static void describe_survivors(const char *name, struct process_start since, char message[MESSAGE_BYTES]) {
+	char list[512];
 
 	descendants_describe(since, list, sizeof list);
-	(void)snprintf(
-		line, sizeof line,
-		"lockctl: cannot kill all processes of %.200s: %s; they run as another user or are blocked in the "
-		"kernel; stop them yourself, because the lock passes on when the lease expires",
-		name, *list ? list : "/proc does not show them");
-	visible_copy(line, shown);
-	n = strlen(shown);
-	shown[n] = '\n';
-	(void)!write(STDERR_FILENO, shown, n + 1);
+	(void)snprintf(message, MESSAGE_BYTES,
+		       "cannot kill all processes of %.200s: %s; they run as another user or are blocked in the "
+		       "kernel; stop them yourself, because the lock passes on when the lease expires",
+		       name, *list ? list : "/proc does not show them");
+}
+
+/* This can block, so the watchdog does it only as its last act, after lockctl has gone. */
+static void write_message(const char *message) {
+	char line[sizeof "lockctl: \n" + (size_t)VISIBLE_GROWTH * MESSAGE_BYTES] = "lockctl: ";
+	size_t n;
+
+	visible_copy(message, line + strlen(line));
+	n = strlen(line);
+	line[n] = '\n';
+	(void)!write(STDERR_FILENO, line, n + 1);
 }
 
 static bool is_orphaned(const struct watchdog *watchdog) {
@@ -150,7 +159,8 @@ static void kill_descendants(struct watchdog *watchdog) {
 		(void)descendants_signal(watchdog->since, SIGKILL);
 		await_signal(watchdog, shared->state == GUARD_FAILED ? FAILED_REPEAT_MS : KILL_REPEAT_MS);
 		if (shared->state == GUARD_WATCHING && clock_ms() >= limit_ms && reap(watchdog)) {
-			report_survivors(watchdog->name, watchdog->since);
+			describe_survivors(watchdog->name, watchdog->since, shared->survivors);
+			shared->has_message = true;
 			shared->state = GUARD_FAILED;
 			signal_lockctl(watchdog, SIGCHLD);
 		}
@@ -159,7 +169,7 @@ static void kill_descendants(struct watchdog *watchdog) {
 	}
 }
 
-/* Inherited descriptors would keep lockctl's sockets and pipes open. Standard error stays for report_survivors(). musl
+/* Inherited descriptors would keep lockctl's sockets and pipes open. Standard error stays for write_message(). musl
  * has no wrapper for close_range, and Linux before 5.9 and some seccomp filters reject the call. */
 static void close_descriptors(int error_fd) {
 	struct rlimit limit;
@@ -216,6 +226,8 @@ _Noreturn static void run_watchdog(struct guard_shared *shared, const struct gua
 	close_descriptors(command->error_fd);
 	watch(&watchdog);
 	kill_descendants(&watchdog);
+	if (is_orphaned(&watchdog) && atomic_exchange(&shared->has_message, false))
+		write_message(shared->survivors);
 	_exit(0);
 }
 
@@ -287,6 +299,8 @@ enum guard_state guard_poll(struct guard *guard) {
 	int r = waitid(P_PID, (id_t)guard->pid, &info, WEXITED | WSTOPPED | WNOHANG | WNOWAIT);
 	enum guard_state state = guard->shared->state;
 
+	if (atomic_exchange(&guard->shared->has_message, false))
+		report("%s", guard->shared->survivors);
 	/* A stopped watchdog would neither report the command's exit nor kill it. */
 	if (r == 0 && info.si_pid != 0 && info.si_code == CLD_STOPPED)
 		(void)kill(guard->pid, SIGCONT);
@@ -306,7 +320,10 @@ void guard_kill_orphans(struct guard *guard, const char *name) {
 			empty_rounds = 0;
 			(void)poll(NULL, 0, KILL_REPEAT_MS);
 		} else {
-			report_survivors(name, guard->shared->start);
+			char message[MESSAGE_BYTES];
+
+			describe_survivors(name, guard->shared->start, message);
+			report("%s", message);
 			return;
 		}
 	}

@@ -16,7 +16,7 @@
 enum guard_state {
 	GUARD_WATCHING, /* the command or one of its descendants may be running */
 	GUARD_DONE,     /* all of them have ended */
-	GUARD_FAILED,   /* some have survived SIGKILL, and the watchdog has reported them */
+	GUARD_FAILED,   /* some have survived SIGKILL, and guard_poll() has reported them */
 	GUARD_KILLED,   /* the watchdog itself was killed; see guard_kill_orphans() */
 };
 

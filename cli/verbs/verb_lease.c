@@ -6,6 +6,7 @@
 #include "cli/base/duration.h"
 #include "cli/base/escape.h"
 #include "cli/base/report.h"
+#include "cli/base/report_queue.h"
 #include "cli/base/signals.h"
 #include "cli/format/refusal.h"
 #include "cli/format/wait_notice.h"
@@ -196,9 +197,6 @@ static void print_release_command(const struct arguments *arguments, const char 
 		{"tls-cert", arguments->tls_cert}, {"tls-key", arguments->tls_key},     {"tls-crl", arguments->tls_crl},
 	};
 
-	report("lease acquire: %s: the request may still hold the lock, because the cluster has not confirmed its "
-	       "withdrawal; to release the lock, run:",
-	       name);
 	(void)fputs("  lockctl lease release", stderr);
 	if (*name != '-') {
 		(void)putc(' ', stderr);
@@ -280,17 +278,28 @@ int verb_lease_acquire(const struct arguments *arguments) {
 		(void)snprintf(random_id, sizeof random_id, "%016" PRIx64 "%016" PRIx64, bits[0], bits[1]);
 		attempt.request_id = random_id;
 	}
-	if ((r = signals_block(&attempt.signals)) || (r = open_polled(arguments, &attempt.client, &attempt.poll_fd)))
+	/* SIGPIPE stays blocked, so that the lease is released if the reader of the token has gone. */
+	r = signals_block_for_lock(&attempt.signals);
+	if (r)
 		return r;
-	/* If the reader of the token has gone, the write must fail, so that the lease is released. */
-	(void)signal(SIGPIPE, SIG_IGN);
+	r = open_polled(arguments, &attempt.client, &attempt.poll_fd);
+	if (r) {
+		(void)signals_flush_reports(&attempt.signals, 0);
+		return r;
+	}
 	status = acquire(arguments, &attempt);
 	r = status == LOCKD_OK && !attempt.signal ? deliver(arguments, &attempt) : give_up(arguments, &attempt, status);
 	/* lockd_close() would wait again for a cluster that has not confirmed the withdrawal. */
 	if (attempt.outstanding)
-		print_release_command(arguments, attempt.request_id);
+		report("lease acquire: %s: the request may still hold the lock, because the cluster has not confirmed "
+		       "its withdrawal; to release the lock, run:",
+		       arguments->operands[0]);
 	else
 		lockd_close(attempt.client);
+	/* The exit status must show that a token was delivered, even if a signal ends this wait. */
+	(void)signals_flush_reports(&attempt.signals, attempt.signal);
+	if (attempt.outstanding && report_queue_flush(0))
+		print_release_command(arguments, attempt.request_id);
 	if (attempt.signal)
 		signals_die(attempt.signal);
 	return r;
@@ -487,18 +496,21 @@ int verb_lease_run(const struct arguments *arguments) {
 		report("lease run: missing COMMAND; put it after --, or use 'lockctl lease renew' to renew the lease once");
 		return EXIT_USAGE;
 	}
-	r = signals_block(&signals);
+	r = signals_block_for_lock(&signals);
 	if (r)
 		return r;
 	keeper.call.wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (keeper.call.wake_fd < 0)
-		return report_resource_error("create a file descriptor to wait for the lease", errno);
-	r = connection_open(arguments, &keeper.client);
+		r = report_resource_error("create a file descriptor to wait for the lease", errno);
+	else
+		r = connection_open(arguments, &keeper.client);
 	if (r == 0) {
 		r = run_under_lease(arguments, &keeper, &last, &signals, &end_signal);
 		lockd_close(keeper.client);
 	}
-	(void)close(keeper.call.wake_fd);
+	if (keeper.call.wake_fd >= 0)
+		(void)close(keeper.call.wake_fd);
+	end_signal = signals_flush_reports(&signals, end_signal);
 	if (end_signal)
 		signals_die(end_signal);
 	signals_unblock(&signals);

@@ -1071,6 +1071,12 @@ therefore keeps its lock or queue position when the terminal closes.
 A stopped *lockctl* does not renew its lease, so a job that is stopped for longer than the TTL loses the lock and is
 killed. If only the command is stopped (*kill -STOP*), it keeps the lock.
 
+## Blocked or closed output
+
+A full pipe, a closed pipe or a terminal stopped by ^S does not delay signals, the release or the next campaign. *lockctl*
+keeps its last 256 messages until standard error accepts them. Before it exits, it waits until they are written, but at
+most one second if a signal has ended it or its command.
+
 ## Process group and terminal
 
 The command runs in its own process group. By default, signals go to the whole group, so they also reach a script's child

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """One node, and lockctl processes that run shell scripts under its locks. candidates.sh passes the arguments."""
 import contextlib
+import fcntl
 import os
 import signal
 import subprocess
@@ -34,16 +35,18 @@ def is_running(pid):
 
 
 class Lockctl:
-    """Runs lockctl in its own directory. `under` is a program that executes it."""
+    """Runs lockctl in its own directory. `under` is a program that executes it. The output goes to the files
+    `out` and `err`, unless a file descriptor is given."""
 
-    def __init__(self, *arguments, script=None, under=()):
+    def __init__(self, *arguments, script=None, under=(), stdout=None, stderr=None):
         self.directory = Path(tempfile.mkdtemp(dir=DIRECTORY))
         self.directory.chmod(0o777)
         (self.directory / "functions").write_text(FUNCTIONS)
         command = ["--", "sh", "-c", f". ./functions; {script}"] if script else []
         with (self.directory / "out").open("w") as out, (self.directory / "err").open("w") as err:
             self.process = subprocess.Popen([*under, LOCKCTL, *arguments, *command], cwd=self.directory,
-                                            stdin=subprocess.DEVNULL, stdout=out, stderr=err, start_new_session=True)
+                                            stdin=subprocess.DEVNULL, stdout=stdout or out, stderr=stderr or err,
+                                            start_new_session=True)
         _started.append(self)
 
     def lines(self, name):
@@ -73,6 +76,16 @@ class Lockctl:
         """A negative status is a signal."""
         actual = self.process.wait(PATIENCE)
         assert actual == status, f"status {actual} instead of {status}: {self.errors()}"
+
+
+@contextlib.contextmanager
+def full_pipe():
+    """Yields the two ends of a pipe that is filled with zeros."""
+    reader, writer = os.pipe()
+    os.write(writer, bytes(fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ)))
+    yield reader, writer
+    os.close(reader)
+    os.close(writer)
 
 
 def await_waiters(name, count):

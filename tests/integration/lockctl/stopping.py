@@ -4,7 +4,7 @@ import os
 import signal
 import subprocess
 
-from candidates import DAEMON, Lockctl, await_waiters, cluster, is_running, main
+from candidates import DAEMON, Lockctl, await_waiters, cluster, full_pipe, is_running, main
 from processes import eventually, frozen
 
 LONG = "--ttl=10m"  # the lock can pass on only by a release, and no deadline of --kill-after is near
@@ -125,6 +125,22 @@ def test_survivor_is_reported_and_keeps_the_lock():
     assert len(forever.lines("runs")) == 1
     os.kill(forever.pid_in("survivor"), signal.SIGKILL)
     forever.await_lines("runs", 2)
+
+
+def test_survivor_with_blocked_or_without_lockctl():
+    no_kill = ["setpriv", "--bounding-set=-kill", "--inh-caps=-kill"]
+    if not works(*no_kill, "setpriv", "--reuid=65534"):
+        return
+    script = "exec 2>&-; setpriv --reuid=65534 sh -c '. ./functions; note survivor; idle' & idle"
+    with full_pipe() as (_, writer):
+        blocked = Lockctl("lock", "unreported", script=script, under=no_kill, stderr=writer)
+        dead = Lockctl("lock", "orphaned", script=script, under=no_kill)
+        for holder in blocked, dead:
+            holder.await_lines("survivor")
+        cluster.lockctl("recall", "unreported")
+        dead.send(signal.SIGKILL)
+        dead.await_error("lockctl: cannot kill all processes of sh: ")
+        eventually(lambda: not cluster.is_held("unreported"), "the lease does not expire")
 
 
 def test_normal_exit_leaves_processes():
