@@ -596,8 +596,8 @@ static int take_stopping(struct parse *parse) {
 	arguments->stop_signal = signal ? stop_signal_parse(signal) : SIGTERM;
 	if (!arguments->stop_signal)
 		return usage(arguments->verb,
-			     "--signal '%s': expected the name or number of a signal that ends a program, such as TERM, "
-			     "INT or QUIT",
+			     "--signal '%s': expected TERM, INT, QUIT, HUP, USR1, USR2, WINCH, ABRT, KILL, or the number "
+			     "of a signal that does not suspend or resume a process",
 			     signal);
 	return 0;
 }
@@ -606,16 +606,19 @@ static int take_waiting(struct parse *parse) {
 	struct arguments *arguments = &parse->arguments;
 	const char *wait = parse->texts[OPTION_WAIT];
 	bool forever = arguments_given(arguments, OPTION_FOREVER), unlimited = wait && !strcmp(wait, "forever");
+	int r;
 
 	if (arguments_given(arguments, OPTION_TRY) && arguments_given(arguments, OPTION_WAIT))
 		return usage(arguments->verb, "--try and --wait cannot be combined");
+	if (!unlimited && (r = take_duration(parse, OPTION_WAIT, 0, INT_MAX, &arguments->wait_ms)))
+		return r;
 	if (forever && (arguments_given(arguments, OPTION_TRY) || (wait && !unlimited)))
 		return usage(arguments->verb, "--forever and %s cannot be combined: --forever waits without a limit",
 			     wait ? "--wait" : "--try");
 	if (arguments_given(arguments, OPTION_TRY))
 		arguments->wait_ms = LOCKD_TRY;
 	arguments->outlasts_outages = forever || (unlimited && !arguments_given(arguments, OPTION_TIMEOUT));
-	return unlimited ? 0 : take_duration(parse, OPTION_WAIT, 0, INT_MAX, &arguments->wait_ms);
+	return 0;
 }
 
 static int take_level(struct parse *parse) {

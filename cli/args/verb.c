@@ -277,7 +277,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "For a service, use --forever: after a recall, a loss or an outage, lockctl\n"
 			       "stops the command and campaigns again. It exits when the command ends by\n"
-			       "itself, or on a signal. The command must stay in the foreground.\n"
+			       "itself, or on SIGTERM, SIGINT or SIGQUIT. The command must not daemonize.\n"
 			       "\n"
 			       "Examples:\n"
 			       "  lockctl campaign db/primary 10.0.0.1:5432 --forever -- run-primary\n"

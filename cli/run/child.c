@@ -134,7 +134,7 @@ int child_start(struct child *child, const struct child_options *options, const 
 	if (!start.environment)
 		return report_resource_error("prepare the command's environment", ENOMEM);
 	*child = (struct child){.terminal = terminal_open(), .guard = guard};
-	if (has_foreground(child->terminal))
+	if (!options->in_background && has_foreground(child->terminal))
 		start.terminal = child->terminal;
 	r = spawn(child, &start);
 	free_environment(start.environment);

@@ -31,6 +31,7 @@ struct child_options {
 	const struct signals *signals;
 	int stop_signal;    /* is neither ignored nor blocked in the command; 0: none */
 	int64_t kill_at_ms; /* the watchdog's first deadline */
+	bool in_background; /* the command does not get the terminal at its start, so ^C reaches lockctl */
 };
 
 /* What the command finds in its environment. */

@@ -24,6 +24,7 @@ struct run {
 	int end_signal;     /* the first of SIGINT, SIGQUIT and SIGTERM that lockctl has received; 0: none */
 	int64_t kill_at_ms; /* when to kill all processes although the lease is valid; INT64_MAX: never */
 	bool is_killing;
+	bool main_has_ended;
 };
 
 static bool is_forever(const struct run *run) {
@@ -58,8 +59,9 @@ static void kill_late_command(struct run *run) {
 
 	kill_all(run);
 	if (is_reported)
-		report("%s: %s: %s has not stopped in time and is being killed; see --signal and --kill-after",
-		       lease->verb, lease->name, lease->command);
+		report("%s: %s: %s %s; see --signal and --kill-after", lease->verb, lease->name, lease->command,
+		       run->main_has_ended ? "has exited, and its remaining processes are being killed"
+					   : "has not stopped in time and is being killed");
 }
 
 /* Starts the period of --kill-after, unless it has started already. */
@@ -280,6 +282,7 @@ static int finish(struct run *run, enum child_event event, int detail) {
 	struct job *job = run->job;
 	int status = event == CHILD_EXITED ? detail : EXIT_SIGNALLED + detail;
 
+	run->main_has_ended = true;
 	leader_check_withdraw(run->lease->check);
 	/* The watchdog can time out under a valid lease if lockctl's main thread was blocked. */
 	job->interrupted = run->lease->ladder.stopping || (is_forever(run) && guard_has_timed_out(&job->guard));
@@ -334,6 +337,7 @@ int job_run(struct job *job, const struct child_lock *lock) {
 		.signals = job->signals,
 		.stop_signal = arguments_given(arguments, OPTION_SIGNAL) ? arguments->stop_signal : 0,
 		.kill_at_ms = lease_end_ms(job->lease) + WATCHDOG_MS,
+		.in_background = arguments_given(arguments, OPTION_FOREVER),
 	};
 	struct run run = {.job = job, .lease = job->lease, .kill_at_ms = INT64_MAX};
 	int r;

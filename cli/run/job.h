@@ -16,7 +16,8 @@
  *
  * While the command is in the foreground, terminal signals reach only its group. If one kills (INT, QUIT, HUP) or stops
  * the command, lockctl sends it to the job too. A command stopped by TTIN or TTOU is given the terminal if the job has
- * it; otherwise the job stops until the shell's `fg`. A command stopped by another process keeps the lock.
+ * it; otherwise the job stops until the shell's `fg`. A command stopped by another process keeps the lock. With
+ * --forever, the command starts in the background, because lockctl must see ^C to limit the stop.
  *
  * Signals go to the command's group, or with --kill-mode mixed to its main process. --signal replaces TERM. After the
  * main process has ended, its descendants are killed if the lock was lost or recalled, if INT, QUIT or TERM was

@@ -735,8 +735,9 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 
 *--signal* _SIGNAL_
 	The signal to send in place of SIGTERM, both when *lockctl* stops the command and when it forwards SIGTERM.
-	_SIGNAL_ is a name such as _INT_ or _SIGQUIT_, or a number. The command starts with this signal neither ignored
-	nor blocked. Requires a command.
+	_SIGNAL_ is _TERM_, _INT_, _QUIT_, _HUP_, _USR1_, _USR2_, _WINCH_, _ABRT_ or _KILL_, with or without _SIG_, or
+	the number of any signal that does not suspend or resume a process. The command starts with this signal neither
+	ignored nor blocked. Requires a command.
 
 *--delay* _DURATION_
 	The lock-delay: if the session expires, the lock stays unavailable for this long. Use it for resources that
@@ -764,16 +765,16 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	status. If that status is 0 but processes remain, the command has daemonized, and the exit status is 70.
 
 	SIGTERM, SIGINT and SIGQUIT are forwarded to the command, which then has *--kill-after* to exit, and *lockctl*
-	ends with it. SIGHUP is only forwarded, so that the command can reload. Any of the four ends a standby. So does
-	a permanent error, such as a denied permission or a certificate that the nodes reject. Other TLS errors count as
-	an outage.
+	ends with it. If the command has to be killed, a shell reports status 137. SIGHUP is only forwarded, so that the
+	command can reload. Any of the four ends a standby. So does a permanent error, such as a denied permission or a
+	certificate that the nodes reject. Other TLS errors count as an outage.
 
 	*lockctl* reports on standard error why it waits and when it starts the command, unless *--quiet* is given.
 	Without a command, it prints a line each time it is elected.
 
 *--listen* _HOST:PORT_
 	Answer HTTP requests on this address with status 200 while this candidate leads, and otherwise with 503; see
-	*THE HTTP CHECK*. Use _\*:PORT_ for all addresses of the host.
+	*THE HTTP CHECK*. Use _\*:PORT_ for all addresses of the host, and _[::1]:PORT_ for an IPv6 address.
 
 ## Options for lock only
 
@@ -1083,7 +1084,8 @@ The command runs in its own process group. By default, signals go to the whole g
 processes.
 
 If standard input and output are a terminal and *lockctl* is in the foreground, the command's group becomes the
-foreground group. In a pipeline, this happens only when the command reads from the terminal or changes its settings.
+foreground group. In a pipeline and with *--forever*, this happens only when the command reads from the terminal or
+changes its settings. From then on, ^C reaches only the command and does not start *--kill-after*.
 
 As process 1 of a container, *lockctl* reaps orphaned processes.
 
@@ -1128,7 +1130,8 @@ null. During an outage it can be out of date.
 time has reacted before the next leader starts. This does not hold after *break --now* or *session end --now*. Pollers
 must treat a refused connection or a timeout like 503, because *lockctl* may have been killed or frozen.
 
-Status 200 does not mean that the command is ready to serve. The check has neither TLS nor authentication.
+Status 200 does not mean that the command is ready to serve. The check has neither TLS nor authentication. It answers
+one request per connection. If 64 connections are open, a new one replaces the oldest.
 
 # CERTIFICATES
 

@@ -37,7 +37,7 @@ done
 	python3 -Bc 'import lockd; lockd.Client().lead("elected", lambda guard: guard.wait_stop(), ttl=3)'
 
 has_event() { "$lockctl" lock other -- true && [ -s watch ]; }
-has_waiters() { "$lockctl" show held --json | jq -e '.waiting == 2'; }
+has_waiters() { "$lockctl" show held --json | jq -e '.waiting == 3'; }
 eventually has_event || fail "the watch does not start"
 eventually test -s observe || fail "the observation does not start"
 eventually grep -q held top || fail "top shows no lock: $(cat -v top)"
@@ -46,12 +46,13 @@ for stream in "${streams[@]}"; do
 done
 start lock "$lockctl" lock held --ttl 3s --timeout 5s -- true
 start lock_with_wait "$lockctl" lock held --ttl 3s --wait 1h -- true
+start campaign "$lockctl" campaign held bob --ttl 3s --forever -- true
 eventually has_waiters || fail "bob does not wait for the lock"
 
 expect_exit 0 "$lockctl" cert revoke user:bob
 kill -HUP "${node_pid[1]}"
 cause='rejected our certificate, which has been revoked'
-for name in watch observe top lock lock_with_wait; do
+for name in watch observe top lock lock_with_wait campaign; do
 	wait "${pid[$name]}"
 	status=$?
 	[ $status -eq 69 ] || fail "$name exits with status $status: $(cat -v "$name")"

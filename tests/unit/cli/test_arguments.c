@@ -84,8 +84,11 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 		{"lock a --kill-mode mixed", "lockctl: lock: --kill-mode needs a COMMAND; try 'lockctl lock --help'\n"},
 		{"lock a --signal INT", "lockctl: lock: --signal needs a COMMAND; try 'lockctl lock --help'\n"},
 		{"lock a --signal STOP -- true",
-		 "lockctl: lock: --signal 'STOP': expected the name or number of a signal that ends a program, such as "
-		 "TERM, INT or QUIT; try 'lockctl lock --help'\n"},
+		 "lockctl: lock: --signal 'STOP': expected TERM, INT, QUIT, HUP, USR1, USR2, WINCH, ABRT, KILL, or the "
+		 "number of a signal that does not suspend or resume a process; try 'lockctl lock --help'\n"},
+		{"campaign a b --forever --wait soon",
+		 "lockctl: campaign: --wait 'soon': invalid duration; expected numbers with units in the order "
+		 "d, h, m, s, ms (default: s), such as 10s, 500ms or 1h30m, or 'forever'; try 'lockctl campaign --help'\n"},
 		{"lock a --try --wait 1s",
 		 "lockctl: lock: --try and --wait cannot be combined; try 'lockctl lock --help'\n"},
 		{"lock a --kill-after 1s", "lockctl: lock: --kill-after needs a COMMAND; try 'lockctl lock --help'\n"},
