@@ -92,10 +92,12 @@ def test_signal_ends_the_wait_for_the_last_message():
 
 def test_backlog_keeps_its_order_and_its_end():
     with full_pipe() as (reader, writer):
-        candidate = Lockctl("campaign", "backlog", "a", LONG, "--forever", "--max-hold=1ms", stderr=writer,
-                            script="note runs; [ $(wc -l <runs) -lt 140 ] || note done; idle",
-                            under=["env", "--ignore-signal=TERM"])
-        candidate.await_lines("done")
+        candidate = Lockctl("campaign", "backlog", "a", LONG, "--forever", "--max-hold=1ms", "--kill-after=20ms",
+                            stderr=writer, script="idle")
+        # Each term has two messages, and lockctl keeps 256.
+        first = int(eventually(lambda: cluster.show("backlog").get("token"), "no term begins"))
+        for terms in range(20, 141, 20):
+            eventually(lambda n=terms: int(cluster.show("backlog").get("token") or 0) > first + n, "the terms end")
         lines = read_until(reader, "dropped")
         assert "elected" in lines[0] and "messages dropped" in lines[1], lines
         tokens = [int(line.split("token ")[1].split(":")[0]) for line in lines[:-1] if "elected" in line]
