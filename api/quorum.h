@@ -30,9 +30,9 @@ enum { QUORUM_VOTER = 1, QUORUM_OUTGOING = 2, QUORUM_LOST = 8 };
 struct quorum_member {
 	uint32_t node;
 	uint8_t roles;
-	uint8_t condition;     /* enum quorum_condition */
-	uint16_t unheard;      /* bit i: this member does not hear member i */
-	uint32_t confirmed_ms; /* age of the oldest evidence for `condition`; UINT32_MAX: none */
+	uint8_t condition;      /* enum quorum_condition */
+	uint16_t unheard;       /* bit i: this member does not hear member i */
+	uint32_t confirmed_ms;  /* age of the oldest evidence for `condition`; UINT32_MAX: none */
 	uint32_t slow_write_ms; /* the time for a write if its disk is slow, which does not exclude it; otherwise 0 */
 };
 
