@@ -355,7 +355,8 @@ static void test_verb_lock__stopped_it_does_not_let_the_command_outlive_the_leas
 	process_start(&process, "lock deploy --ttl 3s -- sh -c 'echo $$; sleep 60; true'");
 	ready = process_read_line(&process);
 	kill(process.pid, SIGSTOP);
-	await_state((int)strtol(ready, NULL, 10), 'Z');
+	while (kill((pid_t)strtol(ready, NULL, 10), 0) == 0) /* until the watchdog has killed and reaped the command */
+		usleep(1000);
 	free(ready);
 	kill(process.pid, SIGCONT);
 	process_wait(&process);
