@@ -179,6 +179,9 @@ func (r request) ends(err error) bool {
 	if !errors.As(err, &e) || e.Status == "" {
 		return false
 	}
+	if e.HTTPStatus == http.StatusForbidden && e.Status == "MISUSE" { // this gateway is read-only, for example
+		return false
+	}
 	if r.isFinal != nil {
 		return r.isFinal(e)
 	}

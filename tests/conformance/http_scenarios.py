@@ -92,6 +92,16 @@ def wrong_servers(run):
 
 
 @scenario("requests", OVER_HTTP)
+def read_only_gateway(run):
+    with run.cluster.read_only_gateway() as url:
+        complete(run.lock(urls=[url]), "error")
+        holders = run.lock(LONG_TTL_MS, urls=[url, *run.cluster.urls])
+        expect(holders, "started")
+        finish(holders)
+        complete(holders, "ok")
+
+
+@scenario("requests", OVER_HTTP)
 def stalled_burst(run):
     """A burst opens connections no faster than its window admits requests."""
     stays = [0.25, 0.25, 0.5, 1, 2]  # of the first windows

@@ -51,6 +51,16 @@ class ClusterWithGateways(Cluster):
             finally:
                 gateway.kill()
 
+    @contextlib.contextmanager
+    def read_only_gateway(self):
+        """Yields the URL of another gateway, which has lockd-web's default settings."""
+        port = self._spare_ports[0]
+        gateway = Server([self._gateway_command[0], f"--listen=127.0.0.1:{port}"], port, self._directory / "read.log")
+        try:
+            yield f"http://127.0.0.1:{port}"
+        finally:
+            gateway.kill()
+
     def resolver_wrapper(self):
         """Returns the prefix of a command for which SHARED_NAME resolves, or None if the system forbids that."""
         hosts = self._directory / "hosts"

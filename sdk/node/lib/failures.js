@@ -10,6 +10,12 @@ const MAX_BACKOFF_MS = 1000;
 const isClientError = ({httpStatus = 500}) => httpStatus < 500 && httpStatus !== 408 && httpStatus !== 429;
 
 /**
+ * Whether the gateway itself has refused the request, for example because it is read-only.
+ * @param {LockdError} error
+ */
+const isGatewayRefusal = ({httpStatus, status}) => httpStatus === 403 && status === 'MISUSE';
+
+/**
  * Whether the error shows a wrong URL, certificate or agent, as opposed to an outage.
  * @param {any} error
  */
@@ -45,7 +51,7 @@ class Failures {
     const {cluster, request, misconfigured} = this;
     const {targets} = cluster;
     const {gateway, address} = target;
-    const isFinal = error instanceof LockdError && error.status !== undefined &&
+    const isFinal = error instanceof LockdError && error.status !== undefined && !isGatewayRefusal(error) &&
       (request.isFinal ?? isClientError)(error);
     const operation = `${request.path} of ${JSON.stringify(request.fields.name)}`;
     const failure = because(isFinal || isMisconfiguration(error) ? 'REFUSED' : 'UNAVAILABLE',

@@ -15,11 +15,12 @@ import javax.net.ssl.SSLException;
  * @param code the HTTP status, or 0 without a response from lockd-web
  * @param body the response's JSON object, which is empty after a failure
  * @param error null after a success
- * @param misconfigured whether the error shows a wrong URL or certificate, as opposed to an outage
+ * @param misconfigured whether the error shows a wrong URL, certificate or gateway setting, as opposed to an outage
  */
 record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, boolean misconfigured) {
     static final int OK = 200;
     static final int QUEUED = 202;
+    static final int FORBIDDEN = 403;
     static final int CONFLICT = 409;
 
     /** Decodes a response. A body that is not lockd-web's is never quoted, because a proxy may echo credentials. */
@@ -35,8 +36,9 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, boolea
             return new Reply(sentMs, code, body, null, false);
         }
         if (body != null && body.get("error") instanceof Map<?, ?> error && error.get("status") instanceof String s) {
+            boolean refusedByGateway = code == FORBIDDEN && s.equals("MISUSE"); // it is read-only, for example
             return new Reply(sentMs, code, Map.of(),
-                    new LockdException(s, target + ": " + Json.text(error, "message"), null), false);
+                    new LockdException(s, target + ": " + Json.text(error, "message"), null), refusedByGateway);
         }
         return failure(code < 500 ? "PROTOCOL" : "UNREACHABLE", target + ": unexpected response with HTTP status "
                 + code + "; check that this URL leads to lockd-web", null, !successful && isClientError(code));

@@ -69,7 +69,7 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
         if (kind == Kind.RENEW) {
             return reply.code() == Reply.CONFLICT;
         }
-        return reply.code() != 0 && Reply.isClientError(reply.code())
+        return reply.code() != 0 && !reply.misconfigured() && Reply.isClientError(reply.code())
                 || kind == Kind.CHANGE && reply.error().status().equals("TOO_OLD");
     }
 
