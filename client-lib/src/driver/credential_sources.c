@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds the paths of a client's TLS files. The gateways compile this file too, to check the files that the library
+ * will use. */
+#include "client-lib/src/driver/credentials.h"
+
+#include "api/settings.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <lockd/lockd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define SYSTEM_FILE "/etc/lockd/lockctl.conf"
+
+enum { SETTINGS_BYTES_MAX = 64 << 10 };
+
+/* The file names that one source specifies. NULL: not specified. */
+struct named {
+	const char *ca, *certificate, *key, *crl;
+	const char *by;     /* the source, for messages */
+	const char *folder; /* base of relative paths; NULL: the working directory */
+};
+
+/* ---- Sources of the settings ------------------------------------------------------------------------------------ */
+
+static void find_fault(struct lockd__credentials *credentials, const char *where, const char *what) {
+	const int part = (int)(sizeof credentials->fault - sizeof ": ") / 2; /* A long path must not hide the reason. */
+
+	if (!credentials->fault[0])
+		(void)snprintf(credentials->fault, sizeof credentials->fault, "%.*s%s%.*s", part, where,
+			       *where ? ": " : "", part, what);
+}
+
+/* Makes the path absolute, because the program may change its working directory later. */
+static int take_path(char **ret, const char *folder, const char *path) {
+	char present[PATH_MAX] = "";
+	const char *first = folder && *path != '/' ? folder : path;
+
+	if (*first != '/' && !getcwd(present, sizeof present))
+		return -errno;
+	if (asprintf(ret, "%s%s%s%s%s", present, *present ? "/" : "", first, first == path ? "" : "/",
+		     first == path ? "" : path) >= 0)
+		return 0;
+	*ret = NULL;
+	return -ENOMEM;
+}
+
+static const char *unless_empty(const char *text) {
+	return text && *text ? text : NULL;
+}
+
+static bool is_complete(const struct lockd__credentials *credentials) {
+	return credentials->ca && credentials->certificate;
+}
+
+static int take_crl(struct lockd__credentials *credentials, const struct named *named) {
+	if (credentials->crl || credentials->crl_off || !named->crl)
+		return 0;
+	credentials->crl_off = strcmp(named->crl, "off") == 0;
+	return credentials->crl_off ? 0 : take_path(&credentials->crl, named->folder, named->crl);
+}
+
+static int take(struct lockd__credentials *credentials, const struct named *named) {
+	int r = take_crl(credentials, named);
+
+	if (r < 0)
+		return r;
+	if (!credentials->ca && named->ca && strcmp(named->ca, "off") == 0)
+		credentials->off = true;
+	else if (!credentials->ca && named->ca)
+		r = take_path(&credentials->ca, named->folder, named->ca);
+	if (r < 0 || credentials->off || credentials->certificate || (!named->certificate && !named->key))
+		return r;
+	if (!named->certificate || !named->key) {
+		find_fault(credentials, named->by,
+			   named->key ? "a private key (tls-key) is set without its certificate; set tls-cert"
+				      : "a certificate (tls-cert) is set without its private key; set tls-key");
+		return 0;
+	}
+	r = take_path(&credentials->certificate, named->folder, named->certificate);
+	return r < 0 ? r : take_path(&credentials->key, named->folder, named->key);
+}
+
+/* ---- lockctl.conf ----------------------------------------------------------------------------------------------- */
+
+static void read_settings(struct lockd__credentials *credentials, const char *path, struct settings *settings,
+			  struct named *ret) {
+	struct settings_pair pair;
+	char where[PATH_MAX + 16];
+	int r;
+
+	settings->wraps = true;
+	while ((r = settings_next(settings, &pair)) > 0) {
+		if (strcmp(pair.key, "tls-ca") == 0)
+			ret->ca = unless_empty(pair.value);
+		else if (strcmp(pair.key, "tls-cert") == 0)
+			ret->certificate = unless_empty(pair.value);
+		else if (strcmp(pair.key, "tls-key") == 0)
+			ret->key = unless_empty(pair.value);
+		else if (strcmp(pair.key, "tls-crl") == 0)
+			ret->crl = unless_empty(pair.value);
+	}
+	if (r == 0)
+		return;
+	(void)snprintf(where, sizeof where, "%s:%u", path, settings->line);
+	find_fault(credentials, where, settings->fault);
+}
+
+/* Returns the number of bytes read, or 0 if the file is empty or unreadable. */
+static size_t read_file(const char *path, char *text) {
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+	ssize_t n = fd < 0 ? 0 : read(fd, text, SETTINGS_BYTES_MAX);
+
+	if (fd >= 0)
+		(void)close(fd);
+	return n > 0 ? (size_t)n : 0;
+}
+
+/* A file without relevant TLS settings is ignored, even if it has syntax errors. lockctl reports those. */
+static int take_file(struct lockd__credentials *credentials, const char *path) {
+	char *text = malloc(SETTINGS_BYTES_MAX + 1), folder[PATH_MAX];
+	struct named named = {.by = path, .folder = folder};
+	const char *wanted = is_complete(credentials) ? "tls-crl" : "tls-";
+	struct settings settings;
+	size_t n;
+	int r = 0;
+
+	if (!text)
+		return -ENOMEM;
+	n = read_file(path, text);
+	if (memmem(text, n, wanted, strlen(wanted))) {
+		(void)snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(path, '/') - path), path);
+		settings_init(&settings, text, n);
+		read_settings(credentials, path, &settings, &named);
+		r = take(credentials, &named);
+	}
+	free(text);
+	return r;
+}
+
+static int take_files(struct lockd__credentials *credentials) {
+	const char *config = unless_empty(secure_getenv("XDG_CONFIG_HOME")),
+		   *home = unless_empty(secure_getenv("HOME"));
+	char path[PATH_MAX];
+	int n = 0, r = 0;
+
+	if (config || home)
+		n = snprintf(path, sizeof path, "%s%s/lockd/lockctl.conf", config ? config : home,
+			     config ? "" : "/.config");
+	if (n > 0 && n < (int)sizeof path)
+		r = take_file(credentials, path);
+	return r < 0 || credentials->off ? r : take_file(credentials, SYSTEM_FILE);
+}
+
+/* ---- Initialisation --------------------------------------------------------------------------------------------- */
+
+int lockd__credentials_init(struct lockd__credentials *credentials, const struct lockd_access *access) {
+	struct named program = {.by = ""}, environment = {.ca = unless_empty(secure_getenv("LOCKD_TLS_CA")),
+							  .certificate = unless_empty(secure_getenv("LOCKD_TLS_CERT")),
+							  .key = unless_empty(secure_getenv("LOCKD_TLS_KEY")),
+							  .crl = unless_empty(secure_getenv("LOCKD_TLS_CRL")),
+							  .by = "the environment"};
+	int r;
+
+	if (access) {
+		program.ca = access->tls_ca;
+		program.certificate = access->tls_cert;
+		program.key = access->tls_key;
+		if (access->size >= offsetof(struct lockd_access, tls_crl) + sizeof access->tls_crl)
+			program.crl = access->tls_crl;
+	}
+	r = take(credentials, &program);
+	if (r == 0 && !credentials->off)
+		r = take(credentials, &environment);
+	if (r == 0 && !credentials->off)
+		r = take_files(credentials);
+	if (r < 0) {
+		free(credentials->ca);
+		free(credentials->certificate);
+		free(credentials->key);
+		free(credentials->crl);
+		return -ENOMEM;
+	}
+	if (credentials->ca && !credentials->certificate)
+		find_fault(credentials, "",
+			   "a CA (tls-ca) is set without a client certificate; set tls-cert and tls-key");
+	if (credentials->certificate && !credentials->ca)
+		find_fault(credentials, "",
+			   "a client certificate (tls-cert) is set without a CA to verify the nodes; set tls-ca");
+	if (credentials->crl && !credentials->ca)
+		find_fault(credentials, "", "a CRL (tls-crl) is set without a CA; set tls-ca, tls-cert and tls-key");
+	return 0;
+}
