@@ -1,15 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tls_expiry.h"
 
-enum { HOUR_S = 60 * 60, DAY_S = 24 * HOUR_S, WARN_AHEAD_S = 14 * DAY_S };
-
-/* The moment of expiry gets a warning of its own. */
-static bool take_warning(struct tls_warning *warning, int64_t end, int64_t now) {
-	if (end >= now + WARN_AHEAD_S || (warning->end == end && now < warning->due))
-		return false;
-	*warning = (struct tls_warning){.end = end, .due = now < end && end < now + DAY_S ? end : now + DAY_S};
-	return true;
-}
+enum { HOUR_S = 60 * 60 };
 
 static void warn(const char *key, const char *file, int64_t left, const char *remedy) {
 	if (left > 0)
@@ -21,16 +13,16 @@ static void warn(const char *key, const char *file, int64_t left, const char *re
 
 void tls_expiry_warn(struct tls_expiry *expiry, const struct config *config, const struct tls_validity *validity,
 		     int64_t now) {
-	if (take_warning(&expiry->certificate, validity->end, now))
+	if (tls_warning_take(&expiry->certificate, validity->end, now))
 		warn("tls-cert", config->tls_cert, validity->end - now,
 		     "renew the certificate or the CA in its chain, or peers and clients will refuse this node");
-	if (take_warning(&expiry->ca, validity->ca_end, now))
+	if (tls_warning_take(&expiry->ca, validity->ca_end, now))
 		warn("tls-ca", config->tls_ca, validity->ca_end - now, "renew the CA, or remove it if it is unused");
-	if (take_warning(&expiry->crl, validity->crl_end, now))
+	if (tls_warning_take(&expiry->crl, validity->crl_end, now))
 		warn("tls-crl", config->tls_crl, validity->crl_end - now, "install a current CRL");
 	if (!validity->revoked)
 		expiry->revocation = (struct tls_warning){0};
-	else if (take_warning(&expiry->revocation, 0, now))
+	else if (tls_warning_take(&expiry->revocation, 0, now))
 		log_warning("tls-cert or a CA in its chain has been revoked; issue a new certificate: tls-cert=%s",
 			    config->tls_cert);
 }

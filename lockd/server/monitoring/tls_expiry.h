@@ -4,13 +4,11 @@
 #define LOCKD_SERVER_TLS_EXPIRY_H
 
 #include "lockd/server/config/config.h"
+#include "tls/expiry_warning.h"
 
 /* The last warning about each file. Starts zeroed. */
 struct tls_expiry {
-	struct tls_warning {
-		int64_t end; /* the expiry that it was about */
-		int64_t due; /* when it is repeated */
-	} certificate, ca, crl, revocation;
+	struct tls_warning certificate, ca, crl, revocation;
 };
 
 /* Call regularly. Each warning is repeated daily. `now` is in seconds since the Unix epoch. */
