@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Alert rules for Prometheus. These rules and the dashboard expect all nodes of a cluster in one job named lockd.
+# Alert rules for Prometheus. These rules and the dashboard expect all nodes of a cluster in one job named lockd,
+# and the gateways in a job named lockd-gateway. The rules about TLS files apply to both.
 groups:
   - name: lockd
     rules:
@@ -161,25 +162,27 @@ groups:
           description: Their locks were released. Run lockctl history NAME to see the previous holders of a lock.
 
       - alert: LockdCertificateExpiresSoon
-        expr: lockd_tls_expiry_timestamp_seconds{file!="tls-crl"} - time() < 14 * 86400 > 0
+        expr: lockd_tls_expiry_timestamp_seconds{file!~".*-crl"} - time() < 14 * 86400 > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.file }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: Renew the certificate, or the CA that expires first, and copy it to the node.
+          summary: >-
+            {{ $labels.file }}{{ with $labels.user }} ({{ . }}){{ end }} of {{ $labels.instance }}
+            expires in {{ $value | humanizeDuration }}
+          description: Renew the certificate, or the CA that expires first, and install it.
 
       - alert: LockdCertificateExpired
-        expr: lockd_tls_expiry_timestamp_seconds{file!="tls-crl"} <= time()
+        expr: lockd_tls_expiry_timestamp_seconds{file!~".*-crl"} <= time()
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.file }} of {{ $labels.instance }} has expired"
+          summary: "{{ $labels.file }}{{ with $labels.user }} ({{ . }}){{ end }} of {{ $labels.instance }} has expired"
           description: New TLS connections fail. Renew the certificate, or remove the expired CA if it is unused.
 
       - alert: LockdCrlOutdated
-        expr: lockd_tls_expiry_timestamp_seconds{file="tls-crl"} <= time()
+        expr: lockd_tls_expiry_timestamp_seconds{file=~".*-crl"} <= time()
         labels: {severity: warning}
         annotations:
           summary: "The CRL of {{ $labels.instance }} is outdated"
-          description: The node may accept certificates that were revoked recently. Copy a current CRL to it.
+          description: It may accept certificates that were revoked recently. Copy a current CRL to it.
 
       - alert: LockdTlsReloadFailed
         expr: lockd_tls_reload_failed == 1
@@ -187,4 +190,57 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} rejects its changed TLS files"
-          description: Renewals and revocations do not take effect. The node's log gives the reason.
+          description: Renewals and revocations do not take effect. Its log gives the reason.
+
+  - name: lockd-gateway
+    rules:
+      - alert: LockdGatewayDown
+        expr: up{job="lockd-gateway"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The gateway {{ $labels.instance }} does not respond"
+
+      - alert: LockdGatewayCutOff
+        expr: lockd_gateway_cluster_reachable == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The gateway {{ $labels.instance }} cannot reach the cluster"
+          description: Its log gives the reason.
+
+      - alert: LockdGatewayNearLimit
+        expr: lockd_gateway_limit_used / lockd_gateway_limit_max > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit on {{ $labels.limit }}"
+
+      - alert: LockdGatewayLimitReached
+        expr: increase(lockd_gateway_limit_reached_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has reached its limit on {{ $labels.limit }}"
+          description: Its log gives the effect and the remedy.
+
+      # Some Redis libraries hide REFUSED from the program.
+      - alert: LockdGatewayRequestsFail
+        expr: >-
+          sum by (job, instance) (
+            rate(lockd_gateway_requests_total{code=~"5..|CLUSTERDOWN|UNCERTAIN|TRYAGAIN|REFUSED|OOM"}[5m]))
+          / sum by (job, instance) (rate(lockd_gateway_requests_total[5m])) > 0.05
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.instance }} fail or are refused"
+
+      # These requests never wait for a lock.
+      - alert: LockdGatewaySlow
+        expr: >-
+          histogram_quantile(0.99, sum by (job, instance, le) (
+            rate(lockd_gateway_request_seconds_bucket{request=~"/v1/(lease/)?(renew|release)|set|eval|evalsha"}[5m])))
+          > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 1% of the lock requests to {{ $labels.instance }} take over 500 ms"

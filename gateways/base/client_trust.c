@@ -55,7 +55,6 @@ static bool is_from_known_ca(const struct client_trust *trust, gnutls_x509_crl_t
 /* A CRL can only deny access, so it is applied even if it is outdated or its issuer is unknown. */
 static bool read_crls(struct client_trust *trust, const char *path) {
 	gnutls_datum_t text;
-	bool known = false;
 	int r;
 
 	if (!load_file(path, &text))
@@ -67,16 +66,10 @@ static bool read_crls(struct client_trust *trust, const char *path) {
 		report("cannot load %s: expected certificate revocation lists in PEM format", path);
 		return false;
 	}
-	for (unsigned i = 0; i < trust->n_crls; i++)
-		known = known || is_from_known_ca(trust, trust->crls[i]);
-	if (!known)
-		gateway_log(LOG_LEVEL_WARNING,
-			    "no revocation list in %s was issued by a CA in --%s-ca; check that it is the right file",
-			    path, program.tls_prefix);
 	return true;
 }
 
-int client_trust_read(const char *ca_path, const char *crl_path, struct client_trust **ret) {
+static int load(const char *ca_path, const char *crl_path, struct client_trust **ret) {
 	struct client_trust *trust = calloc(1, sizeof *trust);
 
 	if (!trust || gnutls_x509_trust_list_init(&trust->list, 0) < 0) {
@@ -89,6 +82,21 @@ int client_trust_read(const char *ca_path, const char *crl_path, struct client_t
 		return EXIT_USAGE;
 	}
 	*ret = trust;
+	return 0;
+}
+
+int client_trust_read(const char *ca_path, const char *crl_path, struct client_trust **ret) {
+	int r = load(ca_path, crl_path, ret);
+	bool known = false;
+
+	if (r || !crl_path)
+		return r;
+	for (unsigned i = 0; i < (*ret)->n_crls; i++)
+		known = known || is_from_known_ca(*ret, (*ret)->crls[i]);
+	if (!known)
+		gateway_log(LOG_LEVEL_WARNING,
+			    "no revocation list in %s was issued by a CA in --%s-ca; check that it is the right file",
+			    crl_path, program.tls_prefix);
 	return 0;
 }
 
@@ -133,4 +141,26 @@ enum client_verdict client_trust_verify(const struct client_trust *trust, const 
 		gnutls_x509_crt_deinit(certificates[i]);
 	}
 	return verdict;
+}
+
+bool client_trust_file_is_revoked(const char *path, const char *ca_path, const char *crl_path) {
+	struct client_trust *trust = NULL;
+	gnutls_x509_crt_t *chain;
+	gnutls_datum_t text;
+	bool revoked = false;
+	unsigned n;
+
+	if (!load_file(path, &text))
+		return false;
+	if (load(ca_path, crl_path, &trust) == 0 &&
+	    gnutls_x509_crt_list_import2(&chain, &n, &text, GNUTLS_X509_FMT_PEM, 0) >= 0) {
+		for (unsigned i = 0; i < n; i++) {
+			revoked = revoked || is_revoked(trust, chain[i]);
+			gnutls_x509_crt_deinit(chain[i]);
+		}
+		gnutls_free(chain);
+	}
+	client_trust_free(trust);
+	gnutls_free(text.data);
+	return revoked;
 }

@@ -5,6 +5,7 @@
 #define GATEWAYS_BASE_CLIENT_TRUST_H
 
 #include <gnutls/gnutls.h>
+#include <stdbool.h>
 
 struct client_trust;
 
@@ -21,5 +22,7 @@ enum client_verdict {
 
 /* `chain` contains DER certificates, beginning with the client's own. */
 enum client_verdict client_trust_verify(const struct client_trust *trust, const gnutls_datum_t *chain, unsigned n);
+/* Returns whether the CRLs revoke a certificate in the PEM file `path`, or a CA above it. */
+bool client_trust_file_is_revoked(const char *path, const char *ca_path, const char *crl_path);
 
 #endif

@@ -61,20 +61,27 @@ static int listen_on_all(const struct addrinfo *wildcards) {
 	return four && (r == -EAFNOSUPPORT || r == -EADDRNOTAVAIL) ? listen_on(four, false) : r;
 }
 
-int listen_socket_open(const char *address, int *ret_fd) {
-	struct addrinfo hints = {.ai_flags = AI_PASSIVE | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM}, *found;
+int listen_socket_check(const char *option, const char *address) {
 	char host[NI_MAXHOST], hint[IPV6_HINT_BYTES];
+	const char *port;
+
+	if (listen_socket_split(address, host, &port))
+		return 0;
+	report("--%s %s: expected HOST:PORT with a port from 0 to 65535%s", option, address, ipv6_hint(address, hint));
+	return EXIT_USAGE;
+}
+
+int listen_socket_open(const char *option, const char *address, int *ret_fd) {
+	struct addrinfo hints = {.ai_flags = AI_PASSIVE | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM}, *found;
+	char host[NI_MAXHOST];
 	const char *port;
 	int r;
 
-	if (!listen_socket_split(address, host, &port)) {
-		report("--listen %s: expected HOST:PORT with a port from 0 to 65535%s", address,
-		       ipv6_hint(address, hint));
-		return EXIT_USAGE;
-	}
+	if (!listen_socket_split(address, host, &port))
+		return listen_socket_check(option, address);
 	r = getaddrinfo(strcmp(host, "*") ? host : NULL, port, &hints, &found);
 	if (r != 0) {
-		report("--listen %s: %s", address, gai_strerror(r));
+		report("--%s %s: %s", option, address, gai_strerror(r));
 		return EXIT_OTHER;
 	}
 	r = strcmp(host, "*") ? listen_on(found, false) : listen_on_all(found);

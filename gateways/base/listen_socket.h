@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The listening TCP socket (--listen). */
+/* The listening TCP sockets (--listen, --listen-metrics). */
 #ifndef GATEWAYS_BASE_LISTEN_SOCKET_H
 #define GATEWAYS_BASE_LISTEN_SOCKET_H
 
@@ -9,8 +9,10 @@
 
 /* Accepts the same addresses as a node does. `ret_port` points into `address`. */
 bool listen_socket_split(const char *address, char host[NI_MAXHOST], const char **ret_port);
+/* Returns 0, or an exit status after printing an error that names the option. */
+int listen_socket_check(const char *option, const char *address);
 /* Listens on "HOST:PORT", "[HOST]:PORT" or "*:PORT". Returns 0, or an exit status after printing an error. */
-int listen_socket_open(const char *address, int *ret_fd);
+int listen_socket_open(const char *option, const char *address, int *ret_fd);
 /* Writes the bound address as "SCHEME://HOST:PORT". */
 void listen_socket_url(int fd, const char *scheme, char *url, size_t n);
 

@@ -62,6 +62,8 @@ static const struct gateway_option common_rows[] = {
 	{"tls-crl", "FILE", "revocation lists for the nodes' certificates", MEMBER(tls_crl)},
 	{"timeout", "DURATION", "cluster request timeout, 100ms to 20s (default 5s)", .take = take_timeout},
 	{"log-format", "FORMAT", "text (with time and level; default), plain or json", .take = take_log_format},
+	{"listen-metrics", "HOST:PORT", "serve Prometheus metrics at /metrics", MEMBER(listen_metrics)},
+	{"check-config", NULL, "check the options and files, and exit", MEMBER(check_config)},
 	{"help", NULL, "print this help", MEMBER(help), .letter = 'h'},
 	{"version", NULL, "print the version", MEMBER(version), .letter = 'V'},
 };
@@ -91,7 +93,8 @@ void options_print_help(void) {
 		(void)snprintf(option, sizeof option, "%s%c%s--%s%s%s", row->letter ? "-" : "  ",
 			       row->letter ? row->letter : ' ', row->letter ? ", " : " ", row->name,
 			       row->argument ? " " : "", row->argument ? row->argument : "");
-		printf("  %-26s %s\n", option, row->help);
+		printf("  %-26s%s %s\n", option, strlen(option) > 26 ? "\n                            " : "",
+		       row->help);
 	}
 	printf("\n%s\n", program.epilogue);
 }

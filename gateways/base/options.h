@@ -12,6 +12,7 @@
 /* The options that all gateways have. A gateway's own options begin with this struct. */
 struct options {
 	const char *listen;                      /* HOST:PORT */
+	const char *listen_metrics;              /* HOST:PORT; NULL: no metrics */
 	const char *endpoints;                   /* NULL: use lockctl's configuration */
 	const char *user_file;                   /* path of the user file; NULL: none */
 	const char *tls_ca, *tls_cert, *tls_key; /* NULL: the library's defaults */
@@ -22,7 +23,7 @@ struct options {
 	int timeout_ms;                          /* for requests to the cluster */
 	bool open;                               /* serve anonymous clients on other hosts */
 	enum log_format log_format;
-	bool help, version;
+	bool check_config, help, version;
 	char warning[768]; /* about probable mistakes, to be logged once the log has its format; empty: none */
 };
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/program.h"
 #include "cli/base/report.h"
+#include "gateways/base/config_check.h"
 #include "gateways/base/log.h"
 
 #include <lockd_version.h>
@@ -31,7 +32,7 @@ static int start(const struct options *options, int (*serve)(const struct option
 	}
 	if (*options->warning)
 		gateway_log(LOG_LEVEL_WARNING, "%s", options->warning);
-	return serve(options, &signals);
+	return options->check_config ? config_check(options) : serve(options, &signals);
 }
 
 int program_run(int argc, char **argv, struct options *options,

@@ -2,7 +2,9 @@
 #include "gateways/base/tls_files.h"
 #include "cli/base/report.h"
 #include "cli/base/text_file.h"
+#include "gateways/base/log.h"
 #include "gateways/base/program.h"
+#include "gateways/base/tls_status.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -23,6 +25,23 @@ static char *read_text(const char *path) {
 	return text;
 }
 
+static gnutls_datum_t datum_of(char *text) {
+	return (gnutls_datum_t){(unsigned char *)text, (unsigned)strlen(text)};
+}
+
+static bool make_credentials(const struct options *options, struct tls_files *files) {
+	const gnutls_datum_t cert = datum_of(files->cert), key = datum_of(files->key);
+	int r = gnutls_certificate_allocate_credentials(&files->credentials);
+
+	if (r >= 0)
+		r = gnutls_certificate_set_x509_key_mem(files->credentials, &cert, &key, GNUTLS_X509_FMT_PEM);
+	if (r < 0)
+		report("cannot use %s and %s: expected a certificate and its key in PEM format; check that the key "
+		       "matches the certificate: %s",
+		       options->server_cert, options->server_key, gnutls_strerror(r));
+	return r >= 0;
+}
+
 int tls_files_read(const struct options *options, struct tls_files *ret) {
 	const char *prefix = program.tls_prefix;
 
@@ -40,7 +59,7 @@ int tls_files_read(const struct options *options, struct tls_files *ret) {
 		return 0;
 	ret->cert = read_text(options->server_cert);
 	ret->key = ret->cert ? read_text(options->server_key) : NULL;
-	if (!ret->key)
+	if (!ret->key || !make_credentials(options, ret))
 		return EXIT_USAGE;
 	if (options->server_ca)
 		ret->ca = read_text(options->server_ca);
@@ -48,6 +67,8 @@ int tls_files_read(const struct options *options, struct tls_files *ret) {
 }
 
 void tls_files_free(struct tls_files *files) {
+	if (files->credentials)
+		gnutls_certificate_free_credentials(files->credentials);
 	free(files->cert);
 	free(files->key);
 	free(files->ca);
@@ -56,7 +77,7 @@ void tls_files_free(struct tls_files *files) {
 
 /* Returns NULL unless the text begins with a certificate. */
 static gnutls_x509_crt_t parse_first(char *pem) {
-	const gnutls_datum_t text = {.data = (unsigned char *)pem, .size = (unsigned)strlen(pem)};
+	const gnutls_datum_t text = datum_of(pem);
 	gnutls_x509_crt_t certificate;
 
 	if (gnutls_x509_crt_init(&certificate) < 0)
@@ -112,6 +133,41 @@ bool tls_files_may_replace(const struct tls_files *old, const struct tls_files *
 	gnutls_x509_crt_deinit(before);
 	gnutls_x509_crt_deinit(after);
 	return !fault;
+}
+
+/* A certificate without extended key usages is valid for any purpose. */
+static bool is_for_servers(gnutls_x509_crt_t certificate) {
+	for (unsigned i = 0;; i++) {
+		char purpose[128];
+		size_t n = sizeof purpose;
+
+		if (gnutls_x509_crt_get_key_purpose_oid(certificate, i, purpose, &n, NULL) < 0)
+			return i == 0;
+		if (!strcmp(purpose, GNUTLS_KP_TLS_WWW_SERVER) || !strcmp(purpose, GNUTLS_KP_ANY))
+			return true;
+	}
+}
+
+static enum tls_file_state check_purpose(const char *path) {
+	char *text = read_text(path);
+	gnutls_x509_crt_t certificate = text ? parse_first(text) : NULL;
+	const bool is_refused = certificate && !is_for_servers(certificate);
+
+	if (is_refused)
+		gateway_log(LOG_LEVEL_WARNING,
+			    "%s is not a server certificate, so clients will refuse it; issue one with the extended "
+			    "key usage serverAuth",
+			    path);
+	gnutls_x509_crt_deinit(certificate);
+	free(text);
+	return is_refused ? TLS_FILE_REFUSED : TLS_FILE_LOADED;
+}
+
+void tls_files_note_loaded(const struct options *options, bool loaded) {
+	const struct tls_file file = {program.tls_prefix, TLS_FILE_CERTIFICATE, NULL, options->server_cert};
+
+	if (file.path)
+		tls_status_note(&file, loaded ? check_purpose(file.path) : TLS_FILE_REJECTED);
 }
 
 int certificate_read(const char *path, struct certificate *ret) {

@@ -18,11 +18,14 @@ struct options;
 /* PEM text. A member is NULL if its option was not given. */
 struct tls_files {
 	char *cert, *key, *ca;
+	gnutls_certificate_credentials_t credentials; /* of `cert` and `key` */
 };
 
 /* Returns 0, or an exit status after printing an error. Call tls_files_free() in both cases. */
 int tls_files_read(const struct options *options, struct tls_files *ret);
 void tls_files_free(struct tls_files *files);
+/* Updates tls_status.h after the server certificate was put into use, or was rejected. */
+void tls_files_note_loaded(const struct options *options, bool loaded);
 /* Returns false after printing an error if clients that accept the `old` certificate would reject the `new` one,
  * because it is not valid at this time or has none of the old one's host names. */
 bool tls_files_may_replace(const struct tls_files *old, const struct tls_files *new, const char *path);

@@ -4,10 +4,12 @@
 #include "cli/base/report.h"
 #include "gateways/base/client_trust.h"
 #include "gateways/base/clock.h"
+#include "gateways/base/cluster_files.h"
 #include "gateways/base/file_watch.h"
 #include "gateways/base/log.h"
 #include "gateways/base/program.h"
 #include "gateways/base/tls_files.h"
+#include "gateways/base/tls_status.h"
 #include "gateways/base/user_file.h"
 #include "net/ipv6_hint.h"
 
@@ -33,6 +35,7 @@ struct record {
 	TAILQ_ENTRY(record) next;
 	struct user_file_entry entry; /* its token has moved to `credentials` */
 	struct credentials credentials;
+	struct cluster_files *files; /* NULL for a user who connects with the gateway's own certificate */
 };
 
 TAILQ_HEAD(record_list, record);
@@ -72,6 +75,7 @@ static void record_free(struct record *record) {
 	if (record->hooks && record->hooks->detach)
 		record->hooks->detach(&record->user);
 	lockd_close(record->user.client);
+	cluster_files_free(record->files);
 	user_file_entry_free(&record->entry);
 	credentials_free(&record->credentials);
 	free(record);
@@ -102,6 +106,7 @@ static int open_handle(const struct users *users, struct record *record) {
 					    .tls_crl = options->tls_crl,
 					    .tls_cert = entry->cert ? entry->cert : options->tls_cert,
 					    .tls_key = entry->cert ? entry->key : options->tls_key};
+	const bool has_files = !entry->name || entry->cert;
 	enum lockd_status status;
 
 	if (entry->name && users->endpoints && *users->endpoints && !*users->tcp_endpoints) {
@@ -129,7 +134,9 @@ static int open_handle(const struct users *users, struct record *record) {
 	}
 	record->user.has_two_principals =
 		!entry->name && users->endpoints && strchr(users->endpoints, '/') && *users->tcp_endpoints;
-	if (users->hooks.attach(users->hooks.arg, &record->user)) {
+	record->user.lacks_files = true; /* until check_files() */
+	record->files = has_files ? cluster_files_new(&access, entry->name) : NULL;
+	if ((record->files || !has_files) && users->hooks.attach(users->hooks.arg, &record->user)) {
 		record->hooks = &users->hooks;
 		return 0;
 	}
@@ -163,6 +170,58 @@ static int record_new(const struct users *users, struct user_file_entry *entry, 
 	else
 		record_free(record);
 	return r;
+}
+
+/* ---- TLS files for the cluster ----------------------------------------------------------------------------------- */
+
+/* The library keeps the last usable files, so a later error does not shut the user out. */
+static bool check_files(const struct users *users, struct record *record) {
+	const bool has_none = cluster_files_lack_certificate(users->anonymous->files);
+	bool usable;
+
+	/* The gateway needs no certificate of its own if its users have theirs. */
+	if (record == users->anonymous && users->options->user_file && has_none)
+		return true;
+	if (!record->files && has_none) {
+		report("user %s cannot connect to the cluster without a certificate; add one and its key to %s",
+		       user_file_loggable_name(record->entry.name), users->options->user_file);
+		tls_status_note(&(struct tls_file){"user", TLS_FILE_CERTIFICATE, record->entry.name, ""},
+				TLS_FILE_REJECTED);
+	}
+	if (!record->files)
+		return !has_none;
+	usable = cluster_files_check(record->files);
+	if (usable)
+		record->user.lacks_files = false;
+	return usable;
+}
+
+enum check_scope { CHECK_ALL, CHECK_CHANGED };
+
+/* Returns false after printing an error. */
+static bool check_all_files(struct users *users, enum check_scope scope) {
+	struct record *record = users->anonymous;
+	bool usable = true;
+
+	if (scope == CHECK_ALL || cluster_files_have_changed(record->files))
+		usable = check_files(users, record);
+	TAILQ_FOREACH (record, &users->active, next) {
+		if (!record->files)
+			record->user.lacks_files = users->anonymous->user.lacks_files;
+		if (scope == CHECK_ALL || (record->files && cluster_files_have_changed(record->files)))
+			usable = check_files(users, record) && usable;
+	}
+	return usable;
+}
+
+/* Files that affect only some clients must not keep the gateway from serving the others. A Unix socket needs none. */
+static bool can_serve(const struct users *users) {
+	const struct record *record;
+
+	TAILQ_FOREACH (record, &users->active, next)
+		if (!record->user.lacks_files)
+			return true;
+	return !users->anonymous->user.lacks_files || (users->endpoints && strchr(users->endpoints, '/'));
 }
 
 /* ---- User table -------------------------------------------------------------------------------------------------- */
@@ -213,6 +272,7 @@ static int prepare(const struct users *users, struct user_file *file, struct cha
 /* Removes users that are no longer in the file. Their pending requests complete, and their streams end immediately. */
 static void apply_change(struct users *users, struct change *change) {
 	struct record_list stay = TAILQ_HEAD_INITIALIZER(stay);
+	const struct record *gone;
 
 	(void)pthread_mutex_lock(&users->mutex);
 	for (size_t i = 0; i < change->n_known; i++) {
@@ -223,6 +283,8 @@ static void apply_change(struct users *users, struct change *change) {
 		TAILQ_REMOVE(&users->active, change->known[i], next);
 		TAILQ_INSERT_TAIL(&stay, change->known[i], next);
 	}
+	TAILQ_FOREACH (gone, &users->active, next)
+		tls_status_forget_user(gone->entry.name);
 	TAILQ_CONCAT(&users->removed, &users->active, next);
 	TAILQ_CONCAT(&users->active, &stay, next);
 	TAILQ_CONCAT(&users->active, &change->added, next);
@@ -293,6 +355,8 @@ static int open_at(const struct options *options, const struct user_hooks *hooks
 	r = record_new(users, NULL, &users->anonymous);
 	if (r == 0 && options->user_file)
 		r = read_users(users, false);
+	if (r == 0 && !check_all_files(users, CHECK_ALL) && !can_serve(users))
+		r = EXIT_USAGE;
 	if (r == 0)
 		*ret = users;
 	else
@@ -316,13 +380,19 @@ int users_open(const struct options *options, const struct user_hooks *hooks, st
 #define TRUST_FILES(options) (const char *[]){(options)->server_ca, (options)->server_crl}, 2
 
 bool users_reload_trust(struct users *users) {
+	const struct options *options = users->options;
 	struct client_trust *trust, *old = users->trust;
+	enum tls_file_state state;
 	struct record *record;
 
 	file_watch_reset(&users->trust_watch, TRUST_FILES(users->options));
 	if (!users->options->server_ca)
 		return true;
-	if (client_trust_read(users->options->server_ca, users->options->server_crl, &trust))
+	state = client_trust_read(options->server_ca, options->server_crl, &trust) ? TLS_FILE_REJECTED
+										   : TLS_FILE_LOADED;
+	tls_status_note(&(struct tls_file){program.tls_prefix, TLS_FILE_CA, NULL, options->server_ca}, state);
+	tls_status_note(&(struct tls_file){program.tls_prefix, TLS_FILE_CRL, NULL, options->server_crl}, state);
+	if (state == TLS_FILE_REJECTED)
 		return false;
 	(void)pthread_mutex_lock(&users->mutex);
 	users->trust = trust;
@@ -337,6 +407,7 @@ bool users_reload_trust(struct users *users) {
 bool users_reload(struct users *users) {
 	bool loaded = !users->options->user_file || read_users(users, true) == 0;
 
+	loaded = check_all_files(users, CHECK_ALL) && loaded;
 	return users_reload_trust(users) && loaded;
 }
 
@@ -350,6 +421,8 @@ void users_report_reload(bool complete) {
 void users_poll_certificates(struct users *users) {
 	struct record *record;
 
+	(void)check_all_files(users, CHECK_CHANGED);
+	tls_status_warn();
 	if (file_watch_poll(&users->trust_watch, TRUST_FILES(users->options)))
 		file_watch_report(users_reload_trust(users), "CA and revocation lists");
 	TAILQ_FOREACH (record, &users->active, next) {
@@ -386,11 +459,12 @@ static struct record *record_reopen(const struct users *users, const struct reco
 }
 
 /* Each user switches separately, because a user who was added recently may already hold locks in the new cluster. */
-static bool follow_cluster(struct users *users, struct record *old) {
+static void follow_cluster(struct users *users, struct record *old) {
 	struct record *record = lockd_is_replaced(old->user.client) ? record_reopen(users, old) : NULL;
 
 	if (!record)
-		return false;
+		return;
+	record->user.lacks_files = old->user.lacks_files;
 	if (users->hooks.on_replaced)
 		users->hooks.on_replaced(&record->user);
 	(void)pthread_mutex_lock(&users->mutex);
@@ -410,15 +484,14 @@ static bool follow_cluster(struct users *users, struct record *old) {
 		"the endpoints lead to another cluster, as after a restore or forced recovery; user %s now uses that "
 		"cluster and has lost all sessions",
 		record->user.name ? record->user.name : "(anonymous)");
-	return true;
 }
 
-bool users_follow_cluster(struct users *users) {
+void users_follow_cluster(struct users *users) {
 	for (struct record *record = TAILQ_FIRST(&users->active), *following; record; record = following) {
 		following = TAILQ_NEXT(record, next);
-		(void)follow_cluster(users, record);
+		follow_cluster(users, record);
 	}
-	return follow_cluster(users, users->anonymous);
+	follow_cluster(users, users->anonymous);
 }
 
 void users_sweep(struct users *users) {
@@ -450,10 +523,6 @@ void users_close(struct users *users) {
 	free(users);
 }
 
-struct user *users_anonymous(struct users *users) {
-	return &users->anonymous->user;
-}
-
 struct user *users_ref_anonymous(struct users *users) {
 	struct user *user;
 
@@ -477,6 +546,24 @@ struct user *users_ref_in_turn(struct users *users, unsigned turn) {
 	user = user_ref(record ? &record->user : &users->anonymous->user);
 	(void)pthread_mutex_unlock(&users->mutex);
 	return user;
+}
+
+struct user *users_ref_for_polling(struct users *users) {
+	struct record *record = NULL;
+	struct user *user;
+
+	(void)pthread_mutex_lock(&users->mutex);
+	if (user_is_shut_out(&users->anonymous->user))
+		record = TAILQ_FIRST(&users->active);
+	while (record && user_is_shut_out(&record->user))
+		record = TAILQ_NEXT(record, next);
+	user = user_ref(record ? &record->user : &users->anonymous->user);
+	(void)pthread_mutex_unlock(&users->mutex);
+	return user;
+}
+
+bool user_is_shut_out(const struct user *user) {
+	return user->lacks_files || lockd_is_rejected(user->client);
 }
 
 bool users_configured(struct users *users) {

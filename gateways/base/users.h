@@ -19,6 +19,7 @@ struct user {
 	bool has_two_principals; /* `client` has one principal on a Unix socket and another on TCP */
 	void *data;              /* belongs to the hooks */
 	atomic_uint refs;        /* held by requests, streams and sessions */
+	atomic_bool lacks_files; /* the TLS files of `client` have never been usable, so it cannot connect */
 	atomic_bool replaced;    /* the cluster of `client` was replaced, and new requests get another struct user */
 };
 
@@ -38,30 +39,33 @@ int users_open(const struct options *options, const struct user_hooks *hooks, st
 /* Call after the last request has ended. NULL is ignored. */
 void users_close(struct users *users);
 
-/* Reloads the user file, and then calls users_reload_trust(). Remaining users keep their sessions, even if their
- * credentials changed. If a file is invalid, prints an error, keeps its previous contents and returns false. */
+/* Reloads the user file, checks the TLS files for the cluster, and calls users_reload_trust(). Remaining users keep
+ * their sessions, even if their credentials changed. If a file is invalid, prints an error, keeps its previous contents
+ * and returns false. */
 bool users_reload(struct users *users);
 /* Logs the result of a reload of all files. */
 void users_report_reload(bool complete);
 /* Loads the users' CA and CRLs. On failure, prints an error, changes nothing and returns false. */
 bool users_reload_trust(struct users *users);
-/* Reloads the users' certificates, CA and CRLs if their files have changed. Call it periodically. */
+/* Reloads and checks the TLS files that have changed, and warns about their expiry. Call it periodically. */
 void users_poll_certificates(struct users *users);
 /* Gives each user whose cluster was replaced by a restore or forced recovery a new struct user with a new client
- * handle. The old one is removed, which ends its sessions and streams. Returns whether the anonymous user was among
- * them. Call it periodically. */
-bool users_follow_cluster(struct users *users);
+ * handle. The old one is removed, which ends its sessions and streams. Call it periodically. */
+void users_follow_cluster(struct users *users);
 /* Frees removed users that have no references. */
 void users_sweep(struct users *users);
 
-/* The result is valid until the next users_sweep(). Other threads than its caller use users_ref_anonymous(). */
-struct user *users_anonymous(struct users *users);
 /* Returns a new reference. */
 struct user *users_ref_anonymous(struct users *users);
 /* Returns a new reference to one of the users, which `turn` selects cyclically. The anonymous user comes last. */
 struct user *users_ref_in_turn(struct users *users, unsigned turn);
+/* Returns a new reference to the anonymous user or, if that one is shut out, to the first user who is not. */
+struct user *users_ref_for_polling(struct users *users);
 /* Returns whether there is any user besides the anonymous one. */
 bool users_configured(struct users *users);
+
+/* Returns whether the user's own TLS files keep it from connecting, whatever the state of the cluster is. */
+bool user_is_shut_out(const struct user *user);
 
 /* Adds a reference. The user must be protected from users_sweep() already, normally by another reference. */
 struct user *user_ref(struct user *user);

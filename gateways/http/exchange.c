@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/exchange.h"
+#include "gateways/base/request_metrics.h"
 #include "gateways/http/base/asset.h"
 #include "gateways/http/base/limits.h"
 #include "gateways/http/protocol/connections.h"
@@ -22,6 +23,7 @@ struct exchange {
 	const struct asset *asset;
 	char *body;
 	size_t n;
+	int64_t began_us;
 	bool unread; /* the response is sent without reading the body */
 };
 
@@ -60,13 +62,13 @@ static bool admit(struct exchange *exchange, const char *path, const char *metho
 	struct request *request = exchange->request;
 	const char *why_not;
 
+	request->route = route_find(path);
 	if (!origin_check(request))
 		return false;
 	/* Static files need no authentication: they contain no cluster data and provide the sign-in form. */
 	exchange->asset = asset_find(path);
 	if (!exchange->asset && !user_authenticate(request))
 		return false;
-	request->route = route_find(path);
 	if (!exchange->asset && !request->route) {
 		request_refuse(request, MHD_HTTP_NOT_FOUND, NULL,
 			       "unknown path %s; see /v1/openapi.json for the valid paths", path);
@@ -152,9 +154,20 @@ static void add_headers(struct MHD_Response *response) {
 		(void)MHD_add_response_header(response, headers[i][0], headers[i][1]);
 }
 
-static enum MHD_Result respond(const struct exchange_source *source, struct request *request) {
+static void count(const struct exchange *exchange) {
+	const struct route *route = exchange->request->route;
+	char code[16];
+
+	(void)snprintf(code, sizeof code, "%u", exchange->request->status);
+	request_metrics_add(route ? route->path : "other", code, exchange->began_us);
+}
+
+static enum MHD_Result respond(const struct exchange_source *source, const struct exchange *exchange) {
+	const struct request *request = exchange->request;
+
 	if (!request->response)
 		return MHD_NO;
+	count(exchange);
 	add_headers(request->response);
 	if (source->closing || source->web->stopping)
 		(void)MHD_add_response_header(request->response, MHD_HTTP_HEADER_CONNECTION, "close");
@@ -172,12 +185,13 @@ static enum MHD_Result begin(const struct exchange_source *source, struct MHD_Co
 	}
 	*state = exchange;
 	exchange->request = request;
+	exchange->began_us = request_metrics_now_us();
 	request->head = !strcmp(method, MHD_HTTP_METHOD_HEAD);
 	connections_set_busy(source->web->connections, connection, false); /* marks it as recently used */
 	exchange->unread = announces_large_body(request);
 	if (admit(exchange, path, method) && exchange->unread)
 		refuse_body(request);
-	return exchange->unread ? respond(source, request) : MHD_YES;
+	return exchange->unread ? respond(source, exchange) : MHD_YES;
 }
 
 enum MHD_Result exchange_continue(void *user, struct MHD_Connection *connection, const char *path, const char *method,
@@ -194,7 +208,7 @@ enum MHD_Result exchange_continue(void *user, struct MHD_Connection *connection,
 	}
 	if ((exchange->task.request || prepare(exchange)) && !scheduler_run(&exchange->task, exchange->request))
 		return MHD_YES;
-	return respond(user, exchange->request);
+	return respond(user, exchange);
 }
 
 void exchange_end(void *user, struct MHD_Connection *connection, void **state, enum MHD_RequestTerminationCode code) {

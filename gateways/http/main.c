@@ -3,8 +3,10 @@
  * library, and shares endpoint discovery and parsing code with lockctl. */
 #include "cli/base/report.h"
 #include "gateways/base/log.h"
+#include "gateways/base/metrics_server.h"
 #include "gateways/base/program.h"
 #include "gateways/http/base/options.h"
+#include "gateways/http/cache/election_feed.h"
 #include "gateways/http/cache/lock_cache.h"
 #include "gateways/http/cache/node_poller.h"
 #include "gateways/http/handlers/session.h"
@@ -46,8 +48,8 @@ static void handle_signals(struct web *web, struct server *server, const sigset_
 			reload(web, server);
 		server_poll_files(server);
 		users_poll_certificates(web->users);
-		if (users_follow_cluster(web->users))
-			node_poller_restart(web->poller, users_anonymous(web->users)->client);
+		users_follow_cluster(web->users);
+		node_poller_use(web->poller, users_ref_for_polling(web->users));
 		server_sweep(server);
 		users_sweep(web->users);
 	} while (number != SIGTERM && number != SIGINT);
@@ -55,27 +57,33 @@ static void handle_signals(struct web *web, struct server *server, const sigset_
 
 static bool start_components(struct web *web) {
 	web->connections = connections_new();
-	web->scheduler = web->connections ? scheduler_new(connections_max(web->connections)) : NULL;
+	web->scheduler = scheduler_new();
+	web->feeds = election_feeds_new();
 	web->suspensions = suspensions_start();
-	web->poller = node_poller_start(users_anonymous(web->users)->client);
+	web->poller = node_poller_start(users_ref_for_polling(web->users));
 	web->sessions = http_sessions_start();
-	return web->scheduler && web->suspensions && web->poller && web->sessions;
+	return web->connections && web->feeds && web->scheduler && web->suspensions && web->poller && web->sessions;
 }
 
 /* On shutdown, pending requests get a response. Sessions are left to expire, because clients rely on their leases. */
 static int serve(struct web *web, const sigset_t *awaited) {
+	struct MHD_Daemon *metrics = NULL;
 	struct server *server;
 	int r = EXIT_OTHER;
 
 	if (start_components(web))
-		r = server_start(web, &server);
+		r = metrics_server_start(web->options->listen_metrics, &metrics);
 	else
 		report("cannot start the background threads: out of memory or threads");
+	if (r == 0)
+		r = server_start(web, &server);
 	if (r == 0) {
 		gateway_log(LOG_LEVEL_INFO, "listening on %s", server_address(server));
 		handle_signals(web, server, awaited);
 		server_stop(server);
 	}
+	metrics_server_stop(metrics);
+	election_feeds_free(web->feeds);
 	http_sessions_stop(web->sessions);
 	node_poller_stop(web->poller);
 	scheduler_free(web->scheduler);

@@ -99,6 +99,8 @@ static const struct field end_session_fields[] = {{"id", FIELD_TEXT, true, 1, 64
 
 #define GET(path, function, fields)                                                                                    \
 	{ path, ROUTE_READ, function, fields, sizeof(fields) / sizeof *(fields), ROUTE_BLOCKING }
+#define STREAM(path, function, fields)                                                                                 \
+	{ path, ROUTE_READ, function, fields, sizeof(fields) / sizeof *(fields), ROUTE_STREAM }
 #define POST(path, function, fields, class)                                                                            \
 	{ path, ROUTE_WRITE, function, fields, sizeof(fields) / sizeof *(fields), class }
 
@@ -111,8 +113,8 @@ static const struct route routes[] = {
 	GET("/v1/history", get_history, history_fields),
 	GET("/v1/election", get_election, election_fields),
 	GET("/v1/sessions", get_sessions, sessions_fields),
-	GET("/v1/watch", events_watch, watch_fields),
-	GET("/v1/observe", events_observe, observe_fields),
+	STREAM("/v1/watch", events_watch, watch_fields),
+	STREAM("/v1/observe", events_observe, observe_fields),
 
 	POST("/v1/lease/acquire", post_lease_acquire, lease_acquire_fields, ROUTE_LONG_POLL),
 	POST("/v1/lease/renew", post_lease_renew, lease_renew_fields, ROUTE_PRIORITY),

@@ -1,34 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/scheduler.h"
 #include "gateways/base/clock.h"
-#include "gateways/base/log.h"
 #include "gateways/base/options.h"
 #include "gateways/http/base/limits.h"
+#include "gateways/http/base/usage.h"
 #include "gateways/http/base/workers.h"
+#include "gateways/http/handlers/events.h"
 #include "gateways/http/protocol/connections.h"
+#include "gateways/http/waiters.h"
 
 #include <stdlib.h>
 
-enum { WARNING_INTERVAL_MS = 10000, SEND_MS = 1000, DRAIN_POLL_MS = 5 };
+enum { SEND_MS = 1000, DRAIN_POLL_MS = 5 };
 
 struct scheduler {
 	struct workers *workers, *priority_workers;
-	unsigned long_polls_max, others_max;
-	atomic_uint n_long_polls, n_others;
+	struct waiters *waiters;
 	atomic_uint n_pending, n_tasks;
-	_Atomic int64_t next_warning_ms;
 };
 
-struct scheduler *scheduler_new(unsigned connections_max) {
+struct scheduler *scheduler_new(void) {
 	struct scheduler *scheduler = calloc(1, sizeof *scheduler);
 
 	if (!scheduler)
 		return NULL;
-	scheduler->long_polls_max = connections_max / 2;
-	scheduler->others_max = connections_max / 4;
+	scheduler->waiters = waiters_new();
 	scheduler->workers = workers_new(WEB_WORKERS_MAX);
 	scheduler->priority_workers = workers_new(WEB_WORKERS_MAX);
-	if (scheduler->workers && scheduler->priority_workers)
+	if (scheduler->waiters && scheduler->workers && scheduler->priority_workers)
 		return scheduler;
 	scheduler_free(scheduler);
 	return NULL;
@@ -52,18 +51,17 @@ void scheduler_free(struct scheduler *scheduler) {
 		return;
 	workers_free(scheduler->workers);
 	workers_free(scheduler->priority_workers);
+	waiters_free(scheduler->waiters);
 	free(scheduler);
 }
 
 static void refuse_overload(struct request *request, const char *cause) {
-	struct scheduler *scheduler = request->web->scheduler;
-	int64_t now_ms = clock_ms(), due_ms = scheduler->next_warning_ms;
-
 	request_fail_with(request, LOCKD_BUSY, NULL, "lockd-web is overloaded: %s; retry later", cause);
-	if (now_ms >= due_ms &&
-	    atomic_compare_exchange_strong(&scheduler->next_warning_ms, &due_ms, now_ms + WARNING_INTERVAL_MS))
-		gateway_log(LOG_LEVEL_WARNING,
-			    "rejecting requests with status 503: %s; check the cluster, or add an instance", cause);
+}
+
+static void refuse_for_workers(struct request *request, const char *cause) {
+	limit_note_reached(&gateway_limits[USAGE_WORKERS], NULL);
+	refuse_overload(request, cause);
 }
 
 /* Returns false after setting an error response. */
@@ -71,6 +69,7 @@ static bool admit(struct scheduler *scheduler, struct task *task) {
 	struct request *request = task->request;
 	enum route_class class = request->route->class;
 	bool waits = class == ROUTE_LONG_POLL && request_number(request, "wait_ms", LOCKD_FOREVER) != LOCKD_TRY;
+	struct limit *limit;
 
 	if (request->web->stopping) {
 		request_fail_with(request, LOCKD_UNREACHABLE, NULL, "lockd-web is shutting down; retry later");
@@ -78,13 +77,14 @@ static bool admit(struct scheduler *scheduler, struct task *task) {
 	}
 	if (class == ROUTE_PRIORITY || class == ROUTE_PRIORITY_BLOCKING)
 		return true;
-	task->counted = waits ? &scheduler->n_long_polls : &scheduler->n_others;
-	if (atomic_fetch_add(task->counted, 1) < (waits ? scheduler->long_polls_max : scheduler->others_max))
-		return true;
-	atomic_fetch_sub(task->counted, 1);
-	task->counted = NULL;
-	refuse_overload(request, waits ? "too many requests are waiting for locks" : "too many requests are pending");
-	return false;
+	limit = &gateway_limits[waits ? USAGE_WAITERS : class == ROUTE_STREAM ? USAGE_STREAMS : USAGE_REQUESTS];
+	if (waits ? waiters_add(scheduler->waiters, request) : limit_take(limit))
+		task->counted = limit;
+	else if (class == ROUTE_STREAM)
+		events_refuse(request, limit->max);
+	else if (!waits)
+		refuse_overload(request, "too many requests are pending");
+	return task->counted != NULL;
 }
 
 static void work(void *user) {
@@ -92,7 +92,7 @@ static void work(void *user) {
 	struct request *request = task->request;
 
 	if (task->counted && clock_ms() - task->queued_ms > request->web->options->timeout_ms)
-		refuse_overload(request, "no worker thread became free in time");
+		refuse_for_workers(request, "no worker thread became free in time");
 	else
 		request->route->answer(request);
 	request_wake(request);
@@ -121,8 +121,9 @@ static bool start(struct scheduler *scheduler, struct task *task) {
 	/* libmicrohttpd does not close a suspended connection, so the worker can use it. */
 	(void)suspension_begin(web->suspensions, &request->suspension, request->connection, INT64_MAX, false);
 	task->queued_ms = clock_ms();
-	if (!workers_submit(class == ROUTE_BLOCKING ? scheduler->workers : scheduler->priority_workers, work, task)) {
-		refuse_overload(request, "a worker thread cannot be started");
+	if (!workers_submit(class == ROUTE_PRIORITY_BLOCKING ? scheduler->priority_workers : scheduler->workers, work,
+			    task)) {
+		refuse_for_workers(request, "a worker thread cannot be started");
 		request_wake(request);
 	}
 	return false;
@@ -152,11 +153,6 @@ bool scheduler_run(struct task *task, struct request *request) {
 	if (task->pending)
 		web->scheduler->n_pending--;
 	task->pending = false;
-	/* Event streams have their own limit. */
-	if (task->counted && request->streams) {
-		atomic_fetch_sub(task->counted, 1);
-		task->counted = NULL;
-	}
 	return true;
 }
 
@@ -171,8 +167,10 @@ void scheduler_end(struct task *task) {
 	request->abandoned = true;
 	if (request->resume)
 		resume(request);
-	if (task->counted)
-		atomic_fetch_sub(task->counted, 1);
+	if (task->counted == &gateway_limits[USAGE_WAITERS])
+		waiters_remove(scheduler->waiters, request);
+	else if (task->counted)
+		limit_release(task->counted);
 	if (task->pending)
 		scheduler->n_pending--;
 	scheduler->n_tasks--;

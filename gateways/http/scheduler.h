@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Admits validated requests and runs their handlers according to enum route_class.
- *
- * Long polls can occupy at most half of the connections, other limited requests a quarter, and event streams an
- * eighth. The remainder is always available to the requests that renew or release a lock. */
+/* Admits validated requests and runs their handlers according to enum route_class. The limits of
+ * usage.h leave connections for the requests that renew or release a lock. */
 #ifndef GATEWAYS_HTTP_SCHEDULER_H
 #define GATEWAYS_HTTP_SCHEDULER_H
 
@@ -13,13 +11,13 @@ struct scheduler;
 /* The scheduler's record of one request. Starts zeroed. */
 struct task {
 	struct request *request; /* NULL until scheduler_run() is called */
-	atomic_uint *counted;    /* the limited counter that includes this request, or NULL */
+	struct limit *counted;   /* the limit that includes this request, or NULL */
 	int64_t queued_ms;
 	bool pending; /* the handler has not finished */
 };
 
 /* Returns NULL if out of memory. */
-struct scheduler *scheduler_new(unsigned connections_max);
+struct scheduler *scheduler_new(void);
 /* Call after setting web->stopping. Returns when all handlers have finished, and their responses have been sent or
  * have had a second to be sent. */
 void scheduler_drain(struct scheduler *scheduler);

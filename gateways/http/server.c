@@ -111,9 +111,10 @@ static int start(struct web *web, struct server *server) {
 	r = listener_new(web, &server->listener);
 	if (r)
 		return r;
+	tls_files_note_loaded(web->options, true);
 	if (!users_reload_trust(web->users))
 		return EXIT_USAGE;
-	r = listen_socket_open(web->options->listen, &fd);
+	r = listen_socket_open("listen", web->options->listen, &fd);
 	if (r)
 		return r;
 	listen_socket_url(fd, server->listener->https.cert ? "https" : "http", server->address, sizeof server->address);
@@ -160,13 +161,17 @@ static bool replace_listener(struct server *server) {
 }
 
 bool server_reload(struct server *server) {
+	bool loaded;
+
 	file_watch_reset(&server->listener_watch, TLS_SERVER_FILES(server->web->options));
-	return replace_listener(server);
+	loaded = replace_listener(server);
+	tls_files_note_loaded(server->web->options, loaded);
+	return loaded;
 }
 
 void server_poll_files(struct server *server) {
 	if (file_watch_poll(&server->listener_watch, TLS_SERVER_FILES(server->web->options)))
-		file_watch_report(replace_listener(server), "certificate");
+		file_watch_report(server_reload(server), "certificate");
 }
 
 void server_sweep(struct server *server) {

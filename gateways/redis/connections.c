@@ -7,6 +7,7 @@
 #include "gateways/redis/commands/multi.h"
 #include "gateways/redis/event_loop.h"
 #include "gateways/redis/pipeline.h"
+#include "gateways/redis/protocol/usage.h"
 
 #include <netinet/tcp.h>
 #include <stdlib.h>
@@ -69,6 +70,7 @@ static void fail(struct connection *connection) {
 static void connection_free(struct connection *connection) {
 	TAILQ_REMOVE(&connection->connections->all, connection, in_all);
 	connection->connections->gateway->n_connections--;
+	gateway_limits[USAGE_CONNECTIONS].used--;
 	pipeline_deinit(&connection->pipeline);
 	prediction_deinit(&connection->origin.prediction);
 	multi_deinit(&connection->origin.client.multi);
@@ -255,8 +257,8 @@ bool connections_run_ready(struct connections *connections) {
 /* ---- Opening and closing ---------------------------------------------------------------------------------------- */
 
 void connections_init(struct connections *connections, struct gateway *gateway, int epoll_fd) {
-	*connections = (struct connections){
-		.gateway = gateway, .epoll_fd = epoll_fd, .max = program_connections_max(REDIS_CONNECTIONS_MAX)};
+	*connections = (struct connections){.gateway = gateway, .epoll_fd = epoll_fd};
+	gateway_limits[USAGE_CONNECTIONS].max = program_connections_max(REDIS_CONNECTIONS_MAX);
 	TAILQ_INIT(&connections->all);
 	TAILQ_INIT(&connections->ready);
 }
@@ -265,8 +267,9 @@ void connections_init(struct connections *connections, struct gateway *gateway, 
 static bool make_room(struct connections *connections) {
 	struct connection *connection = TAILQ_FIRST(&connections->all);
 
-	if (connections->gateway->n_connections < connections->max)
+	if (connections->gateway->n_connections < gateway_limits[USAGE_CONNECTIONS].max)
 		return true;
+	limit_note_reached(&gateway_limits[USAGE_CONNECTIONS], NULL);
 	if (connections->n_unauthorized == 0)
 		return false;
 	while (!connection->unauthorized)
@@ -318,6 +321,7 @@ void connections_add(struct connections *connections, int fd, const struct socka
 	connection->deadline_ms = credentials ? clock_ms() + HANDSHAKE_MS : 0;
 	TAILQ_INSERT_TAIL(&connections->all, connection, in_all);
 	connections->gateway->n_connections++;
+	gateway_limits[USAGE_CONNECTIONS].used++;
 	set_up_socket(connection, fd, address);
 	check_authorization(connection);
 	if (!stream_init(&connection->origin.stream, fd, credentials))

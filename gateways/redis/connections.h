@@ -13,7 +13,6 @@ TAILQ_HEAD(connection_list, connection);
 struct connections {
 	struct gateway *gateway;
 	int epoll_fd;
-	unsigned max;
 	uint64_t last_id;
 	struct connection_list all;   /* oldest first */
 	struct connection_list ready; /* have work that needs no event, or can be freed */

@@ -2,17 +2,20 @@
 #include "gateways/redis/execution.h"
 #include "gateways/base/clock.h"
 #include "gateways/base/ip_address.h"
+#include "gateways/base/request_metrics.h"
 #include "gateways/base/users.h"
 #include "gateways/redis/allowance.h"
 #include "gateways/redis/commands/multi.h"
 #include "gateways/redis/error_log.h"
 #include "gateways/redis/protocol/percent.h"
 #include "gateways/redis/reachability.h"
+#include "gateways/redis/slow_queue.h"
 
 #include <assert.h>
 #include <lockd/lease.h>
 #include <lockd/watch.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum {
 	/* An execution that needs more reads than this pauses before each, because another change is in progress. */
@@ -287,6 +290,24 @@ static void describe_failure(struct execution *execution) {
 		execution->origin->client.closing = true;
 }
 
+/* A script can reply with any error code, so only the gateway's own are reported by name. */
+static const char *code_of(const struct reply *reply) {
+	static const char *const codes[] = {"REFUSED", "UNCERTAIN", "CLUSTERDOWN", "IDONTKNOW", "TRYAGAIN",
+					    "DENIED",  "NOAUTH",    "WRONGPASS",   "NOPERM",    "NOSCRIPT",
+					    "OOM",     "EXECABORT", "NOPROTO"};
+	const struct slice text = buffer_slice(&reply->buffer);
+
+	if (text.n == 0 || *text.bytes != '-')
+		return "OK";
+	for (size_t i = 0; i < sizeof codes / sizeof *codes; i++) {
+		const size_t n = strlen(codes[i]);
+
+		if (text.n > n + 1 && !memcmp(text.bytes + 1, codes[i], n) && text.bytes[n + 1] == ' ')
+			return codes[i];
+	}
+	return "ERR";
+}
+
 static void finish(struct execution *execution, const struct request *request) {
 	struct transaction *transaction = &execution->transaction;
 
@@ -303,6 +324,7 @@ static void finish(struct execution *execution, const struct request *request) {
 	if (transaction->refusal && slice_is(request->words[0], "exec"))
 		execution->origin->client.closing = true;
 	multi_finish(&execution->origin->client.multi, request, transaction->refusal != NULL);
+	request_metrics_add(command_name(request), code_of(&execution->reply), execution->received_us);
 	execution->finished = true;
 }
 
@@ -316,6 +338,7 @@ static enum key_change run_command(struct execution *execution, const struct req
 
 	buffer_clear(&execution->reply.buffer);
 	transaction_rewind(&execution->transaction);
+	execution->transaction.quick_only = !execution->has_slow_turn;
 	command_run(&call);
 	return transaction_finish(&execution->transaction);
 }
@@ -367,7 +390,7 @@ static void step(struct execution *execution, const struct request *request) {
 	}
 	if (is_first)
 		execution->started_ms = clock_ms();
-	if (is_first && transaction->keys[0]->state == KEY_UNREAD)
+	if (is_first && !transaction->deferred && transaction->keys[0]->state == KEY_UNREAD)
 		change = try_prediction(execution, request);
 	else
 		change = would_acquire_cached(execution, request) ? CHANGE_ACQUIRE : run_command(execution, request);
@@ -377,6 +400,8 @@ static void step(struct execution *execution, const struct request *request) {
 				   "waiting period after a recovery; see 'lockctl health'");
 	else if (change != CHANGE_NONE)
 		commit(execution, change);
+	else if (transaction->deferred && !transaction->refusal)
+		slow_queue_add(execution);
 	else if (transaction->incomplete && !transaction->refusal)
 		read_or_pause(execution);
 }
@@ -402,6 +427,7 @@ void execution_init(struct execution *execution, struct origin *origin, struct s
 	*execution = (struct execution){
 		.origin = origin,
 		.request = request,
+		.received_us = request_metrics_now_us(),
 		.number = ++origin->n_requests,
 		.reply.resp3 = origin->client.resp3,
 		.user = origin_find_user(origin),
@@ -414,12 +440,16 @@ void execution_init(struct execution *execution, struct origin *origin, struct s
 }
 
 void execution_run(struct execution *execution) {
+	const int64_t turn_began_ms = execution->has_slow_turn ? clock_ms() : 0;
 	struct request parsed;
 
 	assert(execution->pending == 0);
 	(void)request_parse(execution->request, &parsed);
-	if (!execution->committed && !execution->failure)
+	if (!execution->committed && !execution->failure && !execution->transaction.refusal)
 		step(execution, &parsed);
+	if (execution->has_slow_turn)
+		slow_queue_end_turn(execution->origin->gateway, turn_began_ms);
+	execution->has_slow_turn = false;
 	if (execution->pending == 0)
 		finish(execution, &parsed);
 }

@@ -28,7 +28,7 @@ struct execution {
 	struct user *user; /* referenced; NULL: the client is not authorized */
 	struct transaction transaction;
 	bool finished;    /* `reply` is complete */
-	unsigned pending; /* calls of the library, or a pause */
+	unsigned pending; /* calls of the library, a pause, or a wait in the slow queue */
 
 	int64_t started_ms;   /* 0: it has not used the cluster yet */
 	uint64_t number;      /* counts the connection's requests from 1 */
@@ -38,7 +38,9 @@ struct execution {
 	enum key_change change; /* the last one that was sent */
 	bool committed;
 	enum lockd_status failure;
-	TAILQ_ENTRY(execution) in_paused;
+	bool has_slow_turn;               /* see slow_queue.h */
+	int64_t received_us;              /* for the metrics */
+	TAILQ_ENTRY(execution) in_paused; /* also used by the slow queue */
 	int64_t paused_until_ms;
 };
 

@@ -86,8 +86,9 @@ bool pipeline_add(struct pipeline *pipeline, struct origin *origin, const struct
 	stage->blocked = false;
 	stage->successor = NULL;
 	execution_init(&stage->execution, origin, (struct slice){stage->request, request->bytes});
-	stage->runs_alone =
-		!stage->execution.finished && (stage->runs_alone || stage->execution.transaction.n_keys > 1);
+	/* A deferred script has not revealed its key. */
+	stage->runs_alone = !stage->execution.finished && (stage->runs_alone || stage->execution.transaction.deferred ||
+							   stage->execution.transaction.n_keys > 1);
 	TAILQ_INSERT_TAIL(&pipeline->stages, stage, link);
 	pipeline->n++;
 	pipeline->request_bytes += request->bytes;

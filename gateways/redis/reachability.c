@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/redis/reachability.h"
 #include "gateways/base/clock.h"
+#include "gateways/base/cluster_contact.h"
 #include "gateways/base/log.h"
 #include "gateways/base/users.h"
 
@@ -14,11 +15,37 @@ bool status_is_unanswered(enum lockd_status status) {
 	return status == LOCKD_UNREACHABLE || status == LOCKD_DEADLINE;
 }
 
-/* Any answer counts, even a refusal. A rejected certificate or a replaced cluster concerns only one user's handle. */
+/* Returns whether a failure of this user's handle says nothing about the other users. */
+static bool fails_alone(struct gateway *gateway, const struct user *user) {
+	struct user *other;
+	bool alone;
+
+	if (!user_is_shut_out(user))
+		return lockd_is_replaced(user->client);
+	other = users_ref_for_polling(gateway->users);
+	alone = !user_is_shut_out(other);
+	user_unref(other);
+	return alone;
+}
+
+static void note_failure(const struct user *user, enum lockd_status status) {
+	char reason[512];
+
+	lockd_last_error(user->client, reason, sizeof reason);
+	cluster_contact_note(*reason ? reason : lockd_status_text(status));
+}
+
+/* Any answer counts, even a refusal. */
 void reachability_note(struct gateway *gateway, const struct user *user, enum lockd_status status) {
 	const bool answered = !status_is_unanswered(status);
-	const bool cut_off = !answered && !lockd_is_rejected(user->client) && !lockd_is_replaced(user->client);
+	const bool cut_off = !answered && !lockd_is_rejected(user->client);
 
+	if (!answered && fails_alone(gateway, user))
+		return;
+	if (answered)
+		cluster_contact_note(NULL);
+	else
+		note_failure(user, status);
 	if (cut_off && !gateway->cut_off)
 		gateway_log(LOG_LEVEL_WARNING, "cannot reach the cluster; Sentinel clients are sent to other gateways");
 	else if (!cut_off && gateway->cut_off)
@@ -52,6 +79,10 @@ void reachability_probe(struct gateway *gateway) {
 		return;
 	(void)snprintf(name, sizeof name, "%s0/", gateway->options->prefix);
 	user = users_ref_in_turn(gateway->users, gateway->probe.turn);
+	if (user_is_shut_out(user)) {
+		user_unref(user);
+		user = users_ref_for_polling(gateway->users);
+	}
 	if (lockd_look_async(user->client, name, gateway->options->common.timeout_ms, on_probed, gateway) == LOCKD_OK)
 		gateway->probe.user = user;
 	else

@@ -5,17 +5,20 @@
 #include "gateways/base/file_watch.h"
 #include "gateways/base/listen_socket.h"
 #include "gateways/base/log.h"
+#include "gateways/base/metrics_server.h"
 #include "gateways/base/users.h"
 #include "gateways/redis/commands/scripts.h"
 #include "gateways/redis/connections.h"
 #include "gateways/redis/event_loop.h"
 #include "gateways/redis/execution.h"
 #include "gateways/redis/reachability.h"
+#include "gateways/redis/slow_queue.h"
 
 #include <errno.h>
 #include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
@@ -27,6 +30,7 @@ struct server {
 	struct connections connections;
 	struct credentials *credentials; /* NULL: no TLS */
 	struct file_watch credentials_watch;
+	struct MHD_Daemon *metrics;
 	int epoll_fd, listen_fd, signal_fd;
 	struct watcher listener, signals;
 	bool stopping;
@@ -61,7 +65,7 @@ static void detach(struct user *user) {
 }
 
 /* Open connections keep the previous certificate. */
-static bool reload_credentials(struct server *server) {
+static bool replace_credentials(struct server *server) {
 	struct credentials *loaded;
 
 	if (!server->credentials)
@@ -77,10 +81,18 @@ static bool reload_credentials(struct server *server) {
 	return true;
 }
 
+static bool reload_credentials(struct server *server) {
+	bool loaded;
+
+	file_watch_reset(&server->credentials_watch, TLS_SERVER_FILES(server->options));
+	loaded = replace_credentials(server);
+	tls_files_note_loaded(server->options, loaded);
+	return loaded;
+}
+
 static void reload(struct server *server) {
 	bool users = users_reload(server->gateway.users);
 
-	file_watch_reset(&server->credentials_watch, TLS_SERVER_FILES(server->options));
 	users_report_reload(reload_credentials(server) && users);
 }
 
@@ -134,7 +146,7 @@ static void tick(struct server *server) {
 	if (file_watch_poll(&server->credentials_watch, TLS_SERVER_FILES(server->options)))
 		file_watch_report(reload_credentials(server), "certificate");
 	users_poll_certificates(users);
-	(void)users_follow_cluster(users);
+	users_follow_cluster(users);
 	users_sweep(users);
 	reachability_probe(&server->gateway);
 	connections_expire(&server->connections);
@@ -155,12 +167,14 @@ static void serve(struct server *server) {
 			tick_ms = now_ms + TICK_MS;
 		}
 		executions_end_pauses(&server->gateway, now_ms);
+		slow_queue_advance(&server->gateway, now_ms);
 		ready = connections_run_ready(&server->connections);
 		if (server->stopping && server->gateway.n_connections == 0)
 			return;
 		due_ms = executions_next_pause_end(&server->gateway);
-		due_ms = due_ms < tick_ms ? due_ms : tick_ms;
-		n = epoll_wait(server->epoll_fd, events, EVENTS_MAX, ready ? 0 : (int)(due_ms - now_ms));
+		due_ms = MIN(due_ms, slow_queue_due_ms(&server->gateway));
+		due_ms = MIN(due_ms, tick_ms) - clock_ms();
+		n = epoll_wait(server->epoll_fd, events, EVENTS_MAX, ready || due_ms < 0 ? 0 : (int)due_ms);
 		for (int i = 0; i < n; i++) {
 			const struct watcher *watcher = events[i].data.ptr;
 
@@ -182,14 +196,19 @@ static int start(struct server *server, const sigset_t *signals) {
 		return EXIT_OTHER;
 	}
 	TAILQ_INIT(&server->gateway.paused);
+	TAILQ_INIT(&server->gateway.slow.waiting);
 	connections_init(&server->connections, &server->gateway, server->epoll_fd);
 	file_watch_reset(&server->credentials_watch, TLS_SERVER_FILES(server->options));
 	r = credentials_load(server->options, &server->credentials);
-	if (r == 0)
-		r = users_open(server->options, &hooks, &server->gateway.users);
+	if (r)
+		return r;
+	tls_files_note_loaded(server->options, true);
+	r = users_open(server->options, &hooks, &server->gateway.users);
 	if (r == 0 && !users_reload_trust(server->gateway.users))
 		r = EXIT_USAGE;
-	return r ? r : listen_socket_open(server->options->listen, &server->listen_fd);
+	if (r == 0)
+		r = metrics_server_start(server->options->listen_metrics, &server->metrics);
+	return r ? r : listen_socket_open("listen", server->options->listen, &server->listen_fd);
 }
 
 int server_run(const struct options *options, const sigset_t *signals) {
@@ -206,6 +225,7 @@ int server_run(const struct options *options, const sigset_t *signals) {
 		gateway_log(LOG_LEVEL_INFO, "listening on %s", address);
 		serve(&server);
 	}
+	metrics_server_stop(server.metrics);
 	server.gateway.probe.user = NULL; /* closing the users' handles can still deliver the result of a probe */
 	users_close(server.gateway.users);
 	credentials_unref(server.credentials);

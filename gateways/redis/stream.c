@@ -14,23 +14,6 @@
 
 enum { TLS_HANDSHAKE_RECORD = 0x16 };
 
-static gnutls_datum_t datum_of(char *text) {
-	return (gnutls_datum_t){(unsigned char *)text, (unsigned)strlen(text)};
-}
-
-static int set_up(const struct options *options, struct credentials *credentials) {
-	const gnutls_datum_t cert = datum_of(credentials->files.cert), key = datum_of(credentials->files.key);
-	int r = gnutls_certificate_allocate_credentials(&credentials->tls);
-
-	if (r >= 0)
-		r = gnutls_certificate_set_x509_key_mem(credentials->tls, &cert, &key, GNUTLS_X509_FMT_PEM);
-	if (r >= 0)
-		return 0;
-	report("cannot use %s and %s: expected a certificate and its key in PEM format: %s", options->server_cert,
-	       options->server_key, gnutls_strerror(r));
-	return EXIT_USAGE;
-}
-
 int credentials_load(const struct options *options, struct credentials **ret) {
 	struct credentials *credentials = calloc(1, sizeof *credentials);
 	int r;
@@ -41,9 +24,7 @@ int credentials_load(const struct options *options, struct credentials **ret) {
 	}
 	credentials->refs = 1;
 	r = tls_files_read(options, &credentials->files);
-	if (r == 0 && credentials->files.cert)
-		r = set_up(options, credentials);
-	*ret = r == 0 && credentials->tls ? credentials : NULL;
+	*ret = r == 0 && credentials->files.cert ? credentials : NULL;
 	if (!*ret)
 		credentials_unref(credentials);
 	return r;
@@ -52,8 +33,6 @@ int credentials_load(const struct options *options, struct credentials **ret) {
 void credentials_unref(struct credentials *credentials) {
 	if (!credentials || --credentials->refs > 0)
 		return;
-	if (credentials->tls)
-		gnutls_certificate_free_credentials(credentials->tls);
 	tls_files_free(&credentials->files);
 	free(credentials);
 }
@@ -73,7 +52,7 @@ bool stream_init(struct stream *stream, int fd, struct credentials *credentials)
 	if (credentials->files.ca)
 		gnutls_certificate_server_set_request(stream->tls, GNUTLS_CERT_REQUEST);
 	return gnutls_priority_set_direct(stream->tls, TLS_PRIORITIES, NULL) >= 0 &&
-	       gnutls_credentials_set(stream->tls, GNUTLS_CRD_CERTIFICATE, credentials->tls) >= 0;
+	       gnutls_credentials_set(stream->tls, GNUTLS_CRD_CERTIFICATE, credentials->files.credentials) >= 0;
 }
 
 static void end_tls(struct stream *stream) {

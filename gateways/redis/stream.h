@@ -10,7 +10,6 @@
 /* The server's certificate. A stream keeps a reference, so a reload does not affect it. */
 struct credentials {
 	struct tls_files files;
-	gnutls_certificate_credentials_t tls;
 	unsigned refs;
 };
 

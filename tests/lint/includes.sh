@@ -37,13 +37,16 @@ check lockd/store   'api/|raft/raft\.h|lockd/(state|node|store)/|lockd/status\.h
 check lockd/io      'api/|net/|tls/tls\.h|raft/raft\.h|lockd/(state|node|store|io)/|lockd/status\.h'               'sqlite3'
 check lockd/peers   'api/|net/|tls/tls\.h|raft/raft\.h|lockd/(state|node|store|io|peers)/|lockd/status\.h'         'sqlite3'
 check lockd/offline 'api/|raft/raft\.h|lockd/(state|node|store|io|peers|offline)/|lockd/status\.h' 'nng'
-check lockd/server  'api/|net/|tls/tls\.h|raft/raft\.h|lockd/(state|node|store|io|peers|server)/|lockd/status\.h'  'sqlite3'
+check lockd/server  'api/|net/|tls/(tls|expiry_warning)\.h|raft/raft\.h|lockd/(state|node|store|io|peers|server)/|lockd/status\.h'  'sqlite3'
 check client-lib 'api/|net/(address_queue|lookup)\.h|tls/tls\.h|client-lib/|lockd/(lockd|direct|hold|run|watch|admin|fence|groups|lease|status)\.h'  'nng|sqlite3|openssl'
 check cli        'api/(duration|limits|settings)\.h|net/ipv6_hint\.h|cli/|lockd/(lockd|admin|fence|groups|lease|status)\.h'                         'nng|sqlite3|protobuf-c'
 # The gateways share cli/base with lockctl, and the log with lockd.
 gateway='api/(limits|settings|text)\.h|net/ipv6_hint\.h|cli/base/|lockd/io/logging/log\.h|gateways/base/'
 gateway+='|lockd/(lockd|admin|fence|groups|lease|status|watch)\.h'
-check gateways/base "$gateway" 'nng|sqlite3|protobuf-c|microhttpd|lua'
+# Their common code also checks TLS files and measures as the node and the library do.
+reused='tls/(tls|expiry_warning)\.h|client-lib/src/driver/credentials\.h'
+reused+='|lockd/(node/base/latency|io/system/process)\.h'
+check gateways/base "$gateway|$reused" 'nng|sqlite3|protobuf-c|lua|openssl'
 check gateways/http "$gateway|gateways/http/" 'nng|sqlite3|protobuf-c|lua'
 check gateways/redis "$gateway|gateways/redis/" 'nng|sqlite3|protobuf-c|microhttpd'
 check examples   'lockd/(lockd|admin|fence|lease|status)\.h'                              'nng|sqlite3|protobuf-c'

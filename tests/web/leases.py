@@ -253,8 +253,8 @@ def test_wait_ends_on_time_in_an_outage() -> None:
 
 
 def test_renew_and_release_beside_4096_waiters() -> None:
-    if files_max < 9216:
-        print("skipped: 4096 waiters need a limit of 9216 open files")
+    if files_max < 13312:
+        print("skipped: 4096 waiters need a limit of 13312 open files")
         return
     web, name, limit = two, "overload", 4096
     token = web.post(ACQUIRE, name=name, **LONG)["token"]

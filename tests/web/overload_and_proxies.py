@@ -57,8 +57,8 @@ def check_waiters(web: Instance, name: str, limit: int, excess: int) -> None:
 
 
 def test_4096_waiters() -> None:
-    if files_max < 9216:
-        print("skipped: 4096 waiters need a limit of 9216 open files")
+    if files_max < 13312:
+        print("skipped: 4096 waiters need a limit of 13312 open files")
         return
     with start() as web:
         check_waiters(web, "queue", 4096, 0)
@@ -66,7 +66,7 @@ def test_4096_waiters() -> None:
 
 def test_idle_connections_make_room() -> None:
     with start(files=256) as web:
-        web.await_log("allows only 128 connections instead of 8192")
+        web.await_log("allows only 128 connections instead of 16384")
         stream = web.send("GET /v1/watch?prefix=crowded HTTP/1.1")
         read_until(stream, b"id: ")
         idle = [web.connect() for _ in range(150)]
@@ -74,7 +74,7 @@ def test_idle_connections_make_room() -> None:
         began = time.monotonic()
         assert idle[0].recv(1) == b""
         expect_fast("making room before the idle timeout", (time.monotonic() - began) * 1000, 20000)
-        check_waiters(web, "crowded", 64, 8)
+        check_waiters(web, "crowded", 43, 8)
         web.await_log("rejecting requests with status 503")
         assert b"event: granted" in read_to_end(stream)
 

@@ -8,8 +8,10 @@
 #include <stdint.h>
 
 enum {
-	/* Half of the connections can wait for locks; see scheduler.h. */
-	WEB_CONNECTIONS_MAX = 8192,
+	/* usage_divide() gives the requests their shares of the connections. */
+	WEB_CONNECTIONS_MAX = 16384,
+	WEB_WAITERS_MAX = 6144,
+	WEB_REQUESTS_MAX = 2048,
 	/* Threads for handlers that block. Further requests are queued. */
 	WEB_WORKERS_MAX = 256,
 	WEB_STACK_BYTES = 1 << 20, /* the JSON parser recurses up to 2048 levels */
@@ -23,8 +25,8 @@ enum {
 	/* A resume cursor contains one position for each of up to 64 groups. */
 	WEB_RESUME_BYTES_MAX = 64 * 42,
 
-	/* Further event streams get status 503, which leaves connections for other requests. */
-	WEB_STREAMS_MAX = 256,
+	/* Streams of /v1/watch. Each is a prefix watch, of which a node allows LIMIT_STREAMS_MAX. */
+	WEB_WATCHES_MAX = 256,
 	/* Events buffered per stream. On overflow the stream ends, and the client can resume it. */
 	WEB_STREAM_EVENTS_MAX = 4096,
 

@@ -2,6 +2,8 @@
 #include "gateways/http/cache/node_poller.h"
 #include "cli/base/cluster_summary.h"
 #include "gateways/base/clock.h"
+#include "gateways/base/cluster_contact.h"
+#include "gateways/base/users.h"
 #include "gateways/http/base/limits.h"
 #include "gateways/http/base/to_json.h"
 
@@ -36,10 +38,10 @@ struct node_poller {
 
 	pthread_mutex_t mutex; /* protects the members below */
 	pthread_cond_t changed;
-	struct lockd_client *client;
-	struct lockd_client *polling; /* the client that the thread is using, or NULL */
+	struct user *user; /* referenced */
 	bool stopping;
-	json_t *nodes; /* NULL before the first poll */
+	json_t *nodes;   /* NULL before the first poll */
+	bool is_private; /* `nodes` was obtained with a user's certificate */
 	int64_t polled_ms, queried_ms;
 	uint32_t n_groups;                              /* at the last poll; 0 if it failed */
 	struct leader_history groups[LOCKD_GROUPS_MAX]; /* starting with group 1 */
@@ -132,6 +134,19 @@ static json_t *failure_document(enum lockd_status status, const char *reason) {
 			 to_json_text(reason), "leader", "term", 0, "changing", 0, "nodes");
 }
 
+/* For a failure that says nothing about the cluster. */
+static json_t *unknown_document(enum lockd_status status, const char *reason) {
+	json_t *document = failure_document(status, reason);
+	struct cluster_summary summary;
+
+	cluster_summarize_failure(reason, &summary);
+	(void)snprintf(summary.problems[0].text, sizeof summary.problems[0].text,
+		       "lockd-web cannot poll the cluster; check the TLS settings of lockd-web (%.300s)", reason);
+	(void)json_object_update_new(document, cluster_summary_document(&summary));
+	(void)json_object_set_new(document, "health", json_string("unknown"));
+	return document;
+}
+
 /* Requires the mutex. */
 static void note_leader(struct leader_history *history, const struct group_summary *group, int64_t now_ms) {
 	const struct term *last = &history->terms[(history->n_terms + WEB_TERMS_MAX - 1) % WEB_TERMS_MAX];
@@ -148,33 +163,36 @@ static void note_leader(struct leader_history *history, const struct group_summa
 	history->led_ms = now_ms;
 }
 
-static void poll_nodes(struct node_poller *poller, struct lockd_client *client) {
+static void poll_nodes(struct node_poller *poller, const struct user *user) {
 	struct lockd_node_list *list = NULL;
-	enum lockd_status status = lockd_nodes(client, TIMEOUT_MS, &list);
+	enum lockd_status status = lockd_nodes(user->client, TIMEOUT_MS, &list);
 	struct cluster_summary summary;
+	char error[512] = "";
+	const char *reason;
 	json_t *document;
 
-	if (status) {
-		char error[512];
-		const char *reason;
-
-		lockd_last_error(client, error, sizeof error);
-		reason = *error ? error : lockd_status_text(status);
+	if (status)
+		lockd_last_error(user->client, error, sizeof error);
+	reason = *error ? error : lockd_status_text(status);
+	cluster_contact_note(status ? reason : NULL);
+	if (status)
 		cluster_summarize_failure(reason, &summary);
-		document = failure_document(status, reason);
-	} else {
+	else
 		cluster_summarize(list, &summary);
-		document = list_document(list, &summary);
+	if (status && (user_is_shut_out(user) || cluster_contact_is_tls_mismatch(reason))) {
+		document = unknown_document(status, reason);
+	} else {
+		document = status ? failure_document(status, reason) : list_document(list, &summary);
+		(void)json_object_update_new(document, cluster_summary_document(&summary));
 	}
-	(void)json_object_update_new(document, cluster_summary_document(&summary));
 
 	(void)pthread_mutex_lock(&poller->mutex);
 	json_decref(poller->nodes);
 	poller->nodes = document;
 	poller->polled_ms = clock_ms();
-	poller->polling = NULL;
+	poller->is_private = user->name != NULL;
 	poller->n_groups = summary.n_groups;
-	for (size_t i = 0; i < LOCKD_GROUPS_MAX && client == poller->client; i++) {
+	for (size_t i = 0; i < LOCKD_GROUPS_MAX && !user->replaced; i++) {
 		note_leader(&poller->groups[i], &summary.groups[i], poller->polled_ms);
 		poller->waiting_period_ms[i] = summary.groups[i].waiting_period_ms;
 	}
@@ -190,11 +208,12 @@ static void *run(void *user) {
 
 	(void)pthread_mutex_lock(&poller->mutex);
 	while (!poller->stopping) {
-		struct lockd_client *client = poller->polling = poller->client;
+		struct user *polling = user_ref(poller->user);
 		int64_t until_ms;
 
 		(void)pthread_mutex_unlock(&poller->mutex);
-		poll_nodes(poller, client);
+		poll_nodes(poller, polling);
+		user_unref(polling);
 		(void)pthread_mutex_lock(&poller->mutex);
 		do {
 			bool idle = clock_ms() - poller->queried_ms > IDLE_MS;
@@ -206,27 +225,29 @@ static void *run(void *user) {
 	return NULL;
 }
 
-struct node_poller *node_poller_start(struct lockd_client *client) {
+struct node_poller *node_poller_start(struct user *user) {
 	struct node_poller *poller = calloc(1, sizeof *poller);
 
-	if (!poller)
-		return NULL;
-	poller->client = client;
-	(void)pthread_mutex_init(&poller->mutex, NULL);
-	clock_cond_init(&poller->changed);
-	if (pthread_create(&poller->thread, NULL, run, poller) == 0)
+	if (poller) {
+		poller->user = user;
+		(void)pthread_mutex_init(&poller->mutex, NULL);
+		clock_cond_init(&poller->changed);
+	}
+	if (poller && pthread_create(&poller->thread, NULL, run, poller) == 0)
 		return poller;
+	user_unref(user);
 	free(poller);
 	return NULL;
 }
 
-void node_poller_restart(struct node_poller *poller, struct lockd_client *client) {
+void node_poller_use(struct node_poller *poller, struct user *user) {
 	(void)pthread_mutex_lock(&poller->mutex);
-	poller->client = client;
-	memset(poller->groups, 0, sizeof poller->groups);
-	memset(poller->waiting_period_ms, 0, sizeof poller->waiting_period_ms);
-	while (poller->polling && poller->polling != client)
-		(void)pthread_cond_wait(&poller->changed, &poller->mutex);
+	if (poller->user->replaced) {
+		memset(poller->groups, 0, sizeof poller->groups);
+		memset(poller->waiting_period_ms, 0, sizeof poller->waiting_period_ms);
+	}
+	user_unref(poller->user);
+	poller->user = user;
 	(void)pthread_mutex_unlock(&poller->mutex);
 }
 
@@ -238,6 +259,7 @@ void node_poller_stop(struct node_poller *poller) {
 	(void)pthread_cond_broadcast(&poller->changed);
 	(void)pthread_mutex_unlock(&poller->mutex);
 	(void)pthread_join(poller->thread, NULL);
+	user_unref(poller->user);
 	json_decref(poller->nodes);
 	(void)pthread_cond_destroy(&poller->changed);
 	(void)pthread_mutex_destroy(&poller->mutex);
@@ -246,7 +268,7 @@ void node_poller_stop(struct node_poller *poller) {
 
 /* ---- Queries ----------------------------------------------------------------------------------------------------- */
 
-json_t *node_poller_nodes(struct node_poller *poller) {
+json_t *node_poller_nodes(struct node_poller *poller, const struct user *reader) {
 	json_t *document;
 
 	(void)pthread_mutex_lock(&poller->mutex);
@@ -254,7 +276,11 @@ json_t *node_poller_nodes(struct node_poller *poller) {
 	(void)pthread_cond_broadcast(&poller->changed); /* leave the idle polling interval */
 	while (!poller->nodes && !poller->stopping)
 		(void)pthread_cond_wait(&poller->changed, &poller->mutex);
-	document = json_deep_copy(poller->nodes);
+	if (poller->is_private && !reader->name)
+		document = unknown_document(LOCKD_DENIED, "lockd-web has no usable certificate of its own; sign in, or "
+							  "start it with --tls-cert and --tls-key");
+	else
+		document = json_deep_copy(poller->nodes);
 	if (document)
 		(void)json_object_set_new(document, "age_ms", json_integer(clock_ms() - poller->polled_ms));
 	(void)pthread_mutex_unlock(&poller->mutex);
@@ -265,7 +291,7 @@ static uint32_t group_of(struct node_poller *poller, const char *name) {
 	uint32_t group;
 
 	(void)pthread_mutex_lock(&poller->mutex);
-	group = lockd_group_of(poller->client, name);
+	group = lockd_group_of(poller->user->client, name);
 	(void)pthread_mutex_unlock(&poller->mutex);
 	return group ? group : 1;
 }

@@ -9,17 +9,19 @@
 #include <stdbool.h>
 
 struct node_poller;
+struct user;
 
-/* Borrows `client` until node_poller_stop(). Returns NULL if memory or a thread cannot be allocated. */
-struct node_poller *node_poller_start(struct lockd_client *client);
-/* Switches to the client of another cluster and forgets the leader changes. Returns when the previous client is no
- * longer in use. */
-void node_poller_restart(struct node_poller *poller, struct lockd_client *client);
+/* Polls with the user's client handle, and takes the reference. Returns NULL if memory or a thread cannot be
+ * allocated. */
+struct node_poller *node_poller_start(struct user *user);
+/* Continues with this user, and takes the reference. Forgets the leader changes if the cluster was replaced. */
+void node_poller_use(struct node_poller *poller, struct user *user);
 void node_poller_stop(struct node_poller *poller);
 
 /* Returns the latest result, waiting for the first poll if necessary. The poller runs four times per second while this
- * is being called, and once per second otherwise. */
-json_t *node_poller_nodes(struct node_poller *poller);
+ * is being called, and once per second otherwise. An anonymous `reader` does not get a result that was obtained with a
+ * user's certificate. */
+json_t *node_poller_nodes(struct node_poller *poller, const struct user *reader);
 /* Returns the observed leader changes of the Raft group that stores lock `name` (NULL: group 1), newest first. */
 json_t *node_poller_terms(struct node_poller *poller, const char *name);
 /* Returns the node that led the group of lock `name` at the last poll, or 0 if there was no leader. */

@@ -5,12 +5,12 @@
 #include "gateways/base/clock.h"
 #include "gateways/http/base/limits.h"
 #include "gateways/http/base/to_json.h"
+#include "gateways/http/base/usage.h"
+#include "gateways/http/cache/election_feed.h"
 #include "gateways/http/cache/node_poller.h"
-#include "gateways/http/protocol/connections.h"
 #include "gateways/http/protocol/request.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,7 +28,12 @@ enum {
 
 #define REJECTED_TEXT "the nodes reject this user's certificate, which may be revoked or expired; replace it"
 
-/* Library callbacks must not block, so they queue events in a ring buffer for the event thread to write. */
+struct queued {
+	STAILQ_ENTRY(queued) next;
+	struct event_text *text; /* referenced */
+};
+
+/* Library callbacks must not block, so they queue events for the event thread to write. */
 struct stream {
 	struct web *web;
 	struct request *request; /* counted reference */
@@ -36,13 +41,14 @@ struct stream {
 	bool failed;      /* the error has been written */
 	bool reset;       /* the ID that forces a gap has been written */
 	unsigned reloads; /* web->reloads when the stream started */
-	struct lockd_watcher *watcher;
-	struct lockd_observation *observation;
+	bool counts_as_watch;
+	struct lockd_watcher *watcher; /* NULL: the stream observes an election */
+	struct election_subscriber subscriber;
 
 	pthread_mutex_t mutex; /* protects the members below */
 	pthread_cond_t changed;
-	char *events[WEB_STREAM_EVENTS_MAX];
-	size_t first, n;
+	STAILQ_HEAD(, queued) events;
+	size_t n;
 	size_t sent;  /* bytes of the first event already written */
 	bool started; /* the watch has started, and its cursor has been queued */
 	bool writing; /* the response has begun, so new events wake the connection */
@@ -57,77 +63,63 @@ static void notify(struct stream *stream) {
 		(void)pthread_cond_signal(&stream->changed);
 }
 
-/* Takes ownership of `text`, which is NULL if out of memory. On overflow, the stream ends after the buffered events and
- * the client can resume from there. Browsers do so automatically. */
-static void add_locked(struct stream *stream, char *text) {
-	if (text && !stream->overrun && stream->n < WEB_STREAM_EVENTS_MAX) {
-		stream->events[(stream->first + stream->n++) % WEB_STREAM_EVENTS_MAX] = text;
-		text = NULL;
+/* Takes the reference to `text`, which is NULL if out of memory. On overflow, the stream ends after the buffered events
+ * and the client can resume from there. Browsers do so automatically. */
+static void add_locked(struct stream *stream, struct event_text *text) {
+	struct queued *queued =
+		text && !stream->overrun && stream->n < WEB_STREAM_EVENTS_MAX ? malloc(sizeof *queued) : NULL;
+
+	if (queued) {
+		queued->text = text;
+		STAILQ_INSERT_TAIL(&stream->events, queued, next);
+		stream->n++;
 	} else {
+		if (!stream->overrun && stream->n == WEB_STREAM_EVENTS_MAX)
+			limit_note_reached(&gateway_limits[USAGE_STREAM_EVENTS], NULL);
 		stream->overrun = true;
+		event_text_unref(text);
 	}
 	notify(stream);
-	free(text);
 }
 
-static void add(struct stream *stream, char *text) {
+static void add(void *user, struct event_text *text) {
+	struct stream *stream = user;
+
 	(void)pthread_mutex_lock(&stream->mutex);
 	add_locked(stream, text);
 	(void)pthread_mutex_unlock(&stream->mutex);
 }
 
-/* Compact JSON contains no newline, so it fits on one `data` line. */
-static char *event_text(const char *id, const char *kind, json_t *document) {
-	char *data = json_dumps(document, JSON_COMPACT | JSON_PRESERVE_ORDER), *text;
+static void remove_first(struct stream *stream) {
+	struct queued *queued = STAILQ_FIRST(&stream->events);
 
-	if (!data || asprintf(&text, "id: %s\nevent: %s\ndata: %s\n\n", id, kind, data) < 0)
-		text = NULL;
-	free(data);
-	json_decref(document);
-	return text;
+	STAILQ_REMOVE_HEAD(&stream->events, next);
+	stream->n--;
+	stream->sent = 0;
+	event_text_unref(queued->text);
+	free(queued);
 }
 
 static void on_lock_event(void *user, const struct lockd_news *news) {
 	json_t *document = lock_json_event(news);
 
 	(void)json_object_set_new(document, "resume", to_json_text(news->resume));
-	add(user, event_text(news->resume, news_kind_name(news->kind), document));
-}
-
-/* A block without data is not an event, but it sets the ID with which the client reconnects. */
-static char *cursor_text(const char *resume) {
-	char *text;
-
-	return asprintf(&text, "id: %s\n\n", resume) < 0 ? NULL : text;
+	add(user, event_text_new(news->resume, news_kind_name(news->kind), document));
 }
 
 static void on_start(void *user, const char *resume) {
 	struct stream *stream = user;
 
 	(void)pthread_mutex_lock(&stream->mutex);
-	add_locked(stream, cursor_text(resume));
+	add_locked(stream, event_text_new_cursor(resume));
 	stream->started = true;
 	(void)pthread_mutex_unlock(&stream->mutex);
 }
 
-static void on_election_event(void *user, const struct lockd_event *event) {
-	static const char *const kinds[] = {
-		[LOCKD_EVENT_LEADER] = "leader", [LOCKD_EVENT_VACANT] = "vacant", [LOCKD_EVENT_GAP] = "gap"};
-	json_t *document = json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:I}", "event", kinds[event->kind], "revision",
-				     to_json_id(event->revision), "token", to_json_id(event->token), "value",
-				     to_json_text(event->value), "owner", to_json_text(event->owner), "host",
-				     to_json_text(event->host), "pid", (json_int_t)event->pid);
-	char id[24];
-
-	(void)snprintf(id, sizeof id, "%" PRIu64, event->revision);
-	add(user, event_text(id, kinds[event->kind], document));
-}
-
 /* Called when the access rules no longer allow observing the election. */
-static void on_refused(void *user, enum lockd_status status) {
+static void on_refused(void *user) {
 	struct stream *stream = user;
 
-	(void)status;
 	(void)pthread_mutex_lock(&stream->mutex);
 	stream->refused = true;
 	notify(stream);
@@ -141,18 +133,14 @@ static size_t take(struct stream *stream, char *buffer, size_t max) {
 	size_t n = 0;
 
 	while (stream->n > 0 && n < max) {
-		char *event = stream->events[stream->first];
-		size_t left = strlen(event) - stream->sent, piece = left < max - n ? left : max - n;
+		const struct event_text *event = STAILQ_FIRST(&stream->events)->text;
+		size_t left = event->n - stream->sent, piece = left < max - n ? left : max - n;
 
-		memcpy(buffer + n, event + stream->sent, piece);
+		memcpy(buffer + n, event->bytes + stream->sent, piece);
 		n += piece;
 		stream->sent += piece;
-		if (piece < left)
-			break;
-		free(event);
-		stream->sent = 0;
-		stream->first = (stream->first + 1) % WEB_STREAM_EVENTS_MAX;
-		stream->n--;
+		if (piece == left)
+			remove_first(stream);
 	}
 	return n;
 }
@@ -170,7 +158,7 @@ static ssize_t write_text(struct stream *stream, char *buffer, size_t max, const
 /* Tells a client that has other gateways to try one. The stream stays open, because the outage may affect all gateways,
  * and a client that is disconnected while the cluster is replaced misses the ID that end_replaced() writes. */
 static const char *heartbeat_text(const struct stream *stream) {
-	const char *name = stream->observation ? request_text(stream->request, "name") : NULL;
+	const char *name = stream->watcher ? NULL : request_text(stream->request, "name");
 
 	if (node_poller_is_leaderless(stream->web->poller, name, LEADERLESS_MS))
 		return ": unavailable: this gateway cannot reach a Raft leader\n\n";
@@ -208,6 +196,7 @@ static ssize_t write_some(void *user, uint64_t position, char *buffer, size_t ma
 		ended = ends(stream);
 		(void)pthread_mutex_unlock(&stream->mutex);
 		if (n > 0) {
+			election_feeds_sweep(stream->web->feeds);
 			stream->written_ms = clock_ms();
 			return (ssize_t)n;
 		}
@@ -230,22 +219,19 @@ static void stream_free(void *user) {
 	struct stream *stream = user;
 
 	lockd_watch_stop(stream->watcher);
-	lockd_observe_stop(stream->observation);
-	for (; stream->n > 0; stream->n--) {
-		free(stream->events[stream->first]);
-		stream->first = (stream->first + 1) % WEB_STREAM_EVENTS_MAX;
-	}
+	election_feeds_unsubscribe(stream->web->feeds, &stream->subscriber);
+	while (stream->n > 0)
+		remove_first(stream);
+	if (stream->counts_as_watch)
+		limit_release(&gateway_limits[USAGE_WATCHES]);
 	(void)pthread_cond_destroy(&stream->changed);
 	(void)pthread_mutex_destroy(&stream->mutex);
-	atomic_fetch_sub(&stream->web->n_streams, 1);
 	request_unref(stream->request);
 	free(stream);
 }
 
 /* Returns NULL after setting an error response. */
 static struct stream *stream_new(struct request *request) {
-	const int share = (int)connections_max(request->web->connections) / 8;
-	const int max = share < WEB_STREAMS_MAX ? share : WEB_STREAMS_MAX;
 	struct stream *stream;
 
 	if (lockd_is_rejected(request->user->client)) {
@@ -262,12 +248,13 @@ static struct stream *stream_new(struct request *request) {
 	stream->reloads = request->web->reloads;
 	(void)pthread_mutex_init(&stream->mutex, NULL);
 	clock_cond_init(&stream->changed);
-	if (atomic_fetch_add(&request->web->n_streams, 1) < max)
-		return stream;
-	stream_free(stream);
+	STAILQ_INIT(&stream->events);
+	return stream;
+}
+
+void events_refuse(struct request *request, unsigned max) {
 	request_refuse(request, MHD_HTTP_SERVICE_UNAVAILABLE, NULL,
-		       "cannot open an event stream: the limit of %d is reached; close one or retry later", max);
-	return NULL;
+		       "cannot open an event stream: the limit of %u is reached; close one or retry later", max);
 }
 
 static void begin(struct request *request, struct stream *stream, enum lockd_status status, const char *field) {
@@ -289,7 +276,6 @@ static void begin(struct request *request, struct stream *stream, enum lockd_sta
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/event-stream");
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
 	(void)MHD_add_response_header(response, "X-Accel-Buffering", "no"); /* nginx buffers responses by default */
-	request->streams = true;
 	request->status = MHD_HTTP_OK;
 	request->response = response;
 }
@@ -310,7 +296,7 @@ static void await_start(struct stream *stream) {
 	while (!stream->started && !ends(stream) && clock_ms() < until_ms)
 		(void)clock_wait(&stream->changed, &stream->mutex, until_ms);
 	if (stream->n == 0 && !stream->overrun)
-		add_locked(stream, cursor_text(LOCKD_RESUME_UNKNOWN));
+		add_locked(stream, event_text_new_cursor(LOCKD_RESUME_UNKNOWN));
 	(void)pthread_mutex_unlock(&stream->mutex);
 }
 
@@ -329,6 +315,12 @@ void events_watch(struct request *request) {
 
 	if (!stream)
 		return;
+	stream->counts_as_watch = limit_take(&gateway_limits[USAGE_WATCHES]);
+	if (!stream->counts_as_watch) {
+		stream_free(stream);
+		events_refuse(request, gateway_limits[USAGE_WATCHES].max);
+		return;
+	}
 	status = lockd_watch_with(request->user->client, &options, &stream->watcher);
 	if (!status && (!options.resume || !*options.resume))
 		await_start(stream);
@@ -363,15 +355,10 @@ void events_observe(struct request *request) {
 		return;
 	}
 	stream = stream_new(request);
-	if (stream) {
-		const struct lockd_observer observer = {.size = sizeof observer,
-							.election = name,
-							.after_revision = revision,
-							.on_event = on_election_event,
-							.on_refused = on_refused,
-							.user = stream};
-
-		begin(request, stream, lockd_observe_with(request->user->client, &observer, &stream->observation),
-		      NULL);
-	}
+	if (!stream)
+		return;
+	stream->subscriber = (struct election_subscriber){.on_event = add, .on_refused = on_refused, .arg = stream};
+	begin(request, stream,
+	      election_feeds_subscribe(request->web->feeds, request->user->client, name, revision, &stream->subscriber),
+	      NULL);
 }

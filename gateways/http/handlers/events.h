@@ -9,5 +9,7 @@ struct request;
 void events_watch(struct request *request);
 /* GET /v1/observe: leader changes of one election. */
 void events_observe(struct request *request);
+/* Responds that no further stream can be opened, because `max` are open. */
+void events_refuse(struct request *request, unsigned max);
 
 #endif

@@ -22,7 +22,7 @@ enum {
 };
 
 void get_nodes(struct request *request) {
-	request_reply(request, node_poller_nodes(request->web->poller));
+	request_reply(request, node_poller_nodes(request->web->poller, request->user));
 }
 
 void get_terms(struct request *request) {

@@ -3,6 +3,7 @@
 #include "gateways/base/clock.h"
 #include "gateways/http/base/limits.h"
 #include "gateways/http/base/to_json.h"
+#include "gateways/http/base/usage.h"
 #include "gateways/http/protocol/request.h"
 #include "gateways/http/protocol/user_auth.h"
 
@@ -158,8 +159,10 @@ static enum lockd_status hold_new(struct http_session *session, char *key, const
 	enum lockd_status status;
 	struct hold *hold;
 
-	if (session->n_holds >= WEB_HOLDS_MAX)
+	if (session->n_holds >= WEB_HOLDS_MAX) {
+		limit_note_reached(&gateway_limits[USAGE_HOLDS], NULL);
 		return LOCKD_LIMIT;
+	}
 	hold = calloc(1, sizeof *hold);
 	if (!hold)
 		return LOCKD_NO_MEMORY;
@@ -431,7 +434,7 @@ enum lockd_status http_session_add(struct http_sessions *sessions, struct user *
 	TAILQ_INIT(&session->holds);
 
 	(void)pthread_mutex_lock(&sessions->mutex);
-	if (HASH_COUNT(sessions->table) >= WEB_SESSIONS_MAX) {
+	if (!limit_take(&gateway_limits[USAGE_SESSIONS])) {
 		(void)pthread_mutex_unlock(&sessions->mutex);
 		free(session);
 		return LOCKD_LIMIT;
@@ -501,6 +504,7 @@ enum lockd_status http_session_close(struct http_session *session, int timeout_m
 	}
 	session->closing = true;
 	HASH_DEL(sessions->table, session);
+	limit_release(&gateway_limits[USAGE_SESSIONS]);
 	TAILQ_FOREACH (hold, &session->holds, next)
 		hold_wake(hold);
 	while (session->pins > 1)
@@ -546,6 +550,7 @@ static void expire(struct http_session *session, int64_t now_ms) {
 	struct hold *hold = TAILQ_FIRST(&session->holds), *next;
 
 	HASH_DEL(session->sessions->table, session);
+	limit_release(&gateway_limits[USAGE_SESSIONS]);
 	LIST_INSERT_HEAD(&session->sessions->expired, session, next_expired);
 	for (; hold; hold = next) {
 		next = TAILQ_NEXT(hold, next);

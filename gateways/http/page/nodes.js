@@ -47,6 +47,7 @@ function fillCard(parts, node, leaseMax, groups) {
 
 function sentence(cluster) {
 	const answering = cluster.nodes.filter((node) => node.status === "OK").length;
+	if (cluster.health === "unknown") return `The state of the cluster is unknown: ${cluster.reason}`;
 	if (cluster.nodes.length === 0) return `No node is reachable: ${cluster.reason ?? cluster.status}`;
 	const others = answering === cluster.nodes.length ? "" : `, ${answering} of ${cluster.nodes.length} nodes reachable`;
 	const totals = `${plural(cluster.sessions, "session", "sessions")} · ${number(cluster.waiting)} waiting`;
@@ -104,8 +105,8 @@ export function showNodes() {
 		if (cluster.nodes.length === 0) {
 			for (const parts of cards.values()) {
 				parts.card.className = "node gone";
-				write(parts.role, "unreachable");
-				write(parts.near, "not responding");
+				write(parts.role, cluster.health === "unknown" ? "unknown" : "unreachable");
+				write(parts.near, cluster.health === "unknown" ? "not polled" : "not responding");
 				parts.lease.hidden = true;
 			}
 			return;

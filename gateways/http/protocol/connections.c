@@ -3,6 +3,7 @@
 #include "gateways/base/clock.h"
 #include "gateways/base/program.h"
 #include "gateways/http/base/limits.h"
+#include "gateways/http/base/usage.h"
 #include "gateways/http/base/workers.h"
 #include "gateways/http/protocol/tls_transport.h"
 
@@ -27,12 +28,11 @@ struct connection {
 };
 
 struct connections {
-	unsigned max;
+	struct limit *limit; /* counts the idle and the busy connections; changed under the mutex */
 	struct workers *drainers;
 	atomic_uint n_lingering;
 
 	pthread_mutex_t mutex;         /* protects the members below and all connections */
-	unsigned n;                    /* idle or busy */
 	TAILQ_HEAD(, connection) idle; /* least recently used first */
 };
 
@@ -46,7 +46,8 @@ struct connections *connections_new(void) {
 		free(connections);
 		return NULL;
 	}
-	connections->max = program_connections_max(WEB_CONNECTIONS_MAX);
+	usage_divide(program_connections_max(WEB_CONNECTIONS_MAX));
+	connections->limit = &gateway_limits[USAGE_CONNECTIONS];
 	(void)pthread_mutex_init(&connections->mutex, NULL);
 	TAILQ_INIT(&connections->idle);
 	return connections;
@@ -61,7 +62,7 @@ void connections_free(struct connections *connections) {
 }
 
 unsigned connections_max(const struct connections *connections) {
-	return connections->max;
+	return connections->limit->max;
 }
 
 static int socket_of(struct MHD_Connection *handle) {
@@ -73,15 +74,16 @@ static struct connection *add(struct connections *connections, int fd) {
 
 	if (!connection)
 		return NULL;
-	if (connections->n >= connections->max && oldest) {
+	if (connections->limit->used >= connections->limit->max && oldest) {
+		limit_note_reached(connections->limit, NULL);
 		TAILQ_REMOVE(&connections->idle, oldest, next);
 		oldest->state = CONNECTION_REPLACED;
-		connections->n--;
+		connections->limit->used--;
 		(void)shutdown(oldest->fd, SHUT_RDWR); /* libmicrohttpd then closes it */
 	}
 	*connection = (struct connection){.fd = fd, .state = CONNECTION_IDLE};
 	TAILQ_INSERT_TAIL(&connections->idle, connection, next);
-	connections->n++;
+	connections->limit->used++;
 	return connection;
 }
 
@@ -100,7 +102,7 @@ void connections_notify(void *user, struct MHD_Connection *handle, void **state,
 		if (connection->state == CONNECTION_IDLE)
 			TAILQ_REMOVE(&connections->idle, connection, next);
 		if (connection->state != CONNECTION_REPLACED)
-			connections->n--;
+			connections->limit->used--;
 		free(connection);
 		*state = NULL;
 	}

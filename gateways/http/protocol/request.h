@@ -20,7 +20,6 @@ struct request {
 
 	unsigned status;
 	struct MHD_Response *response;
-	bool streams; /* the response is an event stream */
 
 	void *state;    /* for the handler; passed to free() with the last reference */
 	bool abandoned; /* the connection was closed, so the response will not be sent */

@@ -34,6 +34,7 @@ enum route_purpose {
 enum route_class {
 	/* The handler runs on a worker thread and may block. It must not call request_suspend() or request_wake(). */
 	ROUTE_BLOCKING,
+	ROUTE_STREAM, /* runs like ROUTE_BLOCKING, and counts as an event stream until the response ends */
 	/* The handler runs on the event thread and must not block; it waits with request_suspend(). The request counts
 	 * as a waiter unless its field `wait_ms` is 0. A shutdown resumes it early. */
 	ROUTE_LONG_POLL,

@@ -12,12 +12,12 @@ struct web {
 	struct users *users;
 	struct node_poller *poller;
 	struct http_sessions *sessions;
+	struct election_feeds *feeds;
 	struct connections *connections;
 	struct scheduler *scheduler;
 	struct suspensions *suspensions;
 	atomic_bool stopping; /* new requests are rejected, and event streams end */
-	atomic_int n_streams;
-	atomic_uint reloads; /* number of HTTPS reloads; streams opened before the last one end */
+	atomic_uint reloads;  /* number of HTTPS reloads; streams opened before the last one end */
 };
 
 #endif

@@ -92,6 +92,12 @@ static const struct command *find(struct slice name) {
 	return NULL;
 }
 
+const char *command_name(const struct request *request) {
+	const struct command *command = find(request->words[0]);
+
+	return command ? command->name : "other";
+}
+
 bool command_can_overlap(const struct client *client, const struct request *request) {
 	const struct command *command = find(request->words[0]);
 

@@ -30,6 +30,10 @@ struct gateway {
 	bool cut_off;                   /* the last read got no answer from the cluster */
 	TAILQ_HEAD(, execution) paused; /* in the order in which their pauses end */
 	struct {
+		TAILQ_HEAD(, execution) waiting; /* oldest first */
+		int64_t due_ms;                  /* of the next turn */
+	} slow;
+	struct {
 		struct user *user; /* referenced while its read is in flight; otherwise NULL */
 		unsigned turn;     /* selects the user */
 		int64_t due_ms;
@@ -98,6 +102,8 @@ extern const struct command write_commands[], read_commands[], script_commands[]
 
 /* The request must not be empty. */
 void command_run(const struct call *call);
+/* Returns the lowercase name of the request's command as a string constant, or "other". */
+const char *command_name(const struct request *request);
 /* Whether the request may start before the client's earlier ones have finished, if it has another key. */
 bool command_can_overlap(const struct client *client, const struct request *request);
 

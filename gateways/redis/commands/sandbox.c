@@ -23,9 +23,9 @@ struct sandbox {
 	void *arg;
 	bool limited;
 	size_t allowance_bytes;
-	unsigned instructions;
+	struct sandbox_budget *budget;
+	unsigned instructions, ticks;
 	int64_t checked_ms;  /* when the CPU time was last read, or the run began */
-	int64_t cpu_end_ms;  /* 0 until the first reading */
 	const char *refusal; /* the reason why the run was ended, or NULL */
 	char reason[256];
 	char error[512];
@@ -79,9 +79,10 @@ static bool is_out_of_time(struct sandbox *sandbox) {
 	if (now_ms == sandbox->checked_ms)
 		return false;
 	sandbox->checked_ms = now_ms;
-	if (!sandbox->cpu_end_ms)
-		sandbox->cpu_end_ms = cpu_ms() + REDIS_SCRIPT_CPU_MS_MAX;
-	return cpu_ms() > sandbox->cpu_end_ms;
+	sandbox->ticks++;
+	if (!*sandbox->budget->cpu_end_ms)
+		*sandbox->budget->cpu_end_ms = cpu_ms() + REDIS_SCRIPT_CPU_MS_MAX;
+	return cpu_ms() > *sandbox->budget->cpu_end_ms;
 }
 
 /* Runs before every instruction, because a single comparison of long strings can take milliseconds. pcall() can catch
@@ -94,6 +95,11 @@ static void check_limits(lua_State *lua, lua_Debug *event) {
 		sandbox->refusal = "the script was stopped after 100000 instructions";
 	if (!sandbox->refusal && is_out_of_time(sandbox))
 		sandbox->refusal = "the script was stopped after 50 ms of CPU time";
+	if (sandbox->instructions > REDIS_SCRIPT_QUICK_INSTRUCTIONS_MAX ||
+	    sandbox->ticks > REDIS_SCRIPT_QUICK_TICKS_MAX)
+		sandbox->budget->is_slow = true;
+	if (!sandbox->refusal && sandbox->budget->is_slow && sandbox->budget->quick_only)
+		sandbox->refusal = "the script is slow";
 	if (!sandbox->refusal)
 		return;
 	lua_pushnil(lua);
@@ -290,16 +296,17 @@ static void save_error(struct sandbox *sandbox) {
 	(void)snprintf(sandbox->error, sizeof sandbox->error, "%s%s", prefix, text);
 }
 
-const char *sandbox_run(struct sandbox *sandbox, lua_CFunction function, void *arg, bool *ret_refused) {
+const char *sandbox_run(struct sandbox *sandbox, lua_CFunction function, void *arg, struct sandbox_budget *budget,
+			bool *ret_refused) {
 	lua_State *lua = sandbox->lua;
 	int status;
 
 	sandbox->arg = arg;
 	/* Any run may have to enlarge the table of all strings, which grows with the cached scripts. */
 	sandbox->allowance_bytes = REDIS_SCRIPT_ALLOCATED_BYTES_MAX + sandbox->bytes / 2;
-	sandbox->instructions = 0;
+	sandbox->budget = budget;
+	sandbox->instructions = sandbox->ticks = 0;
 	sandbox->checked_ms = clock_ms();
-	sandbox->cpu_end_ms = 0;
 	sandbox->refusal = NULL;
 	(void)lua_sethook(lua, check_limits, LUA_MASKCOUNT, 1);
 	sandbox->limited = true;

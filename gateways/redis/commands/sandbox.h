@@ -18,10 +18,18 @@ struct sandbox;
 struct sandbox *sandbox_new(const luaL_Reg *redis);
 void sandbox_free(struct sandbox *sandbox);
 
+/* The limits that differ between runs, and how the run has met them. */
+struct sandbox_budget {
+	bool quick_only;     /* the run ends as soon as it turns out to be slow */
+	int64_t *cpu_end_ms; /* the deadline in the thread's CPU time; the first run that needs it replaces 0 */
+	bool is_slow;        /* set by the run */
+};
+
 /* Calls `function` in protected mode, within the limits of one run. Returns NULL on success, and otherwise an error reply
  * that is valid until the next call. *ret_refused tells whether a restriction of the sandbox has caused the error. Lua
  * code may be loaded and run only inside `function`. */
-const char *sandbox_run(struct sandbox *sandbox, lua_CFunction function, void *arg, bool *ret_refused);
+const char *sandbox_run(struct sandbox *sandbox, lua_CFunction function, void *arg, struct sandbox_budget *budget,
+			bool *ret_refused);
 
 /* The following functions are for use inside sandbox_run(), and can raise Lua errors. */
 

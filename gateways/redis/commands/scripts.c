@@ -2,6 +2,7 @@
 #include "gateways/redis/commands/scripts.h"
 #include "gateways/base/clock.h"
 #include "gateways/redis/commands/script_api.h"
+#include "gateways/redis/protocol/usage.h"
 
 #include <sha1.h>
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 struct script {
 	char hash[SHA1_DIGEST_STRING_LENGTH];
 	int64_t used_ms;
+	bool is_slow; /* in its last run, so the next one is deferred without an attempt */
 };
 
 /* The function of cached[i] is the element i + 1 of Lua's registry. */
@@ -71,13 +73,16 @@ static void compile(lua_State *lua, struct job *job) {
 	struct script *room = find_room(scripts);
 
 	sandbox_load(lua, job->source);
-	if (!room)
+	if (!room) {
+		limit_note_reached(&gateway_limits[USAGE_SCRIPT_CACHE], NULL);
 		return;
+	}
 	lua_pushvalue(lua, -1);
 	lua_rawseti(lua, LUA_REGISTRYINDEX, (int)(room - scripts->cached) + 1);
 	scripts->n += room == scripts->cached + scripts->n;
 	memcpy(room->hash, job->hash, sizeof room->hash);
 	room->used_ms = clock_ms();
+	room->is_slow = false;
 	job->script = room;
 }
 
@@ -93,18 +98,34 @@ static int run_job(lua_State *lua) {
 	return 0;
 }
 
+static void defer(struct transaction *transaction) {
+	if (!transaction_is_void(transaction))
+		transaction->incomplete = transaction->deferred = true;
+}
+
 /* Returns false after an error. As in Redis, a script that fails keeps the changes that it has made. */
 static bool run(const struct call *call, struct job *job) {
 	const unsigned database = call->transaction->database;
 	const size_t reply_bytes = call->reply->buffer.n; /* of earlier commands in the transaction */
+	struct transaction *transaction = call->transaction;
+	struct sandbox_budget budget = {.quick_only = transaction->quick_only, .cpu_end_ms = &transaction->cpu_end_ms};
 	const char *error;
 	bool refused;
 
+	if (job->calls && job->script && job->script->is_slow && budget.quick_only) {
+		defer(transaction);
+		return false;
+	}
 	job->run.call = call;
 	job->scripts = call->gateway->scripts;
-	error = sandbox_run(job->scripts->sandbox, run_job, job, &refused);
+	error = sandbox_run(job->scripts->sandbox, run_job, job, &budget, &refused);
 	buffer_deinit(&job->run.nested.buffer);
-	call->transaction->database = database;
+	transaction->database = database;
+	/* A run that stops at an unread key does not show how long the script takes. */
+	if (job->calls && job->script && (budget.is_slow || !transaction->incomplete))
+		job->script->is_slow = budget.is_slow;
+	if (budget.is_slow && budget.quick_only)
+		defer(transaction);
 	if (!error)
 		return true;
 	/* A void run ends with an error, and a script that catches it can go on to anything. */

@@ -18,7 +18,8 @@ void transaction_clear(struct transaction *transaction) {
 }
 
 void transaction_rewind(struct transaction *transaction) {
-	transaction->single_key = transaction->incomplete = false;
+	transaction->single_key = transaction->incomplete = transaction->deferred = false;
+	transaction->cpu_end_ms = 0;
 	transaction->refusal = NULL;
 	for (size_t i = 0; i < transaction->n_keys; i++) {
 		struct key *key = transaction->keys[i];

@@ -47,10 +47,13 @@ struct transaction {
 	unsigned database;
 	struct key *keys[REDIS_KEYS_MAX];
 	size_t n_keys;
+	bool quick_only; /* a slow script defers the run */
 
 	/* The state of the current run. */
 	bool single_key;
 	bool incomplete;
+	bool deferred;      /* it is incomplete, and must be repeated without `quick_only` */
+	int64_t cpu_end_ms; /* of its scripts; see struct sandbox_budget */
 	/* A refusal is an error for something that Redis would have executed. It replaces the reply and discards the
 	 * change. A script cannot catch it, because the script would continue on a path that it never takes in Redis. */
 	const char *refusal; /* the format of `error`, which identifies its kind; NULL: not refused */

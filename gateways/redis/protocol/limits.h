@@ -23,10 +23,15 @@ enum {
 	REDIS_SCRIPTS_MAX = 1024,
 	/* A full cache replaces a script that has been unused for this long. */
 	REDIS_SCRIPT_IDLE_MS = 60 * 1000,
-	/* Per run of a script. The time limit covers instructions that work on long strings. */
+	/* Per run of a script. The time limit covers instructions that work on long strings, and is shared by the scripts
+	 * of a transaction. */
 	REDIS_SCRIPT_INSTRUCTIONS_MAX = 100 * 1000,
 	REDIS_SCRIPT_ALLOCATED_BYTES_MAX = 1 << 20,
 	REDIS_SCRIPT_CPU_MS_MAX = 50,
+	/* A script is slow if it exceeds either of these; see slow_queue.h. Lock libraries need about 100 instructions.
+	 * The second limit counts the milliseconds in which the script ran, so a pause of the process counts once. */
+	REDIS_SCRIPT_QUICK_INSTRUCTIONS_MAX = 2000,
+	REDIS_SCRIPT_QUICK_TICKS_MAX = 2,
 	REDIS_SCRIPT_REPLY_BYTES_MAX = 256 << 10,
 	REDIS_SCRIPT_REPLY_DEPTH_MAX = 16,
 };

@@ -183,7 +183,7 @@ tests:
           - exp_labels: {severity: warning, job: lockd, instance: a, file: tls-cert}
             exp_annotations:
               summary: tls-cert of a expires in 13d 23h 50m 0s
-              description: Renew the certificate, or the CA that expires first, and copy it to the node.
+              description: Renew the certificate, or the CA that expires first, and install it.
       - eval_time: 20m
         alertname: LockdCertificateExpired
         exp_alerts:
@@ -197,14 +197,14 @@ tests:
           - exp_labels: {severity: warning, job: lockd, instance: b, file: tls-crl}
             exp_annotations:
               summary: The CRL of b is outdated
-              description: The node may accept certificates that were revoked recently. Copy a current CRL to it.
+              description: It may accept certificates that were revoked recently. Copy a current CRL to it.
       - eval_time: 20m
         alertname: LockdTlsReloadFailed
         exp_alerts:
           - exp_labels: {severity: warning, job: lockd, instance: a}
             exp_annotations:
               summary: a rejects its changed TLS files
-              description: Renewals and revocations do not take effect. The node's log gives the reason.
+              description: Renewals and revocations do not take effect. Its log gives the reason.
 
   - name: all nodes fail, and then service discovery drops their targets
     interval: 30s

@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gateways/base/cluster_files.h"
+#include "cli/base/report.h"
+#include "client-lib/src/driver/credentials.h"
+#include "gateways/base/client_trust.h"
+#include "gateways/base/file_watch.h"
+#include "gateways/base/log.h"
+#include "gateways/base/tls_status.h"
+#include "gateways/base/user_file.h"
+#include "tls/tls.h"
+
+#include <lockd/lockd.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PATHS(paths) (const char *[]){(paths).ca, (paths).certificate, (paths).key, (paths).crl}, 4
+
+struct cluster_files {
+	struct lockd__credentials paths;
+	const char *user;
+	const char *user_certificate; /* it also serves for signing in, even if the cluster does not use TLS */
+	struct file_watch watch;
+};
+
+struct cluster_files *cluster_files_new(const struct lockd_access *access, const char *user) {
+	struct cluster_files *files = calloc(1, sizeof *files);
+
+	if (!files || lockd__credentials_init(&files->paths, access) < 0) {
+		free(files);
+		return NULL;
+	}
+	files->user = user;
+	files->user_certificate = user ? access->tls_cert : NULL;
+	file_watch_reset(&files->watch, PATHS(files->paths));
+	return files;
+}
+
+void cluster_files_free(struct cluster_files *files) {
+	if (!files)
+		return;
+	free(files->paths.ca);
+	free(files->paths.certificate);
+	free(files->paths.key);
+	free(files->paths.crl);
+	free(files);
+}
+
+bool cluster_files_lack_certificate(const struct cluster_files *files) {
+	return files->paths.ca && !files->paths.certificate && strstr(files->paths.fault, "without a client cert");
+}
+
+/* Returns NULL, or the reason why the library cannot use the files. */
+static const char *load(const struct lockd__credentials *paths, char why[TLS_REASON_BYTES_MAX]) {
+	const struct tls_files files = {
+		.ca = paths->ca, .certificate = paths->certificate, .key = paths->key, .crl = paths->crl};
+	struct tls_identity *identity;
+
+	if (paths->off)
+		return NULL;
+	if (*paths->fault)
+		return paths->fault;
+	if (!paths->ca)
+		return NULL;
+	if (tls_identity_new(TLS_USER, &files, why, &identity) < 0)
+		return why;
+	tls_identity_free(identity);
+	return NULL;
+}
+
+static enum tls_file_state check_revocation(const struct lockd__credentials *paths) {
+	if (paths->off || !paths->crl || !client_trust_file_is_revoked(paths->certificate, paths->ca, paths->crl))
+		return TLS_FILE_LOADED;
+	gateway_log(LOG_LEVEL_WARNING, "%s or a CA in its chain is revoked by %s; issue a new certificate",
+		    paths->certificate, paths->crl);
+	return TLS_FILE_REFUSED;
+}
+
+bool cluster_files_check(struct cluster_files *files) {
+	const struct lockd__credentials *paths = &files->paths;
+	struct tls_file certificate = {"user", TLS_FILE_CERTIFICATE, files->user, files->user_certificate};
+	char text[TLS_REASON_BYTES_MAX];
+	const char *why;
+
+	file_watch_reset(&files->watch, PATHS(*paths));
+	why = load(paths, text);
+	if (why && files->user)
+		report("user %s cannot connect to the cluster with these TLS files: %s",
+		       user_file_loggable_name(files->user), why);
+	else if (why)
+		report("cannot use the TLS files for the cluster: %s", why);
+	/* A fault of the settings needs an entry even if no certificate is set. */
+	if (!files->user)
+		certificate = (struct tls_file){"tls", TLS_FILE_CERTIFICATE, NULL,
+						why && !paths->certificate ? "" : paths->certificate};
+	tls_status_note(&certificate, why ? TLS_FILE_REJECTED : check_revocation(paths));
+	if (why || paths->off)
+		return !why;
+	tls_status_note(&(struct tls_file){"tls", TLS_FILE_CA, NULL, paths->ca}, TLS_FILE_LOADED);
+	tls_status_note(&(struct tls_file){"tls", TLS_FILE_CRL, NULL, paths->crl}, TLS_FILE_LOADED);
+	return true;
+}
+
+bool cluster_files_have_changed(struct cluster_files *files) {
+	const struct lockd__credentials *paths = &files->paths;
+
+	return file_watch_poll(&files->watch, PATHS(*paths));
+}

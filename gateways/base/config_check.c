@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gateways/base/config_check.h"
+#include "cli/base/report.h"
+#include "gateways/base/listen_socket.h"
+#include "gateways/base/options.h"
+#include "gateways/base/tls_files.h"
+#include "gateways/base/tls_status.h"
+#include "gateways/base/users.h"
+
+static bool attach_nothing(void *arg, struct user *user) {
+	(void)arg;
+	(void)user;
+	return true;
+}
+
+static int check_server_files(const struct options *options) {
+	struct tls_files files;
+	int r = tls_files_read(options, &files);
+
+	if (r == 0)
+		tls_files_note_loaded(options, true);
+	tls_files_free(&files);
+	return r;
+}
+
+static int check_users(const struct options *options) {
+	struct users *users;
+	int r = users_open(options, &(struct user_hooks){.attach = attach_nothing}, &users);
+
+	if (r)
+		return r;
+	r = users_reload_trust(users) ? 0 : EXIT_USAGE;
+	users_close(users);
+	return r;
+}
+
+/* Every part is checked, so that one run reports as many errors as possible. */
+int config_check(const struct options *options) {
+	bool failed = listen_socket_check("listen", options->listen) != 0;
+
+	if (options->listen_metrics)
+		failed |= listen_socket_check("listen-metrics", options->listen_metrics) != 0;
+	failed |= check_server_files(options) != 0;
+	failed |= check_users(options) != 0;
+	if (failed || !tls_status_is_valid()) {
+		report("the configuration is not valid; fix the problems above");
+		return EXIT_USAGE;
+	}
+	(void)puts("the configuration is valid");
+	return fflush(stdout) == 0 ? 0 : EXIT_OTHER;
+}

@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gateways/base/tls_status.h"
+#include "api/text.h"
+#include "gateways/base/log.h"
+#include "gateways/base/prometheus.h"
+#include "gateways/base/user_file.h"
+#include "tls/expiry_warning.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+/* A reload can replace all users, and each side of the gateway has three files. */
+enum { ENTRIES_MAX = 2 * USER_FILE_ENTRIES_MAX + 6, HOUR_S = 60 * 60 };
+
+struct entry {
+	char label[16]; /* such as "tls-ca"; empty: the entry is unused */
+	char user[128]; /* empty: a file of the gateway */
+	char path[512]; /* for messages */
+	enum tls_file_kind kind;
+	enum tls_file_state state;
+	struct tls_dates dates;
+	struct tls_warning warning;
+};
+
+static const struct {
+	const char *suffix, *remedy;
+} kinds[] = {
+	[TLS_FILE_CERTIFICATE] = {"cert", "renew the certificate or the CA in its chain"},
+	[TLS_FILE_CA] = {"ca", "renew the CA certificate, or remove it if it is unused"},
+	[TLS_FILE_CRL] = {"crl", "install a current CRL"},
+};
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* orders changes with tls_status_write_metrics() */
+static struct entry entries[ENTRIES_MAX];
+
+/* The result appears in the log and in metrics, so it is valid text and never a bearer token. */
+static void format_user(const char *user, char text[sizeof entries->user]) {
+	const char *name = user ? user_file_loggable_name(user) : "";
+	const size_t n = strlen(name);
+
+	if (n < sizeof entries->user && text_is_valid(name, n))
+		memcpy(text, name, n + 1);
+	else
+		(void)log_clean(name, n, text, sizeof entries->user);
+}
+
+/* Returns the entry of the same file, an unused one, or NULL. */
+static struct entry *find(const struct entry *wanted) {
+	struct entry *unused = NULL;
+
+	for (struct entry *entry = entries; entry < entries + ENTRIES_MAX; entry++) {
+		if (!strcmp(entry->label, wanted->label) && !strcmp(entry->user, wanted->user))
+			return entry;
+		if (!unused && !*entry->label)
+			unused = entry;
+	}
+	return unused;
+}
+
+static void warn(const struct entry *entry, const char *problem, const char *remedy) {
+	gateway_log(LOG_LEVEL_WARNING, "%s (%s%s) %s; %s", entry->path, *entry->user ? "user " : "",
+		    *entry->user ? entry->user : entry->label, problem, remedy);
+}
+
+static void warn_of_expiry(struct entry *entry, int64_t now) {
+	char problem[64] = "has expired";
+
+	if (!tls_warning_take(&entry->warning, entry->dates.end, now))
+		return;
+	if (now < entry->dates.end)
+		(void)snprintf(problem, sizeof problem, "expires soon, in %" PRId64 " hours",
+			       (entry->dates.end - now) / HOUR_S);
+	warn(entry, problem, kinds[entry->kind].remedy);
+}
+
+void tls_status_note(const struct tls_file *file, enum tls_file_state state) {
+	struct entry changed = {.kind = file->kind, .state = state, .dates.end = INT64_MAX}, *entry;
+	const int64_t now = time(NULL);
+
+	(void)snprintf(changed.label, sizeof changed.label, "%s-%s", file->prefix, kinds[file->kind].suffix);
+	format_user(file->user, changed.user);
+	entry = file->path ? find(&changed) : NULL;
+	if (!entry)
+		return;
+	(void)snprintf(changed.path, sizeof changed.path, "%s", file->path);
+	if (*entry->label) {
+		changed.dates = entry->dates;
+		changed.warning = entry->warning;
+	}
+	if (state != TLS_FILE_REJECTED && tls_dates_read(file->path, file->kind, &changed.dates) &&
+	    now < changed.dates.begin)
+		warn(&changed, "is not valid yet", "check the certificate's dates and the clock");
+	(void)pthread_mutex_lock(&mutex);
+	*entry = changed;
+	(void)pthread_mutex_unlock(&mutex);
+	warn_of_expiry(entry, now);
+}
+
+void tls_status_forget_user(const char *user) {
+	char text[sizeof entries->user];
+
+	format_user(user, text);
+	(void)pthread_mutex_lock(&mutex);
+	for (struct entry *entry = entries; entry < entries + ENTRIES_MAX; entry++)
+		if (*entry->user && !strcmp(entry->user, text))
+			*entry = (struct entry){0};
+	(void)pthread_mutex_unlock(&mutex);
+}
+
+void tls_status_warn(void) {
+	for (struct entry *entry = entries; entry < entries + ENTRIES_MAX; entry++)
+		if (*entry->label)
+			warn_of_expiry(entry, time(NULL));
+}
+
+/* As on a node, an expired CA may be unused, and an outdated CRL still applies. */
+bool tls_status_is_valid(void) {
+	const int64_t now = time(NULL);
+
+	for (const struct entry *entry = entries; entry < entries + ENTRIES_MAX; entry++) {
+		const bool is_current = entry->dates.begin <= now && now < entry->dates.end;
+
+		if (*entry->label &&
+		    (entry->state != TLS_FILE_LOADED || (entry->kind == TLS_FILE_CERTIFICATE && !is_current)))
+			return false;
+	}
+	return true;
+}
+
+/* The metrics have the names of the node's, so the same alerts apply. */
+void tls_status_write_metrics(FILE *out) {
+	static const char name[] = "lockd_tls_expiry_timestamp_seconds";
+	bool rejected = false;
+
+	prometheus_begin(out, name, "gauge", "Earliest expiry in each TLS file, in seconds since the Unix epoch.");
+	(void)pthread_mutex_lock(&mutex);
+	for (const struct entry *entry = entries; entry < entries + ENTRIES_MAX; entry++) {
+		rejected = rejected || entry->state == TLS_FILE_REJECTED;
+		if (!*entry->label || entry->dates.end == INT64_MAX)
+			continue;
+		(void)fprintf(out, "%s{file=\"%s%s", name, entry->label, *entry->user ? "\",user=\"" : "");
+		prometheus_write_label_value(out, entry->user);
+		(void)fprintf(out, "\"} %" PRId64 "\n", entry->dates.end);
+	}
+	(void)pthread_mutex_unlock(&mutex);
+	prometheus_write(out, "lockd_tls_reload_failed", "gauge", "1 while changed TLS settings or files are rejected.",
+			 rejected);
+}

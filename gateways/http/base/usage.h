@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The rows of gateway_limits[] in lockd-web. */
+#ifndef GATEWAYS_HTTP_BASE_USAGE_H
+#define GATEWAYS_HTTP_BASE_USAGE_H
+
+#include "gateways/base/limit.h"
+
+enum usage {
+	USAGE_CONNECTIONS,
+	USAGE_WAITERS,
+	USAGE_WAITERS_PER_LOCK,
+	USAGE_REQUESTS,
+	USAGE_WORKERS,
+	USAGE_STREAMS,
+	USAGE_WATCHES,
+	USAGE_STREAM_EVENTS,
+	USAGE_SESSIONS,
+	USAGE_HOLDS,
+	USAGE_COUNT,
+};
+
+/* Divides the connections among the kinds of requests. An eighth always remains for renewals and releases. */
+void usage_divide(unsigned connections);
+
+#endif

@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gateways/http/waiters.h"
+#include "gateways/http/base/usage.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+
+struct waiters {
+	pthread_mutex_t mutex;
+	json_t *counts; /* by lock name; a lock without waiters has no member */
+};
+
+struct waiters *waiters_new(void) {
+	struct waiters *waiters = malloc(sizeof *waiters);
+
+	if (!waiters || !(waiters->counts = json_object())) {
+		free(waiters);
+		return NULL;
+	}
+	(void)pthread_mutex_init(&waiters->mutex, NULL);
+	return waiters;
+}
+
+void waiters_free(struct waiters *waiters) {
+	if (!waiters)
+		return;
+	json_decref(waiters->counts);
+	(void)pthread_mutex_destroy(&waiters->mutex);
+	free(waiters);
+}
+
+/* Returns NULL after the request's last name. */
+static const char *name_at(const struct request *request, size_t i) {
+	const json_t *names = json_object_get(request->arguments, "names");
+
+	if (names)
+		return json_string_value(json_array_get(names, i));
+	return i == 0 ? request_text(request, "name") : NULL;
+}
+
+static json_int_t count_of(const struct waiters *waiters, const char *name) {
+	return json_integer_value(json_object_get(waiters->counts, name));
+}
+
+/* Undoes the counting of the first `n` names, and frees the request's place. */
+static void remove_locked(struct waiters *waiters, const struct request *request, size_t n) {
+	const char *name;
+
+	for (size_t i = 0; i < n && (name = name_at(request, i)); i++) {
+		const json_int_t count = count_of(waiters, name);
+
+		if (count > 1)
+			(void)json_integer_set(json_object_get(waiters->counts, name), count - 1);
+		else
+			(void)json_object_del(waiters->counts, name);
+	}
+	limit_release(&gateway_limits[USAGE_WAITERS]);
+}
+
+static bool add_locked(struct waiters *waiters, struct request *request) {
+	struct limit *limit = &gateway_limits[USAGE_WAITERS];
+	const json_int_t places = limit->max - limit->used;
+	const char *name;
+
+	if (!limit_take(limit)) {
+		request_fail_with(request, LOCKD_BUSY, NULL,
+				  "lockd-web is overloaded: too many requests are waiting for locks; retry later");
+		return false;
+	}
+	for (size_t i = 0; (name = name_at(request, i)); i++) {
+		const json_int_t count = count_of(waiters, name);
+
+		if (count >= 2 * places) {
+			limit_note_reached(&gateway_limits[USAGE_WAITERS_PER_LOCK], name);
+			request_fail_with(request, LOCKD_BUSY, NULL,
+					  "too many requests are waiting for the lock %s; retry later", name);
+		} else if (json_object_set_new(waiters->counts, name, json_integer(count + 1)) < 0) {
+			request_fail(request, LOCKD_NO_MEMORY, NULL);
+		} else {
+			continue;
+		}
+		remove_locked(waiters, request, i);
+		return false;
+	}
+	return true;
+}
+
+bool waiters_add(struct waiters *waiters, struct request *request) {
+	bool added;
+
+	(void)pthread_mutex_lock(&waiters->mutex);
+	added = add_locked(waiters, request);
+	(void)pthread_mutex_unlock(&waiters->mutex);
+	return added;
+}
+
+void waiters_remove(struct waiters *waiters, const struct request *request) {
+	(void)pthread_mutex_lock(&waiters->mutex);
+	remove_locked(waiters, request, SIZE_MAX);
+	(void)pthread_mutex_unlock(&waiters->mutex);
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Admits the requests that wait for locks. A lock gets another waiter only while it has fewer than twice as many as
+ * there are free places. One lock therefore takes at most two thirds of the places, a second one two thirds of the rest,
+ * and so on. All functions are thread-safe. */
+#ifndef GATEWAYS_HTTP_WAITERS_H
+#define GATEWAYS_HTTP_WAITERS_H
+
+#include "gateways/http/protocol/request.h"
+
+struct waiters;
+
+/* Returns NULL if out of memory. */
+struct waiters *waiters_new(void);
+/* NULL is ignored. */
+void waiters_free(struct waiters *waiters);
+
+/* Counts the request for each of its locks. Returns false after setting an error response. */
+bool waiters_add(struct waiters *waiters, struct request *request);
+void waiters_remove(struct waiters *waiters, const struct request *request);
+
+#endif

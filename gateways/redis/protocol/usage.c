@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gateways/redis/protocol/usage.h"
+
+struct limit gateway_limits[USAGE_COUNT + 1] = {
+	[USAGE_CONNECTIONS] = {.name = "connections",
+			       .effect = "closing unauthorized connections or refusing new ones; add an instance"},
+	[USAGE_SCRIPT_CACHE] = {.name = "script_cache",
+				.effect = "new scripts are not cached; pass changing values to scripts as arguments"},
+	[USAGE_SLOW_SCRIPTS] = {.name = "slow_scripts",
+				.effect = "commands with slow scripts get TRYAGAIN; shorten the scripts"},
+};
