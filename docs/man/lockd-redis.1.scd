@@ -69,6 +69,13 @@ _/usr/local/share/doc/lockd/REDIS.md_ lists the libraries that work and explains
 *--log-format* _FORMAT_
 	The format of the log on standard error: *text* (the default), *plain* or *json*, as for *lockd-web*(1).
 
+*--listen-metrics* _HOST:PORT_
+	Serves Prometheus metrics at _/metrics_ on this address, without TLS or authentication. See *METRICS*.
+
+*--check-config*
+	Checks the options, the user file and all TLS files, and exits. It opens no port, so the gateway may be running.
+	See TLS FILES in *lockd-web*(1).
+
 *-h*, *--help*
 	Prints a summary of the options.
 
@@ -189,6 +196,10 @@ read-only and has only these names:
 A script that uses anything else, or that causes any other refusal, ends with _REFUSED_ and changes nothing. It cannot
 catch that error. As in Redis, a script that fails by its own error keeps the changes that it has made.
 
+A script is slow if it needs more than 2000 instructions or about 2 ms; those of lock libraries are not. Slow scripts run
+one at a time and use at most half of the instance's time, so other clients wait for at most one of them. A command that
+has waited for its turn for four fifths of *--timeout* gets _TRYAGAIN_.
+
 Each instance has its own script cache, which is empty after a restart. Libraries send the script again when they get
 _NOSCRIPT_.
 
@@ -200,7 +211,8 @@ stored in the cluster, so the client can extend and release them through any ins
 An instance is cut off once a read gets no answer from the cluster within *--timeout*. An idle instance reads every 2
 seconds, or once a minute if the access rules deny it. A cut-off instance names no working master, fails *PING*, and
 closes each connection whose command gets no answer, so that clients move to another instance. It serves Sentinel
-clients again as soon as the cluster answers.
+clients again as soon as the cluster answers. The reason is logged once a minute. A user whose own certificate does not
+work does not cut the instance off for the others.
 
 A client that has closed its connection, or only its sending side, may have continued on another instance. Its remaining
 commands therefore change only a lock that was last acquired or extended on the same connection, or clearly before the
@@ -244,8 +256,8 @@ An error reply begins with one of these codes, and names the cause and the remed
 	The instance is cut off from the cluster, so the client should ask the next Sentinel for the master.
 
 *TRYAGAIN*
-	The lock kept changing while the command ran, the cluster is in the waiting period after a recovery, or the
-	instance is closing the connection. Nothing was changed.
+	The lock kept changing while the command ran, the cluster is in the waiting period after a recovery, too many
+	slow scripts are waiting, or the instance is closing the connection. Nothing was changed.
 
 *DENIED*
 	The client is on another host, and neither *--visitors* nor *--open* is given.
@@ -288,7 +300,7 @@ command got that far. The log has at most one line in 10 seconds for each kind o
 |  Script
 :  16 KiB of source text
 |  One run of a script
-:  100000 instructions, 50 ms of CPU time and about 1 MiB of allocations
+:  100000 instructions, 50 ms of CPU time (shared by the scripts of a transaction) and about 1 MiB of allocations
 |  Result of a script or transaction
 :  256 KiB and 16 levels
 |  Script cache
@@ -315,6 +327,20 @@ LOCKD_ENDPOINTS=10.0.0.1:7600,10.0.0.2:7600,10.0.0.3:7600
 The service runs under the account _lockd-redis_, which the Debian package creates. After *cmake --install*, create it
 with *systemd-sysusers*. Give it access to private files with *chgrp lockd-redis* and *chmod 640*.
 
+# METRICS
+
+*--listen-metrics* serves the metrics that *lockd-web*(1) describes, with these labels:
+
+_request_
+	The command in lowercase, or _other_ for an unknown one.
+
+_code_
+	_OK_, or the code of the error; see *ERRORS*. Other codes that a script returns count as _ERR_.
+
+_limit_
+	_connections_, _script_cache_ or _slow_scripts_. Reaching one is also logged, at most every 10 seconds. The other
+	limits cause _REFUSED_ or _ERR_.
+
 # SIGNALS
 
 *SIGHUP*, *systemctl reload lockd-redis*
@@ -331,7 +357,7 @@ with *systemd-sysusers*. Give it access to private files with *chgrp lockd-redis
 # EXIT STATUS
 
 *0*
-	Stopped by SIGTERM or SIGINT.
+	Stopped by SIGTERM or SIGINT, or *--check-config* has found no error.
 
 *64*
 	An option or file is invalid.

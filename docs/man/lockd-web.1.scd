@@ -67,6 +67,13 @@ several instances can run at once. By default, it is read-only and listens on 12
 	with the members _time_, _level_ and _message_. If the log is not read, lines are dropped and their number is
 	logged later; see LOGGING in *lockd*(8).
 
+*--listen-metrics* _HOST:PORT_
+	Serves Prometheus metrics at _/metrics_ on this address, without TLS or authentication. See *METRICS*.
+
+*--check-config*
+	Checks the options, the user file and all TLS files, and exits. It opens no port, so the gateway may be running.
+	See *TLS FILES*.
+
 *-h*, *--help*
 	Prints a summary of the options.
 
@@ -223,6 +230,34 @@ A token must have at least 16 bytes; *openssl rand -hex 16* generates one. Paths
 The file must not be world-readable. A missing certificate is an error at startup, and disables that user at a reload.
 Remove a user's line after *lockctl cert revoke*, which deletes the user's files.
 
+# TLS FILES
+
+The gateway checks all its TLS files at startup, on SIGHUP, and within two seconds of a change. This includes the users'
+certificates and keys, and the files that the environment or _lockctl.conf_ names.
+
+[[ *Finding*
+:< *At startup*
+:< *--check-config*
+|  An HTTPS file is unreadable or invalid, or does not match its key
+:  exit status 64
+:  fails
+|  The same for a file for the cluster
+:  exit status 64 if no user can connect and no endpoint is a Unix socket; otherwise an error in the log
+:  fails
+|  A certificate has expired, is not valid yet, is revoked by *--tls-crl*, or is not meant for servers (*--https-cert*)
+:  warning
+:  fails
+|  A file expires within 14 days, a CA has expired, or a CRL is outdated
+:  warning
+:  warns
+
+Warnings about expiry are repeated daily, and when the file expires. Run *--check-config* under the service's account
+and with its environment, so that it finds the same files.
+
+*lockd-web* polls the nodes with its own certificate. If it has none, or the nodes reject it, it uses the first user's
+certificate that works, and shows the result only to authenticated users. If polling fails, the reason is logged once a
+minute. If the cause is in the TLS settings, _/v1/nodes_ reports the *health* _unknown_ and the page shows the reason.
+
 # CHANGES OF FILES AND RULES
 
 The HTTPS files and the users' certificates are reloaded within two seconds of a change; the user file is reloaded only
@@ -260,12 +295,42 @@ LOCKD_ENDPOINTS=10.0.0.1:7600,10.0.0.2:7600,10.0.0.3:7600
 The service runs under the account _lockd-web_, which the Debian package creates. After *cmake --install*, create it
 with *systemd-sysusers*. Give it access to private files with *chgrp lockd-web* and *chmod 640*.
 
+# METRICS
+
+*--listen-metrics* serves these metrics, and the usual _process\__ metrics. They contain the names of users, but not of
+locks. _/usr/local/share/doc/lockd/examples/monitoring_ has alert rules for a Prometheus job named _lockd-gateway_.
+
+*lockd_gateway_requests_total*{_request_, _code_}
+	Answered requests, by API path and HTTP status. Static files and unknown paths count as _other_.
+
+*lockd_gateway_request_seconds*{_request_}
+	A histogram of the time until the response begins. It includes the wait for a lock.
+
+*lockd_gateway_limit_used*, *lockd_gateway_limit_max*{_limit_}
+	The use and the capacity of each limit under *LIMITS* that applies to the whole instance, such as _connections_.
+
+*lockd_gateway_limit_reached_total*{_limit_}
+	Requests and connections that were refused or ended because of a limit.
+
+*lockd_gateway_cluster_reachable*
+	1 if the last poll of the cluster was answered.
+
+*lockd_tls_expiry_timestamp_seconds*{_file_, _user_}
+	The earliest expiry in each TLS file. _file_ is the name of the option, or _user-cert_.
+
+*lockd_tls_reload_failed*
+	1 while the gateway rejects a TLS file.
+
+*lockd_gateway_build_info*{_program_, _version_}
+	Always 1.
+
 # SIGNALS
 
 *SIGHUP*, *systemctl reload lockd-web*
-	Reloads the user file, the users' certificates and the HTTPS files. Users keep their sessions if their name and
-	file paths are unchanged. Removed users are rejected from then on. Event streams may end, and clients can resume
-	them. If a file is invalid, the error is logged and its previous contents stay in effect.
+	Reloads the user file, the users' certificates and the HTTPS files, and checks the files for the cluster. Users
+	keep their sessions if their name and file paths are unchanged. Removed users are rejected from then on. Event
+	streams may end, and clients can resume them. If a file is invalid, the error is logged and its previous contents
+	stay in effect.
 
 *SIGTERM*, *SIGINT*
 	Responds to pending requests and exits.
@@ -289,14 +354,35 @@ text.
 
 The limits on names, values, TTLs and cooldowns are those of *lockctl*(1). Status 400 names the limit that was exceeded.
 
-Each instance supports 64 users and 8192 sessions with 1024 holds each. A request body can be up to 128 KiB.
+Each instance supports 64 users. A request body can be up to 128 KiB. When one of the following limits is reached,
+requests get status 503 and do not renew their session, and a warning is logged at most every 10 seconds. Requests to
+renew, release or close are always admitted.
 
-At any time, 4096 requests can wait for locks, 2048 other requests can be pending, and 256 event streams can be open.
-Further requests get status 503 and do not renew their session, and a warning is logged. Requests to renew, release or
-close are always admitted.
+[[ *Name*
+:< *Limit*
+|  connections
+:  16384; a new one replaces the one that has been idle for the longest time
+|  waiters
+:  6144 requests that may wait for locks
+|  waiters_per_lock
+:  twice the free places for waiters, so one lock has at most 4096 and leaves a third to the others
+|  streams
+:  6144 event streams
+|  watches
+:  256 of these for _/v1/watch_
+|  stream_events
+:  4096 unsent events per stream; the stream then ends, and its client can resume it
+|  requests
+:  2048 other pending requests
+|  workers
+:  a request waits at most *--timeout* for a thread
+|  sessions
+:  8192
+|  holds_per_session
+:  1024
 
-Idle connections are closed after 45 seconds. With 8192 connections open, a new one replaces the one that has been idle
-for the longest time. These numbers need a limit of 9216 open files; with less, they shrink and a warning is logged.
+These numbers need a limit of 17408 open files; with less, they shrink and a warning is logged. Idle connections are
+closed after 45 seconds. The observers of an election share one subscription to the cluster for each user.
 
 The cluster's limits on locks and waiters, and deadlock detection (*unless_circle*), apply per Raft group.
 
@@ -307,7 +393,7 @@ The cluster's limits on locks and waiters, and deadlock detection (*unless_circl
 # EXIT STATUS
 
 *0*
-	Stopped by SIGTERM or SIGINT.
+	Stopped by SIGTERM or SIGINT, or *--check-config* has found no error.
 
 *64*
 	An option or file is invalid.
