@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/verbs/rule_advice.h"
 
+#include "cli/base/escape.h"
 #include "cli/base/report.h"
+#include "cli/verbs/rule_rights.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 static const char *prefix_of(const struct lockd_rule *rule) {
@@ -130,4 +133,78 @@ void rule_advice_warn_of_closed_prefix(const struct lockd_rule *rule, const stru
 		       "nothing and overrides all rules with shorter prefixes; add rules with this prefix for the "
 		       "principals that need access",
 		       prefix, rule->principal);
+}
+
+static bool is_above(const struct lockd_rule *rule, const char *prefix) {
+	size_t n = strlen(prefix_of(rule));
+
+	return n < strlen(prefix) && starts_with(prefix, prefix_of(rule), n);
+}
+
+/* Returns the permissions that the rules with exactly this prefix give to the principal of `rule`. */
+static unsigned rights_at(const char *prefix, const struct lockd_rule *rule, const struct lockd_rules *stored) {
+	unsigned rights = 0;
+
+	for (size_t i = 0; i < stored->n; i++)
+		if (strcmp(prefix_of(stored->rules[i]), prefix) == 0 && covers(stored->rules[i], rule))
+			rights |= stored->rules[i]->rights;
+	return rights;
+}
+
+static bool administers(const struct lockd_rule *rule, const char *prefix) {
+	return (rule->rights & LOCKD_MAY_ADMINISTER) && is_above(rule, prefix);
+}
+
+/* Whether rule i is the first that makes its principal an administrator of the prefix. A principal with a rule of its
+ * own for the prefix has the permissions that were chosen for it, and is left out. */
+static bool is_implicit_administrator(const struct lockd_rules *stored, size_t i, const char *prefix) {
+	const struct lockd_rule *rule = stored->rules[i];
+
+	for (size_t j = 0; j < stored->n; j++) {
+		const struct lockd_rule *other = stored->rules[j];
+
+		if (strcmp(other->principal, rule->principal) == 0 &&
+		    (strcmp(prefix_of(other), prefix) == 0 || (j < i && administers(other, prefix))))
+			return false;
+	}
+	/* To restore the access of every client would defeat the new rule. */
+	return administers(rule, prefix) && !is_anybody(rule);
+}
+
+static void warn_of_loss(const char *principal, const char *prefix, unsigned before, unsigned lost) {
+	char text[RULE_RIGHTS_TEXT_BYTES], *command = NULL;
+	size_t n;
+	FILE *stream = open_memstream(&command, &n);
+
+	if (!stream)
+		return;
+	(void)fputs(*principal == '-' || *prefix == '-' ? "-- " : "", stream);
+	shell_word_print(stream, principal);
+	(void)fprintf(stream, " %s ", before == RULE_RIGHTS_ALL ? "all" : rule_rights_text(before, text));
+	shell_word_print(stream, prefix);
+	if (fclose(stream) == 0)
+		report("rule set: warning: the administrator %s has lost the permissions %s under %s, because only the "
+		       "longest matching prefix applies; to restore them, run: lockctl rule set %s",
+		       principal, rule_rights_text(lost, text), prefix, command);
+	free(command);
+}
+
+void rule_advice_warn_of_administrators(const struct lockd_rule *rule, const struct lockd_rules *stored) {
+	const char *prefix = prefix_of(rule), *parent = "";
+
+	for (size_t i = 0; i < stored->n; i++)
+		if (is_above(stored->rules[i], prefix) && strlen(prefix_of(stored->rules[i])) > strlen(parent))
+			parent = prefix_of(stored->rules[i]);
+	for (size_t i = 0; i < stored->n; i++) {
+		const struct lockd_rule *administrator = stored->rules[i];
+		unsigned before, lost;
+
+		if (!is_implicit_administrator(stored, i, prefix))
+			continue;
+		before = rights_at(parent, administrator, stored);
+		/* The admin permission extends to longer prefixes, so it is never lost. */
+		lost = before & ~rights_at(prefix, administrator, stored) & ~(unsigned)LOCKD_MAY_ADMINISTER;
+		if (lost)
+			warn_of_loss(administrator->principal, prefix, before, lost);
+	}
 }

@@ -13,5 +13,7 @@ bool rule_advice_accepts(const struct lockd_rule *rule, const struct lockd_rules
 void rule_advice_warn(const char *verb, const struct lockd_rule *rule, const struct lockd_rules *stored);
 /* Warns if `rule` makes its prefix inaccessible. Only an administrator of the prefix sees enough rules to tell. */
 void rule_advice_warn_of_closed_prefix(const struct lockd_rule *rule, const struct lockd_rules *stored);
+/* Warns of each administrator that loses permissions under the prefix of `rule`, and prints the restoring command. */
+void rule_advice_warn_of_administrators(const struct lockd_rule *rule, const struct lockd_rules *stored);
 
 #endif

@@ -6,63 +6,11 @@
 #include "cli/base/report.h"
 #include "cli/output/table.h"
 #include "cli/verbs/rule_advice.h"
+#include "cli/verbs/rule_rights.h"
 
 #include <lockd/admin.h>
 #include <stdio.h>
 #include <string.h>
-
-static const struct {
-	const char *name;
-	unsigned rights;
-} rights[] = {
-	{"see", LOCKD_MAY_SEE},
-	{"lock", LOCKD_MAY_LOCK},
-	{"break", LOCKD_MAY_BREAK},
-	{"admin", LOCKD_MAY_ADMINISTER},
-	{"all", LOCKD_MAY_SEE | LOCKD_MAY_LOCK | LOCKD_MAY_BREAK | LOCKD_MAY_ADMINISTER},
-	{"none", 0},
-};
-
-enum { RIGHTS_SINGLE = 4, RIGHTS_TEXT_BYTES = 32 };
-
-static bool find_right(const char *name, size_t n, unsigned *ret) {
-	for (size_t i = 0; i < sizeof rights / sizeof *rights; i++) {
-		if (strlen(rights[i].name) != n || strncmp(rights[i].name, name, n) != 0)
-			continue;
-		*ret |= rights[i].rights;
-		return true;
-	}
-	return false;
-}
-
-/* Parses a list such as "see,lock". Returns false after printing an error. */
-static bool parse_rights(const struct arguments *arguments, const char *text, unsigned *ret) {
-	*ret = 0;
-	for (const char *at = text;; at++) {
-		size_t n = strcspn(at, ",");
-
-		if (!find_right(at, n, ret)) {
-			report("%s: '%.*s': unknown permission; expected all, none, or a comma-separated list of see, "
-			       "lock, break and admin",
-			       arguments->verb->name, (int)n, at);
-			return false;
-		}
-		at += n;
-		if (!*at)
-			return true;
-	}
-}
-
-static const char *rights_text(unsigned held, char ret[RIGHTS_TEXT_BYTES]) {
-	size_t at = 0;
-
-	(void)snprintf(ret, RIGHTS_TEXT_BYTES, "none");
-	for (size_t i = 0; i < RIGHTS_SINGLE; i++)
-		if (held & rights[i].rights)
-			at += (size_t)snprintf(ret + at, RIGHTS_TEXT_BYTES - at, "%s%s", at > 0 ? "," : "",
-					       rights[i].name);
-	return ret;
-}
 
 /* Reports a refusal. The library's last error has the details about the caller's identity. */
 static int refuse(struct lockd_client *client, const struct arguments *arguments, enum lockd_status status) {
@@ -114,6 +62,7 @@ static int set_rule(struct lockd_client *client, const struct arguments *argumen
 	if (lockd_get_rules(client, arguments->timeout_ms, &rules) == LOCKD_OK) {
 		rule_advice_warn(arguments->verb->name, rule, rules);
 		rule_advice_warn_of_closed_prefix(rule, rules);
+		rule_advice_warn_of_administrators(rule, rules);
 		lockd_rules_free(rules);
 	}
 	return 0;
@@ -147,7 +96,7 @@ int verb_rule_set(const struct arguments *arguments) {
 		.hold_ms = (uint32_t)arguments->max_hold_ms,
 	};
 
-	if (!parse_rights(arguments, arguments->operands[1], &rule.rights))
+	if (!rule_rights_parse(arguments, arguments->operands[1], &rule.rights))
 		return EXIT_USAGE;
 	if (strcmp(rule.principal, "*") == 0) {
 		report("%s: '*' is not a principal; use 'anybody' to match all clients", arguments->verb->name);
@@ -187,7 +136,7 @@ static void put_limit(struct table *table, uint32_t limit) {
 }
 
 static int print_rules(const struct lockd_rules *rules, const char *output, bool json) {
-	char text[RIGHTS_TEXT_BYTES];
+	char text[RULE_RIGHTS_TEXT_BYTES];
 	struct table table;
 
 	table_init(&table, &rule_sheet, output, json);
@@ -197,7 +146,7 @@ static int print_rules(const struct lockd_rules *rules, const char *output, bool
 		table_begin_line(&table);
 		table_put_text(&table, rule->prefix);
 		table_put_text(&table, rule->principal);
-		table_put_text(&table, rights_text(rule->rights, text));
+		table_put_text(&table, rule_rights_text(rule->rights, text));
 		put_limit(&table, rule->sessions);
 		put_limit(&table, rule->locks);
 		put_limit(&table, rule->waiters);
@@ -252,7 +201,7 @@ int verb_rule_test(const struct arguments *arguments) {
 	unsigned asked;
 	int r;
 
-	if (!parse_rights(arguments, arguments->operands[1], &asked))
+	if (!rule_rights_parse(arguments, arguments->operands[1], &asked))
 		return EXIT_USAGE;
 	r = connection_open(arguments, &client);
 	if (r)

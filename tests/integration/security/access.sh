@@ -141,6 +141,20 @@ expect_exit 0 ann rule remove user:50002 short/
 expect_exit 0 ann rule set user:50002 none secret/
 expect_text "$folder/err" 'no principal can now access names under'
 expect_exit 0 ann rule remove user:50002 secret/
+# The printed command gives a prefix back to the administrator.
+for prefix in jobs/ "it's \$HOME/" -x/; do
+	expect_exit 0 ann rule set -- user:50002 see,lock "$prefix"
+	expect_text "$folder/err" 'the administrator user:50001 has lost the permissions see,lock,break under'
+	[ "$(wc -l <"$folder/err")" = 1 ] || fail "$(cat "$folder/err")"
+	eval "ann $(sed 's/.*run: lockctl //' "$folder/err")" || fail "the printed command fails"
+	expect_exit 0 ann rule test -- me all "${prefix}name"
+	expect_exit 0 ann rule set -- user:50002 see "$prefix"
+	[ ! -s "$folder/err" ] || fail "a warning although the administrator has a rule: $(cat "$folder/err")"
+	for user in 50002 50001; do expect_exit 0 ann rule remove -- user:$user "$prefix"; done
+done
+expect_exit 0 ann rule set anybody see,lock,break open/
+[ ! -s "$folder/err" ] || fail "a warning although nothing is lost: $(cat "$folder/err")"
+expect_exit 0 ann rule remove anybody open/
 expect_exit 0 ann rule ls
 [ ! -s "$folder/err" ] || fail "a warning about sound rules: $(cat "$folder/err")"
 
