@@ -138,6 +138,13 @@ static int judge(struct tls *tls, X509 *certificate) {
 			 "the peer's certificate is not a node certificate: it lacks serverAuth");
 		return X509_V_ERR_INVALID_PURPOSE;
 	}
+	/* A gateway often runs on a node's host, so its server certificate names that host too. */
+	if (tls->address && certificate_principal(certificate, principal, sizeof principal) &&
+	    strncmp(principal, "gateway:", strlen("gateway:")) == 0) {
+		snprintf(tls->reason, sizeof tls->reason,
+			 "the peer's certificate is not a node certificate: it was issued for a gateway");
+		return X509_V_ERR_INVALID_PURPOSE;
+	}
 	if (tls->address && !certificate_is_at(certificate, tls->address)) {
 		snprintf(tls->reason, sizeof tls->reason, "the peer's certificate does not match the host of %.200s",
 			 tls->address);
