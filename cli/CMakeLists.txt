@@ -28,8 +28,9 @@ set(LOCKD_ZSH_COMPLETION_DIR ${CMAKE_INSTALL_DATADIR}/zsh/site-functions CACHE S
 install(FILES completion/_lockctl DESTINATION ${LOCKD_ZSH_COMPLETION_DIR})
 install(FILES completion/lockctl.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)
 
-# lockctl cert is a separate program, so that lockctl starts without loading OpenSSL.
-add_executable(lockctl-cert cert/authority.c cert/certificate.c cert/pem_files.c cert/hosts.c cert/main.c)
+# lockctl cert and lockctl setup are a separate program, so that lockctl starts without loading OpenSSL.
+file(GLOB cert_sources CONFIGURE_DEPENDS cert/*.c cert/setup/*.c)
+add_executable(lockctl-cert ${cert_sources})
 target_compile_definitions(lockctl-cert PRIVATE _GNU_SOURCE)
 target_link_libraries(lockctl-cert PRIVATE cli lockd-client PkgConfig::OPENSSL)
 file(RELATIVE_PATH libexec_to_lib ${CMAKE_INSTALL_FULL_LIBEXECDIR}/lockd ${CMAKE_INSTALL_FULL_LIBDIR})

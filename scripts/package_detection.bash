@@ -14,6 +14,8 @@ probe_of() {
 	e2fsprogs) echo program mkfs.ext4 ;;
 	xz-utils) echo program xz ;;
 	systemd-container) echo program systemd-nspawn ;;
+	openssh-client) echo program scp ;;
+	openssh-server) echo program sshd ;;
 	nodejs) echo program node ;;
 	cron) echo program crontab ;;
 	postgresql) echo program psql ;;

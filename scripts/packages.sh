@@ -16,6 +16,7 @@ packages=(
 )
 case ${1:-} in
 '' | all | search) packages+=(git patch man-db iproute2 strace e2fsprogs valgrind sqlite3 openssl clang-format clang-tidy)
+	packages+=(openssh-client openssh-server)
 	packages+=(systemd-container mypy shellcheck flake8 eslint nodejs)
 	packages+=(golang-go go-staticcheck npm node-typescript)
 	packages+=(libinih1) # of the programs of the first release, which are tested against this one

@@ -473,7 +473,7 @@ static int take_operands(struct parse *parse) {
 	for (size_t i = 0; i < parse->n_words; i++) {
 		const char *operand = verb->operands[i];
 
-		if (!strcmp(operand, "FILE")) { /* the file system says what it takes */
+		if (!strcmp(operand, "FILE") || !strcmp(operand, "DIRECTORY")) { /* the file system says what it takes */
 			parse->arguments.operands[i] = parse->words[i];
 			continue;
 		}

@@ -79,7 +79,7 @@ const struct option_row option_rows[N_OPTIONS] = {
 			 "validity period in days\n"
 			 "(default 365; a renewal keeps the previous period)"},
 	[OPTION_ALSO] = {"also", 0, "HOST,HOST",
-			 "additional host names and addresses that clients use for these nodes"},
+			 "additional host names and addresses that clients use for these hosts"},
 	[OPTION_OUTPUT] = {"output", 'o', "COLUMNS", "comma-separated columns to print, or 'all'"},
 	[OPTION_JSON] = {"json", 0, NULL, "print JSON; tokens and revisions are strings"},
 	[OPTION_ENDPOINTS] = {"endpoints", 0, "LIST", "nodes to connect to: HOST:PORT,HOST:PORT"},

@@ -773,6 +773,51 @@ const struct verb verbs[] = {
 		.run = verb_rule_test,
 	},
 	{
+		.heading = "Setting up a cluster",
+		.name = "setup hosts",
+		.operands = {"HOST"},
+		.takes_names = true,
+		.options = OPTIONS_CERT | OPTION_BIT(OPTION_DAYS) | OPTION_BIT(OPTION_ALSO),
+		.summary = "write the files for a cluster with TLS and gateways",
+		.description = "Writes the configuration and the certificates of a node and both gateways to\n"
+			       "DIR/hosts/HOST. The first run also creates a certificate authority (CA) and the\n"
+			       "user 'admin'. A later run adds hosts, and overwrites no key or edited file.\n"
+			       "Without HOST, the command applies to all existing hosts.\n"
+			       "\n"
+			       "Examples:\n"
+			       "  lockctl setup hosts n1.example n2.example n3.example\n"
+			       "  lockctl setup hosts --also locks.example\n",
+		.run = verb_companion,
+	},
+	{
+		.name = "setup user",
+		.operands = {"USER"},
+		.operands_min = 1,
+		.options = OPTIONS_CERT | OPTION_BIT(OPTION_DAYS),
+		.summary = "add a user with a certificate and a bearer token",
+		.description = "Writes the client directory DIR/users/USER, adds the user to the gateways'\n"
+			       "files, and prints the settings for each kind of client. An existing user keeps\n"
+			       "the certificate and the bearer token.\n"
+			       "\n"
+			       "Example:\n"
+			       "  lockctl setup user app\n",
+		.run = verb_companion,
+	},
+	{
+		.name = "setup install",
+		.operands = {"DIRECTORY"},
+		.operands_min = 1,
+		.options = OPTION_BIT(OPTION_HELP),
+		.summary = "install a host's files and enable its services",
+		.description = "Run it as root on the host. DIRECTORY is a copy of the host's directory from\n"
+			       "'lockctl setup hosts'. Services that already run are reloaded, not restarted.\n"
+			       "A file that was edited on the host is kept.\n"
+			       "\n"
+			       "Example:\n"
+			       "  lockctl setup install n1.example\n",
+		.run = verb_companion,
+	},
+	{
 		.heading = "TLS certificates",
 		.name = "cert nodes",
 		.operands = {"FILE"},
@@ -803,14 +848,29 @@ const struct verb verbs[] = {
 		.run = verb_companion,
 	},
 	{
+		.name = "cert gateway",
+		.operands = {"HOST"},
+		.operands_min = 1,
+		.takes_names = true,
+		.options = OPTIONS_CERT | OPTION_BIT(OPTION_DAYS) | OPTION_BIT(OPTION_ALSO),
+		.summary = "issue certificates for lockd-web and lockd-redis",
+		.description = "Creates a directory for each HOST, with a key, a server certificate, and a\n"
+			       "client certificate for the principal gateway:HOST. Neither certificate can be\n"
+			       "used for a node. Creates a certificate authority (CA) first if DIR has none.\n"
+			       "\n"
+			       "Example:\n"
+			       "  lockctl cert gateway n1.example n2.example --also locks.example\n",
+		.run = verb_companion,
+	},
+	{
 		.name = "cert renew",
 		.operands = {"HOLDER"},
 		.takes_names = true,
 		.options = OPTIONS_CERT | OPTION_BIT(OPTION_DAYS),
 		.summary = "renew certificates without changing their keys",
-		.description = "HOLDER is node:ID, user:NAME, or 'authority' for the CA. Without HOLDER, all\n"
-			       "node and user certificates in the last third of their validity period are\n"
-			       "renewed.\n"
+		.description = "HOLDER is node:ID, gateway:HOST, user:NAME, or 'authority' for the CA. Without\n"
+			       "HOLDER, all node, gateway and user certificates in the last third of their\n"
+			       "validity period are renewed.\n"
 			       "\n"
 			       "Examples:\n"
 			       "  lockctl cert renew\n"
@@ -824,8 +884,8 @@ const struct verb verbs[] = {
 		.takes_names = true,
 		.options = OPTIONS_CERT,
 		.summary = "revoke certificates",
-		.description = "Revokes every certificate issued to HOLDER, which is node:ID or user:NAME. The\n"
-			       "exit status is 1 if HOLDER has no certificate left to revoke.\n"
+		.description = "Revokes every certificate issued to HOLDER, which is node:ID, gateway:HOST or\n"
+			       "user:NAME. The exit status is 1 if HOLDER has no certificate left to revoke.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cert revoke user:alice\n",

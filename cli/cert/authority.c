@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -18,14 +19,20 @@ static int fail(const char *path) {
 	return EXIT_OTHER;
 }
 
+static const struct {
+	const char *folder, *cert, *key;
+} kinds[] = {
+	[HOLDER_NODE] = {"nodes", "node.crt", "node.key"},
+	[HOLDER_USER] = {"users", "user.crt", "user.key"},
+	[HOLDER_GATEWAY] = {"gateways", "gateway.crt", "gateway.key"},
+};
+
 static bool is_node(const char *who) {
-	return strncmp(who, "node:", 5) == 0;
+	return holder_kind_of(who) == HOLDER_NODE;
 }
 
 static const char *file_of(const char *who, bool key) {
-	if (is_node(who))
-		return key ? "node.key" : "node.crt";
-	return key ? "user.key" : "user.crt";
+	return key ? kinds[holder_kind_of(who)].key : kinds[holder_kind_of(who)].cert;
 }
 
 /* Succeeds if the directory already exists. */
@@ -139,8 +146,8 @@ static int fill_new(struct authority *authority, const char *folder, int days) {
 
 /* Removes a temporary directory that was not renamed into place, with its files. */
 static void remove_new(const char *folder) {
-	static const char *const names[] = {"ca.key",   "ca.crt",   "ca.crl",  "node.key",
-					    "node.crt", "user.key", "user.crt"};
+	static const char *const names[] = {"ca.key",   "ca.crt",   "ca.crl",      "node.key",    "node.crt",
+					    "user.key", "user.crt", "gateway.key", "gateway.crt", "gateway-client.crt"};
 	char path[PATH_BYTES_MAX];
 
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
@@ -189,7 +196,13 @@ void authority_close(struct authority *authority) {
 /* ---- Holders ---------------------------------------------------------------------------------------------------- */
 
 int authority_folder_of(const struct authority *authority, const char *who, char ret[PATH_BYTES_MAX]) {
-	return files_path(ret, authority->folder, is_node(who) ? "nodes" : "users", who + 5);
+	return files_path(ret, authority->folder, kinds[holder_kind_of(who)].folder, holder_name_of(who));
+}
+
+bool authority_has_holder(const struct authority *authority, const char *who) {
+	char folder[PATH_BYTES_MAX];
+
+	return authority_folder_of(authority, who, folder) == 0 && files_are_there(folder);
 }
 
 int authority_certificate_of(const struct authority *authority, const char *who, X509 **ret) {
@@ -220,10 +233,29 @@ static int copy_trust(const struct authority *authority, const char *folder, boo
 	return r ? r : files_replace_list(folder, "ca.crl", authority->list);
 }
 
+/* Gives a gateway a client certificate with the key and the validity period of its server certificate. */
+static int add_client_certificate(struct authority *authority, const char *folder, const char *who,
+				  const X509 *server) {
+	X509 *cert;
+	int r;
+
+	if (holder_kind_of(who) != HOLDER_GATEWAY)
+		return 0;
+	/* A certificate that ends with its CA can have less than a day left. */
+	cert = certificate_new(who, NULL, X509_get0_pubkey(server), MAX(certificate_days(server), 1),
+			       &authority->signer);
+	r = keep(authority, cert);
+	if (r == 0)
+		r = files_replace_certificate(folder, "gateway-client.crt", cert, authority->chain);
+	X509_free(cert);
+	return r;
+}
+
 static int fill_holder(struct authority *authority, const char *folder, const char *who, EVP_PKEY *key, X509 *cert) {
 	int r;
 
 	if ((r = keep(authority, cert)) || (r = copy_trust(authority, folder, is_node(who))) ||
+	    (r = add_client_certificate(authority, folder, who, cert)) ||
 	    (r = files_write_key(folder, file_of(who, true), key)))
 		return r;
 	return files_write_certificate(folder, file_of(who, false), cert, authority->chain);
@@ -235,7 +267,7 @@ int authority_issue(struct authority *authority, const char *who, const struct h
 	X509 *cert;
 	int r;
 
-	if ((r = make_folder(authority, is_node(who) ? "nodes" : "users")) ||
+	if ((r = make_folder(authority, kinds[holder_kind_of(who)].folder)) ||
 	    (r = authority_folder_of(authority, who, folder)) ||
 	    (r = files_path(next, authority->folder, ".new-XXXXXX", NULL)))
 		return r;
@@ -268,17 +300,17 @@ int authority_replace(struct authority *authority, const char *who, X509 *cert) 
 	int r;
 
 	if ((r = authority_folder_of(authority, who, folder)) || (r = keep(authority, cert)) ||
-	    (r = copy_trust(authority, folder, is_node(who))))
+	    (r = copy_trust(authority, folder, is_node(who))) ||
+	    (r = add_client_certificate(authority, folder, who, cert)))
 		return r;
 	return files_replace_certificate(folder, file_of(who, false), cert, authority->chain);
 }
 
-/* Updates the copies of ca.crt and ca.crl in the holders' directories. */
-static int hand_out(const struct authority *authority, const char *kind) {
+static int hand_out_to(const struct authority *authority, enum holder_kind kind) {
 	char path[PATH_BYTES_MAX], folder[PATH_BYTES_MAX];
 	const struct dirent *entry;
 	DIR *stream;
-	int r = files_path(path, authority->folder, kind, NULL);
+	int r = files_path(path, authority->folder, kinds[kind].folder, NULL);
 
 	if (r)
 		return r;
@@ -290,9 +322,18 @@ static int hand_out(const struct authority *authority, const char *kind) {
 			continue;
 		r = files_path(folder, path, entry->d_name, NULL);
 		if (r == 0)
-			r = copy_trust(authority, folder, strcmp(kind, "nodes") == 0);
+			r = copy_trust(authority, folder, kind == HOLDER_NODE);
 	}
 	(void)closedir(stream);
+	return r;
+}
+
+/* Updates the copies of ca.crt and ca.crl in the holders' directories. */
+static int hand_out(const struct authority *authority) {
+	int r = 0;
+
+	for (enum holder_kind kind = HOLDER_NODE; r == 0 && kind < HOLDER_INVALID; kind++)
+		r = hand_out_to(authority, kind);
 	return r;
 }
 
@@ -314,8 +355,7 @@ int authority_renew(struct authority *authority, int days) {
 	}
 	X509_free(authority->signer.cert);
 	authority->signer.cert = cert;
-	r = hand_out(authority, "nodes");
-	return r ? r : hand_out(authority, "users");
+	return hand_out(authority);
 }
 
 /* ---- Issued certificates ---------------------------------------------------------------------------------------- */
@@ -386,7 +426,7 @@ static int put_aside(struct authority *authority, const char *who, const X509 *c
 	int r;
 
 	certificate_serial(cert, serial);
-	(void)snprintf(name, sizeof name, "%.4s-%s.%.8s", who, who + 5, serial);
+	(void)snprintf(name, sizeof name, "%.*s-%s.%.8s", (int)strcspn(who, ":"), who, holder_name_of(who), serial);
 	if ((r = make_folder(authority, "revoked")) || (r = authority_folder_of(authority, who, folder)) ||
 	    (r = files_path(aside, authority->folder, "revoked", name)))
 		return r;
@@ -418,9 +458,7 @@ int authority_revoke(struct authority *authority, const char *who, size_t *ret_n
 		if (r == 0)
 			r = put_aside(authority, who, issued.certs[0]);
 		if (r == 0)
-			r = hand_out(authority, "nodes");
-		if (r == 0)
-			r = hand_out(authority, "users");
+			r = hand_out(authority);
 	}
 	issued_free(&issued);
 	return r;

@@ -4,8 +4,10 @@
  *   ca.crt ca.key ca.crl    the CA's certificate, private key and certificate revocation list
  *   nodes/1/                the files for node 1: ca.crt, ca.crl, node.crt, node.key
  *   users/alice/            the files for user alice: ca.crt, ca.crl, user.crt, user.key
+ *   gateways/HOST/          the files for a host's gateways: ca.crt, ca.crl, gateway.key, and for that key the server
+ *                           certificate gateway.crt and the client certificate gateway-client.crt
  *   issued/SERIAL.crt       every certificate issued here, so that revoking a holder revokes all its certificates
- *   revoked/                the directories of revoked nodes and users
+ *   revoked/                the directories of revoked holders
  *
  * ca.crt and ca.key may come from an existing CA, with or without ca.crl. For an intermediate CA, ca.crt may also
  * contain the CAs above it, and each holder's certificate file ends with that chain.
@@ -18,6 +20,8 @@
 
 #include "cli/cert/certificate.h"
 #include "cli/cert/pem_files.h"
+
+enum { AUTHORITY_DAYS = 3650 };
 
 struct authority {
 	char folder[PATH_BYTES_MAX];
@@ -41,7 +45,9 @@ void authority_close(struct authority *authority);
 
 /* Gets the directory of the holder `who`, which is an identity such as "node:1" or "user:alice". */
 int authority_folder_of(const struct authority *authority, const char *who, char ret[PATH_BYTES_MAX]);
-/* Reads the holder's current certificate. */
+/* Whether the holder has a directory, which a revocation removes. */
+bool authority_has_holder(const struct authority *authority, const char *who);
+/* Reads the holder's current certificate; of a gateway, the server certificate. */
 int authority_certificate_of(const struct authority *authority, const char *who, X509 **ret);
 
 /* Creates a key and a certificate for a new holder. */

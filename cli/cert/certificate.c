@@ -39,6 +39,20 @@ EVP_PKEY *certificate_new_key(void) {
 
 /* ---- Names ------------------------------------------------------------------------------------------------------ */
 
+enum holder_kind holder_kind_of(const char *who) {
+	static const char *const schemes[] = {
+		[HOLDER_NODE] = "node:", [HOLDER_USER] = "user:", [HOLDER_GATEWAY] = "gateway:"};
+	enum holder_kind kind = HOLDER_NODE;
+
+	while (kind < HOLDER_INVALID && strncmp(who, schemes[kind], strlen(schemes[kind])) != 0)
+		kind++;
+	return kind < HOLDER_INVALID && *holder_name_of(who) ? kind : HOLDER_INVALID;
+}
+
+const char *holder_name_of(const char *who) {
+	return strchr(who, ':') + 1;
+}
+
 static ASN1_OCTET_STRING *address_of(const char *text) {
 	unsigned char bytes[16];
 
@@ -138,12 +152,15 @@ X509 *certificate_new_authority(EVP_PKEY *key, int days) {
 
 X509 *certificate_new(const char *who, const struct hosts *hosts, EVP_PKEY *key, int days, const struct signer *by) {
 	X509 *cert = begin(key, days, by->cert);
+	const bool is_gateway = holder_kind_of(who) == HOLDER_GATEWAY;
+	const char *usage = !hosts ? "clientAuth" : is_gateway ? "serverAuth" : "serverAuth,clientAuth";
 
-	set_common_name(cert, hosts ? who : strchr(who, ':') + 1);
+	/* A gateway's host name can exceed the 64 bytes of a common name. */
+	set_common_name(cert, is_gateway ? "lockd gateway" : hosts ? who : holder_name_of(who));
 	set_names(cert, who, hosts);
 	extend(cert, by->cert, NID_basic_constraints, "critical,CA:FALSE");
 	extend(cert, by->cert, NID_key_usage, "critical,digitalSignature");
-	extend(cert, by->cert, NID_ext_key_usage, hosts ? "serverAuth,clientAuth" : "clientAuth");
+	extend(cert, by->cert, NID_ext_key_usage, usage);
 	extend(cert, by->cert, NID_subject_key_identifier, "hash");
 	extend(cert, by->cert, NID_authority_key_identifier, "keyid");
 	sign(cert, by);
@@ -170,7 +187,7 @@ bool certificate_who(const X509 *cert, char ret[WHO_BYTES_MAX]) {
 	GENERAL_NAMES *names = names_of(cert);
 	bool found = false;
 
-	for (int i = 0; i < sk_GENERAL_NAME_num(names) && !found; i++) {
+	for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
 		const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
 		const char *text;
 		int n;
@@ -179,10 +196,11 @@ bool certificate_who(const X509 *cert, char ret[WHO_BYTES_MAX]) {
 			continue;
 		text = (const char *)ASN1_STRING_get0_data(name->d.uniformResourceIdentifier);
 		n = ASN1_STRING_length(name->d.uniformResourceIdentifier);
-		if (n <= 5 || n >= WHO_BYTES_MAX || (strncmp(text, "node:", 5) != 0 && strncmp(text, "user:", 5) != 0))
+		if (n >= WHO_BYTES_MAX)
 			break;
 		(void)snprintf(ret, WHO_BYTES_MAX, "%.*s", n, text);
-		found = true;
+		found = holder_kind_of(ret) != HOLDER_INVALID;
+		break;
 	}
 	GENERAL_NAMES_free(names);
 	return found;

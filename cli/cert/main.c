@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl-cert implements the `lockctl cert` subcommands. lockctl runs this program and passes on its command line, so
- * that lockctl itself does not need OpenSSL. */
+/* lockctl-cert implements the `lockctl cert` and `lockctl setup` subcommands. lockctl runs this program and passes on
+ * its command line, so that lockctl itself does not need OpenSSL. */
 #include "cli/args/arguments.h"
 #include "cli/base/escape.h"
 #include "cli/base/report.h"
 #include "cli/cert/authority.h"
+#include "cli/cert/issuing.h"
+#include "cli/cert/setup/commands.h"
+#include "cli/cert/setup/install.h"
 #include "cli/output/table.h"
 
 #include <errno.h>
@@ -13,72 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { AUTHORITY_DAYS = 3650, DAYS_DEFAULT = 365, NAME_BYTES_MAX = 64 };
-
-static int days_of(const struct arguments *arguments, int otherwise) {
-	return arguments->days ? (int)arguments->days : otherwise;
-}
-
-/* "node:1       lockd-certs/nodes/1    until 2027-12-21    10.0.0.1" */
-static int print_holder(const struct authority *authority, const char *who, const X509 *cert, const char *note) {
-	char folder[PATH_BYTES_MAX], end[DATE_BYTES_MAX], list[HOSTS_TEXT_BYTES_MAX];
-	struct hosts hosts;
-	int r = authority_folder_of(authority, who, folder);
-
-	if (r)
-		return r;
-	certificate_end(cert, end);
-	certificate_hosts(cert, &hosts);
-	hosts_join(&hosts, list);
-	visible_print("%-12s %s  until %s%s%s%s\n", who, folder, end, hosts.n ? "  " : "", list, note);
-	return 0;
-}
-
 /* ---- cert nodes ------------------------------------------------------------------------------------------------- */
-
-static bool names_all(const X509 *cert, const struct hosts *hosts) {
-	struct hosts named;
-
-	certificate_hosts(cert, &named);
-	for (size_t i = 0; i < hosts->n; i++)
-		if (!hosts_have(&named, hosts->names[i]))
-			return false;
-	return true;
-}
-
-/* Issues the node's certificate, unless the existing one lists all its hosts. Sets *ret_changed if there are new files
- * to copy to the node. */
-static int serve_node(struct authority *authority, const struct node *node, int days, bool *ret_changed) {
-	char who[WHO_BYTES_MAX], folder[PATH_BYTES_MAX];
-	X509 *cert, *next;
-	int r;
-
-	(void)snprintf(who, sizeof who, "node:%u", node->id);
-	if ((r = authority_folder_of(authority, who, folder)))
-		return r;
-	if (!files_are_there(folder)) {
-		*ret_changed = true;
-		r = authority_issue(authority, who, &node->hosts, days, &cert);
-		if (r)
-			return r;
-		r = print_holder(authority, who, cert, "");
-		X509_free(cert);
-		return r;
-	}
-	if ((r = authority_certificate_of(authority, who, &cert)))
-		return r;
-	*ret_changed = !names_all(cert, &node->hosts);
-	if (*ret_changed) {
-		next = certificate_new(who, &node->hosts, X509_get0_pubkey(cert), days, &authority->signer);
-		X509_free(cert);
-		cert = next;
-		r = authority_replace(authority, who, cert);
-	}
-	if (r == 0)
-		r = print_holder(authority, who, cert, *ret_changed ? "  (reissued for new hosts)" : "  (unchanged)");
-	X509_free(cert);
-	return r;
-}
 
 static int say_where_nodes_go(const struct authority *authority, const struct nodes *nodes, const bool *changed) {
 	char folder[PATH_BYTES_MAX], who[WHO_BYTES_MAX];
@@ -109,26 +47,21 @@ static int say_where_nodes_go(const struct authority *authority, const struct no
 
 static int cert_nodes(const struct arguments *arguments) {
 	struct authority authority;
-	char end[DATE_BYTES_MAX];
-	bool made, changed[NODES_MAX] = {0}, any = false;
+	bool changed[NODES_MAX] = {0}, any = false;
 	struct nodes nodes;
 	int r = nodes_read(arguments->operands[0], &nodes);
 
 	for (size_t i = 0; r == 0 && arguments->also && i < nodes.n; i++)
 		r = hosts_add_list(&nodes.nodes[i].hosts, arguments->also);
 	if (r == 0)
-		r = authority_open_or_make(arguments->dir, AUTHORITY_DAYS, &authority, &made);
+		r = issuing_open(arguments->dir, &authority);
 	if (r)
 		return r;
-	if (made) {
-		certificate_end(authority.signer.cert, end);
-		printf("Created a certificate authority (CA), valid until %s.\n"
-		       "Keep %s/ca.key secret and do not copy it to a node:\n"
-		       "it can be used to impersonate any node or user.\n\n",
-		       end, authority.folder);
-	}
 	for (size_t i = 0; r == 0 && i < nodes.n; i++) {
-		r = serve_node(&authority, &nodes.nodes[i], days_of(arguments, DAYS_DEFAULT), &changed[i]);
+		char who[WHO_BYTES_MAX];
+
+		(void)snprintf(who, sizeof who, "node:%u", nodes.nodes[i].id);
+		r = issuing_ensure(&authority, who, &nodes.nodes[i].hosts, issuing_days(arguments), &changed[i]);
 		any = any || changed[i];
 	}
 	if (r == 0 && any)
@@ -139,18 +72,6 @@ static int cert_nodes(const struct arguments *arguments) {
 
 /* ---- cert user -------------------------------------------------------------------------------------------------- */
 
-/* The name must be safe as a directory name and as part of a URI. */
-static int check_user(const char *name) {
-	static const char allowed[] = "._@+-0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
-
-	if (name[strspn(name, allowed)] == '\0' && strlen(name) <= NAME_BYTES_MAX && *name != '.' && *name != '-')
-		return 0;
-	report("cert user: '%s': invalid name; use up to %d ASCII letters, digits or characters from '._@+-', and do "
-	       "not start with '.' or '-'",
-	       name, NAME_BYTES_MAX);
-	return EXIT_USAGE;
-}
-
 static int issue_user(struct authority *authority, const char *name, int days) {
 	char who[WHO_BYTES_MAX];
 	X509 *cert;
@@ -160,7 +81,7 @@ static int issue_user(struct authority *authority, const char *name, int days) {
 	r = authority_issue(authority, who, NULL, days, &cert);
 	if (r)
 		return r;
-	r = print_holder(authority, who, cert, "");
+	r = issuing_print(authority, who, cert, "");
 	X509_free(cert);
 	return r;
 }
@@ -170,13 +91,13 @@ static int cert_user(const struct arguments *arguments) {
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < arguments->n_names; i++)
-		r = check_user(arguments->names[i]);
+		r = issuing_check_user(arguments, arguments->names[i]);
 	if (r == 0)
 		r = authority_open(arguments->dir, &authority);
 	if (r)
 		return r;
 	for (size_t i = 0; r == 0 && i < arguments->n_names; i++)
-		r = issue_user(&authority, arguments->names[i], days_of(arguments, DAYS_DEFAULT));
+		r = issue_user(&authority, arguments->names[i], issuing_days(arguments));
 	authority_close(&authority);
 	if (r == 0)
 		puts("\nCopy the files to the user's ~/.config/lockd, and keep user.key private.\n"
@@ -188,17 +109,57 @@ static int cert_user(const struct arguments *arguments) {
 	return r;
 }
 
+/* ---- cert gateway ----------------------------------------------------------------------------------------------- */
+
+static int hosts_of_gateway(const struct arguments *arguments, size_t i, struct hosts *ret) {
+	int r = issuing_parse_host(arguments, arguments->names[i], ret);
+
+	return r || !arguments->also ? r : hosts_add_list(ret, arguments->also);
+}
+
+static int cert_gateway(const struct arguments *arguments) {
+	struct authority authority;
+	struct hosts hosts;
+	bool changed, any = false;
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < arguments->n_names; i++)
+		r = hosts_of_gateway(arguments, i, &hosts);
+	if (r == 0)
+		r = issuing_open(arguments->dir, &authority);
+	if (r)
+		return r;
+	for (size_t i = 0; r == 0 && i < arguments->n_names; i++) {
+		char who[WHO_BYTES_MAX];
+
+		(void)hosts_of_gateway(arguments, i, &hosts); /* checked above */
+		(void)snprintf(who, sizeof who, "gateway:%s", hosts.names[0]);
+		r = issuing_ensure(&authority, who, &hosts, issuing_days(arguments), &changed);
+		any = any || changed;
+	}
+	authority_close(&authority);
+	if (r == 0 && any)
+		puts("\nCopy each gateway's files to its host, and keep gateway.key private. Options:\n"
+		     "  lockd-web:    --https-cert gateway.crt --https-key gateway.key --host HOST\n"
+		     "  lockd-redis:  --server-cert gateway.crt --server-key gateway.key\n"
+		     "                --announce HOST:7379\n"
+		     "If the cluster uses TLS, add for both:\n"
+		     "  --tls-ca ca.crt --tls-crl ca.crl\n"
+		     "  --tls-cert gateway-client.crt --tls-key gateway.key");
+	return r;
+}
+
 /* ---- cert renew ------------------------------------------------------------------------------------------------- */
 
 static int check_who(const struct arguments *arguments, const char *who, bool authority_too) {
-	const char *name = strncmp(who, "node:", 5) == 0 || strncmp(who, "user:", 5) == 0 ? who + 5 : "";
+	const char *name = holder_kind_of(who) == HOLDER_INVALID ? "" : holder_name_of(who);
 
 	if (*name && *name != '.' && !strchr(name, '/') && strlen(who) < WHO_BYTES_MAX)
 		return 0;
 	if (authority_too && strcmp(who, "authority") == 0)
 		return 0;
-	report("%s: '%s': expected node:ID%s user:NAME%s; see 'lockctl cert ls'", arguments->verb->name, who,
-	       authority_too ? "," : " or", authority_too ? " or authority" : "");
+	report("%s: '%s': expected node:ID, gateway:HOST%s user:NAME%s; see 'lockctl cert ls'", arguments->verb->name,
+	       who, authority_too ? "," : " or", authority_too ? " or authority" : "");
 	return EXIT_USAGE;
 }
 
@@ -227,7 +188,7 @@ static int renew(struct authority *authority, const char *who, int days) {
 	X509_free(old);
 	r = authority_replace(authority, who, cert);
 	if (r == 0)
-		r = print_holder(authority, who, cert, "");
+		r = issuing_print(authority, who, cert, "");
 	X509_free(cert);
 	return r;
 }
@@ -364,6 +325,14 @@ static void put_row(struct table *table, const struct authority *authority, cons
 	table_put_text(table, serial);
 }
 
+/* A gateway's client certificate is issued, renewed and revoked together with its server certificate. */
+static bool is_gateway_client(const struct row *row) {
+	struct hosts hosts;
+
+	certificate_hosts(row->cert, &hosts);
+	return holder_kind_of(row->who) == HOLDER_GATEWAY && hosts.n == 0;
+}
+
 /* Lists, for each holder, the certificate that expires last. */
 static int cert_ls(const struct arguments *arguments) {
 	struct authority authority;
@@ -380,7 +349,7 @@ static int cert_ls(const struct arguments *arguments) {
 	if (rows) {
 		for (size_t i = 0; i < issued.n; i++) {
 			rows[n].cert = issued.certs[i];
-			n += certificate_who(issued.certs[i], rows[n].who);
+			n += certificate_who(issued.certs[i], rows[n].who) && !is_gateway_client(&rows[n]);
 		}
 		qsort(rows, n, sizeof *rows, compare);
 		table_init(&table, &sheet, NULL, arguments_given(arguments, OPTION_JSON));
@@ -402,11 +371,14 @@ static int cert_ls(const struct arguments *arguments) {
 static const struct {
 	const char *verb;
 	int (*run)(const struct arguments *);
-} own[] = {{"cert nodes", cert_nodes},
-	   {"cert user", cert_user},
-	   {"cert renew", cert_renew},
-	   {"cert revoke", cert_revoke},
-	   {"cert ls", cert_ls}};
+	bool outdates_copies; /* it can change files that `lockctl setup` has copied to the hosts' directories */
+} own[] = {
+	{"cert nodes", cert_nodes, true},        {"cert user", cert_user, false},
+	{"cert gateway", cert_gateway, true},    {"cert renew", cert_renew, true},
+	{"cert revoke", cert_revoke, true},      {"cert ls", cert_ls, false},
+	{"setup hosts", setup_hosts, false},     {"setup user", setup_user, false},
+	{"setup install", setup_install, false},
+};
 
 int main(int argc, char **argv) {
 	struct arguments arguments;
@@ -420,6 +392,9 @@ int main(int argc, char **argv) {
 		if (!arguments.verb || strcmp(arguments.verb->name, own[i].verb) != 0)
 			continue;
 		r = own[i].run(&arguments);
+		/* A subcommand that has failed for one holder may have succeeded for others. */
+		if (own[i].outdates_copies && r != EXIT_USAGE && setup_refresh(arguments.dir) != 0)
+			r = EXIT_OTHER;
 		return r ? r : report_stdout();
 	}
 	report("do not run this helper program directly; use 'lockctl cert'");

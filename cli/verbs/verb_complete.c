@@ -267,7 +267,7 @@ static int offer_operands(const struct typed *typed, const struct arguments *arg
 	size_t i = verb->takes_names || verb->operand_repeats ? 0 : typed->n_operands;
 	const char *operand = i < verb_operands_max(verb) ? verb->operands[i] : "";
 
-	if (!strcmp(operand, "FILE"))
+	if (!strcmp(operand, "FILE") || !strcmp(operand, "DIRECTORY"))
 		return EXIT_NOTHING; /* the shell completes file names */
 	for (i = 0; i < sizeof known / sizeof *known; i++)
 		if (!strcmp(operand, known[i]))

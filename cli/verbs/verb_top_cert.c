@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs top and cert, which are separate programs: loading ncurses or OpenSSL takes longer than most subcommands. */
+/* Runs top, cert and setup in separate programs: loading ncurses or OpenSSL takes longer than most subcommands. */
 #include "cli/args/arguments.h"
 #include "cli/args/mistakes.h"
 #include "cli/base/report.h"
@@ -13,14 +13,15 @@
 
 int verb_companion(const struct arguments *arguments) {
 	const char *verb = arguments->verb->name;
+	const char *helper = verb_is_in_family(arguments->verb, "setup") ? "cert" : verb;
 	char self[PATH_MAX], path[PATH_MAX + 64];
 	ssize_t n = readlink("/proc/self/exe", self, sizeof self);
 	int folder = n > 0 ? (int)n : 0;
 
 	while (folder > 0 && self[folder - 1] != '/')
 		folder--;
-	(void)snprintf(path, sizeof path, "%.*s%s%.*s", folder, self, LOCKCTL_COMPANIONS, (int)strcspn(verb, " "),
-		       verb);
+	(void)snprintf(path, sizeof path, "%.*s%s%.*s", folder, self, LOCKCTL_COMPANIONS, (int)strcspn(helper, " "),
+		       helper);
 	/* The helper parses the command line again. A failure here only repeats the warnings. */
 	(void)setenv(MISTAKES_VARIABLE, "off", 1);
 	(void)execv(path, arguments->argv);

@@ -53,8 +53,12 @@ lockctl - run commands under distributed locks and administer a lockd cluster
 *lockctl* *rule remove* _PRINCIPAL_ [_PREFIX_] [_OPTION_...]++
 *lockctl* *rule ls* [_OPTION_...]++
 *lockctl* *rule test* _PRINCIPAL_ _RIGHTS_ _NAME_ [_OPTION_...]++
+*lockctl* *setup hosts* [_HOST_...] [_OPTION_...]++
+*lockctl* *setup user* _USER_ [_OPTION_...]++
+*lockctl* *setup install* _DIRECTORY_ [_OPTION_...]++
 *lockctl* *cert nodes* _FILE_ [_OPTION_...]++
 *lockctl* *cert user* _NAME_... [_OPTION_...]++
+*lockctl* *cert gateway* _HOST_... [_OPTION_...]++
 *lockctl* *cert renew* [_HOLDER_...] [_OPTION_...]++
 *lockctl* *cert revoke* _HOLDER_... [_OPTION_...]++
 *lockctl* *cert ls* [_OPTION_...]++
@@ -604,7 +608,8 @@ rule that matches its principal. If no rule matches, the client can neither use 
 	The group keeps its previous rules until it has caught up.
 
 	*rule set* and *rule ls* warn about rules that have no effect. For example, giving a user the rights "none" does
-	not block that user if a rule for "anybody" grants access to the same prefix.
+	not block that user if a rule for "anybody" grants access to the same prefix. *rule set* also warns if an
+	administrator loses permissions under _PREFIX_, and prints the command that restores them.
 
 	Status 77 means that you lack permission or that the change would lock you out. To introduce rules safely,
 	connect with a certificate or through the Unix socket, and run these commands in order. Only the last one
@@ -628,6 +633,36 @@ rule that matches its principal. If no rule matches, the client can neither use 
 	Reports whether the principal has these permissions on the lock, and shows the deciding rules. To test your own
 	identity, give "me" as the principal. Exits with status 1 if access is denied.
 
+## Setting up a cluster
+
+_SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes the files.
+
+*setup hosts* [_HOST_...]
+	Writes the configuration and certificates of a node, *lockd-web*(1) and *lockd-redis*(1) to _hosts/HOST_ in the
+	CA directory. _HOST_ is the name or IP address that clients and peers connect to. Node IDs follow the order of
+	the hosts, and are recorded in _setup-hosts.conf_. The first run creates the CA if necessary, and the client
+	directory _users/admin_.
+
+	A later run adds hosts, and updates the files of the others. Without _HOST_, *--also* applies to all hosts. A
+	host is left out once its node certificate is revoked; naming it again gives it new keys and its previous ID.
+
+	No key or edited file is overwritten. If an edited file needs a change, its new version gets the suffix _.new_,
+	and causes a warning until it is deleted. *cert renew* and *cert revoke* also update the hosts' directories.
+
+*setup user* _USER_
+	Gives the user a certificate and a bearer token, unless they exist, and adds the user to the files of every
+	gateway. Writes the client directory _users/USER_, and prints the settings for each kind of client, without the
+	token. The user gets no permission; see *rule set*.
+
+*setup install* _DIRECTORY_
+	Installs a copy of _hosts/HOST_ on this host, where the systemd units expect the files. Then enables each
+	service, and starts it or, if it runs, reloads it. A gateway whose unit is masked or not installed is skipped.
+	Edited files are kept, as for *setup hosts*. It needs root.
+
+	Nothing is installed, and the exit status is 64, if the host has settings or certificates from another source,
+	the data of an earlier node, or a different key whose certificate is not revoked. The status is 70 if a service
+	does not start.
+
 ## TLS certificates
 
 *cert nodes* _FILE_
@@ -636,10 +671,16 @@ rule that matches its principal. If no rule matches, the client can neither use 
 *cert user* _NAME_...
 	Issues a client certificate for each _NAME_.
 
+*cert gateway* _HOST_...
+	Issues a key and two certificates for the gateways on each _HOST_: the server certificate _gateway.crt_, and
+	_gateway-client.crt_ for their own connections to the nodes, as the principal _gateway:HOST_. Neither is valid
+	for a node. They are renewed and revoked together. Creates the CA if necessary.
+
 *cert renew* [_HOLDER_...]
-	Renews certificates without changing their keys. _HOLDER_ is _node:ID_, _user:NAME_, or "authority" for the
-	certificate authority (CA). Without _HOLDER_, all node and user certificates in the last third of their validity
-	period are renewed. Nothing is printed if none is due, so this form is suitable for *cron*(8).
+	Renews certificates without changing their keys. _HOLDER_ is _node:ID_, _gateway:HOST_, _user:NAME_, or
+	"authority" for the certificate authority (CA). Without _HOLDER_, all node, gateway and user certificates in the
+	last third of their validity period are renewed. Nothing is printed if none is due, so this form is
+	suitable for *cron*(8).
 
 *cert revoke* _HOLDER_...
 	Revokes every certificate issued to _HOLDER_, updates the revocation list, _ca.crl_, and deletes the holder's
@@ -939,7 +980,7 @@ JSON output always includes this information, in the field "answer".
 *--max-hold* _DURATION_
 	Revoke locks that are held for longer than this, in the same way as *break*.
 
-## Options for cert
+## Options for cert and setup
 
 *--dir* _DIR_
 	The CA directory. The default is _lockd-certs_.
@@ -949,7 +990,8 @@ JSON output always includes this information, in the field "answer".
 	certificate.
 
 *--also* _HOST,HOST_
-	For *cert nodes*: additional host names and addresses that clients use for the nodes, such as _127.0.0.1_.
+	For *cert nodes*, *cert gateway* and *setup hosts*: additional host names and addresses that clients use, such as
+	_127.0.0.1_ or the name of a load balancer.
 
 # RUNNING A COMMAND
 

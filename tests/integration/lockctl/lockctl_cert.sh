@@ -124,7 +124,7 @@ expect_exit 64 "$lockctl" cert user dave --dir nowhere
 expect_text err "nowhere contains no CA; create one with 'lockctl cert nodes FILE'"
 expect_exit 64 "$lockctl" cert user 'a b' "$(printf 'x%.0s' {1..65})"
 expect_exit 64 "$lockctl" cert renew alice
-expect_text err "'alice': expected node:ID, user:NAME or authority"
+expect_text err "'alice': expected node:ID, gateway:HOST, user:NAME or authority"
 echo 'listen-client = 0.0.0.0:7600' >all.conf
 expect_exit 64 "$lockctl" cert nodes all.conf --dir fresh
 expect_text err 'a certificate cannot use a wildcard address'

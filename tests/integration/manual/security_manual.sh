@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # security_manual.sh BUILD SOURCE: runs the commands in docs/SECURITY.md, which enable TLS in a running cluster. Checks
-# that no lock is lost, and that a client without a certificate is rejected afterwards.
+# that no lock is lost, and that a client without a certificate is rejected afterwards. Its
+# gateways serve a user over TLS; a failure of curl or of `lockctl show` ends the commands.
 . "$(dirname "$0")/../harness/doc_commands.bash"
 build=$(realpath "$1") source=$(realpath "$2")
 doc_isolate "$(realpath "$0")" "$build" "$source"

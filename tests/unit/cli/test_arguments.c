@@ -420,7 +420,7 @@ static void test_arguments__help_is_a_verb_too(void **state) {
 }
 
 static void test_arguments__help_lists_a_family_of_subcommands(void **state) {
-	static const char *const families[] = {"cluster", "session", "rule", "cert"};
+	static const char *const families[] = {"cluster", "session", "rule", "cert", "setup"};
 	struct process help, option;
 	char line[64];
 

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Derives the hosts' directories and the clients' settings from the rest of a CA directory:
+ *
+ *   hosts/HOST/node/     lockd.conf, and copies of the files in nodes/ID
+ *   hosts/HOST/web/      options, users, copies of the files in gateways/HOST, and user-NAME.crt and user-NAME.key for
+ *                        each user that has a bearer token
+ *   hosts/HOST/redis/    the same for lockd-redis
+ *   users/NAME/          lockctl.conf and client.env, beside the user's certificate
+ *
+ * They are copies and not links, so that a directory can be mounted in a container or stored as a secret. */
+#ifndef CLI_CERT_SETUP_GENERATE_H
+#define CLI_CERT_SETUP_GENERATE_H
+
+#include "cli/cert/setup/host_list.h"
+
+/* Returns 0, or prints an error and returns an exit status. Sets *ret_changed if a file of a host has changed. */
+int setup_generate(const struct authority *authority, const struct host_list *list, bool *ret_changed);
+
+#endif

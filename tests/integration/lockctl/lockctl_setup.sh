@@ -1,0 +1,101 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# lockctl_setup.sh BUILD: what `lockctl setup hosts` and `lockctl setup user` write, keep and refuse.
+# manual/setup_manual.sh installs and runs the files.
+. "$(dirname "$0")/../harness/test.bash"
+folder=$(mktemp -d "${TMPDIR:-/tmp}/lockd.XXXXXX")
+trap 'rm -rf "$folder"' EXIT
+lockctl=$(realpath "$1")/cli/lockctl lockd=$(realpath "$1")/lockd/lockd
+cd "$folder" || exit 1
+hosts=lockd-certs/hosts users=lockd-certs/users
+sums() { find lockd-certs -type f "$@" -exec sha256sum {} + | sort; }
+peers() { awk '$1 == "peer" {print $3 "=" $4}' "$hosts/$1/node/lockd.conf" | xargs; }
+
+# refuses PATTERN ARGUMENT...
+refuses() {
+	expect_exit 64 "$lockctl" setup "${@:2}"
+	expect_text err "$1"
+}
+
+refuses 'has no hosts' hosts
+refuses 'has no hosts' user app
+for host in ../x 'a b' 'a;b' n1:7600 root@n1 n1,n2 0.0.0.0 0::0; do refuses 'invalid host' hosts n1 "$host"; done
+refuses 'invalid host' hosts n1 --also -x
+refuses 'listed twice' hosts n1 N1.
+refuses 'at most 9 nodes' hosts n{1..10}
+[ ! -e lockd-certs ] || fail "an invalid command has created files"
+
+expect_exit 0 "$lockctl" setup hosts n1 10.0.0.2 '[FD00:0::3]' --also locks.example
+expect_text out "^  scp -r lockd-certs/hosts/fd00::3 'root@\[fd00::3\]:'$"
+[ "$(peers n1)" = '1=n1:7601 2=10.0.0.2:7601 3=[fd00::3]:7601' ] || fail "the peers are $(peers n1)"
+for host in n1 10.0.0.2 fd00::3; do
+	expect_exit 0 "$lockd" --check-config --config $hosts/$host/node/lockd.conf --tls-key $hosts/$host/node/node.key
+done
+expect_text $hosts/fd00::3/redis/options '--announce \[fd00::3\]:7379'
+expect_text $hosts/n1/web/options '--host locks.example'
+! grep -r visitor\ = $hosts || fail "the gateways have the administrator"
+
+for name in '' ../x 'a b' '$(x)'; do refuses 'invalid name|is empty' user "$name"; done
+expect_exit 0 "$lockctl" setup user app
+for text in Go Java Node.js Python 'Redis clients' 'https://n1:7680,https://10.0.0.2:7680,https://\[fd00::3\]:7680'; do
+	expect_text out "$text"
+done
+token=$(cat $users/app/token)
+[ -z "$(grep -rlE "$token|PRIVATE KEY" lockd-certs | xargs stat -c '%a %n' | grep -v ^600)" ] || fail "a secret is readable"
+! grep -rF "$(sed -n 2p lockd-certs/ca.key)" $hosts $users || fail "the CA's key was copied"
+
+# A repetition changes nothing, also after the directory has moved.
+before=$(sums)
+mv lockd-certs "other dir"
+expect_exit 0 "$lockctl" setup hosts n1 10.0.0.2 fd00::3 --dir "other dir/"
+expect_text out "scp -r 'other dir'/hosts/n1 "
+expect_exit 0 "$lockctl" setup user app --dir "other dir"
+mv "other dir" lockd-certs
+expect_exit 0 "$lockctl" cert renew
+[ ! -s out ] && [ ! -s err ] && [ "$(sums)" = "$before" ] || fail "a repetition has an effect"
+
+# A new host changes no key and no edited file. It does not take the ID of a node from `cert nodes`.
+echo 'peer = 4 other:7601 other:7600' >other.conf
+expect_exit 0 "$lockctl" cert nodes other.conf
+echo 'profile = wan' >>$hosts/n1/node/lockd.conf
+{ sums -name '*.key'; sha256sum $hosts/n1/node/lockd.conf; } >kept
+expect_exit 0 "$lockctl" setup hosts n5
+sha256sum --quiet -c kept || fail "a file was overwritten"
+expect_text out '^  lockctl cluster add 5$'
+expect_text err 'hosts/n1/node/lockd.conf was edited'
+for file in $hosts/{n1/node/lockd.conf.new,10.0.0.2/node/lockd.conf,n1/web/options} $users/{admin/lockctl.conf,app/client.env}; do
+	expect_text "$file" 'n5:760'
+done
+expect_text $hosts/n5/redis/users "^visitor = app $token "
+expect_exit 0 "$lockctl" setup hosts --also second.example
+expect_text err 'was edited'
+expect_text out 'node:1 .*n1,locks.example,second.example'
+rm $hosts/n1/node/lockd.conf.new
+expect_exit 0 "$lockctl" setup hosts
+[ ! -s err ] || fail "the warning repeats after the merge: $(cat err)"
+
+# Renewals and revocations reach the hosts' directories. A revoked holder does not return by itself.
+expect_exit 0 "$lockctl" cert renew node:1 gateway:n1 user:app
+expect_exit 1 "$lockctl" cert revoke user:absent node:5 gateway:n5 user:admin
+expect_exit 0 "$lockctl" setup hosts n6
+cmp lockd-certs/nodes/1/node.crt $hosts/n1/node/node.crt && cmp $users/app/user.crt $hosts/n1/redis/user-app.crt &&
+	cmp lockd-certs/gateways/n1/gateway-client.crt $hosts/n1/web/gateway-client.crt &&
+	cmp lockd-certs/ca.crl $hosts/n1/node/ca.crl || fail "a copy is out of date"
+[ "$(peers n6)" = '1=n1:7601 2=10.0.0.2:7601 3=[fd00::3]:7601 6=n6:7601' ] || fail "the peers are $(peers n6)"
+[ ! -e $users/admin ] || fail "the administrator has returned"
+expect_exit 1 "$lockctl" cert revoke user:absent user:app
+! grep "$token" $hosts/{n1,n6}/*/users || fail "a revoked user remains"
+
+# What the node or a gateway would reject is refused here.
+before=$(sums)
+refuses 'at most 9 nodes' hosts m{1..6}
+refuses 'more than 16 names' hosts --also "$(echo a{1..14} | tr ' ' ,)"
+[ "$(sums)" = "$before" ] || fail "a refused command has changed files"
+expect_exit 0 "$lockctl" cert user u{1..64}
+for i in {1..64}; do echo "0123456789abcdef$i" >"$users/u$i/token"; done
+refuses 'at most 64 users' user another
+echo 'two words of a long token' >$users/u1/token
+refuses 'users/u1/token: expected one line' user u2
+echo 'host = 1 again' >>lockd-certs/setup-hosts.conf
+refuses 'hosts.conf:7: expected' hosts
+echo ok

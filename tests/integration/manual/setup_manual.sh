@@ -1,0 +1,209 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# setup_manual.sh BUILD SOURCE: follows docs/SETUP.md as printed, on hosts that boot systemd and run sshd. Hosts 1 to 3
+# form the cluster, host 4 joins it from an installation in /usr/local, host 5 is the administrator's machine, and
+# host 6 runs the programs.
+# shellcheck source=tests/integration/harness/systemd_hosts.bash
+. "$(dirname "$0")/../harness/systemd_hosts.bash"
+build=$(realpath "$1") source=$(realpath "$2")
+for program in /usr/sbin/sshd /usr/bin/{scp,javac,curl}; do
+	[ -x $program ] || { echo "skipped: needs $program"; exit 77; }
+done
+/usr/bin/python3 -c 'import redis' || { echo "skipped: needs python3-redis"; exit 77; }
+hosts_begin "$build" "$source"
+procedures=$source/tests/integration/manual/procedures.py page=$source/docs/SETUP.md
+blocks=$work/shared/blocks/SETUP out=$work/out certs=$work/5/root/root/lockd-certs
+
+fail() {
+	echo "FAILED: $*" >&2
+	tail -n 30 "$out" >&2
+	for i in 1 4; do here $i journalctl --no-pager --output cat -n 15 -u 'lockd*' >&2; done
+	exit 1
+}
+
+# exits STATUS HOST COMMAND...: runs the command in root's home directory.
+exits() {
+	local status=0
+	echo "command ${*:3}" >>"$work/ran"
+	here "$2" env -C /root "${@:3}" >"$out" 2>&1 </dev/null || status=$?
+	[ "$status" = "$1" ] || fail "'${*:3}' exits with status $status on host $2"
+}
+
+on() { exits 0 "$@"; }
+await() { eventually "$@" || fail "timed out: $*"; }
+printed() { grep -qE -- "$1" "$out" || fail "the output lacks '$1'"; }
+section() { echo "$SECONDS s: $*"; }
+main_pids() { for i in 1 2 3; do here $i systemctl show --value --property MainPID lockd lockd-web lockd-redis; done; }
+
+# Runs the scp and ssh commands that the previous command has printed.
+run_printed_loop() {
+	grep -E '^  (scp -r|ssh) ' "$out" >"$work/shared/loop" || fail "no commands for the installation"
+	on 5 bash -e /shared/loop
+}
+
+# ask HOST TOKEN PATH: requests a path of a status page from the programs' machine.
+ask() { here 6 curl -sSf --max-time 10 --cacert /root/app/ca.crt -H "Authorization: Bearer $2" "https://$1:7680/$3"; }
+answers() { ask "${@:1:3}" | jq -e "$4"; }
+is_refused() { ask "$@" 2>&1 | grep -q 'error: 401'; }
+is_held_by_app() { here 5 lockctl show "$1" --json | jq -e '.. | strings | select(. == "user:app")'; }
+
+# has_access HOST 'OWNER:GROUP MODE' PATH...
+has_access() {
+	on "$1" stat -c '%U:%G %a' "${@:3}"
+	[ "$(sort -u "$out")" = "$2" ] || fail "${*:3}: expected $2"
+}
+
+prepare_host() {
+	local root=$work/$1/root
+	host_create "$1"
+	# Debian maps a host's own name to a loopback address.
+	printf '%s\n' "127.0.0.1 localhost" 10.0.0.{1,2,3,4} "10.0.0.6 app.example" "10.0.0.2 locks.example" |
+		sed -E "s/^10.0.0.([1-4])$/& n\1.example/; s/^10.0.0.$1 n/127.0.1.1 n/" >"$root/etc/hosts"
+	mkdir -p "$work/$1/home" && mount --bind "$work/$1/home" "$root/root" && chmod 700 "$root/root" || exit 1
+	cp -a "$work/ssh" "$root/root/.ssh"
+}
+
+touch "$out"
+"$procedures" extract "$work/shared/blocks" "$page" || exit 1
+mkdir -m 700 "$work/ssh"
+ssh-keygen -q -t ed25519 -N '' -f "$work/ssh/id_ed25519" || exit 1
+cp "$work/ssh/id_ed25519.pub" "$work/ssh/authorized_keys"
+echo "* $(cat "$work/ssh/id_ed25519.pub")" >"$work/ssh/known_hosts"
+echo 'KexAlgorithms curve25519-sha256' >"$work/ssh/config" # The default takes ten times as long.
+printf '%s\n' 'HostKey /root/.ssh/id_ed25519' 'Subsystem sftp internal-sftp' 'UsePAM yes' >"$work/ssh/sshd_config"
+for i in 1 2 3 4 5 6; do prepare_host $i; done
+DESTDIR=$work/4/root cmake --install "$build" --prefix /usr/local >"$out" 2>&1 || fail "cannot install"
+rm "$work"/4/root/{usr/lib/systemd/system/lockd*.service,usr/lib/sysusers.d/lockd*,etc/lockd/lockd.conf}
+rm "$work"/4/root/usr/local/lib/systemd/system/lockd-redis.service
+for i in 1 2 3 4 5 6; do host_boot $i; done
+javac -J-XX:TieredStopAtLevel=1 -d "$work/classes" "$source"/sdk/java/src/main/java/lockd/*.java &&
+	jar -cf "$work/lockd-0.jar" -C "$work/classes" . || exit 1
+for i in 1 2 3 4 5 6; do host_await $i; done
+for i in 1 2 3 4 6; do
+	on $i sh -ec 'rm -f /run/nologin; mkdir -p /run/sshd; systemd-run /usr/sbin/sshd -D -f /root/.ssh/sshd_config'
+	await here 5 bash -c ": </dev/tcp/10.0.0.$i/22"
+done
+
+section "Create the cluster"
+commands=$(sed -E 's/^\s+//; /^(for|done)\b/d; s/^(lockctl \w+ \w+|\w+).*/\1/' "$blocks/Create the cluster.1" | sort -u)
+[ "$(wc -l <<<"$commands")" -le 6 ] || fail "the page needs more than six different commands: $commands"
+on 5 bash -ex "/shared/blocks/SETUP/Create the cluster.1"
+! grep -i warning "$out" || fail "a warning"
+token=$(cat "$certs/users/app/token")
+! grep -q "$token" "$out" || fail "the bearer token was printed"
+on 5 lockctl health --wait "$patience"
+for i in 1 2 3; do on $i systemctl is-enabled lockd lockd-web lockd-redis; ! grep -vx enabled "$out" || fail "host $i"; done
+has_access 1 'root:root 644' /etc/lockd/{lockd.conf,ca.crt,ca.crl,node.crt} /etc/default/lockd-{web,redis}
+has_access 1 'root:root 600' /etc/credstore/lockd.node.key
+for gateway in web redis; do
+	has_access 1 "root:lockd-$gateway 750" /etc/lockd/$gateway
+	has_access 1 "root:lockd-$gateway 640" /etc/lockd/$gateway/{users,gateway.key,user-app.key,ca.crt}
+done
+exits 69 5 lockctl --tls-ca off --timeout 1s ls
+printed TLS
+
+section "Hold a lock"
+cp "$blocks/Hold a lock.1" "$work/6/root/root/app/Main.java"
+cp "$blocks/Hold a lock.2" "$work/6/root/root/app/main.py"
+cp "$work/lockd-0.jar" "$work/6/root/root/app"
+mkfifo "$work/keyboard"
+exec {keyboard}<>"$work/keyboard"
+here 6 bash -e "/shared/blocks/SETUP/Hold a lock.3" <&$keyboard >"$work/programs" 2>&1 &
+programs=$!
+for name in jobs/report redis/0/nightly; do
+	eventually grep -q "holding $name" "$work/programs" || fail "no lock $name: $(cat "$work/programs")"
+	for i in 1 2 3; do
+		await answers n$i.example "$token" v1/locks "any(.locks[]; .name == \"$name\")"
+	done
+	await is_held_by_app $name
+	[ $name != jobs/report ] || echo >&$keyboard
+done
+on 6 sh -ec 'cd app; set -a; . ./client.env; install -D -m 600 -t ~/.config/lockd ./*; lockctl rule test me lock x'
+printed '^user:app may lock'
+exits 77 6 lockctl cluster transfer
+
+section "Open the status page"
+ask n1.example '' '' | grep -q '<title>' || fail "no page"
+is_refused n1.example wrong-wrong-wrong-wrong v1/locks || fail "a wrong token is accepted"
+await answers n1.example "$token" v1/nodes '.health == "ok" and (.nodes | length) == 3'
+await answers n1.example "$token" v1/sessions '.sessions'
+
+section "Add and remove a user, and keep an edited file"
+pids=$(main_pids)
+on 1 sh -c 'echo "log-format = plain" >>/etc/lockd/lockd.conf; chmod 644 /etc/lockd/web/gateway.key'
+on 5 lockctl setup user ci
+run_printed_loop
+on 5 lockctl rule set user:ci see,lock
+has_access 1 'root:lockd-web 640' /etc/lockd/web/gateway.key
+old_token=$(cat "$certs/users/ci/token")
+await answers n3.example "$old_token" v1/visitor '.name == "ci"'
+on 5 lockctl cert revoke user:ci
+on 5 lockctl setup user ci
+on 5 lockctl cert renew
+on 5 lockctl cert renew node:1 gateway:n1.example
+run_printed_loop
+await is_refused n3.example "$old_token" v1/visitor
+await answers n3.example "$(cat "$certs/users/ci/token")" v1/locks '.locks | length == 1'
+on 5 lockctl rule remove user:ci
+serves_certificate() {
+	here 6 openssl s_client -connect "n1.example:$1" </dev/null | openssl x509 | cmp - "$certs/gateways/n1.example/gateway.crt"
+}
+for port in 7680 7379; do await serves_certificate $port; done
+
+section "Refuse what would damage a host"
+before=$(here 1 sh -c 'find /etc/lockd /etc/credstore -type f -exec sha256sum {} +')
+on 5 scp -r lockd-certs/hosts/n2.example root@n1.example:
+exits 64 1 lockctl setup install n2.example
+printed 'lockd.node.key is another key'
+exits 64 1 lockctl setup install /root
+printed "give a copy of one host's directory"
+exits 77 1 setpriv --reuid 65534 lockctl setup install n1.example
+[ "$before" = "$(here 1 sh -c 'find /etc/lockd /etc/credstore -type f -exec sha256sum {} +')" ] || fail "host 1 has changed"
+
+section "Add a host that has been used before"
+on 5 lockctl setup hosts n4.example
+printed '^  lockctl cluster add 4$'
+on 5 lockctl setup hosts --also locks.example
+cp "$out" "$work/instructions"
+on 5 scp -r lockd-certs/hosts/n4.example root@n4.example:
+on 4 systemctl start lockd
+exits 64 4 lockctl setup install n4.example
+printed 'has the data of an earlier node'
+grep -oP "'\K(systemctl|lockd) [^']+" "$out" >"$work/shared/remedy"
+on 4 bash -e /shared/remedy
+on 4 sh -c 'echo OPTIONS=--act >/tmp/own && install -D /tmp/own /usr/local/etc/default/lockd-web'
+exits 64 4 lockctl setup install n4.example
+printed '/usr/local/etc/default/lockd-web exists and does not come from'
+on 4 sh -c 'rm /usr/local/etc/default/lockd-web; sed -i s/--listen/--lisp/ n4.example/web/options'
+exits 70 4 lockctl setup install n4.example
+printed "lockd-web has not started; see 'journalctl -u lockd-web'"
+cp "$work/instructions" "$out"
+run_printed_loop
+printed '^lockd-redis +skipped'
+printed '/etc/lockd/lockd.conf was edited, so it was not updated; merge /etc/lockd/lockd.conf.new'
+printed '/etc/default/lockd-web has changed'
+on 1 grep -x 'log-format = plain' /etc/lockd/lockd.conf
+is_waiting() { here 5 lockctl cluster members --json | jq -e 'any(.candidates[]; .node == 4)'; }
+await is_waiting
+on 5 lockctl cluster add 4
+await answers n4.example "$token" v1/nodes '.health == "ok" and (.nodes | length) == 4'
+
+section "Retire a host"
+on 5 lockctl cluster remove 4
+on 5 lockctl cert revoke node:4 gateway:n4.example
+! grep 'scp.*n4' "$out" || fail "the retired host is still listed"
+run_printed_loop
+[ "$pids" = "$(main_pids)" ] || fail "a service has restarted"
+on 2 systemctl restart lockd-web
+await answers locks.example "$token" v1/visitor '.name == "app"'
+
+# redis-py has held its lock through all changes, and releases it although its gateway has stopped.
+is_held_by_app redis/0/nightly >/dev/null || fail "the lock is lost"
+on 1 systemctl stop lockd-redis
+echo >&$keyboard
+wait $programs || fail "the programs have failed: $(cat "$work/programs")"
+exits 1 5 lockctl show redis/0/nightly
+
+printf 'block SETUP/%s\n' "Create the cluster.1" "Hold a lock."{1,2,3} >>"$work/ran"
+"$procedures" verify "$work/ran" "$page" || exit 1
+section "Done"
