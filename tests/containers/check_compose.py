@@ -9,6 +9,7 @@ from http_client import USER_FILE, HttpClient
 from procedures import Procedures, verify_restore
 from redis_client import RedisClient
 from runtime import Container, Runtime, confirm, run
+from tls_setup import TlsSetup
 
 
 def load(directory: Path, *variables: str) -> dict:
@@ -45,6 +46,26 @@ def check_procedures(engine: Engine, procedures: Procedures, client: Client, htt
     procedures.run(select_file + scale_down)
     client.verify_voters(1)
     client.verify_and_release(holder)
+
+
+def check_tls(runtime: Runtime, directory: Path) -> None:
+    engines: list[Engine] = []
+
+    def docker(arguments: list[str]) -> str:
+        if not engines:
+            text = (procedures.directory / "project.json").read_text()
+            engines.append(Engine(runtime, json.loads(text.replace("$$", "$"))))
+        return engines[0].docker(arguments)
+
+    procedures = Procedures(runtime, directory, docker)
+    setup = TlsSetup(runtime, procedures)
+    (block,) = procedures.blocks("TLS with Compose")
+    # The engine gets the project that the block's variables select. Another project name gives it empty volumes.
+    procedures.run('docker() { docker-compose -p tls --profile redis config --format json >project.json; '
+                   'stand_in "$@"; }\n' + block)
+    setup.verify(*([f"{kind}-{i}" for i in range(3)] for kind in ("lockd", "web", "redis")))
+    for name in list(engines[0].running):
+        engines[0].stop(name)
 
 
 def check(runtime: Runtime, directory: Path) -> None:
@@ -88,3 +109,4 @@ def check(runtime: Runtime, directory: Path) -> None:
     check_procedures(engine, Procedures(runtime, directory, engine.docker), client, http_client)
     for name in list(engine.running):
         engine.stop(name)
+    check_tls(runtime, directory)

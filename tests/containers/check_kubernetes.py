@@ -17,6 +17,7 @@ from http_client import USER_FILE, HttpClient
 from procedures import EXIT_DRY_RUN, Procedures, verify_restore
 from redis_client import RedisClient
 from runtime import GATEWAY, Runtime, confirm, run
+from tls_setup import TlsSetup
 
 NAMESPACE = "locks"
 
@@ -209,6 +210,22 @@ def check_restore(cluster: Cluster, procedures: Procedures, client: Client) -> N
     assert client.take() > token
 
 
+def check_tls(runtime: Runtime, directory: Path, cluster: Cluster) -> None:
+    procedures = Procedures(runtime, directory, cluster.kubectl_exec, cluster.kubelet.sync)
+    setup = TlsSetup(runtime, procedures, search_path("another"))
+    create, update = procedures.blocks("TLS in Kubernetes")
+    assert "Warning" not in procedures.run(create)
+    hosts = [f"{name}.lockd.{NAMESPACE}.svc" for name in cluster.names]
+    setup.verify(hosts, hosts, hosts)
+    for sidecar in cluster.kubelet.pods["lockd-0"].sidecars:
+        assert not sidecar.container.execute("find", "/etc", "-name", "node.key").stdout, "a gateway has the node's key"
+
+    old = set(cluster.addresses())
+    procedures.run("lockctl cert revoke user:app\nlockctl setup user app\n" + update)
+    cluster.wait("the pods have restarted", lambda: cluster.is_available() and not old & set(cluster.addresses()))
+    setup.verify(hosts, hosts, hosts)
+
+
 def check(runtime: Runtime, directory: Path) -> None:
     cluster = Cluster(start_control_plane(runtime))
     pods = cluster.kubelet.pods
@@ -251,3 +268,7 @@ def check(runtime: Runtime, directory: Path) -> None:
     check_recovery(cluster, procedures, client)
     assert client.take() > token
     check_restore(cluster, procedures, client)
+    run("kubectl", "delete", "statefulset/lockd", "--wait=false")
+    run("kubectl", "delete", "pods,pvc", "--all", "--wait=false")
+    cluster.wait("the first cluster is gone", lambda: not pods and not run("kubectl", "get", "pods,pvc", "-o", "name"))
+    check_tls(runtime, directory, cluster)

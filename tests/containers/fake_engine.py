@@ -32,12 +32,14 @@ class Engine:
         service = self.services[name]
         assert Path(service["build"]["context"], service["build"]["dockerfile"]).exists()
         assert not {"depends_on", "user"} & {key for key, value in service.items() if value}
-        mounts = [(self.volume(self.project["volumes"][volume["source"]]["name"]), volume["target"])
+        mounts = [(Path(volume["source"]) if volume["type"] == "bind" else
+                   self.volume(self.project["volumes"][volume["source"]]["name"]), volume["target"])
                   for volume in service.get("volumes", [])]
         mounts += [(Path(self.project["secrets"][secret["source"]]["file"]), secret["target"])
                    for secret in service.get("secrets", [])]
         mounts += [(self.runtime.volume(str(uuid.uuid4()), 0, 0, 0o1777), path) for path in service.get("tmpfs", [])]
-        return Container(self.runtime, service["hostname"], service["environment"], command, mounts)
+        return Container(self.runtime, service["hostname"], service["environment"], command, mounts,
+                         groups=service.get("group_add", []))
 
     def start(self, name: str) -> None:
         self.running[name] = self.create(name, self.entry_point(name) + (self.services[name].get("command") or []))
@@ -80,6 +82,10 @@ class Engine:
                 return self.run(name, [program, *command])
             case ["compose", "run", "--rm", name, *command]:
                 return self.run(name, self.entry_point(name) + command)
+            case ["compose", "--profile", "redis", "up", "--build", "--wait"]:
+                for name in self.services:
+                    self.start(name)
+                confirm("all services are healthy", lambda: all(map(self.is_healthy, self.services)))
             case ["compose", "start", *names]:
                 for name in names:
                     self.start(name)

@@ -53,9 +53,13 @@ class Pod:
             return False
         self.due[kind] = time.monotonic() + probe["periodSeconds"]
         port = next(port["containerPort"] for port in self.spec["ports"] if port["name"] == probe["httpGet"]["port"])
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        unverified = ssl.create_default_context()  # The kubelet does not verify the certificate of a probe.
+        unverified.check_hostname, unverified.verify_mode = False, ssl.CERT_NONE
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}),
+                                             urllib.request.HTTPSHandler(context=unverified))
+        scheme = probe["httpGet"]["scheme"].lower()
         try:
-            opener.open(f"http://{self.container.address}:{port}{probe['httpGet']['path']}",
+            opener.open(f"{scheme}://{self.container.address}:{port}{probe['httpGet']['path']}",
                         timeout=probe["timeoutSeconds"]).close()
             self.failures[kind] = 0
         except OSError:
@@ -124,12 +128,17 @@ class Kubelet:
         except urllib.error.HTTPError as error:
             assert error.code in (404, 409), error  # The pod or its claim has been deleted since the list was read.
             return
+        for spec in pod["spec"].get("initContainers", []):
+            container = self.start_container(pod, spec, volumes, None).container
+            assert container.remove() == 0, container.log()
         first, *others = pod["spec"]["containers"]
         main = self.pods[name] = self.start_container(pod, first, volumes, None)
         main.sidecars = [self.start_container(pod, spec, volumes, main.container) for spec in others]
 
     def provide(self, volume: Json, group: int) -> Path:
-        """Returns the directory of a claim or a secret."""
+        """Returns the directory of a claim, a secret or an empty directory."""
+        if "emptyDir" in volume:
+            return self.runtime.volume(str(uuid.uuid4()), 0, group, 0o2777)
         path = f"/api/v1/namespaces/{self.namespace}"
         if "persistentVolumeClaim" in volume:
             claim = self.request("GET", f"{path}/persistentvolumeclaims/{volume['persistentVolumeClaim']['claimName']}")
@@ -157,7 +166,7 @@ class Kubelet:
         hostname = pod["spec"]["hostname"]
         return Pod(Container(
             self.runtime, hostname, environment, [expand(word, environment) for word in command],
-            [(volumes[mount["name"]], mount["mountPath"]) for mount in spec["volumeMounts"]],
+            [(volumes[mount["name"]] / mount.get("subPath", ""), mount["mountPath"]) for mount in spec["volumeMounts"]],
             search_path(self.namespace), self.next_address.pop(pod["metadata"]["name"], None),
             f"{hostname}.{pod['spec']['subdomain']}.{self.namespace}.svc.cluster.local", pod=main), spec)
 

@@ -88,7 +88,8 @@ class Container:
 
     def __init__(self, runtime: Runtime, hostname: str, environment: dict[str, str], command: Sequence[str] = (),
                  mounts: Sequence[tuple[Path, str]] = (), search: str = "", address: Optional[str] = None,
-                 aliases: str = "", dns: bool = True, pod: Optional["Container"] = None) -> None:
+                 aliases: str = "", dns: bool = True, pod: Optional["Container"] = None,
+                 groups: Sequence[str] = ()) -> None:
         serial = next(runtime.serials)
         self.pod = pod
         self.network: str = pod.network if pod else f"c{serial}"
@@ -105,7 +106,8 @@ class Container:
             point.touch()
         if not pod:
             self.create_network()
-        self.as_user = ["setpriv", f"--reuid={runtime.uid}", f"--regid={runtime.gid}", "--clear-groups",
+        self.as_user = ["setpriv", f"--reuid={runtime.uid}", f"--regid={runtime.gid}",
+                        f"--groups={','.join(groups)}" if groups else "--clear-groups",
                         "--no-new-privs", "--bounding-set=-all", "env", "-i", *runtime.image["Env"],
                         *(f"{name}={value}" for name, value in environment.items())]
         self.process = runtime.spawn(
