@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# operations_manual.sh BUILD SOURCE: runs every procedure of docs/OPERATIONS.md and lockd(8) as printed, on five hosts
+# operations_manual.sh BUILD SOURCE: runs every procedure of OPERATIONS, SHARDING and lockd(8) as printed, on five hosts
 # that each boot systemd and use the installed unit and configuration. The test fails if a document contains a code
 # block or a command that it has not run.
 # shellcheck source=tests/integration/harness/systemd_hosts.bash
@@ -8,7 +8,7 @@
 build=$(realpath "$1") source=$(realpath "$2")
 hosts_begin "$build" "$source"
 procedures=$source/tests/integration/manual/procedures.py
-documents=("$source/docs/OPERATIONS.md" "$source/docs/man/lockd.8.scd")
+documents=("$source"/docs/{OPERATIONS,SHARDING}.md "$source/docs/man/lockd.8.scd")
 conf=/etc/lockd/lockd.conf data=/var/lib/lockd out=$work/out
 
 fail() {
@@ -233,10 +233,10 @@ while read -r metric; do
 done < <(grep -oE 'lockd_[a-z_]+' "${documents[0]}" | grep -vx lockd_session_open | sort -u)
 
 section "Shard and back up"
-block 1 "OPERATIONS/Shard across Raft groups.1"
+block 1 "SHARDING/Add Raft groups.1"
 [ "$(here 1 lockctl cluster groups jobs/import --json | jq .place.group)" = 2 ] || fail "jobs/import has not moved"
 await is_healthy
-block 1 "OPERATIONS/Replication factor.1"
+block 1 "SHARDING/Replication factor.1"
 block 1 "OPERATIONS/Back up.1"
 block 1 "OPERATIONS/Back up.2"
 on 1 sh -ec 'mkdir /srv/backup; mv /lockd-2* /srv/backup/lockd-2026-11-22; cp -a /srv/backup /shared'
@@ -246,7 +246,7 @@ for i in 4 5; do ip link set "port$i" down; done
 for i in 4 5; do on "$i" systemctl stop lockd; done
 lacks_quorum() { here 1 lockctl --timeout 1s health | grep -i 'group 3'; }
 await lacks_quorum
-block 1 "OPERATIONS/One group.1"
+block 1 "SHARDING/Recover one group.1"
 on 1 lockctl cluster resume --yes
 has_members 1,2,3
 on 1 lockctl lock jobs/import --wait $patience -- true
@@ -263,11 +263,11 @@ block 1 "lockd/Procedure.4"
 is_one_new_cluster
 
 section "Recover the whole cluster, as in OPERATIONS"
-for i in 3 2 1; do block "$i" "OPERATIONS/The whole cluster.1" 64; done
+for i in 3 2 1; do block "$i" "OPERATIONS/Recover from quorum loss.1" 64; done
 printed "^last entry"
 keeps_ownership 1
-block 1 "OPERATIONS/The whole cluster.2"
-for i in 2 3; do block "$i" "OPERATIONS/The whole cluster.3"; done
+block 1 "OPERATIONS/Recover from quorum loss.2"
+for i in 2 3; do block "$i" "OPERATIONS/Recover from quorum loss.3"; done
 add 2 3
 is_one_new_cluster
 
