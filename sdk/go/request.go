@@ -179,8 +179,8 @@ func (r request) ends(err error) bool {
 	if !errors.As(err, &e) || e.Status == "" {
 		return false
 	}
-	if e.HTTPStatus == http.StatusForbidden && e.Status == "MISUSE" { // this gateway is read-only, for example
-		return false
+	if (e.HTTPStatus == http.StatusUnauthorized || e.HTTPStatus == http.StatusForbidden) && e.Status == "MISUSE" {
+		return false // this gateway is read-only, or does not know the user yet
 	}
 	if r.isFinal != nil {
 		return r.isFinal(e)

@@ -92,13 +92,16 @@ def wrong_servers(run):
 
 
 @scenario("requests", OVER_HTTP)
-def read_only_gateway(run):
-    with run.cluster.read_only_gateway() as url:
-        complete(run.lock(urls=[url]), "error")
-        holders = run.lock(LONG_TTL_MS, urls=[url, *run.cluster.urls])
-        expect(holders, "started")
-        finish(holders)
-        complete(holders, "ok")
+def refusing_gateway(run):
+    with run.cluster.gateway_without_users() as url:
+        complete(run.lock(urls=[url], token=""), "error")
+        unknown_users = run.lock(LONG_TTL_MS, urls=[url, *run.cluster.urls])
+        with run.cluster.gateway_without_users(writable=True) as writable:
+            writers = run.lock(LONG_TTL_MS, suffix="/anonymous", urls=[url, writable], token="")
+            holders = unknown_users + writers
+            expect(holders, "started")
+            finish(holders)
+            complete(holders, "ok")
 
 
 @scenario("requests", OVER_HTTP)

@@ -52,10 +52,11 @@ class ClusterWithGateways(Cluster):
                 gateway.kill()
 
     @contextlib.contextmanager
-    def read_only_gateway(self):
-        """Yields the URL of another gateway, which has lockd-web's default settings."""
-        port = self._spare_ports[0]
-        gateway = Server([self._gateway_command[0], f"--listen=127.0.0.1:{port}"], port, self._directory / "read.log")
+    def gateway_without_users(self, writable=False):
+        """Yields the URL of another gateway, which knows no bearer token."""
+        port = self._spare_ports[writable]
+        command = [self._gateway_command[0], f"--listen=127.0.0.1:{port}", *(["--act"] if writable else [])]
+        gateway = Server(command, port, self._directory / f"gateway{port}.log")
         try:
             yield f"http://127.0.0.1:{port}"
         finally:

@@ -10,10 +10,10 @@ const MAX_BACKOFF_MS = 1000;
 const isClientError = ({httpStatus = 500}) => httpStatus < 500 && httpStatus !== 408 && httpStatus !== 429;
 
 /**
- * Whether the gateway itself has refused the request, for example because it is read-only.
+ * Whether the gateway itself has refused the request, because it is read-only or does not know the user yet.
  * @param {LockdError} error
  */
-const isGatewayRefusal = ({httpStatus, status}) => httpStatus === 403 && status === 'MISUSE';
+const isGatewayRefusal = ({httpStatus, status}) => (httpStatus === 401 || httpStatus === 403) && status === 'MISUSE';
 
 /**
  * Whether the error shows a wrong URL, certificate or agent, as opposed to an outage.

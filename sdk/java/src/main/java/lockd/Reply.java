@@ -20,6 +20,7 @@ import javax.net.ssl.SSLException;
 record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, boolean misconfigured) {
     static final int OK = 200;
     static final int QUEUED = 202;
+    static final int UNAUTHORIZED = 401;
     static final int FORBIDDEN = 403;
     static final int CONFLICT = 409;
 
@@ -36,7 +37,8 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, boolea
             return new Reply(sentMs, code, body, null, false);
         }
         if (body != null && body.get("error") instanceof Map<?, ?> error && error.get("status") instanceof String s) {
-            boolean refusedByGateway = code == FORBIDDEN && s.equals("MISUSE"); // it is read-only, for example
+            // The gateway is read-only, or does not know the user yet.
+            boolean refusedByGateway = (code == UNAUTHORIZED || code == FORBIDDEN) && s.equals("MISUSE");
             return new Reply(sentMs, code, Map.of(),
                     new LockdException(s, target + ": " + Json.text(error, "message"), null), refusedByGateway);
         }
