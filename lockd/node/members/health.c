@@ -122,6 +122,13 @@ bool health_hears(const struct node *node, const struct health_peer *peer) {
 	return peer && peer->heard_at > 0 && node->clocks.mono - peer->heard_at <= silence_limit(node);
 }
 
+static bool lists(const struct health_peer *peer, uint32_t id) {
+	for (uint16_t i = 0; i < peer->n_hears; i++)
+		if (peer->hears[i] == id)
+			return true;
+	return false;
+}
+
 bool health_is_cut_off_from(const struct node *node, uint32_t id) {
 	const struct health_peer *peer = health_find_peer(node, id);
 
@@ -129,11 +136,26 @@ bool health_is_cut_off_from(const struct node *node, uint32_t id) {
 		return false;
 	if (node->clocks.mono - peer->contact_at > silence_limit(node))
 		return true;
-	for (uint16_t i = 0; i < peer->n_hears; i++)
-		if (peer->hears[i] == node->id)
-			return false;
+	if (lists(peer, node->id))
+		return false;
 	/* A member that has just connected has not had the time to hear this node. */
 	return peer->heard_at - peer->heard_since > silence_limit(node);
+}
+
+bool health_misses_a_voter(const struct node *node, uint32_t id) {
+	const struct raft_configuration *members = raft_members(node->replicas[0]->raft, NULL);
+	const struct health_peer *peer = health_find_peer(node, id);
+
+	if (!health_hears(node, peer))
+		return false;
+	for (const struct raft_member *member = members->members; member < members->members + members->n; member++) {
+		const struct health_peer *other = health_find_peer(node, member->node);
+
+		if ((member->roles & RAFT_ROLE_VOTER) && other != peer && health_hears(node, other) &&
+		    !(lists(peer, other->node) && lists(other, id)))
+			return true;
+	}
+	return false;
 }
 
 void health_note_peer_down(struct node *node, uint32_t id) {

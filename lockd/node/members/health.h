@@ -60,6 +60,9 @@ bool health_hears(const struct node *node, const struct health_peer *peer);
  * for a member that runs an older release. */
 bool health_is_cut_off_from(const struct node *node, uint32_t id);
 
+/* Whether the reports show a broken link between the member and another voter that this node hears. */
+bool health_misses_a_voter(const struct node *node, uint32_t id);
+
 /* `since` is the time from which the group has waited for the save. */
 void health_note_saved(struct node *node, raft_usec since);
 void health_note_probed(struct node *node);

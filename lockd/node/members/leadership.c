@@ -298,7 +298,8 @@ static void leadership_watch_health(struct replica *replica) {
 	}
 }
 
-/* The healthy voter with the highest priority above our own; 0: none. */
+/* The healthy voter with the highest priority above our own; 0: none. A voter behind a broken link could lose the
+ * election, or would cut other voters off. */
 static uint32_t leadership_find_preferred(const struct replica *replica) {
 	const struct raft_configuration *members = raft_members(replica->raft, NULL);
 	const struct raft_member *own = configuration_find(members, replica->node->id);
@@ -310,7 +311,8 @@ static uint32_t leadership_find_preferred(const struct replica *replica) {
 		const struct leadership_health *health = &replica->leadership.health[i];
 
 		if (members->members[i].priority <= priority || health->since == 0 ||
-		    replica->node->clocks.mono - health->since < healthy)
+		    replica->node->clocks.mono - health->since < healthy ||
+		    health_misses_a_voter(replica->node, health->node))
 			continue;
 		priority = members->members[i].priority;
 		preferred = health->node;
@@ -391,7 +393,8 @@ static uint32_t leadership_find_faster(const struct replica *replica) {
 	const struct raft_member *best = NULL;
 
 	for (const struct raft_member *member = members->members; member < members->members + members->n; member++) {
-		if (!leadership_is_healthy(replica, member) || !disk_speed_is_faster(node, member->node))
+		if (!leadership_is_healthy(replica, member) || !disk_speed_is_faster(node, member->node) ||
+		    health_misses_a_voter(node, member->node))
 			continue;
 		if (!best || member->priority > best->priority ||
 		    (member->priority == best->priority &&

@@ -458,6 +458,33 @@ static void test_leadership__does_not_go_to_one_that_comes_and_goes(void **unuse
 	cluster_deinit(&cluster);
 }
 
+static void test_leadership__does_not_go_to_a_voter_behind_a_broken_link(void **unused) {
+	(void)unused;
+	for (int outgoing = 0; outgoing < 2; outgoing++) {
+		struct cluster cluster;
+		uint32_t leader, preferred, third;
+		struct cluster_node *sender;
+
+		cluster_init_with(&cluster, 3, &(struct node_config){.health_reports = true});
+		cluster_found(&cluster);
+		cluster_advance(&cluster, SECOND);
+		leader = cluster_leader(&cluster);
+		cluster_hello(&cluster, leader, leader);
+		preferred = leader % 3 + 1;
+		third = preferred % 3 + 1;
+		sender = cluster_node(&cluster, outgoing ? preferred : third);
+		sender->broken_links = 1U << (outgoing ? third : preferred);
+		prefer(&cluster, leader, preferred, 5);
+		cluster_advance(&cluster, 40 * SECOND);
+		assert_int_equal(cluster_leader(&cluster), leader);
+
+		sender->broken_links = 0;
+		cluster_advance(&cluster, 10 * SECOND);
+		assert_int_equal(cluster_leader(&cluster), preferred);
+		cluster_deinit(&cluster);
+	}
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_leadership__is_not_handed_over_by_a_follower),
@@ -479,6 +506,7 @@ int main(void) {
 		cmocka_unit_test(test_leadership__stays_with_a_sole_voter_whose_disk_stalls),
 		cmocka_unit_test(test_leadership__expires_nobody_while_the_disk_stalls),
 		cmocka_unit_test(test_leadership__goes_to_a_preferred_voter_that_is_healthy),
+		cmocka_unit_test(test_leadership__does_not_go_to_a_voter_behind_a_broken_link),
 		cmocka_unit_test(test_leadership__does_not_go_to_one_that_comes_and_goes),
 	};
 
