@@ -99,6 +99,14 @@ static int serve(struct config *config, int argc, char *const argv[]) {
 	return EXIT_SUCCESS;
 }
 
+static int reset(const struct config *config) {
+	const char *peers[LIMIT_NODES_MAX] = {0};
+
+	for (uint32_t i = 0; i < config->n_peers; i++)
+		peers[i] = config->peers[i].peer_address;
+	return reset_command_run(config->data, config->recovery_confirmed, peers, config->n_peers);
+}
+
 /* Recover or restore. Under which address the node is reached: its own entry in the list, or what it listens on. */
 static int recover(const struct config *config) {
 	struct recovery_config recovery_config = {.node = config->node.node,
@@ -141,7 +149,7 @@ static int run_offline(int command, struct config *config) {
 		fprintf(stderr, "lockd: %s\n", error.text);
 		return EX_IOERR;
 	}
-	return command == CONFIG_RESET ? reset_command_run(config->data, config->recovery_confirmed) : recover(config);
+	return command == CONFIG_RESET ? reset(config) : recover(config);
 }
 
 static int check(const struct config *config) {

@@ -233,7 +233,7 @@ lockctl cluster add 3
 
 *Never start an old member with its old data directory.* The old members could form a quorum and grant the same locks
 until they reach the new cluster; see *SUPERSEDED CLUSTER*. To restore a copy for a test while the original keeps
-running, add *--drill*.
+running, choose other addresses and add *--drill*.
 
 If a restore is interrupted, run the same command again. Until it completes, the directory contains a file named
 _restoring_ and cannot be opened.
@@ -264,7 +264,8 @@ In the following cases the default epoch may be too low. Pass an *--epoch* great
 
 A cluster created by *lockd recover* or *lockd restore* is the _successor_ of the old cluster, and of all clusters that
 the old one had replaced. With *--drill*, the new cluster is the successor of none. Use this option for exercises and
-for copies, such as a staging cluster.
+for copies, such as a staging cluster. A drill refuses the client address of a member, because the original's clients
+would use it. In a network that the original cannot reach, you can keep the addresses and omit the option.
 
 An old node stops serving when it connects to a member's peer address and finds a node of the successor there. That node
 must announce the address that the old cluster has recorded, or be the recovered member itself. A restored copy at other
@@ -275,7 +276,9 @@ The old node logs _superseded:_ with the address, and creates the file _supersed
 data and keeps running, but refuses all clients and peers and is not ready, also after a restart. Each of its peers
 learns the reason when it connects, and stops serving too. Holders lose their locks when their leases end.
 
-To use the machine in the new cluster, follow *RESETTING A NODE* and then *JOINING A CLUSTER*.
+To use the machine in the new cluster, follow *RESETTING A NODE* and then *JOINING A CLUSTER*. *lockd reset* refuses
+if the node has *peer* lines but none with the successor's address, because reset nodes that list only each other
+bootstrap a second cluster.
 
 While nodes of both clusters respond to clients, *lockctl health* and *lockctl status* report this and fail. Stop and
 reset the old nodes in that case. They do not stop by themselves if they cannot reach the successor, if it is a drill,

@@ -104,7 +104,7 @@ static int check_member(struct recovery *recovery, const struct node *node) {
 	return recovery_fail(
 		recovery->error, EX_DATAERR,
 		"data directory %s does not belong to any current member of its cluster: the directory was copied, or "
-		"the node was removed",
+		"the node was removed, or it has not yet received the log entry that adds it; recover from another node",
 		config->data);
 }
 
@@ -210,18 +210,27 @@ int recovery_draw(struct node_uuid *ret_incarnation, struct recovery_error *ret_
 }
 
 void recovery_describe_succession(const struct recovery_config *config, FILE *out) {
-	if (config->drill)
-		fprintf(out, "This is a drill: the new cluster never stops the old one.\n");
-	else
-		fprintf(out, "The old cluster stops serving if it finds the new one at a member's address.\n"
-			     "If the old cluster must keep running, add --drill.\n");
+	if (config->drill) {
+		fprintf(out, "This is a drill: the new cluster never stops the old one. Both grant the same\n"
+			     "locks, so give its address to no program that uses the old one.\n");
+		return;
+	}
+	fprintf(out,
+		"The other members must never be started again with their old data directories:\n"
+		"they could form a second cluster that grants the same locks. Shut them down\n"
+		"permanently, or run 'lockd reset' on each and add them again. Before they start,\n"
+		"their configuration needs this line, or they could bootstrap a second cluster:\n"
+		"  peer = %u %s %s\n"
+		"The old cluster stops serving if it finds the new one at a member's address.\n"
+		"If the old cluster must keep running, use other addresses and add --drill.\n",
+		config->node, config->peer_address, config->client_address);
 }
 
 void recovery_describe_waiting_period(uint32_t wait_ms, FILE *out) {
 	if (wait_ms > 0)
 		fprintf(out,
 			"After its start, the cluster grants no locks for %u s, the longest TTL on record.\n"
-			"If all earlier holders have stopped, 'lockctl cluster resume' ends this waiting period.\n",
+			"If all earlier holders have stopped, 'lockctl cluster resume --yes' ends this waiting period.\n",
 			(wait_ms + 999) / 1000);
 	else
 		fprintf(out, "No session is on record, so the cluster grants locks as soon as it starts.\n");
@@ -242,10 +251,7 @@ static void describe_plan(const struct recovery *recovery, const struct node *no
 		"Its peer address is %s and its client address is %s.\n"
 		"All entries in its log are committed. Entries stored only elsewhere are lost.\n"
 		"Existing sessions cannot be renewed and expire after their TTL. New fencing\n"
-		"tokens are larger than the old ones.\n"
-		"The other members must never be started again with their old data directories:\n"
-		"they could form a second cluster that grants the same locks. Shut them down\n"
-		"permanently, or run 'lockd reset' on each and add them again.\n",
+		"tokens are larger than the old ones.\n",
 		(unsigned long long)sessions, (unsigned long long)locks, recovery->config->node, epoch,
 		recovery->config->peer_address, recovery->config->client_address);
 }

@@ -4,8 +4,10 @@
 #define LOCKD_OFFLINE_RESET_COMMAND_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
-/* Prints the plan or the result, and returns the exit status. Unless `confirmed`, this is a dry run. */
-int reset_command_run(const char *data, bool confirmed);
+/* Prints the plan or the result, and returns the exit status. Unless `confirmed`, this is a dry run. `peers` has
+ * the peer address of each configured node. */
+int reset_command_run(const char *data, bool confirmed, const char *const *peers, size_t n_peers);
 
 #endif

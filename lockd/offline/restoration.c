@@ -243,10 +243,7 @@ static void describe_plan(const struct restoration *restoration) {
 		"Its peer address is %s and its client address is %s.\n"
 		"All sessions end and all locks are released. New fencing tokens are larger than\n"
 		"the old ones. Changes made after the backup are lost. Clients that may still\n"
-		"hold a lock of the old cluster must be stopped, or fenced by their tokens.\n"
-		"The old nodes must not be started again with their old data directories: they\n"
-		"could form a second cluster that grants the same locks. Run 'lockd reset' on\n"
-		"each of them.\n",
+		"hold a lock of the old cluster must be stopped, or fenced by their tokens.\n",
 		config->node, config->data, restoration->epoch, config->peer_address, config->client_address);
 }
 

@@ -12,6 +12,8 @@ enum {
 
 /* The subdirectories that a reset creates (reset.h). */
 #define FOLDER_PREVIOUS_PREFIX "previous-"
+/* The file that names the peer address of the cluster's successor. */
+#define FOLDER_SUPERSEDED "superseded"
 
 struct folder {
 	char *path;

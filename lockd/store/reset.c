@@ -113,6 +113,16 @@ static int move_files(const struct folder *folder, const char *name, struct stor
 	return folder_sync(folder, error);
 }
 
+void reset_find_successor(const char *path, char *ret_address, size_t address_bytes) {
+	struct folder folder = {.fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+
+	*ret_address = '\0';
+	if (folder.fd < 0)
+		return;
+	folder_read_line(&folder, FOLDER_SUPERSEDED, ret_address, address_bytes);
+	(void)close(folder.fd);
+}
+
 int reset_directory(const char *path, bool dry_run, char ret_name[RESET_NAME_BYTES_MAX], struct store_error *error) {
 	struct folder folder = {0};
 	/* folder_open() would create the directory and the file `lock` at a mistyped path. */

@@ -20,6 +20,9 @@ enum { RESET_NAME_BYTES_MAX = 32 };
  *   -ENOENT    the directory is missing or has never held a node's data */
 int reset_directory(const char *path, bool dry_run, char ret_name[RESET_NAME_BYTES_MAX], struct store_error *error);
 
+/* Stores the peer address at which a superseded node has found the new cluster, or "". Takes no lock. */
+void reset_find_successor(const char *path, char *ret_address, size_t address_bytes);
+
 /* Returns -ECANCELED if a reset of the directory was interrupted. */
 int reset_check_finished(const struct folder *folder, struct store_error *error);
 

@@ -62,7 +62,7 @@ struct store {
 };
 
 static const char old_copy[] = "old-copy", found_damaged[] = "found-damaged", restoring[] = "restoring";
-static const char superseded[] = "superseded";
+static const char superseded[] = FOLDER_SUPERSEDED;
 
 static bool is_set(const struct node_uuid *uuid) {
 	static const struct node_uuid zero;

@@ -20,8 +20,22 @@
 #include "lockd/state/shard/recovery.h"
 
 #include <errno.h>
+#include <string.h>
 
 #define RECOVER_FAIL(node, r, ...) (snprintf((node)->error, sizeof(node)->error, __VA_ARGS__), (r))
+
+/* The clients of the original cluster would take a drill at a member's address for that cluster. */
+static int recover_check_drill(struct node *node, const struct node_recovery *recovery) {
+	struct node_member member;
+
+	for (size_t i = 0; node_get_member(node, i, &member); i++)
+		if (member.client_address && strcmp(member.client_address, recovery->client_address) == 0)
+			return RECOVER_FAIL(node, -EINVAL,
+					    "--drill cannot use the client address of node %u, because both clusters would "
+					    "grant locks to the same clients; use a copy of the data and other addresses",
+					    member.node);
+	return 0;
+}
 
 static int recover_check(struct node *node, const struct node_recovery *recovery) {
 	if (!node->identified)
@@ -33,7 +47,7 @@ static int recover_check(struct node *node, const struct node_recovery *recovery
 		return RECOVER_FAIL(node, -EINVAL, "the new epoch %u exceeds the maximum of %d", recovery->epoch, STATE_EPOCH_MAX);
 	if (memcmp(recovery->incarnation.bytes, node->incarnation.bytes, sizeof node->incarnation.bytes) == 0)
 		return RECOVER_FAIL(node, -EINVAL, "the new cluster ID must differ from the current one");
-	return 0;
+	return recovery->drill ? recover_check_drill(node, recovery) : 0;
 }
 
 static int recover_apply_entry(struct replica *replica, const struct node_entry *entry) {

@@ -58,7 +58,7 @@ void quorum_log_update(struct quorum_log *log, const struct node *node, const st
 		if (log->reported)
 			log_info("the cluster has a quorum again: leader=%u", status.leader);
 		*log = (struct quorum_log){0};
-	} else if (log->leaderless_since == 0) {
+	} else if (log->leaderless_since == 0 || node_is_blank(node)) { /* waiting to be added does not count */
 		log->leaderless_since = now;
 	} else if (now - log->leaderless_since >= patience) {
 		warn_of_missing_voters(log, node, peers, self);

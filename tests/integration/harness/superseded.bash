@@ -9,6 +9,15 @@ offline() {
 		--listen-client "127.0.0.1:${client_port[$1]}" --yes
 }
 
+# drill NODE COMMAND ARGUMENT…: a drill must record another client address than the node's own.
+drill() {
+	expect_exit 64 offline "$@" --drill
+	expect_text "$folder/err" "drill cannot use the client address of node $1"
+	local -a client_port=([$1]=1)
+	expect_exit 0 offline "$@" --drill
+	! grep 'lockd reset' "$folder/out" || fail "a drill advises to reset the running cluster"
+}
+
 # via "NODE…" ARGUMENT…: runs lockctl with the endpoints of these nodes.
 via() {
 	local i list=''

@@ -65,7 +65,7 @@ expect_text "$folder/err" 'is not empty'
 mv "$folder/node1" "$folder/old1"
 expect_exit 64 restore --data "$folder/node1"
 expect_text "$folder/err" 'nothing was changed: add --yes'
-for line in 'last entry' 'sessions +[1-9]' 'locks +[1-9]' 'must not be started again'; do expect_text "$folder/out" "$line"; done
+for line in 'last entry' 'sessions +[1-9]' 'locks +[1-9]' 'must never be started again'; do expect_text "$folder/out" "$line"; done
 [ ! -e "$folder/node1" ] || fail "a folder was made without --yes"
 expect_exit 64 restore --data "$folder/node1" --epoch 1 --yes
 expect_text "$folder/err" 'must be at least'

@@ -11,16 +11,18 @@ endpoints_are 1 2 3
 for i in 1 2 3; do node_start $i --groups 2; done
 peers_are 1 2 3 4
 node_start 4
+sleep 2 # longer than a member may be without a leader before it warns
 add_node 4 --learner
 expect_exit 0 "$lockctl" lease acquire kept --ttl 1h
 token=$(<"$folder/out")
 eventually "$lockctl" health || fail "the cluster is not healthy"
 eventually states_agree 4 || fail "the learner does not catch up"
+! grep 'lockd reset' "$folder/node4.log" || fail "a joining node advises its own reset"
 node_kill 4
 cp -a "$folder/node4" "$folder/learner"
 
 echo "A drill does not stop the old cluster, and lockctl reports both clusters."
-expect_exit 0 offline 4 recover --drill
+drill 4 recover
 node_start 4
 for i in 1 2 3; do await_log $i 'peer=4 .*belong to different clusters'; done
 eventually via 4 cluster resume --yes || fail "the drill's cluster has no leader"
@@ -42,6 +44,7 @@ node_kill 4
 rm -r "$folder/node4"
 cp -a "$folder/learner" "$folder/node4"
 expect_exit 0 offline 4 recover
+expect_text "$folder/out" "peer = 4 127.0.0.1:${peer_port[4]} 127.0.0.1:${client_port[4]}"
 node_kill 3
 eventually via "1 2" lock granted --try -- true || fail "two voters grant no lock"
 LOCKD_ENDPOINTS=127.0.0.1:${client_port[1]},127.0.0.1:${client_port[2]},127.0.0.1:${client_port[4]} \
@@ -89,7 +92,12 @@ forget_logs
 node_start 4
 for i in 1 2 3; do await_superseded $i 4; done
 node_kill 1 TERM
-expect_exit 0 "$lockd" reset --data "$folder/node1" --yes
+for i in 1 2 3; do echo "peer = $i 127.0.0.1:${peer_port[i]} 127.0.0.1:${client_port[i]}"; done >"$folder/old.conf"
+reset_node() { "$lockd" reset --config "$folder/old.conf" --node 1 --data "$folder/node1" --yes; }
+expect_exit 64 reset_node
+expect_text "$folder/err" "could bootstrap a second cluster.*peer = ID 127.0.0.1:${peer_port[4]} "
+echo "peer = 4 127.0.0.1:${peer_port[4]} 127.0.0.1:${client_port[4]}" >>"$folder/old.conf"
+expect_exit 0 reset_node
 node_start 1
 endpoints_are 4
 add_node 1

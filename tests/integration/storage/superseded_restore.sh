@@ -25,7 +25,7 @@ node_kill 4
 
 echo "Nor does a drill at a member's address."
 rm -r "$folder/node3"
-expect_exit 0 offline 3 restore "$folder/backup" --drill
+drill 3 restore "$folder/backup"
 peers_are 1 2 3
 node_start 3
 for i in 1 2; do await_log $i 'belong to different clusters'; done

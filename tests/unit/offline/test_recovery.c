@@ -269,6 +269,8 @@ static void test_recovery__records_every_replaced_cluster_except_in_a_drill(void
 	}
 	clusters[3] = assert_replaces(clusters, 3, 3);
 	config.drill = true;
+	assert_int_equal(run(), EX_USAGE); /* at the member's address */
+	config.client_address = "drill:9";
 	assert_int_equal(run(), 0);
 	assert_non_null(strstr(said, "This is a drill"));
 	(void)assert_replaces(clusters, 4, 0);
