@@ -3,6 +3,7 @@
 #
 #   start_holders            returns when all hold their locks
 #   expect_all_kept WHEN     waits for more than their TTL, and checks that all still hold the same locks
+# shellcheck disable=SC2154 # sites.bash sets the variables.
 holders=()
 
 # Each of the two holders behind a gateway renews a TTL of 10 s every 2 s, and exits when its lock is gone.

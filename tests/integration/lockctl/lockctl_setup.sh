@@ -41,7 +41,7 @@ for text in Go Java Node.js Python 'Redis clients' 'https://n1:7680,https://10.0
 	expect_text out "$text"
 done
 token=$(cat $users/app/token)
-[ -z "$(grep -rlE "$token|PRIVATE KEY" lockd-certs | xargs stat -c '%a %n' | grep -v ^600)" ] || fail "a secret is readable"
+! grep -rlE "$token|PRIVATE KEY" lockd-certs | xargs stat -c '%a %n' | grep -v ^600 || fail "a secret is readable"
 ! grep -rF "$(sed -n 2p lockd-certs/ca.key)" $hosts $users || fail "the CA's key was copied"
 
 # A repetition changes nothing, also after the directory has moved.

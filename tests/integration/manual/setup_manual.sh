@@ -7,7 +7,7 @@
 . "$(dirname "$0")/../harness/systemd_hosts.bash"
 build=$(realpath "$1") source=$(realpath "$2")
 for program in /usr/sbin/sshd /usr/bin/{scp,javac,curl}; do
-	[ -x $program ] || { echo "skipped: needs $program"; exit 77; }
+	[ -x "$program" ] || { echo "skipped: needs $program"; exit 77; }
 done
 /usr/bin/python3 -c 'import redis' || { echo "skipped: needs python3-redis"; exit 77; }
 hosts_begin "$build" "$source"
