@@ -151,3 +151,20 @@ int settings_next(struct settings *settings, struct settings_pair *ret) {
 	}
 	return 0;
 }
+
+const char *settings_find_stray_text(const char *value) {
+	size_t n = strlen(value);
+
+	for (size_t i = 1; i < n; i++)
+		if ((value[i] == '#' || value[i] == ';') && is_blank(value[i - 1]))
+			return "the value includes a comment: put the comment on a separate line";
+	if (n > 0 && value[n - 1] == '\r')
+		return "the value ends with a carriage return: save its file with LF line endings";
+	if (strchr(value, '\n'))
+		return "the value contains a newline: remove it";
+	if (has_odd_blank(value))
+		return "the value begins or ends with a no-break space (U+00A0): remove it";
+	if (n > 0 && (is_blank(value[0]) || is_blank(value[n - 1])))
+		return "the value begins or ends with whitespace: remove it";
+	return NULL;
+}

@@ -35,4 +35,8 @@ void settings_init(struct settings *settings, char *text, size_t n);
  * file. */
 int settings_next(struct settings *settings, struct settings_pair *ret);
 
+/* Checks a value that has not passed the parser, such as that of a flag or an environment variable, for text that the
+ * parser would have removed or refused. Returns a phrase with the cause and the remedy, or NULL if there is none. */
+const char *settings_find_stray_text(const char *value);
+
 #endif

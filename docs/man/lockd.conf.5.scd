@@ -212,6 +212,11 @@ example, *LOCKD_CONF_LOG_LEVEL=debug* sets *log-level*. Variables override the f
 value or an unknown variable with this prefix is an error. The variables that Kubernetes injects for Services are
 ignored.
 
+Comments and whitespace are not removed from the value of a variable or a flag, and an environment file can leave them
+there. A path is therefore refused if it includes a comment or a newline, or begins or ends with whitespace, such as the
+carriage return of a CRLF file. This also applies to *STATE_DIRECTORY*. Such a name is accepted for a directory that
+already contains a node's data, for an existing TLS file, and for the existing parent directories of any path.
+
 *LOCKD_CONF_PEER* contains all entries, separated by commas or newlines, and replaces the file's entire peer list:
 
 ```

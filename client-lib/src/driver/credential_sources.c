@@ -36,7 +36,7 @@ static void find_fault(struct lockd__credentials *credentials, const char *where
 }
 
 /* Makes the path absolute, because the program may change its working directory later. */
-static int take_path(char **ret, const char *folder, const char *path) {
+static int make_absolute(char **ret, const char *folder, const char *path) {
 	char present[PATH_MAX] = "";
 	const char *first = folder && *path != '/' ? folder : path;
 
@@ -47,6 +47,19 @@ static int take_path(char **ret, const char *folder, const char *path) {
 		return 0;
 	*ret = NULL;
 	return -ENOMEM;
+}
+
+/* A file that exists may have any name. The values of lockctl.conf, which are relative to it, have no stray text. */
+static int take_path(struct lockd__credentials *credentials, char **ret, const struct named *named, const char *key,
+		     const char *path) {
+	const char *stray = settings_find_stray_text(path);
+	char where[64];
+
+	if (stray && access(path, F_OK) < 0) {
+		(void)snprintf(where, sizeof where, "%s%s%.32s", key, *named->by ? " in " : "", named->by);
+		find_fault(credentials, where, stray);
+	}
+	return make_absolute(ret, named->folder, path);
 }
 
 static const char *unless_empty(const char *text) {
@@ -61,7 +74,7 @@ static int take_crl(struct lockd__credentials *credentials, const struct named *
 	if (credentials->crl || credentials->crl_off || !named->crl)
 		return 0;
 	credentials->crl_off = strcmp(named->crl, "off") == 0;
-	return credentials->crl_off ? 0 : take_path(&credentials->crl, named->folder, named->crl);
+	return credentials->crl_off ? 0 : take_path(credentials, &credentials->crl, named, "tls-crl", named->crl);
 }
 
 static int take(struct lockd__credentials *credentials, const struct named *named) {
@@ -72,7 +85,7 @@ static int take(struct lockd__credentials *credentials, const struct named *name
 	if (!credentials->ca && named->ca && strcmp(named->ca, "off") == 0)
 		credentials->off = true;
 	else if (!credentials->ca && named->ca)
-		r = take_path(&credentials->ca, named->folder, named->ca);
+		r = take_path(credentials, &credentials->ca, named, "tls-ca", named->ca);
 	if (r < 0 || credentials->off || credentials->certificate || (!named->certificate && !named->key))
 		return r;
 	if (!named->certificate || !named->key) {
@@ -81,8 +94,8 @@ static int take(struct lockd__credentials *credentials, const struct named *name
 				      : "a certificate (tls-cert) is set without its private key; set tls-key");
 		return 0;
 	}
-	r = take_path(&credentials->certificate, named->folder, named->certificate);
-	return r < 0 ? r : take_path(&credentials->key, named->folder, named->key);
+	r = take_path(credentials, &credentials->certificate, named, "tls-cert", named->certificate);
+	return r < 0 ? r : take_path(credentials, &credentials->key, named, "tls-key", named->key);
 }
 
 /* ---- lockctl.conf ----------------------------------------------------------------------------------------------- */

@@ -2,6 +2,7 @@
 #include "config_parse.h"
 
 #include "api/duration.h"
+#include "api/settings.h"
 #include "lockd/io/network/address.h"
 #include "net/ipv6_hint.h"
 
@@ -141,11 +142,26 @@ int config_fail(struct parse *parse, const char *format, ...) {
 	return -1;
 }
 
+/* Writes \r and \n as escape sequences, so that a message shows them and stays on one line. */
+static const char *escape_line_ends(const char *value, char out[400]) {
+	size_t n = 0;
+
+	for (; *value && n < 400 - 2; value++) {
+		if (*value == '\r' || *value == '\n')
+			n = (size_t)(stpcpy(out + n, *value == '\r' ? "\\r" : "\\n") - out);
+		else
+			out[n++] = *value;
+	}
+	out[n] = '\0';
+	return out;
+}
+
 /* "file:12: key = value", "LOCKD_CONF_KEY=value" or "--key value", as it was given. */
 static const char *where(const struct parse *parse, const struct key *key, const char *value, char out[512]) {
 	const struct origin *origin = &parse->origins[key - keys];
-	char variable[CONFIG_VARIABLE_BYTES_MAX];
+	char variable[CONFIG_VARIABLE_BYTES_MAX], escaped[400];
 
+	value = escape_line_ends(value, escaped);
 	if (origin->source == SOURCE_FLAG)
 		snprintf(out, 512, "--%s %s", key->name, value);
 	else if (origin->source == SOURCE_ENVIRONMENT)
@@ -314,6 +330,8 @@ static int set_text(struct parse *parse, const struct key *key, const char *valu
 		return fail_value(parse, key, value, "must be 1 to 255 bytes long");
 	if (key->kind == KEY_FOLDER && (fault = config_find_folder_fault(parse, value)))
 		return fail_value(parse, key, value, fault);
+	if (key->kind == KEY_FILE && (fault = config_find_stray_text_in_path(value)) && access(value, F_OK) < 0)
+		return fail_value(parse, key, value, fault);
 	if (key->kind == KEY_ADDRESS && !address_is_valid(value))
 		return fail_address(parse, key, value, "must be host:port with a port from 0 to 65535");
 	snprintf(field_of(parse->config, key), CONFIG_TEXT_BYTES_MAX, "%s", value);
@@ -343,8 +361,11 @@ static int set_address_or_off(struct parse *parse, const struct key *key, const 
 
 /* What the kernel takes as the address of a socket. */
 static int set_socket_or_off(struct parse *parse, const struct key *key, const char *value) {
+	const char *stray = config_find_stray_text_in_path(value);
 	bool off = strcmp(value, "off") == 0;
 
+	if (stray)
+		return fail_value(parse, key, value, stray);
 	if (!off && (*value != '/' || strlen(value) >= sizeof((struct sockaddr_un *)0)->sun_path))
 		return fail_value(parse, key, value, "must be off, or an absolute path of at most 107 bytes");
 	snprintf(field_of(parse->config, key), CONFIG_TEXT_BYTES_MAX, "%s", off ? "" : value);
@@ -429,19 +450,7 @@ static int add_peer(struct parse *parse, const struct key *key, const char *valu
 	return 0;
 }
 
-int config_set(struct parse *parse, const struct key *key, const char *value) {
-	struct origin *origin = &parse->origins[key - keys];
-	bool repeated = origin->source == parse->source;
-
-	/* Each source replaces the whole peer list, because a mixture would describe a different cluster. */
-	if (key->kind == KEY_PEER && !repeated)
-		parse->config->n_peers = 0;
-	*origin = (struct origin){.source = parse->source, .line = parse->line};
-	if (repeated && key->kind != KEY_PEER)
-		return fail_value(parse, key, value, "is given twice");
-	if (key->kind != KEY_FOLDER && config_begins_with_quote(value))
-		return fail_value(parse, key, value, "values must not be quoted");
-
+static int set_value(struct parse *parse, const struct key *key, const char *value) {
 	switch (key->kind) {
 	case KEY_NUMBER:
 	case KEY_SIZE:
@@ -460,6 +469,35 @@ int config_set(struct parse *parse, const struct key *key, const char *value) {
 	case KEY_TLS: return set_tls(parse, key, value);
 	}
 	return 0;
+}
+
+/* A value other than a path has a syntax, which decides whether it is valid. Stray text is hard to see in that error. */
+static void explain_stray_text(struct parse *parse, const struct key *key, const char *value) {
+	const char *stray = settings_find_stray_text(value);
+	char *text = parse->error->text;
+	size_t n = strlen(text);
+
+	if (stray && key->kind != KEY_FOLDER && key->kind != KEY_FILE && key->kind != KEY_SOCKET_OR_OFF)
+		snprintf(text + n, sizeof parse->error->text - n, "; %s", stray);
+}
+
+int config_set(struct parse *parse, const struct key *key, const char *value) {
+	struct origin *origin = &parse->origins[key - keys];
+	bool repeated = origin->source == parse->source;
+
+	/* Each source replaces the whole peer list, because a mixture would describe a different cluster. */
+	if (key->kind == KEY_PEER && !repeated)
+		parse->config->n_peers = 0;
+	*origin = (struct origin){.source = parse->source, .line = parse->line};
+	if (repeated && key->kind != KEY_PEER)
+		return fail_value(parse, key, value, "is given twice");
+	if (key->kind != KEY_FOLDER && config_begins_with_quote(value))
+		return fail_value(parse, key, value, "values must not be quoted");
+
+	if (set_value(parse, key, value) == 0)
+		return 0;
+	explain_stray_text(parse, key, value);
+	return -1;
 }
 
 const struct key *config_find_key(const char *name) {
@@ -508,6 +546,19 @@ static void set_defaults(struct config *config) {
 		snprintf(config->listen_local, sizeof config->listen_local, "%s/socket", runtime);
 	take_credentials(config, getenv("CREDENTIALS_DIRECTORY"));
 	take_credentials(config, runtime && *runtime ? runtime : NULL);
+}
+
+/* Shell syntax is allowed here, because systemd puts backslashes into the directories of template units. */
+static int check_state_directory(struct parse *parse) {
+	const char *state = getenv("STATE_DIRECTORY"), *fault;
+	char escaped[400];
+
+	if (!state || parse->origins[config_find_key("data") - keys].source != SOURCE_DEFAULT)
+		return 0;
+	fault = config_find_stray_text_in_data(state);
+	if (!fault)
+		return 0;
+	return config_fail(parse, "STATE_DIRECTORY=%s: %s", escape_line_ends(state, escaped), fault);
 }
 
 static void apply_profile(struct parse *parse) {
@@ -638,7 +689,7 @@ int config_parse(int argc, char *const argv[], struct config *ret, struct config
 		return outcome;
 	apply_profile(&parse);
 	if (apply_ordinal(&parse) < 0 || check_timing(&parse) < 0 || check_peers(&parse) < 0 || check_tls(&parse) < 0 ||
-	    config_check_former_folder(&parse) < 0)
+	    check_state_directory(&parse) < 0 || config_check_former_folder(&parse) < 0)
 		return -1;
 	/* Longer than a round trip with its fsync, by the same margin as the heartbeat. */
 	config.node.timing.stagger = config.node.timing.heartbeat / 2;

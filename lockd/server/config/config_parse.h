@@ -52,6 +52,10 @@ bool config_parse_number(const char *text, uint32_t max, uint32_t *ret);
 int config_set(struct parse *parse, const struct key *key, const char *value);
 /* Whether the value begins with a quote, as it would in a shell or a programming language. */
 bool config_begins_with_quote(const char *value);
+/* Like settings_find_stray_text(), but accepts any names in the path's parent directory if that directory exists. */
+const char *config_find_stray_text_in_path(const char *path);
+/* Likewise for a data directory, which may have any name if it already contains data. */
+const char *config_find_stray_text_in_data(const char *path);
 /* Returns the reason why `name` is probably a mistake as the name of the data directory, or NULL if it is
  * acceptable. */
 const char *config_find_folder_fault(struct parse *parse, const char *name);

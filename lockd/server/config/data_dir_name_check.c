@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Validates the data directory's name, because a mistake would bootstrap a second cluster. Rejects shell syntax, and
- * reports a directory that an earlier version created from such a mistake. */
+/* Validates the data directory's name, because a mistake would bootstrap a second cluster. Rejects shell syntax, comments
+ * and stray whitespace, and reports a directory that an earlier version created from such a mistake. */
 #include "api/settings.h"
 #include "config_parse.h"
 
@@ -51,11 +51,32 @@ static bool holds_data(const char *folder) {
 	return stat(path, &st) == 0;
 }
 
+const char *config_find_stray_text_in_path(const char *path) {
+	char parent[CONFIG_TEXT_BYTES_MAX];
+	size_t n = strlen(path);
+	struct stat st;
+
+	while (n > 0 && path[n - 1] == '/')
+		n--;
+	while (n > 0 && path[n - 1] != '/')
+		n--;
+	snprintf(parent, sizeof parent, "%.*s", (int)n, path);
+	return settings_find_stray_text(n > 0 && stat(parent, &st) == 0 ? path + n - 1 : path);
+}
+
+const char *config_find_stray_text_in_data(const char *path) {
+	const char *stray = config_find_stray_text_in_path(path);
+
+	return stray && !holds_data(path) ? stray : NULL;
+}
+
 const char *config_find_folder_fault(struct parse *parse, const char *name) {
 	const char *slip = find_slip(name);
 
 	*parse->former = '\0';
-	if (!slip || !holds_data(name))
+	if (!slip)
+		return config_find_stray_text_in_data(name);
+	if (!holds_data(name))
 		return slip;
 	snprintf(parse->advice, sizeof parse->advice,
 		 "%s. An earlier version of lockd used this value literally and stored a node's data there. Move that "

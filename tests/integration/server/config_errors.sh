@@ -10,12 +10,23 @@ token() { $lockctl --timeout $patience lock "$1" -- sh -c 'echo "$LOCKD_TOKEN"';
 # A trailing comment is not part of the data directory's name. If an earlier version created a directory with the
 # comment in its name, lockd refuses to start and suggests a rename.
 peer_flags=()
-"$lockd" --data "$folder/data # SSD" --listen-client "127.0.0.1:${client_port[1]}" --listen-peer "127.0.0.1:${peer_port[1]}" \
+"$lockd" --data "$folder/data" --listen-client "127.0.0.1:${client_port[1]}" --listen-peer "127.0.0.1:${peer_port[1]}" \
 	>"$folder/earlier.log" 2>&1 &
 earlier=$!
 before=$(token job) || fail "no lock"
 kill $earlier
 wait $earlier
+
+# An environment file leaves such text in a value. lockd accepts it only if that exact directory contains data.
+for tail in ' # SSD' ' ' $'\r'; do
+	LOCKD_CONF_DATA=$folder/data$tail expect_exit 64 timeout $patience "$lockd" --listen-client 127.0.0.1:0 \
+		--listen-peer 127.0.0.1:0
+	[ ! -e "$folder/data$tail" ] || fail "a directory was created beside the intended one"
+	mv -T "$folder/data" "$folder/data$tail"
+	LOCKD_CONF_DATA=$folder/data$tail expect_exit 0 "$lockd" --check-config
+	mv -T "$folder/data$tail" "$folder/data"
+done
+mv -T "$folder/data" "$folder/data # SSD"
 cat >"$conf" <<END
 data = $folder/data # SSD
 listen-client = 127.0.0.1:${client_port[1]}	# clients

@@ -107,6 +107,24 @@ static void test_credentials__come_from_program_environment_and_file_in_this_ord
 	assert_string_equal(found(&access), expected);
 }
 
+static void test_credentials__name_stray_text_unless_the_file_exists(void **state) {
+	struct lockd_access access = {.size = sizeof access, .tls_crl = "off "};
+	char path[128];
+
+	(void)state;
+	name_in_environment("off # for tests", "", "");
+	assert_non_null(strstr(found(NULL), "tls-ca in the environment: the value includes a comment"));
+	name_in_environment("/ca", "/cert", "/key\r");
+	assert_non_null(strstr(found(NULL), "tls-key in the environment: the value ends with a carriage return"));
+
+	snprintf(path, sizeof path, "%s/key #2", folder);
+	assert_int_equal(symlink("lockd", path), 0);
+	name_in_environment("/ca", "/cert", path);
+	assert_non_null(strstr(found(NULL), path));
+	assert_non_null(strstr(found(&access), "tls-crl: the value begins or ends with whitespace"));
+	assert_int_equal(unlink(path), 0);
+}
+
 static void test_credentials__take_the_crl_from_any_source(void **state) {
 	struct lockd_access access = {.size = sizeof access, .tls_crl = "/p/crl"};
 
@@ -180,6 +198,7 @@ int main(void) {
 					  forget),
 		cmocka_unit_test_teardown(test_credentials__stay_where_the_program_was_when_it_opened, forget),
 		cmocka_unit_test_teardown(test_credentials__take_the_crl_from_any_source, forget),
+		cmocka_unit_test_teardown(test_credentials__name_stray_text_unless_the_file_exists, forget),
 		cmocka_unit_test_teardown(test_credentials__may_be_switched_off, forget),
 		cmocka_unit_test_teardown(test_credentials__say_what_is_missing, forget),
 		cmocka_unit_test_teardown(test_credentials__ignore_a_broken_file_that_says_nothing_of_them, forget),

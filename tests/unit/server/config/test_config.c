@@ -267,7 +267,7 @@ static void test_config__rejects_what_only_a_shell_understands(void **state) {
 						   "path");
 	assert_flag_error("--data", "/srv/my\\ lockd",
 			  "--data /srv/my\\ lockd: a backslash would become part of the name: remove it");
-	assert_int_equal(PARSE("--data", "/srv/5$ or ~ or #1"), 0);
+	assert_int_equal(PARSE("--data", "/srv/5$ or ~ or no#1"), 0);
 }
 
 static void make_folder(const char *name) {

@@ -7,6 +7,8 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -58,6 +60,68 @@ static void test_config_environment__rejects_bad_variables(void **state) {
 	assert_rejected("LOCKD_CONF_PEER=1 a:1 a:2, 1 b:1 b:2",
 			"LOCKD_CONF_PEER=1 b:1 b:2: this node ID is listed twice");
 	assert_int_equal(parse(LIST("LOCKD_CONF_PEERS="), LIST("--help")), CONFIG_HELP);
+}
+
+static void assert_error_contains(const char *expected) {
+	if (!strstr(error.text, expected))
+		fail_msg("'%s' lacks '%s'", error.text, expected);
+}
+
+static void test_config_environment__rejects_text_that_a_file_would_remove(void **state) {
+	const char *const settings[][3] = {
+		{"DATA", "--data", "/lockd"},
+		{"LISTEN_LOCAL", "--listen-local", "/socket"},
+		{"LISTEN_LOCAL", "--listen-local", "off"},
+		{"TLS_CA", "--tls-ca", "ca.crt"},
+		{"TLS_CERT", "--tls-cert", "node.crt"},
+		{"TLS_KEY", "--tls-key", "node.key"},
+		{"TLS_CRL", "--tls-crl", "ca.crl"},
+		{"TLS", "--tls", "off"},
+		{"GROUPS", "--groups", "2"},
+		{"LISTEN_CLIENT", "--listen-client", "a:1"},
+	};
+	const char *const mistakes[][3] = {
+		{"", " # on the SSD", "includes a comment"},
+		{"", "\t; see /etc/fstab", "includes a comment"},
+		{"", " # not /tmp/", "includes a comment"},
+		{"", "\r", "carriage return"},
+		{"", "\n", "newline"},
+		{"", " ", "whitespace"},
+		{" ", "", "whitespace"},
+		{"", "\xc2\xa0", "no-break space"},
+	};
+	char value[64], variable[128];
+
+	(void)state;
+	for (size_t i = 0; i < sizeof settings / sizeof *settings; i++) {
+		for (size_t j = 0; j < sizeof mistakes / sizeof *mistakes; j++) {
+			snprintf(value, sizeof value, "%s%s%s", mistakes[j][0], settings[i][2], mistakes[j][1]);
+			snprintf(variable, sizeof variable, "LOCKD_CONF_%s=%s", settings[i][0], value);
+			assert_int_equal(parse(LIST(variable), NULL), -1);
+			assert_error_contains(mistakes[j][2]);
+			assert_int_equal(parse(LIST("PATH=/bin"), LIST(settings[i][1], value)), -1);
+			assert_error_contains(mistakes[j][2]);
+		}
+	}
+	assert_rejected("LOCKD_CONF_DATA=/a\r",
+			"LOCKD_CONF_DATA=/a\\r: the value ends with a carriage return: save its "
+			"file with LF line endings");
+	assert_rejected("STATE_DIRECTORY=/a ",
+			"STATE_DIRECTORY=/a : the value begins or ends with whitespace: remove it");
+}
+
+static void test_config_environment__accepts_unusual_names_that_are_intended(void **state) {
+	(void)state;
+	assert_int_equal(parse(LIST("LOCKD_CONF_DATA=/my disk/a#1;2", "LOCKD_CONF_PEER=1 a:1 a:2 \r"), NULL), 0);
+	assert_int_equal(parse(LIST("STATE_DIRECTORY=/var/lib/a\\x2db"), NULL), 0);
+	assert_int_equal(parse(LIST("STATE_DIRECTORY=/unused ", "LOCKD_CONF_DATA=/a"), NULL), 0);
+
+	(void)mkdir("disk #2", 0700); /* a failed run may have left it */
+	assert_int_equal(parse(LIST("LOCKD_CONF_DATA=disk #2/lockd", "LOCKD_CONF_TLS_CA=disk #2"), NULL), 0);
+	assert_string_equal(config.data, "disk #2/lockd");
+	assert_int_equal(parse(LIST("LOCKD_CONF_DATA=disk #2"), NULL), -1); /* it contains no data */
+	assert_int_equal(parse(LIST("LOCKD_CONF_DATA=disk #2/"), NULL), -1);
+	assert_int_equal(rmdir("disk #2"), 0);
 }
 
 static void test_config_environment__ignores_variables_of_clients_and_services(void **state) {
@@ -131,6 +195,8 @@ static void test_config_environment__takes_the_node_id_from_the_host_name(void *
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_config_environment__rejects_bad_variables),
+		cmocka_unit_test(test_config_environment__rejects_text_that_a_file_would_remove),
+		cmocka_unit_test(test_config_environment__accepts_unusual_names_that_are_intended),
 		cmocka_unit_test(test_config_environment__ignores_variables_of_clients_and_services),
 		cmocka_unit_test(test_config_environment__overrides_the_file_and_yields_to_flags),
 		cmocka_unit_test(test_config_environment__takes_the_node_id_from_the_host_name),
