@@ -7,6 +7,11 @@ add_library(cli OBJECT ${sources} ${PROJECT_SOURCE_DIR}/api/duration.c ${PROJECT
 # The path from lockctl's directory to its helper programs, the same in the build tree and in an installation.
 file(RELATIVE_PATH bin_to_libexec ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBEXECDIR}/lockd)
 target_compile_definitions(cli PRIVATE _GNU_SOURCE LOCKCTL_COMPANIONS="${bin_to_libexec}/lockctl-")
+# lockctl dev runs lockd and the gateways.
+file(GLOB dev_sources CONFIGURE_DEPENDS dev/*.c)
+file(RELATIVE_PATH bin_to_sbin ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_SBINDIR})
+target_sources(cli PRIVATE ${dev_sources})
+set_source_files_properties(dev/service.c PROPERTIES COMPILE_DEFINITIONS LOCKCTL_BIN_TO_SBIN="${bin_to_sbin}")
 target_include_directories(cli PUBLIC
   ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/client-lib/include ${PROJECT_SOURCE_DIR}/api/include)
 target_link_libraries(cli PUBLIC PkgConfig::SMARTCOLS PkgConfig::JANSSON Threads::Threads)

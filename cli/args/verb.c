@@ -900,6 +900,29 @@ const struct verb verbs[] = {
 		.run = verb_companion,
 	},
 	{
+		.heading = "Development and tests",
+		.name = "dev",
+		.takes_command = true,
+		.options = OPTION_BIT(OPTION_HELP),
+		.summary = "run a temporary node with both gateways",
+		.description = "Starts lockd, lockd-web and lockd-redis on 127.0.0.1. Every local user can take\n"
+			       "locks. The data is removed at the end. The settings of other clusters are\n"
+			       "ignored.\n"
+			       "\n"
+			       "Without COMMAND, lockctl uses the default ports 7600, 7680 and 7379, prints the\n"
+			       "addresses, and runs until SIGINT, SIGTERM or SIGHUP.\n"
+			       "\n"
+			       "With COMMAND, lockctl uses free ports, runs the command and exits with its\n"
+			       "status. The command's environment contains the addresses in LOCKD_ENDPOINTS,\n"
+			       "LOCKD_GATEWAYS and LOCKD_REDIS_URL.\n"
+			       "\n"
+			       "Examples:\n"
+			       "  lockctl dev\n"
+			       "  lockctl dev -- make test\n"
+			       "  lockctl dev -- bash\n",
+		.run = verb_dev,
+	},
+	{
 		.heading = "Shell integration",
 		.name = "complete",
 		.takes_command = true,

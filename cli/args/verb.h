@@ -51,6 +51,7 @@ void verb_print_overview(void);
 extern const struct sheet lock_sheet, session_sheet, node_sheet, leader_sheet, history_sheet, member_sheet, group_sheet, rule_sheet;
 
 int verb_complete(const struct arguments *arguments);
+int verb_dev(const struct arguments *arguments);
 int verb_lock(const struct arguments *arguments);
 int verb_lease_acquire(const struct arguments *arguments);
 int verb_lease_renew(const struct arguments *arguments);

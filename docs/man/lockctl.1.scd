@@ -62,6 +62,7 @@ lockctl - run commands under distributed locks and administer a lockd cluster
 *lockctl* *cert renew* [_HOLDER_...] [_OPTION_...]++
 *lockctl* *cert revoke* _HOLDER_... [_OPTION_...]++
 *lockctl* *cert ls* [_OPTION_...]++
+*lockctl* *dev* [-- _COMMAND_...]++
 *lockctl* *complete* -- _WORD_...++
 *lockctl* *help* [_SUBCOMMAND_]++
 *lockctl* [_SUBCOMMAND_] *--help*++
@@ -688,6 +689,34 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 
 *cert ls*
 	Lists the certificate holders, with their hosts and expiry dates.
+
+## Development and tests
+
+*dev* [-- _COMMAND_...]
+	Starts a temporary cluster of one node, with *lockd-web*(1) and *lockd-redis*(1), on 127.0.0.1. These programs
+	must be installed with *lockctl*. Every local user can take locks and administer the cluster. The data is
+	stored below *TMPDIR* or _/tmp_, and is removed at the end. Warnings and errors of the three programs appear on
+	standard error.
+
+	Without _COMMAND_, *lockctl* uses the default ports 7600, 7680 and 7379. When the cluster is ready, it prints
+	the variables below as shell commands. It exits with status 0 after SIGINT, SIGTERM or SIGHUP, and with status
+	70 if a port is in use or one of the programs ends.
+
+	With _COMMAND_, *lockctl* uses free ports, so any number of clusters can run at once. It runs the command when
+	the cluster is ready, passes signals on to it, and exits with its status. Processes that the command leaves
+	behind get SIGTERM, and SIGKILL 2 s later. The command's environment contains:
+
+	```
+	LOCKD_ENDPOINTS=127.0.0.1:PORT
+	LOCKD_GATEWAYS=http://127.0.0.1:PORT
+	LOCKD_REDIS_URL=redis://127.0.0.1:PORT
+	LOCKD_TLS_CA=off
+	```
+
+	These override _lockctl.conf_. *LOCKD_BEARER_TOKEN*, the other TLS variables, the node's configuration variables
+	and the variables of an enclosing *lockctl lock* are removed.
+
+	The processes end and the data is removed even if *lockctl* or its process group is killed with SIGKILL.
 
 ## Shell integration
 
@@ -1327,7 +1356,7 @@ can update one host at a time.
 
 # EXIT STATUS
 
-When *lock* or *campaign* runs a command, the exit status is normally the command's. If signal _N_ kills the command,
+When *lock*, *campaign* or *dev* runs a command, the exit status is normally the command's. If signal _N_ kills the command,
 *lockctl* terminates by the same signal, which a shell reports as 128+N.
 
 |[ *0*
@@ -1441,6 +1470,12 @@ Pass the fencing token to a program that writes to a database:
 
 ```
 lockctl lock import --wait 10m -- sh -c 'import --fence "$LOCKD_TOKEN" data.csv'
+```
+
+Run a test suite against a temporary cluster:
+
+```
+lockctl dev -- make test
 ```
 
 Hold a lock manually:

@@ -4,7 +4,7 @@
 BEGIN {
 	order("lockd/node", "base members log boot write serve shard .")
 	order("client-lib/src", "base transport rpc session read admin . driver")
-	order("cli", "base output args format run verbs .")
+	order("cli", "base output args format run dev verbs .")
 	order("cli", "base output args format run singleton")
 	order("cli", "base output args top")
 	order("cli", "base output args cert")

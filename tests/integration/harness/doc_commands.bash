@@ -5,6 +5,7 @@
 #   doc_isolate "$0" ARGUMENTS…   re-executes the script in new namespaces; skips the test if they are unavailable
 #   doc_install BUILD             installs BUILD into an empty /usr/local; enters the temporary directory $work
 #   doc_commands FILE [HEADING]   prints the contents of the sh code blocks, starting at HEADING
+#   doc_await PATTERN FILE        waits until a line of FILE matches
 set -u
 . "$(dirname "${BASH_SOURCE[0]}")/../../../scripts/cluster.bash" # for $patience
 
@@ -27,7 +28,7 @@ doc_install() {
 	ip link set lo up && mount -t tmpfs tmpfs /usr/local || fail "no network or folder of its own"
 	cmake --install "$1" --prefix /usr/local >install.log 2>&1 || fail "install"
 	LD_LIBRARY_PATH=/usr/local/lib:$(dirname "$(find /usr/local -name liblockd.so)") # ldconfig would write into the machine's /etc
-	export LD_LIBRARY_PATH PATH=/usr/local/bin:$PATH HOME=$work
+	export LD_LIBRARY_PATH PATH=/usr/local/bin:$PATH HOME=$work TMPDIR=$work
 	unset LOCKD_ENDPOINTS
 	# A program must be compiled with the same sanitizer as the library.
 	sanitize=$(grep -oP '^LOCKD_SANITIZE:STRING=\K.+' "$1/CMakeCache.txt")
@@ -36,4 +37,13 @@ doc_install() {
 doc_commands() {
 	awk -v heading="${2:-}" 'heading == "" || index($0, heading) == 1 {on = 1} /^```$/ {code = 0} on && code {print} /^```sh$/ {code = 1}' "$1" |
 		sed "s/^cc /cc ${sanitize:+-fsanitize=$sanitize} /"
+}
+
+doc_await() {
+	local i
+	for ((i = 0; i < 20 * patience; i++)); do
+		grep -qs "$1" "$2" && return
+		sleep 0.05
+	done
+	fail "$2 lacks '$1'"
 }

@@ -40,6 +40,7 @@ CASES: list[tuple[str, str]] = [
     ("lockctl lock free --kill-m\tm\t--sig\tQ\t--wait f\t-- expr 6 '*' 70707", r"424242"),
     ("lockctl health --can-s\t\t", r"node 1 cannot be stopped"),
     ("lockctl lock free -- base6\t --version", r"base64 \(GNU coreutils\)"),
+    ("lockctl de\t-- base6\t --version", r"base64 \(GNU coreutils\)"),
     ('lockctl show "dou\t', r'Name: +double/\$\(touch ran\)"!!;touch ran;"'),
     ("lockctl show 'sin\t", r"Name: +single/'\$\(touch ran\)'"),
 ]

@@ -52,6 +52,7 @@ systemctl enable --now lockd
 systemctl reload lockd
 lockctl lock jobs/nightly --wait 20s -- echo "my turn"
 LOCKD_ENDPOINTS=/run/lockd/socket lockctl lock jobs/nightly -- true
+lockctl dev -- lockctl lock jobs/nightly -- true
 cd /debs
 cc lock.c -o lock $(pkg-config --cflags --libs lockd)
 ./lock

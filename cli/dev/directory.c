@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/dev/directory.h"
+#include "cli/base/report.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define LOCK_FILE "in-use"
+
+static int open_lock(const char *directory, int flags) {
+	char path[PATH_MAX + sizeof "/" LOCK_FILE];
+
+	(void)snprintf(path, sizeof path, "%s/" LOCK_FILE, directory);
+	return open(path, flags | O_RDWR | O_CLOEXEC | O_NOFOLLOW, 0600);
+}
+
+static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *position) {
+	(void)status;
+	(void)kind;
+	(void)position;
+	return remove(path) == 0 || errno == ENOENT ? 0 : -1;
+}
+
+static int remove_tree(const char *path) {
+	return nftw(path, remove_entry, 8, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT ? 0 : -errno;
+}
+
+/* Its own session protects the cleaner from a SIGKILL to the process group. */
+static _Noreturn void run_cleaner(const struct dev_directory *directory) {
+	int fd = open_lock(directory->path, 0);
+
+	(void)setsid();
+	(void)close(directory->lock_fd);
+	if (fd >= 0 && flock(fd, LOCK_EX) == 0)
+		(void)remove_tree(directory->path);
+	_exit(0);
+}
+
+static int start_cleaner(struct dev_directory *directory) {
+	directory->lock_fd = open_lock(directory->path, O_CREAT | O_EXCL);
+	if (directory->lock_fd < 0 || flock(directory->lock_fd, LOCK_EX) < 0) {
+		report("dev: cannot lock a file in %s: %s; set TMPDIR to a directory on a local disk", directory->path,
+		       strerror(errno));
+		return EXIT_OTHER;
+	}
+	directory->cleaner = fork();
+	if (directory->cleaner == 0)
+		run_cleaner(directory);
+	return directory->cleaner < 0 ? report_resource_error("start a process", errno) : 0;
+}
+
+int dev_directory_create(struct dev_directory *directory) {
+	const char *parent = getenv("TMPDIR");
+	int r;
+
+	if (!parent || !*parent)
+		parent = "/tmp";
+	*directory = (struct dev_directory){.lock_fd = -1};
+	errno = ENAMETOOLONG;
+	if (snprintf(directory->path, sizeof directory->path, "%s/lockctl-dev.XXXXXX", parent) >= PATH_MAX ||
+	    !mkdtemp(directory->path)) {
+		report("dev: cannot create a directory in %s: %s; set TMPDIR to a writable directory", parent,
+		       strerror(errno));
+		return EXIT_OTHER;
+	}
+	r = start_cleaner(directory);
+	if (r)
+		dev_directory_remove(directory);
+	return r;
+}
+
+void dev_directory_remove(struct dev_directory *directory) {
+	int r = remove_tree(directory->path);
+
+	if (r < 0)
+		report("dev: cannot remove %s: %s; remove it by hand", directory->path, strerror(-r));
+	if (directory->cleaner > 0) {
+		(void)kill(directory->cleaner, SIGKILL);
+		(void)waitpid(directory->cleaner, NULL, 0);
+	}
+	if (directory->lock_fd >= 0)
+		(void)close(directory->lock_fd);
+}
