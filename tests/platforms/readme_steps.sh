@@ -46,7 +46,7 @@ cd "$(mktemp -d)" || exit 1
 # The node uses the default port, so it gets its own network namespace.
 # shellcheck disable=SC2016 # The inner shell expands the variables.
 sudo unshare --net sh -c 'ip link set lo up && exec runuser -u "$SUDO_USER" -- sh -ec "$0"' '
-	/usr/local/sbin/lockd 2>lockd.log &
+	lockctl dev &
 	trap "kill $!" EXIT
 	lockctl lock jobs/nightly --wait 20s -- echo "my turn"
 	cc ~/lockd/examples/lock.c -o lock $(pkg-config --cflags --libs lockd)

@@ -39,15 +39,12 @@ gateway_start() {
 	eventually is_listening "${gateway_port[$1]}" || fail "gateway $1 does not listen: $(cat "gateway$1.log")"
 }
 
-# verify_first_run START COMMAND...: runs START, the commands with which a package's README starts a node and a gateway,
-# and then an example that must print a token. Only the ports and the programs' directories differ from the README.
+# verify_first_run START COMMAND...: runs START, the command with which a package's README opens a shell, and types an
+# example into it that must print a token.
 verify_first_run() {
-	local start=${1//\/usr\/local\/sbin/$bin/lockd}
-	free_ports 3
-	start=${start//lockd-web --act/$bin/web/lockd-web --listen 127.0.0.1:7680 --act}
-	LOCKD_CONF_LISTEN_CLIENT=127.0.0.1:${ports[-1]} LOCKD_ENDPOINTS=127.0.0.1:${ports[-1]} \
-		LOCKD_CONF_LISTEN_PEER=127.0.0.1:${ports[-2]} expect_exit 0 env -u LOCKD_GATEWAYS -u LOCKD_BEARER_TOKEN \
-		bash -c "trap 'kill \$(jobs -p); wait' EXIT; ${start//7680/${ports[-3]}}"$'\n''"$@"' - timeout "$patience" "${@:2}"
+	[[ $1 = 'lockctl dev -- '* ]] || fail "the README does not begin with lockctl dev"
+	PATH=$bin/cli:$PATH expect_exit 0 env -u LOCKD_GATEWAYS timeout "$patience" bash -c \
+		"$(printf 'echo %q | %s' "$(printf '%q ' "${@:2}")" "$1")"
 	expect_text "$folder/out" ' [1-9][0-9]*$'
 }
 

@@ -6,25 +6,26 @@ build=$(realpath "$1") source=$(realpath "$2")
 doc_isolate "$(realpath "$0")" "$build" "$source"
 doc_install "$build"
 
-/usr/local/sbin/lockd 2>lockd.log &
-lockctl lock ready --wait "${patience}s" -- true || fail "no cluster"
 doc_commands "$source/docs/HTTP.md" >typed
 [ "$(grep -c . typed)" -ge 20 ] || fail "HTTP.md shows no commands"
 
+# The first command opens the shell that reads the others.
+read -r start <typed
+[[ $start = 'lockctl dev -- bash '* ]] || fail "HTTP.md does not begin with lockctl dev"
+sed -i 1d typed
+
 # The commands also end if they reach a read-only gateway, which refuses every write.
-lockd-web 2>read-only.log &
+lockctl dev -- lockd-web 2>read-only.log &
 read_only=$!
-until curl -s http://127.0.0.1:7680 >/dev/null; do sleep 0.05; done
-grep -v '^lockd-web ' typed >refused
-timeout "$patience" bash refused >out 2>&1 </dev/null
+doc_await 'listening on' read-only.log
+LOCKD_GATEWAYS=http://127.0.0.1:7680 timeout "$patience" bash typed >out 2>&1 </dev/null
 [ $? != 124 ] || fail "the commands do not end with a read-only gateway"
 grep -q '^{"error"' out || fail "the commands do not show the error"
 kill $read_only
 wait $read_only
 
-# The first block starts lockd-web in the background. Wait until it listens before the next command runs.
-sed -i 's/^lockd-web .*&$/&\nuntil curl -s http:\/\/127.0.0.1:7680 >\/dev\/null; do sleep 0.05; done/' typed
-timeout $((2 * patience)) bash -e -o pipefail -x typed >out 2>&1 </dev/null || fail "a command of HTTP.md ends with $?"
+timeout $((2 * patience)) bash -c "$start" <<<'bash -e -o pipefail -x typed </dev/null' >out 2>&1 ||
+	fail "a command of HTTP.md ends with $?"
 grep -qE '^node 1: leader, 0 entries behind$' out || fail "the nodes"
 grep -qE '^lease with token [0-9]+, safe for [0-9]{4} ms$' out || fail "the lease"
 grep -qE '^token [0-9]+, safe for [0-9]{4} ms$' out || fail "the lock"

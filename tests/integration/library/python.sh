@@ -20,6 +20,9 @@ for program in "$folder"/shown*.py; do
 	expect_exit 0 timeout $patience "$python" -W always "$program"
 	[ ! -s "$folder/err" ] || fail "$(cat "$program" "$folder/err")"
 done
+start=$(grep -m 1 '^lockctl dev -- ' "$source/docs/PYTHON.md") || fail "docs/PYTHON.md does not begin with lockctl dev"
+PATH=$bin/cli:$PATH expect_exit 0 timeout $patience bash -c "echo '\"$python\" \"$folder/shown1.py\"' | $start"
+expect_text "$folder/out" 'with token [1-9]'
 expect_exit 0 "$python" -m pydoc lockd.Client
 expect_text "$folder/out" 'acquire_lease'
 setup_verify

@@ -15,6 +15,7 @@ grep -qx 'my turn' out || fail "the first lock"
 [ "$(grep -cE '^token [0-9]+$' out)" = 2 ] || fail "the tokens of the command and of the C program"
 [ "$(grep -c '^127.0.0.1:76[123]0 ' out)" = 3 ] || fail "three nodes"
 [ -s monday.lockd ] || fail "the backup"
+doc_await '^export LOCKD_GATEWAYS=http://127.0.0.1:7680$' out
 curl -fsS --retry 30 --retry-delay 1 --retry-connrefused http://127.0.0.1:7680 >out 2>&1 || fail "the status page"
 
 # The placeholders in the table are valid names. Those for commands become programs. `lockctl singleton` needs systemd,

@@ -20,37 +20,34 @@ move='REDIS/Move a redis-py program' failover='REDIS/Fail over between gateways'
 fencing='REDIS/What Redis clients still lack'
 [ "$(find REDIS -type f | wc -l)" = 5 ] || fail "the page has a block that this test does not run"
 
-# start BLOCK LOG: runs a block in this shell, and waits until the gateway that it starts in the background listens.
+# start BLOCK: runs a block in this shell, which then has its background jobs.
 start() {
 	# shellcheck disable=SC1090 # The block comes from the page.
-	. "$1" >out 2>&1 || fail "$1"
-	for ((i = 0; i < 10 * patience; i++)); do
-		grep -qs 'listening on' "$2" && return
-		sleep 0.1
-	done
-	fail "the gateway of $1 does not listen"
+	. "$1" >>started.log 2>&1 || fail "$1"
 }
 run_python() { cat "$@" | timeout 100 /usr/bin/python3 - >out 2>&1 || fail "$*"; }
 
-start "$move.1" lockd-redis.log
-first_gateway=$!
+start "$move.1"
+doc_await 'dev: ready' started.log
 run_python "$move.2" "$fencing.1" "$fencing.1"
 grep -q 'redis/0/nightly' out || fail "lockctl does not show the lock"
 mapfile -t tokens < <(sed -n 's/^fencing token //p' out)
 [ "${#tokens[@]}" = 2 ] && [ "${tokens[1]}" -gt "${tokens[0]}" ] || fail "the fencing tokens do not increase"
 
-start "$failover.1" lockd-redis-2.log
+start "$failover.1"
+for i in 1 2; do doc_await 'listening on' lockd-redis-$i.log; done
+first_gateway=$(jobs -p %-)
 cat >kill_gateway.py <<END
 import os, select, signal
 
 lock = locks.lock("nightly", timeout=600)
 assert lock.acquire(blocking=False)
-assert gateways.discover_master("mymaster") == ("127.0.0.1", 7379)
+assert gateways.discover_master("mymaster") == ("127.0.0.1", 7380)
 process = os.pidfd_open($first_gateway)
 signal.pidfd_send_signal(process, signal.SIGKILL)
 select.select([process], [], [])
 assert not locks.lock("nightly", timeout=600).acquire(blocking=False)
-assert gateways.discover_master("mymaster") == ("127.0.0.1", 7380)
+assert gateways.discover_master("mymaster") == ("127.0.0.1", 7381)
 lock.extend(10)
 lock.release()
 END
