@@ -8,25 +8,24 @@ doc_isolate "$(realpath "$0")" "$build" "$source"
 doc_install "$build"
 
 doc_commands "$source/README.md" "## A first lock" >typed
-[ "$(grep -c . typed)" -ge 10 ] || fail "README.md shows no commands"
+[ "$(grep -c . typed)" -ge 8 ] || fail "README.md shows no commands"
 ln -s "$source/examples" examples
 timeout $patience bash -ex typed >out 2>&1 </dev/null || fail "a command of README.md ends with $?"
 grep -qx 'my turn' out || fail "the first lock"
 [ "$(grep -cE '^token [0-9]+$' out)" = 2 ] || fail "the tokens of the command and of the C program"
-[ "$(grep -c '^127.0.0.1:76[123]0 ' out)" = 3 ] || fail "three nodes"
-[ -s monday.lockd ] || fail "the backup"
+lockctl leader web | grep -qF "$(hostname)" || fail "the active service"
+[ -s lockd-certs/hosts/n3.example/web/user-app.crt ] || fail "the files of the secured cluster"
 doc_await '^export LOCKD_GATEWAYS=http://127.0.0.1:7680$' out
 curl -fsS --retry 30 --retry-delay 1 --retry-connrefused http://127.0.0.1:7680 >out 2>&1 || fail "the status page"
 
-# The placeholders in the table are valid names. Those for commands become programs. `lockctl singleton` needs systemd,
-# so the tests in ../singleton/ run it.
+# The placeholders in the table are valid names. Those for commands become programs.
 mkdir programs
 for program in COMMAND backup.sh; do
 	printf '#!/bin/sh\necho "ran under a lock"\n' >programs/$program
 	chmod +x programs/$program
 done
 # shellcheck disable=SC2016 # The backquotes are Markdown.
-sed -n 's/^| .* | `\(lockctl .*\)` |$/\1/p' "$source/README.md" | grep -v '^lockctl singleton ' >tasks
+sed -n 's/^| .* | `\(lockctl .*\)` |$/\1/p' "$source/README.md" >tasks
 PATH=$work/programs:$PATH timeout $patience bash -ex tasks >out 2>&1 </dev/null || fail "a task of README.md ends with $?"
 [ "$(grep -cx 'ran under a lock' out)" = "$(grep -c ' -- ' tasks)" ] && [ -s tasks ] || fail "the commands of the tasks"
 
