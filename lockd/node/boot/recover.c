@@ -26,10 +26,12 @@
 
 /* The clients of the original cluster would take a drill at a member's address for that cluster. */
 static int recover_check_drill(struct node *node, const struct node_recovery *recovery) {
+	const size_t n = strlen(recovery->client_address);
 	struct node_member member;
 
 	for (size_t i = 0; node_get_member(node, i, &member); i++)
-		if (member.client_address && strcmp(member.client_address, recovery->client_address) == 0)
+		if (member.client_address && strlen(member.client_address) == n &&
+		    memcmp(member.client_address, recovery->client_address, n) == 0)
 			return RECOVER_FAIL(node, -EINVAL,
 					    "--drill cannot use the client address of node %u, because both clusters would "
 					    "grant locks to the same clients; use a copy of the data and other addresses",
