@@ -54,10 +54,14 @@ static const struct field lease_acquire_fields[] = {
 	{"delay_ms", FIELD_NUMBER, false, 0, LIMIT_COOLDOWN_MS_MAX},
 	{"hold_ms", FIELD_NUMBER, false, 0, LIMIT_COOLDOWN_MS_MAX},
 	{"unless_resting", FIELD_FLAG, false, 0, 0},
+	{"shared", FIELD_FLAG, false, 0, 0},
+	{"permits", FIELD_NUMBER, false, 1, UINT32_MAX - 1},
+	{"of", FIELD_NUMBER, false, 1, UINT32_MAX - 1},
 };
 static const struct field lease_renew_fields[] = {
 	NAME,
 	TOKEN,
+	{"request_id", FIELD_TEXT, false, 1, LIMIT_REQUEST_ID_BYTES_MAX},
 	{"ttl_ms", FIELD_NUMBER, false, LIMIT_TTL_MS_MIN, LIMIT_TTL_MS_MAX},
 	{"value", FIELD_TEXT, false, 0, LIMIT_VALUE_BYTES_MAX},
 	{"ttl_version", FIELD_NUMBER, false, 0, (INT64_C(1) << 53) - 1},

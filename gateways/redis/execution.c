@@ -46,6 +46,7 @@ static void end_call(struct execution *execution) {
 
 /* ---- Reads ------------------------------------------------------------------------------------------------------ */
 
+/* Only the holder of an exclusive lease has a version. Readers and holders of permits are foreign, like sessions. */
 static void fill_key(const struct execution *execution, const struct lockd_view *view, struct key *key) {
 	const struct lockd_person *holder = view && view->n_holders > 0 ? view->holders[0] : NULL;
 

@@ -684,6 +684,7 @@ void guest_open(struct state *state, struct state_text principal, const Command_
 
 /* named_lease.c */
 struct session *named_lease_find(const struct state *state, const Command__Lease *lease);
+struct state_terms named_lease_terms(const struct session *session);
 bool named_lease_is_whole(const struct session *session);
 void named_lease_apply(struct state *state, struct state_text principal, const Command__Lease *lease);
 void named_lease_note_end(struct state *state, const struct session *session);

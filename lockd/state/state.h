@@ -52,7 +52,7 @@ enum {
 	 * (in configurations), 4 grants with terms, rests, orders and heirs, 5 principals and rules, 6 rules that are asked
 	 * again when a waiter's turn comes, 7 slots that move, 8 groups on some of the voters (in configurations). A state has
 	 * one of these versions, raised by a Version command only; it stands in every checkpoint header. */
-	STATE_MACHINE_VERSION_MAX = 11,
+	STATE_MACHINE_VERSION_MAX = 12,
 	STATE_MACHINE_VERSION_VERDICT = 2,
 	STATE_MACHINE_VERSION_REPLACEMENT = 3,
 	STATE_MACHINE_VERSION_TERMS = 4,
@@ -69,6 +69,7 @@ enum {
 	STATE_MACHINE_VERSION_PARKING = 10,
 	STATE_MACHINE_VERSION_NAMED_LEASES = 10,
 	STATE_MACHINE_VERSION_UPDATES = 11, /* a holder can change its value, and a lease its TTL */
+	STATE_MACHINE_VERSION_LEASE_MODES = 12, /* a lease can be shared, or hold permits of a semaphore */
 	/* In the terms of a grant: as many as anybody wants may stand beside it. */
 	STATE_OF_MANY = 0xffffffffu,
 	/* In so many parts the leader writes down how much of a rest is over. */
@@ -208,7 +209,8 @@ struct state_session {
 	uint64_t client_hash;        /* of a provisional successor: identifies the client of its predecessor */
 	struct state_timer timer;    /* runs while the session is not renewable */
 	/* Of a lease by name; see record.Session. */
-	uint64_t ttl_version;
+	uint64_t ttl_version, call;
+	uint32_t of;    /* as in struct state_terms */
 	bool unclaimed; /* it has the lock, but no caller has been told */
 	bool abandoned;
 };

@@ -394,8 +394,14 @@ def test_leases() -> None:
     refused("/v1/lease/renew", 409, "MISMATCH", "ttl_version", "then repeat", name="lease", token=token, value="",
             ttl_version=1)
     refused("/v1/lease/release", 400, "MISUSE", "token", "is missing", name="lease")
-    refused("/v1/lease/release", 400, "MISUSE", "token", "cannot be combined", name="lease", token=token,
+    refused("/v1/lease/release", 409, "NOT_HOLDER", "token", "and request_id do not match", name="lease", token=token,
             request_id="second")
+    assert ask("/v1/lease/acquire", name="readers", request_id="a", shared=True)["mode"] == "shared"
+    assert ask("/v1/lease/acquire", name="permits", permits=1, of=2)["mode"] == "semaphore"
+    refused("/v1/lease/acquire", 400, "MISUSE", "request_id", "same token", name="readers", shared=True)
+    refused("/v1/lease/acquire", 400, "MISUSE", "shared", "one mode", name="readers", shared=True, permits=1, of=2)
+    for fields in {"permits": 1}, {"of": 2}, {"permits": 3, "of": 2}:
+        refused("/v1/lease/acquire", 400, "MISUSE", "permits", "together", name="permits", **fields)
     ask("/v1/lease/release", name="lease", request_id="second")
     ask("/v1/lease/release", name="lease", token=token)
     for path in ("/v1/lease/renew", "/v1/lease/release"):

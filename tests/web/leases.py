@@ -68,6 +68,51 @@ def test_any_instance_serves_any_request() -> None:
     assert error_of(one.post(ACQUIRE, 409, name="any", unless_resting=True))[0] == "RESTING"
 
 
+def test_shared_leases() -> None:
+    first, second = (one.post(ACQUIRE, name="read", request_id=each, shared=True, value=each, **LONG) for each in "ab")
+    assert (first["mode"], first["token"]) == ("shared", second["token"]), (first, second)
+    held = {"name": "read", "token": first["token"]}
+    assert error_of(two.post(ACQUIRE, 409, name="read", request_id="a", **LONG))[0] == "MISMATCH"
+    for route in RENEW, RELEASE:
+        assert "request ID" in two.post(route, 400, **held)["error"]["message"]
+        assert error_of(two.post(route, 409, request_id="c", **held))[0] == "NOT_HOLDER"
+    eventually(lambda: len({two.post(RENEW, request_id="b", keep_alive=True, **held)["ttl_version"] for _ in "12"}) == 1,
+               "every keep-alive is written to the log")
+    change = {"request_id": "b", "ttl_version": two.post(RENEW, request_id="b", **held)["ttl_version"], **held}
+    assert "exclusive" in two.post(RENEW, 400, value="new", **change)["error"]["message"]
+    assert two.post(RENEW, ttl_ms=7200000, **change)["ttl_ms"] == 7200000
+    assert two.post(RENEW, request_id="a", **held)["ttl_ms"] == LONG_TTL_MS
+
+    with one.begin(ACQUIRE, name="read", request_id="writer", **LONG) as writer:
+        await_waiters("read", 1)
+        assert error_of(two.post(ACQUIRE, 409, name="read", request_id="d", shared=True, wait_ms=0))[0] == "HELD"
+        two.post(RELEASE, request_id="a", **held)
+        assert error_of(two.post(RENEW, 409, request_id="a", **held))[0] == "NOT_HOLDER"
+        one.post("recall", **held)
+        assert two.post(RENEW, request_id="b", **held)["recalled"]
+        two.post(RELEASE, request_id="b", **held)
+        lease = receive(writer)[1]
+    assert lease["mode"] == "exclusive" and int(lease["token"]) > int(first["token"]), lease
+    two.post(RELEASE, name="read", token=lease["token"], request_id="writer", rest_ms=600000)
+    assert error_of(one.post(ACQUIRE, 409, name="read", request_id="e", shared=True, wait_ms=0))[0] == "RESTING"
+
+
+def test_semaphore_leases_and_sessions() -> None:
+    session = one.post("open", ttl_ms=LONG_TTL_MS)["session"]
+    one.post("acquire", session=session, name="pool", permits=1, of=4)
+    small, large = (one.post(ACQUIRE, name="pool", permits=permits, of=4, **LONG) for permits in (1, 2))
+    assert small["mode"] == "semaphore" and int(small["token"]) < int(large["token"]), (small, large)
+    assert error_of(two.post(ACQUIRE, 409, name="pool", permits=1, of=4, wait_ms=0))[0] == "HELD"
+    assert two.post(RENEW, name="pool", token=large["token"])["token"] == large["token"]
+    with two.begin(ACQUIRE, name="pool", permits=3, of=4, **LONG) as waiter:
+        await_waiters("pool", 1)
+        two.post(RELEASE, name="pool", token=large["token"])
+        assert one.get("lock?name=pool")["waiting"] == 1
+        one.post("close", session=session)
+        assert receive(waiter)[0] == 200
+    two.post(RENEW, name="pool", token=small["token"])
+
+
 def test_recall_and_revocation() -> None:
     token = one.post(ACQUIRE, name="recalled", hold_ms=1, **LONG)["token"]
     eventually(lambda: two.post(RENEW, name="recalled", token=token)["recalled"], "hold_ms does not recall the lock")

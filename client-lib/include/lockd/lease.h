@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Leases by name: exclusive locks that are addressed by lock name and fencing token instead of a session. Any client
- * handle, in any process, can renew or release a lease. The library never renews one in the background.
- * <lockd/lockd.h> describes the conventions for all calls.
+/* Leases by name: locks that are addressed by lock name and fencing token instead of a session. Any client handle, in
+ * any process, can renew or release a lease. The library never renews one in the background. <lockd/lockd.h> describes
+ * the conventions for all calls.
+ *
+ * Shared holders have a common token. A shared lease therefore needs a request ID, and is renewed and released by
+ * lockd_lease_update() with both. The calls that take only a token return INVALID for it.
  *
  * These calls return TOO_OLD until every cluster member supports them. */
 #ifndef LOCKD_LEASE_H
@@ -21,8 +24,12 @@ enum lockd_lease_flag {
 	 * undone. STALE means that its outcome is unknown. An acquire must be a try-lock without an ID. A change needs
 	 * a ttl_version, and gets MISMATCH for any other version. */
 	LOCKD_LEASE_ONCE = 1 << 17,
-	/* In a change with LOCKD_LEASE_ONCE: release the lease instead. */
+	/* In a change without a TTL or a value: release the lease instead, like lockd_lease_release(). */
 	LOCKD_LEASE_RELEASE = 1 << 18,
+	/* As the only flag of a change without a TTL or a value: renew like lockd_lease_keep_alive(). */
+	LOCKD_LEASE_KEEP_ALIVE = 1 << 19,
+	/* Acquire `permits` of `of`. An older library refuses this flag, whereas it would ignore those members. */
+	LOCKD_LEASE_SEMAPHORE = 1 << 20,
 };
 
 /* Set `size` to sizeof(struct lockd_lease_request) and give a name. Other members may be 0. */
@@ -32,15 +39,18 @@ struct lockd_lease_request {
 	const char *value; /* stored with the grant and shown to observers */
 	const char *label; /* shown with the holder */
 	/* Identifies one attempt to acquire the lock. A call with the same name and ID finds the grant or the queue
-	 * position of an earlier call, and can change its value and raise its TTL. Use a new random string, such
-	 * as a UUID, for each attempt: two callers with the same ID are both told that they hold the lock. */
+	 * position of an earlier call, and can raise its TTL and change the value of an exclusive lease. With another
+	 * mode, it gets MISMATCH. Use a new random string, such as a UUID, for each attempt: two callers with the same
+	 * ID are both told that they hold the lock. */
 	const char *request_id;
 	uint32_t ttl_ms;   /* 0: 10000, or the cluster's minimum if higher */
 	int wait_ms;       /* maximum time in the queue, or LOCKD_TRY or LOCKD_FOREVER */
-	unsigned flags;    /* LOCKD_UNLESS_RESTING, LOCKD_LEASE_RELAYED, LOCKD_LEASE_ONCE */
+	unsigned flags;    /* LOCKD_SHARED, LOCKD_UNLESS_RESTING, LOCKD_LEASE_SEMAPHORE, _RELAYED and _ONCE */
 	uint32_t delay_ms; /* lock-delay: how long the lock stays unavailable if the lease expires */
 	uint32_t hold_ms;  /* the lock is recalled after this time; 0: never */
 	const char *host;  /* for gateways: shown with the holder in place of the handle's host */
+	/* With LOCKD_LEASE_SEMAPHORE: as in struct lockd_with. `of` must be less than UINT32_MAX. */
+	uint32_t permits, of;
 };
 
 struct lockd_lease {
@@ -87,12 +97,15 @@ struct lockd_lease_change {
 	size_t size;
 	const char *name;
 	uint64_t token;
-	const char *value; /* the new value; NULL: unchanged */
+	const char *value; /* the new value of an exclusive lease; NULL: unchanged */
 	/* 0: the library reads the current version first. A gateway passes on the version that its caller saw last, and
 	 * gets MISMATCH if the lease has been renewed or changed since. */
 	uint64_t ttl_version;
-	uint32_t ttl_ms; /* the new TTL; 0: unchanged */
-	uint64_t flags;  /* LOCKD_LEASE_ONCE, LOCKD_LEASE_RELEASE */
+	uint32_t ttl_ms;      /* the new TTL; 0: unchanged */
+	uint64_t flags;       /* LOCKD_LEASE_ONCE, LOCKD_LEASE_RELEASE, LOCKD_LEASE_KEEP_ALIVE */
+	uint32_t cooldown_ms; /* if LOCKD_LEASE_RELEASE is the only flag: starts a cooldown */
+	/* That of the acquire. A shared lease requires it. The result is NOT_HOLDER unless the token matches too. */
+	const char *request_id;
 };
 
 /* Renews the lease like lockd_lease_renew(), and changes its TTL, its value or both. The fencing token stays the same.

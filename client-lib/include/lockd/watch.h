@@ -98,7 +98,7 @@ struct lockd_person {
 	const char *principal;  /* authenticated identity, such as "user:app"; empty if anonymous */
 	uint32_t held, waiting; /* grants and waiting requests of the session in the lock's Raft group */
 	uint64_t token;         /* holder only: its fencing token; 0: the node is too old to report it */
-	uint64_t ttl_version;   /* of a lease by name (lease.h), and 1 until its grant is claimed; otherwise 0 */
+	uint64_t ttl_version;   /* of an exclusive lease by name (lease.h), and 1 until it is claimed; otherwise 0 */
 };
 
 /* A lock that is held or in cooldown. */

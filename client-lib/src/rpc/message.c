@@ -194,6 +194,8 @@ void lockd__send_lease(const struct lockd__request *request, Client__Request *me
 	message->call = request->as.lease.call;
 	if (request->as.lease.once)
 		message->lease_once = (ProtobufCBinaryData){LIMIT_NONCE_BYTES, request->as.lease.once};
+	if (request->as.lease.holder)
+		message->lease_holder = (ProtobufCBinaryData){LIMIT_NONCE_BYTES, request->as.lease.holder};
 	message->lease_version = request->as.lease.version;
 	message->lease_keep_alive = request->as.lease.keep_alive;
 	lockd__send_prebuilt(request, message);

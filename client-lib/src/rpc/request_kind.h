@@ -105,6 +105,7 @@ union lockd__arguments {
 	struct {
 		uint64_t call;    /* client.Request.call */
 		uint8_t *once;    /* client.Request.lease_once, or NULL */
+		uint8_t *holder;  /* client.Request.lease_holder, or NULL */
 		uint64_t version; /* client.Request.lease_version */
 		bool keep_alive;  /* client.Request.lease_keep_alive */
 	} lease;

@@ -10,6 +10,11 @@
 #include <stddef.h>
 #include <string.h>
 
+enum {
+	ACQUIRE_FLAGS =
+		LOCKD_SHARED | LOCKD_UNLESS_RESTING | LOCKD_LEASE_RELAYED | LOCKD_LEASE_ONCE | LOCKD_LEASE_SEMAPHORE,
+};
+
 /* The arguments of any call. `done` is NULL for a blocking one. */
 struct arguments {
 	Command__Lease__Action action;
@@ -56,22 +61,42 @@ static bool is_request_id(const char *text) {
 	return *text && is_text(text, LIMIT_REQUEST_ID_BYTES_MAX);
 }
 
-/* The structure of an older program ends before `host`. */
+/* The structure of an older program can end before `host`, `flags` or a later member, which then counts as 0. */
+#define MEMBER(object, member)                                                                                         \
+	((object)->size >= offsetof(__typeof__(*(object)), member) + sizeof((object)->member) ? (object)->member : 0)
+
 static const char *host_of(const struct lockd_lease_request *request) {
-	return request->size >= offsetof(struct lockd_lease_request, host) + sizeof request->host ? request->host
-												  : NULL;
+	return MEMBER(request, host);
 }
 
-/* The structure of an older program ends before `flags`. */
 static uint64_t flags_of(const struct lockd_lease_change *change) {
-	return change->size >= offsetof(struct lockd_lease_change, flags) + sizeof change->flags ? change->flags : 0;
+	return MEMBER(change, flags);
 }
 
 static bool is_valid_change(const struct lockd_lease_change *change) {
-	if (flags_of(change) == (LOCKD_LEASE_ONCE | LOCKD_LEASE_RELEASE))
-		return change->ttl_version > 0 && change->ttl_ms == 0 && !change->value;
-	return is_text(change->value, LIMIT_VALUE_BYTES_MAX) &&
-	       (flags_of(change) == 0 || (flags_of(change) == LOCKD_LEASE_ONCE && change->ttl_version > 0));
+	const char *request_id = MEMBER(change, request_id);
+	bool changes_nothing = change->ttl_ms == 0 && !change->value;
+
+	if (!is_text(change->value, LIMIT_VALUE_BYTES_MAX) || (request_id && !is_request_id(request_id)) ||
+	    (MEMBER(change, cooldown_ms) > 0 && flags_of(change) != LOCKD_LEASE_RELEASE))
+		return false;
+	switch (flags_of(change)) {
+	case 0: return true;
+	case LOCKD_LEASE_KEEP_ALIVE:
+	case LOCKD_LEASE_RELEASE: return changes_nothing && change->ttl_version == 0;
+	case LOCKD_LEASE_ONCE: return change->ttl_version > 0;
+	case LOCKD_LEASE_ONCE | LOCKD_LEASE_RELEASE: return changes_nothing && change->ttl_version > 0;
+	default: return false;
+	}
+}
+
+static bool is_valid_mode(const struct lockd_lease_request *request) {
+	uint32_t permits = MEMBER(request, permits), of = MEMBER(request, of);
+
+	/* In the protocol, the largest size means a shared lock. */
+	if (request->flags & LOCKD_LEASE_SEMAPHORE)
+		return !(request->flags & LOCKD_SHARED) && permits > 0 && permits <= of && of < UINT32_MAX;
+	return permits == 0 && of == 0 && (request->request_id || !(request->flags & LOCKD_SHARED));
 }
 
 static bool is_valid(const struct arguments *arguments) {
@@ -89,30 +114,36 @@ static bool is_valid(const struct arguments *arguments) {
 	return is_text(acquire->value, LIMIT_VALUE_BYTES_MAX) && is_text(acquire->label, LIMIT_LABEL_BYTES_MAX) &&
 	       is_text(host_of(acquire), LIMIT_HOST_BYTES_MAX) &&
 	       (!acquire->request_id || is_request_id(acquire->request_id)) && acquire->wait_ms >= LOCKD_FOREVER &&
-	       (acquire->flags & ~((unsigned)LOCKD_UNLESS_RESTING | LOCKD_LEASE_RELAYED | LOCKD_LEASE_ONCE)) == 0;
+	       (acquire->flags & ~(unsigned)ACQUIRE_FLAGS) == 0 && is_valid_mode(acquire);
+}
+
+static void derive_nonce(const char *name, const char *request_id, uint8_t ret[SHA256_DIGEST_LENGTH]) {
+	SHA2_CTX context;
+
+	SHA256Init(&context);
+	SHA256Update(&context, (const uint8_t *)name, strlen(name) + 1);
+	SHA256Update(&context, (const uint8_t *)request_id, strlen(request_id));
+	SHA256Final(ret, &context);
 }
 
 /* Draws a random nonce if there is no ID. */
 static void fill_nonce(struct lockd__lease_call *call, const char *request_id) {
-	const char *name = call->request->name;
-	SHA2_CTX context;
-
 	call->has_id = request_id != NULL;
 	call->body.nonce = (ProtobufCBinaryData){LIMIT_NONCE_BYTES, call->nonce};
-	if (!request_id) {
+	if (request_id)
+		derive_nonce(call->request->name, request_id, call->nonce);
+	else
 		lockd__driver_random(call->nonce, LIMIT_NONCE_BYTES);
-		return;
-	}
-	SHA256Init(&context);
-	SHA256Update(&context, (const uint8_t *)name, strlen(name) + 1);
-	SHA256Update(&context, (const uint8_t *)request_id, strlen(request_id));
-	SHA256Final(call->nonce, &context);
 }
 
 static void fill_change(struct lockd__lease_call *call, const struct lockd_lease_change *change) {
 	call->new_ttl_ms = change->ttl_ms;
 	call->sets_value = change->value != NULL;
 	call->body.value = text_of("");
+	if (MEMBER(change, request_id)) {
+		derive_nonce(change->name, change->request_id, call->holder);
+		call->request->as.lease.holder = call->holder;
+	}
 	if (change->ttl_version > 0 && call->body.action == COMMAND__LEASE__ACTION__RENEW)
 		lockd__lease_call_set_update(call, change->token, change->ttl_version);
 	if (flags_of(change) & LOCKD_LEASE_ONCE) {
@@ -126,7 +157,15 @@ static void fill_acquire(struct lockd__lease_call *call, const struct lockd_leas
 	fill_nonce(call, acquire->request_id);
 	call->relayed = (acquire->flags & LOCKD_LEASE_RELAYED) != 0;
 	call->request->as.lease.once = acquire->flags & LOCKD_LEASE_ONCE ? call->nonce : NULL;
-	call->sets_value = call->has_id && acquire->value;
+	/* A semaphore of size 1 is an exclusive lock, which older clusters support too. */
+	if (acquire->flags & LOCKD_SHARED) {
+		call->body.permits = 1;
+		call->body.of = UINT32_MAX;
+	} else if (MEMBER(acquire, of) > 1) {
+		call->body.permits = acquire->permits;
+		call->body.of = acquire->of;
+	}
+	call->sets_value = call->has_id && acquire->value && call->body.of == 0;
 	call->request->as.lease.call = call->has_id ? call_id(call->client, call->number) : 0;
 	call->wait_end_us = lockd__clock_deadline_us(call->started_us, acquire->wait_ms);
 	call->request->wait_ms = (uint32_t)acquire->wait_ms;
@@ -304,7 +343,8 @@ static struct arguments arguments_of_change(const struct lockd_lease_change *cha
 	return (struct arguments){flags_of(change) & LOCKD_LEASE_RELEASE ? COMMAND__LEASE__ACTION__RELEASE
 									 : COMMAND__LEASE__ACTION__RENEW,
 				  .name = change->name, .change = change, .token = change->token,
-				  .timeout_ms = timeout_ms};
+				  .keep_alive = flags_of(change) == LOCKD_LEASE_KEEP_ALIVE,
+				  .rest_ms = MEMBER(change, cooldown_ms), .timeout_ms = timeout_ms};
 }
 
 enum lockd_status lockd_lease_update(struct lockd_client *client, const struct lockd_lease_change *change,

@@ -37,6 +37,7 @@ struct lockd__lease_call {
 	lockd_lease_fn *done;
 	void *user;
 	uint8_t nonce[SHA256_DIGEST_LENGTH];
+	uint8_t holder[SHA256_DIGEST_LENGTH]; /* of a change with a request ID: the nonce of the acquire */
 	char texts[]; /* the label and the host */
 };
 

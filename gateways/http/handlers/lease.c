@@ -84,17 +84,49 @@ static void await_result(struct request *request, enum lockd_status status, void
 	request_unref(request);
 }
 
-static void reply_lease(struct request *request) {
+/* `mode` is NULL for a renewal. */
+static void reply_lease(struct request *request, const char *mode) {
 	const struct call *call = request->state;
 	const struct lockd_lease *lease = &call->lease;
 
-	request_reply(request, json_pack("{s:b, s:o, s:o, s:I, s:I, s:I, s:b}", "held", 1, "token",
+	request_reply(request, json_pack("{s:b, s:o, s:o, s:I, s:I, s:I, s:b, s:s*}", "held", 1, "token",
 					 to_json_id(lease->token), "revision", to_json_id(lease->revision), "lease_ms",
 					 (json_int_t)lease->lease_ms, "ttl_ms", (json_int_t)lease->ttl_ms,
-					 "ttl_version", (json_int_t)call->ttl_version, "recalled", lease->recalled));
+					 "ttl_version", (json_int_t)call->ttl_version, "recalled", lease->recalled, "mode", mode));
 }
 
 /* ---- Acquire ----------------------------------------------------------------------------------------------------- */
+
+static const char *mode_of(const struct request *request) {
+	if (request_flag(request, "shared"))
+		return "shared";
+	return request_number(request, "of", 0) > 0 ? "semaphore" : "exclusive";
+}
+
+/* Returns false after setting an error response. */
+static bool check_mode(struct request *request, const struct lockd_lease_request *acquire) {
+	const bool shared = acquire->flags & LOCKD_SHARED;
+
+	if (acquire->permits > acquire->of || (acquire->of > 0 && acquire->permits == 0))
+		request_refuse(request, MHD_HTTP_BAD_REQUEST, "permits",
+			       "'permits' and 'of' must be given together, and 'permits' must not exceed 'of'");
+	else if (shared && acquire->of > 0)
+		request_refuse(request, MHD_HTTP_BAD_REQUEST, "shared",
+			       "'shared' cannot be combined with 'permits' and 'of'; choose one mode");
+	else if (shared && !acquire->request_id)
+		request_refuse(request, MHD_HTTP_BAD_REQUEST, "request_id",
+			       "request_id is missing; shared holders have the same token, so send a random "
+			       "request_id here and with each renewal and release");
+	else
+		return true;
+	return false;
+}
+
+static unsigned acquire_flags(const struct request *request) {
+	return LOCKD_LEASE_RELAYED | (request_flag(request, "unless_resting") ? LOCKD_UNLESS_RESTING : 0) |
+	       (request_flag(request, "shared") ? LOCKD_SHARED : 0) |
+	       (request_number(request, "of", 0) > 0 ? LOCKD_LEASE_SEMAPHORE : 0);
+}
 
 static bool waits(const struct request *request) {
 	return request_number(request, "wait_ms", WEB_ACQUIRE_MS_MAX) != LOCKD_TRY;
@@ -134,7 +166,7 @@ static void finish_acquire(struct request *request) {
 			(void)lockd_lease_cancel(request->user->client, call->number);
 		request_suspend(request, UNTIL_WOKEN, finish_acquire);
 	} else if (call->status == LOCKD_OK) {
-		reply_lease(request);
+		reply_lease(request, mode_of(request));
 		if (request->status == MHD_HTTP_OK)
 			request->on_unsent = give_up_grant;
 		else
@@ -152,6 +184,10 @@ static void finish_acquire(struct request *request) {
 		request_fail_with(request, call->status, NULL,
 				  "the lease that was granted for this request_id was revoked; try again with a new "
 				  "request_id");
+	} else if (call->status == LOCKD_MISMATCH) {
+		request_fail_with(request, call->status, "request_id",
+				  "this request_id holds or waits for the lock in another mode; repeat that request "
+				  "unchanged, or use a new request_id");
 	} else {
 		fail_acquire(request, call->status);
 	}
@@ -175,15 +211,19 @@ void post_lease_acquire(struct request *request) {
 		.request_id = request_text(request, "request_id"),
 		.ttl_ms = (uint32_t)request_number(request, "ttl_ms", 0),
 		.wait_ms = (int)request_number(request, "wait_ms", WEB_ACQUIRE_MS_MAX),
-		.flags = LOCKD_LEASE_RELAYED | (request_flag(request, "unless_resting") ? LOCKD_UNLESS_RESTING : 0),
+		.flags = acquire_flags(request),
 		.delay_ms = (uint32_t)request_number(request, "delay_ms", 0),
 		.hold_ms = (uint32_t)request_number(request, "hold_ms", 0),
 		.host = client_address(request->connection, address),
+		.permits = (uint32_t)request_number(request, "permits", 0),
+		.of = (uint32_t)request_number(request, "of", 0),
 	};
 	const int timeout_ms = acquire_timeout_ms(request, acquire.wait_ms);
 	struct call *call;
 	enum lockd_status status;
 
+	if (!check_mode(request, &acquire))
+		return;
 	request_watch_connection(request);
 	if (caller_has_left(request)) {
 		fail_disconnected(request);
@@ -207,8 +247,8 @@ static bool has_succeeded(struct request *request) {
 	if (status == LOCKD_NOT_HOLDER)
 		request_fail_with(
 			request, status, "token",
-			"this token does not match a current lease on the lock; the lease may have expired or "
-			"been released");
+			"this token %s a current lease on the lock; the lease may have expired or been released",
+			request_text(request, "request_id") ? "and request_id do not match" : "does not match");
 	else if (status == LOCKD_RECALLED)
 		request_fail_with(request, status, "token",
 				  "the lease was revoked; stop using the lock and release it");
@@ -224,20 +264,19 @@ static bool has_succeeded(struct request *request) {
 
 static void finish_renew(struct request *request) {
 	if (has_succeeded(request))
-		reply_lease(request);
+		reply_lease(request, NULL);
 }
 
 void post_lease_renew(struct request *request) {
 	const int64_t version = request_number(request, "ttl_version", -1);
-	const struct lockd_lease_change change = {
+	struct lockd_lease_change change = {
 		.size = sizeof change,
 		.name = request_text(request, "name"),
 		.token = request_id(request, "token"),
 		.value = request_text(request, "value"),
-		/* With 0, the library would read the current version, and a delayed request could undo a later one. A
-		 * client has 0 from a cluster that was too old for updates, so it gets TOO_OLD or MISMATCH. */
-		.ttl_version = version > 0 ? (uint64_t)version : UINT64_MAX,
 		.ttl_ms = (uint32_t)request_number(request, "ttl_ms", 0),
+		.flags = request_flag(request, "keep_alive") ? LOCKD_LEASE_KEEP_ALIVE : 0,
+		.request_id = request_text(request, "request_id"),
 	};
 	const bool updates = change.value || change.ttl_ms > 0;
 	const int timeout_ms = request->web->options->timeout_ms;
@@ -256,14 +295,11 @@ void post_lease_renew(struct request *request) {
 	}
 	if (!call_new(request))
 		return;
+	/* With 0, the library would read the current version, and a delayed request could undo a later one. A client has
+	 * 0 from a cluster that was too old for updates, so it gets TOO_OLD or MISMATCH. */
 	if (updates)
-		status = lockd_lease_update_async(request->user->client, &change, timeout_ms, on_done, request);
-	else if (request_flag(request, "keep_alive"))
-		status = lockd_lease_keep_alive_async(request->user->client, change.name, change.token, timeout_ms,
-						      on_done, request);
-	else
-		status = lockd_lease_renew_async(request->user->client, change.name, change.token, timeout_ms, on_done,
-						 request);
+		change.ttl_version = version > 0 ? (uint64_t)version : UINT64_MAX;
+	status = lockd_lease_update_async(request->user->client, &change, timeout_ms, on_done, request);
 	await_result(request, status, finish_renew);
 }
 
@@ -274,23 +310,29 @@ static void finish_release(struct request *request) {
 
 void post_lease_release(struct request *request) {
 	struct lockd_client *client = request->user->client;
-	const char *name = request_text(request, "name"), *id = request_text(request, "request_id");
-	const uint32_t cooldown_ms = (uint32_t)request_number(request, "rest_ms", 0);
+	const bool has_token = request_text(request, "token") != NULL;
+	const struct lockd_lease_change release = {
+		.size = sizeof release,
+		.name = request_text(request, "name"),
+		.token = has_token ? request_id(request, "token") : 0,
+		.flags = LOCKD_LEASE_RELEASE,
+		.cooldown_ms = (uint32_t)request_number(request, "rest_ms", 0),
+		.request_id = request_text(request, "request_id"),
+	};
 	const int timeout_ms = request->web->options->timeout_ms;
 	enum lockd_status status;
 
-	if (!id == !request_text(request, "token")) {
-		request_refuse(request, MHD_HTTP_BAD_REQUEST, "token", "%s",
-			       id ? "token and request_id cannot be combined; send one of them"
-				  : "token is missing; send the lease's token or the request_id of the acquire");
+	if (!has_token && !release.request_id) {
+		request_refuse(request, MHD_HTTP_BAD_REQUEST, "token",
+			       "token is missing; send the lease's token or the request_id of the acquire");
 		return;
 	}
 	if (!call_new(request))
 		return;
-	if (id)
-		status = lockd_lease_withdraw_async(client, name, id, cooldown_ms, timeout_ms, on_done, request);
+	if (has_token)
+		status = lockd_lease_update_async(client, &release, timeout_ms, on_done, request);
 	else
-		status = lockd_lease_release_async(client, name, request_id(request, "token"), cooldown_ms, timeout_ms,
-						   on_done, request);
+		status = lockd_lease_withdraw_async(client, release.name, release.request_id, release.cooldown_ms,
+						    timeout_ms, on_done, request);
 	await_result(request, status, finish_release);
 }

@@ -159,13 +159,14 @@ static int field_compare(const ProtobufCBinaryData *a, const ProtobufCBinaryData
 	return order != 0 ? order : (a->len > b->len) - (a->len < b->len);
 }
 
+static bool field_permits(uint32_t permits, uint32_t of, struct field_fault *ret) {
+	return (permits > of || (permits == 0 && of > 0)) &&
+	       FIELD_FAULT(ret, "permits: %u is out of range; expected 1 to the semaphore's size (%u)", permits, of);
+}
+
 static bool field_part(const Command__Part *part, const Command__Part *before, struct field_fault *ret) {
-	if (field_name(&part->name, ret))
+	if (field_name(&part->name, ret) || field_permits(part->permits, part->of, ret))
 		return true;
-	if (part->permits > part->of || (part->permits == 0 && part->of > 0))
-		return FIELD_FAULT(
-			ret, "permits: %u is out of range; expected 1 to the semaphore's size (%u)",
-			part->permits, part->of);
 	if (!before || field_compare(&before->name, &part->name) < 0)
 		return false;
 	return FIELD_FAULT(ret, "parts: the lock names of a request must be sorted and distinct");
@@ -264,7 +265,7 @@ static bool field_attend(const Client__Request *request, struct field_fault *ret
 /* ---- Since machine version 10 ---- */
 
 static bool field_lease(const Command__Lease *lease, const struct raft_timing *timing, struct field_fault *ret) {
-	if (field_name(&lease->name, ret))
+	if (field_name(&lease->name, ret) || field_permits(lease->permits, lease->of, ret))
 		return true;
 	switch (lease->action) {
 	case COMMAND__LEASE__ACTION__ACQUIRE:
@@ -413,7 +414,10 @@ bool field_find_fault(const Client__Request *request, const struct raft_timing *
 		return request->rules->after && request->rules->after->principal.len == 0 &&
 		       FIELD_FAULT(ret, "after: the principal in this pagination cursor must not be empty");
 	case CLIENT__REQUEST__BODY_ACCESS: return field_access(request->access, ret);
-	case CLIENT__REQUEST__BODY_LEASE: return field_lease(request->lease, timing, ret);
+	case CLIENT__REQUEST__BODY_LEASE:
+		return field_lease(request->lease, timing, ret) ||
+		       (request->lease_holder.len > 0 &&
+			field_size("lease_holder", request->lease_holder.len, LIMIT_NONCE_BYTES, LIMIT_NONCE_BYTES, ret));
 	case CLIENT__REQUEST__BODY_ARRANGE: return field_arrange(request->arrange, ret);
 	default: return false;
 	}

@@ -13,6 +13,8 @@
 #include <string.h>
 
 uint32_t named_lease_version(const Command__Lease *lease) {
+	if (lease->of > 0)
+		return STATE_MACHINE_VERSION_LEASE_MODES;
 	return lease->action == COMMAND__LEASE__ACTION__ABANDON || lease->ttl_version > 0 || lease->set_value
 		       ? STATE_MACHINE_VERSION_UPDATES
 		       : STATE_MACHINE_VERSION_NAMED_LEASES;
@@ -20,6 +22,15 @@ uint32_t named_lease_version(const Command__Lease *lease) {
 
 static bool supports_updates(const struct replica *replica) {
 	return state_get_version(replica->state).current >= STATE_MACHINE_VERSION_UPDATES;
+}
+
+static bool supports_modes(const struct replica *replica) {
+	return state_get_version(replica->state).current >= STATE_MACHINE_VERSION_LEASE_MODES;
+}
+
+static bool is_by_token(const Command__Lease *lease) {
+	return lease->nonce.len == 0 &&
+	       (lease->action == COMMAND__LEASE__ACTION__RENEW || lease->action == COMMAND__LEASE__ACTION__RELEASE);
 }
 
 /* Group 1 records a TTL itself when it applies the command. */
@@ -74,8 +85,11 @@ void named_lease_complete(const struct replica *replica, const Client__Request *
 
 	if (lease->action != COMMAND__LEASE__ACTION__ACQUIRE)
 		lease->label = is_once(request) ? request->lease_once : (ProtobufCBinaryData){0};
+	lease->holder = (ProtobufCBinaryData){0};
 	if (was_executed(replica, request))
 		reduce_to_renewal(replica, lease);
+	if (is_by_token(lease) && supports_modes(replica))
+		lease->holder = request->lease_holder;
 	/* With a session, the command would bypass the permission check of admission. */
 	command->session = NULL;
 	/* An update with a call is the last step of an acquire, which must remain able to abandon the grant. */
@@ -111,6 +125,10 @@ static struct lease *find_renewable(const struct replica *replica, state_session
 	struct state_session session;
 
 	if (!lease || !state_get_session(replica->state, id, &session) || !session.renewable || session.unclaimed)
+		return NULL;
+	/* The caller may know the token from an earlier lease with the same nonce. A command keeps a delayed call from
+	 * abandoning this one. */
+	if (session.of == STATE_OF_MANY && session.call > 0)
 		return NULL;
 	/* Only a command clears a mark, or stops the timer that a slot import has started. */
 	if (lease_is_marked(lease, replica->pendings.applied) || session.timer.due_us > 0 ||
@@ -195,16 +213,40 @@ static bool answers_once(const struct replica *replica, const Client__Request *r
 	       (session.ttl_version != request->lease_version || timer->commands > 0);
 }
 
+/* Returns OK unless a renewal or release conflicts with the mode of the lease, or cannot name a shared lease yet. */
+static int check_mode(const struct replica *replica, const Client__Request *request, const char **ret_text) {
+	const Command__Lease *lease = request->lease;
+	struct state_session session;
+
+	if (!is_by_token(lease))
+		return LOCKD_OK;
+	/* The log may have a later version than the state, or a slot may have brought the lease from a group that was
+	 * upgraded first. Without its nonce, the command would report a shared lease as lost. */
+	if (lease->holder.len == 0 && request->lease_holder.len > 0)
+		return replica->ready && !state_lease_token_is_shared(replica->state, lease) ? LOCKD_OK : LOCKD_BUSY;
+	if (lease->holder.len == 0 && state_lease_token_is_shared(replica->state, lease)) {
+		*ret_text = "the shared holders of this lock have the same token; also give the request ID of the acquire";
+		return LOCKD_INVALID;
+	}
+	if (lease->set_value && state_get_session(replica->state, state_find_lease(replica->state, lease), &session) &&
+	    session.of > 0) {
+		*ret_text = "only an exclusive lease can change its value; omit the value";
+		return LOCKD_INVALID;
+	}
+	return LOCKD_OK;
+}
+
 bool named_lease_admit(struct replica *replica, node_connection connection, uint64_t id,
 		       const Client__Request *request) {
 	const Command__Lease *lease = request->lease;
 	bool claims = lease->action == COMMAND__LEASE__ACTION__ACQUIRE && !lease->deferred;
 	bool sets_ttl = lease->action == COMMAND__LEASE__ACTION__RENEW && lease->ttl_version > 0 && lease->ttl_ms > 0;
 	Client__Reply reply = CLIENT__REPLY__INIT;
-	int status;
+	const char *text = NULL;
+	int status = check_mode(replica, request, &text);
 
-	if (is_once(request) && answers_once(replica, request, &status)) {
-		client_reply_status(replica->node, connection, id, status, NULL);
+	if (status != LOCKD_OK || (is_once(request) && answers_once(replica, request, &status))) {
+		client_reply_status(replica->node, connection, id, status, text);
 		return false;
 	}
 	/* An acquire that is admitted after this withdrawal would also follow it in the log. */

@@ -22,7 +22,8 @@ bool named_lease_queue_keep_alive(struct replica *replica, const struct asker *a
 void named_lease_serve_keep_alive(struct replica *replica, const struct query *query);
 
 /* The last step before the command is queued. Returns false after replying, which happens if the request was withdrawn,
- * has been executed, has an outdated version, or if group 1 must record the lease's TTL first. */
+ * has been executed, has an outdated version, does not suit the lease's mode, or if group 1 must record the lease's TTL
+ * first. */
 bool named_lease_admit(struct replica *replica, node_connection connection, uint64_t id,
 		       const Client__Request *request);
 

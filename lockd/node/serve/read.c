@@ -41,7 +41,8 @@ static void read_fill(const struct node *node, const struct state_session *from,
 	ret->session.detached = from->detached;
 	ret->session.entrusted = from->entrusted;
 	ret->session.guest = from->guest;
-	ret->session.ttl_version = from->ttl_version;
+	/* Every release of lockd-redis takes a holder with a version for the only owner of the lock. */
+	ret->session.ttl_version = from->of == 0 ? from->ttl_version : 0;
 	ret->session.principal = read_text(from->principal);
 	if (from->parent == 0)
 		return;

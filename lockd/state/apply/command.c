@@ -24,6 +24,8 @@ static bool command_message_is_known(const ProtobufCMessage *message) {
 }
 
 static uint32_t command_lease_version(const Command__Lease *lease) {
+	if (lease->permits || lease->of || lease->holder.len)
+		return STATE_MACHINE_VERSION_LEASE_MODES;
 	return lease->action == COMMAND__LEASE__ACTION__ABANDON || lease->call || lease->deferred || lease->ttl_version ||
 			       lease->set_value
 		       ? STATE_MACHINE_VERSION_UPDATES
@@ -147,7 +149,9 @@ static bool command_entrust_is_valid(const Command__Entrust *entrust) {
 static bool command_lease_is_valid(const Command__Lease *lease) {
 	bool has_ttl = lease->ttl_ms >= LIMIT_TTL_MS_MIN && lease->ttl_ms <= LIMIT_TTL_MS_MAX;
 
-	if (!command_name_is_valid(lease->name))
+	if (!command_name_is_valid(lease->name) || lease->permits > lease->of || (lease->permits == 0 && lease->of > 0))
+		return false;
+	if (lease->holder.len > 0 && (lease->holder.len != LIMIT_NONCE_BYTES || lease->nonce.len > 0))
 		return false;
 	switch (lease->action) {
 	case COMMAND__LEASE__ACTION__ACQUIRE:

@@ -19,19 +19,60 @@ static Command__Guest named_lease_key(const Command__Lease *lease) {
 	return key;
 }
 
-/* Finds the lease by its nonce, or by its fencing token if the command has no nonce. */
+static struct session *named_lease_find_nonce(const struct state *state, const Command__Lease *lease,
+					      ProtobufCBinaryData nonce) {
+	Command__Guest key = named_lease_key(lease);
+
+	return guest_find(state, nonce.data, &key);
+}
+
+/* Returns the first grant of a lease with the command's token. For a semaphore, this visits the holders. */
+static const struct grant *named_lease_find_token(const struct state *state, const Command__Lease *lease) {
+	const struct lock *lock = lock_find(state, text_of(lease->name));
+	const struct grant *grant = lock ? lock_leader(lock) : NULL;
+
+	if (grant && grant->token != lease->token && grant_terms(grant).of == STATE_OF_MANY)
+		return NULL;
+	while (grant && !(grant->token == lease->token && session_is_named_lease(grant->holder)))
+		grant = lock_next_grant(lock, grant->holder->id, grant->sequence);
+	return grant;
+}
+
+/* Finds the lease by its nonce, by its fencing token, or by both. Shared grants have a common token, so they need both. */
 struct session *named_lease_find(const struct state *state, const Command__Lease *lease) {
-	const struct lock *lock;
 	const struct grant *grant;
 
-	if (lease->nonce.len == LIMIT_NONCE_BYTES) {
-		Command__Guest key = named_lease_key(lease);
+	if (lease->nonce.len == LIMIT_NONCE_BYTES)
+		return named_lease_find_nonce(state, lease, lease->nonce);
+	if (lease->holder.len == LIMIT_NONCE_BYTES) {
+		struct session *session = named_lease_find_nonce(state, lease, lease->holder);
 
-		return guest_find(state, lease->nonce.data, &key);
+		grant = session ? grant_find(session, LEASE_SEQUENCE) : NULL;
+		return grant && grant->token == lease->token ? session : NULL;
 	}
-	lock = lock_find(state, text_of(lease->name));
-	grant = lock ? lock_leader(lock) : NULL;
-	return grant && grant->token == lease->token && session_is_named_lease(grant->holder) ? grant->holder : NULL;
+	grant = named_lease_find_token(state, lease);
+	return grant && grant_terms(grant).of != STATE_OF_MANY ? grant->holder : NULL;
+}
+
+/* Returns the options of the lease's grant or waiter. They are all zero if the lease has ended. */
+struct state_terms named_lease_terms(const struct session *session) {
+	const struct grant *grant = session->n_held > 0 ? grant_find(session, LEASE_SEQUENCE) : NULL;
+	const struct seat *waiter = session->n_waiting > 0 ? seat_find(session, LEASE_SEQUENCE) : NULL;
+
+	if (grant)
+		return grant_terms(grant);
+	return waiter && waiter->claim ? waiter->claim->terms : (struct state_terms){0};
+}
+
+static bool named_lease_is_shared(const struct session *session) {
+	return named_lease_terms(session).of == STATE_OF_MANY;
+}
+
+/* A semaphore of size 1 is an exclusive lock. */
+static bool named_lease_has_mode(const struct session *session, const Command__Lease *lease) {
+	struct state_terms terms = named_lease_terms(session);
+
+	return lease->of <= 1 ? terms.of == 0 : terms.of == lease->of && terms.permits == lease->permits;
 }
 
 bool named_lease_is_whole(const struct session *session) {
@@ -70,11 +111,19 @@ static void named_lease_note_call(struct state *state, struct session *session, 
 	session->abandoned = false;
 }
 
+/* If a shared lease ends, a delayed acquire can create another with the same nonce and the same token. Their versions
+ * must differ, or a delayed update of the first could shorten the second. The result is below 2^51, for JSON. */
+static uint64_t named_lease_version_offset(const struct session *session) {
+	return session->id * UINT64_C(0x9e3779b97f4a7c15) >> 13;
+}
+
 /* The caller is about to learn of the grant, so `ttl_ms` and the lock-delay apply from now on. */
 static void named_lease_deliver(struct state *state, struct session *session, uint32_t ttl_ms) {
 	if (session->n_held == 0 || named_lease_is_revoked(session))
 		return;
 	row_change(state, &session->row);
+	if (session->ttl_version <= 1 && named_lease_is_shared(session))
+		session->ttl_version += named_lease_version_offset(session);
 	session->undelivered = false;
 	session->ttl_ms = ttl_ms;
 	session->ttl_version += named_lease_is_versioned(state, session);
@@ -99,6 +148,10 @@ static void named_lease_restart(struct state *state, struct session *session) {
 }
 
 static void named_lease_repeat(struct state *state, struct session *session, const Command__Lease *lease) {
+	if (!named_lease_has_mode(session, lease)) {
+		outcome_answer(state, 0, 0, LOCKD_MISMATCH, state->revision);
+		return;
+	}
 	if (session->abandoned && session->call == lease->call) {
 		outcome_answer(state, 0, 0, LOCKD_CANCELLED, state->revision); /* a delayed copy */
 		return;
@@ -124,6 +177,10 @@ static void named_lease_renew(struct state *state, struct session *session, cons
 	bool new_value =
 		updates && lease->set_value && text_compare(value_text(grant->value), text_of(lease->value)) != 0;
 
+	if (new_value && grant_terms(grant).of > 0) {
+		outcome_answer(state, 0, 0, LOCKD_INVALID, state->revision); /* as for sessions */
+		return;
+	}
 	if ((ttl_ms != session->ttl_ms || new_value) && lease->ttl_version != session->ttl_version) {
 		outcome_answer(state, 0, 0, LOCKD_MISMATCH, state->revision);
 		return;
@@ -182,6 +239,8 @@ static void named_lease_open(struct state *state, struct state_text principal, c
 	outcome_session(state, STATE_OPENED, session);
 
 	part.name = lease->name;
+	part.permits = lease->permits;
+	part.of = lease->of;
 	take.n_parts = 1;
 	take.parts = parts;
 	take.wait_ms = lease->wait ? STATE_WAIT_FOREVER : 0;
@@ -197,6 +256,9 @@ static void named_lease_open(struct state *state, struct state_text principal, c
 }
 
 static void named_lease_release(struct state *state, struct session *session, const Command__Lease *lease) {
+	/* A new lease with this nonce could get the same token, and a copy of this release would end it. */
+	if (lease->holder.len > 0 && named_lease_is_shared(session))
+		outcome_nonce(state, STATE_WITHDRAWN, text_of(lease->holder));
 	named_lease_note_executed(state, lease);
 	outcome_answer(state, session->id, 0, LOCKD_OK, state->revision);
 	lock_let_go_all(state, session, LEASE_SEQUENCE, lease->rest_ms);
@@ -235,6 +297,12 @@ state_session_id state_find_lease(const struct state *state, const Command__Leas
 	const struct session *session = named_lease_find(state, lease);
 
 	return session ? session->id : 0;
+}
+
+bool state_lease_token_is_shared(const struct state *state, const Command__Lease *lease) {
+	const struct grant *grant = named_lease_find_token(state, lease);
+
+	return grant && grant_terms(grant).of == STATE_OF_MANY;
 }
 
 /* Notes that the lease's request may be over. Callers still use the session, so it ends after the command. */

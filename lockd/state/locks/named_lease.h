@@ -9,4 +9,7 @@
 /* Returns the session of the lease that the command addresses, or 0 if there is none. */
 state_session_id state_find_lease(const struct state *state, const Command__Lease *lease);
 
+/* Whether leases hold the command's lock in shared mode with its token, which then does not identify one of them. */
+bool state_lease_token_is_shared(const struct state *state, const Command__Lease *lease);
+
 #endif

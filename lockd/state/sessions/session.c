@@ -329,6 +329,8 @@ static void session_describe(const struct session *session, struct state_session
 		.client_hash = session->heir ? session->heir->client_hash : 0,
 		.timer = session->timer.time,
 		.ttl_version = session->ttl_version,
+		.call = session->call,
+		.of = session_is_named_lease(session) ? named_lease_terms(session).of : 0,
 		.unclaimed = session->undelivered && session->n_held > 0,
 		.abandoned = session->abandoned,
 	};
