@@ -819,8 +819,9 @@ static int take_lease(struct parse *parse) {
 	if ((id && (r = check_text(verb, "--request-id", id, ARGUMENT_REQUEST_ID_BYTES_MAX))) ||
 	    (value && (r = check_text(verb, "--value", value, ARGUMENT_VALUE_BYTES_MAX))))
 		return r;
-	if (id && arguments->token)
-		return usage(verb, "TOKEN and --request-id cannot be combined");
+	if (verb->run == verb_lease_acquire && !id && arguments_given(arguments, OPTION_SHARED))
+		return usage(verb, "--shared requires --request-id ID, because shared holders have the same token; give "
+				   "the ID to the later commands too");
 	if (verb->run == verb_lease_release && !id && !arguments->token)
 		return usage(verb, "TOKEN is missing: give the lease's token, or --request-id ID");
 	arguments->request_id = id;

@@ -208,13 +208,16 @@ const struct verb verbs[] = {
 		.operands_min = 1,
 		.options = OPTIONS_LOOKING | OPTION_BIT(OPTION_TTL) | OPTION_BIT(OPTION_TRY) | OPTION_BIT(OPTION_WAIT) |
 			   OPTION_BIT(OPTION_LABEL) | OPTION_BIT(OPTION_CONFLICT_EXIT_CODE) | OPTION_BIT(OPTION_QUIET) |
-			   OPTION_BIT(OPTION_DELAY) | OPTION_BIT(OPTION_MAX_HOLD) | OPTION_BIT(OPTION_REQUEST_ID),
+			   OPTION_BIT(OPTION_DELAY) | OPTION_BIT(OPTION_MAX_HOLD) | OPTION_BIT(OPTION_REQUEST_ID) |
+			   OPTION_BIT(OPTION_SHARED) | OPTION_BIT(OPTION_PERMITS),
 		.summary = "acquire a lock for a TTL and print its fencing token",
 		.description = "The lock stays held after lockctl exits, until it is released or its TTL has\n"
 			       "passed without a renewal. Use it for jobs whose steps are separate processes.\n"
 			       "The exit status is 75 if the lock is not acquired (--try, --wait).\n"
 			       "If lockctl fails or is interrupted, it withdraws the request, or prints the\n"
 			       "command that does so.\n"
+			       "Shared holders have the same token, so --shared requires --request-id, here and\n"
+			       "in every later command for the lease.\n"
 			       "\n"
 			       "Example:\n"
 			       "  token=$(lockctl lease acquire deploy --ttl 15m --wait 1h)\n",
@@ -224,7 +227,8 @@ const struct verb verbs[] = {
 		.name = "lease renew",
 		.operands = {"NAME", "TOKEN"},
 		.operands_min = 2,
-		.options = OPTIONS_LOOKING | OPTION_BIT(OPTION_TTL) | OPTION_BIT(OPTION_VALUE),
+		.options = OPTIONS_LOOKING | OPTION_BIT(OPTION_TTL) | OPTION_BIT(OPTION_VALUE) |
+			   OPTION_BIT(OPTION_REQUEST_ID),
 		.summary = "restart the TTL of a lease, or change its TTL or value",
 		.description = "Without --ttl and --value, the lease keeps its TTL and its value.\n"
 			       "The exit status is 79 if the lease has ended or was revoked.\n"
@@ -238,7 +242,7 @@ const struct verb verbs[] = {
 		.operands = {"NAME", "TOKEN"},
 		.operands_min = 2,
 		.takes_command = true,
-		.options = OPTIONS_COMMON | OPTIONS_STOPPING,
+		.options = OPTIONS_COMMON | OPTIONS_STOPPING | OPTION_BIT(OPTION_REQUEST_ID),
 		.summary = "keep renewing a lease while a command runs",
 		.description = "If the lease is lost, revoked or recalled, lockctl stops the command and exits\n"
 			       "with status 79. Otherwise it exits with the command's status. The lease stays\n"
@@ -255,7 +259,8 @@ const struct verb verbs[] = {
 		.options = OPTIONS_COMMON | OPTION_BIT(OPTION_COOLDOWN) | OPTION_BIT(OPTION_REQUEST_ID),
 		.summary = "release a lease, or withdraw a request",
 		.description = "With TOKEN, the exit status is 79 if the lease had already ended.\n"
-			       "With --request-id instead, lockctl removes that request from the queue or\n"
+			       "A shared lease needs both TOKEN and --request-id.\n"
+			       "With only --request-id, lockctl removes that request from the queue or\n"
 			       "releases its lease, and also succeeds if there is neither.\n"
 			       "\n"
 			       "Example:\n"

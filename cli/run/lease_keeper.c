@@ -7,7 +7,17 @@
  * leader answers them from memory. */
 enum { INTERVAL_MS_MAX = 1000 };
 
-static void note_start(struct lease_keeper *keeper, enum lockd_status status) {
+static void renew(struct lease_keeper *keeper, unsigned flags, int timeout_ms) {
+	const struct lockd_lease_change renewal = {
+		.size = sizeof renewal,
+		.name = keeper->name,
+		.token = keeper->token,
+		.flags = flags,
+		.request_id = keeper->request_id,
+	};
+	enum lockd_status status =
+		lockd_lease_update_async(keeper->client, &renewal, timeout_ms, async_call_on_lease, &keeper->call);
+
 	keeper->in_flight = status == LOCKD_OK;
 	if (!keeper->in_flight)
 		keeper->status = status;
@@ -16,8 +26,7 @@ static void note_start(struct lease_keeper *keeper, enum lockd_status status) {
 /* Unlike a keep-alive, a full renewal supersedes an earlier step's failed attempt to shorten the TTL. */
 void lease_keeper_start(struct lease_keeper *keeper, int timeout_ms) {
 	keeper->sent_ms = clock_ms();
-	note_start(keeper, lockd_lease_renew_async(keeper->client, keeper->name, keeper->token, timeout_ms,
-						   async_call_on_lease, &keeper->call));
+	renew(keeper, 0, timeout_ms);
 }
 
 bool lease_keeper_collect(struct lease_keeper *keeper) {
@@ -53,8 +62,7 @@ int64_t lease_keeper_step(struct lease_keeper *keeper) {
 		return keeper->sent_ms + interval_ms - now_ms;
 	keeper->sent_ms = now_ms;
 	/* A renewal counts from its start, so one that has taken long is replaced by a new one. */
-	note_start(keeper, lockd_lease_keep_alive_async(keeper->client, keeper->name, keeper->token,
-							(int)(keeper->ttl_ms / 3), async_call_on_lease, &keeper->call));
+	renew(keeper, LOCKD_LEASE_KEEP_ALIVE, (int)(keeper->ttl_ms / 3));
 	return interval_ms;
 }
 

@@ -11,6 +11,7 @@ struct lease_keeper {
 	struct lockd_client *client;
 	const char *name;
 	uint64_t token;
+	const char *request_id; /* may be NULL unless the lease is shared */
 	struct async_call call;
 
 	bool in_flight;

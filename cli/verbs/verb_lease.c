@@ -62,8 +62,8 @@ static int report_failure(const struct arguments *arguments, struct lockd_client
 	switch (status) {
 	case LOCKD_NOT_HOLDER:
 		report("%s: no lease holds this lock with token %" PRIu64
-		       "; it has expired, or was released or revoked",
-		       what, arguments->token);
+		       "%s; it has expired, or was released or revoked",
+		       what, arguments->token, arguments->request_id ? " and this request ID" : "");
 		return EXIT_LEASE_LOST;
 	case LOCKD_RECALLED:
 		report("%s: the lease was revoked and cannot be renewed; stop the work and release the lease", what);
@@ -72,6 +72,11 @@ static int report_failure(const struct arguments *arguments, struct lockd_client
 		report("%s: the request was withdrawn or removed from the queue; to try again, use a new request ID",
 		       what);
 		return EXIT_NOT_ACQUIRED;
+	case LOCKD_MISMATCH:
+		report("%s: this request ID holds or waits for the lock in another mode; repeat its --shared or --permits, "
+		       "or use a new request ID",
+		       what);
+		return EXIT_OTHER;
 	case LOCKD_DENIED:
 		(void)report_status(client, what, status);
 		if (arguments->verb->run != verb_lease_acquire)
@@ -167,6 +172,13 @@ static enum lockd_status acquire(const struct arguments *arguments, struct attem
 	int answer_ms = arguments->wait_ms > ANSWER_MS_MIN ? arguments->wait_ms : ANSWER_MS_MIN;
 	enum lockd_status status;
 
+	if (arguments_given(arguments, OPTION_SHARED)) {
+		request.flags = LOCKD_SHARED;
+	} else if (arguments_given(arguments, OPTION_PERMITS)) {
+		request.flags = LOCKD_LEASE_SEMAPHORE;
+		request.permits = arguments->permits;
+		request.of = arguments->permits_of;
+	}
 	attempt->wait_end_ms = arguments->wait_ms == LOCKD_FOREVER ? INT64_MAX : clock_ms() + arguments->wait_ms;
 	wait_notice_init(&attempt->notice, arguments);
 	attempt->notice.lease_label = request.label;
@@ -315,6 +327,7 @@ int verb_lease_renew(const struct arguments *arguments) {
 		.token = arguments->token,
 		.value = arguments->value,
 		.ttl_ms = arguments_given(arguments, OPTION_TTL) ? (uint32_t)arguments->ttl_ms : 0,
+		.request_id = arguments->request_id,
 	};
 	struct call call = {.started_ms = clock_ms()};
 	struct pollfd ready = {.events = POLLIN};
@@ -347,17 +360,25 @@ int verb_lease_renew(const struct arguments *arguments) {
 
 int verb_lease_release(const struct arguments *arguments) {
 	const char *name = arguments->operands[0];
-	const uint32_t cooldown_ms = (uint32_t)arguments->cooldown_ms;
+	const struct lockd_lease_change release = {
+		.size = sizeof release,
+		.name = name,
+		.token = arguments->token,
+		.flags = LOCKD_LEASE_RELEASE,
+		.cooldown_ms = (uint32_t)arguments->cooldown_ms,
+		.request_id = arguments->request_id,
+	};
 	struct lockd_client *client;
+	struct lockd_lease unused;
 	enum lockd_status status;
 	int r = connection_open(arguments, &client);
 
 	if (r)
 		return r;
-	if (arguments->request_id)
-		status = lockd_lease_withdraw(client, name, arguments->request_id, cooldown_ms, arguments->timeout_ms);
+	if (arguments->token)
+		status = lockd_lease_update(client, &release, arguments->timeout_ms, &unused);
 	else
-		status = lockd_lease_release(client, name, arguments->token, cooldown_ms, arguments->timeout_ms);
+		status = lockd_lease_withdraw(client, name, release.request_id, release.cooldown_ms, arguments->timeout_ms);
 	if (status != LOCKD_OK)
 		r = report_failure(arguments, client, status);
 	if (r == EXIT_UNREACHABLE)
@@ -485,10 +506,14 @@ static int run_under_lease(const struct arguments *arguments, struct lease_keepe
 }
 
 int verb_lease_run(const struct arguments *arguments) {
-	struct lease_keeper keeper = {
-		.name = arguments->operands[0], .token = arguments->token, .call.mutex = PTHREAD_MUTEX_INITIALIZER};
-	struct lease_keeper last = {
-		.name = keeper.name, .token = keeper.token, .call.mutex = PTHREAD_MUTEX_INITIALIZER};
+	struct lease_keeper keeper = {.name = arguments->operands[0],
+				      .token = arguments->token,
+				      .request_id = arguments->request_id,
+				      .call.mutex = PTHREAD_MUTEX_INITIALIZER};
+	struct lease_keeper last = {.name = keeper.name,
+				    .token = keeper.token,
+				    .request_id = keeper.request_id,
+				    .call.mutex = PTHREAD_MUTEX_INITIALIZER};
 	struct signals signals = {0};
 	int r, end_signal = 0;
 

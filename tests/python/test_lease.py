@@ -28,6 +28,27 @@ class Blocking(Cluster):
         self.assertRaises(lockd.NotHolder, first.renew)
         self.assertEqual(first.remaining, 0)
 
+    def test_shared_leases(self):
+        self.assertRaisesRegex(ValueError, "request_id", self.client.acquire_lease, self.name, shared=True)
+        first, second = (self.client.acquire_lease(self.name, ttl=HOUR, shared=True, request_id=id) for id in "ab")
+        self.assertRaises(lockd.Held, self.session.acquire, self.name, wait=0)
+        self.assertRaisesRegex(lockd.Invalid, "request ID", self.client.lease(self.name, first.token).renew)
+        self.assertRaisesRegex(lockd.Mismatch, "mode", self.client.acquire_lease, self.name, request_id="a")
+        self.client.lease(self.name, first.token, first.request_id).release()
+        self.assertRaises(lockd.NotHolder, first.renew)
+        with second:
+            second.renew(ttl=2 * HOUR)
+        self.assert_released()
+
+    def test_permits(self):
+        for options in {"permits": (0, 2)}, {"permits": (3, 2)}, {"permits": (1, 2), "shared": True}:
+            self.assertRaisesRegex(ValueError, "permits", self.client.acquire_lease, self.name, request_id="a", **options)
+        with self.client.acquire_lease(self.name, ttl=HOUR, permits=(1, 3)):
+            with self.client.acquire_lease(self.name, ttl=HOUR, permits=(2, 3)) as second:
+                second.renew()
+                self.assertRaises(lockd.Held, self.client.acquire_lease, self.name, permits=(1, 3), wait=0)
+        self.assert_released()
+
     def test_a_shortened_lease_expires(self):
         self.client.acquire_lease(self.name, ttl=HOUR).renew(ttl=3)
         self.session.acquire(self.name, wait=PATIENCE).release()

@@ -56,6 +56,14 @@ def test_sessions_exclude_redis_clients():
         assert redis.pipeline(("SET", "session", "v", *LOCK), ("DEL", "session")) == ["OK", 1]
 
 
+def test_shared_leases_and_permits_are_not_keys():
+    for option in "--shared", "--permits=1/5":
+        request = "redis/0/several", f"--request-id={option}"
+        token = cluster.lockctl("lease", "acquire", *request, "v", option, "--ttl=10m").strip()
+        check_unavailable("several")
+        cluster.lockctl("lease", "release", *request, token)
+
+
 def test_redis_clients_exclude_sessions():
     assert redis("SET", "taken", "v", *LOCK) == "OK"
     for options in (), ("--shared",):

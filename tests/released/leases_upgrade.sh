@@ -53,6 +53,11 @@ for step in '1 node_start' '1 old_node_start' '1 node_start' '2 node_start'; do
 			fail "an update succeeded early"
 		expect_text "$folder/err" 'upgrade'
 	fi
+	for mode in --shared --permits=1/2; do
+		expect_exit 70 lockctl lease acquire several "$mode" --request-id early
+		expect_text "$folder/err" 'upgrade'
+	done
+	expect_exit 0 lockctl lease renew 'lease/{g1}' "$(token_of 'lease/{g1}')" --request-id first
 	id=$(now_ms)
 	expect_exit 0 lockctl lease acquire withdrawn --ttl 1h --request-id "$id" --try
 	expect_exit 0 lockctl lease release withdrawn --request-id "$id"
@@ -60,6 +65,7 @@ done
 replace 3 node_start
 expect_populated "$folder/facts"
 update_leases
+for id in a b; do expect_exit 0 lockctl lease acquire 'several/{g2}' --shared --request-id $id --try; done
 
 rm "$folder/working"
 for pid in "${workers[@]}"; do wait "$pid" || fail "a request failed during the upgrade: $(cat "$folder/work")"; done

@@ -385,6 +385,13 @@ void plan_vary(struct plan *plan, uint64_t seed, struct prng *prng) {
 		plan->chaos = 45 * SECOND; /* a leader would have handed back by then */
 		return;
 	}
+	if (seed / 1000000 == SIM_SEEDS_OF_LEASE_MODES / 1000000) {
+		plan->modes = true;
+		plan_draw_library(plan, seed - SIM_SEEDS_OF_LEASE_MODES + SIM_SEEDS_OF_LEASES, prng);
+		if (plan->old_version > 0)
+			plan->old_version = STATE_MACHINE_VERSION_UPDATES;
+		return;
+	}
 	if (seed >= SIM_SEEDS_OF_LIBRARY) {
 		plan_draw_library(plan, seed, prng);
 		if (seed >= SIM_SEEDS_OF_SLOW_FAULTS && seed < SIM_SEEDS_OF_NOWAIT)

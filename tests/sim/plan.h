@@ -45,6 +45,8 @@ static const uint64_t SIM_SEEDS_OF_SPARES = 10000000;
 static const uint64_t SIM_SEEDS_OF_SITES = 11000000;
 /* A million seeds from here on are covered runs in which a leader's disk stays slow. */
 static const uint64_t SIM_SEEDS_OF_SLOW_LEADER = 12000000;
+/* A million seeds from here on are like those from SIM_SEEDS_OF_LEASES on, with shared leases and permits. */
+static const uint64_t SIM_SEEDS_OF_LEASE_MODES = 13000000;
 
 struct plan {
 	uint32_t nodes;    /* machines, spares included: they have the highest ids */
@@ -140,6 +142,7 @@ struct plan {
 	bool handovers; /* sessions are handed over to successors */
 	bool leases;    /* programs also use leases by name */
 	bool once;      /* most callers of leases by name use LOCKD_LEASE_ONCE */
+	bool modes;     /* most leases by name are shared or hold permits */
 	bool nowait;    /* programs also release holds without waiting */
 	bool bursts;    /* a session sometimes has more waiters than its sequence window can hold */
 

@@ -15,7 +15,7 @@ enum key_state {
 	KEY_UNREAD,
 	KEY_FREE,
 	KEY_LEASE,   /* held by a lease, which the gateway can change */
-	KEY_FOREIGN, /* held by a session, or in cooldown */
+	KEY_FOREIGN, /* held by a session or by a lease that is not exclusive, or in cooldown */
 };
 
 struct key {

@@ -171,15 +171,19 @@ class Client(_Scope):
         lock_delay: float = 0,
         max_hold: float = 0,
         unless_cooldown: bool = False,
+        shared: bool = False,
+        permits: tuple[int, int] | None = None,
     ) -> Pending[Lease]:
-        """Acquire an exclusive lock without a session. Nothing renews it in the background."""
-        options = LeaseOptions(value, ttl, wait, timeout, request_id, label, lock_delay, max_hold, unless_cooldown)
-        acquire = LeaseAcquire(LeaseState(self._engine, name, 0), options)
+        """Acquire a lock without a session. Nothing renews it in the background."""
+        options = LeaseOptions(
+            value, ttl, wait, timeout, request_id, label, lock_delay, max_hold, unless_cooldown, shared, permits
+        )
+        acquire = LeaseAcquire(self._engine, name, options)
         return Pending(_acquire_lease(self, acquire))
 
-    def lease(self, name: str, token: int) -> Lease:
+    def lease(self, name: str, token: int, request_id: str | None = None) -> Lease:
         """Return an existing lease, such as one that another process has acquired."""
-        return Lease(self, LeaseState(self._engine, name, token))
+        return Lease(self, LeaseState(self._engine, name, token, request_id))
 
     async def withdraw_lease(self, name: str, request_id: str, *, timeout: float | None = 10.0) -> None:
         """Remove a request from the queue, or release its lease. Succeeds also if there is neither."""

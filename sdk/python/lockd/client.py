@@ -139,8 +139,10 @@ class Client(Scope):
         lock_delay: float = 0,
         max_hold: float = 0,
         unless_cooldown: bool = False,
+        shared: bool = False,
+        permits: tuple[int, int] | None = None,
     ) -> Lease:
-        """Acquire an exclusive lock without a session. Nothing renews it in the background.
+        """Acquire a lock without a session. Nothing renews it in the background.
 
         Args:
             name, value, wait, timeout: As for Session.acquire().
@@ -151,9 +153,12 @@ class Client(Scope):
             lock_delay: Seconds for which the lock stays unavailable if the lease expires.
             max_hold: Seconds after which the lock is recalled. 0 means never.
             unless_cooldown: Raise Resting instead of waiting for a cooldown to end.
+            shared, permits: As for Session.acquire_with(). A shared lease requires a `request_id`.
         """
-        options = LeaseOptions(value, ttl, wait, timeout, request_id, label, lock_delay, max_hold, unless_cooldown)
-        acquire = LeaseAcquire(LeaseState(self._engine, name, 0), options)
+        options = LeaseOptions(
+            value, ttl, wait, timeout, request_id, label, lock_delay, max_hold, unless_cooldown, shared, permits
+        )
+        acquire = LeaseAcquire(self._engine, name, options)
         abandon = acquire.abandon
         try:
             acquire.run(acquire.send, acquire.patience)
@@ -162,9 +167,12 @@ class Client(Scope):
             self._engine.jobs.put(abandon)  # calls no Python function, so a signal handler cannot prevent it
             raise
 
-    def lease(self, name: str, token: int) -> Lease:
-        """Return an existing lease, such as one that another process has acquired. `remaining` is 0 until renew()."""
-        return Lease(self, LeaseState(self._engine, name, token))
+    def lease(self, name: str, token: int, request_id: str | None = None) -> Lease:
+        """Return an existing lease, such as one that another process has acquired. `remaining` is 0 until renew().
+
+        A shared lease also needs the `request_id` of its acquire.
+        """
+        return Lease(self, LeaseState(self._engine, name, token, request_id))
 
     def withdraw_lease(self, name: str, request_id: str, *, timeout: float | None = 10.0) -> None:
         """Remove a request from the queue, or release its lease. Succeeds also if there is neither.

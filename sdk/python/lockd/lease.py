@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Leases by name: exclusive locks that need no session, and that any process can renew or release."""
+"""Leases by name: locks that need no session, and that any process can renew or release."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class Lease(Scope, LeaseBase):
         super().__init__(state.engine, self._exit_release.send_unless_released)
 
     def renew(self, *, ttl: float | None = None, value: str | None = None, timeout: float | None = 10.0) -> None:
-        """Restart the TTL. Optionally change the TTL or the published value; the fencing token stays the same.
+        """Restart the TTL. Optionally change the TTL or the value of an exclusive lease; the token stays the same.
 
         Raises NotHolder if the lease has ended, and Recalled if it was revoked. After any other error, `remaining` is
         still valid. A shorter TTL can take effect even then, which other processes that rely on the lease must know.

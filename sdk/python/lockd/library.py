@@ -67,6 +67,9 @@ class LeaseRequest(Structure):
         ("flags", ctypes.c_uint),
         ("delay_ms", c_uint32),
         ("hold_ms", c_uint32),
+        ("host", c_char_p),
+        ("permits", c_uint32),
+        ("of", c_uint32),
     ]
 
 
@@ -78,6 +81,9 @@ class LeaseChange(Structure):
         ("value", c_char_p),
         ("ttl_version", c_uint64),
         ("ttl_ms", c_uint32),
+        ("flags", c_uint64),
+        ("cooldown_ms", c_uint32),
+        ("request_id", c_char_p),
     ]
 
 
@@ -256,7 +262,6 @@ def _load(kind: type[ctypes.CDLL]) -> ctypes.CDLL:
         "lockd_watch_stop": (None, c_void_p),
         "lockd_lease_acquire_async": (c_int, c_void_p, POINTER(LeaseRequest), *lease_call, POINTER(c_uint64)),
         "lockd_lease_update_async": (c_int, c_void_p, POINTER(LeaseChange), *lease_call),
-        "lockd_lease_release_async": (c_int, c_void_p, c_char_p, c_uint64, c_uint32, *lease_call),
         "lockd_lease_withdraw_async": (c_int, c_void_p, c_char_p, c_char_p, c_uint32, *lease_call),
         "lockd_lease_abandon": (c_int, c_void_p, c_char_p, c_char_p, c_uint64),
         "lockd_lease_cancel": (c_int, c_void_p, c_uint64),

@@ -95,7 +95,7 @@ expect_exit 75 "$lockctl" lease acquire by-id --try --request-id 'run 2'
 expect_exit 0 "$lockctl" lease release by-id --request-id 'run 2'
 expect_exit 64 "$lockctl" lease release by-id
 expect_exit 64 "$lockctl" lease release by-id --request-id ''
-expect_exit 64 "$lockctl" lease release by-id "$token" --request-id 'run 1'
+expect_exit 79 "$lockctl" lease release by-id "$token" --request-id 'run 2'
 "$lockctl" lease acquire by-id --request-id 'run 3' 2>/dev/null &
 withdrawn=$!
 eventually has_waiters by-id 1 || fail "the request does not wait"
@@ -113,6 +113,33 @@ expect_exit 0 "$lockctl" lease renew changed "$token" --ttl 2h --value second --
 	.ttl_version > 0)' >/dev/null || fail "after the change: $("$lockctl" show changed --json)"
 expect_exit 0 "$lockctl" lease renew changed "$token" --ttl 3s
 eventually is_free changed || fail "the shorter TTL does not apply"
+
+# Shared leases and permits coexist with sessions, and survive a slot move.
+expect_exit 64 "$lockctl" lease acquire read --shared
+acquire read --shared --ttl 10m --request-id a
+read_token=$token
+acquire read --shared --ttl 10m --request-id b
+[ "$token" = "$read_token" ] || fail "the readers have different tokens"
+acquire pool --permits 1/3 --ttl 10m
+acquire pool --permits 1/3 --ttl 10m
+setup_await_move
+expect_exit 0 "$lockctl" lock read --shared --try -- true
+expect_exit 75 "$lockctl" lock read --try -- true
+expect_exit 70 "$lockctl" lease acquire read --request-id a
+expect_text "$folder/err" "in another mode"
+expect_exit 70 "$lockctl" lease release read "$read_token"
+expect_text "$folder/err" "request ID"
+expect_exit 0 "$lockctl" lease renew read "$read_token" --request-id b --ttl 20m
+expect_exit 0 "$lockctl" lease release read "$read_token" --request-id a
+expect_exit 79 "$lockctl" lease run read "$read_token" --request-id a -- true
+expect_exit 0 "$lockctl" lease run read "$read_token" --request-id b -- true
+expect_exit 0 "$lockctl" lease renew read "$read_token" --request-id b --ttl 3s
+eventually is_free read || fail "the last reader does not expire"
+expect_exit 0 "$lockctl" lock pool --permits 1/3 --try -- true
+expect_exit 75 "$lockctl" lease acquire pool --permits 2/3 --try
+expect_exit 0 "$lockctl" lease release pool "$token"
+expect_exit 0 "$lockctl" lock pool --permits 2/3 --try -- true
+expect_exit 0 "$lockctl" break pool --now
 
 # A token that cannot be printed leaves no lease behind.
 "$lockctl" lease acquire unseen --ttl 1h >/dev/full 2>"$folder/err" && fail "a full output counts as success"

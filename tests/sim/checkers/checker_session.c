@@ -5,6 +5,7 @@
 #include "api/frame.h"
 #include "lockd/state/state.h"
 #include "tests/sim/reference_model/model_lock.h"
+#include "tests/sim/reference_model/model_lease.h"
 #include "tests/sim/sim.h"
 
 #include <inttypes.h>
@@ -213,11 +214,13 @@ static void heard(struct sim *sim, raft_term term, uint64_t id) {
 		begin_anew(sim, term, session);
 }
 
-static void heard_lease(struct sim *sim, raft_term term, const Command__Lease *lease) {
+static void heard_lease(struct sim *sim, raft_term term, const Client__Request *request) {
+	const Command__Lease *lease = request->lease;
 	const struct model_lock *lock = &sim->model.locks[model_lock_of(lease->name.data, lease->name.len)];
+	const struct model_session *session = model_lease_holder(lock, lease->token, request->lease_holder);
 
-	if (lock->holder && lock->token == lease->token)
-		heard(sim, term, lock->holder->id);
+	if (session)
+		heard(sim, term, session->id);
 }
 
 /* Also of a client that is gone by now: what it sent is in the inbox. */
@@ -232,7 +235,7 @@ void checker_session_event(struct sim *sim, uint32_t leader, const struct node_e
 	const Client__Request *request = client__request__unpack(&arena->allocator, event->body_bytes, event->body);
 	if (request && request->body_case == CLIENT__REQUEST__BODY_LEASE &&
 	    request->lease->action == COMMAND__LEASE__ACTION__RENEW && request->lease->ttl_version == 0)
-		heard_lease(sim, host_term(sim_host(sim, leader)), request->lease);
+		heard_lease(sim, host_term(sim_host(sim, leader)), request);
 	if (!request || request->body_case != CLIENT__REQUEST__BODY_KEEP_ALIVE ||
 	    request->keep_alive->group != sim->group)
 		return;

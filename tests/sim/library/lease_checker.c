@@ -23,7 +23,10 @@ static struct sim *sim_of(const struct lease_call *call) {
 static const struct model_grant *grant_of(const struct sim *sim, const struct named_lease *lease) {
 	const struct model_lock *lock = checker_model_lock(sim, lease->lock);
 
-	return lock->n_grants == 1 && lock->grants[0].session->client_hash == lease->client_hash ? lock->grants : NULL;
+	for (size_t i = 0; i < lock->n_grants; i++)
+		if (lock->grants[i].session->client_hash == lease->client_hash)
+			return &lock->grants[i];
+	return NULL;
 }
 
 static bool holds_or_waits(const struct sim *sim, const struct named_lease *lease) {
@@ -50,13 +53,20 @@ static bool is_alone(const struct lease_call *call) {
 	       (lease->doubt_at == 0 || lease->doubt_at + CALM_DELAY_US < call->begun);
 }
 
+/* Whether the lease's grant exists. A delayed acquire can get a shared grant with the same token again. */
+static bool still_holds(const struct lease_call *call) {
+	const struct model_grant *grant = grant_of(sim_of(call), call->lease);
+
+	return grant && grant->token == call->lease->token && (call->lease->of != UINT32_MAX || is_alone(call));
+}
+
 /* ---- Beliefs ---------------------------------------------------------------------------------------------------- */
 
 static bool is_believed(const struct library *library, const struct named_lease *lease) {
 	return !lease->releasing && lease->valid_until > library->sim->now && !is_revoked(library, lease, true);
 }
 
-/* The model grants a lock to one holder at a time, so this also excludes a second believer. */
+/* The model grants only compatible requests, so this also excludes a conflicting believer. */
 static void check_belief(const struct library *library, const struct named_lease *lease) {
 	const struct model_grant *grant = grant_of(library->sim, lease);
 
@@ -66,6 +76,9 @@ static void check_belief(const struct library *library, const struct named_lease
 		verdict_fail(VERDICT_SAFETY, "P3 lease-not-held",
 			     "lease %s is valid for %.3f s, but does not hold lock-%u", lease->label,
 			     (double)(lease->valid_until - library->sim->now) / 1e6, lease->lock);
+	if (grant->terms.of != lease->of || grant->terms.permits != lease->permits)
+		verdict_fail(VERDICT_SAFETY, "P3 lease-in-other-mode", "lease %s has asked for %u of %u, and holds %u of %u",
+			     lease->label, lease->permits, lease->of, grant->terms.permits, grant->terms.of);
 	if (grant->session->undelivered)
 		verdict_fail(VERDICT_SAFETY, "P4 believed-yet-unclaimed",
 			     "lease %s is valid for %.3f s, but its grant is unclaimed", lease->label,
@@ -111,6 +124,9 @@ void lease_checker_granted(const struct lease_call *call) {
 	struct library *library = library_of(call);
 	struct named_lease *lease = call->lease;
 	bool known = lease->token == call->result.token;
+	/* Concurrent holders can receive their tokens in any order. */
+	uint64_t before = lease->of == 0 ? library->tokens[lease->lock] : lease->token_before;
+	bool has_company = checker_model_lock(library->sim, lease->lock)->n_grants > 1;
 
 	TRACE("p%u lease %s holds lock-%u token=%" PRIx64, call->program->process.id, lease->label, lease->lock,
 	      call->result.token);
@@ -121,11 +137,14 @@ void lease_checker_granted(const struct lease_call *call) {
 	extend(call);
 	if (known || !is_believed(library, lease))
 		return;
-	if (lease->token <= library->tokens[lease->lock])
+	library->sim->totals.modes_shared += has_company && lease->of == UINT32_MAX;
+	library->sim->totals.modes_permits += has_company && lease->of < UINT32_MAX;
+	if (lease->token < before || (lease->token == before && lease->of != UINT32_MAX))
 		verdict_fail(VERDICT_SAFETY, "P2 token-not-greater",
 			     "lease %s receives token %" PRIx64 " after %" PRIx64, lease->label, lease->token,
-			     library->tokens[lease->lock]);
-	library->tokens[lease->lock] = lease->token;
+			     before);
+	if (library->tokens[lease->lock] < lease->token)
+		library->tokens[lease->lock] = lease->token;
 }
 
 /* Under faults, a delayed copy of the request can still take effect, and a waiter can expire. A relayed acquire with an
@@ -228,24 +247,22 @@ void lease_checker_updated(const struct lease_call *call, const struct lockd_lea
 
 void lease_checker_released(const struct lease_call *call, bool repeated) {
 	const struct named_lease *lease = call->lease;
-	const struct model_grant *grant = grant_of(sim_of(call), lease);
 	bool may_have_ended =
 		repeated || lease->valid_until <= sim_of(call)->now || is_revoked(library_of(call), lease, true);
 
 	checker_status(call->program, "lease_release", call->status,
 		       STATUS_NO_REPLY | (may_have_ended ? STATUS(NOT_HOLDER) : 0));
-	if ((call->status == LOCKD_OK || call->status == LOCKD_NOT_HOLDER) && grant && grant->token == lease->token)
+	if ((call->status == LOCKD_OK || call->status == LOCKD_NOT_HOLDER) && still_holds(call))
 		verdict_fail(VERDICT_SAFETY, "P16 released-yet-held", "lease %s is released and still holds lock-%u",
 			     lease->label, lease->lock);
 }
 
 void lease_checker_withdrawn(const struct lease_call *call) {
 	const struct named_lease *lease = call->lease;
-	const struct model_grant *grant = grant_of(sim_of(call), lease);
 
 	checker_status(call->program, "lease_withdraw", call->status, STATUS_NO_REPLY);
 	if (call->status == LOCKD_OK &&
-	    ((grant && grant->token == lease->token) || (is_alone(call) && holds_or_waits(sim_of(call), lease))))
+	    (still_holds(call) || (is_alone(call) && holds_or_waits(sim_of(call), lease))))
 		verdict_fail(VERDICT_SAFETY, "P16 withdrawn-yet-there", "lease %s is withdrawn and still has lock-%u",
 			     lease->label, lease->lock);
 }
@@ -325,18 +342,18 @@ static sim_usec claim_period(const struct plan *plan) {
 /* Grants continue while callers wait, because a grant is either claimed at once or ends after the claim period. That
  * period counts from the end of the last call, so all callers that have left block a queue for one period in total. A
  * new leader can restart it. */
-static void check_progress(struct library *library, const struct named_lease *lease, const struct model_grant *grant) {
+static void check_progress(struct library *library, struct named_lease *lease, const struct model_grant *grant) {
 	const struct sim *sim = library->sim;
 	const struct model_session *session = grant->session;
-	struct lease_sample *sample = &library->lease_samples[lease->lock];
+	const struct lease_sample *sample = &library->lease_samples[lease->lock];
 	sim_usec since;
 
-	if (sample->token != grant->token) {
-		sample->token = grant->token;
-		sample->granted_at = sim->now;
-		sample->declared_ms = library->longest_lease_ms;
+	if (lease->sampled_token != grant->token) {
+		lease->sampled_token = grant->token;
+		lease->granted_at = sim->now;
+		lease->declared_ms = library->longest_lease_ms;
 	}
-	since = later(sample->granted_at, lease->left_at);
+	since = later(lease->granted_at, lease->left_at);
 	if (lease->token == grant->token || lease->ignored_token == grant->token || is_revoked(library, lease, false) ||
 	    sim->now < since + CALM_DELAY_US)
 		return;
@@ -344,10 +361,10 @@ static void check_progress(struct library *library, const struct named_lease *le
 		/* The first claim with a longer TTL also waits for group 1. A call that has abandoned its request has ended,
 		 * even if its callback has yet to run. */
 		if (session->undelivered && !session->abandoned && sim->now > sample->leadership_at + CALM_DELAY_US &&
-		    !lease->releasing && lease->n_acquires == 1 && lease->ttl_ms <= sample->declared_ms)
+		    !lease->releasing && lease->n_acquires == 1 && lease->ttl_ms <= lease->declared_ms)
 			verdict_fail(VERDICT_LIVENESS, "P12 grant-not-claimed",
 				     "lease %s has held lock-%u for %.3f s, and its caller still waits", lease->label,
-				     lease->lock, (double)(sim->now - sample->granted_at) / 1e6);
+				     lease->lock, (double)(sim->now - lease->granted_at) / 1e6);
 		return;
 	}
 	/* No call can abandon a grant that two calls have found, and none may undo one with LOCKD_LEASE_ONCE. */
@@ -380,6 +397,8 @@ static void look(struct sim *sim, void *item) {
 		check_belief(library, lease);
 		check_retained(library, lease);
 		check_once(sim, lease);
+		if (!grant)
+			lease->sampled_token = 0;
 		if (grant && sim->plan.calm && library->phase < PHASE_CLOSING)
 			check_progress(library, lease, grant);
 	}

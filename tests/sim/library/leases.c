@@ -65,6 +65,8 @@ static uint64_t send_acquire(struct lease_call *call) {
 		.flags = lease->flags,
 		.delay_ms = lease->delay_ms,
 		.hold_ms = lease->hold_ms,
+		.permits = lease->flags & LOCKD_LEASE_SEMAPHORE ? lease->permits : 0,
+		.of = lease->flags & LOCKD_LEASE_SEMAPHORE ? lease->of : 0,
 	};
 	int timeout_ms = program_draw_timeout_ms(program) + (program_chance(program, 80) ? request.wait_ms : 0);
 	enum lockd_status started;
@@ -160,13 +162,42 @@ static void withdraw(struct lease_call *call) {
 
 /* ---- Holding ---------------------------------------------------------------------------------------------------- */
 
+/* Returns the request ID if the next call gives it beside the token, and otherwise NULL. */
+static const char *draw_request_id(const struct lease_call *call) {
+	const struct named_lease *lease = call->lease;
+
+	if (!sim_of(call)->plan.modes || !lease->has_id)
+		return NULL;
+	return lease->of == UINT32_MAX || program_chance(call->program, 50) ? lease->label : NULL;
+}
+
+/* Renews or releases the lease by its token and its request ID. */
+static void send_with_id(struct lease_call *call, unsigned flags, uint32_t cooldown_ms, int timeout_ms) {
+	struct lockd_client *client = call->program->process.client;
+	const struct lockd_lease_change change = {
+		.size = sizeof change,
+		.name = name_of(call),
+		.token = call->lease->token,
+		.flags = flags,
+		.cooldown_ms = cooldown_ms,
+		.request_id = call->lease->label,
+	};
+
+	if (program_chance(call->program, 50))
+		call->status = lockd_lease_update(client, &change, timeout_ms, &call->result);
+	else
+		await(call, lockd_lease_update_async(client, &change, timeout_ms, on_done, call));
+}
+
 static void renew(struct lease_call *call) {
 	struct lockd_client *client = call->program->process.client;
 	int timeout_ms = program_draw_timeout_ms(call->program);
 	struct named_lease *lease = call->lease;
 
 	call->keeps_alive = !lease->may_shorten && lease->renewals % 3 != 2;
-	if (program_chance(call->program, 50))
+	if (draw_request_id(call))
+		send_with_id(call, call->keeps_alive ? LOCKD_LEASE_KEEP_ALIVE : 0, 0, timeout_ms);
+	else if (program_chance(call->program, 50))
 		call->status = (call->keeps_alive ? lockd_lease_keep_alive : lockd_lease_renew)(
 			client, name_of(call), lease->token, timeout_ms, &call->result);
 	else
@@ -186,7 +217,8 @@ static void update(struct lease_call *call) {
 	char value[PROGRAM_NAME_BYTES];
 
 	(void)snprintf(value, sizeof value, "v%u", ++lease->n_updates);
-	if (program_chance(program, 50))
+	change.request_id = draw_request_id(call);
+	if (program_chance(program, 50) && lease->of == 0)
 		change.value = value;
 	if (!change.value || program_chance(program, 50))
 		change.ttl_ms =
@@ -212,7 +244,9 @@ static void release(struct lease_call *call) {
 	bool repeated = lease->releasing;
 
 	lease->releasing = true;
-	if (program_chance(call->program, 60))
+	if (draw_request_id(call))
+		send_with_id(call, LOCKD_LEASE_RELEASE, cooldown_ms, timeout_ms);
+	else if (program_chance(call->program, 60))
 		call->status = lockd_lease_release(client, name_of(call), lease->token, cooldown_ms, timeout_ms);
 	else
 		await(call, lockd_lease_release_async(client, name_of(call), lease->token, cooldown_ms, timeout_ms,
@@ -289,6 +323,20 @@ static void proceed(struct lease_call *call) {
 
 /* ---- The thread ------------------------------------------------------------------------------------------------- */
 
+/* Most requests for one lock have the same mode, so that they often hold it together. */
+static void draw_mode(struct program *program, struct named_lease *lease) {
+	if (program_chance(program, lease->lock % 2 == 0 ? 85 : 15)) {
+		lease->flags |= LOCKD_SHARED;
+		lease->has_id = true;
+		lease->permits = 1;
+		lease->of = UINT32_MAX;
+	} else {
+		lease->flags |= LOCKD_LEASE_SEMAPHORE;
+		lease->of = program_chance(program, 85) ? 3 : 2;
+		lease->permits = program_chance(program, 75) ? 1 : 2;
+	}
+}
+
 struct named_lease *named_lease_new(struct program *program) {
 	struct library *library = program->library;
 	struct named_lease *lease = memory_new(sizeof *lease);
@@ -318,6 +366,9 @@ struct named_lease *named_lease_new(struct program *program) {
 		lease->wait_ms = LOCKD_TRY;
 		lease->nonce_losses = lease_checker_nonce_losses(library->sim);
 	}
+	if (library->sim->plan.modes && program_chance(program, 80))
+		draw_mode(program, lease);
+	lease->token_before = library->tokens[lease->lock];
 	(void)snprintf(lease->label, sizeof lease->label, "l%u", ++library->n_sessions);
 	hash = XXH3_64bits_withSeed("owner", strlen("owner"), 0);
 	hash = XXH3_64bits_withSeed("host", strlen("host"), hash);

@@ -87,6 +87,8 @@ struct named_lease {
 	char label[PROGRAM_NAME_BYTES]; /* also its request ID */
 	uint64_t client_hash;           /* identifies it in the model */
 	uint32_t lock, ttl_ms, delay_ms, hold_ms;
+	uint32_t permits, of;  /* as in the model */
+	uint64_t token_before; /* the greatest that any program had received for the lock when the attempt began */
 	int wait_ms;
 	unsigned flags;
 	bool has_id, was_queued;
@@ -113,15 +115,17 @@ struct named_lease {
 	uint64_t refused_value; /* model_value() of the latest update that had no effect; 0: none */
 	uint64_t nonce_losses;  /* lease_checker_nonce_losses() before the acquire */
 	bool busy;              /* a call other than an acquire is running */
+	/* Its current grant, as lease_checker.c has sampled it. */
+	uint64_t sampled_token;
+	sim_usec granted_at;
+	uint32_t declared_ms; /* library->longest_lease_ms at the grant */
 	LIST_ENTRY(named_lease) link;
 };
 
-/* The current grant of a lock to a lease by name, as lease_checker.c has sampled it. */
+/* The leadership of a lock's group, as lease_checker.c has sampled it. */
 struct lease_sample {
-	uint64_t token;
 	uint64_t leadership; /* changes with every election and every move of the lock */
-	sim_usec granted_at, leadership_at;
-	uint32_t declared_ms; /* library->longest_lease_ms at the grant */
+	sim_usec leadership_at;
 };
 
 struct revocation {

@@ -6,9 +6,19 @@
 
 #include <string.h>
 
-static struct model_session *find_lease(const struct model *model, uint32_t at, const Command__Lease *lease) {
-	const struct model_lock *lock = &model->locks[at];
+struct model_session *model_lease_holder(const struct model_lock *lock, uint64_t token, ProtobufCBinaryData nonce) {
+	for (size_t i = 0; i < lock->n_grants; i++) {
+		const struct model_grant *grant = &lock->grants[i];
 
+		if (grant->token == token && model_is_lease(grant->session) &&
+		    (nonce.len > 0 ? memcmp(grant->session->nonce, nonce.data, LIMIT_NONCE_BYTES) == 0
+				   : grant->terms.of != UINT32_MAX))
+			return grant->session;
+	}
+	return NULL;
+}
+
+static struct model_session *find_lease(const struct model *model, uint32_t at, const Command__Lease *lease) {
 	for (size_t i = 0; i < model->n_sessions && lease->nonce.len > 0; i++) {
 		struct model_session *session = model->sessions[i];
 
@@ -16,9 +26,17 @@ static struct model_session *find_lease(const struct model *model, uint32_t at, 
 		    memcmp(session->nonce, lease->nonce.data, LIMIT_NONCE_BYTES) == 0)
 			return session;
 	}
-	if (lock->n_grants == 1 && lock->grants[0].token == lease->token && model_is_lease(lock->grants[0].session))
-		return lock->grants[0].session;
-	return NULL;
+	return model_lease_holder(&model->locks[at], lease->token, lease->holder);
+}
+
+/* The result is zero if the lease neither holds nor waits. */
+static struct model_want want_of(const struct model_lock *lock, const struct model_session *session) {
+	const struct model_grant *grant = model_grant_of(lock, session, 1);
+
+	for (size_t i = 0; i < lock->n_queue; i++)
+		if (lock->queue[i].session == session)
+			return lock->queue[i].wants[0];
+	return grant ? (struct model_want){.permits = grant->terms.permits, .of = grant->terms.of} : (struct model_want){0};
 }
 
 static struct model_session *open_lease(struct sim *sim, uint32_t at, const Command__Lease *lease) {
@@ -29,7 +47,7 @@ static struct model_session *open_lease(struct sim *sim, uint32_t at, const Comm
 			      .host = lease->host,
 			      .label = lease->label,
 			      .guest = &guest};
-	Command__Part part = {.name = lease->name}, *parts[] = {&part};
+	Command__Part part = {.name = lease->name, .permits = lease->permits, .of = lease->of}, *parts[] = {&part};
 	Command__Take take = {.n_parts = 1,
 			      .parts = parts,
 			      .value = lease->value,
@@ -59,6 +77,8 @@ static void claim(struct sim *sim, uint32_t at, struct model_session *session, c
 	session->abandoned = false;
 	if (lease->deferred || !model_grant_of(&sim->model.locks[at], session, 1))
 		return;
+	if (session->ttl_version <= 1 && want_of(&sim->model.locks[at], session).of == UINT32_MAX)
+		session->ttl_version += session->id * UINT64_C(0x9e3779b97f4a7c15) >> 13;
 	session->undelivered = false;
 	session->ttl_ms = ttl_ms;
 	session->ttl_version += is_versioned(sim, session);
@@ -66,6 +86,10 @@ static void claim(struct sim *sim, uint32_t at, struct model_session *session, c
 
 /* Like the next two functions, returns false if the command is refused. */
 static bool acquire(struct sim *sim, uint32_t at, struct model_session *session, const Command__Lease *lease) {
+	struct model_want want = want_of(&sim->model.locks[at], session);
+
+	if (want.of != lease->of || want.permits != lease->permits)
+		return false;
 	if (session->abandoned && session->call == lease->call)
 		return false;
 	if (!session->undelivered && !lease->deferred && session->call != lease->call)
@@ -79,7 +103,8 @@ static bool acquire(struct sim *sim, uint32_t at, struct model_session *session,
 static bool renew(struct sim *sim, uint32_t at, struct model_session *session, const Command__Lease *lease) {
 	bool updates = lease->ttl_version > 0 && (lease->call == 0 || !session->updated);
 	uint32_t ttl_ms = updates && lease->ttl_ms > 0 ? lease->ttl_ms : session->ttl_ms;
-	struct model_grant *grant = sim->model.locks[at].grants;
+	struct model_lock *lock = &sim->model.locks[at];
+	struct model_grant *grant = &lock->grants[model_grant_of(lock, session, 1) - lock->grants];
 	uint64_t value = updates && lease->set_value ? model_value(lease->value.data, lease->value.len) : grant->value;
 	bool new_value = value != grant->value;
 

@@ -14,4 +14,7 @@ void model_lease_apply(struct sim *sim, uint64_t term, const Command__Lease *lea
 /* At the end of a command: a lease that neither holds nor waits ends. */
 void model_leases_end(struct sim *sim);
 
+/* Returns the lease that holds the lock with this token, or NULL. `nonce` may be empty unless the lease is shared. */
+struct model_session *model_lease_holder(const struct model_lock *lock, uint64_t token, ProtobufCBinaryData nonce);
+
 #endif

@@ -12,6 +12,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	TOTALS_RECOVERY_MAP(TOTALS_ADD)
 	TOTALS_LIBRARY_MAP(TOTALS_ADD)
 	TOTALS_LEASE_MAP(TOTALS_ADD)
+	TOTALS_MODE_MAP(TOTALS_ADD)
 	TOTALS_SLOW_MAP(TOTALS_ADD)
 	TOTALS_NOWAIT_MAP(TOTALS_ADD)
 	TOTALS_SPARE_MAP(TOTALS_ADD)
@@ -25,6 +26,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	sum->seeds_of_recovery += more->seeds_of_recovery;
 	sum->seeds_of_library += more->seeds_of_library;
 	sum->seeds_of_leases += more->seeds_of_leases;
+	sum->seeds_of_modes += more->seeds_of_modes;
 	sum->seeds_of_slow_faults += more->seeds_of_slow_faults;
 	sum->seeds_of_nowait += more->seeds_of_nowait;
 	sum->seeds_of_spares += more->seeds_of_spares;
@@ -54,6 +56,10 @@ void totals_print(const struct totals *totals) {
 	if (totals->seeds_of_leases) {
 		printf("  of leases by name:\n");
 		TOTALS_LEASE_MAP(TOTALS_PRINT)
+	}
+	if (totals->seeds_of_modes) {
+		printf("  of shared leases and permits:\n");
+		TOTALS_MODE_MAP(TOTALS_PRINT)
 	}
 	if (totals->seeds_of_slow_faults) {
 		printf("  of slow disturbances:\n");
@@ -97,6 +103,9 @@ const char *totals_find_zero(const struct totals *totals) {
 	if (totals->seeds_of_nowait == totals->seeds) {
 		TOTALS_NOWAIT_MAP(TOTALS_ZERO)
 		return NULL;
+	}
+	if (totals->seeds_of_modes == totals->seeds) {
+		TOTALS_MODE_MAP(TOTALS_ZERO)
 	}
 	if (totals->seeds_of_leases == totals->seeds) {
 		TOTALS_LEASE_MAP(TOTALS_ZERO)

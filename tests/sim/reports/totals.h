@@ -203,6 +203,10 @@
 	X(named_leases_lost, "renewals of leases that had ended")                                                      \
 	X(named_leases_moved, "leases moved with their slots")
 
+#define TOTALS_MODE_MAP(X) \
+	X(modes_shared, "shared leases granted beside other holders") \
+	X(modes_permits, "permits granted beside other holders")
+
 /* Of the seeds with slow disturbances. */
 #define TOTALS_NOWAIT_MAP(X)                                                                                           \
 	X(nowait_releases, "releases")                                                                                 \
@@ -285,6 +289,7 @@ struct totals {
 	TOTALS_RECOVERY_MAP(TOTALS_FIELD)
 	TOTALS_LIBRARY_MAP(TOTALS_FIELD)
 	TOTALS_LEASE_MAP(TOTALS_FIELD)
+	TOTALS_MODE_MAP(TOTALS_FIELD)
 	TOTALS_SLOW_MAP(TOTALS_FIELD)
 	TOTALS_NOWAIT_MAP(TOTALS_FIELD)
 	TOTALS_SPARE_MAP(TOTALS_FIELD)
@@ -292,7 +297,7 @@ struct totals {
 	TOTALS_STORE_MAP(TOTALS_FIELD)
 #undef TOTALS_FIELD
 	uint64_t seeds, seeds_of_groups, seeds_of_moves, seeds_of_copies, seeds_of_recovery, seeds_of_library;
-	uint64_t seeds_of_leases, seeds_of_slow_faults, seeds_of_nowait, seeds_of_spares, seeds_of_sites;
+	uint64_t seeds_of_leases, seeds_of_slow_faults, seeds_of_nowait, seeds_of_spares, seeds_of_sites, seeds_of_modes;
 	uint64_t virtual_us;
 };
 

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from lockd.core.callbacks import Job, callback
 from lockd.core.claim import timeout_of_wait
 from lockd.core.engine import Engine, Operation, with_grace
-from lockd.errors import Deadline, Denied, Invalid, NotHolder, Recalled, Unreachable, WaitDeadline
+from lockd.errors import Deadline, Denied, Invalid, Mismatch, NotHolder, Recalled, Unreachable, WaitDeadline
 from lockd.library import (
     NAME_RULE,
     LeaseChange,
@@ -26,7 +26,7 @@ from lockd.library import (
 )
 
 DEFAULT_TIMEOUT = 10.0
-_UNLESS_RESTING = 1 << 2
+_SHARED, _UNLESS_RESTING, _RELEASE, _SEMAPHORE = 1, 1 << 2, 1 << 18, 1 << 20
 _STATUSES_WITH_REASON = (Deadline.number, Denied.number, Invalid.number, Unreachable.number)
 _ARGUMENT_RULE = f"{NAME_RULE}; a request ID must be 1 to 256 bytes, and a token positive"
 
@@ -38,12 +38,13 @@ def _now() -> float:
 class LeaseState:
     """What this process knows about a lease. Only jobs change it."""
 
-    def __init__(self, engine: Engine, name: str, token: int) -> None:
+    def __init__(self, engine: Engine, name: str, token: int, request_id: str | None = None) -> None:
         if not isinstance(token, int) or not 0 <= token < 2**64:
             raise ValueError(f"token must be the integer that the acquire returned, not {token!r}")
         self.engine = engine
         self.name, self.c_name = name, to_bytes(name, "a name")
         self.token = token
+        self.request_id, self.c_request_id = request_id, to_bytes(request_id, "a request ID")
         self.ttl = 0.0
         self.deadline = 0.0
         self.recalled = False
@@ -62,8 +63,13 @@ class LeaseBase:
 
     @property
     def token(self) -> int:
-        """The fencing token. With the name, it lets any process renew or release the lease."""
+        """The fencing token. With the name, it lets any process renew or release a lease that is not shared."""
         return self._state.token
+
+    @property
+    def request_id(self) -> str | None:
+        """The ID of the acquire, if known. Another process needs it beside the token of a shared lease."""
+        return self._state.request_id
 
     @property
     def ttl(self) -> float:
@@ -125,21 +131,31 @@ class LeaseOptions(NamedTuple):
     lock_delay: float
     max_hold: float
     unless_cooldown: bool
+    shared: bool
+    permits: tuple[int, int] | None
 
 
 class LeaseAcquire(LeaseCall):
-    def __init__(self, state: LeaseState, options: LeaseOptions) -> None:
+    def __init__(self, engine: Engine, name: str, options: LeaseOptions) -> None:
+        if options.shared and options.request_id is None:
+            raise ValueError("shared=True requires a request_id, because shared holders have the same token")
+        count, size = _check_permits(options)
+        state = LeaseState(engine, name, 0, options.request_id)
         self._request = LeaseRequest(
             size=ctypes.sizeof(LeaseRequest),
             name=state.c_name,
             value=to_bytes(options.value, "a value"),
             label=to_bytes(options.label, "a label"),
-            request_id=to_bytes(options.request_id, "a request ID"),
+            request_id=state.c_request_id,
             ttl_ms=_to_ttl_ms(options.ttl),
             wait_ms=to_ms(options.wait, "wait"),
-            flags=_UNLESS_RESTING if options.unless_cooldown else 0,
+            flags=(_UNLESS_RESTING if options.unless_cooldown else 0)
+            | (_SHARED if options.shared else 0)
+            | (_SEMAPHORE if size else 0),
             delay_ms=to_cooldown_ms(options.lock_delay, "lock_delay"),
             hold_ms=to_cooldown_ms(options.max_hold, "max_hold"),
+            permits=count,
+            of=size,
         )
         timeout = options.timeout
         if timeout is None and options.wait is not None:
@@ -156,6 +172,8 @@ class LeaseAcquire(LeaseCall):
     def receive(self, status: int, result: LeaseResult) -> None:
         if status == 0:
             self.adopt(result)
+        elif status == Mismatch.number:
+            self.finish(status, "this request ID holds or waits for the lock in another mode; use a new one")
         super().receive(status, result)
         if self._abandoned:
             self._discard_grant()
@@ -190,6 +208,7 @@ class LeaseRenewal(LeaseCall):
             token=state.token,
             value=to_bytes(value, "a value"),
             ttl_ms=_to_ttl_ms(ttl),
+            request_id=state.c_request_id,
         )
         self._others_ended = 0
 
@@ -224,8 +243,15 @@ class LeaseRelease(LeaseCall):
 
     def send(self) -> None:
         self.state.released = True
-        arguments = self.state.c_name, self.state.token, self._cooldown_ms, self.timeout_ms, _on_done, self.number
-        self.start(library.lockd_lease_release_async, self.engine.handle, *arguments)
+        release = LeaseChange(
+            size=ctypes.sizeof(LeaseChange),
+            name=self.state.c_name,
+            token=self.state.token,
+            flags=_RELEASE,
+            cooldown_ms=self._cooldown_ms,
+            request_id=self.state.c_request_id,
+        )
+        self.start(library.lockd_lease_update_async, self.engine.handle, release, self.timeout_ms, _on_done, self.number)
 
     def send_unless_released(self) -> None:
         if self.state.released:
@@ -242,6 +268,17 @@ class LeaseWithdrawal(LeaseCall):
     def send(self) -> None:
         arguments = self.state.c_name, self._request_id, 0, self.timeout_ms, _on_done, self.number
         self.start(library.lockd_lease_withdraw_async, self.engine.handle, *arguments)
+
+
+def _check_permits(options: LeaseOptions) -> tuple[int, int]:
+    if options.permits is None:
+        return 0, 0
+    if options.shared:
+        raise ValueError("shared and permits cannot be combined")
+    count, size = options.permits
+    if not 1 <= count <= size < 2**32 - 1:
+        raise ValueError(f"permits must be (count, size) with 1 <= count <= size < 2**32 - 1, not {options.permits!r}")
+    return count, size
 
 
 def _to_ttl_ms(ttl: float | None) -> int:

@@ -40,20 +40,10 @@ enum lockd_status lockd_lease_update_async(struct lockd_client *client, const st
 	return LOCKD_TOO_OLD;
 }
 
-enum lockd_status lockd_lease_renew_async(struct lockd_client *client, const char *name, uint64_t token, int timeout_ms,
-					  lockd_lease_fn *done, void *user) {
-	(void)client;
-	(void)name;
-	(void)token;
-	(void)timeout_ms;
-	(void)done;
-	(void)user;
-	return LOCKD_TOO_OLD;
-}
-
-enum lockd_status lockd_lease_keep_alive_async(struct lockd_client *client, const char *name, uint64_t token,
-					       int timeout_ms, lockd_lease_fn *done, void *user) {
-	return lockd_lease_renew_async(client, name, token, timeout_ms, done, user);
+enum lockd_status lockd_lease_update(struct lockd_client *client, const struct lockd_lease_change *change,
+				     int timeout_ms, struct lockd_lease *ret) {
+	(void)ret;
+	return lockd_lease_update_async(client, change, timeout_ms, NULL, NULL);
 }
 
 uint64_t lockd_lease_ttl_version(const struct lockd_lease *lease) {
@@ -66,16 +56,6 @@ enum lockd_status lockd_lease_withdraw(struct lockd_client *client, const char *
 	(void)client;
 	(void)name;
 	(void)request_id;
-	(void)rest_ms;
-	(void)timeout_ms;
-	return LOCKD_TOO_OLD;
-}
-
-enum lockd_status lockd_lease_release(struct lockd_client *client, const char *name, uint64_t token, uint32_t rest_ms,
-				      int timeout_ms) {
-	(void)client;
-	(void)name;
-	(void)token;
 	(void)rest_ms;
 	(void)timeout_ms;
 	return LOCKD_TOO_OLD;

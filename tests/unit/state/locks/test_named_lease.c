@@ -357,6 +357,98 @@ static void test_named_lease__malformed_commands_change_nothing(void **test) {
 	replica_deinit(&replica);
 }
 
+static int acquire_permits(const char *principal, uint8_t id, uint32_t permits, uint32_t of) {
+	struct script script;
+
+	script_acquire_lease(&script, "lock", id);
+	script.body.lease.permits = permits;
+	script.body.lease.of = of;
+	return run(&script, principal);
+}
+
+static int by_holder(const char *principal, Command__Lease__Action action, uint8_t id) {
+	uint8_t nonce[LIMIT_NONCE_BYTES];
+	struct script script;
+
+	memset(nonce, id, sizeof nonce);
+	script_lease(&script, action, "lock")->token = replica_token(&replica, "lock");
+	script.body.lease.holder = (ProtobufCBinaryData){sizeof nonce, nonce};
+	return run(&script, principal);
+}
+
+static void test_named_lease__version_11_rejects_the_fields_of_version_12(void **test) {
+	struct script script;
+	uint8_t *bytes;
+	size_t n;
+
+	(void)test;
+	replica_init(&replica);
+	script_version(&script, replica.term, STATE_MACHINE_VERSION_UPDATES);
+	replica_apply(&replica, &script, 1);
+	for (int has_holder = 0; has_holder < 2; has_holder++) {
+		script_acquire_lease(&script, "lock", 1);
+		if (has_holder)
+			script.body.lease.holder = script.body.lease.nonce;
+		else
+			script.body.lease.of = 2;
+		bytes = script_pack(&script, 1, &n);
+		assert_int_equal(state_apply(replica.state, replica.index + 1, replica.term, bytes, n,
+					     &replica.outcomes, &replica.n),
+				 -ENOTSUP);
+		free(bytes);
+	}
+	replica_deinit(&replica);
+}
+
+static void test_named_lease__shared_token_gives_no_right_over_other_holders(void **test) {
+	struct replica copy;
+
+	(void)test;
+	replica_init_latest(&replica);
+	set_rule(ann, STATE_MAY_ALL, 0);
+	set_rule(bob, STATE_MAY_LOCK, 0);
+	assert_int_equal(acquire_permits(ann, 1, 1, STATE_OF_MANY), LOCKD_OK);
+	assert_int_equal(acquire_permits(bob, 2, 1, STATE_OF_MANY), LOCKD_OK);
+	replica_copy(&replica, REPLICA_CHOOSE_IDS, &copy);
+	replica_deinit(&copy);
+	assert_int_equal(by_token(ann, COMMAND__LEASE__ACTION__RELEASE, "lock"), LOCKD_NOT_HOLDER);
+	assert_int_equal(by_holder(bob, COMMAND__LEASE__ACTION__RELEASE, 1), LOCKD_DENIED);
+	assert_int_equal(by_holder(bob, COMMAND__LEASE__ACTION__RELEASE, 2), LOCKD_OK);
+	assert_int_equal(by_holder(ann, COMMAND__LEASE__ACTION__RENEW, 1), LOCKD_OK);
+	replica_deinit(&replica);
+}
+
+static void test_named_lease__permits_that_fit_do_not_count_as_a_waiter(void **test) {
+	struct script script;
+
+	(void)test;
+	replica_init_latest(&replica);
+	script_rule(&script, ann, "", ann, STATE_MAY_ALL);
+	script.rule.waiters = 1;
+	assert_int_equal(replica_request(&replica, &script), LOCKD_OK);
+	assert_int_equal(acquire(ann, "other", 8), LOCKD_OK);
+	assert_int_equal(acquire(ann, "other", 9), LOCKD_QUEUED);
+	assert_int_equal(acquire_permits(ann, 1, 1, 2), LOCKD_OK);
+	assert_int_equal(acquire_permits(ann, 2, 1, 2), LOCKD_OK);
+	assert_int_equal(acquire_permits(ann, 3, 1, 2), LOCKD_LIMIT);
+	replica_deinit(&replica);
+}
+
+static void test_named_lease__permits_keep_their_value_and_have_a_lock_delay(void **test) {
+	(void)test;
+	replica_init_latest(&replica);
+	assert_int_equal(acquire_permits(NULL, 1, 3, 2), LOCKD_INVALID);
+	assert_int_equal(acquire_permits(NULL, 1, 1, 2), LOCKD_OK);
+	assert_int_equal(update(holder().ttl_version, 0, "new"), LOCKD_INVALID);
+	assert_int_equal(acquire_permits(NULL, 2, 1, 2), LOCKD_OK);
+	replica_expire(&replica, replica_holder(&replica, "lock"));
+	assert_true(is_in_cooldown());
+	assert_int_equal(by_token(NULL, COMMAND__LEASE__ACTION__RENEW, "lock"), LOCKD_OK);
+	assert_int_equal(acquire_permits(NULL, 3, 1, 2), LOCKD_QUEUED);
+	assert_int_equal(acquire_permits(NULL, 3, 2, 2), LOCKD_MISMATCH);
+	replica_deinit(&replica);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_named_lease__needs_version_10),
@@ -372,6 +464,10 @@ int main(void) {
 		cmocka_unit_test(test_named_lease__ends_when_its_waiter_is_denied),
 		cmocka_unit_test(test_named_lease__is_not_renewable_after_a_forced_recovery),
 		cmocka_unit_test(test_named_lease__malformed_commands_change_nothing),
+		cmocka_unit_test(test_named_lease__version_11_rejects_the_fields_of_version_12),
+		cmocka_unit_test(test_named_lease__shared_token_gives_no_right_over_other_holders),
+		cmocka_unit_test(test_named_lease__permits_that_fit_do_not_count_as_a_waiter),
+		cmocka_unit_test(test_named_lease__permits_keep_their_value_and_have_a_lock_delay),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
