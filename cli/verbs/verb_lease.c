@@ -378,7 +378,8 @@ int verb_lease_release(const struct arguments *arguments) {
 	if (arguments->token)
 		status = lockd_lease_update(client, &release, arguments->timeout_ms, &unused);
 	else
-		status = lockd_lease_withdraw(client, name, release.request_id, release.cooldown_ms, arguments->timeout_ms);
+		status = lockd_lease_withdraw(client, name, release.request_id, release.cooldown_ms,
+					      arguments->timeout_ms);
 	if (status != LOCKD_OK)
 		r = report_failure(arguments, client, status);
 	if (r == EXIT_UNREACHABLE)

@@ -273,7 +273,7 @@ regardless of the locale.
 
 ## Leases by name
 
-A lease by name is an exclusive lock that stays held after *lockctl* exits. It is meant for jobs whose steps are
+A lease by name is a lock that stays held after *lockctl* exits. It is meant for jobs whose steps are
 separate processes, such as CI pipelines. *lease run* renews the lease during a step, and stops the step if the lease is
 lost. Nothing renews the lease between steps, so choose a TTL longer than the longest pause.
 
@@ -287,11 +287,21 @@ lockctl lease release deploy "$token"
 Any process on any host can renew or release the lease with its token. With access rules, that process must have the
 same principal as the one that acquired the lease. To end another principal's lease, use *break --now*.
 
+Shared holders have the same token. *--shared* therefore requires *--request-id*, and every later command for that lease
+takes the ID beside the token:
+
+```
+token=$(lockctl lease acquire schema --shared --request-id "$id" --ttl 5m)
+lockctl lease run schema "$token" --request-id "$id" -- make report
+lockctl lease release schema "$token" --request-id "$id"
+```
+
 A lease has no process, so text output shows "lease" in place of the pid. In JSON, the pid is 0.
 
 *lease acquire* _NAME_ [_VALUE_]
 	Waits for the lock and prints the fencing token. _VALUE_ is published with the lock, as in an election. The
-	options *--ttl*, *--try*, *--wait*, *--label*, *-E*, *-q* and *--delay* work as for *lock*.
+	options *--ttl*, *--try*, *--wait*, *--label*, *-E*, *-q*, *--delay*, *--shared* and *--permits* work as for
+	*lock*.
 
 	The option *--max-hold* sets an advisory limit on how long the lock is held. After that time, renewals still
 	succeed but print a warning.
@@ -308,7 +318,7 @@ A lease has no process, so text output shows "lease" in place of the pid. In JSO
 	renewal succeeds and prints a warning.
 
 	*--ttl* and *--value* also change the TTL and the value, and the fencing token stays the same. A shorter TTL can
-	take effect even if the command fails.
+	take effect even if the command fails. Only an exclusive lease can change its value.
 
 *lease run* _NAME_ _TOKEN_ -- _COMMAND_...
 	Renews the lease, runs the command, and keeps renewing until the command exits. The lease then stays held for
@@ -884,7 +894,8 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	A string of 1 to 256 bytes that identifies one attempt to acquire a lease. The default for *lease acquire* is a
 	random ID. An acquire with the same name and ID finds the same grant or queue position, and withdraws it if it
 	fails. Use a new ID for each attempt: two jobs with the same ID are both told that they hold the lock, and the
-	cluster refuses an ID that was withdrawn recently.
+	cluster refuses an ID that was withdrawn recently, or whose shared lease was released recently. Beside a
+	_TOKEN_, the ID must be that of the lease.
 
 *--value* _VALUE_
 	The new value for *lease renew* to publish.

@@ -91,8 +91,8 @@ A lease lasts longer than the requested TTL, to allow for clock drift: by *--dri
 cluster's allowance if that is larger and _drift-ppm_ is above its default. The allowance is at most half of the
 distance from the TTL to 24 hours. *TTL* and *PTTL* subtract it. A lease lasts at least 3 seconds.
 
-A lock that a session holds, or that is in cooldown, exists as a key, but Redis clients cannot change it. A lock that a
-session has only cached is recalled by an attempt to acquire it.
+A lock that a session holds, that is held in shared mode or as a semaphore, or that is in cooldown, exists as a key, but
+Redis clients cannot change it. A lock that a session has only cached is recalled by an attempt to acquire it.
 
 Each command, script or transaction runs against one linearizable read of its key, and then makes at most one
 conditional change. If the lock has changed in between, the command runs again. An uncontended acquire or release skips

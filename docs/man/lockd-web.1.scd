@@ -112,7 +112,7 @@ Writes use POST with a JSON object and _Content-Type: application/json_:
 [[ *Path*
 :< *Action*
 |  /v1/lease/acquire
-:  acquires a lease on an exclusive lock, or waits for it
+:  acquires an exclusive or shared lease or semaphore permits, or waits for them
 |  /v1/lease/renew
 :  renews a lease, and can change its TTL or value
 |  /v1/lease/release
@@ -144,6 +144,9 @@ Writes use POST with a JSON object and _Content-Type: application/json_:
 
 The paths under _/v1/lease/_ address a lease by lock name and fencing token, and any instance serves them. They have the
 semantics of *lockd_lease_acquire*(3). Count *lease_ms* from when the request was *sent*.
+
+An acquire with *shared* requires a *request_id*, which each renewal and release must give beside the *token*. An acquire
+with *permits* and *of* uses the lock as a semaphore. The response names the *mode*.
 
 An acquire waits for *wait_ms*, by default 10 seconds. It then responds with status 202 if it has a *request_id*, and
 with _WAIT_EXPIRED_ otherwise. If the cluster does not confirm the result, the response is status 504. It comes half a

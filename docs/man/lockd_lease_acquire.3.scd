@@ -17,6 +17,7 @@ struct lockd_lease_request {
 	unsigned flags;
 	uint32_t delay_ms, hold_ms;
 	const char *host;
+	uint32_t permits, of;
 };
 
 struct lockd_lease {
@@ -34,6 +35,8 @@ struct lockd_lease_change {
 	uint64_t ttl_version;
 	uint32_t ttl_ms;
 	uint64_t flags;
+	uint32_t cooldown_ms;
+	const char *request_id;
 };
 
 enum lockd_status lockd_lease_acquire(struct lockd_client *client, const struct lockd_lease_request *request,
@@ -79,7 +82,7 @@ enum lockd_status lockd_lease_abandon(struct lockd_client *client, const char *n
 
 # DESCRIPTION
 
-A *lease by name* is an exclusive lock that is addressed by its name and fencing token. Any client handle in any process
+A *lease by name* is a lock that is addressed by its name and fencing token. Any client handle in any process
 can renew or release it, and the library never renews it in the background. Use it in gateways, and where the steps of a
 job are separate processes. A long-running program should use a session; see *lockd_run*(3).
 
@@ -99,8 +102,12 @@ _wait_ms_
 	The maximum time in the queue, *LOCKD_TRY* or *LOCKD_FOREVER*. Make _timeout_ms_ longer than this.
 
 _value_, _flags_, _delay_ms_, _hold_ms_
-	As in *lockd_acquire_with*(3). The flags are *LOCKD_UNLESS_RESTING* and, for gateways, *LOCKD_LEASE_RELAYED* and
-	*LOCKD_LEASE_ONCE*.
+	As in *lockd_acquire_with*(3). The flags are *LOCKD_SHARED*, *LOCKD_UNLESS_RESTING*, *LOCKD_LEASE_SEMAPHORE*
+	and, for gateways, *LOCKD_LEASE_RELAYED* and *LOCKD_LEASE_ONCE*.
+
+_permits_, _of_
+	With *LOCKD_LEASE_SEMAPHORE*: acquire _permits_ of a semaphore of size _of_, which is less than UINT32_MAX.
+	Without the flag, both must be 0.
 
 _label_
 	A text that is shown with the holder.
@@ -111,7 +118,7 @@ _host_
 _request_id_
 	A string of 1 to 256 bytes that identifies this attempt. A later call with the same name and ID, on any handle,
 	finds the grant or the queue position of the earlier call. Until the first *lockd_lease_update*(), it also gives
-	the grant its _value_ unless that is NULL, and its _ttl_ms_ if that is longer.
+	an exclusive grant its _value_ unless that is NULL, and any grant its _ttl_ms_ if that is longer.
 	Use a new random string for each attempt. Two callers with the same ID are both told that they hold the lock.
 
 If _wait_ms_ passes, a request without an ID leaves the queue and returns *LOCKD_WAIT_EXPIRED*. A request with an ID
@@ -155,6 +162,25 @@ again, it also returns *LOCKD_OK* for a lease that had already ended, unless the
 Without access rules, any client that knows the token can renew, update or release the lease. With rules, only the
 principal that acquired it can.
 
+## Shared leases
+
+Shared holders have the same fencing token. An acquire with *LOCKD_SHARED* therefore requires a _request_id_, and the
+functions that take only a token return *LOCKD_INVALID* for such a lease. Call *lockd_lease_update*() with both the
+_token_ and the _request_id_, no TTL or value, and one of these _flags_:
+
+0
+	Renews like *lockd_lease_renew*(). With a _ttl_ms_, it also changes the TTL.
+
+*LOCKD_LEASE_KEEP_ALIVE*
+	Renews like *lockd_lease_keep_alive*(). The first keep-alive of a shared lease costs a disk write.
+
+*LOCKD_LEASE_RELEASE*
+	Releases like *lockd_lease_release*(), with the cooldown _cooldown_ms_. The ID of a shared lease then counts as
+	withdrawn.
+
+These calls work for a lease of any mode. A holder of permits has its own token, so its ID is optional. Without the ID,
+each call takes time in proportion to the number of holders. Only an exclusive lease can change its value.
+
 ## Asynchronous calls
 
 The functions that end in _async_ return immediately. If they return *LOCKD_OK*, they call _done_ exactly once.
@@ -172,7 +198,7 @@ An acquire without an ID gets a TTL that is longer by the drift.
 
 Every successful acquire, renewal and update increments the lease's version; a keep-alive usually does not.
 *lockd_lease_ttl_version*() returns the version
-for the pointer that a running _done_ callback has received, and *lockd_look*(3) reports it with the holder. An update
+for the pointer that a running _done_ callback has received, and *lockd_look*(3) reports it with an exclusive holder. An update
 with a nonzero _ttl_version_ fails with *LOCKD_MISMATCH* if it would change a lease that has another version, so a
 delayed request cannot undo a later one. With 0, the library reads the version first.
 
@@ -208,13 +234,17 @@ _ret_call_. The grant becomes unclaimed again, unless another call has found it 
 	The request was withdrawn, an operator ended it, or the process was paused for longer than the queue TTL.
 
 *LOCKD_NOT_HOLDER*
-	No lease holds the lock with this token. These calls never affect a lock that a session holds.
+	No lease holds the lock with this token and ID. These calls never affect a lock that a session holds.
 
 *LOCKD_RECALLED*
 	An operator, an access rule or a forced recovery has revoked the lease. Stop using the lock and release the lease.
 
 *LOCKD_MISMATCH*
-	The _ttl_version_ of an update is outdated. The lease was not changed.
+	The _ttl_version_ of an update is outdated. The lease was not changed. For an acquire, the ID already holds or
+	waits for the lock in another mode.
+
+*LOCKD_INVALID*
+	The ID of a shared lease is missing, or an update gives a value to a lease that is not exclusive.
 
 *LOCKD_STALE*
 	A call with *LOCKD_LEASE_ONCE* was sent again, and may or may not have taken effect.
@@ -225,7 +255,7 @@ _ret_call_. The grant becomes unclaimed again, unless another call has found it 
 	the requested TTL if the cluster became unreachable after the grant.
 
 *LOCKD_TOO_OLD*
-	A cluster member does not support leases by name, or updates.
+	A cluster member does not support leases by name, updates, or the requested mode.
 
 *lockd*(3) describes the other statuses.
 

@@ -46,7 +46,7 @@ def check_unavailable(key):
     assert redis("EVAL", RELEASE, 1, key, "v") == 0
     assert redis("LOCKD.TOKEN", key, "") is None
     for words in ("DEL", key), ("PEXPIRE", key, 5000), ("SET", key, "", "PX", 5000):
-        refused(redis(*words), "held by a lockd session or is in cooldown")
+        refused(redis(*words), "held by a lockd session, is shared or is in cooldown")
 
 
 def test_sessions_exclude_redis_clients():
@@ -59,8 +59,10 @@ def test_sessions_exclude_redis_clients():
 def test_shared_leases_and_permits_are_not_keys():
     for option in "--shared", "--permits=1/5":
         request = "redis/0/several", f"--request-id={option}"
-        token = cluster.lockctl("lease", "acquire", *request, "v", option, "--ttl=10m").strip()
+        token = cluster.lockctl("lease", "acquire", *request, "reader", option, "--ttl=10m").strip()
         check_unavailable("several")
+        refused(redis("EVAL", RELEASE, 1, "several", "reader"), "is shared")
+        assert redis("LOCKD.TOKEN", "several", "reader") is None
         cluster.lockctl("lease", "release", *request, token)
 
 

@@ -342,9 +342,12 @@ static struct arguments arguments_of_change(const struct lockd_lease_change *cha
 		return (struct arguments){0};
 	return (struct arguments){flags_of(change) & LOCKD_LEASE_RELEASE ? COMMAND__LEASE__ACTION__RELEASE
 									 : COMMAND__LEASE__ACTION__RENEW,
-				  .name = change->name, .change = change, .token = change->token,
+				  .name = change->name,
+				  .change = change,
+				  .token = change->token,
 				  .keep_alive = flags_of(change) == LOCKD_LEASE_KEEP_ALIVE,
-				  .rest_ms = MEMBER(change, cooldown_ms), .timeout_ms = timeout_ms};
+				  .rest_ms = MEMBER(change, cooldown_ms),
+				  .timeout_ms = timeout_ms};
 }
 
 enum lockd_status lockd_lease_update(struct lockd_client *client, const struct lockd_lease_change *change,

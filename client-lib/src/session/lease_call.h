@@ -38,7 +38,7 @@ struct lockd__lease_call {
 	void *user;
 	uint8_t nonce[SHA256_DIGEST_LENGTH];
 	uint8_t holder[SHA256_DIGEST_LENGTH]; /* of a change with a request ID: the nonce of the acquire */
-	char texts[]; /* the label and the host */
+	char texts[];                         /* the label and the host */
 };
 
 /* Copies the texts, which may be NULL. Returns NULL if out of memory. */

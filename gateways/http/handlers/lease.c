@@ -89,10 +89,11 @@ static void reply_lease(struct request *request, const char *mode) {
 	const struct call *call = request->state;
 	const struct lockd_lease *lease = &call->lease;
 
-	request_reply(request, json_pack("{s:b, s:o, s:o, s:I, s:I, s:I, s:b, s:s*}", "held", 1, "token",
-					 to_json_id(lease->token), "revision", to_json_id(lease->revision), "lease_ms",
-					 (json_int_t)lease->lease_ms, "ttl_ms", (json_int_t)lease->ttl_ms,
-					 "ttl_version", (json_int_t)call->ttl_version, "recalled", lease->recalled, "mode", mode));
+	request_reply(request,
+		      json_pack("{s:b, s:o, s:o, s:I, s:I, s:I, s:b, s:s*}", "held", 1, "token",
+				to_json_id(lease->token), "revision", to_json_id(lease->revision), "lease_ms",
+				(json_int_t)lease->lease_ms, "ttl_ms", (json_int_t)lease->ttl_ms, "ttl_version",
+				(json_int_t)call->ttl_version, "recalled", lease->recalled, "mode", mode));
 }
 
 /* ---- Acquire ----------------------------------------------------------------------------------------------------- */

@@ -172,8 +172,8 @@ enum key_change transaction_finish(struct transaction *transaction) {
 		return CHANGE_NONE;
 	if (key->state == KEY_FOREIGN)
 		transaction_refuse(transaction,
-				   "REFUSED the lock is held by a lockd session or is in cooldown, so Redis "
-				   "clients cannot change it; see 'lockctl why'");
+				   "REFUSED the lock is held by a lockd session, is shared or is in cooldown, so "
+				   "Redis clients cannot change it; see 'lockctl why'");
 	else if (key->exists && key->new_ttl_ms == KEY_NO_TTL)
 		transaction_refuse_no_ttl(transaction);
 	else if (change == CHANGE_UPDATE && !slice_equals(key_value(key), buffer_slice(&key->value)))

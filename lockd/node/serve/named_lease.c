@@ -225,7 +225,8 @@ static int check_mode(const struct replica *replica, const Client__Request *requ
 	if (lease->holder.len == 0 && request->lease_holder.len > 0)
 		return replica->ready && !state_lease_token_is_shared(replica->state, lease) ? LOCKD_OK : LOCKD_BUSY;
 	if (lease->holder.len == 0 && state_lease_token_is_shared(replica->state, lease)) {
-		*ret_text = "the shared holders of this lock have the same token; also give the request ID of the acquire";
+		*ret_text =
+			"the shared holders of this lock have the same token; also give the request ID of the acquire";
 		return LOCKD_INVALID;
 	}
 	if (lease->set_value && state_get_session(replica->state, state_find_lease(replica->state, lease), &session) &&

@@ -92,7 +92,8 @@ static int authorize_lease(const struct state *state, struct state_text principa
 	if (sessions_max > 0 && known && known->n_sessions - known->n_subsessions >= sessions_max)
 		return LOCKD_LIMIT;
 	return authorize_limits(state, principal, 1,
-				lease->wait && authorize_waits(state, name, lease->permits, lease->of > 1 ? lease->of : 0));
+				lease->wait &&
+					authorize_waits(state, name, lease->permits, lease->of > 1 ? lease->of : 0));
 }
 
 /* A session can hold any name, so an operation on another principal's session requires global admin permission. */

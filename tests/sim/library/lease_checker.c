@@ -77,8 +77,9 @@ static void check_belief(const struct library *library, const struct named_lease
 			     "lease %s is valid for %.3f s, but does not hold lock-%u", lease->label,
 			     (double)(lease->valid_until - library->sim->now) / 1e6, lease->lock);
 	if (grant->terms.of != lease->of || grant->terms.permits != lease->permits)
-		verdict_fail(VERDICT_SAFETY, "P3 lease-in-other-mode", "lease %s has asked for %u of %u, and holds %u of %u",
-			     lease->label, lease->permits, lease->of, grant->terms.permits, grant->terms.of);
+		verdict_fail(VERDICT_SAFETY, "P3 lease-in-other-mode",
+			     "lease %s has asked for %u of %u, and holds %u of %u", lease->label, lease->permits,
+			     lease->of, grant->terms.permits, grant->terms.of);
 	if (grant->session->undelivered)
 		verdict_fail(VERDICT_SAFETY, "P4 believed-yet-unclaimed",
 			     "lease %s is valid for %.3f s, but its grant is unclaimed", lease->label,
@@ -141,8 +142,7 @@ void lease_checker_granted(const struct lease_call *call) {
 	library->sim->totals.modes_permits += has_company && lease->of < UINT32_MAX;
 	if (lease->token < before || (lease->token == before && lease->of != UINT32_MAX))
 		verdict_fail(VERDICT_SAFETY, "P2 token-not-greater",
-			     "lease %s receives token %" PRIx64 " after %" PRIx64, lease->label, lease->token,
-			     before);
+			     "lease %s receives token %" PRIx64 " after %" PRIx64, lease->label, lease->token, before);
 	if (library->tokens[lease->lock] < lease->token)
 		library->tokens[lease->lock] = lease->token;
 }
@@ -261,8 +261,7 @@ void lease_checker_withdrawn(const struct lease_call *call) {
 	const struct named_lease *lease = call->lease;
 
 	checker_status(call->program, "lease_withdraw", call->status, STATUS_NO_REPLY);
-	if (call->status == LOCKD_OK &&
-	    (still_holds(call) || (is_alone(call) && holds_or_waits(sim_of(call), lease))))
+	if (call->status == LOCKD_OK && (still_holds(call) || (is_alone(call) && holds_or_waits(sim_of(call), lease))))
 		verdict_fail(VERDICT_SAFETY, "P16 withdrawn-yet-there", "lease %s is withdrawn and still has lock-%u",
 			     lease->label, lease->lock);
 }

@@ -36,7 +36,8 @@ static struct model_want want_of(const struct model_lock *lock, const struct mod
 	for (size_t i = 0; i < lock->n_queue; i++)
 		if (lock->queue[i].session == session)
 			return lock->queue[i].wants[0];
-	return grant ? (struct model_want){.permits = grant->terms.permits, .of = grant->terms.of} : (struct model_want){0};
+	return grant ? (struct model_want){.permits = grant->terms.permits, .of = grant->terms.of}
+		     : (struct model_want){0};
 }
 
 static struct model_session *open_lease(struct sim *sim, uint32_t at, const Command__Lease *lease) {

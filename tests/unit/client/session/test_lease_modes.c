@@ -115,14 +115,16 @@ static void test_lease_modes__semaphore_of_size_1_works_on_older_clusters(void *
 
 static void test_lease_modes__repeated_acquire_keeps_the_value(void **unused) {
 	(void)unused;
-	assert_int_equal(acquire((struct lockd_lease_request){.flags = LOCKD_SHARED, .request_id = "id", .value = "new"}),
-			 LOCKD_OK);
+	assert_int_equal(
+		acquire((struct lockd_lease_request){.flags = LOCKD_SHARED, .request_id = "id", .value = "new"}),
+		LOCKD_OK);
 	assert_int_equal(sent.n, 1);
 }
 
 static void test_lease_modes__change_keeps_alive_and_releases(void **unused) {
 	(void)unused;
-	assert_int_equal(update((struct lockd_lease_change){.flags = LOCKD_LEASE_KEEP_ALIVE, .request_id = "id"}), LOCKD_OK);
+	assert_int_equal(update((struct lockd_lease_change){.flags = LOCKD_LEASE_KEEP_ALIVE, .request_id = "id"}),
+			 LOCKD_OK);
 	assert_true(sent.has_holder && sent.keep_alive);
 	assert_int_equal(update((struct lockd_lease_change){.flags = LOCKD_LEASE_RELEASE, .cooldown_ms = 7}), LOCKD_OK);
 	assert_int_equal(sent.cooldown_ms, 7);
@@ -131,8 +133,10 @@ static void test_lease_modes__change_keeps_alive_and_releases(void **unused) {
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_lease_modes__reject_invalid_arguments, start, stop),
-		cmocka_unit_test_setup_teardown(test_lease_modes__ignore_the_bytes_after_an_older_structure, start, stop),
-		cmocka_unit_test_setup_teardown(test_lease_modes__semaphore_of_size_1_works_on_older_clusters, start, stop),
+		cmocka_unit_test_setup_teardown(test_lease_modes__ignore_the_bytes_after_an_older_structure, start,
+						stop),
+		cmocka_unit_test_setup_teardown(test_lease_modes__semaphore_of_size_1_works_on_older_clusters, start,
+						stop),
 		cmocka_unit_test_setup_teardown(test_lease_modes__repeated_acquire_keeps_the_value, start, stop),
 		cmocka_unit_test_setup_teardown(test_lease_modes__change_keeps_alive_and_releases, start, stop),
 	};

@@ -40,7 +40,8 @@ static uint64_t share(uint8_t caller) {
 static int as_holder(uint8_t caller, bool keep_alive, Command__Lease lease) {
 	uint8_t nonce[LIMIT_NONCE_BYTES] = {caller};
 
-	return send_lease((Client__Request){.lease_holder = {sizeof nonce, nonce}, .lease_keep_alive = keep_alive}, lease);
+	return send_lease((Client__Request){.lease_holder = {sizeof nonce, nonce}, .lease_keep_alive = keep_alive},
+			  lease);
 }
 
 static int renew(uint8_t caller, uint64_t token, bool keep_alive) {
@@ -166,11 +167,12 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_lease_modes__reject_invalid_fields, start, stop),
 		cmocka_unit_test_setup_teardown(test_lease_modes__repeated_acquire_needs_the_same_mode, start, stop),
 		cmocka_unit_test_setup_teardown(test_lease_modes__token_and_nonce_must_both_match, start, stop),
-		cmocka_unit_test_setup_teardown(test_lease_modes__nonce_of_a_released_shared_lease_is_refused, start, stop),
-		cmocka_unit_test_setup_teardown(test_lease_modes__delayed_update_misses_a_later_lease_with_the_same_token,
-						start, stop),
-		cmocka_unit_test_setup_teardown(test_lease_modes__delayed_call_cannot_abandon_a_lease_that_was_kept_alive,
-						start, stop),
+		cmocka_unit_test_setup_teardown(test_lease_modes__nonce_of_a_released_shared_lease_is_refused, start,
+						stop),
+		cmocka_unit_test_setup_teardown(
+			test_lease_modes__delayed_update_misses_a_later_lease_with_the_same_token, start, stop),
+		cmocka_unit_test_setup_teardown(
+			test_lease_modes__delayed_call_cannot_abandon_a_lease_that_was_kept_alive, start, stop),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
