@@ -73,8 +73,8 @@ static int report_failure(const struct arguments *arguments, struct lockd_client
 		       what);
 		return EXIT_NOT_ACQUIRED;
 	case LOCKD_MISMATCH:
-		report("%s: this request ID holds or waits for the lock in another mode; repeat its --shared or --permits, "
-		       "or use a new request ID",
+		report("%s: this request ID holds or waits for the lock in another mode; repeat its --shared or "
+		       "--permits, or use a new request ID",
 		       what);
 		return EXIT_OTHER;
 	case LOCKD_DENIED:

@@ -42,7 +42,8 @@ class Blocking(Cluster):
 
     def test_permits(self):
         for options in {"permits": (0, 2)}, {"permits": (3, 2)}, {"permits": (1, 2), "shared": True}:
-            self.assertRaisesRegex(ValueError, "permits", self.client.acquire_lease, self.name, request_id="a", **options)
+            with self.assertRaisesRegex(ValueError, "permits"):
+                self.client.acquire_lease(self.name, request_id="a", **options)
         with self.client.acquire_lease(self.name, ttl=HOUR, permits=(1, 3)):
             with self.client.acquire_lease(self.name, ttl=HOUR, permits=(2, 3)) as second:
                 second.renew()

@@ -38,7 +38,7 @@ static const struct grant *named_lease_find_token(const struct state *state, con
 	return grant;
 }
 
-/* Finds the lease by its nonce, by its fencing token, or by both. Shared grants have a common token, so they need both. */
+/* Finds the lease by its nonce, by its fencing token, or by both. A shared grant needs both. */
 struct session *named_lease_find(const struct state *state, const Command__Lease *lease) {
 	const struct grant *grant;
 

@@ -172,8 +172,9 @@ void lease_checker_refused(const struct lease_call *call) {
 	checker_status(call->program, "lease_acquire", call->status, allowed | (revoked ? STATUS(RECALLED) : 0));
 	if (!is_alone(call) || revoked || lease->releasing)
 		return;
-	/* The claim period can pass before a callback runs. */
-	if (call->status == LOCKD_QUEUED && !call->done && !holds_or_waits(sim, lease))
+	/* The claim period can pass before a callback runs. A cooldown can remove the waiter as its wait ends. */
+	if (call->status == LOCKD_QUEUED && !call->done && !holds_or_waits(sim, lease) &&
+	    !((lease->flags & LOCKD_UNLESS_RESTING) && checker_model_lock(sim, lease->lock)->rest_until > call->begun))
 		verdict_fail(VERDICT_SAFETY, "P16 lease-not-queued", "lease %s is told QUEUED and is not in the queue",
 			     lease->label);
 	if ((call->status == LOCKD_WAIT_EXPIRED || call->status == LOCKD_HELD) && holds_or_waits(sim, lease))
