@@ -76,7 +76,8 @@ def test_shared_leases() -> None:
     for route in RENEW, RELEASE:
         assert "request ID" in two.post(route, 400, **held)["error"]["message"]
         assert error_of(two.post(route, 409, request_id="c", **held))[0] == "NOT_HOLDER"
-    eventually(lambda: len({two.post(RENEW, request_id="b", keep_alive=True, **held)["ttl_version"] for _ in "12"}) == 1,
+    keep_alive = {"request_id": "b", "keep_alive": True, **held}
+    eventually(lambda: len({two.post(RENEW, **keep_alive)["ttl_version"] for _ in range(2)}) == 1,
                "every keep-alive is written to the log")
     change = {"request_id": "b", "ttl_version": two.post(RENEW, request_id="b", **held)["ttl_version"], **held}
     assert "exclusive" in two.post(RENEW, 400, value="new", **change)["error"]["message"]

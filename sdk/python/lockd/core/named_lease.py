@@ -251,7 +251,8 @@ class LeaseRelease(LeaseCall):
             cooldown_ms=self._cooldown_ms,
             request_id=self.state.c_request_id,
         )
-        self.start(library.lockd_lease_update_async, self.engine.handle, release, self.timeout_ms, _on_done, self.number)
+        arguments = release, self.timeout_ms, _on_done, self.number
+        self.start(library.lockd_lease_update_async, self.engine.handle, *arguments)
 
     def send_unless_released(self) -> None:
         if self.state.released:
