@@ -43,14 +43,14 @@ class Transcript:
 
     def verify_exclusion(self, drivers):
         """The code of these drivers never overlapped, and each run had a higher fencing token. Returns the runs."""
-        identifiers = {driver.id for driver in drivers}
-        running, last_token, runs = None, 0, []
+        names = {driver.id: driver.name for driver in drivers}
+        running, last_tokens, runs = None, {}, []
         for identifier, event in self.lines():
-            if identifier in identifiers and event.startswith("started "):
+            if identifier in names and event.startswith("started "):
                 assert running is None, f"{identifier} started while {running} held the lock"
-                token = int(event.split()[1])
+                token, last_token = int(event.split()[1]), last_tokens.get(names[identifier], 0)
                 assert token > last_token, f"{identifier} got token {token} after {last_token}"
-                running, last_token = identifier, token
+                running, last_tokens[names[identifier]] = identifier, token
                 runs.append(identifier)
             elif identifier == running and event == "returned":
                 running = None
@@ -58,13 +58,14 @@ class Transcript:
 
 
 class Driver:
-    def __init__(self, identifier, command, transcript, ca, token=BEARER_TOKEN, log=False, stay=False):
+    def __init__(self, identifier, command, transcript, ca, token=BEARER_TOKEN, **settings):
+        """Each setting becomes a CONFORMANCE_ variable, unless it is false."""
         self.id, self.transcript, self.consumed = identifier, transcript, 0
         self.errors = transcript.path.with_name(f"{identifier}.err")
         environment = {**os.environ, "LC_ALL": "C.UTF-8", "NO_PROXY": "*", "CONFORMANCE_TOKEN": token}
-        for key, value in ("CA", ca), ("LOG", log), ("STAY", stay):
+        for key, value in {"ca": ca, **settings}.items():
             if value:
-                environment[f"CONFORMANCE_{key}"] = str(value)
+                environment[f"CONFORMANCE_{key.upper()}"] = str(value)
         with transcript.path.open("a") as output, self.errors.open("w") as errors:
             self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=output, stderr=errors,
                                             env=environment, bufsize=0)

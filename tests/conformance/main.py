@@ -6,6 +6,7 @@ import time
 from pathlib import Path
 
 import http_scenarios  # noqa: F401 (registers its scenarios)
+import kind_scenarios  # noqa: F401
 import lock_scenarios  # noqa: F401
 from driver import LANGUAGES, build_driver
 from scenario import PARTS, SCENARIOS, Run
