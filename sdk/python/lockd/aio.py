@@ -17,7 +17,7 @@ runs as a task.
 from __future__ import annotations
 
 import time
-from collections.abc import Awaitable, Callable, Coroutine, Generator
+from collections.abc import Awaitable, Callable, Coroutine, Generator, Sequence
 from contextlib import AbstractAsyncContextManager
 from functools import partial
 from types import TracebackType
@@ -31,6 +31,7 @@ from lockd.core.claim_with_options import HoldBase, HoldClaim
 from lockd.core.session_state import DEFAULT_TIMEOUT, SessionBase, SessionState
 from lockd.core.session_state import Lease as SessionLease
 from lockd.core.asyncio_engine import LoopEngine, run, wait_for
+from lockd.core.lock_options import LockOptions, to_names
 from lockd.core.lock_request import LockRequest
 from lockd.core.named_lease import (
     LeaseAcquire,
@@ -44,7 +45,6 @@ from lockd.core.named_lease import (
 from lockd.core.read import Holder, HolderRead, LocksRead, Read, Row, SessionInfo, SessionsRead
 from lockd.core.session_pool import SessionPool
 from lockd.core.subscription import Item, Subscription, until_next_check
-from lockd.core.tenure import LockOptions
 from lockd.library import check_timeout, to_cooldown_ms, to_ms
 from lockd.observation import ElectionSubscription, Event
 from lockd.watch import News, PrefixSubscription
@@ -107,7 +107,7 @@ class Client(_Scope):
 
     def lock(
         self,
-        name: str,
+        name: str | Sequence[str],
         value: str | None = None,
         *,
         ttl: float | None = None,
@@ -118,14 +118,19 @@ class Client(_Scope):
         lock_delay: float = 0,
         max_hold: float = 0,
         release_nowait: bool = False,
+        shared: bool = False,
+        permits: tuple[int, int] | None = None,
+        once_per: float | None = None,
     ) -> AbstractAsyncContextManager[Guard]:
-        """Hold an exclusive lock for an `async with` block, and cancel the block when it should stop.
+        """Hold a lock for an `async with` block, and cancel the block when it should stop.
 
         As with asyncio.timeout(), the block receives CancelledError. If that leaves the block, it becomes Recalled or
         LockLost. A block that catches it can drain; it is cancelled once more if the lock then ends. If the lock was
         lost, leaving the block normally raises LockLost too.
         """
-        options = LockOptions(name, value, ttl, label, margin, lock_delay, max_hold, release_nowait)
+        options = LockOptions(
+            to_names(name), value, ttl, label, margin, lock_delay, max_hold, release_nowait, shared, permits, once_per
+        )
         return GuardedBlock(self, partial(LockRequest, self._pool, options, wait, timeout))
 
     async def lead(
@@ -144,7 +149,7 @@ class Client(_Scope):
 
         Cancelling this call cancels `work`, waits for it and releases the lock.
         """
-        options = LockOptions(name, value, ttl, label, margin, lock_delay, max_hold)
+        options = LockOptions((name,), value, ttl, label, margin, lock_delay, max_hold)
         return await aio_guard.lead(self, options, work)
 
     def session(

@@ -12,8 +12,9 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from lockd.core.asyncio_engine import run, wait_for
+from lockd.core.lock_options import LockOptions
 from lockd.core.lock_request import LockRequest
-from lockd.core.tenure import GuardBase, LockOptions, StopReason, Tenure
+from lockd.core.tenure import GuardBase, StopReason, Tenure
 from lockd.errors import Error, Misuse, Recalled
 from lockd.library import check_timeout
 
@@ -160,6 +161,7 @@ class Guard(GuardBase):
         if isinstance(error, GeneratorExit):  # a coroutine that is being destroyed cannot wait
             return
         await wait_for(tenure.left, tenure.left.is_done, tenure.release_timeout(error))
+        tenure.check_cooldown()
         if error is None or was_interrupted:
             tenure.check_kept()
         if was_interrupted and tenure.stop_reason() is StopReason.RECALLED:

@@ -3,17 +3,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from lockd import guard
 from lockd.core.engine import Engine, deadline_after, time_until, with_grace
+from lockd.core.lock_options import LockOptions, to_names
 from lockd.core.lock_request import LockRequest
 from lockd.core.named_lease import LeaseAcquire, LeaseOptions, LeaseState, LeaseWithdrawal
 from lockd.core.read import Holder as Holder
 from lockd.core.read import HolderRead, LocksRead, Read, Row, SessionInfo, SessionsRead
 from lockd.core.session_pool import SessionPool
 from lockd.core.signal_safe_context import Scope
-from lockd.core.tenure import LockOptions
 from lockd.guard import Cancellation, Guard, Result, to_cancellation
 from lockd.lease import Lease
 from lockd.observation import Observation
@@ -42,7 +42,7 @@ class Client(Scope):
 
     def lock(
         self,
-        name: str,
+        name: str | Sequence[str],
         value: str | None = None,
         *,
         ttl: float | None = None,
@@ -54,8 +54,11 @@ class Client(Scope):
         max_hold: float = 0,
         cancellation: Cancellation | None = None,
         release_nowait: bool = False,
+        shared: bool = False,
+        permits: tuple[int, int] | None = None,
+        once_per: float | None = None,
     ) -> Guard:
-        """Acquire an exclusive lock for a `with` block. The client opens, renews and replaces the session.
+        """Acquire a lock for a `with` block. The client opens, renews and replaces the session.
 
         This call acquires the lock, and its result serves one block: entering it again raises Misuse.
 
@@ -64,7 +67,8 @@ class Client(Scope):
         is never acquired again.
 
         Args:
-            name: Name of the lock.
+            name: Name of the lock, or a list of up to 64 distinct names. The call acquires all of them or none, in
+                sorted order, and the block is asked to stop if any of them is lost.
             value: Text that other clients can read while the lock is held.
             ttl: Length of the lease in seconds. The default is 10, or the cluster's minimum if that is higher.
             wait: Maximum seconds to wait. None waits through any outage, and 0 does not queue.
@@ -77,10 +81,17 @@ class Client(Scope):
             cancellation: Ends the wait with Cancelled, or asks the block to stop.
             release_nowait: Leave the block without waiting for the cluster to confirm the release. Other clients can
                 find the lock held a moment longer, and only a loss that this client has heard of raises LockLost.
+            shared: Acquire in shared mode, like a read lock.
+            permits: (count, size) acquires `count` permits of a semaphore that has `size` permits.
+            once_per: Run the block at most once in this many seconds, measured from the grant. The call raises Skipped
+                if the lock is held or in cooldown. The end of the block, even by an exception, starts a cooldown for
+                the rest of the period. A crash or a loss of the lock starts none; see `lock_delay`.
 
         Raises Held, WaitExpired and Deadline as Session.acquire() does. The request is then withdrawn.
         """
-        options = LockOptions(name, value, ttl, label, margin, lock_delay, max_hold, release_nowait)
+        options = LockOptions(
+            to_names(name), value, ttl, label, margin, lock_delay, max_hold, release_nowait, shared, permits, once_per
+        )
         return guard.acquire(self, LockRequest(self._pool, options, wait, timeout), to_cancellation(cancellation))
 
     def lead(
@@ -105,7 +116,7 @@ class Client(Scope):
 
         Permanent errors end the call, such as Invalid, Denied, or Unreachable for a rejected certificate.
         """
-        options = LockOptions(name, value, ttl, label, margin, lock_delay, max_hold)
+        options = LockOptions((name,), value, ttl, label, margin, lock_delay, max_hold)
         return guard.lead(self, options, work, to_cancellation(cancellation))
 
     def session(

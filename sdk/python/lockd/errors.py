@@ -56,6 +56,10 @@ class Held(Error):
     number = 2
 
 
+class Skipped(Held):
+    """Client.lock() with `once_per` did not run the block. `name` is HELD, or RESTING during the cooldown."""
+
+
 class WaitExpired(Error):
     number = 3
 

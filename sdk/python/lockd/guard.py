@@ -12,9 +12,10 @@ from functools import partial
 from typing import TYPE_CHECKING, NoReturn, TypeVar
 
 from lockd.core.callbacks import Job
+from lockd.core.lock_options import LockOptions
 from lockd.core.lock_request import LockRequest
 from lockd.core.signal_safe_context import Scope
-from lockd.core.tenure import GuardBase, LockOptions, Tenure, now
+from lockd.core.tenure import GuardBase, Tenure, now
 from lockd.core.tenure import StopReason as StopReason
 from lockd.errors import Cancelled, Error, Misuse
 from lockd.library import check_timeout
@@ -116,6 +117,7 @@ class Guard(Scope, GuardBase):
         tenure = self._tenure
         if not tenure.engine.is_forked():
             tenure.left.wait_for(tenure.left.is_done, tenure.release_timeout(error))
+            tenure.check_cooldown()
             if error is None:
                 tenure.check_kept()
 

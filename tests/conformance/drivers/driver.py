@@ -54,6 +54,8 @@ def reporting_result():
         yield
     except (lockd.Cancelled, lockd.Closed, asyncio.CancelledError):
         report("done cancelled")
+    except lockd.Skipped:
+        report("done skipped")
     except (lockd.Held, lockd.WaitExpired, lockd.Deadline):
         report("done timeout")
     except lockd.LockLost:
@@ -104,7 +106,15 @@ def burst_names():
 def lock_options():
     ttl_ms, wait_ms, value, rounds = ARGUMENTS
     wait = None if wait_ms == "-1" else int(wait_ms) / 1000
-    return int(rounds), {"value": value, "ttl": int(ttl_ms) / 1000, "wait": wait}
+    names = [NAME, *filter(None, os.environ.get("CONFORMANCE_MORE_NAMES", "").split(" "))]
+    options = {"name": names, "value": value, "ttl": int(ttl_ms) / 1000, "wait": wait}
+    if (mode := os.environ.get("CONFORMANCE_MODE")) == "shared":
+        options["shared"] = True
+    elif mode:
+        options["permits"] = tuple(map(int, mode.split("/")))
+    if period_ms := os.environ.get("CONFORMANCE_ONCE_PER_MS"):
+        options["once_per"] = int(period_ms) / 1000
+    return int(rounds), options
 
 
 def lead_options():
@@ -202,7 +212,7 @@ def run_with_threads(client):
         return
     rounds, options = lock_options()
     for _ in range(rounds):
-        with reporting_result(), client.lock(NAME, cancellation=cancellation, **options) as guard:
+        with reporting_result(), client.lock(cancellation=cancellation, **options) as guard:
             work(guard)
         if cancellation.cancelled:
             break
@@ -258,7 +268,7 @@ async def run_with_asyncio(client):
         rounds, options = lock_options()
         for _ in range(rounds):
             with reporting_result():
-                async with client.lock(NAME, **options) as guard:
+                async with client.lock(**options) as guard:
                     await work(guard)
             if cancelled:
                 break

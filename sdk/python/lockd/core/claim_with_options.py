@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import ctypes
 import enum
+import operator
 from collections.abc import Callable
 from functools import partial
 
@@ -29,10 +30,8 @@ from lockd.library import (
     to_cooldown_ms,
 )
 
-_RULE = (
-    f"{NAME_RULE}; give 1 to 64 distinct names of at most 4096 bytes together; permits must be (count, size); "
-    "keep=True requires a single exclusive lock"
-)
+NAMES_RULE = f"{NAME_RULE}; give 1 to 64 distinct names of at most 4096 bytes together"
+_RULE = f"{NAMES_RULE}; permits must be (count, size); keep=True requires a single exclusive lock"
 
 
 class Flag(enum.IntFlag):
@@ -40,6 +39,16 @@ class Flag(enum.IntFlag):
     KEEP = 2
     UNLESS_RESTING = 4
     UNLESS_CIRCLE = 8
+
+
+def check_permits(permits: tuple[int, int]) -> tuple[int, int]:
+    try:
+        count, size = map(operator.index, permits)
+    except (TypeError, ValueError):
+        count = size = 0
+    if not 1 <= count <= size < 2**32:
+        raise ValueError(f"permits must be (count, size) with 1 <= count <= size < 2**32, not {permits!r}")
+    return count, size
 
 
 class HoldClaim(Claim):
@@ -62,9 +71,7 @@ class HoldClaim(Claim):
         release_nowait: bool = False,
     ) -> None:
         encoded = (ctypes.c_char_p * len(names))(*[to_bytes(name, "a name") for name in names])
-        count, size = permits or (0, 0)
-        if not 0 <= count <= size < 2**32 or permits and count == 0:
-            raise ValueError(f"permits must be (count, size) with 1 <= count <= size < 2**32, not {permits!r}")
+        count, size = check_permits(permits) if permits else (0, 0)
         super().__init__(lease, f"the locks {', '.join(map(repr, names))}", wait, timeout, on_recall, _RULE)
         flags = zip(_FLAGS, (shared, keep, unless_resting, unless_circle))
         self._request = With(

@@ -12,9 +12,10 @@ from typing import NamedTuple
 from lockd import errors
 from lockd.core.claim import timeout_of_wait
 from lockd.core.green_threads import get_native_id
+from lockd.core.lock_options import LockOptions
 from lockd.core.session_pool import SessionPool
 from lockd.core.session_state import DEFAULT_TIMEOUT
-from lockd.core.tenure import LockOptions, Tenure, now
+from lockd.core.tenure import Tenure, now
 from lockd.library import check_timeout, queries, to_ms
 
 _CHECK_SECONDS = 0.5  # the C library has no callback for a rejected certificate or a replaced cluster
@@ -60,6 +61,10 @@ class LockRequest:
         is_campaign: bool = False,
     ) -> None:
         to_ms(wait, "wait")
+        if options.period_ms:
+            if wait:
+                raise ValueError("once_per skips the job instead of waiting; remove wait, or use timeout")
+            wait = 0
         self._deadline_error = errors.WaitDeadline if wait and timeout is None else errors.Deadline
         if check_timeout(timeout) is None and wait is not None:
             timeout = timeout_of_wait(wait) if wait else DEFAULT_TIMEOUT
@@ -109,6 +114,9 @@ class LockRequest:
         except errors.Error as error:
             if isinstance(error, _TRANSIENT):
                 return False
+            if self._options.period_ms and isinstance(error, (errors.Held, errors.Resting)):
+                cause = "it is in use" if isinstance(error, errors.Held) else "it is in cooldown"
+                raise errors.Skipped(tenure.doing, error.status, text=f"the job is skipped, because {cause}") from None
             if not self._is_campaign or isinstance(error, _PERMANENT):
                 raise
             self._warn(str(error))

@@ -62,10 +62,13 @@ class SessionPool:
 
         release.wakers.add(remove)
 
-    def find_release(self, name: str, session: Lease) -> Operation | None:
-        """Return the release that an acquire in `session` must wait for. The library orders only one session's."""
-        releaser, release = self._releases.get(name, (session, None))
-        return release if release and releaser is not session and not release.is_done() else None
+    def find_release(self, names: tuple[str, ...], session: Lease) -> Operation | None:
+        """Return a release that an acquire in `session` must wait for. The library orders only one session's."""
+        for name in names:
+            releaser, release = self._releases.get(name, (session, None))
+            if release and releaser is not session and not release.is_done():
+                return release
+        return None
 
     def open_successor(self) -> int:
         """Connect to the new cluster, and return the status."""

@@ -4,20 +4,23 @@
 from __future__ import annotations
 
 import enum
+import logging
 import time
 from collections.abc import Callable
 
 from lockd.core.claim import Recall
-from lockd.core.claim_with_options import HoldClaim
+from lockd.core.claim_with_options import NAMES_RULE, HoldClaim
 from lockd.core.engine import GRACE, Operation
 from lockd.core.green_threads import get_native_id
+from lockd.core.lock_options import LockOptions
 from lockd.core.session_pool import SessionPool
 from lockd.core.session_state import CLOSE_BRIEFLY_MS, Lease
 from lockd.errors import Cancelled, Closed, LockLost, NotHolder, SessionExpired, WrongCluster
-from lockd.library import NAME_RULE, check_seconds, queries, to_bytes, to_ms
+from lockd.library import NAME_RULE, queries
 
-_DEFAULT_TTL = 10.0  # the cluster's minimum can be higher
 _RELEASE_SECONDS = 5.0  # after this time, the release continues in the background
+
+_log = logging.getLogger("lockd")
 
 
 def now() -> float:
@@ -41,38 +44,6 @@ _LOSS_TEXTS = {
 }
 
 
-class LockOptions:
-    """The arguments that Client.lock() and Client.lead() share. The constructor checks them."""
-
-    def __init__(
-        self,
-        name: str,
-        value: str | None,
-        ttl: float | None,
-        label: str | None,
-        margin: float | None,
-        lock_delay: float,
-        max_hold: float,
-        release_nowait: bool = False,
-    ) -> None:
-        for text, what in (name, "a name"), (value, "value"), (label, "label"):
-            to_bytes(text, what)
-        for seconds, what in (lock_delay, "lock_delay"), (max_hold, "max_hold"):
-            to_ms(seconds, what, endless=False)
-        if ttl is not None and to_ms(ttl, "ttl") == 0:
-            raise ValueError(f"ttl must be a number of seconds above 0, not {ttl!r}")
-        # The remaining lease of a healthy session falls to about two thirds of the TTL before each renewal.
-        margin_max = (ttl or _DEFAULT_TTL) / 2
-        check_seconds(margin, "margin")
-        if margin is not None and not 0 <= margin <= margin_max:
-            raise ValueError(f"margin must be from 0 to half of the TTL ({margin_max} seconds), not {margin!r}")
-        self.name, self.value, self.margin = name, value, margin
-        self.lock_delay, self.max_hold = lock_delay, max_hold
-        self.release_nowait = release_nowait
-        self.session_key = ttl, label
-        self.subject = f"the lock {name!r}"
-
-
 class Tenure(Operation):
     """As an Operation, this is one attempt to acquire the lock. Its waiters are also notified of recalls and losses."""
 
@@ -81,9 +52,9 @@ class Tenure(Operation):
 
     def __init__(self, pool: SessionPool, options: LockOptions, wait_until: float | None) -> None:
         """`wait_until` is the time at which to leave the queue. With 0, the attempt does not queue."""
-        super().__init__(pool.engine, f"acquiring {options.subject}", NAME_RULE)
+        super().__init__(pool.engine, f"acquiring {options.subject}", NAMES_RULE if options.names[1:] else NAME_RULE)
         self.options = options
-        self.token = 0
+        self.tokens: dict[str, int] = {}
         self.margin = 0.0
         self.has_session = False
         self.left = Operation(self.engine, f"releasing {options.subject}")
@@ -91,6 +62,7 @@ class Tenure(Operation):
         self._pool, self._wait_until = pool, wait_until
         self._thread = get_native_id()
         self._opening = False
+        self._granted_at = 0.0
         self._signals: dict[str, StopReason] = {}  # "stop" and "ending"; setdefault() keeps the first of any thread
         self._has_returned = False
         self._loss: StopReason | None = None  # the lock was lost before the code returned
@@ -122,7 +94,15 @@ class Tenure(Operation):
         return self.stop_reason() in (StopReason.RECALLED, StopReason.REVOKED, StopReason.LOST)
 
     def release_timeout(self, error: BaseException | None) -> float:
-        return _RELEASE_SECONDS if error is None else GRACE
+        """A job that has failed still needs its cooldown, but an interrupt should end the program soon."""
+        needs_cooldown = self.options.period_ms and isinstance(error, Exception)
+        return _RELEASE_SECONDS if error is None or needs_cooldown else GRACE
+
+    def check_cooldown(self) -> None:
+        """Called after the wait for `left`. An exception would suggest that the job has not run."""
+        if self.options.period_ms and not self._loss and self.claim.left.status != 0:
+            _log.warning("the cluster has not confirmed the cooldown of %s, so another host may run the job again",
+                         self.options.subject)
 
     def check_kept(self) -> None:
         """Raise LockLost unless the lock was safe until the code returned. Called after the wait for `left`."""
@@ -190,6 +170,10 @@ class Tenure(Operation):
         self._signal_ending(StopReason.RELEASED)
         if self.options.release_nowait:
             self._release_without_waiting()
+        elif self.options.period_ms and not self._loss:
+            # After a job that outlasts the period, 1 ms still dismisses the waiters of `lockctl lock --once-per`.
+            held_ms = int((now() - self._granted_at) * 1000)
+            self.claim.release(self.claim.left, max(1, self.options.period_ms - held_ms))
         else:
             self.claim.leave()
 
@@ -198,7 +182,8 @@ class Tenure(Operation):
         self.claim.set_nowait_mode()
         self.claim.leave()
         if not self.left.is_done():
-            self._pool.add_release(self.options.name, self.session, self.claim.left)
+            for name in self.options.names:
+                self._pool.add_release(name, self.session, self.claim.left)
             self._end(is_reusable=self._loss is None)
 
     def _fail(self, status: int, reason: str = "") -> None:
@@ -209,7 +194,7 @@ class Tenure(Operation):
         session, options = self.session, self.options
         if not self._opening:
             return
-        if not session.status and (release := self._pool.find_release(options.name, session)):
+        if not session.status and (release := self._pool.find_release(options.names, session)):
             _when_done(release, self._opened)
             return
         self._opening = False
@@ -220,14 +205,14 @@ class Tenure(Operation):
         self.margin = session.ttl_ms / 10000 if options.margin is None else options.margin
         claim = self.claim = HoldClaim(
             session,
-            (options.name,),
+            options.names,
             value=options.value,
             wait=self._wait_until and max(0.001, self._wait_until - now()),
             timeout=None,
-            shared=False,
-            permits=None,
+            shared=options.shared,
+            permits=options.permits,
             keep=False,
-            unless_resting=False,
+            unless_resting=options.period_ms > 0,
             unless_circle=False,
             delay=options.lock_delay,
             longest=options.max_hold,
@@ -242,7 +227,7 @@ class Tenure(Operation):
 
     def _answered(self) -> None:
         if self.claim.status == 0:
-            self.token = self.claim.get_tokens()[self.options.name]
+            self.tokens, self._granted_at = self.claim.get_tokens(), now()
         self.finish(self.claim.status or 0, self.claim.reason)
 
     def _released(self) -> None:
@@ -282,12 +267,19 @@ class GuardBase:
 
     @property
     def name(self) -> str:
-        return self._tenure.options.name
+        """The name of the lock, or the first of the names that were passed."""
+        return self._tenure.options.names[0]
 
     @property
     def token(self) -> int:
-        """The fencing token, which increases with each grant. The protected resource should reject older tokens."""
-        return self._tenure.token
+        """The fencing token of `name`, which increases with each grant. The protected resource should reject older
+        tokens. Overlapping shared holders have the same token; permits are not fenced."""
+        return self._tenure.tokens[self.name]
+
+    @property
+    def tokens(self) -> dict[str, int]:
+        """The fencing tokens by name."""
+        return dict(self._tenure.tokens)
 
     @property
     def remaining(self) -> float:
