@@ -5,14 +5,19 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import sys
 import threading
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 import lockd
-from fixtures import Cluster, frozen_node, lockctl
+from fixtures import LONG_TTL, Cluster, frozen_node, lockctl
 from lockd.core import claim, direct_call
 from lockd.core.callbacks import receivers
+from lockd.core.claim_with_options import HoldClaim
+from lockd.core.session_state import Lease
 from lockd.library import HAS_GIL, atomic
 from processes import eventually
 
@@ -45,6 +50,57 @@ class DirectCalls(Cluster):
                     break
             else:
                 self.fail("no direct call has returned a result")
+
+    @unittest.skipUnless(HAS_GIL, "direct calls need the GIL")
+    def test_lock_with_an_idle_session_needs_no_job(self) -> None:
+        engine = self.client._engine
+        with mock.patch.object(engine, "jobs", wraps=engine.jobs) as jobs:
+            def needs_no_job() -> bool:
+                jobs.reset_mock()
+                with self.client.lock(self.name, ttl=LONG_TTL):
+                    pass
+                return not jobs.put.called
+
+            eventually(needs_no_job)  # a busy machine can delay some results
+
+    @unittest.skipUnless(HAS_GIL, "direct calls need the GIL")
+    def test_lock_is_refused_if_closing_has_found_its_session_unused(self) -> None:
+        is_closing, may_close = threading.Event(), threading.Event()
+        close, granted = Lease.close, HoldClaim._granted_directly
+
+        def close_later(*arguments: object) -> None:
+            is_closing.set()
+            may_close.wait()
+            close(*arguments)
+
+        def granted_while_closing(*arguments: object) -> None:
+            client.close(0)
+            is_closing.wait()
+            granted(*arguments)
+
+        with lockd.Client() as client, contextlib.ExitStack() as stack:
+            stack.callback(may_close.set)
+            stack.enter_context(mock.patch.object(Lease, "close", close_later))
+            stack.enter_context(mock.patch.object(HoldClaim, "_granted_directly", granted_while_closing))
+            with self.assertRaises(lockd.Closed):
+                while True:
+                    with client.lock(self.name, ttl=LONG_TTL):
+                        self.assertFalse(is_closing.is_set())
+
+    def test_threads_never_share_the_session_of_a_lock(self) -> None:
+        def work(number: int) -> None:
+            for _ in range(50):
+                with self.client.lock(f"{self.name}/{number % 6}", ttl=LONG_TTL) as guard:
+                    self.assertIs(users.setdefault(guard._tenure.session, guard), guard)
+                    time.sleep(0.001)
+                    del users[guard._tenure.session]
+                self.assertIs(guard.stop_reason, lockd.StopReason.RELEASED)
+
+        users = {}
+        self.addCleanup(sys.setswitchinterval, sys.getswitchinterval())
+        sys.setswitchinterval(1e-6)
+        with ThreadPoolExecutor(8) as pool:
+            list(pool.map(work, range(8)))
 
     def test_late_result_of_a_release_is_reported(self) -> None:
         hold = self.session.acquire_with(self.name)

@@ -140,7 +140,7 @@ class Lock(Cluster):
             for ttl in range(60, 65):
                 with self.client.lock(self.name, ttl=ttl, label=self.name):
                     pass
-        eventually(lambda: sorted(session.ttl for session in self.sessions()) == [63, 64])
+            eventually(lambda: sorted(session.ttl for session in self.sessions()) == [63, 64])
 
     def test_closing_the_client_does_not_release_the_lock_of_running_code(self):
         client = lockd.Client()

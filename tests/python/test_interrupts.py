@@ -141,6 +141,24 @@ class Exceptions(Cluster):
 
         self.sweep(program, ("call", "line"))
 
+    def test_lock_loses_no_idle_session(self) -> None:
+        def use_pool() -> None:
+            with self.client.lock(self.name, ttl=LONG_TTL):
+                pass
+
+        def is_idle() -> bool:
+            self.client._engine.post(pool.collect)
+            sessions = {part for part in list(self.client._engine.parts) if part.pooled}
+            return sessions == {offer.session for offer in list(pool._idle)} and not any(s.claims for s in sessions)
+
+        pool = self.client._pool
+        for tracer in tracers(interrupt, ("call", "line")):
+            use_pool()
+            with contextlib.suppress(Interrupt), tracer:
+                use_pool()
+            self.assert_released(tracer.point)
+            eventually(is_idle, tracer.point, interval=0.001)
+
     def test_timeout_that_races_with_the_grant(self) -> None:
         def program() -> None:
             with contextlib.suppress(lockd.Deadline), self.victim.acquire(self.name, timeout=0):
@@ -198,6 +216,20 @@ class Reentry(Cluster):
                 with client.session(LONG_TTL) as session, client.watch(self.name), \
                         session.acquire(f"{self.name}/{number}"):
                     client.holder(self.name)
+
+    def test_handler_never_gets_the_session_of_a_held_lock(self) -> None:
+        def lock(suffix: str) -> lockd.Guard:
+            return self.client.lock(self.name + suffix, ttl=LONG_TTL)
+
+        for tracer in tracers(lambda: inner.append(lock("/handler")), ("line",)):
+            inner = []
+            with lock(""):
+                pass
+            with tracer, lock("") as outer:
+                self.assertNotIn(outer._tenure.session, [guard._tenure.session for guard in inner])
+            for guard in inner:
+                with guard, lock("") as later:
+                    self.assertIsNot(later._tenure.session, guard._tenure.session, tracer.point)
 
     def test_handler_acquires_a_lock(self) -> None:
         for tracer in tracers(lambda: self.session.acquire(self.name + "/handler").release(), ("line",)):

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, NoReturn, TypeVar
 from lockd.core.callbacks import Job
 from lockd.core.lock_options import LockOptions
 from lockd.core.lock_request import LockRequest
-from lockd.core.signal_safe_context import Scope
+from lockd.core.signal_safe_context import DirectScope
 from lockd.core.tenure import GuardBase, Tenure, now
 from lockd.core.tenure import StopReason as StopReason
 from lockd.errors import Cancelled, Error, Misuse
@@ -71,11 +71,11 @@ def _refuse_entry() -> NoReturn:
     raise Misuse("entering a lock's block", text="it was entered before; call lock() for each block")
 
 
-class Guard(Scope, GuardBase):
+class Guard(DirectScope, GuardBase):
     """The lock that Client.lock() or Client.lead() holds. Its lease is renewed until the code has returned."""
 
     def __init__(self, client: Client, tenure: Tenure, cancellation: Cancellation) -> None:
-        super().__init__(tenure.engine, tenure.leave)
+        super().__init__(tenure.prepare_leave())
         self._client, self._tenure, self._cancellation = client, tenure, cancellation
         # Only the first entry succeeds. As Scope requires, it calls no Python function.
         first_entry = map(operator.methodcaller("__call__"), [self._enter])
@@ -113,10 +113,12 @@ class Guard(Scope, GuardBase):
         while not ready() and (left := deadline - now()) > 0:
             self._cancellation._wait(tenure, ready, min(left, tenure.until_margin()))
 
-    def _exited(self, error: BaseException | None) -> None:
+    def _left(self, _result: object, error: BaseException | None) -> None:
         tenure = self._tenure
         if not tenure.engine.is_forked():
-            tenure.left.wait_for(tenure.left.is_done, tenure.release_timeout(error))
+            tenure.collect_release()
+            if not tenure.left.is_done():
+                tenure.left.wait_for(tenure.left.is_done, tenure.release_timeout(error))
             tenure.check_cooldown()
             if error is None:
                 tenure.check_kept()
@@ -130,9 +132,10 @@ def acquire(client: Client, request: LockRequest, cancellation: Cancellation) ->
     abandon = request.abandon
     try:
         check_cancellation()
-        for step in request.steps():
+        for step in request.steps(may_block=True):
             cancellation._wait(step.tenure, lambda: cancellation.cancelled or step.ready(), step.seconds)
             check_cancellation()
+        check_cancellation()
         return Guard(client, request.tenure, cancellation)
     except BaseException as error:
         request.engine.jobs.put(abandon)  # calls no Python function, so a signal handler cannot prevent it

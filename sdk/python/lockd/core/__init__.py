@@ -9,6 +9,6 @@ The blocking API runs its jobs on a background thread. Python runs signal handle
 never interrupted, and the calling thread holds no mutex on which a handler could deadlock. The asyncio API runs its
 jobs on the event loop.
 
-The exception is a direct call, with which the blocking API acquires or releases a session's lock on the calling thread.
+The exception is a direct call, with which the blocking API acquires or releases a lock on the calling thread.
 See direct_call.py.
 """

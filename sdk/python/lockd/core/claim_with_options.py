@@ -134,6 +134,10 @@ class HoldClaim(Claim):
                 status = Closed.number
         self.answer(status)
 
+    def bind_recall_query(self) -> Callable[[], int]:
+        """Return query_recall() as a C callable."""
+        return partial(queries.lockd_hold_recall, self._handle)
+
     def _bind_release(self, call: Direct) -> Callable[[], int]:
         return partial(atomic.lockd_direct_hold_release, self._handle, call)
 

@@ -353,6 +353,7 @@ class Engine:
             part.cancel_acquires(threads)
 
     def close_at_exit(self, running: set[int | None]) -> None:
+        self.closing = True  # a direct acquire that completes from here on must not use its lock
         for part in list(self.parts):
             part.prepare_exit(running)
         self.close()

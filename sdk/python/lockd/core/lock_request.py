@@ -10,6 +10,7 @@ from collections.abc import Callable, Generator, Iterator
 from typing import NamedTuple
 
 from lockd import errors
+from lockd.core import direct_call
 from lockd.core.claim import timeout_of_wait
 from lockd.core.green_threads import get_native_id
 from lockd.core.lock_options import LockOptions
@@ -76,9 +77,10 @@ class LockRequest:
         self._has_warned = False
         self.tenure = self._new_attempt()
 
-    def steps(self) -> Iterator[Wait]:
+    def steps(self, *, may_block: bool = False) -> Iterator[Wait]:
+        """`may_block` permits direct calls."""
         backoff = 0.0  # the usual cause of a first failure is an idle session that has expired
-        while not (yield from self._attempt()):
+        while not (yield from self._attempt(may_block)):
             self.tenure.engine.post(self.tenure.abandon)
             yield Wait(self.tenure, lambda: False, self._limit(backoff * random.uniform(0.5, 1)))
             backoff = min(max(2 * backoff, _BACKOFF_MIN), _BACKOFF_MAX)
@@ -91,12 +93,13 @@ class LockRequest:
     def _new_attempt(self) -> Tenure:
         return Tenure(self._pool.newest(), self._options, self._wait_until)
 
-    def _attempt(self) -> Generator[Wait, None, bool]:
+    def _attempt(self, may_block: bool) -> Generator[Wait, None, bool]:
         """Return whether the lock is held. Raise if another attempt would not help."""
         tenure, engine, started = self.tenure, self.tenure.engine, now()
         engine.check_may_wait(tenure.doing)
-        engine.post(tenure.begin)
-        while True:
+        if not (may_block and direct_call.fits(self._deadline - started) and tenure.begin_directly()):
+            engine.post(tenure.begin)
+        while not tenure.is_done():
             yield Wait(tenure, tenure.is_done, self._limit(_CHECK_SECONDS))
             if tenure.is_done() or engine.has_ended():
                 break

@@ -1,19 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The state of one lock of Client.lock() or Client.lead(), from opening its session to the release."""
+"""The state of one lock of Client.lock() or Client.lead(), from opening its session to the release.
+
+With an idle session, the blocking API acquires and releases on the caller's thread; see direct_call.py. The methods
+that it uses can be interrupted anywhere and can run beside a job, so repeating them must be harmless.
+"""
 
 from __future__ import annotations
 
 import enum
 import logging
+import operator
 import time
 from collections.abc import Callable
+from functools import partial
+from typing import Any
 
+from lockd.core import direct_call
 from lockd.core.claim import Recall
 from lockd.core.claim_with_options import NAMES_RULE, HoldClaim
 from lockd.core.engine import GRACE, Operation
 from lockd.core.green_threads import get_native_id
 from lockd.core.lock_options import LockOptions
-from lockd.core.session_pool import SessionPool
+from lockd.core.session_pool import Offer, SessionPool
 from lockd.core.session_state import CLOSE_BRIEFLY_MS, Lease
 from lockd.errors import Cancelled, Closed, LockLost, NotHolder, SessionExpired, WrongCluster
 from lockd.library import NAME_RULE, queries
@@ -23,9 +31,13 @@ _RELEASE_SECONDS = 5.0  # after this time, the release continues in the backgrou
 _log = logging.getLogger("lockd")
 
 
-def now() -> float:
-    """Read the clock of the leases, which counts the time for which the machine is suspended."""
-    return time.clock_gettime(time.CLOCK_BOOTTIME)
+now: Callable[[], float] = partial(time.clock_gettime, time.CLOCK_BOOTTIME)
+"""Read the clock of the leases, which counts the time for which the machine is suspended."""
+
+_call = operator.methodcaller("__call__")
+_start_leave = operator.methodcaller("start_leave")
+
+_STATE_STEPS, _ALL_STEPS = 3, 5  # lengths of Tenure._exit_results
 
 
 class StopReason(enum.Enum):
@@ -47,8 +59,9 @@ _LOSS_TEXTS = {
 class Tenure(Operation):
     """As an Operation, this is one attempt to acquire the lock. Its waiters are also notified of recalls and losses."""
 
-    session: Lease  # set by begin()
+    session: Lease  # set by begin() or begin_directly()
     claim: HoldClaim  # set once the session is open
+    _next_offer: Offer  # set with `claim`; returns the session to the pool
 
     def __init__(self, pool: SessionPool, options: LockOptions, wait_until: float | None) -> None:
         """`wait_until` is the time at which to leave the queue. With 0, the attempt does not queue."""
@@ -64,9 +77,10 @@ class Tenure(Operation):
         self._opening = False
         self._granted_at = 0.0
         self._signals: dict[str, StopReason] = {}  # "stop" and "ending"; setdefault() keeps the first of any thread
-        self._has_returned = False
-        self._loss: StopReason | None = None  # the lock was lost before the code returned
-        self._lease_end = 0.0  # as known when the code returned
+        self._offer: Offer | None = None  # the last one that this tenure has tried to take
+        # When the code returns: the time, the recall state and the remaining lease in ms. prepare_leave() adds more.
+        self._exit_results: list[Any] = []
+        self._revealed_loss: StopReason | None = None  # by the result of the release
 
     # ---- For any thread, after the grant ----
 
@@ -100,19 +114,35 @@ class Tenure(Operation):
 
     def check_cooldown(self) -> None:
         """Called after the wait for `left`. An exception would suggest that the job has not run."""
-        if self.options.period_ms and not self._loss and self.claim.left.status != 0:
+        if self.options.period_ms and not self._loss() and self.claim.left.status != 0:
             _log.warning("the cluster has not confirmed the cooldown of %s, so another host may run the job again",
                          self.options.subject)
 
     def check_kept(self) -> None:
         """Raise LockLost unless the lock was safe until the code returned. Called after the wait for `left`."""
         doing = f"holding {self.options.subject}"
-        if self._loss:
-            raise LockLost(doing, text=_LOSS_TEXTS[self._loss])
-        if not self._has_returned and self.engine.has_ended():
+        loss = self._loss()
+        if self.engine.has_ended() and (loss is StopReason.LOST or not self._has_returned()):
             raise LockLost(doing, text="the client was closed before the code returned")
+        if loss:
+            raise LockLost(doing, text=_LOSS_TEXTS[loss])
+        if self._has_returned():
+            self._update_signals()
         if self._signals.get("ending") is StopReason.LOST:
             raise LockLost(doing, text="the lease was about to end before the code returned")
+
+    def _has_returned(self) -> bool:
+        return len(self._exit_results) >= _STATE_STEPS
+
+    def _loss(self) -> StopReason | None:
+        """How the lock was lost before the code returned."""
+        if self._has_returned():
+            _, recall, remaining_ms = self._exit_results[:_STATE_STEPS]
+            if remaining_ms <= 0:
+                return StopReason.LOST
+            if recall == Recall.TAKEN:
+                return StopReason.REVOKED
+        return self._revealed_loss
 
     def _lease_remaining(self) -> float:
         remaining_ms: int = queries.lockd_session_remaining_ms(self.session.handle)
@@ -123,85 +153,78 @@ class Tenure(Operation):
         if "ending" in self._signals:
             return
         recall, remaining = self.claim.get_recall(), self._lease_remaining()
-        if recall is Recall.TAKEN and remaining > 0:
+        has_returned = self._has_returned()  # read last, because the release makes the recall state TAKEN
+        if has_returned:
+            recall, remaining = self._exit_results[1], self._exit_results[2] / 1000
+        if recall == Recall.TAKEN and remaining > 0:
             self._signal_ending(StopReason.REVOKED)
         elif remaining <= self.margin:
             self._signal_ending(StopReason.LOST)
-        elif recall is Recall.WANTED:
+        elif recall == Recall.WANTED:
             self._signals.setdefault("stop", StopReason.RECALLED)
+        if has_returned:
+            self._signal_ending(StopReason.RELEASED)
 
     def _signal_ending(self, reason: StopReason) -> None:
         self._signals.setdefault("stop", reason)
         self._signals.setdefault("ending", reason)
 
-    # ---- Jobs ----
+    # ---- Direct calls, on the thread of the caller ----
 
-    def begin(self) -> None:
-        if self.engine.closing:
-            self._fail(Closed.number)
-        elif queries.lockd_is_replaced(self.engine.handle):
-            self._fail(self._pool.open_successor() or WrongCluster.number)
-        else:
+    def begin_directly(self) -> bool:
+        """Return False if the caller must post begin() instead. After any exception, it posts abandon()."""
+        engine = self.engine
+        if engine.closing or not direct_call.is_available() or queries.lockd_is_replaced(engine.handle):
+            return False
+        if not self._take_idle_session():
+            return False
+        if self._pool.find_release(self.options.names, self.session):
             self._opening = True
-            self.session = self._pool.take(self.options.session_key)
-            _when_done(self.session, self._opened)
+            engine.post(self._opened)
+            return True
+        self._create_claim()
+        if not self.claim.acquire_directly():
+            engine.post(self.claim.acquire)
+        return True
 
-    def abandon(self) -> None:
-        """Withdraw the request, or release the lock, because the caller will not receive it."""
-        if self.has_session:
-            self.claim.abandon()
-            return
-        if self._opening:
-            self._opening = False
-            self.session.abandon_async()
-        self._fail(Cancelled.number)
+    def prepare_leave(self) -> Callable[[], object]:
+        """Return the C callable that starts the release when the code returns. collect_release() follows it."""
+        options, claim = self.options, self.claim
+        if options.period_ms or options.release_nowait or not direct_call.is_available():
+            return partial(self.engine.jobs.put, self.leave)
+        claim.prepare_leave()
+        steps = (
+            now,
+            claim.bind_recall_query(),
+            partial(queries.lockd_session_remaining_ms, self.session.handle),
+            partial(self._pool.collectors.add, self.collect_release),
+            partial(_start_leave, claim),
+        )
+        return partial(self._exit_results.extend, map(_call, steps))
 
-    def leave(self) -> None:
-        """Release the lock, because the code has returned."""
-        if self._has_returned:
+    def collect_release(self) -> None:
+        """Take over the result of prepare_leave()'s steps. A job calls this too, in case the caller was interrupted."""
+        if len(self._exit_results) < _ALL_STEPS:
             return
-        self._update_signals()
-        returned = now()
-        is_lost, remaining = self.claim.is_lost(), self._lease_remaining()
-        if is_lost or remaining <= 0:
-            self._loss = StopReason.REVOKED if remaining > 0 else StopReason.LOST
-        self._lease_end = returned + remaining
-        self._has_returned = True
-        self._signal_ending(StopReason.RELEASED)
-        if self.options.release_nowait:
-            self._release_without_waiting()
-        elif self.options.period_ms and not self._loss:
-            # After a job that outlasts the period, 1 ms still dismisses the waiters of `lockctl lock --once-per`.
-            held_ms = int((now() - self._granted_at) * 1000)
-            self.claim.release(self.claim.left, max(1, self.options.period_ms - held_ms))
+        if self._exit_results[-1] == 0:  # the library has declined the direct call
+            self.engine.post(self.claim.leave)
         else:
-            self.claim.leave()
+            self.claim.collect_release()
+        self._advance()
+        self._pool.collectors.discard(self.collect_release)
 
-    def _release_without_waiting(self) -> None:
-        """The library orders the session's next acquire after the release, so the session can be reused at once."""
-        self.claim.set_nowait_mode()
-        self.claim.leave()
-        if not self.left.is_done():
-            for name in self.options.names:
-                self._pool.add_release(name, self.session, self.claim.left)
-            self._end(is_reusable=self._loss is None)
+    # ---- For jobs and direct calls ----
 
-    def _fail(self, status: int, reason: str = "") -> None:
-        self.finish(status, reason)
-        self.left.finish(0)
+    def _take_idle_session(self) -> bool:
+        for offer in self._pool.offers(self.options.session_key):
+            self._offer = offer
+            if self._pool.take(offer, self.number):
+                self.session = offer.session
+                return True
+        return False
 
-    def _opened(self) -> None:
+    def _create_claim(self) -> None:
         session, options = self.session, self.options
-        if not self._opening:
-            return
-        if not session.status and (release := self._pool.find_release(options.names, session)):
-            _when_done(release, self._opened)
-            return
-        self._opening = False
-        if session.status:
-            self.misuse = session.misuse
-            self._fail(session.status, session.reason)
-            return
         self.margin = session.ttl_ms / 10000 if options.margin is None else options.margin
         claim = self.claim = HoldClaim(
             session,
@@ -219,35 +242,113 @@ class Tenure(Operation):
             on_recall=None,
         )
         claim.thread, claim.subject = self._thread, options.subject
+        claim.wakers.add(self._advance)
+        claim.left.wakers.add(self._advance)
+        self._next_offer = Offer(options.session_key, session)
         self.has_session = True
-        claim.wakers.add(self.notify)
-        _when_done(claim, self._answered)
-        _when_done(claim.left, self._released)
-        claim.acquire()
 
-    def _answered(self) -> None:
-        if self.claim.status == 0:
-            self.tokens, self._granted_at = self.claim.get_tokens(), now()
-        self.finish(self.claim.status or 0, self.claim.reason)
+    def _advance(self) -> None:
+        """Follow a change of the claim."""
+        claim = self.claim
+        if claim.status == 0 and self.status is None:
+            self.tokens, self._granted_at = claim.get_tokens(), now()
+            # A client that is closing may have found the session without a lock, and then releases this one.
+            self.finish(Closed.number if self.engine.closing else 0)
+        elif claim.status:
+            self.finish(claim.status, claim.reason)
+        if claim.left.is_done() and not self.left.is_done():
+            self._released()
+        self.notify()
 
     def _released(self) -> None:
-        if self.left.is_done():
-            return
         status = self.claim.left.status
         # The release can reveal a loss. However, a lease that runs out while the release is unanswered is none.
         if status == NotHolder.number:
-            self._loss = self._loss or StopReason.REVOKED
-        elif status == SessionExpired.number and now() < self._lease_end:
-            self._loss = self._loss or StopReason.LOST
+            self._revealed_loss = StopReason.REVOKED
+        elif status == SessionExpired.number and self._has_returned():
+            returned, _, remaining_ms = self._exit_results[:_STATE_STEPS]
+            if now() < returned + remaining_ms / 1000:
+                self._revealed_loss = StopReason.LOST
         self._end(is_reusable=status == 0)
 
     def _end(self, *, is_reusable: bool) -> None:
-        self.claim.wakers.discard(self.notify)
         if is_reusable:
-            self._pool.give_back(self.options.session_key, self.session)
+            self._pool.give_back(self._next_offer)
         else:
-            self.session.close(CLOSE_BRIEFLY_MS)
+            self.engine.post(partial(self.session.close, CLOSE_BRIEFLY_MS))
         self.left.finish(0)
+        self.claim.wakers.discard(self._advance)
+        self.claim.left.wakers.discard(self._advance)
+
+    # ---- Jobs ----
+
+    def begin(self) -> None:
+        if self.engine.closing:
+            self._fail(Closed.number)
+        elif queries.lockd_is_replaced(self.engine.handle):
+            self._fail(self._pool.open_successor() or WrongCluster.number)
+        else:
+            self._pool.collect()
+            if not self._take_idle_session():
+                self.session = self._pool.open(self.options.session_key)
+            self._opening = True
+            _when_done(self.session, self._opened)
+
+    def abandon(self) -> None:
+        """Withdraw the request, or release the lock, because the caller will not receive it."""
+        if self.has_session:
+            self.claim.abandon()
+            self._advance()
+            return
+        offer, self._offer = self._offer, None
+        if self._opening:
+            self._opening = False
+            self.session.abandon_async()
+        elif offer and offer.is_taken_by(self.number):
+            self._pool.give_back(Offer(offer.key, offer.session))
+        self._fail(Cancelled.number)
+
+    def leave(self) -> None:
+        """Release the lock, because the code has returned."""
+        if self._has_returned():
+            return
+        self._exit_results += now(), self.claim.get_recall(), queries.lockd_session_remaining_ms(self.session.handle)
+        if self.options.release_nowait:
+            self._release_without_waiting()
+        elif self.options.period_ms and not self._loss():
+            # After a job that outlasts the period, 1 ms still dismisses the waiters of `lockctl lock --once-per`.
+            held_ms = int((now() - self._granted_at) * 1000)
+            self.claim.release(self.claim.left, max(1, self.options.period_ms - held_ms))
+        else:
+            self.claim.leave()
+
+    def _release_without_waiting(self) -> None:
+        """The library orders the session's next acquire after the release, so the session can be reused at once."""
+        self.claim.set_nowait_mode()
+        self.claim.leave()
+        if not self.left.is_done():
+            for name in self.options.names:
+                self._pool.add_release(name, self.session, self.claim.left)
+            self._end(is_reusable=self._loss() is None)
+
+    def _fail(self, status: int, reason: str = "") -> None:
+        self.finish(status, reason)
+        self.left.finish(0)
+
+    def _opened(self) -> None:
+        session = self.session
+        if not self._opening:
+            return
+        if not session.status and (release := self._pool.find_release(self.options.names, session)):
+            _when_done(release, self._opened)
+            return
+        self._opening = False
+        if session.status:
+            self.misuse = session.misuse
+            self._fail(session.status, session.reason)
+            return
+        self._create_claim()
+        self.claim.acquire()
 
 
 def _when_done(operation: Operation, then: Callable[[], None]) -> None:
