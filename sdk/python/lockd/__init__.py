@@ -7,7 +7,7 @@
         print("token", guard.token)      # pass the fencing token to the protected resource
 
 Client.lock() runs a block under a lock, and Client.lead() runs a function whenever the process is elected. Both manage
-their sessions. Client.session() gives direct control, and offers shared locks and semaphores.
+their sessions. Client.session() gives direct control, and offers cached locks and downgrades.
 
 Times are in seconds. Each error status of the C library has an exception class: for example, WAIT_EXPIRED raises
 lockd.WaitExpired.
