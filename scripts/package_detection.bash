@@ -22,6 +22,7 @@ probe_of() {
 	dnsmasq-base) echo program dnsmasq ;;
 	chromium-driver) echo program chromedriver ;;
 	golang-go) echo program go ;;
+	golang-*-dev) echo optional "$1" ;; # Only Debian has these sources in /usr/share/gocode.
 	go-staticcheck) echo program 'staticcheck|go-staticcheck' ;;
 	node-typescript) echo program tsc ;;
 	default-jdk-headless) echo program javac ;;

@@ -173,6 +173,15 @@ func (c *Client) report(err error) {
 	}
 }
 
+// warn is report for a failure that the default log must not omit.
+func (c *Client) warn(err error) {
+	if c.onError != nil {
+		c.onError(err)
+	} else {
+		go log.Print(err)
+	}
+}
+
 func isClosed(channel <-chan struct{}) bool {
 	select {
 	case <-channel:

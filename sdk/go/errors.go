@@ -11,6 +11,9 @@ import (
 var (
 	// ErrHeld means that a request that does not wait found the lock held, awaited or in a cooldown.
 	ErrHeld = errors.New("lockd: the lock is not available")
+	// ErrSkipped means that a request with Options.OncePer found the lock held, awaited or in a cooldown. It also matches
+	// ErrHeld.
+	ErrSkipped error = &specificError{"lockd: the job was skipped", ErrHeld}
 	// ErrTimeout means that Options.Wait has passed without a grant.
 	ErrTimeout = errors.New("lockd: the wait ended before the lock was granted")
 	// ErrUnavailable means that no gateway served the request in time.
@@ -20,7 +23,7 @@ var (
 	// ErrLost means that the lease has ended or is about to end, so the lock must not be used.
 	ErrLost = errors.New("lockd: the lock was lost")
 	// ErrRevoked means that an operator or an access rule has revoked the lease. It also matches ErrLost.
-	ErrRevoked error = &revokedError{}
+	ErrRevoked error = &specificError{"lockd: the lock was revoked", ErrLost}
 	// ErrReleased means that the holder has released the lease.
 	ErrReleased = errors.New("lockd: the lease was released")
 	// ErrClosed means that the client was closed.
@@ -56,10 +59,14 @@ func statusOf(err error) string {
 	return ""
 }
 
-type revokedError struct{}
+// specificError also matches a more general error.
+type specificError struct {
+	text    string
+	general error
+}
 
-func (*revokedError) Error() string        { return "lockd: the lock was revoked" }
-func (*revokedError) Is(target error) bool { return target == ErrLost }
+func (e *specificError) Error() string        { return e.text }
+func (e *specificError) Is(target error) bool { return target == e.general }
 
 // causedError matches both of its errors. Go 1.19 has no errors.Join.
 type causedError struct{ kind, cause error }

@@ -13,19 +13,23 @@ import (
 )
 
 const (
-	releaseWait = 3 * time.Second
-	maxCooldown = 31*24*time.Hour - time.Millisecond
+	releaseWait  = 3 * time.Second
+	maxCooldown  = 31*24*time.Hour - time.Millisecond
+	restOfPeriod = time.Duration(-1) // the cooldown that Options.OncePer asks for, if any
 )
 
 var errNotRenewed = because(ErrLost, errors.New("the lease could not be renewed in time"))
 
 // A Lease is a held lock. It is renewed in the background until it is released, also after its context is cancelled.
+// With Options.MoreNames it stands for all the locks: it is recalled or lost when any of them is.
 type Lease struct {
-	client      *Client // nil for a fake lease
-	waiter      *waiter
+	client      *Client  // nil for a fake lease
+	waiter      *waiter  // nil for a group
+	parts       []*Lease // of a group
 	name        string
 	token       uint64
 	ttl, margin time.Duration
+	periodEnd   time.Duration // for Options.OncePer, or 0
 
 	beginOnce   sync.Once
 	ctx         context.Context
@@ -48,6 +52,9 @@ func newLease(parent, renewal context.Context, w *waiter, grant response) *Lease
 	ttl := time.Duration(grant.TTLMs) * time.Millisecond
 	l := &Lease{client: w.client, waiter: w, name: w.name, token: grant.Token, ttl: ttl, margin: w.options.margin(ttl),
 		changing: make(chan struct{}, 1)}
+	if w.options.OncePer > 0 {
+		l.periodEnd = now() + w.options.OncePer
+	}
 	l.begin(parent, grant.leaseEnd())
 	l.renewal, l.stopRenewal = context.WithCancel(renewal)
 	l.extend(grant)
@@ -68,12 +75,22 @@ func (l *Lease) begin(parent context.Context, end time.Duration) {
 	})
 }
 
-// Name returns the name of the lock.
+// Name returns the name of the lock. With Options.MoreNames, it is the name that the call was given as an argument.
 func (l *Lease) Name() string { return l.name }
 
 // Token returns the fencing token, which is higher than that of every earlier holder. Pass it to the protected
-// resource, which must reject lower tokens: a paused process cannot stop its work in time.
+// resource, which must reject lower tokens: a paused process cannot stop its work in time. Shared holders have a common
+// token, and fencing does not work for semaphores.
 func (l *Lease) Token() uint64 { return l.token }
+
+// Tokens returns the fencing token of each lock by its name, including those of Options.MoreNames.
+func (l *Lease) Tokens() map[string]uint64 {
+	tokens := map[string]uint64{l.name: l.token}
+	for _, part := range l.parts {
+		tokens[part.name] = part.token
+	}
+	return tokens
+}
 
 // Context returns a context that is cancelled when the holder should stop: on recall, on revocation, when less than
 // Options.Margin remains of the lease, on Client.Close and on release. Cause returns the reason. WithLock and Lead pass
@@ -90,6 +107,11 @@ func (l *Lease) Valid() bool { return l.check() == nil }
 
 // check returns why the lock must not be used, or nil.
 func (l *Lease) check() error {
+	for _, part := range l.parts {
+		if err := part.check(); err != nil {
+			l.endWith(err)
+		}
+	}
 	l.begun().mutex.Lock()
 	defer l.mutex.Unlock()
 	if now() >= l.end-l.margin {
@@ -172,12 +194,16 @@ func (l *Lease) renew(ctx context.Context, r request) error {
 }
 
 func (l *Lease) fields() fields {
-	return fields{"name": l.Name(), "token": strconv.FormatUint(l.token, 10)}
+	identity := fields{"name": l.Name(), "token": strconv.FormatUint(l.token, 10)}
+	if l.waiter.options.Shared {
+		identity["request_id"] = l.waiter.id // the other holders have the same token
+	}
+	return identity
 }
 
-// SetValue changes the value of the lock; the token stays the same. It retries until ctx or the lease ends, and the
-// change may have taken effect in those cases. To change the value after a recall, pass a context other than the
-// lease's.
+// SetValue changes the value of an exclusive lock; the token stays the same. It retries until ctx or the lease ends,
+// and the change may have taken effect in those cases. To change the value after a recall, pass a context other than
+// the lease's. With Options.MoreNames, it changes one lock after another.
 func (l *Lease) SetValue(ctx context.Context, value string) error {
 	if l.client == nil {
 		return l.check()
@@ -195,6 +221,9 @@ func (l *Lease) SetValue(ctx context.Context, value string) error {
 	case l.changing <- struct{}{}:
 		defer func() { <-l.changing }()
 	case <-limited.Done():
+	}
+	if l.parts != nil {
+		return l.setValues(limited, value)
 	}
 
 	r := request{hedgeDelay: maxHedgeDelay, maxBackoff: maxBackoff,
@@ -224,36 +253,47 @@ func (l *Lease) SetValue(ctx context.Context, value string) error {
 
 // Release ends the lease. It returns an error that matches ErrLost if the lock was lost before. If the cluster does not
 // confirm the release within 3 s, it returns ErrUnavailable and continues in the background. Further calls return the
-// same result.
-func (l *Lease) Release() error { return l.ReleaseWithCooldown(0) }
+// same result. With Options.OncePer, the rest of the period becomes the cooldown.
+func (l *Lease) Release() error { return l.release(restOfPeriod, releaseWait) }
 
 // ReleaseWithCooldown is like Release, but keeps the lock unavailable for the cooldown, which must be under 31 days.
-// An unconfirmed release is repeated until the cluster answers, the cooldown is over or the client is closed.
+// An unconfirmed release is repeated until the cluster answers, the cooldown is over or the client is closed. The
+// cooldown takes the place of that of Options.OncePer, so 0 lets another host run the job at once.
 func (l *Lease) ReleaseWithCooldown(cooldown time.Duration) error {
 	// The gateway's check would come too late: the lease would be neither released nor renewed.
 	if cooldown < 0 || cooldown > maxCooldown {
 		return fmt.Errorf("lockd: the cooldown %v is invalid; use 0 to %v", cooldown, maxCooldown)
 	}
+	return l.release(cooldown, releaseWait)
+}
+
+// release waits for the confirmation for at most `wait`.
+func (l *Lease) release(cooldown, wait time.Duration) error {
 	l.releaseOnce.Do(func() {
 		if l.client != nil {
 			defer l.client.track()()
 		}
 		l.releaseErr = l.check()
-		if l.endWith(ErrReleased); l.client != nil {
-			l.releaseErr = l.sendRelease(cooldown, l.releaseErr)
+		if l.endWith(ErrReleased); l.parts != nil {
+			l.releaseErr = l.releaseParts(cooldown, wait, l.releaseErr)
+		} else if l.client != nil {
+			l.releaseErr = l.sendRelease(cooldown, wait, l.releaseErr)
 		}
 	})
 	return l.releaseErr
 }
 
-func (l *Lease) sendRelease(cooldown time.Duration, lost error) error {
+func (l *Lease) sendRelease(cooldown, wait time.Duration, lost error) error {
 	l.stopRenewal()
-	release := cleanUp{fields: l.fields(), wait: releaseWait, limit: longer(l.ttl, cooldown)}
+	release := cleanUp{fields: l.fields(), wait: wait, limit: longer(l.ttl, cooldown)}
 	if lost != nil {
 		release.wait = cleanUpWait
 	}
+	coversPeriod := cooldown == restOfPeriod && l.periodEnd > 0
 	if cooldown > 0 {
 		release.fields["rest_ms"] = milliseconds(cooldown)
+	} else if coversPeriod {
+		release.fields["rest_ms"], release.limit = cooldownUntil(l.periodEnd), longer(l.ttl, l.periodEnd-now())
 	}
 	release.then = func(err error) {
 		// A late copy of the acquire would take the lock again. An earlier withdrawal would skip the cooldown.
@@ -265,10 +305,22 @@ func (l *Lease) sendRelease(cooldown time.Duration, lost error) error {
 	switch {
 	case lost != nil:
 		return lost
+	case coversPeriod && errors.Is(err, ErrUnavailable):
+		l.client.warn(fmt.Errorf("lockd: the cooldown of %q is not confirmed yet, so another host may run the job again; "+
+			"keep the client open: %w", l.name, err))
+		return err
 	case statusOf(err) != "NOT_HOLDER":
 		return err
 	case r.repeated:
 		return nil // an earlier copy may have released the lock
 	}
 	return because(ErrLost, err)
+}
+
+// A cooldownUntil is encoded as the time that remains at each attempt, so an outage does not extend the period. After
+// the period it is 1 ms. That still dismisses the waiters of `lockctl lock --once-per`, which would repeat the job.
+type cooldownUntil time.Duration
+
+func (end cooldownUntil) MarshalJSON() ([]byte, error) {
+	return strconv.AppendInt(nil, milliseconds(longer(time.Duration(end)-now(), time.Millisecond)), 10), nil
 }

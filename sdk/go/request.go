@@ -50,6 +50,7 @@ type response struct {
 	TTLMs      int64   `json:"ttl_ms"`
 	TTLVersion uint64  `json:"ttl_version"`
 	Recalled   bool    `json:"recalled"`
+	Mode       string  `json:"mode"`
 	Name       string  `json:"name"`
 	Leader     *Leader `json:"leader"`
 
@@ -134,7 +135,19 @@ func (c *Client) open(ctx context.Context, t target, r request) (io.ReadCloser, 
 		document.Error = Error{Message: "the response does not come from lockd-web; check the URL and any proxy"}
 	}
 	document.Error.HTTPStatus = reply.StatusCode
+	if r.isUnknownTo(&document.Error) {
+		document.Error.Status = "TOO_OLD"
+		document.Error.Message = "this lockd-web does not support shared locks and semaphores; upgrade it"
+	}
 	return nil, &document.Error
+}
+
+// isUnknownTo recognizes how the gateways of earlier releases refuse the fields of shared locks and semaphores.
+func (r request) isUnknownTo(e *Error) bool {
+	hasMode := r.fields["shared"] != nil || r.fields["of"] != nil ||
+		r.fields["token"] != nil && r.fields["request_id"] != nil
+	return hasMode && e.HTTPStatus == http.StatusBadRequest &&
+		(strings.HasPrefix(e.Message, "unknown field") || strings.HasPrefix(e.Message, "token and request_id cannot"))
 }
 
 // send sends the request to one gateway and reads the response.
@@ -181,6 +194,9 @@ func (r request) ends(err error) bool {
 	}
 	if (e.HTTPStatus == http.StatusUnauthorized || e.HTTPStatus == http.StatusForbidden) && e.Status == "MISUSE" {
 		return false // this gateway is read-only, or does not know the user yet
+	}
+	if e.HTTPStatus == http.StatusBadRequest && e.Status == "TOO_OLD" {
+		return false // another gateway may be newer
 	}
 	if r.isFinal != nil {
 		return r.isFinal(e)

@@ -7,13 +7,16 @@ import (
 	"errors"
 )
 
-// WithLock acquires an exclusive lock, calls work, and releases the lock when work returns or panics.
+// WithLock acquires a lock, calls work, and releases the lock when work returns or panics.
 //
 // The context of work is cancelled on recall, on revocation, before the lease ends, and with ctx. Cause returns the
 // reason. The lease is renewed until work has returned.
 //
 // WithLock returns the error of the acquire or of work. If the lock was lost before work returned, the error matches
 // ErrLost, even if work returned nil. A recall is no error, and neither is an unconfirmed release.
+//
+// With Options.OncePer, the error matches ErrSkipped if work was not called because the lock was held or in a cooldown.
+// The cooldown starts even if work fails or panics.
 func (c *Client) WithLock(ctx context.Context, name string, options *Options,
 	work func(ctx context.Context, lease *Lease) error) error {
 	defer c.track()()
@@ -27,7 +30,7 @@ func (c *Client) WithLock(ctx context.Context, name string, options *Options,
 }
 
 // Lead campaigns for the lock through any outage, and calls work like WithLock whenever it is elected. It ignores
-// Options.Wait and Options.FailInCooldown.
+// Options.Wait and Options.FailInCooldown, and rejects Options.OncePer.
 //
 // After a recall, revocation or loss, Lead campaigns again if work returns nil, or an error that matches
 // context.Canceled, ErrRecalled or ErrLost. Any other result of work ends Lead with that result, and so does a request
@@ -39,6 +42,9 @@ func (c *Client) Lead(ctx context.Context, name string, options *Options,
 	ctx, cancel := c.untilClosed(ctx)
 	defer cancel()
 	o := options.orDefaults()
+	if o.OncePer != 0 {
+		return errors.New("lockd: Lead cannot be combined with OncePer; use WithLock")
+	}
 	o.Wait, o.FailInCooldown = 0, false
 	for {
 		lease, err := c.acquire(ctx, ctx, context.Background(), name, o)

@@ -8,12 +8,12 @@ build_programs "$1" go
 package_begin "$1" "$source" go
 export GOCACHE=$bin/go-cache GOPATH=$folder/gopath GOPROXY=off GOFLAGS=-buildvcs=false GOWORK=off
 
-expect_blocks 5
+expect_blocks 6
 expect_exit 0 go mod init service
 mkdir lock lead jobs
 readme_block go 1 >lock/main.go
 readme_block go 2 >lead/main.go
-readme_block go 3 >jobs/jobs_test.go
+readme_block go 4 >jobs/jobs_test.go
 publish_repository "$folder/lockd"
 GOFLAGS="$GOFLAGS -modcacherw" expect_exit 0 sh -ec "$(readme_block sh 2)"
 expect_exit 0 go doc -all lockd
@@ -33,6 +33,18 @@ export GOWORK=$PWD/go.work
 expect_exit 0 go work init .
 expect_exit 0 go work use ../lockd/sdk/go
 expect_exit 0 go build ./...
+
+# Debian installs gocron in a GOPATH.
+if [ -d /usr/share/gocode/src/github.com/go-co-op/gocron ]; then
+	mkdir -p "$GOPATH/src/scheduled"
+	cp -R ../lockd/sdk/go "$GOPATH/src/lockd"
+	scheduled_example go >"$GOPATH/src/scheduled/main.go"
+	[ -z "$(gofmt -l "$GOPATH/src/scheduled")" ] || fail "the README's scheduled job is not formatted"
+	GO111MODULE=off GOWORK=off GOPATH=$GOPATH:/usr/share/gocode expect_exit 0 go build -o bin/scheduled scheduled
+	verify_scheduled_example bin/scheduled
+else
+	echo "skipped: the scheduled job, because Debian's gocron is not installed"
+fi
 
 "$bin/tests/sdk/go/tests" -test.parallel 8 -test.timeout 10m || fail "the package's tests"
 echo ok

@@ -75,3 +75,24 @@ verify_lead_example() {
 	expect_exit 0 "$lockctl" lock service/api --try -- true
 	sed -n 's/^leading with token //p' terms | sort -nc || fail "two terms overlap: $(cat terms)"
 }
+
+# scheduled_example LANGUAGE: prints the README's scheduled job, with a schedule of every second.
+scheduled_example() { readme_block "$1" 3 | sed 's/0 0 3 \* \* \*/* * * * * */'; }
+
+# verify_scheduled_example COMMAND...: two copies run the job once between them.
+verify_scheduled_example() {
+	local pids=() host
+	for host in 1 2; do
+		"$@" >host$host 2>>hosts.log &
+		pids+=($!)
+	done
+	for host in 1 2; do
+		eventually grep -qx skipped host$host || fail "host $host skips nothing: $(cat host$host hosts.log)"
+	done
+	eventually grep -q '^working with token [1-9]' host1 host2 || fail "the job does not run: $(cat hosts.log)"
+	has_cooldown() { "$lockctl" why jobs/nightly | grep -q cooldown; }
+	eventually has_cooldown || fail "the lock has no cooldown"
+	kill "${pids[@]}"
+	wait "${pids[@]}"
+	[ "$(cat host1 host2 | grep -c ^working)" = 1 ] || fail "the job has run again: $(cat host1 host2)"
+}

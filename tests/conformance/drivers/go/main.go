@@ -130,6 +130,8 @@ func done(err error) {
 		say("done ok")
 	case errors.Is(err, lockd.ErrLost):
 		say("done lost")
+	case errors.Is(err, lockd.ErrSkipped):
+		say("done skipped")
 	case errors.Is(err, lockd.ErrTimeout), errors.Is(err, lockd.ErrHeld), errors.Is(err, lockd.ErrUnavailable):
 		say("done timeout")
 	case errors.Is(err, context.Canceled), errors.Is(err, lockd.ErrClosed):
@@ -148,6 +150,21 @@ func must[T any](value T, err error) T {
 
 func milliseconds(text string) time.Duration {
 	return time.Duration(must(strconv.Atoi(text))) * time.Millisecond
+}
+
+func selectKind(options *lockd.Options) {
+	mode := os.Getenv("CONFORMANCE_MODE")
+	options.Shared = mode == "shared"
+	if permits, of, found := strings.Cut(mode, "/"); found {
+		options.Permits, options.Of = must(strconv.Atoi(permits)), must(strconv.Atoi(of))
+	}
+	if names := os.Getenv("CONFORMANCE_MORE_NAMES"); names != "" {
+		more := strings.Split(names, " ")
+		options.MoreNames = &more
+	}
+	if period := os.Getenv("CONFORMANCE_ONCE_PER_MS"); period != "" {
+		options.OncePer = milliseconds(period)
+	}
 }
 
 func main() {
@@ -172,6 +189,7 @@ func main() {
 	switch form, name, arguments := os.Args[3], os.Args[4], os.Args[5:]; form {
 	case "lock":
 		options := &lockd.Options{TTL: milliseconds(arguments[0]), Value: arguments[2]}
+		selectKind(options)
 		if wait := milliseconds(arguments[1]); wait == 0 {
 			options.Wait = lockd.NoWait
 		} else if wait > 0 {
