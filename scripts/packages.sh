@@ -18,7 +18,7 @@ case ${1:-} in
 '' | all | search) packages+=(git patch man-db iproute2 strace e2fsprogs valgrind sqlite3 openssl clang-format clang-tidy)
 	packages+=(openssh-client openssh-server)
 	packages+=(systemd-container mypy shellcheck flake8 eslint nodejs)
-	packages+=(golang-go go-staticcheck npm node-typescript)
+	packages+=(golang-go golang-github-go-co-op-gocron-dev go-staticcheck npm node-typescript)
 	packages+=(libinih1) # of the programs of the first release, which are tested against this one
 	packages+=(libjemalloc2 libtcmalloc-minimal4)
 	packages+=(clang libclang-rt-dev)
@@ -41,10 +41,12 @@ esac
 . "$(dirname "$0")/apt.bash"
 install_packages "${packages[@]}"
 if [[ " ${packages[*]} " == *" npm "* ]]; then
-	"$(dirname "$0")/../tests/redis/clients/npm/install.sh" || {
-		echo "$0: npm cannot install the packages of tests/redis/clients/npm; it needs a reachable registry" >&2
-		exit 77
-	}
+	for directory in tests/redis/clients/npm tests/sdk/npm; do
+		"$(dirname "$0")/../$directory/install.sh" || {
+			echo "$0: npm cannot install the packages of $directory; it needs a reachable registry" >&2
+			exit 77
+		}
+	done
 fi
 
 # Debian's nodejs contains the type declarations of Node.js, which tests/sdk/node_types.sh needs. If Node.js comes from

@@ -68,6 +68,17 @@ export interface LeaseOptions extends CallOptions {
   lockDelayMs?: number | undefined;
   /** Recalls the lock after it has been held for this time. */
   maxHoldMs?: number | undefined;
+  /** Holds the lock together with other shared holders. They have the same fencing token. */
+  shared?: boolean | undefined;
+  /** Acquires this many of the permits of a semaphore. It requires `of`. */
+  permits?: number | undefined;
+  /** The number of permits that the semaphore has. All of its holders must use the same number. */
+  of?: number | undefined;
+  /**
+   * Further locks to hold with the same options, all or none. They are acquired in the same order by every caller, and
+   * `waitMs` applies to all of them together. The lease is recalled or lost when any of the locks is.
+   */
+  moreNames?: readonly string[] | undefined;
 }
 
 /** The options of a lease, and of the wait for it. */
@@ -76,11 +87,20 @@ export interface LockOptions extends LeaseOptions {
   waitMs?: number | undefined;
   /** Fails with `HELD` instead of waiting for the end of a cooldown or lock-delay. */
   failInCooldown?: boolean | undefined;
+  /**
+   * Grants the lock at most once in this period, which must be under 31 days. The call fails with `SKIPPED` if the lock
+   * is held or in a cooldown, so `waitMs` and `failInCooldown` do not apply. The release starts a cooldown for the rest
+   * of the period, which is measured from the grant. It excludes `shared` and `permits`.
+   */
+  oncePerMs?: number | undefined;
 }
 
 /** The options of {@link Lease.release}. */
 export interface ReleaseOptions {
-  /** Keeps the lock unavailable for this time, which must be under 31 days. */
+  /**
+   * Keeps the lock unavailable for this time, which must be under 31 days. Default: the rest of the period of
+   * `oncePerMs`, or 0.
+   */
   cooldownMs?: number | undefined;
 }
 
@@ -89,13 +109,16 @@ export interface ReleaseOptions {
  * test can substitute any object with these members.
  */
 export interface Lease {
-  /** The name of the lock. */
+  /** The name of the lock. With `moreNames`, it is the name that the call was given as its first argument. */
   readonly name: string;
   /**
    * The fencing token, which is higher than that of every earlier holder. Pass it to the protected resource, which must
-   * reject lower tokens: a paused process cannot stop its work in time.
+   * reject lower tokens: a paused process cannot stop its work in time. Shared holders have a common token, and fencing
+   * does not work for semaphores.
    */
   readonly token: bigint;
+  /** The fencing token of each lock by its name, including those of `moreNames`. Only a substitute may lack it. */
+  readonly tokens?: ReadonlyMap<string, bigint>;
   /**
    * Aborted when the holder should stop. The reason is a {@link LockdError} with the code `RECALLED`, `REVOKED`,
    * `LOST`, `RELEASED` or `CLOSED`, or the reason of the signal that was passed to `withLock` or `lead`.
@@ -112,8 +135,8 @@ export interface Lease {
    */
   isValid(): boolean;
   /**
-   * Changes the value of the lock; the token stays the same. It retries until the call is cancelled or the lease ends,
-   * and the change may have taken effect in those cases.
+   * Changes the value of an exclusive lock; the token stays the same. It retries until the call is cancelled or the
+   * lease ends, and the change may have taken effect in those cases.
    */
   setValue(value: string, options?: CallOptions): Promise<void>;
   /**
@@ -149,11 +172,14 @@ export class Client {
   constructor(options?: ClientOptions);
 
   /**
-   * Acquires an exclusive lock, calls `work`, and releases the lock when its promise settles. The lease is renewed
-   * until then, also after `lease.signal` is aborted.
+   * Acquires a lock, calls `work`, and releases the lock when its promise settles. The lease is renewed until then,
+   * also after `lease.signal` is aborted.
    *
    * Settles like `work`. If the lock was lost before `work` finished, it rejects with `LOST`, unless `work` has thrown
    * an error of its own. A recall is no error, and neither is an unconfirmed release.
+   *
+   * With `oncePerMs`, it rejects with `SKIPPED` if `work` was not called because the lock was held or in a cooldown.
+   * The cooldown starts even if `work` throws.
    */
   withLock<T>(name: string, options: LockOptions | undefined, work: Work<T>): Promise<T>;
   /** Runs `work` under the lock, with the default options. */
@@ -172,8 +198,8 @@ export class Client {
   lead<T>(name: string, work: Work<T>): Promise<T>;
 
   /**
-   * Waits for an exclusive lock, also through an outage. The caller must release the lease; `options.signal` applies
-   * only to the wait. A wait that ends without a grant leaves nothing in the queue.
+   * Waits for a lock, also through an outage. The caller must release the lease; `options.signal` applies only
+   * to the wait. A wait that ends without a grant leaves nothing in the queue.
    */
   acquire(name: string, options?: LockOptions): Promise<Lease>;
 
@@ -181,7 +207,7 @@ export class Client {
    * Acquires the lock if it is free, and otherwise resolves to null. Rejects with `UNAVAILABLE` if no gateway serves
    * the request within 5 s.
    */
-  tryAcquire(name: string, options?: LeaseOptions): Promise<Lease | null>;
+  tryAcquire(name: string, options?: LeaseOptions & Pick<LockOptions, 'oncePerMs'>): Promise<Lease | null>;
 
   /**
    * Resolves to the current holder of the lock, or to null if there is none. Rejects with `UNAVAILABLE` if no gateway
@@ -209,6 +235,7 @@ export class Client {
 
 /**
  * - `HELD`: a request that does not wait found the lock held, awaited or in a cooldown.
+ * - `SKIPPED`: the same for a request with `oncePerMs`.
  * - `TIMEOUT`: `waitMs` has passed without a grant.
  * - `UNAVAILABLE`: no gateway served the request in time.
  * - `REFUSED`: the request cannot succeed, for example because of its name, the credentials or a certificate.
@@ -219,7 +246,7 @@ export class Client {
  * - `CLOSED`: the client was closed.
  */
 export type ErrorCode =
-  'HELD' | 'TIMEOUT' | 'UNAVAILABLE' | 'REFUSED' | 'RECALLED' | 'REVOKED' | 'LOST' | 'RELEASED' | 'CLOSED';
+  'HELD' | 'SKIPPED' | 'TIMEOUT' | 'UNAVAILABLE' | 'REFUSED' | 'RECALLED' | 'REVOKED' | 'LOST' | 'RELEASED' | 'CLOSED';
 
 /** A failed call, or the reason of a lease's signal. An argument of the wrong type is a `TypeError` instead. */
 export class LockdError extends Error {

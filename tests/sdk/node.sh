@@ -22,7 +22,7 @@ verify_installation() {
 	expect_exit 0 node -e 'new (require("lockd").Client)()'
 }
 
-expect_blocks 6
+expect_blocks 7
 cp "$source"/{package.json,CMakeLists.txt} ../lockd
 publish_repository "$folder/lockd"
 verify_installation 3 node_modules/lockd
@@ -30,11 +30,18 @@ verify_installation 2 node_modules/lockd/sdk/node
 rm -r ../lockd/sdk/node/lib # only the installed copy may be used
 readme_block js 1 >lock.mjs
 readme_block js 2 >lead.mjs
-readme_block js 3 >unit.mjs
+readme_block js 4 >unit.mjs
 expect_exit 0 node unit.mjs
 verify_first_run "$(readme_block sh 1)" node lock.mjs
 verify_lock_example node lock.mjs
 verify_lead_example node lead.mjs
+if modules=$("$source/tests/sdk/npm/install.sh" --find); then
+	ln -s "$modules/node-cron" node_modules
+	scheduled_example js >scheduled.mjs
+	verify_scheduled_example node scheduled.mjs
+else
+	echo "skipped: the scheduled job, because node-cron is not installed"
+fi
 
 # The tests load the package with require(). Each file must also exit by itself and without a warning.
 cp "$source"/tests/sdk/node/*.js .

@@ -10,7 +10,8 @@ const CALL_OPTIONS = {signal: 'AbortSignal'};
 /** @type {Record<string, Type>} */
 const LOCK_OPTIONS = {
   ...CALL_OPTIONS, ttlMs: 'number', value: 'string', label: 'string', marginMs: 'number', lockDelayMs: 'number',
-  maxHoldMs: 'number', waitMs: 'number', failInCooldown: 'boolean',
+  maxHoldMs: 'number', waitMs: 'number', failInCooldown: 'boolean', shared: 'boolean', permits: 'number', of: 'number',
+  moreNames: 'array', oncePerMs: 'number',
 };
 
 /**

@@ -10,6 +10,7 @@ const {codeOf} = require('./error');
 const {MIN_BACKOFF_MS} = require('./failures');
 const {observeLeader, readLeader} = require('./leader');
 const {Lease} = require('./lease');
+const {acquireGroup} = require('./lease_group');
 const {Waiter} = require('./waiter');
 
 /** @typedef {import('../index').CallOptions} CallOptions */
@@ -22,7 +23,7 @@ const {Waiter} = require('./waiter');
 /**
  * Whether the caller's function has thrown the error because of the lease's signals.
  * @param {any} error
- * @param {Lease} lease
+ * @param {import('../index').Lease} lease
  */
 function isCancellation(error, lease) {
   const reasons = [lease.signal, lease.ended].filter(signal => signal.aborted).map(signal => signal.reason);
@@ -75,6 +76,7 @@ class Client {
    */
   async lead(name, optionsOrWork, lastArgument) {
     const [options, work] = formArguments(name, optionsOrWork, lastArgument);
+    if (options.oncePerMs) throw new TypeError('lead cannot be combined with oncePerMs; use withLock');
     options.waitMs = options.failInCooldown = undefined;
     return this.#untilClosed(options, async scope => {
       for (;;) {
@@ -96,8 +98,7 @@ class Client {
    * @returns {Promise<{interrupted: boolean, result: () => T}>}
    */
   async #runTerm(name, options, scope, work) {
-    const waiter = new Waiter(this.#cluster, name, options);
-    const lease = new Lease(waiter, await waiter.acquire(scope), scope);
+    const lease = await this.#acquire(name, options, scope, scope);
     const [outcome] = await Promise.allSettled([(async () => work(lease))()]);
     lease.isValid(); // aborts the signal if the timer is late
     const failed = outcome.status === 'rejected' && !isCancellation(outcome.reason, lease);
@@ -124,9 +125,21 @@ class Client {
     checkText('name', name);
     checkOptions(options, LOCK_OPTIONS);
     const {closing, background} = this.#cluster;
-    const waiter = new Waiter(this.#cluster, name, {...options});
-    return this.#untilClosed(options, async scope =>
-      new Lease(waiter, await waiter.acquire(scope), closing, background));
+    return this.#untilClosed(options, scope => this.#acquire(name, {...options}, scope, closing, background));
+  }
+
+  /**
+   * @param {string} name
+   * @param {LockOptions} options
+   * @param {Scope} scope ends the wait
+   * @param {Scope} parent also aborts the lease's signal
+   * @param {Scope} [renewalParent] ends the renewals without a release
+   * @returns {Promise<import('../index').Lease>}
+   */
+  async #acquire(name, options, scope, parent, renewalParent) {
+    if (options.moreNames?.length) return acquireGroup(this.#cluster, name, options, scope, parent, renewalParent);
+    const waiter = new Waiter(this.#cluster, name, options);
+    return new Lease(waiter, await waiter.acquire(scope), parent, renewalParent);
   }
 
   /**
@@ -138,7 +151,7 @@ class Client {
     try {
       return await this.acquire(name, {...options, waitMs: 0});
     } catch (error) {
-      if (codeOf(error) === 'HELD') return null;
+      if (codeOf(error) === 'HELD' || codeOf(error) === 'SKIPPED') return null;
       throw error;
     }
   }

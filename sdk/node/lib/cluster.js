@@ -82,12 +82,15 @@ class Cluster {
     for (const gateway of this.targets.gateways) gateway.closeIdleConnections();
   }
 
-  /** @param {any} error */
-  report(error) {
+  /**
+   * @param {any} error
+   * @param {boolean} [alwaysLog] the default log must not omit this failure
+   */
+  report(error, alwaysLog = false) {
     const {onError} = this;
     if (onError) {
       queueMicrotask(() => onError(error)); // an exception of the callback must not interrupt a renewal
-    } else if (now() >= this.nextLog) {
+    } else if (alwaysLog || now() >= this.nextLog) {
       this.nextLog = now() + LOG_INTERVAL_MS;
       console.error(`lockd: ${error.message}`);
     }

@@ -23,7 +23,8 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
  * An HTTP request that can be repeated safely.
  * @typedef {object} Request
  * @property {string} path below /v1/
- * @property {Record<string, string | number | boolean | undefined>} fields the JSON body, or the query of a GET
+ * @property {Record<string, string | number | boolean | {toJSON(): number} | undefined>} fields the JSON body, or the
+ *   query of a GET
  * @property {boolean} [get]
  * @property {number} [waitMs] how long an acquire waits for the lock
  * @property {number} [hedgeDelayMs] after waitMs and this time, the next gateway gets the request too
@@ -66,6 +67,14 @@ function readJson(response) {
 /** @param {Request['fields']} fields */
 const toQuery = fields => Object.entries(fields).filter(([, value]) => value !== undefined)
   .map(([key, value]) => `${key}=${encodeURIComponent(String(value))}`).join('&');
+
+/**
+ * Recognizes how the gateways of earlier releases refuse the fields of shared locks and semaphores.
+ * @param {Request['fields']} fields
+ * @param {string} message of a response with the status 400
+ */
+const lacksModes = ({shared, of, token, request_id: id}, message) =>
+  Boolean(shared || of || token && id) && /^(unknown field|token and request_id cannot)/.test(message);
 
 /** One URL of the configuration. In its methods, `address` selects one of the addresses of its DNS name. */
 class Gateway {
@@ -148,6 +157,10 @@ class Gateway {
     if (typeof error?.status !== 'string') {
       const text = `the response does not come from lockd-web; check the URL and any proxy (HTTP status ${httpStatus})`;
       throw new LockdError('REFUSED', text, {httpStatus});
+    }
+    if (httpStatus === 400 && lacksModes(fields, error.message)) {
+      error.status = 'TOO_OLD';
+      error.message = 'this lockd-web does not support shared locks and semaphores; upgrade it';
     }
     throw new LockdError('REFUSED', `${error.message} (${error.status})`,
       {httpStatus, status: error.status, field: error.field ?? undefined});

@@ -12,18 +12,27 @@ const {blockedMs, monitorEventLoop} = require('./event_loop');
 const {call, hedgeDelayFor} = require('./failover');
 const {isClientError} = require('./failures');
 const {RENEW} = require('./gateway');
-const {CLEAN_UP_WAIT_MS, isGrant} = require('./waiter');
+const {CLEAN_UP_WAIT_MS, MAX_COOLDOWN_MS, isGrant} = require('./waiter');
 
 const RELEASE_WAIT_MS = 3000;
-const MAX_COOLDOWN_MS = 31 * 24 * 60 * 60 * 1000 - 1;
 
 const LOST_TEXT = 'the lock was lost';
 const RELEASED = new LockdError('RELEASED', 'the lease was released'); // shared, because a stack trace is expensive
 
-/** index.d.ts documents the public members. */
+/** @param {import('../index').ReleaseOptions} options */
+function checkReleaseOptions(options) {
+  checkOptions(options, {cooldownMs: 'number'});
+  const {cooldownMs = 0} = options;
+  // The gateway's check would come too late: the lease would be neither released nor renewed.
+  if (cooldownMs < 0 || cooldownMs > MAX_COOLDOWN_MS)
+    throw new RangeError(`cooldownMs is ${cooldownMs}; use 0 to ${MAX_COOLDOWN_MS}`);
+}
+
+/** The lease of one lock. index.d.ts documents the public members. */
 class Lease {
   #waiter;
   #ttlMs;
+  #granted = now(); // the period of oncePerMs begins here
   #stop; // tells the holder to stop
   #ended = new Scope();
   /** @type {AbortSignal | undefined} created on demand, because few holders need it */
@@ -50,6 +59,7 @@ class Lease {
     this.#renewal = new Scope([renewalParent]);
     this.name = waiter.name;
     this.token = BigInt(grant.body.token);
+    this.tokens = new Map([[this.name, this.token]]);
     this.signal = this.#stop.toSignal();
     Object.defineProperty(this, 'ended', ENDED_PROPERTY);
     Object.freeze(this);
@@ -128,6 +138,12 @@ class Lease {
     }
   }
 
+  // Shared holders have the same token.
+  #identity() {
+    const {mode, id} = this.#waiter;
+    return {name: this.name, token: String(this.token), request_id: mode === 'shared' ? id : undefined};
+  }
+
   /**
    * Sends a renewal or a change, and applies its result. Resolves to the time at which it was sent.
    * @param {{value?: string, ttl_version?: number, keep_alive?: boolean}} change
@@ -135,8 +151,7 @@ class Lease {
    * @param {Partial<import('./gateway').Request>} policy
    */
   async #renew(change, scope, policy) {
-    const fields = {name: this.name, token: String(this.token), ...change};
-    const request = {...policy, path: RENEW, fields, isAnswer: isGrant};
+    const request = {...policy, path: RENEW, fields: {...this.#identity(), ...change}, isAnswer: isGrant};
     const blockedBeforeMs = blockedMs();
     try {
       const response = await call(this.#waiter.cluster, request, scope);
@@ -192,27 +207,35 @@ class Lease {
 
   /** @param {import('../index').ReleaseOptions} [options] */
   async release(options = {}) {
-    checkOptions(options, {cooldownMs: 'number'});
-    const {cooldownMs = 0} = options;
-    // The gateway's check would come too late: the lease would be neither released nor renewed.
-    if (cooldownMs < 0 || cooldownMs > MAX_COOLDOWN_MS)
-      throw new RangeError(`cooldownMs is ${cooldownMs}; use 0 to ${MAX_COOLDOWN_MS}`);
+    checkReleaseOptions(options);
+    const {cooldownMs} = options;
     if (!this.#release) {
       // The listeners of the signals may call release() again, so they run only after the assignment.
-      const sending = Promise.resolve().then(() => this.#sendRelease(Math.ceil(cooldownMs)));
+      const sending = Promise.resolve().then(() => this.#sendRelease(cooldownMs));
       this.#release = this.#waiter.cluster.track(sending);
     }
     return this.#release;
   }
 
-  /** @param {number} cooldownMs */
-  async #sendRelease(cooldownMs) {
+  /**
+   * The rest of a period is computed for each attempt, so an outage does not extend the period. After the period it is
+   * 1 ms. That still dismisses the waiters of `lockctl lock --once-per`, which would repeat the job.
+   * @param {number | undefined} requestedMs
+   */
+  #cooldownMs(requestedMs) {
+    const {oncePerMs} = this.#waiter.options;
+    return Math.ceil(requestedMs ?? (oncePerMs ? Math.max(oncePerMs - (now() - this.#granted), 1) : 0));
+  }
+
+  /** @param {number | undefined} requestedMs the cooldown */
+  async #sendRelease(requestedMs) {
     const waiter = this.#waiter;
     const lost = this.isValid() ? undefined : /** @type {LockdError} */ (this.#ended.reason);
     this.#end(RELEASED);
     this.#renewal.abort();
 
-    const fields = {name: this.name, token: String(this.token), rest_ms: cooldownMs || undefined};
+    const cooldownMs = this.#cooldownMs(requestedMs);
+    const fields = {...this.#identity(), ...cooldownMs > 0 && {rest_ms: {toJSON: () => this.#cooldownMs(requestedMs)}}};
     /** @type {{error: unknown, repeated: boolean} | undefined} */
     let result;
     const sending = cleanUp(waiter.cluster, fields, Math.max(this.#ttlMs, cooldownMs), (error, repeated) => {
@@ -222,6 +245,10 @@ class Lease {
     });
     await waitFor(waiter.cluster.track(sending), lost ? CLEAN_UP_WAIT_MS : RELEASE_WAIT_MS);
     if (lost) throw lost.code === 'LOST' ? lost : because('LOST', LOST_TEXT, lost);
+    if (requestedMs === undefined && cooldownMs > 0 && (!result || codeOf(result.error) === 'UNAVAILABLE')) {
+      waiter.cluster.report(new LockdError('UNAVAILABLE', `the cooldown of ${JSON.stringify(this.name)} is not ` +
+        'confirmed yet, so another host may run the job again; keep the client open'), true);
+    }
     if (!result) throw new LockdError('UNAVAILABLE', 'no gateway served the request');
     const {error, repeated} = result;
     if (statusOf(error) === 'NOT_HOLDER') {
@@ -235,4 +262,4 @@ class Lease {
 // Each lease has the getter as its own property, so that {...lease} copies it.
 const ENDED_PROPERTY = {...Object.getOwnPropertyDescriptor(Lease.prototype, 'ended'), enumerable: true};
 
-module.exports = {Lease};
+module.exports = {Lease, checkReleaseOptions};

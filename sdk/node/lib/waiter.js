@@ -7,7 +7,7 @@ const {cleanUp} = require('./clean_up');
 const {now} = require('./clock');
 const {LockdError, because, codeOf, statusOf} = require('./error');
 const {SHORT_POLL_MS, call, hedgeDelayFor} = require('./failover');
-const {MIN_BACKOFF_MS} = require('./failures');
+const {MIN_BACKOFF_MS, isClientError} = require('./failures');
 const {ACQUIRE} = require('./gateway');
 
 /** @typedef {import('./cancellation').Scope} Scope */
@@ -19,6 +19,7 @@ const QUEUE_TTL_MS = 10000;
 const WAIT_GRACE_MS = 500;
 const MIN_CALL_MS = 5000;
 const CLEAN_UP_WAIT_MS = 500; // for a withdrawal, or the release of a lost lease
+const MAX_COOLDOWN_MS = 31 * 24 * 60 * 60 * 1000 - 1;
 
 const TIMEOUT_TEXT = 'the wait ended before the lock was granted';
 
@@ -29,26 +30,47 @@ const isGrant = body => body.held === true && typeof body.token === 'string' && 
 /** @param {number | undefined} ms */
 const whole = ms => ms === undefined ? undefined : Math.ceil(ms);
 
-/** A request for a lock. */
+/**
+ * Returns the mode as a grant names it, or undefined for an exclusive lock.
+ * @param {import('../index').LockOptions} options
+ */
+function modeOf({shared, permits, of, oncePerMs}) {
+  if (permits !== undefined || of !== undefined) {
+    if (permits === undefined || of === undefined || ![permits, of].every(Number.isInteger) || permits < 1 ||
+        permits > of)
+      throw new RangeError(`${permits} of ${of} permits is invalid; set both to integers, and permits from 1 to of`);
+    if (shared) throw new TypeError('a lock cannot be both shared and a semaphore; set either shared or permits');
+  }
+  const mode = shared ? 'shared' : (of ?? 1) > 1 ? 'semaphore' : undefined;
+  if (mode && oncePerMs) throw new TypeError('oncePerMs needs an exclusive lock; remove shared and permits');
+  return mode;
+}
+
+/** A request for one lock. */
 class Waiter {
   /**
    * @param {import('./cluster').Cluster} cluster
    * @param {string} name
    * @param {import('../index').LockOptions} options
+   * @param {number} [begin] when the call began, if it has waited for other locks
    */
-  constructor(cluster, name, options) {
+  constructor(cluster, name, options, begin = now()) {
     this.cluster = cluster;
     this.name = name;
     this.options = options;
     this.expectedTtlMs = Math.max(options.ttlMs ?? DEFAULT_TTL_MS, 0);
-    this.waitMs = Math.max(options.waitMs ?? Infinity, 0);
-    this.end = now() + this.waitMs;
+    this.mode = modeOf(options);
+    this.waitMs = options.oncePerMs ? 0 : Math.max(options.waitMs ?? Infinity, 0);
+    this.end = begin + this.waitMs;
+    this.callEnd = Math.max(this.end + WAIT_GRACE_MS, begin + MIN_CALL_MS);
     this.id = ''; // with the same ID, every gateway finds the same queue position or grant
     this.mayBeQueued = false; // the cluster may have a queue position or a grant for the ID
     this.mayArrive = false; // a copy of the request is unanswered, and could reach the cluster later
-    const {marginMs = 0} = options;
+    const {marginMs = 0, oncePerMs} = options;
     if (marginMs < 0 || marginMs > this.expectedTtlMs / 2)
       throw new RangeError(`marginMs is ${marginMs}; use at most half of the TTL`);
+    if (oncePerMs !== undefined && (oncePerMs < 0 || oncePerMs > MAX_COOLDOWN_MS))
+      throw new RangeError(`oncePerMs is ${oncePerMs}; use 0 to ${MAX_COOLDOWN_MS}`);
   }
 
   /** @param {number} ttlMs */
@@ -61,7 +83,7 @@ class Waiter {
    * @param {Scope} scope
    */
   acquire(scope) {
-    return within([scope], Math.max(this.waitMs + WAIT_GRACE_MS, MIN_CALL_MS), async limited => {
+    return within([scope], Math.max(this.callEnd - now(), 0), async limited => {
       for (;;) {
         try {
           const grant = await this.poll(limited);
@@ -72,7 +94,10 @@ class Waiter {
           scope.throwIfAborted();
           const status = statusOf(error);
           if (codeOf(error) === 'UNAVAILABLE') throw this.waitMs > 0 ? because('TIMEOUT', TIMEOUT_TEXT, error) : error;
-          if (status === 'HELD' || status === 'RESTING') throw because('HELD', 'the lock is not available', error);
+          if (status === 'HELD' || status === 'RESTING') {
+            if (this.options.oncePerMs) throw because('SKIPPED', 'the job was skipped', error);
+            throw because('HELD', 'the lock is not available', error);
+          }
           if (status !== 'CANCELLED' && status !== 'RECALLED') throw error;
           // The request has lost its position or its grant, for example while this process was paused.
           this.cluster.report(error);
@@ -101,6 +126,10 @@ class Waiter {
         if (now() < sent + Math.min(waitMs, SHORT_POLL_MS)) await sleep(Math.min(waitMs, MIN_BACKOFF_MS), scope);
         continue;
       }
+      if (this.mode && body.mode !== this.mode) {
+        const text = `${JSON.stringify(this.name)} was not granted in ${this.mode} mode; upgrade lockd-web`;
+        throw new LockdError('REFUSED', text);
+      }
       const marginMs = this.marginMs(body.ttl_ms);
       const neededMs = marginMs + body.ttl_ms / 10;
       if (sent + body.lease_ms - now() > neededMs) return response;
@@ -116,14 +145,17 @@ class Waiter {
    * @param {Scope} scope
    */
   async send(waitMs, hedgeDelayMs, scope) {
-    const {ttlMs, value, label, lockDelayMs, maxHoldMs, failInCooldown} = this.options;
+    const {ttlMs, value, label, lockDelayMs, maxHoldMs, failInCooldown, oncePerMs, permits, of} = this.options;
     const fields = {
       name: this.name, request_id: this.id, ttl_ms: whole(ttlMs), value: value || undefined, label: label || undefined,
-      delay_ms: whole(lockDelayMs), hold_ms: whole(maxHoldMs), unless_resting: failInCooldown,
+      delay_ms: whole(lockDelayMs), hold_ms: whole(maxHoldMs), unless_resting: oncePerMs ? true : failInCooldown,
+      ...this.mode === 'shared' && {shared: true}, ...this.mode === 'semaphore' && {permits, of},
     };
     /** @type {import('./gateway').Request} */
     const request = {
       path: ACQUIRE, fields, waitMs, hedgeDelayMs, isAnswer: body => body.held === false || isGrant(body),
+      // The call does not wait for the upgrade of a cluster that lacks the mode.
+      isFinal: error => isClientError(error) || error.status === 'TOO_OLD' && this.mode !== undefined,
     };
     let answers = 1;
     try {
@@ -145,4 +177,4 @@ class Waiter {
   }
 }
 
-module.exports = {CLEAN_UP_WAIT_MS, Waiter, isGrant};
+module.exports = {CLEAN_UP_WAIT_MS, MAX_COOLDOWN_MS, Waiter, isGrant};

@@ -60,7 +60,7 @@ async function burst(client, options, locks, calls) {
 
 function resultOf(error) {
   if (error.name === 'AbortError' || error.code === 'CLOSED') return 'cancelled';
-  if (error.code === 'LOST') return 'lost';
+  if (error.code === 'LOST' || error.code === 'SKIPPED') return error.code.toLowerCase();
   return ['TIMEOUT', 'HELD', 'UNAVAILABLE'].includes(error.code) ? 'timeout' : `error ${error.message}`;
 }
 
@@ -69,6 +69,13 @@ const done = async promise => say(`done ${await promise.then(() => 'ok', resultO
 async function observe(client, signal) {
   for await (const leader of client.observe(name, {signal}))
     say(leader ? `leader ${leader.token} ${leader.value}` : 'none');
+}
+
+function kind() {
+  const {CONFORMANCE_MODE: mode, CONFORMANCE_MORE_NAMES: names, CONFORMANCE_ONCE_PER_MS: period} = process.env;
+  const [permits, of] = mode?.includes('/') ? mode.split('/').map(Number) : [];
+  const moreNames = names ? names.split(' ') : [];
+  return {shared: mode === 'shared', permits, of, moreNames, oncePerMs: Number(period ?? 0)};
 }
 
 async function main() {
@@ -89,7 +96,7 @@ async function main() {
   say('ready');
   if (form === 'lock') {
     const [ttl, wait, value, rounds] = parameters;
-    const options = {ttlMs: Number(ttl), waitMs: wait === '-1' ? undefined : Number(wait), value, signal};
+    const options = {ttlMs: Number(ttl), waitMs: wait === '-1' ? undefined : Number(wait), value, signal, ...kind()};
     for (let round = 0; round < Number(rounds) && (round === 0 || !signal.aborted); round++)
       await done(client.withLock(name, options, work));
   } else if (form === 'lead') {

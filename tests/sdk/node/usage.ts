@@ -9,7 +9,11 @@ export async function use(signal: AbortSignal, bearerToken: string | undefined):
   const lease: Lease | null = await client.tryAcquire(text, {value: String(token)});
   await lease?.release({cooldownMs: 1}).catch(error => error instanceof LockdError && error.code === 'LOST');
   for await (const leader of client.observe('a', {signal})) leader?.value.trim();
+  await client.withLock('a', {moreNames: ['b'], permits: 1, of: 2}, ({tokens}) => tokens?.get('b') === token);
+  await client.tryAcquire('a', {oncePerMs: 1, shared: false});
 
+  // @ts-expect-error: a campaign has no period
+  await client.lead('a', {oncePerMs: 1}, () => {});
   // @ts-expect-error: the result can be null
   (await client.leader('a')).token;
   // @ts-expect-error: a token is not a number
