@@ -27,7 +27,7 @@ expect_text $readme "target/lockd-$version.jar"
 
 # block LANGUAGE N: prints a code block of the README.
 block() { awk -v fence="\`\`\`$1" -v n="$2" '/^```/ {on = 0} on {print} $0 == fence {on = ++i == n}' $readme; }
-[ "$(grep -c '^```.' $readme)" = 7 ] || fail "the README has an example that this test does not run"
+[ "$(grep -c '^```.' $readme)" = 8 ] || fail "the README has an example that this test does not run"
 
 expect_text $readme "java -cp target/lockd-$version.jar Main.java"
 block java 1 >Main.java
@@ -37,7 +37,7 @@ verify_first_run "$(block sh 1)" java "${jvm_options[@]}" -cp "$jar" Main.java
 sources=application/src/main/java
 mkdir -p $sources/demo
 echo 'module demo { requires lockd; }' >$sources/module-info.java
-for i in 2 3 4 5; do
+for i in 2 3 4 5 6; do
 	{
 		echo 'package demo;'
 		sed "/lockd.withLock/,\$d; s/class Main/class Example$i/" Main.java
@@ -63,15 +63,19 @@ application=(java "${jvm_options[@]}" --module-path "$jar:application/target/cla
 # shellcheck disable=SC2154 # cluster.bash sets $patience.
 expect_exit 0 timeout "$patience" "${application[@]}" demo/demo.Example3
 expect_text out '^working with token [1-9][0-9]*$'
+expect_exit 0 timeout "$patience" "${application[@]}" demo/demo.Example3
+expect_text out '^skipped$'
+expect_exit 0 timeout "$patience" "${application[@]}" demo/demo.Example4
+expect_text out '^working with token [1-9][0-9]*$'
 expect_exit 0 "$lockctl" lock accounts/42 --try -- true
-expect_exit 0 timeout "$patience" "${application[@]}" demo/demo.Example5
+expect_exit 0 timeout "$patience" "${application[@]}" demo/demo.Example6
 expect_text out '^cancelled: true$'
 
 # The election example runs from its source file, as its README says.
 expect_text "$root/examples/election/README.md" "java -cp ../../sdk/java/target/lockd-$version.jar Election.java"
 expect_exit 7 java "${jvm_options[@]}" -cp "$jar" "$root/examples/election/Election.java" name value sh -c 'exit 7'
 
-"${application[@]}" demo/demo.Example4 >other.log 2>&1 &
+"${application[@]}" demo/demo.Example5 >other.log 2>&1 &
 eventually grep -qx 'no leader' other.log || fail "the observer does not start: $(cat other.log)"
 expect_text other.log '^copying$'
 expect_exit 75 "$lockctl" lock jobs/import --try -- true

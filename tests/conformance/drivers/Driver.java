@@ -28,6 +28,7 @@ import lockd.LockOptions;
 import lockd.LockdClient;
 import lockd.LockdException;
 import lockd.NotAcquiredException;
+import lockd.SkippedException;
 
 /** The conformance driver of the Java package. Java decodes arguments by the locale, which must use UTF-8. */
 public final class Driver {
@@ -90,7 +91,7 @@ public final class Driver {
         switch (arguments[2]) {
             case "lock" -> {
                 long waitMs = Long.parseLong(arguments[5]);
-                LockOptions unlimited = options(arguments[4], arguments[6]);
+                LockOptions unlimited = withKind(options(arguments[4], arguments[6]));
                 LockOptions options = waitMs < 0 ? unlimited : unlimited.maxWait(Duration.ofMillis(waitMs));
                 int rounds = Integer.parseInt(arguments[7]);
                 do {
@@ -161,6 +162,23 @@ public final class Driver {
                 .interruptOnCancel(false);
     }
 
+    private static LockOptions withKind(LockOptions plain) {
+        LockOptions options = plain;
+        String[] mode = System.getenv().getOrDefault("CONFORMANCE_MODE", "").split("/");
+        if (mode.length == 2) {
+            options = options.permits(Integer.parseInt(mode[0]), Integer.parseInt(mode[1]));
+        } else if (mode[0].equals("shared")) {
+            options = options.shared();
+        }
+        if (isSet("CONFORMANCE_MORE_NAMES")) {
+            options = options.moreNames(System.getenv("CONFORMANCE_MORE_NAMES").split(" "));
+        }
+        if (isSet("CONFORMANCE_ONCE_PER_MS")) {
+            options = options.oncePer(Duration.ofMillis(Long.parseLong(System.getenv("CONFORMANCE_ONCE_PER_MS"))));
+        }
+        return options;
+    }
+
     private void report(Form form) {
         print("done " + outcome(form));
     }
@@ -169,6 +187,8 @@ public final class Driver {
         try {
             form.run();
             return "ok";
+        } catch (SkippedException error) {
+            return "skipped";
         } catch (NotAcquiredException error) {
             return "timeout";
         } catch (LockLostException error) {

@@ -31,6 +31,7 @@ import lockd.LockOptions;
 import lockd.LockdClient;
 import lockd.LockdException;
 import lockd.NotAcquiredException;
+import lockd.SkippedException;
 
 /**
  * The Java package against real gateways. The argument is the URL of one that accepts client certificates. The name
@@ -104,6 +105,38 @@ final class GatewayTests {
                 () -> client.acquire("long", DEFAULTS.failOnCooldown(true))).status());
         Suite.equal("WAIT_EXPIRED", Suite.fails(NotAcquiredException.class, "",
                 () -> client.acquire("long", DEFAULTS.maxWait(Duration.ofMillis(100)))).status());
+    }
+
+    static void testOneLeaseStandsForSeveralNames() throws Exception {
+        Lease lease = client.acquire("group/b", DEFAULTS.moreNames("group/c", "group/a"));
+        Suite.equal(List.of("group/b", lease.token(), 3),
+                List.of(lease.name(), lease.tokens().get("group/b"), lease.tokens().size()));
+        lease.setValue("changed");
+        for (Map.Entry<String, Long> token : lease.tokens().entrySet()) {
+            Leader holder = client.leader(token.getKey()).orElseThrow();
+            Suite.equal(List.of(token.getValue(), "changed"), List.of(holder.token(), holder.value()));
+        }
+        Suite.fails(LockdException.class, "invalid", () -> lease.release(LONGEST.plus(DAY)));
+        Suite.check(lease.isValid(), "an invalid cooldown has ended the lease");
+        lease.release(DAY);
+        Suite.equal(CancelReason.CANCELLED, Suite.await(lease.onLoss()));
+        for (String name : lease.tokens().keySet()) {
+            Suite.equal("RESTING", Suite.fails(NotAcquiredException.class, "",
+                    () -> client.acquire(name, DEFAULTS.failOnCooldown(true))).status());
+        }
+    }
+
+    static void testFailedJobStartsItsCooldownUnlessItReleasesWithoutOne() throws Exception {
+        LockOptions daily = DEFAULTS.oncePer(LONGEST);
+        client.withLock("daily", daily, lease -> {
+            lease.release(Duration.ZERO);
+            return null;
+        });
+        Suite.fails(IOException.class, "failure", () -> client.withLock("daily", daily, lease -> {
+            throw new IOException("failure");
+        }));
+        Suite.fails(SkippedException.class, "daily", () -> client.withLock("daily", daily, Lease::token));
+        Suite.equal(Optional.empty(), client.tryAcquire("daily", daily));
     }
 
     static void testMaxHoldRecallsTheLock() throws Exception {

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import lockd.CancelReason;
 import lockd.Lease;
 import lockd.LeaseLock;
 import lockd.LockLostException;
 import lockd.LockOptions;
+import lockd.SkippedException;
 
 /** LeaseLock on fake leases. */
 final class LockTests {
@@ -30,6 +33,54 @@ final class LockTests {
         lock.unlock();
         Suite.check(client.last().cooldown().isPresent(), "the lease was not released");
         Suite.fails(IllegalMonitorStateException.class, "has not locked", lock::unlock);
+    }
+
+    static void testOnlyTheSameModeIsReentrant() throws Exception {
+        List<LockOptions> modes = List.of(DEFAULTS, DEFAULTS.shared(), DEFAULTS.permits(1, 3), DEFAULTS.permits(2, 3));
+        FakeClient client = new FakeClient();
+        for (LockOptions held : modes) {
+            LeaseLock lock = client.reentrantLock("a", held);
+            lock.lock();
+            for (LockOptions wanted : modes) {
+                LeaseLock other = client.reentrantLock("a", wanted.label("other"));
+                Suite.equal(wanted == held, other.tryLock());
+                if (wanted == held) {
+                    other.unlock();
+                } else {
+                    Suite.fails(IllegalStateException.class, "same mode", other::lock);
+                    Suite.fails(IllegalMonitorStateException.class, "has not locked", other::unlock);
+                }
+                Suite.fails(IllegalStateException.class, "already", () -> client.withLock("a", wanted, Lease::token));
+            }
+            lock.unlock();
+        }
+        Suite.equal(modes.size(), client.granted.size());
+    }
+
+    static void testThreadCannotWaitForAnyOfItsNames() throws Exception {
+        FakeClient client = new FakeClient();
+        client.withLock("a", DEFAULTS.moreNames("b"), lease -> {
+            Suite.fails(IllegalStateException.class, "acquire b", client.reentrantLock("b", DEFAULTS)::lock);
+            Suite.fails(IllegalStateException.class, "acquire a",
+                    () -> client.withLock("c", DEFAULTS.moreNames("a"), Lease::token));
+            Suite.fails(SkippedException.class, "acquire b",
+                    () -> client.withLock("b", DEFAULTS.oncePer(Duration.ofDays(1)), Lease::token));
+            return client.withLock("c", DEFAULTS.moreNames("d"), Lease::tokens);
+        });
+    }
+
+    static void testInvalidKindsAreRejected() {
+        FakeClient client = new FakeClient();
+        LockOptions daily = DEFAULTS.oncePer(Duration.ofDays(1));
+        for (Suite.Action action : List.<Suite.Action>of(() -> DEFAULTS.permits(0, 2), () -> DEFAULTS.permits(3, 2),
+                () -> DEFAULTS.shared().permits(1, 2), () -> DEFAULTS.permits(1, 2).shared(), daily::shared,
+                () -> daily.permits(1, 2), () -> DEFAULTS.oncePer(Duration.ofDays(31)),
+                () -> DEFAULTS.oncePer(Duration.ofNanos(-1)), () -> client.reentrantLock("a", daily),
+                () -> client.reentrantLock("a", DEFAULTS.moreNames("b")), () -> client.lead("a", daily, Lease::token),
+                () -> client.withLock("a", DEFAULTS.moreNames("b", "a"), Lease::token))) {
+            Suite.fails(IllegalArgumentException.class, "; ", action);
+        }
+        Suite.equal(List.of(), client.granted);
     }
 
     static void testOnlyTheOwnerUnlocks() throws Exception {

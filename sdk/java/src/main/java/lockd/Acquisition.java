@@ -20,7 +20,7 @@ final class Acquisition {
 
     private final Gateways gateways;
     private final Releases releases;
-    private final CompletableFuture<?> closed;
+    private final CompletableFuture<?> stop; // ends the wait as if the client was closed
     private final String name;
     private final LockOptions options;
     private final long waitEndMs;
@@ -29,14 +29,15 @@ final class Acquisition {
     private boolean mayBeQueued; // the cluster may have a waiter or a grant with this ID
     private boolean mayArrive; // a copy of the request is unanswered, and could reach the cluster later
 
-    Acquisition(Gateways gateways, Releases releases, CompletableFuture<?> closed, String name, LockOptions options) {
+    Acquisition(Gateways gateways, Releases releases, CompletableFuture<?> stop, String name, LockOptions options,
+            long beginMs) {
         this.gateways = gateways;
         this.releases = releases;
-        this.closed = closed;
+        this.stop = stop;
         this.name = name;
         this.options = options;
-        this.waitEndMs = Time.now() + options.maxWaitMs;
-        this.callEndMs = Math.max(waitEndMs + GRACE_MS, Time.now() + CALL_MS_MIN);
+        this.waitEndMs = beginMs + options.maxWaitMs;
+        this.callEndMs = Math.max(waitEndMs + GRACE_MS, beginMs + CALL_MS_MIN);
     }
 
     RenewedLease run() throws LockdException, InterruptedException {
@@ -46,7 +47,7 @@ final class Acquisition {
         try {
             Grant grant = poll();
             mayBeQueued = false;
-            return RenewedLease.start(gateways, releases, name, options, grant, mayArrive ? identity() : null);
+            return RenewedLease.start(gateways, releases, name, options, grant, id, mayArrive);
         } finally {
             withdraw();
         }
@@ -62,16 +63,19 @@ final class Acquisition {
                 withdraw();
                 id = UUID.randomUUID().toString();
                 pollMs = Request.SHORT_POLL_MS;
-                Time.await(Failures.BACKOFF_MS_MIN, closed);
+                Time.await(Failures.BACKOFF_MS_MIN, stop);
             } else if (reply.error() != null) {
                 throw failure(reply);
             } else if (Boolean.FALSE.equals(reply.body().get("held"))) {
                 if (Time.now() >= waitEndMs) {
                     throw timeout(null);
                 }
-                Time.await(reply.sentMs() + Math.min(pollMs, Failures.BACKOFF_MS_MIN) - Time.now(), closed);
+                Time.await(reply.sentMs() + Math.min(pollMs, Failures.BACKOFF_MS_MIN) - Time.now(), stop);
                 // This leaves time for a failover before the queue position expires.
                 pollMs = Math.min(options.expectedTtlMs(), QUEUE_TTL_MS) / 3;
+            } else if (!options.isExclusive() && !options.mode().equals(reply.body().get("mode"))) {
+                throw new LockdException("PROTOCOL", "cannot acquire " + name + ": it was not granted in "
+                        + options.mode() + " mode; upgrade lockd-web", null);
             } else if (isUsable(reply)) {
                 return Grant.of(reply);
             }
@@ -79,7 +83,7 @@ final class Acquisition {
     }
 
     private Reply send(long pollMs) throws InterruptedException {
-        if (closed.isDone()) {
+        if (stop.isDone()) {
             return Reply.closed();
         }
         Map<String, Object> fields = new HashMap<>(options.fields);
@@ -89,9 +93,9 @@ final class Acquisition {
         mayBeQueued = true;
         Call call = Call.start(gateways, new Request(Request.Kind.ACQUIRE, fields, waitMs,
                 Request.hedgeMsFor(options.expectedTtlMs())), callEndMs - Time.now());
-        Reply reply = call.await(closed);
+        Reply reply = call.await(stop);
         mayArrive |= call.repeated;
-        mayBeQueued = wasQueued || call.repeated || reply.error() == null || closed.isDone();
+        mayBeQueued = wasQueued || call.repeated || reply.error() == null || stop.isDone();
         return reply;
     }
 
@@ -108,10 +112,12 @@ final class Acquisition {
 
     private LockdException failure(Reply reply) {
         if (reply.isConflict("HELD", "RESTING")) {
-            return new NotAcquiredException(reply.error().status(),
-                    "cannot acquire " + name + ": " + reply.error().getMessage(), null);
+            String status = reply.error().status();
+            String message = "cannot acquire " + name + ": " + reply.error().getMessage();
+            return options.periodMs > 0 ? new SkippedException(status, message)
+                    : new NotAcquiredException(status, message, null);
         }
-        boolean timedOut = options.maxWaitMs > 0 && reply.code() == 0 && !reply.misconfigured() && !closed.isDone();
+        boolean timedOut = options.maxWaitMs > 0 && reply.code() == 0 && !reply.misconfigured() && !stop.isDone();
         return timedOut ? timeout(reply.error()) : reply.toException("acquire " + name);
     }
 
@@ -123,7 +129,7 @@ final class Acquisition {
     /** Removes the request from the queue or releases its grant, and makes the cluster refuse late copies. */
     private void withdraw() {
         if (mayBeQueued) {
-            Releases.awaitBriefly(releases.start(identity(), options.expectedTtlMs(), null));
+            Releases.awaitBriefly(releases.start(identity(), options.expectedTtlMs(), null).result);
         }
         mayBeQueued = false;
         mayArrive = false;

@@ -22,9 +22,16 @@ final class ErrorLog {
 
     void report(LockdException error) {
         long dueMs = nextLogMs.get();
+        if (hook != null || Time.now() >= dueMs && nextLogMs.compareAndSet(dueMs, Time.now() + INTERVAL_MS)) {
+            warn(error);
+        }
+    }
+
+    /** Reports a failure that the default log must not omit. */
+    void warn(LockdException error) {
         if (hook != null) {
             thread.execute(() -> hook.accept(error));
-        } else if (Time.now() >= dueMs && nextLogMs.compareAndSet(dueMs, Time.now() + INTERVAL_MS)) {
+        } else {
             thread.execute(() -> System.getLogger("lockd").log(Level.WARNING, error.getMessage()));
         }
     }

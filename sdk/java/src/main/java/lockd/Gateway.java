@@ -95,7 +95,7 @@ final class Gateway {
         } catch (IOException | InterruptedException | RuntimeException error) {
             return Reply.of(target, error);
         }
-        Reply reply = Reply.of(target, sentMs, response.statusCode(), response.body());
+        Reply reply = Reply.of(target, request, sentMs, response.statusCode(), response.body());
         try {
             if (reply.error() == null) {
                 request.verify(reply);

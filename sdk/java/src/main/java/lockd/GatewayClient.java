@@ -27,11 +27,14 @@ final class GatewayClient extends LockdClient {
 
     @Override
     public Lease acquire(String name, LockOptions options) throws LockdException, InterruptedException {
-        holds.rejectSelfDeadlock(Objects.requireNonNull(name, "name"), options);
+        holds.rejectSelfDeadlock(name, options);
+        LockOptions effective = options.effective();
         CompletableFuture<Void> ended = new CompletableFuture<>();
         acquires.add(ended);
         try {
-            return register(new Acquisition(gateways, releases, closed, name, options).run());
+            return register(options.moreNames.isEmpty()
+                    ? new Acquisition(gateways, releases, closed, name, effective, Time.now()).run()
+                    : LeaseGroup.acquire(gateways, releases, closed, name, effective));
         } finally {
             acquires.remove(ended);
             ended.complete(null);
@@ -65,8 +68,8 @@ final class GatewayClient extends LockdClient {
         }
         releases.stop();
         for (Lease lease : leases) {
-            if (!lease.scoped && lease instanceof RenewedLease renewed) {
-                renewed.stopRenewing();
+            if (!lease.scoped) {
+                lease.stopRenewing();
             }
         }
     }

@@ -11,15 +11,19 @@ final class Holds {
 
     static final class Hold {
         final Lease lease;
+        final List<String> names;
+        final LockOptions options;
         int count; // of lock() calls that have not been unlocked; 0 for a task
 
-        private Hold(Lease lease) {
+        private Hold(Lease lease, String name, LockOptions options) {
             this.lease = lease;
+            this.names = options.namesWith(name);
+            this.options = options;
         }
     }
 
-    Hold add(Lease lease) {
-        Hold hold = new Hold(lease);
+    Hold add(Lease lease, String name, LockOptions options) {
+        Hold hold = new Hold(lease, name, options);
         lease.scoped = true;
         ofThread.get().add(hold);
         return hold;
@@ -34,20 +38,35 @@ final class Holds {
         return ofThread.get().stream().map(hold -> hold.lease).filter(lease -> !lease.released.isDone()).toList();
     }
 
-    /** Returns the current thread's hold through a LeaseLock. */
-    Optional<Hold> reentrant(String name) {
-        return ofThread.get().stream().filter(hold -> hold.count > 0 && hold.lease.name().equals(name)).findAny();
+    /** Returns the current thread's hold through a LeaseLock in the same mode. */
+    Optional<Hold> reentrant(String name, LockOptions options) {
+        return ofThread.get().stream()
+                .filter(hold -> hold.count > 0 && hold.lease.name().equals(name) && hold.options.hasModeOf(options))
+                .findAny();
     }
 
-    /** Throws if the current thread would wait for itself. A caller with a limited wait is prepared for a refusal. */
+    /**
+     * Throws if the current thread could wait for itself. That includes a second shared hold or permit, which can queue
+     * after a request that waits for the first. A caller with a limited wait is prepared for a refusal.
+     */
     void rejectSelfDeadlock(String name, LockOptions options) throws NotAcquiredException {
-        if (unreleased().stream().anyMatch(lease -> lease.name().equals(name))) {
-            String message = "cannot acquire " + name + ": this thread already holds it; only the locks of "
-                    + "reentrantLock() can be nested";
+        for (String wanted : options.namesWith(name)) {
+            if (!isHeld(wanted)) {
+                continue;
+            }
+            String message = "cannot acquire " + wanted + ": this thread already holds it; only the locks of "
+                    + "reentrantLock() can be nested, and only in the same mode";
+            if (options.periodMs > 0) {
+                throw new SkippedException("HELD", message);
+            }
             if (options.maxWaitMs == Time.FOREVER_MS) {
                 throw new IllegalStateException(message);
             }
             throw new NotAcquiredException("HELD", message, null);
         }
+    }
+
+    private boolean isHeld(String name) {
+        return ofThread.get().stream().anyMatch(hold -> hold.names.contains(name) && !hold.lease.released.isDone());
     }
 }

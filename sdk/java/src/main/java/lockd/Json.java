@@ -7,6 +7,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.StringJoiner;
+import java.util.function.LongSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -22,10 +23,11 @@ final class Json {
         this.text = text;
     }
 
-    /** Encodes an object whose members are strings, numbers and booleans. */
+    /** Encodes an object whose members are strings, numbers, suppliers of numbers, and booleans. */
     static String encode(Map<String, ?> object) {
         StringJoiner json = new StringJoiner(",", "{", "}");
-        object.forEach((key, value) -> json.add(quote(key) + ":" + (value instanceof String s ? quote(s) : value)));
+        object.forEach((key, value) -> json.add(quote(key) + ":"
+                + (value instanceof String s ? quote(s) : value instanceof LongSupplier n ? n.getAsLong() : value)));
         return json.toString();
     }
 

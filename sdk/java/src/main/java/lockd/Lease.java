@@ -2,19 +2,21 @@
 package lockd;
 
 import java.time.Duration;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * An exclusive lock that this process holds. The lease is renewed in the background until it is released, also after
- * the cancellation signal has fired. A lost lock is never reacquired. Unit tests can use a {@link FakeLease}.
+ * A lock that this process holds. The lease is renewed in the background until it is released, also after the
+ * cancellation signal has fired. A lost lock is never reacquired. Unit tests can use a {@link FakeLease}. With
+ * {@link LockOptions#moreNames}, one lease stands for all the locks.
  *
  * <p>A paused process cannot stop in time, and Java's monotonic clock does not advance while the machine is suspended.
  * The protected resource must therefore check the {@linkplain #token fencing token}.
  */
 public abstract class Lease implements AutoCloseable {
-    private static final long COOLDOWN_MS_MAX = Duration.ofDays(31).toMillis() - 1;
+    static final long COOLDOWN_MS_MAX = Duration.ofDays(31).toMillis() - 1;
 
     /** Completes when the release begins. */
     final CompletableFuture<Void> released = new CompletableFuture<>();
@@ -37,7 +39,7 @@ public abstract class Lease implements AutoCloseable {
     }
 
     /**
-     * Returns the name of the lock.
+     * Returns the name of the lock. With {@link LockOptions#moreNames}, it is the first argument of the call.
      *
      * @return the name
      */
@@ -47,11 +49,21 @@ public abstract class Lease implements AutoCloseable {
 
     /**
      * Returns the fencing token, which is greater than that of every earlier holder. Pass it to the protected resource.
+     * Shared holders have a common token, and fencing does not work for semaphores.
      *
      * @return an unsigned number; see {@link Long#toUnsignedString(long)} and {@link Long#compareUnsigned}
      */
     public long token() {
         return token;
+    }
+
+    /**
+     * Returns the fencing token of each lock, including those of {@link LockOptions#moreNames}.
+     *
+     * @return an unmodifiable map from names to tokens
+     */
+    public Map<String, Long> tokens() {
+        return Map.of(name(), token());
     }
 
     /**
@@ -99,7 +111,7 @@ public abstract class Lease implements AutoCloseable {
     }
 
     /**
-     * Changes the lock's value. The fencing token stays the same, and observers see the new value.
+     * Changes the value of an exclusive lock. The fencing token stays the same, and observers see the new value.
      *
      * @param value the new value
      * @throws LockLostException if the lease is no longer valid
@@ -115,7 +127,7 @@ public abstract class Lease implements AutoCloseable {
      * <p>An unconfirmed release is repeated in the background until the cluster answers, the client is closed, or the
      * longest of a minute, the TTL and the cooldown has passed.
      *
-     * @param cooldown under 31 days; zero for none
+     * @param cooldown under 31 days; zero for none, even with {@link LockOptions#oncePer}
      * @throws LockLostException if the lock was lost or revoked before the release
      * @throws LockdException with the status {@code DEADLINE} if the cluster has not confirmed the release within 3 s;
      *     or with {@code MISUSE} if the cooldown is invalid, in which case the lock stays held
@@ -123,8 +135,8 @@ public abstract class Lease implements AutoCloseable {
     public abstract void release(Duration cooldown) throws LockdException;
 
     /**
-     * Releases the lock like {@link #release} without a cooldown, but reports no failure. It waits up to 3 s for the
-     * confirmation, or 0.5 s after a loss.
+     * Releases the lock like {@link #release}, but reports no failure. It waits up to 3 s for the confirmation, or
+     * 0.5 s after a loss. The cooldown is the rest of the period of {@link LockOptions#oncePer}, if that is set.
      */
     @Override
     public abstract void close();
@@ -142,6 +154,10 @@ public abstract class Lease implements AutoCloseable {
             }
             cancellation.complete(reason);
         }
+    }
+
+    /** Lets the lease expire unless it is released. */
+    void stopRenewing() {
     }
 
     /** Returns whether the lease has ended for any reason but its release. */

@@ -11,7 +11,9 @@ import java.util.concurrent.locks.Lock;
 
 /**
  * A reentrant distributed lock, from {@link LockdClient#reentrantLock}. It belongs to the thread that has locked it.
- * All instances with the same client and name are the same lock.
+ * All instances with the same client, name and mode are the same lock. A thread that holds the name in one mode, such
+ * as {@link LockOptions#shared}, cannot lock it in another: a call with a limited wait returns false, and any other
+ * throws IllegalStateException.
  *
  * <p>The lease is renewed until the last {@link #unlock}, also after the client was closed. Its signals interrupt
  * nothing, so long work should check {@link #lease}.
@@ -25,6 +27,10 @@ public class LeaseLock implements Lock {
     private final LockOptions options;
 
     LeaseLock(LockdClient client, String name, LockOptions options) {
+        if (!options.moreNames.isEmpty() || options.periodMs > 0) {
+            throw new IllegalArgumentException("reentrantLock() cannot be combined with moreNames() or oncePer(); use "
+                    + "withLock()");
+        }
         this.client = client;
         this.name = Objects.requireNonNull(name, "name");
         this.options = options.failOnCooldown(false);
@@ -99,7 +105,7 @@ public class LeaseLock implements Lock {
         if (Thread.interrupted()) {
             throw new InterruptedException();
         }
-        Optional<Holds.Hold> held = client.holds.reentrant(name);
+        Optional<Holds.Hold> held = client.holds.reentrant(name, options);
         try {
             if (held.isEmpty()) {
                 client.hold(name, options.maxWait(Duration.ofMillis(maxWaitMs))).count = 1;
@@ -135,7 +141,7 @@ public class LeaseLock implements Lock {
     }
 
     private Holds.Hold hold() {
-        return client.holds.reentrant(name).orElseThrow(
+        return client.holds.reentrant(name, options).orElseThrow(
                 () -> new IllegalMonitorStateException("this thread has not locked " + name));
     }
 }

@@ -1,28 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
 package lockd;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Stream;
 
 /**
  * The options of an acquire. Instances are immutable, and each method returns a changed copy:
  * {@code LockOptions.defaults().ttl(Duration.ofSeconds(30)).value("10.0.0.1:80")}.
  */
 public final class LockOptions {
-    private static final LockOptions DEFAULTS = new LockOptions(Map.of(), Time.FOREVER_MS, -1, true);
+    private static final LockOptions DEFAULTS = new LockOptions(Map.of(), Time.FOREVER_MS, -1, true, List.of(), 0);
 
     final Map<String, Object> fields; // of the request
     final long maxWaitMs;
     final boolean interrupts;
+    final List<String> moreNames;
+    final long periodMs; // 0: none
     private final long marginMs; // -1: the default
 
-    private LockOptions(Map<String, Object> fields, long maxWaitMs, long marginMs, boolean interrupts) {
+    private LockOptions(Map<String, Object> fields, long maxWaitMs, long marginMs, boolean interrupts,
+            List<String> moreNames, long periodMs) {
         this.fields = fields;
         this.maxWaitMs = maxWaitMs;
         this.marginMs = marginMs;
         this.interrupts = interrupts;
+        this.moreNames = moreNames;
+        this.periodMs = periodMs;
+        if (fields.containsKey("shared") && fields.containsKey("of")) {
+            throw new IllegalArgumentException("a lock cannot be both shared and a semaphore; use either shared() or "
+                    + "permits()");
+        }
+        if (periodMs > 0 && !isExclusive()) {
+            throw new IllegalArgumentException("oncePer() needs an exclusive lock; remove shared() and permits()");
+        }
     }
 
     /**
@@ -53,7 +72,7 @@ public final class LockOptions {
      * @return the changed options
      */
     public LockOptions maxWait(Duration maxWait) {
-        return new LockOptions(fields, Math.max(0, Time.millis(maxWait)), marginMs, interrupts);
+        return new LockOptions(fields, Math.max(0, Time.millis(maxWait)), marginMs, interrupts, moreNames, periodMs);
     }
 
     /**
@@ -117,7 +136,7 @@ public final class LockOptions {
         if (margin.isNegative()) {
             throw new IllegalArgumentException("the safety margin must not be negative: " + margin);
         }
-        return new LockOptions(fields, maxWaitMs, Time.millis(margin), interrupts);
+        return new LockOptions(fields, maxWaitMs, Time.millis(margin), interrupts, moreNames, periodMs);
     }
 
     /**
@@ -128,7 +147,101 @@ public final class LockOptions {
      * @return the changed options
      */
     public LockOptions interruptOnCancel(boolean interrupt) {
-        return new LockOptions(fields, maxWaitMs, marginMs, interrupt);
+        return new LockOptions(fields, maxWaitMs, marginMs, interrupt, moreNames, periodMs);
+    }
+
+    /**
+     * Holds the lock together with other shared holders. They have the same fencing token.
+     *
+     * @return the changed options
+     * @throws IllegalArgumentException if {@link #permits} or {@link #oncePer} is set
+     */
+    public LockOptions shared() {
+        return with("shared", true);
+    }
+
+    /**
+     * Acquires permits of a semaphore.
+     *
+     * @param permits how many to acquire, from 1 to {@code of}
+     * @param of how many the semaphore has; all of its holders must use the same number
+     * @return the changed options
+     * @throws IllegalArgumentException if the numbers are invalid, or if {@link #shared} or {@link #oncePer} is set
+     */
+    public LockOptions permits(int permits, int of) {
+        if (permits < 1 || permits > of) {
+            throw new IllegalArgumentException(permits + " of " + of + " permits is invalid; acquire at least one, "
+                    + "and no more than the semaphore has");
+        }
+        Map<String, Object> changed = new HashMap<>(with("of", of).with("permits", permits).fields);
+        if (of == 1) { // an exclusive lock
+            changed.keySet().removeAll(List.of("permits", "of"));
+        }
+        return new LockOptions(changed, maxWaitMs, marginMs, interrupts, moreNames, periodMs);
+    }
+
+    /**
+     * Holds further locks with the same options, all or none. They are acquired in the same order by every caller, and
+     * {@link #maxWait} applies to all of them together. The lease is recalled or lost when any of the locks is. An
+     * acquire throws IllegalArgumentException if a name is given twice.
+     *
+     * @param names the names; they replace those of an earlier call
+     * @return the changed options
+     */
+    public LockOptions moreNames(String... names) {
+        return new LockOptions(fields, maxWaitMs, marginMs, interrupts, List.of(names), periodMs);
+    }
+
+    /**
+     * Grants the lock at most once in a period. An acquire throws {@link SkippedException} if the lock is held or has a
+     * cooldown, so {@link #maxWait} and {@link #failOnCooldown} do not apply. {@link Lease#close} starts a cooldown for
+     * the rest of the period, which is measured from the grant.
+     *
+     * @param period under 31 days; zero, the default, sets no period
+     * @return the changed options
+     * @throws IllegalArgumentException if the period is invalid, or if {@link #shared} or {@link #permits} is set
+     */
+    public LockOptions oncePer(Duration period) {
+        if (period.isNegative() || Time.millis(period) > Lease.COOLDOWN_MS_MAX) {
+            throw new IllegalArgumentException("the period " + period + " is invalid; use zero or more, and less than "
+                    + "31 days");
+        }
+        return new LockOptions(fields, maxWaitMs, marginMs, interrupts, moreNames, Time.millis(period));
+    }
+
+    /** Returns the options of the request, with those that a period implies. */
+    LockOptions effective() {
+        return periodMs == 0 ? this : maxWait(Duration.ZERO).failOnCooldown(true);
+    }
+
+    /**
+     * Returns all names in the order of their bytes in UTF-8. The cluster and all libraries use this order, so two
+     * calls cannot deadlock. That of String differs for characters above U+FFFF.
+     */
+    List<String> namesWith(String name) {
+        List<String> names = new ArrayList<>(moreNames);
+        names.add(Objects.requireNonNull(name, "name"));
+        names.sort(Comparator.comparing(text -> text.getBytes(UTF_8), Arrays::compareUnsigned));
+        for (int i = 1; i < names.size(); i++) {
+            if (names.get(i).equals(names.get(i - 1))) {
+                throw new IllegalArgumentException("the name " + names.get(i) + " is given twice; list each lock once");
+            }
+        }
+        return names;
+    }
+
+    /** Returns the mode as a grant names it. */
+    String mode() {
+        return fields.containsKey("shared") ? "shared" : fields.containsKey("of") ? "semaphore" : "exclusive";
+    }
+
+    boolean isExclusive() {
+        return mode().equals("exclusive");
+    }
+
+    boolean hasModeOf(LockOptions other) {
+        return Stream.of("shared", "permits", "of")
+                .allMatch(field -> Objects.equals(fields.get(field), other.fields.get(field)));
     }
 
     /** Returns the requested TTL, or the cluster's usual default. */
@@ -147,6 +260,6 @@ public final class LockOptions {
     private LockOptions with(String field, Object value) {
         Map<String, Object> changed = new HashMap<>(fields);
         changed.put(field, Objects.requireNonNull(value, field));
-        return new LockOptions(changed, maxWaitMs, marginMs, interrupts);
+        return new LockOptions(changed, maxWaitMs, marginMs, interrupts, moreNames, periodMs);
     }
 }

@@ -66,6 +66,8 @@ public abstract class LockdClient implements AutoCloseable {
      * @return the task's result
      * @throws E if the task throws it
      * @throws NotAcquiredException if the lock was not acquired within {@link LockOptions#maxWait}
+     * @throws SkippedException if the task was not run because of {@link LockOptions#oncePer}; if it was run, the
+     *     cooldown starts even if it throws
      * @throws LockLostException if the lock was lost or revoked before the task ended, even if the task returned
      * @throws LockdException if the request is invalid or denied, or the client is closed; with the status
      *     {@code RECALLED} if a recall made the task throw an exception that reports its interruption
@@ -94,9 +96,13 @@ public abstract class LockdClient implements AutoCloseable {
      * @throws E if the task throws it
      * @throws LockdException if the request is invalid or denied
      * @throws InterruptedException if the call was cancelled
+     * @throws IllegalArgumentException if {@code oncePer} is set
      */
     public <T, E extends Exception> T lead(String name, LockOptions options, Task<T, E> task)
             throws E, LockdException, InterruptedException {
+        if (options.periodMs > 0) {
+            throw new IllegalArgumentException("lead() cannot be combined with oncePer(); use withLock()");
+        }
         LockOptions campaign = options.maxWait(Duration.ofMillis(Time.FOREVER_MS)).failOnCooldown(false);
         while (true) {
             TaskRun<T, E> term;
@@ -127,6 +133,7 @@ public abstract class LockdClient implements AutoCloseable {
      * @param name the name of the lock
      * @param options the options; {@code maxWait}, {@code failOnCooldown} and {@code interruptOnCancel} do not apply
      * @return the lock
+     * @throws IllegalArgumentException if {@code moreNames} or {@code oncePer} is set
      */
     public LeaseLock reentrantLock(String name, LockOptions options) {
         return new LeaseLock(this, name, options);
@@ -136,9 +143,9 @@ public abstract class LockdClient implements AutoCloseable {
      * Waits for a lock. The caller must watch {@link Lease#onCancel} or {@link Lease#isCancelled}, and close the lease.
      * Prefer {@link #withLock} unless the work outlasts one block of code.
      *
-     * <p>If the thread already holds the lock through this client's {@link #withLock}, {@link #lead} or
-     * {@link #reentrantLock}, the call fails at once: with NotAcquiredException if its wait is limited, and otherwise
-     * with IllegalStateException.
+     * <p>If the thread already holds one of the locks in any mode through this client's {@link #withLock},
+     * {@link #lead} or {@link #reentrantLock}, the call fails at once: with NotAcquiredException if its wait is
+     * limited, and otherwise with IllegalStateException.
      *
      * @param name the name of the lock
      * @param options the options
@@ -219,7 +226,7 @@ public abstract class LockdClient implements AutoCloseable {
             throw Reply.closed().toException("acquire " + name);
         }
         holds.rejectSelfDeadlock(name, options); // the acquire() of a substitute does not check this
-        return holds.add(register(acquire(name, options)));
+        return holds.add(register(acquire(name, options)), name, options);
     }
 
     private <T, E extends Exception> TaskRun<T, E> run(String name, LockOptions options, Task<T, E> task)

@@ -5,7 +5,7 @@ package lockd;
  * The lock was not acquired within {@link LockOptions#maxWait}. The status is {@code HELD}, {@code RESTING} (the lock
  * has a cooldown) or {@code WAIT_EXPIRED}. If the wait ended during an outage, the cause describes the last failure.
  */
-public final class NotAcquiredException extends LockdException {
+public class NotAcquiredException extends LockdException {
     private static final long serialVersionUID = 1;
 
     /**

@@ -46,9 +46,9 @@ final class Releases {
     }
 
     /** Waits briefly for a release, and then keeps the JVM from exiting before the release has had its time. */
-    static void awaitBriefly(Call release) {
-        if (!Time.awaitUninterruptibly(BRIEF_WAIT_MS, release.result)) {
-            Thread keeper = new Thread(() -> Time.awaitUninterruptibly(WAIT_MS, release.result), "lockd-release");
+    static void awaitBriefly(CompletableFuture<?> result) {
+        if (!Time.awaitUninterruptibly(BRIEF_WAIT_MS, result)) {
+            Thread keeper = new Thread(() -> Time.awaitUninterruptibly(WAIT_MS, result), "lockd-release");
             keeper.setDaemon(false);
             keeper.start();
         }

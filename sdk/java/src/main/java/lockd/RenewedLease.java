@@ -3,18 +3,28 @@ package lockd;
 
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import java.util.function.LongSupplier;
 
 /** A lease that the cluster has granted. The event loop renews it. The inherited mutex protects the mutable fields. */
 final class RenewedLease extends Lease {
+    /** As a cooldown: the one that LockOptions.oncePer() asks for, if any. */
+    static final long REST_OF_PERIOD = -1;
+
     private static final long CHANGE_MS_MAX = 10_000;
 
     private final Gateways gateways;
     private final Releases releases;
     private final long ttlMs;
     private final long marginMs;
-    private final Map<String, ?> withdrawal; // for a late copy of the acquire, which would take the lock again; or null
+    private final long periodMs; // 0: none
+    private final long grantedMs = Time.now();
+    private final String requestId;
+    private final boolean shared;
+    private final boolean mayArrive; // a late copy of the acquire could take the lock again
 
     private long validUntilMs; // the end of the lease, less the safety margin
     private long version;
@@ -26,19 +36,22 @@ final class RenewedLease extends Lease {
     private LockdException lossCause; // or null
 
     private RenewedLease(Gateways gateways, Releases releases, String name, LockOptions options, Grant grant,
-            Map<String, ?> withdrawal) {
+            String requestId, boolean mayArrive) {
         super(name, grant.token());
         this.gateways = gateways;
         this.releases = releases;
-        this.withdrawal = withdrawal;
+        this.requestId = requestId;
+        this.mayArrive = mayArrive;
+        shared = options.fields.containsKey("shared");
+        periodMs = options.periodMs;
         ttlMs = grant.ttlMs();
         marginMs = options.marginMs(ttlMs);
         validUntilMs = grant.endMs() - marginMs;
     }
 
     static RenewedLease start(Gateways gateways, Releases releases, String name, LockOptions options, Grant grant,
-            Map<String, ?> withdrawal) {
-        RenewedLease lease = new RenewedLease(gateways, releases, name, options, grant, withdrawal);
+            String requestId, boolean mayArrive) {
+        RenewedLease lease = new RenewedLease(gateways, releases, name, options, grant, requestId, mayArrive);
         synchronized (lease.mutex) {
             lease.extend(grant);
             lease.scheduleRenewal();
@@ -82,11 +95,16 @@ final class RenewedLease extends Lease {
 
     @Override
     public void release(Duration cooldown) throws LockdException {
-        boolean confirmed = awaitRelease(cooldownMs(cooldown));
+        releaseAll(List.of(this), cooldownMs(cooldown), false);
         if (isLost()) {
             throw lossException(null);
         }
-        if (!confirmed) {
+        checkConfirmation();
+    }
+
+    /** Throws unless the cluster has answered the release, and has no lease any more. */
+    void checkConfirmation() throws LockdException {
+        if (!release.result.isDone()) {
             throw new LockdException("DEADLINE", "the release of " + name() + " is not confirmed yet; it continues in "
                     + "the background unless the client is closed", null);
         }
@@ -98,7 +116,7 @@ final class RenewedLease extends Lease {
 
     @Override
     public void close() {
-        awaitRelease(0);
+        releaseAll(List.of(this), REST_OF_PERIOD, false);
     }
 
     @Override
@@ -121,6 +139,7 @@ final class RenewedLease extends Lease {
         }
     }
 
+    @Override
     void stopRenewing() {
         synchronized (mutex) {
             renews = false;
@@ -131,28 +150,58 @@ final class RenewedLease extends Lease {
         }
     }
 
-    /** Starts the release unless it has begun, and returns whether it has ended in time. */
-    private boolean awaitRelease(long cooldownMs) {
-        boolean wasValid;
+    /** Releases the leases at the same time. The wait for the result is short if {@code briefly}, or after a loss. */
+    static void releaseAll(List<RenewedLease> leases, long cooldownMs, boolean briefly) {
+        boolean wereValid = true;
+        for (RenewedLease lease : leases) {
+            wereValid &= lease.startRelease(cooldownMs);
+        }
+        CompletableFuture<?> results = CompletableFuture.allOf(
+                leases.stream().map(lease -> lease.release.result).toArray(CompletableFuture<?>[]::new));
+        if (wereValid && !briefly) {
+            Time.awaitUninterruptibly(Releases.WAIT_MS, results);
+            if (cooldownMs == REST_OF_PERIOD) {
+                leases.forEach(RenewedLease::warnOfUnconfirmedPeriod);
+            }
+        } else {
+            Releases.awaitBriefly(results);
+        }
+    }
+
+    /** Starts the release unless it has begun, and returns whether the lease was valid. */
+    private boolean startRelease(long cooldownMs) {
         synchronized (mutex) {
-            wasValid = isValid();
+            boolean wasValid = isValid();
             if (release == null) {
                 signal(CancelReason.CANCELLED, true);
                 stopRenewing();
                 lossTimer.cancel(false);
                 Map<String, Object> fields = identity();
-                if (cooldownMs != 0) {
-                    fields.put("rest_ms", cooldownMs);
+                LongSupplier cooldown = cooldownMs == REST_OF_PERIOD ? this::restOfPeriodMs : () -> cooldownMs;
+                if (cooldown.getAsLong() != 0) {
+                    fields.put("rest_ms", cooldown);
                 }
-                release = releases.start(fields, Math.max(ttlMs, cooldownMs), withdrawal);
+                release = releases.start(fields, Math.max(ttlMs, cooldown.getAsLong()),
+                        mayArrive ? Map.of("name", name(), "request_id", requestId) : null);
                 released.complete(null);
             }
+            return wasValid;
         }
-        if (wasValid) {
-            return Time.awaitUninterruptibly(Releases.WAIT_MS, release.result);
+    }
+
+    private void warnOfUnconfirmedPeriod() {
+        if (periodMs > 0 && (!release.result.isDone() || release.result.join().code() == 0)) {
+            gateways.errors.warn(new LockdException("DEADLINE", "the cooldown of " + name() + " is not confirmed yet, "
+                    + "so another host may run the job again; keep the client open", null));
         }
-        Releases.awaitBriefly(release);
-        return release.result.isDone();
+    }
+
+    /**
+     * This is computed for each attempt, so an outage does not extend the period. After the period it is 1 ms. That
+     * still dismisses the waiters of {@code lockctl lock --once-per}, which would repeat the job.
+     */
+    private long restOfPeriodMs() {
+        return periodMs == 0 ? 0 : Math.max(1, grantedMs + periodMs - Time.now());
     }
 
     /** Only the release reveals a loss since the last renewal. A repeated one may find no lease because of its copy. */
@@ -240,6 +289,10 @@ final class RenewedLease extends Lease {
     }
 
     private Map<String, Object> identity() {
-        return new HashMap<>(Map.of("name", name(), "token", Long.toUnsignedString(token())));
+        Map<String, Object> fields = new HashMap<>(Map.of("name", name(), "token", Long.toUnsignedString(token())));
+        if (shared) {
+            fields.put("request_id", requestId); // the other holders have the same token
+        }
+        return fields;
     }
 }

@@ -20,12 +20,13 @@ import javax.net.ssl.SSLException;
 record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, boolean misconfigured) {
     static final int OK = 200;
     static final int QUEUED = 202;
+    static final int BAD_REQUEST = 400;
     static final int UNAUTHORIZED = 401;
     static final int FORBIDDEN = 403;
     static final int CONFLICT = 409;
 
     /** Decodes a response. A body that is not lockd-web's is never quoted, because a proxy may echo credentials. */
-    static Reply of(Target target, long sentMs, int code, String text) {
+    static Reply of(Target target, Request request, long sentMs, int code, String text) {
         Map<?, ?> body;
         try {
             body = Json.decode(text);
@@ -37,6 +38,10 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, boolea
             return new Reply(sentMs, code, body, null, false);
         }
         if (body != null && body.get("error") instanceof Map<?, ?> error && error.get("status") instanceof String s) {
+            if (request.isUnknownTo(code, Json.text(error, "message"))) {
+                return new Reply(sentMs, code, Map.of(), new LockdException("TOO_OLD", target + ": this lockd-web does "
+                        + "not support shared locks and semaphores; upgrade it", null), true);
+            }
             // The gateway is read-only, or does not know the user yet.
             boolean refusedByGateway = (code == UNAUTHORIZED || code == FORBIDDEN) && s.equals("MISUSE");
             return new Reply(sentMs, code, Map.of(),

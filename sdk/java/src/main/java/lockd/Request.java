@@ -70,7 +70,19 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
             return reply.code() == Reply.CONFLICT;
         }
         return reply.code() != 0 && !reply.misconfigured() && Reply.isClientError(reply.code())
-                || kind == Kind.CHANGE && reply.error().status().equals("TOO_OLD");
+                || (kind == Kind.CHANGE || hasMode()) && !reply.misconfigured()
+                        && reply.error().status().equals("TOO_OLD");
+    }
+
+    /** Recognizes how the gateways of earlier releases refuse the fields of shared locks and semaphores. */
+    boolean isUnknownTo(int code, String message) {
+        boolean ofSharedHolder = fields.containsKey("token") && fields.containsKey("request_id");
+        return code == Reply.BAD_REQUEST && (hasMode() || ofSharedHolder)
+                && (message.startsWith("unknown field") || message.startsWith("token and request_id cannot"));
+    }
+
+    private boolean hasMode() {
+        return fields.containsKey("shared") || fields.containsKey("of");
     }
 
     /** Throws IllegalArgumentException if a successful response is not one that lockd-web gives to this request. */
