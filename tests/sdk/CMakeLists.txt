@@ -10,6 +10,8 @@ integration_test(java_gateway full WAITS)
 integration_test(java_readme full)
 integration_test(go full WAITS PROCESSORS 2 ARGS ${PROJECT_SOURCE_DIR})
 integration_test(node full WAITS TIMED ARGS ${PROJECT_SOURCE_DIR} ${PROJECT_VERSION})
+integration_test(kinds full WAITS PROCESSORS 2)
+set_tests_properties(sdk.kinds PROPERTIES FIXTURES_REQUIRED "go_programs;java_programs")
 set_tests_properties(sdk.java_unit sdk.java_gateway PROPERTIES FIXTURES_REQUIRED java_programs)
 set_tests_properties(sdk.go PROPERTIES FIXTURES_REQUIRED go_programs)
 lockd_test(lint.go full COMPUTES
