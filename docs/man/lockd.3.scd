@@ -109,7 +109,7 @@ returned, so a leader can finish its work.
 [[ *Call*
 :< *Use it to*
 |  *lockd_run*()
-:  run a function under an exclusive lock
+:  run a function under exclusive or shared locks or semaphore permits, or once per period
 |  *lockd_lead*()
 :  run a function whenever the program is elected
 |  *lockd_acquire_with*()

@@ -50,8 +50,8 @@ enum lockd_status lockd_session_inherit(struct lockd_client *client,
 # DESCRIPTION
 
 *lockd_acquire_with*() acquires one or more locks for a session and returns a *hold*, a handle for all of them. Use the
-hold as described in *lockd_hold_wait*(3), and release it when its signal fires. For one exclusive lock, *lockd_run*(3)
-also manages the session and the release.
+hold as described in *lockd_hold_wait*(3), and release it when its signal fires. *lockd_run*(3) also manages the session
+and the release.
 
 Waiters are served in FIFO order. Locks are not reentrant: a second request from the holder's session queues like any
 other. _timeout_ms_ limits the wait for a response; use *LOCKD_FOREVER* or a value greater than _wait_ms_.

@@ -16,6 +16,11 @@ struct lockd_run_options {
 	uint32_t ttl_ms;
 	uint32_t margin_ms;
 	struct lockd_canceller *canceller;
+	const char *const *more_names;
+	size_t n_more_names;
+	unsigned flags;
+	uint32_t permits, of;
+	uint32_t once_per_ms;
 };
 
 typedef int lockd_run_fn(void *user, struct lockd_hold *hold);
@@ -29,7 +34,7 @@ void lockd_run_cancel(struct lockd_canceller *canceller);
 
 # DESCRIPTION
 
-*lockd_run*() acquires the exclusive lock _name_, calls _fn_ on the caller's thread and releases the lock. _wait_ms_ is
+*lockd_run*() acquires the lock _name_, calls _fn_ on the caller's thread and releases the lock. _wait_ms_ is
 the maximum wait, or *LOCKD_TRY* or *LOCKD_FOREVER*. The wait continues through outages. If the cluster does not
 respond, the call ends one second after _wait_ms_, but no sooner than 3 s after it began.
 
@@ -37,9 +42,10 @@ respond, the call ends one second after _wait_ms_, but no sooner than 3 s after 
 of a recall or the loss of the lock. *lockd*(3) has an example of each call.
 
 Both calls open a session for each attempt and close it afterwards, so they work again after any outage. This costs two
-requests. For thousands of acquires per second, or for other kinds of locks, see *lockd_acquire_with*(3).
+requests. For thousands of acquires per second, see *lockd_acquire_with*(3).
 
-_options_ may be NULL. Otherwise set _size_ to _sizeof(struct lockd_run_options)_. The other members may be 0.
+_options_ may be NULL. Otherwise set _size_ to _sizeof(struct lockd_run_options)_. The other members may be 0, which
+selects one exclusive lock.
 
 _value_
 	Text that other clients can read while the lock is held, such as the leader's address.
@@ -55,6 +61,23 @@ _margin_ms_
 _canceller_
 	See *Cancellation*.
 
+_more_names_, _n_more_names_
+	Up to 63 further locks. _fn_ runs when all are held, its signal fires if any is lost, and a call that fails holds
+	none. The locks are acquired in sorted order, so calls cannot deadlock with each other. Each lock has its own
+	fencing token, so pass a name to *lockd_hold_token*(3). The other options apply to every lock.
+
+_flags_
+	*LOCKD_SHARED* acquires in shared mode, like a read lock. No other flag is valid.
+
+_permits_, _of_
+	Acquires _permits_ permits of a semaphore of size _of_. With *lockd_lead*(), several candidates then lead at once.
+	*lockd_acquire_with*(3) describes the queueing and the tokens of shared locks and semaphores.
+
+_once_per_ms_
+	See *Once per period*.
+
+The members after _canceller_ need a library that is newer than version 0.3.0. Older ones ignore them.
+
 ## The function
 
 _fn_ may block and call the library. It uses _hold_ as described in *lockd_hold_wait*(3): it passes the fencing token to
@@ -64,6 +87,25 @@ after a signal. A lost lock is never reacquired while _fn_ runs.
 _fn_ returns 0 on success. Use negative numbers for its own errors, because positive ones are values of
 _enum lockd_status_. It must not release the hold or use it after returning, and must not leave by *longjmp*(3) or a C++
 exception.
+
+## Once per period
+
+If several hosts schedule the same job, _once_per_ms_ lets only one of them run it, like
+*lockctl lock --try --once-per*. It requires *lockd_run*() with *LOCKD_TRY*, and excludes _flags_ and _of_.
+
+The call skips _fn_ and returns *HELD* if the lock is held, or *RESTING* if it is in cooldown. Otherwise it calls _fn_,
+and releases the lock with a cooldown for the rest of the period, which is measured from the grant. The cooldown also
+starts if _fn_ fails or is recalled or cancelled; *lockctl wake* ends it. After a job that outlasts the period, the next
+call runs the job again.
+
+Choose a period that is longer than the difference between the hosts' start times, and shorter than the schedule's
+interval by at least that difference: for example, 20 hours for a nightly job. A period that equals the interval skips
+every run that starts slightly early. The period must be shorter than 31 days.
+
+The cooldown is the only record that the job has run. There is none if the process crashes or loses the lock before _fn_
+returns. The lock is then free once its lease has expired, and the next call runs the job, even within the same period.
+Calls that were skipped are not repeated, so the job can stay unfinished until its next scheduled time. Make the job
+safe to repeat.
 
 ## Cancellation
 
@@ -81,14 +123,15 @@ If the thread is cancelled or calls *pthread_exit*(3), the call also leaves the 
 *lockd_run*() returns the result of _fn_ if that is nonzero. Otherwise it returns *OK*, or an error if the lock was lost
 before _fn_ returned. A recall or a cancellation alone is no error. Neither is a release that the cluster has not
 confirmed after 5 s: it continues in the background, and at worst the lease expires. If _fn_ calls
-*lockd_hold_set_release_mode*(3), the call does not wait for the release at all.
+*lockd_hold_set_release_mode*(3), the call does not wait for the release at all. With _once_per_ms_, the call always
+waits, and reports an unconfirmed release.
 
 *lockd_lead*() campaigns again if _fn_ returns 0, *CANCELLED*, *NOT_HOLDER* or *SESSION_EXPIRED* after a signal, or
 returns *CANCELLED* if its canceller was cancelled. In every other case it returns like *lockd_run*().
 
 # ERRORS
 
-These two errors mean that _fn_ has run:
+These errors mean that _fn_ has run:
 
 *NOT_HOLDER*
 	An operator revoked the lock immediately.
@@ -96,13 +139,21 @@ These two errors mean that _fn_ has run:
 *SESSION_EXPIRED*
 	*LOCKD_SIGNAL_LOST* fired: the lease ended or reached the safety margin.
 
+*DEADLINE*
+	The cluster has not confirmed the cooldown of _once_per_ms_ within 5 s or the rest of the lease. The release
+	continues in the background while the client is open. If the session expires first, the job can run again.
+
 The following mean that _fn_ has not run. *lockd_last_error*(3) gives details.
 
 *HELD*, *WAIT_EXPIRED*
 	The lock was not granted at once (*LOCKD_TRY*) or within _wait_ms_.
 
+*RESTING*
+	With _once_per_ms_: the lock is in cooldown, or in the lock-delay of another client.
+
 *CANCELLED*
-	The call was cancelled. *lockd_run*() also returns this if an operator removes it from the queue.
+	The call was cancelled. *lockd_run*() also returns this if an operator removes it from the queue, or revokes one
+	of its locks while it waits for another.
 
 *UNREACHABLE*, *DISK_FULL*
 	The cluster did not respond within a limited wait. *UNREACHABLE* also ends an unlimited wait if the TLS files
@@ -118,13 +169,15 @@ The following mean that _fn_ has not run. *lockd_last_error*(3) gives details.
 	The access rules forbid the request, _ttl_ms_ is out of range, or a node is too old.
 
 *MISUSE*
-	An argument is missing or invalid, _margin_ms_ exceeds half of the TTL, or the call came from a callback.
+	An argument is missing or invalid, a name is given twice, _margin_ms_ exceeds half of the TTL, _permits_ is not
+	between 1 and _of_, or the call came from a callback. Also returned for *LOCKD_SHARED* with _of_, for _once_per_ms_
+	with either of them or with a wait, and for an option of a later version of the library.
 
 *CLOSED* and *FORKED* can occur before or after _fn_; see *lockd*(3).
 
 # OWNERSHIP
 
-_name_, the strings in _options_ and the canceller must stay valid until the call returns. The first use of a canceller
+_name_, the array and the strings in _options_, and the canceller must stay valid until the call returns. The first use of a canceller
 opens one file descriptor for the rest of the process's life.
 
 # THREADS
@@ -136,4 +189,4 @@ for _fn_ to return and leaves the lock to expire. Inside _fn_, it does nothing.
 
 # SEE ALSO
 
-*lockd*(3), *lockd_hold_wait*(3), *lockd_observe*(3)
+*lockd*(3), *lockd_hold_wait*(3), *lockd_acquire_with*(3), *lockd_observe*(3)

@@ -29,6 +29,14 @@ struct lockd_run_options {
 	/* LOCKD_SIGNAL_LOST fires when this much of the lease is left. At most half of the TTL; 0: a tenth of it. */
 	uint32_t margin_ms;
 	struct lockd_canceller *canceller; /* may be NULL */
+	/* Further locks. The function runs when all are held, and its signal fires if any is lost. */
+	const char *const *more_names;
+	size_t n_more_names;
+	unsigned flags;       /* 0 or LOCKD_SHARED */
+	uint32_t permits, of; /* acquires `permits` permits of a semaphore of size `of` */
+	/* Runs the function at most once in this period, measured from the grant. It requires lockd_run() with
+	 * LOCKD_TRY and exclusive locks. The result is HELD or RESTING if the function is skipped. */
+	uint32_t once_per_ms;
 };
 
 /* Runs on the caller's thread and may block. It passes lockd_hold_token() to the protected resource, and stops when
@@ -36,11 +44,12 @@ struct lockd_run_options {
  * Returns 0 on success. Negative errors can be told apart from the values of enum lockd_status. */
 typedef int lockd_run_fn(void *user, struct lockd_hold *hold);
 
-/* Acquires the exclusive lock `name`, calls `fn` and releases the lock. `wait_ms` is the maximum wait, or LOCKD_TRY or
+/* Acquires the lock `name`, calls `fn` and releases the lock. `wait_ms` is the maximum wait, or LOCKD_TRY or
  * LOCKD_FOREVER. `options` may be NULL.
  *
  * Returns the result of `fn` if that is nonzero. Otherwise returns OK, NOT_HOLDER if the lock was revoked while `fn`
- * ran, or SESSION_EXPIRED if it was lost. Any other status, except CLOSED and FORKED, means that `fn` has not run. */
+ * ran, SESSION_EXPIRED if it was lost, or DEADLINE if the cooldown of once_per_ms is unconfirmed. Any other status,
+ * except CLOSED and FORKED, means that `fn` has not run. */
 LOCKD_PUBLIC int lockd_run(struct lockd_client *client, const char *name, int wait_ms,
 			   const struct lockd_run_options *options, lockd_run_fn *fn, void *user);
 

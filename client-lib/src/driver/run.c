@@ -9,7 +9,6 @@
 #include "client-lib/src/client.h"
 #include "client-lib/src/driver/threads.h"
 
-#include "api/text.h"
 #include "tls/tls.h"
 
 #include <string.h>
@@ -28,6 +27,8 @@ struct run {
 	struct lockd_client *client;
 	const char *name;
 	struct lockd_run_options options;
+	const char *names[LIMIT_NAMES_MAX];
+	struct lockd_with request;
 	lockd_run_fn *fn;
 	void *user;
 	bool leads;
@@ -37,6 +38,8 @@ struct run {
 	int open_ms;
 	struct lockd_session *session; /* of the current attempt, or NULL */
 	struct lockd_hold *hold;       /* or NULL */
+	bool started;                  /* the function has been called with `hold` */
+	enum lockd_signal signal;      /* of the hold when the function last ended */
 };
 
 static int ms_until(int64_t deadline_us, int ms_max) {
@@ -52,8 +55,21 @@ static bool is_cancelled(const struct run *run) {
 	return lockd__is_cancelled(run->options.canceller);
 }
 
+/* Returns the rest of the period, or 0 if another caller may run the job. After a job that outlasted the period, the
+ * cooldown is 1 ms. That still dismisses the waiters of lockctl --once-per, which would otherwise repeat the job. */
+static uint32_t find_cooldown_ms(const struct run *run) {
+	uint32_t period_ms = run->options.once_per_ms;
+	uint64_t age_ms;
+
+	if (period_ms == 0 || !run->started || run->signal >= LOCKD_SIGNAL_LOST)
+		return 0;
+	age_ms = lockd_hold_age_ms(run->hold);
+	return age_ms < period_ms ? period_ms - (uint32_t)age_ms : 1;
+}
+
 /* Releases the lock and closes the session. Returns the result of the release. */
 static enum lockd_status end_attempt(struct run *run, int close_ms) {
+	uint32_t cooldown_ms = find_cooldown_ms(run);
 	enum lockd_status status = LOCKD_OK;
 
 	if (run->hold && (status = lockd__client_enter(run->client)) == LOCKD_OK) {
@@ -63,11 +79,12 @@ static enum lockd_status end_attempt(struct run *run, int close_ms) {
 		if (run->hold->nowait)
 			close_ms = 0;
 		lockd__client_leave(run->client);
-		status = lockd_hold_release(run->hold, 0, release_ms);
+		status = lockd_hold_release(run->hold, cooldown_ms, release_ms);
 	}
 	(void)lockd_session_close(run->session, status == LOCKD_DEADLINE ? 0 : close_ms); /* or else it expires */
 	run->hold = NULL;
 	run->session = NULL;
+	run->started = false;
 	return status;
 }
 
@@ -86,11 +103,7 @@ static enum lockd_status open_session(struct run *run) {
 }
 
 static enum lockd_status acquire(struct run *run) {
-	struct lockd_with with = {.size = sizeof with,
-				  .names = &run->name,
-				  .n_names = 1,
-				  .value = run->options.value,
-				  .wait_ms = run->wait_ms};
+	struct lockd_with with = run->request;
 	int timeout_ms = run->wait_ms == LOCKD_FOREVER ? LOCKD_FOREVER : ms_until(run->deadline_us, INT32_MAX);
 	enum lockd_status status;
 
@@ -187,8 +200,8 @@ static enum lockd_status campaign(struct run *run) {
 
 /* ---- Running ---------------------------------------------------------------------------------------------------- */
 
-/* Calls the function and releases the lock. `ret_signal` is the signal at the time when the function returned. */
-static int execute(struct run *run, enum lockd_signal *ret_signal) {
+/* Calls the function and releases the lock. */
+static int execute(struct run *run) {
 	enum lockd_status released = lockd__client_enter(run->client);
 	int result = 0;
 
@@ -196,21 +209,24 @@ static int execute(struct run *run, enum lockd_signal *ret_signal) {
 		run->session->run.thread = lockd__driver_thread();
 		lockd__signal_monitor(run->hold);
 		lockd__client_leave(run->client);
+		run->started = true;
 		result = run->fn(run->user, run->hold);
 	}
-	*ret_signal = lockd_hold_signal(run->hold);
+	run->signal = lockd_hold_signal(run->hold);
 	released = end_attempt(run, CLOSE_MS);
 
 	if (result != 0)
 		return result;
 	if (released == LOCKD_CLOSED || released == LOCKD_FORKED)
 		return released;
-	if (*ret_signal == LOCKD_SIGNAL_REVOKED)
+	if (run->signal == LOCKD_SIGNAL_REVOKED)
 		return LOCKD_NOT_HOLDER;
-	if (*ret_signal == LOCKD_SIGNAL_LOST)
+	if (run->signal == LOCKD_SIGNAL_LOST)
 		return LOCKD_SESSION_EXPIRED;
 	/* The release discovers a revocation whose notification has not arrived. */
-	return released == LOCKD_NOT_HOLDER ? LOCKD_NOT_HOLDER : LOCKD_OK;
+	if (released == LOCKD_NOT_HOLDER)
+		return LOCKD_NOT_HOLDER;
+	return released != LOCKD_OK && run->options.once_per_ms > 0 ? LOCKD_DEADLINE : LOCKD_OK;
 }
 
 static bool has_obeyed(enum lockd_signal signal, int result) {
@@ -220,13 +236,12 @@ static bool has_obeyed(enum lockd_signal signal, int result) {
 
 static int repeat(struct run *run) {
 	for (;;) {
-		enum lockd_signal signal;
 		int result = campaign(run);
 
 		if (result != LOCKD_OK)
 			return result;
-		result = execute(run, &signal);
-		if (!run->leads || !has_obeyed(signal, result))
+		result = execute(run);
+		if (!run->leads || !has_obeyed(run->signal, result))
 			return result;
 	}
 }
@@ -237,25 +252,62 @@ static void finish(void *arg) {
 
 	if (lockd__driver_is_forked(run->client))
 		return;
+	if (run->started)
+		run->signal = lockd_hold_signal(run->hold);
 	(void)end_attempt(run, CLOSE_MS);
 	lockd__driver_lock(run->client);
 	lockd__client_leave_blocking(run->client);
 }
 
-static bool is_text(const char *text, size_t bytes_max) {
-	return !text || (strlen(text) <= bytes_max && text_is_valid(text, strlen(text)));
+/* ---- Arguments -------------------------------------------------------------------------------------------------- */
+
+/* The caller's struct may be of another version. An option of a later one must not be ignored. */
+static bool copy_options(const struct lockd_run_options *given, struct lockd_run_options *ret) {
+	if (given->size < offsetof(struct lockd_run_options, more_names))
+		return false;
+	for (size_t i = sizeof *ret; i < given->size; i++)
+		if (((const unsigned char *)given)[i] != 0)
+			return false;
+	memcpy(ret, given, given->size < sizeof *ret ? given->size : sizeof *ret);
+	return true;
 }
 
-/* Copies the caller's options, which may be of another version. Returns false if any argument is invalid. */
+static bool build_request(struct run *run) {
+	const struct lockd_run_options *options = &run->options;
+
+	if (options->n_more_names >= LIMIT_NAMES_MAX || (options->n_more_names > 0 && !options->more_names))
+		return false;
+	run->names[0] = run->name;
+	for (size_t i = 0; i < options->n_more_names; i++)
+		run->names[1 + i] = options->more_names[i];
+	run->request = (struct lockd_with){
+		.size = sizeof run->request,
+		.names = run->names,
+		.n_names = 1 + options->n_more_names,
+		.value = options->value,
+		.wait_ms = run->wait_ms,
+		.flags = options->flags | (options->once_per_ms > 0 ? LOCKD_UNLESS_RESTING : 0),
+		.permits = options->permits,
+		.of = options->of,
+	};
+	return lockd__hold_is_valid_request(&run->request);
+}
+
+/* Holders that overlap would each run the job of a period. */
+static bool is_valid_kind(const struct lockd_run_options *options, int wait_ms) {
+	if (options->once_per_ms > 0)
+		return options->once_per_ms <= LIMIT_COOLDOWN_MS_MAX && wait_ms == LOCKD_TRY && options->flags == 0 &&
+		       options->of == 0;
+	return options->flags == 0 || (options->flags == LOCKD_SHARED && options->of == 0);
+}
+
+/* Returns false if any argument is invalid. */
 static bool read_arguments(struct run *run, const struct lockd_run_options *given) {
 	struct lockd_run_options *options = &run->options;
 
-	if (given && given->size < offsetof(struct lockd_run_options, canceller) + sizeof(struct lockd_canceller *))
+	if (given && !copy_options(given, options))
 		return false;
-	if (given)
-		memcpy(options, given, given->size < sizeof *options ? given->size : sizeof *options);
-	return run->client && run->fn && run->wait_ms >= LOCKD_FOREVER && run->name && *run->name &&
-	       is_text(run->name, LIMIT_NAME_BYTES_MAX) && is_text(options->value, LIMIT_VALUE_BYTES_MAX) &&
+	return run->client && run->fn && is_valid_kind(options, run->wait_ms) && build_request(run) &&
 	       lockd__session_is_label(options->label) &&
 	       options->margin_ms <= (options->ttl_ms ? options->ttl_ms : LOCKD__TTL_MS_DEFAULT) / 2;
 }

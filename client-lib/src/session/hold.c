@@ -434,6 +434,13 @@ static bool read_with(const struct lockd_with *given, struct lockd_with *ret, co
 	       ret->wait_ms >= LOCKD_FOREVER && ret->permits <= ret->of && (ret->permits > 0 || ret->of == 0);
 }
 
+bool lockd__hold_is_valid_request(const struct lockd_with *with) {
+	const char *names[LIMIT_NAMES_MAX];
+	struct lockd_with copy;
+
+	return read_with(with, &copy, names);
+}
+
 bool lockd__hold_ask(struct lockd__request *request, struct lockd_session *part, const struct lockd_with *with) {
 	struct lockd_hold *hold = hold_new(part, with->names, with->n_names, with->value ? with->value : "");
 

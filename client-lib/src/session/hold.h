@@ -63,7 +63,10 @@ TAILQ_HEAD(lockd__holds, lockd_hold);
 RB_HEAD(lockd__kept, lockd_hold);
 RB_HEAD(lockd__holds_by_sequence, lockd_hold);
 
-/* All functions require the client's mutex. */
+/* Whether lockd_acquire_with() accepts this request. */
+bool lockd__hold_is_valid_request(const struct lockd_with *with);
+
+/* All further functions require the client's mutex. */
 
 /* Call when the hold's request has succeeded. Stores the tokens and adds the hold to its session. */
 void lockd__hold_begin(struct lockd_hold *hold, const struct lockd__request *request, const Client__Reply *reply);

@@ -13,9 +13,10 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { LINE_BYTES_MAX = 16384, TIMEOUT_MS = 20000, RELEASE_MS = 3000, STACK_BYTES = 256 * 1024 };
+enum { LINE_BYTES_MAX = 16384, TIMEOUT_MS = 20000, RELEASE_MS = 3000, STACK_BYTES = 256 * 1024, NAMES_MAX = 64 };
 
 static const char *id;
+static const char *own_name; /* NAME on the command line */
 static struct lockd_client *client;
 static struct lockd_canceller canceller;
 static atomic_bool closing;
@@ -89,7 +90,7 @@ static bool serve_command(struct lockd_hold **hold) {
 	} else if (strncmp(line, "release ", strlen("release ")) == 0) {
 		release(hold, (uint32_t)strtoul(line + strlen("release "), NULL, 10));
 	} else if (strncmp(line, "value ", strlen("value ")) == 0) {
-		enum lockd_status status = lockd_hold_set_value(*hold, NULL, line + strlen("value "), TIMEOUT_MS);
+		enum lockd_status status = lockd_hold_set_value(*hold, own_name, line + strlen("value "), TIMEOUT_MS);
 
 		if (status == LOCKD_OK)
 			emit("changed");
@@ -111,7 +112,7 @@ static int serve(void *user, struct lockd_hold *hold) {
 	(void)user;
 	if (status != LOCKD_OK)
 		return status;
-	emit("started %" PRIu64, lockd_hold_token(hold, NULL));
+	emit("started %" PRIu64, lockd_hold_token(hold, own_name));
 	for (bool more = true; more;) {
 		if (poll(ready, 2, -1) < 0)
 			continue;
@@ -211,6 +212,37 @@ static void report(int result) {
 	}
 }
 
+static void read_kind(struct lockd_run_options *options) {
+	static const char *more_names[NAMES_MAX];
+	static char names[LINE_BYTES_MAX];
+	const char *mode = getenv("CONFORMANCE_MODE"), *period = getenv("CONFORMANCE_ONCE_PER_MS");
+	const char *more = getenv("CONFORMANCE_MORE_NAMES");
+	char *rest;
+
+	if (mode && strcmp(mode, "shared") == 0) {
+		options->flags = LOCKD_SHARED;
+	} else if (mode && strchr(mode, '/')) {
+		options->permits = (uint32_t)strtoul(mode, NULL, 10);
+		options->of = (uint32_t)strtoul(strchr(mode, '/') + 1, NULL, 10);
+	}
+	if (period)
+		options->once_per_ms = (uint32_t)strtoul(period, NULL, 10);
+	(void)snprintf(names, sizeof names, "%s", more ? more : "");
+	options->more_names = more_names;
+	for (const char *name = strtok_r(names, " ", &rest); name && options->n_more_names < NAMES_MAX;
+	     name = strtok_r(NULL, " ", &rest))
+		more_names[options->n_more_names++] = name;
+}
+
+static void run_once(int wait_ms, const struct lockd_run_options *options) {
+	int result = lockd_run(client, own_name, wait_ms, options, serve, NULL);
+
+	if (options->once_per_ms > 0 && (result == LOCKD_HELD || result == LOCKD_RESTING))
+		emit("done skipped");
+	else
+		report(result == LOCKD_DEADLINE ? LOCKD_OK : result); /* the cooldown is repeated in the background */
+}
+
 static bool await_cancel(int timeout_ms) {
 	return poll(&(struct pollfd){.fd = cancelled[0], .events = POLLIN}, 1, timeout_ms) > 0;
 }
@@ -245,6 +277,7 @@ int main(int argc, char **argv) {
 		return 2;
 	}
 	id = argv[1];
+	own_name = argv[4];
 	if (pipe(commands) != 0 || pipe(cancelled) != 0 || pthread_create(&reader, NULL, read_commands, NULL) != 0 ||
 	    lockd_open(&(struct lockd_options){.endpoints = argv[2]}, &client) != LOCKD_OK)
 		return 1;
@@ -254,8 +287,9 @@ int main(int argc, char **argv) {
 	emit("ready");
 	if (strcmp(form, "lock") == 0) {
 		options.value = argv[7];
+		read_kind(&options);
 		for (long rounds = strtol(argv[8], NULL, 10); rounds > 0; rounds = await_cancel(0) ? 0 : rounds - 1)
-			report(lockd_run(client, argv[4], (int)strtol(argv[6], NULL, 10), &options, serve, NULL));
+			run_once((int)strtol(argv[6], NULL, 10), &options);
 	} else if (strcmp(form, "lead") == 0) {
 		options.value = argv[6];
 		report(lockd_lead(client, argv[4], &options, serve, NULL));
