@@ -70,6 +70,7 @@ int64_t lockd__client_tick(struct lockd_client *client) {
 		return tick_closing(client, now_us);
 	next_us = lockd__session_tick(client, now_us);
 	next_us = earlier(next_us, lockd__signals_tick(client, now_us));
+	next_us = earlier(next_us, lockd__idle_sessions_tick(client, now_us));
 	next_us = earlier(next_us, lockd__guests_tick(client, now_us));
 	next_us = earlier(next_us, lockd__endpoint_tick(client, now_us));
 	next_us = earlier(next_us, lockd__keepalive_tick(client, now_us));
@@ -285,6 +286,7 @@ void lockd_close(struct lockd_client *client) {
 		return;
 	}
 	deadline_us = lockd__clock_us() + client->close_wait_us;
+	lockd__idle_sessions_close(client);
 	lockd__nowait_drain(client, deadline_us);
 	client->callers--;
 	lockd__drain_withdraw(client);

@@ -10,6 +10,7 @@
 #include "client-lib/src/rpc/group.h"
 #include "client-lib/src/rpc/nowait.h"
 #include "client-lib/src/session/cooldown_release.h"
+#include "client-lib/src/session/idle_sessions.h"
 #include "client-lib/src/session/migration.h"
 #include "client-lib/src/session/keepalive/keepalive.h"
 #include "client-lib/src/session/named_lease.h"
@@ -85,6 +86,7 @@ struct lockd_client {
 	struct lockd__leases leases;
 	struct lockd__looks looks;
 	struct lockd__signals signals;
+	struct lockd__idle_sessions idle_sessions;
 
 	struct lockd__observations observations, eventful;
 

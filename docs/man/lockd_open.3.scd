@@ -55,10 +55,10 @@ _owner_, _host_
 
 *lockd_close*() frees the client with its sessions and observations, and returns after all callbacks have run. Pending
 calls return *CLOSED*. Waiting acquires are cancelled, except those of leases with a request ID
-(*lockd_lease_acquire*(3)), and idle cached locks are released. Held locks are not released until their session expires,
-so call *lockd_session_close*(3) first.
+(*lockd_lease_acquire*(3)), idle cached locks are released, and the idle sessions of *lockd_run*(3) are closed. Held locks
+are not released until their session expires, so call *lockd_session_close*(3) first.
 
-The call waits up to 3 s in total for these cancellations and for unconfirmed releases with *LOCKD_RELEASE_NOWAIT*
+The call waits up to 3 s in total for these requests and for unconfirmed releases with *LOCKD_RELEASE_NOWAIT*
 (*lockd_hold_set_release_mode*(3)), and repeats them for 2 s after a leader change or a slot move. A cancellation is lost
 if no leader accepts it in that time. The waiter can then still be granted the lock, and keeps it until the session
 expires.

@@ -41,8 +41,7 @@ respond, the call ends one second after _wait_ms_, but no sooner than 3 s after 
 *lockd_lead*() does the same in a loop, and waits without a limit. It campaigns again whenever _fn_ has stopped because
 of a recall or the loss of the lock. *lockd*(3) has an example of each call.
 
-Both calls open a session for each attempt and close it afterwards, so they work again after any outage. This costs two
-requests. For thousands of acquires per second, see *lockd_acquire_with*(3).
+Both calls manage their own sessions, so they work again after any outage; see *Sessions*.
 
 _options_ may be NULL. Otherwise set _size_ to _sizeof(struct lockd_run_options)_. The other members may be 0, which
 selects one exclusive lock.
@@ -117,6 +116,21 @@ A waiting call leaves the queue and returns *CANCELLED*. In an outage it returns
 continues in the background. A running _fn_ gets *LOCKD_SIGNAL_CANCELLED*, and keeps the lock until it returns.
 
 If the thread is cancelled or calls *pthread_exit*(3), the call also leaves the queue or releases the lock.
+
+## Sessions
+
+A session serves one call at a time, so revoking a lock affects no other call. Opening and closing a session costs two
+requests. If calls of *lockd_run*() on one client end less than 2 s apart, the client therefore keeps their sessions for
+later calls with the same _ttl_ms_ and _label_. A loop of calls then needs only the acquire and the release.
+
+A session is reused only if _fn_ returned without a signal and the cluster has confirmed the release. Reuse ends 2 s
+after the session was opened, or after a sixth of the TTL if that is shorter. Until then, *lockctl session end* can
+affect a later call than the one that the operator saw; that call gets its signal as usual.
+
+A client keeps at most 1024 idle sessions, each for at most 3 s, and *lockd_close*(3) closes them. They hold no locks, but
+appear in listings and count towards the _sessions_ limit of an access rule. If that limit refuses a session to these
+calls or to *lockd_session_open*(3), the client closes its idle sessions and tries again. If the process exits without
+*lockd_close*(), they expire after their TTL.
 
 # RETURN VALUE
 

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lockd_run() and lockd_lead(): a campaign, then the program's function, then the release (ADR 42).
  *
- * Each attempt has its own session. Closing that session withdraws a waiter and releases a late grant, and an operator
- * who blocks its renewal affects no other lock. The calls use no callbacks, so they also work after lockd_poll_fd().
- * They belong to the driver because they install a thread cancellation handler. */
+ * A session serves one attempt at a time. Closing it withdraws a waiter and releases a late grant, and an operator who
+ * blocks its renewal affects no other lock. After a confirmed release, lockd_run() keeps it for the next call (ADR 57).
+ * The calls use no callbacks, so they also work after lockd_poll_fd(). They belong to the driver because they install a
+ * thread cancellation handler. */
 #include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/client.h"
@@ -67,7 +68,19 @@ static uint32_t find_cooldown_ms(const struct run *run) {
 	return age_ms < period_ms ? period_ms - (uint32_t)age_ms : 1;
 }
 
-/* Releases the lock and closes the session. Returns the result of the release. */
+/* Returns false if the session must be closed. */
+static bool keep_session(const struct run *run) {
+	bool kept;
+
+	if (run->leads || !run->started || run->signal != LOCKD_SIGNAL_NONE ||
+	    lockd__client_enter(run->client) != LOCKD_OK)
+		return false;
+	kept = lockd__idle_sessions_keep(run->session);
+	lockd__client_leave(run->client);
+	return kept;
+}
+
+/* Releases the lock, and keeps or closes the session. Returns the result of the release. */
 static enum lockd_status end_attempt(struct run *run, int close_ms) {
 	uint32_t cooldown_ms = find_cooldown_ms(run);
 	enum lockd_status status = LOCKD_OK;
@@ -81,7 +94,8 @@ static enum lockd_status end_attempt(struct run *run, int close_ms) {
 		lockd__client_leave(run->client);
 		status = lockd_hold_release(run->hold, cooldown_ms, release_ms);
 	}
-	(void)lockd_session_close(run->session, status == LOCKD_DEADLINE ? 0 : close_ms); /* or else it expires */
+	if (status != LOCKD_OK || !keep_session(run)) /* if closing fails, the session expires */
+		(void)lockd_session_close(run->session, status == LOCKD_DEADLINE ? 0 : close_ms);
 	run->hold = NULL;
 	run->session = NULL;
 	run->started = false;
@@ -90,10 +104,27 @@ static enum lockd_status end_attempt(struct run *run, int close_ms) {
 
 /* ---- Campaigning ------------------------------------------------------------------------------------------------ */
 
+static bool reuse_session(struct run *run) {
+	const struct lockd_session_options options = {.ttl_ms = run->options.ttl_ms, .label = run->options.label};
+
+	if (run->leads || lockd__client_enter(run->client) != LOCKD_OK)
+		return false;
+	run->session = lockd__idle_sessions_take(run->client, &options);
+	if (run->session) {
+		run->session->run.canceller = run->options.canceller;
+		run->session->run.margin_ms = run->options.margin_ms;
+	}
+	lockd__client_leave(run->client);
+	return run->session != NULL;
+}
+
 static enum lockd_status open_session(struct run *run) {
 	const struct lockd_session_options options = {.ttl_ms = run->options.ttl_ms, .label = run->options.label};
-	const struct lockd__run_settings settings = {.canceller = run->options.canceller,
-						     .margin_ms = run->options.margin_ms};
+	const struct lockd__run_settings settings = {
+		.canceller = run->options.canceller,
+		.margin_ms = run->options.margin_ms,
+		.reuse_end_us = lockd__idle_sessions_reuse_end_us(run->options.ttl_ms),
+	};
 	int64_t deadline_us = lockd__clock_deadline_us(lockd__clock_us(), ms_until(run->deadline_us, run->open_ms));
 
 	if (run->open_ms < OPEN_MS_MAX)
@@ -173,8 +204,9 @@ static enum lockd_status campaign(struct run *run) {
 	int backoff_ms = BACKOFF_MS_MIN;
 
 	run->open_ms = ATTEMPT_MS_MIN;
-	while (!is_cancelled(run)) {
-		enum lockd_status status = open_session(run);
+	for (bool is_first = true; !is_cancelled(run); is_first = false) {
+		/* If an idle session fails, the others may have ended too. */
+		enum lockd_status status = is_first && reuse_session(run) ? LOCKD_OK : open_session(run);
 
 		if (status == LOCKD_OK)
 			status = acquire(run);

@@ -11,10 +11,10 @@ static struct lockd__requests *list_of(struct lockd_client *client, const struct
 void lockd__nowait_add(struct lockd_client *client, struct lockd__request *request, uint32_t slot) {
 	request->nowait.registered = true;
 	request->nowait.slot = slot;
-	atomic_store_explicit(&client->nowait.used, true, memory_order_relaxed);
 	TAILQ_INSERT_TAIL(list_of(client, request), request, nowait.in_client);
 	if (!request->session)
 		return;
+	atomic_store_explicit(&client->nowait.used, true, memory_order_relaxed);
 	TAILQ_INSERT_TAIL(&request->session->whole->nowait.releases, request, nowait.in_session);
 	request->session->whole->nowait.n++;
 }

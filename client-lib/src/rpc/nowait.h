@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Releases that the program does not wait for (LOCKD_RELEASE_NOWAIT), and the order of the requests that follow them
  * (ADR 46). If a session is closed before such a release is confirmed, its CLOSE requests take the release's place.
+ * The CLOSE requests of idle sessions (session/idle_sessions.h) are registered too.
  *
  * A later request is not sent before the release is confirmed. The exception is an acquire that can follow the release on
  * its connection: it is *pipelined*. The leader may refuse the release and accept the acquire, so the result of a
@@ -23,7 +24,7 @@ enum { LOCKD__NOWAIT_DELAY_US = 300 };
 struct lockd__nowait_client {
 	struct lockd__requests releases, closes;
 	struct lockd__condition ended; /* signalled when one of them ends */
-	atomic_bool used;              /* there has been one; may be read without the mutex */
+	atomic_bool used;              /* there has been a release; may be read without the mutex */
 };
 
 /* The unconfirmed releases of a session, in all its sub-sessions. */

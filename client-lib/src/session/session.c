@@ -513,6 +513,23 @@ static enum lockd_status session_open(struct lockd_client *client, struct lockd_
 	return lockd__waiter_wait(client, &wait.waiter, request, deadline_us);
 }
 
+/* Idle sessions count towards the quota of an access rule. The leader checks an OPEN against its applied
+ * state, so their CLOSE requests must be confirmed first. */
+static enum lockd_status open_within_quota(struct lockd_client *client, struct lockd_session *session,
+					   int64_t deadline_us) {
+	bool had_idle = lockd__idle_sessions_any(client);
+	enum lockd_status status = session_open(client, session, (struct lockd__command){0}, deadline_us);
+	int64_t drain_us = lockd__clock_us() + LOCKD__NOWAIT_DRAIN_US;
+
+	if (status != LOCKD_LIMIT || (!had_idle && !lockd__idle_sessions_any(client)))
+		return status;
+	lockd__idle_sessions_close(client);
+	lockd__nowait_drain(client, drain_us < deadline_us ? drain_us : deadline_us);
+	if (client->closing)
+		return LOCKD_CLOSED;
+	return session_open(client, session, (struct lockd__command){0}, deadline_us);
+}
+
 enum lockd_status lockd__session_open(struct lockd_client *client, const struct lockd_session_options *options,
 				      const char *host, const struct lockd__run_settings *run,
 				      struct lockd__command command, int64_t deadline_us, struct lockd_session **ret) {
@@ -533,7 +550,8 @@ enum lockd_status lockd__session_open(struct lockd_client *client, const struct 
 		session->host = strdup(host);
 	if (session && (!host || session->host)) {
 		session->awaited = command.body != NULL;
-		status = session_open(client, session, command, deadline_us);
+		status = command.body ? session_open(client, session, command, deadline_us)
+				      : open_within_quota(client, session, deadline_us);
 	} else {
 		free(command.body);
 	}
@@ -734,6 +752,13 @@ static enum lockd_status close_with(struct lockd_session *session, struct lockd_
 	lockd__session_free(session);
 	lockd__client_leave_blocking(client);
 	return status;
+}
+
+void lockd__session_discard(struct lockd_session *whole) {
+	for (struct lockd_session *part = whole; part; part = lockd__part_next(whole, part))
+		stop(part, false, true);
+	(void)close_all(whole, (struct lockd__command){0}, 0); /* the requests continue in the background */
+	lockd__session_free(whole);
 }
 
 enum lockd_status lockd_session_close(struct lockd_session *session, int timeout_ms) {

@@ -46,6 +46,7 @@ struct lockd__run_settings {
 	const struct lockd_canceller *canceller;
 	uint32_t margin_ms; /* 0: the default */
 	const void *thread; /* runs the program's function, which must not release the hold; otherwise NULL */
+	int64_t reuse_end_us; /* no further call may begin in the session from this time on (idle_sessions.h) */
 };
 
 TAILQ_HEAD(lockd__parts, lockd_session);
@@ -202,6 +203,10 @@ int64_t lockd__session_update(struct lockd_session *session, int64_t now_us);
 
 /* Updates all sessions that may need it. Returns when to come again. */
 int64_t lockd__session_tick(struct lockd_client *client, int64_t now_us);
+
+/* Closes and frees a session that has no callers or callbacks, without waiting for the cluster.
+ * lockd__nowait_drain() waits for its CLOSE requests. */
+void lockd__session_discard(struct lockd_session *whole);
 
 void lockd__session_free(struct lockd_session *session);
 
