@@ -14,6 +14,10 @@ target_link_libraries(load-lockd PRIVATE load-parts lockd-shared Threads::Thread
 target_link_options(load-lockd PRIVATE LINKER:--enable-new-dtags)
 target_compile_definitions(load-lockd PRIVATE _GNU_SOURCE)
 
+add_executable(load-forms forms/forms.c)
+target_link_libraries(load-forms PRIVATE load-parts lockd-shared Threads::Threads)
+target_link_options(load-forms PRIVATE LINKER:--enable-new-dtags)
+
 add_executable(load-http http/pairs.c http/connection.c)
 target_link_libraries(load-http PRIVATE load-parts resolv)
 target_compile_definitions(load-http PRIVATE _GNU_SOURCE)

@@ -50,6 +50,12 @@ def build(folder: Path, services: Sequence[str], log: Path) -> None:
         run(["bench/load/etcd/build-etcd.sh", str(folder / "bench/load/load-etcd")], log)
 
 
+def build_forms(folder: Path, log: Path) -> None:
+    """The generators of the workload `forms`."""
+    _build_targets(folder, ["load-forms"], log)
+    run(["bench/load/forms/build.sh", str(folder)], log)
+
+
 def build_disturbances(folder: Path, services: Sequence[str], log: Path) -> None:
     """The programs of bench/disturbances."""
     _build_targets(folder, ["lockd", "lockctl", "load-lockd", "sync-delay"], log)

@@ -18,6 +18,7 @@ from sidebyside.workloads.crowd import Crowd
 from sidebyside.services.etcd import Etcd
 from sidebyside.workloads.expiry import Expiry
 from sidebyside.workloads.floor import Floor, FloorWorkload
+from sidebyside.workloads.forms import Forms
 from sidebyside.workloads.gap import Gap
 from sidebyside.generator import Generator
 from sidebyside.workloads.handoff import Handoff
@@ -51,6 +52,7 @@ SERVICES: dict[str, type[Service]] = {
 WORKLOADS: dict[str, Workload] = {
     workload.name: workload
     for workload in (
+        Forms(),
         Clients(),
         DelayedClients(),
         PairedClients(),

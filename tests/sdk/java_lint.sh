@@ -5,7 +5,7 @@
 require javac javadoc checkstyle
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
-mapfile -t callers < <(find "$root/examples" "$root/tests" -name '*.java')
+mapfile -t callers < <(find "$root/bench/load" "$root/examples" "$root/tests" -name '*.java')
 
 strict_javac -d "$folder/module" "$java_sources/module-info.java" "$java_sources"/lockd/*.java || fail "javac"
 strict_javac -d "$folder/callers" -cp "$folder/module" "${callers[@]}" || fail "javac"

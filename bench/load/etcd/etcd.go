@@ -71,6 +71,7 @@ type worker struct {
 
 var workloads = map[string]func(*load) (fields, error){
 	"pairs":     (*load).pairs,
+	"forms":     (*load).forms,
 	"handoff":   (*load).handoff,
 	"keepalive": (*load).keepalive,
 	"gap":       (*load).gap,

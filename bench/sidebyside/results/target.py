@@ -4,6 +4,7 @@
 from dataclasses import dataclass
 from typing import Callable
 
+from sidebyside.results import forms
 from sidebyside.results.sample import Key, Samples
 
 
@@ -107,6 +108,13 @@ def _leases(case: str, metric: str, bound: float | None, at_least: bool) -> Targ
     return Target(f"{case}: {text}", bound, at_least, lambda samples: samples.median(key, "lockd"))
 
 
+def _run(callers: int) -> Target:
+    text = f"{forms.case('lockd_run()', callers)}: pairs/s relative to the session calls"
+    return Target(text, 0.9, True, lambda samples: forms.ratio(samples, forms.C, forms.SESSION, callers))
+
+
+FORMS_TARGETS = [_run(callers) for callers in forms.CALLERS]
+
 CLIENT_CASES = ("1 client", "16 clients", "256 clients")
 
 SUMMARY_TARGETS = [
@@ -152,6 +160,7 @@ EFFICIENCY_TARGETS = [
 ]
 
 TARGETS = [
+    *FORMS_TARGETS,
     *SUMMARY_TARGETS,
     *EFFICIENCY_TARGETS,
     *(

@@ -4,7 +4,7 @@
 import unittest
 from pathlib import Path
 
-from sidebyside.results import chart, table
+from sidebyside.results import chart, forms, table
 from sidebyside.generator import flags
 from sidebyside.run import Run
 from sidebyside.results.sample import Key, Sample, Samples
@@ -178,6 +178,23 @@ class ChartTest(unittest.TestCase):
 
     def test_nothing_to_draw(self) -> None:
         self.assertEqual(chart.script(Samples(), Path("out.svg"), ""), "")
+
+
+class FormsTest(unittest.TestCase):
+    """The forms are cases of one service, and their samples are paired by position."""
+
+    def test_table_has_paired_ratios_and_omits_missing_forms(self) -> None:
+        rates = {forms.C: [90, 400, 100], forms.SESSION: [100, 500, 100], forms.ETCD: [30, 100, 50]}
+        taken = Samples(
+            Sample(Key(forms.WORKLOAD, forms.case(form, 1), metric), "etcd" if form == forms.ETCD else "lockd", 1, v, "")
+            for form, values in rates.items() for v in values for metric in (forms.RATE, forms.CPU)
+        )
+        self.assertEqual(forms.markdown(taken).splitlines()[2:], [
+            "| C `lockd_run()` | 100 (3.0×) |  |  | 100 µs |",
+            "| etcd, Go `concurrency.Mutex` | 50 |  |  | 50 µs |",
+            "| C session calls | 100 (3.3×) |  |  | 100 µs |",
+            "| `lockd_run()` ÷ session calls | 0.90 |  |  |  |",
+        ])
 
 
 class RunTest(unittest.TestCase):
