@@ -21,7 +21,8 @@ enum lockd_status lockd_hold_set_release_mode(struct lockd_hold *hold,
 With *LOCKD_RELEASE_NOWAIT*, *lockd_hold_release*(3) returns *OK* at once, and the library retries the release until the
 cluster confirms it. An acquire that follows immediately can share the release's log entry, so a loop that locks and
 unlocks needs one commit per iteration instead of two. The function of *lockd_run*(3) or *lockd_lead*(3) can set this
-mode too. That call then waits neither for the release nor for the end of its session.
+mode too. That call then waits neither for the release nor for the end of its session. It does not reuse the session,
+so a loop of such calls is no faster than one that waits.
 
 The library sends the release immediately, unless the session's previous release was followed by an acquire within
 0.3 ms. In that case, it waits at most 0.3 ms for the next request, and sends both together.

@@ -76,7 +76,7 @@ static bool follows_any(const struct lockd__request *request, bool unless_pipeli
 		if (!unless_pipelined || !can_pipeline(earlier, request))
 			return true;
 	}
-	/* lockd_run() uses a new session for each call. */
+	/* lockd_run() closes a session whose release is unconfirmed. */
 	TAILQ_FOREACH (earlier, &request->session->client->nowait.closes, nowait.in_client)
 		if (earlier->order < request->order && request->slot != LOCKD__NO_SLOT &&
 		    earlier->nowait.slot == request->slot && is_relevant(earlier) &&
