@@ -39,7 +39,7 @@ By default, connections are neither authenticated nor encrypted. See *SECURITY*.
 	it also checks the timing keys against the cluster's *promise-ms*. The node may be running.
 
 *--version*
-	Prints the release and the commit, such as _0.3.0+g1a2b3c4_. The commit is omitted if the build could not
+	Prints the release and the commit, such as _0.4.0+g1a2b3c4_. The commit is omitted if the build could not
 	determine it.
 
 *--help*
