@@ -919,7 +919,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "With COMMAND, lockctl uses free ports, runs the command and exits with its\n"
 			       "status. The command's environment contains the addresses in LOCKD_ENDPOINTS,\n"
-			       "LOCKD_GATEWAYS and LOCKD_REDIS_URL.\n"
+			       "LOCKD_GATEWAYS, LOCKD_REDIS_URL and LOCKD_REDIS_SENTINELS.\n"
 			       "\n"
 			       "Examples:\n"
 			       "  lockctl dev\n"

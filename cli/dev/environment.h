@@ -14,4 +14,7 @@ int dev_environment_set(const struct dev_service services[DEV_SERVICES]);
 /* Prints the clients' variables as shell commands. */
 void dev_environment_print(const struct dev_service services[DEV_SERVICES]);
 
+/* Warns if LOCKD_ENDPOINTS or lockctl.conf leads to another cluster. */
+void dev_environment_warn(const struct dev_service services[DEV_SERVICES]);
+
 #endif

@@ -116,9 +116,11 @@ static int announce(const struct dev *dev) {
 
 	dev_environment_print(dev->services);
 	r = report_stdout();
-	if (r == 0)
-		report("dev: ready; the locks are lost when this command ends");
-	return r;
+	if (r)
+		return r;
+	dev_environment_warn(dev->services);
+	report("dev: ready; the locks are lost when this command ends");
+	return 0;
 }
 
 static int start_command(struct dev *dev) {

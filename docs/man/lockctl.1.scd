@@ -709,8 +709,9 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 	standard error.
 
 	Without _COMMAND_, *lockctl* uses the default ports 7600, 7680 and 7379. When the cluster is ready, it prints
-	the variables below as shell commands. It exits with status 0 after SIGINT, SIGTERM or SIGHUP, and with status
-	70 if a port is in use or one of the programs ends.
+	the variables below as shell commands. Clients that are configured for another cluster need them, and *lockctl*
+	warns of that. It exits with status 0 after SIGINT, SIGTERM or SIGHUP, and with status 70 if a port is in use or
+	one of the programs ends.
 
 	With _COMMAND_, *lockctl* uses free ports, so any number of clusters can run at once. It runs the command when
 	the cluster is ready, passes signals on to it, and exits with its status. Processes that the command leaves
@@ -720,6 +721,7 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 	LOCKD_ENDPOINTS=127.0.0.1:PORT
 	LOCKD_GATEWAYS=http://127.0.0.1:PORT
 	LOCKD_REDIS_URL=redis://127.0.0.1:PORT
+	LOCKD_REDIS_SENTINELS=127.0.0.1:PORT
 	LOCKD_TLS_CA=off
 	```
 

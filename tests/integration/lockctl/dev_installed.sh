@@ -24,6 +24,7 @@ diff - addresses >out <<'END' || fail "the addresses"
 export LOCKD_ENDPOINTS=127.0.0.1:7600
 export LOCKD_GATEWAYS=http://127.0.0.1:7680
 export LOCKD_REDIS_URL=redis://127.0.0.1:7379
+export LOCKD_REDIS_SENTINELS=127.0.0.1:7379
 export LOCKD_TLS_CA=off
 END
 refuses 'lockd needs 127.0.0.1:7600; .*lockctl dev -- COMMAND'
@@ -32,6 +33,15 @@ timeout "$patience" lockctl lock a -- true >out 2>&1 || fail "a lock at the defa
 kill $dev
 wait $dev || fail "status $? after SIGTERM"
 is_clean || fail "something remains after SIGTERM"
+! grep warning dev.log || fail "a warning without a configuration"
+
+mkdir -p configured/lockd && echo 'endpoints = 127.0.0.2:7600' >configured/lockd/lockctl.conf
+XDG_CONFIG_HOME=$PWD/configured lockctl dev >addresses 2>configured.log &
+dev=$!
+doc_await 'dev: ready' configured.log
+grep -q 'warning: your clients are configured for 127.0.0.2:7600' configured.log || fail "no warning of the other cluster"
+kill $dev
+wait $dev
 
 for occupied in lockd-web:7680 lockd-redis:7379; do
 	lockd-web --listen "127.0.0.1:${occupied#*:}" 2>"$occupied.log" &
