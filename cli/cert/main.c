@@ -7,6 +7,7 @@
 #include "cli/cert/authority.h"
 #include "cli/cert/issuing.h"
 #include "cli/cert/setup/commands.h"
+#include "cli/cert/setup/host_list.h"
 #include "cli/cert/setup/install.h"
 #include "cli/output/table.h"
 
@@ -236,7 +237,7 @@ static int cert_renew(const struct arguments *arguments) {
 	if (r == 0 && n == 0)
 		r = renew_due(&authority, (int)arguments->days, &n);
 	authority_close(&authority);
-	if (r == 0 && n > 0)
+	if (r == 0 && n > 0 && !host_list_exists(arguments->dir)) /* setup_refresh() has its own instructions */
 		puts("\nThe keys are unchanged, so copy only the .crt files.\n"
 		     "Nodes and clients reload changed files within seconds.");
 	return r;
@@ -276,7 +277,7 @@ static int cert_revoke(const struct arguments *arguments) {
 		r = status ? status : r;
 		n_revoked += status ? 0 : n;
 	}
-	if (n_revoked > 0)
+	if (n_revoked > 0 && !host_list_exists(arguments->dir))
 		printf("\nTo apply the revocation, copy %s/ca.crl to every node.\n"
 		       "If a node was revoked, also copy it to the clients.\n",
 		       authority.folder);

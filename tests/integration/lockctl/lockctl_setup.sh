@@ -76,6 +76,7 @@ expect_exit 0 "$lockctl" setup hosts
 
 # Renewals and revocations reach the hosts' directories. A revoked holder does not return by itself.
 expect_exit 0 "$lockctl" cert renew node:1 gateway:n1 user:app
+! grep 'copy only' out || fail "a renewal prints the steps for a cluster without setup"
 expect_exit 1 "$lockctl" cert revoke user:absent node:5 gateway:n5 user:admin
 expect_exit 0 "$lockctl" setup hosts n6
 cmp lockd-certs/nodes/1/node.crt $hosts/n1/node/node.crt && cmp $users/app/user.crt $hosts/n1/redis/user-app.crt &&
@@ -84,6 +85,7 @@ cmp lockd-certs/nodes/1/node.crt $hosts/n1/node/node.crt && cmp $users/app/user.
 [ "$(peers n6)" = '1=n1:7601 2=10.0.0.2:7601 3=[fd00::3]:7601 6=n6:7601' ] || fail "the peers are $(peers n6)"
 [ ! -e $users/admin ] || fail "the administrator has returned"
 expect_exit 1 "$lockctl" cert revoke user:absent user:app
+! grep 'ca.crl to every node' out || fail "a revocation prints the steps for a cluster without setup"
 ! grep "$token" $hosts/{n1,n6}/*/users || fail "a revoked user remains"
 
 # What the node or a gateway would reject is refused here.
