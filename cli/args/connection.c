@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/args/connection.h"
+#include "api/settings.h"
 #include "cli/args/arguments.h"
 #include "cli/base/endpoints.h"
 #include "cli/base/report.h"
@@ -60,11 +61,15 @@ int connection_open(const struct arguments *arguments, struct lockd_client **ret
 	r = 0;
 	if (status == LOCKD_MISUSE) {
 		const char *list = options.endpoints ? options.endpoints : "";
+		const char *stray = settings_find_stray_text(list);
 		char hint[IPV6_HINT_BYTES];
 
-		report("endpoints '%s': expected a comma-separated list of HOST:PORT or absolute socket paths%s", list,
-		       strstr(list, "://") ? "; omit the scheme, such as http://, and use --tls-ca for TLS"
-					   : ipv6_hint(list, hint));
+		if (stray)
+			report("%s '%s': %s", arguments->endpoints ? "--endpoints" : "LOCKD_ENDPOINTS", list, stray);
+		else
+			report("endpoints '%s': expected a comma-separated list of HOST:PORT or absolute socket paths%s", list,
+			       strstr(list, "://") ? "; omit the scheme, such as http://, and use --tls-ca for TLS"
+						   : ipv6_hint(list, hint));
 		r = EXIT_USAGE;
 	} else if (status) {
 		r = report_status(NULL, "client", status);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/base/users.h"
+#include "api/settings.h"
 #include "cli/base/endpoints.h"
 #include "cli/base/report.h"
 #include "gateways/base/client_trust.h"
@@ -123,9 +124,11 @@ static int open_handle(const struct users *users, struct record *record) {
 	status = lockd_open_with(&access, &record->user.client);
 	if (status == LOCKD_MISUSE) {
 		const char *list = users->endpoints ? users->endpoints : "";
+		const char *stray = settings_find_stray_text(list);
 		char hint[IPV6_HINT_BYTES];
 
-		report("invalid endpoints '%s': expected HOST:PORT,HOST:PORT%s", list, ipv6_hint(list, hint));
+		report("invalid endpoints '%s': %s%s", list, stray ? stray : "expected HOST:PORT,HOST:PORT",
+		       stray ? "" : ipv6_hint(list, hint));
 		return EXIT_USAGE;
 	}
 	if (status) {

@@ -81,6 +81,10 @@ expect_exit 0 "$lockctl" cluster groups
 ! grep -q 'LOCKS counts' "$folder/out" || fail "the footnote goes to a pipe"
 expect_exit 64 "$lockctl" ls --endpoints "http://$LOCKD_ENDPOINTS"
 expect_text "$folder/err" 'omit the scheme'
+expect_exit 64 env LOCKD_ENDPOINTS="$LOCKD_ENDPOINTS"$'\r' "$lockctl" ls
+expect_text "$folder/err" 'LOCKD_ENDPOINTS .* ends with a carriage return'
+expect_exit 64 env LOCKD_ENDPOINTS="$LOCKD_ENDPOINTS # nodes" "$bin/web/lockd-web" --check-config
+expect_text "$folder/err" 'invalid endpoints .* includes a comment'
 
 # A job that outlasts its period leaves no cooldown.
 "$lockctl" lock overlong --ttl 5m --once-per 1s -- sh -c "sleep 1.1; until [ -e '$folder/finish' ]; do sleep 0.1; done" &
