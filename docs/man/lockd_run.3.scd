@@ -157,7 +157,8 @@ These errors mean that _fn_ has run:
 	The cluster has not confirmed the cooldown of _once_per_ms_ within 5 s or the rest of the lease. The release
 	continues in the background while the client is open. If the session expires first, the job can run again.
 
-The following mean that _fn_ has not run. *lockd_last_error*(3) gives details.
+The following mean that _fn_ has not run. After a connection failure or a rejected request, *lockd_last_error*(3) gives
+details. An expired wait or a cancellation leaves its text unchanged.
 
 *HELD*, *WAIT_EXPIRED*
 	The lock was not granted at once (*LOCKD_TRY*) or within _wait_ms_.
