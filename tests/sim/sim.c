@@ -154,6 +154,7 @@ void sim_run(uint64_t seed, uint32_t seconds, char *const *replay, struct totals
 	sim->totals.seeds_of_modes = sim->plan.modes;
 	sim->totals.seeds_of_nowait = sim->plan.nowait;
 	sim->totals.seeds_of_slow_faults = sim->plan.disturb_every > 0;
+	sim->totals.seeds_of_slow_leaders = sim->plan.slow_leader;
 	sim->totals.seeds_of_spares = sim->plan.spare_after > 0;
 	sim->totals.seeds_of_sites = sim->plan.sites;
 	sim->totals.covered_runs = sim->plan.covered;

@@ -14,6 +14,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	TOTALS_LEASE_MAP(TOTALS_ADD)
 	TOTALS_MODE_MAP(TOTALS_ADD)
 	TOTALS_SLOW_MAP(TOTALS_ADD)
+	TOTALS_SLOW_LEADER_MAP(TOTALS_ADD)
 	TOTALS_NOWAIT_MAP(TOTALS_ADD)
 	TOTALS_SPARE_MAP(TOTALS_ADD)
 	TOTALS_SITES_MAP(TOTALS_ADD)
@@ -28,6 +29,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	sum->seeds_of_leases += more->seeds_of_leases;
 	sum->seeds_of_modes += more->seeds_of_modes;
 	sum->seeds_of_slow_faults += more->seeds_of_slow_faults;
+	sum->seeds_of_slow_leaders += more->seeds_of_slow_leaders;
 	sum->seeds_of_nowait += more->seeds_of_nowait;
 	sum->seeds_of_spares += more->seeds_of_spares;
 	sum->seeds_of_sites += more->seeds_of_sites;
@@ -65,6 +67,10 @@ void totals_print(const struct totals *totals) {
 		printf("  of slow disturbances:\n");
 		TOTALS_SLOW_MAP(TOTALS_PRINT)
 	}
+	if (totals->seeds_of_slow_leaders) {
+		printf("  of slow leaders:\n");
+		TOTALS_SLOW_LEADER_MAP(TOTALS_PRINT)
+	}
 	if (totals->seeds_of_sites) {
 		printf("  of three sites:\n");
 		TOTALS_SITES_MAP(TOTALS_PRINT)
@@ -90,6 +96,10 @@ const char *totals_find_zero(const struct totals *totals) {
 		return text;
 	if (totals->seeds_of_sites == totals->seeds) {
 		TOTALS_SITES_MAP(TOTALS_ZERO)
+		return NULL;
+	}
+	if (totals->seeds_of_slow_leaders == totals->seeds) {
+		TOTALS_SLOW_LEADER_MAP(TOTALS_ZERO)
 		return NULL;
 	}
 	if (totals->seeds_of_slow_faults == totals->seeds) {

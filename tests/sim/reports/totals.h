@@ -44,7 +44,7 @@
 	X(breaks, "client connections broken")                                                                         \
 	X(confined, "clients that reach one node alone")                                                               \
 	X(passed, "client connections passed on")                                                                      \
-	X(sessions_given_up, "sessions given up by their clients")                                                      \
+	X(sessions_given_up, "sessions given up by their clients")                                                     \
 	X(elections, "elections won")                                                                                  \
 	X(elections_beside, "elections beside an older leader")                                                        \
 	X(elections_transferred, "of them handed over")                                                                \
@@ -203,8 +203,8 @@
 	X(named_leases_lost, "renewals of leases that had ended")                                                      \
 	X(named_leases_moved, "leases moved with their slots")
 
-#define TOTALS_MODE_MAP(X) \
-	X(modes_shared, "shared leases granted beside other holders") \
+#define TOTALS_MODE_MAP(X)                                                                                             \
+	X(modes_shared, "shared leases granted beside other holders")                                                  \
 	X(modes_permits, "permits granted beside other holders")
 
 /* Of the seeds with slow disturbances. */
@@ -216,14 +216,13 @@
 
 #define TOTALS_SLOW_MAP(X)                                                                                             \
 	X(leaders_crashed, "leaders crashed")                                                                          \
-	X(single_links_broken, "single broken links")                                                          \
-	X(double_links_broken, "pairs of broken links")                                                        \
-	X(groups_checked_across_links, "checks of a group during a broken link")                               \
+	X(single_links_broken, "single broken links")                                                                  \
+	X(double_links_broken, "pairs of broken links")                                                                \
+	X(groups_checked_across_links, "checks of a group during a broken link")                                       \
 	X(slow_storage, "periods of slow syncs on all nodes")                                                          \
 	X(slow_elections, "leaders crashed during slow syncs")                                                         \
 	X(stalled_storage, "stalls of all disks")                                                                      \
 	X(stalled_leaders, "stalls of the leader's disk")                                                              \
-	X(slow_leader_checks, "checks that a node with a slow disk does not lead")                                     \
 	X(stalled_renewals, "renewals of leases by name that timed out in a stall")                                    \
 	X(client_outages, "network outages of a client")                                                               \
 	X(slow_lookups, "periods of slow name resolution")                                                             \
@@ -232,6 +231,8 @@
 	X(stops_approved, "approved stops")                                                                            \
 	X(stops_refused, "refused stops")                                                                              \
 	X(covered_runs, "runs in which no holder may lose a lock")
+
+#define TOTALS_SLOW_LEADER_MAP(X) X(slow_leader_checks, "checks that a node with a slow disk does not lead")
 
 #define TOTALS_SPARE_MAP(X)                                                                                            \
 	X(voters_replaced, "voters replaced")                                                                          \
@@ -291,13 +292,16 @@ struct totals {
 	TOTALS_LEASE_MAP(TOTALS_FIELD)
 	TOTALS_MODE_MAP(TOTALS_FIELD)
 	TOTALS_SLOW_MAP(TOTALS_FIELD)
+	TOTALS_SLOW_LEADER_MAP(TOTALS_FIELD)
 	TOTALS_NOWAIT_MAP(TOTALS_FIELD)
 	TOTALS_SPARE_MAP(TOTALS_FIELD)
 	TOTALS_SITES_MAP(TOTALS_FIELD)
 	TOTALS_STORE_MAP(TOTALS_FIELD)
 #undef TOTALS_FIELD
 	uint64_t seeds, seeds_of_groups, seeds_of_moves, seeds_of_copies, seeds_of_recovery, seeds_of_library;
-	uint64_t seeds_of_leases, seeds_of_slow_faults, seeds_of_nowait, seeds_of_spares, seeds_of_sites, seeds_of_modes;
+	uint64_t seeds_of_leases, seeds_of_slow_faults, seeds_of_nowait, seeds_of_spares, seeds_of_sites,
+		seeds_of_modes;
+	uint64_t seeds_of_slow_leaders;
 	uint64_t virtual_us;
 };
 
