@@ -125,7 +125,7 @@ static void test_a_session_serves_one_call_at_a_time(void) {
 	(void)run(names[1], nest);
 }
 
-/* So many calls would not end within the time of reuse on a busy machine. */
+/* The test offers the sessions directly: on a busy machine, they would expire before this many calls had ended. */
 static void test_idle_sessions_are_bounded(void) {
 	for (size_t i = 0; i <= LOCKD__IDLE_SESSIONS_MAX; i++) {
 		struct lockd_session *session = open_session(client);
