@@ -27,6 +27,11 @@ class Kinds(Cluster):
                 self.assertEqual(first.token == second.token, "shared" in mode)
                 self.assertRaises(lockd.Held, self.client.lock, self.name, wait=0, permits=(1, 2))
 
+    def test_only_an_exclusive_holder_changes_its_value(self) -> None:
+        for mode in {"shared": True}, {"permits": (1, 2)}:
+            with self.client.lock(self.name, **mode) as guard:
+                self.assertRaisesRegex(lockd.NotHolder, "only an exclusive lock", guard.set_value, "other")
+
     def test_guard_has_the_token_of_each_name(self) -> None:
         names = [f"{self.name}/b", f"{self.name}/a"]
         for _ in range(2):  # with a new session, and with an idle one
@@ -98,7 +103,7 @@ class Kinds(Cluster):
             ("at least one name", [], {}),
             ("must be a string, not None", ["a", None], {}),
             ("must be a string, not set", {"a"}, {}),
-            ("distinct names", ["a", "a"], {}),
+            ("listed twice", ["a", "a"], {}),
             ("1 to 64", [str(number) for number in range(65)], {}),
             ("permits must be", "a", {"permits": 3}),
             ("permits must be", "a", {"permits": (3, 2)}),

@@ -14,7 +14,7 @@ from lockd.core.callbacks import Job, callback
 from lockd.core.claim import Claim, ClaimBase, Recall, on_release
 from lockd.core.engine import Operation
 from lockd.core.session_state import Lease
-from lockd.errors import Closed
+from lockd.errors import Closed, NotHolder
 from lockd.library import (
     NAME_RULE,
     RELEASE_NOWAIT,
@@ -95,6 +95,12 @@ class HoldClaim(Claim):
         self._sent_release: Operation | None = None  # receives the library's result
         self._last_release: Operation | None = None  # _sent_release, or the latest repeated release
         self._deferred: list[Job] | None = None  # jobs that wait for a downgrade; None: no downgrade is running
+
+    def new_value_change(self, value: str) -> tuple[Operation, Job]:
+        operation, job = super().new_value_change(value)
+        if self._request.flags & Flag.SHARED or self._request.of:
+            raise NotHolder(operation.doing, text="only an exclusive lock can change its value")
+        return operation, job
 
     def new_downgrade(self) -> Operation:
         self.leave_by_job()

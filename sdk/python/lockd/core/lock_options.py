@@ -6,6 +6,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from lockd.core.claim_with_options import check_permits
+from lockd.errors import Misuse
 from lockd.library import check_seconds, to_bytes, to_cooldown_ms, to_ms
 
 _DEFAULT_TTL = 10.0  # the cluster's minimum can be higher
@@ -50,6 +51,8 @@ class LockOptions:
         self.period_ms = 0 if once_per is None else self._check_period(once_per)
         self.session_key = ttl, label
         self.subject = f"the lock {names[0]!r}" if len(names) == 1 else f"the locks {', '.join(map(repr, names))}"
+        if len(set(names)) < len(names):
+            raise Misuse(f"acquiring {self.subject}", text="a name is listed twice; give distinct names")
 
     def _check_period(self, once_per: float) -> int:
         period_ms = to_cooldown_ms(once_per, "once_per")
