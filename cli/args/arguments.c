@@ -804,6 +804,13 @@ static int take_terms(struct parse *parse) {
 	    (r = take_period(parse, OPTION_DELAY, &arguments->delay_ms)) ||
 	    (r = take_period(parse, OPTION_MAX_HOLD, &arguments->max_hold_ms)))
 		return r;
+	/* Holders that overlap would each run the job of a period. A refusal would stop existing jobs altogether. */
+	if (arguments->once_per_ms > 0 && arguments->permits_of > 0) {
+		report("%s: warning: --once-per acquires the lock exclusively; remove %s", arguments->verb->name,
+		       arguments_given(arguments, OPTION_SHARED) ? "--shared" : "--permits");
+		arguments->given &= ~(OPTION_BIT(OPTION_SHARED) | OPTION_BIT(OPTION_PERMITS));
+		arguments->permits = arguments->permits_of = 0;
+	}
 	arguments->resume = parse->texts[OPTION_RESUME];
 	return 0;
 }

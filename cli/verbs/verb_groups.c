@@ -38,8 +38,11 @@ int verb_cluster_groups(const struct arguments *arguments) {
 		r = slot_table_print(layout, name, arguments);
 		if (name)
 			one.has[lockd_slot_of(name)] = true;
-		if (!arguments_given(arguments, OPTION_JSON))
-			(void)slot_table_report_hindered(layout, name ? &one : NULL, arguments->verb->name);
+		if (!arguments_given(arguments, OPTION_JSON) &&
+		    slot_table_report_hindered(layout, name ? &one : NULL, arguments->verb->name) > 0)
+			report("%s: each reason is from the slot's last move and may no longer apply; to retry, repeat "
+			       "'lockctl cluster balance' or 'lockctl cluster move'",
+			       arguments->verb->name);
 		lockd_layout_free(layout);
 	}
 	lockd_close(client);

@@ -62,6 +62,12 @@ static int print_view(const struct lockd_view *view) {
 		print_holder(view->holders[i]);
 	if (view->grants > view->n_holders && view->n_holders > 0)
 		printf("  and %" PRIu64 " more\n", (uint64_t)view->grants - view->n_holders);
+	if (view->n_holders > 0 && view->rest_ms > 0)
+		printf("  in cooldown or lock-delay for another %s\n", in_words(view->rest_left_ms, text));
+	else if (view->waiting > 0 && !view->shared && view->taken < view->of)
+		printf("  the first waiter blocks the queue: it wants more permits than are free, another mode, or a size "
+		       "other than %" PRIu32 "\n",
+		       view->of);
 	for (size_t i = 0; i < view->n_waiters; i++) {
 		printf("  %zu. in the queue: ", i + 1);
 		print_person(view->waiters[i]);

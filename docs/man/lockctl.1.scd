@@ -561,6 +561,7 @@ detection apply per Raft group.
 
 *cluster copies* _COPIES_
 	Sets the replication factor, which is the number of voters per group: 3 to 9, or "all" (the initial setting).
+	While the cluster has fewer voters than _COPIES_, every group uses all of them.
 	Group 1 keeps all its voters. In the other groups, the nodes that are not chosen as voters are standby replicas.
 	A standby proxies client connections, but normally receives no log entries. It catches up on demand, for example
 	to serve a read. *status --json* shows its role as "bystander".
@@ -865,15 +866,16 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	queue behind it. Concurrent shared holders have the same fencing token.
 
 *--permits* _K/N_
-	Use the lock as a semaphore of size _N_, and acquire _K_ permits. All clients must use the same _N_. Each holder
-	receives a different token. These tokens cannot be used for fencing, because a resource that rejects lower
-	tokens would reject valid holders.
+	Use the lock as a semaphore of size _N_, and acquire _K_ permits. All clients must use the same _N_: a request
+	with another size waits until the lock is free, and later requests queue behind it. Each holder receives a
+	different token. These tokens cannot be used for fencing, because a resource that rejects lower tokens would
+	reject valid holders.
 
 *--once-per* _DURATION_
 	Grant the lock at most once per _DURATION_, measured from the grant. If the command finishes sooner, the lock
 	spends the remaining time in *cooldown*. During the cooldown the lock is not granted, and waiters that also use
 	*--once-per* exit with status 75. A nightly job scheduled on every host therefore runs once, even if the hosts'
-	clocks differ.
+	clocks differ. The lock is always exclusive: *--shared* and *--permits* are ignored with a warning.
 
 	The cooldown also applies if the command fails, or is stopped by *--max-hold*, *recall* or *break*. To let
 	another host run the job, use *wake*.

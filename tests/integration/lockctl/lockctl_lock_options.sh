@@ -28,6 +28,19 @@ expect_exit 75 "$lockctl" lock pool --permits 2/3 --try -- true
 expect_exit 64 "$lockctl" lock pool --permits 4/3 -- true
 expect_exit 0 "$lockctl" why pool
 expect_text "$folder/out" '2 of 3 permits'
+! grep -q 'blocks the queue' "$folder/out" || fail "why reports a waiter: $(cat "$folder/out")"
+
+# `why` explains why free permits and a shared lock are not granted.
+"$lockctl" lock pool --permits 1/4 -- true &
+eventually sh -c "'$lockctl' why pool | grep -q 'blocks the queue: .* a size other than 3'" || fail "$("$lockctl" why pool)"
+kill $!
+wait $!
+for id in first second; do expect_exit 0 "$lockctl" lease acquire readers --shared --request-id $id --ttl 1h; done
+expect_exit 0 "$lockctl" lease release readers "$(<"$folder/out")" --request-id second --cooldown 1h
+expect_exit 0 "$lockctl" why readers
+expect_text "$folder/out" '^  in cooldown or lock-delay for another'
+expect_exit 0 "$lockctl" lease release readers --request-id first
+expect_exit 0 "$lockctl" wake readers
 
 # Each holder of a semaphore has its own token. A recall applies to one holder, and says so.
 "$lockctl" lock pool --permits 1/3 >"$folder/second" &
@@ -94,6 +107,12 @@ expect_text "$folder/err" 'nightly: not held'
 expect_exit 0 "$lockctl" wake nightly
 expect_exit 1 "$lockctl" wake nightly
 expect_exit 0 "$lockctl" lock nightly --try -- true
+# Holders that overlap would each run the job, so --once-per overrides the other modes.
+for mode in --shared --permits=1/2; do
+	expect_exit 75 "$lockctl" lock nightly $mode --once-per 1h -- "$lockctl" lock nightly $mode --once-per 1h --try -- true
+	expect_text "$folder/err" "exclusively; remove ${mode%=*}"
+	expect_exit 0 "$lockctl" wake nightly
+done
 # A holder that releases after `break` starts the cooldown. After `break --now`, it can no longer do so.
 for how in "75 break" "0 break --now"; do
 	read -r expected verb <<<"$how"

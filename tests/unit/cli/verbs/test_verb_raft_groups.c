@@ -108,6 +108,7 @@ static void test_verb_raft_groups__a_move_without_quorum_delays_only_its_own_com
 	setenv("FAKE_NO_QUORUM", "", 1);
 	expect("cluster move --slots 0 --to 2 --timeout 100ms", EXIT_UNREACHABLE, "GROUP", "group 2 has no leader");
 	expect("cluster groups", 0, "GROUP", "slot 0 not moved: the source or target group has no quorum");
+	expect("cluster groups", 0, "GROUP", "may no longer apply; to retry, repeat 'lockctl cluster balance'");
 	expect("cluster move --slots 9 --to 1 --timeout 100ms", 0, "GROUP", "");
 	unsetenv("FAKE_UNSETTLED");
 	unsetenv("FAKE_PROGRESS");
