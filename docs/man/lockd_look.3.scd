@@ -100,7 +100,8 @@ A nonzero _node_ sends the read to that node, at any level. With 0, linearizable
 go to any connected member, preferably a follower.
 
 The _answer_ member of a result gives the level, node and revision of the read. For a stale or session read, its
-_age_ms_ is the time since the node heard from the leader: 0 on the leader, and -1 if the node never has.
+_age_ms_ is the time since the node heard from the leader: -1 if it never has, and 0 on a leader whose leader lease is
+valid. Any other leader reports the time since it heard from a quorum.
 
 A long list is not an atomic snapshot. It is read in pages, each at its own revision.
 

@@ -39,10 +39,10 @@ serve "old program, linked statically" "$old/calls-static"
 if grep -q '^LOCKD_SANITIZE:STRING=.' "$present/CMakeCache.txt"; then
 	echo "skipped: old programs with a library that is built with a sanitizer"
 else
-	# The program expects age 0 from a session read. The first library always reported that; now only a leader does.
-	leader=$(cluster_wait_leader) || fail "no leader"
-	serve "old program with the present library" env "LD_LIBRARY_PATH=$present/client-lib" \
-		"LOCKD_ENDPOINTS=127.0.0.1:${client_port[leader]}" "$old/calls"
+	# The program expects age 0 from a session read. The first library always reported that; now only a leader with
+	# a valid lease does. On a busy machine, only a cluster of one node guarantees such a response.
+	serve "old program with the present library" "$present/cli/lockctl" dev -- \
+		env "LD_LIBRARY_PATH=$present/client-lib" "$old/calls"
 	lockctl_works "old lockctl with the present library" env "LD_LIBRARY_PATH=$present/client-lib" "$old/cli/lockctl"
 fi
 for i in 1 2 3; do node_kill $i; done
