@@ -3,6 +3,7 @@
 # run.sh SOURCE [TREE]: builds the image with buildah, and runs it alone, from the compose file and from the Kubernetes
 # manifests. TREE is a minimal Debian 12 root for the base image; without it, debootstrap creates one.
 set -u
+. "$(dirname "$0")/../harness/unknown_commands.bash"
 source=$(realpath "${1:?usage: run.sh SOURCE [TREE]}") tree=${2:-} work=${3:-}
 have() { for program; do command -v "$program" >/dev/null || return; done; }
 fail() {

@@ -3,6 +3,7 @@
 # topology_matrix.sh BUILD [SETUP…]: runs all tests of lock features in each set-up of topology_setup.bash, or in the
 # given ones.
 set -u
+. "$(dirname "$0")/../harness/unknown_commands.bash"
 build=$1
 shift
 [ $# -gt 0 ] || set -- single groups moving

@@ -5,6 +5,7 @@
 # every promise (P1 …) is made in one place, every test, mutant and scenario named exists, and ANSWERS leaves no scenario out.
 # What manual pages underline is marked so that scdoc sees it.
 set -u
+. "$(dirname "$0")/../harness/unknown_commands.bash"
 root=${1:?usage: documents.sh ROOT}
 cd "$root" || exit 1
 failed=0

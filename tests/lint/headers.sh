@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Every header compiles alone, and twice in a row; the public ones as C++ too.
 set -u
+. "$(dirname "$0")/../harness/unknown_commands.bash"
 root=${1:?usage: headers.sh ROOT BUILD CC CXX} build=$2 cc=$3 cxx=$4
 cd "$root" || exit 1
 failed=0 checked=0
@@ -15,7 +16,7 @@ for header in $(find api net raft tls lockd client-lib cli gateways tests -name 
 	esac
 	checked=$((checked + 1))
 	printf '#include "%s"\n#include "%s"\n' "$header" "$header" |
-		$cc -std=gnu11 $flags $private -I"$(dirname "$header")" -x c - || { echo "$header: does not compile alone"; failed=1; }
+		$cc -std=gnu11 $flags $private -iquote "$(dirname "$header")" -x c - || { echo "$header: does not compile alone"; failed=1; }
 done
 for header in client-lib/include/lockd/*.h api/include/lockd/*.h; do
 	[ -e "$header" ] || continue

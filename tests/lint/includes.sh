@@ -3,6 +3,7 @@
 # Include direction = dependency direction = folder order. For each room: what its files may include
 # between quotes or as <lockd/…>, <raft/…>, and which system headers are forbidden.
 set -u
+. "$(dirname "$0")/../harness/unknown_commands.bash"
 root=${1:?usage: includes.sh ROOT}
 here=$(cd "$(dirname "$0")" && pwd)
 cd "$root" || exit 1

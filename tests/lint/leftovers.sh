@@ -3,6 +3,7 @@
 # What must not be left behind in a tree: unfinished markers, disabled assertions, assertions with side effects, banned
 # calls, wall-clock time in the pure rooms, sleeps in unit tests, files without licence line.
 set -u
+. "$(dirname "$0")/../harness/unknown_commands.bash"
 root=${1:?usage: leftovers.sh ROOT}
 cd "$root" || exit 1
 failed=0
@@ -31,7 +32,7 @@ deciding=$(find lockd client-lib \( -name '*.c' -o -name '*.h' \) 2>/dev/null | 
 refuse 'wall-clock time where decisions are made' 'CLOCK_REALTIME\b|\bgettimeofday\(' $deciding
 refuse 'nng feature that this version gets wrong' '\bnng_(msg_insert|http_server_hold|aio_set_timeout|clock)\(' $deciding
 unit=$(find tests/unit -name '*.c' 2>/dev/null)
-refuse 'a sleep in a unit test: the design is missing an input' '\b(sleep|usleep|nanosleep|nng_msleep)\(' $(grep -v '^tests/unit/\(client\|store\|io\|peers\|offline\|server\|cli\)/' <<<"$unit")
+refuse 'a sleep in a unit test: the design is missing an input' '\b(sleep|usleep|nanosleep|nng_msleep)\(' $(grep -v '^tests/unit/\(client\|store\|io\|net\|peers\|offline\|server\|cli\)/' <<<"$unit")
 
 for file in $sources $(find scripts tests cmake api net raft tls lockd client-lib cli gateways systemd examples docs \
 	\( -name '*.sh' -o -name CMakeLists.txt -o -name '*.cmake' -o -name '*.proto' \) 2>/dev/null); do

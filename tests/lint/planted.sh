@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Shows that each rule can fail: plants one offence at a time in a small tree and expects the rule to name it.
 set -u
+. "$(dirname "$0")/../harness/unknown_commands.bash"
 lint=${1:?usage: planted.sh LINT_FOLDER CC CXX} cc=$2 cxx=$3
 tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT

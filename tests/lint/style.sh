@@ -3,6 +3,7 @@
 # style.sh ROOT [BUILD]: runs clang-format and clang-tidy on the C files whose paths are not in older-files.txt.
 # BUILD supplies the compile commands. Passes are cached in BUILD/tidy until the file, a header or a check changes.
 set -u
+. "$(dirname "$0")/../harness/unknown_commands.bash"
 root=${1:?usage: style.sh ROOT [BUILD]} build=${2:-}
 here=$(cd "$(dirname "$0")" && pwd)
 cd "$root" || exit 1

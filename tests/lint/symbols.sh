@@ -3,6 +3,7 @@
 # What the pure libraries ask of the world, by the linker's word. symbols.sh RAFT STATE NODE API (static libraries).
 # Further arguments are object files, whose dependencies on higher layers must be exactly those in upward-calls.txt.
 set -u
+. "$(dirname "$0")/../harness/unknown_commands.bash"
 raft=${1:?usage: symbols.sh RAFT STATE NODE API} state=$2 node=$3 api=$4
 failed=0
 here=$(dirname "$0")
@@ -21,10 +22,10 @@ allow() {
 		failed=1
 	fi
 }
-memory='memcpy|memmove|memset|memcmp|memchr|_GLOBAL_OFFSET_TABLE_|__stack_chk_fail'
+memory='memcpy|memmove|memset|memcmp|bcmp|memchr|_GLOBAL_OFFSET_TABLE_|__stack_chk_fail'
 heap='malloc|calloc|realloc|free|abort|__assert_fail|strlen|qsort|v?snprintf|__v?snprintf_chk|__mem(cpy|move|set)_chk'
 protobuf='protobuf_c_.*|XXH.*'
-allow "$raft" "memcpy|memmove|memset|memcmp|raft_panic|_GLOBAL_OFFSET_TABLE_"
+allow "$raft" "memcpy|memmove|memset|memcmp|bcmp|raft_panic|_GLOBAL_OFFSET_TABLE_"
 allow "$state" "$memory|$heap|$protobuf|SHA256.*" "$api"
 allow "$node" "$memory|$heap|$protobuf|raft_panic" "$api" "$state" "$raft"
 # The core of the client library reaches the system only through its driver, except that lockd_backup_check() reads a file.

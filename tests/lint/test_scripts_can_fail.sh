@@ -22,6 +22,16 @@ printf '#!/bin/sh\necho "1.000000 crash"\nexit 1\n' >"$work/simulator"
 chmod +x "$work/simulator"
 must_fail tests/fault/sim_with_real_store/same_world.sh "$work/simulator" "$work/simulator" 1
 
+# A misspelt assertion fails a test wherever it stands. Every script stops at an error, or loads a harness.
+for harness in test doc_commands; do
+	for form in 'CALL' '! CALL || true' 'CALL 2>/dev/null | cat' 'echo "$(CALL)"' '(CALL) & wait'; do
+		script=". tests/integration/harness/$harness.bash; $form; echo ok"
+		bash -c "${script/CALL/true}" >/dev/null
+		must_fail bash -c "${script/CALL/expect_txt}"
+	done
+done
+diff /dev/null <(grep -rLE --include '*.sh' '^set -e|^\. .*\.bash"' tests)
+
 cp -R scripts "$work/scripts"
 cd "$work"
 mkdir -p build/dev

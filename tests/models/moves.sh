@@ -3,6 +3,7 @@
 # moves.sh PROGRAM: checks that the protocol has no violation within the default bounds, and that omitting each rule
 # causes the violation that README.md lists.
 set -uo pipefail
+. "$(dirname "$0")/../harness/unknown_commands.bash"
 found=$("$1")
 status=$?
 echo "$found"

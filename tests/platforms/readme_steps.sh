@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # readme_steps.sh [--all | CTEST ARGUMENT...]: the part of debian.sh that runs inside the new system, in the checkout.
 set -uo pipefail
+. "$(dirname "$0")/../harness/unknown_commands.bash"
 if [ ! -e ~/enabled-before ]; then
 	echo "$0: this script changes the system; run tests/platforms/debian.sh instead" >&2
 	exit 64

@@ -3,6 +3,7 @@
 # Whatever the store asks of the world reaches the medium, or has nothing to do with files.
 #   calls.sh LIST STORE API NODE (calls.list and static libraries)
 set -u
+. "$(dirname "$0")/../../harness/unknown_commands.bash"
 list=${1:?usage: calls.sh LIST STORE API NODE}
 shift
 store=$1

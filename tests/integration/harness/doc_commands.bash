@@ -7,6 +7,7 @@
 #   doc_commands FILE [HEADING]   prints the contents of the sh code blocks, starting at HEADING
 #   doc_await PATTERN FILE        waits until a line of FILE matches
 set -u
+. "$(dirname "${BASH_SOURCE[0]}")/../../harness/unknown_commands.bash"
 . "$(dirname "${BASH_SOURCE[0]}")/../../../scripts/cluster.bash" # for $patience
 
 fail() {

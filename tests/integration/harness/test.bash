@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Sourced by every integration test: the cluster functions, and checks that say what they saw.
 set -u
+. "$(dirname "${BASH_SOURCE[0]}")/../../harness/unknown_commands.bash"
 . "$(dirname "${BASH_SOURCE[0]}")/../../../scripts/cluster.bash"
 
 if [ -z "${LOCKD_TEST_JQ:-}" ] && LOCKD_TEST_JQ=$(command -v jq); then

@@ -3,6 +3,7 @@
 # demo.sh BUILD SOURCE: the demo runs to its end and says that nothing was lost; interrupted in the middle it leaves no
 # process and no file behind. What it builds is built before, by integration.release_build.
 set -u
+. "$(dirname "$0")/../../harness/unknown_commands.bash"
 source=$2
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # lockd.conf(5) has every key of `lockd --help`, with the same range and default, and no other.
 set -u
+. "$(dirname "$0")/../../harness/unknown_commands.bash"
 lockd=${1:?usage: manual_conf.sh LOCKD PAGE}
 page=${2:?usage: manual_conf.sh LOCKD PAGE}
 failed=0
