@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Compatibility tests: data written by earlier releases still opens, and their programs work with the current ones.
-# released.bash describes the fixture of the first release.
-# These two programs have the same names as their binaries in the fixture.
+# release.bash lists the releases.
+# These two programs have the same names as their binaries in the archives.
 add_executable(released-calls abi_client.c)
 add_executable(released-work upgrade_workload.c)
 foreach(program calls work)
@@ -13,15 +13,18 @@ target_link_libraries(replay PRIVATE api)
 add_executable(group-rule group_rule_tool.c)
 target_link_libraries(group-rule PRIVATE api)
 
-integration_test(data_directories quick WAITS NEEDS replay)
-foreach(name backup programs upgrade groups_data)
-  integration_test(${name} full)
+integration_test(0.1.0/data quick WAITS NAME released.data_0.1.0 NEEDS replay)
+integration_test(0.1.0/backup full NAME released.backup_0.1.0)
+foreach(version 0.1.0-2 0.2.0 0.3.0 0.4.0)
+  integration_test(data full NAME released.data_${version} ARGS ${version})
 endforeach()
-set(latest 3e22e30)
-foreach(release 026181a ${latest})
-  integration_test(leases_data full NAME released.data_${release} ARGS ${release})
+foreach(version 0.1.0 0.3.0 0.4.0) # from_history.sh tests the others
+  integration_test(upgrade full NAME released.upgrade_${version} ARGS ${version})
+  integration_test(programs full WAITS NAME released.programs_${version} ARGS ${version})
 endforeach()
-integration_test(leases_upgrade full NAME released.upgrade_${latest} ARGS ${latest})
-integration_test(spares full WAITS NAME released.spares ARGS 3e22e30)
-integration_test(leases_programs full NAME released.programs_${latest} ARGS ${latest})
-integration_test(superseded full WAITS ARGS ${latest})
+integration_test(setup full WAITS NAME released.setup_0.4.0 ARGS 0.4.0)
+integration_test(spares full WAITS ARGS 0.3.0)
+integration_test(superseded full WAITS ARGS 0.3.0)
+if(NOT LOCKD_SANITIZE) # A program without sanitizers cannot load the library.
+  integration_test(symbols full ARGS 0.4.0)
+endif()

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* group-rule PORT GROUP PREFIX RIGHTS: sets an access rule for "anybody" in one group of a local node that runs release
- * 27a7588. That release's library writes a rule to one group at a time, so this reproduces the state that an
+ * 0.1.0-2. That release's library writes a rule to one group at a time, so this reproduces the state that an
  * interrupted client leaves. RIGHTS is a bit mask of enum lockd_right. Exits with status 0 if the group accepted the
  * rule. */
 #include "lockd/status.h"

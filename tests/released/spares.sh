@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# spares.sh BUILD RELEASE: a spare is refused while any member runs the release, and the release's lockctl shows a
+# spares.sh BUILD VERSION: a spare is refused while any member runs the release, and the release's lockctl shows a
 # spare as a learner.
-. "$(dirname "$0")/leases.bash"
+. "$(dirname "$0")/release.bash"
 cluster_begin "$1" 4
-release=$2
-archive=$(dirname "$0")/$release.tar.xz unpack old
+use_release "$2"
+unpack old
 flags=(--checkpoint-log-entries 16 --trailing-log-entries 16)
 is_healthy() { lockctl health --timeout 2s; }
 # restart NODE START_FUNCTION

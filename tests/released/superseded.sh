@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# superseded.sh BUILD RELEASE: the release runs a recovered cluster, and keeps its list of predecessors in a backup. In
+# superseded.sh BUILD VERSION: the release runs a recovered cluster, and keeps its list of predecessors in a backup. In
 # the middle of an upgrade, the old cluster's upgraded node stops, and the release's node logs why it is refused.
-. "$(dirname "$0")/released.bash"
+. "$(dirname "$0")/release.bash"
 . "$(dirname "$0")/../integration/harness/superseded.bash"
 cluster_begin "$1" 3
-archive=$(dirname "$0")/$2.tar.xz unpack old
+use_release "$2"
+unpack old
 
 for i in 1 2 3; do old_node_start $i; done
 expect_serving "1 2 3"

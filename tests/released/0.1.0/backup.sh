@@ -3,9 +3,9 @@
 # Checks that a backup of the first release can be restored: all locks are free, and fencing tokens are greater than
 # those of the old cluster. The first release accepts a current backup of one group, but refuses to create or restore a
 # backup of a cluster with several groups.
-. "$(dirname "$0")/released.bash"
+. "$(dirname "$0")/fixture.bash"
 cluster_begin "$1" 1
-unpack ./old ./backup ./three/facts ./three/last-token
+unpack old backup three/facts three/last-token
 expect_exit 0 "$lockctl" backup --verify "$folder/backup"
 expect_exit 0 "$bin/lockd/lockd" restore "$folder/backup" --data "$folder/node1" --node 1 \
 	--listen-peer "127.0.0.1:${peer_port[1]}" --listen-client "127.0.0.1:${client_port[1]}" --yes

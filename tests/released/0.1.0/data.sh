@@ -2,10 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 # Checks that data directories of the first release open without loss: locks with their holders and queues, sessions,
 # members, and the stored results for retries. Fencing tokens keep increasing.
-. "$(dirname "$0")/released.bash"
+. "$(dirname "$0")/fixture.bash"
 cluster_begin "$1" 3
 lockctl=$bin/cli/lockctl replay=$bin/tests/released/replay
-unpack ./log ./checkpoint ./three
+unpack log checkpoint three
 
 # opened NAME LEADER: checks that the running nodes have all the state recorded for fixture NAME.
 opened() {

@@ -1,27 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-# Sourced by make_fixture.sh and by the tests that use its archive. 0.1.0.tar.xz contains:
+# Sourced by the scripts for the data of 0.1.0. Its archive has a layout of its own:
 #
-#   old/lockd/lockd  old/cli/lockctl  old/client-lib/liblockd.so.0    the first release, laid out as a build directory
-#   old/calls  old/work  old/calls-static  old/work-static            client programs linked with its library
-#   log  checkpoint  three                                            data directories (see make_fixture.sh)
-#   backup  backup.facts                                              the output of `lockctl backup`
-. "$(dirname "${BASH_SOURCE[0]}")/../integration/harness/test.bash"
-archive=$(dirname "${BASH_SOURCE[0]}")/0.1.0.tar.xz
-
-skip() { echo "skipped: $*"; exit 77; }
-
-# unpack MEMBER…: extracts these members of the archive into $folder, and sets $old.
-unpack() {
-	[ "$(uname -m)" = x86_64 ] || skip "the old programs are for x86-64"
-	tar -C "$folder" -xJf "$archive" "$@" || fail "cannot unpack $archive"
-	old=$folder/old
-	if [ -e "$old/lockd/lockd" ] && LD_LIBRARY_PATH=$old/client-lib ldd "$old"/*/lockd "$old/cli/lockctl" | grep 'not found'; then
-		skip "a library of Debian 12 is missing"
-	fi
-}
-
-old_node_start() { bin=$old node_start "$@"; }
-old_lockctl() { LD_LIBRARY_PATH=$old/client-lib "$old/cli/lockctl" "$@"; }
+#   old                       the programs, as in the other archives
+#   log  checkpoint  three    data directories (see make_fixture.sh)
+#   backup                    the output of `lockctl backup`
+. "$(dirname "${BASH_SOURCE[0]}")/../release.bash"
+use_release 0.1.0
 
 # facts LOCKCTL: prints the state that must survive an upgrade: locks with holders and queues, sessions and members.
 facts() {

@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: Apache-2.0
+# Sourced by the tests of compatibility with an earlier release. Each release has an archive VERSION.tar.xz, which
+# make_fixture.sh describes. $old is a directory with the release's programs.
+. "$(dirname "${BASH_SOURCE[0]}")/../integration/harness/test.bash"
+released=$(realpath "$(dirname "${BASH_SOURCE[0]}")")
+
+# The commit and the state machine version of each release. The programs of 0.1.0-2 report version 0.1.0.
+declare -A releases=(
+	[0.1.0]='0ae62ab 3'
+	[0.1.0-2]='27a7588 8'
+	[0.2.0]='026181a 10'
+	[0.3.0]='3e22e30 11'
+	[0.4.0]='24bc63f 12'
+)
+# The state machine version of the first of these releases that has a feature.
+declare -A features=([groups]=8 [rule_sync]=10 [group_clock]=10 [leases]=10 [lease_updates]=11 [shared_leases]=12
+	[setup]=12 [switchover]=13)
+
+skip() { echo "skipped: $*"; exit 77; }
+
+# use_release VERSION
+use_release() {
+	release=$1
+	[ -n "${releases[$release]:-}" ] || fail "'$release' is not a release; use one of: ${!releases[*]}"
+	read -r commit machine_version <<<"${releases[$release]}"
+}
+
+release_has() { [ "$machine_version" -ge "${features[$1]}" ]; }
+
+# unpack MEMBER…: extracts these members of the release's archive into $folder, and sets $old.
+unpack() {
+	local members=("$@")
+	[ "$release" != 0.1.0 ] || members=("${@/#/./}")
+	tar -C "$folder" -xJf "$released/$release.tar.xz" "${members[@]}" || fail "cannot unpack $* of $release"
+	old=$folder/old
+	[ -e "$old" ] || return 0
+	[ "$(uname -m)" = x86_64 ] || skip "the old programs are for x86-64"
+	! LD_LIBRARY_PATH=$old/client-lib ldd "$old/lockd/lockd" "$old/cli/lockctl" | grep 'not found' ||
+		skip "a library of Debian 12 is missing"
+}
+
+# use_programs [OLD_BUILD]: sets $old to a build of the release, or else to the programs of its archive.
+use_programs() { if [ -n "${1:-}" ]; then old=$1; else unpack old; fi; }
+
+# build_release DIRECTORY CFLAGS TARGET…: extracts the release from Git history, and builds it in DIRECTORY/build.
+build_release() {
+	git -C "$released" cat-file -e "$commit^{commit}" 2>/dev/null || skip "the Git history lacks $commit"
+	mkdir -p "$1"
+	git -C "$released/../.." archive "$commit" | tar -x -C "$1"
+	{
+		cmake -S "$1" -B "$1/build" -G Ninja -DCMAKE_BUILD_TYPE=Debug -DCMAKE_C_FLAGS_DEBUG="$2" \
+			-DCMAKE_BUILD_RPATH_USE_ORIGIN=ON && cmake --build "$1/build" -j "$(nproc)" --target "${@:3}"
+	} >"$1/build.log" 2>&1 || fail "cannot build $release: $(tail -n 20 "$1/build.log")"
+}
+
+lockctl() { "$bin/cli/lockctl" "$@"; }
+old_lockctl() { LD_LIBRARY_PATH=$old/client-lib "$old/cli/lockctl" "$@"; }
+old_node_start() { bin=$old node_start "$@"; }

@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# setup.sh BUILD VERSION: the present lockctl continues a directory that `lockctl setup` of the release wrote. The nodes
+# of both releases accept its files, admit its users, and refuse the revoked one.
+. "$(dirname "$0")/release.bash"
+cluster_begin "$(realpath "$1")" 1
+use_release "$2"
+unpack old lockd-certs revoked-user
+cd "$folder" || exit 1
+host=$folder/lockd-certs/hosts/127.0.0.1 users=lockd-certs/users
+
+# lock_as DIRECTORY OPTION…
+lock_as() { lockctl lock job --tls-ca "$1/ca.crt" --tls-cert "$1/user.crt" --tls-key "$1/user.key" "${@:2}" -- true; }
+
+# expect_admitted NODE_BUILD USER…
+expect_admitted() {
+	local user
+	expect_exit 0 "$1/lockd/lockd" --check-config --config "$host/node/lockd.conf" --tls-key "$host/node/node.key"
+	bin=$1 node_start 1 --tls require --tls-ca "$host/node/ca.crt" --tls-crl "$host/node/ca.crl" \
+		--tls-cert "$host/node/node.crt" --tls-key "$host/node/node.key" || fail "the node does not start"
+	for user in "${@:2}"; do expect_exit 0 lock_as "$users/$user" --timeout $patience; done
+	eventually is_refused || fail "the revoked user is not refused: $(<err)"
+	node_kill 1
+	rm -r node1
+}
+is_refused() { ! lock_as revoked-user --try --timeout 1s 2>err && grep -q 'certificate.*revoked' err; }
+
+expect_admitted "$bin" admin app
+sha256sum lockd-certs/{ca.*,hosts/*/node/node.key} $users/app/{token,user.key} >unchanged
+expect_exit 0 lockctl setup hosts n4.example
+expect_text out '^  lockctl cluster add 4$'
+expect_exit 0 lockctl setup user added
+sha256sum --quiet -c unchanged || fail "a key or a bearer token was replaced"
+[ -z "$(find lockd-certs -name '*.new')" ] || fail "a file of the release counts as edited"
+expect_text "$host/node/lockd.conf" '^peer = 4 n4.example:'
+expect_text "$host/web/options" '--host locks.example'
+expect_text lockd-certs/hosts/n4.example/redis/users " app $(<$users/app/token) "
+! grep -F "$(<revoked-user/token)" lockd-certs/hosts/*/*/users || fail "the revoked user has returned"
+for build in "$bin" "$old"; do expect_admitted "$build" app added; done
+echo ok
