@@ -8,12 +8,17 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 option(LOCKD_TESTS "Enable the test and benchmark targets (requires cmocka and a C++ compiler)" ON)
-option(LOCKD_WERROR "Treat warnings as errors (for development builds)" OFF)
+set(LOCKD_WERROR OFF CACHE STRING "Treat warnings as errors: ON, OFF, or TESTED for the GCC of Debian 12 and 13")
 option(LOCKD_FUZZ "Enable the libFuzzer targets in tests/fuzz (requires clang)" OFF)
 set(LOCKD_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,undefined or thread")
 
 add_compile_options(-Wall -Wextra -Wshadow -Wundef -Wpointer-arith -Wwrite-strings -Wvla -fno-strict-aliasing)
 add_compile_options("$<$<COMPILE_LANGUAGE:C>:-Wstrict-prototypes;-Wmissing-prototypes;-Wold-style-definition>")
+# The warnings of another compiler, or of the headers that come with it, must not stop a newcomer's tests.
+if(LOCKD_WERROR STREQUAL TESTED AND
+   NOT "${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}" MATCHES "^GNU (12|14)\\.2\\.")
+  set(LOCKD_WERROR OFF)
+endif()
 if(LOCKD_WERROR)
   add_compile_options(-Werror)
 endif()

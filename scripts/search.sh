@@ -5,18 +5,22 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-all_parts=(release platforms packages clusters gitea services models simulator faults mutants fuzzers sanitizers busy timing)
+all_parts=(release current platforms packages clusters gitea services models simulator faults mutants fuzzers sanitizers
+	busy timing)
 usage() {
 	cat <<'END'
 usage: scripts/search.sh [PART...] [FROM..TO]
 
 Runs the given parts, or all of them:
   release     the unit tests in the release build
-  platforms   other C libraries, free-threaded Python, and bare Debian 12 and 13
+  current     the newest compilers, runtimes and Redis clients; needs micromamba
+  platforms   ARM64 in an emulator, other C libraries, free-threaded Python, and
+              bare Debian 12 and 13
   packages    the Debian packages, the container image, pip and FetchContent
   clusters    long runs of real clusters, and the upgrade from older releases
   gitea       Gitea from conda-forge, with its global lock on lockd-redis
-  services    the recipes for Celery, PostgreSQL, keepalived and CTDB; needs root
+  services    the recipes for Redis, Celery, PostgreSQL, keepalived and CTDB;
+              needs root
   models      the model checker and the largest log entries, with wider bounds
   simulator   simulated clusters from many seeds
   faults      disk faults, bit flips and a kill at every disk system call
@@ -69,8 +73,14 @@ part_release() {
 	step run_ctest release -j "$jobs" -R '^(lint.symbols|unit\.)'
 }
 
+part_current() {
+	prepare all
+	for subject in gcc clang runtimes; do step run_test tests/platforms/current.sh $subject; done
+}
+
 part_platforms() {
 	prepare search all
+	step run_test tests/platforms/arm64.sh build/release
 	for libc in glibc-2.34 musl; do step run_test tests/platforms/libc.sh build/release "$libc"; done
 	step run_test tests/platforms/python_free_threaded.sh build/release
 	for debian in bookworm trixie; do step run_test tests/platforms/debian.sh "$debian" --all; done
@@ -95,8 +105,7 @@ part_clusters() {
 	step tests/integration/groups/groups_move.sh "$release" 6
 	step tests/integration/topology_matrix.sh build/release
 	step tests/integration/server/soak_options.sh "$release" 3 2 10
-	step run_test tests/released/groups_build_and_run.sh build/release
-	step run_test tests/released/leases_build_and_run.sh build/release
+	for version in 0.1.0-2 0.2.0; do step run_test tests/released/from_history.sh build/release $version; done
 }
 
 part_gitea() {
@@ -106,7 +115,7 @@ part_gitea() {
 
 part_services() {
 	prepare services all
-	for recipe in celery_beat postgresql virtual_ip ctdb; do
+	for recipe in hot_standby celery_beat postgresql virtual_ip ctdb; do
 		step run_test tests/services/run.sh build/release "$recipe"
 	done
 }
@@ -122,7 +131,7 @@ part_simulator() {
 	prepare quick lockd-sim
 	for range in "$seeds" 1000000..1001999 2000000..2009999 3000000..3004999 4000000..4049999 5000000..5049999 \
 		6000000..6019999 7000000..7019999 8000000..8019999 9000000..9019999 10000000..10001999 11000000..11001999 \
-		12000000..12001999 13000000..13019999; do
+		12000000..12001999 13000000..13019999 14000000..14004999; do
 		step build/release/tests/sim/lockd-sim --seeds "$(share "$range")" --jobs "$jobs" --progress
 	done
 	step env LOCKD_RECOVERY_SEEDS=1000 build/release/tests/sim/lockd-sim --scenario q22k_lost_group

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs missing packages, builds with warnings as errors, runs tests and lists the skipped ones.
+# Installs missing packages, builds, runs tests and lists the skipped ones.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

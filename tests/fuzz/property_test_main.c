@@ -93,7 +93,7 @@ static void run_seed(uint64_t seed) {
 
 /* ---- From files ------------------------------------------------------------------------------------------------- */
 
-static void fail(const char *path) {
+_Noreturn static void fail(const char *path) {
 	perror(path);
 	exit(1);
 }

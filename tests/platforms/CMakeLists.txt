@@ -1,3 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
-# debian.sh and libc.sh take minutes, so scripts/search.sh runs them.
+# The other scripts take minutes, so scripts/search.sh runs them.
 lockd_test(platforms.packages_script full TIMEOUT 240 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages_script.sh)

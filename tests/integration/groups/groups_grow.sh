@@ -4,9 +4,10 @@
 # groups_grow.sh BUILD: checks the life cycle of a cluster that starts with one group. It gains groups while locks are
 # held, serves clients of the first release, is balanced and restarted, gains a node, and is recovered from that node
 # alone.
-. "$(dirname "$0")/../../released/released.bash"
+. "$(dirname "$0")/../../released/release.bash"
 cluster_begin "$1" 4
-unpack ./old
+use_release 0.1.0
+unpack old
 lockctl="$bin/cli/lockctl --timeout 40s"
 endpoints_are 1 2 3
 peers_are 1 2 3

@@ -4,9 +4,10 @@
 # groups_replication_factor.sh BUILD: checks groups that are replicated on three of five voters. The standby replicas do
 # not receive a group's log entries but still serve clients, including those of the first release. The test then changes
 # the membership, makes one group lose its majority, and recovers the cluster from a standby replica.
-. "$(dirname "$0")/../../released/released.bash"
+. "$(dirname "$0")/../../released/release.bash"
 cluster_begin "$1" 5
-unpack ./old
+use_release 0.1.0
+unpack old
 lockctl="$bin/cli/lockctl --timeout 40s"
 # Keep the logs short, so that a replica needs a snapshot to catch up.
 start() { node_start "$1" --groups 2 --checkpoint-log-entries 16 --trailing-log-bytes 1; }

@@ -205,7 +205,7 @@ static void looked_at(void) {
 	for (int i = 0; i < 6; i++) {
 		uint64_t token = take_anew(name, &hold);
 
-		AWAIT(observed == token);
+		AWAIT(atomic_load(&observed) == token);
 		/* A watch starts at a different time in each group, so it may miss events until the lock has been in
 		 * every group once. */
 		AWAIT(watched >= token || (i < 3 && !take_anew(name, &hold)));

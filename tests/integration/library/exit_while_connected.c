@@ -21,7 +21,7 @@ static void *work(void *arg) {
 	char name[48], error[512];
 
 	/* The name includes the PID because the locks of earlier runs stay held until their leases expire. */
-	(void)snprintf(name, sizeof name, "leaving/%d/%td", (int)getpid(), (char *)arg - (char *)NULL);
+	(void)snprintf(name, sizeof name, "leaving/%d/%p", (int)getpid(), arg);
 	if (lockd_session_open(client, NULL, 10000, &session) != LOCKD_OK) {
 		lockd_last_error(client, error, sizeof error);
 		(void)fprintf(stderr, "leaving: %s\n", error);
@@ -38,12 +38,13 @@ static void *work(void *arg) {
 
 int main(int argc, char **argv) {
 	struct lockd_client *late[LATE_HANDLES];
+	static char identities[THREADS];
 	pthread_t thread;
 
 	if (argc < 2 || lockd_open(NULL, &client) != LOCKD_OK)
 		return 3;
 	for (int i = 0; i < THREADS; i++)
-		if (pthread_create(&thread, NULL, work, (char *)NULL + i) != 0)
+		if (pthread_create(&thread, NULL, work, &identities[i]) != 0)
 			return 3;
 	while (atomic_load(&pairs) < PAIRS_BEFORE)
 		(void)usleep(1000);
