@@ -13,14 +13,12 @@
 #include <string.h>
 #include <sys/un.h>
 
-enum { REPEATS_MAX = 8 }; /* retries per attempt */
-
 /* Each address has its own dialer, because nng 1.5.2 panics if a dialer is reused after its attempt was cancelled. */
 struct attempt {
 	struct dial *dial;
 	nng_stream_dialer *dialer;
 	nng_aio *aio;
-	unsigned repeats;
+	nng_stream *connecting; /* a stream that nng returned before it was connected */
 };
 
 struct dial {
@@ -55,6 +53,8 @@ static void complete(struct dial *dial, int error, nng_stream *stream) {
 	for (size_t i = 0; i < dial->n_begun; i++) {
 		if (dial->attempts[i].dialer)
 			nng_stream_dialer_close(dial->attempts[i].dialer);
+		if (dial->attempts[i].connecting)
+			nng_stream_close(dial->attempts[i].connecting);
 	}
 	if (stream)
 		nng_aio_set_output(result, 0, stream);
@@ -146,18 +146,32 @@ static void on_connected(void *arg) {
 	struct attempt *attempt = arg;
 	struct dial *dial = attempt->dial;
 	int r = nng_aio_result(attempt->aio);
-	nng_stream *stream = r == 0 ? nng_aio_get_output(attempt->aio, 0) : NULL;
+	nng_stream *stream = NULL;
 
 	pthread_mutex_lock(&dial->lock);
-	if (dial->result && stream && attempt->repeats < REPEATS_MAX && !is_connected(stream)) {
-		attempt->repeats++;
-		nng_stream_free(stream);
-		nng_stream_dialer_dial(attempt->dialer, attempt->aio);
-		pthread_mutex_unlock(&dial->lock);
-		return;
+	if (attempt->connecting) {
+		stream = attempt->connecting;
+		attempt->connecting = NULL;
+		if (dial->result && r == 0 && !is_connected(stream)) { /* qemu-user ends an empty write at once */
+			nng_stream_free(stream);
+			nng_stream_dialer_dial(attempt->dialer, attempt->aio);
+			pthread_mutex_unlock(&dial->lock);
+			return;
+		}
+		if (r == NNG_ECLOSED || r == NNG_ECONNSHUT) /* nng reports any hang-up like this */
+			r = NNG_ECONNREFUSED;
+	} else if (r == 0) {
+		stream = nng_aio_get_output(attempt->aio, 0);
+		if (dial->result && !is_connected(stream)) {
+			/* An empty write ends when the connection is established or has failed. */
+			attempt->connecting = stream;
+			nng_stream_send(stream, attempt->aio);
+			pthread_mutex_unlock(&dial->lock);
+			return;
+		}
 	}
 	dial->connecting--;
-	if (dial->result && stream) {
+	if (dial->result && r == 0) {
 		complete(dial, 0, stream);
 		stream = NULL;
 	} else if (dial->result) {
@@ -165,7 +179,7 @@ static void on_connected(void *arg) {
 		try_next(dial);
 	}
 	unlock(dial);
-	if (stream) /* another address connected first, or the dial was closed */
+	if (stream) /* it failed, another address connected first, or the dial was closed */
 		nng_stream_free(stream);
 }
 

@@ -11,16 +11,27 @@
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include <cmocka.h>
+
+static atomic_uint connect_delay_us;
+
+/* Replaces connect() for nng. The delay lets nng poll the socket before it connects, as on a busy machine. */
+__attribute__((visibility("default"))) int delayed_connect(int fd, const void *address, socklen_t n) __asm__("connect");
+int delayed_connect(int fd, const void *address, socklen_t n) {
+	usleep(connect_delay_us);
+	return (int)syscall(SYS_connect, fd, address, n);
+}
 
 static struct sockaddr_storage loopback(int family, uint16_t port) {
 	struct sockaddr_storage address = {.ss_family = (sa_family_t)family};
@@ -156,6 +167,32 @@ static void test_dial__goes_on_to_the_next_address(void **state) {
 	close(fd);
 }
 
+static void test_dial__never_returns_an_unconnected_socket(void **state) {
+	connect_delay_us = 5000;
+	test_dial__goes_on_to_the_next_address(state);
+	connect_delay_us = 0;
+}
+
+/* The kernel repeats the dropped connection request after a second. */
+static void test_dial__waits_for_a_socket_that_nng_reports_too_early(void **state) {
+	char remote[URL_BYTES_MAX];
+	uint16_t port = 0;
+	int crowd[CROWD], fd = listen_in_silence(AF_INET, &port, crowd);
+	struct dial *dial;
+	nng_aio *aio;
+
+	(void)state;
+	connect_delay_us = 5000;
+	dial = begin("127.0.0.1", port, &aio);
+	usleep(200 * 1000);
+	assert_int_equal(listen(fd, 2 * CROWD), 0);
+	assert_int_equal(end(dial, aio, remote), 0);
+	connect_delay_us = 0;
+	for (int i = 0; i < CROWD; i++)
+		close(crowd[i]);
+	close(fd);
+}
+
 static void test_dial__takes_the_path_of_a_socket(void **state) {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	char folder[] = "/tmp/test-dial.XXXXXX", remote[URL_BYTES_MAX];
@@ -230,6 +267,8 @@ int main(void) {
 		cmocka_unit_test(test_dial__refuses_what_is_no_address),
 		cmocka_unit_test(test_dial__says_why_it_failed),
 		cmocka_unit_test(test_dial__goes_on_to_the_next_address),
+		cmocka_unit_test(test_dial__never_returns_an_unconnected_socket),
+		cmocka_unit_test(test_dial__waits_for_a_socket_that_nng_reports_too_early),
 		cmocka_unit_test(test_dial__takes_the_path_of_a_socket),
 		cmocka_unit_test(test_dial__is_given_up_at_once),
 		cmocka_unit_test(test_dial__uses_the_last_good_address_if_the_lookup_fails_or_hangs),
