@@ -250,7 +250,7 @@ bool named_lease_admit(struct replica *replica, node_connection connection, uint
 		client_reply_status(replica->node, connection, id, status, text);
 		return false;
 	}
-	/* An acquire that is admitted after this withdrawal would also follow it in the log. */
+	/* An acquire that is admitted after this withdrawal, or is still in the backlog, could follow it in the log. */
 	if (lease->action == COMMAND__LEASE__ACTION__RELEASE && lease->nonce.len > 0)
 		recent_nonces_add(&replica->node->withdrawals, lease->nonce.data, replica->node->clocks.mono);
 	if (lease->action == COMMAND__LEASE__ACTION__ACQUIRE &&

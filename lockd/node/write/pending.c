@@ -108,8 +108,23 @@ uint64_t pending_push_own(struct replica *replica, const Command__Command *comma
 /* ---- Into the log -------------------------------------------------------------------------------------------------
  */
 
+static void pending_settle_asker(struct replica *replica, struct pending *pending) {
+	asker_settle(replica->node, &pending->asker);
+	if (pending->asker.changes)
+		lease_settle_command(replica, pending->asker.changes);
+	if (pending->asker.renews)
+		lease_settle_renewal(replica, pending->asker.renews, pending->arrived);
+}
+
+/* A withdrawal from another connection can overtake its acquire in the backlog, and would then find nothing to remove. */
+static bool pending_is_withdrawn(const struct replica *replica, const struct pending *pending) {
+	return pending->kind == PENDING_LEASE && pending->note_n == LIMIT_NONCE_BYTES &&
+	       recent_nonces_contain(&replica->node->withdrawals, pending->batch + pending->n, replica->node->clocks.mono);
+}
+
 /* As many as fit into one entry; what was chosen before and not proposed stays. */
-static void pendings_choose(struct pendings *pendings, uint32_t version) {
+static void pendings_choose(struct replica *replica, uint32_t version) {
+	struct pendings *pendings = &replica->pendings;
 	size_t bytes_max =
 		version >= STATE_MACHINE_VERSION_DENSE_ENTRIES ? LIMIT_ENTRY_BYTES_MAX : LIMIT_ENTRY_BYTES_MAX_LEGACY;
 	uint32_t n_max = PENDING_AHEAD_MAX - pendings->n_proposed;
@@ -118,6 +133,12 @@ static void pendings_choose(struct pendings *pendings, uint32_t version) {
 	while (pendings->n_chosen < n_max && (pending = backlog_next(&pendings->backlog)) &&
 	       (pendings->n_chosen == 0 || pendings->chosen_bytes + pending->n <= bytes_max)) {
 		pending = backlog_take(&pendings->backlog);
+		if (pending_is_withdrawn(replica, pending)) {
+			pending_settle_asker(replica, pending);
+			client_reply_status(replica->node, pending->asker.connection, pending->asker.id, LOCKD_CANCELLED, NULL);
+			free(pending);
+			continue;
+		}
 		STAILQ_INSERT_TAIL(&pendings->chosen, pending, link);
 		pendings->n_chosen++;
 		pendings->chosen_bytes += pending->n;
@@ -205,7 +226,7 @@ void pendings_propose(struct replica *replica) {
 	pendings->patient_to = 0;
 	if (pendings_must_wait(replica))
 		return;
-	pendings_choose(pendings, state_get_version(replica->state).current);
+	pendings_choose(replica, state_get_version(replica->state).current);
 	if (pendings->n_chosen == 0)
 		return;
 	if (pendings_are_patient(replica))
@@ -266,11 +287,7 @@ static void pending_settle(struct replica *replica, const struct state_outcome *
 	if (pending->kind == PENDING_OWN) {
 		pendings->applied = pending->ticket;
 	} else {
-		asker_settle(replica->node, &pending->asker);
-		if (pending->asker.changes)
-			lease_settle_command(replica, pending->asker.changes);
-		if (pending->asker.renews)
-			lease_settle_renewal(replica, pending->asker.renews, pending->arrived);
+		pending_settle_asker(replica, pending);
 		if (pending->kind == PENDING_DEED || pending->kind == PENDING_SYNC)
 			deed_tell(replica, (struct node_bytes){.bytes = pending->batch + pending->n, .n = pending->note_n},
 				  pending->index << 16 | pending->position, outcome ? outcome->status : status);

@@ -47,7 +47,7 @@ enum pending_kind {
 	PENDING_REQUEST, /* of a client */
 	PENDING_ACQUIRE, /* of a client, and how long it takes is counted */
 	PENDING_OPEN,    /* of a client, and its answer restarts the session's timer */
-	PENDING_LEASE,   /* acquires or renews a lease by name */
+	PENDING_LEASE,   /* acquires or renews a lease by name; the note of an acquire is its nonce */
 	PENDING_COOLDOWN, /* releases a lease by name with a cooldown; the note is the lock's name */
 	PENDING_DEED,    /* of a client, and the log says who did it */
 	PENDING_SYNC,    /* like PENDING_DEED, and the reply waits for the other groups (group_sync.h) */

@@ -482,6 +482,37 @@ static void test_named_lease__next_leader_refuses_a_withdrawn_request(void **unu
 	assert_int_equal(acquire(1, TTL_MS).status, LOCKD_OK);
 }
 
+/* Connections take turns in the backlog, so the withdrawal enters the log before the acquire that arrived first. */
+static void test_named_lease__withdrawal_overtakes_an_acquire_in_the_backlog(void **unused) {
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Command__Lease lease = COMMAND__LEASE__INIT;
+	uint8_t nonce[LIMIT_NONCE_BYTES] = {3};
+	uint64_t overtaken;
+
+	(void)unused;
+	start(1);
+	cluster_hello(&cluster, leader, CONNECTION + 1);
+	cluster_node(&cluster, leader)->hold_saves = true;
+	(void)send_as(1, COMMAND__LEASE__ACTION__ACQUIRE, TTL_MS);
+	(void)send_as(2, COMMAND__LEASE__ACTION__ACQUIRE, TTL_MS);
+	overtaken = send_as(3, COMMAND__LEASE__ACTION__ACQUIRE, TTL_MS);
+	lease.action = COMMAND__LEASE__ACTION__RELEASE;
+	lease.name = cluster_bytes("lock");
+	lease.nonce = (ProtobufCBinaryData){sizeof nonce, nonce};
+	request.body_case = CLIENT__REQUEST__BODY_LEASE;
+	request.lease = &lease;
+	request.group = lock_group();
+	cluster_request(&cluster, leader, CONNECTION + 1, 1, &request);
+	cluster_settle(&cluster);
+
+	cluster_node(&cluster, leader)->hold_saves = false;
+	advance_ms(10);
+	assert_int_equal(take(overtaken).status, LOCKD_CANCELLED);
+	withdraw(1);
+	withdraw(2);
+	assert_false(is_held());
+}
+
 static void test_named_lease__withdrawals_are_bounded_by_number_and_time(void **unused) {
 	const raft_usec start = 5 * (raft_usec)RECENT_NONCES_KEPT_US, last = start + RECENT_NONCES_KEPT_US - 1;
 	uint32_t first[LIMIT_NONCE_BYTES / 4] = {0}, nonce[LIMIT_NONCE_BYTES / 4] = {0};
@@ -753,6 +784,7 @@ int main(void) {
 		cmocka_unit_test_teardown(test_named_lease__no_old_mark_follows_a_shorter_ttl, stop),
 		cmocka_unit_test_teardown(test_named_lease__waiting_renewal_does_not_report_a_later_longer_ttl, stop),
 		cmocka_unit_test_teardown(test_named_lease__next_leader_refuses_a_withdrawn_request, stop),
+		cmocka_unit_test_teardown(test_named_lease__withdrawal_overtakes_an_acquire_in_the_backlog, stop),
 		cmocka_unit_test(test_named_lease__withdrawals_are_bounded_by_number_and_time),
 		cmocka_unit_test_teardown(test_named_lease__once_takes_one_commit_up_to_a_limit, stop),
 		cmocka_unit_test_teardown(test_named_lease__copy_of_an_acquire_renews_with_the_current_ttl, stop),
