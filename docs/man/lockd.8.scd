@@ -638,7 +638,7 @@ event=audit who=anybody from=10.0.0.7:50112 did=change-members members=4:voter,1
 ```
 
 *lockctl break* is logged as _seize_, and with *--now* as _break_. *lockctl session end* is logged as _evict_, and with
-*--now* as _end_.
+*--now* as _end_. A recall with a target is logged as _switchover_, with up to 256 bytes of the target's value in *to*.
 
 The leader writes the record before it replies. If it loses leadership before the result is known, the record ends with
 *outcome=unknown*.

@@ -15,6 +15,7 @@ struct lockd_order {
 	const char *name;
 	uint64_t token;
 	const char *session;
+	const char *value;
 };
 
 enum lockd_status lockd_give_order(struct lockd_client *client, const struct lockd_order *order,
@@ -42,6 +43,12 @@ the operation applies to all of them. Each holder of a semaphore has its own tok
 	Revokes the lock immediately. The old holder may still be running when the next one starts, so this is safe only
 	if the resource checks fencing tokens.
 
+*LOCKD_ORDER_SWITCHOVER*
+	Moves the waiter whose value is _value_ to the front of the queue, and recalls the holder. The call does not
+	wait for the grant. The target of an earlier switchover returns to its original position. If the holder has this
+	value and has not been recalled, the call succeeds without effect. In that case, and while the lock has no
+	holder, as during a cooldown, _token_ is ignored. This operation needs state machine version 13 on all nodes.
+
 ## Operations on a cooldown
 
 *LOCKD_ORDER_WAKE*
@@ -63,6 +70,8 @@ Set _session_ to the session ID.
 
 *OK* means that the operation has been applied, by this call or an earlier one. If the library had to resend the request,
 for example after a leader change, it also returns *OK* when the grant, cooldown or session no longer exists.
+This does not apply to a switchover. If its target has failed in the meantime, a resent request returns *NOT_FOUND* or
+*NOT_HOLDER*, although the holder may have been recalled.
 
 # ERRORS
 
@@ -70,7 +79,13 @@ for example after a leader change, it also returns *OK* when the grant, cooldown
 	The lock is not held with this token.
 
 *NOT_FOUND*
-	The lock is not in cooldown.
+	The lock is not in cooldown, or no waiter has _value_.
+
+*MISMATCH*
+	Several waiters have _value_.
+
+*INVALID*
+	The holder or the target of a switchover is not exclusive, or the target is a try-lock or needs further locks.
 
 *SESSION_EXPIRED*
 	The session does not exist.

@@ -3,6 +3,7 @@
 
 #include "lockd/node/serve/access.h"
 #include "lockd/node/serve/admission.h"
+#include "api/admin_operation.h"
 #include "api/frame.h"
 #include "api/limits.h"
 #include "lockd/node/log/backup.h"
@@ -135,7 +136,7 @@ static void request_fill(const Client__Request *from, struct request_command *re
 }
 
 static bool request_ends_session(const Client__Request *body) {
-	return body->body_case == CLIENT__REQUEST__BODY_ORDER && body->order->kind >= COMMAND__ORDER__KIND__EVICT;
+	return body->body_case == CLIENT__REQUEST__BODY_ORDER && admin_operation_ends_session(body->order->kind);
 }
 
 /* A client cannot attach a sub-session to the session of another principal. */
@@ -276,6 +277,8 @@ static void request_propose(const struct request *request) {
 		kind = PENDING_LEASE;
 	asker.park_ignored = request->body->park && !command.command.park;
 	note = request_waits_for(request);
+	if (kind == PENDING_LEASE && request->body->lease->action == COMMAND__LEASE__ACTION__ACQUIRE)
+		note = (struct node_bytes){.bytes = request->body->lease->nonce.data, .n = request->body->lease->nonce.len};
 	if (request->body->body_case == CLIENT__REQUEST__BODY_LEASE && kind == PENDING_REQUEST &&
 	    request->body->lease->rest_ms > 0) {
 		kind = PENDING_COOLDOWN;
@@ -439,6 +442,9 @@ static bool request_is_ahead(const struct request *request) {
 		version = named_lease_version(request->body->lease);
 	if (request->body->body_case == CLIENT__REQUEST__BODY_SET_VALUE)
 		version = STATE_MACHINE_VERSION_UPDATES;
+	if (request->body->body_case == CLIENT__REQUEST__BODY_ORDER &&
+	    request->body->order->kind == COMMAND__ORDER__KIND__SWITCHOVER)
+		version = STATE_MACHINE_VERSION_SWITCHOVER;
 	if ((request->body->body_case == CLIENT__REQUEST__BODY_INHERIT && request->body->inherit->scope) ||
 	    (request->body->body_case == CLIENT__REQUEST__BODY_ENTRUST && request->body->entrust->confirm))
 		version = STATE_MACHINE_VERSION_PROVISIONAL_HANDOVER;

@@ -77,7 +77,9 @@ static uint32_t check_queue(const struct lock *lock) {
 
 	RB_FOREACH (seat, seat_queue, (struct seat_queue *)&lock->queue) {
 		assert(seat->lock == lock);
-		assert(!previous || previous->enqueued < seat->enqueued);
+		assert(!previous || previous->preferred || previous->enqueued < seat->enqueued);
+		assert(!previous || !seat->preferred);
+		assert(!seat->preferred || seat_may_be_preferred(seat));
 		assert(seat_find(seat->session, seat->sequence) == seat);
 		previous = seat;
 		n++;

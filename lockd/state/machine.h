@@ -171,11 +171,12 @@ struct seat {
 	uint64_t sequence;
 	state_revision enqueued; /* unique: a command takes at most one seat */
 	uint32_t wait_ms;
+	bool preferred; /* the target of a switchover; at most one in a queue */
 	struct value *value;
 	struct claim *claim; /* NULL: that of an Acquire */
 	struct timer timer;
 };
-RB_HEAD(seat_queue, seat);    /* of a lock, by `enqueued` */
+RB_HEAD(seat_queue, seat);    /* of a lock: the preferred waiter, then by `enqueued` */
 RB_HEAD(seat_all, seat);      /* of the state, by `enqueued` */
 RB_HEAD(seat_sequence, seat); /* of a session, by `sequence` */
 
@@ -634,6 +635,8 @@ struct seat *seat_append(struct state *state, struct lock *lock, struct session 
 			 uint32_t wait_ms, struct value *value, struct claim *claim);
 bool seat_insert(struct state *state, struct seat *seat);
 void seat_move(struct state *state, struct seat *seat, struct lock *lock);
+bool seat_may_be_preferred(const struct seat *seat);
+void seat_prefer(struct state *state, struct seat *seat);
 struct value *seat_leave(struct state *state, struct seat *seat);
 void seat_end(struct state *state, struct seat *seat, int status);
 void seat_free(struct seat *seat);

@@ -52,7 +52,7 @@ enum {
 	 * (in configurations), 4 grants with terms, rests, orders and heirs, 5 principals and rules, 6 rules that are asked
 	 * again when a waiter's turn comes, 7 slots that move, 8 groups on some of the voters (in configurations). A state has
 	 * one of these versions, raised by a Version command only; it stands in every checkpoint header. */
-	STATE_MACHINE_VERSION_MAX = 12,
+	STATE_MACHINE_VERSION_MAX = 13,
 	STATE_MACHINE_VERSION_VERDICT = 2,
 	STATE_MACHINE_VERSION_REPLACEMENT = 3,
 	STATE_MACHINE_VERSION_TERMS = 4,
@@ -70,6 +70,7 @@ enum {
 	STATE_MACHINE_VERSION_NAMED_LEASES = 10,
 	STATE_MACHINE_VERSION_UPDATES = 11, /* a holder can change its value, and a lease its TTL */
 	STATE_MACHINE_VERSION_LEASE_MODES = 12, /* a lease can be shared, or hold permits of a semaphore */
+	STATE_MACHINE_VERSION_SWITCHOVER = 13,
 	/* In the terms of a grant: as many as anybody wants may stand beside it. */
 	STATE_OF_MANY = 0xffffffffu,
 	/* In so many parts the leader writes down how much of a rest is over. */
@@ -300,7 +301,8 @@ bool state_next_rest(const struct state *state, const void **at, struct state_re
 bool state_next_bounded(const struct state *state, const void **at, struct state_grant *ret); /* with hold_ms */
 bool state_next_crowded(const struct state *state, const void **at, struct state_text *ret);
 
-/* First waiter of the lock whose seat has a revision > after, in queue order; false: no more. */
+/* Returns the waiter that follows the one enqueued at `after` in the lock's queue, or the first if `after` is 0.
+ * false: no more. */
 bool state_next_waiter(const struct state *state, const void *name, size_t n, state_revision after,
 		       struct state_seat *ret);
 /* First seat of the session with a sequence > after; false: no more. */

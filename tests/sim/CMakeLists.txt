@@ -28,6 +28,7 @@ seeds_test(moves full 2000000..2000199)
 seeds_test(copies full 3000000..3000099)
 seeds_test(recovery full 4000000..4000199)
 seeds_test(spares full 10000000..10000099)
+seeds_test(switchovers full 14000000..14000099)
 # ThreadSanitizer does not follow the fibers of the simulated programs.
 if(NOT LOCKD_SANITIZE MATCHES thread)
   seeds_test(library quick 5000000..5000299)

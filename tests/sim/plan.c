@@ -392,6 +392,15 @@ void plan_vary(struct plan *plan, uint64_t seed, struct prng *prng) {
 			plan->old_version = STATE_MACHINE_VERSION_UPDATES;
 		return;
 	}
+	if (seed / 1000000 == SIM_SEEDS_OF_SWITCHOVERS / 1000000) {
+		plan->terms = plan->switchovers = true;
+		if (seed % 2)
+			plan_vary(plan, (seed - SIM_SEEDS_OF_SWITCHOVERS) / 2 + SIM_SEEDS_OF_MOVES, prng);
+		if (plan->clients < 5)
+			plan->clients = 5; /* a target needs waiters to overtake */
+		plan->old_version = STATE_MACHINE_VERSION_LEASE_MODES;
+		return;
+	}
 	if (seed >= SIM_SEEDS_OF_LIBRARY) {
 		plan_draw_library(plan, seed, prng);
 		if (seed >= SIM_SEEDS_OF_SLOW_FAULTS && seed < SIM_SEEDS_OF_NOWAIT)

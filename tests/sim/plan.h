@@ -47,6 +47,8 @@ static const uint64_t SIM_SEEDS_OF_SITES = 11000000;
 static const uint64_t SIM_SEEDS_OF_SLOW_LEADER = 12000000;
 /* A million seeds from here on are like those from SIM_SEEDS_OF_LEASES on, with shared leases and permits. */
 static const uint64_t SIM_SEEDS_OF_LEASE_MODES = 13000000;
+/* A million seeds from here on have protocol clients that request switchovers. Slots move in every second seed. */
+static const uint64_t SIM_SEEDS_OF_SWITCHOVERS = 14000000;
 
 struct plan {
 	uint32_t nodes;    /* machines, spares included: they have the highest ids */
@@ -133,6 +135,7 @@ struct plan {
 	sim_usec rules_every; /* mean time between changes of rules; 0: there are none, and nobody is known */
 	sim_usec confine_every; /* clients reach one node alone for a while, and in the end for good; 0: none of them ever does */
 	bool terms;        /* they ask for more than one lock alone (client_lock_options.h) */
+	bool switchovers;  /* they also request switchovers */
 
 	/* Programs that use the real client library. */
 	uint32_t programs;

@@ -152,6 +152,7 @@ void sim_run(uint64_t seed, uint32_t seconds, char *const *replay, struct totals
 	sim->totals.seeds_of_library = sim->plan.programs > 0;
 	sim->totals.seeds_of_leases = sim->plan.leases;
 	sim->totals.seeds_of_modes = sim->plan.modes;
+	sim->totals.seeds_of_switchovers = sim->plan.switchovers;
 	sim->totals.seeds_of_nowait = sim->plan.nowait;
 	sim->totals.seeds_of_slow_faults = sim->plan.disturb_every > 0;
 	sim->totals.seeds_of_slow_leaders = sim->plan.slow_leader;

@@ -66,6 +66,7 @@ enum lockd_order_kind {
 	LOCKD_ORDER_WAKE,   /* ends a rest */
 	LOCKD_ORDER_EVICT,  /* a session is renewed no more, and ends when its lease is over */
 	LOCKD_ORDER_END,    /* ends a session at once; for one whose program is gone */
+	LOCKD_ORDER_SWITCHOVER, /* moves the waiter with `value` to the front of the queue, and recalls the holder */
 };
 
 /* How a node's connections are protected, as it says itself. Begin with {.size = sizeof(struct lockd_protection)}. */
@@ -103,11 +104,15 @@ struct lockd_order {
 	uint64_t token;      /* RECALL to BREAK: of the grant, as lockd_look() shows it, so that nobody who comes later is
 				meant */
 	const char *session; /* EVICT and END: its id */
+	const char *value;   /* SWITCHOVER, which also takes `name` and `token`: the value of the chosen waiter */
 };
 
 /* OK: done, or done before. NOT_HOLDER: nobody holds the lock under this token. NOT_FOUND: it does not rest.
  * SESSION_EXPIRED: there is no such session. TOO_OLD: a member of the cluster does not know orders yet.
- * INCOMPLETE: the end of a session is recorded, but some groups have not confirmed it; lockd_last_error() names them. */
+ * INCOMPLETE: the end of a session is recorded, but some groups have not confirmed it; lockd_last_error() names them.
+ *
+ * A switchover does not wait for the lock to pass on. NOT_FOUND: no waiter has the value. MISMATCH: several have it.
+ * INVALID: the holder or that waiter is not exclusive, or the waiter needs further locks. */
 LOCKD_PUBLIC enum lockd_status lockd_give_order(struct lockd_client *client, const struct lockd_order *order,
 					   int timeout_ms);
 

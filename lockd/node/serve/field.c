@@ -222,7 +222,12 @@ static bool field_inherit(const Command__Inherit *inherit, const struct raft_tim
 }
 
 static bool field_order(const Command__Order *order, struct field_fault *ret) {
+	if (order->kind < COMMAND__ORDER__KIND__SWITCHOVER && order->value.len > 0)
+		return FIELD_FAULT(ret, "value: only a switchover has one");
 	switch (order->kind) {
+	case COMMAND__ORDER__KIND__SWITCHOVER:
+		return field_name(&order->name, ret) ||
+		       field_text("value", &order->value, 1, LIMIT_VALUE_BYTES_MAX, ret);
 	case COMMAND__ORDER__KIND__RECALL:
 	case COMMAND__ORDER__KIND__SEIZE:
 	case COMMAND__ORDER__KIND__BREAK:

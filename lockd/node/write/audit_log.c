@@ -4,6 +4,8 @@
 #include "lockd/node/base/reply_fields.h"
 #include "lockd/node/replica.h"
 
+#include "api/admin_operation.h"
+
 #include <assert.h>
 #include <lockd/status.h>
 #include <stdarg.h>
@@ -31,6 +33,16 @@ static void audit_log_add_text(struct deed *record, const char *key, const uint8
 	audit_log_add(record, "\"");
 }
 
+/* A value can exceed a whole record. It is shortened between UTF-8 characters, so that the closing quote fits. */
+static void audit_log_add_value(struct deed *record, const char *key, ProtobufCBinaryData value) {
+	enum { VALUE_BYTES_MAX = 256 };
+	size_t n = value.len < VALUE_BYTES_MAX ? value.len : VALUE_BYTES_MAX;
+
+	while (n > 0 && n < value.len && (value.data[n] & 0xc0) == 0x80)
+		n--;
+	audit_log_add_text(record, key, value.data, n);
+}
+
 static void audit_log_add_session(const struct replica *replica, struct deed *record, state_session_id id) {
 	struct state_session session;
 
@@ -41,19 +53,22 @@ static void audit_log_add_session(const struct replica *replica, struct deed *re
 static void audit_log_add_admin_operation(const struct replica *replica, struct deed *record,
 					  const Command__Order *order) {
 	static const char *const names[] = {
-		[COMMAND__ORDER__KIND__RECALL] = "recall", [COMMAND__ORDER__KIND__SEIZE] = "seize",
-		[COMMAND__ORDER__KIND__BREAK] = "break",   [COMMAND__ORDER__KIND__WAKE] = "wake",
-		[COMMAND__ORDER__KIND__EVICT] = "evict",   [COMMAND__ORDER__KIND__END] = "end",
+		[COMMAND__ORDER__KIND__RECALL] = "recall",         [COMMAND__ORDER__KIND__SEIZE] = "seize",
+		[COMMAND__ORDER__KIND__BREAK] = "break",           [COMMAND__ORDER__KIND__WAKE] = "wake",
+		[COMMAND__ORDER__KIND__EVICT] = "evict",           [COMMAND__ORDER__KIND__END] = "end",
+		[COMMAND__ORDER__KIND__SWITCHOVER] = "switchover",
 	};
 
 	audit_log_add(record, " did=%s", names[order->kind]);
-	if (order->kind >= COMMAND__ORDER__KIND__EVICT) {
+	if (admin_operation_ends_session(order->kind)) {
 		audit_log_add_session(replica, record, order->session);
 		return;
 	}
 	audit_log_add_text(record, "lock", order->name.data, order->name.len);
 	if (order->token > 0)
 		audit_log_add(record, " token=%llu", (unsigned long long)order->token);
+	if (order->kind == COMMAND__ORDER__KIND__SWITCHOVER)
+		audit_log_add_value(record, "to", order->value);
 }
 
 static void audit_log_add_rule(struct deed *record, const char *action, const Record__Rule *rule, bool key_only) {

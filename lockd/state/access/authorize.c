@@ -3,6 +3,8 @@
 
 #include "lockd/state/machine.h"
 
+#include "api/admin_operation.h"
+
 #include <lockd/status.h>
 
 static bool authorize_makes_session(const struct state *state, const Command__Open *open) {
@@ -101,7 +103,7 @@ static int authorize_admin_operation(const struct state *state, struct state_tex
 				     const Command__Order *order) {
 	const struct session *session;
 
-	if (order->kind < COMMAND__ORDER__KIND__EVICT)
+	if (!admin_operation_ends_session(order->kind))
 		return state_may(state, principal, STATE_MAY_BREAK, text_of(order->name)) ? LOCKD_OK : LOCKD_DENIED;
 	session = principal.n > 0 ? session_find(state, order->session) : NULL;
 	if (session && text_compare(principal_name(session->principal), principal) == 0)

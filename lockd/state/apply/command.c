@@ -32,13 +32,22 @@ static uint32_t command_lease_version(const Command__Lease *lease) {
 		       : STATE_MACHINE_VERSION_NAMED_LEASES;
 }
 
+static bool command_is_switchover(const Command__Order *order) {
+	return order->kind == COMMAND__ORDER__KIND__SWITCHOVER || order->value.len > 0;
+}
+
 /* The machine version that brought the command. */
 static uint32_t command_version(const Command__Command *command) {
 	if (command->body_case < COMMAND__COMMAND__BODY_VERDICT)
 		return 1;
 	switch (command->body_case) {
 	case COMMAND__COMMAND__BODY_VERDICT: return STATE_MACHINE_VERSION_VERDICT;
+	case COMMAND__COMMAND__BODY_ORDER:
+		return command_is_switchover(command->order) ? STATE_MACHINE_VERSION_SWITCHOVER
+							     : STATE_MACHINE_VERSION_TERMS;
 	case COMMAND__COMMAND__BODY_AS:
+		if (command->as->body_case == COMMAND__AS__BODY_ORDER && command_is_switchover(command->as->order))
+			return STATE_MACHINE_VERSION_SWITCHOVER;
 		return command->as->body_case == COMMAND__AS__BODY_LEASE ? command_lease_version(command->as->lease)
 									 : STATE_MACHINE_VERSION_RULES;
 	case COMMAND__COMMAND__BODY_LEASE: return command_lease_version(command->lease);

@@ -254,7 +254,8 @@ static uint8_t *record_of_seat(const struct seat *seat, uint8_t *out) {
 	out = varint_put_field(out, 4, seat->enqueued);
 	out = varint_put_field(out, 5, seat->wait_ms);
 	out = record_text(out, 6, value_text(seat->value));
-	return record_timer(seat->claim ? record_of_claim(seat->claim, out) : out, 12, &seat->timer);
+	out = record_timer(seat->claim ? record_of_claim(seat->claim, out) : out, 12, &seat->timer);
+	return varint_put_field(out, 13, seat->preferred);
 }
 
 static uint8_t *record_of_result(const struct result *result, uint8_t *out) {

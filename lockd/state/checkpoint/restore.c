@@ -275,6 +275,12 @@ static bool restore_claim(const Record__Seat *r, struct claim **ret) {
 	return true;
 }
 
+static bool restore_may_prefer(const struct seat *seat) {
+	const struct seat *first = seat_first(seat->lock);
+
+	return seat_may_be_preferred(seat) && !(first && first->preferred);
+}
+
 /* Who waits for a lock that many may hold comes before those who hold it: whether anybody does shows at the end. */
 static int restore_seat(struct state *state, state_row_id id, const Record__Seat *r, struct row **ret_row) {
 	struct session *session = session_find(state, r->session);
@@ -293,7 +299,8 @@ static int restore_seat(struct state *state, state_row_id id, const Record__Seat
 	seat->wait_ms = r->wait_ms;
 	seat->value = value_new(text_of(r->value));
 	seat->claim = claim;
-	if (!seat_insert(state, seat)) {
+	seat->preferred = r->preferred;
+	if ((seat->preferred && !restore_may_prefer(seat)) || !seat_insert(state, seat)) {
 		seat_free(seat);
 		return -EBADMSG;
 	}

@@ -62,6 +62,53 @@ static int order_grants(struct state *state, const Command__Order *order) {
 	return status;
 }
 
+static int order_find_target(struct lock *lock, struct state_text value, struct seat **ret_target) {
+	struct seat *waiter, *target = NULL;
+
+	RB_FOREACH (waiter, seat_queue, &lock->queue) {
+		if (text_compare(value_text(waiter->value), value) != 0)
+			continue;
+		if (target)
+			return LOCKD_MISMATCH;
+		target = waiter;
+	}
+	if (!target)
+		return LOCKD_NOT_FOUND;
+	if (!seat_may_be_preferred(target))
+		return LOCKD_INVALID;
+	*ret_target = target;
+	return LOCKD_OK;
+}
+
+/* See docs/adr/0059-switchover.md. The lock has an exclusive holder or none, so the order of the queue does not affect
+ * whether its first waiter fits, and no waiter needs to be served here. */
+static int order_switchover(struct state *state, const Command__Order *order) {
+	struct lock *lock = lock_find(state, text_of(order->name));
+	struct grant *grant = lock ? lock_leader(lock) : NULL;
+	struct seat *target = NULL;
+	int status;
+
+	if (!lock)
+		return LOCKD_NOT_FOUND;
+	if (grant) {
+		struct state_terms options = grant_terms(grant);
+
+		if (options.of > 0)
+			return LOCKD_INVALID;
+		if (!options.recalled && text_compare(value_text(grant->value), text_of(order->value)) == 0)
+			return LOCKD_OK;
+		if (grant->token != order->token)
+			return LOCKD_NOT_HOLDER;
+	}
+	status = order_find_target(lock, text_of(order->value), &target);
+	if (status != LOCKD_OK)
+		return status;
+	seat_prefer(state, target);
+	if (grant)
+		order_recall(state, grant, false);
+	return LOCKD_OK;
+}
+
 static int order_wake(struct state *state, const Command__Order *order) {
 	struct lock *lock = lock_find(state, text_of(order->name));
 
@@ -86,6 +133,7 @@ void order_run(struct state *state, const Command__Order *order) {
 	int status;
 
 	switch (order->kind) {
+	case COMMAND__ORDER__KIND__SWITCHOVER: status = order_switchover(state, order); break;
 	case COMMAND__ORDER__KIND__WAKE: status = order_wake(state, order); break;
 	case COMMAND__ORDER__KIND__EVICT:
 	case COMMAND__ORDER__KIND__END: status = order_session(state, order); break;

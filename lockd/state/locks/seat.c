@@ -13,11 +13,15 @@ static int seat_compare_enqueued(const struct seat *a, const struct seat *b) {
 	return (a->enqueued > b->enqueued) - (a->enqueued < b->enqueued);
 }
 
+static int seat_compare_position(const struct seat *a, const struct seat *b) {
+	return a->preferred != b->preferred ? b->preferred - a->preferred : seat_compare_enqueued(a, b);
+}
+
 static int seat_compare_sequence(const struct seat *a, const struct seat *b) {
 	return (a->sequence > b->sequence) - (a->sequence < b->sequence);
 }
 
-RB_GENERATE(seat_queue, seat, in_queue, seat_compare_enqueued)
+RB_GENERATE(seat_queue, seat, in_queue, seat_compare_position)
 RB_GENERATE(seat_all, seat, in_state, seat_compare_enqueued)
 RB_GENERATE(seat_sequence, seat, in_session, seat_compare_sequence)
 
@@ -80,6 +84,27 @@ void seat_move(struct state *state, struct seat *seat, struct lock *lock) {
 	seat->lock = lock;
 	RB_INSERT(seat_queue, &lock->queue, seat);
 	lock->n_waiting++;
+}
+
+/* The grant must make the waiter the only holder and complete its request, so a preference never changes queues. */
+bool seat_may_be_preferred(const struct seat *seat) {
+	return !seat->claim || (seat->claim->terms.of == 0 && !seat->claim->tries && claim_is_done(seat->claim));
+}
+
+static void seat_set_preferred(struct state *state, struct seat *seat, bool preferred) {
+	if (seat->preferred == preferred)
+		return;
+	row_change(state, &seat->row);
+	RB_REMOVE(seat_queue, &seat->lock->queue, seat);
+	seat->preferred = preferred;
+	RB_INSERT(seat_queue, &seat->lock->queue, seat);
+}
+
+/* Moves the waiter to the front of its queue. A waiter that was preferred before returns to its original position. */
+void seat_prefer(struct state *state, struct seat *seat) {
+	assert(seat_may_be_preferred(seat));
+	seat_set_preferred(state, seat_first(seat->lock), false);
+	seat_set_preferred(state, seat, true);
 }
 
 /* The seat is gone; its value belongs to the caller. */
@@ -177,8 +202,12 @@ bool state_next_waiter(const struct state *state, const void *name, size_t n, st
 
 	if (!lock || after == UINT64_MAX)
 		return false;
-	key.enqueued = after + 1;
-	seat = RB_NFIND(seat_queue, &lock->queue, &key);
+	seat = seat_first(lock);
+	if (seat && after > 0) {
+		key.preferred = false;
+		key.enqueued = seat->preferred && seat->enqueued == after ? 0 : after + 1;
+		seat = RB_NFIND(seat_queue, &lock->queue, &key);
+	}
 	if (!seat)
 		return false;
 	seat_describe(seat, ret);

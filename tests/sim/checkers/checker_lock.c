@@ -418,6 +418,8 @@ static void check_reply(struct sim *sim, const struct client *client, const char
 	sim->totals.busy += reply->status == LOCKD_BUSY;
 	if (reply->status == LOCKD_MOVED && sim->plan.moves && client->follows)
 		return;
+	if (client_request_has_bad_target(request, reply->status))
+		return;
 	if (reply->status == LOCKD_INCOMPLETE && request->kind == CLIENT_ORDER && plan_groups(&sim->plan) > 1)
 		return;
 	if (request->kind == CLIENT_OPEN && request->wish >= COMMAND__GUEST__WISH__CLOSE && reply->status == LOCKD_OK)

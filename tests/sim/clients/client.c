@@ -685,6 +685,8 @@ static void answered(struct sim *sim, struct client *client, const struct client
 		return;
 	} else if (frame->request.kind == CLIENT_ORDER && reply->status == LOCKD_SESSION_EXPIRED) {
 		request->kind = 0; /* the one that was to end */
+	} else if (client_request_has_bad_target(request, reply->status)) {
+		request->kind = 0;
 	} else if (reply->status == LOCKD_SESSION_EXPIRED) {
 		request->kind = 0;
 		closed(sim, client, request);

@@ -10,6 +10,8 @@
 #include "tests/sim/reference_model/model.h"
 #include "tests/sim/plan.h"
 
+#include <lockd/status.h>
+
 struct sim;
 
 enum client_kind {
@@ -59,7 +61,20 @@ struct client_request {
 	node_connection connection;
 	uint32_t sends;
 	bool recalled; /* that was said before the answer */
+	struct {
+		uint32_t program;
+		uint64_t sequence;
+	} target; /* of a switchover: the acquire whose value it names */
 };
+
+static inline bool client_request_is_switchover(const struct client_request *request) {
+	return request->kind == CLIENT_ORDER && request->wait_ms == COMMAND__ORDER__KIND__SWITCHOVER;
+}
+
+/* These statuses are failures of the run for any other request. */
+static inline bool client_request_has_bad_target(const struct client_request *request, uint32_t status) {
+	return client_request_is_switchover(request) && (status == LOCKD_MISMATCH || status == LOCKD_INVALID);
+}
 
 /* A frame on its way, to understand the reply. */
 struct client_frame {

@@ -126,6 +126,29 @@ static void order(struct sim *sim, struct client *client) {
 		request->kind = 0;
 }
 
+/* The target is an outstanding acquire of any client. It may be waiting, granted or not yet in the log. */
+static void switch_over(struct sim *sim, struct client *client) {
+	const struct client *other = &sim->clients[prng_range(&client->prng, 0, sim->plan.clients - 1)];
+	uint32_t lock = client_draw_lock(sim, client);
+	const struct client_request *target = NULL;
+	struct client_request *request;
+
+	for (size_t i = 0; i < CLIENT_REQUESTS_MAX; i++) {
+		const struct client_request *acquire = &other->requests[i];
+
+		if (acquire->kind == CLIENT_ACQUIRE && (acquire->lock == lock || acquire->terms.more >> lock & 1))
+			target = acquire;
+	}
+	request = target ? client_request_new(sim, client, CLIENT_ORDER) : NULL;
+	if (!request)
+		return;
+	request->lock = lock;
+	request->wait_ms = COMMAND__ORDER__KIND__SWITCHOVER;
+	request->argument = sim->model.locks[lock].token;
+	request->target.program = other->program;
+	request->target.sequence = target->sequence;
+}
+
 void client_terms_work(struct sim *sim, struct client *client) {
 	struct client_hold *hold = draw_hold(client);
 
@@ -148,6 +171,8 @@ void client_terms_work(struct sim *sim, struct client *client) {
 		detach(sim, client);
 	if (client_chance(client, 10000))
 		order(sim, client);
+	if (sim->plan.switchovers && client_chance(client, 500000))
+		switch_over(sim, client);
 }
 
 /* ---- Session handover ------------------------------------------------------------------------------------------- */

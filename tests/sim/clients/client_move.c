@@ -5,6 +5,8 @@
 #include "tests/sim/clients/client_wire.h"
 #include "tests/sim/sim.h"
 
+#include "api/admin_operation.h"
+
 #include <string.h>
 
 void client_move_init(struct sim *sim, uint32_t id) {
@@ -214,7 +216,7 @@ uint32_t client_move_stay(const struct client *client, const struct client_reque
 	case CLIENT_ACQUIRE: return lies_in(model_slot_of(request->lock), request->lock, &request->terms) ? stay : 0;
 	case CLIENT_RELEASE: return request->terms.take ? 0 : stay;
 	case CLIENT_OPEN: return client_is_guest(client) ? stay : 0;
-	case CLIENT_ORDER: return request->wait_ms < COMMAND__ORDER__KIND__EVICT ? stay : 0;
+	case CLIENT_ORDER: return !admin_operation_ends_session(request->wait_ms) ? stay : 0;
 	case CLIENT_SHOW:
 	case CLIENT_OBSERVE: return stay;
 	default: return 0;

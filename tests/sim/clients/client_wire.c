@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/clients/client_wire.h"
 
+#include "api/admin_operation.h"
 #include "api/client.pb-c.h"
 #include "api/frame.h"
 #include "tests/sim/clients/client_move.h"
@@ -60,8 +61,11 @@ static void wire_init(const struct sim *sim, const struct client *client, const 
 	wire->session.opened = request->session;
 	wire->name_bytes = (ProtobufCBinaryData){model_name_of(request->lock, wire->name, sizeof(wire->name)),
 						 (uint8_t *)wire->name};
-	size_t n = (size_t)snprintf(wire->value, sizeof(wire->value), "c%u-%" PRIu64, client->program, request->sequence);
-	if (request->kind == CLIENT_ACQUIRE && n < sim->plan.value_bytes) {
+	bool switchover = client_request_is_switchover(request);
+	size_t n = (size_t)snprintf(wire->value, sizeof(wire->value), "c%u-%" PRIu64,
+				    switchover ? request->target.program : client->program,
+				    switchover ? request->target.sequence : request->sequence);
+	if ((request->kind == CLIENT_ACQUIRE || switchover) && n < sim->plan.value_bytes) {
 		memset(wire->value + n, '.', sim->plan.value_bytes - n);
 		n = sim->plan.value_bytes;
 	}
@@ -149,12 +153,14 @@ static void wire_inherit(struct client *client, struct client_request *request, 
 static void wire_order(const struct client_request *request, struct wire *wire) {
 	command__order__init(&wire->order);
 	wire->order.kind = (Command__Order__Kind)request->wait_ms;
-	if (wire->order.kind >= COMMAND__ORDER__KIND__EVICT) {
+	if (admin_operation_ends_session(wire->order.kind)) {
 		wire->order.session = request->argument;
 	} else {
 		wire->order.name = wire->name_bytes;
 		wire->order.token = wire->order.kind == COMMAND__ORDER__KIND__WAKE ? 0 : request->argument;
 	}
+	if (client_request_is_switchover(request))
+		wire->order.value = wire->value_bytes;
 	wire->request.body_case = CLIENT__REQUEST__BODY_ORDER;
 	wire->request.order = &wire->order;
 }

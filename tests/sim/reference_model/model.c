@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/reference_model/model.h"
 
+#include "api/admin_operation.h"
 #include "api/arena.h"
 #include "api/command.pb-c.h"
 #include "api/slot.h"
@@ -521,7 +522,7 @@ static void apply_order(struct sim *sim, const char *principal, const Command__O
 	if (model_judge_order(&sim->model, principal, order) != LOCKD_OK)
 		return;
 	sim->totals.orders++;
-	if (order->kind < COMMAND__ORDER__KIND__EVICT) {
+	if (!admin_operation_ends_session(order->kind)) {
 		model_order(sim, order);
 		return;
 	}

@@ -130,6 +130,7 @@ struct model_seat {
 	uint32_t n_wants, at;
 	struct model_terms terms;
 	bool decline_rest, decline_circle, tries;
+	bool preferred; /* the target of a switchover */
 };
 
 struct model_change {

@@ -7,6 +7,7 @@
 
 #include <assert.h>
 #include <lockd/status.h>
+#include <stdlib.h>
 #include <string.h>
 
 void model_answer(struct model *model, struct model_result *result, int status, uint64_t token) {
@@ -178,7 +179,7 @@ static void arrive(struct sim *sim, struct model_seat seat) {
 	bool waits;
 
 	lock->queue = memory_fit(lock->queue, &lock->queue_size, lock->n_queue + 1, sizeof(*lock->queue));
-	while (i < lock->n_queue && lock->queue[i].enqueued < seat.enqueued)
+	while (i < lock->n_queue && (lock->queue[i].preferred || lock->queue[i].enqueued < seat.enqueued))
 		i++;
 	memmove(lock->queue + i + 1, lock->queue + i, (lock->n_queue - i) * sizeof(*lock->queue));
 	lock->queue[i] = seat;
@@ -230,6 +231,7 @@ static void let_in(struct sim *sim, uint32_t at) {
 			start_max_hold(sim, seat.session, seat.sequence);
 		sim->totals.waits += seat.enqueued != model->revision;
 		sim->totals.grants_of_many += seat.n_wants > 1;
+		sim->totals.switchovers_granted += seat.preferred;
 		resolve(model, &seat, LOCKD_OK, first_token(model, &seat));
 	}
 }
@@ -666,10 +668,48 @@ static void take_away(struct sim *sim, uint32_t at, const struct model_grant *he
 	model_settle_disturbed(sim);
 }
 
+static int compare_positions(const void *left, const void *right) {
+	const struct model_seat *a = left, *b = right;
+	uint64_t x = a->preferred ? 0 : a->enqueued, y = b->preferred ? 0 : b->enqueued;
+
+	return (x > y) - (x < y);
+}
+
+/* The only exception to FIFO order. */
+static void switch_over(struct sim *sim, struct model_lock *lock, const Command__Order *order) {
+	struct model_grant *held = lock->n_grants > 0 ? &lock->grants[0] : NULL;
+	uint64_t value = model_value(order->value.data, order->value.len);
+	struct model_seat *target = NULL;
+	size_t matches = 0;
+
+	if (held &&
+	    (held->terms.of > 0 || held->token != order->token || (held->value == value && !held->terms.recalled)))
+		return;
+	for (size_t i = 0; i < lock->n_queue; i++) {
+		if (lock->queue[i].value == value) {
+			target = &lock->queue[i];
+			matches++;
+		}
+	}
+	if (matches != 1 || target->tries || target->at + 1 < target->n_wants || target->wants[target->at].of > 0)
+		return;
+	sim->totals.switchovers_overtaking += target != lock->queue;
+	sim->totals.switchovers_replaced += target != lock->queue && lock->queue[0].preferred;
+	for (size_t i = 0; i < lock->n_queue; i++)
+		lock->queue[i].preferred = &lock->queue[i] == target;
+	qsort(lock->queue, lock->n_queue, sizeof(*lock->queue), compare_positions);
+	if (held)
+		held->terms.recalled = true;
+}
+
 void model_order(struct sim *sim, const Command__Order *order) {
 	uint32_t at = model_lock_of(order->name.data, order->name.len);
 	struct model_lock *lock = &sim->model.locks[at];
 
+	if (order->kind == COMMAND__ORDER__KIND__SWITCHOVER) {
+		switch_over(sim, lock, order);
+		return;
+	}
 	if (order->kind == COMMAND__ORDER__KIND__WAKE) {
 		if (lock->rest_began)
 			wake(sim, at);

@@ -6,6 +6,8 @@
 #include "tests/sim/sim.h"
 #include "tests/sim/util/memory.h"
 
+#include "api/admin_operation.h"
+
 #include <assert.h>
 #include <lockd/status.h>
 #include <string.h>
@@ -161,7 +163,7 @@ int model_judge_order(const struct model *model, const char *principal, const Co
 	const struct model_session *session = model_find(model, order->session);
 	char name[16] = {0};
 
-	if (order->kind < COMMAND__ORDER__KIND__EVICT) {
+	if (!admin_operation_ends_session(order->kind)) {
 		(void)model_name_of(model_lock_of(order->name.data, order->name.len), name, sizeof(name));
 		return model_may(rules, principal, STATE_MAY_BREAK, name) ? LOCKD_OK : LOCKD_DENIED;
 	}

@@ -169,27 +169,30 @@ void model_slot_contents_load(struct sim *sim, struct model_move *move) {
 	}
 }
 
-/* Renumbers the waiters of all queues, preserving their order. */
-static void number_seats(struct model *cargo, uint64_t next) {
-	size_t done[SIM_LOCKS_MAX] = {0};
+static int compare_arrivals(const void *left, const void *right) {
+	const struct model_seat *const *a = left, *const *b = right;
 
-	for (;;) {
-		struct model_seat *first = NULL;
-		uint32_t at = 0;
+	return ((*a)->enqueued > (*b)->enqueued) - ((*a)->enqueued < (*b)->enqueued);
+}
 
-		for (uint32_t l = 0; l < SIM_LOCKS_MAX; l++) {
-			const struct model_lock *lock = &cargo->locks[l];
+/* Renumbers the waiters of all queues in order of arrival, which differs from queue order after a switchover. */
+static void number_seats(struct sim *sim, struct model *cargo, uint64_t next) {
+	struct model_seat **waiters = NULL;
+	size_t n = 0, size = 0;
 
-			if (done[l] < lock->n_queue && (!first || lock->queue[done[l]].enqueued < first->enqueued)) {
-				first = &lock->queue[done[l]];
-				at = l;
-			}
+	for (uint32_t l = 0; l < SIM_LOCKS_MAX; l++) {
+		for (size_t i = 0; i < cargo->locks[l].n_queue; i++) {
+			waiters = memory_fit(waiters, &size, n + 1, sizeof(struct model_seat *));
+			waiters[n++] = &cargo->locks[l].queue[i];
 		}
-		if (!first)
-			return;
-		first->enqueued = next++;
-		done[at]++;
 	}
+	if (n > 0)
+		qsort(waiters, n, sizeof(struct model_seat *), compare_arrivals);
+	for (size_t i = 0; i < n; i++) {
+		waiters[i]->enqueued = next + i;
+		sim->totals.switchovers_moved += waiters[i]->preferred;
+	}
+	free(waiters);
 }
 
 void model_slot_contents_unload(struct sim *sim, struct model_move *move) {
@@ -209,7 +212,7 @@ void model_slot_contents_unload(struct sim *sim, struct model_move *move) {
 		checker_session_arrived(sim, cargo->sessions[i]);
 	}
 	cargo->n_sessions = 0;
-	number_seats(cargo, first);
+	number_seats(sim, cargo, first);
 	for (uint32_t l = 0; l < SIM_LOCKS_MAX; l++) {
 		struct model_lock *lock = &model->locks[l];
 

@@ -13,6 +13,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	TOTALS_LIBRARY_MAP(TOTALS_ADD)
 	TOTALS_LEASE_MAP(TOTALS_ADD)
 	TOTALS_MODE_MAP(TOTALS_ADD)
+	TOTALS_SWITCHOVER_MAP(TOTALS_ADD)
 	TOTALS_SLOW_MAP(TOTALS_ADD)
 	TOTALS_SLOW_LEADER_MAP(TOTALS_ADD)
 	TOTALS_NOWAIT_MAP(TOTALS_ADD)
@@ -28,6 +29,7 @@ void totals_add(struct totals *sum, const struct totals *more) {
 	sum->seeds_of_library += more->seeds_of_library;
 	sum->seeds_of_leases += more->seeds_of_leases;
 	sum->seeds_of_modes += more->seeds_of_modes;
+	sum->seeds_of_switchovers += more->seeds_of_switchovers;
 	sum->seeds_of_slow_faults += more->seeds_of_slow_faults;
 	sum->seeds_of_slow_leaders += more->seeds_of_slow_leaders;
 	sum->seeds_of_nowait += more->seeds_of_nowait;
@@ -62,6 +64,10 @@ void totals_print(const struct totals *totals) {
 	if (totals->seeds_of_modes) {
 		printf("  of shared leases and permits:\n");
 		TOTALS_MODE_MAP(TOTALS_PRINT)
+	}
+	if (totals->seeds_of_switchovers) {
+		printf("  of switchovers:\n");
+		TOTALS_SWITCHOVER_MAP(TOTALS_PRINT)
 	}
 	if (totals->seeds_of_slow_faults) {
 		printf("  of slow disturbances:\n");
@@ -112,6 +118,10 @@ const char *totals_find_zero(const struct totals *totals) {
 	}
 	if (totals->seeds_of_nowait == totals->seeds) {
 		TOTALS_NOWAIT_MAP(TOTALS_ZERO)
+		return NULL;
+	}
+	if (totals->seeds_of_switchovers == totals->seeds) {
+		TOTALS_SWITCHOVER_MAP(TOTALS_ZERO)
 		return NULL;
 	}
 	if (totals->seeds_of_modes == totals->seeds) {

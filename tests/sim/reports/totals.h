@@ -207,6 +207,12 @@
 	X(modes_shared, "shared leases granted beside other holders")                                                  \
 	X(modes_permits, "permits granted beside other holders")
 
+#define TOTALS_SWITCHOVER_MAP(X)                                                                                       \
+	X(switchovers_overtaking, "targets that overtook a waiter")                                                    \
+	X(switchovers_replaced, "targets replaced by a later one")                                                     \
+	X(switchovers_moved, "targets moved with their slots")                                                         \
+	X(switchovers_granted, "targets granted the lock")
+
 /* Of the seeds with slow disturbances. */
 #define TOTALS_NOWAIT_MAP(X)                                                                                           \
 	X(nowait_releases, "releases")                                                                                 \
@@ -291,6 +297,7 @@ struct totals {
 	TOTALS_LIBRARY_MAP(TOTALS_FIELD)
 	TOTALS_LEASE_MAP(TOTALS_FIELD)
 	TOTALS_MODE_MAP(TOTALS_FIELD)
+	TOTALS_SWITCHOVER_MAP(TOTALS_FIELD)
 	TOTALS_SLOW_MAP(TOTALS_FIELD)
 	TOTALS_SLOW_LEADER_MAP(TOTALS_FIELD)
 	TOTALS_NOWAIT_MAP(TOTALS_FIELD)
@@ -301,7 +308,7 @@ struct totals {
 	uint64_t seeds, seeds_of_groups, seeds_of_moves, seeds_of_copies, seeds_of_recovery, seeds_of_library;
 	uint64_t seeds_of_leases, seeds_of_slow_faults, seeds_of_nowait, seeds_of_spares, seeds_of_sites,
 		seeds_of_modes;
-	uint64_t seeds_of_slow_leaders;
+	uint64_t seeds_of_slow_leaders, seeds_of_switchovers;
 	uint64_t virtual_us;
 };
 

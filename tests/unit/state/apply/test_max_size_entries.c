@@ -69,6 +69,8 @@ static const struct form {
 	{11, "lease{action=4 name=1 nonce=16 call=1 queue_ttl_ms=3000}"},
 	{11, REQUEST "set_value{name=1 token=1}"},
 	{11, REQUEST "set_value{name=512 target=1 value=4096}"},
+	{13, "order{kind=6 name=1 value=1}"},
+	{13, "as{principal=256 order{kind=6 name=512 token=1 value=4096}}"},
 };
 
 enum {

@@ -214,6 +214,7 @@ static void test_record__of_a_lock_and_its_seat(void **test) {
 		seat_row.sequence = seat.sequence;
 		seat_row.enqueued = seat.enqueued;
 		seat_row.wait_ms = seat.wait_ms;
+		seat_row.preferred = seat.preferred = seat.enqueued % 2;
 		seat_row.value = data_of(value_text(seat.value));
 		record.row_case = RECORD__RECORD__ROW_SEAT;
 		record.seat = &seat_row;

@@ -123,6 +123,19 @@ static void test_restore__rejects_what_is_no_record(void **test) {
 	state_free(state);
 }
 
+static void test_restore__rejects_two_preferred_waiters(void **test) {
+	struct state *state = with_lock();
+	struct draft draft;
+
+	(void)test;
+	for (uint64_t i = 0; i < 2; i++) {
+		draft_seat(&draft, "lock", 100, 2 + i, 200 + i);
+		draft.body.seat.preferred = true;
+		assert_int_equal(restore(state, &draft), i == 0 ? 0 : -EBADMSG);
+	}
+	state_free(state);
+}
+
 static void test_restore__rejects_impossible_ids(void **test) {
 	struct state *state = fresh();
 	struct draft draft;
@@ -257,6 +270,7 @@ static void test_restore__gives_the_same_machine(void **test) {
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_restore__rejects_what_is_no_record),
+		cmocka_unit_test(test_restore__rejects_two_preferred_waiters),
 		cmocka_unit_test(test_restore__rejects_impossible_ids),
 		cmocka_unit_test(test_restore__rejects_rows_that_contradict_others),
 		cmocka_unit_test(test_restore__rejects_a_seat_without_its_result),
