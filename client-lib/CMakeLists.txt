@@ -22,7 +22,7 @@ target_link_libraries(lockd-parts PUBLIC lockd-core lockd-driver)
 
 set(objects $<TARGET_OBJECTS:lockd-core> $<TARGET_OBJECTS:lockd-driver> $<TARGET_OBJECTS:api> $<TARGET_OBJECTS:lookup>)
 
-add_library(lockd-shared SHARED ${objects})
+add_library(lockd-shared SHARED ${objects} symbol_versions.c)
 set_target_properties(lockd-shared PROPERTIES
   OUTPUT_NAME lockd VERSION ${PROJECT_VERSION} SOVERSION 0 LINKER_LANGUAGE C
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/liblockd.map)
@@ -43,7 +43,7 @@ add_library(lockd-static STATIC ${CMAKE_CURRENT_BINARY_DIR}/lockd.o)
 set_target_properties(lockd-static PROPERTIES OUTPUT_NAME lockd LINKER_LANGUAGE C)
 
 foreach(library lockd-shared lockd-static)
-  target_include_directories(${library} INTERFACE include ${PROJECT_SOURCE_DIR}/api/include)
+  target_include_directories(${library} PUBLIC include ${PROJECT_SOURCE_DIR}/api/include)
   target_link_libraries(${library} PRIVATE PkgConfig::PROTOBUF_C PkgConfig::XXHASH PkgConfig::LIBMD Threads::Threads)
 endforeach()
 

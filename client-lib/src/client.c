@@ -203,6 +203,7 @@ static void init_queues(struct lockd_client *client) {
 	TAILQ_INIT(&client->connections);
 	lockd__groups_init(client);
 	RB_INIT(&client->sent);
+	TAILQ_INIT(&client->sent_anywhere);
 	TAILQ_INIT(&client->finished);
 	TAILQ_INIT(&client->looks.pending);
 	client->looks.tick_us = LOCKD__NEVER;
@@ -215,11 +216,14 @@ static void init_queues(struct lockd_client *client) {
 	TAILQ_INIT(&client->keepalives);
 	TAILQ_INIT(&client->observations);
 	TAILQ_INIT(&client->eventful);
+	RB_INIT(&client->subscribed);
+	RB_INIT(&client->unsubscribed);
 	TAILQ_INIT(&client->attending.unsent);
 	TAILQ_INIT(&client->notices);
 	TAILQ_INIT(&client->recalled);
 	TAILQ_INIT(&client->watches);
 	TAILQ_INIT(&client->newsful);
+	RB_INIT(&client->streams);
 	arena_init(&client->arena);
 	client->next_frame_id = 1;
 }

@@ -69,6 +69,7 @@ struct lockd_client {
 	size_t n_groups; /* of them, that the cluster has; 1 until a node has said */
 	struct lockd__map map;
 	struct lockd__sent sent;
+	struct lockd__requests sent_anywhere; /* of them, the reads that any node may answer */
 	unsigned requests;               /* waiting, sent and blocked ones */
 	unsigned leaderless;             /* of them, that need no leader: for one endpoint, or for any */
 	struct lockd__requests finished; /* their callbacks are due */
@@ -89,11 +90,14 @@ struct lockd_client {
 	struct lockd__idle_sessions idle_sessions;
 
 	struct lockd__observations observations, eventful;
+	struct lockd__subscribed subscribed;
+	struct lockd__unsubscribed unsubscribed;
 
 	struct lockd__attending attending; /* sessions that want to hear what is asked back */
 	struct lockd__holds recalled;      /* their callbacks are due */
 	struct lockd__notices notices;     /* the same for locks without a hold */
 	struct lockd__watches watches, newsful; /* newsful: their callbacks are due */
+	struct lockd__streams streams;          /* the subscribed streams of the watches */
 };
 
 /* Creates a handle without a driver. Returns MISUSE if `endpoints` is malformed. */

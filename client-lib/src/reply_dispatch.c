@@ -235,9 +235,11 @@ static bool is_removed_already(const struct lockd__request *request, const Clien
 	       reply->status == LOCKD_NOT_FOUND;
 }
 
-/* An earlier transmission of the admin operation may have ended the grant, cooldown or session. */
+/* An earlier transmission of the admin operation may have ended the grant, cooldown or session. A switchover is
+ * different: the cluster answers a repeat with OK for as long as the target waits or holds the lock. */
 static bool is_ordered_already(const struct lockd__request *request, const Client__Reply *reply) {
 	return request->command.body_case == CLIENT__REQUEST__BODY_ORDER && request->in_doubt &&
+	       ((const Command__Order *)request->command.body)->kind != COMMAND__ORDER__KIND__SWITCHOVER &&
 	       (reply->status == LOCKD_NOT_HOLDER || reply->status == LOCKD_NOT_FOUND ||
 		reply->status == LOCKD_SESSION_EXPIRED);
 }

@@ -53,7 +53,8 @@ enum lockd_status lockd_session_inherit(struct lockd_client *client,
 hold as described in *lockd_hold_wait*(3), and release it when its signal fires. *lockd_run*(3) also manages the session
 and the release.
 
-Waiters are served in FIFO order. Locks are not reentrant: a second request from the holder's session queues like any
+Waiters are served in FIFO order, except for the target of a switchover (*lockd_give_order*(3)).
+Locks are not reentrant: a second request from the holder's session queues like any
 other. _timeout_ms_ limits the wait for a response; use *LOCKD_FOREVER* or a value greater than _wait_ms_.
 
 Set _size_ to _sizeof(struct lockd_with)_ and give at least one name. The other members may be 0.

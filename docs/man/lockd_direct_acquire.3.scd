@@ -57,6 +57,9 @@ Call the functions with the interpreter lock held. They release it with _call->u
 close the session or the client, and reacquire it with _call->relock_. Both may be NULL. The state and the pointer to
 the released hold change only under the interpreter lock.
 
+If 32 threads of the process are in _relock_, a further one first sleeps until one of them has returned, a signal
+arrives or 100 ms have passed. A thread may end in _relock_ or never return from it.
+
 # SEE ALSO
 
 *lockd*(3), *lockd_acquire*(3), *lockd_acquire_with*(3)

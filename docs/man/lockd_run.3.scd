@@ -75,8 +75,6 @@ _permits_, _of_
 _once_per_ms_
 	See *Once per period*.
 
-The members after _canceller_ need a library that is newer than version 0.3.0. Older ones ignore them.
-
 ## The function
 
 _fn_ may block and call the library. It uses _hold_ as described in *lockd_hold_wait*(3): it passes the fencing token to

@@ -2,6 +2,7 @@
 /* Admin operations, such as recall and revocation. Each identifies its exact target, so a retry never affects a later
  * holder. */
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/base/sized_struct.h"
 #include "client-lib/src/client.h"
 
 #include "api/text.h"
@@ -9,8 +10,17 @@
 #include <lockd/admin.h>
 #include <string.h>
 
+/* The size of the struct in its first release. */
+enum { ORDER_BYTES_MIN = offsetof(struct lockd_order, value) };
+
+static bool is_text(const char *text, size_t bytes_max) {
+	size_t n = text ? strlen(text) : 0;
+
+	return n > 0 && n <= bytes_max && text_is_valid(text, n);
+}
+
 static bool is_order(const struct lockd_order *order) {
-	size_t n = order->name ? strlen(order->name) : 0;
+	const char *value = order->size >= ORDER_BYTES_MIN + sizeof order->value ? order->value : NULL;
 
 	switch (order->kind) {
 	case LOCKD_ORDER_RECALL:
@@ -19,7 +29,9 @@ static bool is_order(const struct lockd_order *order) {
 		if (order->token == 0)
 			return false;
 		/* fall through */
-	case LOCKD_ORDER_WAKE: return n > 0 && n <= LIMIT_NAME_BYTES_MAX && text_is_valid(order->name, n);
+	case LOCKD_ORDER_WAKE: return is_text(order->name, LIMIT_NAME_BYTES_MAX);
+	case LOCKD_ORDER_SWITCHOVER:
+		return is_text(order->name, LIMIT_NAME_BYTES_MAX) && is_text(value, LIMIT_VALUE_BYTES_MAX);
 	case LOCKD_ORDER_EVICT:
 	case LOCKD_ORDER_END: return lockd__session_read_id(order->session) > 0;
 	default: return false;
@@ -28,6 +40,7 @@ static bool is_order(const struct lockd_order *order) {
 
 _Static_assert((int)LOCKD_ORDER_RECALL == (int)COMMAND__ORDER__KIND__RECALL, "kinds are those of the wire");
 _Static_assert((int)LOCKD_ORDER_END == (int)COMMAND__ORDER__KIND__END, "kinds are those of the wire");
+_Static_assert((int)LOCKD_ORDER_SWITCHOVER == (int)COMMAND__ORDER__KIND__SWITCHOVER, "kinds are those of the wire");
 
 enum lockd_status lockd_give_order(struct lockd_client *client, const struct lockd_order *order, int timeout_ms) {
 	int64_t deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms);
@@ -36,7 +49,7 @@ enum lockd_status lockd_give_order(struct lockd_client *client, const struct loc
 	enum lockd_status status;
 	bool ends_session;
 
-	if (!client || !order || order->size < sizeof *order || timeout_ms < LOCKD_FOREVER || !is_order(order))
+	if (!client || !LOCKD__IS_SUPPORTED(order, ORDER_BYTES_MIN) || timeout_ms < LOCKD_FOREVER || !is_order(order))
 		return LOCKD_MISUSE;
 	status = lockd__client_enter_blocking(client);
 	if (status != LOCKD_OK)

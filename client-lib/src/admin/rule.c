@@ -2,6 +2,7 @@
 /* Access rules (ACLs): changing them, listing them and querying the permissions that they grant. */
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/base/pool.h"
+#include "client-lib/src/base/sized_struct.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/rpc/page.h"
 
@@ -20,8 +21,9 @@ static bool is_text(const char *text, size_t bytes_max) {
 }
 
 static bool is_rule(const struct lockd_rule *rule) {
-	return rule && rule->size >= sizeof *rule && is_text(rule->prefix, LIMIT_NAME_BYTES_MAX) && rule->principal &&
-	       *rule->principal && is_text(rule->principal, LIMIT_PRINCIPAL_BYTES_MAX) && rule->rights <= RIGHTS_ALL;
+	return LOCKD__IS_SUPPORTED(rule, sizeof *rule) && is_text(rule->prefix, LIMIT_NAME_BYTES_MAX) &&
+	       rule->principal && *rule->principal && is_text(rule->principal, LIMIT_PRINCIPAL_BYTES_MAX) &&
+	       rule->rights <= RIGHTS_ALL;
 }
 
 static enum lockd_status change_in(struct lockd_client *client, uint32_t group, const struct lockd_rule *rule,

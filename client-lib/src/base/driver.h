@@ -57,6 +57,9 @@ void lockd__driver_wait_cancellable(struct lockd_client *client, struct lockd__c
 int lockd__driver_defer_cancellation(void);
 void lockd__driver_restore_cancellation(int state);
 
+/* Calls relock(state) for a direct call, possibly after waiting for other threads to do so. Needs no client. */
+void lockd__driver_relock(void (*relock)(void *state), void *state);
+
 /* Wakes every thread that waits for the condition. */
 void lockd__driver_signal(struct lockd__condition *condition);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lockd_open(): takes the defaults from the environment and starts the driver. */
+#include "client-lib/src/base/sized_struct.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/driver/threads.h"
 
@@ -51,7 +52,7 @@ static enum lockd_status open_client(const struct lockd_access *access, struct l
 	struct lockd_client *client;
 	char *owner, *host;
 
-	if (!ret || !access || access->size < offsetof(struct lockd_access, tls_key) + sizeof access->tls_key ||
+	if (!ret || !LOCKD__IS_SUPPORTED(access, offsetof(struct lockd_access, tls_crl)) ||
 	    !is_text(access->owner, LIMIT_OWNER_BYTES_MAX) || !is_text(access->host, LIMIT_HOST_BYTES_MAX))
 		return LOCKD_MISUSE;
 	if (access->endpoints)

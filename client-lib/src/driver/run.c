@@ -7,6 +7,7 @@
  * thread cancellation handler. */
 #include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/base/sized_struct.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/driver/threads.h"
 
@@ -293,13 +294,9 @@ static void finish(void *arg) {
 
 /* ---- Arguments -------------------------------------------------------------------------------------------------- */
 
-/* The caller's struct may be of another version. An option of a later one must not be ignored. */
 static bool copy_options(const struct lockd_run_options *given, struct lockd_run_options *ret) {
-	if (given->size < offsetof(struct lockd_run_options, more_names))
+	if (!LOCKD__IS_SUPPORTED(given, offsetof(struct lockd_run_options, more_names)))
 		return false;
-	for (size_t i = sizeof *ret; i < given->size; i++)
-		if (((const unsigned char *)given)[i] != 0)
-			return false;
 	memcpy(ret, given, given->size < sizeof *ret ? given->size : sizeof *ret);
 	return true;
 }

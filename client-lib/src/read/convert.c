@@ -3,6 +3,7 @@
 #include "client-lib/src/read/convert.h"
 #include "client-lib/src/base/clock.h"
 #include "client-lib/src/base/pool.h"
+#include "client-lib/src/base/sized_struct.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/rpc/page.h"
 
@@ -220,7 +221,7 @@ enum lockd_status lockd_look_next(struct lockd_client *client, struct lockd_curs
 	struct lockd_views *views;
 	enum lockd_status status;
 
-	if (!client || !ret || !cursor || cursor->size < sizeof *cursor || !lockd__page_is_read(cursor->read) ||
+	if (!client || !ret || !LOCKD__IS_SUPPORTED(cursor, sizeof *cursor) || !lockd__page_is_read(cursor->read) ||
 	    timeout_ms < LOCKD_FOREVER || !memchr(cursor->after, '\0', sizeof cursor->after) ||
 	    (cursor->prefix && strlen(cursor->prefix) > LIMIT_NAME_BYTES_MAX))
 		return LOCKD_MISUSE;

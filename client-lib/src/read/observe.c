@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "client-lib/src/base/sized_struct.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/base/clock.h"
 
@@ -11,13 +12,42 @@
 
 enum { RETRY_US = 50 * 1000, DENIED_US = 1000 * 1000 /* rules change seldom */ };
 
-static struct lockd_observation *find(struct lockd_client *client, uint64_t frame_id) {
-	struct lockd_observation *observation;
+static int compare_frames(const struct lockd_observation *a, const struct lockd_observation *b) {
+	return (a->frame_id > b->frame_id) - (a->frame_id < b->frame_id);
+}
 
-	TAILQ_FOREACH (observation, &client->observations, link)
-		if (observation->connection && observation->frame_id == frame_id)
-			return observation;
-	return NULL;
+static int compare_retries(const struct lockd_observation *a, const struct lockd_observation *b) {
+	if (a->group != b->group)
+		return a->group->number < b->group->number ? -1 : 1;
+	if (a->retry_us != b->retry_us)
+		return a->retry_us < b->retry_us ? -1 : 1;
+	return (a->order > b->order) - (a->order < b->order);
+}
+
+RB_GENERATE_INTERNAL(lockd__subscribed, lockd_observation, node, compare_frames, __attribute__((unused)) static)
+RB_GENERATE_INTERNAL(lockd__unsubscribed, lockd_observation, node, compare_retries, __attribute__((unused)) static)
+
+/* The connection, frame_id, group and retry_us of an observation may change only between unindex() and reindex(). */
+static void unindex(struct lockd_client *client, struct lockd_observation *observation) {
+	if (observation->connection)
+		RB_REMOVE(lockd__subscribed, &client->subscribed, observation);
+	else
+		RB_REMOVE(lockd__unsubscribed, &client->unsubscribed, observation);
+	observation->group->observed--;
+}
+
+static void reindex(struct lockd_client *client, struct lockd_observation *observation) {
+	if (observation->connection)
+		RB_INSERT(lockd__subscribed, &client->subscribed, observation);
+	else
+		RB_INSERT(lockd__unsubscribed, &client->unsubscribed, observation);
+	observation->group->observed++;
+}
+
+static struct lockd_observation *find(struct lockd_client *client, uint64_t frame_id) {
+	struct lockd_observation key = {.frame_id = frame_id};
+
+	return RB_FIND(lockd__subscribed, &client->subscribed, &key);
 }
 
 /* ---- Subscriptions ---------------------------------------------------------------------------------------------- */
@@ -33,9 +63,20 @@ static void subscribe(struct lockd_client *client, struct lockd_observation *obs
 	request.body_case = CLIENT__REQUEST__BODY_OBSERVE;
 	request.observe = &observe;
 	request.stay = observation->stay;
+	unindex(client, observation);
 	observation->connection = leader;
 	observation->frame_id = client->next_frame_id++;
+	observation->retry_us = 0;
+	reindex(client, observation);
 	lockd__connection_send(leader, FRAME_REQUEST, observation->frame_id, &request.base);
+}
+
+/* Forgets the subscription, if there is one, without telling the node. */
+static void retry_at(struct lockd_client *client, struct lockd_observation *observation, int64_t retry_us) {
+	unindex(client, observation);
+	observation->connection = NULL;
+	observation->retry_us = retry_us;
+	reindex(client, observation);
 }
 
 /* Nobody waits for the answer: events that come nevertheless belong to no observation. */
@@ -52,23 +93,36 @@ static void unsubscribe(struct lockd_client *client, struct lockd_observation *o
 		request.unobserve = &unobserve;
 		lockd__connection_send(observation->connection, FRAME_REQUEST, client->next_frame_id++, &request.base);
 	}
-	observation->connection = NULL;
+	retry_at(client, observation, 0);
+}
+
+/* Subscribes the group's observations that are due. Returns when the next one is. */
+static int64_t flush_group(struct lockd__group *group, int64_t now_us) {
+	struct lockd__connection *leader = group->observed > 0 ? lockd__leader_connection(group) : NULL;
+	struct lockd_client *client = group->client;
+	struct lockd_observation key, *observation, *next;
+
+	if (!leader)
+		return LOCKD__NEVER;
+	key = (struct lockd_observation){.group = group};
+	observation = RB_NFIND(lockd__unsubscribed, &client->unsubscribed, &key);
+	for (; observation && observation->group == group; observation = next) {
+		if (observation->retry_us > now_us)
+			return observation->retry_us;
+		next = RB_NEXT(lockd__unsubscribed, &client->unsubscribed, observation);
+		if (observation->n_events <= LOCKD__EVENTS_MAX / 2)
+			subscribe(client, observation, leader);
+	}
+	return LOCKD__NEVER;
 }
 
 int64_t lockd__observe_flush(struct lockd_client *client, int64_t now_us) {
-	struct lockd__connection *leader;
-	struct lockd_observation *observation;
-	int64_t next_us = LOCKD__NEVER;
+	int64_t next_us = LOCKD__NEVER, group_us;
 
-	TAILQ_FOREACH (observation, &client->observations, link) {
-		if (observation->connection || observation->refused || observation->n_events > LOCKD__EVENTS_MAX / 2)
-			continue;
-		if (observation->retry_us > now_us) {
-			if (observation->retry_us < next_us)
-				next_us = observation->retry_us;
-		} else if ((leader = lockd__leader_connection(observation->group))) {
-			subscribe(client, observation, leader);
-		}
+	for (struct lockd__group *group = client->groups; group < client->groups + client->n_groups; group++) {
+		group_us = flush_group(group, now_us);
+		if (group_us < next_us)
+			next_us = group_us;
 	}
 	return next_us;
 }
@@ -84,12 +138,7 @@ void lockd__observe_put_back(struct lockd_client *client, const struct lockd__gr
 }
 
 bool lockd__observe_any(const struct lockd__group *group) {
-	const struct lockd_observation *observation;
-
-	TAILQ_FOREACH (observation, &group->client->observations, link)
-		if (observation->group == group)
-			return true;
-	return !TAILQ_EMPTY(&group->client->watches); /* a watch covers every group */
+	return group->observed > 0 || !TAILQ_EMPTY(&group->client->watches); /* a watch covers every group */
 }
 
 /* Of a revision that the program brings nobody knows the stay, so it counts only for a lock that has never moved. */
@@ -99,7 +148,11 @@ static void place(struct lockd_client *client, struct lockd_observation *observa
 
 	if (group != observation->group || stay != observation->stay)
 		unsubscribe(client, observation);
-	observation->group = group;
+	if (group != observation->group) {
+		unindex(client, observation);
+		observation->group = group;
+		reindex(client, observation);
+	}
 	if (stay == observation->stay)
 		return;
 	observation->stay = stay;
@@ -129,7 +182,7 @@ static bool refuse(struct lockd_client *client, struct lockd_observation *observ
 		return false;
 	lockd__note_error(client, reply);
 	refusal->refused = (enum lockd_status)reply->status;
-	observation->refused = true;
+	retry_at(client, observation, LOCKD__NEVER);
 	push(client, observation, refusal);
 	return true;
 }
@@ -151,14 +204,14 @@ bool lockd__observe_answered(struct lockd_client *client, struct lockd__connecti
 	}
 	if (reply->status == LOCKD_OK)
 		return true;
-	observation->connection = NULL;
+	retry_at(client, observation, 0);
 	if (reply->status == LOCKD_DENIED && refuse(client, observation, reply))
 		return true;
 	retry_us = reply->status == LOCKD_DENIED ? DENIED_US : RETRY_US;
 	if (reply->status == LOCKD_NOT_LEADER || reply->status == LOCKD_LEADER_CHANGED)
 		lockd__leader_refused(observation->group, connection, reply);
 	else
-		observation->retry_us = lockd__clock_us() + retry_us + lockd__client_jitter_us(client, retry_us);
+		retry_at(client, observation, lockd__clock_us() + retry_us + lockd__client_jitter_us(client, retry_us));
 	lockd__client_kick(client);
 	return true;
 }
@@ -214,8 +267,8 @@ static bool keep(struct lockd_client *client, struct lockd_observation *observat
 
 	if (!value) {
 		free(copy);
-		observation->retry_us = lockd__clock_us() + RETRY_US;
 		unsubscribe(client, observation);
+		retry_at(client, observation, lockd__clock_us() + RETRY_US);
 		return false;
 	}
 	observation->begun = true;
@@ -298,6 +351,7 @@ void lockd__observe_free(struct lockd_observation *observation) {
 		STAILQ_REMOVE_HEAD(&observation->events, link);
 		free(event);
 	}
+	unindex(client, observation);
 	TAILQ_REMOVE(&client->observations, observation, link);
 	free(observation->value);
 	free(observation->name);
@@ -306,7 +360,7 @@ void lockd__observe_free(struct lockd_observation *observation) {
 
 enum lockd_status lockd_observe_with(struct lockd_client *client, const struct lockd_observer *observer,
 				     struct lockd_observation **ret) {
-	bool begins = observer && observer->size >= offsetof(struct lockd_observer, user) + sizeof observer->user;
+	bool begins = LOCKD__IS_SUPPORTED(observer, offsetof(struct lockd_observer, user) + sizeof observer->user);
 	const char *election = begins ? observer->election : NULL;
 	struct lockd_observation *observation;
 	size_t n = election ? strlen(election) : 0;
@@ -324,6 +378,9 @@ enum lockd_status lockd_observe_with(struct lockd_client *client, const struct l
 		observation->user = observer->user;
 		observation->after = observer->after_revision;
 		observation->begun = observer->after_revision > 0;
+		observation->order = client->next_order++;
+		observation->group = client->groups;
+		reindex(client, observation);
 		place(client, observation);
 		TAILQ_INSERT_TAIL(&client->observations, observation, link);
 		*ret = observation;
@@ -350,8 +407,8 @@ void lockd_observe_stop(struct lockd_observation *observation) {
 	if (!observation || lockd__client_enter(client) != LOCKD_OK)
 		return;
 	client->callers++;
-	observation->refused = true; /* prevents a new subscription during the wait */
 	unsubscribe(client, observation);
+	retry_at(client, observation, LOCKD__NEVER); /* prevents a new subscription during the wait */
 	while (client->running == observation && !lockd__client_is_caller(client))
 		lockd__driver_wait(client, &client->left, LOCKD__NEVER);
 	lockd__observe_free(observation);

@@ -6,6 +6,7 @@
 #include "api/client.pb-c.h"
 
 #include <bsd/sys/queue.h>
+#include <bsd/sys/tree.h>
 #include <lockd/lockd.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -30,6 +31,8 @@ struct lockd__event {
 struct lockd_observation {
 	TAILQ_ENTRY(lockd_observation) link;     /* client->observations */
 	TAILQ_ENTRY(lockd_observation) eventful; /* client->eventful, while events wait */
+	RB_ENTRY(lockd_observation) node;        /* client->subscribed if it has a connection, else client->unsubscribed */
+	uint64_t order;                          /* of creation, in the handle */
 	struct lockd_client *client;
 	struct lockd__group *group; /* of the election */
 	char *name;
@@ -38,13 +41,12 @@ struct lockd_observation {
 	void *user;
 	struct lockd__connection *connection; /* subscribed there; NULL: nowhere */
 	uint64_t frame_id;                    /* of that subscription */
-	int64_t retry_us;
+	int64_t retry_us;                     /* earliest next subscription; LOCKD__NEVER: refused or being stopped */
 	uint64_t after; /* revision of the last event taken */
 	uint64_t token; /* of that event */
 	char *value;    /* of that event; owned; NULL: no event yet */
 	uint32_t stay;  /* of its slot, to which the revisions belong */
 	bool moved;     /* since then: the state of affairs is asked for, and follows a gap if it is news */
-	bool refused;   /* for good */
 	bool begun;     /* some event was taken */
 	bool after_gap; /* the next event is the state of affairs, whatever its revision */
 	STAILQ_HEAD(, lockd__event) events;
@@ -52,6 +54,8 @@ struct lockd_observation {
 };
 
 TAILQ_HEAD(lockd__observations, lockd_observation);
+RB_HEAD(lockd__subscribed, lockd_observation);   /* by frame_id */
+RB_HEAD(lockd__unsubscribed, lockd_observation); /* by group, then by retry_us, then by order */
 
 /* All with the client's mutex held. */
 

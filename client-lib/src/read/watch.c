@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/base/sized_struct.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/read/convert.h"
 
@@ -26,16 +27,19 @@ static struct lockd__group *group_of(const struct lockd_watcher *watch, const st
 	return &watch->client->groups[stream - watch->streams];
 }
 
-static struct lockd__stream *find(struct lockd_client *client, uint64_t frame_id, struct lockd_watcher **ret_watch) {
-	struct lockd_watcher *watch;
+static int compare_frames(const struct lockd__stream *a, const struct lockd__stream *b) {
+	return (a->frame_id > b->frame_id) - (a->frame_id < b->frame_id);
+}
 
-	TAILQ_FOREACH (watch, &client->watches, link)
-		for (size_t i = 0; i < client->n_groups; i++)
-			if (watch->streams[i].connection && watch->streams[i].frame_id == frame_id) {
-				*ret_watch = watch;
-				return &watch->streams[i];
-			}
-	return NULL;
+RB_GENERATE_INTERNAL(lockd__streams, lockd__stream, node, compare_frames, __attribute__((unused)) static)
+
+static struct lockd__stream *find(struct lockd_client *client, uint64_t frame_id, struct lockd_watcher **ret_watch) {
+	struct lockd__stream key = {.frame_id = frame_id};
+	struct lockd__stream *stream = RB_FIND(lockd__streams, &client->streams, &key);
+
+	if (stream)
+		*ret_watch = stream->watch;
+	return stream;
 }
 
 /* ---- Subscriptions ---------------------------------------------------------------------------------------------- */
@@ -54,7 +58,14 @@ static void subscribe(struct lockd_watcher *watch, struct lockd__stream *stream,
 	stream->connection = leader;
 	stream->passed = 0;
 	stream->frame_id = watch->client->next_frame_id++;
+	RB_INSERT(lockd__streams, &watch->client->streams, stream);
 	lockd__connection_send(leader, FRAME_REQUEST, stream->frame_id, &request.base);
+}
+
+static void forget_subscription(struct lockd__stream *stream) {
+	if (stream->connection)
+		RB_REMOVE(lockd__streams, &stream->watch->client->streams, stream);
+	stream->connection = NULL;
 }
 
 static void unsubscribe(struct lockd_watcher *watch, struct lockd__stream *stream) {
@@ -69,7 +80,7 @@ static void unsubscribe(struct lockd_watcher *watch, struct lockd__stream *strea
 		lockd__connection_send(stream->connection, FRAME_REQUEST, watch->client->next_frame_id++,
 				       &request.base);
 	}
-	stream->connection = NULL;
+	forget_subscription(stream);
 }
 
 void lockd__watch_put_back(struct lockd_client *client, const struct lockd__group *group,
@@ -156,7 +167,7 @@ bool lockd__watch_answered(struct lockd_client *client, struct lockd__connection
 		confirm(watch, stream, reply->revision);
 		return true;
 	}
-	stream->connection = NULL;
+	forget_subscription(stream);
 	if (reply->status == LOCKD_NOT_LEADER || reply->status == LOCKD_LEADER_CHANGED) {
 		stream->retry_us = 0;
 		lockd__leader_refused(group_of(watch, stream), connection, reply);
@@ -512,8 +523,10 @@ void lockd__watch_free(struct lockd_watcher *watch) {
 		STAILQ_REMOVE_HEAD(&watch->news, link);
 		lockd__news_free(news);
 	}
-	for (size_t i = 0; i < LIMIT_GROUPS_MAX; i++)
+	for (size_t i = 0; i < LIMIT_GROUPS_MAX; i++) {
+		forget_subscription(&watch->streams[i]);
 		drop_deferred(&watch->streams[i]);
+	}
 	TAILQ_REMOVE(&client->watches, watch, link);
 	free(watch->prefix);
 	free(watch);
@@ -551,8 +564,10 @@ static enum lockd_status begin(struct lockd_client *client, const struct lockd_w
 	if (options->late_ms > 0 && !watch->reported)
 		watch->late_us = lockd__clock_us() + (int64_t)options->late_ms * 1000;
 	STAILQ_INIT(&watch->news);
-	for (size_t i = 0; i < LIMIT_GROUPS_MAX; i++)
+	for (size_t i = 0; i < LIMIT_GROUPS_MAX; i++) {
+		watch->streams[i].watch = watch;
 		STAILQ_INIT(&watch->streams[i].deferred);
+	}
 	TAILQ_INSERT_TAIL(&client->watches, watch, link);
 	*ret = watch;
 	lockd__client_kick(client);
@@ -563,7 +578,7 @@ enum lockd_status lockd_watch_with(struct lockd_client *client, const struct loc
 				   struct lockd_watcher **ret) {
 	enum lockd_status status;
 
-	if (!options || options->size < offsetof(struct lockd_watch_options, user) + sizeof options->user)
+	if (!LOCKD__IS_SUPPORTED(options, offsetof(struct lockd_watch_options, user) + sizeof options->user))
 		return LOCKD_MISUSE;
 	status = begin(client, options, ret);
 	if (status == LOCKD_OK)

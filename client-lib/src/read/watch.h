@@ -15,6 +15,7 @@
 #include "api/limits.h"
 
 #include <bsd/sys/queue.h>
+#include <bsd/sys/tree.h>
 #include <lockd/watch.h>
 #include <stdbool.h>
 
@@ -44,6 +45,8 @@ struct lockd__deferred {
 
 /* The events of one group. */
 struct lockd__stream {
+	RB_ENTRY(lockd__stream) node; /* client->streams, while it is subscribed */
+	struct lockd_watcher *watch;
 	struct lockd__connection *connection; /* where it is subscribed; NULL: not subscribed */
 	uint64_t frame_id;
 	int64_t retry_us;
@@ -85,6 +88,7 @@ struct lockd_watcher {
 };
 
 TAILQ_HEAD(lockd__watches, lockd_watcher);
+RB_HEAD(lockd__streams, lockd__stream); /* by frame_id */
 
 /* All functions require the client's mutex. They correspond to those in observe.h. */
 int64_t lockd__watch_flush(struct lockd_client *client, int64_t now_us);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client-lib/src/rpc/command_builder.h"
 
+#include "api/admin_operation.h"
 #include "api/limits.h"
 
 #include <lockd/admin.h>
@@ -191,14 +192,18 @@ struct lockd__command lockd__command_history(const char *name, uint32_t limit) {
 }
 
 struct lockd__command lockd__command_order(const struct lockd_order *order, uint64_t session) {
-	size_t n = order->name && order->kind < LOCKD_ORDER_EVICT ? strlen(order->name) : 0;
-	Command__Order *body = malloc(sizeof *body + n + 1);
+	Command__Order__Kind kind = (Command__Order__Kind)order->kind;
+	size_t n = order->name && !admin_operation_ends_session(kind) ? strlen(order->name) : 0;
+	const char *value = order->kind == LOCKD_ORDER_SWITCHOVER ? order->value : "";
+	size_t value_bytes = strlen(value) + 1;
+	Command__Order *body = malloc(sizeof *body + n + 1 + value_bytes);
 
 	if (!body)
 		return (struct lockd__command){0};
 	command__order__init(body);
-	body->kind = (Command__Order__Kind)order->kind;
+	body->kind = kind;
 	body->name = text_of(memcpy(body + 1, n > 0 ? order->name : "", n + 1));
+	body->value = text_of(memcpy((char *)(body + 1) + n + 1, value, value_bytes));
 	body->token = order->token;
 	body->session = session;
 	return command_of(CLIENT__REQUEST__BODY_ORDER, body);

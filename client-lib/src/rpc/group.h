@@ -38,6 +38,7 @@ struct lockd__group {
 	unsigned prompt;     /* requests in flight that wait only for the leader, not for a lock */
 	unsigned prompt_max; /* limit on `prompt` after the leader has replied BUSY; UINT_MAX: none */
 	unsigned answers;    /* replies since prompt_max last changed */
+	unsigned observed;   /* observations of the group's locks */
 	uint64_t seen;       /* highest revision in any reply */
 };
 

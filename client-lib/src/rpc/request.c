@@ -28,6 +28,9 @@ int lockd__request_compare_waiting(const struct lockd__request *a, const struct 
 int lockd__request_compare_waiting(const struct lockd__request *a, const struct lockd__request *b) {
 	if (a->retry_us != b->retry_us)
 		return a->retry_us < b->retry_us ? -1 : 1;
+	/* A flush can then stop at the first request that the leader cannot take. */
+	if (lockd__request_needs_leader(a) != lockd__request_needs_leader(b))
+		return lockd__request_needs_leader(a) ? 1 : -1;
 	/* After a leader change, a release must not queue behind thousands of waiters that are sent again. */
 	if (a->parked != b->parked)
 		return a->parked ? 1 : -1;
@@ -342,6 +345,8 @@ static void transmit(struct lockd_client *client, struct lockd__request *request
 	request->queued = false;
 	request->map_changes = client->map.changes;
 	RB_INSERT(lockd__sent, &client->sent, request);
+	if (request->anywhere)
+		TAILQ_INSERT_TAIL(&client->sent_anywhere, request, link);
 	request->home->sent++;
 	lockd__leader_watch(request->home, now_us);
 	request->home->prompt += lockd__request_is_prompt(request);
@@ -361,13 +366,18 @@ static bool has_room(const struct lockd__group *group, const struct lockd__conne
 	return lockd__connection_has_room(connection) && group->prompt < group->prompt_max;
 }
 
+/* `connection` may be NULL. */
+static bool can_take(const struct lockd__connection *connection, const struct lockd__request *request) {
+	if (!connection)
+		return false;
+	return lockd__request_is_prompt(request) ? has_room(request->home, connection) : lockd__connection_has_room(connection);
+}
+
 static bool may_go(const struct lockd__request *request, const struct lockd__connection *connection) {
 	/* The cancellation speaks for an acquire that is being given up. */
 	if (lockd__request_cancellation(request))
 		return false;
-	if (!connection || lockd__nowait_delays(request))
-		return false;
-	return lockd__request_is_prompt(request) ? has_room(request->home, connection) : lockd__connection_has_room(connection);
+	return can_take(connection, request) && !lockd__nowait_delays(request);
 }
 
 /* Where it can go, as things are; NULL: nowhere. */
@@ -401,8 +411,7 @@ static bool flush_once(struct lockd__group *group, struct lockd__connection *lea
 
 	RB_FOREACH_SAFE (request, lockd__waiting, &group->waiting, next) {
 		/* None of the others can be sent either, however many one looks at. */
-		if (request->retry_us > 0 ||
-		    (client->leaderless == 0 && lockd__request_is_prompt(request) && !has_room(group, leader)))
+		if (request->retry_us > 0 || (lockd__request_needs_leader(request) && !can_take(leader, request)))
 			break;
 		if (is_transferred(request)) {
 			lockd__request_finish(client, request, LOCKD_OK, 0, 0);
@@ -446,6 +455,8 @@ int64_t lockd__request_flush(struct lockd_client *client, int64_t now_us) {
 
 static void take_back(struct lockd_client *client, struct lockd__request *request) {
 	RB_REMOVE(lockd__sent, &client->sent, request);
+	if (request->anywhere)
+		TAILQ_REMOVE(&client->sent_anywhere, request, link);
 	request->home->sent--;
 	request->home->prompt -= lockd__request_is_prompt(request);
 }
@@ -506,11 +517,7 @@ int64_t lockd__request_tick(struct lockd_client *client, int64_t now_us) {
 	struct lockd__request *request, *next;
 	int64_t next_us = LOCKD__NEVER;
 
-	if (client->leaderless == 0)
-		return LOCKD__NEVER;
-	RB_FOREACH_SAFE (request, lockd__sent, &client->sent, next) {
-		if (!request->anywhere)
-			continue;
+	TAILQ_FOREACH_SAFE (request, &client->sent_anywhere, link, next) {
 		if (overdue_us(request) > now_us) {
 			next_us = overdue_us(request) < next_us ? overdue_us(request) : next_us;
 			continue;

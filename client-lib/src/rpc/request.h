@@ -53,7 +53,7 @@ struct lockd__waiter {
 
 struct lockd__request {
 	TAILQ_ENTRY(lockd__request)
-	link;                               /* session->blocked, or client->finished while its callback is due */
+	link;                               /* session->blocked, client->sent_anywhere, or client->finished */
 	RB_ENTRY(lockd__request) node;      /* home->waiting, or client->sent */
 	TAILQ_ENTRY(lockd__request) member; /* session->requests */
 	TAILQ_ENTRY(lockd__request) open;   /* session->window, while it has a sequence */

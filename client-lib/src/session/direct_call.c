@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The functions of <lockd/direct.h>. Each brackets an asynchronous call with begin() and end(). */
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/base/sized_struct.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/rpc/direct_wait.h"
 #include "client-lib/src/session/hold.h"
@@ -16,7 +17,7 @@ struct frame {
 };
 
 static bool is_usable(const struct lockd_direct *call, bool returns_hold) {
-	return call && call->size >= sizeof *call && call->state == LOCKD_DIRECT_UNUSED && call->timeout_ms >= 0 &&
+	return LOCKD__IS_SUPPORTED(call, sizeof *call) && call->state == LOCKD_DIRECT_UNUSED && call->timeout_ms >= 0 &&
 	       !call->unlock == !call->relock && (returns_hold ? call->hold_done != NULL : call->done != NULL);
 }
 
@@ -65,7 +66,7 @@ static int end(struct frame *frame, enum lockd_status status) {
 	/* relock() comes last, because an interpreter that is exiting can end the thread there. */
 	lockd__session_leave(frame->session);
 	if (call->relock)
-		call->relock(frame->interpreter);
+		lockd__driver_relock(call->relock, frame->interpreter);
 	if (is_finished)
 		call->state = LOCKD_DIRECT_FINISHED;
 	return 1;

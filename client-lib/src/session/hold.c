@@ -2,6 +2,7 @@
 #include "client-lib/src/session/hold.h"
 
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/base/sized_struct.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/session/lock.h"
 #include "client-lib/src/session/lock_cache.h"
@@ -410,7 +411,7 @@ static int compare_texts(const void *a, const void *b) {
 static bool read_with(const struct lockd_with *given, struct lockd_with *ret, const char *names[LIMIT_NAMES_MAX]) {
 	size_t bytes = 0;
 
-	if (!given || given->size < offsetof(struct lockd_with, user) + sizeof given->user || !given->names ||
+	if (!LOCKD__IS_SUPPORTED(given, offsetof(struct lockd_with, user) + sizeof given->user) || !given->names ||
 	    given->n_names == 0 || given->n_names > LIMIT_NAMES_MAX)
 		return false;
 	*ret = (struct lockd_with){0};

@@ -2,6 +2,7 @@
 /* The functions of <lockd/lease.h>: they validate their arguments, and start or cancel a call (lease_call.h). */
 #include "client-lib/src/base/cancellation.h"
 #include "client-lib/src/base/clock.h"
+#include "client-lib/src/base/sized_struct.h"
 #include "client-lib/src/client.h"
 #include "client-lib/src/session/lease_call.h"
 
@@ -269,7 +270,7 @@ static enum lockd_status run_async(struct lockd_client *client, const struct arg
 }
 
 static const char *name_of(const struct lockd_lease_request *request) {
-	return request && request->size >= offsetof(struct lockd_lease_request, host) ? request->name : NULL;
+	return LOCKD__IS_SUPPORTED(request, offsetof(struct lockd_lease_request, host)) ? request->name : NULL;
 }
 
 enum lockd_status lockd_lease_acquire(struct lockd_client *client, const struct lockd_lease_request *request,
@@ -338,7 +339,7 @@ enum lockd_status lockd_lease_release_async(struct lockd_client *client, const c
 }
 
 static struct arguments arguments_of_change(const struct lockd_lease_change *change, int timeout_ms) {
-	if (!change || change->size < offsetof(struct lockd_lease_change, flags))
+	if (!LOCKD__IS_SUPPORTED(change, offsetof(struct lockd_lease_change, flags)))
 		return (struct arguments){0};
 	return (struct arguments){flags_of(change) & LOCKD_LEASE_RELEASE ? COMMAND__LEASE__ACTION__RELEASE
 									 : COMMAND__LEASE__ACTION__RENEW,

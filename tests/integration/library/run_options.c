@@ -81,16 +81,7 @@ static void test_invalid_options(void) {
 	EXPECT(lockd_lead(client, "a", OPTIONS(.once_per_ms = PERIOD_MS), never_runs, NULL), LOCKD_MISUSE);
 }
 
-static void test_options_of_other_versions(void) {
-	struct {
-		struct lockd_run_options known;
-		uint64_t unknown;
-	} later = {.known.size = sizeof later};
-
-	OK(try_run("versions", &later.known, succeed));
-	later.unknown = 1;
-	EXPECT(try_run("versions", &later.known, never_runs), LOCKD_MISUSE);
-
+static void test_options_of_an_earlier_version(void) {
 	memset(&options, 0xff, sizeof options);
 	memset(&options, 0, offsetof(struct lockd_run_options, more_names));
 	options.size = offsetof(struct lockd_run_options, more_names);
@@ -231,7 +222,7 @@ static void test_an_unconfirmed_cooldown_is_reported(void) {
 int main(int argc, char **argv) {
 	static void (*const tests[])(void) = {
 		test_invalid_options,
-		test_options_of_other_versions,
+		test_options_of_an_earlier_version,
 		test_shared_mode,
 		test_semaphore,
 		test_several_names,

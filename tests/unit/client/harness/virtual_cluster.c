@@ -377,6 +377,10 @@ void lockd__driver_restore_cancellation(int state) {
 	(void)state;
 }
 
+void lockd__driver_relock(void (*relock)(void *state), void *state) {
+	relock(state);
+}
+
 /* There are no descriptors. */
 
 int lockd__driver_event_open(void) {

@@ -312,6 +312,72 @@ static void test_observe__says_that_it_is_refused(void **test) {
 	end(&scene);
 }
 
+static struct fake_request take_observe(struct fake *fake, const char *name) {
+	struct fake_request observe = fake_take_kind(fake, CLIENT__REQUEST__BODY_OBSERVE);
+
+	assert_int_equal(observe.message->observe->name.len, strlen(name));
+	assert_memory_equal(observe.message->observe->name.data, name, strlen(name));
+	return observe;
+}
+
+/* One observation backs off, one is stopped, and the others subscribe again under other frame IDs. */
+static void test_observe__keeps_many_observations_apart(void **test) {
+	enum { N = 40, DENIED = 3, STOPPED = 20 };
+	struct scene scene = begin(0);
+	struct lockd_observation *observations[N];
+	struct fake_request requests[N];
+	char names[N][16];
+
+	(void)test;
+	for (unsigned i = 0; i < N; i++) {
+		(void)snprintf(names[i], sizeof names[i], "e%u", i);
+		assert_int_equal(lockd_observe(scene.client, names[i], 0, on_event, NULL, &observations[i]), LOCKD_OK);
+		requests[i] = take_observe(scene.fake, names[i]);
+	}
+	fake_reply_status(scene.fake, &requests[DENIED], LOCKD_DENIED);
+	lockd_observe_stop(observations[STOPPED]);
+	/* An event is dropped if it reaches an observation that has seen a later one. */
+	for (unsigned i = N; i-- > 0;) {
+		tell(scene.fake, &requests[i], CLIENT__EVENT__KIND__VACANT, i + 1);
+		fake_request_free(&requests[i]);
+	}
+	await_events(N - 2, NULL);
+
+	fake_cut(scene.fake);
+	for (unsigned n = 0; n < N; n++) { /* including the scene's own observation */
+		struct fake_request observe = fake_take_kind(scene.fake, CLIENT__REQUEST__BODY_OBSERVE);
+		uint64_t after = observe.message->observe->after;
+
+		assert_in_range(after, 0, N);
+		assert_int_not_equal(after, STOPPED + 1);
+		if (after > 0)
+			assert_memory_equal(observe.message->observe->name.data, names[after - 1], strlen(names[after - 1]));
+		tell(scene.fake, &observe, CLIENT__EVENT__KIND__VACANT, after + 1);
+		fake_request_free(&observe);
+	}
+	await_events(2 * N - 2, NULL);
+	end(&scene);
+}
+
+static void test_observe__subscribes_past_a_refused_observation(void **test) {
+	struct scene scene = begin(0);
+	const struct lockd_observer observer = {
+		.size = sizeof observer, .election = "f", .on_event = on_event, .on_refused = on_refused, .user = &scene.client};
+	struct lockd_observation *refused, *later;
+	struct fake_request request;
+
+	(void)test;
+	assert_int_equal(lockd_observe_with(scene.client, &observer, &refused), LOCKD_OK);
+	request = take_observe(scene.fake, "f");
+	fake_reply_status(scene.fake, &request, LOCKD_DENIED);
+	fake_request_free(&request);
+	await_events(1, NULL);
+	assert_int_equal(lockd_observe(scene.client, "g", 0, on_event, NULL, &later), LOCKD_OK);
+	request = take_observe(scene.fake, "g");
+	fake_request_free(&request);
+	end(&scene);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_observe__refuses_bad_arguments),
@@ -325,6 +391,8 @@ int main(void) {
 		cmocka_unit_test(test_observe__is_quiet_when_stopped),
 		cmocka_unit_test(test_observe__says_that_it_is_refused),
 		cmocka_unit_test(test_observe__may_be_stopped_by_another_ones_callback),
+		cmocka_unit_test(test_observe__keeps_many_observations_apart),
+		cmocka_unit_test(test_observe__subscribes_past_a_refused_observation),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -309,6 +309,33 @@ static void test_watch__requests_no_markers_from_an_older_node(void **test) {
 	fake_free(node);
 }
 
+static void test_watch__ignores_the_events_of_a_stopped_watch(void **test) {
+	struct lockd_watcher *stopped;
+	struct fake_request requests[2];
+	Client__Event event = CLIENT__EVENT__INIT;
+
+	(void)test;
+	assert_int_equal(lockd_watch(client, "", "10-10", on_event, NULL, &stopped), LOCKD_OK);
+	for (int i = 0; i < 2; i++)
+		requests[i] = fake_take_kind(node, CLIENT__REQUEST__BODY_WATCH);
+	event.kind = CLIENT__EVENT__KIND__GRANTED;
+	event.whole = true;
+	event.token = event.revision = 0x11;
+	fake_event(node, &requests[1], &event);
+	expect(0x11);
+	assert_string_equal(resumes[0], "10-11");
+
+	lockd_watch_stop(stopped);
+	event.token = event.revision = 0x12;
+	for (int i = 0; i < 2; i++) {
+		fake_event(node, &requests[i], &event);
+		fake_request_free(&requests[i]);
+	}
+	SEND(1, GRANTED, 1);
+	expect(1);
+	assert_string_equal(resumes[1], "11-10");
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_watch__requests_no_markers_from_an_older_node),
@@ -328,6 +355,7 @@ int main(void) {
 		cmocka_unit_test_setup_teardown(test_watch__reports_a_skipped_import, begin, end),
 		cmocka_unit_test_setup_teardown(test_watch__reports_gaps_around_a_silent_source, begin, end),
 		cmocka_unit_test_setup_teardown(test_watch__requests_again_what_it_cannot_defer, begin, end),
+		cmocka_unit_test_setup_teardown(test_watch__ignores_the_events_of_a_stopped_watch, begin, end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -569,6 +569,38 @@ static void test_group__by_group_a_watch_goes_on(void **test) {
 	end(&scene);
 }
 
+static void *switch_over(void *arg) {
+	const struct lockd_order order = {
+		.size = sizeof order, .kind = LOCKD_ORDER_SWITCHOVER, .name = "lock", .token = 1, .value = "b"};
+	struct call *call = arg;
+
+	call->status = lockd_give_order(call->client, &order, FAKE_PATIENCE_MS);
+	return NULL;
+}
+
+/* For other admin operations, NOT_FOUND after a lost reply means that the first transmission has succeeded. */
+static void test_group__resent_switchover_reports_an_absent_target(void **test) {
+	struct scene scene;
+	struct call call;
+	pthread_t thread;
+
+	(void)test;
+	begin(&scene);
+	call = (struct call){.client = scene.client};
+	assert_int_equal(pthread_create(&thread, NULL, switch_over, &call), 0);
+	for (int i = 0; i < 2; i++) {
+		struct fake *leader = scene.nodes[slot_of_name("lock", 4) % 2];
+		struct fake_request request = fake_take_kind(leader, CLIENT__REQUEST__BODY_ORDER);
+
+		assert_int_equal(request.message->order->value.len, 1);
+		fake_reply_status(leader, &request, i == 0 ? LOCKD_LEADER_CHANGED : LOCKD_NOT_FOUND);
+		fake_request_free(&request);
+	}
+	pthread_join(thread, NULL);
+	assert_int_equal(call.status, LOCKD_NOT_FOUND);
+	end(&scene);
+}
+
 static void *end_session(void *arg) {
 	const struct lockd_order order = {.size = sizeof order, .kind = LOCKD_ORDER_END, .session = "1.2.65536"};
 	struct call *call = arg;
@@ -642,6 +674,7 @@ int main(void) {
 		cmocka_unit_test(test_group__that_refuses_one_of_several_locks_gives_back_the_others),
 		cmocka_unit_test(test_group__by_group_locks_are_listed_in_one_order),
 		cmocka_unit_test(test_group__by_group_a_watch_goes_on),
+		cmocka_unit_test(test_group__resent_switchover_reports_an_absent_target),
 		cmocka_unit_test(test_group__of_a_session_gets_its_orders),
 		cmocka_unit_test(test_group__by_group_a_rule_is_set),
 	};
