@@ -599,7 +599,53 @@ static int take_stopping(struct parse *parse) {
 			     "--signal '%s': expected TERM, INT, QUIT, HUP, USR1, USR2, WINCH, ABRT, KILL, or the number "
 			     "of a signal that does not suspend or resume a process",
 			     signal);
+	return take_duration(parse, OPTION_STOP_TIMEOUT, 1, INT_MAX, &arguments->stop_timeout_ms);
+}
+
+/* The options after `id`, up to `last`, are the settings of this shell command. */
+static int take_hook(const struct parse *parse, enum option_id id, enum option_id last, const char **ret) {
+	const char *text = parse->texts[id];
+
+	/* An unset variable must not become a check or a cleanup that always succeeds. */
+	if (text && !text[strspn(text, " \t\r\n")])
+		return usage(parse->arguments.verb, "--%s is empty; give a shell command", option_rows[id].name);
+	for (enum option_id setting = id + 1; setting <= last; setting++)
+		if (parse->texts[setting] && !text)
+			return usage(parse->arguments.verb, "--%s needs --%s", option_rows[setting].name,
+				     option_rows[id].name);
+	*ret = text;
 	return 0;
+}
+
+static int take_check(struct parse *parse) {
+	struct check_options *check = &parse->arguments.check;
+	uint64_t retries = 3;
+	int r;
+
+	*check = (struct check_options){.interval_ms = 2000, .timeout_ms = 3000, .start_period_ms = 60 * 1000};
+	if ((r = take_hook(parse, OPTION_CHECK, OPTION_CHECK_START_PERIOD, &check->command)) ||
+	    (r = take_duration(parse, OPTION_CHECK_INTERVAL, 10, INT_MAX, &check->interval_ms)) ||
+	    (r = take_duration(parse, OPTION_CHECK_TIMEOUT, 10, INT_MAX, &check->timeout_ms)) ||
+	    (r = take_duration(parse, OPTION_CHECK_START_PERIOD, 0, INT_MAX, &check->start_period_ms)) ||
+	    (r = take_number(parse, OPTION_CHECK_RETRIES, 1, 1000000, &retries)))
+		return r;
+	check->retries = (unsigned)retries;
+	return 0;
+}
+
+/* The stop begins when both margins are left of the lease. A lease that is being renewed has more. */
+static int take_cleanup(struct parse *parse) {
+	struct arguments *arguments = &parse->arguments;
+	int r = take_hook(parse, OPTION_CLEANUP, OPTION_CLEANUP_MARGIN, &arguments->cleanup);
+
+	if (r || !arguments->cleanup)
+		return r;
+	arguments->cleanup_margin_ms = arguments->ttl_ms / 10;
+	r = take_duration(parse, OPTION_CLEANUP_MARGIN, 0, INT_MAX, &arguments->cleanup_margin_ms);
+	if (r == 0 && arguments->cleanup_margin_ms > arguments->ttl_ms / 2 - arguments->kill_after_ms)
+		return usage(arguments->verb, "--cleanup-margin and --kill-after together exceed half of the TTL; "
+					      "lower them, or raise --ttl");
+	return r;
 }
 
 static int take_waiting(struct parse *parse) {
@@ -720,12 +766,27 @@ static int take_member(struct parse *parse) {
 	return 0;
 }
 
+static int take_switchover(struct parse *parse) {
+	struct arguments *arguments = &parse->arguments;
+	const char *value = parse->texts[OPTION_TO];
+	bool waits = arguments_given(arguments, OPTION_WAIT);
+
+	if (!value && (waits || arguments_given(arguments, OPTION_JSON)))
+		return usage(arguments->verb, "%s requires --to VALUE", waits ? "--wait" : "--json");
+	if (value && !*value)
+		return usage(arguments->verb, "--to is empty; give the value of a waiting candidate");
+	arguments->to_value = value;
+	return value ? check_text(arguments->verb, "--to", value, ARGUMENT_VALUE_BYTES_MAX) : 0;
+}
+
 static int take_move(struct parse *parse) {
 	struct arguments *arguments = &parse->arguments;
 	const char *slots = parse->texts[OPTION_SLOTS];
 	uint64_t to = 0;
 	int r;
 
+	if (arguments->verb->run == verb_recall)
+		return take_switchover(parse);
 	if (!(arguments->verb->options & OPTION_BIT(OPTION_TO)))
 		return 0;
 	if (slots && !slots_parse(slots, &arguments->slots))
@@ -862,6 +923,7 @@ static int take_values(struct parse *parse) {
 	    (r = take_member(parse)) || (r = take_kill_after(parse)) || (r = take_waiting(parse)) ||
 	    (r = take_terms(parse)) || (r = take_output(parse)) || (r = take_move(parse)) ||
 	    (r = take_lease(parse)) || (r = take_stopping(parse)) || (r = take_listen(parse)) ||
+	    (r = take_check(parse)) || (r = take_cleanup(parse)) ||
 	    (r = take_node_id(parse, OPTION_CAN_STOP, &arguments->can_stop)) ||
 	    (r = take_number(parse, OPTION_CONFLICT_EXIT_CODE, 0, 255, &conflict)) ||
 	    (r = take_number(parse, OPTION_SINCE, 0, UINT64_MAX, &arguments->since)) ||
@@ -899,6 +961,10 @@ static int check_combinations(const struct arguments *arguments) {
 		return usage(arguments->verb, "--kill-after needs a COMMAND");
 	if (!arguments->command && arguments_given(arguments, OPTION_KILL_MODE))
 		return usage(arguments->verb, "--kill-mode needs a COMMAND");
+	if (!arguments->command && arguments_given(arguments, OPTION_STOP_TIMEOUT))
+		return usage(arguments->verb, "--stop-timeout needs a COMMAND");
+	if (!arguments->command && arguments->cleanup)
+		return usage(arguments->verb, "--cleanup needs a COMMAND, such as -- sleep infinity");
 	if (!arguments->command && arguments_given(arguments, OPTION_SIGNAL))
 		return usage(arguments->verb, "--signal needs a COMMAND");
 	if (!arguments->command && arguments_given(arguments, OPTION_NOTIFY))

@@ -39,6 +39,12 @@ enum {
 
 enum kill_mode { KILL_MODE_GROUP, KILL_MODE_MIXED };
 
+struct check_options {
+	const char *command; /* NULL: no health check */
+	int interval_ms, timeout_ms, start_period_ms;
+	unsigned retries;
+};
+
 struct arguments {
 	char **argv;                        /* all of it */
 	const struct verb *verb;            /* NULL: only --help or --version was given */
@@ -56,6 +62,10 @@ struct arguments {
 	int wait_ms; /* LOCKD_TRY, LOCKD_FOREVER or the --wait */
 	bool outlasts_outages; /* --forever, or --wait forever without --timeout */
 	int kill_after_ms;
+	int stop_timeout_ms; /* 0: not given */
+	struct check_options check;
+	const char *cleanup;   /* NULL: none */
+	int cleanup_margin_ms; /* 0 without a cleanup */
 	enum kill_mode kill_mode;
 	int stop_signal;    /* SIGTERM or the --signal */
 	const char *listen; /* NULL: none */
@@ -82,6 +92,7 @@ struct arguments {
 	uint32_t priority;
 	struct slots slots;
 	uint32_t to; /* a group; 0: not given */
+	const char *to_value; /* of recall --to; NULL: not given */
 	uint64_t can_stop; /* a node ID; 0: not given */
 };
 

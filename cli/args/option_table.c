@@ -15,6 +15,17 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_QUIET] = {"quiet", 'q', NULL, "print no message if the lock is not acquired"},
 	[OPTION_FOREVER] = {"forever", 0, NULL, "campaign again after a recall, a loss or an outage"},
 	[OPTION_LISTEN] = {"listen", 0, "HOST:PORT", "answer HTTP requests with 200 while leading, otherwise 503"},
+	[OPTION_CHECK] = {"check", 0, "COMMAND", "shell command that checks the leader's health"},
+	[OPTION_CHECK_INTERVAL] = {"check-interval", 0, "DURATION", "time between two checks (default 2s)"},
+	[OPTION_CHECK_TIMEOUT] = {"check-timeout", 0, "DURATION", "time limit of one check (default 3s)"},
+	[OPTION_CHECK_RETRIES] = {"check-retries", 0, "N", "failures in a row that stop the leader (default 3)"},
+	[OPTION_CHECK_START_PERIOD] = {"check-start-period", 0, "DURATION",
+				       "time for the service to pass its first check (default 1m)"},
+	[OPTION_CLEANUP] = {"cleanup", 0, "COMMAND", "shell command to run at startup and after each term"},
+	[OPTION_CLEANUP_MARGIN] = {"cleanup-margin", 0, "DURATION",
+				   "time for the cleanup before the lease expires (default: a tenth of the TTL)"},
+	[OPTION_STOP_TIMEOUT] = {"stop-timeout", 0, "DURATION",
+				 "time to stop after a recall or a signal; may exceed the TTL"},
 	[OPTION_KILL_AFTER] = {"kill-after", 0, "DURATION",
 			       "time from SIGTERM to SIGKILL, and the lease margin\n"
 			       "(at most TTL/3; default: the shorter of 5s and TTL/5)"},
@@ -57,7 +68,7 @@ const struct option_row option_rows[N_OPTIONS] = {
 				   "address that clients connect to\n"
 				   "(default: as reported by the node)"},
 	[OPTION_SLOTS] = {"slots", 0, "LIST", "slots to move (0 to 1023), such as 0-99,512"},
-	[OPTION_TO] = {"to", 0, "GROUP", "target Raft group (required)"},
+	[OPTION_TO] = {"to", 0, "TARGET", "a waiter's value (recall) or a Raft group (cluster move, required)"},
 	[OPTION_CAN_STOP] = {"can-stop", 0, "NODE", "check that the node with this ID can be stopped"},
 	[OPTION_YES] = {"yes", 0, NULL, "confirm the operation (required)"},
 	[OPTION_READ] = {"read", 0, "LEVEL",
@@ -95,10 +106,10 @@ const struct option_row option_rows[N_OPTIONS] = {
 };
 
 const struct option_abbreviation option_abbreviations[N_OPTION_ABBREVIATIONS] = {
-	{"f", OPTION_FORCE},         {"fo", OPTION_FORCE},         {"for", OPTION_FORCE},
-	{"k", OPTION_KILL_AFTER},    {"ki", OPTION_KILL_AFTER},    {"kil", OPTION_KILL_AFTER},
-	{"kill", OPTION_KILL_AFTER}, {"kill-", OPTION_KILL_AFTER}, {"li", OPTION_LIMIT},
-	{"si", OPTION_SINCE},
+	{"f", OPTION_FORCE},         {"fo", OPTION_FORCE},          {"for", OPTION_FORCE},
+	{"k", OPTION_KILL_AFTER},    {"ki", OPTION_KILL_AFTER},     {"kil", OPTION_KILL_AFTER},
+	{"kill", OPTION_KILL_AFTER}, {"kill-", OPTION_KILL_AFTER},  {"li", OPTION_LIMIT},
+	{"si", OPTION_SINCE},        {"cl", OPTION_CLIENT_ADDRESS},
 };
 
 int option_find(const char *text) {

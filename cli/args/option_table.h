@@ -15,6 +15,14 @@ enum option_id {
 	OPTION_QUIET,
 	OPTION_FOREVER,
 	OPTION_LISTEN,
+	OPTION_CHECK,
+	OPTION_CHECK_INTERVAL,
+	OPTION_CHECK_TIMEOUT,
+	OPTION_CHECK_RETRIES,
+	OPTION_CHECK_START_PERIOD,
+	OPTION_CLEANUP,
+	OPTION_CLEANUP_MARGIN,
+	OPTION_STOP_TIMEOUT,
 	OPTION_KILL_AFTER,
 	OPTION_KILL_MODE,
 	OPTION_SIGNAL,
@@ -64,6 +72,7 @@ enum option_id {
 
 /* A set of options is a bit mask of these values. */
 #define OPTION_BIT(id) (UINT64_C(1) << (id))
+_Static_assert(N_OPTIONS <= 64, "every option needs a bit");
 
 /* The connection options and --help, which most subcommands accept. */
 #define OPTIONS_COMMON                                                                                                 \
@@ -89,7 +98,7 @@ struct option_abbreviation {
 	enum option_id id;
 };
 
-enum { N_OPTION_ABBREVIATIONS = 10 };
+enum { N_OPTION_ABBREVIATIONS = 11 };
 
 extern const struct option_abbreviation option_abbreviations[N_OPTION_ABBREVIATIONS];
 

@@ -11,7 +11,13 @@
 #define OPTIONS_CHANGING OPTIONS_COMMON
 /* No cluster is asked. */
 #define OPTIONS_CERT (OPTION_BIT(OPTION_DIR) | OPTION_BIT(OPTION_HELP))
-#define OPTIONS_STOPPING (OPTION_BIT(OPTION_KILL_AFTER) | OPTION_BIT(OPTION_KILL_MODE) | OPTION_BIT(OPTION_SIGNAL))
+#define OPTIONS_STOPPING                                                                                               \
+	(OPTION_BIT(OPTION_STOP_TIMEOUT) | OPTION_BIT(OPTION_KILL_AFTER) | OPTION_BIT(OPTION_KILL_MODE) |              \
+	 OPTION_BIT(OPTION_SIGNAL))
+#define OPTIONS_SERVICE                                                                                                \
+	(OPTION_BIT(OPTION_FOREVER) | OPTION_BIT(OPTION_LISTEN) | OPTION_BIT(OPTION_CHECK) |                           \
+	 OPTION_BIT(OPTION_CHECK_INTERVAL) | OPTION_BIT(OPTION_CHECK_TIMEOUT) | OPTION_BIT(OPTION_CHECK_RETRIES) |     \
+	 OPTION_BIT(OPTION_CHECK_START_PERIOD) | OPTION_BIT(OPTION_CLEANUP) | OPTION_BIT(OPTION_CLEANUP_MARGIN))
 #define OPTIONS_HOLDING                                                                                                \
 	(OPTIONS_LOOKING | OPTION_BIT(OPTION_TTL) | OPTION_BIT(OPTION_TRY) | OPTION_BIT(OPTION_WAIT) |                 \
 	 OPTION_BIT(OPTION_LABEL) | OPTION_BIT(OPTION_CONFLICT_EXIT_CODE) | OPTION_BIT(OPTION_QUIET) |                 \
@@ -273,7 +279,7 @@ const struct verb verbs[] = {
 		.operands = {"NAME", "VALUE"},
 		.operands_min = 2,
 		.takes_command = true,
-		.options = OPTIONS_HOLDING | OPTION_BIT(OPTION_FOREVER) | OPTION_BIT(OPTION_LISTEN),
+		.options = OPTIONS_HOLDING | OPTIONS_SERVICE,
 		.summary = "lead an election while a command runs, or until interrupted",
 		.description = "An election is a lock whose holder publishes a VALUE, such as its address.\n"
 			       "lockctl waits until it is elected, and resigns when the command exits or\n"
@@ -286,6 +292,7 @@ const struct verb verbs[] = {
 			       "\n"
 			       "Examples:\n"
 			       "  lockctl campaign db/primary 10.0.0.1:5432 --forever -- run-primary\n"
+			       "  lockctl campaign cache a --forever --check 'redis-cli ping' -- redis-server\n"
 			       "  lockctl campaign web/vip host1 --forever --listen 127.0.0.1:7690\n"
 			       "  lockctl campaign db/primary 10.0.0.1:5432\n",
 		.run = verb_campaign,
@@ -357,13 +364,18 @@ const struct verb verbs[] = {
 		.name = "recall",
 		.operands = {"NAME"},
 		.operands_min = 1,
-		.options = OPTIONS_COMMON,
+		.options = OPTIONS_LOOKING | OPTION_BIT(OPTION_TO) | OPTION_BIT(OPTION_WAIT),
 		.summary = "ask the holder to release a lock",
 		.description = "If the holder is lockctl, it stops its command and exits with status 79. Other\n"
 			       "clients receive a callback and may ignore it; the lock is not revoked.\n"
 			       "\n"
-			       "Example:\n"
-			       "  lockctl recall deploy\n",
+			       "With --to, the waiter with that value gets the lock next (a switchover). lockctl\n"
+			       "waits until that waiter has the lock and has renewed its lease. The exit status\n"
+			       "is 1 if it is absent, ambiguous or fails, and 75 if --wait ends first.\n"
+			       "\n"
+			       "Examples:\n"
+			       "  lockctl recall deploy\n"
+			       "  lockctl recall web --to host2 --wait 5m\n",
 		.run = verb_recall,
 	},
 	{
@@ -1009,7 +1021,7 @@ static void print_options(uint64_t set) {
 
 	for (int id = 0; id < N_OPTIONS; id++) {
 		const struct option_row *row = &option_rows[id];
-		char left[HELP_COLUMN];
+		char left[64];
 
 		if (!(set & OPTION_BIT(id)))
 			continue;
@@ -1017,6 +1029,8 @@ static void print_options(uint64_t set) {
 			       row->letter ? row->letter : ' ', row->letter ? ", " : "  ", row->name,
 			       row->argument ? row->argument : "");
 		printf("  %-*s", HELP_COLUMN, left);
+		if (strlen(left) >= HELP_COLUMN)
+			printf("\n  %*s", HELP_COLUMN, "");
 		print_wrapped(row->help, HELP_COLUMN + 2);
 	}
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/base/signals.h"
+#include "cli/base/clock.h"
 #include "cli/base/report.h"
 #include "cli/base/report_queue.h"
 
@@ -115,6 +116,15 @@ void signals_wait(struct signals *signals, int fd, int64_t wait_ms) {
 
 	if (poll(fds, sizeof fds / sizeof *fds, limit) > 0 && fds[1].revents)
 		(void)!read(fd, &count, sizeof count);
+}
+
+int signals_pause(struct signals *signals, int64_t pause_ms) {
+	int64_t end_ms = clock_ms() + pause_ms, left_ms;
+	int signal;
+
+	while (!(signal = signals_next_end(signals)) && (left_ms = end_ms - clock_ms()) > 0)
+		signals_wait(signals, -1, left_ms);
+	return signal;
 }
 
 bool signal_stops(int signal) {

@@ -42,6 +42,9 @@ int signals_next_end(struct signals *signals);
  * counter of eventfd(2), is taken. */
 void signals_wait(struct signals *signals, int fd, int64_t wait_ms);
 
+/* Sleeps while no command runs. Returns 0, or the result of signals_next_end() that has ended the pause. */
+int signals_pause(struct signals *signals, int64_t pause_ms);
+
 /* Whether the signal is one that stops a job: SIGTSTP, SIGTTIN, SIGTTOU. */
 bool signal_stops(int signal);
 

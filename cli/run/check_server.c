@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -16,7 +17,8 @@
 #include <unistd.h>
 
 enum {
-	CONNECTIONS_MAX = 64, /* a further connection replaces the oldest, so idle clients cannot block the check */
+	CONNECTIONS_MAX = 256, /* a further connection replaces another, so idle clients cannot block the check */
+	SILENCE_S = 30,        /* the kernel keeps a connection for this long, or until its request begins */
 	ACCEPT_RETRY_MS = 100,
 };
 
@@ -82,9 +84,14 @@ static void receive(const struct check_server *server, struct connection *connec
 	}
 }
 
+/* Free slots come first, then answered connections, and only then the oldest incomplete request. */
+static uint64_t replacement_rank(const struct connection *connection) {
+	return connection->number | (uint64_t)(connection->fd >= 0 && !connection->is_answered) << 63;
+}
+
 static void accept_connection(struct check_server *server) {
 	int fd = accept4(server->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
-	struct connection *oldest = server->connections; /* a free slot has the number 0 */
+	struct connection *oldest = server->connections;
 
 	if (fd < 0) {
 		if (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS)
@@ -92,7 +99,7 @@ static void accept_connection(struct check_server *server) {
 		return;
 	}
 	for (size_t i = 1; i < CONNECTIONS_MAX; i++)
-		if (server->connections[i].number < oldest->number)
+		if (replacement_rank(&server->connections[i]) < replacement_rank(oldest))
 			oldest = &server->connections[i];
 	close_connection(oldest);
 	*oldest = (struct connection){.fd = fd, .number = ++server->n_accepted};
@@ -129,6 +136,8 @@ static int listen_on(const struct addrinfo *address) {
 	if (fd < 0)
 		return -errno;
 	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+	/* A client may open thousands of connections before it writes to the first. */
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, &(int){SILENCE_S}, sizeof(int));
 	if (address->ai_family == AF_INET6)
 		(void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
 	if (bind(fd, address->ai_addr, address->ai_addrlen) == 0 && listen(fd, SOMAXCONN) == 0)

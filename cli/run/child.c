@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,7 +35,7 @@ enum { VARIABLES = 5 };
 
 /* A copy of the environment rather than setenv(): threads of the library may be reading it. The first VARIABLES strings
  * are the caller's to free, then the array. */
-static char **make_environment(const struct child_lock *lock) {
+char **child_environment_new(const struct child_lock *lock) {
 	size_t n = 0, used = VARIABLES;
 	char **made;
 
@@ -59,8 +60,8 @@ static char **make_environment(const struct child_lock *lock) {
 	return made;
 }
 
-static void free_environment(char **made) {
-	for (int i = 0; i < VARIABLES; i++)
+void child_environment_free(char **made) {
+	for (int i = 0; made && i < VARIABLES; i++)
 		free(made[i]);
 	free(made);
 }
@@ -102,6 +103,8 @@ static int spawn(struct child *child, struct start *start) {
 	struct guard_command command = {.name = start->options->command[0], .execute = become_command, .user = start};
 	int ends[2], error;
 
+	command.cleanup = (struct hook){start->options->cleanup, start->environment,
+					&start->options->signals->mask_before, STDERR_FILENO};
 	if (pipe2(ends, O_CLOEXEC) < 0)
 		return -errno;
 	start->failed = command.error_fd = ends[1];
@@ -130,14 +133,14 @@ int child_start(struct child *child, const struct child_options *options, const 
 	char **command = options->command;
 	int r;
 
-	start.environment = make_environment(lock);
+	start.environment = child_environment_new(lock);
 	if (!start.environment)
 		return report_resource_error("prepare the command's environment", ENOMEM);
 	*child = (struct child){.terminal = terminal_open(), .guard = guard};
 	if (!options->in_background && has_foreground(child->terminal))
 		start.terminal = child->terminal;
 	r = spawn(child, &start);
-	free_environment(start.environment);
+	child_environment_free(start.environment);
 	if (r == 0)
 		return 0;
 
@@ -153,6 +156,24 @@ int child_start(struct child *child, const struct child_options *options, const 
 	case ENOTDIR:
 	case EISDIR: return EXIT_NOT_EXECUTABLE;
 	default: return EXIT_OTHER;
+	}
+}
+
+bool child_program_exists(const char *program) {
+	const char *at = getenv("PATH");
+	char path[PATH_MAX];
+
+	if (strchr(program, '/'))
+		return access(program, X_OK) == 0;
+	for (at = at ? at : "/bin:/usr/bin";; at++) {
+		int n = (int)strcspn(at, ":");
+
+		(void)snprintf(path, sizeof path, "%.*s%s%s", n, at, n > 0 ? "/" : "", program);
+		if (access(path, X_OK) == 0)
+			return true;
+		at += n;
+		if (!*at)
+			return false;
 	}
 }
 

@@ -28,6 +28,7 @@ struct child {
 
 struct child_options {
 	char **command;
+	const char *cleanup; /* a shell command that the watchdog runs afterwards; NULL: none */
 	const struct signals *signals;
 	int stop_signal;    /* is neither ignored nor blocked in the command; 0: none */
 	int64_t kill_at_ms; /* the watchdog's first deadline */
@@ -41,6 +42,13 @@ struct child_lock {
 	uint64_t token;
 	char *tokens; /* of several locks, a line for each; NULL: it is one */
 };
+
+/* Returns lockctl's environment with the lock's variables, or NULL without memory. */
+char **child_environment_new(const struct child_lock *lock);
+void child_environment_free(char **made);
+
+/* Whether the program is executable now. A name without a slash is searched in PATH. */
+bool child_program_exists(const char *program);
 
 /* Starts the watchdog and, through it, the command. 0; EXIT_NOT_FOUND, EXIT_NOT_EXECUTABLE or EXIT_OTHER after a
  * message. The caller ends the watchdog in either case. */

@@ -10,9 +10,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 enum { FIELD_STATE = 3, FIELD_PARENT = 4, FIELD_START = 22 }; /* of /proc/PID/stat */
+enum { CHILDREN_MAX = 512 };
 
 /* A record of getdents64(2). Not every C library declares it. */
 struct directory_entry {
@@ -61,19 +63,39 @@ static bool parse_stat(const char *text, struct process *ret) {
 	return true;
 }
 
-static bool read_stat(int directory_fd, const char *path, struct process *ret) {
+static void read_text(int directory_fd, const char *path, char *text, size_t size) {
 	int fd = openat(directory_fd, path, O_RDONLY | O_CLOEXEC);
-	char text[1024];
-	ssize_t n;
+	ssize_t n = fd < 0 ? 0 : read(fd, text, size - 1);
 
-	if (fd < 0)
-		return false;
-	n = read(fd, text, sizeof text - 1);
-	(void)close(fd);
-	if (n <= 0)
-		return false;
-	text[n] = '\0';
+	if (fd >= 0)
+		(void)close(fd);
+	text[n > 0 ? n : 0] = '\0';
+}
+
+static bool read_stat(int directory_fd, const char *path, struct process *ret) {
+	char text[1024];
+
+	read_text(directory_fd, path, text, sizeof text);
 	return parse_stat(text, ret);
+}
+
+void descendants_read_file(pid_t pid, const char *name, char *text, size_t n) {
+	char path[64];
+
+	(void)snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, name);
+	read_text(AT_FDCWD, path, text, n);
+}
+
+size_t descendants_list_children(pid_t parent, pid_t *children, size_t n_max) {
+	char name[32], text[CHILDREN_MAX * sizeof "4194304"];
+	size_t n = 0;
+
+	(void)snprintf(name, sizeof name, "task/%d/children", (int)parent);
+	descendants_read_file(parent, name, text, sizeof text);
+	/* A space follows each complete number. */
+	for (char *at = text; n < n_max && strchr(at, ' '); at++)
+		children[n++] = (pid_t)strtol(at, &at, 10);
+	return n;
 }
 
 static bool is_earlier(struct process_start a, struct process_start b) {
@@ -115,6 +137,27 @@ static void append(struct walk *walk, const struct process *process) {
 	walk->text_left -= n;
 }
 
+/* With hidepid, /proc omits the caller's own processes if they have a file capability or are not dumpable. Their parent
+ * still lists them. Their own children are found by a later call, once the caller has inherited them. */
+static void visit_hidden_children(struct walk *walk, pid_t parent) {
+	pid_t children[CHILDREN_MAX];
+	const size_t n = walk->self == getpid() ? descendants_list_children(parent, children, CHILDREN_MAX) : 0;
+
+	for (size_t i = 0; i < n; i++) {
+		siginfo_t ended = {0};
+		char text[2];
+
+		descendants_read_file(children[i], "stat", text, sizeof text);
+		if (*text || (kill(children[i], walk->signal) < 0 && errno == ESRCH))
+			continue;
+		if (waitid(P_PID, (id_t)children[i], &ended, WEXITED | WNOHANG | WNOWAIT) == 0 && ended.si_pid != 0)
+			continue;
+		if (walk->text)
+			append(walk, &(struct process){.start.pid = children[i], .name = "hidden"});
+		walk->n_running++;
+	}
+}
+
 static void visit(struct walk *walk, const char *name) {
 	int fd = *name >= '1' && *name <= '9' ? openat(walk->proc_fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
 	struct process process;
@@ -122,6 +165,7 @@ static void visit(struct walk *walk, const char *name) {
 	if (fd < 0)
 		return;
 	if (read_stat(fd, "stat", &process) && is_descendant(walk, process)) {
+		visit_hidden_children(walk, process.start.pid);
 		/* A process is also shown as a zombie if only its first thread has exited. */
 		if (walk->signal)
 			send_signal(walk, fd, process.start.pid);
@@ -141,6 +185,7 @@ static void visit_all(struct walk *walk) {
 	walk->proc_fd = walk->self > 0 ? open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
 	if (walk->proc_fd < 0)
 		return;
+	visit_hidden_children(walk, walk->self);
 	while ((n = syscall(SYS_getdents64, walk->proc_fd, entries, sizeof entries)) > 0) {
 		for (long at = 0; at < n;) {
 			unsigned short length;

@@ -16,6 +16,7 @@
 #include "cli/format/wait_notice.h"
 #include "cli/output/document.h"
 #include "cli/run/async_call.h"
+#include "cli/run/cleanup.h"
 #include "cli/run/control.h"
 #include "cli/run/cooldown.h"
 #include "cli/run/job.h"
@@ -53,6 +54,7 @@ struct hold {
 	bool interrupted;    /* the work was stopped because of the lease or a recall */
 	bool may_be_queued;  /* the cluster has not confirmed the end of the last session that waited */
 	int backoff_ms;      /* before the next attempt of an unlimited wait */
+	int64_t pause_ms;    /* after the last term, if its service was unhealthy */
 	enum lockd_status retried; /* the last failure that was reported before such an attempt */
 	struct job job;
 	struct leader_check *check; /* NULL without --listen */
@@ -125,6 +127,8 @@ static int await_answer(struct hold *hold, struct lockd_session *session, int64_
 		hold->signal = signals_next_end(&hold->signals);
 		if (hold->signal)
 			return EINTR;
+		if (hold->arguments->check.command)
+			guard_reap_others(&hold->job.guard);
 		if (clock_ms() >= deadline_ms)
 			return ETIMEDOUT;
 		hold->wait_notice.session = session ? lockd_session_id(session) : NULL;
@@ -532,18 +536,16 @@ static int hold_until_interrupted(struct hold *hold, struct lease *lease) {
 		}
 		if (signals_next_end(&hold->signals))
 			return 0;
-		switch (lease_look(lease, &wake_ms)) {
-		case LADDER_NONE:
-			if (!is_printed && wake_ms > PRINT_RETRY_MS)
-				wake_ms = PRINT_RETRY_MS;
-			signals_wait(&hold->signals, hold->call.wake_fd, wake_ms);
-			break;
-		case LADDER_TERM:
-			hold->lost = !lease->recalled;
+		guard_reap_others(&lease->probe.guard);
+		while (lease_look(lease, &wake_ms) != LADDER_NONE)
+			continue;
+		if (lease->ladder.stopping) {
 			hold->interrupted = true;
 			return EXIT_LEASE_LOST;
-		default: break;
 		}
+		if (!is_printed && wake_ms > PRINT_RETRY_MS)
+			wake_ms = PRINT_RETRY_MS;
+		signals_wait(&hold->signals, hold->call.wake_fd, wake_ms);
 	}
 }
 
@@ -582,10 +584,37 @@ static int run_command(struct hold *hold, struct child_lock lock, struct lease *
 	return r;
 }
 
+static int work(struct hold *hold, struct child_lock lock, struct lease *lease) {
+	const struct arguments *arguments = hold->arguments;
+	int r;
+
+	if (!arguments->command)
+		return hold_until_interrupted(hold, lease);
+	/* A grant that was delivered late is worth nothing: the command would start without the lock. */
+	if (lockd_session_remaining_ms(hold->session) == 0) {
+		report("%s: %s: the lease was lost before the command started", lease->verb, lease->name);
+		hold->interrupted = true;
+		return EXIT_LEASE_LOST;
+	}
+	if (arguments_given(arguments, OPTION_FOREVER) && !arguments_given(arguments, OPTION_QUIET))
+		report("%s: %s: elected with token %" PRIu64 ": starting %s", lease->verb, lease->name, lease->token,
+		       arguments->command[0]);
+	lease->command = arguments->command[0];
+	if (arguments->n_names > 1 && !(lock.tokens = list_tokens(hold)))
+		return report_resource_error("pass the fencing tokens to the command", ENOMEM);
+	if (hold->task)
+		r = hold->task(hold->task_user, lease, &hold->signals, hold->call.wake_fd);
+	else
+		r = run_command(hold, lock, lease);
+	hold->started = lease->started;
+	free(lock.tokens);
+	return r;
+}
+
 static int hold_lock(struct hold *hold) {
 	const struct arguments *arguments = hold->arguments;
 	struct child_lock lock = {
-		.name = hold->name, .session = lockd_session_id(hold->session), .token = hold->grant.token};
+		.name = hold->name, .session = lockd_session_id(hold->session), .token = hold->grant.token, .control = ""};
 	int r;
 	struct lease lease = {
 		.verb = arguments->verb->name,
@@ -596,34 +625,20 @@ static int hold_lock(struct hold *hold) {
 		.token = hold->grant.token,
 		.notifies = arguments_given(arguments, OPTION_NOTIFY),
 		.check = hold->check,
+		.probe.hook = {.command = arguments->check.command, .signal_mask = &hold->signals.mask_before},
+		.probe.timeout_ms = arguments->check.timeout_ms,
 	};
 
-	lease.ladder.kill_after_ms = arguments->kill_after_ms;
-	if (!arguments_given(arguments, OPTION_KILL_AFTER))
-		lease.ladder.kill_after_ms = arguments_default_kill_after_ms(hold->ttl_ms);
+	if (arguments->check.command && !(lease.probe.hook.environment = child_environment_new(&lock)))
+		return report_resource_error("prepare the environment of the health check", ENOMEM);
+	lease_begin(&lease, arguments, hold->ttl_ms);
 	leader_check_lead(hold->check,
 			  (struct leadership){hold->session, hold->held, lease.token, lease.ladder.kill_after_ms});
-	if (!arguments->command)
-		return hold_until_interrupted(hold, &lease);
-	/* A grant that was delivered late is worth nothing: the command would start without the lock. */
-	if (lockd_session_remaining_ms(hold->session) == 0) {
-		report("%s: %s: the lease was lost before the command started", lease.verb, lease.name);
-		hold->interrupted = true;
-		return EXIT_LEASE_LOST;
-	}
-	if (arguments_given(arguments, OPTION_FOREVER) && !arguments_given(arguments, OPTION_QUIET))
-		report("%s: %s: elected with token %" PRIu64 ": starting %s", lease.verb, lease.name, lease.token,
-		       arguments->command[0]);
-	lease.command = arguments->command[0];
-	if (arguments->n_names > 1 && !(lock.tokens = list_tokens(hold)))
-		return report_resource_error("pass the fencing tokens to the command", ENOMEM);
-	if (hold->task)
-		r = hold->task(hold->task_user, &lease, &hold->signals, hold->call.wake_fd);
-	else
-		r = run_command(hold, lock, &lease);
-	hold->started = lease.started;
-	hold->lost = lease.ladder.stopping && !lease.recalled;
-	free(lock.tokens);
+	r = work(hold, lock, &lease);
+	health_probe_end(&lease.probe);
+	child_environment_free(lease.probe.hook.environment);
+	hold->lost = lease_was_lost(&lease);
+	hold->pause_ms = ladder_pause_ms(&lease.ladder, hold->pause_ms);
 	return r;
 }
 
@@ -686,6 +701,8 @@ static int run_in_session(struct hold *hold) {
 	if (hold->job.must_expire) {
 		close_client(hold);
 		hold->session = NULL;
+		if (hold->job.needs_cleanup) /* lockctl is about to end like its watchdog, whatever the result */
+			(void)cleanup_run(hold->arguments, &hold->signals, &(int){0});
 		return r;
 	}
 	if (hold->arguments->once_per_ms > 0 && !hold->lost && (hold->started || !hold->arguments->command)) {
@@ -709,14 +726,26 @@ static int run_in_session(struct hold *hold) {
 /* With --forever, prepares the campaign that follows a leadership. Returns QUEUE_AGAIN or an exit status. */
 static int campaign_again(struct hold *hold) {
 	const char *verb = hold->arguments->verb->name;
+	char pause[16];
+	int r;
 
 	if (hold->job.must_expire) {
-		report("%s: %s: campaigning again when these processes have ended", verb, hold->name);
+		if (job_has_survivors(&hold->job))
+			report("%s: %s: campaigning again when these processes have ended", verb, hold->name);
 		hold->signal = job_await_survivors(&hold->job);
 		if (hold->signal)
 			return EXIT_SIGNALLED + hold->signal;
 	}
 	job_end(&hold->job);
+	if (hold->job.needs_cleanup && (r = cleanup_before_campaign(hold->arguments, &hold->signals, &hold->signal)))
+		return r;
+	if (hold->pause_ms > 0) {
+		duration_format((uint64_t)hold->pause_ms, pause, sizeof pause);
+		report("%s: %s: campaigning again in %s", verb, hold->name, pause);
+		hold->signal = signals_pause(&hold->signals, hold->pause_ms);
+		if (hold->signal)
+			return EXIT_SIGNALLED + hold->signal;
+	}
 	hold->job = (struct job){0};
 	hold->acquired = hold->started = hold->lost = hold->interrupted = false;
 	hold->backoff_ms = 0;
@@ -727,10 +756,7 @@ static int campaign_again(struct hold *hold) {
 
 /* Pauses between the attempts of an unlimited wait. Returns QUEUE_AGAIN, or an exit status after a signal. */
 static int back_off(struct hold *hold) {
-	int64_t end_ms = clock_ms() + hold->backoff_ms, left_ms;
-
-	while (!(hold->signal = signals_next_end(&hold->signals)) && (left_ms = end_ms - clock_ms()) > 0)
-		signals_wait(&hold->signals, -1, left_ms);
+	hold->signal = signals_pause(&hold->signals, hold->backoff_ms);
 	if (hold->backoff_ms < BACKOFF_MS_MAX)
 		hold->backoff_ms = hold->backoff_ms > 0 ? 2 * hold->backoff_ms : BACKOFF_MS_MIN;
 	if (hold->client && lockd_is_replaced(hold->client))
@@ -803,10 +829,17 @@ static int run(const struct arguments *arguments, const char *value, hold_task_f
 	}
 	if (arguments_given(arguments, OPTION_NOTIFY))
 		hold.signal = notice_ready(hold.name, &hold.signals);
+	/* The program may be on storage that only the leader mounts, so this is not an error. */
+	if (arguments->verb->run == verb_campaign && arguments->command && !child_program_exists(arguments->command[0]))
+		report("campaign: %s: warning: %s is not found or not executable; install it before this host is elected",
+		       hold.name, arguments->command[0]);
+	if (arguments->cleanup && !hold.signal)
+		r = cleanup_before_campaign(arguments, &hold.signals, &hold.signal);
 	hold.wait_end_ms = arguments->wait_ms > 0 ? clock_ms() + arguments->wait_ms : INT64_MAX;
 	hold.answer_end_ms = find_answer_end_ms(arguments);
 	wait_notice_init(&hold.wait_notice, arguments);
-	r = hold.signal ? EXIT_SIGNALLED + hold.signal : run_with_signals(&hold);
+	if (r == 0)
+		r = hold.signal ? EXIT_SIGNALLED + hold.signal : run_with_signals(&hold);
 	leader_check_close(hold.check);
 	hold.signal = signals_flush_reports(&hold.signals, hold.signal);
 	if (hold.signal)

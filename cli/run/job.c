@@ -4,31 +4,44 @@
 #include "cli/base/report.h"
 #include "cli/base/tty_foreground.h"
 #include "cli/run/leader_check.h"
+#include "cli/run/start_script.h"
 
-#include <sys/wait.h>
+#include <stdio.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 enum {
 	STOP_MS = 1000,  /* time allowed for the command to handle SIGTSTP, for example to restore the screen */
 	WATCHDOG_MS = 5, /* lets lockctl act before the watchdog; well within the library's lease margin */
 	LINGER_MS = 500, /* helpers that end this soon after the main process are not taken for a daemon */
+	POLL_MS = 10,    /* for the end of a process that is not the main one */
 };
 
 struct run {
 	struct job *job;
 	struct lease *lease;
 	struct child child;
-	bool in_foreground; /* the command's group is the terminal's foreground group */
-	int stop;           /* signal that stops lockctl once the command has stopped; 0: none */
-	int64_t stop_at_ms; /* when to send SIGSTOP to the command; 0: already sent */
-	int end_signal;     /* the first of SIGINT, SIGQUIT and SIGTERM that lockctl has received; 0: none */
-	int64_t kill_at_ms; /* when to kill all processes although the lease is valid; INT64_MAX: never */
+	bool in_foreground;         /* the command's group is the terminal's foreground group */
+	int stop;                   /* signal that stops lockctl once the command has stopped; 0: none */
+	int64_t stop_at_ms;         /* when to send SIGSTOP to the command; 0: already sent */
+	int end_signal;             /* the first of SIGINT, SIGQUIT and SIGTERM that lockctl has received; 0: none */
+	struct start_script script; /* the programs that have received the stop signal together with the main process */
+	bool has_stop_signal;
 	bool is_killing;
 	bool main_has_ended;
 };
 
 static bool is_forever(const struct run *run) {
 	return arguments_given(run->job->arguments, OPTION_FOREVER);
+}
+
+/* Whether every process must end with the term, however that ends. */
+static bool is_service(const struct run *run) {
+	return is_forever(run) || run->job->arguments->cleanup;
+}
+
+static bool is_end_signal(int signal) {
+	return signal == SIGINT || signal == SIGQUIT || signal == SIGTERM;
 }
 
 static bool is_mixed(const struct run *run) {
@@ -39,11 +52,20 @@ static int translate(const struct run *run, int signal) {
 	return signal == SIGTERM ? run->job->arguments->stop_signal : signal;
 }
 
-static void signal_command(const struct run *run, int signal) {
-	if (is_mixed(run))
-		child_signal_main(&run->child, translate(run, signal));
-	else
+static void signal_command(struct run *run, int signal) {
+	/* A later signal would reach the commands of the script's trap. */
+	bool is_first_stop = is_end_signal(signal) && !run->has_stop_signal && !run->main_has_ended;
+
+	if (!is_mixed(run)) {
 		child_signal(&run->child, translate(run, signal));
+		return;
+	}
+	if (is_first_stop)
+		start_script_find(&run->script, run->child.pid);
+	child_signal_main(&run->child, translate(run, signal));
+	if (is_first_stop)
+		start_script_signal(&run->script, translate(run, signal));
+	run->has_stop_signal |= is_first_stop;
 }
 
 static void kill_all(struct run *run) {
@@ -55,20 +77,20 @@ static void kill_all(struct run *run) {
 /* A service's log should say why its next start has to recover. */
 static void kill_late_command(struct run *run) {
 	const struct lease *lease = run->lease;
-	bool is_reported = is_forever(run) && !run->is_killing;
+	bool is_reported = (is_forever(run) || lease->ladder.stop_timeout_ms) && !run->is_killing;
 
 	kill_all(run);
-	if (is_reported)
-		report("%s: %s: %s %s; see --signal and --kill-after", lease->verb, lease->name, lease->command,
+	if (is_reported && lease->ladder.cause == LADDER_LOST && !lease->ladder.session_ended)
+		report("%s: %s: %s is being killed at once, because another client may hold the lock", lease->verb,
+		       lease->name, lease->command);
+	else if (is_reported && clock_ms() < lease->ladder.limit_ms)
+		report("%s: %s: %s is being killed during its stop, because the lease cannot be renewed", lease->verb,
+		       lease->name, lease->command);
+	else if (is_reported)
+		report("%s: %s: %s %s; see --signal, --stop-timeout and --kill-after", lease->verb, lease->name,
+		       lease->command,
 		       run->main_has_ended ? "has exited, and its remaining processes are being killed"
 					   : "has not stopped in time and is being killed");
-}
-
-/* Starts the period of --kill-after, unless it has started already. */
-static void limit_stop(struct run *run) {
-	if (run->kill_at_ms == INT64_MAX)
-		run->kill_at_ms = clock_ms() + run->lease->ladder.kill_after_ms;
-	leader_check_withdraw(run->lease->check);
 }
 
 /* If the lease has expired, the command stays stopped and the next lease check kills it. */
@@ -127,32 +149,27 @@ static void on_stopped(struct run *run, int signal) {
 	}
 }
 
-/* As process 1 of a container, lockctl inherits every orphan. The watchdog is left for guard_poll(). */
-static void reap_orphans(const struct run *run) {
-	for (;;) {
-		siginfo_t info = {0};
-
-		if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) < 0 || info.si_pid == 0 ||
-		    info.si_pid == run->job->guard.pid)
-			return;
-		(void)waitpid(info.si_pid, NULL, 0);
-	}
-}
-
 static void on_signal(struct run *run, int signal) {
 	if (signal == SIGCHLD) {
-		reap_orphans(run);
+		guard_reap_others(&run->job->guard);
 		return;
 	}
 	if (signal_stops(signal)) {
 		on_stop_signal(run, signal);
 		return;
 	}
-	if (!run->end_signal && (signal == SIGINT || signal == SIGQUIT || signal == SIGTERM)) {
+	if (!run->end_signal && is_end_signal(signal)) {
 		run->end_signal = signal;
-		if (is_forever(run))
-			limit_stop(run);
+		/* Many services abort a stop that is in progress when they receive a second signal. */
+		if (run->lease->ladder.stopping && run->lease->ladder.stop_timeout_ms)
+			return;
+		if (is_forever(run) || run->lease->ladder.stop_timeout_ms) {
+			ladder_signalled(&run->lease->ladder, clock_ms());
+			leader_check_withdraw(run->lease->check);
+		}
 	}
+	if (run->is_killing)
+		return;
 	if (signal != SIGCONT)
 		signal_command(run, signal);
 	/* A stopped command must be resumed to handle the signal. */
@@ -163,7 +180,7 @@ static void on_signal(struct run *run, int signal) {
 /* Signals the command as the state of the lease requires. Returns the milliseconds until the next check. */
 static int64_t check_lease(struct run *run) {
 	enum ladder_action action;
-	int64_t wake_ms, left_ms;
+	int64_t wake_ms, left_ms, kill_at_ms;
 
 	while ((action = lease_look(run->lease, &wake_ms)) != LADDER_NONE) {
 		bool lost = lease_remaining_ms(run->lease) == 0;
@@ -175,12 +192,13 @@ static int64_t check_lease(struct run *run) {
 			child_signal(&run->child, SIGCONT);
 		}
 	}
-	guard_set_deadline(&run->job->guard, lease_end_ms(run->lease) + WATCHDOG_MS);
-	if (run->lease->ladder.stopping)
+	kill_at_ms = ladder_kill_at_ms(&run->lease->ladder);
+	guard_set_deadline(&run->job->guard, kill_at_ms + WATCHDOG_MS);
+	if (run->lease->ladder.killed)
 		return wake_ms;
 
 	/* Wake early enough to pass each renewal to the watchdog well before its current deadline. */
-	left_ms = lease_remaining_ms(run->lease) / 4;
+	left_ms = MAX((kill_at_ms - clock_ms()) / 4, 1);
 	if (left_ms < wake_ms)
 		wake_ms = left_ms;
 	if (run->stop && run->stop_at_ms) {
@@ -198,19 +216,15 @@ static int64_t check_lease(struct run *run) {
 /* Handles the signals that have arrived and the deadlines that have passed. Returns the milliseconds until the next
  * deadline, or a negative number if there is none. */
 static int64_t step(struct run *run) {
-	int64_t wake_ms, left_ms;
-	int signal;
+	for (;;) {
+		int signal = signals_next(run->job->signals);
+		/* A signal that arrived during a pause must not reach a command whose lease has expired. */
+		int64_t wake_ms = check_lease(run);
 
-	while ((signal = signals_next(run->job->signals)))
+		if (!signal)
+			return wake_ms;
 		on_signal(run, signal);
-	wake_ms = check_lease(run);
-	if (run->kill_at_ms == INT64_MAX)
-		return wake_ms;
-	left_ms = run->kill_at_ms - clock_ms();
-	if (left_ms > 0)
-		return wake_ms >= 0 && wake_ms < left_ms ? wake_ms : left_ms;
-	kill_late_command(run);
-	return wake_ms;
+	}
 }
 
 /* Waits until the watchdog has a result, or `end_ms` is reached. */
@@ -232,6 +246,7 @@ static enum guard_state await_descendants(struct run *run, int64_t end_ms) {
 static int die_with_watchdog(struct run *run) {
 	const struct lease *lease = run->lease;
 
+	leader_check_withdraw(lease->check);
 	child_signal(&run->child, SIGKILL);
 	guard_kill_orphans(&run->job->guard, lease->command);
 	child_end(&run->child);
@@ -240,19 +255,32 @@ static int die_with_watchdog(struct run *run) {
 	       lease->verb, lease->name, lease->command);
 	run->job->signal = SIGKILL;
 	run->job->must_expire = true;
+	run->job->needs_cleanup = run->job->arguments->cleanup != NULL;
 	return EXIT_SIGNALLED + SIGKILL;
+}
+
+/* Whether a process that has received the stop signal together with the main process may still act on it. */
+static bool is_still_stopping(struct run *run) {
+	const struct ladder *ladder = &run->lease->ladder;
+
+	if (run->is_killing)
+		return false;
+	if (is_mixed(run))
+		return start_script_is_running(&run->script);
+	return ladder->stop_timeout_ms && (ladder->stopping || run->end_signal) && kill(-run->child.pid, 0) == 0;
 }
 
 /* Ends the processes that the main process has left. Returns `status` unless the watchdog was killed. */
 static int end_descendants(struct run *run, int status) {
 	enum guard_state state;
 
-	if (is_mixed(run)) {
-		limit_stop(run);
+	ladder_exited(&run->lease->ladder, clock_ms());
+	while (is_still_stopping(run) && await_descendants(run, clock_ms() + POLL_MS) == GUARD_WATCHING)
+		continue;
+	if (is_mixed(run))
 		guard_signal_all(&run->job->guard, translate(run, run->end_signal ? run->end_signal : SIGTERM));
-	} else {
+	else
 		kill_all(run);
-	}
 	state = await_descendants(run, INT64_MAX);
 	if (state == GUARD_KILLED)
 		return die_with_watchdog(run);
@@ -268,9 +296,9 @@ static int check_for_daemon(struct run *run) {
 		return 0;
 	report("%s: %s: %s%s has exited and left processes in the background, %s; use the program's option to stay in "
 	       "the foreground, such as nginx -g 'daemon off;'",
-	       lease->verb, lease->name, is_forever(run) ? "" : "warning: ", lease->command,
-	       is_forever(run) ? "which are being stopped" : "which keep running without the lock");
-	return is_forever(run) ? EXIT_OTHER : 0;
+	       lease->verb, lease->name, is_service(run) ? "" : "warning: ", lease->command,
+	       is_service(run) ? "which are being stopped" : "which keep running without the lock");
+	return is_service(run) ? EXIT_OTHER : 0;
 }
 
 static bool is_terminal_signal(int signal) {
@@ -285,7 +313,8 @@ static int finish(struct run *run, enum child_event event, int detail) {
 	run->main_has_ended = true;
 	leader_check_withdraw(run->lease->check);
 	/* The watchdog can time out under a valid lease if lockctl's main thread was blocked. */
-	job->interrupted = run->lease->ladder.stopping || (is_forever(run) && guard_has_timed_out(&job->guard));
+	job->interrupted = run->lease->ladder.stopping ||
+			   (is_service(run) && guard_has_timed_out(&job->guard) && !run->end_signal);
 	if (job->interrupted) {
 		status = EXIT_LEASE_LOST;
 	} else if (event == CHILD_KILLED) {
@@ -298,11 +327,9 @@ static int finish(struct run *run, enum child_event event, int detail) {
 
 	if (status == 0 && !run->end_signal && job->arguments->verb->run == verb_campaign)
 		status = check_for_daemon(run);
-	if (run->lease->ladder.stopping || guard_has_timed_out(&job->guard) || is_forever(run) ||
-	    (run->end_signal && is_mixed(run)))
+	if (run->lease->ladder.stopping || guard_has_timed_out(&job->guard) || is_service(run) ||
+	    (run->end_signal && (is_mixed(run) || job->arguments->stop_timeout_ms)))
 		status = end_descendants(run, status);
-	if (job->interrupted && is_forever(run) && !job->signal)
-		job->signal = run->end_signal;
 	return status;
 }
 
@@ -330,31 +357,76 @@ static int supervise(struct run *run) {
 	}
 }
 
+/* Keeps the lock until the watchdog has run the cleanup. The wait is limited, or a cleanup that hangs would stop the
+ * service on all hosts. Returns `status` unless the cleanup changes it. */
+static int await_cleanup(struct run *run, int status) {
+	struct job *job = run->job;
+	const int64_t end_ms = clock_ms() + MAX(job->arguments->ttl_ms, job->arguments->stop_timeout_ms);
+	char problem[64] = "has not ended in time";
+	int result, signal;
+
+	leader_check_withdraw(run->lease->check);
+	for (;;) {
+		while ((signal = signals_next(job->signals)))
+			if (!run->end_signal && is_end_signal(signal))
+				run->end_signal = signal;
+		if (guard_poll(&job->guard) == GUARD_KILLED)
+			return die_with_watchdog(run);
+		result = guard_cleanup_status(&job->guard);
+		if (result != GUARD_CLEANUP_PENDING || clock_ms() >= end_ms)
+			break;
+		signals_wait(job->signals, -1, MAX(end_ms - clock_ms(), 0));
+	}
+	if (result == 0)
+		return status;
+	if (result != GUARD_CLEANUP_PENDING)
+		(void)snprintf(problem, sizeof problem, "has failed with exit status %d", result);
+	report("%s: %s: the cleanup %s; the lock becomes free when the lease expires", run->lease->verb,
+	       run->lease->name, problem);
+	job->must_expire = true;
+	return status ? status : EXIT_OTHER;
+}
+
 int job_run(struct job *job, const struct child_lock *lock) {
 	const struct arguments *arguments = job->arguments;
 	const struct child_options options = {
 		.command = arguments->command,
+		.cleanup = arguments->cleanup,
 		.signals = job->signals,
 		.stop_signal = arguments_given(arguments, OPTION_SIGNAL) ? arguments->stop_signal : 0,
-		.kill_at_ms = lease_end_ms(job->lease) + WATCHDOG_MS,
+		.kill_at_ms = ladder_kill_at_ms(&job->lease->ladder) + WATCHDOG_MS,
 		.in_background = arguments_given(arguments, OPTION_FOREVER),
 	};
-	struct run run = {.job = job, .lease = job->lease, .kill_at_ms = INT64_MAX};
+	struct run run = {.job = job, .lease = job->lease};
 	int r;
 
 	r = child_start(&run.child, &options, lock, &job->guard);
-	if (r)
-		return r;
-	job->lease->started = true;
-	run.in_foreground = terminal_is_with(run.child.terminal, run.child.pid);
-	return supervise(&run);
+	if (r == 0) {
+		job->lease->started = true;
+		run.in_foreground = terminal_is_with(run.child.terminal, run.child.pid);
+		r = supervise(&run);
+	}
+	health_probe_end(&job->lease->probe);
+	if (arguments->cleanup && run.child.pid > 0 && !job->needs_cleanup)
+		r = await_cleanup(&run, r);
+	if (job->interrupted && is_forever(&run) && !job->signal)
+		job->signal = run.end_signal;
+	return r;
+}
+
+bool job_has_survivors(struct job *job) {
+	enum guard_state state = guard_poll(&job->guard);
+
+	return state == GUARD_FAILED ||
+	       (state == GUARD_DONE && guard_cleanup_status(&job->guard) == GUARD_CLEANUP_PENDING);
 }
 
 int job_await_survivors(struct job *job) {
 	int signal;
 
-	while (!(signal = signals_next_end(job->signals)) && guard_poll(&job->guard) == GUARD_FAILED)
+	while (!(signal = signals_next_end(job->signals)) && job_has_survivors(job))
 		signals_wait(job->signals, -1, -1);
+	job->needs_cleanup = guard_cleanup_status(&job->guard) != 0;
 	return signal;
 }
 

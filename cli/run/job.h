@@ -19,9 +19,9 @@
  * it; otherwise the job stops until the shell's `fg`. A command stopped by another process keeps the lock. With
  * --forever, the command starts in the background, because lockctl must see ^C to limit the stop.
  *
- * Signals go to the command's group, or with --kill-mode mixed to its main process. --signal replaces TERM. After the
- * main process has ended, its descendants are killed if the lock was lost or recalled, if INT, QUIT or TERM was
- * forwarded in mixed mode, and always with --forever. */
+ * Signals go to the command's group, or with --kill-mode mixed to its main process (start_script.h). --signal
+ * replaces TERM. After the main process has ended, its descendants are killed if the ladder has stopped it, if INT, QUIT
+ * or TERM was forwarded in mixed mode or with --stop-timeout, and always with --forever or --cleanup. */
 #ifndef CLI_RUN_JOB_H
 #define CLI_RUN_JOB_H
 
@@ -36,16 +36,20 @@ struct job {
 	struct signals *signals;
 	int wake_fd; /* becomes readable when the lease needs checking */
 
-	int signal;       /* by which lockctl must terminate, or 0 */
-	bool interrupted; /* the command was stopped because of the lease or a recall */
-	bool must_expire; /* the lock must not be released, because processes remain or the watchdog was killed */
+	int signal;         /* by which lockctl must terminate, or 0 */
+	bool interrupted;   /* the command was stopped because of the lease, a recall or its health */
+	bool must_expire;   /* the lock must not be released: processes remain, or the watchdog or the cleanup failed */
+	bool needs_cleanup; /* the watchdog has not completed the cleanup, so the caller must run it */
 	struct guard guard;
 };
 
 /* Runs the command under the lease, and returns lockctl's exit status. Call job_end() afterwards. */
 int job_run(struct job *job, const struct child_lock *lock);
 
-/* Waits until the processes that could not be killed have ended. Returns 0, or the signal that has ended the wait. */
+/* Whether a process that could not be killed, or a late cleanup, is still running. */
+bool job_has_survivors(struct job *job);
+
+/* Waits until they have ended. Returns 0, or the signal that has ended the wait. */
 int job_await_survivors(struct job *job);
 
 /* May be repeated, and accepts a job that is all zeros. */

@@ -16,12 +16,21 @@ static void warn(const struct lease *lease, int64_t remaining_ms) {
 	       *reason ? " (" : "", reason, *reason ? ")" : "");
 }
 
-static void say_stopping(const struct lease *lease, int64_t remaining_ms) {
+static void say_stopping(const struct lease *lease) {
+	static const char *const causes[] = {
+		[LADDER_RECALLED] =
+			"the lock was recalled, either by an administrator or because its maximum hold time has passed",
+		[LADDER_REVOKED] = "an administrator revoked the lock",
+		[LADDER_UNHEALTHY] = "the service is unhealthy",
+		[LADDER_EXPIRING] = "the lease is about to expire",
+		[LADDER_LOST] = "the lease is lost",
+	};
+	const enum ladder_cause cause = lease->ladder.cause;
+
 	if (lease->command)
-		report("%s: %s: the lease %s: stopping %s", lease->verb, lease->name,
-		       remaining_ms > 0 ? "is about to expire" : "is lost", lease->command);
+		report("%s: %s: %s: stopping %s", lease->verb, lease->name, causes[cause], lease->command);
 	else
-		report("%s: %s: the lease is lost", lease->verb, lease->name);
+		report("%s: %s: %s", lease->verb, lease->name, causes[cause == LADDER_EXPIRING ? LADDER_LOST : cause]);
 }
 
 /* Returns an enum lockd_recall, or 0. */
@@ -33,47 +42,63 @@ static int find_recall(const struct lease *lease) {
 	return lease->keeper->recalled ? LOCKD_WANTED : 0;
 }
 
-/* After a recall or revocation the command must stop, although the lease is still valid. */
-static bool is_recalled(struct lease *lease, int64_t *ret_wake_ms) {
-	int recall = lease->ladder.stopping ? 0 : find_recall(lease);
-	int64_t remaining_ms = lease_remaining_ms(lease);
+static void collect_check(struct lease *lease) {
+	struct ladder *ladder = &lease->ladder;
+	bool passed;
 
-	if (!recall || remaining_ms <= 0)
-		return false;
-	/* A revoked lease by name is not renewed while the command stops. */
-	if (lease->keeper && remaining_ms < lease->ladder.kill_after_ms)
-		lease->ladder.kill_after_ms = remaining_ms;
-	lease->recalled = true;
-	leader_check_withdraw(lease->check);
-	ladder_stop(&lease->ladder, clock_ms(), ret_wake_ms);
-	report("%s: %s: %s%s%s", lease->verb, lease->name,
-	       recall == LOCKD_TAKEN
-		       ? "an administrator revoked the lock"
-		       : "the lock was recalled, either by an administrator or because its maximum hold time has "
-			 "passed",
-	       lease->command ? ": stopping " : "", lease->command ? lease->command : "");
-	return true;
+	if (ladder->limited)
+		health_probe_end(&lease->probe);
+	if (!health_probe_poll(&lease->probe, &passed))
+		return;
+	if (passed && ladder->failures > 0)
+		report("%s: %s: the health check passes again", lease->verb, lease->name);
+	ladder_checked(ladder, passed, clock_ms());
+	if (ladder->failures > 0)
+		report("%s: %s: the health check has failed (%u of %u): %s", lease->verb, lease->name, ladder->failures,
+		       ladder->check.retries, lease->probe.reason);
 }
 
 static enum ladder_action escalate(struct lease *lease, enum lockd_session_state state, int64_t *ret_wake_ms) {
-	int64_t remaining = lease_remaining_ms(lease);
+	const bool was_stopping = lease->ladder.stopping;
+	int64_t before_ms, remaining;
 	enum ladder_action action;
 
-	if (is_recalled(lease, ret_wake_ms))
-		return LADDER_TERM;
-	action = ladder_step(&lease->ladder, state, remaining, clock_ms(), ret_wake_ms);
-	if (lease->ladder.stopping)
+	collect_check(lease);
+	lease->ladder.recall = find_recall(lease);
+	/* The process can be paused between any two of these readings. That must not make the lease seem longer, or make
+	 * its expiry look like an early end. */
+	before_ms = clock_ms();
+	remaining = lease_remaining_ms(lease);
+	action = ladder_step(&lease->ladder, state, remaining, remaining > 0 ? before_ms : clock_ms(), ret_wake_ms);
+	if (lease->ladder.stopping && !was_stopping) {
 		leader_check_withdraw(lease->check);
+		say_stopping(lease);
+	}
 	switch (action) {
 	case LADDER_WARN: warn(lease, remaining); break;
 	case LADDER_SAFE: report("%s: %s: lease renewal has resumed", lease->verb, lease->name); break;
-	case LADDER_TERM: say_stopping(lease, remaining); break;
-	case LADDER_KILL:
-	case LADDER_NONE: break;
+	case LADDER_CHECK: health_probe_start(&lease->probe); break;
+	default: break;
 	}
+	if (lease->probe.running && *ret_wake_ms > HEALTH_PROBE_POLL_MS)
+		*ret_wake_ms = HEALTH_PROBE_POLL_MS;
 	if (lease->notifies && !lease->ladder.stopping)
 		notice_holding(lease->name, lease->token, remaining);
 	return action;
+}
+
+void lease_begin(struct lease *lease, const struct arguments *arguments, int ttl_ms) {
+	const int64_t now_ms = clock_ms();
+
+	lease->ladder = (struct ladder){
+		.kill_after_ms = arguments_given(arguments, OPTION_KILL_AFTER)
+					 ? arguments->kill_after_ms
+					 : arguments_default_kill_after_ms(ttl_ms),
+		.stop_timeout_ms = arguments->stop_timeout_ms,
+		.cleanup_margin_ms = arguments->cleanup_margin_ms,
+		.check = arguments->check,
+	};
+	ladder_begin(&lease->ladder, lease_remaining_ms(lease), now_ms);
 }
 
 enum ladder_action lease_look(struct lease *lease, int64_t *ret_wake_ms) {
@@ -97,8 +122,9 @@ int64_t lease_remaining_ms(const struct lease *lease) {
 	return lease->keeper ? lease_keeper_remaining_ms(lease->keeper) : lockd_session_remaining_ms(lease->session);
 }
 
-int64_t lease_end_ms(const struct lease *lease) {
-	if (lease->ladder.stopping)
-		return lease->ladder.kill_at_ms;
-	return clock_ms() + lease_remaining_ms(lease);
+bool lease_was_lost(const struct lease *lease) {
+	const enum ladder_cause cause = lease->ladder.cause;
+
+	return lease->ladder.stopping && cause != LADDER_RECALLED && cause != LADDER_REVOKED &&
+	       cause != LADDER_UNHEALTHY;
 }

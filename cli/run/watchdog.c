@@ -41,6 +41,7 @@ struct guard_shared {
 	_Atomic struct guard_change change;
 	atomic_bool timed_out;
 	_Atomic enum guard_state state;
+	atomic_int cleanup_status;
 	char survivors[MESSAGE_BYTES]; /* the message for GUARD_FAILED; set before `has_message` */
 
 	atomic_bool has_message; /* reset by the process that reports `survivors` */
@@ -149,6 +150,7 @@ static void watch(struct watchdog *watchdog) {
 	}
 }
 
+/* Returns when all have ended, or when the state becomes GUARD_FAILED. In that state, it continues while lockctl lives. */
 static void kill_descendants(struct watchdog *watchdog) {
 	struct guard_shared *shared = watchdog->shared;
 	int64_t limit_ms = clock_ms() + KILL_LIMIT_MS;
@@ -163,10 +165,23 @@ static void kill_descendants(struct watchdog *watchdog) {
 			shared->has_message = true;
 			shared->state = GUARD_FAILED;
 			signal_lockctl(watchdog, SIGCHLD);
+			return;
 		}
 		if (shared->state == GUARD_FAILED && is_orphaned(watchdog))
 			return;
 	}
+}
+
+/* No deadline applies: a late cleanup is better than none. */
+static void run_cleanup(const struct watchdog *watchdog, struct hook cleanup) {
+	const pid_t pid = hook_start(&cleanup);
+	siginfo_t info = {.si_code = CLD_EXITED, .si_status = EXIT_NOT_EXECUTABLE};
+
+	signal_lockctl(watchdog, SIGCHLD);
+	if (pid > 0)
+		(void)waitid(P_PID, (id_t)pid, &info, WEXITED);
+	watchdog->shared->cleanup_status = hook_exit_status(info.si_code, info.si_status);
+	signal_lockctl(watchdog, SIGCHLD);
 }
 
 /* Inherited descriptors would keep lockctl's sockets and pipes open. Standard error stays for write_message(). musl
@@ -226,6 +241,13 @@ _Noreturn static void run_watchdog(struct guard_shared *shared, const struct gua
 	close_descriptors(command->error_fd);
 	watch(&watchdog);
 	kill_descendants(&watchdog);
+	if (command->cleanup.command)
+		run_cleanup(&watchdog, command->cleanup);
+	if (shared->state == GUARD_FAILED && !is_orphaned(&watchdog))
+		kill_descendants(&watchdog);
+	if (is_orphaned(&watchdog) && shared->cleanup_status != 0)
+		write_message(
+			"the cleanup has failed after the end of lockctl; run it by hand, or start lockctl again");
 	if (is_orphaned(&watchdog) && atomic_exchange(&shared->has_message, false))
 		write_message(shared->survivors);
 	_exit(0);
@@ -242,6 +264,7 @@ int guard_start(struct guard *guard, const struct guard_command *command, int64_
 	if (shared == MAP_FAILED)
 		return errno;
 	shared->kill_at_ms = kill_at_ms;
+	shared->cleanup_status = command->cleanup.command ? GUARD_CLEANUP_PENDING : 0;
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* for guard_kill_orphans() */
 	pid = fork();
 	if (pid == 0)
@@ -304,9 +327,14 @@ enum guard_state guard_poll(struct guard *guard) {
 	/* A stopped watchdog would neither report the command's exit nor kill it. */
 	if (r == 0 && info.si_pid != 0 && info.si_code == CLD_STOPPED)
 		(void)kill(guard->pid, SIGCONT);
-	else if ((r < 0 || info.si_pid != 0) && state != GUARD_DONE)
+	else if ((r < 0 || info.si_pid != 0) &&
+		 (state != GUARD_DONE || guard_cleanup_status(guard) == GUARD_CLEANUP_PENDING))
 		return GUARD_KILLED;
 	return state;
+}
+
+int guard_cleanup_status(const struct guard *guard) {
+	return guard->shared->cleanup_status;
 }
 
 void guard_kill_orphans(struct guard *guard, const char *name) {
@@ -339,4 +367,23 @@ void guard_end(struct guard *guard) {
 	}
 	(void)munmap(guard->shared, sizeof *guard->shared);
 	*guard = (struct guard){0};
+}
+
+void guard_abandon(struct guard *guard) {
+	if (guard->pid == 0)
+		return;
+	guard_kill_all(guard);
+	(void)munmap(guard->shared, sizeof *guard->shared);
+	*guard = (struct guard){0};
+}
+
+void guard_reap_others(const struct guard *guard) {
+	for (;;) {
+		siginfo_t info = {0};
+
+		if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) < 0 || info.si_pid == 0 ||
+		    info.si_pid == guard->pid)
+			return;
+		(void)waitpid(info.si_pid, NULL, 0);
+	}
 }

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The watchdog (lockctl-guard) is the parent of the command and a subreaper, so every process that the command starts
  * stays its descendant (ADR 50). It kills them all when lockctl asks for that, dies, or is stopped or hung when the
- * lease expires. It exits when no descendant is left.
+ * lease expires. When no descendant is left, it runs the cleanup, if there is one, and exits.
  *
  * The watchdog has its own process group, which signals to the shell job do not reach. It stays in lockctl's session,
  * because job control works only for a command whose parent is there. lockctl receives SIGCHLD for each change that
  * guard_poll() reports. */
 #ifndef CLI_RUN_WATCHDOG_H
 #define CLI_RUN_WATCHDOG_H
+
+#include "cli/run/hook.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -43,6 +45,7 @@ struct guard_command {
 	void (*execute)(void *user);
 	void *user;
 	int error_fd; /* receives an errno value if the process cannot be created */
+	struct hook cleanup;
 };
 
 /* Starts the watchdog, which starts the command and then closes `error_fd`. It kills all descendants when clock_ms()
@@ -67,10 +70,21 @@ bool guard_has_timed_out(const struct guard *guard);
 /* Does not block. GUARD_FAILED becomes GUARD_DONE when the remaining processes end. */
 enum guard_state guard_poll(struct guard *guard);
 
+enum { GUARD_CLEANUP_PENDING = -1 };
+
+/* Returns GUARD_CLEANUP_PENDING, the exit status of the cleanup, or 0 if there is none. */
+int guard_cleanup_status(const struct guard *guard);
+
 /* After GUARD_KILLED, kills the descendants, which lockctl has inherited. Blocks for at most a few seconds. */
 void guard_kill_orphans(struct guard *guard, const char *name);
 
 /* Ends the watchdog without killing the descendants of a command that has exited. May be repeated. */
 void guard_end(struct guard *guard);
+
+/* Has the watchdog kill all descendants, and does not wait for it. May be repeated. */
+void guard_abandon(struct guard *guard);
+
+/* Reaps abandoned watchdogs, and the orphans that lockctl inherits as process 1. `guard` is left for guard_poll(). */
+void guard_reap_others(const struct guard *guard);
 
 #endif

@@ -81,7 +81,7 @@ static int64_t check_lease(struct holder *holder) {
 	if (!lease->ladder.stopping && (state->killed || !watchdog_is_alive(&holder->watchdog))) {
 		report("singleton: %s: the lease watchdog process has exited: stopping %s", lease->name,
 		       lease->command);
-		ladder_stop(&lease->ladder, now_ms, &wake_ms);
+		lease->ladder.stopping = true;
 	}
 	if (lease->held && lockd_hold_recall(lease->held) == LOCKD_TAKEN)
 		left_ms = 0;

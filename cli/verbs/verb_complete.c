@@ -238,6 +238,23 @@ static void offer_groups(const struct typed *typed, struct lockd_client *client,
 	lockd_layout_free(layout);
 }
 
+/* Offers the values of the waiters of the lock that the last operand names. */
+static void offer_waiters(const struct typed *typed, struct lockd_client *client, int timeout_ms) {
+	const struct lockd_read read = {.level = LOCKD_READ_STALE};
+	struct lockd_views *views;
+
+	if (typed->n_operands == 0 ||
+	    lockd_look(client, typed->plain[typed->n_plain - 1], &read, timeout_ms, &views) != LOCKD_OK)
+		return;
+	for (size_t i = 0; i < views->views[0]->n_waiters; i++) {
+		const char *value = views->views[0]->waiters[i]->value;
+
+		if (*value && visible_is_whole(value))
+			offer(typed, value, NULL);
+	}
+	lockd_views_free(views);
+}
+
 /* `operand` is the placeholder from the subcommand table, such as "NAME". */
 static int offer_from_cluster(const struct typed *typed, const struct arguments *arguments, const char *operand) {
 	struct arguments as_typed = *arguments;
@@ -255,6 +272,8 @@ static int offer_from_cluster(const struct typed *typed, const struct arguments 
 		offer_sessions(typed, client, arguments->timeout_ms);
 	else if (!strcmp(operand, "GROUP"))
 		offer_groups(typed, client, arguments->timeout_ms);
+	else if (!strcmp(operand, "VALUE"))
+		offer_waiters(typed, client, arguments->timeout_ms);
 	else
 		offer_nodes(typed, client, arguments->timeout_ms, operand);
 	lockd_close(client);
@@ -300,6 +319,8 @@ int verb_complete(const struct arguments *arguments) {
 		offer_columns(&typed);
 	} else if ((typed.value_of == OPTION_NODE || typed.value_of == OPTION_CAN_STOP) && typed.verb) {
 		return offer_from_cluster(&typed, arguments, "ID");
+	} else if (typed.value_of == OPTION_TO && typed.verb && typed.verb->run == verb_recall) {
+		return offer_from_cluster(&typed, arguments, "VALUE");
 	} else if (typed.value_of == OPTION_TO) {
 		return offer_from_cluster(&typed, arguments, "GROUP");
 	} else if (typed.value_of < 0 && *typed.last == '-' && !(typed.verb && typed.verb->operand_repeats)) {

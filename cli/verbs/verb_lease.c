@@ -492,9 +492,7 @@ static int run_under_lease(const struct arguments *arguments, struct lease_keepe
 		       keeper->name);
 		return EXIT_UNREACHABLE;
 	}
-	lease.ladder.kill_after_ms = arguments_given(arguments, OPTION_KILL_AFTER)
-					     ? arguments->kill_after_ms
-					     : arguments_default_kill_after_ms((int)keeper->ttl_ms);
+	lease_begin(&lease, arguments, (int)keeper->ttl_ms);
 	r = job_run(&job, &lock);
 	job_end(&job);
 	*ret_signal = job.signal;

@@ -5,13 +5,15 @@
 #include "cli/base/duration.h"
 #include "cli/base/report.h"
 #include "cli/format/holder_text.h"
+#include "cli/verbs/switchover.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
 /* Gets the fencing token of the current holder. Returns 0, or prints an error and returns an exit status. */
-static int find_token(struct lockd_client *client, const struct arguments *arguments, uint64_t *ret_token) {
+static int find_token(struct lockd_client *client, const struct arguments *arguments, uint64_t *ret_token,
+		      bool *ret_has_waiters) {
 	const char *verb = arguments->verb->name, *name = arguments->operands[0];
 	enum lockd_status status;
 	struct lockd_views *views;
@@ -20,6 +22,7 @@ static int find_token(struct lockd_client *client, const struct arguments *argum
 	if (status && status != LOCKD_NOT_FOUND)
 		return report_status(client, verb, status);
 	*ret_token = status ? 0 : views->views[0]->token;
+	*ret_has_waiters = !status && views->views[0]->waiting > 0;
 	if (!status && views->views[0]->grants > 1 && !views->views[0]->shared)
 		report("%s: %s: this command affects only the first of the semaphore's %" PRIu32 " holders; to "
 		       "remove another holder, use 'lockctl session end'",
@@ -89,6 +92,7 @@ static int give(const struct arguments *arguments, enum lockd_order_kind kind) {
 	const char *target = arguments->operands[0];
 	struct lockd_order order = {.size = sizeof order, .kind = kind};
 	bool of_session = kind == LOCKD_ORDER_EVICT || kind == LOCKD_ORDER_END;
+	bool has_waiters = false;
 	struct lockd_client *client;
 	enum lockd_status status;
 	char what[ARGUMENT_NAME_BYTES_MAX + 64];
@@ -98,7 +102,7 @@ static int give(const struct arguments *arguments, enum lockd_order_kind kind) {
 		return r;
 	*(of_session ? &order.session : &order.name) = target;
 	if (!of_session && kind != LOCKD_ORDER_WAKE)
-		r = find_token(client, arguments, &order.token);
+		r = find_token(client, arguments, &order.token, &has_waiters);
 	if (r == 0) {
 		status = lockd_give_order(client, &order, arguments->timeout_ms);
 		(void)snprintf(what, sizeof what, "%s: %s", arguments->verb->name, target);
@@ -117,6 +121,8 @@ static int give(const struct arguments *arguments, enum lockd_order_kind kind) {
 			r = report_status(client, what, status);
 		} else {
 			report_result(client, &order, what);
+			if (kind == LOCKD_ORDER_RECALL && !has_waiters)
+				report("%s: no standby is waiting to take over the lock", what);
 		}
 	}
 	lockd_close(client);
@@ -124,7 +130,7 @@ static int give(const struct arguments *arguments, enum lockd_order_kind kind) {
 }
 
 int verb_recall(const struct arguments *arguments) {
-	return give(arguments, LOCKD_ORDER_RECALL);
+	return arguments->to_value ? switchover_run(arguments) : give(arguments, LOCKD_ORDER_RECALL);
 }
 
 int verb_break(const struct arguments *arguments) {

@@ -353,7 +353,8 @@ applications and are unrelated to the Raft leadership of the cluster.
 	Without *--forever*, a candidate leads at most once. For a service, see *Options for campaign only*.
 
 	The command must stay in the foreground. If it exits with status 0 and leaves processes running, as a daemon
-	does, *lockctl* prints a warning, because these processes then run without the lock.
+	does, *lockctl* prints a warning, because these processes then run without the lock. It also warns at startup if
+	the program does not exist, so that a standby's fault is seen before a failover.
 
 *leader* _NAME_
 	Shows the leader's value, fencing token, owner, host and process ID. Exits with status 1 if there is no leader.
@@ -394,8 +395,26 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 *recall* _NAME_
 	Asks the holder to release the lock, or exits with status 1 if the lock is not held. If the holder is *lockctl*,
-	it stops its command as it would on lease expiry, and exits with status 79 or, with *--forever*, campaigns
-	again. Other clients may ignore the request.
+	it stops its command (see *--stop-timeout*), and exits with status 79 or, with *--forever*, campaigns
+	again. Other clients may ignore the request. If the lock has no waiter, *recall* says so on standard error.
+
+	With *--to* _VALUE_, the waiter with this value gets the lock next (a switchover). It moves to the front of the
+	queue, and the other waiters keep their order. A cooldown or lock-delay still applies, and the command also
+	works during one. If the holder has this value and has not been recalled, nothing changes and the command
+	succeeds.
+
+	A switchover is refused with status 1, and the holder is not recalled, if no waiter or several waiters have the
+	value, if the holder or the target is shared or uses a semaphore, or if the target needs further locks. It is
+	refused with status 70 until all nodes support state machine version 13.
+
+	*recall --to* waits until the target has the lock and has renewed its lease, which takes up to a sixth of its
+	TTL after the grant. This shows that the candidate is alive, but not that its service is ready. With *--json*,
+	it then prints the lock as *why* does. The exit status is 1 if the target fails first, in which case the normal
+	order applies, or if a later switchover chooses another waiter.
+
+	By default, the wait has no limit. After *--wait* _DURATION_, the exit status is 75. An outage longer than
+	*--timeout* ends the wait with status 69, except with *--wait forever*. Ending the wait does not cancel the
+	switchover: repeat the command to wait again, or use *break* if the holder does not stop.
 
 *break* _NAME_
 	Revokes the lock. The cluster asks the holder to release the lock, and rejects the holder's lease renewals in
@@ -812,6 +831,12 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	the safety margin: the stop begins this long before the lease expires. The default is 5s or a fifth of the TTL,
 	whichever is shorter. Requires a command or *--listen*.
 
+*--stop-timeout* _DURATION_
+	The time between SIGTERM and SIGKILL in a planned stop: after a recall or *--max-hold*, and after *lockctl* has
+	received SIGTERM, SIGINT or SIGQUIT. It can exceed the TTL, because *lockctl* keeps renewing the lease. The
+	command is still killed before the lease expires, as in an outage or after *break*, and *--kill-after* after
+	*break --now*. The first signal to *lockctl* is not forwarded if a stop has already begun. Requires a command.
+
 *--kill-mode* _MODE_
 	Which processes receive a signal first: _group_ or _mixed_; see *Stopping the command*. The default is _group_,
 	or _mixed_ with *--forever*. Requires a command.
@@ -847,10 +872,10 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	If the command ends by itself, *lockctl* stops its remaining processes, resigns and exits with the command's
 	status. If that status is 0 but processes remain, the command has daemonized, and the exit status is 70.
 
-	SIGTERM, SIGINT and SIGQUIT are forwarded to the command, which then has *--kill-after* to exit, and *lockctl*
-	ends with it. If the command has to be killed, a shell reports status 137. SIGHUP is only forwarded, so that the
-	command can reload. Any of the four ends a standby. So does a permanent error, such as a denied permission or a
-	certificate that the nodes reject. Other TLS errors count as an outage.
+	SIGTERM, SIGINT and SIGQUIT are forwarded to the command, which then has *--stop-timeout* or else
+	*--kill-after* to exit, and *lockctl* ends with it. If the command has to be killed, a shell reports status 137.
+	SIGHUP is only forwarded, so that the command can reload. Any of the four ends a standby. So does a permanent
+	error, such as a denied permission or a certificate that the nodes reject. Other TLS errors count as an outage.
 
 	*lockctl* reports on standard error why it waits and when it starts the command, unless *--quiet* is given.
 	Without a command, it prints a line each time it is elected.
@@ -858,6 +883,29 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 *--listen* _HOST:PORT_
 	Answer HTTP requests on this address with status 200 while this candidate leads, and otherwise with 503; see
 	*THE HTTP CHECK*. Use _\*:PORT_ for all addresses of the host, and _[::1]:PORT_ for an IPv6 address.
+
+*--check* _COMMAND_
+	While leading, run this shell command repeatedly, and step down if it keeps failing; see *Health checks*.
+
+*--check-interval* _DURATION_
+	The time from the end of one check to the start of the next. The default is 2s.
+
+*--check-timeout* _DURATION_
+	A check that takes longer is killed, and counts as failed. The default is 3s.
+
+*--check-retries* _N_
+	The number of failures in a row after which the service is unhealthy. The default is 3.
+
+*--check-start-period* _DURATION_
+	Failures do not count for this long after the election, or until the first check has passed. The interval is at
+	most 1s in this period. The default is 1m.
+
+*--cleanup* _COMMAND_
+	Run this shell command at startup and after each term; see *Cleaning up after a term*. Requires a command.
+
+*--cleanup-margin* _DURATION_
+	The time that is left for the cleanup when the lease is running out. The default is a tenth of the TTL. Together
+	with *--kill-after*, it can be half of the TTL.
 
 ## Options for lock only
 
@@ -911,8 +959,8 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 
 *--json*
 	Print JSON. Supported by subcommands that print a table, by *show*, *why*, *health*, *watch*, *observe*,
-	*backup*, *lease acquire* and *lease renew*, and by *lock* and *campaign* without a command. *watch* and
-	*observe* print one object per line. *rule test* has no JSON output.
+	*backup*, *recall --to*, *lease acquire* and *lease renew*, and by *lock* and *campaign* without a command.
+	*watch* and *observe* print one object per line. *rule test* has no JSON output.
 
 	Tokens and revisions are strings, because they exceed the precision of a double. Fields that end in _\_ms_ are
 	durations in milliseconds. Missing text and unlimited durations are null. A field name has the same meaning in
@@ -996,6 +1044,14 @@ JSON output always includes this information, in the field "answer".
 
 *--to* _GROUP_
 	The target group. This option is required.
+
+## Options for recall
+
+*--to* _TARGET_
+	The value of the waiter that gets the lock next. *why* lists the waiters with their values.
+
+*-w*, *--wait* _DURATION_
+	With *--to*, the maximum wait for the result, or _forever_. By default there is no limit.
 
 ## Options for health
 
@@ -1101,35 +1157,78 @@ the command. If the cluster stops responding, *lockctl* takes these steps:
 . Shortly before the lease expires (2s by default; see *--kill-after*), it sends SIGTERM and SIGCONT to the command.
 . When the lease expires, it sends SIGKILL.
 
-These steps stop the command before the cluster can grant the lock to another client. However, the lease can also be
-lost without warning, for example while the machine is suspended. SIGTERM is then sent immediately, and SIGKILL follows
-after *--kill-after*. Until then, only fencing protects the resource. Once SIGTERM has been sent, the exit status is 79,
-even if a later renewal succeeds.
+These steps stop the command before the cluster can grant the lock to another client. Once SIGTERM has been sent, the
+exit status is 79, even if a later renewal succeeds.
+
+If the lease has already expired when *lockctl* runs again, as after a pause of the machine, the command receives only
+SIGKILL. An orderly stop could write old data over that of the next holder. Until the signal arrives, only fencing
+protects the resource. After *break --now* and *session end --now*, the command receives SIGTERM, and SIGKILL after
+*--kill-after*.
 
 ## Stopping the command
 
-After a recall, a revocation, *--max-hold* or the loss of the lease, *lockctl* sends SIGTERM, or the signal of
-*--signal*. *--kill-mode* selects the recipients, also of forwarded signals:
+After a recall, a revocation, *--max-hold* or failed health checks, and when the lease is running out, *lockctl* sends
+SIGTERM, or the signal of *--signal*. The time limit is *--kill-after*, or *--stop-timeout* in a planned stop.
+*--kill-mode* selects the recipients, also of forwarded signals:
 
 _group_
-	The signal goes to the command's process group. When the main process has exited, or after *--kill-after*, all
-	processes of the command receive SIGKILL.
+	The signal goes to the command's process group. When the main process has exited, or at the time limit, all
+	processes of the command receive SIGKILL. With *--stop-timeout*, *lockctl* waits for the whole group instead of
+	the main process.
 
 _mixed_
 	The signal goes only to the main process, so that it can stop its helpers in order. When it has exited, the
-	other processes receive the same signal. After *--kill-after*, all receive SIGKILL. Unlike *KillMode=mixed* in
+	other processes receive the same signal. At the time limit, all receive SIGKILL. Unlike *KillMode=mixed* in
 	systemd, the other processes thus get the rest of that time.
 
+	If the main process is a shell, as with a start script, the programs that it is running count as main processes
+	and receive the stop signal with it. Jobs that it has started with *&* are left to the script if they still
+	ignore SIGQUIT and *lockctl* does not. Otherwise, a script that forwards the signal sends a second one, so prefer
+	*exec*. A program that reads the output of another, such as *tee*, receives the signal only after that one has ended.
+
 "All processes" are the command's descendants, including daemons and others that have left its process group or session.
-*lockctl* releases the lock only after all of them have ended. This needs _/proc_, but no privileges.
+*lockctl* releases the lock only after all of them have ended. This needs _/proc_, with or without *hidepid*, but no
+privileges.
 
 A process can survive SIGKILL if it runs as another user (*sudo*(8)) or is blocked in the kernel. After 5s, *lockctl*
 reports it and lets the lease expire instead of releasing the lock. With *--forever*, it campaigns again when that
 process has ended.
 
-Without *--forever*, a forwarded signal sets no time limit for the main process. In mixed mode, if that process exits
-after SIGTERM, SIGINT or SIGQUIT, the others receive the same signal, and SIGKILL after *--kill-after*. In all other
-cases, processes that outlive the command keep running without the lock.
+Without *--forever* or *--stop-timeout*, a forwarded signal sets no time limit for the main process. In mixed mode, if
+that process exits after SIGTERM, SIGINT or SIGQUIT, the others receive the same signal, and SIGKILL after
+*--kill-after*. In all other cases without *--cleanup*, processes that outlive the command keep running without the lock.
+
+## Health checks
+
+The command of *--check* runs in _/bin/sh_, only on the leader, with *LOCKD_LOCK* and *LOCKD_TOKEN*. Exit status 0 means
+healthy. *lockctl* reports each failure that counts, with the first line of its output, and kills any process that a
+check leaves behind. A check delays neither a renewal nor a stop, and none runs during a stop.
+
+An unhealthy leader fails the HTTP check, stops its command within *--kill-after*, and releases the lock. With the
+defaults, that begins about 6s after a service starts to fail its checks, or 15s after it starts to hang. With
+*--forever*, the candidate queues again after a pause, which doubles from 1s to 1m. The pause is 1s again after a minute
+of good health, or after a term that has ended for another reason. Without *--forever*, the exit status is 79.
+
+## Cleaning up after a term
+
+The command of *--cleanup* undoes what a term leaves outside its processes, such as a promotion or an address. It runs in
+_/bin/sh_ with its output on standard error, and must be safe to repeat. It runs:
+
+- at startup, before the first campaign
+- after each term, when all processes of the command have ended, and before the lock is released
+- if either *lockctl* or its watchdog is killed, and if *lockctl* is frozen while its lease runs out
+
+*LOCKD_TOKEN* is that of the term, or 0 at startup, in a repetition and after the death of the watchdog. When the lease is
+running out, SIGTERM and SIGKILL come earlier by *--cleanup-margin*. The cleanup itself is never killed, so give it a
+limit with *timeout*(1) if it can hang.
+
+If the cleanup fails, or takes longer than both the TTL and *--stop-timeout*, *lockctl* leaves the lease to expire, and
+the lock-delay (*--delay*) applies. A candidate with *--forever* repeats the cleanup, and campaigns only after it has
+succeeded. If *lockctl* exits instead, status 70 replaces status 0.
+
+The next leader can start before the cleanup has taken effect in three cases: the host is paused, the cleanup is late or
+fails, or *lockctl* and its watchdog are killed together. A lock-delay adds time for each, but only fencing is a guarantee.
+A late cleanup can also undo the next term of its own host if *lockctl* was restarted meanwhile; *--check* detects that.
 
 ## Signals
 
@@ -1210,6 +1309,7 @@ null. During an outage it can be out of date.
 
 - The lock is recalled or revoked, or *--max-hold* is reached.
 - No more than *--kill-after* is left of the lease.
+- The service is unhealthy (*--check*).
 - The command exits, or *lockctl* begins to stop it.
 
 *lockctl* then keeps the lock for at least *--kill-after*, unless the lease ends first. A poller that reacts within that
@@ -1217,7 +1317,7 @@ time has reacted before the next leader starts. This does not hold after *break 
 must treat a refused connection or a timeout like 503, because *lockctl* may have been killed or frozen.
 
 Status 200 does not mean that the command is ready to serve. The check has neither TLS nor authentication. It answers
-one request per connection. If 64 connections are open, a new one replaces the oldest.
+one request per connection. If 256 requests are incomplete, a new one replaces the oldest.
 
 # CERTIFICATES
 
@@ -1390,15 +1490,15 @@ When *lock*, *campaign* or *dev* runs a command, the exit status is normally the
    certificate, the session expired during the wait, or the cooldown of *--once-per* was not confirmed in time.
 |  *70*
 :  Any other failure, including an invalid session ID or cursor, a TTL below the cluster's minimum, an exceeded
-   limit, an unusable *--listen* address, and a command that daemonizes under *--forever*.
+   limit, an unusable *--listen* address, a failed cleanup, and a command that daemonizes under *--forever*.
 |  *75*
 :  The lock was not acquired (*--try*, *--wait*, *--once-per*); *-E* selects a different status. For *cluster*: the
    change is not possible at present, or slots could not be moved.
 |  *77*
 :  The access rules deny the operation. The message shows your principal.
 |  *79*
-:  The command was stopped because the lease was lost, the lock was recalled or revoked, or *--max-hold* was reached.
-   For *lease*: the lease has ended or was revoked.
+:  The command was stopped because the lease was lost, the lock was recalled or revoked, *--max-hold* was reached,
+   or the service was unhealthy. For *lease*: the lease has ended or was revoked.
 |  *126*
 :  The command could not be executed.
 |  *127*

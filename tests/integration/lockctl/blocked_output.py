@@ -11,7 +11,7 @@ from candidates import Lockctl, await_waiters, cluster, full_pipe, main
 from processes import eventually
 
 LONG = "--ttl=10m"  # the lock can pass on only by a release
-SERVICE = "exec 2>/dev/null; trap 'note events clean; exit' TERM; note tokens $LOCKD_TOKEN; idle"
+SERVICE = "exec 2>/dev/null; trap 'note events clean; exit 0' TERM; note tokens $LOCKD_TOKEN; idle"
 
 
 @contextlib.contextmanager

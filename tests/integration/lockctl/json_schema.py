@@ -33,6 +33,7 @@ LINES: dict[str, list[list[str]]] = {
     "lease acquire": [["lease", "acquire", "jobs/leased"]],
     "lease renew": [["lease", "renew", "jobs/renewed", LEASE_TOKEN]],
     "leader": [["leader", "service"]],
+    "recall": [["recall", "service", "--to", "10.0.0.1:80"]],
     "observe": [["observe", "service", "--count", "1"]],
     "backup": [["backup", FOLDER + "/copy"], ["backup", "--verify", FOLDER + "/copy"]],
     "cluster members": [["cluster", "members"]],

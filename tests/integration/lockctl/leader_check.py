@@ -92,7 +92,7 @@ def exchange(port, *parts):
 def test_request_forms_and_idle_clients():
     with candidate("forms", FIRST, "--ttl=10m"), contextlib.ExitStack() as idle:
         await_status(FIRST, 200)
-        for _ in range(100):
+        for _ in range(300):
             idle.enter_context(socket.create_connection(("127.0.0.1", FIRST), PATIENCE)).sendall(b"GET /")
         for parts in ([b"OPTIONS / HTTP/1.0\r\n\r\n"], [b"GET /any HTTP/1.1\n", b"Host: h\n", b"\n"],
                       [b"POST / HTTP/1.1\r\nContent-Length: 100000\r\n\r\n", bytes(100000)]):
@@ -100,6 +100,28 @@ def test_request_forms_and_idle_clients():
             assert response.startswith(b"HTTP/1.1 200 ") and response.endswith(b"}\n"), response
         response = exchange(FIRST, b"HEAD / HTTP/1.0\r\n\r\n")
         assert response.startswith(b"HTTP/1.1 200 ") and response.endswith(b"\r\n\r\n"), response
+
+
+def test_burst_of_requests():
+    with candidate("burst", FIRST, "--ttl=10m"), contextlib.ExitStack() as stack:
+        await_status(FIRST, 200)
+        clients = [stack.enter_context(socket.create_connection(("127.0.0.1", FIRST), PATIENCE)) for _ in range(500)]
+        await_status(FIRST, 200)
+        for client in clients:
+            client.sendall(b"GET / HTTP/1.1\r\n\r\n")
+        assert all(client.recv(12) == b"HTTP/1.1 200" for client in clients)
+
+
+def test_unhealthy_candidate_without_a_command():
+    options = "--check=test ! -e sick", "--check-interval=50ms", "--check-start-period=0", "--kill-after=2m"
+    sidecar = Lockctl("campaign", "sidecar", "a", "--ttl=10m", f"--listen=127.0.0.1:{FIRST}", *options)
+    sidecar.await_lines("out")
+    await_status(FIRST, 200)
+    sidecar.touch("sick")
+    await_status(FIRST, 503)
+    assert cluster.is_held("sidecar")
+    sidecar.send(signal.SIGKILL)
+    sidecar.expect_exit(-signal.SIGKILL)
 
 
 def test_port_in_use():

@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """How lockctl stops a command, and which of its processes may remain."""
 import os
+import shutil
 import signal
 import subprocess
+import sys
+import time
 
-from candidates import DAEMON, Lockctl, await_waiters, cluster, full_pipe, is_running, main
-from processes import eventually, frozen
+from candidates import DAEMON, DIRECTORY, Lockctl, await_waiters, cluster, full_pipe, is_running, main
+from processes import PATIENCE, eventually, freeze, frozen
 
 LONG = "--ttl=10m"  # the lock can pass on only by a release, and no deadline of --kill-after is near
 NO_CAPABILITIES = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"] if os.getuid() == 0 else []
@@ -220,6 +223,101 @@ def test_signal_replaces_sigterm():
         holder = start(script)
         holder.send(signal.SIGTERM)
         holder.expect_exit(status)
+
+
+def test_expired_lease_allows_no_orderly_stop():
+    """lockctl resumes before its watchdog, and also finds a SIGTERM that it would otherwise forward."""
+    token = cluster.lockctl("lease", "acquire", "paused-lease")
+    script = "trap 'note events TERM; exit' TERM; note main $$; note watchdog $PPID; idle"
+    holders = [Lockctl(*verb, script=script) for verb in (["lock", "paused"], ["lease", "run", "paused-lease", token])]
+    watchdogs = [holder.pid_in("watchdog") for holder in holders]
+    with frozen(*holders):
+        for watchdog in watchdogs:
+            freeze(watchdog)
+        holders[0].send(signal.SIGTERM)
+        eventually(lambda: not cluster.is_held("paused") and not cluster.is_held("paused-lease"), "no expiry")
+    for holder in holders:
+        holder.expect_exit(79)
+        assert not holder.lines("events") and not is_running(holder.pid_in("main"))
+
+
+SLOW_STOP = "trap 'note events stopping; until [ -e go ]; do sleep 0.02; done; note events saved; exit 0' TERM;"
+
+
+def test_planned_stop_outlasts_the_ttl():
+    token = cluster.lockctl("lease", "acquire", "slow-lease")
+    verbs = (["lock", "slow"], ["lease", "run", "slow-lease", token], ["campaign", "slow-signal", "a", "--forever"],
+             ["lock", "slow-broken"], ["lock", "slow-revoked"])
+    holders = [Lockctl(*verb, "--stop-timeout=10m", script=SLOW_STOP + "note ready; idle") for verb in verbs]
+    for holder in holders:
+        holder.await_lines("ready")
+    for name in "slow", "slow-lease", "slow-broken", "slow-revoked":
+        cluster.lockctl("recall", name)
+    holders[2].send(signal.SIGTERM)
+    for holder in holders:
+        holder.await_lines("events")
+    cluster.lockctl("break", "slow-broken")
+    cluster.lockctl("break", "slow-revoked", "--now")
+    time.sleep(11)  # longer than the TTL
+    for holder in holders[3:]:
+        holder.expect_exit(79)
+    for holder, name, status in zip(holders, ["slow", "slow-lease", "slow-signal"], [79, 79, 0]):
+        assert cluster.is_held(name)
+        holder.touch("go")
+        holder.expect_exit(status)
+        assert holder.lines("events") == ["stopping", "saved"]
+
+
+SERVICE = """import os, signal, subprocess, time
+helper = subprocess.Popen(["sleep", "600"], stdout=subprocess.DEVNULL)
+stop = {signal.SIGINT, signal.SIGTERM}
+signal.pthread_sigmask(signal.SIG_BLOCK, stop)
+print("ready", flush=True)
+signal.sigwait(stop)
+time.sleep(0.3)
+print("disturbed" if signal.sigpending() or helper.poll() is not None and os.getenv("MIXED") else "saved")
+"""
+
+
+def test_service_behind_a_script_gets_one_signal():
+    run = f"python3 -c '{SERVICE}'; true"
+    for script, options in ((f"MIXED=1 {run}", ["--forever"]), (f"MIXED=1 {run}", ["--forever", "--signal=INT"]),
+                            (f"trap true TERM; (trap true TERM; MIXED=1 {run}); true", ["--forever"]), (run, []),
+                            (f"MIXED=1 python3 -c '{SERVICE}' | cat; true", ["--forever", "--signal=INT"])):
+        for shell in "sh", "bash":
+            holder = Lockctl("campaign", "script", "a", LONG, "--stop-timeout=5m", *options, "--", shell, "-c", script)
+            holder.await_lines("out")
+            holder.send(signal.SIGTERM)
+            holder.process.wait(PATIENCE)
+            assert holder.lines("out") == ["ready", "saved"], (shell, script, options, holder.lines("out"))
+
+
+def test_signal_does_not_disturb_a_planned_stop():
+    service = SERVICE.replace("time.sleep(0.3)", 'print("stopping", flush=True); time.sleep(1)')
+    holder = Lockctl("campaign", "twice", "a", LONG, "--forever", "--stop-timeout=5m", "--", sys.executable, "-c",
+                     service)
+    holder.await_lines("out")
+    cluster.lockctl("recall", "twice")
+    holder.await_lines("out", 2)
+    holder.send(signal.SIGTERM)
+    holder.process.wait(PATIENCE)
+    assert holder.lines("out")[:3] == ["ready", "stopping", "saved"], holder.lines("out")
+
+
+def test_process_that_proc_hides():
+    """A program that its user cannot read is not dumpable. Group 0 would see every process."""
+    hiding = ["unshare", "--mount", "sh", "-c", 'mount -t proc -o hidepid=2,gid=1 proc /proc && exec "$@"', "sh",
+              *NO_CAPABILITIES]
+    if not works(*hiding):
+        return
+    worker = shutil.copy(shutil.which("sleep"), DIRECTORY / "sleep")
+    os.chmod(worker, 0o111)
+    script = f"setsid {worker} 100 & while [ -e /proc/$!/stat ]; do sleep 0.02; done; note worker $!; idle"
+    holder = Lockctl("lock", "hidden", LONG, script=script, under=hiding)
+    successor = start_successor("hidden", holder.pid_in("worker"))
+    cluster.lockctl("recall", "hidden")
+    holder.expect_exit(79)
+    successor.expect_exit(0)
 
 
 main(globals())

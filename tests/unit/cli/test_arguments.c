@@ -33,7 +33,7 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 		 "lockctl: unknown subcommand 'unlock': a lock is released when its command exits; 'lockctl show NAME' "
 		 "shows the holder, and 'lockctl break NAME' revokes the lock; try 'lockctl --help'\n"},
 		{"lock -z", "lockctl: lock: unknown option '-z', allowed: --ttl, --try, --wait, --label, "
-			    "--conflict-exit-code, --quiet, "
+			    "--conflict-exit-code, --quiet, --stop-timeout, "
 			    "--kill-after, --kill-mode, --signal, --shared, --permits, --once-per, --delay, --max-hold, "
 			    "--notify, --json, "
 			    "--endpoints, --tls-ca, --tls-cert, --tls-key, --tls-crl, --timeout, --help; put -- before a NAME "
@@ -284,6 +284,8 @@ static void test_arguments__keeps_released_abbreviations(void **state) {
 	assert_true(arguments_given(&arguments, OPTION_FORCE));
 	assert_int_equal(parse("lockctl rule set anybody lock --li locks=3", &arguments), 0);
 	assert_int_equal(arguments.limits.locks, 3);
+	assert_int_equal(parse("lockctl cluster add 4 --cl host:7600", &arguments), 0);
+	assert_true(arguments_given(&arguments, OPTION_CLIENT_ADDRESS));
 }
 
 static void test_arguments__takes_a_signal_by_name_or_number(void **state) {
