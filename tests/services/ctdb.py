@@ -48,6 +48,12 @@ leader = await_leader("ctdb continue", hosts)
 with leader.partitioned():
     leader = await_leader("a partition", others(leader))
 
+for process in "tail", "lockctl", "ctdb-lockd-help":
+    token = show(LOCK)["token"]
+    leader.run(f"pkill -KILL -x {process}")
+    eventually(lambda: show(LOCK).get("token") != token, f"the lock outlives {process}")
+    leader = await_leader(f"the death of {process}", hosts)
+
 for node in nodes:
     node.kill()
     node.wait()

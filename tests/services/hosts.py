@@ -28,10 +28,10 @@ def require(*programs):
             sys.exit(77)
 
 
-def read_recipe(page):
-    """Returns the sh blocks of the installed page."""
+def read_recipe(page, language="sh"):
+    """Returns the code blocks of the installed page."""
     text = Path(f"/usr/local/share/doc/lockd/recipes/{page}.md").read_text()
-    return re.findall(r"^```sh\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
+    return re.findall(rf"^```{language}\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
 
 
 def attempt(script, under=()):

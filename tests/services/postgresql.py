@@ -51,6 +51,9 @@ def fail_over(number, fault):
             old.run(recall)
         elif fault == "kill":
             old.signal_lockctl("KILL")
+        elif fault in ("crash", "hang"):
+            time.sleep(3)  # for the first successful check
+            old.run(f"pkill -{'KILL' if fault == 'crash' else 'STOP'} --oldest -x postgres")
         eventually(lambda: show("db/primary").get("value") == f"{new.name}:5432", "the lock does not pass on")
         assert not old.has_process("postgres"), f"{fault}: PostgreSQL still runs when its successor has the lock"
         await_server(new)
@@ -61,7 +64,7 @@ def fail_over(number, fault):
           f"{started - committed:5.2f} s after the last commit", flush=True)
     assert committed < started
     assert query(new, f"SELECT count(*) FROM batch WHERE id = {row}") == "1", f"row {row} is lost"
-    if fault == "kill":
+    if fault in ("kill", "crash"):
         old.start(candidate)
 
 
@@ -72,7 +75,7 @@ for host in old, new:
     await_server(old)
 assert query(old, "CREATE TABLE batch (id bigserial PRIMARY KEY)") == "CREATE TABLE"
 for i in range(int(sys.argv[1]) if sys.argv[1:] else 20):
-    fail_over(i + 1, ("kill", "recall", "partition")[i % 3])
+    fail_over(i + 1, ("kill", "recall", "partition", "crash", "hang")[i % 5])
     old, new = new, old
 for host in old, new:
     assert "has not stopped in time" not in Path(f"{host.name}.log").read_text(), "a stop was not orderly"

@@ -4,7 +4,8 @@
 # installed in a private /usr/local. The programs change to their own users, so the test needs real root privileges.
 here=$(dirname "$(realpath "$0")")
 . "$here/../integration/harness/doc_commands.bash"
-[ $# -ge 2 ] && [ -e "$here/$2.py" ] || { echo "usage: $0 BUILD celery_beat|postgresql|virtual_ip|ctdb" >&2; exit 64; }
+[ $# -ge 2 ] && [ -e "$here/$2.py" ] ||
+	{ echo "usage: $0 BUILD hot_standby|celery_beat|postgresql|virtual_ip|ctdb" >&2; exit 64; }
 if [ "${TYPED_ALONE:-}" != yes ]; then
 	[ "$(id -u)" -eq 0 ] && unshare --mount --net true || { echo "skipped: needs root and namespaces"; exit 77; }
 	TYPED_ALONE=yes exec unshare --mount --net --pid --fork --kill-child --mount-proc "$0" "$@"

@@ -82,7 +82,12 @@ for name in "KILL", "TERM":
 fail_over("SIGSTOP", lambda: old.signal_lockctl("STOP"))
 new.signal_lockctl("CONT")
 fail_over("SIGCONT and a recall", lambda: old.run(recall))
+time.sleep(2)  # the first successful health check ends the start period
+fail_over("the stop of keepalived", lambda: old.run("kill $(cat /run/keepalived.pid)"))
+new.start(keepalived, "-keepalived")
+old.run("pkill -STOP -x keepalived; pkill -KILL -x keepalived")
+fail_over("the death of keepalived and a recall", lambda: old.run(recall))
 
 owners = [macs for macs, _ in itertools.groupby(filter(None, answers))]
-assert len(owners) == 7, owners
+assert len(owners) == 9, owners
 print(f"{len(answers)} requests, none answered by two hosts")

@@ -32,8 +32,8 @@ says 1 ' granted '
 says 1 ' woken '
 
 follow active
-says 1 '^first host serves$'
-says 1 '^second host serves$'
+[ "$(grep -m 2 'host serves$' out | xargs)" = 'first host serves second host serves' ] || fail "active: no failover"
+says 1 '^no host serves$'
 says 1 '^\{"name":"db/primary","leading":true,.*"10\.0\.0\.1:5432"'
 says 1 '^\{"name":"db/primary","leading":false,.*"10\.0\.0\.2:5432"'
 
