@@ -156,7 +156,8 @@ connection's state, such as *SELECT* or *EXEC*, runs after all earlier ones and 
 	Fails while the instance is cut off from the cluster; see *FAILOVER*.
 
 *CLIENT ID*, *CLIENT SETNAME*, *CLIENT SETINFO*
-	The name becomes the label of the connection's locks. *SETINFO* has no effect.
+	The name becomes the label of the connection's locks. *SETINFO* has no effect. *CLIENT MAINT_NOTIFICATIONS*,
+	which current clients try on every connection, gets an error that is not logged.
 
 *INFO*, *ROLE*
 	Report a Redis 7.0.0 master without replicas. *INFO* always returns all sections.
@@ -165,13 +166,15 @@ connection's state, such as *SELECT* or *EXEC*, runs after all earlier ones and 
 
 *SENTINEL* *GET-MASTER-ADDR-BY-NAME* | *MASTER* | *MASTERS*
 	Name this instance as the master. The first two accept any name. While the instance cannot reach the cluster,
-	the first returns the error *IDONTKNOW*, and the others report the master as down.
+	they return the error *IDONTKNOW*, and *MASTERS* reports the master as down.
 
 *SENTINEL* *SENTINELS* | *REPLICAS* | *SLAVES*
 	Return an empty list.
 
-*SUBSCRIBE*, *UNSUBSCRIBE*
-	Accept only Sentinel's channels, whose names begin with + or -. Nothing is published on them.
+*SUBSCRIBE*, *UNSUBSCRIBE*, *PSUBSCRIBE*, *PUNSUBSCRIBE*
+	Accept only Sentinel's channels, whose names begin with + or -, and the patterns that node-redis uses for them.
+	While the instance cannot reach the cluster, the pattern _[-+]sdown_ receives _+sdown_ about every 2 seconds.
+	Nothing else is published.
 
 Any other command gets an error, and the connection stays open.
 

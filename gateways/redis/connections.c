@@ -20,6 +20,7 @@ enum {
 	HANDSHAKE_MS = 10 * 1000,
 	/* A closing connection gets this long to read its last reply. Closing at once could discard that reply. */
 	LINGER_MS = 2000,
+	DOWN_EVENT_INTERVAL_MS = 2000,
 	KEEPALIVE_IDLE_S = 60,
 	KEEPALIVE_INTERVAL_S = 10,
 };
@@ -336,6 +337,25 @@ void connections_expire(struct connections *connections) {
 	TAILQ_FOREACH (connection, &connections->all, in_all)
 		if (connection->deadline_ms && connection->deadline_ms <= now_ms)
 			fail(connection);
+}
+
+void connections_report_cut_off(struct connections *connections) {
+	struct connection *connection;
+
+	if (!connections->gateway->cut_off || clock_ms() < connections->down_event_ms)
+		return;
+	connections->down_event_ms = clock_ms() + DOWN_EVENT_INTERVAL_MS;
+	TAILQ_FOREACH (connection, &connections->all, in_all) {
+		struct client *client = &connection->origin.client;
+		struct reply reply = {.buffer = connection->output, .resp3 = client->resp3};
+
+		if (!client->wants_down_events || client->closing || connection->pipeline.n > 0 || reply.buffer.n > 0)
+			continue;
+		sentinel_write_down_event(
+			&(struct call){.gateway = connections->gateway, .client = client, .reply = &reply});
+		connection->output = reply.buffer;
+		make_ready(connection);
+	}
 }
 
 void connections_stop(struct connections *connections) {

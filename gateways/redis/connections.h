@@ -17,6 +17,7 @@ struct connections {
 	struct connection_list all;   /* oldest first */
 	struct connection_list ready; /* have work that needs no event, or can be freed */
 	unsigned n_unauthorized;
+	int64_t down_event_ms; /* the earliest time for the next one */
 };
 
 void connections_init(struct connections *connections, struct gateway *gateway, int epoll_fd);
@@ -27,6 +28,9 @@ void connections_add(struct connections *connections, int fd, const struct socka
 bool connections_run_ready(struct connections *connections);
 /* Closes the connections that have exceeded a time limit. Call it periodically. */
 void connections_expire(struct connections *connections);
+/* While the gateway is cut off, tells Sentinel's subscribers so. The event is repeated, because a client stays if it
+ * finds no other gateway at first. Call it periodically. */
+void connections_report_cut_off(struct connections *connections);
 /* Makes each connection close after its running requests. */
 void connections_stop(struct connections *connections);
 

@@ -128,9 +128,10 @@ void execution_share_read(const struct execution *finished, struct execution *ne
 
 static void read_or_pause(struct execution *execution) {
 	struct gateway *gateway = execution->origin->gateway;
+	/* A change needs time to be confirmed. A release is worth sending even without that. */
+	const int needed_ms = execution->change == CHANGE_RELEASE ? PAUSE_MS : gateway->options->common.timeout_ms / 5;
 
-	if (execution->reads > 0 && time_left_ms(execution) < gateway->options->common.timeout_ms / 5) {
-		/* A change would have too little time to be confirmed. */
+	if (execution->reads > 0 && time_left_ms(execution) < needed_ms) {
 		transaction_refuse(
 			&execution->transaction,
 			"TRYAGAIN the lock kept changing during the command, which has changed nothing; repeat it");
@@ -172,12 +173,16 @@ static void on_changed(void *arg, enum lockd_status status, const struct lockd_l
 	if (status == LOCKD_OK) {
 		execution->committed = true;
 		if (execution->change != CHANGE_RELEASE)
-			prediction_note_lease(prediction, key, lease->token, lockd_lease_ttl_version(lease),
+			prediction_note_lease(prediction, key, lease->token, lockd_lease_ttl_version(lease), clock_ms(),
 					      execution->started_ms + key->new_ttl_ms);
 	} else if (status == LOCKD_HELD || status == LOCKD_RESTING || status == LOCKD_NOT_HOLDER ||
 		   status == LOCKD_MISMATCH) {
 		key->state = KEY_UNREAD;
 		execution->refused_acquires += execution->change == CHANGE_ACQUIRE;
+	} else if (status == LOCKD_STALE && execution->change == CHANGE_RELEASE) {
+		/* Lock libraries do not repeat a release, so the gateway does if the lease still exists. */
+		execution->uncertain_token = key->token;
+		key->state = KEY_UNREAD;
 	} else {
 		execution->failure = status;
 	}
@@ -201,6 +206,7 @@ static enum lockd_status acquire(struct execution *execution, const struct key *
 	};
 
 	(void)percent_encode(key_value(key), value, sizeof value); /* transaction_set() has checked the length */
+	predictions_invalidate(key);
 	return lockd_lease_acquire_async(execution->user->client, &request, time_left_ms(execution), on_changed,
 					 execution, NULL);
 }
@@ -261,7 +267,8 @@ static void commit(struct execution *execution, enum key_change change) {
 static void describe_failure(struct execution *execution) {
 	const enum lockd_status status = execution->failure;
 	const bool may_have_changed =
-		execution->change != CHANGE_NONE && lockd_status_outcome(status) == LOCKD_OUTCOME_UNKNOWN;
+		execution->uncertain_token ||
+		(execution->change != CHANGE_NONE && lockd_status_outcome(status) == LOCKD_OUTCOME_UNKNOWN);
 	struct transaction *transaction = &execution->transaction;
 	char detail[384];
 
@@ -312,6 +319,11 @@ static const char *code_of(const struct reply *reply) {
 static void finish(struct execution *execution, const struct request *request) {
 	struct transaction *transaction = &execution->transaction;
 
+	/* Any other reply would claim that the first release has had no effect. */
+	if (execution->uncertain_token && !execution->committed && !execution->failure) {
+		execution->failure = LOCKD_STALE;
+		transaction->refusal = NULL;
+	}
 	if (execution->failure)
 		describe_failure(execution);
 	if (transaction->refusal) {
@@ -367,7 +379,8 @@ static enum key_change try_prediction(struct execution *execution, const struct 
 	if (transaction->n_keys != 1 || !transaction->single_key || execution->origin->gateway->cut_off)
 		return CHANGE_NONE;
 	key->predicted = true;
-	if (prediction_apply_lease(prediction, key, clock_ms()) && run_command(execution, request) == CHANGE_RELEASE)
+	if (prediction_apply_lease(prediction, request, key, clock_ms()) &&
+	    run_command(execution, request) == CHANGE_RELEASE)
 		return CHANGE_RELEASE;
 	key->state = KEY_FREE;
 	if (prediction->uncontended && run_command(execution, request) == CHANGE_ACQUIRE)
@@ -395,6 +408,10 @@ static void step(struct execution *execution, const struct request *request) {
 		change = try_prediction(execution, request);
 	else
 		change = would_acquire_cached(execution, request) ? CHANGE_ACQUIRE : run_command(execution, request);
+	/* A lease with another token can be that of a later holder. */
+	if (execution->uncertain_token &&
+	    (change != CHANGE_RELEASE || transaction->keys[0]->token != execution->uncertain_token))
+		change = CHANGE_NONE;
 	if (change == CHANGE_ACQUIRE && execution->refused_acquires == REFUSED_ACQUIRES_MAX)
 		transaction_refuse(transaction,
 				   "TRYAGAIN the cluster keeps refusing a lock that has no holder, as in the "

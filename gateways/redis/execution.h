@@ -35,7 +35,8 @@ struct execution {
 	uint64_t read_covers; /* the requests up to this number had arrived when the last read began */
 	unsigned reads;
 	unsigned refused_acquires;
-	enum key_change change; /* the last one that was sent */
+	enum key_change change;   /* the last one that was sent */
+	uint64_t uncertain_token; /* of a lease that this execution may have released; 0: none */
 	bool committed;
 	enum lockd_status failure;
 	bool has_slow_turn;               /* see slow_queue.h */

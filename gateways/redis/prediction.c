@@ -7,15 +7,29 @@
 #define HASH_NONFATAL_OOM 1
 #include <uthash.h>
 
-enum { LEASES_MAX = 1024, VALUE_BYTES_MAX = 256 };
+enum { LEASES_MAX = 1024, VALUE_BYTES_MAX = 256, PREDICTION_MS = 100, ACQUIRE_COUNTERS = 1 << 14 };
 
 struct own_lease {
 	UT_hash_handle hh;
 	uint64_t token, ttl_version;
-	int64_t until_ms;
+	int64_t noted_ms, until_ms;
+	uint32_t acquires;  /* the key's counter at `noted_ms` */
 	struct slice value; /* stored after the name */
 	char name[];
 };
+
+/* Keys with the same hash share a counter, which costs only a read. */
+static uint32_t *acquires_of(const struct key *key) {
+	static uint32_t counters[ACQUIRE_COUNTERS];
+	unsigned hash;
+
+	HASH_VALUE(key->name, strlen(key->name), hash);
+	return &counters[hash % ACQUIRE_COUNTERS];
+}
+
+void predictions_invalidate(const struct key *key) {
+	++*acquires_of(key);
+}
 
 static struct own_lease *find(const struct prediction *prediction, const struct key *key) {
 	struct own_lease *lease;
@@ -45,14 +59,18 @@ void prediction_forget(struct prediction *prediction, const struct key *key, int
 }
 
 void prediction_note_lease(struct prediction *prediction, const struct key *key, uint64_t token, uint64_t ttl_version,
-			   int64_t until_ms) {
+			   int64_t now_ms, int64_t until_ms) {
 	const struct slice value = key_value(key);
 	const size_t name_bytes = strlen(key->name) + 1;
 	struct own_lease *lease = value.n <= VALUE_BYTES_MAX ? malloc(sizeof *lease + name_bytes + value.n) : NULL;
 
 	if (!lease)
 		return;
-	*lease = (struct own_lease){.token = token, .ttl_version = ttl_version, .until_ms = until_ms};
+	*lease = (struct own_lease){.token = token,
+				    .ttl_version = ttl_version,
+				    .noted_ms = now_ms,
+				    .until_ms = until_ms,
+				    .acquires = *acquires_of(key)};
 	lease->value = (struct slice){memcpy(lease->name + name_bytes, value.bytes, value.n), value.n};
 	memcpy(lease->name, key->name, name_bytes);
 	HASH_ADD_STR(prediction->leases, name, lease);
@@ -60,10 +78,20 @@ void prediction_note_lease(struct prediction *prediction, const struct key *key,
 		free(lease);
 }
 
-bool prediction_apply_lease(const struct prediction *prediction, struct key *key, int64_t now_ms) {
+/* The third word is the value in DELIFEQ, and the number of keys in a script. */
+static bool names_value(const struct request *request, struct slice value) {
+	for (size_t i = request->n == 3 ? 2 : 3; i < request->n; i++)
+		if (slice_equals(request->words[i], value))
+			return true;
+	return false;
+}
+
+bool prediction_apply_lease(const struct prediction *prediction, const struct request *request, struct key *key,
+			    int64_t now_ms) {
 	const struct own_lease *lease = find(prediction, key);
 
-	if (!lease || now_ms >= lease->until_ms)
+	if (!lease || now_ms >= lease->noted_ms + PREDICTION_MS || lease->acquires != *acquires_of(key) ||
+	    !names_value(request, lease->value))
 		return false;
 	buffer_clear(&key->value);
 	buffer_append(&key->value, lease->value.bytes, lease->value.n);

@@ -149,6 +149,7 @@ static void tick(struct server *server) {
 	users_follow_cluster(users);
 	users_sweep(users);
 	reachability_probe(&server->gateway);
+	connections_report_cut_off(&server->connections);
 	connections_expire(&server->connections);
 }
 

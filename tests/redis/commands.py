@@ -254,6 +254,15 @@ def test_sentinel():
         assert sentinel("SENTINEL", "masters")[0][b"name"] == b"locks"
 
 
+def test_handshakes_of_current_clients_are_not_logged():
+    patterns = "switch-master", "[-+]sdown", "+slave", "+sentinel", "[-+]odown", "+slave-reconf-done"
+    with Gateway() as quiet, quiet.connect() as client:
+        refused(client("CLIENT", "MAINT_NOTIFICATIONS", "ON", "moving-endpoint-type", "none"), "ERR unknown subcommand")
+        assert [client("PSUBSCRIBE", pattern)[2] for pattern in patterns] == [1, 2, 3, 4, 5, 6]
+        assert client("PUNSUBSCRIBE", "+slave") == [b"punsubscribe", b"+slave", 5]
+    assert "failed" not in quiet.log.read_text(), quiet.log.read_text()
+
+
 cluster = start_cluster()
 with Gateway() as gateway, gateway.connect() as redis:
     run_tests(globals(), SELECTED)

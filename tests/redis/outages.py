@@ -23,7 +23,7 @@ def await_service(gateway):
 
 
 def test_lost_reply_is_recovered():
-    """The first request with the key is the read, which a connection skips to release its own lock."""
+    """The first request with the key is the read, which a connection can skip to release its own lock."""
     with Gateway() as gateway, gateway.connect() as redis:
         for reads, words, reply in [(1, ("SET", "lossy", "v", *LOCK), "OK"),
                                     (1, ("EVAL", EXTEND, 1, "lossy", "v", 600000), 1),
@@ -74,10 +74,9 @@ def test_repeated_change_is_exact():
         proxy.lose_reply(b"twice", skipped=1)
         assert redis("EVAL", add, 1, "twice", 600000) == 1 and not proxy.armed
         assert HOUR_MS < redis("PTTL", "twice") <= HOUR_MS + 600000
-        # The first connection predicts that it still holds the lock.
         assert other.pipeline(("DEL", "twice"), ("SET", "twice", "theirs", *LOCK)) == [1, "OK"]
         proxy.lose_reply(b"twice")
-        refused(redis("EVAL", RELEASE, 1, "twice", "mine"), "UNCERTAIN")
+        assert redis("EVAL", RELEASE, 1, "twice", "mine") == 0
         assert redis("GET", "twice") == b"theirs"
 
 
@@ -91,7 +90,8 @@ def test_outage():
                     refused(redis(*words), "CLUSTERDOWN")
                     assert redis.has_ended()
             refused(ask(gateway, "PING"), "CLUSTERDOWN")
-            refused(ask(gateway, "SENTINEL", "get-master-addr-by-name", "mymaster"), "IDONTKNOW")
+            for question in "get-master-addr-by-name", "master":
+                refused(ask(gateway, "SENTINEL", question, "mymaster"), "IDONTKNOW")
             assert b"s_down,master" in ask(gateway, "SENTINEL", "masters")[0]
             gateway.await_idle()
         # Sentinel clients send no commands to this gateway, so it has to notice the recovery by itself.
@@ -101,10 +101,13 @@ def test_outage():
 
 
 def test_idle_gateway_notices_an_outage():
-    with Gateway("--timeout=500ms") as gateway:
+    with Gateway("--timeout=500ms") as gateway, gateway.connect() as subscriber:
         await_service(gateway)
+        assert subscriber("PSUBSCRIBE", "[-+]sdown") == [b"psubscribe", b"[-+]sdown", 1]
         with killed(*cluster.nodes):
             eventually(lambda: isinstance(ask(gateway, "PING"), Error), "the gateway stays healthy")
+            event = [b"pmessage", b"[-+]sdown", b"+sdown", b"master mymaster 127.0.0.1 %d" % gateway.port]
+            assert [subscriber.receive(), subscriber.receive()] == [event, event]
         await_service(gateway)
 
 

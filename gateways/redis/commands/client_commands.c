@@ -124,6 +124,11 @@ static void client(const struct call *call) {
 		reply_status(call->reply, "OK");
 	} else if (slice_is(request->words[1], "id") && request->n == 2) {
 		reply_integer(call->reply, (int64_t)call->client->id);
+	} else if (slice_is(request->words[1], "maint_notifications")) {
+		/* Current clients try this on every connection. Redis has the same error, so it is not logged. */
+		reply_error(
+			call->reply,
+			"ERR unknown subcommand 'MAINT_NOTIFICATIONS'; lockd-redis sends no maintenance notifications, so do not require them");
 	} else {
 		command_refuse_subcommand(call, "ID, SETNAME with a name, and SETINFO with an attribute and a value");
 	}

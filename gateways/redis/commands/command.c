@@ -16,7 +16,7 @@ static const struct {
 	 "it has no hashes, which Redisson's locks need; use lockd's Java package, or a lock based on SET NX PX"},
 	{" zadd zrem zcard zscore zremrangebyscore zrange time ",
 	 "it has no sorted sets and no clock, which semaphores and Symfony's locks need; use a lock based on SET NX PX"},
-	{" publish psubscribe pubsub blpop lpush ", "it cannot notify waiters; use a lock that polls"},
+	{" publish pubsub blpop lpush ", "it cannot notify waiters; use a lock that polls"},
 	{" persist expireat pexpireat ", "a lock needs a relative TTL; use PEXPIRE"},
 	{" wait ", "every change is already replicated before its reply, so omit WAIT"},
 	{" keys scan dbsize ", "use 'lockctl ls' to list locks"},

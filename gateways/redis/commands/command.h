@@ -68,7 +68,8 @@ struct client {
 	unsigned database, subscriptions;
 	struct multi multi;
 	bool resp3;
-	bool closing; /* the connection closes after the replies to its running commands */
+	bool wants_down_events; /* it has subscribed to Sentinel's +sdown */
+	bool closing;           /* the connection closes after the replies to its running commands */
 };
 
 struct call {
@@ -118,5 +119,8 @@ void command_refuse_anonymous(const struct call *call);
 void command_reply_value(const struct call *call, const struct key *key);
 /* Returns 1 for a word such as PX or PTTL, and 1000 for one such as EX or TTL. */
 int64_t command_unit_ms(struct slice word);
+
+/* Writes the message that makes a subscriber look for another master. The call needs no request or transaction. */
+void sentinel_write_down_event(const struct call *call);
 
 #endif

@@ -16,11 +16,11 @@ from pathlib import Path
 
 DRIVERS = Path(__file__).resolve().parent / "drivers"
 PYTHON = [os.environ["CLIENT_PYTHON"], "-B", "-E", "-W", "ignore"]
-_PYTHON_DRIVER = [*PYTHON, DRIVERS / "driver.py"]
+REDIS_PYTHON = [os.environ.get("LOCKD_TEST_REDIS_PYTHON", PYTHON[0]), *PYTHON[1:]]
 _NODE_DRIVER = ["node", DRIVERS / "driver.js"]
 _PHP_DRIVER = ["php", "-d", "display_errors=stderr", "-d", "error_reporting=E_ALL&~E_DEPRECATED",
                DRIVERS / "driver.php"]
-COMMANDS = {"redis-py": _PYTHON_DRIVER, "tooz": _PYTHON_DRIVER,
+COMMANDS = {"redis-py": [*REDIS_PYTHON, DRIVERS / "driver.py"], "tooz": [*PYTHON, DRIVERS / "driver.py"],
             "redlock4": _NODE_DRIVER, "redlock5": _NODE_DRIVER, "redis-semaphore": _NODE_DRIVER,
             "laravel-phpredis": _PHP_DRIVER, "laravel-predis": _PHP_DRIVER}
 WITHOUT_SENTINEL = "laravel-phpredis"

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # run.sh BUILD NAME [TEST...]: finds the client libraries, and runs the tests in NAME.py with ../run.sh.
+#   LOCKD_TEST_REDIS_PYTHON      a Python with another version of redis-py
+#   LOCKD_TEST_REDIS_NODE_PATH   a node_modules directory with other versions of the npm packages
 set -euo pipefail
 build=${1:?usage: run.sh BUILD NAME [TEST...]} here=$(realpath "$(dirname "$0")")
 skip() {
@@ -9,7 +11,7 @@ skip() {
 }
 
 for program in redis-server node php; do command -v $program >/dev/null || skip $program; done
-NODE_PATH=$("$here/npm/install.sh" --find) || skip "an npm package"
+NODE_PATH=${LOCKD_TEST_REDIS_NODE_PATH:-$("$here/npm/install.sh" --find)} || skip "an npm package"
 php -r 'exit(extension_loaded("redis") && stream_resolve_include_path("Illuminate/Cache/autoload.php") ? 0 : 1);' ||
 	skip "Laravel's cache or phpredis"
 # The first python3 in PATH may not see the distribution's packages.
