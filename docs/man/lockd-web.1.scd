@@ -117,6 +117,8 @@ Writes use POST with a JSON object and _Content-Type: application/json_:
 :  renews a lease, and can change its TTL or value
 |  /v1/lease/release
 :  releases a lease, optionally with a cooldown, or withdraws a request
+|  /v1/lease/batch
+:  many of these three requests, as _application/jsonl_
 |  /v1/open
 :  opens a session
 |  /v1/renew
@@ -147,6 +149,9 @@ semantics of *lockd_lease_acquire*(3). Count *lease_ms* from when the request wa
 
 An acquire with *shared* requires a *request_id*, which each renewal and release must give beside the *token*. An acquire
 with *permits* and *of* uses the lock as a semaphore. The response names the *mode*.
+
+Each line of a batch has an *action* (_acquire_, _renew_ or _release_) and a *body*. The response acknowledges the batch,
+and then streams each request's *index*, *status* and *body*. Access rules, limits and metrics apply to each line.
 
 An acquire waits for *wait_ms*, by default 10 seconds. It then responds with status 202 if it has a *request_id*, and
 with _WAIT_EXPIRED_ otherwise. If the cluster does not confirm the result, the response is status 504. It comes half a
@@ -357,9 +362,9 @@ text.
 
 The limits on names, values, TTLs and cooldowns are those of *lockctl*(1). Status 400 names the limit that was exceeded.
 
-Each instance supports 64 users. A request body can be up to 128 KiB. When one of the following limits is reached,
-requests get status 503 and do not renew their session, and a warning is logged at most every 10 seconds. Requests to
-renew, release or close are always admitted.
+Each instance supports 64 users. A request body can be up to 128 KiB, and a batch can have 1000 requests. When one of
+the following limits is reached, requests get status 503 and do not renew their session, and a warning is logged at most
+every 10 seconds. Single requests to renew, release or close are always admitted.
 
 [[ *Name*
 :< *Limit*
@@ -377,6 +382,8 @@ renew, release or close are always admitted.
 :  4096 unsent events per stream; the stream then ends, and its client can resume it
 |  requests
 :  2048 other pending requests
+|  batched_requests
+:  65536 unanswered requests in all batches
 |  workers
 :  a request waits at most *--timeout* for a thread
 |  sessions

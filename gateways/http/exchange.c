@@ -13,16 +13,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#ifndef MHD_HTTP_CONTENT_TOO_LARGE /* Older versions of libmicrohttpd use another name. */
-#define MHD_HTTP_CONTENT_TOO_LARGE 413
-#endif
-
 struct exchange {
 	struct request *request;
 	struct task task;
 	const struct asset *asset;
-	char *body;
-	size_t n;
 	int64_t began_us;
 	bool unread; /* the response is sent without reading the body */
 };
@@ -37,16 +31,17 @@ static void answer_asset(struct request *request, const struct asset *asset) {
 	(void)MHD_add_response_header(request->response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-cache");
 }
 
-static bool is_json(const struct request *request) {
+static bool has_type(const struct request *request, const char *wanted) {
+	const size_t n = strlen(wanted);
 	const char *type =
 		MHD_lookup_connection_value(request->connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_CONTENT_TYPE);
 
-	return type && !strncasecmp(type, "application/json", 16) && (!type[16] || type[16] == ';' || type[16] == ' ');
+	return type && !strncasecmp(type, wanted, n) && (!type[n] || type[n] == ';' || type[n] == ' ');
 }
 
 static bool admit_method(struct request *request, const char *method) {
 	bool reads = !strcmp(method, MHD_HTTP_METHOD_GET) || !strcmp(method, MHD_HTTP_METHOD_HEAD);
-	bool writes = request->route && request->route->purpose == ROUTE_WRITE;
+	bool writes = request->route && request->route->purpose != ROUTE_READ;
 
 	if (writes ? !strcmp(method, MHD_HTTP_METHOD_POST) : reads)
 		return true;
@@ -60,7 +55,8 @@ static bool admit_method(struct request *request, const char *method) {
 /* Runs the checks that need only the headers. */
 static bool admit(struct exchange *exchange, const char *path, const char *method) {
 	struct request *request = exchange->request;
-	const char *why_not;
+	const char *why_not, *type;
+	bool lines;
 
 	request->route = route_find(path);
 	if (!origin_check(request))
@@ -84,10 +80,12 @@ static bool admit(struct exchange *exchange, const char *path, const char *metho
 		request_refuse(request, MHD_HTTP_FORBIDDEN, NULL, "%s", why_not);
 		return false;
 	}
-	if (is_json(request))
+	lines = request->route->purpose == ROUTE_BATCH;
+	type = lines ? "application/jsonl" : "application/json";
+	if (has_type(request, type) || (lines && has_type(request, "application/x-ndjson")))
 		return true;
-	request_refuse(request, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, NULL,
-		       "unsupported media type: send Content-Type: application/json");
+	request_refuse(request, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, NULL, "unsupported media type: send Content-Type: %s",
+		       type);
 	return false;
 }
 
@@ -104,23 +102,23 @@ static bool announces_large_body(const struct request *request) {
 }
 
 /* The body of a rejected request is discarded. libmicrohttpd cannot respond in the middle of a body. */
-static void take_piece(struct exchange *exchange, const char *piece, size_t n) {
+static void take_piece(struct request *request, const char *piece, size_t n) {
 	char *body;
 
-	if (exchange->request->response)
+	if (request->response)
 		return;
-	if (n > WEB_BODY_BYTES_MAX - exchange->n) {
-		refuse_body(exchange->request);
+	if (n > WEB_BODY_BYTES_MAX - request->n_body) {
+		refuse_body(request);
 		return;
 	}
-	body = realloc(exchange->body, exchange->n + n);
+	body = realloc(request->body, request->n_body + n);
 	if (!body) {
-		request_fail(exchange->request, LOCKD_NO_MEMORY, NULL);
+		request_fail(request, LOCKD_NO_MEMORY, NULL);
 		return;
 	}
-	memcpy(body + exchange->n, piece, n);
-	exchange->body = body;
-	exchange->n += n;
+	memcpy(body + request->n_body, piece, n);
+	request->body = body;
+	request->n_body += n;
 }
 
 /* Returns whether the request needs its handler. Otherwise it has a response. */
@@ -133,7 +131,7 @@ static bool prepare(struct exchange *exchange) {
 		answer_asset(request, exchange->asset);
 		return false;
 	}
-	return request->route->purpose == ROUTE_WRITE ? request_take_body(request, exchange->body, exchange->n)
+	return request->route->purpose == ROUTE_WRITE ? request_take_body(request, request->body, request->n_body)
 						      : request_take_query(request);
 }
 
@@ -202,7 +200,7 @@ enum MHD_Result exchange_continue(void *user, struct MHD_Connection *connection,
 	if (!exchange)
 		return begin(user, connection, path, method, state);
 	if (*n > 0) {
-		take_piece(exchange, piece, *n);
+		take_piece(exchange->request, piece, *n);
 		*n = 0;
 		return MHD_YES;
 	}
@@ -226,7 +224,6 @@ void exchange_end(void *user, struct MHD_Connection *connection, void **state, e
 	if (exchange->request->response)
 		MHD_destroy_response(exchange->request->response);
 	request_unref(exchange->request);
-	free(exchange->body);
 	free(exchange);
 	*state = NULL;
 }

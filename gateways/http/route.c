@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/route.h"
 #include "gateways/http/base/limits.h"
+#include "gateways/http/batch.h"
 #include "gateways/http/handlers/events.h"
 #include "gateways/http/handlers/lease.h"
 #include "gateways/http/handlers/read.h"
@@ -73,6 +74,7 @@ static const struct field lease_release_fields[] = {
 	{"request_id", FIELD_TEXT, false, 1, LIMIT_REQUEST_ID_BYTES_MAX},
 	{"rest_ms", FIELD_NUMBER, false, 0, LIMIT_COOLDOWN_MS_MAX},
 };
+static const struct field lease_batch_fields[] = {{"probe", FIELD_FLAG, false, 0, 0}};
 
 static const struct field open_fields[] = {{"ttl_ms", FIELD_NUMBER, false, LIMIT_TTL_MS_MIN, LIMIT_TTL_MS_MAX},
 					   {"label", FIELD_TEXT, false, 0, LIMIT_LABEL_BYTES_MAX}};
@@ -108,6 +110,8 @@ static const struct field end_session_fields[] = {{"id", FIELD_TEXT, true, 1, 64
 #define POST(path, function, fields, class)                                                                            \
 	{ path, ROUTE_WRITE, function, fields, sizeof(fields) / sizeof *(fields), class }
 
+static void post_lease_batch(struct request *request);
+
 static const struct route routes[] = {
 	{"/v1/nodes", ROUTE_READ, get_nodes, NULL, 0, ROUTE_BLOCKING},
 	GET("/v1/terms", get_terms, terms_fields),
@@ -123,6 +127,7 @@ static const struct route routes[] = {
 	POST("/v1/lease/acquire", post_lease_acquire, lease_acquire_fields, ROUTE_LONG_POLL),
 	POST("/v1/lease/renew", post_lease_renew, lease_renew_fields, ROUTE_PRIORITY),
 	POST("/v1/lease/release", post_lease_release, lease_release_fields, ROUTE_PRIORITY),
+	{"/v1/lease/batch", ROUTE_BATCH, post_lease_batch, lease_batch_fields, 1, ROUTE_PRIORITY},
 
 	POST("/v1/open", post_open, open_fields, ROUTE_BLOCKING),
 	POST("/v1/renew", post_renew, session_fields, ROUTE_PRIORITY),
@@ -143,4 +148,18 @@ const struct route *route_find(const char *path) {
 		if (!strcmp(path, routes[i].path))
 			return &routes[i];
 	return NULL;
+}
+
+static const struct route *find_lease_action(const char *action) {
+	static const char prefix[] = "/v1/lease/";
+
+	for (size_t i = 0; i < sizeof routes / sizeof *routes; i++)
+		if (routes[i].purpose == ROUTE_WRITE && !strncmp(routes[i].path, prefix, sizeof prefix - 1) &&
+		    !strcmp(routes[i].path + sizeof prefix - 1, action))
+			return &routes[i];
+	return NULL;
+}
+
+static void post_lease_batch(struct request *request) {
+	batch_start(request, find_lease_action);
 }

@@ -98,6 +98,12 @@ static void work(void *user) {
 	request_wake(request);
 }
 
+/* Returns false if the request must continue at once. A batch suspends its connection for all of its lines. */
+static bool suspend(struct request *request, bool interruptible) {
+	return request->batch || suspension_begin(request->web->suspensions, &request->suspension, request->connection,
+						  request->resume_ms, interruptible);
+}
+
 /* Returns false if the connection is suspended. */
 static bool start(struct scheduler *scheduler, struct task *task) {
 	struct request *request = task->request;
@@ -114,9 +120,7 @@ static bool start(struct scheduler *scheduler, struct task *task) {
 	if (class == ROUTE_LONG_POLL || class == ROUTE_PRIORITY) {
 		request->suspension.interrupt = &request->user->replaced;
 		request->route->answer(request);
-		return !request->resume ||
-		       !suspension_begin(web->suspensions, &request->suspension, request->connection,
-					 request->resume_ms, class == ROUTE_LONG_POLL);
+		return !request->resume || !suspend(request, class == ROUTE_LONG_POLL);
 	}
 	/* libmicrohttpd does not close a suspended connection, so the worker can use it. */
 	(void)suspension_begin(web->suspensions, &request->suspension, request->connection, INT64_MAX, false);
@@ -146,8 +150,7 @@ bool scheduler_run(struct task *task, struct request *request) {
 	}
 	while (request->resume) {
 		resume(request);
-		if (request->resume && suspension_begin(web->suspensions, &request->suspension, request->connection,
-							request->resume_ms, false))
+		if (request->resume && suspend(request, false))
 			return false;
 	}
 	if (task->pending)

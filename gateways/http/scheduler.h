@@ -25,7 +25,7 @@ void scheduler_drain(struct scheduler *scheduler);
 void scheduler_free(struct scheduler *scheduler);
 
 /* Starts or continues the request. Returns false if the connection is suspended; call it again when libmicrohttpd
- * resumes the connection. */
+ * resumes the connection. For a line of a batch, call it again when the line is woken. */
 bool scheduler_run(struct task *task, struct request *request);
 /* Call when the request has ended, whether or not its response was sent. */
 void scheduler_end(struct task *task);

@@ -30,7 +30,7 @@ function(unit_test name)
   lockd_test(unit.${name} quick ${scheduling} TIMEOUT ${timeout} COMMAND test-${name})
 endfunction()
 
-foreach(room api net raft tls state node store io peers offline server client cli bench)
+foreach(room api net raft tls state node store io peers offline server client cli gateways bench)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/CMakeLists.txt)
     add_subdirectory(${room})
   endif()

@@ -102,9 +102,9 @@ def example(schema: dict[str, Any]) -> Any:
 
 
 def test_paths_and_fields() -> None:
-    routes = set(re.findall(r'"(/v1/[a-z/-]+)"', (root / "gateways/http/route.c").read_text()))
+    routes = set(re.findall(r'"(/v1/[a-z/-]+[a-z])"', (root / "gateways/http/route.c").read_text()))
     assert routes == set(spec["paths"]), routes ^ set(spec["paths"])
-    for path in sorted(routes):
+    for path in sorted(routes - {"/v1/lease/batch"}):
         method, found = operation(path)
         fields, required = fields_of(found), required_of(found)
         message = ask(path, 400, no_such_field=1)["error"]["message"]
@@ -407,6 +407,21 @@ def test_leases() -> None:
     for path in ("/v1/lease/renew", "/v1/lease/release"):
         refused(path, 409, "NOT_HOLDER", "token", "does not match a current lease", name="lease", token=token)
         refused(path, 400, "MISUSE", "token", "must not be 0", name="lease", token="0")
+
+
+def test_batch() -> None:
+    path, lines = "/v1/lease/batch", "application/jsonl"
+    found = operation(path)[1]
+    requests = [{"action": "acquire", "body": {"name": "batched"}}, {"action": "renew", "body": {}},
+                {"action": "release", "body": {"name": "batched", "request_id": "unused"}}]
+    for request in requests:
+        check(request, found["requestBody"]["content"][lines]["schema"])
+    status, text, headers = raw("POST", path, "\n".join(map(json.dumps, requests)).encode(), {"Content-Type": lines})
+    assert (status, headers["Content-Type"], len(text.splitlines())) == (200, lines, 4), text
+    for line in text.splitlines():
+        check(json.loads(line), found["responses"]["200"]["content"][lines]["schema"])
+    used.add((path, "200"))
+    refused(path, 415, "MISUSE", None, lines)
 
 
 def test_all_answers_were_seen() -> None:

@@ -29,6 +29,7 @@ timeout $((2 * patience)) bash -c "$start" <<<'bash -e -o pipefail -x typed </de
 grep -qE '^node 1: leader, 0 entries behind$' out || fail "the nodes"
 grep -qE '^lease with token [0-9]+, safe for [0-9]{4} ms$' out || fail "the lease"
 grep -qE '^token [0-9]+, safe for [0-9]{4} ms$' out || fail "the lock"
+grep -qE '^request 1 has token [0-9]+$' out || fail "the batch"
 grep -qx '10.0.0.1:80' out || fail "the election"
 grep -qx 'event: leader' out || fail "the observer"
 grep -q '^{"error"' <(grep -v 'no such lock' out) && fail "an order was refused"

@@ -19,6 +19,9 @@ enum {
 	WEB_HEAD_BYTES_MAX = 32 << 10,
 	/* A longer body gets status 413. */
 	WEB_BODY_BYTES_MAX = 128 << 10,
+	/* Requests in one batch, and unanswered ones in all batches. */
+	WEB_BATCH_LINES_MAX = 1000,
+	WEB_BATCHED_MAX = 65536,
 	/* Idle connections are closed after this time. */
 	WEB_IDLE_S = 45,
 

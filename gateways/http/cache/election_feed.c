@@ -3,6 +3,7 @@
 #include "gateways/http/base/to_json.h"
 
 #include <assert.h>
+#include <bsd/sys/tree.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdbool.h>
@@ -11,32 +12,48 @@
 
 struct election_feed {
 	struct election_feeds *feeds;
-	TAILQ_ENTRY(election_feed) next;
+	RB_ENTRY(election_feed) node;    /* feeds->active */
+	TAILQ_ENTRY(election_feed) next; /* feeds->ended */
+	const char *name;                /* stored after the struct, except in a search key */
 	struct lockd_client *client;
+	uint64_t number; /* in order of creation, from 1 */
 	struct lockd_observation *observation;
 	TAILQ_HEAD(, election_subscriber) subscribers; /* empty if the feed has ended */
 	uint64_t revision;                             /* of the last event, or the one that the feed began after */
 	struct event_text *state;                      /* the last event; NULL at the start and after a gap */
 	bool is_vacant;                                /* according to `state` */
 	bool is_refused;
-	char name[];
 };
 
 struct election_feeds {
 	/* Held while observations are stopped, so that no client is closed meanwhile. Taken before `mutex`. */
 	pthread_mutex_t sweep_mutex;
-	pthread_mutex_t mutex; /* protects the lists, the feeds and the subscribers */
-	TAILQ_HEAD(, election_feed) active, ended;
+	pthread_mutex_t mutex; /* protects the members below, the feeds and the subscribers */
+	RB_HEAD(active_feeds, election_feed) active;
+	TAILQ_HEAD(, election_feed) ended;
+	uint64_t n_started;
 };
 
+/* The feeds of one election and one client are adjacent. */
+static int compare(const struct election_feed *a, const struct election_feed *b) {
+	int order;
+
+	if (a->client != b->client)
+		return (uintptr_t)a->client < (uintptr_t)b->client ? -1 : 1;
+	order = strcmp(a->name, b->name);
+	return order != 0 ? order : (a->number > b->number) - (a->number < b->number);
+}
+
+RB_GENERATE_INTERNAL(active_feeds, election_feed, node, compare, __attribute__((unused)) static)
+
 struct election_feeds *election_feeds_new(void) {
-	struct election_feeds *feeds = malloc(sizeof *feeds);
+	struct election_feeds *feeds = calloc(1, sizeof *feeds);
 
 	if (!feeds)
 		return NULL;
 	(void)pthread_mutex_init(&feeds->sweep_mutex, NULL);
 	(void)pthread_mutex_init(&feeds->mutex, NULL);
-	TAILQ_INIT(&feeds->active);
+	RB_INIT(&feeds->active);
 	TAILQ_INIT(&feeds->ended);
 	return feeds;
 }
@@ -44,19 +61,29 @@ struct election_feeds *election_feeds_new(void) {
 void election_feeds_free(struct election_feeds *feeds) {
 	if (!feeds)
 		return;
-	assert(TAILQ_EMPTY(&feeds->active));
+	assert(RB_EMPTY(&feeds->active));
 	assert(TAILQ_EMPTY(&feeds->ended));
 	(void)pthread_mutex_destroy(&feeds->sweep_mutex);
 	(void)pthread_mutex_destroy(&feeds->mutex);
 	free(feeds);
 }
 
-static bool observes(const struct election_feed *feed, const struct lockd_client *client, const char *name) {
-	return feed->client == client && !feed->is_refused && !strcmp(feed->name, name);
+/* Returns the next feed of this client and election after `previous`, or the first if that is NULL. Skips refused feeds. */
+static struct election_feed *next_feed(struct election_feeds *feeds, struct lockd_client *client, const char *name,
+				       struct election_feed *previous) {
+	struct election_feed key = {.client = client, .name = name};
+	struct election_feed *feed = previous ? RB_NEXT(active_feeds, &feeds->active, previous)
+					      : RB_NFIND(active_feeds, &feeds->active, &key);
+
+	for (; feed && feed->client == client && !strcmp(feed->name, name);
+	     feed = RB_NEXT(active_feeds, &feeds->active, feed))
+		if (!feed->is_refused)
+			return feed;
+	return NULL;
 }
 
 static void end(struct election_feed *feed) {
-	TAILQ_REMOVE(&feed->feeds->active, feed, next);
+	RB_REMOVE(active_feeds, &feed->feeds->active, feed);
 	TAILQ_INSERT_TAIL(&feed->feeds->ended, feed, next);
 }
 
@@ -80,10 +107,10 @@ static struct event_text *text_of(const struct lockd_event *event) {
 static struct election_feed *find_twin(const struct election_feed *feed, const struct lockd_event *event,
 				       const struct event_text *text) {
 	const bool begins_vacant = feed->revision == 0 && event->kind == LOCKD_EVENT_VACANT;
-	struct election_feed *other;
+	struct election_feed *other = NULL;
 
-	TAILQ_FOREACH (other, &feed->feeds->active, next)
-		if (other != feed && other->state && observes(other, feed->client, feed->name) &&
+	while ((other = next_feed(feed->feeds, feed->client, feed->name, other)))
+		if (other != feed && other->state &&
 		    ((begins_vacant && other->is_vacant) || !strcmp(other->state->bytes, text->bytes)))
 			return other;
 	return NULL;
@@ -141,11 +168,11 @@ static enum lockd_status find_or_start(struct election_feeds *feeds, struct lock
 					  .after_revision = revision,
 					  .on_event = on_event,
 					  .on_refused = on_refused};
-	struct election_feed *feed;
+	struct election_feed *feed = NULL;
 	enum lockd_status status;
 
-	TAILQ_FOREACH (feed, &feeds->active, next) {
-		if (feed->revision == revision && (revision > 0 || !feed->state) && observes(feed, client, name)) {
+	while ((feed = next_feed(feeds, client, name, feed))) {
+		if (feed->revision == revision && (revision > 0 || !feed->state)) {
 			*ret = feed;
 			return LOCKD_OK;
 		}
@@ -153,15 +180,16 @@ static enum lockd_status find_or_start(struct election_feeds *feeds, struct lock
 	observer.user = feed = malloc(sizeof *feed + strlen(name) + 1);
 	if (!feed)
 		return LOCKD_NO_MEMORY;
-	*feed = (struct election_feed){.feeds = feeds, .client = client, .revision = revision};
-	memcpy(feed->name, name, strlen(name) + 1);
+	*feed = (struct election_feed){
+		.feeds = feeds, .client = client, .number = ++feeds->n_started, .revision = revision};
+	feed->name = memcpy(feed + 1, name, strlen(name) + 1);
 	TAILQ_INIT(&feed->subscribers);
 	status = lockd_observe_with(client, &observer, &feed->observation);
 	if (status) {
 		free(feed);
 		return status;
 	}
-	TAILQ_INSERT_TAIL(&feeds->active, feed, next);
+	RB_INSERT(active_feeds, &feeds->active, feed);
 	*ret = feed;
 	return LOCKD_OK;
 }

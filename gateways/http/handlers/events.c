@@ -271,13 +271,8 @@ static void begin(struct request *request, struct stream *stream, enum lockd_sta
 								     stream_free);
 	if (!response || request->head)
 		stream_free(stream);
-	if (!response)
-		return;
-	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/event-stream");
-	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
-	(void)MHD_add_response_header(response, "X-Accel-Buffering", "no"); /* nginx buffers responses by default */
-	request->status = MHD_HTTP_OK;
-	request->response = response;
+	if (response)
+		request_stream(request, response, "text/event-stream");
 }
 
 /* A reconnecting browser sends the ID of the last event that it received. */

@@ -23,18 +23,36 @@ struct request *request_new(struct web *web, struct MHD_Connection *connection) 
 	return request_ref(request);
 }
 
+struct request *request_new_in_batch(struct request *batch) {
+	struct request *request = calloc(1, sizeof *request);
+
+	if (!request)
+		return NULL;
+	request->web = batch->web;
+	request->connection = batch->connection;
+	request->user = batch->user; /* the batch has the reference */
+	request->batch = request_ref(batch);
+	return request_ref(request);
+}
+
 struct request *request_ref(struct request *request) {
 	request->refs++;
 	return request;
 }
 
 void request_unref(struct request *request) {
-	if (--request->refs > 0)
-		return;
-	user_unref(request->user);
-	json_decref(request->arguments);
-	free(request->state);
-	free(request);
+	while (request && --request->refs == 0) {
+		struct request *batch = request->batch;
+
+		if (!batch)
+			user_unref(request->user);
+		json_decref(request->arguments);
+		json_decref(request->document);
+		free(request->body);
+		free(request->state);
+		free(request);
+		request = batch;
+	}
 }
 
 void request_suspend(struct request *request, int timeout_ms, void (*resume)(struct request *request)) {
@@ -45,6 +63,10 @@ void request_suspend(struct request *request, int timeout_ms, void (*resume)(str
 }
 
 void request_wake(struct request *request) {
+	if (request->batch) {
+		request->woken = true;
+		request = request->batch;
+	}
 	suspension_wake(request->web->suspensions, &request->suspension);
 }
 
@@ -53,7 +75,7 @@ void request_watch_connection(struct request *request) {
 }
 
 bool request_is_disconnected(const struct request *request) {
-	return suspension_is_disconnected(&request->suspension);
+	return request->batch ? request->batch->disconnected : suspension_is_disconnected(&request->suspension);
 }
 
 /* ---- Responses --------------------------------------------------------------------------------------------------- */
@@ -66,6 +88,11 @@ static void answer(struct request *request, unsigned http_status, json_t *docume
 	FILE *out;
 
 	assert(!request->response);
+	if (request->batch) {
+		request->status = http_status;
+		request->document = document;
+		return;
+	}
 	out = document ? open_memstream(&text, &n) : NULL;
 	if (out) {
 		(void)json_dumpf(document, out, JSON_COMPACT | JSON_PRESERVE_ORDER);
@@ -101,6 +128,14 @@ void request_reply(struct request *request, json_t *document) {
 
 void request_accept(struct request *request, json_t *document) {
 	answer(request, MHD_HTTP_ACCEPTED, document);
+}
+
+void request_stream(struct request *request, struct MHD_Response *response, const char *content_type) {
+	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, content_type);
+	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+	(void)MHD_add_response_header(response, "X-Accel-Buffering", "no"); /* nginx buffers responses by default */
+	request->status = MHD_HTTP_OK;
+	request->response = response;
 }
 
 /* A message can be invalid UTF-8 if it quotes a header or path, or was truncated. */
@@ -386,22 +421,25 @@ static void normalize_body(struct request *request) {
 	}
 }
 
-bool request_take_body(struct request *request, const char *body, size_t n) {
-	json_error_t error;
-
-	request->arguments = json_loadb(body ? body : "", n, JSON_REJECT_DUPLICATES, &error);
-	if (!request->arguments) {
-		request_refuse(request, MHD_HTTP_BAD_REQUEST, NULL,
-			       "the body is not valid JSON: line %d, column %d: %s", error.line, error.column,
-			       error.text);
-		return false;
-	}
+bool request_take_object(struct request *request, json_t *object) {
+	request->arguments = object;
 	if (!json_is_object(request->arguments)) {
 		request_refuse(request, MHD_HTTP_BAD_REQUEST, NULL, "the body must be a JSON object");
 		return false;
 	}
 	normalize_body(request);
 	return check_arguments(request);
+}
+
+bool request_take_body(struct request *request, const char *body, size_t n) {
+	json_error_t error;
+	json_t *object = json_loadb(body ? body : "", n, JSON_REJECT_DUPLICATES, &error);
+
+	if (object)
+		return request_take_object(request, object);
+	request_refuse(request, MHD_HTTP_BAD_REQUEST, NULL, "the body is not valid JSON: line %d, column %d: %s",
+		       error.line, error.column, error.text);
+	return false;
 }
 
 const char *request_text(const struct request *request, const char *name) {

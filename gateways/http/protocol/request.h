@@ -10,6 +10,10 @@
 #include <jansson.h>
 #include <microhttpd.h>
 
+#ifndef MHD_HTTP_CONTENT_TOO_LARGE /* Older versions of libmicrohttpd use another name. */
+#define MHD_HTTP_CONTENT_TOO_LARGE 413
+#endif
+
 struct request {
 	struct web *web;
 	struct MHD_Connection *connection; /* valid only in the handler and its `resume` function */
@@ -17,6 +21,8 @@ struct request {
 	struct user *user; /* counted reference; the request uses this user's client handle */
 	json_t *arguments; /* checked against the route's fields */
 	bool head;         /* the method is HEAD */
+	char *body;
+	size_t n_body;
 
 	unsigned status;
 	struct MHD_Response *response;
@@ -30,10 +36,19 @@ struct request {
 	struct suspension suspension;
 	void (*resume)(struct request *request);
 	int64_t resume_ms;
+
+	/* For a line of a batch, whose connection and suspension it shares: */
+	struct request *batch; /* counted reference */
+	json_t *document;      /* takes the place of `response`; NULL if out of memory */
+	atomic_bool woken;
+	/* For a batch: the latest result of request_is_disconnected(), which saves each line a system call. */
+	bool disconnected;
 };
 
 /* Returns a request of the anonymous user with one reference, or NULL if out of memory. */
 struct request *request_new(struct web *web, struct MHD_Connection *connection);
+/* Likewise, for a line of a batch, with the user of the batch. */
+struct request *request_new_in_batch(struct request *batch);
 
 /* ---- Waiting without a thread ------------------------------------------------------------------------------------ */
 
@@ -63,6 +78,7 @@ void request_unref(struct request *request);
 /* These parse and validate the fields. They return false after setting an error response. */
 bool request_take_query(struct request *request);
 bool request_take_body(struct request *request, const char *body, size_t n);
+bool request_take_object(struct request *request, json_t *object); /* takes the reference */
 
 /* For an absent field, these return NULL, `otherwise`, 0 and false respectively. */
 const char *request_text(const struct request *request, const char *name);
@@ -76,6 +92,8 @@ bool request_flag(const struct request *request, const char *name);
 void request_reply(struct request *request, json_t *document);
 /* Like request_reply(), with status 202. */
 void request_accept(struct request *request, json_t *document);
+/* Responds with status 200 and a body that proxies must not buffer. Takes the response. */
+void request_stream(struct request *request, struct MHD_Response *response, const char *content_type);
 /* Responds with a client library error. `field` names the field concerned, or is NULL. */
 void request_fail(struct request *request, enum lockd_status status, const char *field);
 /* Like request_fail(), with a specific message. */

@@ -28,6 +28,7 @@ struct field {
 enum route_purpose {
 	ROUTE_READ,  /* GET, fields in the query; changes nothing */
 	ROUTE_WRITE, /* POST, fields in a JSON object; requires write access */
+	ROUTE_BATCH, /* POST, fields in the query and JSON Lines in the body; requires write access */
 };
 
 /* Selects the thread that runs the handler, and the limit that applies. */

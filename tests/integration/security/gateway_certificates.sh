@@ -35,8 +35,9 @@ openssl x509 -checkend $((29 * 86400)) -in $own/gateway-client.crt >/dev/null &&
 # Without a holder, `cert renew` finds an expired gateway certificate.
 other=lockd-certs/gateways/$long
 openssl x509 -in "$other/gateway.crt" -x509toreq -key "$other/gateway.key" -copy_extensions copy 2>err |
-	openssl x509 -req -copy_extensions copy -CA lockd-certs/ca.crt -CAkey lockd-certs/ca.key -days -1 \
+	openssl x509 -req -copy_extensions copy -CA lockd-certs/ca.crt -CAkey lockd-certs/ca.key -days 0 \
 		-out lockd-certs/issued/expired.crt 2>>err || fail "$(cat err)"
+sleep 1 # the certificate expires; OpenSSL 3.5 refuses a negative number of days
 cp lockd-certs/issued/expired.crt "$other/gateway.crt"
 expect_exit 0 "$lockctl" cert renew --days 90
 [ "$(grep -c ^gateway: out)" = 1 ] || fail "$(cat out)"
