@@ -129,15 +129,25 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 
 	o := w.options
 	hedgeDelay := hedgeDelayFor(o.expectedTTL())
+	leaveAdmission := w.client.admission.enter(ctx)
+	if leaveAdmission == nil {
+		return response{}, because(ErrUnavailable, errNotAdmitted)
+	}
+	needsConnection := false
 	// The later polls leave time for a failover before the queue position expires.
 	for poll := shortPoll; ; poll = shorter(o.expectedTTL(), queueTTL) / 3 {
+		if needsConnection {
+			poll = shortPoll
+		}
 		if o.Wait < 0 {
 			poll = 0
 		} else if o.Wait > 0 {
 			poll = longer(shorter(poll, w.end-now()), time.Millisecond)
 		}
 		r, err := w.client.call(ctx, request{path: pathAcquire, fields: o.fields(w.name, w.id),
-			wait: poll, hedgeDelay: hedgeDelay, maxBackoff: maxBackoff, isFinal: w.isFinal})
+			wait: poll, hedgeDelay: hedgeDelay, maxBackoff: maxBackoff, isFinal: w.isFinal, single: needsConnection})
+		leaveAdmission()
+		leaveAdmission, needsConnection = func() {}, r.leftNoConnection
 		w.mayArrive = w.mayArrive || r.repeated
 		w.mayBeQueued = w.mayBeQueued || r.repeated || err == nil
 		if err != nil {

@@ -50,6 +50,7 @@ type Client struct {
 	nextLog                      atomic.Int64
 	transport                    http.RoundTripper
 	acquires, renewals, releases *window
+	admission                    admission
 
 	closing        chan struct{}   // closed when Close begins
 	background     context.Context // of releases, withdrawals and the renewals for Acquire; ends when Close returns
@@ -57,6 +58,8 @@ type Client struct {
 
 	mutex   sync.Mutex
 	pending map[chan struct{}]bool // operations that Close waits for; each channel is closed when its operation ends
+
+	cancels map[context.Context]func(error) // of untilClosed; protected by the mutex
 }
 
 // New returns a client. It fails only for an invalid configuration, and does not contact the gateways.
@@ -68,6 +71,8 @@ func New(config Config) (*Client, error) {
 		acquires:    newWindow(windowSize),
 		renewals:    newWindow(windowSize),
 		releases:    newWindow(windowSize),
+		admission:   admission{always: newWindow(admittedMax), ifBehind: newWindow(admittedMaxIfBehind)},
+		cancels:     map[context.Context]func(error){},
 		closing:     make(chan struct{}),
 		pending:     map[chan struct{}]bool{},
 	}
@@ -102,6 +107,9 @@ func (c *Client) Close() error {
 	c.mutex.Lock()
 	if !isClosed(c.closing) {
 		close(c.closing)
+	}
+	for _, cancel := range c.cancels {
+		cancel(ErrClosed)
 	}
 	c.mutex.Unlock()
 
@@ -144,17 +152,18 @@ func (c *Client) anyPending() chan struct{} {
 // untilClosed returns a context that Close also cancels.
 func (c *Client) untilClosed(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := withCancelCause(parent)
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
 	if isClosed(c.closing) {
 		cancel(ErrClosed)
 	}
-	go func() {
-		select {
-		case <-c.closing:
-			cancel(ErrClosed)
-		case <-ctx.Done():
-		}
-	}()
-	return ctx, func() { cancel(context.Canceled) }
+	c.cancels[ctx] = cancel
+	return ctx, func() {
+		cancel(context.Canceled)
+		c.mutex.Lock()
+		defer c.mutex.Unlock()
+		delete(c.cancels, ctx)
+	}
 }
 
 // interruption returns the result of a call whose context has ended.

@@ -8,10 +8,10 @@ import (
 )
 
 // sleepUntil returns true when now() has reached the time, or false when ctx ends. Timers stop during suspend, so it
-// reads the clock every second.
+// reads the clock at every full second, which lets all leases share one wake-up of the process.
 func sleepUntil(ctx context.Context, until time.Duration) bool {
-	for left := until - now(); left > 0 && ctx.Err() == nil; left = until - now() {
-		timer := time.NewTimer(shorter(left, time.Second))
+	for at := now(); at < until && ctx.Err() == nil; at = now() {
+		timer := time.NewTimer(shorter(until-at, time.Second-at%time.Second))
 		select {
 		case <-ctx.Done():
 		case <-timer.C:

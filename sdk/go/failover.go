@@ -35,70 +35,94 @@ func (c *Client) call(ctx context.Context, r request) (response, error) {
 		ofAttempts = ctx
 	}
 
-	type outcome struct {
-		attempt  int
-		target   target
-		response response
-		err      error
-	}
-	outcomes := make(chan outcome)
+	results := make(chan *attempt, 1)
 	failures := failures{client: c, request: r}
-	var latest target
-	var latestSent time.Duration
+	var latest *attempt
 	attempts, latestFailed := 0, false
-	window := c.windowFor(r)
-	admission := window.slots     // not nil while an attempt is due
-	timer := time.NewTimer(never) // runs while none is due
-	defer func() { timer.Stop() }()
+	var window *window
+	var slots chan<- struct{} // not nil while an attempt waits for the window
+	var timer *time.Timer     // runs otherwise
+	var expired <-chan time.Time
+	stopTimer := func() {
+		if timer != nil {
+			timer.Stop()
+		}
+	}
+	defer stopTimer()
 	restartTimer := func(delay time.Duration) {
-		timer.Stop()
-		timer, admission = time.NewTimer(delay), nil
+		stopTimer()
+		timer = time.NewTimer(delay)
+		expired, slots = timer.C, nil
+	}
+	// start sends the next attempt, unless it needs a slot of the window first.
+	start := func(hasSlot bool) {
+		a := &attempt{client: c, ctx: ofAttempts, request: r, sent: now(), results: results, callEnded: ctx.Done()}
+		if latest == nil {
+			a.target = c.gateways.first()
+		} else {
+			a.target = c.gateways.after(latest.target)
+		}
+		if r.canBeBatched() {
+			a.batcher = c.batcherFor(a.target)
+		}
+		if !hasSlot {
+			window = c.windowFor(r)
+		}
+		// A load balancer can repeat a single request on another gateway, but not a line of a batch.
+		prefersSingle := latest != nil && latest.wasAcknowledged() && attempts >= len(c.gateways.targets())
+		switch {
+		case prefersSingle && (hasSlot || window.tryEnter()):
+			a.startSingle(window)
+		case a.batcher != nil && a.batcher.add(a):
+			if hasSlot {
+				<-window.slots
+			}
+		case hasSlot || window.tryEnter():
+			a.startSingle(window)
+		default:
+			slots = window.slots
+			return
+		}
+		attempts++
+		latest, latestFailed = a, false
+		restartTimer(r.wait + r.hedgeDelay)
+		r.wait = shorter(r.wait, shortPoll) // a retry may need a new connection, so it must enter the window
+	}
+	if ctx.Err() == nil {
+		start(false)
 	}
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-		case admission <- struct{}{}:
-			if attempts == 0 {
-				latest = c.gateways.first()
-			} else {
-				latest = c.gateways.after(latest)
-			}
-			attempts++
-			latestSent, latestFailed = now(), false
-			go func(r request, o outcome, leave func()) {
-				o.response, o.err = c.send(ofAttempts, o.target, r)
-				leave()
-				select {
-				case outcomes <- o:
-				case <-ctx.Done():
-				}
-			}(r, outcome{attempt: attempts, target: latest}, window.leaveAfter(window.stay()))
-			restartTimer(r.wait + r.hedgeDelay)
-			r.wait = shorter(r.wait, shortPoll) // a retry may need a new connection, so it must enter the window
-		case <-timer.C:
+		case slots <- struct{}{}:
+			start(true)
+		case <-expired:
 			if !latestFailed {
+				if left := latest.progress() + r.hedgeDelay - now(); left > 0 {
+					restartTimer(left)
+					break
+				}
 				latestFailed = true
-				failures.add(latest, errNoResponse)
-				latest.poolFor(r).closeIfSilent(latestSent)
+				failures.add(latest.target, errNoResponse)
+				latest.pool().closeIfSilent(latest.sent)
 			}
 			if attempts%len(c.gateways.targets()) == 0 && !r.persistent {
 				r.hedgeDelay = shorter(2*r.hedgeDelay, maxHedgeDelay)
 			}
-			window = c.windowFor(r)
-			admission = window.slots
-		case o := <-outcomes:
-			o.response.repeated = attempts > 1
-			if o.err == nil || r.ends(o.err) {
-				c.gateways.prefer(o.target)
-				return o.response, r.describe(o.target, o.err)
+			start(false)
+		case a := <-results:
+			a.response.repeated = attempts > 1
+			if a.err == nil || r.ends(a.err) {
+				c.gateways.prefer(a.target)
+				return a.response, r.describe(a.target, a.err)
 			}
 			if ctx.Err() != nil {
 				break
 			}
-			if failures.add(o.target, o.err); failures.arePermanent() {
-				return o.response, failures.last
+			if failures.add(a.target, a.err); failures.arePermanent() {
+				return a.response, failures.last
 			}
-			if o.attempt == attempts && !latestFailed {
+			if a == latest && !latestFailed {
 				latestFailed = true
 				restartTimer(failures.backoff())
 			}

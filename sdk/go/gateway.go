@@ -20,8 +20,9 @@ const lookupInterval = time.Second
 type gateway struct {
 	url     string
 	dnsName string // empty if the host is an address, or if a proxy resolves it
-	// Waiters occupy connections for seconds, so renewals and releases have their own.
+	// Waiters occupy connections for seconds, so renewals, releases and batches have their own.
 	forWaiters, forHolders *pool
+	batchers               sync.Map // by the address of their target
 
 	addresses  []string      // of dnsName, if it has several; protected by the mutex of gateways
 	nextLookup time.Duration // likewise

@@ -38,6 +38,7 @@ type Lease struct {
 	endHold     context.CancelFunc
 	renewal     context.Context // ends with the release
 	stopRenewal context.CancelFunc
+	starter     *time.Timer   // starts the renewals and the watch for expiry
 	changing    chan struct{} // a semaphore that orders the calls of SetValue
 	releaseOnce sync.Once
 	releaseErr  error
@@ -58,12 +59,14 @@ func newLease(parent, renewal context.Context, w *waiter, grant response) *Lease
 	l.begin(parent, grant.leaseEnd())
 	l.renewal, l.stopRenewal = context.WithCancel(renewal)
 	l.extend(grant)
-	go l.keepRenewing()
-	go func() {
+	// Most leases are released before they need these goroutines.
+	due := l.nextRenewal()
+	l.starter = time.AfterFunc(shorter(due-now(), time.Second), func() {
+		go l.keepRenewing(due)
 		for l.Valid() {
 			sleepUntil(l.held, l.validUntil())
 		}
-	}()
+	})
 	return l
 }
 
@@ -152,18 +155,23 @@ func (l *Lease) extend(r response) {
 	}
 }
 
+// nextRenewal rounds the time down, so that the renewals of many leases share batches.
+func (l *Lease) nextRenewal() time.Duration {
+	at, pause := now(), l.ttl/5
+	if left := l.validUntil() - at; left > 0 && l.held.Err() == nil {
+		pause = shorter(pause, left/3)
+	}
+	if rounded := (at + pause).Truncate(l.ttl / 200); rounded > at {
+		return rounded
+	}
+	return at + pause
+}
+
 // keepRenewing continues after the lock counts as lost. If the lease has survived, the next holder then does not start
 // while this one is still stopping.
-func (l *Lease) keepRenewing() {
+func (l *Lease) keepRenewing(due time.Duration) {
 	hedgeDelay := hedgeDelayFor(l.ttl)
-	for {
-		pause := l.ttl / 5
-		if l.Valid() {
-			pause = shorter(pause, (l.validUntil()-now())/3)
-		}
-		if !sleepUntil(l.renewal, now()+pause) {
-			return
-		}
+	for ; sleepUntil(l.renewal, due); due = l.nextRenewal() {
 		renewal := l.fields()
 		renewal["keep_alive"] = true // safe because this package never shortens a TTL
 		// A gateway can refuse the user by mistake, so only the cluster's verdict on the lease ends the attempts.
@@ -171,6 +179,9 @@ func (l *Lease) keepRenewing() {
 			persistent: true, isFinal: func(e *Error) bool { return e.HTTPStatus == http.StatusConflict }})
 		if errors.Is(err, ErrLost) {
 			return
+		}
+		if err == nil && now() > due+hedgeDelay {
+			l.client.admission.noteLateRenewal()
 		}
 	}
 }
@@ -284,6 +295,7 @@ func (l *Lease) release(cooldown, wait time.Duration) error {
 }
 
 func (l *Lease) sendRelease(cooldown, wait time.Duration, lost error) error {
+	l.starter.Stop()
 	l.stopRenewal()
 	release := cleanUp{fields: l.fields(), wait: wait, limit: longer(l.ttl, cooldown)}
 	if lost != nil {

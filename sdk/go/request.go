@@ -23,11 +23,10 @@ const (
 	pathAcquire = "lease/acquire"
 	pathRenew   = "lease/renew"
 	pathRelease = "lease/release"
+	pathBatch   = "lease/batch"
 
 	responseBytesMax = 64 << 20 // an election lists all of its candidates
 )
-
-type fields map[string]any
 
 // A request is one HTTP request that can be repeated safely.
 type request struct {
@@ -40,6 +39,7 @@ type request struct {
 	maxBackoff time.Duration
 	isFinal    func(*Error) bool // whether an error from lockd-web ends the call; nil: isClientError
 	persistent bool              // continue even if all gateways are misconfigured
+	single     bool              // never batched
 }
 
 // A response has the fields of all successful responses.
@@ -56,6 +56,8 @@ type response struct {
 
 	sent     time.Duration // when the request that got this response was sent
 	repeated bool          // another copy of the request may have taken effect, or may still
+	// The response came in a batch that is still using the connection.
+	leftNoConnection bool
 }
 
 // leaseEnd counts from when the request was sent, not from when the response arrived.
@@ -86,60 +88,81 @@ func (r request) validate() error {
 	return nil
 }
 
-func (r request) body() ([]byte, error) {
-	if r.path != pathAcquire {
-		return json.Marshal(r.fields)
+// canBeBatched excludes long polls, which would keep the connection of a batch for seconds.
+func (r request) canBeBatched() bool { return !r.get && !r.single && r.wait <= shortPoll }
+
+// load is low for an acquire that may wait. The waiters of a contended lock would otherwise cause batches of one line,
+// which are slower than single requests.
+func (r request) load() int32 {
+	if r.wait > 0 {
+		return 1
 	}
-	body := fields{"wait_ms": milliseconds(r.wait)}
-	for key, value := range r.fields {
-		body[key] = value
-	}
-	return json.Marshal(body)
+	return loneLoadMax / 2
 }
 
-// open sends the request to one gateway and returns the body of a successful response. It follows no redirect.
+// roundTrip sends a POST request, or a GET request if there is no content type. It follows no redirect.
+func (c *Client) roundTrip(ctx context.Context, t target, p *pool, path, contentType string,
+	body []byte) (*http.Response, error) {
+	ctx = context.WithValue(ctx, routeKey{}, route{p, t.address})
+	message, err := http.NewRequestWithContext(ctx, http.MethodGet, t.gateway.url+"/v1/"+path, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	if contentType != "" {
+		message.Method = http.MethodPost
+		message.Header.Set("Content-Type", contentType)
+	}
+	if c.bearerToken != "" {
+		message.Header.Set("Authorization", "Bearer "+c.bearerToken)
+	}
+	return c.transport.RoundTrip(message)
+}
+
+// open sends the request to one gateway and returns the body of a successful response.
 func (c *Client) open(ctx context.Context, t target, r request) (io.ReadCloser, error) {
-	ctx = context.WithValue(ctx, routeKey{}, route{t.poolFor(r), t.address})
-	method, location := http.MethodPost, t.gateway.url+"/v1/"+r.path
+	path, contentType := r.path, ""
 	var body []byte
-	var err error
 	if r.get {
 		query := url.Values{}
 		for key, value := range r.fields {
 			query.Set(key, fmt.Sprint(value))
 		}
-		method, location = http.MethodGet, location+"?"+strings.ReplaceAll(query.Encode(), "+", "%20")
-	} else if body, err = r.body(); err != nil {
-		return nil, err
+		path += "?" + strings.ReplaceAll(query.Encode(), "+", "%20")
+	} else {
+		contentType, body = "application/json", r.appendBody(make([]byte, 0, 128))
 	}
-	message, err := http.NewRequestWithContext(ctx, method, location, bytes.NewReader(body))
+	reply, err := c.roundTrip(ctx, t, t.poolFor(r), path, contentType, body)
 	if err != nil {
 		return nil, err
 	}
-	if !r.get {
-		message.Header.Set("Content-Type", "application/json")
+	if !isSuccess(reply.StatusCode) {
+		return nil, r.readFailure(reply)
 	}
-	if c.bearerToken != "" {
-		message.Header.Set("Authorization", "Bearer "+c.bearerToken)
-	}
-	reply, err := c.transport.RoundTrip(message)
-	if err != nil {
-		return nil, err
-	}
-	if reply.StatusCode == http.StatusOK || reply.StatusCode == http.StatusAccepted {
-		return reply.Body, nil
-	}
+	return reply.Body, nil
+}
+
+func isSuccess(status int) bool { return status == http.StatusOK || status == http.StatusAccepted }
+
+func (r request) readFailure(reply *http.Response) error {
 	defer reply.Body.Close()
-	var document struct{ Error Error }
-	if decode(reply.Body, &document) != nil || document.Error.Status == "" {
-		document.Error = Error{Message: "the response does not come from lockd-web; check the URL and any proxy"}
+	var document struct{ Error *Error }
+	if decode(reply.Body, &document) != nil {
+		document.Error = nil
 	}
-	document.Error.HTTPStatus = reply.StatusCode
-	if r.isUnknownTo(&document.Error) {
-		document.Error.Status = "TOO_OLD"
-		document.Error.Message = "this lockd-web does not support shared locks and semaphores; upgrade it"
+	return r.failure(reply.StatusCode, document.Error)
+}
+
+// failure completes the error from the body of a response, which may be nil.
+func (r request) failure(status int, e *Error) error {
+	if e == nil || e.Status == "" {
+		e = &Error{Message: "the response does not come from lockd-web; check the URL and any proxy"}
 	}
-	return nil, &document.Error
+	e.HTTPStatus = status
+	if r.isUnknownTo(e) {
+		e.Status = "TOO_OLD"
+		e.Message = "this lockd-web does not support shared locks and semaphores; upgrade it"
+	}
+	return e
 }
 
 // isUnknownTo recognizes how the gateways of earlier releases refuse the fields of shared locks and semaphores.
@@ -148,25 +171,6 @@ func (r request) isUnknownTo(e *Error) bool {
 		r.fields["token"] != nil && r.fields["request_id"] != nil
 	return hasMode && e.HTTPStatus == http.StatusBadRequest &&
 		(strings.HasPrefix(e.Message, "unknown field") || strings.HasPrefix(e.Message, "token and request_id cannot"))
-}
-
-// send sends the request to one gateway and reads the response.
-func (c *Client) send(ctx context.Context, t target, r request) (response, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.wait+attemptTimeout)
-	defer cancel()
-	result := response{sent: now()}
-	body, err := c.open(ctx, t, r)
-	if err == nil {
-		defer body.Close()
-		err = decode(body, &result)
-	}
-	if err == nil && !result.answers(r.path) {
-		err = errMalformed
-	}
-	if errors.Is(err, context.DeadlineExceeded) {
-		err = errNoResponse
-	}
-	return result, err
 }
 
 var (

@@ -21,6 +21,15 @@ type window struct {
 
 func newWindow(size int) *window { return &window{slots: make(chan struct{}, size)} }
 
+func (w *window) tryEnter() bool {
+	select {
+	case w.slots <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
 // leaveAfter returns the function that an admitted request calls when it ends. The request leaves the window then, or
 // after the time, so that a stalled gateway or Raft group delays others only briefly.
 func (w *window) leaveAfter(stay time.Duration) (end func()) {
@@ -41,7 +50,7 @@ func (w *window) leaveAfter(stay time.Duration) (end func()) {
 // handshakes would only add to the load.
 func (w *window) stay() time.Duration { return windowTime << (w.overdue.Load() / windowSize) }
 
-// windowFor returns the window that the next attempt of the request must enter.
+// windowFor returns the window that the request must enter unless it is batched.
 func (c *Client) windowFor(r request) *window {
 	switch {
 	case r.wait > shortPoll:

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package lockd
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	admittedMax         = 256
+	admittedMaxIfBehind = 8
+	admissionTime       = time.Second // an unanswered acquire then makes room for another
+	behindTime          = 2 * time.Second
+)
+
+var errNotAdmitted = errors.New("earlier acquires of this client are still unanswered")
+
+// admission limits the new acquires of a client, so that they cannot take the time that its renewals need.
+type admission struct {
+	always, ifBehind *window
+	behindUntil      atomic.Int64
+}
+
+// noteLateRenewal is only for successful renewals. Fewer acquires would not help those that fail in an outage.
+func (a *admission) noteLateRenewal() { a.behindUntil.Store(int64(now() + behindTime)) }
+
+// enter returns the function to call when the acquire has its first answer, or nil if ctx has ended.
+func (a *admission) enter(ctx context.Context) (leave func()) {
+	select {
+	case a.always.slots <- struct{}{}:
+	case <-ctx.Done():
+		return nil
+	}
+	if int64(now()) >= a.behindUntil.Load() {
+		return a.always.leaveAfter(admissionTime)
+	}
+	select {
+	case a.ifBehind.slots <- struct{}{}:
+	case <-ctx.Done():
+		<-a.always.slots
+		return nil
+	}
+	leaveFirst, leaveSecond := a.always.leaveAfter(admissionTime), a.ifBehind.leaveAfter(admissionTime)
+	return func() {
+		leaveSecond()
+		leaveFirst()
+	}
+}
