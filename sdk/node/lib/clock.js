@@ -63,13 +63,14 @@ function at(time, callback, options) {
  * first, so a plain timer would miss a response that has arrived in time.
  * @param {number} ms
  * @param {() => void} callback
+ * @param {{ref: boolean}} [options]
  * @returns {() => void} cancels the call
  */
-function onTimeout(ms, callback) {
+function onTimeout(ms, callback, options) {
   let cancel = at(now() + ms, () => {
     const immediate = setImmediate(callback);
     cancel = () => clearImmediate(immediate);
-  });
+  }, options);
   return () => cancel();
 }
 

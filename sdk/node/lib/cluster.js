@@ -2,11 +2,14 @@
 /* eslint-env node */
 'use strict';
 const {createSecureContext} = require('node:tls');
+const {Admission} = require('./admission');
 const {checkOptions} = require('./arguments');
+const {Batcher} = require('./batcher');
 const {Scope, waitFor} = require('./cancellation');
 const {now} = require('./clock');
 const {LockdError} = require('./error');
 const {Gateway} = require('./gateway');
+const {RenewalTimer} = require('./renewal_timer');
 const {Targets} = require('./targets');
 const {Window} = require('./window');
 
@@ -51,6 +54,8 @@ class Cluster {
       {gateways: 'array', bearerToken: 'string', tls: 'object', agent: 'object', onError: 'function'});
     this.targets = new Targets(createGateways(options));
     this.windows = {acquire: new Window(), renew: new Window(), release: new Window()};
+    this.admission = new Admission();
+    this.renewalTimer = new RenewalTimer();
     this.onError = options.onError;
     this.nextLog = -Infinity;
     this.closing = new Scope(); // aborted when close() begins
@@ -59,6 +64,14 @@ class Cluster {
     this.pending = new Set();
     /** @type {Set<Promise<unknown>>} the running rounds of cleanUp(), except for first ones */
     this.retries = new Set();
+  }
+
+  /** @param {import('./targets').Target} target */
+  batcherFor(target) {
+    const {gateway: {batchers}, address} = target;
+    let batcher = batchers.get(address);
+    if (!batcher) batchers.set(address, batcher = new Batcher(target, this.background));
+    return batcher;
   }
 
   /**

@@ -50,10 +50,13 @@ function blockedMs() {
   return totalMs;
 }
 
-function wasBlockedRecently() {
+function sinceBlockMs() {
   sample();
-  return performance.now() - lastBlockEnd < RECENT_MS;
+  return performance.now() - lastBlockEnd;
 }
+
+const wasBlockedRecently = () => sinceBlockMs() < RECENT_MS;
+const wasJustBlocked = () => sinceBlockMs() < MIN_BLOCK_MS;
 
 /**
  * Prolongs the latest block by a round trip, and by at most 5% in total. The response to a request that has just been
@@ -65,4 +68,4 @@ function pauseForResponse() {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, PAUSE_MS);
 }
 
-module.exports = {blockedMs, monitorEventLoop, pauseForResponse, wasBlockedRecently};
+module.exports = {blockedMs, monitorEventLoop, pauseForResponse, wasBlockedRecently, wasJustBlocked};

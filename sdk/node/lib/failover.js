@@ -2,84 +2,190 @@
 // Repeats a request through the gateways.
 /* eslint-env node */
 'use strict';
-const {within} = require('./cancellation');
+const {Scope} = require('./cancellation');
 const {at, now, onTimeout} = require('./clock');
 const {because} = require('./error');
 const {Failures} = require('./failures');
-const {RELEASE, RENEW, noResponse} = require('./gateway');
+const {RELEASE, RENEW, SHORT_POLL_MS, noResponse} = require('./gateway');
+
+/** @typedef {import('./gateway').Response} Response */
+/** @typedef {import('./targets').Target} Target */
+
+/**
+ * One copy of a request.
+ * @typedef {object} Attempt
+ * @property {Target} target
+ * @property {import('./batcher').Batcher | undefined} batcher unless the request cannot be batched
+ * @property {import('./batcher').Line | undefined} line unless it is a single request
+ * @property {boolean} overdue
+ */
 
 const MIN_HEDGE_DELAY_MS = 300;
 const MAX_HEDGE_DELAY_MS = 1000;
-// A request that may need a new connection waits only this long for the lock, so that it soon leaves its window.
-const SHORT_POLL_MS = 20;
 
 /** @param {number} ttlMs */
 const hedgeDelayFor = ttlMs => Math.max(MIN_HEDGE_DELAY_MS, Math.min(ttlMs / 10, MAX_HEDGE_DELAY_MS));
 
 /**
- * Repeats the request until it has an answer. Rejects with UNAVAILABLE if the parent is aborted.
- *
- * A slow attempt is not cancelled when the next one starts. The delay between them can therefore be short enough for a
- * frozen gateway without making a slow cluster unusable.
- * @param {import('./cluster').Cluster} cluster
- * @param {import('./gateway').Request} request
- * @param {import('./cancellation').Scope} parent
- * @returns {Promise<import('./gateway').Response>}
+ * The attempts of one request. A slow attempt is not cancelled when the next one starts. The delay between them can
+ * therefore be short enough for a frozen gateway without making a slow cluster unusable.
  */
-function call(cluster, request, parent) {
-  const {targets, windows} = cluster;
-  const window = request.path === RENEW ? windows.renew : request.path === RELEASE ? windows.release : windows.acquire;
-  const failures = new Failures(cluster, request);
-  let {hedgeDelayMs = MAX_HEDGE_DELAY_MS} = request;
-  let attempts = 0;
-  /** @type {import('./targets').Target | undefined} */
-  let latest;
-  let cancelTimer = () => {};
-
-  return within([parent], Infinity, scope => new Promise((resolve, reject) => {
-    let settled = false;
-    const retry = () => window.enter(attempt);
-    const attempt = () => {
-      if (settled) return undefined;
-      const target = latest = latest ? targets.after(latest) : targets.first();
-      if (attempts++ > 0 && request.waitMs) request.waitMs = Math.min(request.waitMs, SHORT_POLL_MS);
-      request.attempts = (request.attempts ?? 0) + 1;
-      const sent = now();
-      let overdue = false;
-      cancelTimer = onTimeout((request.waitMs ?? 0) + hedgeDelayMs, () => {
-        overdue = true;
-        failures.add(target, noResponse());
-        target.gateway.poolFor(request, target.address).closeIfSilent(sent);
-        if (attempts % targets.all().length === 0 && !request.persistent)
-          hedgeDelayMs = Math.min(2 * hedgeDelayMs, MAX_HEDGE_DELAY_MS);
-        retry();
-      });
-      // A renewal that is overtaken continues, because cancelling it would close a connection that the next one needs.
-      return target.gateway.send(request, target.address, request.persistent ? parent : scope).then(response => {
-        if (!settled) targets.preferred = target;
-        settled = true;
-        resolve(response);
-      }, error => {
-        if (settled) return;
-        if (failures.add(target, error)) {
-          settled = true;
-          reject(failures.last);
-        } else if (!overdue) {
-          cancelTimer();
-          cancelTimer = at(now() + failures.backoffMs(), retry);
-        }
-      });
-    };
-
-    scope.onAbort(() => {
-      cancelTimer();
-      if (!settled) reject(because('UNAVAILABLE', 'no gateway served the request', failures.last));
-      settled = true;
+class Call {
+  /**
+   * @param {import('./cluster').Cluster} cluster
+   * @param {import('./gateway').Request} request
+   * @param {Scope} parent
+   * @param {(response: Response) => void} resolve
+   * @param {(error: unknown) => void} reject
+   */
+  constructor(cluster, request, parent, resolve, reject) {
+    const {windows} = cluster;
+    this.cluster = cluster;
+    this.request = request;
+    this.resolve = resolve;
+    this.reject = reject;
+    this.window = request.path === RENEW ? windows.renew : request.path === RELEASE ? windows.release : windows.acquire;
+    this.failures = new Failures(cluster, request);
+    this.hedgeDelayMs = request.hedgeDelayMs ?? MAX_HEDGE_DELAY_MS;
+    this.attempts = 0;
+    /** @type {Attempt | undefined} */
+    this.latest = undefined;
+    this.scope = new Scope(); // aborted when the call has ended
+    // A renewal that is overtaken continues, because cancelling it would close a connection that the next one needs.
+    this.scopeOfAttempts = request.persistent ? parent : this.scope;
+    /** @type {(() => void) | undefined} */
+    this.cancelTimer = undefined;
+    this.forgetParent = parent.onAbort(() => {
+      reject(because('UNAVAILABLE', 'no gateway served the request', this.failures.last));
+      this.end();
     });
+  }
+
+  end() {
+    this.cancelTimer?.();
+    this.forgetParent?.();
+    this.scope.abort();
+  }
+
+  next() {
+    const {request, window} = this;
+    if (this.latest && request.waitMs) request.waitMs = Math.min(request.waitMs, SHORT_POLL_MS);
     // A waiter's further polls bypass the window, because its previous request has left an idle connection.
-    if ((request.waitMs ?? 0) > SHORT_POLL_MS) attempt();
-    else window.enter(attempt);
-  }));
+    if ((request.waitMs ?? 0) > SHORT_POLL_MS) this.start(true);
+    else if (window.hasRoom()) window.admit(() => this.start(true));
+    else this.start(false);
+  }
+
+  /**
+   * Starts an attempt, unless it must wait for the window first. Returns a promise only for a single request.
+   * @param {boolean} hasSlot
+   * @returns {Promise<void> | undefined}
+   */
+  start(hasSlot) {
+    if (this.scope.aborted) return undefined;
+    const {cluster, request, latest} = this;
+    const {targets} = cluster;
+    const target = latest ? targets.after(latest.target) : targets.first();
+    // A long poll would keep the connection of a batch for seconds.
+    const canBeBatched = !request.get && !request.single && (request.waitMs ?? 0) <= SHORT_POLL_MS;
+    const batcher = canBeBatched ? cluster.batcherFor(target) : undefined;
+    // A load balancer can repeat a single request on another gateway, but not a line of a batch.
+    const prefersSingle = hasSlot && latest?.line?.batch?.acknowledged && this.attempts >= targets.all().length;
+    const line = prefersSingle ? undefined : batcher?.add(request, this.scopeOfAttempts);
+    if (!line && !hasSlot) {
+      this.window.enter(() => this.start(true));
+      return undefined;
+    }
+    this.attempts++;
+    request.attempts = (request.attempts ?? 0) + 1;
+    const attempt = this.latest = {target, batcher, line, overdue: false};
+    if (!line) return this.sendSingle(attempt);
+    this.hedge(attempt, line.queued);
+    line.response.then(response => response ? this.succeed(attempt, response) : this.sendAfterRefusal(attempt),
+      error => this.fail(attempt, error));
+    return undefined;
+  }
+
+  /** @param {Attempt} attempt */
+  async sendSingle(attempt) {
+    const {target: {gateway, address}, batcher} = attempt;
+    if (!attempt.overdue) this.hedge(attempt, now());
+    batcher?.beginAttempt(this.request);
+    try {
+      this.succeed(attempt, await gateway.send(this.request, address, this.scopeOfAttempts));
+    } catch (error) {
+      this.fail(attempt, error);
+    }
+    batcher?.endAttempt(this.request);
+  }
+
+  /** @param {Attempt} attempt */
+  sendAfterRefusal(attempt) {
+    if (this.scope.aborted) return;
+    if (!attempt.overdue) this.cancelTimer?.();
+    attempt.line = undefined;
+    this.window.enter(() => this.scope.aborted ? undefined : this.sendSingle(attempt));
+  }
+
+  /**
+   * Starts the next attempt when this one has made no progress for the hedge delay.
+   * @param {Attempt} attempt
+   * @param {number} sent
+   */
+  hedge(attempt, sent, delayMs = (this.request.waitMs ?? 0) + this.hedgeDelayMs) {
+    this.cancelTimer = onTimeout(delayMs, () => {
+      const {target, line} = attempt;
+      const leftMs = line ? line.progress() + this.hedgeDelayMs - now() : 0;
+      if (leftMs > 0) {
+        this.hedge(attempt, sent, leftMs);
+        return;
+      }
+      attempt.overdue = true;
+      this.failures.add(target, noResponse());
+      const {gateway, address} = target;
+      (line ? line.batch?.pool ?? gateway.forHolders : gateway.poolFor(this.request, address)).closeIfSilent(sent);
+      if (this.attempts % this.cluster.targets.all().length === 0 && !this.request.persistent)
+        this.hedgeDelayMs = Math.min(2 * this.hedgeDelayMs, MAX_HEDGE_DELAY_MS);
+      this.next();
+    });
+  }
+
+  /**
+   * @param {Attempt} attempt
+   * @param {Response} response
+   */
+  succeed({target}, response) {
+    if (this.scope.aborted) return;
+    this.cluster.targets.preferred = target;
+    this.resolve(response);
+    this.end();
+  }
+
+  /**
+   * @param {Attempt} attempt
+   * @param {unknown} error
+   */
+  fail({target, overdue}, error) {
+    if (this.scope.aborted) return;
+    if (this.failures.add(target, error)) {
+      this.reject(this.failures.last);
+      this.end();
+    } else if (!overdue) {
+      this.cancelTimer?.();
+      this.cancelTimer = at(now() + this.failures.backoffMs(), () => this.next());
+    }
+  }
 }
 
-module.exports = {MIN_HEDGE_DELAY_MS, SHORT_POLL_MS, call, hedgeDelayFor};
+/**
+ * Repeats the request until it has an answer. Rejects with UNAVAILABLE if the parent is aborted.
+ * @param {import('./cluster').Cluster} cluster
+ * @param {import('./gateway').Request} request
+ * @param {Scope} parent
+ * @returns {Promise<Response>}
+ */
+function call(cluster, request, parent) {
+  return new Promise((resolve, reject) => new Call(cluster, request, parent, resolve, reject).next());
+}
+
+module.exports = {MIN_HEDGE_DELAY_MS, call, hedgeDelayFor};

@@ -16,6 +16,8 @@ const ACQUIRE = 'lease/acquire';
 const RENEW = 'lease/renew';
 const RELEASE = 'lease/release';
 
+// A request that may need a new connection waits only this long for the lock, so that it soon leaves its window.
+const SHORT_POLL_MS = 20;
 const ATTEMPT_TIMEOUT_MS = 10000;
 const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
 
@@ -26,6 +28,7 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
  * @property {Record<string, string | number | boolean | {toJSON(): number} | undefined>} fields the JSON body, or the
  *   query of a GET
  * @property {boolean} [get]
+ * @property {boolean} [single] never batched
  * @property {number} [waitMs] how long an acquire waits for the lock
  * @property {number} [hedgeDelayMs] after waitMs and this time, the next gateway gets the request too
  * @property {number} [maxBackoffMs]
@@ -35,7 +38,24 @@ const RESPONSE_LENGTH_MAX = 64 << 20; // an election lists all of its candidates
  * @property {number} [attempts] counts the copies that were sent
  */
 
-/** @typedef {{body: any, sent: number}} Response */
+/**
+ * @typedef {object} Response
+ * @property {any} body
+ * @property {number} sent when the request was sent, or queued for a batch
+ * @property {boolean} [leftNoConnection] it came in a batch that is still using the connection
+ */
+
+/**
+ * An encoded request or batch.
+ * @typedef {object} Message
+ * @property {string} path below /v1/, with the query
+ * @property {'get' | 'json' | 'jsonl'} type
+ * @property {string} [body]
+ * @property {Pool} pool
+ * @property {boolean} renews whether it contains a renewal
+ * @property {(socket: import('node:net').Socket) => void} [onSocket]
+ */
+
 /** @typedef {import('./cancellation').Scope} Scope */
 
 const malformed = () => new Error('the response is malformed; check that the URL leads to lockd-web');
@@ -68,6 +88,9 @@ function readJson(response) {
 const toQuery = fields => Object.entries(fields).filter(([, value]) => value !== undefined)
   .map(([key, value]) => `${key}=${encodeURIComponent(String(value))}`).join('&');
 
+/** @param {Request} request */
+const bodyOf = ({fields, waitMs}) => JSON.stringify(waitMs === undefined ? fields : {wait_ms: waitMs, ...fields});
+
 /**
  * Recognizes how the gateways of earlier releases refuse the fields of shared locks and semaphores.
  * @param {Request['fields']} fields
@@ -76,10 +99,43 @@ const toQuery = fields => Object.entries(fields).filter(([, value]) => value !==
 const lacksModes = ({shared, of, token, request_id: id}, message) =>
   Boolean(shared || of || token && id) && /^(unknown field|token and request_id cannot)/.test(message);
 
+/** @param {number | undefined} httpStatus */
+const isSuccess = httpStatus => httpStatus === 200 || httpStatus === 202;
+
+/**
+ * @param {Request['fields']} fields
+ * @param {number | undefined} httpStatus
+ * @param {any} body
+ */
+function failureOf(fields, httpStatus, body) {
+  const error = body?.error;
+  if (typeof error?.status !== 'string') {
+    const text = `the response does not come from lockd-web; check the URL and any proxy (HTTP status ${httpStatus})`;
+    return new LockdError('REFUSED', text, {httpStatus});
+  }
+  if (httpStatus === 400 && lacksModes(fields, error.message)) {
+    error.status = 'TOO_OLD';
+    error.message = 'this lockd-web does not support shared locks and semaphores; upgrade it';
+  }
+  return new LockdError('REFUSED', `${error.message} (${error.status})`,
+    {httpStatus, status: error.status, field: error.field ?? undefined});
+}
+
+/**
+ * Returns the body of a successful answer, and throws for any other.
+ * @param {Request} request
+ * @param {number | undefined} httpStatus
+ * @param {any} body
+ */
+function interpret(request, httpStatus, body) {
+  if (!isSuccess(httpStatus)) throw failureOf(request.fields, httpStatus, body);
+  if (!body || request.isAnswer?.(body) === false) throw malformed();
+  return body;
+}
+
 /** One URL of the configuration. In its methods, `address` selects one of the addresses of its DNS name. */
 class Gateway {
   #headers;
-  #postHeaders;
 
   /**
    * @param {URL} url
@@ -93,77 +149,98 @@ class Gateway {
     this.port = url.port;
     this.prefix = `${url.pathname.replace(/\/+$/, '')}/v1/`;
     // An agent verifies the name in the Host header, also if it connects to an address.
-    this.#headers = {Host: url.host, ...bearerToken && {Authorization: `Bearer ${bearerToken}`}};
-    this.#postHeaders = {...this.#headers, 'Content-Type': 'application/json'};
+    const get = {Host: url.host, ...bearerToken && {Authorization: `Bearer ${bearerToken}`}};
+    this.#headers =
+      {get, json: {...get, 'Content-Type': 'application/json'}, jsonl: {...get, 'Content-Type': 'application/jsonl'}};
     this.protocol = url.protocol === 'https:' ? https : http;
     this.agent = agent;
     const resolver = this.resolver = agent || isIP(this.host) ? undefined : new Resolver(this.host);
     /** @type {https.AgentOptions} */
     const options = url.protocol === 'https:' ? {...tls} : {};
     if (resolver) options.lookup = (_, lookupOptions, callback) => resolver.lookup(lookupOptions, callback);
-    // Waiters occupy connections for seconds, so renewals and releases have their own.
+    // Waiters occupy connections for seconds, so renewals, releases and batches have their own.
     this.forWaiters = new Pool(this.protocol, options);
     this.forHolders = new Pool(this.protocol, options);
+    /** @type {Map<string | undefined, import('./batcher').Batcher>} by address */
+    this.batchers = new Map();
   }
 
   /**
    * @param {Request} request
    * @param {string} [address]
    */
-  poolFor({path}, address = this.host) {
-    if (path !== RENEW && path !== RELEASE) return this.forWaiters;
+  poolFor({path}, address) {
+    return path === RENEW || path === RELEASE ? this.poolForHolders(path === RENEW, address) : this.forWaiters;
+  }
+
+  /**
+   * @param {boolean} renews
+   * @param {string} [address]
+   */
+  poolForHolders(renews, address = this.host) {
     // A new connection takes several iterations of the event loop, which may each be blocked again.
-    const borrow = path === RENEW && wasBlockedRecently() && !this.forHolders.hasIdle(address) &&
-      this.forWaiters.hasIdle(address);
+    const borrow =
+      renews && wasBlockedRecently() && !this.forHolders.hasIdle(address) && this.forWaiters.hasIdle(address);
     return borrow ? this.forWaiters : this.forHolders;
   }
 
   /**
-   * Resolves to a successful response, whose body can be read until the scope is aborted. Follows no redirect.
+   * @param {Request} request
+   * @param {string | undefined} address
+   * @returns {Message}
+   */
+  encode(request, address) {
+    const {path, fields, get} = request;
+    const pool = this.poolFor(request, address);
+    if (get) return {path: `${path}?${toQuery(fields)}`, type: 'get', pool, renews: false};
+    return {path, type: 'json', body: bodyOf(request), pool, renews: path === RENEW};
+  }
+
+  /**
+   * Resolves to the response, whose body can be read until the scope is aborted. Follows no redirect.
+   * @param {Message} message
+   * @param {string | undefined} address
+   * @param {Scope} scope
+   * @returns {Promise<http.IncomingMessage>}
+   */
+  exchange({path, type, body, pool, renews, onSocket}, address, scope) {
+    return new Promise((resolve, reject) => {
+      scope.throwIfAborted();
+      const outgoing = this.protocol.request({
+        agent: this.agent ?? pool.agent,
+        host: address ?? this.host,
+        port: this.port,
+        method: type === 'get' ? 'GET' : 'POST',
+        path: this.prefix + path,
+        headers: this.#headers[type],
+      });
+      if (onSocket) outgoing.on('socket', onSocket);
+      // The request is written right after this event.
+      if (renews && outgoing.reusedSocket && wasBlockedRecently())
+        outgoing.on('socket', () => process.nextTick(pauseForResponse));
+      const forget = scope.onAbort(() => {
+        // A request that waits for a connection of the user's agent would report its end only when it gets one.
+        reject(noResponse());
+        outgoing.destroy();
+      });
+      outgoing.on('error', reject).on('close', forget).on('response', response => {
+        pool.answered = now();
+        resolve(response.setEncoding('utf8').on('end', forget));
+      });
+      outgoing.end(body);
+    });
+  }
+
+  /**
+   * Resolves to a successful response, whose body can be read until the scope is aborted.
    * @param {Request} request
    * @param {string | undefined} address
    * @param {Scope} scope
    */
   async open(request, address, scope) {
-    scope.throwIfAborted();
-    const {path, fields, get, waitMs} = request;
-    const pool = this.poolFor(request, address);
-    const message = this.protocol.request({
-      agent: this.agent ?? pool.agent,
-      host: address ?? this.host,
-      port: this.port,
-      method: get ? 'GET' : 'POST',
-      path: get ? `${this.prefix}${path}?${toQuery(fields)}` : this.prefix + path,
-      headers: get ? this.#headers : this.#postHeaders,
-    });
-    // The request is written right after this event.
-    if (path === RENEW && message.reusedSocket && wasBlockedRecently())
-      message.on('socket', () => process.nextTick(pauseForResponse));
-    /** @type {http.IncomingMessage} */
-    const response = await new Promise((resolve, reject) => {
-      message.on('response', resolve).on('error', reject);
-      message.on('close', scope.onAbort(() => {
-        // A request that waits for a connection of the user's agent would report its end only when it gets one.
-        reject(noResponse());
-        message.destroy();
-      }));
-      message.end(get ? undefined : JSON.stringify(waitMs === undefined ? fields : {wait_ms: waitMs, ...fields}));
-    });
-    pool.answered = now();
-    response.setEncoding('utf8');
-    const httpStatus = response.statusCode;
-    if (httpStatus === 200 || httpStatus === 202) return response;
-    const error = (await readJson(response))?.error;
-    if (typeof error?.status !== 'string') {
-      const text = `the response does not come from lockd-web; check the URL and any proxy (HTTP status ${httpStatus})`;
-      throw new LockdError('REFUSED', text, {httpStatus});
-    }
-    if (httpStatus === 400 && lacksModes(fields, error.message)) {
-      error.status = 'TOO_OLD';
-      error.message = 'this lockd-web does not support shared locks and semaphores; upgrade it';
-    }
-    throw new LockdError('REFUSED', `${error.message} (${error.status})`,
-      {httpStatus, status: error.status, field: error.field ?? undefined});
+    const response = await this.exchange(this.encode(request, address), address, scope);
+    if (isSuccess(response.statusCode)) return response;
+    throw failureOf(request.fields, response.statusCode, await readJson(response));
   }
 
   /**
@@ -176,9 +253,8 @@ class Gateway {
   send(request, address, scope) {
     return within([scope], (request.waitMs ?? 0) + ATTEMPT_TIMEOUT_MS, async limited => {
       const sent = now();
-      const body = await readJson(await this.open(request, address, limited));
-      if (!body || request.isAnswer?.(body) === false) throw malformed();
-      return {body, sent};
+      const response = await this.exchange(this.encode(request, address), address, limited);
+      return {body: interpret(request, response.statusCode, await readJson(response)), sent};
     });
   }
 
@@ -188,4 +264,7 @@ class Gateway {
   }
 }
 
-module.exports = {ACQUIRE, Gateway, RELEASE, RENEW, malformed, noResponse, parse};
+module.exports = {
+  ACQUIRE, ATTEMPT_TIMEOUT_MS, Gateway, RELEASE, RENEW, RESPONSE_LENGTH_MAX, SHORT_POLL_MS, bodyOf, failureOf,
+  interpret, malformed, noResponse, parse, readJson,
+};

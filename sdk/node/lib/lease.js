@@ -4,7 +4,7 @@
 /* eslint-env node */
 'use strict';
 const {CALL_OPTIONS, checkOptions, checkText} = require('./arguments');
-const {Scope, scopeOf, sleep, waitFor, within} = require('./cancellation');
+const {Scope, scopeOf, waitFor, within} = require('./cancellation');
 const {cleanUp} = require('./clean_up');
 const {at, now} = require('./clock');
 const {LockdError, because, codeOf, statusOf} = require('./error');
@@ -117,25 +117,39 @@ class Lease {
   // Continues after the lock counts as lost. If the lease has survived, the next holder then does not start while this
   // one is still stopping.
   async #keepRenewing() {
+    const {admission, renewalTimer} = this.#waiter.cluster;
     const hedgeDelayMs = hedgeDelayFor(this.#ttlMs);
     // A gateway can refuse the user by mistake, so only the cluster's verdict on the lease ends the attempts.
     /** @type {Partial<import('./gateway').Request>} */
     const policy =
       {hedgeDelayMs, maxBackoffMs: hedgeDelayMs / 4, persistent: true, isFinal: error => error.httpStatus === 409};
     for (let previous = now(); ;) {
-      const pauseMs =
-        Math.min(previous + this.#ttlMs / 5 - now(), this.isValid() ? (this.#validUntil - now()) / 3 : Infinity);
+      const time = now();
+      const due = this.#nextRenewal(previous, time);
       // An overdue renewal starts without a timer, because the next iteration of the event loop may be far away.
-      if (pauseMs > 0) await sleep(pauseMs, this.#renewal);
+      if (due > time) await renewalTimer.sleepUntil(due, this.#renewal);
       if (this.#renewal.aborted) return;
       try {
         // keep_alive is safe because this package never shortens a TTL.
         previous = await this.#renew({keep_alive: true}, this.#renewal, policy);
+        if (now() > due + hedgeDelayMs) admission.noteLateRenewal();
       } catch (error) {
         if (statusOf(error) === 'RECALLED' || statusOf(error) === 'NOT_HOLDER') return;
         previous = now();
       }
     }
+  }
+
+  /**
+   * The result is rounded down, so that the renewals of many leases share batches.
+   * @param {number} previous when the previous renewal was sent
+   * @param {number} time the current time
+   */
+  #nextRenewal(previous, time) {
+    const due = Math.min(previous + this.#ttlMs / 5, this.isValid() ? time + (this.#validUntil - time) / 3 : Infinity);
+    const stepMs = this.#ttlMs / 200;
+    const rounded = Math.floor(due / stepMs) * stepMs;
+    return rounded > time ? rounded : Math.max(due, time);
   }
 
   // Shared holders have the same token.

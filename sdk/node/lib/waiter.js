@@ -6,9 +6,9 @@ const {sleep, waitFor, within} = require('./cancellation');
 const {cleanUp} = require('./clean_up');
 const {now} = require('./clock');
 const {LockdError, because, codeOf, statusOf} = require('./error');
-const {SHORT_POLL_MS, call, hedgeDelayFor} = require('./failover');
+const {call, hedgeDelayFor} = require('./failover');
 const {MIN_BACKOFF_MS, isClientError} = require('./failures');
-const {ACQUIRE} = require('./gateway');
+const {ACQUIRE, SHORT_POLL_MS} = require('./gateway');
 
 /** @typedef {import('./cancellation').Scope} Scope */
 
@@ -114,11 +114,20 @@ class Waiter {
   async poll(scope) {
     this.id = randomUUID();
     this.mayBeQueued = this.mayArrive = false;
-    const hedgeDelayMs = hedgeDelayFor(this.expectedTtlMs);
+    const {admission} = this.cluster;
+    const leaveAdmission = admission.tryEnter() ?? await admission.wait(scope);
     // The later polls leave time for a failover before the queue position expires.
-    for (let pollMs = SHORT_POLL_MS; ; pollMs = Math.min(this.expectedTtlMs, QUEUE_TTL_MS) / 3) {
+    const longPollMs = Math.min(this.expectedTtlMs, QUEUE_TTL_MS) / 3;
+    for (let pollMs = SHORT_POLL_MS, single = false; ; pollMs = single ? SHORT_POLL_MS : longPollMs) {
       const waitMs = this.waitMs === 0 ? 0 : Math.ceil(Math.max(Math.min(pollMs, this.end - now()), 1));
-      const response = await this.send(waitMs, hedgeDelayMs, scope);
+      let response;
+      try {
+        response = await this.send(waitMs, single, scope);
+      } finally {
+        leaveAdmission();
+      }
+      // A long poll needs its own connection. A single short poll opens that at the pace of the window.
+      single = response.leftNoConnection ?? false;
       const {body, sent} = response;
       this.mayBeQueued = true;
       if (!body.held) {
@@ -141,10 +150,10 @@ class Waiter {
 
   /**
    * @param {number} waitMs
-   * @param {number} hedgeDelayMs
+   * @param {boolean} single
    * @param {Scope} scope
    */
-  async send(waitMs, hedgeDelayMs, scope) {
+  async send(waitMs, single, scope) {
     const {ttlMs, value, label, lockDelayMs, maxHoldMs, failInCooldown, oncePerMs, permits, of} = this.options;
     const fields = {
       name: this.name, request_id: this.id, ttl_ms: whole(ttlMs), value: value || undefined, label: label || undefined,
@@ -153,7 +162,8 @@ class Waiter {
     };
     /** @type {import('./gateway').Request} */
     const request = {
-      path: ACQUIRE, fields, waitMs, hedgeDelayMs, isAnswer: body => body.held === false || isGrant(body),
+      path: ACQUIRE, fields, waitMs, single, hedgeDelayMs: hedgeDelayFor(this.expectedTtlMs),
+      isAnswer: body => body.held === false || isGrant(body),
       // The call does not wait for the upgrade of a cluster that lacks the mode.
       isFinal: error => isClientError(error) || error.status === 'TOO_OLD' && this.mode !== undefined,
     };

@@ -6,7 +6,7 @@ const {onTimeout} = require('./clock');
 const WINDOW_SIZE = 32;
 const WINDOW_MS = 250;
 
-/** @typedef {() => Promise<unknown> | undefined} Send sends a request, unless it is no longer needed */
+/** @typedef {() => Promise<unknown> | undefined} Send sends a request, unless it is batched or no longer needed */
 
 /**
  * Limits the unanswered requests of one kind, so that a burst reuses a few connections instead of opening one for each
@@ -20,9 +20,13 @@ class Window {
     this.queue = new Set();
   }
 
+  hasRoom() {
+    return this.free > 0 && this.queue.size === 0;
+  }
+
   /** @param {Send} send is called when the window has room */
   enter(send) {
-    if (this.free > 0 && this.queue.size === 0) this.admit(send);
+    if (this.hasRoom()) this.admit(send);
     else this.queue.add(send);
   }
 

@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+/* eslint-env node */
+'use strict';
+const {Batch} = require('./batch');
+const {at, now} = require('./clock');
+const {wasJustBlocked} = require('./event_loop');
+const {ATTEMPT_TIMEOUT_MS, RENEW, SHORT_POLL_MS, bodyOf} = require('./gateway');
+
+/** @typedef {import('./cancellation').Scope} Scope */
+/** @typedef {import('./gateway').Request} Request */
+/** @typedef {import('./gateway').Response} Response */
+
+const LONE_LOAD_MAX = 32; // from this load on, attempts are batched
+const FLUSHES_MAX = 4; // retries arrive one by one, and must not open a connection each
+const BATCH_LINES_MAX = 1000;
+const BATCH_BYTES_MAX = 128 << 10;
+const LINE_BYTES_MAX = 16 << 10;
+
+const MIN_ACKNOWLEDGEMENT_WAIT_MS = 10; // doubles for each unacknowledged batch
+const MAX_ACKNOWLEDGEMENT_WAIT_MS = 250;
+const COMMIT_WAIT_MS = 5; // for the first answer of an acknowledged batch
+const PROBE_TIMEOUT_MS = 5000; // the gateway ends a probe's response after 10 s
+const PAUSE_AFTER_REFUSAL_MS = 10000; // until the next probe
+const PAUSE_AFTER_FAILURE_MS = 250;
+
+/**
+ * The load is low for an acquire that may wait. The waiters of a contended lock would otherwise cause batches of one
+ * line, which are slower than single requests.
+ * @param {Request} request
+ */
+const loadOf = request => request.waitMs ? 1 : LONE_LOAD_MAX / 2;
+
+/** An attempt that a batcher has taken. */
+class Line {
+  /**
+   * @param {Batcher} batcher
+   * @param {Request} request
+   * @param {string} text
+   * @param {number} bytes
+   * @param {Scope} scope must not be aborted yet
+   */
+  constructor(batcher, request, text, bytes, scope) {
+    this.batcher = batcher;
+    this.request = request;
+    this.text = text;
+    this.bytes = bytes;
+    this.queued = now();
+    /** @type {Batch | undefined} */
+    this.batch = undefined;
+    this.ended = false;
+    /** @type {Promise<Response | undefined>} undefined if the line was cancelled, or its batch refused */
+    this.response = new Promise((resolve, reject) => {
+      this.resolve = resolve;
+      this.reject = reject;
+    });
+    this.forgetScope = scope.onAbort(() => this.end());
+  }
+
+  /** When the target last showed that it is working toward the answer. */
+  progress() {
+    return this.batch?.progress ?? Math.max(this.queued, this.batcher.acknowledged);
+  }
+
+  /**
+   * @param {Response} [response]
+   * @param {unknown} [error]
+   */
+  end(response, error) {
+    if (this.ended) return;
+    this.ended = true;
+    this.forgetScope();
+    this.batcher.endAttempt(this.request);
+    this.batch?.noteEndOfLine();
+    if (error) this.reject?.(error);
+    else this.resolve?.(response);
+  }
+}
+
+/**
+ * Collects the concurrent attempts for one target. The attempts that arrive until one batch is acknowledged form the
+ * next. If the cluster commits quickly, so do those that arrive until its first answer.
+ */
+class Batcher {
+  /**
+   * @param {import('./targets').Target} target
+   * @param {Scope} background ends a probe
+   */
+  constructor(target, background) {
+    this.target = target;
+    this.background = background;
+    this.load = 0; // of the attempts in flight that could be batched, whether they are or not
+    this.streams = false; // a probe has shown that the target serves batches, and that nothing buffers their responses
+    this.nextProbe = -Infinity;
+    /** @type {Batch | undefined} */
+    this.probe = undefined;
+    /** @type {Line[]} */
+    this.queue = [];
+    this.isScheduled = false; // sendBatch() is about to run
+    this.isFlushing = false; // flush() is about to run
+    /** @type {Batch | undefined} the next batch waits for it */
+    this.latest = undefined;
+    this.unacknowledged = 0; // batches
+    this.acknowledged = -Infinity; // when the latest acknowledgement arrived
+    this.commitsQuickly = false; // the latest first answer came within COMMIT_WAIT_MS
+    this.busyUntil = -Infinity; // the callers of an answered batch are expected to send more until then
+  }
+
+  /** @param {Request} request */
+  beginAttempt(request) {
+    this.load += loadOf(request);
+  }
+
+  /** @param {Request} request */
+  endAttempt(request) {
+    this.load -= loadOf(request);
+    // A socket that is connecting keeps the process alive in spite of unref().
+    if (this.load === 0 && this.probe?.socket?.connecting) this.probe.end('cancelled');
+  }
+
+  /**
+   * Returns undefined if the attempt must be sent as a single request.
+   * @param {Request} request
+   * @param {Scope} scope
+   */
+  add(request, scope) {
+    if (this.load < LONE_LOAD_MAX && now() >= this.busyUntil || scope.aborted) return undefined;
+    if (!this.streams) {
+      if (!this.probe && now() >= this.nextProbe) this.startProbe();
+      return undefined;
+    }
+    const text = `{"action":"${request.path.slice('lease/'.length)}","body":${bodyOf(request)}}\n`;
+    const bytes = Buffer.byteLength(text);
+    if (bytes > LINE_BYTES_MAX) return undefined;
+    const line = new Line(this, request, text, bytes, scope);
+    this.beginAttempt(request);
+    this.queue.push(line);
+    if (request.path === RENEW && !this.isFlushing && this.unacknowledged < FLUSHES_MAX && wasJustBlocked()) {
+      this.isFlushing = true;
+      process.nextTick(() => this.flush());
+    }
+    this.schedule();
+    return line;
+  }
+
+  startProbe() {
+    this.probe = new Batch(this.target, [], this.background, {
+      onAcknowledged: () => {
+        this.streams = true;
+        this.probe?.end('complete');
+      },
+      onEnd: outcome => {
+        const isTransient = outcome === 'failed' || outcome === 'cancelled';
+        this.nextProbe = now() + (isTransient ? PAUSE_AFTER_FAILURE_MS : PAUSE_AFTER_REFUSAL_MS);
+        this.probe = undefined;
+      },
+    });
+    this.probe.send(PROBE_TIMEOUT_MS);
+  }
+
+  schedule() {
+    if (this.isScheduled || this.latest || this.queue.length === 0) return;
+    this.isScheduled = true;
+    setImmediate(() => {
+      this.isScheduled = false;
+      if (!this.latest) this.sendBatch();
+    });
+  }
+
+  /** Sends the whole queue, because the application may block the event loop again before any acknowledgement. */
+  flush() {
+    this.isFlushing = false;
+    while (this.queue.length > 0) this.sendBatch();
+  }
+
+  sendBatch() {
+    const lines = this.takeLines();
+    if (lines.length === 0) return;
+    const allowNext = () => {
+      cancelTimer();
+      if (this.latest === batch) this.latest = undefined;
+      this.schedule();
+    };
+    const waitMs = Math.min(MIN_ACKNOWLEDGEMENT_WAIT_MS * 2 ** this.unacknowledged++, MAX_ACKNOWLEDGEMENT_WAIT_MS);
+    let cancelTimer = at(now() + waitMs, allowNext);
+    let acknowledged = 0;
+    /** @type {Batch} */
+    const batch = new Batch(this.target, lines, this.background, {
+      onAcknowledged: () => {
+        this.acknowledged = acknowledged = batch.progress;
+        this.unacknowledged--;
+        cancelTimer();
+        if (this.commitsQuickly && lines.some(line => !line.request.waitMs))
+          cancelTimer = at(acknowledged + COMMIT_WAIT_MS, allowNext);
+        else
+          allowNext();
+      },
+      onAnswer: isFirst => {
+        if (lines.length > 2) this.busyUntil = batch.progress + COMMIT_WAIT_MS;
+        if (!isFirst) return;
+        this.commitsQuickly = batch.progress - acknowledged < COMMIT_WAIT_MS;
+        allowNext();
+      },
+      onEnd: outcome => {
+        if (batch.acknowledged) return;
+        if (outcome !== 'cancelled' && this.streams) {
+          this.streams = false;
+          this.nextProbe = now() + (outcome === 'refused' ? PAUSE_AFTER_REFUSAL_MS : 0);
+        }
+        this.unacknowledged--;
+        allowNext();
+      },
+    });
+    this.latest = batch;
+    batch.send(SHORT_POLL_MS + ATTEMPT_TIMEOUT_MS);
+  }
+
+  /** Removes the lines of one batch from the queue, and drops cancelled ones. */
+  takeLines() {
+    const lines = [];
+    let [taken, bytes] = [0, 0];
+    for (const line of this.queue) {
+      if (lines.length === BATCH_LINES_MAX || bytes + line.bytes > BATCH_BYTES_MAX) break;
+      taken++;
+      if (line.ended) continue;
+      lines.push(line);
+      bytes += line.bytes;
+    }
+    this.queue = this.queue.slice(taken);
+    return lines;
+  }
+}
+
+module.exports = {Batcher, Line};
