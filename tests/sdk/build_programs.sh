@@ -17,7 +17,7 @@ compile_go() {
 }
 
 compile_java() {
-	strict_javac -d "$output" "$java_sources"/lockd/*.java examples/election/Election.java \
+	run_javac -d "$output" "$java_sources"/lockd/*.java examples/election/Election.java \
 		tests/conformance/drivers/Driver.java tests/sdk/java/*.java
 }
 

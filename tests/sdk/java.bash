@@ -7,7 +7,8 @@ java_sources=$root/sdk/java/src/main/java
 # These short runs do not repay the optimising compiler.
 jvm_options=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData)
 
-strict_javac() { javac "${jvm_options[@]/#/-J}" --release 17 -encoding UTF-8 -Xlint:all -Werror "$@"; }
+run_javac() { javac "${jvm_options[@]/#/-J}" --release 17 -encoding UTF-8 "$@"; }
+strict_javac() { run_javac -Xlint:all -Werror "$@"; }
 
 # run_suite [JVM_OPTION...] CLASS ARGUMENT...: runs one class that build_programs has compiled.
 # shellcheck disable=SC2154 # The caller sets $bin.

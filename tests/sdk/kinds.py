@@ -108,7 +108,7 @@ def period_in_outage(run: Run) -> None:
 
 
 def refuse_as_older_gateway(exchange: Exchange) -> None:
-    """Answers like the lockd-web of release 3e22e30."""
+    """Answers like the lockd-web of 0.3.0."""
     unknown = {"acquire": {"shared", "permits", "of"}, "renew": {"request_id"}, "release": set()}[exchange.action]
     if field := next((key for key in exchange.fields if key in unknown), None):
         message = f"unknown field {field} for /v1/lease/{exchange.action}; valid fields: name"

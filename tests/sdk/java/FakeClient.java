@@ -13,6 +13,7 @@ import lockd.LockdException;
 /** A substitute as an application would write it. It grants every lock. */
 final class FakeClient extends LockdClient {
     final List<FakeLease> granted = new CopyOnWriteArrayList<>();
+    volatile Runnable onAcquire = () -> { };
 
     FakeLease last() {
         return granted.get(granted.size() - 1);
@@ -23,6 +24,7 @@ final class FakeClient extends LockdClient {
         if (name.equals("denied")) {
             throw new LockdException("DENIED", "no access", null);
         }
+        onAcquire.run();
         granted.add(new FakeLease(name, granted.size() + 1));
         return last();
     }

@@ -10,6 +10,8 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -213,6 +215,25 @@ final class GatewayTests {
         }
         Suite.eventually("fewer threads than locks", () -> Thread.activeCount() < leases.size() / 2);
         leases.forEach(Lease::close);
+    }
+
+    static void testWaitersNeedNoThreads() throws Exception {
+        HttpClient http = HttpClient.newHttpClient();
+        HttpRequest read = HttpRequest.newBuilder(URI.create(HTTP_URL + "/v1/lock?name=crowded"))
+                .header("Authorization", "Bearer " + System.getenv("LOCKD_BEARER_TOKEN")).build();
+        List<Suite.Background> waiters = new ArrayList<>();
+        try (Lease held = client.acquire("crowded", DEFAULTS)) {
+            for (int i = 0; i < 100; i++) {
+                waiters.add(new Suite.Background(() -> client.withLock(held.name(), DEFAULTS, lease -> 0)));
+            }
+            Suite.eventually("all calls wait",
+                    () -> http.send(read, BodyHandlers.ofString()).body().contains("\"waiting\":100"));
+            Suite.eventually("fewer threads than waiters", () -> Thread.getAllStackTraces().keySet().stream()
+                    .filter(thread -> thread.getName().startsWith("lockd-")).count() < waiters.size() / 2);
+        }
+        for (Suite.Background waiter : waiters) {
+            waiter.get();
+        }
     }
 
     static void testThreadDoesNotWaitForItself() throws Exception {

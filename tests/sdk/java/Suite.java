@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -12,7 +11,7 @@ import java.util.logging.LogManager;
 
 /** A test runner and its assertions. */
 final class Suite {
-    private static final int PATIENCE_S = 60;
+    static final int PATIENCE_S = 60;
 
     interface Action {
         void run() throws Exception;
@@ -24,7 +23,7 @@ final class Suite {
         private final Thread thread;
 
         Background(Callable<?> call) {
-            thread = new Thread(() -> {
+            thread = VirtualThreads.FACTORY.newThread(() -> {
                 try {
                     result.complete(call.call());
                 } catch (Exception | AssertionError error) {
@@ -52,7 +51,11 @@ final class Suite {
     }
 
     /** Runs the static methods whose names begin with "test". After a success, the JVM must exit by itself. */
-    static void run(Class<?> tests) throws IllegalAccessException {
+    static void run(Class<?> tests) throws InterruptedException {
+        VirtualThreads.runMain(() -> runAll(tests));
+    }
+
+    private static void runAll(Class<?> tests) {
         LogManager.getLogManager().reset();
         Method[] methods = Arrays.stream(tests.getDeclaredMethods()).filter(test -> test.getName().startsWith("test"))
                 .sorted(Comparator.comparing(Method::getName)).toArray(Method[]::new);
@@ -62,9 +65,9 @@ final class Suite {
                 test.invoke(null);
                 check(!Thread.interrupted(), test.getName() + " has left an interrupt behind");
                 System.out.println("ok: " + test.getName());
-            } catch (InvocationTargetException error) {
+            } catch (ReflectiveOperationException error) {
                 System.out.println("FAILED: " + test.getName());
-                error.getCause().printStackTrace(System.out);
+                error.printStackTrace(System.out);
                 Thread.interrupted();
                 failed = true;
             }

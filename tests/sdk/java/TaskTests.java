@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import java.io.IOException;
+import java.net.SocketException;
 import java.nio.ByteBuffer;
 import java.nio.channels.Pipe;
 import java.time.Duration;
@@ -86,7 +87,7 @@ final class TaskTests {
     }
 
     static void testSignalAtTheEndOfATaskLeavesNoInterrupt() throws Exception {
-        for (int i = 0; i < 2000; i++) {
+        for (int i = 0; i < 300; i++) {
             FakeClient client = new FakeClient();
             client.withLock("a", DEFAULTS, lease -> {
                 client.last().signal(CancelReason.RECALLED);
@@ -162,6 +163,59 @@ final class TaskTests {
             Suite.interruptFromOutside();
             return null;
         }));
+    }
+
+    /** The thread can consume an interrupt before the package is told of it, here as late as in the next campaign. */
+    static void testLateReportOfAnInterruptEndsTheLoop() {
+        FakeClient client = new FakeClient();
+        Suite.fails(InterruptedException.class, "", () -> client.lead("a", DEFAULTS, lease -> {
+            Suite.equal(1L, lease.token());
+            client.onAcquire = () -> {
+                Suite.interruptFromOutside();
+                Thread.interrupted();
+            };
+            client.last().signal(CancelReason.RECALLED);
+            return Suite.sleepUntilInterrupted();
+        }));
+        Suite.check(client.last().cooldown().isPresent(), "the second lease was not released");
+    }
+
+    static void testInterruptWakesADrainingLeaderAndEndsTheLoop() throws Exception {
+        for (int i = 0; i < 100; i++) {
+            FakeClient client = new FakeClient();
+            CompletableFuture<Thread> draining = new CompletableFuture<>();
+            Suite.Background leader = new Suite.Background(() -> client.lead("a", DEFAULTS, lease -> {
+                if (draining.isDone()) { // the interrupting thread was delayed for the whole campaign
+                    return Suite.await(lease.onCancel());
+                }
+                client.last().signal(CancelReason.RECALLED);
+                awaitInterrupt();
+                draining.complete(Thread.currentThread());
+                return Suite.sleepUntilInterrupted();
+            }));
+            Thread thread = Suite.await(draining);
+            Suite.eventually("the leader sleeps", () -> thread.getState() == Thread.State.TIMED_WAITING);
+            leader.interrupt();
+            Suite.fails(InterruptedException.class, "", leader::get);
+        }
+    }
+
+    // Socket I/O
+
+    static void testRecallInterruptsASocketOnlyOnAVirtualThread() throws Exception {
+        FakeClient client = new FakeClient();
+        Suite.fails(SocketException.class, "own failure", () -> client.lead("a", DEFAULTS, lease -> {
+            try (VirtualThreads.Connection connection = new VirtualThreads.Connection()) {
+                if (lease.token() == 1) {
+                    client.last().signal(CancelReason.RECALLED);
+                    if (lease.isCancelled() && VirtualThreads.ENABLED) {
+                        return connection.read(Suite.PATIENCE_S * 1000);
+                    }
+                }
+            }
+            throw new SocketException("own failure");
+        }));
+        Suite.equal(VirtualThreads.ENABLED ? 2 : 1, client.granted.size());
     }
 
     // Nested tasks

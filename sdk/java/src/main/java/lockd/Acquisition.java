@@ -28,6 +28,7 @@ final class Acquisition {
     private String id = UUID.randomUUID().toString();
     private boolean mayBeQueued; // the cluster may have a waiter or a grant with this ID
     private boolean mayArrive; // a copy of the request is unanswered, and could reach the cluster later
+    private boolean needsConnection; // the latest answer has left none idle for a long poll
 
     Acquisition(Gateways gateways, Releases releases, CompletableFuture<?> stop, String name, LockOptions options,
             long beginMs) {
@@ -72,7 +73,7 @@ final class Acquisition {
                 }
                 Time.await(reply.sentMs() + Math.min(pollMs, Failures.BACKOFF_MS_MIN) - Time.now(), stop);
                 // This leaves time for a failover before the queue position expires.
-                pollMs = Math.min(options.expectedTtlMs(), QUEUE_TTL_MS) / 3;
+                pollMs = needsConnection ? Request.SHORT_POLL_MS : Math.min(options.expectedTtlMs(), QUEUE_TTL_MS) / 3;
             } else if (!options.isExclusive() && !options.mode().equals(reply.body().get("mode"))) {
                 throw new LockdException("PROTOCOL", "cannot acquire " + name + ": it was not granted in "
                         + options.mode() + " mode; upgrade lockd-web", null);
@@ -90,12 +91,19 @@ final class Acquisition {
         fields.putAll(identity());
         long waitMs = options.maxWaitMs == 0 ? 0 : Math.max(1, Math.min(pollMs, waitEndMs - Time.now()));
         boolean wasQueued = mayBeQueued;
-        mayBeQueued = true;
-        Call call = Call.start(gateways, new Request(Request.Kind.ACQUIRE, fields, waitMs,
-                Request.hedgeMsFor(options.expectedTtlMs())), callEndMs - Time.now());
-        Reply reply = call.await(stop);
+        Request request = new Request(Request.Kind.ACQUIRE, fields, waitMs,
+                Request.hedgeMsFor(options.expectedTtlMs()), needsConnection);
+        Call call = wasQueued ? Call.start(gateways, request, callEndMs - Time.now())
+                : Call.startWhenAdmitted(gateways, request, callEndMs - Time.now());
+        Reply reply;
+        try {
+            reply = call.await(stop);
+        } finally {
+            mayBeQueued = !call.preventAdmission();
+        }
         mayArrive |= call.repeated;
-        mayBeQueued = wasQueued || call.repeated || reply.error() == null || stop.isDone();
+        mayBeQueued &= wasQueued || call.repeated || reply.error() == null || stop.isDone();
+        needsConnection = call.leftNoConnection && Boolean.FALSE.equals(reply.body().get("held"));
         return reply;
     }
 

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package lockd;
 
-import java.net.http.HttpResponse.BodyHandlers;
-import java.nio.charset.StandardCharsets;
-import java.util.HashSet;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * Repeats a request through the gateways until it has an answer. The event loop owns the private fields.
@@ -16,22 +15,24 @@ import java.util.concurrent.Future;
  * a frozen gateway without making a slow cluster unusable.
  */
 final class Call {
-    static final long ATTEMPT_MS_MAX = 10_000;
-
     /** The answer, or the last failure with the code 0. */
     final CompletableFuture<Reply> result = new CompletableFuture<>();
     final Failures failures;
     /** Whether a copy of the request other than the answered one may have taken effect, or may still. */
     volatile boolean repeated;
+    /** Whether the answer came in a batch that still occupies its connection. */
+    volatile boolean leftNoConnection;
 
     private final Gateways gateways;
     private final boolean isRenewal;
-    private final Set<CompletableFuture<Reply>> unanswered = new HashSet<>();
+    private final List<Attempt> unanswered = new ArrayList<>(1);
+    private final AtomicBoolean awaitsAdmission = new AtomicBoolean();
     private Request request; // of the next attempt
     private int attempts;
-    private Target latest;
-    private boolean latestFailed;
-    private Window window; // that the call has joined last
+    private Attempt latest; // or null, like the following fields
+    private Attempt previous;
+    private Window.Slot slot; // for which the next attempt waits
+    private Runnable leaveAdmission;
     private Future<?> timer; // of the next attempt
     private Future<?> limit;
 
@@ -45,10 +46,30 @@ final class Call {
     static Call start(Gateways gateways, Request request, long limitMs) {
         Call call = new Call(gateways, request);
         Threads.LOOP.execute(() -> {
-            call.limit = Threads.after(limitMs, call::giveUp);
-            call.enqueue();
+            call.limitTo(limitMs);
+            call.attempt();
         });
         return call;
+    }
+
+    /** Starts the first call of an acquire. */
+    static Call startWhenAdmitted(Gateways gateways, Request request, long limitMs) {
+        Call call = new Call(gateways, request);
+        call.awaitsAdmission.set(true);
+        Threads.LOOP.execute(() -> {
+            call.limitTo(limitMs);
+            call.leaveAdmission = gateways.admission.enter(() -> {
+                if (call.awaitsAdmission.getAndSet(false)) {
+                    call.attempt();
+                }
+            });
+        });
+        return call;
+    }
+
+    /** Returns true if the call has not been admitted. It then never sends anything. */
+    boolean preventAdmission() {
+        return awaitsAdmission.getAndSet(false);
     }
 
     void cancel() {
@@ -67,38 +88,91 @@ final class Call {
         }
     }
 
-    /** Sends the request to the next target. The window calls this. */
-    CompletableFuture<Reply> attempt() {
-        Target target = attempts == 0 ? gateways.first() : gateways.after(latest);
-        int number = ++attempts;
-        long sentMs = Time.now();
-        latest = target;
-        latestFailed = false;
-        timer = Threads.after(request.waitMs() + request.hedgeMs(), () -> hedge(sentMs));
+    void conclude(Attempt attempt, Reply reply) {
+        if (result.isDone()) {
+            return;
+        }
+        if (request.isAnsweredBy(reply)) {
+            gateways.prefer(attempt.target);
+            leftNoConnection = attempt.batch != null && attempt.batch.hasUnansweredLines();
+            finish(reply, attempts > 1);
+            return;
+        }
+        failures.add(attempt.target, request, reply);
+        if (!isRenewal && failures.arePermanent()) {
+            finish(failures.last, attempts > 1);
+        } else if (!attempt.failed) {
+            attempt.failed = true;
+            timer.cancel(false);
+            timer = Threads.after(failures.backoffMs(isRenewal ? request.hedgeMs() / 4 : Failures.BACKOFF_MS_MAX),
+                    this::retry);
+        }
+    }
 
-        CompletableFuture<Reply> attempt =
-                target.gateway().send(target, request, BodyHandlers.ofString(StandardCharsets.UTF_8));
+    /** Makes an attempt again that has had no effect and so does not count, unless the next one is already due. */
+    void restart(Attempt attempt) {
+        if (!result.isDone() && !attempt.failed) {
+            timer.cancel(false);
+            attempts--;
+            latest = previous;
+            attempt();
+        }
+    }
+
+    private void limitTo(long limitMs) {
+        limit = Threads.after(limitMs, this::giveUp);
+    }
+
+    /** Sends the request to the next target, in a batch or through its window. */
+    private void attempt() {
+        Window window = gateways.windowFor(request);
+        // A load balancer can repeat a single request on another gateway, but not a line of a batch.
+        boolean staysSingle = latest != null && latest.wasAcknowledged() && attempts >= gateways.targets().size()
+                && window.hasRoom();
+        Attempt attempt = newAttempt();
+        if (!staysSingle && attempt.joinBatch()) {
+            track(attempt);
+        } else {
+            slot = window.newSlot();
+            slot.enter(() -> attemptWithSlot(staysSingle));
+        }
+    }
+
+    /** The target may have changed during the wait, or its probe may have succeeded. */
+    private void attemptWithSlot(boolean staysSingle) {
+        Window.Slot admitted = slot;
+        slot = null;
+        Attempt attempt = newAttempt();
+        track(attempt);
+        if (!staysSingle && attempt.joinBatch()) {
+            admitted.leave();
+        } else {
+            attempt.sendSingle(admitted);
+        }
+    }
+
+    private Attempt newAttempt() {
+        return new Attempt(this, latest == null ? gateways.first() : gateways.after(latest.target), request);
+    }
+
+    private void track(Attempt attempt) {
+        attempts++;
+        previous = latest;
+        latest = attempt;
+        unanswered.removeIf(earlier -> earlier.ended);
         unanswered.add(attempt);
-        Future<?> timeout = Threads.after(request.waitMs() + ATTEMPT_MS_MAX, () -> attempt.cancel(true));
-        attempt.whenCompleteAsync((reply, cancelled) -> {
-            timeout.cancel(false);
-            unanswered.remove(attempt);
-            if (reply != null && !result.isDone()) { // hedge() has already reported an attempt that times out
-                conclude(number, target, reply);
-            }
-        }, Threads.LOOP);
-        return attempt;
+        timer = Threads.after(request.waitMs() + request.hedgeMs(), this::hedge);
     }
 
-    private void enqueue() {
-        window = gateways.windowFor(request);
-        window.add(this);
-    }
-
-    private void hedge(long sentMs) {
-        latestFailed = true;
-        failures.add(latest, request, Reply.silence(latest));
-        latest.gateway().poolFor(request).discardIfSilent(sentMs);
+    private void hedge() {
+        long leftMs = latest.progressMs() + request.hedgeMs() - Time.now();
+        if (leftMs > 0) {
+            timer = Threads.after(leftMs, this::hedge);
+            return;
+        }
+        latest.failed = true;
+        failures.add(latest.target, request, Reply.silence(latest.target));
+        latest.pool().discardIfSilent(latest.startedMs);
         retry();
     }
 
@@ -106,44 +180,36 @@ final class Call {
     private void retry() {
         boolean slowsDown = !isRenewal && attempts % gateways.targets().size() == 0;
         request = new Request(request.kind(), request.fields(), Math.min(request.waitMs(), Request.SHORT_POLL_MS),
-                Math.min(Request.HEDGE_MS_MAX, request.hedgeMs() * (slowsDown ? 2 : 1)));
-        enqueue();
-    }
-
-    private void conclude(int number, Target target, Reply reply) {
-        if (request.isAnsweredBy(reply)) {
-            gateways.prefer(target);
-            finish(reply, attempts > 1);
-            return;
-        }
-        failures.add(target, request, reply);
-        if (!isRenewal && failures.arePermanent()) {
-            finish(failures.last, attempts > 1);
-        } else if (number == attempts && !latestFailed) {
-            latestFailed = true;
-            timer.cancel(false);
-            timer = Threads.after(failures.backoffMs(isRenewal ? request.hedgeMs() / 4 : Failures.BACKOFF_MS_MAX),
-                    this::retry);
-        }
+                Math.min(Request.HEDGE_MS_MAX, request.hedgeMs() * (slowsDown ? 2 : 1)), request.single());
+        attempt();
     }
 
     private void giveUp() {
         if (!result.isDone()) {
             LockdException error = failures.last != null ? failures.last.error()
-                    : new LockdException("UNREACHABLE", "no gateway has responded in time", null);
+                    : new LockdException("UNREACHABLE", awaitsAdmission.get()
+                            ? "earlier acquires of this client are still unanswered"
+                            : "no gateway has responded in time", null);
             finish(new Reply(0, 0, Map.of(), error, false), attempts > 0);
         }
     }
 
     private void finish(Reply reply, boolean hasOtherCopies) {
-        window.remove(this);
+        if (slot != null) {
+            slot.leave();
+        }
         limit.cancel(false);
         if (timer != null) {
             timer.cancel(false);
         }
         // An overtaken attempt continues. Cancelling it would close its connection, and handshakes are slow in a JVM.
-        if (reply.error() != null) {
-            unanswered.forEach(attempt -> attempt.cancel(true));
+        for (Attempt attempt : unanswered) {
+            if (reply.error() != null || attempt.isQueued()) {
+                attempt.cancel();
+            }
+        }
+        if (leaveAdmission != null) {
+            leaveAdmission.run();
         }
         repeated = hasOtherCopies;
         result.complete(reply);

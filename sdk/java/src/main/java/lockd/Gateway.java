@@ -27,23 +27,29 @@ final class Gateway {
     private static final boolean MAY_SET_HOST = maySetHost();
 
     final String url;
+    final Target byUrl;
+    /** Waiters occupy connections for seconds, so renewals, releases and batches have their own. */
+    final Pool forHolders;
+    /** An application's wrapper may apply its headers or retries only in send(), so it never gets sendAsync(). */
+    final boolean hasJdkClient;
     volatile List<Target> addresses = List.of(); // empty unless the name has several
+    volatile boolean closed; // the client is closed, so no probe starts
 
     private final URI uri;
     private final String bearerToken; // or null
-    // Waiters occupy connections for seconds, so renewals and releases have their own.
     private final Pool forWaiters;
-    private final Pool forHolders;
     private final AtomicLong nextLookupMs = new AtomicLong();
 
     Gateway(String url, String bearerToken, SSLContext tls, Function<HttpClient.Builder, HttpClient> factory) {
         this.url = url;
+        this.byUrl = new Target(this, url);
         this.uri = URI.create(url);
         this.bearerToken = bearerToken;
         boolean hasName = !uri.getHost().matches("[0-9.]+|\\[.*");
         SSLContext context = hasName ? NamedTls.of(tls, uri.getHost().replaceFirst("\\.$", "")) : tls;
         forWaiters = new Pool(() -> newHttpClient(context, factory));
         forHolders = new Pool(() -> newHttpClient(context, factory));
+        hasJdkClient = forWaiters.http().getClass().getModule() == HttpClient.class.getModule();
         // With another TLS context, a connection to an address would not verify the name.
         boolean verifiesName = forWaiters.http().sslContext() == context || uri.getScheme().equals("http");
         nextLookupMs.set(hasName && verifiesName ? 0 : Time.FOREVER_MS);
@@ -62,6 +68,16 @@ final class Gateway {
             return null;
         });
         return reply;
+    }
+
+    HttpRequest withHeaders(Target target, HttpRequest.Builder message) {
+        if (bearerToken != null) {
+            message.header("Authorization", "Bearer " + bearerToken);
+        }
+        if (target.isAddress() && MAY_SET_HOST) {
+            message.header("Host", uri.getRawAuthority());
+        }
+        return message.build();
     }
 
     /** Updates the addresses in the background. They stay as they are if the lookup fails. */
@@ -84,30 +100,15 @@ final class Gateway {
         long sentMs = Time.now();
         HttpResponse<String> response;
         try {
-            HttpRequest.Builder message = request.toHttp(target.url());
-            if (bearerToken != null) {
-                message.header("Authorization", "Bearer " + bearerToken);
-            }
-            if (target.isAddress() && MAY_SET_HOST) {
-                message.header("Host", uri.getRawAuthority());
-            }
-            response = poolFor(request).send(message.build(), handler);
+            response = poolFor(request).send(withHeaders(target, request.toHttp(target.url())), handler);
         } catch (IOException | InterruptedException | RuntimeException error) {
             return Reply.of(target, error);
         }
-        Reply reply = Reply.of(target, request, sentMs, response.statusCode(), response.body());
-        try {
-            if (reply.error() == null) {
-                request.verify(reply);
-            }
-            return reply;
-        } catch (IllegalArgumentException error) {
-            return Reply.failure("PROTOCOL", target + ": invalid response: " + error.getMessage(), error, false);
-        }
+        return Reply.of(target, request, sentMs, response.statusCode(), response.body());
     }
 
     private List<Target> targetsAt(InetAddress[] found) {
-        List<Target> targets = new ArrayList<>();
+        List<String> urls = new ArrayList<>();
         for (int i = 1; found.length > 1 && i <= found.length; i++) {
             InetAddress address = found[i % found.length]; // the name itself leads to the first, so that comes last
             String host = address instanceof Inet6Address ? "[" + address.getHostAddress() + "]"
@@ -115,10 +116,16 @@ final class Gateway {
             String direct = uri.getScheme() + "://" + host + (uri.getPort() < 0 ? "" : ":" + uri.getPort())
                     + uri.getRawPath();
             if (isDirect(direct)) {
-                targets.add(new Target(this, direct));
+                urls.add(direct);
             }
         }
-        return targets.stream().distinct().toList();
+        return urls.stream().distinct().map(this::targetAt).toList();
+    }
+
+    /** A known address keeps its target, and thus its batcher. */
+    private Target targetAt(String location) {
+        return addresses.stream().filter(known -> known.url().equals(location)).findAny()
+                .orElseGet(() -> new Target(this, location));
     }
 
     private boolean isDirect(String location) {

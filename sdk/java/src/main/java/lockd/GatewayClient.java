@@ -67,6 +67,7 @@ final class GatewayClient extends LockdClient {
                     CompletableFuture.allOf(work.toArray(new CompletableFuture<?>[0])));
         }
         releases.stop();
+        gateways.stopProbes();
         for (Lease lease : leases) {
             if (!lease.scoped) {
                 lease.stopRenewing();

@@ -6,12 +6,16 @@ import java.util.List;
 
 /** Chooses the target and the window of each attempt of one client. */
 final class Gateways {
+    /** Of each kind, so that a burst reuses a few connections instead of opening one for each request. */
+    private static final int SINGLE_REQUESTS_MAX = 32;
+
     final List<Gateway> all;
     final ErrorLog errors;
+    final Admission admission = new Admission();
 
-    private final Window acquires = new Window();
-    private final Window renewals = new Window();
-    private final Window releases = new Window();
+    private final Window acquires = new Window(SINGLE_REQUESTS_MAX);
+    private final Window renewals = new Window(SINGLE_REQUESTS_MAX);
+    private final Window releases = new Window(SINGLE_REQUESTS_MAX);
     private Target preferred; // of the next request, or null before the first; protected by this object's monitor
 
     Gateways(List<Gateway> all, ErrorLog errors) {
@@ -22,7 +26,7 @@ final class Gateways {
     /** Returns the URLs, followed by the addresses of those that have several. */
     List<Target> targets() {
         List<Target> targets = new ArrayList<>();
-        all.forEach(gateway -> targets.add(new Target(gateway, gateway.url)));
+        all.forEach(gateway -> targets.add(gateway.byUrl));
         all.forEach(gateway -> targets.addAll(gateway.addresses));
         return targets;
     }
@@ -53,9 +57,14 @@ final class Gateways {
         target.gateway().lookUp();
     }
 
+    void stopProbes() {
+        all.forEach(gateway -> gateway.closed = true);
+        Threads.LOOP.execute(() -> targets().forEach(target -> target.batcher.probe.stop(0)));
+    }
+
     Window windowFor(Request request) {
-        if (request.waitMs() > Request.SHORT_POLL_MS) {
-            return new Window(); // the waiter's previous request has left an idle connection
+        if (request.isLongPoll()) {
+            return new Window(1); // the waiter's previous request has left an idle connection
         }
         return switch (request.kind()) {
             case RENEW, CHANGE -> renewals;

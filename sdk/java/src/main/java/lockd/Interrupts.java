@@ -1,52 +1,70 @@
 // SPDX-License-Identifier: Apache-2.0
 package lockd;
 
+import java.util.concurrent.CompletableFuture;
+
 /**
- * The interrupts of a thread while it runs a task. The lease's signals interrupt the thread, and any other interrupt
- * fires the cancellation signal. After the task, the flag is set only if there was such another interrupt.
+ * The interrupts of a thread during one call of withLock() or lead(), from the start of its first task. The lease's
+ * signals interrupt the task, and any other interrupt cancels the call. After a task, the flag is set only if there was
+ * such another interrupt.
  *
- * <p>Tasks can be nested. The interrupt for a task cancels those within it, and does not affect those around it.
+ * <p>Java does not specify whether the hook runs before or after the thread notices an interrupt. The hook therefore
+ * stays installed after a task, and a late report interrupts the release or the next campaign.
+ *
+ * <p>Calls can be nested. The interrupt for a task cancels the calls within it, and does not affect those around it.
  */
-final class Interrupts {
+final class Interrupts implements AutoCloseable {
+    /** How long a call waits for the hook, after its task may have consumed an interrupt of either origin. */
+    private static final long REPORT_MS = 20;
     private static final ThreadLocal<Interrupts> INNERMOST = new ThreadLocal<>();
 
     private final Thread thread = Thread.currentThread();
     private final Interrupts outer = INNERMOST.get();
-    /** Shared by nested tasks. It is held while this package interrupts the thread, which identifies the sender. */
+    /** Shared by nested calls. It is held while this package interrupts the thread, which identifies the sender. */
     private final Object mutex = outer == null ? new Object() : outer.mutex;
     private final InterruptHook hook = outer == null ? new InterruptHook(this::onInterrupt) : outer.hook;
-    private final Lease lease;
     private final boolean sends;
 
-    // The hook must not take the mutex, because Thread.interrupt() holds a lock of its own while it runs the hook.
+    // The hook must not take the mutex, because Thread.interrupt() may hold a lock of its own while it runs the hook.
+    private final CompletableFuture<Void> received = new CompletableFuture<>();
     private volatile Interrupts inner;
-    private volatile boolean received;
-    private volatile boolean ended;
-    private boolean sent;
+    private volatile Lease lease; // of the running task, or null
+    private boolean active;
+    private boolean sent; // to the current or last task
     private boolean sentForLoss;
 
-    private Interrupts(Lease lease, boolean sends) {
-        this.lease = lease;
+    Interrupts(boolean sends) {
         this.sends = sends;
     }
 
-    static Interrupts begin(Lease lease, boolean sends) {
-        Interrupts interrupts = new Interrupts(lease, sends);
-        INNERMOST.set(interrupts);
-        if (interrupts.outer != null) {
-            interrupts.outer.inner = interrupts;
+    void beginTask(Lease held) throws InterruptedException {
+        synchronized (mutex) {
+            active = true;
+            sent = false;
+            sentForLoss = false;
+            INNERMOST.set(this);
+            if (outer != null) {
+                outer.inner = this;
+            }
+            lease = held; // before the check, so that a later report fires the signal
+            if (received.isDone()) {
+                lease = null;
+                throw new InterruptedException();
+            }
         }
-        lease.interrupts = interrupts;
-        interrupts.update();
-        lease.cancellation.thenRun(interrupts::updateSoon);
-        lease.loss.thenRun(interrupts::updateSoon);
-        return interrupts;
+        held.interrupts = this;
+        update();
+        held.cancellation.thenRun(() -> updateSoon(held));
+        held.loss.thenRun(() -> updateSoon(held));
     }
 
     /** Notices an interrupt that the hook has missed, and sends one that is due. Any thread may call this. */
     void update() {
         synchronized (mutex) {
-            if (ended) {
+            if (lease == null) {
+                if (active && received.isDone()) {
+                    thread.interrupt();
+                }
                 return;
             }
             if (Thread.currentThread() == thread) {
@@ -56,7 +74,7 @@ final class Interrupts {
             // A loss after an earlier signal interrupts the task again. The task's own release does not interrupt it.
             boolean lost = lease.loss.getNow(CancelReason.CANCELLED) != CancelReason.CANCELLED;
             if (sends && (lost ? !sentForLoss
-                    : lease.cancellation.isDone() && !lease.loss.isDone() && !sent && !received)) {
+                    : lease.cancellation.isDone() && !lease.loss.isDone() && !sent && !received.isDone())) {
                 sent = true;
                 sentForLoss = lost;
                 if (inner != null) {
@@ -67,32 +85,46 @@ final class Interrupts {
         }
     }
 
-    void end() {
+    /** Returns whether the task was interrupted, by this package or by the application. */
+    boolean endTask() {
         synchronized (mutex) {
+            hook.install();
             receiveFlag();
-            ended = true;
+            lease.interrupts = null;
+            lease = null;
             if (sent) {
                 Thread.interrupted();
             }
-            // Both calls wait for a hook that is running, so `received` covers an interrupt that was just cleared.
+            update();
+            return sent || received.isDone();
+        }
+    }
+
+    /** Sets the thread's flag if the application has interrupted the call. */
+    @Override
+    public void close() {
+        if (!active) {
+            return;
+        }
+        if (sent) {
+            Time.awaitUninterruptibly(REPORT_MS, received);
+        }
+        synchronized (mutex) {
             if (outer == null) {
                 hook.remove();
                 INNERMOST.remove();
             } else {
-                hook.install();
                 outer.inner = null;
                 INNERMOST.set(outer);
             }
-            if (received) {
-                thread.interrupt();
-            }
+            update();
+            active = false;
         }
-        lease.interrupts = null;
     }
 
     /** An interrupt closes the channel that the thread is using, which can block. It therefore needs a worker. */
-    private void updateSoon() {
-        if (!ended) {
+    private void updateSoon(Lease signalled) {
+        if (lease == signalled) {
             Threads.WORKERS.execute(this::update);
         }
     }
@@ -110,13 +142,18 @@ final class Interrupts {
     }
 
     private boolean hasSent() {
-        return sent || inner != null && inner.hasSent();
+        return sent && lease != null || inner != null && inner.hasSent();
     }
 
     private void receive() {
-        for (Interrupts task = this; task != null; task = task.inner) {
-            task.received = true;
-            task.lease.signal(CancelReason.CANCELLED, false);
+        for (Interrupts call = this; call != null; call = call.inner) {
+            boolean isFirst = call.received.complete(null);
+            Lease held = call.lease;
+            if (held != null) {
+                held.signal(CancelReason.CANCELLED, false);
+            } else if (isFirst) {
+                Threads.WORKERS.execute(call::update);
+            }
         }
     }
 }

@@ -76,7 +76,11 @@ public abstract class LockdClient implements AutoCloseable {
      */
     public <T, E extends Exception> T withLock(String name, LockOptions options, Task<T, E> task)
             throws E, LockdException, InterruptedException {
-        return run(name, options, task).result();
+        TaskRun<T, E> run;
+        try (Interrupts interrupts = new Interrupts(options.interrupts)) {
+            run = run(name, options, task, interrupts);
+        }
+        return run.result();
     }
 
     /**
@@ -104,27 +108,24 @@ public abstract class LockdClient implements AutoCloseable {
             throw new IllegalArgumentException("lead() cannot be combined with oncePer(); use withLock()");
         }
         LockOptions campaign = options.maxWait(Duration.ofMillis(Time.FOREVER_MS)).failOnCooldown(false);
-        while (true) {
-            TaskRun<T, E> term;
-            try {
-                term = run(name, campaign, task);
-            } catch (LockdException error) {
-                if (closed.isDone()) {
-                    return null;
-                }
-                throw error;
-            }
-            if (term.hasStoppedCleanly() && Thread.interrupted()) {
-                throw new InterruptedException();
-            }
-            if (term.hasStoppedCleanly() && closed.isDone()) {
+        TaskRun<T, E> term;
+        try (Interrupts interrupts = new Interrupts(options.interrupts)) {
+            do {
+                term = run(name, campaign, task, interrupts);
+            } while (term.wasDeposed() && !Time.await(Failures.BACKOFF_MS_MIN, closed));
+        } catch (InterruptedException cancelled) {
+            Thread.interrupted(); // the exception reports the interrupt, so the flag must not
+            throw cancelled;
+        } catch (LockdException error) {
+            if (closed.isDone()) {
                 return null;
             }
-            if (!term.wasDeposed()) {
-                return term.result();
-            }
-            Time.await(Failures.BACKOFF_MS_MIN, closed);
+            throw error;
         }
+        if (term.hasStoppedCleanly() && Thread.interrupted()) {
+            throw new InterruptedException();
+        }
+        return term.hasStoppedCleanly() && closed.isDone() ? null : term.result();
     }
 
     /**
@@ -229,13 +230,13 @@ public abstract class LockdClient implements AutoCloseable {
         return holds.add(register(acquire(name, options)), name, options);
     }
 
-    private <T, E extends Exception> TaskRun<T, E> run(String name, LockOptions options, Task<T, E> task)
-            throws LockdException, InterruptedException {
+    private <T, E extends Exception> TaskRun<T, E> run(String name, LockOptions options, Task<T, E> task,
+            Interrupts interrupts) throws LockdException, InterruptedException {
         Objects.requireNonNull(task, "task");
         Holds.Hold hold = hold(name, options);
         try {
             TaskRun<T, E> run = new TaskRun<>(hold.lease);
-            run.run(task, options);
+            run.run(task, interrupts);
             return run;
         } finally {
             holds.remove(hold);

@@ -65,7 +65,7 @@ final class Observation {
 
     /** Reports the events of one stream, and returns why it has ended. */
     private Reply follow(Target target, Lines lines, CompletableFuture<Reply> response) throws InterruptedException {
-        long timeoutMs = START_MS + Math.min(1000L * failures.count, Call.ATTEMPT_MS_MAX);
+        long timeoutMs = START_MS + Math.min(1000L * failures.count, Attempt.TIMEOUT_MS);
         String id = revision;
         String data = "";
         while (true) {

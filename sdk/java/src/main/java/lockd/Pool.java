@@ -34,8 +34,12 @@ final class Pool {
     HttpResponse<String> send(HttpRequest request, HttpResponse.BodyHandler<String> handler)
             throws IOException, InterruptedException {
         HttpResponse<String> response = http().send(request, handler);
-        answeredMs = Time.now();
+        noteResponse();
         return response;
+    }
+
+    void noteResponse() {
+        answeredMs = Time.now();
     }
 
     /**

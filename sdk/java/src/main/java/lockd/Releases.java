@@ -48,9 +48,8 @@ final class Releases {
     /** Waits briefly for a release, and then keeps the JVM from exiting before the release has had its time. */
     static void awaitBriefly(CompletableFuture<?> result) {
         if (!Time.awaitUninterruptibly(BRIEF_WAIT_MS, result)) {
-            Thread keeper = new Thread(() -> Time.awaitUninterruptibly(WAIT_MS, result), "lockd-release");
-            keeper.setDaemon(false);
-            keeper.start();
+            long untilMs = Time.now() + WAIT_MS;
+            Threads.BEFORE_EXIT.execute(() -> Time.awaitUninterruptibly(untilMs - Time.now(), result));
         }
     }
 

@@ -28,6 +28,7 @@ final class RenewedLease extends Lease {
 
     private long validUntilMs; // the end of the lease, less the safety margin
     private long version;
+    private long renewalDueMs;
     private boolean renews = true;
     private Future<?> renewalTimer;
     private Future<?> lossTimer;
@@ -224,8 +225,11 @@ final class RenewedLease extends Lease {
 
     /** Renewals continue after a loss. If the lease has survived, the next holder waits while this one is stopping. */
     private void scheduleRenewal() {
-        renewalTimer = Threads.after(isValid() ? Math.min(ttlMs / 5, (validUntilMs - Time.now()) / 3) : ttlMs / 5,
-                this::renew);
+        long nowMs = Time.now();
+        long dueMs = nowMs + (isValid() ? Math.min(ttlMs / 5, (validUntilMs - nowMs) / 3) : ttlMs / 5);
+        long roundedMs = dueMs - dueMs % Math.max(1, ttlMs / 200); // so that many leases share a batch
+        renewalDueMs = roundedMs > nowMs ? roundedMs : dueMs;
+        renewalTimer = Threads.after(renewalDueMs - nowMs, this::renew);
     }
 
     private void renew() {
@@ -244,6 +248,9 @@ final class RenewedLease extends Lease {
         synchronized (mutex) {
             apply(reply);
             renewal = null;
+            if (reply.error() == null && Time.now() > renewalDueMs + Request.hedgeMsFor(ttlMs)) {
+                gateways.admission.noteLateRenewal();
+            }
             if (renews && !reply.isConflict("RECALLED", "NOT_HOLDER")) {
                 scheduleRenewal();
             }

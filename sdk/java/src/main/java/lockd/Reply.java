@@ -24,6 +24,7 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, boolea
     static final int UNAUTHORIZED = 401;
     static final int FORBIDDEN = 403;
     static final int CONFLICT = 409;
+    static final int SERVER_ERROR = 500;
 
     /** Decodes a response. A body that is not lockd-web's is never quoted, because a proxy may echo credentials. */
     static Reply of(Target target, Request request, long sentMs, int code, String text) {
@@ -33,9 +34,20 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, boolea
         } catch (IllegalArgumentException notJson) {
             body = null;
         }
+        return of(target, request, sentMs, code, body);
+    }
+
+    /** Interprets a single response or an answer in a batch. The body is null unless it is a JSON object. */
+    static Reply of(Target target, Request request, long sentMs, int code, Map<?, ?> body) {
         boolean successful = code == OK || code == QUEUED;
         if (body != null && successful) {
-            return new Reply(sentMs, code, body, null, false);
+            Reply reply = new Reply(sentMs, code, body, null, false);
+            try {
+                request.verify(reply);
+                return reply;
+            } catch (IllegalArgumentException error) {
+                return invalid(target, error.getMessage(), error);
+            }
         }
         if (body != null && body.get("error") instanceof Map<?, ?> error && error.get("status") instanceof String s) {
             if (request.isUnknownTo(code, Json.text(error, "message"))) {
@@ -47,12 +59,13 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, boolea
             return new Reply(sentMs, code, Map.of(),
                     new LockdException(s, target + ": " + Json.text(error, "message"), null), refusedByGateway);
         }
-        return failure(code < 500 ? "PROTOCOL" : "UNREACHABLE", target + ": unexpected response with HTTP status "
-                + code + "; check that this URL leads to lockd-web", null, !successful && isClientError(code));
+        return failure(code < SERVER_ERROR ? "PROTOCOL" : "UNREACHABLE",
+                target + ": unexpected response with HTTP status " + code + "; check that this URL leads to lockd-web",
+                null, !successful && isClientError(code));
     }
 
     /** Describes an exception of the HTTP client. The JDK has no classes for TLS alerts or a peer without TLS. */
-    static Reply of(Target target, Exception failure) {
+    static Reply of(Target target, Throwable failure) {
         String problem = failure instanceof ConnectException ? "cannot connect; check that lockd-web runs there"
                 : failure.toString();
         String remedy = "";
@@ -71,6 +84,10 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, boolea
         return failure("UNREACHABLE", target + ": " + problem + remedy, failure, !remedy.isEmpty());
     }
 
+    static Reply invalid(Target target, String problem, Throwable cause) {
+        return failure("PROTOCOL", target + ": invalid response: " + problem, cause, false);
+    }
+
     static Reply silence(Target target) {
         return failure("UNREACHABLE", target + ": no response in time", null, false);
     }
@@ -84,7 +101,7 @@ record Reply(long sentMs, int code, Map<?, ?> body, LockdException error, boolea
     }
 
     static boolean isClientError(int code) {
-        return code < 500 && code != 408 && code != 429;
+        return code < SERVER_ERROR && code != 408 && code != 429;
     }
 
     /** Returns whether the cluster has refused the request with one of these statuses. */

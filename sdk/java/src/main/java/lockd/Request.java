@@ -15,8 +15,9 @@ import java.util.Map;
  * @param fields the JSON body, or the query of a read
  * @param waitMs how long an acquire waits for the lock
  * @param hedgeMs after {@code waitMs} and this time, the next gateway gets the request too
+ * @param single whether the request must not be batched
  */
-record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedgeMs) {
+record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedgeMs, boolean single) {
     static final long HEDGE_MS_MIN = 300;
     static final long HEDGE_MS_MAX = 1000;
     /** A request that may need a new connection waits only this long for the lock, to leave its window soon. */
@@ -39,6 +40,10 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
         }
     }
 
+    Request(Kind kind, Map<String, ?> fields, long waitMs, long hedgeMs) {
+        this(kind, fields, waitMs, hedgeMs, false);
+    }
+
     static long hedgeMsFor(long ttlMs) {
         return Math.max(HEDGE_MS_MIN, Math.min(HEDGE_MS_MAX, ttlMs / 10));
     }
@@ -58,6 +63,14 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
 
     boolean isFromHolder() {
         return kind == Kind.RENEW || kind == Kind.CHANGE || kind == Kind.RELEASE;
+    }
+
+    boolean isLongPoll() {
+        return waitMs > SHORT_POLL_MS;
+    }
+
+    boolean canBeBatched() {
+        return !single && (isFromHolder() || kind == Kind.ACQUIRE && !isLongPoll());
     }
 
     /** Returns whether the reply is the cluster's answer, which another attempt would not change. */
@@ -109,11 +122,22 @@ record Request(Request.Kind kind, Map<String, ?> fields, long waitMs, long hedge
             }
             return HttpRequest.newBuilder(URI.create(url.toString()));
         }
-        Map<String, Object> body = new HashMap<>(fields);
-        if (kind == Kind.ACQUIRE) {
-            body.put("wait_ms", waitMs);
-        }
         return HttpRequest.newBuilder(URI.create(url.toString())).header("Content-Type", "application/json")
-                .POST(HttpRequest.BodyPublishers.ofString(Json.encode(body)));
+                .POST(HttpRequest.BodyPublishers.ofString(body()));
+    }
+
+    /** Returns the request as a line of a batch. */
+    byte[] toLine() {
+        String action = kind.path.substring("lease/".length());
+        return ("{\"action\":\"" + action + "\",\"body\":" + body() + "}\n").getBytes(StandardCharsets.UTF_8);
+    }
+
+    private String body() {
+        if (kind != Kind.ACQUIRE) {
+            return Json.encode(fields);
+        }
+        Map<String, Object> body = new HashMap<>(fields);
+        body.put("wait_ms", waitMs);
+        return Json.encode(body);
     }
 }

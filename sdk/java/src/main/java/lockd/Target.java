@@ -1,13 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 package lockd;
 
-/**
- * Where an attempt goes.
- *
- * @param gateway the gateway
- * @param url the gateway's own URL, or that URL with one of the addresses of its DNS name
- */
-record Target(Gateway gateway, String url) {
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+
+/** Where an attempt goes: a gateway's own URL, or that URL with one of the addresses of its DNS name. */
+final class Target {
+    final Batcher batcher = new Batcher(this);
+    /** Starts the long polls. That can block in a DNS lookup, which must not delay other targets. */
+    final Executor polls = Threads.pool(1, 1, new LinkedBlockingQueue<>(), "lockd-polls");
+
+    private final Gateway gateway;
+    private final String url;
+
+    Target(Gateway gateway, String url) {
+        this.gateway = gateway;
+        this.url = url;
+    }
+
+    Gateway gateway() {
+        return gateway;
+    }
+
+    String url() {
+        return url;
+    }
+
     boolean isAddress() {
         return !url.equals(gateway.url);
     }

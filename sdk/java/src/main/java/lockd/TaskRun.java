@@ -2,6 +2,7 @@
 package lockd;
 
 import java.io.InterruptedIOException;
+import java.net.SocketException;
 import java.net.SocketTimeoutException;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.channels.FileLockInterruptionException;
@@ -16,6 +17,7 @@ final class TaskRun<T, E extends Exception> {
     private T result;
     private Throwable failure;
     private CancelReason cancellation; // when the task ended, or null
+    private boolean interrupted;
     private boolean ended; // the lease was no longer valid when the task ended
     private boolean lost; // the lease was lost or revoked by then, or the release has revealed a loss
 
@@ -24,15 +26,15 @@ final class TaskRun<T, E extends Exception> {
     }
 
     /** Runs the task and releases the lease. If the application has interrupted the thread, its flag is set. */
-    void run(Task<T, E> task, LockOptions options) {
+    void run(Task<T, E> task, Interrupts interrupts) throws InterruptedException {
         try (lease) {
-            Interrupts interrupts = Interrupts.begin(lease, options.interrupts);
+            interrupts.beginTask(lease);
             try {
                 result = task.run(lease);
             } catch (Exception | Error error) {
                 failure = error;
             } finally {
-                interrupts.end();
+                interrupted = interrupts.endTask();
             }
             ended = !lease.isValid();
             cancellation = lease.cancellation.getNow(null);
@@ -89,7 +91,10 @@ final class TaskRun<T, E extends Exception> {
         throw (E) failure;
     }
 
-    private static boolean isInterruption(Throwable error) {
+    private boolean isInterruption(Throwable error) {
+        if (error instanceof SocketException) {
+            return interrupted && Threads.isVirtual(); // an interrupt closes the socket on which such a thread waits
+        }
         return error instanceof InterruptedException || error instanceof CancellationException
                 || error instanceof ClosedByInterruptException || error instanceof FileLockInterruptionException
                 || error instanceof InterruptedIOException && !(error instanceof SocketTimeoutException);

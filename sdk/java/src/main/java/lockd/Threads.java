@@ -2,8 +2,10 @@
 package lockd;
 
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
@@ -11,7 +13,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The package's daemon threads. Nothing runs in the common pool, which the application can fill. Idle threads end, so
+ * The package's threads. Nothing runs in the common pool, which the application can fill. Idle threads end, so
  * they need no shutdown.
  */
 final class Threads {
@@ -19,6 +21,14 @@ final class Threads {
 
     /** Runs whatever may block. It is unbounded, so that a blocked callback delays no renewal. */
     static final ExecutorService WORKERS = pool(0, Integer.MAX_VALUE, new SynchronousQueue<>(), "lockd-worker");
+
+    /** The only thread that is not a daemon. It ends as soon as it has no work. */
+    static final Executor BEFORE_EXIT = new ThreadPoolExecutor(0, 1, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>(),
+            work -> {
+                Thread thread = factory("lockd-release").newThread(work);
+                thread.setDaemon(false);
+                return thread;
+            });
 
     /** The event loop, which runs timers and owns the state of calls and windows. Its actions never block. */
     static final ScheduledThreadPoolExecutor LOOP = new ScheduledThreadPoolExecutor(1, factory("lockd-loop"));
@@ -43,6 +53,15 @@ final class Threads {
                 new ThreadPoolExecutor.DiscardPolicy());
         pool.allowCoreThreadTimeOut(true);
         return pool;
+    }
+
+    /** Returns whether the current thread is a virtual thread, which Java 17 does not have. */
+    static boolean isVirtual() {
+        try {
+            return (Boolean) Thread.class.getMethod("isVirtual").invoke(Thread.currentThread());
+        } catch (ReflectiveOperationException unsupported) {
+            return false;
+        }
     }
 
     private static ThreadFactory factory(String name) {

@@ -1,54 +1,105 @@
 // SPDX-License-Identifier: Apache-2.0
 package lockd;
 
-import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 
-/**
- * Limits the unanswered requests of one kind, so that a burst reuses a few connections instead of opening one for each
- * request. The event loop owns it.
- */
+/** Limits the unanswered requests of one kind, and admits further ones in order. The event loop owns it. */
 final class Window {
-    private static final int SIZE = 32;
-    /** A request leaves after this time, so that a stalled gateway or Raft group delays others only briefly. */
+    /** A single request leaves after this time, so that a stalled gateway or Raft group delays others only briefly. */
     private static final long STAY_MS = 250;
 
-    private final Set<Call> waiting = new LinkedHashSet<>();
-    private final Set<CompletableFuture<Reply>> admitted = new HashSet<>();
-    private int unanswered; // including the overdue attempts, which have left
+    private final int size;
+    private final Set<Slot> waiting = new LinkedHashSet<>();
+    private int admitted;
+    private int overdue; // requests that have left, and are still unanswered
+    private boolean admitting; // admit() is running
 
-    /** Starts the call's next attempt as soon as there is room. */
-    void add(Call call) {
-        waiting.add(call);
-        admit();
-    }
+    private enum State { WAITING, ADMITTED, OVERDUE, ENDED }
 
-    void remove(Call call) {
-        waiting.remove(call);
-    }
+    /** The position of one request. */
+    final class Slot {
+        private State state = State.WAITING;
+        private Runnable onAdmission;
+        private Future<?> timer; // or null
 
-    private void admit() {
-        while (admitted.size() < SIZE && !waiting.isEmpty()) {
-            Call call = waiting.iterator().next();
-            waiting.remove(call);
-            CompletableFuture<Reply> attempt = call.attempt();
-            admitted.add(attempt);
-            // If attempts are overdue because this host is overloaded, further handshakes would only add to the load.
-            int overdue = ++unanswered - admitted.size();
-            Future<?> timer = Threads.after(STAY_MS << overdue / SIZE, () -> leave(attempt));
-            attempt.whenCompleteAsync((reply, cancelled) -> {
-                unanswered--;
+        /** Runs the action as soon as there is room, which may be at once. */
+        void enter(Runnable action) {
+            if (hasRoom()) {
+                change(State.ADMITTED);
+                action.run();
+            } else {
+                onAdmission = action;
+                waiting.add(this);
+            }
+        }
+
+        /** Makes room after the delay, even if the request is unanswered. */
+        void expireAfter(long delayMs) {
+            timer = Threads.after(delayMs, () -> {
+                change(State.OVERDUE);
+                admit();
+            });
+        }
+
+        /** If attempts are overdue because this host is overloaded, further handshakes would only add to the load. */
+        void expireWithBackoff() {
+            expireAfter(STAY_MS << overdue / size);
+        }
+
+        void leave() {
+            if (state == State.WAITING) {
+                waiting.remove(this);
+            } else if (timer != null) {
                 timer.cancel(false);
-                leave(attempt);
-            }, Threads.LOOP);
+            }
+            change(State.ENDED);
+            admit();
+        }
+
+        private void change(State next) {
+            count(state, -1);
+            count(next, 1);
+            state = next;
         }
     }
 
-    private void leave(CompletableFuture<Reply> attempt) {
-        admitted.remove(attempt);
-        admit();
+    Window(int size) {
+        this.size = size;
+    }
+
+    Slot newSlot() {
+        return new Slot();
+    }
+
+    boolean hasRoom() {
+        return admitted < size && waiting.isEmpty();
+    }
+
+    private void count(State state, int difference) {
+        if (state == State.ADMITTED) {
+            admitted += difference;
+        } else if (state == State.OVERDUE) {
+            overdue += difference;
+        }
+    }
+
+    /** Thousands of requests in a row can leave as soon as they are admitted, so this must not recurse. */
+    private void admit() {
+        if (admitting) {
+            return;
+        }
+        admitting = true;
+        try {
+            while (admitted < size && !waiting.isEmpty()) {
+                Slot slot = waiting.iterator().next();
+                waiting.remove(slot);
+                slot.change(State.ADMITTED);
+                slot.onAdmission.run();
+            }
+        } finally {
+            admitting = false;
+        }
     }
 }

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+package lockd;
+
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.charset.StandardCharsets;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+
+/** One copy of a request, which goes to one target, alone or in a batch. The event loop owns it. */
+final class Attempt {
+    /** How long an attempt may last beyond its own wait. */
+    static final long TIMEOUT_MS = 10_000;
+
+    final Target target;
+    final Request request;
+    final long startedMs = Time.now();
+    byte[] line; // null unless the batcher has taken the attempt
+    Batch batch; // null until the batcher has sent it
+    boolean failed; // the call has reported it, and has scheduled the next one
+    boolean ended;
+
+    private final Call call;
+    private CompletableFuture<Reply> single; // or null
+
+    Attempt(Call call, Target target, Request request) {
+        this.call = call;
+        this.target = target;
+        this.request = request;
+    }
+
+    /** Returns false if the attempt must be sent as a single request. */
+    boolean joinBatch() {
+        if (!request.canBeBatched() || !target.batcher.add(this)) {
+            return false;
+        }
+        target.batcher.load += Batcher.loadOf(request);
+        return true;
+    }
+
+    void sendSingle(Window.Slot slot) {
+        if (request.canBeBatched()) {
+            target.batcher.load += Batcher.loadOf(request);
+        }
+        slot.expireWithBackoff();
+        single = request.isLongPoll() && target.gateway().hasJdkClient ? LongPoll.start(target, request)
+                : target.gateway().send(target, request, BodyHandlers.ofString(StandardCharsets.UTF_8));
+        Future<?> timeout = Threads.after(request.waitMs() + TIMEOUT_MS, () -> single.cancel(true));
+        single.whenCompleteAsync((reply, cancelled) -> {
+            timeout.cancel(false);
+            conclude(reply);
+            slot.leave();
+        }, Threads.LOOP);
+    }
+
+    /** Passes the first result to the call. It is null after a timeout, which the call has usually reported. */
+    void conclude(Reply reply) {
+        if (end() && (reply != null || !failed)) {
+            call.conclude(this, reply != null ? reply : Reply.silence(target));
+        }
+    }
+
+    /** Returns a line that no gateway has run to the call. */
+    void takeBack() {
+        if (end()) {
+            call.restart(this);
+        }
+    }
+
+    void cancel() {
+        if (end() && single != null) {
+            single.cancel(true);
+        }
+    }
+
+    boolean isQueued() {
+        return line != null && batch == null;
+    }
+
+    boolean wasAcknowledged() {
+        return batch != null && batch.acknowledged;
+    }
+
+    /** Returns when the target last showed that it is working toward the answer. */
+    long progressMs() {
+        if (isQueued()) {
+            return Math.max(startedMs, target.batcher.acknowledgedMs);
+        }
+        return batch != null ? batch.progressMs : startedMs;
+    }
+
+    Pool pool() {
+        return line != null ? target.gateway().forHolders : target.gateway().poolFor(request);
+    }
+
+    private boolean end() {
+        if (ended) {
+            return false;
+        }
+        ended = true;
+        if (request.canBeBatched()) {
+            target.batcher.load -= Batcher.loadOf(request);
+        }
+        return true;
+    }
+}

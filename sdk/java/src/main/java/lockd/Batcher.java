@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+package lockd;
+
+import java.io.ByteArrayOutputStream;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.Future;
+
+/**
+ * Collects the concurrent attempts for one target. The attempts that arrive until one batch is acknowledged form the
+ * next. If the cluster commits quickly, so do those that arrive until its first answer. The event loop owns it.
+ */
+final class Batcher {
+    /** From this load on, attempts are batched. */
+    private static final int LONE_LOAD_MAX = 32;
+    private static final int LINES_MAX = 1000;
+    private static final int BYTES_MAX = 128 << 10;
+    private static final int LINE_BYTES_MAX = 16 << 10;
+    /** How long the next batch waits for an acknowledgement. This doubles for each other unacknowledged batch. */
+    private static final long WAIT_MS_MIN = 10;
+    private static final long WAIT_MS_MAX = 250;
+    /** How long the next batch then waits for the first answer. */
+    private static final long COMMIT_WAIT_MS = 5;
+
+    final Probe probe;
+    int load; // of the attempts in flight that could be batched, whether they are or not
+    long acknowledgedMs; // when the latest acknowledgement arrived
+
+    private final Target target;
+    private final Queue<Attempt> queue = new ArrayDeque<>();
+    private int unacknowledged; // batches
+    private boolean sending; // sendNext() will run
+    private Batch awaited; // for which the queue waits, or null
+    private Future<?> timer; // of that wait
+    private boolean commitsQuickly; // the latest first answer came within COMMIT_WAIT_MS
+    private long busyUntilMs; // the callers of an answered batch are expected to send more until then
+
+    Batcher(Target target) {
+        this.target = target;
+        this.probe = new Probe(target);
+    }
+
+    /**
+     * The load is low for an acquire that may wait. The waiters of a contended lock would otherwise cause batches of
+     * one line, which are slower than single requests.
+     */
+    static int loadOf(Request request) {
+        return request.waitMs() > 0 ? 1 : LONE_LOAD_MAX / 2;
+    }
+
+    /** Returns false if the attempt must be sent as a single request. */
+    boolean add(Attempt attempt) {
+        if (load < LONE_LOAD_MAX && attempt.startedMs >= busyUntilMs) {
+            return false;
+        }
+        if (!probe.hasSucceeded()) {
+            probe.startIfDue();
+            return false;
+        }
+        byte[] line = attempt.request.toLine();
+        if (line.length > LINE_BYTES_MAX) {
+            return false;
+        }
+        attempt.line = line;
+        queue.add(attempt);
+        if (!sending) {
+            sendSoon();
+        }
+        return true;
+    }
+
+    /** Each batch calls this once, when it has been acknowledged or has failed. */
+    void proceedAfter(Batch batch) {
+        unacknowledged--;
+        if (batch == awaited) {
+            timer.cancel(false);
+            if (batch.acknowledged && commitsQuickly && !batch.onlyWaits()) {
+                timer = Threads.after(COMMIT_WAIT_MS, this::sendSoon);
+            } else {
+                sendSoon();
+            }
+        }
+    }
+
+    /** Each batch calls this for every answer, after it has counted it. */
+    void noteAnswer(Batch batch) {
+        if (batch.size() > 2) {
+            busyUntilMs = batch.progressMs + COMMIT_WAIT_MS;
+        }
+        if (batch.answers == 1) {
+            commitsQuickly = batch.progressMs - batch.acknowledgedMs < COMMIT_WAIT_MS;
+        }
+        if (batch == awaited) {
+            timer.cancel(false);
+            sendSoon();
+        }
+    }
+
+    private void sendSoon() {
+        sending = true;
+        awaited = null;
+        Threads.LOOP.execute(this::sendNext);
+    }
+
+    private void sendNext() {
+        List<Attempt> attempts = new ArrayList<>();
+        ByteArrayOutputStream body = new ByteArrayOutputStream();
+        while (!queue.isEmpty() && attempts.size() < LINES_MAX && body.size() + queue.peek().line.length <= BYTES_MAX) {
+            Attempt attempt = queue.remove();
+            if (!probe.hasSucceeded()) {
+                attempt.takeBack();
+            } else if (!attempt.ended) {
+                attempts.add(attempt);
+                body.writeBytes(attempt.line);
+            }
+        }
+        sending = !attempts.isEmpty();
+        if (sending) {
+            timer = Threads.after(Math.min(WAIT_MS_MAX, WAIT_MS_MIN << Math.min(unacknowledged++, 5)), this::sendSoon);
+            awaited = new Batch(target, attempts);
+            awaited.send(body.toByteArray());
+        }
+    }
+}

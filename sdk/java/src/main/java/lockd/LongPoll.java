@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+package lockd;
+
+import java.net.http.HttpClient;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodySubscribers;
+import java.nio.charset.StandardCharsets;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+
+/**
+ * The HTTP exchange of a long poll, for which no thread waits.
+ *
+ * <p>The JDK completes the future of sendAsync() in the common pool, so the response is taken from the body handler.
+ * Only that future reports a failed connection. While the pool is busy, the call notices this after its hedge delay.
+ */
+final class LongPoll {
+    private final Target target;
+    private final Request request;
+    private final Pool pool;
+    private final long sentMs = Time.now();
+    private final CompletableFuture<Reply> reply = new CompletableFuture<>();
+
+    private LongPoll(Target target, Request request) {
+        this.target = target;
+        this.request = request;
+        this.pool = target.gateway().poolFor(request);
+    }
+
+    /** The exchange has no time limit. Cancelling the future aborts it. */
+    static CompletableFuture<Reply> start(Target target, Request request) {
+        LongPoll poll = new LongPoll(target, request);
+        target.polls.execute(() -> {
+            try {
+                poll.send();
+            } catch (RuntimeException error) {
+                poll.fail(error);
+            }
+        });
+        return poll.reply;
+    }
+
+    private void send() {
+        if (reply.isDone()) {
+            return;
+        }
+        HttpClient http = pool.http();
+        CompletableFuture<HttpResponse<String>> exchange = http.sendAsync(
+                target.gateway().withHeaders(target, request.toHttp(target.url())),
+                response -> BodySubscribers.mapping(BodySubscribers.ofString(StandardCharsets.UTF_8),
+                        body -> answer(response.statusCode(), body)));
+        exchange.whenComplete((response, error) -> {
+            if (error != null) {
+                fail(error instanceof CompletionException && error.getCause() != null ? error.getCause() : error);
+            }
+        });
+        reply.whenComplete((answer, cancelled) -> {
+            if (cancelled != null) {
+                target.polls.execute(() -> exchange.cancel(true));
+            } else {
+                // Otherwise the JDK queues a task in the common pool, or starts a thread on a host with two processors.
+                exchange.complete(null);
+            }
+        });
+    }
+
+    private String answer(int code, String body) {
+        if (!reply.isDone()) {
+            pool.noteResponse();
+            reply.complete(Reply.of(target, request, sentMs, code, body));
+        }
+        return body;
+    }
+
+    private void fail(Throwable error) {
+        reply.complete(Reply.of(target, error));
+    }
+}
