@@ -53,6 +53,12 @@ class Lock(Cluster):
         with self.assertRaises(lockd.LockLost), self.client.lock(self.name, ttl=4, margin=2) as guard, frozen_node():
             guard.wait_stop()
 
+    def test_default_margin_is_a_tenth_of_the_ttl(self):
+        with self.assertRaises(lockd.LockLost), self.client.lock(self.name, ttl=4) as guard, frozen_node():
+            eventually(lambda: guard.remaining <= 0.4)
+            reason = guard.wait_stop(0)
+        self.assertEqual(reason, StopReason.LOST)
+
     def test_recall_is_no_error(self):
         with self.client.lock(self.name, max_hold=0.05) as guard:
             self.assertEqual((guard.wait_stop(), guard.valid, guard.wait_ending(0)), (StopReason.RECALLED, True, False))
@@ -136,7 +142,7 @@ class Lock(Cluster):
         eventually(lambda: not self.sessions())
 
     def test_idle_sessions_are_limited(self):
-        with mock.patch("lockd.core.session_pool._IDLE_MAX", 2):
+        with mock.patch("lockd.core.session_pool._KEPT", 2):
             for ttl in range(60, 65):
                 with self.client.lock(self.name, ttl=ttl, label=self.name):
                     pass

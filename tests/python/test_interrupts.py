@@ -149,7 +149,8 @@ class Exceptions(Cluster):
         def is_idle() -> bool:
             self.client._engine.post(pool.collect)
             sessions = {part for part in list(self.client._engine.parts) if part.pooled}
-            return sessions == {offer.session for offer in list(pool._idle)} and not any(s.claims for s in sessions)
+            offers = set(pool._idle).intersection(list(pool._by_key.get((LONG_TTL, None), ())))
+            return sessions == {offer.session for offer in offers} and not any(s.claims for s in sessions)
 
         pool = self.client._pool
         for tracer in tracers(interrupt, ("call", "line")):

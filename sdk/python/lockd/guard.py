@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, NoReturn, TypeVar
 from lockd.core.callbacks import Job
 from lockd.core.lock_options import LockOptions
 from lockd.core.lock_request import LockRequest
-from lockd.core.signal_safe_context import DirectScope
+from lockd.core.signal_safe_context import DirectScope, Scope
 from lockd.core.tenure import GuardBase, Tenure, now
 from lockd.core.tenure import StopReason as StopReason
 from lockd.errors import Cancelled, Error, Misuse
@@ -75,11 +75,14 @@ class Guard(DirectScope, GuardBase):
     """The lock that Client.lock() or Client.lead() holds. Its lease is renewed until the code has returned."""
 
     def __init__(self, client: Client, tenure: Tenure, cancellation: Cancellation) -> None:
-        super().__init__(tenure.prepare_leave())
+        super().__init__(tenure.prepare_leave(), partial(_finish_block, client, tenure))
         self._client, self._tenure, self._cancellation = client, tenure, cancellation
-        # Only the first entry succeeds. As Scope requires, it calls no Python function.
-        first_entry = map(operator.methodcaller("__call__"), [self._enter])
+        # Only the first entry succeeds, and it ends the reference cycle. As Scope requires, it calls only C functions.
+        first_entry = map(operator.methodcaller("pop"), [[self]])
         self._enter = partial(next, itertools.chain(first_entry, iter(_refuse_entry, None)))
+
+    if not TYPE_CHECKING:
+        __enter__ = Scope.__enter__  # calls _enter
 
     @property
     def stop_reason(self) -> StopReason | None:
@@ -113,15 +116,16 @@ class Guard(DirectScope, GuardBase):
         while not ready() and (left := deadline - now()) > 0:
             self._cancellation._wait(tenure, ready, min(left, tenure.until_margin()))
 
-    def _left(self, _result: object, error: BaseException | None) -> None:
-        tenure = self._tenure
-        if not tenure.engine.is_forked():
-            tenure.collect_release()
-            if not tenure.left.is_done():
-                tenure.left.wait_for(tenure.left.is_done, tenure.release_timeout(error))
-            tenure.check_cooldown()
-            if error is None:
-                tenure.check_kept()
+
+def _finish_block(_client: Client, tenure: Tenure, _result: object, error: BaseException | None) -> None:
+    """The first argument keeps the client open while a block without a reference to its guard runs."""
+    if not tenure.engine.is_forked():
+        tenure.collect_release()
+        if not tenure.left.is_done():
+            tenure.left.wait_for(tenure.left.is_done, tenure.release_timeout(error))
+        tenure.check_cooldown()
+        if error is None:
+            tenure.check_kept()
 
 
 def acquire(client: Client, request: LockRequest, cancellation: Cancellation) -> Guard:

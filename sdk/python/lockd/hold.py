@@ -28,7 +28,7 @@ class _Held(DirectScope, ClaimBase):
 
     def __init__(self, session: Session, claim: Claim) -> None:
         claim.prepare_leave()
-        super().__init__(partial(_start_leave, claim))
+        super().__init__(partial(_start_leave, claim), partial(_finish_block, session, claim, self._exit_timeout))
         self.session = session
         self._claim = claim
 
@@ -64,20 +64,23 @@ class _Held(DirectScope, ClaimBase):
         operation = claim.new_release()
         operation.run(partial(claim.release, operation, rest_ms), timeout)
 
-    def _left(self, result: int | None, error: BaseException | None) -> None:
-        claim = self._claim
-        left = claim.left
-        if result:
-            claim.collect_release()
-            if left.status == 0:
-                return
-        elif result is not None:  # the library has declined the direct call
-            claim.leave_by_job()
-            claim.start_leave()
-        if not left.engine.is_forked():
-            if not left.wait_for(left.is_done, self._exit_timeout if error is None else GRACE):
-                left.engine.post_barrier()
-            claim.check_left(error)
+
+def _finish_block(
+    _session: Session, claim: Claim, timeout: float | None, result: int | None, error: BaseException | None
+) -> None:
+    """The first argument keeps the client open while a block without a reference to its lock runs."""
+    left = claim.left
+    if result:
+        claim.collect_release()
+        if left.status == 0:
+            return
+    elif result is not None:  # the library has declined the direct call
+        claim.leave_by_job()
+        claim.start_leave()
+    if not left.engine.is_forked():
+        if not left.wait_for(left.is_done, timeout if error is None else GRACE):
+            left.engine.post_barrier()
+        claim.check_left(error)
 
 
 class Lock(_Held):

@@ -5,7 +5,9 @@ from __future__ import annotations
 
 import ctypes
 import enum
+import itertools
 import operator
+import weakref
 from collections.abc import Callable
 from functools import partial
 
@@ -135,7 +137,9 @@ class Claim(Operation):
     def leave_by_job(self) -> None:
         """Called before posting a job that uses the lock, which a direct release must not overtake."""
         self._start_direct_release = int  # returns 0
-        self.start_leave = partial(self.engine.jobs.put, self.leave)
+        # Each call posts self.leave. Binding that method here would create a reference cycle.
+        jobs = map(operator.attrgetter("leave"), itertools.repeat(weakref.proxy(self)))
+        self.start_leave = map(self.engine.jobs.put, jobs).__next__
 
     def release_directly(self) -> Operation | None:
         """Return the release, or None if the caller must post release() instead."""
@@ -257,7 +261,7 @@ class Claim(Operation):
                 operation.finish(next((change.status for change in changes.values() if change.status), 0))
 
         for (name, token), change in changes.items():
-            change.wakers.add(finish_if_complete)
+            change.when_done(finish_if_complete)
             request = name.encode(), token, value
             change.start(atomic.lockd_set_value_async, self.lease.handle, *request, on_release, change.number)
 

@@ -100,6 +100,13 @@ class Operation(Notifier):
             self.status = status
             self.notify()
 
+    def when_done(self, then: Job) -> None:
+        """For jobs: call `then` once, as soon as the operation has a status."""
+        if self.is_done():
+            then()
+        else:
+            self.wakers.add(_Continuation(self, then))
+
     def follow(self, other: Operation) -> None:
         """Finish when `other` does, with the same result."""
 
@@ -135,6 +142,18 @@ class Operation(Notifier):
         self.check()
 
 
+class _Continuation:
+    """A waker that removes itself. A closure that does so would remain as a reference cycle."""
+
+    def __init__(self, operation: Operation, then: Job) -> None:
+        self._operation, self._then = operation, then
+
+    def __call__(self) -> None:
+        if self._operation.is_done() and self in self._operation.wakers:
+            self._operation.wakers.discard(self)
+            self._then()
+
+
 class Part:
     """A session or a subscription. Closing the client frees its handle."""
 
@@ -161,6 +180,9 @@ class Part:
 
 class Engine:
     """Runs the jobs of one client. See the package's docstring."""
+
+    close_idle_sessions: Callable[[Job], None]
+    """Set by the engine's SessionPool. Calls its argument once the idle sessions no longer count towards a quota."""
 
     def __init__(self, endpoints: str | None, owner: str | None, host: str | None) -> None:
         options = Options(to_bytes(endpoints, "endpoints"), to_bytes(owner, "owner"), to_bytes(host, "host"))
@@ -260,6 +282,20 @@ class Engine:
         self.post(job)
 
     # ---- For jobs ----
+
+    def post_later(self, seconds: float, job: Job) -> bool:
+        """Return False if no thread is available for the wait. Closing the client does not wait for the job."""
+
+        def wait() -> None:
+            sleep, _wake = NATIVE.new_sleeper()
+            sleep(seconds)
+            self.post(job)
+
+        try:
+            start_thread(wait)
+        except RuntimeError:
+            return False
+        return True
 
     def offload(self, call: Callable[[], Result], then: Callable[[Result], object]) -> None:
         """Make a blocking C call on a thread of its own, and pass the result to a job.

@@ -9,10 +9,10 @@ import functools
 import time
 from typing import Any, NamedTuple
 
-from lockd.core.callbacks import Job, callback
+from lockd.core.callbacks import Job, callback, receivers
 from lockd.core.claim import timeout_of_wait
 from lockd.core.engine import Engine, Operation, with_grace
-from lockd.errors import Deadline, Denied, Invalid, Mismatch, NotHolder, Recalled, Unreachable, WaitDeadline
+from lockd.errors import Deadline, Denied, Invalid, Limit, Mismatch, NotHolder, Recalled, Unreachable, WaitDeadline
 from lockd.library import (
     NAME_RULE,
     LeaseChange,
@@ -162,14 +162,25 @@ class LeaseAcquire(LeaseCall):
             timeout = timeout_of_wait(options.wait) if options.wait > 0 else DEFAULT_TIMEOUT
         super().__init__(state, "acquiring a lease on", timeout)
         self._call = ctypes.c_uint64()
-        self._abandoned = False
+        self._abandoned = self._has_met_limit = False
         self._ends_with_wait = options.timeout is None and bool(options.wait)
 
     def send(self) -> None:
         arguments = self._request, self.timeout_ms, _on_done, self.number, self._call
         self.start(library.lockd_lease_acquire_async, self.engine.handle, *arguments)
 
+    def _send_again(self) -> None:
+        if self._abandoned:
+            self.finish(Limit.number)
+        else:
+            self.send()
+
     def receive(self, status: int, result: LeaseResult) -> None:
+        if status == Limit.number and not self._has_met_limit:  # a lease counts towards the quota of sessions
+            self._has_met_limit = True
+            receivers.pop(self.number, None)
+            self.engine.close_idle_sessions(self._send_again)
+            return
         if status == 0:
             self.adopt(result)
         elif status == Mismatch.number:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from lockd.core.callbacks import callback, receivers
 from lockd.core.engine import Engine, Operation, Part
-from lockd.errors import Closed, SessionExpired
+from lockd.errors import Closed, Limit, SessionExpired
 from lockd.library import (
     GrantRecallFunction,
     SessionFunction,
@@ -65,6 +65,8 @@ class Lease(Operation, Part):
         self.closing = False
         self.closed = Operation(engine, "closing a session")
         self._close_ms = 0
+        self._open: Callable[[Lease], None] = Lease.open_async  # the method that repeats the request
+        self._has_met_limit = False
 
     def is_confirmed_closed(self) -> bool:
         return self.closed.status in (0, SessionExpired.number)
@@ -75,6 +77,7 @@ class Lease(Operation, Part):
         """Open the session with the blocking call, which can distinguish UNREACHABLE from DEADLINE."""
         options, handle = SessionOptions(self.ttl_ms, self._label, _on_state, self.number), ctypes.c_void_p()
         receivers[self.number] = self
+        self._open = Lease.open_blocking
         self.engine.offload_in_attempts(
             lambda timeout_ms: library.lockd_session_open(self.engine.handle, options, timeout_ms, handle),
             self._timeout_ms,
@@ -109,6 +112,11 @@ class Lease(Operation, Part):
         abandoned.discard(self.number)
         if not abandoned:
             _abandoned.pop(self._options_key(), None)
+        if status == Limit.number and not self._has_met_limit and not self.closing:
+            self._has_met_limit = True
+            receivers.pop(self.number, None)  # there is no request for abandon_async() to pass on
+            self.engine.close_idle_sessions(self._open_again)
+            return
         if status != 0 or not self.engine.handle:
             self.finish(status or Closed.number, self.engine.last_error())
             self.end()
@@ -120,6 +128,12 @@ class Lease(Operation, Part):
         atomic.lockd_session_on_recall(handle, _on_grant_recall, self.number)
         self.finish(0)
         self.close_if_idle()
+
+    def _open_again(self) -> None:
+        if self.closing or self.engine.closing:
+            self.opened(Closed.number, None)
+        else:
+            self._open(self)
 
     def state_changed(self, state: int) -> None:
         if self._on_state and not self.closing:

@@ -23,10 +23,10 @@ _Self = TypeVar("_Self", bound="Scope")
 
 
 class _Method(property):
-    """A method that is stored in the instance. contextlib.ExitStack calls it through the class."""
+    """A method that `bind(instance)` returns. contextlib.ExitStack calls it through the class."""
 
-    def __init__(self, attribute: str, doc: str) -> None:
-        super().__init__(operator.attrgetter(attribute))
+    def __init__(self, bind: Callable[[Any], Any], doc: str) -> None:
+        super().__init__(bind)
         self.__doc__ = doc  # before Python 3.12, a subclass of property ignores the `doc` argument
 
     def __call__(self, instance: object, *arguments: object) -> Any:
@@ -38,9 +38,9 @@ class _Method(property):
 _call_then_exit: Any = ctypes.PYFUNCTYPE(*[ctypes.py_object] * 6)(("PyObject_CallNoArgs", ctypes.pythonapi))
 _call_then_exit.errcheck = lambda _result, _function, arguments: arguments[1]._exited(arguments[3])
 
-# The same, but it calls scope._left(result, error) with the result of function().
+# The same, but the second argument is a function, which receives the result of function() and the error.
 _call_then_leave: Any = ctypes.PYFUNCTYPE(*[ctypes.py_object] * 6)(("PyObject_CallNoArgs", ctypes.pythonapi))
-_call_then_leave.errcheck = lambda result, _function, arguments: arguments[1]._left(result, arguments[3])
+_call_then_leave.errcheck = lambda result, _function, arguments: arguments[1](result, arguments[3])
 
 
 class Scope:
@@ -64,16 +64,20 @@ class Scope:
             ...
 
     else:
-        __enter__ = _Method("_enter", "Enter a `with` block and return this object.")
-        __exit__ = _Method("_exit", "Release or close this object at the end of its `with` block.")
+        __enter__ = _Method(operator.attrgetter("_enter"), "Enter a `with` block and return this object.")
+        __exit__ = _Method(operator.attrgetter("_exit"), "Release or close this object at the end of its `with` block.")
 
 
 class DirectScope(Scope):
-    """Leaving the `with` block calls the C callable `start`, and then _left() with its result."""
+    """Leaving the `with` block calls the C callable `start`, and then `finish` with its result and the block's error.
 
-    def __init__(self, start: Callable[[], object]) -> None:
-        self._enter = weakref.ref(self)
-        self._exit = functools.partial(_call_then_leave, start, self)
+    Neither may refer to the instance, because each lock would then leave a reference cycle to the garbage collector.
+    """
 
-    def _left(self, result: Any, error: BaseException | None) -> None:
-        raise NotImplementedError
+    def __init__(self, start: Callable[[], object], finish: Callable[[Any, BaseException | None], None]) -> None:
+        self._exit = functools.partial(_call_then_leave, start, finish)
+
+    if not TYPE_CHECKING:
+        # Binds the instance to next(empty, default), an identity function in C. A `with` statement may have no other
+        # reference to the instance, so a weak one would not do.
+        __enter__ = _Method(functools.partial(functools.partial, next, iter(())), Scope.__enter__.__doc__)

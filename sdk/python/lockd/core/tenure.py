@@ -216,7 +216,7 @@ class Tenure(Operation):
     # ---- For jobs and direct calls ----
 
     def _take_idle_session(self) -> bool:
-        for offer in self._pool.offers(self.options.session_key):
+        while offer := self._pool.newest_offer(self.options.session_key):
             self._offer = offer
             if self._pool.take(offer, self.number):
                 self.session = offer.session
@@ -292,7 +292,7 @@ class Tenure(Operation):
             if not self._take_idle_session():
                 self.session = self._pool.open(self.options.session_key)
             self._opening = True
-            _when_done(self.session, self._opened)
+            self.session.when_done(self._opened)
 
     def abandon(self) -> None:
         """Withdraw the request, or release the lock, because the caller will not receive it."""
@@ -340,7 +340,7 @@ class Tenure(Operation):
         if not self._opening:
             return
         if not session.status and (release := self._pool.find_release(self.options.names, session)):
-            _when_done(release, self._opened)
+            release.when_done(self._opened)
             return
         self._opening = False
         if session.status:
@@ -349,16 +349,6 @@ class Tenure(Operation):
             return
         self._create_claim()
         self.claim.acquire()
-
-
-def _when_done(operation: Operation, then: Callable[[], None]) -> None:
-    def check() -> None:
-        if operation.is_done() and check in operation.wakers:
-            operation.wakers.discard(check)
-            then()
-
-    operation.wakers.add(check)
-    check()
 
 
 class GuardBase:
