@@ -108,13 +108,14 @@ def refusing_gateway(run):
 def stalled_burst(run):
     """A burst opens connections no faster than its window admits requests."""
     stays = [0.25, 0.25, 0.5, 1, 2]  # of the first windows
+    probes = 1  # the probe for batches has its own connection, outside the window
     for language in run.languages:
         with socket.create_server(("127.0.0.1", 0), backlog=1024) as server, contextlib.ExitStack() as connections:
             server.settimeout(PATIENCE)
             began = time.monotonic()
             driver = run.start(language, "burst", "stalled", TTL_MS, 1000, 1000,
                                urls=[f"http://127.0.0.1:{server.getsockname()[1]}"])
-            for _ in range(32 * len(stays) + 1):
+            for _ in range(32 * len(stays) + probes + 1):
                 connections.enter_context(server.accept()[0])
             assert time.monotonic() - began > 0.95 * sum(stays), f"{driver.id} exceeds its window"
             driver.kill()
@@ -231,6 +232,31 @@ def late_grant(run):
     proxy = start_proxy(run, acquire=acquire)
     for holder in run.acquire(LONG_TTL_MS, urls=[proxy.url]):
         assert len(proxy.received(holder.name, "acquire")) > 1, f"{holder.id} uses the late grant"
+
+
+@scenario("renewals", OVER_HTTP)
+def late_renewal(run):
+    """The response to the first renewal is delayed, and no other arrives. The lease counts from the request."""
+    def renew(exchange):
+        if exchange.number > 0:
+            return exchange.hang()
+        arrived = time.monotonic()
+        status, lease = exchange.forward()
+        valid_until[exchange.name] = arrived + (lease["lease_ms"] - TTL_MS / 10) / 1000
+        time.sleep(0.8)
+        exchange.reply(status, lease)
+
+    valid_until = {}
+    holders = run.lock(urls=[start_proxy(run, renew=renew).url])
+    expect(holders, "started")
+    eventually(lambda: len(valid_until) == len(holders), "a holder does not renew")
+    for holder in sorted(holders, key=lambda holder: valid_until[holder.name]):
+        time.sleep(max(0, valid_until[holder.name] + 0.02 - time.monotonic()))
+        holder.send("check")
+    for holder in holders:
+        answers = eventually(lambda: [event for sender, event in run.transcript.lines()
+                                      if sender == holder.id and event.startswith("valid ")])
+        assert answers == ["valid no"], f"{holder.id} relies on its lease for too long"
 
 
 @scenario("requests", OVER_HTTP)

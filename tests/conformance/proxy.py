@@ -7,6 +7,7 @@ import http.server
 import json
 import socket
 import threading
+import time
 import urllib.parse
 
 from processes import PATIENCE
@@ -15,22 +16,23 @@ from processes import PATIENCE
 class Exchange:
     """One request, and the ways to answer it. `number` counts the earlier ones with the same lock name and action."""
 
-    def __init__(self, handler):
+    batched = False
+
+    def __init__(self, handler, action, fields):
         self._handler, self._proxy = handler, handler.server
         self.connection, self.path, self.headers = handler, handler.path, handler.headers
-        location = urllib.parse.urlsplit(handler.path)
-        body = handler.rfile.read(int(handler.headers["Content-Length"] or 0))
-        self.fields = json.loads(body) if body else dict(urllib.parse.parse_qsl(location.query))
-        self.action, self.name = location.path.rpartition("/")[2], self.fields["name"]
+        self.action, self.fields, self.name = action, fields, fields["name"]
+        self.arrived = time.monotonic()
         self.status = None  # of the response, once it has been sent
-        with self._proxy.mutex:
-            self.number = len(self._proxy.received(self.name, self.action))
-            self._proxy.exchanges.append(self)
+        self._proxy.record(self)
+
+    def serve(self):
+        self._proxy.rules.get(self.action, Exchange.relay)(self)
 
     def post(self, action, fields):
         """Sends a request to the gateway as the same user. Returns the status and the body of the response."""
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self._proxy.gateway, PATIENCE)) as gateway:
-            headers = {key: self.headers[key] for key in ("Authorization", "Content-Type")}
+            headers = {"Authorization": self.headers["Authorization"], "Content-Type": "application/json"}
             gateway.request("POST", f"/v1/lease/{action}", json.dumps(fields), headers)
             response = gateway.getresponse()
             return response.status, json.load(response)
@@ -71,8 +73,15 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             super().handle()
 
     def do_POST(self):
-        exchange = Exchange(self)
-        self.server.rules.get(exchange.action, Exchange.relay)(exchange)
+        location = urllib.parse.urlsplit(self.path)
+        action, length = location.path.rpartition("/")[2], int(self.headers["Content-Length"] or 0)
+        body = self.rfile.read(length)
+        if len(body) < length:
+            self.close_connection = True
+        elif action == "batch":
+            self.server.serve_batch(self, body)
+        else:
+            Exchange(self, action, json.loads(body) if body else dict(urllib.parse.parse_qsl(location.query))).serve()
 
     do_GET = do_POST
 
@@ -81,13 +90,15 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Proxy(http.server.ThreadingHTTPServer):
-    """Relays the requests for leases. `rules` maps an action, such as "renew", to a function that answers instead."""
+    """Relays the requests for leases. `rules` maps an action, such as "renew", to a function that answers instead.
+    It refuses batches, as a gateway of 0.4.0 does."""
 
     request_queue_size = 1024
 
     def __init__(self, gateway, rules):
         super().__init__(("127.0.0.1", 0), _Handler)
-        self.gateway, self.rules, self.exchanges, self.mutex = gateway, rules, [], threading.Lock()
+        self.gateway, self.rules, self.exchanges = gateway, rules, []
+        self._mutex, self._by_request = threading.Lock(), {}
         self.url = f"http://127.0.0.1:{self.server_port}"
         threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
 
@@ -96,7 +107,18 @@ class Proxy(http.server.ThreadingHTTPServer):
         self.server_close()
 
     def received(self, name, action):
-        return [exchange for exchange in self.exchanges if (exchange.name, exchange.action) == (name, action)]
+        return list(self._by_request.get((name, action), []))
+
+    def record(self, exchange):
+        """Numbers the exchange before a scenario's thread can see it."""
+        with self._mutex:
+            same = self._by_request.setdefault((exchange.name, exchange.action), [])
+            exchange.number = len(same)
+            same.append(exchange)
+            self.exchanges.append(exchange)
+
+    def serve_batch(self, handler, _body):
+        handler.send_error(404)
 
 
 class SlowHandshakes:

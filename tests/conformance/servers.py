@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """The nodes and gateways of the conformance suite."""
 import contextlib
+import os
+import re
 import socket
 import subprocess
+from pathlib import Path
 
 from processes import Cluster, Server
 
+ROOT = Path(__file__).resolve().parents[2]
 BEARER_TOKEN = "conformance-0123456789abcdef"
 SHARED_NAME, SHARED_ADDRESSES = "gateways.test", ("127.0.0.1", "127.0.0.2")
 
@@ -61,6 +65,45 @@ class ClusterWithGateways(Cluster):
             yield f"http://127.0.0.1:{port}"
         finally:
             gateway.kill()
+
+    @contextlib.contextmanager
+    def _running(self, command, port, name):
+        server = Server(command, port, self._directory / f"{name}.log")
+        server.url = f"http://127.0.0.1:{port}"
+        try:
+            yield server
+        finally:
+            server.kill()
+
+    def second_gateway(self, program=None):
+        """Returns the context of another gateway for plain HTTP."""
+        port = self._spare_ports[0]
+        command = [program or self._gateway_command[0], *self._gateway_command[1:], f"--listen=127.0.0.1:{port}"]
+        return self._running(command, port, "second")
+
+    def released_gateway_program(self):
+        """Returns lockd-web 0.4.0, or None if this system cannot run it."""
+        archive, program = ROOT / "tests/released/0.4.0.tar.xz", self._directory / "old/web/lockd-web"
+        subprocess.run(["tar", "-C", self._directory, "-xJf", archive, "old/web", "old/client-lib"], check=True)
+        return program if subprocess.run(["env", program, "--version"], capture_output=True).returncode == 0 else None
+
+    def load_balancer(self, example, edit=lambda text: text):
+        """Returns the context of nginx or HAProxy with its example file, for the first gateway and second_gateway()."""
+        (second, port), file = self._spare_ports, self._directory / example
+        text = edit((ROOT / "examples/election" / example).read_text())
+        for address, local in {"10.0.0.1:7680": self.gateways[0].port, "10.0.0.2:7680": second, "127.0.0.1:7679": port,
+                               "(?<=listen )8080|(?<=bind ):8080": port}.items():
+            text = re.sub(address, f"127.0.0.1:{local}", text)
+        if example == "nginx.conf":
+            paths = "".join(f"{use}_temp_path temporary;" for use in "client_body proxy fastcgi scgi uwsgi".split())
+            file.write_text("daemon off; master_process off; pid nginx.pid; events { worker_connections 4096; }"
+                            f"http {{ {paths} access_log access.log;\n{text} }}")
+            command = ["nginx", "-p", self._directory, "-c", file, "-e", "stderr"]
+        else:
+            file.write_text(re.sub("listen service.*(?=listen gateways)", "", text, flags=re.S))
+            command = ["haproxy", "-f", file]
+        settings = [f"PATH={os.environ['PATH']}:/usr/sbin", f"LOCKD_BEARER_TOKEN={BEARER_TOKEN}"]
+        return self._running(["env", *settings, *command], port, file.stem)
 
     def resolver_wrapper(self):
         """Returns the prefix of a command for which SHARED_NAME resolves, or None if the system forbids that."""

@@ -20,6 +20,9 @@
 #   # program: lockd-fault --script votes --policy lose
 #   # unit: node-recover
 #   # counts: one
+# A bug in lockctl, a gateway or a package can also name a script, which gets the build directory before its arguments.
+# The script must fail, and its output must contain a match of `expect:`.
+#   # script: tests/redis/run.sh releases
 set -eu
 
 sample=
@@ -45,34 +48,11 @@ fi
 
 # All of it anew: by their times, objects of the last mutant of a run before would pass for built from these sources.
 rm -rf "${work:?}/tree" "${work:?}/build"
-for path in cmake api net tls raft lockd client-lib cli bench/counts bench/bounds.json scripts/cluster.bash tests/sim tests/fault \
-	tests/scenarios tests/unit/CMakeLists.txt tests/unit/client tests/unit/io tests/unit/net tests/unit/node tests/unit/raft \
-	tests/unit/state tests/unit/store tests/unit/tls; do
-	mkdir -p "$work/tree/$(dirname "$path")"
-	cp -Rp "$source/$path" "$work/tree/$path"
+mkdir -p "$work/tree"
+for path in "$source"/*; do
+	case $work/ in "$path"/*) continue ;; esac
+	[ "$path" = "$source/build" ] || cp -Rp "$path" "$work/tree"
 done
-# Only what the programs of the mutants need.
-cat >"$work/tree/CMakeLists.txt" <<'CMAKE'
-cmake_minimum_required(VERSION 3.25)
-project(lockd VERSION 0.0.0 LANGUAGES C CXX)
-include(GNUInstallDirs)
-include(cmake/Options.cmake)
-include(cmake/Dependencies.cmake)
-include(cmake/Version.cmake)
-include(cmake/Tests.cmake)
-add_subdirectory(api)
-add_subdirectory(net)
-add_subdirectory(tls)
-add_subdirectory(raft)
-add_subdirectory(lockd)
-add_subdirectory(client-lib)
-add_subdirectory(cli)
-add_subdirectory(bench/counts)
-add_subdirectory(tests/sim)
-add_subdirectory(tests/fault)
-add_subdirectory(tests/scenarios)
-add_subdirectory(tests/unit)
-CMAKE
 cmake -S "$work/tree" -B "$work/build" -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo >"$work/cmake.log"
 cmake --build "$work/build" --target lockd-sim --parallel "$jobs" >"$work/build.log"
 
@@ -110,6 +90,12 @@ broken_counts() {
 	sed -n 's/^check: \([a-z_.]*\) is .*/\1/p' "$1" | tr '\n' ' '
 }
 
+run_script() {
+	path=$1
+	shift
+	(cd "$work/tree" && "$path" "$work/build" "$@")
+}
+
 failed=0
 printf '%-34s %-30s %s\n' mutant 'caught by' 'seed or scenario'
 for patch in "$@"; do
@@ -131,14 +117,15 @@ for patch in "$@"; do
 	program=$(header "$patch" program)
 	unit=$(header "$patch" unit)
 	counts=$(header "$patch" counts)
-	if [ -z "$expect" ] || [ -z "$seeds$scenarios$program$unit$counts" ]; then
+	script=$(header "$patch" script)
+	if [ -z "$expect" ] || [ -z "$seeds$scenarios$program$unit$counts$script" ]; then
 		echo "$name: the header must name an expected failure and a check to run"
 		failed=1
 		continue
 	fi
 	target=${unit:+test-$unit}
 	target=${target:-${program%% *}}
-	target=${counts:+lockd lockctl counts-load}${target:-}
+	target=${counts:+lockd lockctl counts-load}${script:+all}${target:-}
 	(cd "$work/tree" && patch -s -p1 <"$patch")
 	# shellcheck disable=SC2086 # words
 	if cmake --build "$work/build" --target ${target:-lockd-sim} --parallel "$jobs" >"$work/build.log" 2>&1; then
@@ -165,6 +152,13 @@ for patch in "$@"; do
 			else
 				judge "$name" "$(broken_counts "$work/$name.log")" "$counts" "$counts"
 			fi
+		fi
+		if [ -n "$script" ]; then
+			found=
+			# shellcheck disable=SC2086 # words
+			run_script $script >"$work/$name.log" 2>&1 ||
+				found=$(grep -Eo -m 1 -e "$expect" "$work/$name.log" || echo "another failure")
+			judge "$name" "$found" "$script" "$script"
 		fi
 		for scenario in $scenarios; do
 			"$work/build/tests/sim/lockd-sim" --scenario "$scenario" >"$work/$name.log" 2>&1 || true

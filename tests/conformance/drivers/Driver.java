@@ -32,13 +32,12 @@ import lockd.SkippedException;
 
 /** The conformance driver of the Java package. Java decodes arguments by the locale, which must use UTF-8. */
 public final class Driver {
-    private static final int BURST_THREADS = 128;
-
     private final FileOutputStream output = new FileOutputStream(FileDescriptor.out);
     private final BlockingQueue<String> commands = new LinkedBlockingQueue<>();
     private final Thread caller = Thread.currentThread();
     private final String id;
     private final LockdClient client;
+    private volatile VirtualThreads.Connection waiting; // see waitInSocket()
     private volatile boolean cancelled;
     private volatile CompletableFuture<Void> closing; // null before the command "close"
 
@@ -51,7 +50,11 @@ public final class Driver {
         this.client = client;
     }
 
-    public static void main(String[] arguments) throws IOException {
+    public static void main(String[] arguments) throws InterruptedException {
+        VirtualThreads.runMain(() -> connectAndRun(arguments));
+    }
+
+    private static void connectAndRun(String[] arguments) {
         LockdClient.Builder builder =
                 LockdClient.builder(arguments[1].split(",")).bearerToken(System.getenv("CONFORMANCE_TOKEN"));
         if (isSet("CONFORMANCE_CA")) {
@@ -70,6 +73,8 @@ public final class Driver {
             if (driver.closing != null) {
                 driver.closing.join();
             }
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
         }
     }
 
@@ -79,7 +84,7 @@ public final class Driver {
 
     private static CompletableFuture<Void> start(Runnable action) {
         return CompletableFuture.runAsync(action, work -> {
-            Thread thread = new Thread(work);
+            Thread thread = VirtualThreads.FACTORY.newThread(work);
             thread.setDaemon(true);
             thread.start();
         });
@@ -126,9 +131,9 @@ public final class Driver {
         }
     }
 
-    /** A bounded pool makes the first call for each lock. Each further call then waits on a thread of its own. */
+    /** Each call has a thread. A further call for a lock begins when the first has acquired it. */
     private String burst(String name, LockOptions options, int locks, int calls) {
-        ExecutorService pool = Executors.newFixedThreadPool(BURST_THREADS);
+        ExecutorService pool = Executors.newFixedThreadPool(locks, VirtualThreads.FACTORY);
         AtomicReference<String> result = new AtomicReference<>("ok");
         Consumer<Form> call = form -> result.compareAndSet("ok", outcome(form));
         Queue<Lease> held = new ConcurrentLinkedQueue<>();
@@ -249,10 +254,25 @@ public final class Driver {
     private String nextCommand() {
         while (true) {
             try {
+                while (VirtualThreads.ENABLED && commands.isEmpty()) {
+                    waitInSocket();
+                }
                 return commands.take();
             } catch (InterruptedException ignored) {
                 // The code under the lock ignores its cancellation.
             }
+        }
+    }
+
+    /** Blocks in a read until the next command or an interrupt. */
+    private void waitInSocket() {
+        try (VirtualThreads.Connection connection = new VirtualThreads.Connection()) {
+            waiting = connection;
+            if (commands.isEmpty()) {
+                connection.read(0);
+            }
+        } catch (IOException closed) {
+            Thread.interrupted();
         }
     }
 
@@ -272,6 +292,9 @@ public final class Driver {
                     });
                 } else {
                     commands.add(line);
+                    if (waiting != null) {
+                        waiting.close();
+                    }
                 }
             }
         } catch (IOException error) {
