@@ -13,3 +13,8 @@ lockd_test(bench.delay_relay full WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
 lockd_test(bench.disturbances full WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
            ENVIRONMENT SYNC_DELAY=$<TARGET_FILE:sync-delay>
            COMMAND python3 -B -m unittest sidebyside/test_disturbances.py)
+
+if(NOT LOCKD_SANITIZE) # Python cannot load a library with sanitizers.
+  lockd_test(bench.forms full PROCESSORS 2 TIMEOUT 600 WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+             ENVIRONMENT LOCKD_BUILD=${PROJECT_BINARY_DIR} COMMAND python3 -B -m sidebyside.test_forms)
+endif()

@@ -17,6 +17,7 @@ probe_of() {
 	openssh-client) echo program scp ;;
 	openssh-server) echo program sshd ;;
 	nodejs) echo program node ;;
+	supervisor) echo program supervisord ;;
 	cron) echo program crontab ;;
 	postgresql) echo program psql ;;
 	dnsmasq-base) echo program dnsmasq ;;
@@ -31,6 +32,8 @@ probe_of() {
 	debhelper) echo program dh ;;
 	dh-python) echo program dh_python3 ;;
 	musl-tools) echo program musl-gcc ;;
+	*-aarch64-linux-gnu) echo program "aarch64-linux-gnu-${1%%-*}" ;;
+	qemu-user) echo program qemu-aarch64 ;;
 	etcd-server) echo program etcd ;;
 	etcd-client) echo program etcdctl ;;
 	gnuplot-nox) echo program gnuplot ;;

@@ -26,6 +26,7 @@ case ${1:-} in
 	packages+=(default-jdk-headless checkstyle maven libmaven-{compiler,install,jar,resources}-plugin-java)
 	packages+=(libsurefire-java)
 	packages+=(python3-redis python3-tooz python3-fixtures python3-testtools)
+	packages+=(etcd-server etcd-client golang-etcd-server-dev python3-etcd3)
 	packages+=(php-cli php-illuminate-cache php-illuminate-redis php-predis php-redis)
 	packages+=(python3-gevent python3-eventlet chromium chromium-driver) ;&
 quick | services) packages+=(python3 python3-jsonschema curl xz-utils) ;;
@@ -35,13 +36,14 @@ esac
 [ "${1:-}" != search ] || packages+=(python3-venv python3-setuptools python3-setuptools-whl python3-wheel-whl)
 [ "${1:-}" != search ] || packages+=(buildah dnsmasq-base)
 [ "${1:-}" != search ] || packages+=(debhelper debootstrap dh-python lintian musl-tools)
-[ "${1:-}" != services ] || packages+=(iproute2 celery python3-redis redis-server postgresql keepalived ctdb)
+[ "${1:-} $(uname -m)" != 'search x86_64' ] || packages+=({gcc,g++}-aarch64-linux-gnu qemu-user)
+[ "${1:-}" != services ] || packages+=(iproute2 celery python3-redis redis-server postgresql keepalived ctdb supervisor)
 
 # shellcheck source=scripts/apt.bash
 . "$(dirname "$0")/apt.bash"
 install_packages "${packages[@]}"
 if [[ " ${packages[*]} " == *" npm "* ]]; then
-	for directory in tests/redis/clients/npm tests/sdk/npm; do
+	for directory in tests/redis/clients/npm tests/sdk/npm bench/load/forms/npm; do
 		"$(dirname "$0")/../$directory/install.sh" || {
 			echo "$0: npm cannot install the packages of $directory; it needs a reachable registry" >&2
 			exit 77

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Installs what is missing and builds what is measured."""
 
+import re
 import subprocess
 from pathlib import Path
 from typing import Sequence
@@ -50,10 +51,23 @@ def build(folder: Path, services: Sequence[str], log: Path) -> None:
         run(["bench/load/etcd/build-etcd.sh", str(folder / "bench/load/load-etcd")], log)
 
 
-def build_forms(folder: Path, log: Path) -> None:
-    """The generators of the workload `forms`."""
-    _build_targets(folder, ["load-forms"], log)
-    run(["bench/load/forms/build.sh", str(folder)], log)
+def build_forms(folder: Path, languages: Sequence[str], other: Path | None, log: Path) -> None:
+    """The generators of the workloads `forms` and `held`, also with the packages of the build `other`."""
+    _build_targets(folder, ["load-forms", "lockctl-cert"], log)
+    for language in ("go", "java"):
+        if language in languages:
+            run(["bench/load/forms/build.sh", str(folder), language], log)
+            if other:
+                run(["bench/load/forms/build.sh", str(folder), language, str(source_tree(other))], log)
+
+
+def source_tree(folder: Path) -> Path:
+    """The source tree of a build directory."""
+    cache = folder / "CMakeCache.txt"
+    source = re.search(r"^CMAKE_HOME_DIRECTORY:\w+=(.*)$", cache.read_text() if cache.exists() else "", re.MULTILINE)
+    if not source:
+        raise Failure(f"{cache} names no source tree; use a CMake build directory")
+    return Path(source[1])
 
 
 def build_disturbances(folder: Path, services: Sequence[str], log: Path) -> None:

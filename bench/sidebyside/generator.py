@@ -63,8 +63,12 @@ class Generator:
 
     def go(self, word: str = "go") -> None:
         """The word that a generator waits for on its stdin."""
-        self._child.stdin.write(f"{word}\n".encode())
-        self._child.stdin.flush()
+        try:
+            self._child.stdin.write(f"{word}\n".encode())
+            self._child.stdin.flush()
+        except BrokenPipeError:
+            self.wait()  # reports the exit status and the log
+            raise
 
     def release(self) -> None:
         """Closes its stdin: who holds until then ends."""

@@ -22,6 +22,7 @@ from sidebyside.workloads.forms import Forms
 from sidebyside.workloads.gap import Gap
 from sidebyside.generator import Generator
 from sidebyside.workloads.handoff import Handoff
+from sidebyside.workloads.held import Held
 from sidebyside.workloads.hold import Hold, Million
 from sidebyside.workloads.http_pairs import HttpPairs
 from sidebyside.workloads.keepalive import Keepalive
@@ -53,6 +54,7 @@ WORKLOADS: dict[str, Workload] = {
     workload.name: workload
     for workload in (
         Forms(),
+        Held(),
         Clients(),
         DelayedClients(),
         PairedClients(),

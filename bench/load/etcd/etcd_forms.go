@@ -1,40 +1,44 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// The workload `forms`: each line on stdin gives a number of callers and the milliseconds for which they lock and unlock.
+// The workload `forms`: takes a sample for each line `CALLERS MILLISECONDS [LOCKS]` on stdin.
 
 package main
 
 import (
-	"errors"
+	"bufio"
 	"fmt"
-	"io"
+	"os"
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"go.etcd.io/etcd/clientv3/concurrency"
 )
 
 func (l *load) forms() (fields, error) {
 	if err := l.openSessions(l.options.sessions); err != nil {
 		return nil, err
 	}
-	for {
-		var callers, durationMs int
-		if _, err := fmt.Scanln(&callers, &durationMs); errors.Is(err, io.EOF) {
-			return nil, nil
-		} else if err != nil || callers < 1 || callers > len(l.sessions) {
-			return nil, fmt.Errorf("write 'CALLERS MILLISECONDS', with 1 to %d callers (--sessions)", len(l.sessions))
+	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
+		var callers, durationMs, locks int
+		if n, _ := fmt.Sscan(input.Text(), &callers, &durationMs, &locks); n == 2 {
+			locks = callers
 		}
-		if err := l.sampleForms(callers, time.Duration(durationMs)*time.Millisecond); err != nil {
+		if locks < 1 || callers < 1 || callers > len(l.sessions) {
+			return nil, fmt.Errorf("write 'CALLERS MILLISECONDS [LOCKS]', with 1 to %d callers (--sessions)", len(l.sessions))
+		}
+		if err := l.sampleForms(callers, locks, time.Duration(durationMs)*time.Millisecond); err != nil {
 			return nil, err
 		}
 	}
+	return nil, nil
 }
 
-func (l *load) sampleForms(callers int, duration time.Duration) error {
+func (l *load) sampleForms(callers, locks int, duration time.Duration) error {
 	var done int64
 	began, cpuBegan := time.Now(), cpuMs()
 	err := parallel(callers, callers, func(i int) error {
-		ctx, mutex := l.client(i).Ctx(), l.ownMutex(i)
+		ctx, mutex := l.client(i).Ctx(), concurrency.NewMutex(l.sessions[i], fmt.Sprintf("%s/go/%d", l.prefix, i%locks))
 		for first := true; first || time.Since(began) < duration; first = false {
 			if err := mutex.Lock(ctx); err != nil {
 				return err

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* load-forms ENDPOINTS run|session: the generator of the workload `forms` for C (bench/README.md). It uses lockd_run(),
- * or lockd_acquire() and lockd_release() with a session for each caller. */
+/* load-forms ENDPOINTS run|session [LOCKS]: the generator of the workloads `forms` and `held` for C (bench/README.md).
+ * It uses lockd_run(), or lockd_acquire() and lockd_release() with a session for each caller. */
 #include "bench/load/common/latency.h"
 #include "bench/load/common/options.h"
 
 #include <lockd/lockd.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -17,12 +18,14 @@ struct caller {
 	pthread_t thread;
 	char name[48];
 	struct lockd_session *session; /* NULL: the caller uses lockd_run() */
+	struct lockd_hold *hold;       /* only in the workload `held` */
 	long done;
 };
 
 static struct lockd_client *client;
 static struct caller callers[CALLERS_MAX];
 static int64_t end_ns;
+static sem_t granted;
 
 static void check(int status) {
 	if (status == LOCKD_OK)
@@ -68,28 +71,76 @@ static void measure(long n, long duration_ms) {
 	(void)fflush(stdout);
 }
 
+static _Noreturn int work_forever(void *user, struct lockd_hold *hold) {
+	struct caller *caller = user;
+
+	caller->hold = hold;
+	(void)sem_post(&granted);
+	for (;;)
+		(void)pause();
+}
+
+static void *hold_one(void *arg) {
+	struct caller *caller = arg;
+
+	check(lockd_run(client, caller->name, LOCKD_FOREVER, NULL, work_forever, caller));
+	return NULL;
+}
+
+static _Noreturn void hold_all(size_t n) {
+	struct caller *holders = calloc(n, sizeof *holders);
+	size_t lost = 0;
+
+	check(holders && sem_init(&granted, 0, 0) == 0 ? LOCKD_OK : LOCKD_NO_MEMORY);
+	for (size_t i = 0; i < n; i++) {
+		struct caller *holder = &holders[i];
+
+		(void)snprintf(holder->name, sizeof holder->name, "bench/run/%zu", i);
+		check(pthread_create(&holder->thread, NULL, hold_one, holder) == 0 ? LOCKD_OK : LOCKD_NO_MEMORY);
+	}
+	for (size_t i = 0; i < n; i++)
+		(void)sem_wait(&granted);
+	printf("{\"acquired\": %zu}\n", n);
+	(void)fflush(stdout);
+
+	while (getchar() != EOF)
+		continue;
+	for (size_t i = 0; i < n; i++)
+		lost += lockd_hold_signal(holders[i].hold) != 0;
+	printf("{\"lost\": %zu}\n", lost);
+	(void)fflush(stdout);
+	_exit(0);
+}
+
 int main(int argc, char **argv) {
 	char line[64], *rest;
+	bool run = (argc == 3 || argc == 4) && strcmp(argv[2], "run") == 0;
 
-	if (argc != 3 || (strcmp(argv[2], "run") != 0 && strcmp(argv[2], "session") != 0)) {
-		(void)fputs("usage: load-forms ENDPOINTS run|session\n", stderr);
+	if (!run && (argc != 3 || strcmp(argv[2], "session") != 0)) {
+		(void)fputs("usage: load-forms ENDPOINTS {run [LOCKS] | session}\n", stderr);
 		return OPTIONS_EXIT_USAGE;
 	}
 	check(lockd_open(&(struct lockd_options){.endpoints = argv[1]}, &client));
+	if (argc == 4)
+		hold_all(strtoul(argv[3], NULL, 10));
 	while (fgets(line, sizeof line, stdin)) {
 		long n = strtol(line, &rest, 10);
+		long duration_ms = strtol(rest, &rest, 10);
+		long locks = strtol(rest, NULL, 10);
 
 		if (n < 1 || n > CALLERS_MAX) {
-			(void)fprintf(stderr, "load-forms: write 'CALLERS MILLISECONDS', with 1 to %d callers\n",
+			(void)fprintf(stderr,
+				      "load-forms: write 'CALLERS MILLISECONDS [LOCKS]', with 1 to %d callers\n",
 				      CALLERS_MAX);
 			return OPTIONS_EXIT_USAGE;
 		}
 		for (long i = 0; i < n; i++) {
-			(void)snprintf(callers[i].name, sizeof callers[i].name, "bench/%.8s/%ld", argv[2], i);
-			if (strcmp(argv[2], "session") == 0 && !callers[i].session)
+			(void)snprintf(callers[i].name, sizeof callers[i].name, "bench/%.8s/%ld", argv[2],
+				       locks > 0 ? i % locks : i);
+			if (!run && !callers[i].session)
 				check(lockd_session_open(client, NULL, LOCKD_FOREVER, &callers[i].session));
 		}
-		measure(n, strtol(rest, NULL, 10));
+		measure(n, duration_ms);
 	}
 	lockd_close(client);
 	return 0;

@@ -1,31 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
-// forms.js GATEWAY: the generator of the workload `forms` for Node.js (bench/README.md).
+// forms.js GATEWAY [LOCKS]: the generator of the workloads `forms` and `held` for Node.js (bench/README.md).
 /* eslint-env node */
 'use strict';
-const {performance} = require('node:perf_hooks');
-const readline = require('node:readline');
-const {Client} = require('../../../sdk/node');
+const {once} = require('node:events');
+const fs = require('node:fs');
+const {Client} = require(process.env.LOCKD_BENCH_NODE_PACKAGE || '../../../sdk/node');
+const {serve} = require('./sampling');
 
-const client = new Client({gateways: [process.argv[2]]});
-
-async function measure(callers, durationMs) {
-  const began = performance.now();
-  const cpuBegan = process.cpuUsage();
-  let done = 0;
-  await Promise.all(Array.from({length: callers}, async (_, caller) => {
-    do {
-      await client.withLock(`bench/node/${caller}`, ({signal}) => signal.throwIfAborted());
-      done++;
-    } while (performance.now() < began + durationMs);
-  }));
-  const {user, system} = process.cpuUsage(cpuBegan);
-  return {'done': done, 'seconds': (performance.now() - began) / 1e3, 'cpu_ms': (user + system) / 1e3};
+async function hold(client, locks) {
+  const acquire = (_, i) => client.acquire(`bench/node/${i}`).catch(console.error);
+  const leases = (await Promise.all(Array.from({length: locks}, acquire))).filter(Boolean);
+  console.log(JSON.stringify({acquired: leases.length}));
+  await once(process.stdin.resume(), 'end');
+  console.log(JSON.stringify({lost: leases.filter((lease) => lease.signal.aborted).length}));
 }
 
-async function main() {
-  for await (const line of readline.createInterface({input: process.stdin}))
-    console.log(JSON.stringify(await measure(...line.split(' ').map(Number))));
+async function main(gateway, locks) {
+  const tls = gateway.startsWith('https:') ? {ca: fs.readFileSync(process.env.SSL_CERT_FILE)} : undefined;
+  const client = new Client({gateways: [gateway], tls});
+  if (locks)
+    await hold(client, Number(locks));
+  else
+    await serve((name) => client.withLock(name, ({signal}) => signal.throwIfAborted()));
   await client.close();
 }
 
-main();
+main(...process.argv.slice(2));

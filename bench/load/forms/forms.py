@@ -1,35 +1,36 @@
 # SPDX-License-Identifier: Apache-2.0
-"""forms.py ENDPOINTS: the generator of the workload `forms` for Python (bench/README.md)."""
+"""forms.py ENDPOINTS [LOCKS]: the generator of the workloads `forms` and `held` for threads (bench/README.md)."""
 
 import importlib
-import json
 import sys
-import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from sampling import report, serve
 
-def call(client: Any, name: str, end: float) -> int:
-    done = 0
-    while done == 0 or time.monotonic() < end:
-        with client.lock(name):
-            done += 1
-    return done
+ACQUIRING_THREADS = 1000
 
 
-def measure(client: Any, callers: int, duration_ms: int) -> dict[str, float]:
-    began, cpu_began = time.monotonic(), time.process_time()
-    with ThreadPoolExecutor(callers) as threads:
-        calls = [threads.submit(call, client, f"bench/python/{i}", began + duration_ms / 1e3) for i in range(callers)]
-        done = sum(future.result() for future in calls)
-    return {"done": done, "seconds": time.monotonic() - began, "cpu_ms": (time.process_time() - cpu_began) * 1e3}
+def hold(client: Any, locks: int) -> None:
+    with ThreadPoolExecutor(ACQUIRING_THREADS) as threads:
+        calls = [threads.submit(client.lock, f"bench/python/{i}") for i in range(locks)]
+        guards = []
+        for call in calls:
+            if error := call.exception():
+                print(repr(error), file=sys.stderr)
+            else:
+                guards.append(call.result())
+        report(acquired=len(guards))
+        sys.stdin.read()
+        report(lost=sum(guard.stop_reason is not None for guard in guards))
 
 
 def main() -> None:
     with importlib.import_module("lockd").Client(sys.argv[1]) as client:
-        for line in sys.stdin:
-            callers, duration_ms = map(int, line.split())
-            print(json.dumps(measure(client, callers, duration_ms)), flush=True)
+        if sys.argv[2:]:
+            hold(client, int(sys.argv[2]))
+        else:
+            serve(client.lock)
 
 
 if __name__ == "__main__":

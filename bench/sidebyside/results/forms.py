@@ -2,46 +2,62 @@
 """The results of the workload `forms`, which compares cases with each other instead of services."""
 
 import statistics
+from typing import NamedTuple, Sequence
 
 from sidebyside.results.sample import Key, Samples
 
 WORKLOAD, RATE, CPU = "forms", "pairs", "CPU of client"
 CALLERS = (1, 16, 256)
-C, PYTHON = "C `lockd_run()`", "Python `Client.lock()`"
+C, PYTHON, ASYNCIO = "C `lockd_run()`", "Python `Client.lock()`", "asyncio `Client.lock()`"
 GO, JAVA, NODE = "Go `WithLock`", "Java `withLock`", "Node.js `withLock`"
 ETCD, SESSION = "etcd, Go `concurrency.Mutex`", "C session calls"
+LANGUAGES = {"c": C, "python": PYTHON, "asyncio": ASYNCIO, "go": GO, "java": JAVA, "node": NODE}
+ETCD_PYTHON, ETCD_NODE = "etcd, Python `etcd3`", "etcd, Node.js `etcd3`"
+ETCD_CLIENTS = {"python": ETCD_PYTHON, "node": ETCD_NODE}
+ROWS = (*LANGUAGES.values(), ETCD, *ETCD_CLIENTS.values(), SESSION)
 
 
-def case(form: str, callers: int) -> str:
-    return f"{form}, {callers} at a time"
+class Load(NamedTuple):
+    callers: int
+    contended: bool = False  # All callers use the same lock.
+
+    def __str__(self) -> str:
+        return f"{self.callers} caller{'s' if self.callers > 1 else ''}{', one lock' if self.contended else ''}"
 
 
-def _values(samples: Samples, form: str, callers: int, metric: str) -> list[float]:
-    wanted = Key(WORKLOAD, case(form, callers), metric), "etcd" if form == ETCD else "lockd"
-    return [sample.value for sample in samples.all if (sample.key, sample.service) == wanted]
+def case(form: str, load: Load) -> str:
+    return f"{form}, {load}"
 
 
-def ratio(samples: Samples, form: str, other: str, callers: int) -> float | None:
+def _values(samples: Samples, form: str, load: Load, metric: str) -> list[float]:
+    key = Key(WORKLOAD, case(form, load), metric)
+    return [sample.value for sample in samples.all if sample.key == key and sample.service in ("lockd", "etcd")]
+
+
+def ratio(samples: Samples, form: str, other: str, load: Load) -> float | None:
     """The median ratio of the rates in the same pass."""
-    pairs = list(zip(_values(samples, form, callers, RATE), _values(samples, other, callers, RATE)))
+    pairs = list(zip(_values(samples, form, load, RATE), _values(samples, other, load, RATE)))
     return statistics.median(ours / theirs for ours, theirs in pairs) if pairs else None
 
 
-def _rate(samples: Samples, form: str, callers: int) -> str:
-    rates = _values(samples, form, callers, RATE)
+def _rate(samples: Samples, form: str, load: Load) -> str:
+    rates = _values(samples, form, load, RATE)
     if not rates:
         return ""
-    relative = None if form == ETCD else ratio(samples, form, ETCD, callers)
+    relative = None if form == ETCD else ratio(samples, form, ETCD, load)
     return f"{statistics.median(rates):,.0f}" + (f" ({relative:.1f}×)" if relative else "")
 
 
-def markdown(samples: Samples) -> str:
-    """The first table of docs/PERFORMANCE.md."""
-    rows = [["Form", "1 caller", *(f"{n} callers" for n in CALLERS[1:]), "Client CPU per pair"],
-            ["---", *["---:"] * (len(CALLERS) + 1)]]
-    for form in (C, PYTHON, GO, JAVA, NODE, ETCD, SESSION):
-        if cpu := _values(samples, form, 1, CPU):
-            rows.append([form, *(_rate(samples, form, n) for n in CALLERS), f"{statistics.median(cpu):,.0f} µs"])
-    ratios = [ratio(samples, C, SESSION, n) for n in CALLERS]
-    rows.append(["`lockd_run()` ÷ session calls", *(f"{value:.2f}" if value else "" for value in ratios), ""])
+def markdown(samples: Samples, loads: Sequence[Load]) -> str:
+    """The first table of docs/PERFORMANCE.md. The CPU time is that of the first load."""
+    rows = [["Form", *map(str, loads), "Client CPU per pair"], ["---", *["---:"] * (len(loads) + 1)]]
+    ratios = {"`lockd_run()` ÷ session calls": [ratio(samples, C, SESSION, load) for load in loads]}
+    for form in ROWS:
+        if cpu := _values(samples, form, loads[0], CPU):
+            rows.append([form, *(_rate(samples, form, load) for load in loads), f"{statistics.median(cpu):,.0f} µs"])
+        keys = [Key(WORKLOAD, case(form, load), RATE) for load in loads]
+        ratios[f"{form} ÷ other build"] = [samples.ratio(key, "lockd", "other-lockd") for key in keys]
+    for title, values in ratios.items():
+        if any(values):
+            rows.append([title, *(f"{value:.2f}" if value else "" for value in values), ""])
     return "".join(f"| {' | '.join(row)} |\n" for row in rows)

@@ -108,12 +108,24 @@ def _leases(case: str, metric: str, bound: float | None, at_least: bool) -> Targ
     return Target(f"{case}: {text}", bound, at_least, lambda samples: samples.median(key, "lockd"))
 
 
-def _run(callers: int) -> Target:
-    text = f"{forms.case('lockd_run()', callers)}: pairs/s relative to the session calls"
-    return Target(text, 0.9, True, lambda samples: forms.ratio(samples, forms.C, forms.SESSION, callers))
+def _form(form: str, other: str, callers: int, bound: float) -> Target:
+    load = forms.Load(callers)
+    text = f"{forms.case(form, load)}: pairs/s relative to {other}".replace("`", "")
+    return Target(text, bound, True, lambda samples: forms.ratio(samples, form, other, load))
 
 
-FORMS_TARGETS = [_run(callers) for callers in forms.CALLERS]
+FORMS_TARGETS = [
+    _form(form, other, callers, bound)
+    for form, other, bounds in (
+        (forms.C, forms.SESSION, (0.9, 0.9, 0.9)),
+        (forms.PYTHON, forms.ETCD, (1.4, 1.5, 1.0)),
+        (forms.ASYNCIO, forms.ETCD, (1.4, 1.5, 1.1)),
+        (forms.GO, forms.ETCD, (1.1, 1.5, 2.0)),
+        (forms.JAVA, forms.ETCD, (1.0, 1.2, 1.5)),
+        (forms.NODE, forms.ETCD, (1.0, 1.4, 1.5)),
+    )
+    for callers, bound in zip(forms.CALLERS, bounds)
+]
 
 CLIENT_CASES = ("1 client", "16 clients", "256 clients")
 

@@ -186,14 +186,30 @@ class FormsTest(unittest.TestCase):
     def test_table_has_paired_ratios_and_omits_missing_forms(self) -> None:
         rates = {forms.C: [90, 400, 100], forms.SESSION: [100, 500, 100], forms.ETCD: [30, 100, 50]}
         taken = Samples(
-            Sample(Key(forms.WORKLOAD, forms.case(form, 1), metric), "etcd" if form == forms.ETCD else "lockd", 1, v, "")
+            Sample(Key(forms.WORKLOAD, forms.case(form, forms.Load(1)), metric),
+                   "etcd" if form == forms.ETCD else "lockd", 1, v, "")
             for form, values in rates.items() for v in values for metric in (forms.RATE, forms.CPU)
         )
-        self.assertEqual(forms.markdown(taken).splitlines()[2:], [
+        self.assertEqual(forms.markdown(taken, [forms.Load(n) for n in forms.CALLERS]).splitlines()[2:], [
             "| C `lockd_run()` | 100 (3.0×) |  |  | 100 µs |",
             "| etcd, Go `concurrency.Mutex` | 50 |  |  | 50 µs |",
             "| C session calls | 100 (3.3×) |  |  | 100 µs |",
             "| `lockd_run()` ÷ session calls | 0.90 |  |  |  |",
+        ])
+
+    def test_other_build_has_a_row_of_paired_ratios(self) -> None:
+        load = forms.Load(16, contended=True)
+        taken = Samples(
+            Sample(Key(forms.WORKLOAD, forms.case(forms.GO, load), metric), service, 1, v, "")
+            for service, values in {"lockd": [90, 400, 100], "other-lockd": [30, 100, 50]}.items()
+            for v in values for metric in (forms.RATE, forms.CPU)
+        )
+        taken.paired.add(forms.WORKLOAD)
+        self.assertEqual(forms.markdown(taken, [load]).splitlines(), [
+            "| Form | 16 callers, one lock | Client CPU per pair |",
+            "| --- | ---: | ---: |",
+            "| Go `WithLock` | 100 | 100 µs |",
+            "| Go `WithLock` ÷ other build | 3.00 |  |",
         ])
 
 

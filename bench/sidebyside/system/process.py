@@ -6,6 +6,7 @@ import os
 import signal
 import subprocess
 import time
+from contextlib import suppress
 from pathlib import Path
 from typing import IO, Sequence
 
@@ -69,7 +70,8 @@ def end(child: subprocess.Popen, how: int = signal.SIGKILL, patience_s: float = 
         child.wait()
     for pipe in (child.stdin, child.stdout):
         if pipe:
-            pipe.close()
+            with suppress(BrokenPipeError):  # from input that the process has not read
+                pipe.close()
 
 
 def output(

@@ -1,79 +1,131 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The recommended form of each language, beside the session calls and etcd's Go client."""
+"""The recommended form of each language, beside the session calls and etcd's clients."""
 
+import math
+import statistics
 from contextlib import ExitStack
 from typing import Any, NamedTuple, Sequence
 
-from sidebyside.build import ROOT
-from sidebyside.generator import OVERHEAD_S, Generator
+from sidebyside.generator import Generator
 from sidebyside.results import forms
+from sidebyside.results.forms import Load
 from sidebyside.services.lockd import Lockd
-from sidebyside.workloads.gateway import run_gateway
-from sidebyside.workloads.python_client import INTERPRETER, find_package
+from sidebyside.system.process import cpu_seconds
+from sidebyside.workloads import form_programs
+from sidebyside.workloads.gateway import Gateway, run_gateway
 from sidebyside.workloads.workload import PairedWorkload, Stage, turns
 
-SOURCES = ROOT / "bench/load/forms"
-SAMPLE_MS = 400
-WARMUP_MS = 100  # Before each sample. It reopens the sessions and connections that were idle for too long.
-# Once, with 16 callers. A JVM needs many thousands of calls to compile its HTTP client.
-FIRST_WARMUP_MS = {forms.JAVA: 20_000, forms.NODE: 3_000}
+WARMUP_PASS_S = 3
+# A runtime is warm after this many passes in which it compiled for less than this share of the time. Only the JVM
+# reports that time.
+WARM_PASSES, JIT_SHARE_MAX = 4, 0.05
+JIT_FORMS = (forms.JAVA, forms.NODE, forms.ETCD_NODE)
+# Each form is near those with which it is compared.
+ORDER = (forms.SESSION, forms.C, forms.PYTHON, forms.ASYNCIO, forms.ETCD, forms.GO, forms.JAVA, forms.NODE,
+         forms.ETCD_NODE, forms.ETCD_PYTHON)
 
 
 class Contender(NamedTuple):
     form: str
     stage: Stage
     generator: Generator
+    gateway: Gateway | None = None
 
-    def sample(self, callers: int, duration_ms: int) -> dict[str, Any]:
-        self.generator.go(f"{callers} {duration_ms}")
+    def supports(self, load: Load) -> bool:
+        """etcd's clients for Node.js and Python have no queue for a lock."""
+        return not (load.contended and self.form in forms.ETCD_CLIENTS.values())
+
+    def begin(self, load: Load, seconds: float) -> None:
+        self.generator.go(f"{load.callers} {round(seconds * 1e3)} {1 if load.contended else load.callers}")
+
+    def sample(self, load: Load, seconds: float) -> dict[str, Any]:
+        self.begin(load, seconds)
         return self.generator.line()
+
+    def server_cpu(self) -> dict[str, float]:
+        gateway = {"CPU of gateway": cpu_seconds(self.gateway.pid)} if self.gateway else {}
+        return {**gateway, "CPU of nodes": self.stage.service.cpu_seconds()}
 
 
 class Forms(PairedWorkload):
     """Each form has one process with one client. Its callers are threads, goroutines or asynchronous functions."""
 
     name = forms.WORKLOAD
-    about = "lockd_run(), Client.lock(), WithLock, withLock and etcd's Mutex with 1 to 256 callers, in paired samples"
+    about = "lockd_run(), Client.lock(), WithLock, withLock and etcd's locks with 1 to 256 callers, in paired samples"
     services = ("lockd", "etcd")
     first_round_only = True
 
     def run_together(self, stages: Sequence[Stage]) -> None:
-        scale = stages[0].scale
+        options = stages[0].scale.forms
         with ExitStack() as stack:
             contenders = [contender for stage in stages for contender in start(stack, stage)]
-            for contender in contenders:
-                contender.sample(16, int(FIRST_WARMUP_MS.get(contender.form, 500) * min(1, scale.seconds / 5)))
-            for callers in forms.CALLERS:
-                for contender in turns(contenders, 2 * scale.paired_samples):
-                    contender.sample(callers, WARMUP_MS)
-                    result = contender.sample(callers, SAMPLE_MS)
-                    case = forms.case(contender.form, callers)
-                    contender.stage.record(case, forms.RATE, result["done"] / result["seconds"], "1/s")
-                    contender.stage.record(case, forms.CPU, result["cpu_ms"] * 1e3 / result["done"], "µs/pair")
+            contenders.sort(key=lambda contender: ORDER.index(contender.form))
+            warm_up(contenders, options.loads(), options.warmup)
+            for load in options.loads():
+                for contender in turns([each for each in contenders if each.supports(load)], options.samples):
+                    measure(contender, load, options.sample_s)
             for contender in contenders:
                 contender.generator.release()
+            for contender in contenders:
                 contender.generator.wait()
 
 
 def start(stack: ExitStack, stage: Stage) -> list[Contender]:
-    """The order keeps lockd_run() next to the session calls, whose ratio has a target."""
-    service = stage.service
+    service, options = stage.service, stage.scale.forms
     if not isinstance(service, Lockd):
-        generator = stack.enter_context(stage.load("forms", sessions=max(forms.CALLERS), handles=1))
-        return [Contender(forms.ETCD, stage, generator)]
-    programs, nodes = Lockd.build / "bench/load", service.endpoints()
-    commands = {
-        forms.SESSION: [str(programs / "load-forms"), nodes, "session"],
-        forms.C: [str(programs / "load-forms"), nodes, "run"],
-        forms.PYTHON: [INTERPRETER, "-B", str(SOURCES / "forms.py"), nodes],
-    }
-    if service.label() == "lockd":  # the gateway and the HTTP packages are always those of this build
-        gateway = "http://" + stack.enter_context(run_gateway(stage)).endpoint
-        commands[forms.GO] = [str(programs / "load-forms-go"), gateway]
-        commands[forms.JAVA] = ["java", "-cp", str(programs / "forms-java"), "Forms", gateway]
-        commands[forms.NODE] = ["node", str(SOURCES / "forms.js"), gateway]
-    environment = {"LD_LIBRARY_PATH": str(service.build / "client-lib"), "PYTHONPATH": str(find_package(service.build))}
-    stage.commands += commands.values()
-    log = service.folder / "load.log"
-    return [Contender(form, stage, stack.enter_context(Generator(command, log, OVERHEAD_S, environment)))
-            for form, command in commands.items()]
+        generator = stage.load("forms", sessions=max(load.callers for load in options.loads()), handles=1)
+        return [Contender(forms.ETCD, stage, stack.enter_context(generator))] + [
+            Contender(form, stage, stack.enter_context(form_programs.for_etcd(form, service).start(stage)))
+            for language, form in forms.ETCD_CLIENTS.items() if language in options.languages
+        ]
+    gateway = stack.enter_context(run_gateway(stage, service.build, https=options.https))
+    selected = [forms.LANGUAGES[language] for language in options.languages]
+    if forms.C in selected:
+        selected.append(forms.SESSION)
+    return [
+        Contender(form, stage, stack.enter_context(form_programs.for_lockd(form, service, gateway).start(stage)),
+                  gateway if form in (forms.GO, forms.JAVA, forms.NODE) else None)
+        for form in selected
+    ]
+
+
+def warm_up(contenders: Sequence[Contender], loads: Sequence[Load], limit_s: float) -> None:
+    """Runs every load, because each takes other paths through a package."""
+    pass_s = min(WARMUP_PASS_S, limit_s)
+    for contender in contenders:  # One at a time: cold runtimes that compete for the CPU can lose their locks.
+        for load in (Load(1), *filter(contender.supports, loads)):
+            contender.sample(load, 0)
+    cold: dict[Contender, list[float]] = {contender: [] for contender in contenders if contender.form in JIT_FORMS}
+    for _ in range(math.ceil(limit_s / pass_s)):
+        for contender, jit_s in warm_up_once(list(cold), loads, pass_s).items():
+            shares = cold[contender]
+            shares.append(jit_s / pass_s)
+            if len(shares) >= WARM_PASSES and statistics.mean(shares[-WARM_PASSES:]) < JIT_SHARE_MAX:
+                del cold[contender]
+    for contender in cold:
+        contender.stage.note(f"{contender.form} was not warm after {limit_s:g} s; raise --warmup")
+
+
+def warm_up_once(contenders: Sequence[Contender], loads: Sequence[Load], seconds: float) -> dict[Contender, float]:
+    """Runs the contenders concurrently, and returns the seconds that each spent compiling."""
+    jit_s = dict.fromkeys(contenders, 0.0)
+    for load in loads:
+        running = [contender for contender in contenders if contender.supports(load)]
+        for contender in running:
+            contender.begin(load, seconds / len(loads))
+        for contender in running:
+            jit_s[contender] += contender.generator.line().get("jit_ms", 0) / 1e3
+    return jit_s
+
+
+def measure(contender: Contender, load: Load, seconds: float) -> None:
+    contender.sample(load, seconds / 4)  # Reopens the sessions and connections that were idle for too long.
+    before = contender.server_cpu()
+    result = contender.sample(load, seconds)
+    stage, case = contender.stage, forms.case(contender.form, load)
+    stage.record(case, forms.RATE, result["done"] / result["seconds"], "1/s")
+    stage.record(case, forms.CPU, result["cpu_ms"] * 1e3 / result["done"], "µs/pair")
+    for metric, used in contender.server_cpu().items():
+        stage.record(case, metric, (used - before[metric]) * 1e6 / result["done"], "µs/pair")
+    if "jit_ms" in result:
+        stage.record(case, "JIT compilation", result["jit_ms"] / 10 / result["seconds"], "% of the time")

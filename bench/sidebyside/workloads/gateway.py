@@ -2,8 +2,10 @@
 """A lockd-web process for the workloads that use HTTP."""
 
 from contextlib import contextmanager
+from pathlib import Path
 from typing import Iterator, NamedTuple
 
+from sidebyside.build import run
 from sidebyside.services.lockd import Lockd
 from sidebyside.services.service import wait_until
 from sidebyside.system.process import end, spawn
@@ -15,18 +17,38 @@ class Gateway(NamedTuple):
 
     endpoint: str
     pid: int
+    ca: Path | None  # The CA certificate, if it serves HTTPS.
+
+    @property
+    def url(self) -> str:
+        return f"{'https' if self.ca else 'http'}://{self.endpoint}"
 
 
 @contextmanager
-def run_gateway(stage: Stage) -> Iterator[Gateway]:
-    """Runs this build's lockd-web in front of the stage's cluster."""
+def run_gateway(stage: Stage, build: Path | None = None, *, https: bool = False) -> Iterator[Gateway]:
+    """Runs the lockd-web of a build, by default this one, in front of the stage's cluster."""
     log = stage.service.folder / "web.log"
-    command = [str(Lockd.build / "web/lockd-web"), "--act", "--listen", "127.0.0.1:0"]
+    log.unlink(missing_ok=True)
+    command = [str((build or Lockd.build) / "web/lockd-web"), "--act", "--listen", "127.0.0.1:0"]
     command += ["--endpoints", stage.service.endpoints()]
+    ca = None
+    if https:
+        files = issue_certificate(stage.service.folder)
+        command += ["--https-cert", str(files / "gateway.crt"), "--https-key", str(files / "gateway.key")]
+        ca = files / "ca.crt"
     stage.commands.append(command)
     process = spawn(command, log=log)
     try:
         wait_until(lambda: "listening on" in log.read_text(), "lockd-web listens")
-        yield Gateway(log.read_text().partition("listening on http://")[2].split()[0], process.pid)
+        yield Gateway(log.read_text().partition("listening on")[2].partition("://")[2].split()[0], process.pid, ca)
     finally:
         end(process)
+
+
+def issue_certificate(folder: Path) -> Path:
+    """Returns the directory with the gateway's certificate, key and CA."""
+    files = folder / "certs/gateways/127.0.0.1"
+    if not files.exists():
+        run([str(Lockd.build / "cli/lockctl"), "cert", "gateway", "127.0.0.1", "--dir", str(folder / "certs")],
+            folder / "certs.log")
+    return files

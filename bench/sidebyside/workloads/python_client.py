@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cost of a lock in Python, beside redis-py's Lock."""
 
-import re
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Sequence
 
-from sidebyside.build import ROOT
+from sidebyside.build import ROOT, source_tree
 from sidebyside.generator import OVERHEAD_S, Generator, flags
 from sidebyside.services.lockd import Lockd
 from sidebyside.system.process import Failure
@@ -62,9 +61,8 @@ class PythonClient(PairedWorkload):
 
 def find_package(build: Path) -> Path:
     """Returns the directory that contains the package of a build."""
-    cache = build / "CMakeCache.txt"
-    source = re.search(r"^CMAKE_HOME_DIRECTORY:\w+=(.*)$", cache.read_text() if cache.exists() else "", re.MULTILINE)
+    source = source_tree(build)
     for directory in PACKAGE_DIRECTORIES:
-        if source and Path(source[1], directory, "lockd/__init__.py").exists():
-            return Path(source[1], directory)
-    raise Failure(f"{cache} names no source tree with a Python package; restore it, or omit the workload python")
+        if (source / directory / "lockd/__init__.py").exists():
+            return source / directory
+    raise Failure(f"{source} has no Python package; restore it, or omit this workload")

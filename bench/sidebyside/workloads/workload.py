@@ -7,10 +7,32 @@ from pathlib import Path
 from typing import Any, Callable, Iterator, Sequence, TypeVar
 
 from sidebyside.generator import OVERHEAD_S, Generator, flags
+from sidebyside.results.forms import CALLERS, LANGUAGES, Load
 from sidebyside.results.sample import Key, Sample, Samples
 from sidebyside.services.service import Service
 
 T = TypeVar("T")
+
+
+@dataclass(frozen=True)
+class FormsOptions:
+    """The options of the workloads `forms` and `held`."""
+
+    languages: Sequence[str] = tuple(LANGUAGES)
+    https: bool = False
+    callers: Sequence[int] = CALLERS
+    contended: int = 16  # The callers that share one lock; 0 omits this load.
+    samples: int = 10
+    sample_s: float = 0.4
+    warmup: float = 120  # The limit in seconds.
+    locks: int = 10_000
+    hold_s: float = 120
+    share: float = 0.5  # The holder's CPU quota in cores; 0 for none.
+    cgroup: str = ""  # The parent of its cgroup, unless it is the default.
+
+    def loads(self) -> list[Load]:
+        """The columns of the table of `forms`."""
+        return [*map(Load, self.callers), *([Load(self.contended, contended=True)] if self.contended else [])]
 
 
 @dataclass(frozen=True)
@@ -38,6 +60,7 @@ class Scale:
     crowds: tuple[int, ...] = (1_000, 10_000, 100_000, 1_000_000)
     # Each has 32 requests under way: twice what a leader admits at once, LIMIT_PENDING_REQUESTS_MAX.
     flooders: int = 8_192
+    forms: FormsOptions = FormsOptions()
 
 
 # For --summary and --compare.
@@ -60,6 +83,7 @@ QUICK = Scale(
     expiring={"lockd": 5_000, "etcd": 500, "zookeeper": 100},
     crowds=(1_000, 10_000),
     flooders=256,
+    forms=FormsOptions(samples=2, warmup=3, locks=100, hold_s=1),
 )
 
 

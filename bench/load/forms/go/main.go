@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command forms is the generator of the workload "forms" for Go (bench/README.md). Its argument is the gateway's URL.
+// Command forms is the generator of the workloads "forms" and "held" for Go (bench/README.md). Its arguments are
+// GATEWAY [LOCKS].
 package main
 
 import (
+	"bufio"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"log"
 	"os"
+	"strconv"
 	"syscall"
 	"time"
 
@@ -17,25 +18,31 @@ import (
 )
 
 func main() {
-	client, err := lockd.New(lockd.Config{Gateways: os.Args[1:]})
+	client, err := lockd.New(lockd.Config{Gateways: os.Args[1:2]})
 	check(err)
-	for {
-		var callers, durationMs int
-		_, err := fmt.Scanln(&callers, &durationMs)
-		if errors.Is(err, io.EOF) {
-			break
-		}
+	if len(os.Args) > 2 {
+		locks, err := strconv.Atoi(os.Args[2])
 		check(err)
-		measure(client, callers, time.Duration(durationMs)*time.Millisecond)
+		hold(client, locks)
+		return
+	}
+	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
+		var callers, durationMs, locks int
+		if n, err := fmt.Sscan(input.Text(), &callers, &durationMs, &locks); n == 2 {
+			locks = callers
+		} else {
+			check(err)
+		}
+		measure(client, callers, locks, time.Duration(durationMs)*time.Millisecond)
 	}
 	check(client.Close())
 }
 
-func measure(client *lockd.Client, callers int, duration time.Duration) {
+func measure(client *lockd.Client, callers, locks int, duration time.Duration) {
 	began, cpuBegan := time.Now(), cpuMs()
 	counts := make(chan int)
 	for i := 0; i < callers; i++ {
-		go func(name string) { counts <- call(client, name, began.Add(duration)) }(fmt.Sprint("bench/go/", i))
+		go func(name string) { counts <- call(client, name, began.Add(duration)) }(fmt.Sprint("bench/go/", i%locks))
 	}
 	done := 0
 	for i := 0; i < callers; i++ {

@@ -1,0 +1,12 @@
+# SPDX-License-Identifier: Apache-2.0
+"""forms_etcd.py ENDPOINT: the generator of the workload `forms` for Debian's python3-etcd3 (bench/README.md)."""
+
+import importlib
+import sys
+
+from sampling import serve
+
+if __name__ == "__main__":
+    host, port = sys.argv[1].split(":")
+    with importlib.import_module("etcd3").client(host, int(port)) as client:
+        serve(client.lock)

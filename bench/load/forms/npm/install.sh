@@ -1,0 +1,1 @@
+../../../../tests/redis/clients/npm/install.sh

@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs each generator of the workloads `forms` and `held` through bench/bench. LOCKD_BUILD is the build directory."""
+
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+from sidebyside.build import ROOT
+from sidebyside.results import forms, held
+from sidebyside.workloads.form_programs import INTERPRETER, SOURCES
+
+BUILD = Path(os.environ["LOCKD_BUILD"]).resolve()
+
+
+def bench(arguments: str) -> dict[str, list[str]]:
+    """Returns the rows of the Markdown table by their first cell."""
+    with tempfile.TemporaryDirectory() as out:
+        command = [ROOT / "bench/bench", "--no-build", "--build", BUILD, "--out", out, "--seconds", "0.01"]
+        text = subprocess.check_output([*command, *arguments.split()], text=True)
+    rows = [line[2:-2].split(" | ") for line in text.splitlines() if line.startswith("| ")]
+    return {row[0]: row[1:] for row in rows[2:]}
+
+
+class FormsTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        for language in ("go", "java"):
+            subprocess.check_call([SOURCES / "build.sh", BUILD, language])
+        subprocess.check_call([ROOT / "bench/load/etcd/build-etcd.sh", BUILD / "bench/load/load-etcd"],
+                              env={**os.environ, "GOCACHE": str(BUILD / "go-cache")})
+
+    def test_each_form_has_a_rate_relative_to_etcd(self) -> None:
+        rows = bench("--forms --https --callers 2 --contended 2 --samples 1 --warmup 0.01")
+        for form in (*forms.LANGUAGES.values(), forms.SESSION):
+            self.assertEqual([cell[-2:] for cell in rows[form]], ["×)", "×)", "µs"], form)
+        for form in forms.ETCD_CLIENTS.values():
+            self.assertEqual([cell[-2:] for cell in rows[form]], ["×)", "", "µs"], form)
+
+    def test_each_language_holds_its_locks(self) -> None:
+        rows = bench("--held --locks 3 --share 0")
+        self.assertEqual({case: row[:2] for case, row in rows.items()}, dict.fromkeys(held.CASES.values(), ["3", "0"]))
+
+
+def is_installed() -> bool:
+    probes = ([INTERPRETER, "-B", "-c", "import importlib.util as u; exit(not u.find_spec('etcd3'))"],
+              [SOURCES / "npm/install.sh", "--find"], ["test", "-d", "/usr/share/gocode/src/go.etcd.io/etcd"])
+    return (all(map(shutil.which, ("etcd", "etcdctl", "go", "javac", "node", INTERPRETER)))
+            and all(subprocess.call(probe, stdout=subprocess.DEVNULL) == 0 for probe in probes))
+
+
+if __name__ == "__main__":
+    if not is_installed():
+        print("skipped: needs Go, Java, Node.js, etcd and its clients; run scripts/packages.sh")
+        sys.exit(77)
+    unittest.main()
