@@ -32,27 +32,46 @@ struct switchover {
 static const char *const awaited[] = {
 	[SWITCHOVER_RELEASING] = "the holder to release the lock",
 	[SWITCHOVER_DELAYED] = "the cooldown or lock-delay to end",
-	[SWITCHOVER_UNCONFIRMED] = "the new holder to renew its lease",
+	[SWITCHOVER_UNCONFIRMED] = "the target to renew its lease",
 };
 
 static bool is_held_by(const struct lockd_view *lock, const char *value) {
 	return lock && lock->n_holders > 0 && strcmp(lock->value, value) == 0;
 }
 
-/* A dead waiter is granted the lock for as long as its session lasts. A live one claims its lease by name, or renews
- * its session, which then expires later than one TTL after the grant. */
-static bool holder_has_responded(const struct lockd_view *lock) {
+/* A dead candidate holds the lock for as long as its session lasts. A live one claims its lease by name, or renews its
+ * session, so that the remaining lease grows between two reads.
+ *
+ * The lease also grows under a new Raft leader, and in a slot move, which resets the grant's revision and age. If the
+ * same node is elected again, the only sign is a delayed read. Growth in such a read counts only the second time. */
+static bool holder_has_responded(const struct lockd_views *views, int64_t now_ms, struct switchover_reading *last) {
+	const struct lockd_view *lock = views->views[0];
 	const struct lockd_person *holder = lock->holders[0];
-	uint64_t held_ms_min = lock->held_ms * 15 / 16; /* a node's estimate can be a thirtieth too high */
+	const bool is_comparable =
+		views->answer.node == last->node && lock->revision == last->revision && lock->held_ms >= last->held_ms;
+	const bool has_grown = !holder->detached && last->lease_ms > 0 && holder->lease_ms > last->lease_ms;
 
 	if (holder->ttl_version > 0)
 		return holder->ttl_version > 1;
-	return !holder->detached && holder->lease_ms > 0 && held_ms_min + holder->lease_ms > holder->ttl_ms;
+	if (is_comparable && has_grown && (last->has_grown || now_ms - last->at_ms < 2 * POLL_MS))
+		return true;
+	*last = (struct switchover_reading){
+		.revision = lock->revision,
+		.held_ms = lock->held_ms,
+		.node = views->answer.node,
+		.lease_ms = holder->lease_ms,
+		.at_ms = now_ms,
+		.has_grown = is_comparable && (has_grown || last->has_grown),
+	};
+	return false;
 }
 
-enum switchover_progress switchover_progress_of(const struct lockd_view *lock, uint64_t token, const char *target) {
+enum switchover_progress switchover_progress_of(const struct lockd_views *views, int64_t now_ms, uint64_t token,
+						const char *target, struct switchover_reading *last) {
+	const struct lockd_view *lock = views ? views->views[0] : NULL;
+
 	if (is_held_by(lock, target) && !lock->recalled)
-		return holder_has_responded(lock) ? SWITCHOVER_DONE : SWITCHOVER_UNCONFIRMED;
+		return holder_has_responded(views, now_ms, last) ? SWITCHOVER_DONE : SWITCHOVER_UNCONFIRMED;
 	if (!lock || lock->n_waiters == 0 || strcmp(lock->waiters[0]->value, target) != 0)
 		return SWITCHOVER_FAILED;
 	if (lock->n_holders == 0)
@@ -92,8 +111,8 @@ static int report_order_error(const struct switchover *switchover, enum lockd_st
 		report("%s: no waiter has the value '%s'; start that candidate, or see 'lockctl why' for the waiters",
 		       operation, target);
 	else if (status == LOCKD_MISMATCH)
-		report("%s: several waiters have the value '%s'; give each candidate its own value, or remove a "
-		       "dead one with 'lockctl session end --now'",
+		report("%s: several waiters have the value '%s'; give each candidate its own value; if one was "
+		       "killed and restarted, repeat the command after its TTL",
 		       operation, target);
 	else if (status == LOCKD_INVALID)
 		report("%s: --to needs an exclusive holder, and a target that waits for exclusive access to this "
@@ -154,6 +173,7 @@ static bool outlasts(const struct switchover *switchover, enum lockd_status stat
 static int await_result(struct switchover *switchover) {
 	const int wait_ms = switchover->arguments->wait_ms;
 	const int64_t began_ms = clock_ms();
+	struct switchover_reading last = {0};
 	const char *explained = NULL;
 
 	for (;; (void)poll(NULL, 0, POLL_MS)) {
@@ -165,7 +185,8 @@ static int await_result(struct switchover *switchover) {
 			continue;
 		if (status != LOCKD_OK)
 			return report_unknown_result(switchover, status);
-		progress = switchover_progress_of(switchover->lock, switchover->token, switchover->target);
+		progress = switchover_progress_of(switchover->views, elapsed_ms, switchover->token, switchover->target,
+						  &last);
 		if (progress == SWITCHOVER_DONE)
 			return report_success(switchover);
 		if (progress == SWITCHOVER_FAILED)

@@ -400,17 +400,18 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 	With *--to* _VALUE_, the waiter with this value gets the lock next (a switchover). It moves to the front of the
 	queue, and the other waiters keep their order. A cooldown or lock-delay still applies, and the command also
-	works during one. If the holder has this value and has not been recalled, nothing changes and the command
-	succeeds.
+	works during one. If the holder has this value and has not been recalled, nothing changes. A recall cannot be
+	undone: to return to the recalled holder, make it the target once it waits again.
 
 	A switchover is refused with status 1, and the holder is not recalled, if no waiter or several waiters have the
 	value, if the holder or the target is shared or uses a semaphore, or if the target needs further locks. It is
 	refused with status 70 until all nodes support state machine version 13.
 
-	*recall --to* waits until the target has the lock and has renewed its lease, which takes up to a sixth of its
-	TTL after the grant. This shows that the candidate is alive, but not that its service is ready. With *--json*,
-	it then prints the lock as *why* does. The exit status is 1 if the target fails first, in which case the normal
-	order applies, or if a later switchover chooses another waiter.
+	*recall --to* waits until the target has the lock and then renews its session, which it does every sixth of its
+	TTL. This shows that the candidate is alive, but not that its service is ready. A lease by name need not be
+	renewed, so it suffices that its caller has received the grant. With *--json*, *recall* then prints the lock as
+	*why* does. The exit status is 1 if the target fails first, in which case the normal order applies, or if a
+	later switchover chooses another waiter.
 
 	By default, the wait has no limit. After *--wait* _DURATION_, the exit status is 75. An outage longer than
 	*--timeout* ends the wait with status 69, except with *--wait forever*. Ending the wait does not cancel the

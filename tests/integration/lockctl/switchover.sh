@@ -5,7 +5,7 @@
 cluster_begin "$1" 3
 flags=(--groups 2 --checkpoint-log-entries 16 --trailing-log-entries 1) # a node that was down needs a snapshot
 for i in 1 2 3; do node_start $i "${flags[@]}"; done
-eventually "$lockctl" cluster move web slow --to 1 || fail "the cluster does not serve"
+eventually "$lockctl" cluster move web slow dead --to 1 || fail "the cluster does not serve"
 
 ctl() { "$lockctl" --timeout "$patience" "$@"; }
 order_of() {
@@ -120,7 +120,7 @@ await_order leased 'old! b a'
 expect_exit 0 ctl lease release leased "$token"
 end_switchover b 0 "'b' holds the lock"
 
-# A dead target is granted the lock, which is not a success.
+# A dead target is granted the lock, which is not a success. Nor is its longer lease under another Raft leader.
 hold dead
 candidate dead a 'old a'
 candidate dead b 'old a b' --ttl 10m
@@ -128,11 +128,21 @@ kill -KILL $!
 begin_switchover dead b
 await_order dead 'old! b a'
 expect_exit 0 ctl lease release dead "$token"
-expect_exit 75 ctl recall dead --to b --wait 300ms
-expect_text "$folder/err" 'renew its lease'
+for disturbance in 'transfer 1' 'transfer 2' 'move dead --to 2'; do
+	read -ra words <<<"$disturbance"
+	eventually ctl cluster "${words[@]}" || fail "no $disturbance"
+	expect_exit 75 ctl recall dead --to b --wait 500ms
+	expect_text "$folder/err" 'renew its lease'
+done
 expect_exit 0 ctl break dead --now
 end_switchover b 1 "the switchover to 'b' failed"
 await_started dead a
+
+# A holder that has died after a renewal is no success either.
+candidate killed a 'a'
+expect_exit 0 ctl recall killed --to a
+kill -KILL $!
+expect_exit 1 ctl recall killed --to a
 
 expect_exit 0 ctl rule set anybody all
 expect_exit 0 ctl rule set anybody see,lock web
