@@ -325,6 +325,32 @@ final class GatewayTests {
         }
     }
 
+    /** In a failover, the probe would time out behind their TLS handshakes, and the renewals would be late. */
+    static void testBatchesShareNoHttpClientWithSingleRequests() throws Exception {
+        List<CookieManager> batching = new CopyOnWriteArrayList<>();
+        List<CookieManager> single = new CopyOnWriteArrayList<>();
+        try (LockdClient traced = builder(HTTP_URL).httpClient(http -> http.cookieHandler(new CookieManager() {
+            @Override
+            public Map<String, List<String>> get(URI uri, Map<String, List<String>> headers) {
+                (uri.getPath().endsWith("/batch") ? batching : single).add(this);
+                return Map.of();
+            }
+        }).build()).build()) {
+            Suite.eventually("a burst causes a probe", () -> {
+                List<Suite.Background> calls = new ArrayList<>();
+                for (int i = 0; i < 50; i++) {
+                    String name = "separate/" + i;
+                    calls.add(new Suite.Background(() -> traced.withLock(name, DEFAULTS, lease -> 0)));
+                }
+                for (Suite.Background call : calls) {
+                    call.get();
+                }
+                return !batching.isEmpty();
+            });
+        }
+        Suite.check(batching.stream().noneMatch(single::contains), "batches share an HttpClient with single requests");
+    }
+
     static void testApplicationSuppliesTheHttpClient() throws Exception {
         AtomicInteger requests = new AtomicInteger();
         HttpClient own = HttpClient.newBuilder().cookieHandler(new CookieManager() {

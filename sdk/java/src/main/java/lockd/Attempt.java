@@ -89,7 +89,7 @@ final class Attempt {
     }
 
     Pool pool() {
-        return line != null ? target.gateway().forHolders : target.gateway().poolFor(request);
+        return line != null ? target.gateway().forBatches : target.gateway().poolFor(request);
     }
 
     private boolean end() {

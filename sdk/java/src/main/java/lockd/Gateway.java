@@ -28,8 +28,8 @@ final class Gateway {
 
     final String url;
     final Target byUrl;
-    /** Waiters occupy connections for seconds, so renewals, releases and batches have their own. */
-    final Pool forHolders;
+    /** A pool has one thread. A probe or a batch must not wait there behind the TLS handshakes of single requests. */
+    final Pool forBatches;
     /** An application's wrapper may apply its headers or retries only in send(), so it never gets sendAsync(). */
     final boolean hasJdkClient;
     volatile List<Target> addresses = List.of(); // empty unless the name has several
@@ -38,6 +38,8 @@ final class Gateway {
     private final URI uri;
     private final String bearerToken; // or null
     private final Pool forWaiters;
+    /** Waiters occupy connections for seconds, so renewals and releases have their own. */
+    private final Pool forHolders;
     private final AtomicLong nextLookupMs = new AtomicLong();
 
     Gateway(String url, String bearerToken, SSLContext tls, Function<HttpClient.Builder, HttpClient> factory) {
@@ -49,6 +51,7 @@ final class Gateway {
         SSLContext context = hasName ? NamedTls.of(tls, uri.getHost().replaceFirst("\\.$", "")) : tls;
         forWaiters = new Pool(() -> newHttpClient(context, factory));
         forHolders = new Pool(() -> newHttpClient(context, factory));
+        forBatches = new Pool(() -> newHttpClient(context, factory));
         hasJdkClient = forWaiters.http().getClass().getModule() == HttpClient.class.getModule();
         // With another TLS context, a connection to an address would not verify the name.
         boolean verifiesName = forWaiters.http().sslContext() == context || uri.getScheme().equals("http");

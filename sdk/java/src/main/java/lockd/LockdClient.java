@@ -327,8 +327,9 @@ public abstract class LockdClient implements AutoCloseable {
         }
 
         /**
-         * Creates the HTTP clients, for example to set a proxy or to add tracing. Each gateway has one for waiters and
-         * one for holders, which are replaced if their connections seem dead. The package never closes them.
+         * Creates the HTTP clients, for example to set a proxy or to add tracing. Each gateway has one for waiters,
+         * one for holders and one for batches. The package replaces a client if its connections seem dead, but never
+         * closes one.
          *
          * <p>The function may ignore its argument and return the application's client. Renewals then depend on that
          * client's executor and connections, and the TLS settings of this builder do not apply. With another TLS
