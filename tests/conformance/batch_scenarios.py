@@ -4,7 +4,7 @@ import time
 
 from batch_proxy import BatchProxy
 from driver import OVER_HTTP
-from processes import eventually, frozen, killed
+from processes import TIMING, eventually, frozen, killed
 from scenario import LONG_TTL_MS, TTL_MS, complete, expect, finish, outlast_ttl, scenario, send
 
 
@@ -216,10 +216,12 @@ def load_balancers(run):
 
 @scenario("intermediaries", OVER_HTTP)
 def batches_in_failover(run):
-    drivers = hold(run, run.cluster.urls[::-1], 200, waiters=10)
+    """All languages open TLS connections at once. Only the timing run can rely on that within the default TTL."""
+    ttl_ms = TTL_MS if TIMING else 2 * TTL_MS
+    drivers = hold(run, run.cluster.urls[::-1], 200, waiters=10, ttl_ms=ttl_ms)
     http, https = run.cluster.gateways
     with frozen(https):
-        outlast_ttl()
+        outlast_ttl(ttl_ms)
     with killed(http, run.cluster.leader()):
-        outlast_ttl()
+        outlast_ttl(ttl_ms)
     release(drivers)
