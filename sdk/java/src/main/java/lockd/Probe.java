@@ -14,6 +14,7 @@ final class Probe implements BatchStream.Listener {
 
     private final Target target;
     private boolean succeeded;
+    private boolean hasTimedOut;
     private long dueMs;
     private BatchStream stream; // null unless a probe is in progress
     private Future<?> timeout;
@@ -28,7 +29,7 @@ final class Probe implements BatchStream.Listener {
 
     void startIfDue() {
         if (stream == null && Time.now() >= dueMs && !target.gateway().closed) {
-            timeout = Threads.after(TIMEOUT_MS, () -> stop(PAUSE_AFTER_REFUSAL_MS));
+            timeout = Threads.after(TIMEOUT_MS, this::timeOut);
             stream = new BatchStream(target, this);
             stream.send("?probe=true", new byte[0]);
         }
@@ -59,5 +60,11 @@ final class Probe implements BatchStream.Listener {
     @Override
     public void onEnd(int code, Supplier<Reply> failure) {
         stop(code == 0 || code >= Reply.SERVER_ERROR ? PAUSE_AFTER_FAILURE_MS : PAUSE_AFTER_REFUSAL_MS);
+    }
+
+    /** The first TLS handshakes of a JVM can take this long, so one timeout does not show that a proxy buffers. */
+    private void timeOut() {
+        stop(hasTimedOut ? PAUSE_AFTER_REFUSAL_MS : 0);
+        hasTimedOut = true;
     }
 }
