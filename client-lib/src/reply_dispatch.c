@@ -188,7 +188,7 @@ static void handle_acquire(struct lockd_client *client, struct lockd__request *r
 		if (lockd__multi_lock_advance(request, cancel != NULL))
 			return;
 		if (request->as.acquire.hold && !lockd__hold_has_tokens(request->as.acquire.hold)) {
-			lockd__hold_give_back(request->as.acquire.hold);
+			lockd__hold_release_in_background(request->as.acquire.hold);
 			request->as.acquire.hold = NULL;
 			lockd__request_finish(client, request, LOCKD_CANCELLED, 0, reply->revision);
 			return;

@@ -64,7 +64,7 @@ struct lockd__command lockd__command_take(const struct lockd_with *with, const c
 	return command_of(CLIENT__REQUEST__BODY_TAKE, &take->body);
 }
 
-struct lockd__command lockd__command_give(uint64_t target, uint32_t rest_ms) {
+struct lockd__command lockd__command_release_hold(uint64_t target, uint32_t rest_ms) {
 	Command__Give *body = malloc(sizeof *body);
 
 	if (body) {

@@ -20,7 +20,7 @@ struct lockd__command {
 
 /* All functions return a command with a NULL body if out of memory. `names` must be sorted. */
 struct lockd__command lockd__command_take(const struct lockd_with *with, const char *const *names);
-struct lockd__command lockd__command_give(uint64_t target, uint32_t rest_ms);
+struct lockd__command lockd__command_release_hold(uint64_t target, uint32_t rest_ms);
 struct lockd__command lockd__command_downgrade(uint64_t target);
 struct lockd__command lockd__command_draw(uint64_t target);
 struct lockd__command lockd__command_use(uint64_t target);

@@ -48,7 +48,7 @@ static struct lockd_hold *hold_new(struct lockd_session *session, const char *co
 	hold->session = session;
 	hold->slot = lockd__multi_lock_slot(names, n);
 	hold->first = hold;
-	hold->ahead = 1;
+	hold->ranges_target = 1;
 	hold->n = n;
 	at = (char *)&hold->locks[n];
 	hold->value = copy_text(&at, value);
@@ -180,13 +180,13 @@ bool lockd__holds_inherit(struct lockd_session *session, const Client__Reply *re
 
 /* ---- Releases and recalls --------------------------------------------------------------------------------------- */
 
-void lockd__hold_give_back(struct lockd_hold *hold) {
+void lockd__hold_release_in_background(struct lockd_hold *hold) {
 	struct lockd_session *session = hold->session;
 	uint64_t sequence = hold->sequence;
 	uint32_t slot = hold->slot;
 
 	lockd__hold_free(hold);
-	(void)lockd__request_submit_own(session, slot, lockd__command_give(sequence, 0));
+	(void)lockd__request_submit_own(session, slot, lockd__command_release_hold(sequence, 0));
 }
 
 struct lockd_hold *lockd__hold_of(struct lockd_session *session, uint64_t sequence) {
@@ -219,12 +219,12 @@ static void recall(struct lockd_hold *hold, enum lockd_recall recall) {
 		if (hold->taken)
 			lockd__hold_free(hold);
 		else
-			lockd__hold_give_back(hold);
+			lockd__hold_release_in_background(hold);
 		return;
 	}
 	/* Report that the cached lock is in use. Another session's try-lock waits for this report. */
-	if (hold->keep && !hold->told_used && !hold->taken) {
-		hold->told_used = true;
+	if (hold->keep && !hold->use_reported && !hold->taken) {
+		hold->use_reported = true;
 		(void)lockd__request_submit_own(hold->session, hold->slot, lockd__command_use(hold->sequence));
 	}
 	if (!known)
@@ -296,13 +296,13 @@ struct lockd_hold *lockd__hold_take_recall(struct lockd_client *client, enum loc
 }
 
 struct lockd_hold *lockd__hold_join(struct lockd_hold *first) {
-	for (struct lockd_hold *hold = first; hold; hold = hold->further) {
+	for (struct lockd_hold *hold = first; hold; hold = hold->next_stage) {
 		hold->first = first;
 		hold->request = NULL;
 		if (hold->staged)
 			(void)lockd__request_submit_own(hold->session, hold->slot, lockd__command_use(hold->sequence));
 	}
-	for (struct lockd_hold *hold = first; hold; hold = hold->further)
+	for (struct lockd_hold *hold = first; hold; hold = hold->next_stage)
 		if (hold->wanted || hold->taken)
 			call_back(hold, hold->taken ? LOCKD_TAKEN : LOCKD_WANTED);
 	return first;
@@ -310,11 +310,11 @@ struct lockd_hold *lockd__hold_join(struct lockd_hold *first) {
 
 void lockd__hold_give_up(struct lockd_hold *first) {
 	for (struct lockd_hold *hold = first, *next; hold; hold = next) {
-		next = hold->further;
+		next = hold->next_stage;
 		if (hold->session->ended || hold->session->closing || hold->client->closing)
 			lockd__hold_free(hold);
 		else
-			lockd__hold_give_back(hold);
+			lockd__hold_release_in_background(hold);
 	}
 }
 
@@ -346,7 +346,7 @@ void lockd__hold_release_by_name(struct lockd__request *release) {
 	lockd__signal_update(hold->first);
 	/* The cluster does not know which token a cached lock has reached, or whether a downgrade is still in flight. */
 	if (hold->n == 1)
-		release->command = lockd__command_give(hold->sequence, 0);
+		release->command = lockd__command_release_hold(hold->sequence, 0);
 }
 
 bool lockd__holds_any(const struct lockd_session *session) {
@@ -380,7 +380,7 @@ void lockd__holds_hand_over(struct lockd_session *from, struct lockd_session *gu
 	}
 }
 
-void lockd__holds_tear(struct lockd_session *session, const uint32_t *stays) {
+void lockd__holds_revoke_moved(struct lockd_session *session, const uint32_t *stays) {
 	struct lockd_hold *hold;
 
 	TAILQ_FOREACH (hold, &session->holds, link) {
@@ -442,7 +442,8 @@ bool lockd__hold_is_valid_request(const struct lockd_with *with) {
 	return read_with(with, &copy, names);
 }
 
-bool lockd__hold_ask(struct lockd__request *request, struct lockd_session *part, const struct lockd_with *with) {
+bool lockd__hold_prepare_request(struct lockd__request *request, struct lockd_session *part,
+				 const struct lockd_with *with) {
 	struct lockd_hold *hold = hold_new(part, with->names, with->n_names, with->value ? with->value : "");
 
 	free(request->command.body);
@@ -472,7 +473,7 @@ static struct lockd__request *acquire_new(struct lockd_session *part, const stru
 	if (!request)
 		return NULL;
 	if ((wide && !lockd__multi_lock_begin(request, with, stage.n_names)) ||
-	    !lockd__hold_ask(request, part, &stage)) {
+	    !lockd__hold_prepare_request(request, part, &stage)) {
 		lockd__request_free(request);
 		return NULL;
 	}
@@ -546,7 +547,7 @@ enum lockd_status lockd_acquire_with_async(struct lockd_session *session, const 
 		status = request ? LOCKD_OK : LOCKD_NO_MEMORY;
 	}
 	if (cached && !request)
-		lockd__hold_give_back(cached);
+		lockd__hold_release_in_background(cached);
 	if (request) {
 		request->hold_done = done;
 		request->user = user;
@@ -569,7 +570,7 @@ uint64_t lockd_hold_revision(struct lockd_hold *hold) {
 
 /* Returns NULL if `i` is out of range. */
 static const struct lockd__held *lock_at(const struct lockd_hold *hold, size_t i) {
-	for (; hold && i >= hold->n; hold = hold->further)
+	for (; hold && i >= hold->n; hold = hold->next_stage)
 		i -= hold->n;
 	return hold ? &hold->locks[i] : NULL;
 }
@@ -587,7 +588,7 @@ uint64_t lockd_hold_token(struct lockd_hold *hold, const char *name) {
 		return 0;
 	if (!name)
 		token = lock_at(hold, 0)->token;
-	for (const struct lockd_hold *h = hold; h && name; h = h->further)
+	for (const struct lockd_hold *h = hold; h && name; h = h->next_stage)
 		for (size_t i = 0; i < h->n && token == 0; i++)
 			if (strcmp(h->locks[i].name, name) == 0)
 				token = h->locks[i].token;
@@ -597,15 +598,15 @@ uint64_t lockd_hold_token(struct lockd_hold *hold, const char *name) {
 
 uint64_t lockd_hold_age_ms(struct lockd_hold *hold) {
 	/* The age counts from the grant of the last stage. */
-	while (hold && hold->further)
-		hold = hold->further;
+	while (hold && hold->next_stage)
+		hold = hold->next_stage;
 	return hold ? (uint64_t)(lockd__clock_us() - hold->granted_us) / 1000 : 0;
 }
 
 int lockd__hold_get_recall(const struct lockd_hold *hold) {
 	int recall = 0;
 
-	for (hold = hold->first ? hold->first : hold; hold && recall != LOCKD_TAKEN; hold = hold->further)
+	for (hold = hold->first ? hold->first : hold; hold && recall != LOCKD_TAKEN; hold = hold->next_stage)
 		recall = hold->taken ? LOCKD_TAKEN : hold->wanted ? LOCKD_WANTED : recall;
 	return recall;
 }
@@ -676,7 +677,7 @@ enum lockd_status lockd_hold_share(struct lockd_hold *hold, int timeout_ms) {
 	struct lockd_session *whole;
 	enum lockd_status status;
 
-	if (!hold || hold->n > 1 || hold->further || timeout_ms < LOCKD_FOREVER)
+	if (!hold || hold->n > 1 || hold->next_stage || timeout_ms < LOCKD_FOREVER)
 		return LOCKD_MISUSE;
 	whole = hold->whole;
 	status = lockd__session_enter(whole);
@@ -697,7 +698,7 @@ enum lockd_status lockd_hold_set_release_mode(struct lockd_hold *hold, enum lock
 	status = lockd__client_enter(hold->client);
 	if (status != LOCKD_OK)
 		return status;
-	for (struct lockd_hold *stage = hold; stage; stage = stage->further)
+	for (struct lockd_hold *stage = hold; stage; stage = stage->next_stage)
 		stage->nowait = mode == LOCKD_RELEASE_NOWAIT;
 	lockd__client_leave(hold->client);
 	return LOCKD_OK;
@@ -726,11 +727,11 @@ static struct lockd__request *release_new(struct lockd_hold *hold, uint32_t rest
 		/* Release anyway, so that waiters need not wait until the session also expires on the cluster. */
 		if (*ret == LOCKD_SESSION_EXPIRED && !session->ended)
 			(void)lockd__request_submit_own(session, hold->slot,
-							lockd__command_give(hold->sequence, rest_ms));
+							lockd__command_release_hold(hold->sequence, rest_ms));
 		lockd__hold_free(hold);
 		return NULL;
 	}
-	request = lockd__request_new_command(session, hold->slot, lockd__command_give(hold->sequence, rest_ms));
+	request = lockd__request_new_command(session, hold->slot, lockd__command_release_hold(hold->sequence, rest_ms));
 	/* Only a committed release guarantees a cooldown, so the caller waits for that. */
 	if (request && hold->nowait && rest_ms == 0)
 		lockd__nowait_add(session->client, request, hold->slot);
@@ -742,13 +743,13 @@ static struct lockd__request *release_new(struct lockd_hold *hold, uint32_t rest
 }
 
 /* Detaches and returns the later stages, which are released next. Their recalls are no longer reported. */
-static struct lockd_hold *cut_off_further(struct lockd_hold *hold) {
-	struct lockd_hold *further = hold->further;
+static struct lockd_hold *detach_later_stages(struct lockd_hold *hold) {
+	struct lockd_hold *next_stage = hold->next_stage;
 
-	for (struct lockd_hold *h = further; h; h = h->further)
+	for (struct lockd_hold *h = next_stage; h; h = h->next_stage)
 		h->first = NULL;
-	hold->further = NULL;
-	return further;
+	hold->next_stage = NULL;
+	return next_stage;
 }
 
 /* Submits the releases of all stages before waiting for any, so that an unavailable group delays only its own locks. */
@@ -762,8 +763,8 @@ static enum lockd_status release_stages(struct lockd_hold *hold, uint32_t rest_m
 	int64_t deadline_us = 0;
 	size_t n = 0;
 
-	for (struct lockd_hold *further; hold; hold = further, n++) {
-		further = cut_off_further(hold);
+	for (struct lockd_hold *next_stage; hold; hold = next_stage, n++) {
+		next_stage = detach_later_stages(hold);
 		waiters[n] = (struct lockd__waiter){0};
 		requests[n] = release_new(hold, rest_ms, &waiters[n].status);
 		if (!requests[n])
@@ -844,10 +845,10 @@ static enum lockd_status release_async(struct lockd_hold *hold, uint32_t rest_ms
 	whole->callers++;
 	client->callers++;
 	await_callback(client, hold);
-	for (struct lockd_hold *further; hold; hold = further) {
+	for (struct lockd_hold *next_stage; hold; hold = next_stage) {
 		struct lockd__request *request;
 
-		further = cut_off_further(hold);
+		next_stage = detach_later_stages(hold);
 		request = release_new(hold, rest_ms, &status);
 		if (request && completion) {
 			request->as.release.completion = completion;

@@ -12,7 +12,7 @@
 enum {
 	LOCKD__KEPT_MAX = 1024,                /* cached locks per session; the least recently used is released first */
 	LOCKD__KEPT_US_MAX = 60 * 1000 * 1000, /* a cached lock is released after this idle time */
-	LOCKD__SPANS_MAX = 16,                 /* token ranges requested in advance for a cached lock */
+	LOCKD__TOKEN_RANGES_MAX = 16,          /* token ranges requested in advance for a cached lock */
 };
 
 struct lockd__held {
@@ -30,14 +30,14 @@ struct lockd_hold {
 	struct lockd_session *whole;   /* the program's session */
 	struct lockd_session *session; /* the owning sub-session; changes when the slot moves */
 	uint32_t slot;                 /* of all its locks, or LOCKD__NO_SLOT */
-	/* A multi-lock request has one hold per stage, linked by `further`. The program gets the first one. */
-	struct lockd_hold *first, *further; /* first: the program's hold; NULL until it has one */
-	struct lockd__request *request;     /* the multi-lock request that is acquiring further stages, or NULL */
-	struct lockd__request *downgrade;   /* the unfinished downgrade, or NULL */
-	uint64_t unreported_from;           /* the token before a downgrade that succeeded after its timeout, or 0 */
-	uint64_t listing;                   /* the latest listing that included it (recall_subscription.h) */
-	uint64_t sequence;                  /* the request's sequence on the wire; 0: not granted yet */
-	uint64_t revision;                  /* of the grant */
+	/* A multi-lock request has one hold per stage, linked by `next_stage`. The program gets the first one. */
+	struct lockd_hold *first, *next_stage; /* first: the program's hold; NULL until it has one */
+	struct lockd__request *request;        /* the multi-lock request that is acquiring further stages, or NULL */
+	struct lockd__request *downgrade;      /* the unfinished downgrade, or NULL */
+	uint64_t unreported_from;              /* the token before a downgrade that succeeded after its timeout, or 0 */
+	uint64_t listing;                      /* the latest listing that included it (recall_subscription.h) */
+	uint64_t sequence;                     /* the request's sequence on the wire; 0: not granted yet */
+	uint64_t revision;                     /* of the grant */
 	int64_t granted_us, idle_us;
 	const char *value;
 	bool keep, alone;
@@ -46,10 +46,11 @@ struct lockd_hold {
 	bool in_doubt; /* a request may have changed the grant, so the lock must not be cached again */
 	bool staged;   /* the cluster starts max-hold when it is told that all stages are held */
 	bool wanted, taken;
-	bool told_used;                   /* the cluster has been told that the cached lock is in use */
-	uint64_t last;                    /* cached lock: last token of the current range */
-	uint64_t spans[LOCKD__SPANS_MAX]; /* first tokens of the following ranges, ascending */
-	unsigned n_spans, drawing, ahead; /* ranges available, ranges requested, and the target for their sum */
+	bool use_reported;                              /* the cluster has been told that the cached lock is in use */
+	uint64_t last;                                  /* cached lock: last token of the current range */
+	uint64_t token_ranges[LOCKD__TOKEN_RANGES_MAX]; /* first tokens of the following ranges, ascending */
+	unsigned n_token_ranges, ranges_requested,
+		ranges_target; /* ranges available, ranges requested, and the target for their sum */
 	lockd_recall_fn *on_recall;
 	void *user;
 	unsigned recalls;            /* enum lockd_recall flags not yet passed to the callback */
@@ -76,10 +77,11 @@ bool lockd__hold_has_tokens(const struct lockd_hold *hold);
 bool lockd__holds_inherit(struct lockd_session *session, const Client__Reply *reply);
 void lockd__hold_free(struct lockd_hold *hold);
 /* Frees the hold and releases its locks in the background. */
-void lockd__hold_give_back(struct lockd_hold *hold);
+void lockd__hold_release_in_background(struct lockd_hold *hold);
 
 /* Prepares `request` to acquire `with` in the sub-session `part`. Returns false if out of memory. */
-bool lockd__hold_ask(struct lockd__request *request, struct lockd_session *part, const struct lockd_with *with);
+bool lockd__hold_prepare_request(struct lockd__request *request, struct lockd_session *part,
+				 const struct lockd_with *with);
 /* Joins the linked holds of all stages into one hold for the program. Returns `first`. */
 struct lockd_hold *lockd__hold_join(struct lockd_hold *first);
 /* Releases the holds of all stages after a multi-lock request has failed. */
@@ -106,7 +108,7 @@ bool lockd__holds_any(const struct lockd_session *session);
 void lockd__holds_hand_over(struct lockd_session *from, struct lockd_session *guest);
 /* Marks a multi-slot hold as revoked if one of its slots has moved: a slot cannot move while such a hold is intact.
  * `stays` holds the previous slot generations. */
-void lockd__holds_tear(struct lockd_session *session, const uint32_t *stays);
+void lockd__holds_revoke_moved(struct lockd_session *session, const uint32_t *stays);
 /* Releases all cached locks. */
 void lockd__holds_give_back(struct lockd_session *session);
 /* Discards all cached locks without releasing them, because the session is ending or has ended. */

@@ -18,7 +18,7 @@ struct lockd__signal_waiter {
 /* ---- Computing the signal --------------------------------------------------------------------------------------- */
 
 static bool is_released_by_name(const struct lockd_hold *hold) {
-	for (; hold; hold = hold->further)
+	for (; hold; hold = hold->next_stage)
 		for (size_t i = 0; i < hold->n; i++)
 			if (hold->locks[i].released)
 				return true;

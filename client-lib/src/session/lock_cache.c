@@ -35,7 +35,7 @@ enum { USED_BEFORE_DRAW = LIMIT_TOKENS_PER_KEEP / 16 };
 
 void lockd__holds_give_back(struct lockd_session *session) {
 	while (!TAILQ_EMPTY(&session->kept))
-		lockd__hold_give_back(TAILQ_FIRST(&session->kept));
+		lockd__hold_release_in_background(TAILQ_FIRST(&session->kept));
 }
 
 void lockd__holds_expire(struct lockd_session *session) {
@@ -47,7 +47,7 @@ int64_t lockd__holds_tick(struct lockd_session *session, int64_t now_us) {
 	struct lockd_hold *hold;
 
 	while ((hold = TAILQ_FIRST(&session->kept)) && hold->idle_us + LOCKD__KEPT_US_MAX <= now_us)
-		lockd__hold_give_back(hold);
+		lockd__hold_release_in_background(hold);
 	return hold ? hold->idle_us + LOCKD__KEPT_US_MAX : LOCKD__NEVER;
 }
 
@@ -74,7 +74,7 @@ void lockd__cache_keep(struct lockd_hold *hold, int64_t now_us) {
 	hold->nowait = false;
 	lockd__cache_insert(hold);
 	if (session->n_kept > LOCKD__KEPT_MAX)
-		lockd__hold_give_back(TAILQ_FIRST(&session->kept));
+		lockd__hold_release_in_background(TAILQ_FIRST(&session->kept));
 	else if (session->n_kept == 1 && session->client->session_check_us > now_us + LOCKD__KEPT_US_MAX)
 		session->client->session_check_us = now_us + LOCKD__KEPT_US_MAX;
 }
@@ -92,7 +92,7 @@ void lockd__cache_stop(struct lockd_session *session, const char *name) {
 	struct lockd_hold *hold = lockd__cache_find(session, name);
 
 	if (hold)
-		lockd__hold_give_back(hold);
+		lockd__hold_release_in_background(hold);
 	TAILQ_FOREACH (hold, &session->holds, link)
 		if (hold->keep && strcmp(hold->locks[0].name, name) == 0)
 			hold->in_doubt = true;
@@ -113,11 +113,11 @@ static void end_draw(struct lockd__request *request, enum lockd_status status) {
 
 	if (!hold)
 		return;
-	hold->drawing--;
+	hold->ranges_requested--;
 	/* Tokens must increase, so a span that arrives after a later one is discarded. */
-	if (status == LOCKD_OK && hold->n_spans < LOCKD__SPANS_MAX &&
-	    token > (hold->n_spans > 0 ? hold->spans[hold->n_spans - 1] : hold->last))
-		hold->spans[hold->n_spans++] = token;
+	if (status == LOCKD_OK && hold->n_token_ranges < LOCKD__TOKEN_RANGES_MAX &&
+	    token > (hold->n_token_ranges > 0 ? hold->token_ranges[hold->n_token_ranges - 1] : hold->last))
+		hold->token_ranges[hold->n_token_ranges++] = token;
 }
 
 /* Gives the lock its next fencing token. Returns false if none is left. */
@@ -127,16 +127,17 @@ static bool advance(struct lockd_hold *hold) {
 	if (lock->token < hold->last) {
 		lock->token++;
 	} else {
-		if (hold->n_spans == 0)
+		if (hold->n_token_ranges == 0)
 			return false;
-		lock->token = hold->spans[0];
+		lock->token = hold->token_ranges[0];
 		hold->last = lock->token + LIMIT_TOKENS_PER_KEEP - 1;
-		memmove(hold->spans, hold->spans + 1, --hold->n_spans * sizeof *hold->spans);
+		memmove(hold->token_ranges, hold->token_ranges + 1,
+			--hold->n_token_ranges * sizeof *hold->token_ranges);
 	}
 	while (hold->last - lock->token < LIMIT_TOKENS_PER_KEEP - USED_BEFORE_DRAW &&
-	       hold->n_spans + hold->drawing < hold->ahead &&
+	       hold->n_token_ranges + hold->ranges_requested < hold->ranges_target &&
 	       lockd__request_submit_own_with(hold->session, hold->slot, lockd__command_draw(hold->sequence), end_draw))
-		hold->drawing++;
+		hold->ranges_requested++;
 	return true;
 }
 
@@ -144,7 +145,9 @@ static bool advance(struct lockd_hold *hold) {
 static struct lockd_hold *find_dry(struct lockd_session *session, const struct lockd_with *with) {
 	struct lockd_hold *hold = with->n_names == 1 ? lockd__cache_find(session, with->names[0]) : NULL;
 
-	return hold && hold->locks[0].token == hold->last && hold->n_spans == 0 && hold->drawing > 0 ? hold : NULL;
+	return hold && hold->locks[0].token == hold->last && hold->n_token_ranges == 0 && hold->ranges_requested > 0
+		       ? hold
+		       : NULL;
 }
 
 /* Waiting is faster than releasing the lock and acquiring it again. More spans are requested in advance afterwards. */
@@ -157,7 +160,8 @@ enum lockd_status lockd__cache_await_tokens(struct lockd_session *session, const
 	if (!hold)
 		return LOCKD_OK;
 	deadline_us = lockd__clock_deadline_us(lockd__clock_us(), *timeout_ms);
-	hold->ahead = 2 * hold->ahead < LOCKD__SPANS_MAX ? 2 * hold->ahead : LOCKD__SPANS_MAX;
+	hold->ranges_target =
+		2 * hold->ranges_target < LOCKD__TOKEN_RANGES_MAX ? 2 * hold->ranges_target : LOCKD__TOKEN_RANGES_MAX;
 	session->whole->resolving++;
 	while (status == LOCKD_OK && find_dry(session, with) && lockd__clock_us() < deadline_us) {
 		lockd__driver_wait(session->client, &session->whole->resolved, deadline_us);
@@ -181,7 +185,7 @@ struct lockd_hold *lockd__cache_take(struct lockd_session *session, const struct
 	if (!(with->flags & LOCKD_KEEP) || with->flags & LOCKD_SHARED || with->of > 1 || with->delay_ms > 0 ||
 	    with->hold_ms > 0 || strcmp(hold->value, value) != 0 || session->state != LOCKD_SAFE ||
 	    is_asked_for(session, with->names[0]) || !advance(hold)) {
-		lockd__hold_give_back(hold);
+		lockd__hold_release_in_background(hold);
 		return NULL;
 	}
 	lockd__cache_remove(hold);

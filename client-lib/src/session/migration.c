@@ -104,7 +104,7 @@ static bool migrate(struct lockd_session *part, const uint32_t *generations) {
 	if (part->slot != LOCKD__NO_SLOT)
 		return map->stays[part->slot] == generations[part->slot] || migrate_again(part);
 
-	lockd__holds_tear(part, generations);
+	lockd__holds_revoke_moved(part, generations);
 	find_slots(part, &slots);
 	for (size_t i = 0; i < slots.n; i++)
 		if (map->stays[slots.list[i]] != generations[slots.list[i]] &&

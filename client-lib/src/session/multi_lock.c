@@ -76,7 +76,7 @@ bool lockd__multi_lock_begin(struct lockd__request *request, const struct lockd_
 
 static void add(struct lockd__stages *stages, struct lockd_hold *hold) {
 	if (stages->last)
-		stages->last->further = hold;
+		stages->last->next_stage = hold;
 	else
 		stages->first = hold;
 	stages->last = hold;
@@ -102,7 +102,7 @@ static void request_next_stage(struct lockd__request *request) {
 	stages->n_requested += with.n_names;
 	request->as.acquire.staged = stages->n_requested < stages->with.n_names;
 	part = lockd__part_find(whole, with.names[0]);
-	if (part && lockd__hold_ask(request, part, &with))
+	if (part && lockd__hold_prepare_request(request, part, &with))
 		lockd__request_move(request, part, with.names[0]);
 	else
 		lockd__request_finish(whole->client, request, LOCKD_NO_MEMORY, 0, 0);
