@@ -389,7 +389,7 @@ static bool set_rules(SSL_CTX *context) {
 	/* Idle connections release their buffers. Handshakes send only the configured chain, and do not search for
 	 * further certificates. */
 	SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
-	SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, connection_judge);
+	SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, verify_certificate);
 	SSL_CTX_set_max_cert_list(context, CHAIN_BYTES_MAX);
 
 	/* Only the dialling end stores tickets; the accepting end keeps no state. OpenSSL needs a session ID context,
@@ -399,7 +399,7 @@ static bool set_rules(SSL_CTX *context) {
 	return SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&
 	       SSL_CTX_set_session_id_context(context, tickets_of, sizeof tickets_of - 1) == 1 &&
 	       SSL_CTX_set_num_tickets(context, 1) == 1 &&
-	       SSL_CTX_set_session_ticket_cb(context, NULL, connection_judge_ticket, NULL) == 1;
+	       SSL_CTX_set_session_ticket_cb(context, NULL, verify_ticket, NULL) == 1;
 }
 
 static int create(struct reading reading, enum tls_role role, struct tls_identity **ret) {
@@ -422,7 +422,7 @@ static int create(struct reading reading, enum tls_role role, struct tls_identit
 	if (r == 0)
 		*ret = identity;
 	else
-		identity_give(identity);
+		identity_unref(identity);
 	exit_guard_leave();
 	return r;
 }
@@ -446,12 +446,12 @@ bool tls_identity_has_same_trust(const struct tls_identity *a, const struct tls_
 	       a->validity.crl_end == b->validity.crl_end;
 }
 
-struct tls_identity *identity_take(struct tls_identity *identity) {
+struct tls_identity *identity_ref(struct tls_identity *identity) {
 	atomic_fetch_add(&identity->references, 1);
 	return identity;
 }
 
-void identity_give(struct tls_identity *identity) {
+void identity_unref(struct tls_identity *identity) {
 	if (atomic_fetch_sub(&identity->references, 1) > 1)
 		return;
 	tickets_deinit(&identity->tickets);
@@ -463,7 +463,7 @@ void identity_give(struct tls_identity *identity) {
 void tls_identity_free(struct tls_identity *identity) {
 	if (!identity || !exit_guard_enter())
 		return;
-	identity_give(identity);
+	identity_unref(identity);
 	exit_guard_leave();
 }
 

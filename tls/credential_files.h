@@ -20,15 +20,15 @@ struct tls_identity {
 };
 
 /* Acquire and release a reference. Call both inside the exit guard. */
-struct tls_identity *identity_take(struct tls_identity *identity);
-void identity_give(struct tls_identity *identity);
+struct tls_identity *identity_ref(struct tls_identity *identity);
+void identity_unref(struct tls_identity *identity);
 
 enum { TICKET_SECONDS_MAX = 60 * 60 }; /* a full handshake verifies the chain again after this time */
 
 /* OpenSSL callbacks, defined in tls.c, that verify certificates and verify and store session tickets. */
-int connection_judge(int ok, X509_STORE_CTX *chain);
-SSL_TICKET_RETURN connection_judge_ticket(SSL *ssl, SSL_SESSION *session, const unsigned char *name, size_t n,
-					  SSL_TICKET_STATUS status, void *none);
+int verify_certificate(int ok, X509_STORE_CTX *chain);
+SSL_TICKET_RETURN verify_ticket(SSL *ssl, SSL_SESSION *session, const unsigned char *name, size_t n,
+				SSL_TICKET_STATUS status, void *none);
 int connection_keep_ticket(SSL *ssl, SSL_SESSION *session);
 
 #endif

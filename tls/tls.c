@@ -203,7 +203,7 @@ static bool get_chain(SSL_SESSION *session, struct trust_chain *ret) {
 }
 
 /* OpenSSL calls this for each verification error, and for each certificate of a valid chain, ending with the leaf. */
-int connection_judge(int ok, X509_STORE_CTX *chain) {
+int verify_certificate(int ok, X509_STORE_CTX *chain) {
 	SSL *ssl = X509_STORE_CTX_get_ex_data(chain, SSL_get_ex_data_X509_STORE_CTX_idx());
 	struct tls *tls = SSL_get_app_data(ssl);
 	int error = X509_STORE_CTX_get_error(chain);
@@ -233,8 +233,8 @@ static bool is_recent(SSL_SESSION *session) {
 
 /* A ticket does not bypass the checks: its certificate may have expired since, or a user may present it on the peer
  * port. Ignoring the ticket forces a full handshake, in which OpenSSL can report the problem to the peer. */
-SSL_TICKET_RETURN connection_judge_ticket(SSL *ssl, SSL_SESSION *session, const unsigned char *name, size_t n,
-					  SSL_TICKET_STATUS status, void *none) {
+SSL_TICKET_RETURN verify_ticket(SSL *ssl, SSL_SESSION *session, const unsigned char *name, size_t n,
+				SSL_TICKET_STATUS status, void *none) {
 	struct tls *tls = SSL_get_app_data(ssl);
 	X509 *certificate = session ? SSL_SESSION_get0_peer(session) : NULL;
 
@@ -268,7 +268,7 @@ static void free_all(struct tls *tls) {
 	if (tls->ssl && !tls->over)
 		SSL_set_shutdown(tls->ssl, SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN);
 	SSL_free(tls->ssl);
-	identity_give(tls->identity);
+	identity_unref(tls->identity);
 	free(tls->owed.bytes);
 	free(tls->address);
 	free(tls);
@@ -281,7 +281,7 @@ static struct tls *new (struct tls_identity *identity) {
 
 	if (!tls)
 		return NULL;
-	tls->identity = identity_take(identity);
+	tls->identity = identity_ref(identity);
 	tls->out = &tls->owed;
 	tls->ssl = SSL_new(identity->context);
 	bio = tls->ssl ? bio_new(tls) : NULL;
