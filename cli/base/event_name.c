@@ -3,7 +3,7 @@
 
 #include <lockd/lockd.h>
 
-const char *news_kind_name(int kind) {
+const char *event_kind_name(int kind) {
 	switch (kind) {
 	case LOCKD_NEWS_GAP: return "gap";
 	case LOCKD_NEWS_GRANTED: return "granted";

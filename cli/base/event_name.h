@@ -4,6 +4,6 @@
 #define CLI_BASE_EVENT_NAME_H
 
 /* `kind` is an enum lockd_news_kind. Returns a static string. */
-const char *news_kind_name(int kind);
+const char *event_kind_name(int kind);
 
 #endif

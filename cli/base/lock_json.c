@@ -62,7 +62,7 @@ json_t *lock_json_view(const struct lockd_view *view, enum unknown_lease unknown
 }
 
 json_t *lock_json_event(const struct lockd_news *event) {
-	return json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:I, s:o}", "event", news_kind_name(event->kind), "name",
+	return json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:I, s:o}", "event", event_kind_name(event->kind), "name",
 			 text_or_null(event->name), "token", id_or_null(event->token), "session",
 			 text_or_null(event->session), "owner", text_or_null(event->owner), "host",
 			 text_or_null(event->host), "pid", (json_int_t)event->pid, "value", text_or_null(event->value));

@@ -201,7 +201,7 @@ static int print_history(const struct lockd_history *history, const struct argum
 			table_put_text(&table, minimum);
 		else
 			table_put_number(&table, news->age_ms);
-		table_put_text(&table, news_kind_name(news->kind));
+		table_put_text(&table, event_kind_name(news->kind));
 		table_put_number(&table, news->token);
 		table_put_text(&table, news->owner);
 		table_put_text(&table, news->host);

@@ -29,9 +29,9 @@ static char *make_line(const struct lockd_news *news) {
 	if (news->kind == LOCKD_NEWS_GAP)
 		n = asprintf(&line, "%s gap", news->resume);
 	else if (!*news->owner)
-		n = asprintf(&line, "%s %s %s", news->resume, news_kind_name(news->kind), news->name);
+		n = asprintf(&line, "%s %s %s", news->resume, event_kind_name(news->kind), news->name);
 	else
-		n = asprintf(&line, "%s %s %s %" PRIu64 " %s %s %" PRIu32, news->resume, news_kind_name(news->kind),
+		n = asprintf(&line, "%s %s %s %" PRIu64 " %s %s %" PRIu32, news->resume, event_kind_name(news->kind),
 			     news->name, news->token, news->owner, news->host, news->pid);
 	if (n < 0)
 		return NULL;

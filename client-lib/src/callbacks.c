@@ -132,7 +132,7 @@ static bool call_on_grant_recall(struct lockd_client *client) {
 
 static bool call_on_news(struct lockd_client *client) {
 	struct lockd_watcher *watch;
-	struct lockd__news *news = lockd__watch_take(client, &watch);
+	struct lockd__watch_event *news = lockd__watch_take(client, &watch);
 	lockd_start_fn *on_start;
 	lockd_news_fn *on_news;
 	void *user;
@@ -148,7 +148,7 @@ static bool call_on_news(struct lockd_client *client) {
 		on_start(user, news->news.resume);
 	else
 		on_news(user, &news->news);
-	lockd__news_free(news);
+	lockd__watch_event_free(news);
 	callback_returned(client);
 	return true;
 }

@@ -182,7 +182,7 @@ bool lockd__watch_answered(struct lockd_client *client, struct lockd__connection
 
 /* ---- Events ----------------------------------------------------------------------------------------------------- */
 
-void lockd__news_free(struct lockd__news *news) {
+void lockd__watch_event_free(struct lockd__watch_event *news) {
 	lockd__pool_deinit(&news->pool);
 	free(news);
 }
@@ -204,8 +204,8 @@ static const char *print_resume(struct lockd__pool *pool, const struct lockd_wat
 	return text;
 }
 
-static struct lockd__news *news_new(const struct lockd_watcher *watch, const Client__Event *event) {
-	struct lockd__news *news = calloc(1, sizeof *news);
+static struct lockd__watch_event *news_new(const struct lockd_watcher *watch, const Client__Event *event) {
+	struct lockd__watch_event *news = calloc(1, sizeof *news);
 
 	if (!news)
 		return NULL;
@@ -213,7 +213,7 @@ static struct lockd__news *news_new(const struct lockd_watcher *watch, const Cli
 	news->news.resume = print_resume(&news->pool, watch);
 	if (!news->pool.failed)
 		return news;
-	lockd__news_free(news);
+	lockd__watch_event_free(news);
 	return NULL;
 }
 
@@ -231,7 +231,7 @@ static void note(struct lockd__stream *stream, const Client__Event *event) {
 		stream->taken = stream->passed;
 }
 
-static void enqueue(struct lockd_watcher *watch, struct lockd__news *news) {
+static void enqueue(struct lockd_watcher *watch, struct lockd__watch_event *news) {
 	if (watch->n_news++ == 0)
 		TAILQ_INSERT_TAIL(&watch->client->newsful, watch, newsful);
 	STAILQ_INSERT_TAIL(&watch->news, news, link);
@@ -241,7 +241,7 @@ static void enqueue(struct lockd_watcher *watch, struct lockd__news *news) {
 /* The notice shares the queue with the events, so its cursor follows those of all earlier events. */
 static bool queue_start(struct lockd_watcher *watch) {
 	const Client__Event empty = CLIENT__EVENT__INIT;
-	struct lockd__news *news = news_new(watch, &empty);
+	struct lockd__watch_event *news = news_new(watch, &empty);
 
 	if (!news)
 		return false;
@@ -255,10 +255,10 @@ static bool queue_start(struct lockd_watcher *watch) {
 static bool deliver(struct lockd_watcher *watch, struct lockd__stream *stream, const Client__Event *event,
 		    const Client__Event *shown) {
 	const struct lockd__stream before = *stream;
-	struct lockd__news *news;
+	struct lockd__watch_event *news;
 
 	note(stream, event);
-	news = watch->n_news < LOCKD__NEWS_MAX ? news_new(watch, shown) : NULL;
+	news = watch->n_news < LOCKD__WATCH_EVENTS_MAX ? news_new(watch, shown) : NULL;
 	if (!news) {
 		*stream = before;
 		return false;
@@ -350,7 +350,7 @@ static bool pause_at(struct lockd_watcher *watch, struct lockd__stream *stream, 
 static bool defer(struct lockd__stream *stream, const Client__Event *event) {
 	struct lockd__deferred *deferred = NULL;
 
-	if (stream->n_deferred < LOCKD__NEWS_MAX)
+	if (stream->n_deferred < LOCKD__WATCH_EVENTS_MAX)
 		deferred = malloc(sizeof *deferred + client__event__get_packed_size(event));
 	if (!deferred)
 		return false;
@@ -428,7 +428,7 @@ bool lockd__watch_event(struct lockd_client *client, uint64_t frame_id, const Cl
 static void expire_pause(struct lockd_watcher *watch, struct lockd__stream *stream, int64_t now_us) {
 	struct lockd__stream *source = stream->pause.source;
 
-	if (source->after == stream->pause.source_after && watch->n_news < LOCKD__NEWS_MAX / 4)
+	if (source->after == stream->pause.source_after && watch->n_news < LOCKD__WATCH_EVENTS_MAX / 4)
 		source->overdue = true;
 	stream->pause.source_after = source->after;
 	stream->pause.until_us = now_us + PAUSE_US;
@@ -443,7 +443,7 @@ static int64_t flush_stream(struct lockd_watcher *watch, struct lockd__stream *s
 		expire_pause(watch, stream, now_us);
 	if (stream->n_deferred > 0)
 		return stream->pause.until_us;
-	if (stream->connection || watch->stopping || watch->n_news > LOCKD__NEWS_MAX / 2)
+	if (stream->connection || watch->stopping || watch->n_news > LOCKD__WATCH_EVENTS_MAX / 2)
 		return LOCKD__NEVER;
 	if (stream->retry_us > now_us)
 		return stream->retry_us;
@@ -467,16 +467,16 @@ int64_t lockd__watch_flush(struct lockd_client *client, int64_t now_us) {
 	return next_us;
 }
 
-struct lockd__news *lockd__watch_take(struct lockd_client *client, struct lockd_watcher **ret_watch) {
+struct lockd__watch_event *lockd__watch_take(struct lockd_client *client, struct lockd_watcher **ret_watch) {
 	struct lockd_watcher *watch = TAILQ_FIRST(&client->newsful);
-	struct lockd__news *news;
+	struct lockd__watch_event *news;
 
 	if (!watch)
 		return NULL;
 	news = STAILQ_FIRST(&watch->news);
 	STAILQ_REMOVE_HEAD(&watch->news, link);
 	TAILQ_REMOVE(&client->newsful, watch, newsful);
-	if (watch->n_news == LOCKD__NEWS_MAX / 2 + 1)
+	if (watch->n_news == LOCKD__WATCH_EVENTS_MAX / 2 + 1)
 		lockd__client_kick(client); /* streams that were stopped by a full queue can resume */
 	if (--watch->n_news > 0)
 		TAILQ_INSERT_TAIL(&client->newsful, watch, newsful);
@@ -515,13 +515,13 @@ static bool read_resume(const char *resume, struct lockd_watcher *watch) {
 
 void lockd__watch_free(struct lockd_watcher *watch) {
 	struct lockd_client *client = watch->client;
-	struct lockd__news *news;
+	struct lockd__watch_event *news;
 
 	if (watch->n_news > 0)
 		TAILQ_REMOVE(&client->newsful, watch, newsful);
 	while ((news = STAILQ_FIRST(&watch->news))) {
 		STAILQ_REMOVE_HEAD(&watch->news, link);
-		lockd__news_free(news);
+		lockd__watch_event_free(news);
 	}
 	for (size_t i = 0; i < LIMIT_GROUPS_MAX; i++) {
 		forget_subscription(&watch->streams[i]);

@@ -26,11 +26,11 @@ enum {
 	/* Maximum number of events queued for the callback. A stream that would exceed it is unsubscribed, and
 	 * subscribes again when the queue is half empty. The cluster then replays the missed events or reports a
 	 * gap. */
-	LOCKD__NEWS_MAX = 4096,
+	LOCKD__WATCH_EVENTS_MAX = 4096,
 };
 
-struct lockd__news {
-	STAILQ_ENTRY(lockd__news) link;
+struct lockd__watch_event {
+	STAILQ_ENTRY(lockd__watch_event) link;
 	bool start; /* a notice for on_start; only news.resume is used */
 	struct lockd_news news;
 	struct lockd__pool pool;
@@ -82,7 +82,7 @@ struct lockd_watcher {
 	bool awaited;    /* lockd_watch() is waiting for the start */
 	bool stopping;   /* lockd_watch_stop() is waiting, so no stream may subscribe again */
 	struct lockd__stream streams[LIMIT_GROUPS_MAX]; /* one per group */
-	STAILQ_HEAD(, lockd__news) news;
+	STAILQ_HEAD(, lockd__watch_event) news;
 	unsigned n_news;
 	bool reported; /* the program has received an event, from this watch or the one that it resumes */
 };
@@ -99,9 +99,9 @@ void lockd__watch_widen(struct lockd_client *client, size_t n_before);
 bool lockd__watch_answered(struct lockd_client *client, struct lockd__connection *connection, uint64_t frame_id,
 			   const Client__Reply *reply);
 bool lockd__watch_event(struct lockd_client *client, uint64_t frame_id, const Client__Event *event);
-/* Dequeues the next event, or returns NULL. Free the event with lockd__news_free(). */
-struct lockd__news *lockd__watch_take(struct lockd_client *client, struct lockd_watcher **ret_watch);
-void lockd__news_free(struct lockd__news *news);
+/* Dequeues the next event, or returns NULL. Free the event with lockd__watch_event_free(). */
+struct lockd__watch_event *lockd__watch_take(struct lockd_client *client, struct lockd_watcher **ret_watch);
+void lockd__watch_event_free(struct lockd__watch_event *news);
 void lockd__watch_free(struct lockd_watcher *watch);
 
 #endif

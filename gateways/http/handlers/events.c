@@ -104,7 +104,7 @@ static void on_lock_event(void *user, const struct lockd_news *news) {
 	json_t *document = lock_json_event(news);
 
 	(void)json_object_set_new(document, "resume", to_json_text(news->resume));
-	add(user, event_text_new(news->resume, news_kind_name(news->kind), document));
+	add(user, event_text_new(news->resume, event_kind_name(news->kind), document));
 }
 
 static void on_start(void *user, const char *resume) {

@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-enum { GAP = 0, START = 1 << 20, EVENTS_MAX = 2 * LOCKD__NEWS_MAX };
+enum { GAP = 0, START = 1 << 20, EVENTS_MAX = 2 * LOCKD__WATCH_EVENTS_MAX };
 
 static struct fake *node;
 static struct lockd_client *client;
@@ -283,14 +283,14 @@ static void test_watch__requests_again_what_it_cannot_defer(void **test) {
 
 	(void)test;
 	SEND(2, IMPORTED, 1);
-	for (uint32_t token = 1; token < LOCKD__NEWS_MAX + 10; token++)
+	for (uint32_t token = 1; token < LOCKD__WATCH_EVENTS_MAX + 10; token++)
 		SEND(2, GRANTED, token);
 	SEND(1, EXPORTED, 1);
-	for (uint32_t token = 1; token < LOCKD__NEWS_MAX; token++)
+	for (uint32_t token = 1; token < LOCKD__WATCH_EVENTS_MAX; token++)
 		expect(token);
 	request = fake_take_kind(node, CLIENT__REQUEST__BODY_WATCH);
 	assert_int_equal(request.message->group, 2);
-	assert_int_equal(request.message->watch->after, 0x10 + LOCKD__NEWS_MAX);
+	assert_int_equal(request.message->watch->after, 0x10 + LOCKD__WATCH_EVENTS_MAX);
 	fake_request_free(&request);
 }
 
