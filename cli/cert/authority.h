@@ -24,7 +24,7 @@
 enum { AUTHORITY_DAYS = 3650 };
 
 struct authority {
-	char folder[PATH_BYTES_MAX];
+	char directory[PATH_BYTES_MAX];
 	int lock; /* the directory, held with flock() so that only one process changes it at a time */
 	struct signer signer;
 	STACK_OF(X509) * others; /* the other certificates in ca.crt */
@@ -38,13 +38,13 @@ struct issued {
 	size_t n;
 };
 
-int authority_open(const char *folder, struct authority *ret);
+int authority_open(const char *directory, struct authority *ret);
 /* Creates the CA if it does not exist, and sets *ret_made accordingly. */
-int authority_open_or_make(const char *folder, int days, struct authority *ret, bool *ret_made);
+int authority_open_or_make(const char *directory, int days, struct authority *ret, bool *ret_made);
 void authority_close(struct authority *authority);
 
 /* Gets the directory of the holder `who`, which is an identity such as "node:1" or "user:alice". */
-int authority_folder_of(const struct authority *authority, const char *who, char ret[PATH_BYTES_MAX]);
+int authority_directory_of(const struct authority *authority, const char *who, char ret[PATH_BYTES_MAX]);
 /* Whether the holder has a directory, which a revocation removes. */
 bool authority_has_holder(const struct authority *authority, const char *who);
 /* Reads the holder's current certificate; of a gateway, the server certificate. */

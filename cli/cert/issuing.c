@@ -53,10 +53,10 @@ int issuing_parse_host(const struct arguments *arguments, const char *text, stru
 	return EXIT_USAGE;
 }
 
-int issuing_open(const char *folder, struct authority *ret) {
+int issuing_open(const char *directory, struct authority *ret) {
 	char end[DATE_BYTES_MAX];
 	bool made;
-	int r = authority_open_or_make(folder, AUTHORITY_DAYS, ret, &made);
+	int r = authority_open_or_make(directory, AUTHORITY_DAYS, ret, &made);
 
 	if (r || !made)
 		return r;
@@ -64,7 +64,7 @@ int issuing_open(const char *folder, struct authority *ret) {
 	printf("Created a certificate authority (CA), valid until %s.\n"
 	       "Keep %s/ca.key secret and do not copy it to a node:\n"
 	       "it can be used to impersonate any node or user.\n\n",
-	       end, ret->folder);
+	       end, ret->directory);
 	return 0;
 }
 
@@ -122,15 +122,15 @@ int issuing_ensure(struct authority *authority, const char *who, const struct ho
 }
 
 int issuing_print(const struct authority *authority, const char *who, const X509 *cert, const char *note) {
-	char folder[PATH_BYTES_MAX], end[DATE_BYTES_MAX], list[HOSTS_TEXT_BYTES_MAX];
+	char directory[PATH_BYTES_MAX], end[DATE_BYTES_MAX], list[HOSTS_TEXT_BYTES_MAX];
 	struct hosts hosts;
-	int r = authority_folder_of(authority, who, folder);
+	int r = authority_directory_of(authority, who, directory);
 
 	if (r)
 		return r;
 	certificate_end(cert, end);
 	certificate_hosts(cert, &hosts);
 	hosts_join(&hosts, list);
-	visible_print("%-12s %s  until %s%s%s%s\n", who, folder, end, hosts.n ? "  " : "", list, note);
+	visible_print("%-12s %s  until %s%s%s%s\n", who, directory, end, hosts.n ? "  " : "", list, note);
 	return 0;
 }

@@ -20,7 +20,7 @@ bool issuing_is_host(const char *text, struct hosts *ret);
 int issuing_parse_host(const struct arguments *arguments, const char *text, struct hosts *ret);
 
 /* Opens the CA, and creates it first if it does not exist. */
-int issuing_open(const char *folder, struct authority *ret);
+int issuing_open(const char *directory, struct authority *ret);
 
 /* Gets the hosts in the holder's certificate. The list is empty if the holder has no certificate. */
 int issuing_hosts_of(const struct authority *authority, const char *who, struct hosts *ret);

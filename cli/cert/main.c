@@ -20,7 +20,7 @@
 /* ---- cert nodes ------------------------------------------------------------------------------------------------- */
 
 static int say_where_nodes_go(const struct authority *authority, const struct nodes *nodes, const bool *changed) {
-	char folder[PATH_BYTES_MAX], who[WHO_BYTES_MAX];
+	char directory[PATH_BYTES_MAX], who[WHO_BYTES_MAX];
 	int r;
 
 	puts("\nCopy each node's files to its host:");
@@ -31,9 +31,9 @@ static int say_where_nodes_go(const struct authority *authority, const struct no
 		if (!changed[i])
 			continue;
 		(void)snprintf(who, sizeof who, "node:%u", nodes->nodes[i].id);
-		if ((r = authority_folder_of(authority, who, folder)))
+		if ((r = authority_directory_of(authority, who, directory)))
 			return r;
-		printf("  scp %s/* root@%s%s%s:/etc/lockd/\n", folder, numbers ? "[" : "", host, numbers ? "]" : "");
+		printf("  scp %s/* root@%s%s%s:/etc/lockd/\n", directory, numbers ? "[" : "", host, numbers ? "]" : "");
 	}
 	puts("On each host, give the key to lockd.service:\n"
 	     "  install -D -m 600 /etc/lockd/node.key /etc/credstore/lockd.node.key\n"
@@ -171,7 +171,7 @@ static int renew_authority(struct authority *authority, int days) {
 	if (r)
 		return r;
 	certificate_end(authority->signer.cert, end);
-	printf("authority  %s  until %s: replace ca.crt on every host\n", authority->folder, end);
+	printf("authority  %s  until %s: replace ca.crt on every host\n", authority->directory, end);
 	return 0;
 }
 
@@ -205,11 +205,11 @@ static int renew_due(struct authority *authority, int days, size_t *ret_n) {
 
 	*ret_n = 0;
 	for (size_t i = 0; r == 0 && i < issued.n; i++) {
-		char who[WHO_BYTES_MAX], folder[PATH_BYTES_MAX];
+		char who[WHO_BYTES_MAX], directory[PATH_BYTES_MAX];
 		X509 *latest;
 
-		if (!certificate_who(issued.certs[i], who) || (r = authority_folder_of(authority, who, folder)) ||
-		    !files_are_there(folder) || (r = authority_certificate_of(authority, who, &latest)))
+		if (!certificate_who(issued.certs[i], who) || (r = authority_directory_of(authority, who, directory)) ||
+		    !files_are_there(directory) || (r = authority_certificate_of(authority, who, &latest)))
 			continue;
 		if (X509_cmp(latest, issued.certs[i]) == 0 && ends_soon(latest)) {
 			r = renew(authority, who, days);
@@ -280,7 +280,7 @@ static int cert_revoke(const struct arguments *arguments) {
 	if (n_revoked > 0 && !host_list_exists(arguments->dir))
 		printf("\nTo apply the revocation, copy %s/ca.crl to every node.\n"
 		       "If a node was revoked, also copy it to the clients.\n",
-		       authority.folder);
+		       authority.directory);
 	authority_close(&authority);
 	return r;
 }

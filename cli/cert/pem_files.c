@@ -20,13 +20,13 @@ static int fail(const char *path) {
 	return EXIT_OTHER;
 }
 
-int files_path(char ret[PATH_BYTES_MAX], const char *folder, const char *a, const char *b) {
-	int n = snprintf(ret, PATH_BYTES_MAX, "%s/%s%s%s", folder, a, b ? "/" : "", b ? b : "");
+int files_path(char ret[PATH_BYTES_MAX], const char *directory, const char *a, const char *b) {
+	int n = snprintf(ret, PATH_BYTES_MAX, "%s/%s%s%s", directory, a, b ? "/" : "", b ? b : "");
 
 	if (n > 0 && n < PATH_BYTES_MAX)
 		return 0;
 	errno = ENAMETOOLONG;
-	return fail(folder);
+	return fail(directory);
 }
 
 bool files_are_there(const char *path) {
@@ -61,14 +61,14 @@ static int write_new(const char *path, mode_t mode, BIO *bio) {
 	return r;
 }
 
-static int replace(const char *folder, const char *name, BIO *bio) {
+static int replace(const char *directory, const char *name, BIO *bio) {
 	char path[PATH_BYTES_MAX], next[PATH_BYTES_MAX], other[64];
 	int r;
 
 	(void)snprintf(other, sizeof other, ".%s.%d", name, (int)getpid());
-	r = files_path(path, folder, name, NULL);
+	r = files_path(path, directory, name, NULL);
 	if (r == 0)
-		r = files_path(next, folder, other, NULL);
+		r = files_path(next, directory, other, NULL);
 	if (r) {
 		BIO_free(bio);
 		return r;
@@ -92,10 +92,10 @@ static BIO *certificate_text(X509 *cert, const STACK_OF(X509) * chain) {
 	return bio;
 }
 
-int files_write_key(const char *folder, const char *name, EVP_PKEY *key) {
+int files_write_key(const char *directory, const char *name, EVP_PKEY *key) {
 	char path[PATH_BYTES_MAX];
 	BIO *bio;
-	int r = files_path(path, folder, name, NULL);
+	int r = files_path(path, directory, name, NULL);
 
 	if (r)
 		return r;
@@ -105,23 +105,23 @@ int files_write_key(const char *folder, const char *name, EVP_PKEY *key) {
 	return write_new(path, MODE_SECRET, bio);
 }
 
-int files_write_certificate(const char *folder, const char *name, X509 *cert, const STACK_OF(X509) * chain) {
+int files_write_certificate(const char *directory, const char *name, X509 *cert, const STACK_OF(X509) * chain) {
 	char path[PATH_BYTES_MAX];
-	int r = files_path(path, folder, name, NULL);
+	int r = files_path(path, directory, name, NULL);
 
 	return r ? r : write_new(path, MODE_PUBLIC, certificate_text(cert, chain));
 }
 
-int files_replace_certificate(const char *folder, const char *name, X509 *cert, const STACK_OF(X509) * chain) {
-	return replace(folder, name, certificate_text(cert, chain));
+int files_replace_certificate(const char *directory, const char *name, X509 *cert, const STACK_OF(X509) * chain) {
+	return replace(directory, name, certificate_text(cert, chain));
 }
 
-int files_replace_list(const char *folder, const char *name, X509_CRL *list) {
+int files_replace_list(const char *directory, const char *name, X509_CRL *list) {
 	BIO *bio = memory();
 
 	if (PEM_write_bio_X509_CRL(bio, list) != 1)
 		certificate_fail("cannot encode a revocation list");
-	return replace(folder, name, bio);
+	return replace(directory, name, bio);
 }
 
 /* ---- Reading ---------------------------------------------------------------------------------------------------- */

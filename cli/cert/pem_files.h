@@ -9,20 +9,20 @@
 
 enum { PATH_BYTES_MAX = 4096 };
 
-/* Writes "folder/a", or "folder/a/b" if b is not NULL. */
-int files_path(char ret[PATH_BYTES_MAX], const char *folder, const char *a, const char *b);
+/* Writes "directory/a", or "directory/a/b" if b is not NULL. */
+int files_path(char ret[PATH_BYTES_MAX], const char *directory, const char *a, const char *b);
 
 /* Whether the path exists. */
 bool files_are_there(const char *path);
 
 /* The files_write functions fail if the file exists. A key file is readable only by its owner. */
-int files_write_key(const char *folder, const char *name, EVP_PKEY *key);
+int files_write_key(const char *directory, const char *name, EVP_PKEY *key);
 /* `chain` is appended to the certificate, and may be NULL. */
-int files_write_certificate(const char *folder, const char *name, X509 *cert, const STACK_OF(X509) * chain);
+int files_write_certificate(const char *directory, const char *name, X509 *cert, const STACK_OF(X509) * chain);
 
 /* The files_replace functions replace any existing file atomically. */
-int files_replace_certificate(const char *folder, const char *name, X509 *cert, const STACK_OF(X509) * chain);
-int files_replace_list(const char *folder, const char *name, X509_CRL *list);
+int files_replace_certificate(const char *directory, const char *name, X509 *cert, const STACK_OF(X509) * chain);
+int files_replace_list(const char *directory, const char *name, X509_CRL *list);
 
 int files_read_key(const char *path, EVP_PKEY **ret);
 int files_read_certificate(const char *path, X509 **ret);

@@ -94,9 +94,9 @@ static int add_hosts(struct authority *authority, const struct hosts *named, con
 		r = host_list_write(authority, &list);
 	if (r || (r = setup_generate(authority, &list, &changed)))
 		return r;
-	instructions_to_install(authority->folder, &list);
+	instructions_to_install(authority->directory, &list);
 	if (n_before == 0)
-		instructions_for_new_cluster(authority->folder);
+		instructions_for_new_cluster(authority->directory);
 	else
 		instructions_for_new_nodes(&list, n_before);
 	return 0;
@@ -144,8 +144,8 @@ static int add_user(struct authority *authority, const char *name, int days) {
 	    (r = issuing_ensure(authority, who, NULL, days, &changed)) || (r = user_token_ensure(authority, name)) ||
 	    (r = setup_generate(authority, &list, &changed)))
 		return r;
-	instructions_to_install(authority->folder, &list);
-	instructions_for_user(authority->folder, &list, name);
+	instructions_to_install(authority->directory, &list);
+	instructions_for_user(authority->directory, &list, name);
 	return 0;
 }
 
@@ -167,21 +167,21 @@ int setup_user(const struct arguments *arguments) {
 
 /* ---- After `lockctl cert` --------------------------------------------------------------------------------------- */
 
-int setup_refresh(const char *folder) {
+int setup_refresh(const char *directory) {
 	struct authority authority;
 	struct host_list list;
 	bool changed = false;
 	int r;
 
-	if (!host_list_exists(folder))
+	if (!host_list_exists(directory))
 		return 0;
-	if ((r = authority_open(folder, &authority)))
+	if ((r = authority_open(directory, &authority)))
 		return r;
 	r = host_list_read(&authority, &list);
 	if (r == 0)
 		r = setup_generate(&authority, &list, &changed);
 	if (r == 0 && changed)
-		instructions_to_install(authority.folder, &list);
+		instructions_to_install(authority.directory, &list);
 	authority_close(&authority);
 	return r;
 }

@@ -9,6 +9,6 @@ int setup_hosts(const struct arguments *arguments);
 int setup_user(const struct arguments *arguments);
 
 /* Updates the hosts' directories after a change of certificates. Does nothing if `setup hosts` has never run. */
-int setup_refresh(const char *folder);
+int setup_refresh(const char *directory);
 
 #endif

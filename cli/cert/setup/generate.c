@@ -14,8 +14,8 @@ struct generator {
 	const struct host_list *hosts;
 	struct user_list users;
 	char records[PATH_BYTES_MAX];
-	char folder[PATH_BYTES_MAX]; /* the directory that is being filled */
-	FILE *out;                   /* collects the text of the next file in `text` */
+	char directory[PATH_BYTES_MAX]; /* the directory that is being filled */
+	FILE *out;                      /* collects the text of the next file in `text` */
 	struct contents text;
 	bool changed;
 };
@@ -25,10 +25,10 @@ static int put(struct generator *generator, const char *name, struct contents co
 	/* The key is relative, so that the CA directory can be moved. */
 	const struct managed_file file = {.path = path,
 					  .records = generator->records,
-					  .key = path + strlen(generator->authority->folder),
+					  .key = path + strlen(generator->authority->directory),
 					  .contents = contents,
 					  .mode = mode};
-	int r = files_path(path, generator->folder, name, NULL);
+	int r = files_path(path, generator->directory, name, NULL);
 
 	return r ? r : managed_file_write(&file, &generator->changed);
 }
@@ -44,12 +44,12 @@ static int put_text(struct generator *generator, const char *name, mode_t mode) 
 
 /* Copies one file of a holder. */
 static int put_copy(struct generator *generator, const char *who, const char *source, const char *name) {
-	char folder[PATH_BYTES_MAX], path[PATH_BYTES_MAX];
+	char directory[PATH_BYTES_MAX], path[PATH_BYTES_MAX];
 	struct contents contents;
 	int r;
 
-	if ((r = authority_folder_of(generator->authority, who, folder)) ||
-	    (r = files_path(path, folder, source, NULL)) || (r = contents_read(path, false, &contents)))
+	if ((r = authority_directory_of(generator->authority, who, directory)) ||
+	    (r = files_path(path, directory, source, NULL)) || (r = contents_read(path, false, &contents)))
 		return r;
 	r = put(generator, name, contents, strstr(source, ".key") ? MODE_PRIVATE_FILE : MODE_PUBLIC_FILE);
 	free(contents.bytes);
@@ -69,11 +69,11 @@ static int enter(struct generator *generator, const struct setup_host *host, con
 	char hosts[PATH_BYTES_MAX], own[PATH_BYTES_MAX];
 	int r;
 
-	if ((r = files_path(hosts, generator->authority->folder, "hosts", NULL)) || (r = directory_make(hosts, 0700)) ||
-	    (r = files_path(own, hosts, host->name, NULL)) || (r = directory_make(own, 0700)) ||
-	    (r = files_path(generator->folder, own, service, NULL)))
+	if ((r = files_path(hosts, generator->authority->directory, "hosts", NULL)) ||
+	    (r = directory_make(hosts, 0700)) || (r = files_path(own, hosts, host->name, NULL)) ||
+	    (r = directory_make(own, 0700)) || (r = files_path(generator->directory, own, service, NULL)))
 		return r;
-	return directory_make(generator->folder, 0700);
+	return directory_make(generator->directory, 0700);
 }
 
 static int generate_node(struct generator *generator, const struct setup_host *host) {
@@ -129,7 +129,7 @@ static int generate_gateway(struct generator *generator, const struct setup_host
 }
 
 static int generate_client(struct generator *generator, const struct setup_user *user) {
-	int r = files_path(generator->folder, generator->authority->folder, "users", user->name);
+	int r = files_path(generator->directory, generator->authority->directory, "users", user->name);
 
 	if (r)
 		return r;
@@ -143,7 +143,7 @@ static int generate_client(struct generator *generator, const struct setup_user 
 static int generate_all(struct generator *generator, bool *ret_changed) {
 	int r;
 
-	if ((r = files_path(generator->records, generator->authority->folder, ".written", NULL)) ||
+	if ((r = files_path(generator->records, generator->authority->directory, ".written", NULL)) ||
 	    (r = user_list_read(generator->authority, &generator->users)))
 		return r;
 	for (size_t i = 0; i < generator->hosts->n; i++) {
@@ -166,7 +166,7 @@ int setup_generate(const struct authority *authority, const struct host_list *li
 
 	generator.out = open_memstream(&generator.text.bytes, &generator.text.n);
 	if (!generator.out)
-		return setup_fail("generate the files in", authority->folder);
+		return setup_fail("generate the files in", authority->directory);
 	r = generate_all(&generator, ret_changed);
 	(void)fclose(generator.out);
 	free(generator.text.bytes);

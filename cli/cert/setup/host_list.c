@@ -18,10 +18,10 @@ void setup_host_who(const struct setup_host *host, enum holder_kind kind, char r
 		(void)snprintf(ret, WHO_BYTES_MAX, "gateway:%s", host->name);
 }
 
-bool host_list_exists(const char *folder) {
+bool host_list_exists(const char *directory) {
 	char path[PATH_BYTES_MAX];
 
-	return files_path(path, folder, LIST_FILE, NULL) == 0 && files_are_there(path);
+	return files_path(path, directory, LIST_FILE, NULL) == 0 && files_are_there(path);
 }
 
 static bool take_host(const struct authority *authority, const struct settings_pair *pair, struct host_list *list) {
@@ -52,7 +52,7 @@ int host_list_read(const struct authority *authority, struct host_list *ret) {
 	int r;
 
 	ret->n = 0;
-	if ((r = files_path(path, authority->folder, LIST_FILE, NULL)) || (r = contents_read(path, true, &text)) ||
+	if ((r = files_path(path, authority->directory, LIST_FILE, NULL)) || (r = contents_read(path, true, &text)) ||
 	    !text.bytes)
 		return r;
 	settings_init(&settings, text.bytes, text.n);
@@ -69,7 +69,7 @@ int host_list_read(const struct authority *authority, struct host_list *ret) {
 int host_list_write(const struct authority *authority, const struct host_list *list) {
 	char path[PATH_BYTES_MAX], text[(HOST_LIST_MAX + 1) * (HOST_BYTES_MAX + 16)];
 	struct managed_file file = {.path = path, .contents = {.bytes = text}, .mode = MODE_PUBLIC_FILE};
-	int r = files_path(path, authority->folder, LIST_FILE, NULL);
+	int r = files_path(path, authority->directory, LIST_FILE, NULL);
 	int n = snprintf(text, sizeof text, "# The node ID of each host. `lockctl setup hosts` maintains this file.\n");
 
 	for (const struct setup_host *host = list->hosts; host < list->hosts + list->n; host++)
@@ -122,7 +122,7 @@ int host_list_add(const struct authority *authority, struct host_list *list, con
 		return r;
 	if (list->n == HOST_LIST_MAX || added.id > UINT16_MAX) {
 		report("setup hosts: cannot add %s: no node ID is left; delete retired hosts from %s/" LIST_FILE, name,
-		       authority->folder);
+		       authority->directory);
 		return EXIT_USAGE;
 	}
 	list->hosts[list->n++] = added;

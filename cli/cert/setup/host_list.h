@@ -21,7 +21,7 @@ struct host_list {
 };
 
 /* Whether `lockctl setup hosts` has run for this CA directory. */
-bool host_list_exists(const char *folder);
+bool host_list_exists(const char *directory);
 /* The list is empty if the file does not exist. */
 int host_list_read(const struct authority *authority, struct host_list *ret);
 int host_list_write(const struct authority *authority, const struct host_list *list);

@@ -23,8 +23,8 @@ struct part {
 	const char *name, *unit;
 	const char *settings_name;
 	char source[PATH_BYTES_MAX];
-	char settings[PATH_BYTES_MAX]; /* the place of the file `settings_name`; empty if the part is skipped */
-	char folder[PATH_BYTES_MAX];   /* the place of the other files */
+	char settings[PATH_BYTES_MAX];  /* the place of the file `settings_name`; empty if the part is skipped */
+	char directory[PATH_BYTES_MAX]; /* the place of the other files */
 	gid_t group;
 	bool settings_changed;
 };
@@ -59,10 +59,10 @@ static int locate(struct part *part, const char *directory) {
 	if ((r = service_settings_file(part->unit, part->settings)) || !*part->settings)
 		return r;
 	if (is_node(part)) {
-		parent_of(part->settings, part->folder);
+		parent_of(part->settings, part->directory);
 		return 0;
 	}
-	r = files_path(part->folder, GATEWAYS_DIRECTORY, part->name, NULL);
+	r = files_path(part->directory, GATEWAYS_DIRECTORY, part->name, NULL);
 	return r ? r : service_group(part->unit, &part->group);
 }
 
@@ -71,7 +71,7 @@ static int visit_file(struct part *part, const char *name, visit_fn *visit) {
 	struct managed_file file = {.path = path, .records = RECORDS, .mode = MODE_PUBLIC_FILE, .sets_owner = true};
 	int r;
 
-	if ((r = files_path(source, part->source, name, NULL)) || (r = files_path(path, part->folder, name, NULL)) ||
+	if ((r = files_path(source, part->source, name, NULL)) || (r = files_path(path, part->directory, name, NULL)) ||
 	    (r = contents_read(source, false, &file.contents)))
 		return r;
 	if (strcmp(name, part->settings_name) == 0) {
@@ -136,7 +136,7 @@ static bool is_revoked(const struct part *part, const char *name) {
 	bool revoked;
 
 	(void)snprintf(cert_name, sizeof cert_name, "%.*s.crt", (int)(strlen(name) - strlen(".key")), name);
-	revoked = files_path(cert_path, part->folder, cert_name, NULL) == 0 &&
+	revoked = files_path(cert_path, part->directory, cert_name, NULL) == 0 &&
 		  files_path(list_path, part->source, "ca.crl", NULL) == 0 &&
 		  files_read_certificate(cert_path, &cert) == 0 && files_read_list(list_path, &list) == 0 && list &&
 		  X509_CRL_get0_by_cert(list, &entry, cert) == 1;
@@ -201,9 +201,9 @@ static int make_directories(const struct part *part) {
 		return r;
 	if (is_node(part))
 		return directory_make(CREDENTIALS, 0700);
-	if ((r = directory_make(part->folder, 0750)))
+	if ((r = directory_make(part->directory, 0750)))
 		return r;
-	return chown(part->folder, 0, part->group) == 0 ? 0 : setup_fail("set the owner of", part->folder);
+	return chown(part->directory, 0, part->group) == 0 ? 0 : setup_fail("set the owner of", part->directory);
 }
 
 static int activate(const struct part *part) {

@@ -7,28 +7,28 @@
 #include <string.h>
 
 /* scp takes a leading dash for an option, and a colon before the first slash for the end of a host name. */
-static void print_folder(const char *before, const char *folder) {
-	printf("%s%s", before, *folder == '-' || folder[strcspn(folder, ":/")] == ':' ? "./" : "");
-	shell_word_print(stdout, folder);
+static void print_directory(const char *before, const char *directory) {
+	printf("%s%s", before, *directory == '-' || directory[strcspn(directory, ":/")] == ':' ? "./" : "");
+	shell_word_print(stdout, directory);
 }
 
-void instructions_to_install(const char *folder, const struct host_list *list) {
+void instructions_to_install(const char *directory, const struct host_list *list) {
 	puts("\nInstall the files on each host:");
 	for (const struct setup_host *host = list->hosts; host < list->hosts + list->n; host++) {
 		const bool is_ipv6 = strchr(host->name, ':') != NULL;
 
 		if (!host->active)
 			continue;
-		print_folder("  scp -r ", folder);
+		print_directory("  scp -r ", directory);
 		printf("/hosts/%s %s%s%s\n", host->name, is_ipv6 ? "'root@[" : "root@", host->name,
 		       is_ipv6 ? "]:'" : ":");
 		printf("  ssh root@%s lockctl setup install %s\n", host->name, host->name);
 	}
 }
 
-void instructions_for_new_cluster(const char *folder) {
+void instructions_for_new_cluster(const char *directory) {
 	puts("\nThen set the first access rule. Until then, every user may do everything:");
-	print_folder("  install -bD -m 600 -t ~/.config/lockd ", folder);
+	print_directory("  install -bD -m 600 -t ~/.config/lockd ", directory);
 	puts("/users/" SETUP_ADMINISTRATOR "/*\n"
 	     "  lockctl rule set user:" SETUP_ADMINISTRATOR " all --timeout 1m\n"
 	     "\n"
@@ -42,11 +42,11 @@ void instructions_for_new_nodes(const struct host_list *list, size_t first) {
 		printf("  lockctl cluster add %u\n", list->hosts[i].id);
 }
 
-void instructions_for_user(const char *folder, const struct host_list *list, const char *name) {
+void instructions_for_user(const char *directory, const struct host_list *list, const char *name) {
 	printf("\nAs the administrator, grant permissions, here for all names:\n"
 	       "  lockctl rule set user:%s see,lock\n",
 	       name);
-	print_folder("\nCopy ", folder);
+	print_directory("\nCopy ", directory);
 	printf("/users/%s to the client's machine.\n"
 	       "In that directory, this command sets the variables below:\n"
 	       "  set -a; . ./client.env; set +a\n"

@@ -14,7 +14,7 @@ enum { TOKEN_RANDOM_BYTES = 16, TOKEN_BYTES_MIN = 16 };
 
 static int token_path(const struct authority *authority, const char *name, char ret[PATH_BYTES_MAX]) {
 	char users[PATH_BYTES_MAX];
-	int r = files_path(users, authority->folder, "users", NULL);
+	int r = files_path(users, authority->directory, "users", NULL);
 
 	return r ? r : files_path(ret, users, name, "token");
 }
@@ -63,7 +63,7 @@ static int compare(const struct dirent **a, const struct dirent **b) {
 int user_list_read(const struct authority *authority, struct user_list *ret) {
 	char users[PATH_BYTES_MAX];
 	struct dirent **entries;
-	int n, r = files_path(users, authority->folder, "users", NULL);
+	int n, r = files_path(users, authority->directory, "users", NULL);
 
 	*ret = (struct user_list){0};
 	if (r)
