@@ -98,7 +98,7 @@ struct lockd__group *lockd__group_of_slot(struct lockd_client *client, uint32_t 
 	return &client->groups[map->stays[slot] > 0 ? map->groups[slot] - 1U : slot % map->dealt];
 }
 
-uint32_t lockd__group_stay(const struct lockd__group *group) {
+uint32_t lockd__slot_generation(const struct lockd__group *group) {
 	const struct lockd__map *map = &group->client->map;
 	uint32_t stay = 0;
 

@@ -76,7 +76,7 @@ void lockd__send_inherit(const struct lockd__request *request, Client__Request *
 	inherit.open = &successor;
 	fill_parent(request->session, message);
 	if (inherit.scope == COMMAND__INHERIT__SCOPE__SUBSESSION)
-		message->stay = lockd__group_stay(request->home);
+		message->stay = lockd__slot_generation(request->home);
 	message->body_case = CLIENT__REQUEST__BODY_INHERIT;
 	message->inherit = &inherit;
 	send_frame(request, message);
@@ -312,7 +312,7 @@ void lockd__message_send(struct lockd_client *client, const struct lockd__reques
 	if (request->slot != LOCKD__NO_SLOT)
 		message.stay = client->map.stays[request->slot];
 	else if (type->spans_group)
-		message.stay = lockd__group_stay(request->home);
+		message.stay = lockd__slot_generation(request->home);
 
 	if (session && !type->opens) {
 		id.epoch = session->epoch;

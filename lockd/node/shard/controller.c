@@ -194,7 +194,7 @@ static bool controller_choose_slot(struct replica *replica, uint64_t available, 
 			locks = slot_stats_count_locks(replica->node);
 		rank = (uint64_t)locks[slot] << 1 | (to != NODE_GROUP_MEMBERS);
 		/* Retries come last, so that an unresponsive target cannot keep the source from its other moves. */
-		if (state_get_place(replica->state, slot)->hindrance == STATE_HINDERED_BY_QUORUM)
+		if (state_get_place(replica->state, slot)->hindrance == STATE_MOVE_BLOCKED_BY_QUORUM)
 			rank |= UINT64_C(1) << 33;
 		if (rank >= least)
 			continue;
@@ -242,7 +242,7 @@ static bool controller_find_complete(const struct replica *replica, Command__Mov
 		const struct replica *source = node_find_replica(replica->node, open.from);
 
 		if (!source || state_get_moves(source->state)->done < open.number ||
-		    state_count_parcels(source->state) > 0)
+		    state_count_move_chunks(source->state) > 0)
 			continue;
 		ret->number = open.number;
 		ret->slot = open.slot;
@@ -305,9 +305,10 @@ static uint32_t controller_explain(const struct replica *replica, uint32_t slot)
 	if (place->aim == 0)
 		return place->hindrance;
 	if (!controller_sees_leader(replica->node, from) || !controller_sees_leader(replica->node, place->aim))
-		return STATE_HINDERED_BY_QUORUM;
+		return STATE_MOVE_BLOCKED_BY_QUORUM;
 	if (controller_has_stuck_move(replica, from) || controller_has_stuck_move(replica, place->aim))
-		return controller_find_target(replica, slot) > 0 ? STATE_HINDERED_BY_QUORUM : STATE_HINDERED_BY_MOVE;
+		return controller_find_target(replica, slot) > 0 ? STATE_MOVE_BLOCKED_BY_QUORUM
+								 : STATE_MOVE_BLOCKED_BY_MOVE;
 	return place->hindrance;
 }
 

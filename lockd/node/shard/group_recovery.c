@@ -156,7 +156,7 @@ static void recovery_abandon_move(struct replica *replica) {
 	step.step = COMMAND__RECOVER__STEP__ABANDON;
 	step.move = open.number;
 	if (state_get_moves(state)->done < open.number ||
-	    (state_count_parcels(state) > 0 && state_get_parcel(state, 0)->move == open.number))
+	    (state_count_move_chunks(state) > 0 && state_get_move_chunk(state, 0)->move == open.number))
 		recovery_propose(replica, &step);
 }
 

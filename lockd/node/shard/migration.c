@@ -131,14 +131,14 @@ static void migration_export(struct replica *replica, const struct state_move *p
 	if (state_get_moves(replica->state)->done < plan->number) {
 		move.step = COMMAND__MOVE__STEP__DEPART;
 		if (migration_target_is_ready(replica, target, plan->number))
-			move.hindrance =
-				state_has_room_for_slot(target->state) ? STATE_UNHINDERED : STATE_HINDERED_BY_TARGET;
+			move.hindrance = state_has_room_for_slot(target->state) ? STATE_UNHINDERED
+										: STATE_MOVE_BLOCKED_BY_TARGET;
 		else if (migration_wait_is_over(replica, plan->number))
-			move.hindrance = STATE_HINDERED_BY_QUORUM;
+			move.hindrance = STATE_MOVE_BLOCKED_BY_QUORUM;
 		else
 			return;
-	} else if (state_count_parcels(replica->state) > 0 &&
-		   state_get_parcel(replica->state, 0)->move == plan->number &&
+	} else if (state_count_move_chunks(replica->state) > 0 &&
+		   state_get_move_chunk(replica->state, 0)->move == plan->number &&
 		   state_get_moves(target->state)->done >= plan->number) {
 		move.step = COMMAND__MOVE__STEP__DISCARD;
 	} else {
@@ -150,14 +150,14 @@ static void migration_export(struct replica *replica, const struct state_move *p
 /* The import does not depend on the controller, so an exported slot arrives even if group 1 has no leader. */
 static void migration_import(struct replica *replica, const struct replica *exporter) {
 	const struct state *source = exporter->state;
-	uint32_t have = state_count_parcels(replica->state), all = state_count_parcels(source);
+	uint32_t have = state_count_move_chunks(replica->state), all = state_count_move_chunks(source);
 
-	if (all == 0 || state_get_parcel(source, 0)->to != replica->group ||
-	    state_get_parcel(source, 0)->move <= state_get_moves(replica->state)->done ||
+	if (all == 0 || state_get_move_chunk(source, 0)->to != replica->group ||
+	    state_get_move_chunk(source, 0)->move <= state_get_moves(replica->state)->done ||
 	    state_is_overfull(replica->state))
 		return;
 	for (uint32_t i = have; i < all && i < have + MIGRATION_CHUNKS_AT_ONCE; i++) {
-		const struct state_parcel *from = state_get_parcel(source, i);
+		const struct state_parcel *from = state_get_move_chunk(source, i);
 		Record__Parcel parcel = RECORD__PARCEL__INIT;
 		Command__Move move = COMMAND__MOVE__INIT;
 

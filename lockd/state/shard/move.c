@@ -179,7 +179,7 @@ static bool move_depart(struct state *state, const Command__Move *move) {
 	if (move->number <= state->moves.moves.done || state->grants_suspended)
 		return false;
 	if (move->slot > STATE_SLOT_OF_RULES || !move_is_group(move->to) || move->to == state->config.group ||
-	    (owner > 0 && owner != state->config.group) || state_count_parcels(state) > 0)
+	    (owner > 0 && owner != state->config.group) || state_count_move_chunks(state) > 0)
 		return false;
 	moves = moves_change(state);
 	moves->done = move->number;
@@ -188,15 +188,16 @@ static bool move_depart(struct state *state, const Command__Move *move) {
 }
 
 /* Stores a chunk. Returns true if it was the last one and the slot was imported. */
-static bool move_take_parcel(struct state *state, const Record__Parcel *record) {
+static bool move_import_chunk(struct state *state, const Record__Parcel *record) {
 	struct state_parcel from = parcel_of(record);
 	bool last = from.number + 1 == from.of, arrived;
 	struct parcel *parcel;
 
 	if (from.move <= state->moves.moves.done)
 		return false;
-	if (from.to != state->config.group || from.number != state_count_parcels(state) ||
-	    (from.number > 0 && from.move != state_get_parcel(state, 0)->move) || (last && state_is_overfull(state)))
+	if (from.to != state->config.group || from.number != state_count_move_chunks(state) ||
+	    (from.number > 0 && from.move != state_get_move_chunk(state, 0)->move) ||
+	    (last && state_is_overfull(state)))
 		return false;
 	parcel = parcel_insert(state, &from);
 	if (!parcel)
@@ -211,7 +212,7 @@ static bool move_take_parcel(struct state *state, const Record__Parcel *record) 
 }
 
 static bool move_discard(struct state *state, const Command__Move *move) {
-	if (state_count_parcels(state) == 0 || state_get_parcel(state, 0)->move != move->number)
+	if (state_count_move_chunks(state) == 0 || state_get_move_chunk(state, 0)->move != move->number)
 		return false;
 	parcels_remove(state);
 	return true;
@@ -248,7 +249,7 @@ static bool move_end(struct state *state, const Command__Move *move) {
 
 	place = counter_change_place(state, ended.slot);
 	if (place->aim == ended.to) {
-		if (move->hindrance != STATE_HINDERED_BY_QUORUM)
+		if (move->hindrance != STATE_MOVE_BLOCKED_BY_QUORUM)
 			place->aim = 0;
 		place->hindrance = move->hindrance;
 	}
@@ -268,7 +269,7 @@ static bool move_step(struct state *state, const Command__Move *move) {
 	case COMMAND__MOVE__STEP__BEGIN: return move_begin(state, move);
 	case COMMAND__MOVE__STEP__PREPARE: return move_prepare(state, move);
 	case COMMAND__MOVE__STEP__DEPART: return move_depart(state, move);
-	case COMMAND__MOVE__STEP__PARCEL: return move->parcel && move_take_parcel(state, move->parcel);
+	case COMMAND__MOVE__STEP__PARCEL: return move->parcel && move_import_chunk(state, move->parcel);
 	case COMMAND__MOVE__STEP__DISCARD: return move_discard(state, move);
 	case COMMAND__MOVE__STEP__END: return move_end(state, move);
 	default: return false;

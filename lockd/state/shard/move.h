@@ -14,12 +14,12 @@ enum { STATE_SLOT_OF_RULES = LIMIT_SLOTS };
 /* The reason why a move is blocked. The values match enum lockd_hindrance. */
 enum state_hindrance {
 	STATE_UNHINDERED,
-	STATE_HINDERED_BY_PROGRAM, /* a client without multi-group support holds or waits in the slot */
-	STATE_HINDERED_BY_REQUEST, /* a request spans this slot and another, or a handover is unconfirmed */
-	STATE_HINDERED_BY_SIZE,
-	STATE_HINDERED_BY_TARGET,
-	STATE_HINDERED_BY_QUORUM, /* the source or the target has no quorum; the move stays pending */
-	STATE_HINDERED_BY_MOVE,   /* never stored: the source or the target is reserved by a move that lacks a quorum */
+	STATE_MOVE_BLOCKED_BY_PROGRAM, /* a client without multi-group support holds or waits in the slot */
+	STATE_MOVE_BLOCKED_BY_REQUEST, /* a request spans this slot and another, or a handover is unconfirmed */
+	STATE_MOVE_BLOCKED_BY_SIZE,
+	STATE_MOVE_BLOCKED_BY_TARGET,
+	STATE_MOVE_BLOCKED_BY_QUORUM, /* the source or the target has no quorum; the move stays pending */
+	STATE_MOVE_BLOCKED_BY_MOVE, /* never stored: the source or the target is reserved by a move that lacks a quorum */
 };
 
 /* See record.Slot. The last two fields are local to this replica and are reset by a restore. */
@@ -61,8 +61,8 @@ bool state_get_open_move(const struct state *state, uint32_t position, struct st
 bool state_find_move(const struct state *state, uint32_t group, struct state_move *ret);
 
 /* The chunks of an export, or the chunks of an import that have been received so far. */
-uint32_t state_count_parcels(const struct state *state);
-const struct state_parcel *state_get_parcel(const struct state *state, uint32_t number);
+uint32_t state_count_move_chunks(const struct state *state);
+const struct state_parcel *state_get_move_chunk(const struct state *state, uint32_t number);
 
 /* Returns the first log entry of an added group, or empty text if the group was not added after bootstrap. */
 struct state_text state_get_added(const struct state *state, uint32_t group);

@@ -4,12 +4,12 @@
 #include "lockd/state/alloc/memory.h"
 #include "lockd/state/machine.h"
 
-uint32_t state_count_parcels(const struct state *state) {
+uint32_t state_count_move_chunks(const struct state *state) {
 	return state->tables[STATE_PARCEL].n_rows;
 }
 
-const struct state_parcel *state_get_parcel(const struct state *state, uint32_t number) {
-	assert(number < state_count_parcels(state));
+const struct state_parcel *state_get_move_chunk(const struct state *state, uint32_t number) {
+	assert(number < state_count_move_chunks(state));
 	return &state->parcels[number]->parcel;
 }
 
@@ -64,11 +64,11 @@ void parcels_wrap(struct state *state, const Command__Move *move, struct state_t
 
 /* Returns the concatenated payload, which the caller frees. */
 uint8_t *parcels_join(const struct state *state, size_t *ret_n) {
-	uint8_t *payload = memory_grow(NULL, (size_t)state_count_parcels(state) * LIMIT_PARCEL_BYTES + 1);
+	uint8_t *payload = memory_grow(NULL, (size_t)state_count_move_chunks(state) * LIMIT_PARCEL_BYTES + 1);
 	size_t n = 0;
 
-	for (uint32_t i = 0; i < state_count_parcels(state); i++) {
-		struct state_text data = state_get_parcel(state, i)->data;
+	for (uint32_t i = 0; i < state_count_move_chunks(state); i++) {
+		struct state_text data = state_get_move_chunk(state, i)->data;
 
 		memcpy(payload + n, data.bytes, data.n);
 		n += data.n;
@@ -79,7 +79,7 @@ uint8_t *parcels_join(const struct state *state, size_t *ret_n) {
 
 /* Returns true if the chunks belong to one move, are numbered from 0 without gaps and, if outgoing, are complete. */
 bool parcels_are_whole(const struct state *state) {
-	uint32_t n = state_count_parcels(state);
+	uint32_t n = state_count_move_chunks(state);
 
 	for (uint32_t i = 0; i < n; i++) {
 		const struct state_parcel *chunk = state->parcels[i] ? &state->parcels[i]->parcel : NULL;
@@ -92,7 +92,7 @@ bool parcels_are_whole(const struct state *state) {
 }
 
 void parcels_remove(struct state *state) {
-	for (uint32_t i = state_count_parcels(state); i-- > 0;)
+	for (uint32_t i = state_count_move_chunks(state); i-- > 0;)
 		row_remove(state, &state->parcels[i]->row);
 	parcels_free(state);
 }

@@ -160,14 +160,14 @@ static enum state_hindrance export_find_blocker(struct state *state, const struc
 		case STATE_SESSION:
 			if (!slot_nonce_is_marked(((struct session *)row)->nonce) &&
 			    !session_is_named_lease((struct session *)row))
-				return STATE_HINDERED_BY_PROGRAM;
+				return STATE_MOVE_BLOCKED_BY_PROGRAM;
 			break;
 		case STATE_LOCK:
 		case STATE_SHARE:
 			/* A successor cannot follow locks that it has not listed yet. */
 			if (handover_is_provisional(((struct grant *)row)->holder) &&
 			    !((struct grant *)row)->holder->detached)
-				return STATE_HINDERED_BY_REQUEST;
+				return STATE_MOVE_BLOCKED_BY_REQUEST;
 			splits = export_would_split(((struct grant *)row)->holder, ((struct grant *)row)->sequence,
 						    manifest->slot);
 			break;
@@ -188,7 +188,7 @@ static enum state_hindrance export_find_blocker(struct state *state, const struc
 		RB_FOREACH (waiter, seat_all, &state->seats)
 			splits = splits || (!claim_is_done(waiter->claim) &&
 					    export_would_split(waiter->session, waiter->sequence, manifest->slot));
-	return splits ? STATE_HINDERED_BY_REQUEST : STATE_UNHINDERED;
+	return splits ? STATE_MOVE_BLOCKED_BY_REQUEST : STATE_UNHINDERED;
 }
 
 /* Packs a row as the target group needs it: a session becomes a migrated sub-session, and a timer becomes pending. */
@@ -280,12 +280,12 @@ static enum state_hindrance export_slot(struct state *state, struct manifest *ma
 	struct state_place *place;
 
 	if (!export_gather(state, manifest))
-		return STATE_HINDERED_BY_SIZE;
+		return STATE_MOVE_BLOCKED_BY_SIZE;
 	hindrance = export_find_blocker(state, manifest);
 	if (hindrance != STATE_UNHINDERED)
 		return hindrance;
 	if (!export_pack(state, manifest, move))
-		return STATE_HINDERED_BY_SIZE;
+		return STATE_MOVE_BLOCKED_BY_SIZE;
 
 	export_remove_rows(state, manifest);
 	place = counter_change_place(state, move->slot);

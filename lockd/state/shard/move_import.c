@@ -192,7 +192,7 @@ static void import_commit(struct state *state, struct slot_import *incoming, uin
 
 /* Imports the complete set of chunks stored in `carrier`. Returns false, with no change, if they are invalid. */
 bool arrival_run(struct state *state, const struct state *carrier) {
-	const struct state_parcel *label = state_get_parcel(carrier, 0);
+	const struct state_parcel *label = state_get_move_chunk(carrier, 0);
 	struct slot_import incoming = {
 		.slot = label->slot,
 		.first = state->index << 16 | LIMIT_COMMANDS_PER_ENTRY_MAX,

@@ -127,7 +127,7 @@ static void recovery_revert_move(struct state *state, uint32_t source, uint32_t 
 	end.step = COMMAND__MOVE__STEP__END;
 	end.number = open.number;
 	end.slot = open.slot;
-	end.hindrance = STATE_HINDERED_BY_QUORUM;
+	end.hindrance = STATE_MOVE_BLOCKED_BY_QUORUM;
 	move_apply(state, &end);
 
 	moves = moves_change(state);
@@ -144,13 +144,13 @@ static void recovery_revert_move(struct state *state, uint32_t source, uint32_t 
 
 /* An export or import that has not happened by this step never will. */
 static void recovery_abandon_move(struct state *state, uint32_t number) {
-	if (state_count_parcels(state) > 0 && state_get_parcel(state, 0)->move == number)
+	if (state_count_move_chunks(state) > 0 && state_get_move_chunk(state, 0)->move == number)
 		parcels_remove(state);
 	if (state->moves.moves.done < number) {
 		struct state_moves *moves = moves_change(state);
 
 		moves->done = number;
-		moves->hindrance = STATE_HINDERED_BY_QUORUM;
+		moves->hindrance = STATE_MOVE_BLOCKED_BY_QUORUM;
 	}
 	state->moves.moves.steps++;
 }

@@ -79,7 +79,8 @@ static uint32_t reconcile_find_latest(struct state *const *groups, uint32_t n, u
 }
 
 static void reconcile_deliver(struct state *const *groups, struct state *carrier, const struct state_place *latest) {
-	const struct state_parcel *label = state_count_parcels(carrier) > 0 ? state_get_parcel(carrier, 0) : NULL;
+	const struct state_parcel *label =
+		state_count_move_chunks(carrier) > 0 ? state_get_move_chunk(carrier, 0) : NULL;
 
 	if (label && label->to != carrier->config.group && label->slot < LIMIT_SLOTS &&
 	    label->move == latest[label->slot].stay) {

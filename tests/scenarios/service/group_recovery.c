@@ -163,7 +163,7 @@ static bool has_exported(struct world *world) {
 		for (uint32_t node = 1; node <= NODES; node++) {
 			const struct state *state = probe_leader_state(world, node, group);
 
-			if (state && state_count_parcels(state) > 0)
+			if (state && state_count_move_chunks(state) > 0)
 				return true;
 		}
 	}

@@ -355,8 +355,8 @@ static void decline(uint32_t locks, size_t value_bytes, enum state_hindrance see
 	command.body_case = COMMAND__COMMAND__BODY_MOVE;
 	command.move = &move;
 	apply_command(state, &command);
-	world_expect(state_get_moves(state)->hindrance == (seen ? seen : STATE_HINDERED_BY_SIZE) &&
-			     state_get_counts(state).locks == locks && state_count_parcels(state) == 0,
+	world_expect(state_get_moves(state)->hindrance == (seen ? seen : STATE_MOVE_BLOCKED_BY_SIZE) &&
+			     state_get_counts(state).locks == locks && state_count_move_chunks(state) == 0,
 		     "a slot that stays", "%" PRIu64 " of %u locks do", state_get_counts(state).locks, locks);
 	story_say("DEPART declines, and all %u locks stay.", locks);
 	(void)state_free(state);
@@ -368,7 +368,7 @@ static void q22i_declined(void) {
 	story_act("It has too many bytes.");
 	decline(LIMIT_MOVE_BYTES_MAX / LIMIT_VALUE_BYTES_MAX, LIMIT_VALUE_BYTES_MAX, STATE_UNHINDERED);
 	story_act("The leader of the source has seen that the target has no room.");
-	decline(10, 0, STATE_HINDERED_BY_TARGET);
+	decline(10, 0, STATE_MOVE_BLOCKED_BY_TARGET);
 	story_answer(
 		"the slot stays, and the reason is written down. That is decided before anything has left, since there is no way back.");
 }

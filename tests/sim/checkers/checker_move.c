@@ -76,10 +76,10 @@ void checker_move_compare(const struct sim *sim, uint32_t node, const struct sta
 	bool sends =
 		open && sim->group == open->from && (open->stage == MODEL_DEPARTED || open->stage == MODEL_ARRIVED);
 	uint32_t taken = open && sim->group == open->to && open->stage == MODEL_DEPARTED ? open->parcels : 0;
-	if (sends ? state_count_parcels(state) == 0 : state_count_parcels(state) != taken)
+	if (sends ? state_count_move_chunks(state) == 0 : state_count_move_chunks(state) != taken)
 		verdict_fail(VERDICT_SAFETY, "I14 parcels-differ",
-			     "node %u has %u in group %u, whose move is at stage %u", node, state_count_parcels(state),
-			     sim->group, open ? open->stage : MODEL_ENDED);
+			     "node %u has %u in group %u, whose move is at stage %u", node,
+			     state_count_move_chunks(state), sim->group, open ? open->stage : MODEL_ENDED);
 }
 
 /* A client that has not learned of the move still relies on the lease that the source group confirmed. */

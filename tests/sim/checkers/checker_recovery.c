@@ -163,11 +163,11 @@ static void expect_rows(const struct recovery *recovery, const struct state *own
 }
 
 static void expect_chunks(const struct recovery *recovery, const struct state *owner, const struct state *source) {
-	uint8_t *payload = memory_new((size_t)state_count_parcels(source) * LIMIT_PARCEL_BYTES);
+	uint8_t *payload = memory_new((size_t)state_count_move_chunks(source) * LIMIT_PARCEL_BYTES);
 	size_t n = 0;
 
-	for (uint32_t i = 0; i < state_count_parcels(source); i++) {
-		struct state_text data = state_get_parcel(source, i)->data;
+	for (uint32_t i = 0; i < state_count_move_chunks(source); i++) {
+		struct state_text data = state_get_move_chunk(source, i)->data;
 
 		memcpy(payload + n, data.bytes, data.n);
 		n += data.n;
@@ -206,7 +206,7 @@ static bool check_lock(const struct recovery *recovery, uint32_t lock) {
 			expect_rows(recovery, owner, state, lock);
 			return true;
 		}
-		if (state_count_parcels(state) > 0 && state_get_parcel(state, 0)->move == newest)
+		if (state_count_move_chunks(state) > 0 && state_get_move_chunk(state, 0)->move == newest)
 			source = state;
 	}
 	if (source)
@@ -225,11 +225,11 @@ static void check_moves(const struct recovery *recovery) {
 		const struct state *state = node_state(recovery->after.node, group);
 		const struct state_moves *moves = state_get_moves(state);
 
-		if (state_get_open_move(state, 0, &open) || state_count_parcels(state) > 0 || moves->done > number ||
-		    moves->prepared > number)
+		if (state_get_open_move(state, 0, &open) || state_count_move_chunks(state) > 0 ||
+		    moves->done > number || moves->prepared > number)
 			verdict_fail(VERDICT_SAFETY, "I15 move-left-over",
 				     "group %u has %u chunks and is at move %u; the controller is at %u", group,
-				     state_count_parcels(state), moves->done, number);
+				     state_count_move_chunks(state), moves->done, number);
 	}
 }
 

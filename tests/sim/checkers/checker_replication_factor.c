@@ -54,7 +54,7 @@ const char *checker_copies_look(struct sim *sim, uint32_t node) {
 			continue;
 		theirs = node_state(sim_host(sim, other)->node, sim->group);
 		if (state_get_moves(own)->done != state_get_moves(theirs)->done ||
-		    state_count_parcels(own) != state_count_parcels(theirs))
+		    state_count_move_chunks(own) != state_count_move_chunks(theirs))
 			return "a bystander has missed a step of a move";
 		if (state_has_rules(own) != state_has_rules(theirs))
 			return "a bystander has other rules";

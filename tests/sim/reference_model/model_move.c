@@ -90,7 +90,7 @@ static void begin(struct sim *sim, const Command__Move *move) {
 
 static void depart(struct sim *sim, struct model_move *open, const Command__Move *move) {
 	expect(sim, open, sim->group == open->from && move->slot == open->slot && move->to == open->to, "DEPART");
-	sim->totals.declined_by_quorum += move->hindrance == STATE_HINDERED_BY_QUORUM;
+	sim->totals.declined_by_quorum += move->hindrance == STATE_MOVE_BLOCKED_BY_QUORUM;
 	if (move->hindrance || model_slot_contents_is_bound(sim, open)) {
 		open->stage = MODEL_DECLINED;
 		return;
@@ -120,7 +120,7 @@ static void end(struct sim *sim, struct model_move *open, const Command__Move *m
 	expect(sim, open, open->stage == (move->hindrance ? MODEL_DECLINED : MODEL_DISCARDED), "END");
 	open->stage = MODEL_ENDED;
 	if (open->slot < LIMIT_SLOTS && sim->moves.aims[open->slot] == open->to &&
-	    move->hindrance != STATE_HINDERED_BY_QUORUM)
+	    move->hindrance != STATE_MOVE_BLOCKED_BY_QUORUM)
 		sim->moves.aims[open->slot] = 0;
 }
 

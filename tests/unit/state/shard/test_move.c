@@ -125,8 +125,8 @@ static void move_slot(struct group *from, struct group *to, uint32_t number, uin
 	Command__Move move = COMMAND__MOVE__INIT;
 
 	assert_int_equal(depart(from, number, slot), STATE_UNHINDERED);
-	for (uint32_t i = 0; i < state_count_parcels(from->replica.state); i++)
-		deliver(to, state_get_parcel(from->replica.state, i));
+	for (uint32_t i = 0; i < state_count_move_chunks(from->replica.state); i++)
+		deliver(to, state_get_move_chunk(from->replica.state, i));
 	assert_int_equal(state_get_moves(to->replica.state)->done, number);
 	move.step = COMMAND__MOVE__STEP__DISCARD;
 	move.number = number;
@@ -167,7 +167,7 @@ static void test_move__is_hindered_by_an_older_library(void **test) {
 	state_session_id older = replica_open(&a->replica, 1);
 
 	assert_int_equal(acquire(a, older, 1, "a", 0), LOCKD_OK);
-	assert_int_equal(depart(a, 1, slot_of("a")), STATE_HINDERED_BY_PROGRAM);
+	assert_int_equal(depart(a, 1, slot_of("a")), STATE_MOVE_BLOCKED_BY_PROGRAM);
 	assert_int_equal(replica_release(&a->replica, older, 2, "a", replica_token(&a->replica, "a")), LOCKD_OK);
 	assert_int_equal(depart(a, 2, slot_of("a")), STATE_UNHINDERED);
 }
@@ -184,7 +184,7 @@ static void test_move__tears_no_request_for_several_slots(void **test) {
 		script_part(&script, names[i], 0, 0);
 	assert_int_equal(ask(a, &script, 0), LOCKD_QUEUED);
 	for (uint32_t i = 0; i < 3; i++)
-		assert_int_equal(depart(a, i + 1, slot_of(names[i])), STATE_HINDERED_BY_REQUEST);
+		assert_int_equal(depart(a, i + 1, slot_of(names[i])), STATE_MOVE_BLOCKED_BY_REQUEST);
 
 	assert_int_equal(replica_cancel(&a->replica, wide, 2, 1), LOCKD_OK);
 	assert_int_equal(depart(a, 4, slot_of("c")), STATE_UNHINDERED);
@@ -219,7 +219,7 @@ static void test_move__takes_so_many_rows_and_no_more(void **test) {
 	move_slot(a, b, 1, slot_of("a"));
 	assert_int_equal(state_get_counts(a->replica.state).locks, 0);
 	assert_int_equal(acquire(b, open_following(b, 2), 1, "a", 1), LOCKD_OK);
-	assert_int_equal(depart(b, 2, slot_of("a")), STATE_HINDERED_BY_SIZE);
+	assert_int_equal(depart(b, 2, slot_of("a")), STATE_MOVE_BLOCKED_BY_SIZE);
 	assert_int_equal(state_get_counts(b->replica.state).locks, locks + 1);
 }
 
@@ -229,8 +229,8 @@ static void test_move__is_hindered_by_too_many_bytes(void **test) {
 
 	memset(value, 'v', LIMIT_VALUE_BYTES_MAX);
 	fill(a, open_following(a, 1), LIMIT_MOVE_BYTES_MAX / LIMIT_VALUE_BYTES_MAX, value);
-	assert_int_equal(depart(a, 1, slot_of("a")), STATE_HINDERED_BY_SIZE);
-	assert_int_equal(state_count_parcels(a->replica.state), 0);
+	assert_int_equal(depart(a, 1, slot_of("a")), STATE_MOVE_BLOCKED_BY_SIZE);
+	assert_int_equal(state_count_move_chunks(a->replica.state), 0);
 	assert_int_not_equal(replica_token(&a->replica, "{a}0"), 0);
 }
 
@@ -243,7 +243,7 @@ static void test_move__takes_all_of_a_damaged_parcel_or_nothing(void **test) {
 
 	(void)populate(a);
 	assert_int_equal(depart(a, 1, slot_of("a")), STATE_UNHINDERED);
-	parcel = *state_get_parcel(a->replica.state, 0);
+	parcel = *state_get_move_chunk(a->replica.state, 0);
 	parcel.data.bytes = memcpy(bytes, parcel.data.bytes, parcel.data.n);
 	for (uint32_t bit = 0; bit < 8 * parcel.data.n; bit++) {
 		void *fresh;
@@ -281,7 +281,7 @@ static bool is_at_hand(struct state *const *states, uint32_t slot) {
 	for (uint32_t i = 0; i < 2; i++)
 		if (stays[i] >= stays[1 - i] &&
 		    (state_get_lock(states[i], "a", 1, &lock) ||
-		     (state_count_parcels(states[i]) > 0 && state_get_parcel(states[i], 0)->slot == slot)))
+		     (state_count_move_chunks(states[i]) > 0 && state_get_move_chunk(states[i], 0)->slot == slot)))
 			return true;
 	return false;
 }
@@ -311,7 +311,7 @@ static void test_move__is_reconciled_wherever_the_logs_end(void **test) {
 			assert_int_equal(state_get_lock(states[owner], "a", 1, &lock), at_hand);
 			assert_true(!at_hand || (lock.token == token && lock.waiting == 1));
 			for (uint32_t i = 0; i < 2; i++) {
-				assert_int_equal(state_count_parcels(states[i]), 0);
+				assert_int_equal(state_count_move_chunks(states[i]), 0);
 				state_check(states[i]);
 				(void)state_free(states[i]);
 			}
@@ -355,7 +355,7 @@ static void test_move__keeps_one_open_move_per_group(void **test) {
 
 	move.step = COMMAND__MOVE__STEP__END;
 	move.number = 5;
-	move.hindrance = STATE_HINDERED_BY_QUORUM;
+	move.hindrance = STATE_MOVE_BLOCKED_BY_QUORUM;
 	step(controller, &move);
 	replica_copy(&controller->replica, REPLICA_CHOOSE_IDS, &copy);
 	assert_int_equal(state_get_place(copy.state, 5)->aim, 10);

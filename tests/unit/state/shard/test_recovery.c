@@ -194,12 +194,12 @@ static void test_recovery__abandons_a_move_before_or_after_the_export(void **unu
 	replica_init_latest(&replica);
 	RECOVER(&replica, ABANDON, .move = 1);
 	MOVE(&replica, DEPART, .number = 1, .slot = 5, .to = LOST);
-	assert_int_equal(state_get_moves(replica.state)->hindrance, STATE_HINDERED_BY_QUORUM);
+	assert_int_equal(state_get_moves(replica.state)->hindrance, STATE_MOVE_BLOCKED_BY_QUORUM);
 	MOVE(&replica, DEPART, .number = 2, .slot = 5, .to = LOST);
 	RECOVER(&replica, ABANDON, .move = 1);
-	assert_int_equal(state_count_parcels(replica.state), 1);
+	assert_int_equal(state_count_move_chunks(replica.state), 1);
 	RECOVER(&replica, ABANDON, .move = 2);
-	assert_int_equal(state_count_parcels(replica.state), 0);
+	assert_int_equal(state_count_move_chunks(replica.state), 0);
 	assert_int_equal(state_get_moves(replica.state)->hindrance, STATE_UNHINDERED);
 	replica_deinit(&replica);
 }
