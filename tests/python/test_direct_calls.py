@@ -91,9 +91,9 @@ class DirectCalls(Cluster):
         def work(number: int) -> None:
             for _ in range(50):
                 with self.client.lock(f"{self.name}/{number % 6}", ttl=LONG_TTL) as guard:
-                    self.assertIs(users.setdefault(guard._tenure.session, guard), guard)
+                    self.assertIs(users.setdefault(guard._attempt.session, guard), guard)
                     time.sleep(0.001)
-                    del users[guard._tenure.session]
+                    del users[guard._attempt.session]
                 self.assertIs(guard.stop_reason, lockd.StopReason.RELEASED)
 
         users = {}

@@ -227,10 +227,10 @@ class Reentry(Cluster):
             with lock(""):
                 pass
             with tracer, lock("") as outer:
-                self.assertNotIn(outer._tenure.session, [guard._tenure.session for guard in inner])
+                self.assertNotIn(outer._attempt.session, [guard._attempt.session for guard in inner])
             for guard in inner:
                 with guard, lock("") as later:
-                    self.assertIsNot(later._tenure.session, guard._tenure.session, tracer.point)
+                    self.assertIsNot(later._attempt.session, guard._attempt.session, tracer.point)
 
     def test_handler_acquires_a_lock(self) -> None:
         for tracer in tracers(lambda: self.session.acquire(self.name + "/handler").release(), ("line",)):

@@ -81,7 +81,7 @@ class Kinds(Cluster):
 
     def test_unconfirmed_cooldown_is_logged_and_continues(self) -> None:
         guard = self.client.lock(self.name, ttl=LONG_TTL, once_per=HOUR)
-        with mock.patch("lockd.core.tenure._RELEASE_SECONDS", 0.1), self.assertLogs("lockd") as logs:
+        with mock.patch("lockd.core.lock_attempt._RELEASE_SECONDS", 0.1), self.assertLogs("lockd") as logs:
             with frozen_node(), guard:
                 pass
         self.assertIn("not confirmed the cooldown", logs.output[0])

@@ -13,7 +13,7 @@ import lockd
 import lockd.aio
 from fixtures import LONG_TTL, Cluster
 from lockd.core.claim import Claim
-from lockd.core.tenure import Tenure
+from lockd.core.lock_attempt import LockAttempt
 from processes import eventually, eventually_async
 
 LOCK_OPTIONS = {}, {"shared": True}, {"release_nowait": True}, {"once_per": 0.001}
@@ -28,7 +28,7 @@ class WithoutCollector(Cluster):
 
     def remaining(self) -> list[object]:
         """Every other object of a lock, such as its guard, refers to one of these."""
-        objects = [each for each in gc.get_objects() if type(each) in (Tenure, *Claim.__subclasses__())]
+        objects = [each for each in gc.get_objects() if type(each) in (LockAttempt, *Claim.__subclasses__())]
         return [each for each in objects if self.name in each.doing]
 
     def assert_freed(self) -> None:

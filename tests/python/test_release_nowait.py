@@ -69,8 +69,8 @@ class ReleaseNowait(Cluster):
         with frozen_node():
             with guard:
                 tokens.append(guard.token)
-            self.assertTrue(guard._tenure.left.is_done())
-            release = guard._tenure.claim.left
+            self.assertTrue(guard._attempt.left.is_done())
+            release = guard._attempt.claim.left
             waiting = len(release.wakers)
             thread.start()
             eventually(lambda: len(release.wakers) > waiting)
@@ -131,7 +131,7 @@ class ReleaseNowait(Cluster):
                     async with client.lock(self.name, ttl=LONG_TTL, release_nowait=True) as guard:
                         async with session.acquire_with(self.name + "/hold", release_nowait=True):
                             stack.enter_context(frozen_node())
-                    self.assertTrue(guard._tenure.left.is_done())
+                    self.assertTrue(guard._attempt.left.is_done())
                 self.assertEqual(await client.list_locks(self.name), [])
                 async with client.lock(self.name, ttl=LONG_TTL, wait=0), session.acquire(self.name + "/hold", wait=0):
                     pass

@@ -27,7 +27,7 @@ class Pool(Cluster):
         with contextlib.ExitStack() as stack:
             names = [f"{self.name}/{number}" for number in range(locks)]
             guards = [stack.enter_context(self.client.lock(name, ttl=LONG_TTL, label=self.name)) for name in names]
-            return {guard._tenure.session.id for guard in guards}
+            return {guard._attempt.session.id for guard in guards}
 
     async def burst_async(self, client: lockd.aio.Client) -> None:
         async with contextlib.AsyncExitStack() as stack:

@@ -12,9 +12,9 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from lockd.core.asyncio_engine import run, wait_for
+from lockd.core.lock_attempt import GuardBase, StopReason, LockAttempt
 from lockd.core.lock_options import LockOptions
 from lockd.core.lock_request import LockRequest
-from lockd.core.tenure import GuardBase, StopReason, Tenure
 from lockd.errors import Error, Misuse, Recalled
 from lockd.library import check_timeout
 
@@ -33,19 +33,19 @@ class Guard(GuardBase):
     """See lockd.Guard. The task is cancelled when it should stop, and again if the lock ends while it drains. Once the
     lock is lost, the cancellation is repeated until the code returns."""
 
-    def __init__(self, client: Client, tenure: Tenure, owns_task: bool = False) -> None:
-        self._client, self._tenure = client, tenure
+    def __init__(self, client: Client, attempt: LockAttempt, owns_task: bool = False) -> None:
+        self._client, self._attempt = client, attempt
         self._owns_task = owns_task
         self._task: Any = asyncio.current_task()
         self._loop = asyncio.get_running_loop()
         self._earlier_cancellations = self._count_cancellations()
         self._own_cancellations = 0
-        self._message = f"the code must stop holding {tenure.options.subject}"  # of the guard's cancellations
+        self._message = f"the code must stop holding {attempt.options.subject}"  # of the guard's cancellations
         self._count_before_signal = -1  # when the guard first cancelled the task, if no other request was pending
         self._has_signalled_stop = self._has_signalled_ending = False
         self._cancelled_at = 0.0
         self._timer: asyncio.Handle | None = self._loop.call_soon(self._signal)  # None once the code has returned
-        tenure.wakers.add(self._schedule_signal)
+        attempt.wakers.add(self._schedule_signal)
 
     @property
     def stop_reason(self) -> StopReason | None:
@@ -53,21 +53,21 @@ class Guard(GuardBase):
 
         In lock(), CANCELLED needs Python 3.11 or later, and applies only while the task's cancellation is pending.
         """
-        reason = self._tenure.stop_reason()
+        reason = self._attempt.stop_reason()
         return StopReason.CANCELLED if reason is None and self._is_cancelled_by_others() else reason
 
     async def wait_stop(self, timeout: float | None = None) -> StopReason | None:
         """Wait until the code should stop, and return `stop_reason`. This is for tasks that the code has started."""
-        await self._wait(self._tenure.stop_reason, timeout)
+        await self._wait(self._attempt.stop_reason, timeout)
         return self.stop_reason
 
     async def wait_ending(self, timeout: float | None = None) -> bool:
         """Wait until the lock is lost or its lease is within the safety margin. Returns False after `timeout`."""
-        return await self._wait(self._tenure.is_ending, timeout)
+        return await self._wait(self._attempt.is_ending, timeout)
 
     async def set_value(self, value: str, *, timeout: float | None = 10.0) -> None:
         """Publish another value. After Deadline, the change continues in the background."""
-        operation, job = self._tenure.claim.new_value_change(value)
+        operation, job = self._attempt.claim.new_value_change(value)
         await run(operation, job, check_timeout(timeout))
 
     async def to_thread(self, function: Callable[..., Result], /, *args: Any, **kwargs: Any) -> Result:
@@ -89,8 +89,8 @@ class Guard(GuardBase):
         return thread.result()
 
     async def _wait(self, ready: Callable[[], object], timeout: float | None) -> bool:
-        self._tenure.engine.check_may_wait(f"waiting for the end of {self._tenure.options.subject}")
-        return await wait_for(self._tenure, ready, check_timeout(timeout))
+        self._attempt.engine.check_may_wait(f"waiting for the end of {self._attempt.options.subject}")
+        return await wait_for(self._attempt, ready, check_timeout(timeout))
 
     def _count_cancellations(self) -> int:
         count: int = self._task.cancelling() if _COUNTS_CANCELLATIONS else 0
@@ -121,15 +121,15 @@ class Guard(GuardBase):
             self._timer = self._loop.call_soon(self._signal)
 
     def _signal(self) -> None:
-        tenure = self._tenure
-        if tenure.engine.is_forked():
+        attempt = self._attempt
+        if attempt.engine.is_forked():
             return
-        is_ending = tenure.is_ending()
+        is_ending = attempt.is_ending()
         if self._has_signalled_ending:
             # Before Python 3.12, asyncio.wait_for() can drop a cancellation.
             is_due = not self.valid and self._loop.time() >= self._cancelled_at + _REPEAT_SECONDS
         else:
-            is_due = is_ending or (tenure.stop_reason() is not None and not self._has_signalled_stop)
+            is_due = is_ending or (attempt.stop_reason() is not None and not self._has_signalled_stop)
         if is_due:
             self._has_signalled_stop, self._has_signalled_ending = True, is_ending
             if _COUNT_CAN_LEAK and self._own_cancellations == 0 and not getattr(self._task, "_must_cancel", False):
@@ -137,14 +137,14 @@ class Guard(GuardBase):
             self._own_cancellations += 1
             self._cancelled_at = self._loop.time()
             self._task.cancel(self._message)
-            tenure.notify()  # wakes wait_stop() and wait_ending(), and schedules the next call
+            attempt.notify()  # wakes wait_stop() and wait_ending(), and schedules the next call
         else:
-            delay = _REPEAT_SECONDS if is_ending else min(tenure.until_margin(), _TIMER_MAX)
+            delay = _REPEAT_SECONDS if is_ending else min(attempt.until_margin(), _TIMER_MAX)
             self._timer = self._loop.call_later(delay, self._signal)
 
     def _end_signals(self) -> None:
         """Take back the guard's cancellations."""
-        self._tenure.wakers.discard(self._schedule_signal)
+        self._attempt.wakers.discard(self._schedule_signal)
         if self._timer:
             self._timer.cancel()
         self._timer = None
@@ -152,20 +152,20 @@ class Guard(GuardBase):
             self._task.uncancel()
 
     async def _exit(self, error: BaseException | None) -> None:
-        tenure = self._tenure
+        attempt = self._attempt
         was_interrupted = self._is_sole_cause(error)
         self._end_signals()
-        if tenure.engine.is_forked():
+        if attempt.engine.is_forked():
             return
-        tenure.engine.post(tenure.leave)
+        attempt.engine.post(attempt.leave)
         if isinstance(error, GeneratorExit):  # a coroutine that is being destroyed cannot wait
             return
-        await wait_for(tenure.left, tenure.left.is_done, tenure.release_timeout(error))
-        tenure.check_cooldown()
+        await wait_for(attempt.left, attempt.left.is_done, attempt.release_timeout(error))
+        attempt.check_cooldown()
         if error is None or was_interrupted:
-            tenure.check_kept()
-        if was_interrupted and tenure.stop_reason() is StopReason.RECALLED:
-            doing = f"holding {tenure.options.subject}"
+            attempt.check_kept()
+        if was_interrupted and attempt.stop_reason() is StopReason.RECALLED:
+            doing = f"holding {attempt.options.subject}"
             raise Recalled(doing, text="the code was cancelled because the lock was recalled") from error
 
 
@@ -186,7 +186,7 @@ class GuardedBlock:
         try:
             for step in request.steps():
                 await wait_for(*step)
-            self.guard = Guard(self._client, request.tenure, self._owns_task)
+            self.guard = Guard(self._client, request.attempt, self._owns_task)
             return self.guard
         except BaseException:
             request.abandon()
@@ -211,7 +211,7 @@ async def lead(client: Client, options: LockOptions, work: Callable[[Guard], Awa
         except asyncio.CancelledError:
             await _end_term(block, term)
             raise
-        was_deposed = block.guard is not None and block.guard._tenure.was_deposed()
+        was_deposed = block.guard is not None and block.guard._attempt.was_deposed()
         if not was_deposed or term.cancelled() or _has_own_error(term):
             return term.result()
 
@@ -228,7 +228,7 @@ async def _serve(block: GuardedBlock, work: Callable[[Guard], Awaitable[Result]]
 async def _end_term(block: GuardedBlock, term: asyncio.Future[Result]) -> None:
     """Ask the code to stop, and wait until it has. Further cancellations interrupt the code again."""
     if block.guard:
-        block.guard._tenure.cancel()
+        block.guard._attempt.cancel()
     else:
         term.cancel()
     while not term.done():

@@ -12,11 +12,11 @@ from functools import partial
 from typing import TYPE_CHECKING, NoReturn, TypeVar
 
 from lockd.core.callbacks import Job
+from lockd.core.lock_attempt import GuardBase, LockAttempt, now
+from lockd.core.lock_attempt import StopReason as StopReason
 from lockd.core.lock_options import LockOptions
 from lockd.core.lock_request import LockRequest
 from lockd.core.signal_safe_context import DirectScope, Scope
-from lockd.core.tenure import GuardBase, Tenure, now
-from lockd.core.tenure import StopReason as StopReason
 from lockd.errors import Cancelled, Error, Misuse
 from lockd.library import check_timeout
 
@@ -49,12 +49,12 @@ class Cancellation:
         for wake in list(self._wakers):
             wake()
 
-    def _wait(self, tenure: Tenure, ready: Callable[[], object], seconds: float) -> None:
-        """Wait for a change of `tenure`. `ready` must notice the cancellation."""
-        wake = partial(tenure.notify)  # a distinct object for each waiting thread
+    def _wait(self, attempt: LockAttempt, ready: Callable[[], object], seconds: float) -> None:
+        """Wait for a change of `attempt`. `ready` must notice the cancellation."""
+        wake = partial(attempt.notify)  # a distinct object for each waiting thread
         try:
             self._wakers.add(wake)
-            tenure.wait_for(ready, seconds)
+            attempt.wait_for(ready, seconds)
         finally:
             self._wakers.discard(wake)
 
@@ -74,9 +74,9 @@ def _refuse_entry() -> NoReturn:
 class Guard(DirectScope, GuardBase):
     """The lock that Client.lock() or Client.lead() holds. Its lease is renewed until the code has returned."""
 
-    def __init__(self, client: Client, tenure: Tenure, cancellation: Cancellation) -> None:
-        super().__init__(tenure.prepare_leave(), partial(_finish_block, client, tenure))
-        self._client, self._tenure, self._cancellation = client, tenure, cancellation
+    def __init__(self, client: Client, attempt: LockAttempt, cancellation: Cancellation) -> None:
+        super().__init__(attempt.prepare_leave(), partial(_finish_block, client, attempt))
+        self._client, self._attempt, self._cancellation = client, attempt, cancellation
         # Only the first entry succeeds, and it ends the reference cycle. As Scope requires, it calls only C functions.
         first_entry = map(operator.methodcaller("pop"), [[self]])
         self._enter = partial(next, itertools.chain(first_entry, iter(_refuse_entry, None)))
@@ -88,8 +88,8 @@ class Guard(DirectScope, GuardBase):
     def stop_reason(self) -> StopReason | None:
         """The first reason for which the code should stop, or None. It never changes afterwards."""
         if self._cancellation.cancelled:
-            self._tenure.cancel()
-        return self._tenure.stop_reason()
+            self._attempt.cancel()
+        return self._attempt.stop_reason()
 
     def wait_stop(self, timeout: float | None = None) -> StopReason | None:
         """Wait until the code should stop, and return `stop_reason`. Returns None after `timeout` seconds."""
@@ -101,50 +101,50 @@ class Guard(DirectScope, GuardBase):
 
         Code that drains after a recall or a cancellation must stop at once when this returns True.
         """
-        self._wait(self._tenure.is_ending, timeout)
-        return self._tenure.is_ending()
+        self._wait(self._attempt.is_ending, timeout)
+        return self._attempt.is_ending()
 
     def set_value(self, value: str, *, timeout: float | None = 10.0) -> None:
         """Publish another value. After Deadline, the change continues in the background."""
-        operation, job = self._tenure.claim.new_value_change(value)
+        operation, job = self._attempt.claim.new_value_change(value)
         operation.run(job, check_timeout(timeout))
 
     def _wait(self, ready: Callable[[], object], timeout: float | None) -> None:
-        tenure = self._tenure
+        attempt = self._attempt
         deadline = math.inf if check_timeout(timeout) is None else now() + (timeout or 0)
-        tenure.engine.check_may_wait(f"waiting for the end of {tenure.options.subject}")
+        attempt.engine.check_may_wait(f"waiting for the end of {attempt.options.subject}")
         while not ready() and (left := deadline - now()) > 0:
-            self._cancellation._wait(tenure, ready, min(left, tenure.until_margin()))
+            self._cancellation._wait(attempt, ready, min(left, attempt.until_margin()))
 
 
-def _finish_block(_client: Client, tenure: Tenure, _result: object, error: BaseException | None) -> None:
+def _finish_block(_client: Client, attempt: LockAttempt, _result: object, error: BaseException | None) -> None:
     """The first argument keeps the client open while a block without a reference to its guard runs."""
-    if not tenure.engine.is_forked():
-        tenure.collect_release()
-        if not tenure.left.is_done():
-            tenure.left.wait_for(tenure.left.is_done, tenure.release_timeout(error))
-        tenure.check_cooldown()
+    if not attempt.engine.is_forked():
+        attempt.collect_release()
+        if not attempt.left.is_done():
+            attempt.left.wait_for(attempt.left.is_done, attempt.release_timeout(error))
+        attempt.check_cooldown()
         if error is None:
-            tenure.check_kept()
+            attempt.check_kept()
 
 
 def acquire(client: Client, request: LockRequest, cancellation: Cancellation) -> Guard:
     def check_cancellation() -> None:
         if cancellation.cancelled:
-            raise Cancelled(request.tenure.doing)
+            raise Cancelled(request.attempt.doing)
 
     abandon = request.abandon
     try:
         check_cancellation()
         for step in request.steps(may_block=True):
-            cancellation._wait(step.tenure, lambda: cancellation.cancelled or step.ready(), step.seconds)
+            cancellation._wait(step.attempt, lambda: cancellation.cancelled or step.ready(), step.seconds)
             check_cancellation()
         check_cancellation()
-        return Guard(client, request.tenure, cancellation)
+        return Guard(client, request.attempt, cancellation)
     except BaseException as error:
         request.engine.jobs.put(abandon)  # calls no Python function, so a signal handler cannot prevent it
         if isinstance(error, Cancelled) or not isinstance(error, Error):
-            request.tenure.left.wait_for(request.tenure.left.is_done, _WITHDRAWAL_SECONDS)
+            request.attempt.left.wait_for(request.attempt.left.is_done, _WITHDRAWAL_SECONDS)
         raise
 
 
@@ -165,10 +165,10 @@ def lead(
                     result.close()
                     raise TypeError(_NEEDS_ASYNCIO)
         except Error:
-            if not cancellation.cancelled and not (guard and request.tenure.was_deposed()):
+            if not cancellation.cancelled and not (guard and request.attempt.was_deposed()):
                 raise
         else:
-            if not request.tenure.was_deposed():
+            if not request.attempt.was_deposed():
                 return result
         finally:
             request.engine.jobs.put(abandon)  # a signal handler can raise just outside the `with` statement

@@ -13,10 +13,10 @@ from lockd import errors
 from lockd.core import direct_call
 from lockd.core.claim import timeout_of_wait
 from lockd.core.green_threads import get_native_id
+from lockd.core.lock_attempt import LockAttempt, now
 from lockd.core.lock_options import LockOptions
 from lockd.core.session_pool import SessionPool
 from lockd.core.session_state import DEFAULT_TIMEOUT
-from lockd.core.tenure import Tenure, now
 from lockd.library import check_timeout, queries, to_ms
 
 _CHECK_SECONDS = 0.5  # the C library has no callback for a rejected certificate or a replaced cluster
@@ -42,15 +42,15 @@ _log = logging.getLogger("lockd")
 
 
 class Wait(NamedTuple):
-    """Asks the caller to wait until `ready()` is true or `seconds` have passed. `tenure` notifies of changes."""
+    """Asks the caller to wait until `ready()` is true or `seconds` have passed. `attempt` notifies of changes."""
 
-    tenure: Tenure
+    attempt: LockAttempt
     ready: Callable[[], object]
     seconds: float
 
 
 class LockRequest:
-    """The caller performs the waits of steps(), and then owns `tenure`. After any exception, it posts abandon()."""
+    """The caller performs the waits of steps(), and then owns `attempt`. After any exception, it posts abandon()."""
 
     def __init__(
         self,
@@ -75,51 +75,51 @@ class LockRequest:
         self._wait_until = wait and started + wait
         self._deadline = math.inf if timeout is None else started + timeout
         self._has_warned = False
-        self.tenure = self._new_attempt()
+        self.attempt = self._new_attempt()
 
     def steps(self, *, may_block: bool = False) -> Iterator[Wait]:
         """`may_block` permits direct calls."""
         backoff = 0.0  # the usual cause of a first failure is an idle session that has expired
-        while not (yield from self._attempt(may_block)):
-            self.tenure.engine.post(self.tenure.abandon)
-            yield Wait(self.tenure, lambda: False, self._limit(backoff * random.uniform(0.5, 1)))
+        while not (yield from self._try_once(may_block)):
+            self.attempt.engine.post(self.attempt.abandon)
+            yield Wait(self.attempt, lambda: False, self._limit(backoff * random.uniform(0.5, 1)))
             backoff = min(max(2 * backoff, _BACKOFF_MIN), _BACKOFF_MAX)
-            self.tenure = self._new_attempt()
+            self.attempt = self._new_attempt()
 
     def abandon(self) -> None:
         """A job of the client's first engine."""
-        self.tenure.engine.post(self.tenure.abandon)
+        self.attempt.engine.post(self.attempt.abandon)
 
-    def _new_attempt(self) -> Tenure:
-        return Tenure(self._pool.newest(), self._options, self._wait_until)
+    def _new_attempt(self) -> LockAttempt:
+        return LockAttempt(self._pool.newest(), self._options, self._wait_until)
 
-    def _attempt(self, may_block: bool) -> Generator[Wait, None, bool]:
+    def _try_once(self, may_block: bool) -> Generator[Wait, None, bool]:
         """Return whether the lock is held. Raise if another attempt would not help."""
-        tenure, engine, started = self.tenure, self.tenure.engine, now()
-        engine.check_may_wait(tenure.doing)
-        if not (may_block and direct_call.fits(self._deadline - started) and tenure.begin_directly()):
-            engine.post(tenure.begin)
-        while not tenure.is_done():
-            yield Wait(tenure, tenure.is_done, self._limit(_CHECK_SECONDS))
-            if tenure.is_done() or engine.has_ended():
+        attempt, engine, started = self.attempt, self.attempt.engine, now()
+        engine.check_may_wait(attempt.doing)
+        if not (may_block and direct_call.fits(self._deadline - started) and attempt.begin_directly()):
+            engine.post(attempt.begin)
+        while not attempt.is_done():
+            yield Wait(attempt, attempt.is_done, self._limit(_CHECK_SECONDS))
+            if attempt.is_done() or engine.has_ended():
                 break
             if queries.lockd_is_rejected(engine.handle):
-                raise errors.Unreachable(tenure.doing, reason=engine.last_error())
-            if not tenure.has_session:
+                raise errors.Unreachable(attempt.doing, reason=engine.last_error())
+            if not attempt.has_session:
                 if get_native_id() in engine.exiting_threads:
-                    raise errors.Closed(tenure.doing)
+                    raise errors.Closed(attempt.doing)
                 if queries.lockd_is_replaced(engine.handle):
                     return False
                 if now() - started > _WARNING_SECONDS:
-                    self._warn(f"{tenure.doing}: the cluster does not answer ({engine.last_error()})")
+                    self._warn(f"{attempt.doing}: the cluster does not answer ({engine.last_error()})")
         try:
-            tenure.check()
+            attempt.check()
         except errors.Error as error:
             if isinstance(error, _TRANSIENT):
                 return False
             if self._options.period_ms and isinstance(error, (errors.Held, errors.Resting)):
                 cause = "it is in use" if isinstance(error, errors.Held) else "it is in cooldown"
-                raise errors.Skipped(tenure.doing, error.status, text=f"the job is skipped, because {cause}") from None
+                raise errors.Skipped(attempt.doing, error.status, text=f"the job is skipped, because {cause}") from None
             if not self._is_campaign or isinstance(error, _PERMANENT):
                 raise
             self._warn(str(error))
@@ -128,17 +128,17 @@ class LockRequest:
 
     def _await_renewal(self) -> Generator[Wait, None, bool]:
         """At the end of an outage, a grant can overtake the renewal. The code would then have to stop at once."""
-        tenure = self.tenure
-        limit = now() + tenure.margin
-        while tenure.until_margin() <= 0 and not tenure.claim.is_lost() and now() < limit:
-            yield Wait(tenure, tenure.claim.is_lost, self._limit(_RENEWAL_CHECK_SECONDS))
-        return tenure.remaining() > 0
+        attempt = self.attempt
+        limit = now() + attempt.margin
+        while attempt.until_margin() <= 0 and not attempt.claim.is_lost() and now() < limit:
+            yield Wait(attempt, attempt.claim.is_lost, self._limit(_RENEWAL_CHECK_SECONDS))
+        return attempt.remaining() > 0
 
     def _limit(self, seconds: float) -> float:
         """Shorten a wait to the deadline, or raise if that has passed."""
         left = self._deadline - now()
         if left <= 0:
-            raise self._deadline_error(self.tenure.doing, reason=self.tenure.engine.last_error())
+            raise self._deadline_error(self.attempt.doing, reason=self.attempt.engine.last_error())
         return min(seconds, left)
 
     def _warn(self, problem: str) -> None:

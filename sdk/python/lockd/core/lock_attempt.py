@@ -37,7 +37,7 @@ now: Callable[[], float] = partial(time.clock_gettime, time.CLOCK_BOOTTIME)
 _call = operator.methodcaller("__call__")
 _start_leave = operator.methodcaller("start_leave")
 
-_STATE_STEPS, _ALL_STEPS = 3, 5  # lengths of Tenure._exit_results
+_STATE_STEPS, _ALL_STEPS = 3, 5  # lengths of LockAttempt._exit_results
 
 
 class StopReason(enum.Enum):
@@ -56,7 +56,7 @@ _LOSS_TEXTS = {
 }
 
 
-class Tenure(Operation):
+class LockAttempt(Operation):
     """As an Operation, this is one attempt to acquire the lock. Its waiters are also notified of recalls and losses."""
 
     session: Lease  # set by begin() or begin_directly()
@@ -77,7 +77,7 @@ class Tenure(Operation):
         self._opening = False
         self._granted_at = 0.0
         self._signals: dict[str, StopReason] = {}  # "stop" and "ending"; setdefault() keeps the first of any thread
-        self._offer: Offer | None = None  # the last one that this tenure has tried to take
+        self._offer: Offer | None = None  # the last one that this attempt has tried to take
         # When the code returns: the time, the recall state and the remaining lease in ms. prepare_leave() adds more.
         self._exit_results: list[Any] = []
         self._revealed_loss: StopReason | None = None  # by the result of the release
@@ -354,33 +354,33 @@ class Tenure(Operation):
 class GuardBase:
     """The attributes of lockd.Guard and lockd.aio.Guard."""
 
-    _tenure: Tenure
+    _attempt: LockAttempt
 
     @property
     def name(self) -> str:
         """The name of the lock, or the first of the names that were passed."""
-        return self._tenure.options.names[0]
+        return self._attempt.options.names[0]
 
     @property
     def token(self) -> int:
         """The fencing token of `name`, which increases with each grant. The protected resource should reject older
         tokens. Overlapping shared holders have the same token; permits are not fenced."""
-        return self._tenure.tokens[self.name]
+        return self._attempt.tokens[self.name]
 
     @property
     def tokens(self) -> dict[str, int]:
         """The fencing tokens by name."""
-        return dict(self._tenure.tokens)
+        return dict(self._attempt.tokens)
 
     @property
     def remaining(self) -> float:
         """Seconds for which the lock may still be used if no renewal succeeds. It is 0 once the lock is lost."""
-        return self._tenure.remaining()
+        return self._attempt.remaining()
 
     @property
     def valid(self) -> bool:
         """Whether the lock is still held. This reads the clock, so it is correct even after the process was paused."""
-        return self._tenure.remaining() > 0
+        return self._attempt.remaining() > 0
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r} token={self.token}>"
