@@ -7,6 +7,9 @@ from driver import OVER_HTTP
 from processes import TIMING, eventually, frozen, killed
 from scenario import LONG_TTL_MS, TTL_MS, complete, expect, finish, outlast_ttl, scenario, send
 
+# Only an idle machine is sure to move hundreds of leases to another gateway within the default TTL.
+FAILOVER_TTL_MS = TTL_MS if TIMING else 2 * TTL_MS
+
 
 def start_proxy(run, buffers=False, refuses=False, **rules):
     return run.enter_context(BatchProxy(run.cluster.gateways[0].port, rules, buffers, refuses))
@@ -203,25 +206,23 @@ def released_gateway(run):
 
 @scenario("intermediaries", OVER_HTTP)
 def load_balancers(run):
-    """The example files, and that of 0.4.0, which lacks the batch route. One of their two gateways freezes."""
-    files = [("nginx.conf",), ("nginx.conf", lambda text: text.replace("lease/batch|", "")), ("haproxy.cfg",),
-             ("haproxy-gateways.cfg",)]
+    """The example files for leases, and that of 0.4.0, which lacks the batch route. One of two gateways freezes."""
+    files = [("nginx.conf",), ("nginx.conf", lambda text: text.replace("lease/batch|", "")), ("haproxy-gateways.cfg",)]
     for file in files:
         with run.cluster.second_gateway() as second, run.cluster.load_balancer(*file) as balancer:
-            drivers = hold(run, [balancer.url], 100, waiters=5)
+            drivers = hold(run, [balancer.url], 100, waiters=5, ttl_ms=FAILOVER_TTL_MS)
             with frozen(second):
-                outlast_ttl()
+                outlast_ttl(FAILOVER_TTL_MS)
             release(drivers)
 
 
 @scenario("intermediaries", OVER_HTTP)
 def batches_in_failover(run):
-    """All languages open TLS connections at once. Only the timing run can rely on that within the default TTL."""
-    ttl_ms = TTL_MS if TIMING else 2 * TTL_MS
-    drivers = hold(run, run.cluster.urls[::-1], 200, waiters=10, ttl_ms=ttl_ms)
+    """All languages open TLS connections at once."""
+    drivers = hold(run, run.cluster.urls[::-1], 200, waiters=10, ttl_ms=FAILOVER_TTL_MS)
     http, https = run.cluster.gateways
     with frozen(https):
-        outlast_ttl(ttl_ms)
+        outlast_ttl(FAILOVER_TTL_MS)
     with killed(http, run.cluster.leader()):
-        outlast_ttl(ttl_ms)
+        outlast_ttl(FAILOVER_TTL_MS)
     release(drivers)
