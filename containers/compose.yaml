@@ -38,7 +38,7 @@ x-gateway: &gateway
     - -c
     - >-
       umask 077 && cat /run/secrets/users >/tmp/users &&
-      exec lockd-web --listen '*:7680' --visitors /tmp/users --host "$$HOSTNAME"
+      exec lockd-web --listen '*:7680' --users /tmp/users --host "$$HOSTNAME"
   environment:
     LOCKD_ENDPOINTS: lockd-0,lockd-1,lockd-2
   secrets: [users]
@@ -60,7 +60,7 @@ x-redis-gateway: &redis-gateway
   entrypoint:
     - bash
     - -c
-    - umask 077 && cat /run/secrets/users >/tmp/users && exec lockd-redis --listen '*:7379' --visitors /tmp/users
+    - umask 077 && cat /run/secrets/users >/tmp/users && exec lockd-redis --listen '*:7379' --users /tmp/users
   # QUIT needs neither a user nor a quorum.
   healthcheck:
     test:

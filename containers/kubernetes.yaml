@@ -108,7 +108,7 @@ spec:
             - sh
             - -c
             - >-
-              [ ! -e /etc/lockd-web/users ] || set -- "$@" --visitors /etc/lockd-web/users;
+              [ ! -e /etc/lockd-web/users ] || set -- "$@" --users /etc/lockd-web/users;
               exec lockd-web "$@"
             - sh
           args:
@@ -148,7 +148,7 @@ spec:
             - sh
             - -c
             - >-
-              [ ! -e /etc/lockd-web/users ] || set -- "$@" --visitors /etc/lockd-web/users;
+              [ ! -e /etc/lockd-web/users ] || set -- "$@" --users /etc/lockd-web/users;
               exec lockd-redis "$@"
             - sh
           args:

@@ -39,8 +39,7 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_ONCE_PER] = {"once-per", 0, "DURATION",
 			     "cooldown: grant the lock at most once per DURATION\n"
 			     "(during the cooldown, exit without acquiring the lock)"},
-	[OPTION_DELAY] = {"delay", 0, "DURATION",
-			  "lock-delay: keep the lock unavailable for DURATION if the session expires"},
+	[OPTION_DELAY] = {"lock-delay", 0, "DURATION", "keep the lock unavailable for DURATION if the session expires"},
 	[OPTION_MAX_HOLD] = {"max-hold", 0, "DURATION", "maximum time that a lock may be held"},
 	[OPTION_COOLDOWN] = {"cooldown", 0, "DURATION", "keep the lock unavailable for DURATION after the release"},
 	[OPTION_REQUEST_ID] = {"request-id", 0, "ID", "unique string that identifies one attempt to acquire a lease"},
@@ -109,7 +108,7 @@ const struct option_abbreviation option_abbreviations[N_OPTION_ABBREVIATIONS] = 
 	{"f", OPTION_FORCE},         {"fo", OPTION_FORCE},          {"for", OPTION_FORCE},
 	{"k", OPTION_KILL_AFTER},    {"ki", OPTION_KILL_AFTER},     {"kil", OPTION_KILL_AFTER},
 	{"kill", OPTION_KILL_AFTER}, {"kill-", OPTION_KILL_AFTER},  {"li", OPTION_LIMIT},
-	{"si", OPTION_SINCE},        {"cl", OPTION_CLIENT_ADDRESS},
+	{"si", OPTION_SINCE},        {"cl", OPTION_CLIENT_ADDRESS}, {"delay", OPTION_DELAY},
 };
 
 int option_find(const char *text) {
@@ -118,5 +117,5 @@ int option_find(const char *text) {
 	for (int id = 0; id < N_OPTIONS; id++)
 		if (strlen(option_rows[id].name) == n && strncmp(option_rows[id].name, text, n) == 0)
 			return id;
-	return -1;
+	return n == strlen("delay") && strncmp(text, "delay", n) == 0 ? OPTION_DELAY : -1;
 }

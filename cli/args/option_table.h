@@ -92,13 +92,14 @@ struct option_row {
 
 extern const struct option_row option_rows[N_OPTIONS];
 
-/* An abbreviation that was unique in an earlier release, and keeps its meaning although a later option shares it. */
+/* The older name of an option, or an abbreviation that was unique in an earlier release and keeps its meaning although
+ * a later option shares it. */
 struct option_abbreviation {
 	const char *text;
 	enum option_id id;
 };
 
-enum { N_OPTION_ABBREVIATIONS = 11 };
+enum { N_OPTION_ABBREVIATIONS = 12 };
 
 extern const struct option_abbreviation option_abbreviations[N_OPTION_ABBREVIATIONS];
 

@@ -7,7 +7,7 @@
 
 #define GIVEN_BACK                                                                                                     \
 	": a lock is released when its command exits; 'lockctl show NAME' shows the holder, and "                      \
-	"'lockctl break NAME' revokes the lock"
+	"'lockctl revoke NAME' revokes the lock"
 
 static const struct {
 	const char *word, *says;

@@ -379,7 +379,8 @@ const struct verb verbs[] = {
 		.run = verb_recall,
 	},
 	{
-		.name = "break",
+		.name = "revoke",
+		.older_name = "break",
 		.operands = {"NAME"},
 		.operands_min = 1,
 		.options = OPTIONS_COMMON | OPTION_BIT(OPTION_NOW),
@@ -393,8 +394,8 @@ const struct verb verbs[] = {
 			       "unless it checks fencing tokens.\n"
 			       "\n"
 			       "Examples:\n"
-			       "  lockctl break deploy\n"
-			       "  lockctl break deploy --now\n",
+			       "  lockctl revoke deploy\n"
+			       "  lockctl revoke deploy --now\n",
 		.run = verb_break,
 	},
 	{
@@ -402,7 +403,7 @@ const struct verb verbs[] = {
 		.operands = {"NAME"},
 		.operands_min = 1,
 		.options = OPTIONS_COMMON,
-		.summary = "end a lock's cooldown (--once-per) or lock-delay (--delay)",
+		.summary = "end a lock's cooldown (--once-per) or lock-delay",
 		.description = "The exit status is 1 if neither is in effect.\n"
 			       "\n"
 			       "Example:\n"
@@ -964,6 +965,10 @@ const struct verb *verb_find(const char *const *words, size_t n, size_t *ret_n) 
 		const char *name = verbs[i].name, *second = strchr(name, ' ');
 		size_t first = second ? (size_t)(second - name) : strlen(name);
 
+		if (n > 0 && verbs[i].older_name && !strcmp(words[0], verbs[i].older_name)) {
+			*ret_n = 1;
+			return &verbs[i];
+		}
 		if (n == 0 || strlen(words[0]) != first || strncmp(words[0], name, first))
 			continue;
 		if (second && (n < 2 || strcmp(words[1], second + 1)))

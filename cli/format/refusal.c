@@ -77,7 +77,7 @@ void refusal_report(const struct arguments *arguments, struct lockd_client *clie
 	if (*reason.cooldown_left)
 		report("%s: %s: %sthe lock is in cooldown or lock-delay for another %s; 'lockctl wake' ends it", verb,
 		       name, expired ? "the wait ended, and " : "", reason.cooldown_left);
-	else if (*reason.holder || status == LOCKD_RESTING ||
+	else if (*reason.holder || status == LOCKD_COOLDOWN ||
 		 !recovery_status_explain(client, verb, names, arguments->n_names > 0 ? arguments->n_names : 1))
 		report("%s: %s: %s%s%s%s", verb, name ? name : "one of the requested locks", lockd_status_text(status),
 		       reason.holder, reason.size_conflict, expired ? "; see 'lockctl why'" : "");

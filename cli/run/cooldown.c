@@ -96,10 +96,10 @@ static enum lockd_status release_in_new_session(struct attempt *attempt) {
 	if (result.status)
 		return result.status;
 
-	result = acquire(attempt, LOCKD_UNLESS_RESTING, timeout_ms);
-	if (result.status == LOCKD_RESTING && is_period_covered(attempt))
+	result = acquire(attempt, LOCKD_UNLESS_COOLDOWN, timeout_ms);
+	if (result.status == LOCKD_COOLDOWN && is_period_covered(attempt))
 		return LOCKD_OK;
-	if (result.status == LOCKD_RESTING)
+	if (result.status == LOCKD_COOLDOWN)
 		result = acquire(attempt, 0, (int64_t)cooldown->request.delay_ms + timeout_ms);
 	if (result.status)
 		return result.status;

@@ -80,7 +80,7 @@ static int report_failure(const struct arguments *arguments, struct lockd_client
 	case LOCKD_DENIED:
 		(void)report_status(client, what, status);
 		if (arguments->verb->run != verb_lease_acquire)
-			report("%s: only the principal that acquired a lease can renew or release it; to end another principal's lease, use 'lockctl break'",
+			report("%s: only the principal that acquired a lease can renew or release it; to end another principal's lease, use 'lockctl revoke'",
 			       what);
 		return EXIT_DENIED;
 	case LOCKD_INVALID:
@@ -186,7 +186,7 @@ static enum lockd_status acquire(const struct arguments *arguments, struct attem
 		status = call_acquire(attempt, &request, INT64_MAX);
 	else
 		status = call_acquire(attempt, &request, wait_is_timeout ? answer_ms : arguments->timeout_ms);
-	attempt->contended = status == LOCKD_HELD || status == LOCKD_RESTING || status == LOCKD_QUEUED;
+	attempt->contended = status == LOCKD_HELD || status == LOCKD_COOLDOWN || status == LOCKD_QUEUED;
 	if (!attempt->contended || arguments->wait_ms == LOCKD_TRY || attempt->signal)
 		return status;
 	attempt->notice.is_queued = true;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* recall, break, wake, session end: admin operations on other clients' locks and sessions. */
+/* recall, revoke, wake, session end: admin operations on other clients' locks and sessions. */
 #include "cli/args/arguments.h"
 #include "cli/args/connection.h"
 #include "cli/base/duration.h"
@@ -9,7 +9,17 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
+
+static bool may_mean_certificate(const struct arguments *arguments) {
+	static const char *const kinds[] = {"user:", "node:", "gateway:"};
+
+	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+		if (strncmp(arguments->operands[0], kinds[i], strlen(kinds[i])) == 0)
+			return arguments->verb->run == verb_break;
+	return false;
+}
 
 /* Gets the fencing token of the current holder. Returns 0, or prints an error and returns an exit status. */
 static int find_token(struct lockd_client *client, const struct arguments *arguments, uint64_t *ret_token,
@@ -31,7 +41,8 @@ static int find_token(struct lockd_client *client, const struct arguments *argum
 		lockd_views_free(views);
 	if (*ret_token)
 		return 0;
-	report("%s: %s: not held", verb, name);
+	report("%s: %s: not held%s", verb, name,
+	       may_mean_certificate(arguments) ? "; to revoke a certificate, use 'lockctl cert revoke'" : "");
 	return EXIT_NOTHING;
 }
 
@@ -80,7 +91,7 @@ static void report_result(struct lockd_client *client, const struct lockd_order 
 	else if (!isatty(STDERR_FILENO))
 		return;
 	else if (order->kind == LOCKD_ORDER_RECALL)
-		report("%s: the holder was asked to release the lock and may refuse; 'lockctl break' revokes it", what);
+		report("%s: the holder was asked to release the lock and may refuse; 'lockctl revoke' forces it", what);
 	else if (order->kind == LOCKD_ORDER_BREAK)
 		report("%s: revoked immediately; the former holder may still be working", what);
 	else

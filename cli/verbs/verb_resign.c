@@ -65,7 +65,7 @@ static int find_process(const char *election, const struct lockd_session_info *h
 
 	if (holder->pid == 0) {
 		report("resign: %s: the leader has no process to signal, because it holds a lease by name; use "
-		       "'lockctl recall' or 'lockctl break'",
+		       "'lockctl recall' or 'lockctl revoke'",
 		       election);
 		return EXIT_OTHER;
 	}
@@ -135,7 +135,7 @@ static int ask(const struct arguments *arguments, struct lockd_client *client, c
 		r = EXIT_OTHER;
 	} else if (!wait_over(&resignation, arguments->timeout_ms)) {
 		report("resign: %s: pid %" PRIu32
-		       " is still the leader after SIGTERM; retry with a longer --timeout, or use 'lockctl break'",
+		       " is still the leader after SIGTERM; retry with a longer --timeout, or use 'lockctl revoke'",
 		       election, lock->holder.pid);
 		r = EXIT_OTHER;
 	}

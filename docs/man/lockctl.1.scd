@@ -27,7 +27,7 @@ lockctl - run commands under distributed locks and administer a lockd cluster
 *lockctl* *set-value* _VALUE_ [_OPTION_...]++
 *lockctl* *resign* _NAME_ [_OPTION_...]++
 *lockctl* *recall* _NAME_ [_OPTION_...]++
-*lockctl* *break* _NAME_ [_OPTION_...]++
+*lockctl* *revoke* _NAME_ [_OPTION_...]++
 *lockctl* *wake* _NAME_ [_OPTION_...]++
 *lockctl* *session end* _SESSION_ [_OPTION_...]++
 *lockctl* *session ls* [_OPTION_...]++
@@ -154,7 +154,7 @@ regardless of the locale.
 
 	For a semaphore, the token of any holder is accepted, but only the first 1000 holders can be checked.
 
-	Do not use *check* for cached locks (*LOCKD_KEEP*). A client that caches a lock reserves a range of tokens. It
+	Do not use *check* for cached locks (*LOCKD_CACHE*). A client that caches a lock reserves a range of tokens. It
 	takes the next token for each acquire, without telling the cluster. *check* can therefore report a current token
 	as invalid.
 
@@ -285,7 +285,7 @@ lockctl lease release deploy "$token"
 ```
 
 Any process on any host can renew or release the lease with its token. With access rules, that process must have the
-same principal as the one that acquired the lease. To end another principal's lease, use *break --now*.
+same principal as the one that acquired the lease. To end another principal's lease, use *revoke --now*.
 
 Shared holders have the same token. *--shared* therefore requires *--request-id*, and every later command for that lease
 takes the ID beside the token:
@@ -300,7 +300,7 @@ A lease has no process, so text output shows "lease" in place of the pid. In JSO
 
 *lease acquire* _NAME_ [_VALUE_]
 	Waits for the lock and prints the fencing token. _VALUE_ is published with the lock, as in an election. The
-	options *--ttl*, *--try*, *--wait*, *--label*, *-E*, *-q*, *--delay*, *--shared* and *--permits* work as for
+	options *--ttl*, *--try*, *--wait*, *--label*, *-E*, *-q*, *--lock-delay*, *--shared* and *--permits* work as for
 	*lock*.
 
 	The option *--max-hold* sets an advisory limit on how long the lock is held. After that time, renewals still
@@ -415,15 +415,15 @@ applications and are unrelated to the Raft leadership of the cluster.
 
 	By default, the wait has no limit. After *--wait* _DURATION_, the exit status is 75. An outage longer than
 	*--timeout* ends the wait with status 69, except with *--wait forever*. Ending the wait does not cancel the
-	switchover: repeat the command to wait again, or use *break* if the holder does not stop.
+	switchover: repeat the command to wait again, or use *revoke* if the holder does not stop.
 
-*break* _NAME_
+*revoke* _NAME_
 	Revokes the lock. The cluster asks the holder to release the lock, and rejects the holder's lease renewals in
 	the meantime. The lock becomes free when the holder releases it or the lease expires, so mutual exclusion is
 	preserved. If the lease expires, the holder loses the other locks of its session too. Exits with status 1 if the
 	lock is not held.
 
-	*break* does not wait for the release. It reports on standard error whether the lock is still held, and for how
+	*revoke* does not wait for the release. It reports on standard error whether the lock is still held, and for how
 	long at most.
 
 	Session handover (*lockd_session_entrust*(3)) does not apply to a revoked lock: the holder's successor does not
@@ -432,11 +432,13 @@ applications and are unrelated to the Raft leadership of the cluster.
 	With *--now*, the lock is freed immediately. Until the holder learns of this, two clients can use the protected
 	resource at the same time, unless it checks fencing tokens.
 
-	For a shared lock, *break* and *recall* affect all holders. For a semaphore, they affect only the first holder
+	The older name of this subcommand is *break*, which is also the name of the permission that it needs.
+
+	For a shared lock, *revoke* and *recall* affect all holders. For a semaphore, they affect only the first holder
 	that *show* lists. To remove another holder, use *session end*.
 
 *wake* _NAME_
-	Ends a lock's cooldown (*--once-per*) or lock-delay (*--delay*). Exits with status 1 if neither is in effect.
+	Ends a lock's cooldown (*--once-per*) or lock-delay (*--lock-delay*). Exits with status 1 if neither is in effect.
 
 *session end* _SESSION_
 	Blocks renewal of the session, so that it ends when its lease expires. Its locks then pass to the next waiters.
@@ -766,7 +768,7 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 
 A _DURATION_ is one or more numbers with the units *d*, *h*, *m*, *s* and *ms*, in that order, such as _1.5s_ or _1h30m_.
 Units may be spelled out, as in _15min_. A plain number is seconds.
-*--once-per*, *--cooldown*, *--delay* and *--max-hold* must be shorter than 31 days. *--wait* and *--timeout* can be up
+*--once-per*, *--cooldown*, *--lock-delay* and *--max-hold* must be shorter than 31 days. *--wait* and *--timeout* can be up
 to _24d20h_. The names of one *lock* command can have 4096 bytes together.
 
 *-h*, *--help*
@@ -835,8 +837,8 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 *--stop-timeout* _DURATION_
 	The time between SIGTERM and SIGKILL in a planned stop: after a recall or *--max-hold*, and after *lockctl* has
 	received SIGTERM, SIGINT or SIGQUIT. It can exceed the TTL, because *lockctl* keeps renewing the lease. The
-	command is still killed before the lease expires, as in an outage or after *break*, and *--kill-after* after
-	*break --now*. The first signal to *lockctl* is not forwarded if a stop has already begun. Requires a command.
+	command is still killed before the lease expires, as in an outage or after *revoke*, and *--kill-after* after
+	*revoke --now*. The first signal to *lockctl* is not forwarded if a stop has already begun. Requires a command.
 
 *--kill-mode* _MODE_
 	Which processes receive a signal first: _group_ or _mixed_; see *Stopping the command*. The default is _group_,
@@ -848,9 +850,9 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	the number of any signal that does not suspend or resume a process. The command starts with this signal neither
 	ignored nor blocked. Requires a command.
 
-*--delay* _DURATION_
+*--lock-delay* _DURATION_
 	The lock-delay: if the session expires, the lock stays unavailable for this long. Use it for resources that
-	cannot check fencing tokens, to let the former holder's in-flight requests finish.
+	cannot check fencing tokens, to let the former holder's in-flight requests finish. Its older name is *--delay*.
 
 *--max-hold* _DURATION_
 	After holding the lock for this long, stop the command, release the lock and exit with status 79.
@@ -926,7 +928,7 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	*--once-per* exit with status 75. A nightly job scheduled on every host therefore runs once, even if the hosts'
 	clocks differ. The lock is always exclusive: *--shared* and *--permits* are ignored with a warning.
 
-	The cooldown also applies if the command fails, or is stopped by *--max-hold*, *recall* or *break*. To let
+	The cooldown also applies if the command fails, or is stopped by *--max-hold*, *recall* or *revoke*. To let
 	another host run the job, use *wake*.
 
 	If the command runs for longer than _DURATION_, there is no cooldown. Clients that were waiting with
@@ -934,11 +936,11 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	after the release acquires the lock.
 
 	There is also no cooldown if the command cannot be started, if the session expires or *lockctl* is killed while
-	the command runs, or if the lock is revoked with *break --now*. Another host can then run the job. See also
+	the command runs, or if the lock is revoked with *revoke --now*. Another host can then run the job. See also
 	*An outage at the end of a job*.
 
-	If you also use *--delay*, all hosts must use the same delay. When a lock is free but unavailable, *lockctl*
-	compares the length of that period with its own *--delay*. If the two differ, it assumes a cooldown and skips
+	If you also use *--lock-delay*, all hosts must use the same delay. When a lock is free but unavailable, *lockctl*
+	compares the length of that period with its own *--lock-delay*. If the two differ, it assumes a cooldown and skips
 	the job.
 
 ## Options for leases
@@ -1011,7 +1013,7 @@ JSON output always includes this information, in the field "answer".
 *--since* _REVISION_
 	For *observe*: resume after this revision.
 
-## Options for break and session end
+## Options for revoke and session end
 
 *--now*
 	Take effect immediately, without waiting for a release or for lease expiry.
@@ -1079,7 +1081,7 @@ JSON output always includes this information, in the field "answer".
 	locks.
 
 *--max-hold* _DURATION_
-	Revoke locks that are held for longer than this, in the same way as *break*.
+	Revoke locks that are held for longer than this, in the same way as *revoke*.
 
 ## Options for cert and setup
 
@@ -1140,11 +1142,11 @@ the lease, whichever is longer. A signal ends them.
 with status 69, unless the command has failed. Another host can also repeat the job if *lockctl* is killed before the
 cooldown is confirmed.
 
-If skipping a run is better than repeating it, add *--try* and a *--delay* as long as the period. The lock then stays
+If skipping a run is better than repeating it, add *--try* and a *--lock-delay* as long as the period. The lock then stays
 unavailable whenever a holder's session expires, even if the job did not finish:
 
 ```
-lockctl lock invoices --once-per 20h --delay 20h --try -- send-invoices
+lockctl lock invoices --once-per 20h --lock-delay 20h --try -- send-invoices
 ```
 
 *lockctl* also gives up the cooldown if the cluster is replaced by a restore or forced recovery.
@@ -1163,7 +1165,7 @@ exit status is 79, even if a later renewal succeeds.
 
 If the lease has already expired when *lockctl* runs again, as after a pause of the machine, the command receives only
 SIGKILL. An orderly stop could write old data over that of the next holder. Until the signal arrives, only fencing
-protects the resource. After *break --now* and *session end --now*, the command receives SIGTERM, and SIGKILL after
+protects the resource. After *revoke --now* and *session end --now*, the command receives SIGTERM, and SIGKILL after
 *--kill-after*.
 
 ## Stopping the command
@@ -1224,7 +1226,7 @@ running out, SIGTERM and SIGKILL come earlier by *--cleanup-margin*. The cleanup
 limit with *timeout*(1) if it can hang.
 
 If the cleanup fails, or takes longer than both the TTL and *--stop-timeout*, *lockctl* leaves the lease to expire, and
-the lock-delay (*--delay*) applies. A candidate with *--forever* repeats the cleanup, and campaigns only after it has
+the lock-delay (*--lock-delay*) applies. A candidate with *--forever* repeats the cleanup, and campaigns only after it has
 succeeded. If *lockctl* exits instead, status 70 replaces status 0.
 
 The next leader can start before the cleanup has taken effect in three cases: the host is paused, the cleanup is late or
@@ -1314,7 +1316,7 @@ null. During an outage it can be out of date.
 - The command exits, or *lockctl* begins to stop it.
 
 *lockctl* then keeps the lock for at least *--kill-after*, unless the lease ends first. A poller that reacts within that
-time has reacted before the next leader starts. This does not hold after *break --now* or *session end --now*. Pollers
+time has reacted before the next leader starts. This does not hold after *revoke --now* or *session end --now*. Pollers
 must treat a refused connection or a timeout like 503, because *lockctl* may have been killed or frozen.
 
 Status 200 does not mean that the command is ready to serve. The check has neither TLS nor authentication. It answers

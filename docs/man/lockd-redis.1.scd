@@ -29,8 +29,9 @@ _/usr/local/share/doc/lockd/REDIS.md_ lists the libraries that work and explains
 	Lets anonymous clients on any host acquire and release locks, with the permissions of *lockd-redis*'s own
 	certificate. Unlike in *lockd-web*(1), this includes writes.
 
-*--visitors* _FILE_
+*--users* _FILE_
 	The user file. Unless *--open* is given, every client must then authenticate, also on this host. See *USERS*.
+	Its older name is *--visitors*.
 
 *--prefix* _TEXT_
 	The prefix of the lock names, of at most 256 bytes. Default: _redis/_. Instances with different prefixes serve
@@ -263,7 +264,7 @@ An error reply begins with one of these codes, and names the cause and the remed
 	slow scripts are waiting, or the instance is closing the connection. Nothing was changed.
 
 *DENIED*
-	The client is on another host, and neither *--visitors* nor *--open* is given.
+	The client is on another host, and neither *--users* nor *--open* is given.
 
 *NOAUTH*, *WRONGPASS*
 	The credentials are missing or invalid.
@@ -323,7 +324,7 @@ limit needs 9216 open files; with less, it shrinks and a warning is logged. A TL
 *systemctl enable --now lockd-redis* starts the service. Set its options and endpoints in _/etc/default/lockd-redis_:
 
 ```
-OPTIONS="--listen *:7379 --visitors /etc/lockd/redis-users --server-cert /etc/lockd/redis.crt --server-key /etc/lockd/redis.key"
+OPTIONS="--listen *:7379 --users /etc/lockd/redis-users --server-cert /etc/lockd/redis.crt --server-key /etc/lockd/redis.key"
 LOCKD_ENDPOINTS=10.0.0.1:7600,10.0.0.2:7600,10.0.0.3:7600
 ```
 

@@ -30,12 +30,12 @@ several instances can run at once. By default, it is read-only and listens on 12
 	Allows anonymous reads from other hosts. This exposes lock names, values, owners and hosts to every client that
 	can reach the port.
 
-*--act*
+*--allow-writes*
 	Allows anonymous writes from this host. Every local process can then acquire and revoke locks, with the
-	permissions of *lockd-web*'s own certificate.
+	permissions of *lockd-web*'s own certificate. Its older name is *--act*.
 
-*--visitors* _FILE_
-	The user file. These users can read and write from any host. See *USERS*.
+*--users* _FILE_
+	The user file. These users can read and write from any host. See *USERS*. Its older name is *--visitors*.
 
 *--host* _NAME_
 	Accepts _NAME_ in the Host header, in addition to _localhost_ and the server's IP address. Use it for a DNS name
@@ -142,6 +142,9 @@ Writes use POST with a JSON object and _Content-Type: application/json_:
 |  /v1/end-session
 :  ends another client's session
 
+The request fields *cooldown_ms*, *unless_cooldown* and *unless_deadlock* have the older names *rest_ms*,
+*unless_resting* and *unless_circle*. Version 0.4.0 knows only those.
+
 # LEASES
 
 The paths under _/v1/lease/_ address a lease by lock name and fencing token, and any instance serves them. They have the
@@ -216,11 +219,13 @@ Status 503 has a _Retry-After_ header. In a request, a null field counts as abse
 
 # USERS
 
-The user file (*--visitors*) has one line per user, with a name, a bearer token, a certificate and its private key:
+The user file (*--users*) has one line per user, with a name, a bearer token, a certificate and its private key:
 
 ```
-visitor = deploy 5d0f8a52c41be9d37a6612fe0c9b84d1 deploy.crt deploy.key
+user = deploy 5d0f8a52c41be9d37a6612fe0c9b84d1 deploy.crt deploy.key
 ```
+
+The older name of the key _user_ is _visitor_. Version 0.4.0 knows only the older names, so *lockctl setup* writes those.
 
 Do not quote the fields. A quoted token causes a warning, and is accepted both with and without its quotes.
 
@@ -296,7 +301,7 @@ address of a retired node from *--endpoints* before another cluster reuses it.
 *systemctl enable --now lockd-web* starts the service. Set its options and endpoints in _/etc/default/lockd-web_:
 
 ```
-OPTIONS="--visitors /etc/lockd/visitors --listen *:7680 --https-cert /etc/lockd/web.crt --https-key /etc/lockd/web.key"
+OPTIONS="--users /etc/lockd/users --listen *:7680 --https-cert /etc/lockd/web.crt --https-key /etc/lockd/web.key"
 LOCKD_ENDPOINTS=10.0.0.1:7600,10.0.0.2:7600,10.0.0.3:7600
 ```
 
@@ -348,7 +353,7 @@ locks. _/usr/local/share/doc/lockd/examples/monitoring_ has alert rules for a Pr
 Unless the cluster has access rules, read access exposes every lock, and write access allows revoking every lock.
 
 Protect bearer tokens on the network with HTTPS, or with a TLS reverse proxy whose name is given to *--host*. Do not use
-*--act* with a proxy on the same host, because all of the proxy's clients appear to be local. The proxy's own
+*--allow-writes* with a proxy on the same host, because all of the proxy's clients appear to be local. The proxy's own
 credentials (_Basic_, _Digest_ or _Negotiate_) in the _Authorization_ header are ignored.
 
 A holder on another host is shown with its IP address, which a proxy can pass on in _X-Forwarded-For_. Like the host
@@ -394,7 +399,7 @@ every 10 seconds. Single requests to renew, release or close are always admitted
 These numbers need a limit of 17408 open files; with less, they shrink and a warning is logged. Idle connections are
 closed after 45 seconds. The observers of an election share one subscription to the cluster for each user.
 
-The cluster's limits on locks and waiters, and deadlock detection (*unless_circle*), apply per Raft group.
+The cluster's limits on locks and waiters, and deadlock detection (*unless_deadlock*), apply per Raft group.
 
 # ENVIRONMENT, FILES
 
@@ -414,7 +419,7 @@ The cluster's limits on locks and waiters, and deadlock detection (*unless_circl
 # EXAMPLES
 
 ```
-lockd-web --act &
+lockd-web --allow-writes &
 curl -s 'http://127.0.0.1:7680/v1/locks?limit=3'
 ```
 

@@ -326,7 +326,7 @@ prefix from status names.
 |  *DAMAGED*
 :  not done
 :  the backup is corrupt
-|  *RESTING*
+|  *COOLDOWN*, whose older name and status string is *RESTING*
 :  not done
 :  the lock is in cooldown and cannot be acquired yet
 |  *DEADLOCK*

@@ -629,7 +629,7 @@ With *log-format = json*, each line is an object with _time_, _level_, _message_
 ```
 
 At the levels *info* and *debug*, the leader writes an audit record for each membership change, rule change and admin
-operation (*recall*, *break*, *wake*, *session end*). The record contains the authenticated principal, the client's
+operation (*recall*, *revoke*, *wake*, *session end*). The record contains the authenticated principal, the client's
 address or PID, the operation and the revision:
 
 ```
@@ -637,7 +637,7 @@ event=audit who="user:ann" from=pid:4711 did=break lock="deploy" token=265983 re
 event=audit who=anybody from=10.0.0.7:50112 did=change-members members=4:voter,1:absent revision=7536639
 ```
 
-*lockctl break* is logged as _seize_, and with *--now* as _break_. *lockctl session end* is logged as _evict_, and with
+*lockctl revoke* is logged as _seize_, and with *--now* as _break_. *lockctl session end* is logged as _evict_, and with
 *--now* as _end_. A recall with a target is logged as _switchover_, with up to 256 bytes of the target's value in *to*.
 
 The leader writes the record before it replies. If it loses leadership before the result is known, the record ends with

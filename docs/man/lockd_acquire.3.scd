@@ -115,11 +115,11 @@ learn of this, call *lockd_session_on_recall*() once after opening the session. 
 one of these values:
 
 *LOCKD_WANTED*
-	Release the lock soon. *lockctl break* without *--now* also arrives as this value and cannot be distinguished
+	Release the lock soon. *lockctl revoke* without *--now* also arrives as this value and cannot be distinguished
 	from an ordinary recall. It blocks renewal, so the whole session expires unless the lock is released in time.
 
 *LOCKD_TAKEN*
-	The lock was revoked at once, as by *lockctl break --now*, and another session may already hold it. Stop using
+	The lock was revoked at once, as by *lockctl revoke --now*, and another session may already hold it. Stop using
 	it.
 
 *lockd_grant_recall*() returns the same value, or 0 if there has been no recall. It also returns *LOCKD_TAKEN* if the

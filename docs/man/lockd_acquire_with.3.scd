@@ -27,9 +27,9 @@ enum lockd_status lockd_acquire_with(struct lockd_session *session, const struct
 enum lockd_status lockd_acquire_with_async(struct lockd_session *session, const struct lockd_with *with,
                                            lockd_hold_fn *done, void *user, uint64_t *ret_sequence);
 enum lockd_status lockd_cancel(struct lockd_session *session, uint64_t sequence);
-enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t rest_ms, int timeout_ms);
-enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t rest_ms);
-enum lockd_status lockd_hold_release_async_with(struct lockd_hold *hold, uint32_t rest_ms,
+enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t cooldown_ms, int timeout_ms);
+enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t cooldown_ms);
+enum lockd_status lockd_hold_release_async_with(struct lockd_hold *hold, uint32_t cooldown_ms,
                                                 lockd_grant_fn *done, void *user);
 enum lockd_status lockd_hold_share(struct lockd_hold *hold, int timeout_ms);
 
@@ -92,19 +92,21 @@ _flags_ is a bitwise OR of the following:
 	Acquires in shared mode, like a read lock. Overlapping shared holders have the same fencing token. A shared
 	request does not overtake a waiting exclusive request.
 
-*LOCKD_KEEP*
+*LOCKD_CACHE*
 	Caches the lock. After a release, the session keeps it for up to a minute, or until another session requests it.
 	Acquiring a cached lock needs no round trip and still returns a greater token each time. Use this when one
 	client acquires a lock repeatedly. Other sessions need about twice as long to acquire a cached lock as a free
 	one.
 
-*LOCKD_UNLESS_RESTING*
-	Returns *RESTING* instead of waiting for a cooldown to end.
+*LOCKD_UNLESS_COOLDOWN*
+	Returns *COOLDOWN* instead of waiting for a cooldown to end.
 
-*LOCKD_UNLESS_CIRCLE*
+*LOCKD_UNLESS_DEADLOCK*
 	Returns *DEADLOCK* if the holder is waiting, directly or indirectly, for this session. Detection is per Raft
 	group: it misses a cycle that spans groups or includes a lock that moved while held. Deadlocks are detected
 	between sessions, so threads that share a session can cause false positives.
+
+The older names of the last three flags are *LOCKD_KEEP*, *LOCKD_UNLESS_RESTING* and *LOCKD_UNLESS_CIRCLE*.
 
 ## Asynchronous calls
 
@@ -126,7 +128,7 @@ cluster.
 
 # USING A HOLD
 
-*lockd_hold_release*() releases the locks and frees the hold, whatever the result. A nonzero _rest_ms_ starts a
+*lockd_hold_release*() releases the locks and frees the hold, whatever the result. A nonzero _cooldown_ms_ starts a
 *cooldown*, during which the locks are not granted. Use it to keep a completed job from running again too soon.
 It must be shorter than 31 days, like _delay_ms_ and _hold_ms_; otherwise the result is *MISUSE* and the hold is
 unchanged.
@@ -160,12 +162,12 @@ passed, or on an operator's request (*lockd_give_order*(3)). The library calls _
 returns *LOCKD_TAKEN*. Unlike the signal of *lockd_hold_wait*(3), neither warns before the lease ends.
 
 *LOCKD_WANTED*
-	Release the lock soon. The library itself releases a cached lock that is not in use. After *lockctl break* without
+	Release the lock soon. The library itself releases a cached lock that is not in use. After *lockctl revoke* without
 	*--now*, or the max-hold of an access rule, the session is not renewed until the lock is released, so ignoring
 	the recall costs the session all its locks.
 
 *LOCKD_TAKEN*
-	An operator revoked the lock immediately (*lockctl break --now*), and another session may already hold it. Stop
+	An operator revoked the lock immediately (*lockctl revoke --now*), and another session may already hold it. Stop
 	using it and release the hold.
 
 After every reconnect or leader change, the library compares the session's holds with the cluster's, so it also reports
@@ -227,8 +229,8 @@ After *DEADLINE*, the library releases any late grant.
 	The lease has ended. For *lockd_session_inherit*(), the old session has ended and its locks are no longer
 	reserved.
 
-*RESTING*, *DEADLOCK*
-	See *LOCKD_UNLESS_RESTING* and *LOCKD_UNLESS_CIRCLE*.
+*COOLDOWN*, *DEADLOCK*
+	See *LOCKD_UNLESS_COOLDOWN* and *LOCKD_UNLESS_DEADLOCK*.
 
 *NOT_HOLDER*
 	For *lockd_hold_release*(), an operator had revoked the lock. For *lockd_hold_share*(), the hold is not a single
@@ -238,7 +240,7 @@ After *DEADLINE*, the library releases any late grant.
 	A cluster member runs a version that does not support the request. Use *lockd_acquire*(3) until it is upgraded.
 
 *MISUSE*
-	A name is missing, invalid or repeated; a flag is unknown; _permits_ is not between 1 and _of_; or *LOCKD_KEEP*
+	A name is missing, invalid or repeated; a flag is unknown; _permits_ is not between 1 and _of_; or *LOCKD_CACHE*
 	is set for anything but a single exclusive lock. A name has at most 512 bytes and a value at most 4096, in UTF-8
 	without control characters. Also returned for a sequence number that the session has not used, a blocking call
 	from a callback, and the release of a hold that belongs to *lockd_run*(3).

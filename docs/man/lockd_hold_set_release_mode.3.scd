@@ -63,7 +63,7 @@ and a lock-delay or handover then applies to them.
 
 ## Other options
 
-The mode works with shared locks, semaphores and several names. A lock with *LOCKD_KEEP* is cached as usual; the mode
+The mode works with shared locks, semaphores and several names. A lock with *LOCKD_CACHE* is cached as usual; the mode
 applies if it has to be released instead. A release with a cooldown ignores the mode and waits, because only a committed
 release guarantees the cooldown. *lockd_hold_release_async*(3) never waits, and the mode gives it the ordering and the
 waits described above. The same applies to *lockd_hold_release_async_with*(3), whose callback still receives the

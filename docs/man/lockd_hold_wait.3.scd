@@ -29,7 +29,7 @@ is unrelated to POSIX signals. These are its values, in ascending order. The sig
 	Continue.
 
 *LOCKD_SIGNAL_RECALLED*
-	Finish and release the lock soon. It is still held. *lockctl break* without *--now* also arrives as this value,
+	Finish and release the lock soon. It is still held. *lockctl revoke* without *--now* also arrives as this value,
 	and blocks renewal, so *LOCKD_SIGNAL_LOST* follows within the TTL.
 
 *LOCKD_SIGNAL_CANCELLED*
@@ -40,7 +40,7 @@ is unrelated to POSIX signals. These are its values, in ascending order. The sig
 	unless *lockd_run*(3) was given another margin. This signal comes from a local timer and needs no network.
 
 *LOCKD_SIGNAL_REVOKED*
-	Stop at once. An operator revoked the lock (*lockctl break --now*), and another session may already hold it.
+	Stop at once. An operator revoked the lock (*lockctl revoke --now*), and another session may already hold it.
 
 *lockd_hold_signal*() returns the signal without blocking. It reads the clock, so it is also correct directly after the
 process was paused or the machine was suspended. Call it before each use of the protected resource.

@@ -48,9 +48,9 @@ enum lockd_status lockd_lease_keep_alive(struct lockd_client *client, const char
 enum lockd_status lockd_lease_update(struct lockd_client *client, const struct lockd_lease_change *change,
                                      int timeout_ms, struct lockd_lease *ret);
 enum lockd_status lockd_lease_release(struct lockd_client *client, const char *name, uint64_t token,
-                                      uint32_t rest_ms, int timeout_ms);
+                                      uint32_t cooldown_ms, int timeout_ms);
 enum lockd_status lockd_lease_withdraw(struct lockd_client *client, const char *name, const char *request_id,
-                                       uint32_t rest_ms, int timeout_ms);
+                                       uint32_t cooldown_ms, int timeout_ms);
 
 typedef void lockd_lease_fn(void *user, enum lockd_status status, const struct lockd_lease *lease);
 
@@ -66,10 +66,10 @@ enum lockd_status lockd_lease_update_async(struct lockd_client *client,
                                            const struct lockd_lease_change *change, int timeout_ms,
                                            lockd_lease_fn *done, void *user);
 enum lockd_status lockd_lease_release_async(struct lockd_client *client, const char *name, uint64_t token,
-                                            uint32_t rest_ms, int timeout_ms, lockd_lease_fn *done,
+                                            uint32_t cooldown_ms, int timeout_ms, lockd_lease_fn *done,
                                             void *user);
 enum lockd_status lockd_lease_withdraw_async(struct lockd_client *client, const char *name,
-                                             const char *request_id, uint32_t rest_ms, int timeout_ms,
+                                             const char *request_id, uint32_t cooldown_ms, int timeout_ms,
                                              lockd_lease_fn *done, void *user);
 enum lockd_status lockd_lease_cancel(struct lockd_client *client, uint64_t call);
 
@@ -102,7 +102,7 @@ _wait_ms_
 	The maximum time in the queue, *LOCKD_TRY* or *LOCKD_FOREVER*. Make _timeout_ms_ longer than this.
 
 _value_, _flags_, _delay_ms_, _hold_ms_
-	As in *lockd_acquire_with*(3). The flags are *LOCKD_SHARED*, *LOCKD_UNLESS_RESTING*, *LOCKD_LEASE_SEMAPHORE*
+	As in *lockd_acquire_with*(3). The flags are *LOCKD_SHARED*, *LOCKD_UNLESS_COOLDOWN*, *LOCKD_LEASE_SEMAPHORE*
 	and, for gateways, *LOCKD_LEASE_RELAYED* and *LOCKD_LEASE_ONCE*.
 
 _permits_, _of_
@@ -156,7 +156,7 @@ quarter of its TTL. Called every fifth of the TTL, it costs no disk write and ke
 stalls. It does not increment the lease's version, so an update that has failed can still take effect after it. After a
 failed update that shortens the TTL, do not use it until a renewal or update has succeeded.
 
-*lockd_lease_release*() ends the lease. A nonzero _rest_ms_ starts a cooldown. If the library had to send the request
+*lockd_lease_release*() ends the lease. A nonzero _cooldown_ms_ starts a cooldown. If the library had to send the request
 again, it also returns *LOCKD_OK* for a lease that had already ended, unless the requested cooldown is missing.
 
 Without access rules, any client that knows the token can renew, update or release the lease. With rules, only the
@@ -224,7 +224,7 @@ _ret_call_. The grant becomes unclaimed again, unless another call has found it 
 
 # RETURN VALUE
 
-*LOCKD_HELD*, *LOCKD_RESTING*
+*LOCKD_HELD*, *LOCKD_COOLDOWN*
 	A try-lock found the lock held, awaited or in a cooldown.
 
 *LOCKD_WAIT_EXPIRED*, *LOCKD_QUEUED*

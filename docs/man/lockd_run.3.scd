@@ -90,7 +90,7 @@ exception.
 If several hosts schedule the same job, _once_per_ms_ lets only one of them run it, like
 *lockctl lock --try --once-per*. It requires *lockd_run*() with *LOCKD_TRY*, and excludes _flags_ and _of_.
 
-The call skips _fn_ and returns *HELD* if the lock is held, or *RESTING* if it is in cooldown. Otherwise it calls _fn_,
+The call skips _fn_ and returns *HELD* if the lock is held, or *COOLDOWN* if it is in cooldown. Otherwise it calls _fn_,
 and releases the lock with a cooldown for the rest of the period, which is measured from the grant. The cooldown also
 starts if _fn_ fails or is recalled or cancelled; *lockctl wake* ends it. After a job that outlasts the period, the next
 call runs the job again.
@@ -161,7 +161,7 @@ details. An expired wait or a cancellation leaves its text unchanged.
 *HELD*, *WAIT_EXPIRED*
 	The lock was not granted at once (*LOCKD_TRY*) or within _wait_ms_.
 
-*RESTING*
+*COOLDOWN*
 	With _once_per_ms_: the lock is in cooldown, or in the lock-delay of another client.
 
 *CANCELLED*

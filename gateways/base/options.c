@@ -54,7 +54,7 @@ static int take_log_format(const struct option_value *value, struct options *opt
 #define MEMBER(name) .offset = offsetof(struct options, name)
 
 static const struct gateway_option common_rows[] = {
-	{"visitors", "FILE", "user file with bearer tokens and certificates", MEMBER(user_file)},
+	{"users", "FILE", "user file with bearer tokens and certificates", MEMBER(user_file), .older_name = "visitors"},
 	{"endpoints", "LIST", "nodes, as HOST:PORT,... (default: as for lockctl)", MEMBER(endpoints)},
 	{"tls-ca", "FILE", "CA that verifies the nodes; 'off' disables TLS", MEMBER(tls_ca)},
 	{"tls-cert", "FILE", "client certificate for connections to the nodes", MEMBER(tls_cert)},
@@ -109,13 +109,15 @@ static size_t find_row(const struct parse *parse, int code) {
 	return i;
 }
 
-static bool is_option(const struct parse *parse, const char *word) {
-	for (size_t i = 0; i < parse->n_rows && !strncmp(word, "--", 2); i++) {
-		const char *name = parse->rows[i]->name;
+/* `text` is NAME or NAME=VALUE. */
+static bool has_name(const char *text, const char *name) {
+	return name && strcspn(text, "=") == strlen(name) && !strncmp(text, name, strlen(name));
+}
 
-		if (strcspn(word + 2, "=") == strlen(name) && !strncmp(word + 2, name, strlen(name)))
+static bool is_option(const struct parse *parse, const char *word) {
+	for (size_t i = 0; i < parse->n_rows && !strncmp(word, "--", 2); i++)
+		if (has_name(word + 2, parse->rows[i]->name) || has_name(word + 2, parse->rows[i]->older_name))
 			return true;
-	}
 	return false;
 }
 
@@ -147,13 +149,17 @@ static int take_value(struct parse *parse, size_t i, int first) {
 }
 
 static int take_all(struct parse *parse, int argc, char **argv) {
-	struct option longs[ROWS_MAX + 1] = {0};
+	struct option longs[2 * ROWS_MAX + 1] = {0};
 	int code, r = 0;
 
-	for (size_t i = 0; i < parse->n_rows; i++)
-		longs[i] = (struct option){parse->rows[i]->name,
-					   parse->rows[i]->argument ? required_argument : no_argument, NULL,
-					   LONG_BASE + (int)i};
+	for (size_t i = 0, n = 0; i < parse->n_rows; i++) {
+		const struct gateway_option *row = parse->rows[i];
+		const int argument = row->argument ? required_argument : no_argument;
+
+		longs[n++] = (struct option){row->name, argument, NULL, LONG_BASE + (int)i};
+		if (row->older_name)
+			longs[n++] = (struct option){row->older_name, argument, NULL, LONG_BASE + (int)i};
+	}
 	opterr = 0;
 	/* The + keeps getopt from reordering argv, which the correction refers to. */
 	while (r == 0 && (code = getopt_long(argc, argv, "+:hV", longs, NULL)) != -1) {

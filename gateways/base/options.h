@@ -40,6 +40,7 @@ struct gateway_option {
 	size_t offset;
 	/* If set, stores the value instead. Returns 0, or the result of options_refuse(). */
 	int (*take)(const struct option_value *value, struct options *options);
+	const char *older_name; /* is also accepted; NULL: none */
 	bool repeatable;
 	char letter; /* 0: none */
 };

@@ -87,7 +87,7 @@ static bool unquote_token(struct user_file_entry *entry, const char *path, unsig
 	}
 	gateway_log(LOG_LEVEL_WARNING,
 		    "%s:%u: the token is quoted, and is accepted with and without its quotes; write the line as "
-		    "'visitor = NAME BEARER_TOKEN [CERT KEY]', without any quotes",
+		    "'user = NAME BEARER_TOKEN [CERT KEY]', without any quotes",
 		    path, line);
 	entry->quoted_token = token;
 	entry->token = strndup(token + opening, n - 1 - opening);
@@ -99,7 +99,7 @@ static int check_entry(const struct user_file *file, const struct user_file_entr
 	if (strlen(entry->token) < USER_FILE_TOKEN_BYTES_MIN)
 		return refuse(path, line, "the token is shorter than 16 bytes; ",
 			      strlen(entry->name) >= USER_FILE_TOKEN_BYTES_MIN
-				      ? "if the columns are swapped, write 'visitor = NAME BEARER_TOKEN'; otherwise "
+				      ? "if the columns are swapped, write 'user = NAME BEARER_TOKEN'; otherwise "
 					"generate a token with 'openssl rand -hex 16'"
 				      : "generate one with 'openssl rand -hex 16'");
 	for (size_t i = 0; i < file->n; i++)
@@ -109,7 +109,7 @@ static int check_entry(const struct user_file *file, const struct user_file_entr
 	if (looks_like_token(entry->name) && !looks_like_token(entry->token))
 		gateway_log(LOG_LEVEL_WARNING,
 			    "%s:%u: the name looks like a bearer token, and the token like a name; if the columns are "
-			    "swapped, write 'visitor = NAME BEARER_TOKEN'",
+			    "swapped, write 'user = NAME BEARER_TOKEN'",
 			    path, line);
 	if (entry->cert && access(entry->cert, R_OK) < 0)
 		return refuse(path, line, loggable_path(entry->cert, "CERT (the third field)"),
@@ -121,9 +121,13 @@ static int check_entry(const struct user_file *file, const struct user_file_entr
 	return 0;
 }
 
+static bool is_user_key(const char *key) {
+	return strcmp(key, "user") == 0 || strcmp(key, "visitor") == 0;
+}
+
 static int refuse_key(const char *path, unsigned line, const char *key) {
 	return refuse(path, line, strlen(key) < USER_FILE_TOKEN_BYTES_MIN ? key : "the text before '='",
-		      ": unknown key; expected 'visitor = NAME BEARER_TOKEN [CERT KEY]'");
+		      ": unknown key; expected 'user = NAME BEARER_TOKEN [CERT KEY]'");
 }
 
 static int parse_user(struct user_file *file, const char *path, unsigned line, char *value, bool reloading) {
@@ -135,7 +139,7 @@ static int parse_user(struct user_file *file, const char *path, unsigned line, c
 	for (char *rest = value, *word; n < 5 && (word = strtok_r(rest, " \t", &rest));)
 		words[n++] = word;
 	if (n != 2 && n != 4)
-		return refuse(path, line, "expected a line of the form 'visitor = NAME BEARER_TOKEN [CERT KEY]'", "");
+		return refuse(path, line, "expected a line of the form 'user = NAME BEARER_TOKEN [CERT KEY]'", "");
 	if (file->n == USER_FILE_ENTRIES_MAX)
 		return refuse(path, line, "too many users; the maximum is 64", "");
 	*entry = (struct user_file_entry){.name = strdup(words[0]), .token = strdup(words[1])};
@@ -183,8 +187,8 @@ int user_file_read(const char *path, bool reloading, struct user_file *ret) {
 	r = check_mode(path);
 	settings_init(&settings, text, n);
 	while (r == 0 && (more = settings_next(&settings, &pair)) > 0)
-		r = strcmp(pair.key, "visitor") ? refuse_key(path, settings.line, pair.key)
-						: parse_user(ret, path, settings.line, (char *)pair.value, reloading);
+		r = !is_user_key(pair.key) ? refuse_key(path, settings.line, pair.key)
+					   : parse_user(ret, path, settings.line, (char *)pair.value, reloading);
 	if (more < 0)
 		r = refuse(path, settings.line,
 			   settings.section ? "sections are not supported; remove this line" : settings.fault, "");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parses the user file (--visitors). Each line is `visitor = NAME TOKEN CERT KEY`. CERT and KEY are omitted if the
+/* Parses the user file (--users). Each line is `user = NAME TOKEN CERT KEY`. CERT and KEY are omitted if the
  * cluster does not use TLS. */
 #ifndef GATEWAYS_BASE_USER_FILE_H
 #define GATEWAYS_BASE_USER_FILE_H

@@ -111,7 +111,7 @@ static int open_handle(const struct users *users, struct record *record) {
 	enum lockd_status status;
 
 	if (entry->name && users->endpoints && *users->endpoints && !*users->tcp_endpoints) {
-		report("--visitors requires a TCP endpoint, because over a Unix socket every user would get the "
+		report("--users requires a TCP endpoint, because over a Unix socket every user would get the "
 		       "permissions of %s's own account; add the nodes' HOST:PORT addresses to --endpoints",
 		       program.name);
 		return EXIT_USAGE;

@@ -54,7 +54,7 @@ static const struct field lease_acquire_fields[] = {
 	{"label", FIELD_TEXT, false, 0, LIMIT_LABEL_BYTES_MAX},
 	{"delay_ms", FIELD_NUMBER, false, 0, LIMIT_COOLDOWN_MS_MAX},
 	{"hold_ms", FIELD_NUMBER, false, 0, LIMIT_COOLDOWN_MS_MAX},
-	{"unless_resting", FIELD_FLAG, false, 0, 0},
+	{"unless_cooldown", FIELD_FLAG, false, 0, 0},
 	{"shared", FIELD_FLAG, false, 0, 0},
 	{"permits", FIELD_NUMBER, false, 1, UINT32_MAX - 1},
 	{"of", FIELD_NUMBER, false, 1, UINT32_MAX - 1},
@@ -72,7 +72,7 @@ static const struct field lease_release_fields[] = {
 	NAME,
 	{"token", FIELD_ID, false, 0, 0},
 	{"request_id", FIELD_TEXT, false, 1, LIMIT_REQUEST_ID_BYTES_MAX},
-	{"rest_ms", FIELD_NUMBER, false, 0, LIMIT_COOLDOWN_MS_MAX},
+	{"cooldown_ms", FIELD_NUMBER, false, 0, LIMIT_COOLDOWN_MS_MAX},
 };
 static const struct field lease_batch_fields[] = {{"probe", FIELD_FLAG, false, 0, 0}};
 
@@ -91,11 +91,11 @@ static const struct field acquire_fields[] = {
 	{"of", FIELD_NUMBER, false, 1, UINT32_MAX},
 	{"delay_ms", FIELD_NUMBER, false, 0, LIMIT_COOLDOWN_MS_MAX},
 	{"hold_ms", FIELD_NUMBER, false, 0, LIMIT_COOLDOWN_MS_MAX},
-	{"unless_resting", FIELD_FLAG, false, 0, 0},
-	{"unless_circle", FIELD_FLAG, false, 0, 0},
+	{"unless_cooldown", FIELD_FLAG, false, 0, 0},
+	{"unless_deadlock", FIELD_FLAG, false, 0, 0},
 };
 static const struct field release_fields[] = {
-	SESSION, HOLD, {"rest_ms", FIELD_NUMBER, false, 0, LIMIT_COOLDOWN_MS_MAX}};
+	SESSION, HOLD, {"cooldown_ms", FIELD_NUMBER, false, 0, LIMIT_COOLDOWN_MS_MAX}};
 static const struct field share_fields[] = {SESSION, HOLD};
 static const struct field value_fields[] = {SESSION, HOLD, {"value", FIELD_TEXT, true, 0, LIMIT_VALUE_BYTES_MAX}};
 

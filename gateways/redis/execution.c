@@ -175,7 +175,7 @@ static void on_changed(void *arg, enum lockd_status status, const struct lockd_l
 		if (execution->change != CHANGE_RELEASE)
 			prediction_note_lease(prediction, key, lease->token, lockd_lease_ttl_version(lease), clock_ms(),
 					      execution->started_ms + key->new_ttl_ms);
-	} else if (status == LOCKD_HELD || status == LOCKD_RESTING || status == LOCKD_NOT_HOLDER ||
+	} else if (status == LOCKD_HELD || status == LOCKD_COOLDOWN || status == LOCKD_NOT_HOLDER ||
 		   status == LOCKD_MISMATCH) {
 		key->state = KEY_UNREAD;
 		execution->refused_acquires += execution->change == CHANGE_ACQUIRE;

@@ -60,7 +60,7 @@ static const struct gateway_option rows[] = {
 const struct program program = {
 	.name = "lockd-redis",
 	.summary = "Serve the locks of a lockd cluster to Redis lock libraries.",
-	.epilogue = "Without --visitors and --open, only clients on this host are served.\n"
+	.epilogue = "Without --users and --open, only clients on this host are served.\n"
 		    "Port 0 selects a free port. See lockd-redis(1) for the commands.",
 	.listen = "127.0.0.1:7379",
 	.tls_name = "TLS",

@@ -58,6 +58,7 @@ enum lockd_status {
 #define LOCKD_STATUS_ENUM(name, number, outcome, text) LOCKD_##name = (number),
 	LOCKD_STATUS_MAP(LOCKD_STATUS_ENUM)
 #undef LOCKD_STATUS_ENUM
+	LOCKD_COOLDOWN = LOCKD_RESTING, /* lockd_status_name() returns the older name */
 };
 
 /* The name without its prefix ("WAIT_EXPIRED"), a sentence without full stop, and the outcome class. A number outside the

@@ -102,6 +102,7 @@ static int generate_user_file(struct generator *generator) {
 		(void)snprintf(key, sizeof key, "user-%s.key", user->name);
 		if ((r = put_copy(generator, who, "user.crt", cert)) || (r = put_copy(generator, who, "user.key", key)))
 			return r;
+		/* The gateways of 0.4.0 do not know the key `user`. */
 		(void)fprintf(generator->out, "visitor = %s %s %s %s\n", user->name, user->token, cert, key);
 	}
 	return put_text(generator, "users", MODE_PRIVATE_FILE);

@@ -57,7 +57,8 @@ void template_node(FILE *out, const struct host_list *list, const struct setup_h
 		      any, PORT_PEER, any, PORT_CLIENT);
 }
 
-/* systemd and the shell both join lines that end with a backslash. */
+/* systemd and the shell both join lines that end with a backslash. The gateways of 0.4.0 know --users only as
+ * --visitors. */
 static void begin_options(FILE *out, const struct host_list *list, const char *gateway, const char *tls, int port) {
 	const struct {
 		const char *prefix, *option, *file;

@@ -24,11 +24,16 @@ enum lockd_with_flag {
 	LOCKD_SHARED = 1 << 0, /* Acquire in shared mode, like a read lock. */
 	/* Cache the lock in the session until another session requests it, so that acquiring it again needs no round
 	 * trip. Valid only for a single exclusive lock. */
-	LOCKD_KEEP = 1 << 1,
-	LOCKD_UNLESS_RESTING = 1 << 2, /* Return RESTING instead of waiting for a cooldown to end. */
+	LOCKD_CACHE = 1 << 1,
+	LOCKD_UNLESS_COOLDOWN = 1 << 2, /* Return COOLDOWN instead of waiting for a cooldown to end. */
 	/* Return DEADLOCK if waiting would create a wait-for cycle. Detection is per Raft group. It works on sessions,
 	 * so threads that share a session can cause false positives. */
-	LOCKD_UNLESS_CIRCLE = 1 << 3,
+	LOCKD_UNLESS_DEADLOCK = 1 << 3,
+
+	/* Older names. */
+	LOCKD_KEEP = LOCKD_CACHE,
+	LOCKD_UNLESS_RESTING = LOCKD_UNLESS_COOLDOWN,
+	LOCKD_UNLESS_CIRCLE = LOCKD_UNLESS_DEADLOCK,
 };
 
 enum lockd_recall {
@@ -138,14 +143,14 @@ enum lockd_release_mode {
 LOCKD_PUBLIC enum lockd_status lockd_hold_set_release_mode(struct lockd_hold *hold, enum lockd_release_mode mode);
 
 /* Releases all locks of the hold and frees the handle, whatever the result. After DEADLINE, the library keeps retrying
- * in the background. A nonzero rest_ms starts a cooldown, during which the locks are not granted. Returns NOT_HOLDER if
+ * in the background. A nonzero cooldown_ms starts a cooldown, during which the locks are not granted. Returns NOT_HOLDER if
  * an operator revoked the lock. A NULL hold is ignored. Closing a session also frees its holds. It completes an
  * unconfirmed release with a cooldown first. A cooldown of 31 days or more is MISUSE, and leaves the hold unchanged. */
-LOCKD_PUBLIC enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t rest_ms, int timeout_ms);
-LOCKD_PUBLIC enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t rest_ms);
+LOCKD_PUBLIC enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t cooldown_ms, int timeout_ms);
+LOCKD_PUBLIC enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t cooldown_ms);
 /* Reports the result to `done`, whose `grant` argument is empty. `done` is called once if this function returns OK. With
  * any other status, the hold is unchanged. */
-LOCKD_PUBLIC enum lockd_status lockd_hold_release_async_with(struct lockd_hold *hold, uint32_t rest_ms,
+LOCKD_PUBLIC enum lockd_status lockd_hold_release_async_with(struct lockd_hold *hold, uint32_t cooldown_ms,
 							     lockd_grant_fn *done, void *user);
 
 /* ---- Recalls of locks without a hold ---------------------------------------------------------------------------- */

@@ -45,7 +45,7 @@ struct lockd_lease_request {
 	const char *request_id;
 	uint32_t ttl_ms;   /* 0: 10000, or the cluster's minimum if higher */
 	int wait_ms;       /* maximum time in the queue, or LOCKD_TRY or LOCKD_FOREVER */
-	unsigned flags;    /* LOCKD_SHARED, LOCKD_UNLESS_RESTING, LOCKD_LEASE_SEMAPHORE, _RELAYED and _ONCE */
+	unsigned flags;    /* LOCKD_SHARED, LOCKD_UNLESS_COOLDOWN, LOCKD_LEASE_SEMAPHORE, _RELAYED and _ONCE */
 	uint32_t delay_ms; /* lock-delay: how long the lock stays unavailable if the lease expires */
 	uint32_t hold_ms;  /* the lock is recalled after this time; 0: never */
 	const char *host;  /* for gateways: shown with the holder in place of the handle's host */
@@ -81,16 +81,16 @@ LOCKD_PUBLIC enum lockd_status lockd_lease_renew(struct lockd_client *client, co
 LOCKD_PUBLIC enum lockd_status lockd_lease_keep_alive(struct lockd_client *client, const char *name, uint64_t token,
 						      int timeout_ms, struct lockd_lease *ret);
 
-/* Releases the lease. A nonzero rest_ms starts a cooldown. Returns NOT_HOLDER if no lease holds the lock with this
+/* Releases the lease. A nonzero cooldown_ms starts a cooldown. Returns NOT_HOLDER if no lease holds the lock with this
  * token. After DEADLINE, repeat the call. */
 LOCKD_PUBLIC enum lockd_status lockd_lease_release(struct lockd_client *client, const char *name, uint64_t token,
-						   uint32_t rest_ms, int timeout_ms);
+						   uint32_t cooldown_ms, int timeout_ms);
 
 /* Removes the request with this ID from the queue, or releases its lease. Returns OK also if there is neither. The ID
- * must not be used again. A nonzero rest_ms starts a cooldown if the request holds the lock. After DEADLINE, repeat the
+ * must not be used again. A nonzero cooldown_ms starts a cooldown if the request holds the lock. After DEADLINE, repeat the
  * call. */
 LOCKD_PUBLIC enum lockd_status lockd_lease_withdraw(struct lockd_client *client, const char *name,
-						    const char *request_id, uint32_t rest_ms, int timeout_ms);
+						    const char *request_id, uint32_t cooldown_ms, int timeout_ms);
 
 /* Set `size` to sizeof(struct lockd_lease_change), and give a name and a token. Other members may be 0. */
 struct lockd_lease_change {
@@ -128,10 +128,10 @@ LOCKD_PUBLIC enum lockd_status lockd_lease_keep_alive_async(struct lockd_client 
 							    uint64_t token, int timeout_ms, lockd_lease_fn *done,
 							    void *user);
 LOCKD_PUBLIC enum lockd_status lockd_lease_release_async(struct lockd_client *client, const char *name, uint64_t token,
-							 uint32_t rest_ms, int timeout_ms, lockd_lease_fn *done,
+							 uint32_t cooldown_ms, int timeout_ms, lockd_lease_fn *done,
 							 void *user);
 LOCKD_PUBLIC enum lockd_status lockd_lease_withdraw_async(struct lockd_client *client, const char *name,
-							  const char *request_id, uint32_t rest_ms, int timeout_ms,
+							  const char *request_id, uint32_t cooldown_ms, int timeout_ms,
 							  lockd_lease_fn *done, void *user);
 LOCKD_PUBLIC enum lockd_status lockd_lease_update_async(struct lockd_client *client,
 							const struct lockd_lease_change *change, int timeout_ms,

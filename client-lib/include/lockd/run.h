@@ -35,7 +35,7 @@ struct lockd_run_options {
 	unsigned flags;       /* 0 or LOCKD_SHARED */
 	uint32_t permits, of; /* acquires `permits` permits of a semaphore of size `of` */
 	/* Runs the function at most once in this period, measured from the grant. It requires lockd_run() with
-	 * LOCKD_TRY and exclusive locks. The result is HELD or RESTING if the function is skipped. */
+	 * LOCKD_TRY and exclusive locks. The result is HELD or COOLDOWN if the function is skipped. */
 	uint32_t once_per_ms;
 };
 

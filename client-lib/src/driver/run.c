@@ -315,7 +315,7 @@ static bool build_request(struct run *run) {
 		.n_names = 1 + options->n_more_names,
 		.value = options->value,
 		.wait_ms = run->wait_ms,
-		.flags = options->flags | (options->once_per_ms > 0 ? LOCKD_UNLESS_RESTING : 0),
+		.flags = options->flags | (options->once_per_ms > 0 ? LOCKD_UNLESS_COOLDOWN : 0),
 		.permits = options->permits,
 		.of = options->of,
 	};

@@ -58,9 +58,9 @@ struct lockd__command lockd__command_take(const struct lockd_with *with, const c
 	take->body.wait_ms = with->wait_ms < 0 ? UINT32_MAX : (uint32_t)with->wait_ms;
 	take->body.delay_ms = with->delay_ms;
 	take->body.hold_ms = with->hold_ms;
-	take->body.keep = (with->flags & LOCKD_KEEP) != 0;
-	take->body.decline_rest = (with->flags & LOCKD_UNLESS_RESTING) != 0;
-	take->body.decline_circle = (with->flags & LOCKD_UNLESS_CIRCLE) != 0;
+	take->body.keep = (with->flags & LOCKD_CACHE) != 0;
+	take->body.decline_rest = (with->flags & LOCKD_UNLESS_COOLDOWN) != 0;
+	take->body.decline_circle = (with->flags & LOCKD_UNLESS_DEADLOCK) != 0;
 	return command_of(CLIENT__REQUEST__BODY_TAKE, &take->body);
 }
 

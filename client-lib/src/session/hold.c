@@ -427,9 +427,9 @@ static bool read_with(const struct lockd_with *given, struct lockd_with *ret, co
 		if (strcmp(names[i - 1], names[i]) == 0)
 			return false;
 	ret->names = names;
-	if (ret->flags & ~(unsigned)(LOCKD_SHARED | LOCKD_KEEP | LOCKD_UNLESS_RESTING | LOCKD_UNLESS_CIRCLE))
+	if (ret->flags & ~(unsigned)(LOCKD_SHARED | LOCKD_CACHE | LOCKD_UNLESS_COOLDOWN | LOCKD_UNLESS_DEADLOCK))
 		return false;
-	if (ret->flags & LOCKD_KEEP && (ret->n_names > 1 || ret->flags & LOCKD_SHARED || ret->of > 1))
+	if (ret->flags & LOCKD_CACHE && (ret->n_names > 1 || ret->flags & LOCKD_SHARED || ret->of > 1))
 		return false;
 	return bytes <= LIMIT_NAMES_BYTES_MAX && is_text(ret->value, 0, LIMIT_VALUE_BYTES_MAX) &&
 	       ret->wait_ms >= LOCKD_FOREVER && ret->permits <= ret->of && (ret->permits > 0 || ret->of == 0);
@@ -453,7 +453,7 @@ bool lockd__hold_prepare_request(struct lockd__request *request, struct lockd_se
 		return false;
 	request->wait_ms = with->wait_ms == LOCKD_FOREVER ? UINT32_MAX : (uint32_t)with->wait_ms;
 	request->slot = request->as.acquire.spare->slot = hold->slot;
-	hold->keep = (with->flags & LOCKD_KEEP) != 0;
+	hold->keep = (with->flags & LOCKD_CACHE) != 0;
 	hold->alone = !(with->flags & LOCKD_SHARED) && with->of <= 1;
 	hold->on_recall = with->on_recall;
 	hold->user = with->user;
@@ -712,12 +712,12 @@ static void await_callback(struct lockd_client *client, const struct lockd_hold 
 
 /* Returns the request that releases the hold. Returns NULL, with the result in *ret, if the lock was cached instead,
  * the session is unusable or memory is exhausted. */
-static struct lockd__request *release_new(struct lockd_hold *hold, uint32_t rest_ms, enum lockd_status *ret) {
+static struct lockd__request *release_new(struct lockd_hold *hold, uint32_t cooldown_ms, enum lockd_status *ret) {
 	struct lockd_session *session = hold->session;
 	struct lockd__request *request;
 
 	*ret = lockd__session_status(session);
-	if (*ret == LOCKD_OK && rest_ms == 0 && lockd__cache_accepts(hold)) {
+	if (*ret == LOCKD_OK && cooldown_ms == 0 && lockd__cache_accepts(hold)) {
 		lockd__signal_reset(hold);
 		leave_due(hold);
 		lockd__cache_keep(hold, lockd__clock_us());
@@ -727,13 +727,14 @@ static struct lockd__request *release_new(struct lockd_hold *hold, uint32_t rest
 		/* Release anyway, so that waiters need not wait until the session also expires on the cluster. */
 		if (*ret == LOCKD_SESSION_EXPIRED && !session->ended)
 			(void)lockd__request_submit_own(session, hold->slot,
-							lockd__command_release_hold(hold->sequence, rest_ms));
+							lockd__command_release_hold(hold->sequence, cooldown_ms));
 		lockd__hold_free(hold);
 		return NULL;
 	}
-	request = lockd__request_new_command(session, hold->slot, lockd__command_release_hold(hold->sequence, rest_ms));
+	request = lockd__request_new_command(session, hold->slot,
+					     lockd__command_release_hold(hold->sequence, cooldown_ms));
 	/* Only a committed release guarantees a cooldown, so the caller waits for that. */
-	if (request && hold->nowait && rest_ms == 0)
+	if (request && hold->nowait && cooldown_ms == 0)
 		lockd__nowait_add(session->client, request, hold->slot);
 	if (request)
 		lockd__hold_free(hold);
@@ -753,20 +754,20 @@ static struct lockd_hold *detach_later_stages(struct lockd_hold *hold) {
 }
 
 /* Submits the releases of all stages before waiting for any, so that an unavailable group delays only its own locks. */
-static enum lockd_status release_stages(struct lockd_hold *hold, uint32_t rest_ms, int timeout_ms) {
+static enum lockd_status release_stages(struct lockd_hold *hold, uint32_t cooldown_ms, int timeout_ms) {
 	struct lockd__request *requests[LIMIT_NAMES_MAX];
 	struct lockd__waiter waiters[LIMIT_NAMES_MAX];
 	struct lockd_session *whole = hold->whole;
 	struct lockd_client *client = hold->client;
 	enum lockd_status first = LOCKD_OK;
-	bool nowait = hold->nowait && rest_ms == 0;
+	bool nowait = hold->nowait && cooldown_ms == 0;
 	int64_t deadline_us = 0;
 	size_t n = 0;
 
 	for (struct lockd_hold *next_stage; hold; hold = next_stage, n++) {
 		next_stage = detach_later_stages(hold);
 		waiters[n] = (struct lockd__waiter){0};
-		requests[n] = release_new(hold, rest_ms, &waiters[n].status);
+		requests[n] = release_new(hold, cooldown_ms, &waiters[n].status);
 		if (!requests[n])
 			continue;
 		deadline_us = lockd__clock_deadline_us(lockd__clock_us(), timeout_ms);
@@ -789,20 +790,20 @@ static enum lockd_status release_stages(struct lockd_hold *hold, uint32_t rest_m
 	return first;
 }
 
-enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t rest_ms, int timeout_ms) {
+enum lockd_status lockd_hold_release(struct lockd_hold *hold, uint32_t cooldown_ms, int timeout_ms) {
 	struct lockd_session *whole;
 	enum lockd_status status;
 
 	if (!hold)
 		return LOCKD_OK;
-	if (timeout_ms < LOCKD_FOREVER || rest_ms > LIMIT_COOLDOWN_MS_MAX)
+	if (timeout_ms < LOCKD_FOREVER || cooldown_ms > LIMIT_COOLDOWN_MS_MAX)
 		return LOCKD_MISUSE;
 	whole = hold->whole;
 	status = lockd__session_enter(whole);
 	if (status != LOCKD_OK)
 		return status;
 	await_callback(whole->client, hold);
-	status = whole->run.thread ? LOCKD_MISUSE : release_stages(hold, rest_ms, timeout_ms);
+	status = whole->run.thread ? LOCKD_MISUSE : release_stages(hold, cooldown_ms, timeout_ms);
 	lockd__session_leave(whole);
 	return status;
 }
@@ -819,7 +820,8 @@ static void end_stage_release(struct lockd__request *request, enum lockd_status 
 }
 
 /* `done` may be NULL. Otherwise an unsubmitted request carries the callback until all stages have ended. */
-static enum lockd_status release_async(struct lockd_hold *hold, uint32_t rest_ms, lockd_grant_fn *done, void *user) {
+static enum lockd_status release_async(struct lockd_hold *hold, uint32_t cooldown_ms, lockd_grant_fn *done,
+				       void *user) {
 	struct lockd_client *client = hold->client;
 	enum lockd_status status = lockd__client_enter(client), first = LOCKD_OK;
 	struct lockd__request *completion = NULL;
@@ -828,7 +830,7 @@ static enum lockd_status release_async(struct lockd_hold *hold, uint32_t rest_ms
 	if (status != LOCKD_OK)
 		return status;
 	whole = hold->whole;
-	if (whole->run.thread || rest_ms > LIMIT_COOLDOWN_MS_MAX) {
+	if (whole->run.thread || cooldown_ms > LIMIT_COOLDOWN_MS_MAX) {
 		lockd__client_leave(client);
 		return LOCKD_MISUSE;
 	}
@@ -849,7 +851,7 @@ static enum lockd_status release_async(struct lockd_hold *hold, uint32_t rest_ms
 		struct lockd__request *request;
 
 		next_stage = detach_later_stages(hold);
-		request = release_new(hold, rest_ms, &status);
+		request = release_new(hold, cooldown_ms, &status);
 		if (request && completion) {
 			request->as.release.completion = completion;
 			request->on_end = end_stage_release;
@@ -866,13 +868,13 @@ static enum lockd_status release_async(struct lockd_hold *hold, uint32_t rest_ms
 	return completion ? LOCKD_OK : first;
 }
 
-enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t rest_ms) {
-	return hold ? release_async(hold, rest_ms, NULL, NULL) : LOCKD_OK;
+enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t cooldown_ms) {
+	return hold ? release_async(hold, cooldown_ms, NULL, NULL) : LOCKD_OK;
 }
 
-enum lockd_status lockd_hold_release_async_with(struct lockd_hold *hold, uint32_t rest_ms, lockd_grant_fn *done,
+enum lockd_status lockd_hold_release_async_with(struct lockd_hold *hold, uint32_t cooldown_ms, lockd_grant_fn *done,
 						void *user) {
-	return hold && done ? release_async(hold, rest_ms, done, user) : LOCKD_MISUSE;
+	return hold && done ? release_async(hold, cooldown_ms, done, user) : LOCKD_MISUSE;
 }
 
 /* Skips the holds of later stages, which the program never sees. */

@@ -49,8 +49,8 @@ struct lockd_hold {
 	bool use_reported;                              /* the cluster has been told that the cached lock is in use */
 	uint64_t last;                                  /* cached lock: last token of the current range */
 	uint64_t token_ranges[LOCKD__TOKEN_RANGES_MAX]; /* first tokens of the following ranges, ascending */
-	unsigned n_token_ranges, ranges_requested,
-		ranges_target; /* ranges available, ranges requested, and the target for their sum */
+	unsigned n_token_ranges, ranges_requested;
+	unsigned ranges_target; /* for the sum of those two */
 	lockd_recall_fn *on_recall;
 	void *user;
 	unsigned recalls;            /* enum lockd_recall flags not yet passed to the callback */

@@ -13,7 +13,7 @@
 
 enum {
 	ACQUIRE_FLAGS =
-		LOCKD_SHARED | LOCKD_UNLESS_RESTING | LOCKD_LEASE_RELAYED | LOCKD_LEASE_ONCE | LOCKD_LEASE_SEMAPHORE,
+		LOCKD_SHARED | LOCKD_UNLESS_COOLDOWN | LOCKD_LEASE_RELAYED | LOCKD_LEASE_ONCE | LOCKD_LEASE_SEMAPHORE,
 };
 
 /* The arguments of any call. `done` is NULL for a blocking one. */
@@ -175,7 +175,7 @@ static void fill_acquire(struct lockd__lease_call *call, const struct lockd_leas
 	call->body.wait = acquire->wait_ms != LOCKD_TRY;
 	call->body.delay_ms = acquire->delay_ms;
 	call->body.hold_ms = acquire->hold_ms;
-	call->body.decline_rest = (acquire->flags & LOCKD_UNLESS_RESTING) != 0;
+	call->body.decline_rest = (acquire->flags & LOCKD_UNLESS_COOLDOWN) != 0;
 }
 
 static enum lockd_status start(struct lockd_client *client, const struct arguments *arguments,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Cached locks (LOCKD_KEEP). When the program releases such a lock, the session keeps it as an idle hold until the
+/* Cached locks (LOCKD_CACHE). When the program releases such a lock, the session keeps it as an idle hold until the
  * program acquires it again, another session wants it, or it has been idle for too long. The cache returns a lock only
  * while the lease is safe and no request for that name is outstanding. Each time, the lock gets the next fencing token
  * of a span that the cluster has reserved. */

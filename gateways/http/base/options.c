@@ -37,7 +37,8 @@ static int take_host(const struct option_value *value, struct options *common) {
 static const struct gateway_option rows[] = {
 	{"listen", "HOST:PORT", "listen address (default 127.0.0.1:7680)", MEMBER(common.listen)},
 	{"open", NULL, "allow anonymous reads from other hosts", MEMBER(common.open)},
-	{"act", NULL, "let anonymous local clients acquire and revoke locks", MEMBER(act)},
+	{"allow-writes", NULL, "let anonymous local clients acquire and revoke locks", MEMBER(allow_writes),
+	 .older_name = "act"},
 	{"https-cert", "FILE", "serve HTTPS with this certificate", MEMBER(common.server_cert)},
 	{"https-key", "FILE", "private key for --https-cert", MEMBER(common.server_key)},
 	{"https-ca", "FILE", "CA that verifies users' client certificates", MEMBER(common.server_ca)},

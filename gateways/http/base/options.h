@@ -11,7 +11,7 @@ struct web_options {
 	struct options common;
 	const char *hosts[OPTIONS_HOSTS_MAX]; /* additional names accepted in the Host header */
 	size_t n_hosts;
-	bool act; /* allow anonymous writes from this host */
+	bool allow_writes; /* allow anonymous writes from this host */
 };
 
 static inline const struct web_options *web_options_of(const struct options *common) {

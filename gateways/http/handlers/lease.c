@@ -124,7 +124,7 @@ static bool check_mode(struct request *request, const struct lockd_lease_request
 }
 
 static unsigned acquire_flags(const struct request *request) {
-	return LOCKD_LEASE_RELAYED | (request_flag(request, "unless_resting") ? LOCKD_UNLESS_RESTING : 0) |
+	return LOCKD_LEASE_RELAYED | (request_flag(request, "unless_cooldown") ? LOCKD_UNLESS_COOLDOWN : 0) |
 	       (request_flag(request, "shared") ? LOCKD_SHARED : 0) |
 	       (request_number(request, "of", 0) > 0 ? LOCKD_LEASE_SEMAPHORE : 0);
 }
@@ -317,7 +317,7 @@ void post_lease_release(struct request *request) {
 		.name = request_text(request, "name"),
 		.token = has_token ? request_id(request, "token") : 0,
 		.flags = LOCKD_LEASE_RELEASE,
-		.cooldown_ms = (uint32_t)request_number(request, "rest_ms", 0),
+		.cooldown_ms = (uint32_t)request_number(request, "cooldown_ms", 0),
 		.request_id = request_text(request, "request_id"),
 	};
 	const int timeout_ms = request->web->options->timeout_ms;

@@ -266,8 +266,8 @@ enum lockd_status http_session_end_poll(struct hold_poll *poll) {
 }
 
 /* The hold must be in HOLD_HELD. It is dropped if the release has started. */
-static enum lockd_status hold_release(struct hold *hold, uint32_t rest_ms, lockd_grant_fn *done, void *user) {
-	enum lockd_status status = lockd_hold_release_async_with(hold->held, rest_ms, done, user);
+static enum lockd_status hold_release(struct hold *hold, uint32_t cooldown_ms, lockd_grant_fn *done, void *user) {
+	enum lockd_status status = lockd_hold_release_async_with(hold->held, cooldown_ms, done, user);
 
 	if (status)
 		return status;
@@ -277,7 +277,7 @@ static enum lockd_status hold_release(struct hold *hold, uint32_t rest_ms, lockd
 	return LOCKD_OK;
 }
 
-enum lockd_status http_session_release(struct http_session *session, const char *key, uint32_t rest_ms,
+enum lockd_status http_session_release(struct http_session *session, const char *key, uint32_t cooldown_ms,
 				       lockd_grant_fn *done, void *user) {
 	struct http_sessions *sessions = session->sessions;
 	enum lockd_status status = LOCKD_NOT_HOLDER;
@@ -288,7 +288,7 @@ enum lockd_status http_session_release(struct http_session *session, const char 
 	if (hold && hold->downgrading) {
 		status = LOCKD_BUSY;
 	} else if (hold && hold->state == HOLD_HELD) {
-		status = hold_release(hold, rest_ms, done, user);
+		status = hold_release(hold, cooldown_ms, done, user);
 		status = status ? status : LOCKD_QUEUED;
 	} else if (hold) {
 		status = hold->state == HOLD_WAITS ? LOCKD_OK : LOCKD_NOT_HOLDER;

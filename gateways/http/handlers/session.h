@@ -76,7 +76,7 @@ enum lockd_status http_session_acquire(struct http_session *session, const struc
 enum lockd_status http_session_end_poll(struct hold_poll *poll);
 /* Releases the hold or cancels its wait. Returns QUEUED if `done` will be called with the result, and NOT_HOLDER if the
  * key is unknown. */
-enum lockd_status http_session_release(struct http_session *session, const char *key, uint32_t rest_ms,
+enum lockd_status http_session_release(struct http_session *session, const char *key, uint32_t cooldown_ms,
 				       lockd_grant_fn *done, void *user);
 /* Downgrades the hold to shared mode, which gives it a new fencing token. */
 enum lockd_status http_session_share(struct http_session *session, const char *key, int timeout_ms);

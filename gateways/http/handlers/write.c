@@ -94,8 +94,8 @@ static size_t read_names(struct request *request, const char *names[LIMIT_NAMES_
 
 static unsigned read_flags(const struct request *request) {
 	return (request_flag(request, "shared") ? LOCKD_SHARED : 0) |
-	       (request_flag(request, "unless_resting") ? LOCKD_UNLESS_RESTING : 0) |
-	       (request_flag(request, "unless_circle") ? LOCKD_UNLESS_CIRCLE : 0);
+	       (request_flag(request, "unless_cooldown") ? LOCKD_UNLESS_COOLDOWN : 0) |
+	       (request_flag(request, "unless_deadlock") ? LOCKD_UNLESS_DEADLOCK : 0);
 }
 
 static void reply_hold(struct request *request, struct http_session *session, const char *key) {
@@ -213,7 +213,7 @@ void post_release(struct request *request) {
 		return;
 	release->status = LOCKD_DEADLINE;
 	status = http_session_release(release->session, request_text(request, "hold"),
-				      (uint32_t)request_number(request, "rest_ms", 0), on_released,
+				      (uint32_t)request_number(request, "cooldown_ms", 0), on_released,
 				      request_ref(request));
 	if (status == LOCKD_QUEUED) {
 		request_suspend(request, request->web->options->timeout_ms, finish_release);

@@ -179,7 +179,7 @@ static unsigned http_status_of(enum lockd_status status) {
 	case LOCKD_CANCELLED:
 	case LOCKD_NOT_HOLDER:
 	case LOCKD_MISMATCH:
-	case LOCKD_RESTING:
+	case LOCKD_COOLDOWN:
 	case LOCKD_DEADLOCK:
 	case LOCKD_RECALLED: return MHD_HTTP_CONFLICT;
 	case LOCKD_DENIED:
@@ -319,6 +319,14 @@ static bool check_field(struct request *request, const struct field *field, cons
 	return false;
 }
 
+static const struct {
+	const char *older, *standard;
+} field_aliases[] = {
+	{"rest_ms", "cooldown_ms"},
+	{"unless_resting", "unless_cooldown"},
+	{"unless_circle", "unless_deadlock"},
+};
+
 static const struct field *find_field(const struct route *route, const char *name) {
 	for (size_t i = 0; i < route->n_fields; i++)
 		if (!strcmp(route->fields[i].name, name))
@@ -407,18 +415,46 @@ bool request_take_query(struct request *request) {
 /* ---- Body ------------------------------------------------------------------------------------------------------- */
 
 /* Many JSON encoders write null for an unset field, and 10000.0 for a computed integer. */
-static void normalize_body(struct request *request) {
-	for (size_t i = 0; i < request->route->n_fields; i++) {
-		const struct field *field = &request->route->fields[i];
-		const json_t *value = json_object_get(request->arguments, field->name);
-		double number = json_real_value(value);
+static void normalize_field(struct request *request, const struct field *field) {
+	const json_t *value = json_object_get(request->arguments, field->name);
+	double number = json_real_value(value);
 
-		if (json_is_null(value))
-			(void)json_object_del(request->arguments, field->name);
-		else if (field->kind == FIELD_NUMBER && json_is_real(value) && number >= (double)field->min &&
-			 number <= (double)field->max && number == (double)(json_int_t)number)
-			(void)json_object_set_new(request->arguments, field->name, json_integer((json_int_t)number));
+	if (json_is_null(value))
+		(void)json_object_del(request->arguments, field->name);
+	else if (field->kind == FIELD_NUMBER && json_is_real(value) && number >= (double)field->min &&
+		 number <= (double)field->max && number == (double)(json_int_t)number)
+		(void)json_object_set_new(request->arguments, field->name, json_integer((json_int_t)number));
+}
+
+/* Moves the field `older` to its standard name. Returns false after setting an error response, which names the field
+ * that the client has sent. */
+static bool resolve_alias(struct request *request, const char *older, const char *standard) {
+	const struct field *field;
+	struct field alias;
+	json_t *value, *other;
+
+	if (!json_object_get(request->arguments, older) || !(field = find_field(request->route, standard)))
+		return true;
+	alias = *field;
+	alias.name = older;
+	normalize_field(request, &alias);
+	value = json_object_get(request->arguments, older);
+	other = json_object_get(request->arguments, standard);
+	if (!value)
+		return true;
+	if (!check_field(request, &alias, value))
+		return false;
+	if (other && !json_equal(other, value)) {
+		request_refuse(request, MHD_HTTP_BAD_REQUEST, older,
+			       "%s is the older name of %s; send only one of them", older, standard);
+		return false;
 	}
+	if (json_object_set(request->arguments, standard, value) < 0) {
+		request_fail(request, LOCKD_NO_MEMORY, NULL);
+		return false;
+	}
+	(void)json_object_del(request->arguments, older);
+	return true;
 }
 
 bool request_take_object(struct request *request, json_t *object) {
@@ -427,7 +463,11 @@ bool request_take_object(struct request *request, json_t *object) {
 		request_refuse(request, MHD_HTTP_BAD_REQUEST, NULL, "the body must be a JSON object");
 		return false;
 	}
-	normalize_body(request);
+	for (size_t i = 0; i < request->route->n_fields; i++)
+		normalize_field(request, &request->route->fields[i]);
+	for (size_t i = 0; i < sizeof field_aliases / sizeof *field_aliases; i++)
+		if (!resolve_alias(request, field_aliases[i].older, field_aliases[i].standard))
+			return false;
 	return check_arguments(request);
 }
 

@@ -88,12 +88,12 @@ bool user_authenticate(struct request *request) {
 const char *user_write_denial(const struct request *request) {
 	const struct web *web = request->web;
 
-	if (request->user->name || (web_options_of(web->options)->act && is_local(request->connection)))
+	if (request->user->name || (web_options_of(web->options)->allow_writes && is_local(request->connection)))
 		return NULL;
 	if (users_configured(web->users))
 		return "authentication required: send a bearer token or a client certificate";
-	return web_options_of(web->options)->act
-		       ? "remote writes are disabled; configure users with --visitors"
-		       : "writes are disabled; start lockd-web with --visitors (authenticated users) "
-			 "or --act (all local clients)";
+	return web_options_of(web->options)->allow_writes
+		       ? "remote writes are disabled; configure users with --users"
+		       : "writes are disabled; start lockd-web with --users (authenticated users) "
+			 "or --allow-writes (all local clients)";
 }

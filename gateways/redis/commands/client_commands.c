@@ -34,7 +34,7 @@ static bool authenticate(const struct call *call, struct slice name, struct slic
 	else
 		reply_error(call->reply,
 			    "ERR lockd-redis has no users; remove the password from the client's settings, "
-			    "or start lockd-redis with --visitors");
+			    "or start lockd-redis with --users");
 	return false;
 }
 

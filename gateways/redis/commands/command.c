@@ -66,7 +66,7 @@ void command_refuse_anonymous(const struct call *call) {
 		reply_error(call->reply, "NOAUTH Authentication required. Use a bearer token of the user file as the "
 					 "password.");
 	else
-		reply_error(call->reply, "DENIED lockd-redis serves only its own host; start it with --visitors "
+		reply_error(call->reply, "DENIED lockd-redis serves only its own host; start it with --users "
 					 "(authenticated users) or --open (all clients)");
 }
 

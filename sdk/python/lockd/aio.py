@@ -45,7 +45,7 @@ from lockd.core.named_lease import (
 from lockd.core.read import Holder, HolderRead, LocksRead, Read, Row, SessionInfo, SessionsRead
 from lockd.core.session_pool import SessionPool
 from lockd.core.subscription import Item, Subscription, until_next_check
-from lockd.library import check_timeout, to_cooldown_ms, to_ms
+from lockd.library import check_timeout, either_to_ms, to_ms
 from lockd.observation import ElectionSubscription, Event
 from lockd.watch import News, PrefixSubscription
 
@@ -298,13 +298,18 @@ class Session(_Scope, SessionBase):
         timeout: float | None = None,
         shared: bool = False,
         permits: tuple[int, int] | None = None,
+        cache: bool = False,
+        unless_cooldown: bool = False,
+        unless_deadlock: bool = False,
+        lock_delay: float = 0,
+        max_hold: float = 0,
+        on_recall: Callable[[Recall], object] | None = None,
+        release_nowait: bool = False,
         keep: bool = False,
         unless_resting: bool = False,
         unless_circle: bool = False,
         delay: float = 0,
         longest: float = 0,
-        on_recall: Callable[[Recall], object] | None = None,
-        release_nowait: bool = False,
     ) -> Pending[Hold]:
         """Acquire one or more locks with options. If the call fails, none of them is held."""
         claim = HoldClaim(
@@ -315,11 +320,11 @@ class Session(_Scope, SessionBase):
             timeout=timeout,
             shared=shared,
             permits=permits,
-            keep=keep,
-            unless_resting=unless_resting,
-            unless_circle=unless_circle,
-            delay=delay,
-            longest=longest,
+            cache=cache or keep,
+            unless_cooldown=unless_cooldown or unless_resting,
+            unless_deadlock=unless_deadlock or unless_circle,
+            lock_delay_ms=either_to_ms(lock_delay, "lock_delay", delay, "delay"),
+            max_hold_ms=either_to_ms(max_hold, "max_hold", longest, "longest"),
             on_recall=on_recall,
             release_nowait=release_nowait,
         )
@@ -390,9 +395,9 @@ class _Held(_Scope, ClaimBase):
         operation, job = self._claim.new_value_change(value)
         await run(operation, job, check_timeout(timeout))
 
-    async def _release(self, rest_ms: int, timeout: float | None) -> None:
+    async def _release(self, cooldown_ms: int, timeout: float | None) -> None:
         operation = self._claim.new_release()
-        await run(operation, partial(self._claim.release, operation, rest_ms), check_timeout(timeout))
+        await run(operation, partial(self._claim.release, operation, cooldown_ms), check_timeout(timeout))
 
     async def _exit(self, error: BaseException | None) -> None:
         left = self._claim.left
@@ -427,9 +432,9 @@ class Hold(_Held, HoldBase):
         operation = self._claim.new_downgrade()
         await run(operation, partial(self._claim.downgrade, operation, to_ms(timeout, "timeout")), with_grace(timeout))
 
-    async def release(self, rest: float = 0, *, timeout: float | None = 10.0) -> None:
-        """Release the locks. A nonzero `rest` starts a cooldown of that many seconds."""
-        await self._release(to_cooldown_ms(rest, "rest"), timeout)
+    async def release(self, cooldown: float = 0, *, timeout: float | None = 10.0, rest: float = 0) -> None:
+        """Release the locks, and keep them unavailable for `cooldown` seconds. `rest` is its older name."""
+        await self._release(either_to_ms(cooldown, "cooldown", rest, "rest"), timeout)
 
 
 _Stream = TypeVar("_Stream", bound="Stream[Any]")

@@ -163,7 +163,7 @@ class Client(Scope):
             label: Description shown with the holder.
             lock_delay: Seconds for which the lock stays unavailable if the lease expires.
             max_hold: Seconds after which the lock is recalled. 0 means never.
-            unless_cooldown: Raise Resting instead of waiting for a cooldown to end.
+            unless_cooldown: Raise InCooldown instead of waiting for a cooldown to end.
             shared, permits: As for Session.acquire_with(). A shared lease requires a `request_id`.
         """
         options = LeaseOptions(

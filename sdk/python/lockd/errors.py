@@ -137,7 +137,12 @@ class NotReady(Error):
 
 
 class Resting(Error):
+    """The lock is in a cooldown or a lock-delay. Use the name InCooldown."""
+
     number = 22
+
+
+InCooldown = Resting
 
 
 class Deadlock(Error):

@@ -15,7 +15,7 @@ from lockd.core.claim_with_options import Flag as Flag  # noqa: F401
 from lockd.core.claim_with_options import HoldBase, HoldClaim
 from lockd.core.session_state import DEFAULT_TIMEOUT
 from lockd.core.signal_safe_context import DirectScope
-from lockd.library import check_timeout, to_cooldown_ms, to_ms
+from lockd.library import check_timeout, either_to_ms, to_ms
 
 if TYPE_CHECKING:
     from lockd.session import Session
@@ -52,17 +52,17 @@ class _Held(DirectScope, ClaimBase):
         operation, job = self._claim.new_value_change(value)
         operation.run(job, check_timeout(timeout))
 
-    def _release(self, rest_ms: int, timeout: float | None) -> None:
+    def _release(self, cooldown_ms: int, timeout: float | None) -> None:
         claim = self._claim
         claim.engine.check_may_wait(claim.left.doing)
-        if direct_call.fits(check_timeout(timeout)) and rest_ms == 0 and (operation := claim.release_directly()):
+        if direct_call.fits(check_timeout(timeout)) and cooldown_ms == 0 and (operation := claim.release_directly()):
             if not operation.is_done():
                 operation.wait_for(operation.is_done, direct_call.shorten(timeout))
             operation.check()
             return
         claim.leave_by_job()
         operation = claim.new_release()
-        operation.run(partial(claim.release, operation, rest_ms), timeout)
+        operation.run(partial(claim.release, operation, cooldown_ms), timeout)
 
 
 def _finish_block(
@@ -127,13 +127,13 @@ class Hold(_Held, HoldBase):
         job = partial(self._claim.downgrade, operation, to_ms(timeout, "timeout"))
         operation.run(job, with_grace(timeout))
 
-    def release(self, rest: float = 0, *, timeout: float | None = 10.0) -> None:
-        """Release the locks. A nonzero `rest` starts a cooldown of that many seconds, in which they are not granted.
+    def release(self, cooldown: float = 0, *, timeout: float | None = 10.0, rest: float = 0) -> None:
+        """Release the locks, and keep them unavailable for `cooldown` seconds. `rest` is its older name.
 
         Raises NotHolder or SessionExpired if the locks had already been lost. Raises Deadline after `timeout` seconds,
-        and the release continues in the background. Repeat the call to wait for its result; `rest` is then ignored.
+        and the release continues in the background. Repeat the call to wait for its result; that ignores `cooldown`.
         After a confirmed release, the call does nothing.
 
         With `release_nowait` and no cooldown, the call returns at once and never raises NotHolder.
         """
-        self._release(to_cooldown_ms(rest, "rest"), timeout)
+        self._release(either_to_ms(cooldown, "cooldown", rest, "rest"), timeout)

@@ -17,7 +17,7 @@ from lockd.core.signal_safe_context import Scope
 from lockd.errors import Error
 from lockd.hold import Hold
 from lockd.hold import Lock as Lock
-from lockd.library import to_ms
+from lockd.library import either_to_ms, to_ms
 
 if TYPE_CHECKING:
     from lockd.client import Client
@@ -88,13 +88,18 @@ class Session(Scope, SessionBase):
         timeout: float | None = None,
         shared: bool = False,
         permits: tuple[int, int] | None = None,
+        cache: bool = False,
+        unless_cooldown: bool = False,
+        unless_deadlock: bool = False,
+        lock_delay: float = 0,
+        max_hold: float = 0,
+        on_recall: Callable[[Recall], object] | None = None,
+        release_nowait: bool = False,
         keep: bool = False,
         unless_resting: bool = False,
         unless_circle: bool = False,
         delay: float = 0,
         longest: float = 0,
-        on_recall: Callable[[Recall], object] | None = None,
-        release_nowait: bool = False,
     ) -> Hold:
         """Acquire one or more locks with options. If the call fails, none of them is held.
 
@@ -103,13 +108,15 @@ class Session(Scope, SessionBase):
             value, wait, timeout, on_recall: As for acquire().
             shared: Acquire in shared mode, like a read lock.
             permits: (count, size) acquires `count` permits of a semaphore that has `size` permits.
-            keep: Cache the lock until another session requests it, so that acquiring it again needs no round trip.
-            unless_resting: Raise Resting instead of waiting for a cooldown to end.
-            unless_circle: Raise Deadlock if waiting would create a wait-for cycle. Detection is per Raft group.
-            delay: Lock-delay: seconds for which the locks stay unavailable if the session expires.
-            longest: Seconds after which the locks are recalled. 0 means never.
+            cache: Cache the lock until another session requests it, so that acquiring it again needs no round trip.
+            unless_cooldown: Raise InCooldown instead of waiting for a cooldown to end.
+            unless_deadlock: Raise Deadlock if waiting would create a wait-for cycle. Detection is per Raft group.
+            lock_delay: Seconds for which the locks stay unavailable if the session expires.
+            max_hold: Seconds after which the locks are recalled. 0 means never.
             release_nowait: Do not wait for the cluster to confirm a release without a cooldown. Other sessions can
                 find the locks held a moment longer, and the release does not raise NotHolder.
+            keep, unless_resting, unless_circle, delay, longest: The older names of `cache`, `unless_cooldown`,
+                `unless_deadlock`, `lock_delay` and `max_hold`.
 
         Raises TooOld if a cluster member does not support these options.
         """
@@ -121,11 +128,11 @@ class Session(Scope, SessionBase):
             timeout=timeout,
             shared=shared,
             permits=permits,
-            keep=keep,
-            unless_resting=unless_resting,
-            unless_circle=unless_circle,
-            delay=delay,
-            longest=longest,
+            cache=cache or keep,
+            unless_cooldown=unless_cooldown or unless_resting,
+            unless_deadlock=unless_deadlock or unless_circle,
+            lock_delay_ms=either_to_ms(lock_delay, "lock_delay", delay, "delay"),
+            max_hold_ms=either_to_ms(max_hold, "max_hold", longest, "longest"),
             on_recall=on_recall,
             release_nowait=release_nowait,
         )

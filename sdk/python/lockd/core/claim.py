@@ -32,7 +32,7 @@ def timeout_of_wait(wait: float) -> float:
 
 
 class Recall(enum.IntEnum):
-    WANTED = 1  # release soon: another session or an operator wants the lock, or `longest` has passed
+    WANTED = 1  # release soon: another session or an operator wants the lock, or `max_hold` has passed
     TAKEN = 2  # the lock is lost, and another session may already hold it
 
 
@@ -235,16 +235,16 @@ class Claim(Operation):
         elif self.left.number not in receivers:
             self.left.finish(0)
 
-    def release(self, operation: Operation, rest_ms: int = 0) -> None:
+    def release(self, operation: Operation, cooldown_ms: int = 0) -> None:
         self._is_released_by_job = True
         self.collect_release()
         self.forget()
         if self.lease.closing or not self.lease.handle:
             operation.finish(Closed.number)
         else:
-            self.send_release(operation, rest_ms)
+            self.send_release(operation, cooldown_ms)
 
-    def send_release(self, operation: Operation, rest_ms: int) -> None:
+    def send_release(self, operation: Operation, cooldown_ms: int) -> None:
         raise NotImplementedError
 
     def _set_value(self, operation: Operation, value: bytes | None) -> None:
@@ -338,7 +338,7 @@ class GrantClaim(Claim):
             self.lease.grants[self._name, token] = self
         self.answer(status)
 
-    def send_release(self, operation: Operation, rest_ms: int) -> None:
+    def send_release(self, operation: Operation, cooldown_ms: int) -> None:
         request = self._name, self.token
         operation.start(atomic.lockd_release_async, self.lease.handle, *request, on_release, operation.number, None)
 

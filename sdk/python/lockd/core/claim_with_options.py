@@ -27,11 +27,10 @@ from lockd.library import (
     queries,
     take,
     to_bytes,
-    to_cooldown_ms,
 )
 
 NAMES_RULE = f"{NAME_RULE}; give 1 to 64 distinct names of at most 4096 bytes together"
-_RULE = f"{NAMES_RULE}; permits must be (count, size); keep=True requires a single exclusive lock"
+_RULE = f"{NAMES_RULE}; permits must be (count, size); cache=True requires a single exclusive lock"
 
 
 class Flag(enum.IntFlag):
@@ -62,18 +61,18 @@ class HoldClaim(Claim):
         timeout: float | None,
         shared: bool,
         permits: tuple[int, int] | None,
-        keep: bool,
-        unless_resting: bool,
-        unless_circle: bool,
-        delay: float,
-        longest: float,
+        cache: bool,
+        unless_cooldown: bool,
+        unless_deadlock: bool,
+        lock_delay_ms: int,
+        max_hold_ms: int,
         on_recall: Callable[[Recall], object] | None,
         release_nowait: bool = False,
     ) -> None:
         encoded = (ctypes.c_char_p * len(names))(*[to_bytes(name, "a name") for name in names])
         count, size = check_permits(permits) if permits else (0, 0)
         super().__init__(lease, f"the locks {', '.join(map(repr, names))}", wait, timeout, on_recall, _RULE)
-        flags = zip(_FLAGS, (shared, keep, unless_resting, unless_circle))
+        flags = zip(_FLAGS, (shared, cache, unless_cooldown, unless_deadlock))
         self._request = With(
             size=ctypes.sizeof(With),
             names=encoded,
@@ -82,8 +81,8 @@ class HoldClaim(Claim):
             flags=sum([flag for flag, wanted in flags if wanted]),
             permits=count,
             of=size,
-            delay_ms=to_cooldown_ms(delay, "delay"),
-            hold_ms=to_cooldown_ms(longest, "longest"),
+            delay_ms=lock_delay_ms,
+            hold_ms=max_hold_ms,
             on_recall=_on_recall,
             user=self.number,
         )
@@ -175,25 +174,25 @@ class HoldClaim(Claim):
         self._tokens = self.get_tokens()
         return take(self._handle)
 
-    def release(self, operation: Operation, rest_ms: int = 0) -> None:
+    def release(self, operation: Operation, cooldown_ms: int = 0) -> None:
         if self._deferred is None:
-            super().release(operation, rest_ms)
+            super().release(operation, cooldown_ms)
             self._take_handle()  # if the session is closing, it frees the hold
         else:
-            self._deferred.append(partial(self.release, operation, rest_ms))
+            self._deferred.append(partial(self.release, operation, cooldown_ms))
 
-    def send_release(self, operation: Operation, rest_ms: int) -> None:
+    def send_release(self, operation: Operation, cooldown_ms: int) -> None:
         """The library frees the hold with the first release, so a repetition waits for the result of that one."""
         if self._sent_release is None and self._is_released_directly():
             self._sent_release = self._last_release = self._direct_release
         handle, sent, last = self._take_handle(), self._sent_release, self._last_release
         self._last_release = operation
-        if handle is not None and self._release_nowait and rest_ms == 0:
+        if handle is not None and self._release_nowait and cooldown_ms == 0:
             self._sent_release = operation
             operation.finish(library.lockd_hold_release_async(handle, 0))
         elif handle is not None:
             self._sent_release = operation
-            operation.start(library.lockd_hold_release_async_with, handle, rest_ms, on_release, operation.number)
+            operation.start(library.lockd_hold_release_async_with, handle, cooldown_ms, on_release, operation.number)
         elif sent and last and (last.timed_out or not sent.is_done()):
             operation.follow(sent)
         else:

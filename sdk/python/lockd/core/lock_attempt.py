@@ -234,11 +234,11 @@ class LockAttempt(Operation):
             timeout=None,
             shared=options.shared,
             permits=options.permits,
-            keep=False,
-            unless_resting=options.period_ms > 0,
-            unless_circle=False,
-            delay=options.lock_delay,
-            longest=options.max_hold,
+            cache=False,
+            unless_cooldown=options.period_ms > 0,
+            unless_deadlock=False,
+            lock_delay_ms=options.lock_delay_ms,
+            max_hold_ms=options.max_hold_ms,
             on_recall=None,
         )
         claim.thread, claim.subject = self._thread, options.subject

@@ -32,8 +32,8 @@ class LockOptions:
                 raise TypeError("a name must be a string, not None")
         for text, what in (value, "value"), (label, "label"):
             to_bytes(text, what)
-        for seconds, what in (lock_delay, "lock_delay"), (max_hold, "max_hold"):
-            to_cooldown_ms(seconds, what)
+        self.lock_delay_ms = to_cooldown_ms(lock_delay, "lock_delay")
+        self.max_hold_ms = to_cooldown_ms(max_hold, "max_hold")
         if ttl is not None and to_ms(ttl, "ttl") == 0:
             raise ValueError(f"ttl must be a number of seconds above 0, not {ttl!r}")
         # The remaining lease of a healthy session falls to about two thirds of the TTL before each renewal.
@@ -46,7 +46,6 @@ class LockOptions:
             if shared:
                 raise ValueError("shared and permits cannot be combined; pass only one of them")
         self.names, self.value, self.margin = names, value, margin
-        self.lock_delay, self.max_hold = lock_delay, max_hold
         self.release_nowait, self.shared, self.permits = release_nowait, shared, permits
         self.period_ms = 0 if once_per is None else self._check_period(once_per)
         self.session_key = ttl, label

@@ -117,7 +117,7 @@ class LockRequest:
         except errors.Error as error:
             if isinstance(error, _TRANSIENT):
                 return False
-            if self._options.period_ms and isinstance(error, (errors.Held, errors.Resting)):
+            if self._options.period_ms and isinstance(error, (errors.Held, errors.InCooldown)):
                 cause = "it is in use" if isinstance(error, errors.Held) else "it is in cooldown"
                 raise errors.Skipped(attempt.doing, error.status, text=f"the job is skipped, because {cause}") from None
             if not self._is_campaign or isinstance(error, _PERMANENT):

@@ -26,7 +26,7 @@ from lockd.library import (
 )
 
 DEFAULT_TIMEOUT = 10.0
-_SHARED, _UNLESS_RESTING, _RELEASE, _SEMAPHORE = 1, 1 << 2, 1 << 18, 1 << 20
+_SHARED, _UNLESS_COOLDOWN, _RELEASE, _SEMAPHORE = 1, 1 << 2, 1 << 18, 1 << 20
 _STATUSES_WITH_REASON = (Deadline.number, Denied.number, Invalid.number, Unreachable.number)
 _ARGUMENT_RULE = f"{NAME_RULE}; a request ID must be 1 to 256 bytes, and a token positive"
 
@@ -149,7 +149,7 @@ class LeaseAcquire(LeaseCall):
             request_id=state.c_request_id,
             ttl_ms=_to_ttl_ms(options.ttl),
             wait_ms=to_ms(options.wait, "wait"),
-            flags=(_UNLESS_RESTING if options.unless_cooldown else 0)
+            flags=(_UNLESS_COOLDOWN if options.unless_cooldown else 0)
             | (_SHARED if options.shared else 0)
             | (_SEMAPHORE if size else 0),
             delay_ms=to_cooldown_ms(options.lock_delay, "lock_delay"),
