@@ -49,7 +49,13 @@ func acquireGroup(ctx, parent, renewal context.Context, w waiter) (*Lease, error
 func (l *Lease) acquireParts(ctx context.Context, w waiter, names []string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	for _, w.name = range names {
+	maxHold := w.options.MaxHold
+	for i, name := range names {
+		// The time must not run while the call waits for a later lock. The recall of the last one signals the group.
+		w.name, w.options.MaxHold = name, 0
+		if i == len(names)-1 {
+			w.options.MaxHold = maxHold
+		}
 		part, err := w.acquire(ctx, context.Background(), l.renewal)
 		if err != nil {
 			return err

@@ -42,7 +42,9 @@ async function acquireGroup(cluster, name, options, scope, parent, renewalParent
     const parts = [];
     const failure = await within([scope], Infinity, async waiting => {
       for (const next of names) {
-        const waiter = new Waiter(cluster, next, options, begin);
+        // The time must not run while the call waits for a later lock. The recall of the last one signals the group.
+        const maxHoldMs = next === names[names.length - 1] ? options.maxHoldMs : undefined;
+        const waiter = new Waiter(cluster, next, {...options, maxHoldMs}, begin);
         const part = new Lease(waiter, await waiter.acquire(waiting), parent, renewalParent);
         parts.push(part);
         scopeOf(part.signal)?.onAbort(() => waiting.abort(part.signal.reason));
@@ -111,7 +113,8 @@ class LeaseGroup {
    */
   async #releaseParts(options) {
     const lost = this.#parts.find(part => !part.isValid());
-    const results = Promise.all(this.#parts.map(part => part.release(options).catch(error => error)));
+    const cooldownMs = options.cooldownMs ?? this.#parts.map(Lease.cooldownAfterLoss).find(ms => ms !== undefined);
+    const results = Promise.all(this.#parts.map(part => part.release({cooldownMs}).catch(error => error)));
     if (lost) {
       await waitFor(results, CLEAN_UP_WAIT_MS);
       await lost.release(); // rejects

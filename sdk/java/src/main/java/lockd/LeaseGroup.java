@@ -39,7 +39,9 @@ final class LeaseGroup extends Lease {
             LeaseGroup group = null;
             try {
                 for (String next : names) {
-                    RenewedLease part = new Acquisition(gateways, releases, stop, next, options, beginMs).run();
+                    // The time must not run while the call waits for a later lock. Any recall signals the group.
+                    LockOptions own = parts.size() == names.size() - 1 ? options : options.maxHold(Duration.ZERO);
+                    RenewedLease part = new Acquisition(gateways, releases, stop, next, own, beginMs).run();
                     parts.add(part);
                     part.cancellation.thenAccept(reason -> signal.complete(
                             next + " was " + reason.name().toLowerCase(Locale.ROOT)));

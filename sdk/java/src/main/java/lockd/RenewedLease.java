@@ -21,6 +21,7 @@ final class RenewedLease extends Lease {
     private final long ttlMs;
     private final long marginMs;
     private final long periodMs; // 0: none
+    private final long lockDelayMs;
     private final long grantedMs = Time.now();
     private final String requestId;
     private final boolean shared;
@@ -45,6 +46,7 @@ final class RenewedLease extends Lease {
         this.mayArrive = mayArrive;
         shared = options.fields.containsKey("shared");
         periodMs = options.periodMs;
+        lockDelayMs = (Long) options.fields.getOrDefault("delay_ms", 0L);
         ttlMs = grant.ttlMs();
         marginMs = options.marginMs(ttlMs);
         validUntilMs = grant.endMs() - marginMs;
@@ -154,8 +156,9 @@ final class RenewedLease extends Lease {
     /** Releases the leases at the same time. The wait for the result is short if {@code briefly}, or after a loss. */
     static void releaseAll(List<RenewedLease> leases, long cooldownMs, boolean briefly) {
         boolean wereValid = true;
+        long chosenMs = cooldownMs == REST_OF_PERIOD ? defaultCooldownMs(leases) : cooldownMs;
         for (RenewedLease lease : leases) {
-            wereValid &= lease.startRelease(cooldownMs);
+            wereValid &= lease.startRelease(chosenMs);
         }
         CompletableFuture<?> results = CompletableFuture.allOf(
                 leases.stream().map(lease -> lease.release.result).toArray(CompletableFuture<?>[]::new));
@@ -167,6 +170,19 @@ final class RenewedLease extends Lease {
         } else {
             Releases.awaitBriefly(results);
         }
+    }
+
+    /**
+     * Returns the lock-delay for a periodic job that has lost a lock. The cluster may still have the lease, and the
+     * release must then act like its expiry. A revoked lease is still held, and counts as recalled.
+     */
+    private static long defaultCooldownMs(List<RenewedLease> leases) {
+        for (RenewedLease lease : leases) {
+            if (lease.periodMs > 0 && !lease.isValid() && lease.loss.getNow(null) == CancelReason.LOST) {
+                return lease.lockDelayMs;
+            }
+        }
+        return REST_OF_PERIOD;
     }
 
     /** Starts the release unless it has begun, and returns whether the lease was valid. */
