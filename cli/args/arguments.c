@@ -865,6 +865,8 @@ static int take_terms(struct parse *parse) {
 	    (r = take_period(parse, OPTION_DELAY, &arguments->delay_ms)) ||
 	    (r = take_period(parse, OPTION_MAX_HOLD, &arguments->max_hold_ms)))
 		return r;
+	if (arguments_given(arguments, OPTION_NO_COOLDOWN_ON_FAILURE) && (!arguments->once_per_ms || !arguments->command))
+		return usage(arguments->verb, "--no-cooldown-on-failure requires --once-per and a command");
 	/* Holders that overlap would each run the job of a period. A refusal would stop existing jobs altogether. */
 	if (arguments->once_per_ms > 0 && arguments->permits_of > 0) {
 		report("%s: warning: --once-per acquires the lock exclusively; remove %s", arguments->verb->name,

@@ -37,8 +37,10 @@ const struct option_row option_rows[N_OPTIONS] = {
 	[OPTION_SHARED] = {"shared", 0, NULL, "acquire the lock in shared mode"},
 	[OPTION_PERMITS] = {"permits", 0, "K/N", "acquire K permits of a semaphore of size N"},
 	[OPTION_ONCE_PER] = {"once-per", 0, "DURATION",
-			     "cooldown: grant the lock at most once per DURATION\n"
+			     "cooldown: grant each lock at most once per DURATION\n"
 			     "(during the cooldown, exit without acquiring the lock)"},
+	[OPTION_NO_COOLDOWN_ON_FAILURE] = {"no-cooldown-on-failure", 0, NULL,
+					   "let another host retry a failed job of --once-per"},
 	[OPTION_DELAY] = {"lock-delay", 0, "DURATION", "keep the lock unavailable for DURATION if the session expires"},
 	[OPTION_MAX_HOLD] = {"max-hold", 0, "DURATION", "maximum time that a lock may be held"},
 	[OPTION_COOLDOWN] = {"cooldown", 0, "DURATION", "keep the lock unavailable for DURATION after the release"},

@@ -32,7 +32,7 @@ const struct verb verbs[] = {
 		.takes_names = true,
 		.takes_command = true,
 		.options = OPTIONS_HOLDING | OPTION_BIT(OPTION_SHARED) | OPTION_BIT(OPTION_PERMITS) |
-			   OPTION_BIT(OPTION_ONCE_PER),
+			   OPTION_BIT(OPTION_ONCE_PER) | OPTION_BIT(OPTION_NO_COOLDOWN_ON_FAILURE),
 		.summary = "hold a lock while a command runs, or until interrupted",
 		.description = "With COMMAND, lockctl acquires the lock, runs the command, releases the lock\n"
 			       "and exits with the command's status (128+N after signal N). The command's\n"

@@ -137,6 +137,25 @@ static int64_t find_give_up_ms(const struct cooldown *cooldown, int64_t now_ms, 
 	return arguments_given(cooldown->arguments, OPTION_TIMEOUT) || period_end_ms < end_ms ? end_ms : period_end_ms;
 }
 
+static void report_revocation(const char *verb, const char *subject) {
+	report("%s: %s: the cooldown was not started, because the lock was revoked; another host may run the job again",
+	       verb, subject);
+}
+
+bool cooldown_omit(const struct arguments *arguments, const char *subject, struct lockd_hold **hold, bool lost,
+		   int exit_status) {
+	if (!lost && lockd_hold_signal(*hold) != LOCKD_SIGNAL_REVOKED)
+		return exit_status != 0 && arguments_given(arguments, OPTION_NO_COOLDOWN_ON_FAILURE);
+	if (!lost)
+		report_revocation(arguments->verb->name, subject);
+	/* If the cluster still has the session, closing it would skip the lock-delay that its expiry starts. */
+	if (arguments->delay_ms > 0) {
+		(void)lockd_hold_release_async(*hold, arguments->delay_ms);
+		*hold = NULL;
+	}
+	return true;
+}
+
 int cooldown_start(struct cooldown *cooldown, struct lockd_hold *hold) {
 	const struct arguments *arguments = cooldown->arguments;
 	const char *verb = arguments->verb->name;
@@ -163,9 +182,7 @@ int cooldown_start(struct cooldown *cooldown, struct lockd_hold *hold) {
 		return EXIT_UNREACHABLE;
 	}
 	if (status == LOCKD_NOT_HOLDER)
-		report("%s: %s: the cooldown was not started, because the lock was revoked; another host may run the "
-		       "job again",
-		       verb, cooldown->subject);
+		report_revocation(verb, cooldown->subject);
 	if (status == LOCKD_OK || status == LOCKD_NOT_HOLDER)
 		return 0;
 

@@ -705,7 +705,8 @@ static int run_in_session(struct hold *hold) {
 			(void)cleanup_run(hold->arguments, &hold->signals, &(int){0});
 		return r;
 	}
-	if (hold->arguments->once_per_ms > 0 && !hold->lost && (hold->started || !hold->arguments->command)) {
+	if (hold->arguments->once_per_ms > 0 && (hold->started || !hold->arguments->command) &&
+	    !cooldown_omit(hold->arguments, subject_of(hold), &hold->held, hold->lost, r)) {
 		int failure = start_cooldown(hold);
 
 		/* The session holds nothing more, or the failure has been reported. */

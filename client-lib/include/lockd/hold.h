@@ -76,7 +76,8 @@ LOCKD_PUBLIC enum lockd_status lockd_acquire_with_async(struct lockd_session *se
 
 /* ---- Holding ---------------------------------------------------------------------------------------------------- */
 
-/* Returns the fencing token of lock `name` (NULL: the first name), or 0 if the hold does not include that lock.
+/* Returns the fencing token of lock `name`, or 0 if the hold does not include that lock. NULL selects the name that was
+ * passed to lockd_run() or lockd_lead(), and otherwise the first name in sorted order.
  * Overlapping shared holds have the same token. Semaphore permits are not fenced. */
 LOCKD_PUBLIC uint64_t lockd_hold_token(struct lockd_hold *hold, const char *name);
 
@@ -118,7 +119,7 @@ LOCKD_PUBLIC enum lockd_status lockd_hold_fd(struct lockd_hold *hold, int *ret_f
 /* Returns how long the locks are still guaranteed without a renewal, or 0 if they are no longer valid. */
 LOCKD_PUBLIC int64_t lockd_hold_remaining_ms(struct lockd_hold *hold);
 
-/* Changes the value of the exclusive lock `name` (NULL: the first name), like lockd_set_value(). */
+/* Changes the value of the exclusive lock `name` (NULL: as for lockd_hold_token()), like lockd_set_value(). */
 LOCKD_PUBLIC enum lockd_status lockd_hold_set_value(struct lockd_hold *hold, const char *name, const char *value,
 						    int timeout_ms);
 
@@ -137,6 +138,8 @@ enum lockd_release_mode {
 	 * held for a little longer, but the session's later acquires are ordered after the release. Closing the
 	 * session or the client, or exiting, waits for it. */
 	LOCKD_RELEASE_NOWAIT = 1,
+	/* Like LOCKD_RELEASE_WAIT, but lockd_run() omits the cooldown of once_per_ms, so that the job can be retried. */
+	LOCKD_RELEASE_NO_COOLDOWN = 2,
 };
 
 /* Chooses how the hold will be released, also by lockd_run() and lockd_lead(). See lockd_hold_set_release_mode(3). */

@@ -35,8 +35,12 @@ struct lockd_run_options {
 	unsigned flags;       /* 0 or LOCKD_SHARED */
 	uint32_t permits, of; /* acquires `permits` permits of a semaphore of size `of` */
 	/* Runs the function at most once in this period, measured from the grant. It requires lockd_run() with
-	 * LOCKD_TRY and exclusive locks. The result is HELD or COOLDOWN if the function is skipped. */
+	 * LOCKD_TRY and exclusive locks. The result is HELD or COOLDOWN if the function is skipped. The cooldown
+	 * covers more_names too. The function can decline it with LOCKD_RELEASE_NO_COOLDOWN. */
 	uint32_t once_per_ms;
+	/* How long the locks stay unavailable if the lease expires, or if a job with once_per_ms loses a lock. */
+	uint32_t lock_delay_ms;
+	uint32_t max_hold_ms; /* LOCKD_SIGNAL_RECALLED fires when all locks have been held this long; 0: never */
 };
 
 /* Runs on the caller's thread and may block. It passes lockd_hold_token() to the protected resource, and stops when

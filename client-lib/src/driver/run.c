@@ -58,13 +58,18 @@ static bool is_cancelled(const struct run *run) {
 }
 
 /* Returns the rest of the period, or 0 if another caller may run the job. After a job that outlasted the period, the
- * cooldown is 1 ms. That still dismisses the waiters of lockctl --once-per, which would otherwise repeat the job. */
+ * cooldown is 1 ms. That still dismisses the waiters of lockctl --once-per, which would otherwise repeat the job.
+ *
+ * The cluster may still have a lease that the client has lost. The release then starts the lock-delay, as the expiry
+ * would have. */
 static uint32_t find_cooldown_ms(const struct run *run) {
 	uint32_t period_ms = run->options.once_per_ms;
 	uint64_t age_ms;
 
-	if (period_ms == 0 || !run->started || run->signal >= LOCKD_SIGNAL_LOST)
+	if (period_ms == 0 || !run->started || run->hold->no_cooldown)
 		return 0;
+	if (run->signal >= LOCKD_SIGNAL_LOST)
+		return run->options.lock_delay_ms;
 	age_ms = lockd_hold_age_ms(run->hold);
 	return age_ms < period_ms ? period_ms - (uint32_t)age_ms : 1;
 }
@@ -236,16 +241,19 @@ static enum lockd_status campaign(struct run *run) {
 /* Calls the function and releases the lock. */
 static int execute(struct run *run) {
 	enum lockd_status released = lockd__client_enter(run->client);
+	bool needs_cooldown;
 	int result = 0;
 
 	if (released == LOCKD_OK) {
 		run->session->run.thread = lockd__driver_thread();
+		run->hold->default_name = run->name;
 		lockd__signal_monitor(run->hold);
 		lockd__client_leave(run->client);
 		run->started = true;
 		result = run->fn(run->user, run->hold);
 	}
 	run->signal = lockd_hold_signal(run->hold);
+	needs_cooldown = find_cooldown_ms(run) > 0;
 	released = end_attempt(run, CLOSE_MS);
 
 	if (result != 0)
@@ -259,7 +267,7 @@ static int execute(struct run *run) {
 	/* The release discovers a revocation whose notification has not arrived. */
 	if (released == LOCKD_NOT_HOLDER)
 		return LOCKD_NOT_HOLDER;
-	return released != LOCKD_OK && run->options.once_per_ms > 0 ? LOCKD_DEADLINE : LOCKD_OK;
+	return released != LOCKD_OK && needs_cooldown ? LOCKD_DEADLINE : LOCKD_OK;
 }
 
 static bool has_obeyed(enum lockd_signal signal, int result) {
@@ -318,6 +326,8 @@ static bool build_request(struct run *run) {
 		.flags = options->flags | (options->once_per_ms > 0 ? LOCKD_UNLESS_COOLDOWN : 0),
 		.permits = options->permits,
 		.of = options->of,
+		.delay_ms = options->lock_delay_ms,
+		.hold_ms = options->max_hold_ms,
 	};
 	return lockd__hold_is_valid_request(&run->request);
 }
@@ -337,7 +347,8 @@ static bool read_arguments(struct run *run, const struct lockd_run_options *give
 	if (given && !copy_options(given, options))
 		return false;
 	return run->client && run->fn && is_valid_kind(options, run->wait_ms) && build_request(run) &&
-	       lockd__session_is_label(options->label) &&
+	       lockd__session_is_label(options->label) && options->lock_delay_ms <= LIMIT_COOLDOWN_MS_MAX &&
+	       options->max_hold_ms <= LIMIT_COOLDOWN_MS_MAX &&
 	       options->margin_ms <= (options->ttl_ms ? options->ttl_ms : LOCKD__TTL_MS_DEFAULT) / 2;
 }
 

@@ -586,7 +586,7 @@ uint64_t lockd_hold_token(struct lockd_hold *hold, const char *name) {
 
 	if (!hold || lockd__client_enter(hold->client) != LOCKD_OK)
 		return 0;
-	if (!name)
+	if (!name && !(name = hold->default_name))
 		token = lock_at(hold, 0)->token;
 	for (const struct lockd_hold *h = hold; h && name; h = h->next_stage)
 		for (size_t i = 0; i < h->n && token == 0; i++)
@@ -625,6 +625,8 @@ int lockd_hold_recall(struct lockd_hold *hold) {
 enum lockd_status lockd_hold_set_value(struct lockd_hold *hold, const char *name, const char *value, int timeout_ms) {
 	const struct lockd__held *lock;
 
+	if (hold && !name)
+		name = hold->default_name;
 	for (size_t i = 0; (lock = lock_at(hold, i)); i++)
 		if (!name || strcmp(lock->name, name) == 0)
 			return lockd_set_value(hold->whole, lock->name, lockd_hold_token(hold, name), value,
@@ -693,13 +695,14 @@ enum lockd_status lockd_hold_share(struct lockd_hold *hold, int timeout_ms) {
 enum lockd_status lockd_hold_set_release_mode(struct lockd_hold *hold, enum lockd_release_mode mode) {
 	enum lockd_status status;
 
-	if (!hold || (mode != LOCKD_RELEASE_WAIT && mode != LOCKD_RELEASE_NOWAIT))
+	if (!hold || (mode != LOCKD_RELEASE_WAIT && mode != LOCKD_RELEASE_NOWAIT && mode != LOCKD_RELEASE_NO_COOLDOWN))
 		return LOCKD_MISUSE;
 	status = lockd__client_enter(hold->client);
 	if (status != LOCKD_OK)
 		return status;
 	for (struct lockd_hold *stage = hold; stage; stage = stage->next_stage)
 		stage->nowait = mode == LOCKD_RELEASE_NOWAIT;
+	hold->no_cooldown = mode == LOCKD_RELEASE_NO_COOLDOWN;
 	lockd__client_leave(hold->client);
 	return LOCKD_OK;
 }

@@ -40,11 +40,13 @@ struct lockd_hold {
 	uint64_t revision;                     /* of the grant */
 	int64_t granted_us, idle_us;
 	const char *value;
+	const char *default_name; /* the argument of lockd_run() or lockd_lead(), or NULL */
 	bool keep, alone;
 	bool idle;
-	bool nowait;   /* LOCKD_RELEASE_NOWAIT, in every stage */
-	bool in_doubt; /* a request may have changed the grant, so the lock must not be cached again */
-	bool staged;   /* the cluster starts max-hold when it is told that all stages are held */
+	bool nowait;      /* LOCKD_RELEASE_NOWAIT, in every stage */
+	bool no_cooldown; /* LOCKD_RELEASE_NO_COOLDOWN */
+	bool in_doubt;    /* a request may have changed the grant, so the lock must not be cached again */
+	bool staged;      /* the cluster starts max-hold when it is told that all stages are held */
 	bool wanted, taken;
 	bool use_reported;                              /* the cluster has been told that the cached lock is in use */
 	uint64_t last;                                  /* cached lock: last token of the current range */

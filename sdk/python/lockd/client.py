@@ -85,7 +85,8 @@ class Client(Scope):
             permits: (count, size) acquires `count` permits of a semaphore that has `size` permits.
             once_per: Run the block at most once in this many seconds, measured from the grant. The call raises Skipped
                 if the lock is held or in cooldown. The end of the block, even by an exception, starts a cooldown for
-                the rest of the period. A crash or a loss of the lock starts none; see `lock_delay`.
+                the rest of the period on every name, unless the block calls Guard.decline_cooldown(). A crash or a
+                loss of the lock starts `lock_delay` instead.
 
         Raises Held, WaitExpired and Deadline as Session.acquire() does. The request is then withdrawn.
         """

@@ -23,7 +23,7 @@ from lockd.core.green_threads import get_native_id
 from lockd.core.lock_options import LockOptions
 from lockd.core.session_pool import Offer, SessionPool
 from lockd.core.session_state import CLOSE_BRIEFLY_MS, Lease
-from lockd.errors import Cancelled, Closed, LockLost, NotHolder, SessionExpired, WrongCluster
+from lockd.errors import Cancelled, Closed, LockLost, Misuse, NotHolder, SessionExpired, WrongCluster
 from lockd.library import NAME_RULE, queries
 
 _RELEASE_SECONDS = 5.0  # after this time, the release continues in the background
@@ -70,6 +70,7 @@ class LockAttempt(Operation):
         self.tokens: dict[str, int] = {}
         self.margin = 0.0
         self.has_session = False
+        self.needs_cooldown = options.period_ms > 0
         self.left = Operation(self.engine, f"releasing {options.subject}")
         """Finishes when the lock is released or the request is withdrawn, or when a release need not wait."""
         self._pool, self._wait_until = pool, wait_until
@@ -109,12 +110,12 @@ class LockAttempt(Operation):
 
     def release_timeout(self, error: BaseException | None) -> float:
         """A job that has failed still needs its cooldown, but an interrupt should end the program soon."""
-        needs_cooldown = self.options.period_ms and isinstance(error, Exception)
+        needs_cooldown = self.needs_cooldown and isinstance(error, Exception)
         return _RELEASE_SECONDS if error is None or needs_cooldown else GRACE
 
     def check_cooldown(self) -> None:
         """Called after the wait for `left`. An exception would suggest that the job has not run."""
-        if self.options.period_ms and not self._loss() and self.claim.left.status != 0:
+        if self.needs_cooldown and not self._loss() and self.claim.left.status != 0:
             _log.warning("the cluster has not confirmed the cooldown of %s, so another host may run the job again",
                          self.options.subject)
 
@@ -315,12 +316,18 @@ class LockAttempt(Operation):
         self._exit_results += now(), self.claim.get_recall(), queries.lockd_session_remaining_ms(self.session.handle)
         if self.options.release_nowait:
             self._release_without_waiting()
-        elif self.options.period_ms and not self._loss():
-            # After a job that outlasts the period, 1 ms still dismisses the waiters of `lockctl lock --once-per`.
-            held_ms = int((now() - self._granted_at) * 1000)
-            self.claim.release(self.claim.left, max(1, self.options.period_ms - held_ms))
+        elif self.needs_cooldown and not self.claim.released:
+            self.claim.release(self.claim.left, self._find_cooldown_ms())
         else:
             self.claim.leave()
+
+    def _find_cooldown_ms(self) -> int:
+        self._update_signals()
+        if self._signals["ending"] is not StopReason.RELEASED:
+            # The cluster may still have the lease. The release then starts the lock-delay, as the expiry would have.
+            return self.options.lock_delay_ms
+        # After a job that outlasts the period, 1 ms still dismisses the waiters of `lockctl lock --once-per`.
+        return max(1, self.options.period_ms - int((now() - self._granted_at) * 1000))
 
     def _release_without_waiting(self) -> None:
         """The library orders the session's next acquire after the release, so the session can be reused at once."""
@@ -381,6 +388,13 @@ class GuardBase:
     def valid(self) -> bool:
         """Whether the lock is still held. This reads the clock, so it is correct even after the process was paused."""
         return self._attempt.remaining() > 0
+
+    def decline_cooldown(self) -> None:
+        """Release the lock without the cooldown of `once_per` when the block ends, so that the job can be retried."""
+        if self._attempt.claim.released:
+            raise Misuse(f"declining the cooldown of {self._attempt.options.subject}",
+                         text="the block has ended; call decline_cooldown() inside it, or run `lockctl wake`")
+        self._attempt.needs_cooldown = False
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r} token={self.token}>"
