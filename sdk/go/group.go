@@ -98,6 +98,12 @@ func (l *Lease) releaseParts(cooldown, wait time.Duration, lost error) error {
 	if lost != nil {
 		wait = cleanUpWait
 	}
+	// A periodic job that the cluster has ended on one lock must not block the others for the period.
+	for _, part := range l.parts {
+		if cooldown == restOfPeriod && part.periodEnd > 0 && statusOf(part.check()) == "NOT_HOLDER" {
+			cooldown = part.waiter.options.LockDelay
+		}
+	}
 	results := make(chan error)
 	for _, part := range l.parts {
 		go func(part *Lease) { results <- part.release(cooldown, wait) }(part)

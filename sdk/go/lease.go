@@ -264,7 +264,7 @@ func (l *Lease) SetValue(ctx context.Context, value string) error {
 
 // Release ends the lease. It returns an error that matches ErrLost if the lock was lost before. If the cluster does not
 // confirm the release within 3 s, it returns ErrUnavailable and continues in the background. Further calls return the
-// same result. With Options.OncePer, the rest of the period becomes the cooldown, or Options.LockDelay after a loss.
+// same result. With Options.OncePer, the rest of the period becomes the cooldown.
 func (l *Lease) Release() error { return l.release(restOfPeriod, releaseWait) }
 
 // ReleaseWithCooldown is like Release, but keeps the lock unavailable for the cooldown, which must be under 31 days.
@@ -285,9 +285,6 @@ func (l *Lease) release(cooldown, wait time.Duration) error {
 			defer l.client.track()()
 		}
 		l.releaseErr = l.check()
-		if cooldown == restOfPeriod {
-			cooldown = l.defaultCooldown()
-		}
 		if l.endWith(ErrReleased); l.parts != nil {
 			l.releaseErr = l.releaseParts(cooldown, wait, l.releaseErr)
 		} else if l.client != nil {
@@ -295,22 +292,6 @@ func (l *Lease) release(cooldown, wait time.Duration) error {
 		}
 	})
 	return l.releaseErr
-}
-
-// defaultCooldown is the lock-delay for a periodic job that has lost a lock. The cluster may still have the lease, and
-// the release must then act like its expiry. A revoked lease is still held, and counts as recalled.
-func (l *Lease) defaultCooldown() time.Duration {
-	for _, part := range l.parts {
-		if cooldown := part.defaultCooldown(); cooldown != restOfPeriod {
-			return cooldown
-		}
-	}
-	if l.periodEnd > 0 {
-		if err := l.check(); errors.Is(err, ErrLost) && err != ErrRevoked {
-			return l.waiter.options.LockDelay
-		}
-	}
-	return restOfPeriod
 }
 
 func (l *Lease) sendRelease(cooldown, wait time.Duration, lost error) error {

@@ -225,20 +225,10 @@ class Lease {
     const {cooldownMs} = options;
     if (!this.#release) {
       // The listeners of the signals may call release() again, so they run only after the assignment.
-      const sending = Promise.resolve().then(() => this.#sendRelease(cooldownMs ?? Lease.cooldownAfterLoss(this)));
+      const sending = Promise.resolve().then(() => this.#sendRelease(cooldownMs));
       this.#release = this.#waiter.cluster.track(sending);
     }
     return this.#release;
-  }
-
-  /**
-   * Returns the lock-delay if a periodic job has lost this lock. The cluster may still have the lease, and the release
-   * must then act like its expiry. A revoked lease is still held, and counts as recalled.
-   * @param {Lease} lease
-   */
-  static cooldownAfterLoss(lease) {
-    const {oncePerMs, lockDelayMs = 0} = lease.#waiter.options;
-    return oncePerMs && !lease.isValid() && codeOf(lease.#ended.reason) === 'LOST' ? lockDelayMs : undefined;
   }
 
   /**

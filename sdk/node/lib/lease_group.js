@@ -7,7 +7,7 @@
 const {checkText} = require('./arguments');
 const {Scope, scopeOf, sleep, waitFor, within} = require('./cancellation');
 const {now} = require('./clock');
-const {because, codeOf} = require('./error');
+const {because, codeOf, statusOf} = require('./error');
 const {MIN_BACKOFF_MS} = require('./failures');
 const {Lease, checkReleaseOptions} = require('./lease');
 const {CLEAN_UP_WAIT_MS, Waiter} = require('./waiter');
@@ -51,7 +51,7 @@ async function acquireGroup(cluster, name, options, scope, parent, renewalParent
       }
     }).catch(error => error);
     const signalled = parts.find(part => !part.isValid() || part.signal.aborted);
-    if (parts.length === names.length && !signalled) return new LeaseGroup(name, parts);
+    if (parts.length === names.length && !signalled) return new LeaseGroup(name, parts, options);
     const reason = signalled?.signal.reason;
     await waitFor(Promise.allSettled(parts.map(part => part.release({cooldownMs: 0}))), CLEAN_UP_WAIT_MS);
     scope.throwIfAborted();
@@ -65,6 +65,7 @@ async function acquireGroup(cluster, name, options, scope, parent, renewalParent
 /** Its signals fire with those of any part. index.d.ts documents the public members. */
 class LeaseGroup {
   #parts;
+  #options;
   #ended;
   /** @type {Promise<void> | undefined} */
   #release;
@@ -72,8 +73,10 @@ class LeaseGroup {
   /**
    * @param {string} name
    * @param {Lease[]} parts
+   * @param {import('../index').LockOptions} options
    */
-  constructor(name, parts) {
+  constructor(name, parts, options) {
+    this.#options = options;
     this.#parts = parts;
     this.#ended = new Scope(parts.map(part => scopeOf(part.ended)));
     const stop = new Scope([this.#ended, ...parts.map(part => scopeOf(part.signal))]);
@@ -113,7 +116,10 @@ class LeaseGroup {
    */
   async #releaseParts(options) {
     const lost = this.#parts.find(part => !part.isValid());
-    const cooldownMs = options.cooldownMs ?? this.#parts.map(Lease.cooldownAfterLoss).find(ms => ms !== undefined);
+    // A periodic job that the cluster has ended on one lock must not block the others for the period.
+    const {oncePerMs, lockDelayMs = 0} = this.#options;
+    const wasEnded = oncePerMs && this.#parts.some(part => statusOf(part.ended.reason) === 'NOT_HOLDER');
+    const cooldownMs = options.cooldownMs ?? (wasEnded ? lockDelayMs : undefined);
     const results = Promise.all(this.#parts.map(part => part.release({cooldownMs}).catch(error => error)));
     if (lost) {
       await waitFor(results, CLEAN_UP_WAIT_MS);

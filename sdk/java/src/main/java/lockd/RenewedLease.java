@@ -172,14 +172,13 @@ final class RenewedLease extends Lease {
         }
     }
 
-    /**
-     * Returns the lock-delay for a periodic job that has lost a lock. The cluster may still have the lease, and the
-     * release must then act like its expiry. A revoked lease is still held, and counts as recalled.
-     */
+    /** A periodic job that the cluster has ended on one lock must not block the others for the period. */
     private static long defaultCooldownMs(List<RenewedLease> leases) {
         for (RenewedLease lease : leases) {
-            if (lease.periodMs > 0 && !lease.isValid() && lease.loss.getNow(null) == CancelReason.LOST) {
-                return lease.lockDelayMs;
+            synchronized (lease.mutex) {
+                if (lease.periodMs > 0 && lease.lossCause != null && lease.lossCause.status().equals("NOT_HOLDER")) {
+                    return lease.lockDelayMs;
+                }
             }
         }
         return REST_OF_PERIOD;
