@@ -13,6 +13,7 @@
 #include "cli/output/document.h"
 #include "cli/run/job.h"
 #include "cli/run/lease_keeper.h"
+#include "cli/run/nesting.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -284,6 +285,7 @@ int verb_lease_acquire(const struct arguments *arguments) {
 	enum lockd_status status;
 	int r;
 
+	nesting_warn(arguments);
 	if (!attempt.request_id) {
 		if (getrandom(bits, sizeof bits, 0) != sizeof bits)
 			return report_resource_error("generate a request ID", errno);

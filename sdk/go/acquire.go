@@ -62,12 +62,16 @@ func (c *Client) acquire(ctx, parent, renewal context.Context, name string, o Op
 		o.Wait, o.FailInCooldown = NoWait, true
 	}
 	o.Wait = shorter(o.Wait, 1<<62) // avoids an overflow
+	c.warnOfNesting(ctx, name, o)
 	w := waiter{client: c, name: name, options: o, end: now() + o.Wait,
 		deadline: time.Now().Add(longer(o.Wait+waitGrace, minCallTime))}
-	if o.MoreNames != nil && len(*o.MoreNames) > 0 {
-		return acquireGroup(ctx, parent, renewal, w)
+	if o.mode() == modeExclusive {
+		return w.acquireAll(ctx, parent, renewal)
 	}
-	return w.acquire(ctx, parent, renewal)
+	scope := &sharedScope{outer: sharedScopeOf(parent)}
+	var err error
+	scope.lease, err = w.acquireAll(ctx, context.WithValue(parent, sharedScopeKey{}, scope), renewal)
+	return scope.lease, err
 }
 
 // A waiter is a request for one lock.
@@ -81,6 +85,13 @@ type waiter struct {
 	id          string // with the same ID, every gateway finds the same queue position or grant
 	mayBeQueued bool   // the cluster may have a queue position or a grant for the ID
 	mayArrive   bool   // a copy of the request is unanswered, and could reach the cluster later
+}
+
+func (w waiter) acquireAll(ctx, parent, renewal context.Context) (*Lease, error) {
+	if w.options.MoreNames != nil && len(*w.options.MoreNames) > 0 {
+		return acquireGroup(ctx, parent, renewal, w)
+	}
+	return w.acquire(ctx, parent, renewal)
 }
 
 // acquire works on a copy of the waiter, which the lease keeps.
@@ -134,6 +145,7 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 		return response{}, because(ErrUnavailable, errNotAdmitted)
 	}
 	needsConnection := false
+	var warning error // why the wait may be long
 	// The later polls leave time for a failover before the queue position expires.
 	for poll := shortPoll; ; poll = shorter(o.expectedTTL(), queueTTL) / 3 {
 		if needsConnection {
@@ -154,8 +166,12 @@ func (w *waiter) await(ctx context.Context) (response, error) {
 			return r, err
 		}
 		if !r.isGrant() {
+			if r.Warning != "" && warning == nil {
+				warning = errors.New(r.Warning)
+				w.client.report(fmt.Errorf("lockd: %w", warning))
+			}
 			if o.Wait > 0 && now() >= w.end {
-				return r, ErrTimeout
+				return r, because(ErrTimeout, warning)
 			}
 			sleepUntil(ctx, r.sent+shorter(poll, minBackoff))
 			continue

@@ -48,6 +48,7 @@ type Client struct {
 	bearerToken                  string
 	onError                      func(error)
 	nextLog                      atomic.Int64
+	hasWarnedOfNesting           atomic.Bool
 	transport                    http.RoundTripper
 	acquires, renewals, releases *window
 	admission                    admission

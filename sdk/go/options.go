@@ -43,7 +43,8 @@ type Options struct {
 	MoreNames *[]string
 	// OncePer grants the lock at most once in this period, which must be under 31 days. The request fails with
 	// ErrSkipped if the lock is held or in a cooldown, so Wait and FailInCooldown do not apply. The release starts a
-	// cooldown for the rest of the period, which is measured from the grant. It excludes Shared and Permits.
+	// cooldown for the rest of the period, which is measured from the grant. The cooldown applies to MoreNames too.
+	// OncePer excludes Shared and Permits.
 	OncePer time.Duration
 }
 

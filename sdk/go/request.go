@@ -51,6 +51,7 @@ type response struct {
 	TTLVersion uint64  `json:"ttl_version"`
 	Recalled   bool    `json:"recalled"`
 	Mode       string  `json:"mode"`
+	Warning    string  `json:"warning"`
 	Name       string  `json:"name"`
 	Leader     *Leader `json:"leader"`
 

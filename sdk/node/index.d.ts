@@ -90,7 +90,8 @@ export interface LockOptions extends LeaseOptions {
   /**
    * Grants the lock at most once in this period, which must be under 31 days. The call fails with `SKIPPED` if the lock
    * is held or in a cooldown, so `waitMs` and `failInCooldown` do not apply. The release starts a cooldown for the rest
-   * of the period, which is measured from the grant. It excludes `shared` and `permits`.
+   * of the period, which is measured from the grant. The cooldown applies to `moreNames` too. This option excludes
+   * `shared` and `permits`.
    */
   oncePerMs?: number | undefined;
 }

@@ -9,7 +9,7 @@ from unittest import mock
 import lockd
 import lockd.aio
 from fixtures import LONG_TTL, Cluster, frozen_node, lockctl
-from processes import eventually
+from processes import PATIENCE, eventually
 
 HOUR = 3600
 
@@ -54,6 +54,45 @@ class Kinds(Cluster):
             self.assertRaisesRegex(lockd.Skipped, "in use", self.client.lock, self.name, once_per=HOUR)
             1 / 0
         self.assert_cooldown()
+
+    def test_cooldown_cannot_be_declined_after_the_block(self) -> None:
+        with self.client.lock(self.name, once_per=HOUR) as guard:
+            pass
+        self.assert_cooldown()
+        self.assertRaisesRegex(lockd.Misuse, "inside it", guard.decline_cooldown)
+
+    def test_standard_and_older_names(self) -> None:
+        for cooldown, unless in ("cooldown", "unless_cooldown"), ("rest", "unless_resting"):
+            name = f"{self.name}/{cooldown}"
+            hold = self.session.acquire_with(name, lock_delay=1, max_hold=0.01)
+            self.assertIs(hold.wait_recalled(PATIENCE), lockd.Recall.WANTED)
+            self.assertRaises(lockd.Deadlock, self.session.acquire_with, name, unless_deadlock=True)
+            self.assertRaisesRegex(TypeError, "older name", hold.release, cooldown=1, rest=2)
+            hold.release(**{cooldown: HOUR})
+            self.assertRaises(lockd.InCooldown, self.session.acquire_with, name, **{unless: True})
+        self.assertIs(lockd.InCooldown, lockd.Resting)
+        self.assertRaises(lockd.Misuse, self.session.acquire_with, self.name, cache=True, shared=True)
+
+    def test_nested_holds_warn_once(self) -> None:
+        with lockd.Client() as client, client.session(LONG_TTL) as session:
+            with mock.patch("lockd.core.nesting._log") as log:
+                for _ in range(2):
+                    with session.acquire_with(self.name, shared=True), client.lock(self.name, shared=True, wait=0):
+                        log.warning.assert_not_called()
+                for _ in range(2):
+                    with session.acquire_with(self.name, shared=True), session.acquire_with(self.name, shared=True):
+                        log.warning.assert_called_once()
+
+    def test_refusals_name_both_sizes(self) -> None:
+        def refusal(acquire, permits) -> str:
+            with self.assertRaises(lockd.Held) as raised:
+                acquire(self.name, permits=permits, wait=0)
+            return str(raised.exception)
+
+        with self.client.lock(self.name, ttl=LONG_TTL, permits=(1, 3)):
+            for acquire in self.session.acquire_with, self.client.acquire_lease:
+                eventually(lambda: "has size 3, not 5" in refusal(acquire, (1, 5)))
+                self.assertNotIn("has size", refusal(acquire, (3, 3)))
 
     def test_job_runs_again_after_its_period(self) -> None:
         with self.client.lock(self.name, once_per=0.05):

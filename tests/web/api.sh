@@ -25,7 +25,7 @@ expect_exit 70 "$bin/web/lockd-web" --listen "127.0.0.1:${client_port[1]}" && ex
 # Without --act, lockd-web rejects writes and explains why.
 web_start
 curl -s "$url/v1/open" -H 'Content-Type: application/json' -d '{}' >"$folder/out"
-expect_text "$folder/out" 'writes are disabled; .*--act'
+expect_text "$folder/out" 'writes are disabled; .*--allow-writes'
 web_stop || fail "exit $? on SIGTERM"
 
 web_start --act

@@ -41,4 +41,15 @@ user_of $other && expect_text out 'backup"'
 user_of "\"$other\"" && expect_text out 'unknown bearer token'
 web_stop || fail "exit $? on SIGTERM"
 grep -q -e $token -e $other web.log && fail "the log has a token: $(cat web.log)"
+
+# The standard names, and the shortest abbreviations of the older ones.
+printf '%s\n' "user = deploy $token" "visitor = backup $other" >users
+for options in '--users users --allow-writes' '--vi users --a'; do
+	# shellcheck disable=SC2086
+	web_start $options
+	user_of $token && expect_text out '"name":"deploy"'
+	curl -s "$url/v1/visitor" >out
+	expect_text out '"may_act":true'
+	web_stop || fail "exit $? on SIGTERM"
+done
 echo ok

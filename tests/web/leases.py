@@ -68,6 +68,29 @@ def test_any_instance_serves_any_request() -> None:
     assert error_of(one.post(ACQUIRE, 409, name="any", unless_resting=True))[0] == "RESTING"
 
 
+def test_standard_and_older_field_names() -> None:
+    held = {"name": "aliases", "token": one.post(ACQUIRE, name="aliases", **LONG)["token"]}
+    assert "older name" in one.post(RELEASE, 400, cooldown_ms=1, rest_ms=2, **held)["error"]["message"]
+    for field in "cooldown_ms", "rest_ms":
+        assert one.post(RELEASE, 400, **held, **{field: -1})["error"]["field"] == field
+    one.post(RELEASE, cooldown_ms=600000, rest_ms=None, **held)
+    assert error_of(one.post(ACQUIRE, 409, name="aliases", unless_cooldown=True))[0] == "RESTING"
+    own = {"session": one.post("open", ttl_ms=LONG_TTL_MS)["session"], "name": "aliases/own"}
+    one.post("acquire", **own)
+    for field in "unless_deadlock", "unless_circle":
+        assert error_of(one.post("acquire", 409, **own, **{field: True}))[0] == "DEADLOCK"
+
+
+def test_refusal_names_both_sizes() -> None:
+    one.post(ACQUIRE, name="sizes", permits=1, of=3, **LONG)
+    session = {"session": one.post("open", ttl_ms=LONG_TTL_MS)["session"]}
+    for route, fields in (ACQUIRE, {}), ("acquire", session):
+        for wait_ms in 0, 20:
+            eventually(lambda: "has size 3, not 5" in one.post(
+                route, 409, name="sizes", permits=1, of=5, wait_ms=wait_ms, **fields)["error"]["message"])
+    assert "size" not in one.post(ACQUIRE, 409, name="sizes", permits=3, of=3, wait_ms=0)["error"]["message"]
+
+
 def test_shared_leases() -> None:
     first, second = (one.post(ACQUIRE, name="read", request_id=each, shared=True, value=each, **LONG) for each in "ab")
     assert (first["mode"], first["token"]) == ("shared", second["token"]), (first, second)

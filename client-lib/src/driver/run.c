@@ -31,6 +31,7 @@ struct run {
 	struct lockd_run_options options;
 	const char *names[LIMIT_NAMES_MAX];
 	struct lockd_with request;
+	struct lockd__shared_call shared_call;
 	lockd_run_fn *fn;
 	void *user;
 	bool leads;
@@ -221,6 +222,8 @@ static enum lockd_status campaign(struct run *run) {
 		(void)end_attempt(run, is_outage(status) && !is_cancelled(run) ? 0 : CLOSE_MS);
 		if (is_cancelled(run))
 			break;
+		if (status == LOCKD_HELD || status == LOCKD_WAIT_EXPIRED)
+			lockd__semaphore_explain(run->client, &run->request);
 		if (!is_temporary(run, status))
 			return status;
 		if (lockd_is_replaced(run->client))
@@ -297,6 +300,7 @@ static void finish(void *arg) {
 		run->signal = lockd_hold_signal(run->hold);
 	(void)end_attempt(run, CLOSE_MS);
 	lockd__driver_lock(run->client);
+	lockd__nesting_leave(&run->shared_call);
 	lockd__client_leave_blocking(run->client);
 }
 
@@ -354,6 +358,7 @@ static bool read_arguments(struct run *run, const struct lockd_run_options *give
 
 static int start(struct run *run, const struct lockd_run_options *options) {
 	int result = read_arguments(run, options) ? lockd__client_enter_blocking(run->client) : LOCKD_MISUSE;
+	const char *nested;
 
 	if (result != LOCKD_OK)
 		return result;
@@ -361,6 +366,7 @@ static int start(struct run *run, const struct lockd_run_options *options) {
 		lockd__client_leave_blocking(run->client);
 		return LOCKD_NO_MEMORY;
 	}
+	nested = lockd__nesting_enter(run->client, &run->shared_call, &run->request);
 	/* The call stays registered until finish(), so lockd_close() waits for it. */
 	lockd__client_leave(run->client);
 
@@ -370,6 +376,8 @@ static int start(struct run *run, const struct lockd_run_options *options) {
 			(int64_t)(run->wait_ms < ATTEMPT_MS_MIN - REPLY_MS ? ATTEMPT_MS_MIN - run->wait_ms : REPLY_MS) *
 			1000;
 	pthread_cleanup_push(finish, run);
+	if (nested)
+		lockd__nesting_warn(nested);
 	result = repeat(run);
 	pthread_cleanup_pop(1);
 	return result;

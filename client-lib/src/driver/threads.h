@@ -11,6 +11,7 @@
 #include "client-lib/src/driver/credentials.h"
 #include "client-lib/src/driver/output_timer.h"
 #include "client-lib/src/driver/poller.h"
+#include "client-lib/src/driver/wait_diagnosis.h"
 
 #include <bsd/sys/queue.h>
 #include <pthread.h>
@@ -34,6 +35,7 @@ struct lockd__driver {
 	LIST_HEAD(, lockd__sleeper) cancellable; /* sleepers that have a canceller */
 	LIST_HEAD(, lockd__socket) sockets;
 	struct lockd__output_timer output_timer;
+	struct lockd__wait_diagnosis wait_diagnosis;
 	uint8_t input[32 << 10];
 };
 

@@ -2,6 +2,7 @@
 #include "gateways/http/handlers/acquire_failure.h"
 #include "cli/base/duration.h"
 #include "gateways/http/cache/node_poller.h"
+#include "gateways/http/handlers/size_check.h"
 #include "gateways/http/protocol/request.h"
 #include "gateways/http/protocol/user_auth.h"
 
@@ -23,6 +24,23 @@ static bool fail_for_waiting_period(struct request *request, enum lockd_status s
 	return true;
 }
 
+static void fail_with_sizes(struct request *request, enum lockd_status status) {
+	char conflict[SIZE_CONFLICT_BYTES];
+
+	if (size_check_conflict(request, conflict))
+		request_fail_with(request, status, NULL, "%s", conflict);
+	else
+		request_fail(request, status, NULL);
+}
+
+static void fail_held(struct request *request) {
+	fail_with_sizes(request, LOCKD_HELD);
+}
+
+static void fail_wait_expired(struct request *request) {
+	fail_with_sizes(request, LOCKD_WAIT_EXPIRED);
+}
+
 void fail_acquire(struct request *request, enum lockd_status status) {
 	const json_t *names = json_object_get(request->arguments, "names");
 	const char *name = request_text(request, "name");
@@ -33,6 +51,8 @@ void fail_acquire(struct request *request, enum lockd_status status) {
 		for (size_t i = 0; i < json_array_size(names); i++)
 			if (fail_for_waiting_period(request, status, json_string_value(json_array_get(names, i))))
 				return;
+		size_check_run(request, status == LOCKD_HELD ? fail_held : fail_wait_expired);
+	} else {
+		request_fail(request, status, NULL);
 	}
-	request_fail(request, status, NULL);
 }

@@ -8,7 +8,7 @@
 struct request;
 
 /* Like request_fail(). During the waiting period after a recovery, the cluster reports a free lock as held, so the
- * message names the waiting period instead. */
+ * message names the waiting period instead. For a semaphore, this function may suspend the request; see size_check.h. */
 void fail_acquire(struct request *request, enum lockd_status status);
 
 #endif

@@ -4,6 +4,7 @@
 #include "gateways/http/base/limits.h"
 #include "gateways/http/base/to_json.h"
 #include "gateways/http/handlers/acquire_failure.h"
+#include "gateways/http/handlers/size_check.h"
 #include "gateways/http/protocol/client_address.h"
 #include "gateways/http/protocol/request.h"
 
@@ -156,6 +157,12 @@ static void abandon_acquire(struct request *request) {
 	fail_disconnected(request);
 }
 
+static void reply_queued(struct request *request) {
+	char conflict[SIZE_CONFLICT_BYTES];
+
+	request_accept(request, json_pack("{s:b, s:s*}", "held", 0, "warning", size_check_conflict(request, conflict)));
+}
+
 static void finish_acquire(struct request *request) {
 	struct call *call = request->state;
 
@@ -173,7 +180,7 @@ static void finish_acquire(struct request *request) {
 		else
 			give_up_grant(request); /* out of memory */
 	} else if (call->status == LOCKD_QUEUED) {
-		request_accept(request, json_pack("{s:b}", "held", 0));
+		size_check_run(request, reply_queued);
 	} else if (call->status == LOCKD_DEADLINE && request->web->stopping) {
 		request_fail_with(request, call->status, NULL,
 				  "lockd-web is shutting down; repeat the request through another instance");

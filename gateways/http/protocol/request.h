@@ -32,6 +32,8 @@ struct request {
 	/* Optional. Called on the event thread if the connection ends before the whole response has been written. */
 	void (*on_unsent)(struct request *request);
 
+	_Atomic uint32_t conflicting_size; /* the result of size_check_run(), or 0 */
+
 	atomic_uint refs;
 	struct suspension suspension;
 	void (*resume)(struct request *request);

@@ -11,6 +11,7 @@ const {MIN_BACKOFF_MS} = require('./failures');
 const {observeLeader, readLeader} = require('./leader');
 const {Lease} = require('./lease');
 const {acquireGroup} = require('./lease_group');
+const {NestingCheck} = require('./nesting');
 const {Waiter} = require('./waiter');
 
 /** @typedef {import('../index').CallOptions} CallOptions */
@@ -49,10 +50,12 @@ function formArguments(name, options = {}, work) {
 /** index.d.ts documents the public members. */
 class Client {
   #cluster;
+  #nesting;
 
   /** @param {import('../index').ClientOptions} [options] */
   constructor(options = {}) {
     this.#cluster = new Cluster(options);
+    this.#nesting = new NestingCheck(this.#cluster);
   }
 
   /**
@@ -99,7 +102,7 @@ class Client {
    */
   async #runTerm(name, options, scope, work) {
     const lease = await this.#acquire(name, options, scope, scope);
-    const [outcome] = await Promise.allSettled([(async () => work(lease))()]);
+    const [outcome] = await Promise.allSettled([this.#nesting.run(lease, options, work)]);
     lease.isValid(); // aborts the signal if the timer is late
     const failed = outcome.status === 'rejected' && !isCancellation(outcome.reason, lease);
     const interrupted = !failed && lease.signal.aborted && codeOf(lease.signal.reason) !== 'RELEASED';
@@ -137,6 +140,7 @@ class Client {
    * @returns {Promise<import('../index').Lease>}
    */
   async #acquire(name, options, scope, parent, renewalParent) {
+    this.#nesting.check(name, options);
     if (options.moreNames?.length) return acquireGroup(this.#cluster, name, options, scope, parent, renewalParent);
     const waiter = new Waiter(this.#cluster, name, options);
     return new Lease(waiter, await waiter.acquire(scope), parent, renewalParent);

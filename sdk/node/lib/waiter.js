@@ -118,6 +118,7 @@ class Waiter {
     const leaveAdmission = admission.tryEnter() ?? await admission.wait(scope);
     // The later polls leave time for a failover before the queue position expires.
     const longPollMs = Math.min(this.expectedTtlMs, QUEUE_TTL_MS) / 3;
+    let warning = ''; // why the wait may be long
     for (let pollMs = SHORT_POLL_MS, single = false; ; pollMs = single ? SHORT_POLL_MS : longPollMs) {
       const waitMs = this.waitMs === 0 ? 0 : Math.ceil(Math.max(Math.min(pollMs, this.end - now()), 1));
       let response;
@@ -131,7 +132,12 @@ class Waiter {
       const {body, sent} = response;
       this.mayBeQueued = true;
       if (!body.held) {
-        if (this.waitMs > 0 && now() >= this.end) throw new LockdError('TIMEOUT', TIMEOUT_TEXT);
+        if (!warning && typeof body.warning === 'string') {
+          warning = body.warning;
+          this.cluster.report(new LockdError('HELD', warning));
+        }
+        if (this.waitMs > 0 && now() >= this.end)
+          throw new LockdError('TIMEOUT', warning ? `${TIMEOUT_TEXT}: ${warning}` : TIMEOUT_TEXT);
         if (now() < sent + Math.min(waitMs, SHORT_POLL_MS)) await sleep(Math.min(waitMs, MIN_BACKOFF_MS), scope);
         continue;
       }

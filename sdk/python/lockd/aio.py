@@ -25,12 +25,13 @@ from typing import Any, Generic, TypeVar
 
 from lockd import aio_guard
 from lockd.aio_guard import Guard, GuardedBlock, Result
+from lockd.core import nesting
 from lockd.core.claim import Claim, ClaimBase, GrantClaim, Recall
 from lockd.core.engine import GRACE, deadline_after, time_until, with_grace
 from lockd.core.claim_with_options import HoldBase, HoldClaim
 from lockd.core.session_state import DEFAULT_TIMEOUT, SessionBase, SessionState
 from lockd.core.session_state import Lease as SessionLease
-from lockd.core.asyncio_engine import LoopEngine, run, wait_for
+from lockd.core.asyncio_engine import LoopEngine, explain_sizes, run, wait_for
 from lockd.core.lock_options import LockOptions, to_names
 from lockd.core.lock_request import LockRequest
 from lockd.core.named_lease import (
@@ -241,8 +242,9 @@ async def _acquire_lease(client: Client, acquire: LeaseAcquire) -> Lease:
     try:
         await run(acquire, acquire.send, acquire.patience)
         return Lease(client, acquire.state)
-    except BaseException:
+    except BaseException as error:
         acquire.engine.post(acquire.abandon)
+        await explain_sizes(acquire, error)
         raise
 
 
@@ -328,7 +330,14 @@ class Session(_Scope, SessionBase):
             on_recall=on_recall,
             release_nowait=release_nowait,
         )
-        return Pending(_acquire(claim, lambda: Hold(self, claim)))
+        nesting.check(claim.engine, names, wait)
+
+        def make_hold() -> Hold:
+            if shared:  # permits are often acquired for other tasks
+                nesting.remember(claim)
+            return Hold(self, claim)
+
+        return Pending(_acquire(claim, make_hold))
 
     def campaign(
         self,
@@ -369,8 +378,9 @@ async def _acquire(claim: Claim, make_result: Callable[[], _Resource]) -> _Resou
     try:
         await run(claim, claim.acquire, claim.timeout)
         return make_result()
-    except BaseException:
+    except BaseException as error:
         claim.engine.post(claim.abandon)
+        await explain_sizes(claim, error)
         raise
 
 

@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Callable
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from lockd.core.asyncio_engine import run, wait_for
+from lockd.core.asyncio_engine import explain_sizes, run, wait_for
 from lockd.core.lock_attempt import GuardBase, StopReason, LockAttempt
 from lockd.core.lock_options import LockOptions
 from lockd.core.lock_request import LockRequest
@@ -188,8 +188,9 @@ class GuardedBlock:
                 await wait_for(*step)
             self.guard = Guard(self._client, request.attempt, self._owns_task)
             return self.guard
-        except BaseException:
+        except BaseException as error:
             request.abandon()
+            await explain_sizes(request.attempt, error)
             raise
 
     async def __aexit__(

@@ -6,6 +6,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from lockd import guard
+from lockd.core import size_check
 from lockd.core.engine import Engine, deadline_after, time_until, with_grace
 from lockd.core.lock_options import LockOptions, to_names
 from lockd.core.lock_request import LockRequest
@@ -175,8 +176,9 @@ class Client(Scope):
         try:
             acquire.run(acquire.send, acquire.patience)
             return Lease(self, acquire.state)
-        except BaseException:
+        except BaseException as error:
             self._engine.jobs.put(abandon)  # calls no Python function, so a signal handler cannot prevent it
+            size_check.explain(acquire, error)
             raise
 
     def lease(self, name: str, token: int, request_id: str | None = None) -> Lease:

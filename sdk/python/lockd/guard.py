@@ -11,6 +11,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, NoReturn, TypeVar
 
+from lockd.core import size_check
 from lockd.core.callbacks import Job
 from lockd.core.lock_attempt import GuardBase, LockAttempt, now
 from lockd.core.lock_attempt import StopReason as StopReason
@@ -145,6 +146,7 @@ def acquire(client: Client, request: LockRequest, cancellation: Cancellation) ->
         request.engine.jobs.put(abandon)  # calls no Python function, so a signal handler cannot prevent it
         if isinstance(error, Cancelled) or not isinstance(error, Error):
             request.attempt.left.wait_for(request.attempt.left.is_done, _WITHDRAWAL_SECONDS)
+        size_check.explain(request.attempt, error)
         raise
 
 

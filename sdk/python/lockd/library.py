@@ -203,6 +203,30 @@ class LockList(Structure):
     _fields_ = [("locks", POINTER(LockInfo)), ("n", c_size_t)]  # later members are not used
 
 
+class View(Structure):
+    _fields_ = [
+        ("name", c_char_p),
+        ("value", c_char_p),
+        ("token", c_uint64),
+        ("held_ms", c_uint64),
+        ("grants", c_uint32),
+        ("n_holders", c_size_t),
+        ("holders", c_void_p),
+        ("waiting", c_uint64),
+        ("n_waiters", c_size_t),
+        ("waiters", c_void_p),
+        ("shared", c_int),
+        ("kept", c_int),
+        ("recalled", c_int),
+        ("taken", c_uint64),
+        ("of", c_uint32),
+    ]  # later members are not used
+
+
+class Views(Structure):
+    _fields_ = [("n", c_size_t), ("views", POINTER(POINTER(View)))]  # later members are not used
+
+
 class SessionList(Structure):
     _fields_ = [("sessions", POINTER(SessionInfo)), ("n", c_size_t)]  # later members are not used
 
@@ -274,6 +298,8 @@ def _load(kind: type[ctypes.CDLL]) -> ctypes.CDLL:
         "lockd_show": (c_int, c_void_p, c_char_p, c_void_p, c_int, POINTER(POINTER(LockList))),
         "lockd_list": (c_int, c_void_p, c_char_p, c_void_p, c_int, POINTER(POINTER(LockList))),
         "lockd_lock_list_free": (None, POINTER(LockList)),
+        "lockd_look": (c_int, c_void_p, c_char_p, c_void_p, c_int, POINTER(POINTER(Views))),
+        "lockd_views_free": (None, POINTER(Views)),
         "lockd_sessions": (c_int, c_void_p, c_void_p, c_int, POINTER(POINTER(SessionList))),
         "lockd_session_list_free": (None, POINTER(SessionList)),
     }

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
 
-from lockd.core import direct_call
+from lockd.core import direct_call, nesting, size_check
 from lockd.core.claim import Claim, GrantClaim, Recall
 from lockd.core.engine import GRACE, with_grace
 from lockd.core.claim_with_options import HoldClaim
@@ -136,12 +136,16 @@ class Session(Scope, SessionBase):
             on_recall=on_recall,
             release_nowait=release_nowait,
         )
+        nesting.check(claim.engine, names, wait)
         try:
             _await_grant(claim)
+            if shared:  # permits are often acquired for other threads
+                nesting.remember(claim)
             return Hold(self, claim)
         except BaseException as error:
             claim.engine.jobs.put(claim.abandon)
             _await_withdrawal(claim, error)
+            size_check.explain(claim, error)
             raise
 
     def campaign(

@@ -31,10 +31,11 @@ static void test_arguments__refuses_and_names_the_argument(void **state) {
 		{"help frob", "lockctl: unknown subcommand 'frob'; try 'lockctl --help'\n"},
 		{"unlock deploy",
 		 "lockctl: unknown subcommand 'unlock': a lock is released when its command exits; 'lockctl show NAME' "
-		 "shows the holder, and 'lockctl break NAME' revokes the lock; try 'lockctl --help'\n"},
+		 "shows the holder, and 'lockctl revoke NAME' revokes the lock; try 'lockctl --help'\n"},
 		{"lock -z", "lockctl: lock: unknown option '-z', allowed: --ttl, --try, --wait, --label, "
 			    "--conflict-exit-code, --quiet, --stop-timeout, "
-			    "--kill-after, --kill-mode, --signal, --shared, --permits, --once-per, --delay, --max-hold, "
+			    "--kill-after, --kill-mode, --signal, --shared, --permits, --once-per, "
+			    "--no-cooldown-on-failure, --lock-delay, --max-hold, "
 			    "--notify, --json, "
 			    "--endpoints, --tls-ca, --tls-cert, --tls-key, --tls-crl, --timeout, --help; put -- before a NAME "
 			    "that begins with a dash, as in 'lockctl lock -- -x'; try 'lockctl lock --help'\n"},
@@ -286,6 +287,11 @@ static void test_arguments__keeps_released_abbreviations(void **state) {
 	assert_int_equal(arguments.limits.locks, 3);
 	assert_int_equal(parse("lockctl cluster add 4 --cl host:7600", &arguments), 0);
 	assert_true(arguments_given(&arguments, OPTION_CLIENT_ADDRESS));
+	assert_int_equal(parse("lockctl lock a --de 2s --not -- true", &arguments), 0);
+	assert_int_equal(arguments.delay_ms, 2000);
+	assert_true(arguments_given(&arguments, OPTION_NOTIFY));
+	assert_int_equal(parse("lockctl break a", &arguments), 0);
+	assert_string_equal(arguments.verb->name, "revoke");
 }
 
 static void test_arguments__takes_a_signal_by_name_or_number(void **state) {

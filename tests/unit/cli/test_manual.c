@@ -75,12 +75,10 @@ static void test_manual__has_no_option_that_does_not_exist(void **state) {
 	(void)state;
 	for (const char *at = page; (at = strstr(at, "*--")); at += 3) {
 		size_t n = strspn(at + 3, "abcdefghijklmnopqrstuvwxyz-");
-		int id = 0;
+		char name[64];
 
-		while (id < N_OPTIONS &&
-		       (strlen(option_rows[id].name) != n || strncmp(option_rows[id].name, at + 3, n)))
-			id++;
-		if (n > 0 && id == N_OPTIONS)
+		(void)snprintf(name, sizeof name, "%.*s", (int)n, at + 3);
+		if (n > 0 && option_find(name) < 0)
 			fail_msg("there is no option --%.*s", (int)n, at + 3);
 	}
 	free(page);

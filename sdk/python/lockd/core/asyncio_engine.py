@@ -10,6 +10,7 @@ import functools
 from collections.abc import Callable
 from typing import Any
 
+from lockd.core import size_check
 from lockd.core.callbacks import Job, dispatch
 from lockd.core.engine import Engine, Notifier, Operation, open_engines
 from lockd.core.green_threads import start_thread
@@ -144,3 +145,10 @@ async def run(operation: Operation, job: Job, timeout: float | None) -> None:
 def _wake(woken: asyncio.Future[None]) -> None:
     if not woken.done() and woken.get_loop().is_running():
         woken.set_result(None)
+
+
+async def explain_sizes(acquire: Operation, error: BaseException) -> None:
+    """See size_check.explain()."""
+    if check := size_check.start_after(acquire, error):
+        await wait_for(check, check.is_done, size_check.SECONDS)
+        check.amend(error)

@@ -87,6 +87,8 @@ class HoldClaim(Claim):
             user=self.number,
         )
         self.names = tuple(sorted(names))  # code points sort like their UTF-8 encodings
+        if size:
+            self.semaphore = names, size
         self._release_nowait = release_nowait
         self._tokens: dict[str, int] = {}
         self._tokens_may_change = False  # a downgrade was requested, and it can take effect after its timeout

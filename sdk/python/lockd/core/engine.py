@@ -8,6 +8,7 @@ import ctypes
 import functools
 import os
 import sys
+import threading
 import time
 import warnings
 import weakref
@@ -68,8 +69,14 @@ class Notifier:
             self.wakers.discard(wake)
 
 
+Semaphore = tuple[tuple[str, ...], int]
+"""The names and the size."""
+
+
 class Operation(Notifier):
     """A request and its eventual status. `doing` and `misuse` are passed to errors.check()."""
+
+    semaphore: Semaphore | None = None  # of an acquire
 
     def __init__(self, engine: Engine, doing: str, misuse: str = "") -> None:
         super().__init__(engine)
@@ -195,6 +202,8 @@ class Engine:
         self.closed = Operation(self, "closing a client")
         self.exiting_threads: set[int | None] = set()  # see cancel_acquires()
         self.successor: Engine | None = None  # see open_successor()
+        self.size_checks: dict[Semaphore, Any] = {}  # see size_check.py
+        self.nesting_warning = threading.Lock()  # acquired by the only warning; see nesting.py
         self._arguments = endpoints, owner, host
         self._client: weakref.ref[object] | None = None
         self._is_dropped = False

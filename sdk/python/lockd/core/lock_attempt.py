@@ -67,6 +67,8 @@ class LockAttempt(Operation):
         """`wait_until` is the time at which to leave the queue. With 0, the attempt does not queue."""
         super().__init__(pool.engine, f"acquiring {options.subject}", NAMES_RULE if options.names[1:] else NAME_RULE)
         self.options = options
+        if options.permits:
+            self.semaphore = options.names, options.permits[1]
         self.tokens: dict[str, int] = {}
         self.margin = 0.0
         self.has_session = False

@@ -10,7 +10,7 @@ from collections.abc import Callable, Generator, Iterator
 from typing import NamedTuple
 
 from lockd import errors
-from lockd.core import direct_call
+from lockd.core import direct_call, nesting, size_check
 from lockd.core.claim import timeout_of_wait
 from lockd.core.green_threads import get_native_id
 from lockd.core.lock_attempt import LockAttempt, now
@@ -23,6 +23,7 @@ _CHECK_SECONDS = 0.5  # the C library has no callback for a rejected certificate
 _RENEWAL_CHECK_SECONDS = 0.01  # nor for a renewal
 _BACKOFF_MIN, _BACKOFF_MAX = 0.02, 2.0
 _WARNING_SECONDS = 10.0
+_SIZE_CHECK_SECONDS = 3.0
 
 # An outage causes these errors, so every request tries again.
 _TRANSIENT = (
@@ -75,7 +76,10 @@ class LockRequest:
         self._wait_until = wait and started + wait
         self._deadline = math.inf if timeout is None else started + timeout
         self._has_warned = False
+        self._next_size_check = started + _SIZE_CHECK_SECONDS
+        self._size_check: size_check.SizeCheck | None = None
         self.attempt = self._new_attempt()
+        nesting.check(self.attempt.engine, options.names, wait)
 
     def steps(self, *, may_block: bool = False) -> Iterator[Wait]:
         """`may_block` permits direct calls."""
@@ -85,6 +89,8 @@ class LockRequest:
             yield Wait(self.attempt, lambda: False, self._limit(backoff * random.uniform(0.5, 1)))
             backoff = min(max(2 * backoff, _BACKOFF_MIN), _BACKOFF_MAX)
             self.attempt = self._new_attempt()
+        if self._options.shared or self._options.permits:
+            nesting.remember(self.attempt.claim)
 
     def abandon(self) -> None:
         """A job of the client's first engine."""
@@ -112,6 +118,8 @@ class LockRequest:
                     return False
                 if now() - started > _WARNING_SECONDS:
                     self._warn(f"{attempt.doing}: the cluster does not answer ({engine.last_error()})")
+            elif attempt.semaphore and not self._has_warned:
+                self._check_size()
         try:
             attempt.check()
         except errors.Error as error:
@@ -133,6 +141,12 @@ class LockRequest:
         while attempt.until_margin() <= 0 and not attempt.claim.is_lost() and now() < limit:
             yield Wait(attempt, attempt.claim.is_lost, self._limit(_RENEWAL_CHECK_SECONDS))
         return attempt.remaining() > 0
+
+    def _check_size(self) -> None:
+        if self._size_check and self._size_check.rows:
+            self._warn(self._size_check.rows[0])
+        elif now() >= self._next_size_check:
+            self._size_check, self._next_size_check = size_check.start(self.attempt), now() + _SIZE_CHECK_SECONDS
 
     def _limit(self, seconds: float) -> float:
         """Shorten a wait to the deadline, or raise if that has passed."""

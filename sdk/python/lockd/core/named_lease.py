@@ -161,6 +161,8 @@ class LeaseAcquire(LeaseCall):
         if timeout is None and options.wait is not None:
             timeout = timeout_of_wait(options.wait) if options.wait > 0 else DEFAULT_TIMEOUT
         super().__init__(state, "acquiring a lease on", timeout)
+        if size:
+            self.semaphore = (name,), size
         self._call = ctypes.c_uint64()
         self._abandoned = self._has_met_limit = False
         self._ends_with_wait = options.timeout is None and bool(options.wait)

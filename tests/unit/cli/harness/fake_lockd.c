@@ -366,6 +366,15 @@ uint64_t lockd_hold_age_ms(struct lockd_hold *hold) {
 	return 0;
 }
 
+enum lockd_signal lockd_hold_signal(struct lockd_hold *hold) {
+	(void)hold;
+	return LOCKD_SIGNAL_NONE;
+}
+
+enum lockd_status lockd_hold_release_async(struct lockd_hold *hold, uint32_t cooldown_ms) {
+	return lockd_hold_release_async_with(hold, cooldown_ms, NULL, NULL);
+}
+
 int lockd_hold_recall(struct lockd_hold *hold) {
 	(void)hold;
 	return 0;

@@ -124,7 +124,7 @@ static void test_nowait__refuses_bad_arguments(void **state) {
 	struct scene *scene = *state;
 
 	assert_int_equal(lockd_hold_set_release_mode(NULL, LOCKD_RELEASE_NOWAIT), LOCKD_MISUSE);
-	assert_int_equal(lockd_hold_set_release_mode(acquire(scene), (enum lockd_release_mode)2), LOCKD_MISUSE);
+	assert_int_equal(lockd_hold_set_release_mode(acquire(scene), (enum lockd_release_mode)3), LOCKD_MISUSE);
 }
 
 static void test_nowait__does_not_apply_to_a_cooldown_or_after_a_reset(void **state) {

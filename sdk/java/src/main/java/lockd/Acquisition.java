@@ -29,6 +29,7 @@ final class Acquisition {
     private boolean mayBeQueued; // the cluster may have a waiter or a grant with this ID
     private boolean mayArrive; // a copy of the request is unanswered, and could reach the cluster later
     private boolean needsConnection; // the latest answer has left none idle for a long poll
+    private LockdException warning; // why the wait may be long, or null
 
     Acquisition(Gateways gateways, Releases releases, CompletableFuture<?> stop, String name, LockOptions options,
             long beginMs) {
@@ -68,8 +69,12 @@ final class Acquisition {
             } else if (reply.error() != null) {
                 throw failure(reply);
             } else if (Boolean.FALSE.equals(reply.body().get("held"))) {
+                if (warning == null && reply.body().get("warning") instanceof String text) {
+                    warning = new LockdException("HELD", text, null);
+                    gateways.errors.report(warning);
+                }
                 if (Time.now() >= waitEndMs) {
-                    throw timeout(null);
+                    throw timeout(warning);
                 }
                 Time.await(reply.sentMs() + Math.min(pollMs, Failures.BACKOFF_MS_MIN) - Time.now(), stop);
                 // This leaves time for a failover before the queue position expires.

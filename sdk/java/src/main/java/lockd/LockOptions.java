@@ -195,7 +195,7 @@ public final class LockOptions {
     /**
      * Grants the lock at most once in a period. An acquire throws {@link SkippedException} if the lock is held or has a
      * cooldown, so {@link #maxWait} and {@link #failOnCooldown} do not apply. {@link Lease#close} starts a cooldown for
-     * the rest of the period, which is measured from the grant.
+     * the rest of the period, which is measured from the grant. The cooldown applies to {@link #moreNames} too.
      *
      * @param period under 31 days; zero, the default, sets no period
      * @return the changed options

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Explains two waits of lockd_run() and lockd_lead() that may never end: for a lock that the thread already shares, and
+ * for a semaphore whose holders use another size. */
+#ifndef CLIENT_LIB_DRIVER_WAIT_DIAGNOSIS_H
+#define CLIENT_LIB_DRIVER_WAIT_DIAGNOSIS_H
+
+#include <bsd/sys/queue.h>
+#include <lockd/lockd.h>
+#include <stdbool.h>
+
+/* A call for shared locks or semaphores. */
+struct lockd__shared_call {
+	LIST_ENTRY(lockd__shared_call) link;
+	const void *thread;
+	const struct lockd_with *request; /* NULL unless the call is in the list */
+};
+
+/* Per client. */
+struct lockd__wait_diagnosis {
+	LIST_HEAD(, lockd__shared_call) shared_calls;
+	bool has_warned;
+	_Atomic int64_t next_size_check_us;
+	uint64_t error_order; /* equals that of the client while its error text names two sizes */
+};
+
+/* These two require the client's mutex. The first returns the name to pass to lockd__nesting_warn(), or NULL. */
+const char *lockd__nesting_enter(struct lockd_client *client, struct lockd__shared_call *call,
+				 const struct lockd_with *request);
+void lockd__nesting_leave(struct lockd__shared_call *call);
+
+/* The following functions can block, so the caller must not hold the mutex. */
+
+void lockd__nesting_warn(const char *name);
+
+/* Call after HELD or WAIT_EXPIRED. If the sizes differ, lockd_last_error() then names both. */
+void lockd__semaphore_explain(struct lockd_client *client, const struct lockd_with *request);
+
+#endif
