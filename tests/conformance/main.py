@@ -9,6 +9,7 @@ import batch_scenarios  # noqa: F401 (registers its scenarios)
 import http_scenarios  # noqa: F401
 import kind_scenarios  # noqa: F401
 import lock_scenarios  # noqa: F401
+import option_scenarios  # noqa: F401
 from driver import LANGUAGES, build_driver
 from scenario import PARTS, SCENARIOS, Run
 from servers import ClusterWithGateways

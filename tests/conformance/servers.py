@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """The nodes and gateways of the conformance suite."""
 import contextlib
+import json
 import os
 import re
 import socket
 import subprocess
+from http.client import HTTPConnection
 from pathlib import Path
+from urllib.parse import urlencode
 
-from processes import Cluster, Server
+from processes import PATIENCE, Cluster, Server, eventually
 
 ROOT = Path(__file__).resolve().parents[2]
 BEARER_TOKEN = "conformance-0123456789abcdef"
@@ -37,6 +40,20 @@ class ClusterWithGateways(Cluster):
                         "-subj", "/CN=gateway", "-addext", f"subjectAltName={name}", "-keyout", key,
                         "-out", certificate], check=True, capture_output=True)
         return certificate, [f"--https-cert={certificate}", f"--https-key={key}"]
+
+    def http(self, route, body=None, **query):
+        """Returns the response of the first gateway. This is much faster than lockctl."""
+        def attempt():
+            with contextlib.closing(HTTPConnection("127.0.0.1", self.gateways[0].port, PATIENCE)) as connection:
+                connection.request("POST" if body else "GET", f"/v1/{route}?{urlencode(query)}".rstrip("?"),
+                                   body and json.dumps(body),
+                                   {"Authorization": f"Bearer {BEARER_TOKEN}", "Content-Type": "application/json"})
+                response = connection.getresponse()
+                return response.status < 500 and (response.status, json.load(response))
+
+        status, document = eventually(attempt, f"/v1/{route} is unavailable")
+        assert status == 200 or status == 404 and not body, (route, body, query, document)
+        return document
 
     def stop(self):
         for server in self.gateways + self.nodes:

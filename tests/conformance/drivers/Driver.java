@@ -114,6 +114,12 @@ public final class Driver {
             });
             case "burst" -> print("done " + burst(name, options(arguments[4], ""), Integer.parseInt(arguments[5]),
                     Integer.parseInt(arguments[6])));
+            case "calls" -> {
+                CompletableFuture<Void> finished = start(this::nextCommand);
+                for (String text : List.of(arguments).subList(5, arguments.length)) {
+                    start(() -> makeCall(arguments[4], text.split(","), finished));
+                }
+            }
             case "observe" -> report(() -> {
                 client.observe(name, state -> print(state
                         .map(leader -> "leader " + Long.toUnsignedString(leader.token()) + " " + leader.value())
@@ -160,6 +166,54 @@ public final class Driver {
         rest.forEach(CompletableFuture::join);
         pool.shutdown();
         return result.get();
+    }
+
+    private void makeCall(String ttlMs, String[] words, CompletableFuture<Void> finished) {
+        String name = words[0];
+        String ending = words[3];
+        String result = "ok";
+        try {
+            LockOptions options = optionsOfCall(ttlMs, words);
+            client.withLock(name, options, lease -> {
+                print(name + " started " + Long.toUnsignedString(lease.token()));
+                if (ending.equals("signal")) {
+                    print(name + " signal " + (lease.onCancel().join() == CancelReason.RECALLED ? "recalled" : "lost"));
+                }
+                finished.join();
+                if (ending.equals("decline")) {
+                    release(lease);
+                }
+                if (ending.equals("fail") || ending.equals("decline")) {
+                    throw new UnsupportedOperationException("the job has failed");
+                }
+                return ending.equals("nest") ? client.withLock(name, options, inner -> null) : null;
+            });
+        } catch (UnsupportedOperationException error) {
+            result = "failed";
+        } catch (IllegalArgumentException | IllegalStateException error) {
+            result = "invalid " + error.getMessage();
+        } catch (LockdException error) {
+            result = outcome(() -> {
+                throw error;
+            }) + " " + error.getMessage();
+        } catch (Exception error) {
+            result = "error " + error;
+        }
+        print(name + " done " + result);
+    }
+
+    private static LockOptions optionsOfCall(String ttlMs, String[] words) {
+        LockOptions options = options(ttlMs, words[2]).maxHold(duration(words[8])).lockDelay(duration(words[9]));
+        options = words[1].isEmpty() ? options : options.moreNames(words[1]);
+        options = words[4].equals("0") ? options : options.shared();
+        options = words[6].equals("0") ? options
+                : options.permits(Integer.parseInt(words[5]), Integer.parseInt(words[6]));
+        options = words[7].equals("0") ? options : options.oncePer(duration(words[7]));
+        return words[10].equals("-1") ? options : options.maxWait(duration(words[10]));
+    }
+
+    private static Duration duration(String ms) {
+        return Duration.ofMillis(Long.parseLong(ms));
     }
 
     private static LockOptions options(String ttlMs, String value) {

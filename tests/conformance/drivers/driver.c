@@ -90,7 +90,7 @@ static bool serve_command(struct lockd_hold **hold) {
 	} else if (strncmp(line, "release ", strlen("release ")) == 0) {
 		release(hold, (uint32_t)strtoul(line + strlen("release "), NULL, 10));
 	} else if (strncmp(line, "value ", strlen("value ")) == 0) {
-		enum lockd_status status = lockd_hold_set_value(*hold, own_name, line + strlen("value "), TIMEOUT_MS);
+		enum lockd_status status = lockd_hold_set_value(*hold, NULL, line + strlen("value "), TIMEOUT_MS);
 
 		if (status == LOCKD_OK)
 			emit("changed");
@@ -112,7 +112,7 @@ static int serve(void *user, struct lockd_hold *hold) {
 	(void)user;
 	if (status != LOCKD_OK)
 		return status;
-	emit("started %" PRIu64, lockd_hold_token(hold, own_name));
+	emit("started %" PRIu64, lockd_hold_token(hold, NULL));
 	for (bool more = true; more;) {
 		if (poll(ready, 2, -1) < 0)
 			continue;
@@ -243,6 +243,95 @@ static void run_once(int wait_ms, const struct lockd_run_options *options) {
 		report(result == LOCKD_DEADLINE ? LOCKD_OK : result); /* the cooldown is repeated in the background */
 }
 
+struct call {
+	const char *name, *more_name, *ending;
+	struct lockd_run_options options;
+	int wait_ms;
+	sem_t *finished;
+	pthread_t thread;
+};
+
+static int do_nothing(void *user, struct lockd_hold *hold) {
+	(void)user;
+	(void)hold;
+	return 0;
+}
+
+static int run_job(void *user, struct lockd_hold *hold) {
+	const struct call *call = user;
+
+	emit("%s started %" PRIu64, call->name, lockd_hold_token(hold, NULL));
+	if (strcmp(call->ending, "signal") == 0)
+		emit("%s signal %s", call->name,
+		     lockd_hold_wait(hold, LOCKD_FOREVER) == LOCKD_SIGNAL_RECALLED ? "recalled" : "lost");
+	if (sem_wait(call->finished) != 0 || sem_post(call->finished) != 0)
+		_exit(1);
+	if (strcmp(call->ending, "nest") == 0)
+		return lockd_run(client, call->name, call->wait_ms, &call->options, do_nothing, NULL);
+	if (strcmp(call->ending, "decline") == 0)
+		return lockd_hold_set_release_mode(hold, LOCKD_RELEASE_NO_COOLDOWN) == LOCKD_OK ? -1 : LOCKD_MISUSE;
+	return strcmp(call->ending, "fail") == 0 ? -1 : 0;
+}
+
+static void *make_call(void *user) {
+	struct call *call = user;
+	int result = lockd_run(client, call->name, call->wait_ms, &call->options, run_job, call);
+	const char *word = "error";
+	char reason[512];
+
+	switch (result) {
+	case -1: word = "failed"; break;
+	case LOCKD_DEADLINE: /* the cooldown is repeated in the background */
+	case LOCKD_OK: word = "ok"; break;
+	case LOCKD_COOLDOWN:
+	case LOCKD_HELD:
+	case LOCKD_WAIT_EXPIRED: word = call->options.once_per_ms > 0 ? "skipped" : "timeout"; break;
+	case LOCKD_NOT_HOLDER:
+	case LOCKD_SESSION_EXPIRED: word = "lost"; break;
+	case LOCKD_MISUSE: word = "invalid"; break;
+	}
+	lockd_last_error(client, reason, sizeof reason);
+	emit("%s done %s %s", call->name, word, reason);
+	return NULL;
+}
+
+static void parse_call(char *text, struct call *call) {
+	struct lockd_run_options *options = &call->options;
+	uint32_t *const numbers[] = {&options->flags,       &options->permits,     &options->of,
+				     &options->once_per_ms, &options->max_hold_ms, &options->lock_delay_ms};
+
+	call->name = strsep(&text, ",");
+	call->more_name = strsep(&text, ",");
+	options->more_names = &call->more_name;
+	options->n_more_names = *call->more_name != '\0';
+	options->value = strsep(&text, ",");
+	call->ending = strsep(&text, ",");
+	for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
+		*numbers[i] = (uint32_t)strtoul(strsep(&text, ","), NULL, 10);
+	call->wait_ms = (int)strtol(text, NULL, 10);
+}
+
+static void run_calls(const struct lockd_run_options *options, char **texts, size_t n) {
+	struct call *calls = calloc(n, sizeof *calls);
+	sem_t finished;
+	char *line;
+
+	if (!calls || sem_init(&finished, 0, 0) != 0)
+		_exit(1);
+	for (size_t i = 0; i < n; i++) {
+		calls[i] = (struct call){.options = *options, .finished = &finished};
+		parse_call(texts[i], &calls[i]);
+		if (pthread_create(&calls[i].thread, NULL, make_call, &calls[i]) != 0)
+			_exit(1);
+	}
+	if (read(commands[0], &line, sizeof line) != sizeof line || sem_post(&finished) != 0)
+		_exit(1);
+	free(line);
+	for (size_t i = 0; i < n; i++)
+		pthread_join(calls[i].thread, NULL);
+	free(calls);
+}
+
 static bool await_cancel(int timeout_ms) {
 	return poll(&(struct pollfd){.fd = cancelled[0], .events = POLLIN}, 1, timeout_ms) > 0;
 }
@@ -295,6 +384,8 @@ int main(int argc, char **argv) {
 		report(lockd_lead(client, argv[4], &options, serve, NULL));
 	} else if (strcmp(form, "acquire") == 0) {
 		report(hold_without_form(argv[4], options.ttl_ms));
+	} else if (strcmp(form, "calls") == 0) {
+		run_calls(&options, argv + 6, (size_t)argc - 6);
 	} else if (strcmp(form, "burst") == 0) {
 		struct burst burst = {.name = argv[4], .options = &options, .locks = strtol(argv[6], NULL, 10)};
 

@@ -78,6 +78,33 @@ function kind() {
   return {shared: mode === 'shared', permits, of, moreNames, oncePerMs: Number(period ?? 0)};
 }
 
+async function makeCall(client, ttlMs, text, finished) {
+  const [own, more, value, ending, ...numbers] = text.split(',');
+  const [shared, permits, of, oncePerMs, maxHoldMs, lockDelayMs, waitMs] = numbers.map(Number);
+  const options = {
+    ttlMs, value, oncePerMs, maxHoldMs, lockDelayMs, shared: shared > 0, moreNames: more ? [more] : [],
+    ...of > 0 && {permits, of}, ...waitMs >= 0 && {waitMs},
+  };
+  const failure = new Error('the job has failed');
+  try {
+    await client.withLock(own, options, async lease => {
+      say(`${own} started ${lease.token}`);
+      if (ending === 'signal') {
+        if (!lease.signal.aborted) await once(lease.signal, 'abort');
+        say(`${own} signal ${lease.signal.reason.code === 'RECALLED' ? 'recalled' : 'lost'}`);
+      }
+      await finished;
+      if (ending === 'nest') await client.withLock(own, options, () => {});
+      if (ending === 'decline') await release(lease, 0);
+      if (ending === 'fail' || ending === 'decline') throw failure;
+    });
+    say(`${own} done ok`);
+  } catch (error) {
+    const result = error === failure ? 'failed' : error instanceof TypeError ? 'invalid' : resultOf(error);
+    say(`${own} done ${result} ${error.message}`);
+  }
+}
+
 async function main() {
   const {signal} = cancellation;
   const client = new Client({
@@ -103,6 +130,9 @@ async function main() {
     await done(client.lead(name, {ttlMs: Number(parameters[0]), value: parameters[1], signal}, work));
   } else if (form === 'acquire') {
     await done(holdWithoutForm(client, {ttlMs: Number(parameters[0]), signal}));
+  } else if (form === 'calls') {
+    const finished = nextCommand();
+    await Promise.all(parameters.slice(1).map(text => makeCall(client, Number(parameters[0]), text, finished)));
   } else if (form === 'burst') {
     const [ttlMs, locks, calls] = parameters.map(Number);
     await done(burst(client, {ttlMs, signal}, locks, calls));

@@ -172,6 +172,83 @@ async def burst_with_asyncio(client, commands):
     await asyncio.gather(*map(call, names))
 
 
+class JobFailed(Exception):
+    pass
+
+
+@contextlib.contextmanager
+def reporting_call(text):
+    """Yields the name, the ending and the arguments of lock()."""
+    name, more_name, value, ending, *numbers = text.split(",")
+    shared, permits, of, period_ms, max_hold_ms, lock_delay_ms, wait_ms = map(int, numbers)
+    results = {JobFailed: "failed", lockd.Skipped: "skipped", (lockd.Held, lockd.WaitExpired): "timeout",
+               lockd.LockLost: "lost", ValueError: "invalid", Exception: "error"}
+    try:
+        yield name, ending, dict(
+            name=[name, more_name] if more_name else name, value=value, ttl=ttl(), shared=bool(shared),
+            permits=(permits, of) if of else None, once_per=period_ms / 1000 or None, max_hold=max_hold_ms / 1000,
+            lock_delay=lock_delay_ms / 1000, wait=None if wait_ms < 0 else wait_ms / 1000)
+    except Exception as error:
+        report(name, "done", next(word for kind, word in results.items() if isinstance(error, kind)), error)
+    else:
+        report(name, "done ok")
+
+
+def report_signal(guard):
+    report(guard.name, "signal", "recalled" if guard.stop_reason is lockd.StopReason.RECALLED else "lost")
+
+
+def end_job(guard, ending):
+    if ending == "decline":
+        guard.decline_cooldown()
+    if ending in ("fail", "decline"):
+        raise JobFailed
+
+
+def calls_with_threads(client, commands):
+    def call(text):
+        with reporting_call(text) as (name, ending, options), client.lock(**options) as guard:
+            report(name, "started", guard.token)
+            if ending == "signal":
+                guard.wait_stop()
+                report_signal(guard)
+            finished.result()
+            if ending == "nest":
+                with client.lock(**options):
+                    pass
+            end_job(guard, ending)
+
+    with concurrent.futures.ThreadPoolExecutor(len(ARGUMENTS)) as pool:
+        finished = pool.submit(commands.get)
+        list(pool.map(call, ARGUMENTS[1:]))
+
+
+async def calls_with_asyncio(client, commands):
+    async def outlast(future):
+        while not future.done():
+            with contextlib.suppress(asyncio.CancelledError):
+                await asyncio.shield(future)
+
+    async def nest(options):
+        async with client.lock(**options):
+            pass
+
+    async def call(text):
+        with reporting_call(text) as (name, ending, options):
+            async with client.lock(**options) as guard:
+                report(name, "started", guard.token)
+                if ending == "signal":
+                    await outlast(asyncio.create_task(guard.wait_stop()))
+                    report_signal(guard)
+                await outlast(finished)
+                if ending == "nest":
+                    await asyncio.create_task(nest(options))
+                end_job(guard, ending)
+
+    finished = asyncio.ensure_future(commands.get())
+    await asyncio.gather(*map(call, ARGUMENTS[1:]))
+
+
 def run_with_threads(client):
     commands, cancellation = queue.SimpleQueue(), lockd.Cancellation()
 
@@ -204,6 +281,9 @@ def run_with_threads(client):
     if FORM in ("acquire", "burst"):
         with reporting_result():
             (hold_with_threads if FORM == "acquire" else burst_with_threads)(client, commands)
+        return
+    if FORM == "calls":
+        calls_with_threads(client, commands)
         return
     if FORM == "lead":
         with reporting_result():
@@ -261,6 +341,8 @@ async def run_with_asyncio(client):
     elif FORM in ("acquire", "burst"):
         with reporting_result():
             await (hold_with_asyncio if FORM == "acquire" else burst_with_asyncio)(client, commands)
+    elif FORM == "calls":
+        await calls_with_asyncio(client, commands)
     elif FORM == "lead":
         with reporting_result():
             await client.lead(NAME, work, **lead_options())

@@ -124,20 +124,22 @@ func burst(ctx context.Context, client *lockd.Client, name string, options *lock
 	return nil
 }
 
-func done(err error) {
+func done(err error) { say("done", resultOf(err)) }
+
+func resultOf(err error) string {
 	switch {
 	case err == nil:
-		say("done ok")
+		return "ok"
 	case errors.Is(err, lockd.ErrLost):
-		say("done lost")
+		return "lost"
 	case errors.Is(err, lockd.ErrSkipped):
-		say("done skipped")
+		return "skipped"
 	case errors.Is(err, lockd.ErrTimeout), errors.Is(err, lockd.ErrHeld), errors.Is(err, lockd.ErrUnavailable):
-		say("done timeout")
+		return "timeout"
 	case errors.Is(err, context.Canceled), errors.Is(err, lockd.ErrClosed):
-		say("done cancelled")
+		return "cancelled"
 	default:
-		say("done error", err)
+		return "error " + err.Error()
 	}
 }
 
@@ -167,6 +169,50 @@ func selectKind(options *lockd.Options) {
 	}
 }
 
+func makeCall(ctx context.Context, client *lockd.Client, ttl time.Duration, text string, finished chan struct{}) {
+	words := strings.Split(text, ",")
+	name, ending, failure := words[0], words[3], errors.New("the job has failed")
+	more := strings.Fields(words[1])
+	options := &lockd.Options{TTL: ttl, MoreNames: &more, Value: words[2], Shared: words[4] == "1",
+		Permits: must(strconv.Atoi(words[5])), Of: must(strconv.Atoi(words[6])), OncePer: milliseconds(words[7]),
+		MaxHold: milliseconds(words[8]), LockDelay: milliseconds(words[9]), Wait: waitOf(words[10])}
+	err := client.WithLock(ctx, name, options, func(ctx context.Context, lease *lockd.Lease) error {
+		say(name, "started", lease.Token())
+		if ending == "signal" {
+			<-ctx.Done()
+			say(name, "signal", strings.Replace(reason(lockd.Cause(ctx)), "revoked", "lost", 1))
+		}
+		<-finished
+		switch ending {
+		case "nest":
+			return client.WithLock(ctx, name, options, func(context.Context, *lockd.Lease) error { return nil })
+		case "decline":
+			_ = lease.ReleaseWithCooldown(0)
+			return failure
+		case "fail":
+			return failure
+		}
+		return nil
+	})
+	if err == failure {
+		say(name, "done failed")
+	} else if err != nil && strings.Contains(err.Error(), "needs an exclusive lock") {
+		say(name, "done invalid")
+	} else {
+		say(name, "done", resultOf(err), err)
+	}
+}
+
+func waitOf(text string) time.Duration {
+	switch text {
+	case "0":
+		return lockd.NoWait
+	case "-1":
+		return 0
+	}
+	return milliseconds(text)
+}
+
 func main() {
 	config := lockd.Config{
 		Gateways:    strings.Split(os.Args[2], ","),
@@ -188,13 +234,8 @@ func main() {
 	say("ready")
 	switch form, name, arguments := os.Args[3], os.Args[4], os.Args[5:]; form {
 	case "lock":
-		options := &lockd.Options{TTL: milliseconds(arguments[0]), Value: arguments[2]}
+		options := &lockd.Options{TTL: milliseconds(arguments[0]), Wait: waitOf(arguments[1]), Value: arguments[2]}
 		selectKind(options)
-		if wait := milliseconds(arguments[1]); wait == 0 {
-			options.Wait = lockd.NoWait
-		} else if wait > 0 {
-			options.Wait = wait
-		}
 		for rounds := must(strconv.Atoi(arguments[3])); rounds > 0; rounds-- {
 			if done(client.WithLock(ctx, name, options, work)); ctx.Err() != nil {
 				break
@@ -204,6 +245,13 @@ func main() {
 		done(client.Lead(ctx, name, &lockd.Options{TTL: milliseconds(arguments[0]), Value: arguments[1]}, work))
 	case "acquire":
 		done(holdWithoutForm(ctx, client, name, &lockd.Options{TTL: milliseconds(arguments[0])}))
+	case "calls":
+		finished := make(chan struct{})
+		for _, text := range arguments[1:] {
+			go makeCall(ctx, client, milliseconds(arguments[0]), text, finished)
+		}
+		<-commands
+		close(finished)
 	case "burst":
 		done(burst(ctx, client, name, &lockd.Options{TTL: milliseconds(arguments[0])},
 			must(strconv.Atoi(arguments[1])), must(strconv.Atoi(arguments[2]))))
