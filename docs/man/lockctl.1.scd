@@ -768,8 +768,8 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 
 A _DURATION_ is one or more numbers with the units *d*, *h*, *m*, *s* and *ms*, in that order, such as _1.5s_ or _1h30m_.
 Units may be spelled out, as in _15min_. A plain number is seconds.
-*--once-per*, *--cooldown*, *--lock-delay* and *--max-hold* must be shorter than 31 days. *--wait* and *--timeout* can be up
-to _24d20h_. The names of one *lock* command can have 4096 bytes together.
+*--once-per*, *--cooldown*, *--lock-delay* and *--max-hold* must be shorter than 31 days. *--wait* and *--timeout* can
+be up to _24d20h_. The names of one *lock* command can have 4096 bytes together.
 
 *-h*, *--help*
 	Show the subcommand's description, options and examples. Without a subcommand, list all subcommands. You can
@@ -916,11 +916,15 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	Acquire the lock in shared mode. An exclusive request waits for all shared holders, and later shared requests
 	queue behind it. Concurrent shared holders have the same fencing token.
 
+	A command that waits for the same lock or semaphore again can deadlock as soon as another request queues between
+	the two. The inner *lockctl* warns if the nearest enclosing one holds the lock.
+
 *--permits* _K/N_
 	Use the lock as a semaphore of size _N_, and acquire _K_ permits. All clients must use the same _N_: a request
 	with another size waits until the lock is free, and later requests queue behind it. Each holder receives a
 	different token. These tokens cannot be used for fencing, because a resource that rejects lower tokens would
-	reject valid holders.
+	reject valid holders. To change a limit while clients run, keep _N_ and change _K_: 20/60 admits three holders,
+	and 12/60 five.
 
 *--once-per* _DURATION_
 	Grant the lock at most once per _DURATION_, measured from the grant. If the command finishes sooner, the lock
@@ -929,7 +933,10 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	clocks differ. The lock is always exclusive: *--shared* and *--permits* are ignored with a warning.
 
 	The cooldown also applies if the command fails, or is stopped by *--max-hold*, *recall* or *revoke*. To let
-	another host run the job, use *wake*.
+	another host run the job, use *--no-cooldown-on-failure* or *wake*.
+
+	With several names, the cooldown applies to every name. To keep a lock available after the job, let the command
+	acquire it: *lockctl lock job --once-per 20h -- lockctl lock table --* _COMMAND_.
 
 	If the command runs for longer than _DURATION_, there is no cooldown. Clients that were waiting with
 	*--once-per* during such a run still exit with status 75, because the job has just run. A client that arrives
@@ -942,6 +949,10 @@ All subcommands except *cert* accept these options. See also *ENVIRONMENT* and *
 	If you also use *--lock-delay*, all hosts must use the same delay. When a lock is free but unavailable, *lockctl*
 	compares the length of that period with its own *--lock-delay*. If the two differ, it assumes a cooldown and skips
 	the job.
+
+*--no-cooldown-on-failure*
+	Start the cooldown of *--once-per* only if the command succeeds. After a failure, or a stop by *--max-hold* or a
+	recall, the next host runs the job. A lost lock still starts the lock-delay.
 
 ## Options for leases
 
@@ -1142,8 +1153,8 @@ the lease, whichever is longer. A signal ends them.
 with status 69, unless the command has failed. Another host can also repeat the job if *lockctl* is killed before the
 cooldown is confirmed.
 
-If skipping a run is better than repeating it, add *--try* and a *--lock-delay* as long as the period. The lock then stays
-unavailable whenever a holder's session expires, even if the job did not finish:
+If skipping a run is better than repeating it, add *--try* and a *--lock-delay* as long as the period. The lock then
+stays unavailable whenever a holder's session expires, even if the job did not finish:
 
 ```
 lockctl lock invoices --once-per 20h --lock-delay 20h --try -- send-invoices
@@ -1226,8 +1237,8 @@ running out, SIGTERM and SIGKILL come earlier by *--cleanup-margin*. The cleanup
 limit with *timeout*(1) if it can hang.
 
 If the cleanup fails, or takes longer than both the TTL and *--stop-timeout*, *lockctl* leaves the lease to expire, and
-the lock-delay (*--lock-delay*) applies. A candidate with *--forever* repeats the cleanup, and campaigns only after it has
-succeeded. If *lockctl* exits instead, status 70 replaces status 0.
+the lock-delay (*--lock-delay*) applies. A candidate with *--forever* repeats the cleanup, and campaigns only after it
+has succeeded. If *lockctl* exits instead, status 70 replaces status 0.
 
 The next leader can start before the cleanup has taken effect in three cases: the host is paused, the cleanup is late or
 fails, or *lockctl* and its watchdog are killed together. A lock-delay adds time for each, but only fencing is a guarantee.

@@ -326,7 +326,7 @@ prefix from status names.
 |  *DAMAGED*
 :  not done
 :  the backup is corrupt
-|  *COOLDOWN*, whose older name and status string is *RESTING*
+|  *RESTING*
 :  not done
 :  the lock is in cooldown and cannot be acquired yet
 |  *DEADLOCK*
@@ -350,6 +350,8 @@ prefix from status names.
 |  *INCOMPLETE*
 :  unknown
 :  the change is recorded, but is not yet in force in every group
+
+The table has the strings of *lockd_status_name*(). In a program, write *LOCKD_COOLDOWN* for *RESTING*.
 
 No call returns *MOVED*, because the library retries in the lock's new group. A status that is not in the table comes
 from a newer cluster, and its outcome is unknown.

@@ -2,7 +2,7 @@ lockd_hold_set_release_mode(3)
 
 # NAME
 
-lockd_hold_set_release_mode - release a hold without waiting for the cluster
+lockd_hold_set_release_mode - release a hold without waiting, or without a cooldown
 
 # SYNOPSIS
 
@@ -17,6 +17,9 @@ enum lockd_status lockd_hold_set_release_mode(struct lockd_hold *hold,
 
 *lockd_hold_set_release_mode*() chooses how _hold_ will be released. It sends no request. Every hold starts with
 *LOCKD_RELEASE_WAIT*: *lockd_hold_release*(3) returns when the cluster has committed the release.
+
+*LOCKD_RELEASE_NO_COOLDOWN* also waits, and makes *lockd_run*(3) omit the cooldown of _once_per_ms_, so that another
+host can retry the job. The last call of this function applies. The rest of this page describes the third mode.
 
 With *LOCKD_RELEASE_NOWAIT*, *lockd_hold_release*(3) returns *OK* at once, and the library retries the release until the
 cluster confirms it. An acquire that follows immediately can share the release's log entry, so a loop that locks and

@@ -58,11 +58,11 @@ suspend, the descriptor and the waits can be one second late.
 are no longer valid, including after a revocation.
 
 *lockd_hold_token*() returns the fencing token of the lock _name_, or 0 if the hold does not include it. NULL selects
-the first name.
+the name that was passed to *lockd_run*(3) or *lockd_lead*(3), and otherwise the first name in sorted order.
 
 ## Changing the value
 
-*lockd_hold_set_value*() replaces the value of the exclusive lock _name_ (NULL: the first name). The fencing token stays
+*lockd_hold_set_value*() replaces the value of the exclusive lock _name_ (NULL: as above). The fencing token stays
 the same, and observers receive the new value (*lockd_observe*(3)). Setting the current value again causes no event. A
 cached lock whose value was changed is released after that use.
 

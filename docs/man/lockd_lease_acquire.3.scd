@@ -156,8 +156,8 @@ quarter of its TTL. Called every fifth of the TTL, it costs no disk write and ke
 stalls. It does not increment the lease's version, so an update that has failed can still take effect after it. After a
 failed update that shortens the TTL, do not use it until a renewal or update has succeeded.
 
-*lockd_lease_release*() ends the lease. A nonzero _cooldown_ms_ starts a cooldown. If the library had to send the request
-again, it also returns *LOCKD_OK* for a lease that had already ended, unless the requested cooldown is missing.
+*lockd_lease_release*() ends the lease. A nonzero _cooldown_ms_ starts a cooldown. If the library had to send the
+request again, it also returns *LOCKD_OK* for a lease that had already ended, unless the requested cooldown is missing.
 
 Without access rules, any client that knows the token can renew, update or release the lease. With rules, only the
 principal that acquired it can.

@@ -21,6 +21,8 @@ struct lockd_run_options {
 	unsigned flags;
 	uint32_t permits, of;
 	uint32_t once_per_ms;
+	uint32_t lock_delay_ms;
+	uint32_t max_hold_ms;
 };
 
 typedef int lockd_run_fn(void *user, struct lockd_hold *hold);
@@ -63,17 +65,28 @@ _canceller_
 _more_names_, _n_more_names_
 	Up to 63 further locks. _fn_ runs when all are held, its signal fires if any is lost, and a call that fails holds
 	none. The locks are acquired in sorted order, so calls cannot deadlock with each other. Each lock has its own
-	fencing token, so pass a name to *lockd_hold_token*(3). The other options apply to every lock.
+	fencing token; in *lockd_hold_token*(3), NULL selects _name_. The other options apply to every lock.
 
 _flags_
 	*LOCKD_SHARED* acquires in shared mode, like a read lock. No other flag is valid.
 
+	If _fn_ waits for the same shared lock or semaphore again, it can deadlock as soon as another request queues
+	between the two. The first such call on a client writes a warning to standard error.
+
 _permits_, _of_
 	Acquires _permits_ permits of a semaphore of size _of_. With *lockd_lead*(), several candidates then lead at once.
-	*lockd_acquire_with*(3) describes the queueing and the tokens of shared locks and semaphores.
+	*lockd_acquire_with*(3) describes the queueing and the tokens of shared locks and semaphores. If the holders
+	use another size, *lockd_last_error*(3) names both sizes after *HELD* or *WAIT_EXPIRED*; reading them delays the
+	result by at most 0.25 s. To change a limit while clients run, keep _of_ and change _permits_.
 
 _once_per_ms_
 	See *Once per period*.
+
+_lock_delay_ms_
+	The locks stay unavailable for this time if the lease expires. It must be shorter than 31 days.
+
+_max_hold_ms_
+	*LOCKD_SIGNAL_RECALLED* fires when all locks have been held for this time. It must be shorter than 31 days.
 
 ## The function
 
@@ -93,7 +106,14 @@ If several hosts schedule the same job, _once_per_ms_ lets only one of them run 
 The call skips _fn_ and returns *HELD* if the lock is held, or *COOLDOWN* if it is in cooldown. Otherwise it calls _fn_,
 and releases the lock with a cooldown for the rest of the period, which is measured from the grant. The cooldown also
 starts if _fn_ fails or is recalled or cancelled; *lockctl wake* ends it. After a job that outlasts the period, the next
-call runs the job again.
+call runs the job again. To let another host retry a failed job, make this call in _fn_:
+
+```
+lockd_hold_set_release_mode(hold, LOCKD_RELEASE_NO_COOLDOWN);
+```
+
+The cooldown applies to _more_names_ too. To keep a lock available after the job, acquire it in _fn_ with a second
+*lockd_run*().
 
 Choose a period that is longer than the difference between the hosts' start times, and shorter than the schedule's
 interval by at least that difference: for example, 20 hours for a nightly job. A period that equals the interval skips
@@ -102,7 +122,8 @@ every run that starts slightly early. The period must be shorter than 31 days.
 The cooldown is the only record that the job has run. There is none if the process crashes or loses the lock before _fn_
 returns. The lock is then free once its lease has expired, and the next call runs the job, even within the same period.
 Calls that were skipped are not repeated, so the job can stay unfinished until its next scheduled time. Make the job
-safe to repeat.
+safe to repeat. If skipping a run is better than repeating it, set _lock_delay_ms_ to the period. The lock-delay then
+follows a crash and a lost lease.
 
 ## Cancellation
 
@@ -134,9 +155,9 @@ calls or to *lockd_session_open*(3), the client closes its idle sessions and tri
 
 *lockd_run*() returns the result of _fn_ if that is nonzero. Otherwise it returns *OK*, or an error if the lock was lost
 before _fn_ returned. A recall or a cancellation alone is no error. Neither is a release that the cluster has not
-confirmed after 5 s: it continues in the background, and at worst the lease expires. If _fn_ calls
-*lockd_hold_set_release_mode*(3), the call does not wait for the release at all. With _once_per_ms_, the call always
-waits, and reports an unconfirmed release.
+confirmed after 5 s: it continues in the background, and at worst the lease expires. If _fn_ selects
+*LOCKD_RELEASE_NOWAIT*, the call does not wait for the release at all. The call always waits for the cooldown of
+_once_per_ms_, and reports an unconfirmed one.
 
 *lockd_lead*() campaigns again if _fn_ returns 0, *CANCELLED*, *NOT_HOLDER* or *SESSION_EXPIRED* after a signal, or
 returns *CANCELLED* if its canceller was cancelled. In every other case it returns like *lockd_run*().
@@ -156,7 +177,7 @@ These errors mean that _fn_ has run:
 	continues in the background while the client is open. If the session expires first, the job can run again.
 
 The following mean that _fn_ has not run. After a connection failure or a rejected request, *lockd_last_error*(3) gives
-details. An expired wait or a cancellation leaves its text unchanged.
+details. An expired wait or a cancellation leaves its text unchanged, except for the sizes of a semaphore.
 
 *HELD*, *WAIT_EXPIRED*
 	The lock was not granted at once (*LOCKD_TRY*) or within _wait_ms_.

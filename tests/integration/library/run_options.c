@@ -71,6 +71,8 @@ static void test_invalid_options(void) {
 		OPTIONS(.more_names = (const char *[]){"b"}, .n_more_names = 64),
 		OPTIONS(.more_names = (const char *[]){"b"}, .n_more_names = SIZE_MAX),
 		OPTIONS(.once_per_ms = 31U * 24 * 3600 * 1000),
+		OPTIONS(.lock_delay_ms = 31U * 24 * 3600 * 1000),
+		OPTIONS(.max_hold_ms = 31U * 24 * 3600 * 1000),
 		OPTIONS(.once_per_ms = PERIOD_MS, .flags = LOCKD_SHARED),
 		OPTIONS(.once_per_ms = PERIOD_MS, .permits = 1, .of = 2),
 	};

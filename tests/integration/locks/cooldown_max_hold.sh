@@ -14,6 +14,10 @@ expect_text "$folder/err" 'out of range.*less than 31d'
 expect_exit 0 "$lockctl" lock monthly --once-per 30d23h --delay 30d --max-hold 30d -- true
 expect_exit 0 "$lockctl" why monthly --json
 jq -e '.rest_ms > 30 * 86400000' "$folder/out" >/dev/null || fail "the cooldown is too short: $(cat "$folder/out")"
+expect_exit 64 "$lockctl" lock nightly --no-cooldown-on-failure -- true
+expect_text "$folder/err" 'requires --once-per'
+expect_exit 1 "$lockctl" revoke user:alice
+expect_text "$folder/err" 'lockctl cert revoke'
 mapfile -t names < <(printf '%0512d\n' {1..8})
 expect_exit 0 "$lockctl" lock "${names[@]}" -- true
 expect_exit 64 "$lockctl" lock "${names[@]}" x -- true

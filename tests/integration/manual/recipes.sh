@@ -30,6 +30,7 @@ follow nightly
 says 1 '^made on '
 says 1 ' granted '
 says 1 ' woken '
+says 4 '^(failed|retried|vacuuming|the table is free)$'
 
 follow active
 [ "$(grep -m 2 'host serves$' out | xargs)" = 'first host serves second host serves' ] || fail "active: no failover"
@@ -47,6 +48,7 @@ follow workers
 says 1 '^convert has 3 of 3 permits taken$'
 says 2 'in the queue'
 says 5 '^end '
+says 1 '^exports has 56 of 60 permits taken$'
 
 follow rolling-restart
 says 3 ' is healthy$'
