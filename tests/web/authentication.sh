@@ -23,7 +23,7 @@ refused_line() { # TEXT PATTERN
 	expect_exit 64 "$bin/web/lockd-web" --visitors who/wrong && expect_text err "wrong:1: $2"
 }
 refused_line 'visitor = eve short' 'the token is shorter than 16'
-refused_line 'visitor = eve 0123456789abcdef eve.crt' 'expected a line of the form .visitor = NAME BEARER_TOKEN'
+refused_line 'visitor = eve 0123456789abcdef eve.crt' 'expected a line of the form .user = NAME BEARER_TOKEN'
 refused_line 'visitor = eve 0123456789abcdef eve.crt eve.key' 'who/eve.crt: cannot be read'
 refused_line 'guest = eve' 'guest: unknown key'
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """leases.py BUILD DIRECTORY: the checks of leases.sh."""
+import contextlib
 import resource
 import select
 import socket
@@ -88,6 +89,15 @@ def test_refusal_names_both_sizes() -> None:
         for wait_ms in 0, 20:
             eventually(lambda: "has size 3, not 5" in one.post(
                 route, 409, name="sizes", permits=1, of=5, wait_ms=wait_ms, **fields)["error"]["message"])
+
+    def explains_burst() -> bool:
+        with contextlib.ExitStack() as stack:
+            with frozen(*nodes):
+                burst = [stack.enter_context(one.begin(ACQUIRE, name="sizes", permits=1, of=5, wait_ms=0))
+                         for _ in range(100)]
+            return all("has size 3, not 5" in receive(connection)[1]["error"]["message"] for connection in burst)
+
+    eventually(explains_burst)
     assert "size" not in one.post(ACQUIRE, 409, name="sizes", permits=3, of=3, wait_ms=0)["error"]["message"]
 
 

@@ -8,7 +8,7 @@ struct request;
 
 enum { SIZE_CONFLICT_BYTES = 1024 };
 
-/* For the event thread. Calls `respond` at once or after the read, which is omitted under load. */
+/* For the event thread. Calls `respond` at once or after the read, which concurrent requests share. */
 void size_check_run(struct request *request, void (*respond)(struct request *request));
 
 /* For `respond`. Returns a message with both sizes, or NULL if no difference is known. */

@@ -33,6 +33,7 @@ struct request {
 	void (*on_unsent)(struct request *request);
 
 	_Atomic uint32_t conflicting_size; /* the result of size_check_run(), or 0 */
+	struct request *next_in_size_check;
 
 	atomic_uint refs;
 	struct suspension suspension;
