@@ -25,10 +25,15 @@ void wait_notice_init(struct wait_notice *notice, const struct arguments *argume
 	bool may_mean_wait = arguments_given(arguments, OPTION_TIMEOUT) && arguments->wait_ms == LOCKD_FOREVER &&
 			     (arguments->verb->options & OPTION_BIT(OPTION_WAIT)) && !forever &&
 			     !arguments_given(arguments, OPTION_WAIT) && !arguments_given(arguments, OPTION_QUIET);
+	bool sizes_only = !shown && arguments_given(arguments, OPTION_PERMITS) &&
+			  !arguments_given(arguments, OPTION_QUIET) && arguments->wait_ms != LOCKD_TRY;
 
 	*notice = (struct wait_notice){
 		.arguments = arguments,
-		.due_ms = shown ? clock_ms() + FIRST_MS : INT64_MAX,
+		.sizes_only = sizes_only,
+		.due_ms = shown        ? clock_ms() + FIRST_MS
+			  : sizes_only ? clock_ms() + REPEAT_MS
+				       : INT64_MAX,
 		.warning_due_ms = may_mean_wait ? 0 : INT64_MAX,
 	};
 }
@@ -147,6 +152,28 @@ static void explain(struct wait_notice *notice, struct lockd_client *client, int
 		report("%s: %s: waiting for the lock", arguments->verb->name, names[0]);
 }
 
+/* A difference of sizes is a mistake, so it is reported in a script too. Returns false if a read has failed. */
+static bool check_sizes(const struct wait_notice *notice, struct lockd_client *client, int look_ms) {
+	const struct arguments *arguments = notice->arguments;
+	const char *const *names = arguments->n_names > 0 ? arguments->names : arguments->operands;
+	char sizes[SIZE_CONFLICT_BYTES] = "";
+
+	for (size_t i = 0; !*sizes && (i == 0 || i < arguments->n_names); i++) {
+		struct lockd_views *views;
+		enum lockd_status status = lockd_look(client, names[i], NULL, look_ms, &views);
+
+		if (exit_status_of(status) == EXIT_UNREACHABLE)
+			return false;
+		if (status != LOCKD_OK)
+			continue;
+		if (views->n > 0 && *refusal_size_conflict(arguments, views->views[0], sizes))
+			report("%s: %s: waiting until all permits are released%s", arguments->verb->name, names[i],
+			       sizes);
+		lockd_views_free(views);
+	}
+	return true;
+}
+
 /* In flock(1), --timeout limits the wait for the lock. */
 static void check_timeout(struct wait_notice *notice, int64_t now_ms) {
 	if (notice->warning_due_ms == 0)
@@ -161,9 +188,14 @@ int64_t wait_notice_step(struct wait_notice *notice, struct lockd_client *client
 	int64_t now_ms = clock_ms(), left_ms = deadline_ms - now_ms;
 
 	if (now_ms >= notice->due_ms) {
-		if (left_ms >= LOOK_MS_MIN)
-			explain(notice, client, left_ms < LOOK_MS_MAX ? (int)left_ms : LOOK_MS_MAX);
-		notice->due_ms = clock_ms() + REPEAT_MS;
+		const int look_ms = left_ms < LOOK_MS_MAX ? (int)left_ms : LOOK_MS_MAX;
+		bool is_done = false;
+
+		if (left_ms >= LOOK_MS_MIN && notice->sizes_only)
+			is_done = check_sizes(notice, client, look_ms);
+		else if (left_ms >= LOOK_MS_MIN)
+			explain(notice, client, look_ms);
+		notice->due_ms = is_done ? INT64_MAX : clock_ms() + REPEAT_MS;
 	}
 	if (!notice->is_queued)
 		return notice->due_ms;

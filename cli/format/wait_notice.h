@@ -7,6 +7,7 @@
 
 struct wait_notice {
 	const struct arguments *arguments;
+	bool sizes_only; /* only a semaphore of another size is reported */
 	/* The caller sets one of these, by which the request is found in the queue. */
 	const char *session;
 	const char *lease_label;

@@ -142,10 +142,9 @@ static void report_revocation(const char *verb, const char *subject) {
 	       verb, subject);
 }
 
-bool cooldown_omit(const struct arguments *arguments, const char *subject, struct lockd_hold **hold, bool lost,
-		   int exit_status) {
+bool cooldown_omit(const struct arguments *arguments, const char *subject, struct lockd_hold **hold, bool lost) {
 	if (!lost && lockd_hold_signal(*hold) != LOCKD_SIGNAL_REVOKED)
-		return exit_status != 0 && arguments_given(arguments, OPTION_NO_COOLDOWN_ON_FAILURE);
+		return false;
 	if (!lost)
 		report_revocation(arguments->verb->name, subject);
 	/* If the cluster still has the session, closing it would skip the lock-delay that its expiry starts. */
@@ -154,6 +153,23 @@ bool cooldown_omit(const struct arguments *arguments, const char *subject, struc
 		*hold = NULL;
 	}
 	return true;
+}
+
+/* The release outlasts an outage too, because an expiry would start the lock-delay and prevent the retry. */
+int cooldown_decline(struct cooldown *cooldown, struct lockd_hold *hold) {
+	const int64_t now_ms = clock_ms();
+	struct attempt attempt = {
+		.cooldown = cooldown, .give_up_ms = find_give_up_ms(cooldown, now_ms, now_ms), .warn_ms = INT64_MAX};
+	const enum lockd_status status =
+		await_call(&attempt, lockd_hold_release_async_with(hold, 0, async_call_on_grant, cooldown->call))
+			.status;
+
+	if (status == LOCKD_OK || status == LOCKD_NOT_HOLDER)
+		return 0;
+	report("%s: %s: the release was not confirmed; another host can retry the job when the lease has expired%s",
+	       cooldown->arguments->verb->name, cooldown->subject,
+	       cooldown->arguments->delay_ms > 0 ? " and 'lockctl wake' has ended the lock-delay" : "");
+	return EXIT_UNREACHABLE;
 }
 
 int cooldown_start(struct cooldown *cooldown, struct lockd_hold *hold) {

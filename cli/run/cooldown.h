@@ -22,12 +22,13 @@ struct cooldown {
 	int signal;                    /* set to the signal that has ended the retries */
 };
 
-/* Returns true if the job that has ended with `exit_status` gets no cooldown. The caller then closes the session. This
+/* Returns true if the job gets no cooldown because it has lost a lock. The caller then closes the session. This
  * function may release the hold before that, and sets *hold to NULL if it does. */
-bool cooldown_omit(const struct arguments *arguments, const char *subject, struct lockd_hold **hold, bool lost,
-		   int exit_status);
+bool cooldown_omit(const struct arguments *arguments, const char *subject, struct lockd_hold **hold, bool lost);
 
 /* Releases `hold` with the cooldown. Returns 0, or an exit status after reporting that the job may run again. */
 int cooldown_start(struct cooldown *cooldown, struct lockd_hold *hold);
+/* Releases `hold` without the cooldown. Returns 0, or an exit status after a message. */
+int cooldown_decline(struct cooldown *cooldown, struct lockd_hold *hold);
 
 #endif

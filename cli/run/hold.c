@@ -661,7 +661,7 @@ static void say_still_queued(const struct hold *hold) {
 }
 
 /* Returns 0 or an exit status. */
-static int start_cooldown(struct hold *hold) {
+static int start_cooldown(struct hold *hold, bool job_has_failed) {
 	char label[ESCAPED_LABEL_BYTES];
 	struct cooldown cooldown = {
 		.arguments = hold->arguments,
@@ -673,7 +673,8 @@ static int start_cooldown(struct hold *hold) {
 		.call = &hold->call,
 		.session = hold->session,
 	};
-	int r = cooldown_start(&cooldown, hold->held);
+	bool declines = job_has_failed && arguments_given(hold->arguments, OPTION_NO_COOLDOWN_ON_FAILURE);
+	int r = declines ? cooldown_decline(&cooldown, hold->held) : cooldown_start(&cooldown, hold->held);
 
 	hold->held = NULL;
 	hold->session = cooldown.session;
@@ -706,8 +707,8 @@ static int run_in_session(struct hold *hold) {
 		return r;
 	}
 	if (hold->arguments->once_per_ms > 0 && (hold->started || !hold->arguments->command) &&
-	    !cooldown_omit(hold->arguments, subject_of(hold), &hold->held, hold->lost, r)) {
-		int failure = start_cooldown(hold);
+	    !cooldown_omit(hold->arguments, subject_of(hold), &hold->held, hold->lost)) {
+		int failure = start_cooldown(hold, r != 0);
 
 		/* The session holds nothing more, or the failure has been reported. */
 		(void)lockd_session_close(hold->session, failure ? GRACE_MS : hold->arguments->timeout_ms);

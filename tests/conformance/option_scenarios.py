@@ -242,7 +242,7 @@ def semaphore_sizes(run: Run) -> None:
         silent = {*run.languages, "lockctl"}
         eventually(lambda: explains_all(options, wait_ms), lambda: f"{silent} do not name the sizes")
 
-    waiters = [call for call in make_calls(run, run.name, [("semaphore",)]) if call.language not in ("c", "lockctl")]
+    waiters = [call for call in make_calls(run, run.name, [("semaphore",)]) if call.language != "c"]
     block(run, waiters, permits=1, of=3)
     running = run.enter_context(Calls(run))
     running.start(waiters)

@@ -34,6 +34,18 @@ after=$(left_ms)
 [ $((before - after)) -ge 2000 ] || fail "the downtime is not counted: $before ms before, $after ms after"
 [ $((3600000 - after)) -le $(($(now_ms) - began + 20)) ] || fail "the cooldown runs too fast: $after ms are left"
 
+# The release of a failed job outlasts --timeout, so that no expiry starts the lock-delay.
+"$lockctl" lock retried --once-per 1h --lock-delay 1h --ttl 10m --no-cooldown-on-failure -- \
+	sh -c "touch '$folder/started'; until [ -e '$folder/fail' ]; do sleep 0.05; done; exit 1" &
+job=$!
+eventually test -e "$folder/started" || fail "the job does not start"
+node_kill 1
+touch "$folder/fail"
+sleep 7
+node_start 1 --groups 2
+wait $job
+eventually "$lockctl" lock retried --try -- true || fail "the failed job cannot be retried"
+
 # The request holds `a` for longer than the rule allows while it waits for `z` in the other group.
 expect_exit 0 "$lockctl" rule set anybody all
 expect_exit 0 "$lockctl" rule set anybody all a --max-hold 2s
