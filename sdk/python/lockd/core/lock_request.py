@@ -143,8 +143,9 @@ class LockRequest:
         return attempt.remaining() > 0
 
     def _check_size(self) -> None:
-        if self._size_check and self._size_check.rows:
-            self._warn(self._size_check.rows[0])
+        if (check := self._size_check) and check.rows:
+            self._has_warned, check.is_logged = check.is_logged, True
+            self._warn(check.rows[0])
         elif now() >= self._next_size_check:
             self._size_check, self._next_size_check = size_check.start(self.attempt), now() + _SIZE_CHECK_SECONDS
 

@@ -24,6 +24,7 @@ class SizeCheck(Read[str]):
     def __init__(self, engine: Engine, semaphore: Semaphore) -> None:
         super().__init__(engine, "reading the size of a semaphore", "", SECONDS)
         self._names, self._size = semaphore
+        self.is_logged = False  # by one of the waiters that share this check
         self.reusable_until = time.monotonic() + _REUSE_SECONDS
 
     def fetch(self, timeout_ms: int) -> int:
