@@ -123,7 +123,7 @@ The cooldown is the only record that the job has run. There is none if the proce
 returns. The lock is then free once its lease has expired, and the next call runs the job, even within the same period.
 Calls that were skipped are not repeated, so the job can stay unfinished until its next scheduled time. Make the job
 safe to repeat. If skipping a run is better than repeating it, set _lock_delay_ms_ to the period. The lock-delay then
-follows a crash and a lost lease.
+follows a crash, and a lost lease unless _fn_ has declined the cooldown.
 
 ## Cancellation
 
