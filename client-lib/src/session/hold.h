@@ -119,6 +119,8 @@ void lockd__holds_expire(struct lockd_session *session);
 int64_t lockd__holds_tick(struct lockd_session *session, int64_t now_us);
 void lockd__holds_free(struct lockd_session *session);
 
+/* Drops the recalls that have not been passed to the callback. */
+void lockd__hold_discard_recalls(struct lockd_hold *hold);
 /* Dequeues the next hold whose recall callback is due, or returns NULL. */
 struct lockd_hold *lockd__hold_take_recall(struct lockd_client *client, enum lockd_recall *ret_recall);
 
