@@ -106,11 +106,8 @@ If several hosts schedule the same job, _once_per_ms_ lets only one of them run 
 The call skips _fn_ and returns *HELD* if the lock is held, or *COOLDOWN* if it is in cooldown. Otherwise it calls _fn_,
 and releases the lock with a cooldown for the rest of the period, which is measured from the grant. The cooldown also
 starts if _fn_ fails or is recalled or cancelled; *lockctl wake* ends it. After a job that outlasts the period, the next
-call runs the job again. To let another host retry a failed job, make this call in _fn_:
-
-```
-lockd_hold_set_release_mode(hold, LOCKD_RELEASE_NO_COOLDOWN);
-```
+call runs the job again. To let another host retry a failed job, _fn_ passes *LOCKD_RELEASE_NO_COOLDOWN* to
+*lockd_hold_set_release_mode*(3).
 
 The cooldown applies to _more_names_ too. To keep a lock available after the job, acquire it in _fn_ with a second
 *lockd_run*().

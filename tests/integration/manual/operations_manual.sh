@@ -221,7 +221,7 @@ on 1 lockctl why held
 on 1 lockctl history held
 echo "command lockctl top" >>"$work/ran"
 on 1 sh -c "echo q | TERM=xterm script -ec 'lockctl top' /dev/null"
-on 1 lockctl break held
+on 1 lockctl revoke held
 on 1 systemd-run --unit evicted lockctl lock evicted -- sleep 600
 await is_held evicted
 on 1 lockctl session end "$(here 1 lockctl show evicted --json | jq -r .session)" --now
