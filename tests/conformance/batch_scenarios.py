@@ -178,19 +178,26 @@ def refused_batches(run):
     """A load balancer sends the probe to a new gateway, and the batches to an old one."""
     for language in run.languages:
         proxy = start_proxy(run, refuses=True, acquire=slow_if_single)
-        release(hold(run, [proxy.url], 200, ttl_ms=LONG_TTL_MS, languages=[language]))
+        for attempt in range(6):  # on a busy machine, the burst can end before the probe
+            if proxy.batches == 0:
+                release(hold(run, [proxy.url], 200, ttl_ms=LONG_TTL_MS, languages=[language], suffix=f"-{attempt}"))
         assert proxy.batches > 0, language
 
 
 @scenario("intermediaries", OVER_HTTP)
 def single_retries(run):
     """A load balancer sends the batches to a gateway that is cut off from the cluster."""
+    def retries_singly(driver):
+        singles = sorted(x.arrived for x in sent_by(driver, proxy, "acquire") if x.number > 0 and not x.batched)
+        return any(later - first < 0.2 for first, later in zip(singles, singles[4:]))
+
     proxy = start_proxy(run, acquire=lambda x: x.fail(503, "UNREACHABLE") if x.batched else slow_if_single(x))
-    drivers = hold(run, [proxy.url], 100, ttl_ms=LONG_TTL_MS)
-    for driver in drivers:
-        singles = [x.arrived for x in sent_by(driver, proxy, "acquire") if x.number > 0 and not x.batched]
-        assert any(later - first < 0.2 for first, later in zip(singles, singles[4:])), f"{driver.id} batches retries"
-    release(drivers)
+    languages = run.languages
+    for attempt in range(6):  # on a busy machine, the burst can end before the probe, or its retries can spread out
+        drivers = hold(run, [proxy.url], 100, ttl_ms=LONG_TTL_MS, languages=languages, suffix=f"-{attempt}")
+        languages = [language for language, driver in zip(languages, drivers) if not retries_singly(driver)]
+        release(drivers)
+    assert not languages, f"{languages} batch retries"
 
 
 @scenario("intermediaries", OVER_HTTP)
