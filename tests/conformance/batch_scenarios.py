@@ -188,15 +188,16 @@ def refused_batches(run):
 def single_retries(run):
     """A load balancer sends the batches to a gateway that is cut off from the cluster."""
     def retries_singly(driver):
-        singles = sorted(x.arrived for x in sent_by(driver, proxy, "acquire") if x.number > 0 and not x.batched)
+        singles = sorted(x.arrived for x in sent_by(driver, proxy, "release") if x.number > 0 and not x.batched)
         return any(later - first < 0.2 for first, later in zip(singles, singles[4:]))
 
-    proxy = start_proxy(run, acquire=lambda x: x.fail(503, "UNREACHABLE") if x.batched else slow_if_single(x))
+    proxy = start_proxy(run, acquire=slow_if_single,
+                        release=lambda x: x.fail(503, "UNREACHABLE") if x.batched else slow_if_single(x))
     languages = run.languages
     for attempt in range(6):  # on a busy machine, the burst can end before the probe, or its retries can spread out
         drivers = hold(run, [proxy.url], 100, ttl_ms=LONG_TTL_MS, languages=languages, suffix=f"-{attempt}")
-        languages = [language for language, driver in zip(languages, drivers) if not retries_singly(driver)]
         release(drivers)
+        languages = [language for language, driver in zip(languages, drivers) if not retries_singly(driver)]
     assert not languages, f"{languages} batch retries"
 
 
