@@ -3,6 +3,8 @@ set(LOCKD_UNIT_DIR lib/systemd/system CACHE STRING "Where the unit goes, below t
 configure_file(install.cmake.in install.cmake @ONLY)
 install(SCRIPT ${CMAKE_CURRENT_BINARY_DIR}/install.cmake)
 install(FILES lockd.conf DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(FILES lockd-backup.timer DESTINATION ${LOCKD_UNIT_DIR})
+install(PROGRAMS lockd-backup DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/lockd)
 foreach(gateway lockd-web lockd-redis)
   install(FILES ${gateway}.sysusers DESTINATION lib/sysusers.d RENAME ${gateway}.conf)
 endforeach()
