@@ -196,15 +196,19 @@ static void get_period(const struct reading *reading, const X509 *certificate, i
 	}
 }
 
-static int set_validity(const struct reading *reading, const STACK_OF(X509) * verified, struct tls_identity *identity) {
+static int set_validity(const struct reading *reading, const X509_STORE_CTX *verification,
+			struct tls_identity *identity) {
+	const STACK_OF(X509) *verified = X509_STORE_CTX_get0_chain(verification);
 	struct tls_validity *validity = &identity->validity;
 	struct trust_chain chain;
 	int64_t begin, end;
 
-	if (!trust_chain_init(&chain, verified))
+	if (!trust_chain_init(&chain, verification))
 		return fail(reading, "%s: the chain has more than %d certificates", reading->files->certificate,
 			    TRUST_CHAIN_MAX);
 	validity->revoked = trust_check(&identity->trust, &chain) == TRUST_REVOKED;
+	validity->trusted_cas = trust_digest_anchors(&identity->trust);
+	validity->issuer = trust_digest_prefix(&chain.links[chain.n > 1 ? 1 : 0].key);
 	for (int i = 0; i < sk_X509_num(verified); i++) {
 		get_period(reading, sk_X509_value(verified, i), &begin, &end);
 		validity->begin = MAX(validity->begin, begin);
@@ -215,6 +219,22 @@ static int set_validity(const struct reading *reading, const STACK_OF(X509) * ve
 		validity->ca_end = MIN(validity->ca_end, end);
 	}
 	return 0;
+}
+
+/* A user's CA need not be in the CA file, so the certificate file is taken as it is. */
+static void describe_user(const STACK_OF(X509) * chain, struct tls_identity *identity) {
+	struct tls_validity *validity = &identity->validity;
+	const X509 *own = sk_X509_value(chain, 0);
+
+	for (int i = 0; i < sk_X509_num(chain); i++) {
+		const X509 *certificate = sk_X509_value(chain, i);
+
+		validity->begin = MAX(validity->begin, certificate_time(X509_get0_notBefore(certificate)));
+		validity->end = MIN(validity->end, certificate_time(X509_get0_notAfter(certificate)));
+	}
+	identity->leaf_end = certificate_time(X509_get0_notAfter(own));
+	if (!certificate_principal(own, identity->principal, sizeof identity->principal))
+		identity->principal[0] = 0;
 }
 
 /* ---- The identity's certificate and key ---- */
@@ -244,7 +264,7 @@ static int check_authority(const struct reading *reading, X509 *own, struct tls_
 	}
 	X509_STORE_CTX_set_flags(check, X509_V_FLAG_NO_CHECK_TIME);
 	if (X509_verify_cert(check) == 1)
-		r = set_validity(reading, X509_STORE_CTX_get0_chain(check), identity);
+		r = set_validity(reading, check, identity);
 	else
 		r = fail(reading,
 			 "%s: the certificate was not signed by a CA in %s: %s; append any intermediate CAs to the "
@@ -264,6 +284,8 @@ static int use_certificate(const struct reading *reading, enum tls_role role, st
 	certificate_list_hosts(own, identity->hosts, sizeof identity->hosts);
 	if (r == 0 && role == TLS_NODE)
 		r = check_authority(reading, own, identity);
+	if (role == TLS_USER)
+		describe_user(chain, identity);
 	if (r == 0 && SSL_CTX_use_certificate(reading->context, own) != 1)
 		r = fail(reading, "%s: %s", path, openssl_reason());
 	for (int i = 1; r == 0 && i < sk_X509_num(chain); i++) {

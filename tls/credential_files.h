@@ -16,6 +16,8 @@ struct tls_identity {
 	struct tickets tickets;
 	struct trust trust;
 	struct tls_validity validity;
+	int64_t leaf_end;                        /* of a user: the expiry of the certificate without its chain */
+	char principal[TLS_PRINCIPAL_BYTES_MAX]; /* of a user */
 	char hosts[96];
 };
 

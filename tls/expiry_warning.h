@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* When nodes and gateways warn about a TLS file: daily from 14 days before its expiry, and at the expiry. */
+/* When nodes and gateways warn about a TLS file: daily from 28 days before its expiry, and at the expiry. */
 #ifndef TLS_EXPIRY_WARNING_H
 #define TLS_EXPIRY_WARNING_H
 
 #include <stdbool.h>
 #include <stdint.h>
+
+enum { TLS_WARNING_PERIOD_S = 28 * 24 * 60 * 60 };
 
 /* The last warning about a file. Starts zeroed. Times are in seconds since the Unix epoch. */
 struct tls_warning {
@@ -14,9 +16,9 @@ struct tls_warning {
 
 /* Returns whether a warning is due, and records it. */
 static inline bool tls_warning_take(struct tls_warning *warning, int64_t end, int64_t now) {
-	enum { DAY_S = 24 * 60 * 60, AHEAD_S = 14 * DAY_S };
+	enum { DAY_S = 24 * 60 * 60 };
 
-	if (end >= now + AHEAD_S || (warning->end == end && now < warning->due))
+	if (end >= now + TLS_WARNING_PERIOD_S || (warning->end == end && now < warning->due))
 		return false;
 	*warning = (struct tls_warning){.end = end, .due = now < end && end < now + DAY_S ? end : now + DAY_S};
 	return true;

@@ -11,6 +11,7 @@
 #include "credential_files.h"
 #include "error_text.h"
 #include "exit_guard.h"
+#include "expiry_warning.h"
 
 #include <assert.h>
 #include <openssl/err.h>
@@ -176,18 +177,19 @@ static int judge(struct tls *tls, X509 *certificate) {
 
 /* Checks the verified chain against the CRLs, and stores it in the TLS session. Tickets inherit it from there, so a
  * resumed connection has the chain and the time of the last full handshake. Returns 0 or an X509_V_ERR_ value. */
-static int accept_chain(struct tls *tls, const STACK_OF(X509) * verified) {
+static int accept_chain(struct tls *tls, const X509_STORE_CTX *verification) {
 	struct trust_chain chain;
 	int error = 0;
 
-	if (!trust_chain_init(&chain, verified))
+	if (!trust_chain_init(&chain, verification))
 		error = X509_V_ERR_CERT_CHAIN_TOO_LONG;
 	else if (trust_check(&tls->identity->trust, &chain) != TRUST_VALID)
 		error = X509_V_ERR_CERT_REVOKED;
 	else if (SSL_SESSION_set1_ticket_appdata(SSL_get_session(tls->ssl), &chain, trust_chain_bytes(&chain)) != 1)
 		error = X509_V_ERR_OUT_OF_MEM;
 	if (error)
-		error_text_of_certificate(error, sk_X509_value(verified, 0), tls->reason, sizeof tls->reason);
+		error_text_of_certificate(error, X509_STORE_CTX_get0_cert(verification), tls->reason,
+					  sizeof tls->reason);
 	return error;
 }
 
@@ -215,7 +217,7 @@ int verify_certificate(int ok, X509_STORE_CTX *chain) {
 	}
 	if (X509_STORE_CTX_get_error_depth(chain) > 0)
 		return 1;
-	error = accept_chain(tls, X509_STORE_CTX_get0_chain(chain));
+	error = accept_chain(tls, chain);
 	if (!error)
 		error = judge(tls, X509_STORE_CTX_get0_cert(chain));
 	if (error)
@@ -361,13 +363,16 @@ static int explain(struct tls *tls, int result) {
 
 static int shake_hands(struct tls *tls) {
 	int result = SSL_do_handshake(tls->ssl);
+	struct trust_chain chain;
 	X509 *certificate;
 
 	if (result != 1)
 		return explain(tls, result);
 	certificate = SSL_get0_peer_certificate(tls->ssl);
 	assert(certificate);
-	tls->peer_end = certificate_time(X509_get0_notAfter(certificate));
+	tls->peer_end = get_chain(SSL_get_session(tls->ssl), &chain)
+				? chain.sent_end
+				: certificate_time(X509_get0_notAfter(certificate));
 	if (!certificate_principal(certificate, tls->principal, sizeof tls->principal))
 		tls->principal[0] = 0;
 	tls->ready = true;
@@ -483,6 +488,17 @@ const char *tls_find_distrust(const struct tls *tls, const struct tls_identity *
 		return NULL;
 	return verdict == TRUST_REVOKED ? "the peer's certificate has been revoked"
 					: "the CA of the peer's certificate is no longer trusted";
+}
+
+bool tls_is_renewed(const struct tls *tls, const struct tls_identity *by) {
+	const struct tls_identity *used = tls->identity;
+	int64_t now = time(NULL);
+
+	/* Another principal could not continue the sessions, and an invalid certificate could not connect. */
+	if (strcmp(used->principal, by->principal) != 0 || now < by->validity.begin || by->validity.end <= now)
+		return false;
+	return used->validity.end < now + TLS_WARNING_PERIOD_S &&
+	       (used->validity.end < by->validity.end || used->leaf_end < by->leaf_end);
 }
 
 const char *tls_reason(const struct tls *tls) {

@@ -69,10 +69,13 @@ void tls_identity_free(struct tls_identity *identity);
 
 /* Times are in seconds since the Unix epoch. */
 struct tls_validity {
-	int64_t begin, end; /* the period in which a node's certificate and all CAs above it are valid */
-	int64_t ca_end;     /* the earliest expiry of a trusted CA */
-	int64_t crl_end;    /* the earliest next update of a CRL, or INT64_MAX; an expired CRL still applies */
-	bool revoked;       /* the CRLs revoke the node's certificate or a CA above it */
+	int64_t begin, end;   /* the period in which a node's certificate and all CAs above it are valid */
+	int64_t ca_end;       /* the earliest expiry of a trusted CA */
+	int64_t crl_end;      /* the earliest next update of a CRL, or INT64_MAX; an expired CRL still applies */
+	bool revoked;         /* the CRLs revoke the node's certificate or a CA above it */
+	uint64_t trusted_cas; /* a digest of the keys of the trusted CAs, in any order */
+	uint64_t issuer;      /* a digest of the key of the CA that has signed the certificate */
+	uint32_t missing_revocations; /* the enforced revocations that the CRL file lacks */
 };
 
 /* Only for identities of the role TLS_NODE. */
@@ -121,7 +124,8 @@ bool tls_is_ready(const struct tls *tls);
 /* Returns the first URI among the subject alternative names of the peer's certificate, or else its common name. A
  * node's certificate may have neither, and the result is then "". */
 const char *tls_principal(const struct tls *tls);
-/* Returns the expiry of the peer's certificate, in seconds since the Unix epoch. */
+/* Returns the earliest expiry in the peer's chain, in seconds since the Unix epoch. CAs from this end's CA file do not
+ * count: they can be renewed while the connection is open, and tls_identity_validity() reports them. */
 int64_t tls_peer_end(const struct tls *tls);
 /* Whether the peer's certificate is valid for the host of "host:port". The host must match a DNS name or an IP address
  * among the subject alternative names. Wildcards are not supported. */
@@ -130,6 +134,9 @@ bool tls_peer_is_at(const struct tls *tls, const char *address);
 /* Checks the peer's chain against the CAs and CRLs of an identity that may be newer than the connection. Returns NULL
  * if the peer is still trusted or the handshake is not complete, or else a static reason. Expiry is not checked. */
 const char *tls_find_distrust(const struct tls *tls, const struct tls_identity *by);
+/* For a user's connection. Returns true if its own certificate expires within the warning period or has expired, and
+ * `by` has a renewal of it that is valid now. The result is false for a connection that was created from `by`. */
+bool tls_is_renewed(const struct tls *tls, const struct tls_identity *by);
 
 /* Returns why the connection has ended, as text that can follow "refused because" or "closed:". Empty until it ends. */
 const char *tls_reason(const struct tls *tls);

@@ -118,12 +118,37 @@ bool trust_equals(const struct trust *a, const struct trust *b) {
 	       (a->n_revoked == 0 || memcmp(a->revoked, b->revoked, a->n_revoked * sizeof *a->revoked) == 0);
 }
 
-bool trust_chain_init(struct trust_chain *chain, const STACK_OF(X509) * verified) {
+uint64_t trust_digest_prefix(const struct trust_digest *digest) {
+	uint64_t prefix = 0;
+
+	for (size_t i = 0; i < sizeof prefix; i++)
+		prefix = prefix << 8 | digest->bytes[i];
+	return prefix;
+}
+
+uint64_t trust_digest_anchors(const struct trust *trust) {
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < trust->n_anchors; i++) {
+		size_t first = 0;
+
+		while (compare_digests(&trust->anchors[first].key, &trust->anchors[i].key) != 0)
+			first++;
+		if (first == i)
+			sum += trust_digest_prefix(&trust->anchors[i].key);
+	}
+	return sum;
+}
+
+bool trust_chain_init(struct trust_chain *chain, const X509_STORE_CTX *verification) {
+	const STACK_OF(X509) *verified = X509_STORE_CTX_get0_chain(verification);
+	int n_sent = X509_STORE_CTX_get_num_untrusted(verification);
 	int n = sk_X509_num(verified);
 
 	if (n <= 0 || n > TRUST_CHAIN_MAX)
 		return false;
-	*chain = (struct trust_chain){.verified = time(NULL), .end = INT64_MAX, .n = (uint64_t)n};
+	*chain =
+		(struct trust_chain){.verified = time(NULL), .end = INT64_MAX, .sent_end = INT64_MAX, .n = (uint64_t)n};
 	for (int i = n - 1; i >= 0; i--) {
 		const X509 *certificate = sk_X509_value(verified, i);
 		int64_t end = certificate_time(X509_get0_notAfter(certificate));
@@ -135,6 +160,8 @@ bool trust_chain_init(struct trust_chain *chain, const STACK_OF(X509) * verified
 			return false;
 		if (end < chain->end)
 			chain->end = end;
+		if (end < chain->sent_end && (i == 0 || i < n_sent))
+			chain->sent_end = end;
 	}
 	return true;
 }

@@ -26,6 +26,7 @@ struct trust_digest {
 struct trust_chain {
 	int64_t verified; /* seconds since the Unix epoch */
 	int64_t end;      /* the earliest expiry of its certificates */
+	int64_t sent_end; /* the same without the certificates from the CA file, which can be renewed later */
 	uint64_t n;
 	struct trust_link {
 		struct trust_digest key;    /* of the public key */
@@ -53,8 +54,13 @@ bool trust_set_anchors(struct trust *trust, const STACK_OF(X509) * anchors, cons
 void trust_deinit(struct trust *trust);
 bool trust_equals(const struct trust *a, const struct trust *b);
 
-/* Returns false if the chain is too long, or if out of memory. */
-bool trust_chain_init(struct trust_chain *chain, const STACK_OF(X509) * verified);
+/* Returns 64 bits of a digest, for comparisons between nodes. */
+uint64_t trust_digest_prefix(const struct trust_digest *digest);
+/* Returns a digest of the anchors' keys that ignores their order and duplicates. */
+uint64_t trust_digest_anchors(const struct trust *trust);
+
+/* Takes the chain of a successful verification. Returns false if it is too long, or if out of memory. */
+bool trust_chain_init(struct trust_chain *chain, const X509_STORE_CTX *verification);
 /* Returns the size of the part of the struct that is in use. */
 size_t trust_chain_bytes(const struct trust_chain *chain);
 

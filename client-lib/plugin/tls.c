@@ -64,7 +64,10 @@ static const char *reason(const void *tls) {
 	return tls_reason(tls);
 }
 
+/* The library reconnects after either reason. A node warns about a certificate for as long as a connection uses it. */
 static const char *find_distrust(const void *tls, const void *identity) {
+	if (tls_is_renewed(tls, identity))
+		return "reconnecting with the renewed certificate";
 	return tls_find_distrust(tls, identity);
 }
 

@@ -574,6 +574,9 @@ TLS files from _/etc/credstore_ (see *CREDENTIALS_DIRECTORY*). Only the key need
 that directory, so run *systemctl reload lockd* after you change a file in it. A credential from another source, such
 as *LoadCredentialEncrypted=*, changes only with a restart.
 
+From 28 days before an expiry, the node logs a daily warning about its own TLS files and about the certificates of
+connected clients. After such a client's certificate file is renewed, the client reconnects and keeps its sessions.
+
 Access rules (ACLs) restrict what each client may do; see *rule set* in *lockctl*(1). A client is identified by its
 certificate or, on the Unix socket (*listen-local*), by its user ID. Clients on plain TCP are anonymous.
 
@@ -834,6 +837,12 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	Expiry time in seconds since the Unix epoch, by _file_. For _tls-cert_, it is the earliest expiry in the node's
 	chain, including the CA. For _tls-ca_, it is that of any trusted CA, and for _tls-crl_ the earliest time at
 	which a CRL is due for an update. Absent without TLS.
+
+	The series _client-cert_ have the label _user_. They cover the 8 principals whose certificates expire first,
+	among the clients that are connected to this node with TLS. A CA in *tls-ca* counts only under _tls-ca_.
+
+*lockd_tls_missing_revocations* (gauge)
+	Revocations that the node enforces although its *tls-crl* file lacks them.
 
 *lockd_store_write_seconds* (histogram)
 	Duration of a log transaction, including fsync. The count is the number of transactions committed.

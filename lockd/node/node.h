@@ -178,6 +178,7 @@ struct node_visitor {
 	const char *address;   /* for people */
 	bool plain;            /* it comes over a network and without TLS */
 	bool proxied;          /* it comes through another node */
+	int64_t certificate_end; /* seconds since the Unix epoch; 0: it has no TLS connection to this node */
 };
 
 enum node_backup_result {
@@ -418,11 +419,21 @@ bool node_get_member(const struct node *node, size_t position, struct node_membe
 /* Whether clients are told the client address that this node was configured with for that node, rather than the one
  * that was agreed on: where the latter leads nowhere. At first so for the node itself alone. */
 void node_prefer_configured(struct node *node, uint32_t id, bool preferred);
+/* The node's TLS files, as in client.TlsFiles. Times are in seconds since the Unix epoch. */
+struct node_tls_files {
+	int64_t now;
+	int64_t warning_end; /* a certificate that expires before this time is reported as expiring */
+	int64_t certificate_end, ca_end;
+	uint64_t trusted_cas, issuer;
+	uint32_t missing_revocations;
+	bool revoked, reload_failed;
+};
 /* How the node's connections are protected, for its status. */
 struct node_cover {
 	const char *tls; /* a static text; NULL: nobody has said */
 	bool open;       /* strangers on other machines may use the node */
 	uint32_t plain_nodes;
+	const struct node_tls_files *files; /* borrowed; NULL: TLS is off */
 };
 void node_set_cover(struct node *node, const struct node_cover *cover);
 /* What a node says in every HELLO of its disk, as this process found it: a later one would hide what was forgotten behind

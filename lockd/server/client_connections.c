@@ -209,6 +209,7 @@ static struct node_visitor describe(const struct client *client) {
 					     .proxied = true};
 	return (struct node_visitor){.principal = connection_principal(client->connection),
 				     .address = connection_remote(client->connection),
+				     .certificate_end = connection_certificate_end(client->connection),
 				     .plain = connection_cover(client->connection) == CONNECTION_OPEN};
 }
 

@@ -89,6 +89,7 @@ static void on_disk_probed(struct loop *loop, struct inbox_item *item) {
 static void on_secured(struct loop *loop, struct inbox_item *item) {
 	client_connections_check_all(&loop->clients);
 	passport_check_all(&loop->peers);
+	loop->tls_report.due = 0;
 	free(item);
 }
 
@@ -259,10 +260,13 @@ static raft_usec earlier(raft_usec a, raft_usec b) {
 
 static void tell_cover(struct loop *loop) {
 	enum security_mode mode = security_get_mode(&loop->security);
+	struct tls_report *report = &loop->tls_report;
 
+	tls_report_tick(report, &loop->security, loop->node, loop->clocks.mono);
 	node_set_cover(loop->node, &(struct node_cover){.tls = config_tls_name(mode),
 							.open = loop->reachable && mode != SECURITY_REQUIRE,
-							.plain_nodes = passport_count_open(&loop->peers)});
+							.plain_nodes = passport_count_open(&loop->peers),
+							.files = report->enabled ? &report->files : NULL});
 }
 
 /* The clocks are read behind the inbox: a clock read before it would start promises too early. */
@@ -300,6 +304,7 @@ static void turn(struct loop *loop) {
 	loop->client_listener.held = loop->local_listener.held = client_connections_are_full(&loop->clients);
 	deadline = earlier(effects.deadline, client_connections_deadline(&loop->clients));
 	deadline = earlier(deadline, peers_deadline(&loop->peers));
+	deadline = earlier(deadline, loop->tls_report.due);
 	deadline = earlier(deadline, listener_tick(&loop->peer_listener, loop->clocks.mono));
 	deadline = earlier(deadline, listener_tick(&loop->local_listener, loop->clocks.mono));
 	loop->deadline = earlier(deadline, listener_tick(&loop->client_listener, loop->clocks.mono));
@@ -361,6 +366,7 @@ void loop_publish_survey(struct loop *loop) {
 	survey.tls.enabled = security_get_validity(&loop->security, &survey.tls.validity);
 	survey.tls.reload_failed = loop->security.reload_failed;
 	survey.tls.now = (int64_t)(clock_wall() / 1000000);
+	survey.tls.clients = loop->tls_report.clients;
 	web_publish(loop->web, &survey);
 	loop->surveyed_at = loop->clocks.mono;
 }

@@ -15,6 +15,7 @@
 #include "lockd/peers/peers.h"
 #include "lockd/server/monitoring/quorum_log.h"
 #include "lockd/server/monitoring/systemd_watchdog.h"
+#include "lockd/server/monitoring/tls_report.h"
 #include "lockd/server/monitoring/web.h"
 #include "loop.h"
 
@@ -63,6 +64,7 @@ struct loop {
 	raft_usec surveyed_at; /* time of the last metrics snapshot; 0: none yet */
 	struct watchdog watchdog;
 	struct quorum_log quorum_log;
+	struct tls_report tls_report;
 	struct inbox_item stop;
 };
 

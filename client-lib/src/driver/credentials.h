@@ -51,7 +51,8 @@ void *lockd__credentials_dial(struct lockd__credentials *credentials, const char
 
 /* Reloads the files if they have changed since a connection first needed them. Invalid files are ignored. */
 void lockd__credentials_reload(struct lockd__credentials *credentials);
-/* Returns NULL if the files in use still trust the node of this connection, or else a static reason. */
+/* Returns NULL if the files in use still trust the node of this connection, and do not renew an expiring certificate
+ * that it uses. Otherwise returns a static reason to close it. */
 const char *lockd__credentials_find_distrust(const struct lockd__credentials *credentials, const void *tls);
 
 #endif

@@ -22,6 +22,7 @@ struct state_outcome;
 struct client {
 	node_connection connection;
 	char *principal, *address; /* as the driver says; NULL: anybody, from anywhere */
+	int64_t certificate_end;   /* as in struct node_visitor */
 	bool plain; /* it comes without TLS */
 	bool proxied; /* it comes through another node */
 	bool greeted;

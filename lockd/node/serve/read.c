@@ -656,7 +656,7 @@ void read_status(struct replica *replica, node_connection connection, uint64_t i
 		read_fill_groups(node, &status);
 	read_fill_storage(replica, &status);
 	recovery_request_fill_status(node, &status);
-	cover_fill(node, &status);
+	cover_fill(node, access_may_see(replica, connection, (ProtobufCBinaryData){0}), &status);
 	assessment_fill_status(node, &status);
 	status.machine_version = state_get_version(replica->state).current;
 	status.machine_version_max = node->config.machine_version_max;

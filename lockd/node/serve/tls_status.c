@@ -2,6 +2,7 @@
 #include "lockd/node/serve/tls_status.h"
 
 #include "lockd/node/replica.h"
+#include "lockd/node/serve/client_expiry.h"
 
 #include <string.h>
 
@@ -11,7 +12,43 @@ static ProtobufCBinaryData text_of(const char *text) {
 	return (ProtobufCBinaryData){.len = strlen(text), .data = (uint8_t *)text};
 }
 
-void cover_fill(struct node *node, Client__NodeStatus *ret) {
+static void fill_expiring(struct node *node, const struct client_expiry *clients, Client__TlsFiles *ret) {
+	Client__ExpiringClient *rows = turn_alloc(&node->turn, CLIENT_EXPIRY_PRINCIPALS_MAX * sizeof *rows);
+
+	ret->expiring = turn_alloc(&node->turn, CLIENT_EXPIRY_PRINCIPALS_MAX * sizeof(Client__ExpiringClient *));
+	for (size_t i = 0; i < clients->n_expiring; i++) {
+		client__expiring_client__init(&rows[i]);
+		rows[i].principal = text_of(clients->first[i].principal);
+		rows[i].address = text_of(clients->first[i].address);
+		rows[i].end = (uint64_t)clients->first[i].end;
+		ret->expiring[ret->n_expiring++] = &rows[i];
+	}
+}
+
+static Client__TlsFiles *describe_files(struct node *node, bool names_clients) {
+	const struct node_tls_files *from = node->cover.files;
+	struct client_expiry *clients = turn_alloc(&node->turn, sizeof *clients);
+	Client__TlsFiles *files = turn_alloc(&node->turn, sizeof *files);
+
+	client__tls_files__init(files);
+	files->now = (uint64_t)from->now;
+	files->certificate_end = (uint64_t)from->certificate_end;
+	files->ca_end = (uint64_t)from->ca_end;
+	files->revoked = from->revoked;
+	files->reload_failed = from->reload_failed;
+	files->missing_revocations = from->missing_revocations;
+	files->trusted_cas = from->trusted_cas;
+	files->issuer = from->issuer;
+
+	client_expiry_collect(node, from->warning_end, clients);
+	files->expiring_connections = clients->expiring_connections;
+	files->client_end = clients->n > 0 ? (uint64_t)clients->first[0].end : 0;
+	if (names_clients)
+		fill_expiring(node, clients, files);
+	return files;
+}
+
+void cover_fill(struct node *node, bool names_clients, Client__NodeStatus *ret) {
 	Client__Cover *cover = turn_alloc(&node->turn, sizeof *cover);
 	const struct client *client, *next;
 
@@ -29,5 +66,7 @@ void cover_fill(struct node *node, Client__NodeStatus *ret) {
 			cover->plain_addresses[cover->n_plain_addresses++] = text_of(client->address);
 		cover->plain_clients++;
 	}
+	if (node->cover.files)
+		cover->files = describe_files(node, names_clients);
 	ret->cover = cover;
 }

@@ -311,11 +311,19 @@ static void write_transport(const struct metrics *metrics, FILE *out) {
 		      metrics->log_drops.audit_records);
 }
 
+/* A principal has no control characters. */
+static void put_principal(FILE *out, const char *principal) {
+	for (const char *c = principal; *c; c++)
+		fprintf(out, "%s%c", *c == '"' || *c == '\\' ? "\\" : "", *c);
+}
+
 static void write_tls(const struct survey_tls *tls, FILE *out) {
 	static const char name[] = "lockd_tls_expiry_timestamp_seconds";
 
 	write_gauge(out, "lockd_tls_reload_failed", "1 while changed TLS settings or files are rejected.",
 		    tls->reload_failed);
+	write_gauge(out, "lockd_tls_missing_revocations", "Enforced revocations that this node's tls-crl file lacks.",
+		    tls->enabled ? tls->validity.missing_revocations : 0);
 	begin(out, name, "gauge", "Earliest expiry in each TLS file, in seconds since the Unix epoch.");
 	if (!tls->enabled)
 		return;
@@ -323,6 +331,11 @@ static void write_tls(const struct survey_tls *tls, FILE *out) {
 	fprintf(out, "%s{file=\"tls-ca\"} %" PRId64 "\n", name, tls->validity.ca_end);
 	if (tls->validity.crl_end != INT64_MAX)
 		fprintf(out, "%s{file=\"tls-crl\"} %" PRId64 "\n", name, tls->validity.crl_end);
+	for (size_t i = 0; i < tls->clients.n; i++) {
+		fprintf(out, "%s{file=\"client-cert\",user=\"", name);
+		put_principal(out, tls->clients.first[i].principal);
+		fprintf(out, "\"} %" PRId64 "\n", tls->clients.first[i].end);
+	}
 }
 
 /* ---- Disk ---------------------------------------------------------------------------------------------------------

@@ -4,6 +4,7 @@
 #define LOCKD_SERVER_SURVEY_H
 
 #include "lockd/node/node.h"
+#include "lockd/node/serve/client_expiry.h"
 #include "lockd/peers/peers.h"
 #include "lockd/server/client_connections.h"
 #include "lockd/state/state.h"
@@ -36,6 +37,7 @@ struct survey_tls {
 	bool enabled;
 	bool reload_failed;
 	struct tls_validity validity; /* if enabled */
+	struct client_expiry clients; /* if enabled */
 	int64_t now;                  /* seconds since the Unix epoch */
 };
 

@@ -153,16 +153,16 @@ static const char *warnings_at(struct tls_expiry *expiry, const struct tls_valid
 	return text;
 }
 
-static void test_tls_expiry__warns_daily_for_14_days_and_at_the_expiry(void **state) {
+static void test_tls_expiry__warns_daily_for_28_days_and_at_the_expiry(void **state) {
 	const int64_t day = DAY, end = 100 * day;
 	struct tls_validity validity = {.end = end, .ca_end = INT64_MAX, .crl_end = INT64_MAX};
 	struct tls_expiry expiry = {0};
 
 	(void)state;
-	assert_string_equal(warnings_at(&expiry, &validity, end - 14 * day), "");
-	assert_non_null(strstr(warnings_at(&expiry, &validity, end - 14 * day + 1), "tls-cert expires soon"));
-	assert_string_equal(warnings_at(&expiry, &validity, end - 13 * day), "");
-	assert_non_null(strstr(warnings_at(&expiry, &validity, end - 13 * day + 1), "hours=311"));
+	assert_string_equal(warnings_at(&expiry, &validity, end - 28 * day), "");
+	assert_non_null(strstr(warnings_at(&expiry, &validity, end - 28 * day + 1), "tls-cert expires soon"));
+	assert_string_equal(warnings_at(&expiry, &validity, end - 27 * day), "");
+	assert_non_null(strstr(warnings_at(&expiry, &validity, end - 27 * day + 1), "hours=647"));
 	assert_non_null(strstr(warnings_at(&expiry, &validity, end - 1), "tls-cert expires soon"));
 	assert_non_null(strstr(warnings_at(&expiry, &validity, end), "tls-cert has expired"));
 	assert_string_equal(warnings_at(&expiry, &validity, end + 1), "");
@@ -177,7 +177,7 @@ int main(void) {
 		test(test_tls_setup__compares_hosts_with_the_old_certificate_without_a_peer_list),
 		test(test_tls_setup__applies_a_crl_although_the_certificate_in_use_is_faulty),
 		test(test_tls_setup__applies_a_crl_although_the_new_files_are_rejected),
-		test(test_tls_expiry__warns_daily_for_14_days_and_at_the_expiry),
+		test(test_tls_expiry__warns_daily_for_28_days_and_at_the_expiry),
 	};
 	int failed;
 

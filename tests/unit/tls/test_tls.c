@@ -325,6 +325,61 @@ static void test_tls__resumes_while_the_certificate_is_valid(void **state) {
 	tls_identity_free(called);
 }
 
+/* A trusted CA can be renewed while the connection is open, so only the CAs that the client sends count. */
+static void test_tls__reports_the_expiry_of_the_certificates_that_the_peer_sent(void **state) {
+	struct certificate_spec spec = {.name = "issuing", .is_ca = true, .from = -DAY, .to = 2L * DAY};
+	const struct certificate *issuing = certificate_make(&spec, authority);
+	struct tls_identity *caller;
+	struct certificate leaf;
+
+	(void)state;
+	spec = (struct certificate_spec){.name = "alice", .use = USER_KEY_USAGE, .from = -DAY, .to = 3L * DAY};
+	leaf = *certificate_make(&spec, issuing);
+	(void)snprintf(leaf.file, sizeof leaf.file, "%s", certificates_join(leaf.file, issuing->file));
+	caller = identity_of(TLS_USER, &leaf, authority, NULL);
+	for (int i = 0; i < 2; i++) { /* the second connection resumes the session */
+		struct pair pair = meet(caller, node_identity, "n1:1", TLS_ANY_CALLER);
+
+		assert_in_range(tls_peer_end(pair.called), time(NULL) + 2L * DAY - 600, time(NULL) + 2L * DAY);
+		part(&pair);
+	}
+	tls_identity_free(caller);
+}
+
+static struct tls_identity *user_for(const char *name, long from_days, long to_days) {
+	struct certificate_spec spec = {
+		.name = name, .use = USER_KEY_USAGE, .from = from_days * DAY, .to = to_days * DAY};
+
+	return identity_of(TLS_USER, certificate_make(&spec, authority), authority, NULL);
+}
+
+static void test_tls__recognizes_a_usable_renewal_of_an_expiring_certificate(void **state) {
+	static const struct {
+		long used_to;
+		const char *name;
+		long from, to;
+		bool renewed;
+	} cases[] = {
+		{27, "alice", -1, 90, true},  {-2, "alice", -1, 5, true},  {29, "alice", -1, 90, false},
+		{27, "bob", -1, 90, false},   {27, "alice", 1, 90, false}, {27, "alice", -1, 20, false},
+		{-2, "alice", -3, -1, false},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct tls_identity *used = user_for("alice", -9, cases[i].used_to);
+		struct tls_identity *next = user_for(cases[i].name, cases[i].from, cases[i].to);
+		struct tls *tls = tls_dial(used, "n1:1");
+
+		assert_false(tls_is_renewed(tls, used));
+		if (tls_is_renewed(tls, next) != cases[i].renewed)
+			fail_msg("case %zu", i);
+		tls_free(tls);
+		tls_identity_free(used);
+		tls_identity_free(next);
+	}
+}
+
 static void test_tls__looks_at_the_authorities_again_after_an_hour(void **state) {
 	struct tls_identity *caller = identity_of(TLS_USER, user, authority, NULL);
 
@@ -524,6 +579,8 @@ int main(void) {
 		cmocka_unit_test(test_tls__refuses_everything_below_a_revoked_ca),
 		cmocka_unit_test(test_tls__lets_a_client_distrust_a_node),
 		cmocka_unit_test(test_tls__resumes_while_the_certificate_is_valid),
+		cmocka_unit_test(test_tls__reports_the_expiry_of_the_certificates_that_the_peer_sent),
+		cmocka_unit_test(test_tls__recognizes_a_usable_renewal_of_an_expiring_certificate),
 		cmocka_unit_test(test_tls__looks_at_the_authorities_again_after_an_hour),
 		cmocka_unit_test(test_tls__lives_on_without_its_identity),
 		cmocka_unit_test(test_tls__carries_any_size_in_any_parts),

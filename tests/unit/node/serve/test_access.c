@@ -539,6 +539,57 @@ static void test_access__a_session_of_anybody_goes_on_when_its_program_is_known(
 	cluster_deinit(&scene.cluster);
 }
 
+/* The caller frees the reply. */
+static Client__Reply *read_status(struct scene *scene, node_connection connection) {
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Client__Status status = CLIENT__STATUS__INIT;
+
+	request.body_case = CLIENT__REQUEST__BODY_STATUS;
+	request.status = &status;
+	cluster_request(&scene->cluster, LEADER, connection, ++scene->id, &request);
+	cluster_settle(&scene->cluster);
+	return cluster_take_reply(&scene->cluster, connection, scene->id);
+}
+
+/* Connection i belongs to user i % 10 and expires at 200 - i. The last 20 are expiring. */
+static void test_access__status_names_expiring_clients_only_to_those_that_see_sessions(void **unused) {
+	enum { CONNECTIONS = 30, FIRST = 100 };
+	static const struct node_tls_files files = {.now = 100, .warning_end = 191};
+	struct node_visitor visitors[CONNECTIONS];
+	char principals[CONNECTIONS][8];
+	const Client__TlsFiles *reported;
+	Client__Reply *reply;
+	struct scene scene;
+
+	(void)unused;
+	begin(&scene, STATE_MAY_SEE, hidden);
+	node_set_cover(cluster_node(&scene.cluster, LEADER)->node,
+		       &(struct node_cover){.tls = "require", .files = &files});
+	for (unsigned i = 0; i < CONNECTIONS; i++) {
+		(void)snprintf(principals[i], sizeof principals[i], "u%u", i % 10);
+		visitors[i] =
+			(struct node_visitor){.principal = principals[i], .address = "a", .certificate_end = 200 - i};
+		meet(&scene.cluster, FIRST + i, &visitors[i]);
+	}
+
+	reply = read_status(&scene, ROOT);
+	reported = reply->node->cover->files;
+	assert_int_equal(reported->n_expiring, 8);
+	for (unsigned i = 0; i < 8; i++) {
+		assert_int_equal(reported->expiring[i]->end, 171 + i);
+		assert_memory_equal(reported->expiring[i]->principal.data, principals[9 - i], 2);
+	}
+	client__reply__free_unpacked(reply, NULL);
+
+	reply = read_status(&scene, PROBE);
+	reported = reply->node->cover->files;
+	assert_int_equal(reported->n_expiring, 0);
+	assert_int_equal(reported->expiring_connections, 20);
+	assert_int_equal(reported->client_end, 171);
+	client__reply__free_unpacked(reply, NULL);
+	cluster_deinit(&scene.cluster);
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_access__every_request_takes_its_right),
@@ -549,6 +600,7 @@ int main(void) {
 		cmocka_unit_test(test_access__an_older_program_hears_invalid),
 		cmocka_unit_test(test_access__a_session_is_kept_by_its_own_principal),
 		cmocka_unit_test(test_access__a_session_of_anybody_goes_on_when_its_program_is_known),
+		cmocka_unit_test(test_access__status_names_expiring_clients_only_to_those_that_see_sessions),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

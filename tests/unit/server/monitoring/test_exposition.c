@@ -144,6 +144,17 @@ static void test_exposition__says_how_a_leader_sees_the_others(void **state) {
 	free(text);
 }
 
+static void test_exposition__escapes_the_principal_of_a_client(void **state) {
+	struct exposition of = leader();
+	char *text;
+
+	(void)state;
+	of.survey.tls = (struct survey_tls){.enabled = true, .clients = {.n = 1, .first = {{7, "a\"b\\c", ""}}}};
+	text = write_text(&of);
+	expect_line(text, "lockd_tls_expiry_timestamp_seconds{file=\"client-cert\",user=\"a\\\"b\\\\c\"} 7");
+	free(text);
+}
+
 static void test_exposition__leaves_out_what_a_follower_does_not_know(void **state) {
 	struct exposition of = leader();
 	char *text;
@@ -290,6 +301,7 @@ int main(void) {
 		cmocka_unit_test(test_exposition_fault__names_what_is_wrong),
 		cmocka_unit_test(test_exposition_fault__lets_pass_what_is_right),
 		cmocka_unit_test(test_exposition__says_how_a_leader_sees_the_others),
+		cmocka_unit_test(test_exposition__escapes_the_principal_of_a_client),
 		cmocka_unit_test(test_exposition__leaves_out_what_a_follower_does_not_know),
 		cmocka_unit_test(test_exposition__has_a_series_for_every_group),
 		cmocka_unit_test(test_exposition__cumulates_buckets),

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "lockd/node/serve/client_expiry.h"
+
+#include "lockd/node/replica.h"
+
+#include <stdio.h>
+#include <string.h>
+
+struct ranking {
+	const struct client *clients[CLIENT_EXPIRY_PRINCIPALS_MAX];
+	size_t n;
+};
+
+/* The client takes the place of its principal, a free place or the last one, and then moves up. */
+static void rank(struct ranking *ranking, const struct client *client) {
+	const struct client **clients = ranking->clients;
+	size_t at = 0;
+
+	while (at < ranking->n && strcmp(clients[at]->principal, client->principal) != 0)
+		at++;
+	if (at == CLIENT_EXPIRY_PRINCIPALS_MAX)
+		at--;
+	if (at == ranking->n)
+		ranking->n++;
+	else if (clients[at]->certificate_end <= client->certificate_end)
+		return;
+	for (; at > 0 && clients[at - 1]->certificate_end > client->certificate_end; at--)
+		clients[at] = clients[at - 1];
+	clients[at] = client;
+}
+
+void client_expiry_collect(const struct node *node, int64_t warning_end, struct client_expiry *ret) {
+	struct ranking ranking = {0};
+
+	*ret = (struct client_expiry){0};
+	for (const struct client *client = node->clients; client; client = client->hh.next) {
+		if (client->certificate_end == 0 || !client->principal)
+			continue;
+		ret->expiring_connections += client->certificate_end < warning_end;
+		rank(&ranking, client);
+	}
+	for (; ret->n < ranking.n; ret->n++) {
+		const struct client *client = ranking.clients[ret->n];
+		struct client_expiry_entry *entry = &ret->first[ret->n];
+
+		entry->end = client->certificate_end;
+		(void)snprintf(entry->principal, sizeof entry->principal, "%s", client->principal);
+		(void)snprintf(entry->address, sizeof entry->address, "%s", client->address);
+		ret->n_expiring += entry->end < warning_end;
+	}
+}
