@@ -2,6 +2,7 @@
 /* Set-up and reverse teardown of the daemon: configuration, signals, the loop. */
 #include "lockd/io/logging/log.h"
 #include "lockd/io/logging/log_queue.h"
+#include "lockd/io/system/clock.h"
 #include "lockd/io/system/notify.h"
 #include "lockd/offline/check/examination.h"
 #include "lockd/offline/owner.h"
@@ -9,6 +10,7 @@
 #include "lockd/offline/reset_command.h"
 #include "lockd/offline/restoration.h"
 #include "lockd/offline/service_data.h"
+#include "lockd/peers/crl_exchange.h"
 #include "lockd/server/startup/address_check.h"
 #include "lockd/server/cluster_check.h"
 #include "lockd/server/config/config.h"
@@ -31,23 +33,38 @@ static void block_signals(sigset_t *ret_awaited) {
 	sigaddset(ret_awaited, SIGTERM);
 	sigaddset(ret_awaited, SIGINT);
 	sigaddset(ret_awaited, SIGHUP);
+	sigaddset(ret_awaited, CRL_EXCHANGE_SIGNAL);
 	pthread_sigmask(SIG_BLOCK, ret_awaited, NULL);
 	signal(SIGPIPE, SIG_IGN); /* a closed socket is an error of its own write */
 }
 
-/* Handles SIGHUP and polls the TLS files. Returns the signal that stops the node. */
+/* Like sigwaitinfo(), but fails with EAGAIN at the monotonic time `deadline`. */
+static int await_signal(const sigset_t *awaited, raft_usec deadline) {
+	raft_usec now = clock_mono(), left = deadline > now ? deadline - now : 0;
+	const struct timespec timeout = {.tv_sec = (time_t)(left / 1000000), .tv_nsec = (long)(left % 1000000) * 1000};
+
+	return sigtimedwait(awaited, NULL, &timeout);
+}
+
+/* Handles SIGHUP and the CRLs of peers, and polls the TLS files. Returns the signal that stops the node. */
 static int await_stop(const sigset_t *awaited, struct reload *reload, struct loop *loop, int argc, char *const argv[]) {
-	const struct timespec interval = {.tv_sec = RELOAD_POLL_SECONDS};
+	const raft_usec interval = (raft_usec)RELOAD_POLL_SECONDS * 1000000;
+	raft_usec poll_at = clock_mono() + interval;
 
 	for (;;) {
-		int number = reload_polls(reload) ? sigtimedwait(awaited, NULL, &interval) : sigwaitinfo(awaited, NULL);
+		int number;
 
+		loop_update_revocations(loop);
+		number = reload_polls(reload) ? await_signal(awaited, poll_at) : sigwaitinfo(awaited, NULL);
+		if (number == CRL_EXCHANGE_SIGNAL)
+			continue;
 		if (number == SIGHUP)
 			reload_config(reload, argc, argv, loop);
 		else if (number > 0)
 			return number;
 		else if (errno == EAGAIN)
 			reload_poll(reload, loop);
+		poll_at = clock_mono() + interval;
 	}
 }
 

@@ -28,6 +28,7 @@ struct reading {
 	const struct tls_files *files;
 	const struct tls_identity *base; /* if not NULL, it provides the certificate and the key */
 	bool keeps_authorities;          /* `base` also provides the CAs */
+	bool keeps_crls;                 /* `base` also provides the CRLs */
 	char *why;
 	STACK_OF(X509) * authorities; /* of files->ca */
 	STACK_OF(X509) * chain;       /* of files->certificate */
@@ -115,21 +116,9 @@ static int trust(const struct reading *reading, const STACK_OF(X509) * authoriti
 
 /* ---- Revoked certificates ---- */
 
-static const X509 *find_signer(X509_CRL *list, const STACK_OF(X509) * issuers) {
-	for (int i = 0; i < sk_X509_num(issuers); i++) {
-		const X509 *issuer = sk_X509_value(issuers, i);
-
-		if (X509_NAME_cmp(X509_CRL_get_issuer(list), X509_get_subject_name(issuer)) == 0 &&
-		    X509_CRL_verify(list, X509_get0_pubkey(issuer)) == 1)
-			return issuer;
-	}
-	ERR_clear_error();
-	return NULL;
-}
-
 static int add_list(const struct reading *reading, X509_CRL *list, struct tls_identity *identity) {
 	const ASN1_TIME *next = X509_CRL_get0_nextUpdate(list);
-	const X509 *signer = find_signer(list, reading->issuers);
+	const X509 *signer = trust_find_signer(list, reading->issuers);
 	const char *path = reading->files->crl;
 
 	if (!signer)
@@ -139,6 +128,10 @@ static int add_list(const struct reading *reading, X509_CRL *list, struct tls_id
 			    path, reading->files->ca);
 	if (!trust_add_crl(&identity->trust, list, signer))
 		return fail(reading, "%s: out of memory", path);
+	if (identity->crls && sk_X509_CRL_push(identity->crls, list) == 0)
+		return fail(reading, "%s: out of memory", path);
+	if (identity->crls)
+		X509_CRL_up_ref(list);
 	if (next && certificate_time(next) < identity->validity.crl_end)
 		identity->validity.crl_end = certificate_time(next);
 	return 0;
@@ -166,7 +159,22 @@ static int read_lists(const struct reading *reading, struct tls_identity *identi
 	return r;
 }
 
-static int read_trust(const struct reading *reading, struct tls_identity *identity) {
+static int copy_lists(const struct reading *reading, struct tls_identity *identity) {
+	int r = 0;
+
+	for (int i = 0; r == 0 && i < sk_X509_CRL_num(reading->base->crls); i++)
+		r = add_list(reading, sk_X509_CRL_value(reading->base->crls, i), identity);
+	return r;
+}
+
+static int keep_issuers(const struct reading *reading, struct tls_identity *identity) {
+	identity->authorities = X509_chain_up_ref(reading->authorities);
+	identity->issuers = X509_chain_up_ref(reading->issuers);
+	identity->crls = sk_X509_CRL_new_null();
+	return identity->authorities && identity->issuers && identity->crls ? 0 : fail(reading, "out of memory");
+}
+
+static int read_trust(const struct reading *reading, enum tls_role role, struct tls_identity *identity) {
 	int r;
 
 	if (X509_add_certs(reading->issuers, reading->authorities, X509_ADD_FLAG_DEFAULT) != 1)
@@ -174,7 +182,9 @@ static int read_trust(const struct reading *reading, struct tls_identity *identi
 	for (int i = 1; i < sk_X509_num(reading->chain); i++)
 		if (sk_X509_push(reading->issuers, sk_X509_value(reading->chain, i)) == 0)
 			return fail(reading, "out of memory");
-	r = read_lists(reading, identity);
+	r = role == TLS_NODE ? keep_issuers(reading, identity) : 0;
+	if (r == 0)
+		r = reading->keeps_crls ? copy_lists(reading, identity) : read_lists(reading, identity);
 	if (r == 0 && !trust_set_anchors(&identity->trust, reading->authorities, reading->issuers))
 		r = fail(reading, "out of memory");
 	return r;
@@ -200,15 +210,15 @@ static int set_validity(const struct reading *reading, const X509_STORE_CTX *ver
 			struct tls_identity *identity) {
 	const STACK_OF(X509) *verified = X509_STORE_CTX_get0_chain(verification);
 	struct tls_validity *validity = &identity->validity;
-	struct trust_chain chain;
+	struct trust_chain *chain = &identity->chain;
 	int64_t begin, end;
 
-	if (!trust_chain_init(&chain, verification))
+	if (!trust_chain_init(chain, verification))
 		return fail(reading, "%s: the chain has more than %d certificates", reading->files->certificate,
 			    TRUST_CHAIN_MAX);
-	validity->revoked = trust_check(&identity->trust, &chain) == TRUST_REVOKED;
+	validity->revoked = trust_check(&identity->trust, chain) == TRUST_REVOKED;
 	validity->trusted_cas = trust_digest_anchors(&identity->trust);
-	validity->issuer = trust_digest_prefix(&chain.links[chain.n > 1 ? 1 : 0].key);
+	validity->issuer = trust_digest_prefix(&chain->links[chain->n > 1 ? 1 : 0].key);
 	for (int i = 0; i < sk_X509_num(verified); i++) {
 		get_period(reading, sk_X509_value(verified, i), &begin, &end);
 		validity->begin = MAX(validity->begin, begin);
@@ -352,11 +362,7 @@ static int copy_certificates(const struct reading *reading, STACK_OF(X509) * fro
 }
 
 static int copy_authorities(const struct reading *reading) {
-	STACK_OF(X509) *all = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(reading->base->context));
-	int r = all ? copy_certificates(reading, all, reading->authorities) : fail(reading, "out of memory");
-
-	sk_X509_pop_free(all, X509_free);
-	return r;
+	return copy_certificates(reading, reading->base->authorities, reading->authorities);
 }
 
 static int copy_chain(const struct reading *reading) {
@@ -394,7 +400,7 @@ static int read_files(struct reading *reading, enum tls_role role, struct tls_id
 		r = reading->base ? copy_chain(reading)
 				  : read_certificates(reading, reading->files->certificate, reading->chain);
 	if (r == 0)
-		r = read_trust(reading, identity);
+		r = read_trust(reading, role, identity);
 	if (r == 0)
 		r = use_certificate(reading, role, identity);
 	if (r == 0)
@@ -463,9 +469,20 @@ struct tls_identity *tls_identity_derive(const struct tls_identity *base, const 
 	return create(reading, TLS_NODE, &identity) == 0 ? identity : NULL;
 }
 
+struct tls_identity *tls_identity_copy(const struct tls_identity *base) {
+	const struct tls_files named = {.ca = "", .certificate = "", .crl = ""};
+	char why[TLS_REASON_BYTES_MAX];
+	const struct reading reading = {
+		.files = &named, .base = base, .keeps_authorities = true, .keeps_crls = true, .why = why};
+	struct tls_identity *identity = NULL;
+
+	return create(reading, TLS_NODE, &identity) == 0 ? identity : NULL;
+}
+
 bool tls_identity_has_same_trust(const struct tls_identity *a, const struct tls_identity *b) {
 	return trust_equals(&a->trust, &b->trust) && a->validity.ca_end == b->validity.ca_end &&
-	       a->validity.crl_end == b->validity.crl_end;
+	       a->validity.crl_end == b->validity.crl_end &&
+	       a->validity.missing_revocations == b->validity.missing_revocations;
 }
 
 struct tls_identity *identity_ref(struct tls_identity *identity) {
@@ -478,6 +495,9 @@ void identity_unref(struct tls_identity *identity) {
 		return;
 	tickets_deinit(&identity->tickets);
 	trust_deinit(&identity->trust);
+	sk_X509_pop_free(identity->authorities, X509_free);
+	sk_X509_pop_free(identity->issuers, X509_free);
+	sk_X509_CRL_pop_free(identity->crls, X509_CRL_free);
 	SSL_CTX_free(identity->context);
 	free(identity);
 }

@@ -19,6 +19,12 @@ struct tls_identity {
 	int64_t leaf_end;                        /* of a user: the expiry of the certificate without its chain */
 	char principal[TLS_PRINCIPAL_BYTES_MAX]; /* of a user */
 	char hosts[96];
+
+	/* Of a node, for copies of the identity and for the CRLs that it enforces beside its own. */
+	STACK_OF(X509) * authorities; /* of the CA file */
+	STACK_OF(X509) * issuers;     /* those, and the CAs in the certificate file */
+	STACK_OF(X509_CRL) * crls;    /* of the CRL file */
+	struct trust_chain chain;
 };
 
 /* Acquire and release a reference. Call both inside the exit guard. */

@@ -62,7 +62,11 @@ int tls_identity_new(enum tls_role role, const struct tls_files *files, char ret
 /* Creates a node identity that has the certificate and key of `base`, and reads only files->ca and files->crl. If
  * files->ca is NULL, it also has the CAs of `base`. Returns NULL on any error. */
 struct tls_identity *tls_identity_derive(const struct tls_identity *base, const struct tls_files *files);
-/* Returns true if the identities have the same CAs and revocations, with the same earliest expiry. */
+/* Creates a node identity from the files as `base` has read them, without the CRLs of tls_identity_enforce(). Returns
+ * NULL if out of memory. */
+struct tls_identity *tls_identity_copy(const struct tls_identity *base);
+/* Returns true if the identities have the same CAs and revocations, with the same earliest expiry and the same number of
+ * missing revocations. */
 bool tls_identity_has_same_trust(const struct tls_identity *a, const struct tls_identity *b);
 /* Connections that were created from the identity remain usable. Accepts NULL. */
 void tls_identity_free(struct tls_identity *identity);
@@ -86,6 +90,30 @@ bool tls_identity_is_at(const struct tls_identity *identity, const char *address
 bool tls_identity_shares_host(const struct tls_identity *a, const struct tls_identity *b);
 /* Returns the hosts of the certificate for messages: separated by commas, and possibly truncated. */
 const char *tls_identity_hosts(const struct tls_identity *identity);
+
+/* ---- The union of CRLs ---- */
+
+enum {
+	TLS_UNION_CRLS_MAX = 256,
+	TLS_UNION_BYTES_MAX = 16 << 20,
+	TLS_UNION_SENT_BYTES_MAX = 1000 << 10,
+};
+
+/* CRLs of which none has a subset of another's entries. The same CRLs always give the same bytes. Where a limit applies,
+ * the CRLs that were issued last are preferred. */
+struct tls_crl_union {
+	struct tls_buffer pem; /* the owner frees pem.bytes */
+	size_t sent_bytes;     /* a prefix of `pem` with whole CRLs, at most TLS_UNION_SENT_BYTES_MAX */
+	unsigned n_unsent;     /* the CRLs after that prefix */
+	unsigned n_excess;     /* the CRLs that were left out because of the other two limits */
+	unsigned n_ignored;    /* the CRLs of the input that are unreadable, or not signed by a CA of the identity */
+};
+
+/* Forms the union of the node identity's CRL file and the CRLs in the PEM texts `inputs`, and makes the identity enforce
+ * it. Call this at most once, before the identity is used. Returns 0, or -ENOMEM, after which the identity must not be
+ * used. */
+int tls_identity_enforce(struct tls_identity *identity, const struct tls_buffer *inputs, size_t n_inputs,
+			 struct tls_crl_union *ret);
 
 /* ---- Connections ---- */
 

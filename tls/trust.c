@@ -3,6 +3,7 @@
 
 #include "certificate.h"
 
+#include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,6 +33,28 @@ static bool is_revoked(const struct trust *trust, const struct trust_digest *ser
 	       bsearch(serial, trust->revoked, trust->n_revoked, sizeof *serial, compare_digests) != NULL;
 }
 
+const X509 *trust_find_signer(X509_CRL *crl, const STACK_OF(X509) * issuers) {
+	for (int i = 0; i < sk_X509_num(issuers); i++) {
+		const X509 *issuer = sk_X509_value(issuers, i);
+
+		if (X509_NAME_cmp(X509_CRL_get_issuer(crl), X509_get_subject_name(issuer)) == 0 &&
+		    X509_CRL_verify(crl, X509_get0_pubkey(issuer)) == 1)
+			return issuer;
+	}
+	ERR_clear_error();
+	return NULL;
+}
+
+static void sort_revocations(struct trust *trust) {
+	size_t n = 1;
+
+	qsort(trust->revoked, trust->n_revoked, sizeof *trust->revoked, compare_digests);
+	for (size_t i = 1; i < trust->n_revoked; i++)
+		if (compare_digests(&trust->revoked[n - 1], &trust->revoked[i]) != 0)
+			trust->revoked[n++] = trust->revoked[i];
+	trust->n_revoked = n;
+}
+
 bool trust_add_crl(struct trust *trust, X509_CRL *crl, const X509 *signer) {
 	const STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(crl);
 	int n = sk_X509_REVOKED_num(entries);
@@ -51,7 +74,7 @@ bool trust_add_crl(struct trust *trust, X509_CRL *crl, const X509 *signer) {
 		if (!digest_serial(&issuer, serial, &revoked[trust->n_revoked++]))
 			return false;
 	}
-	qsort(revoked, trust->n_revoked, sizeof *revoked, compare_digests);
+	sort_revocations(trust);
 	return true;
 }
 
@@ -86,6 +109,8 @@ static bool init_anchor(const struct trust *trust, X509 *certificate, const STAC
 }
 
 bool trust_set_anchors(struct trust *trust, const STACK_OF(X509) * anchors, const STACK_OF(X509) * issuers) {
+	free(trust->anchors);
+	trust->n_anchors = 0;
 	trust->anchors = calloc((size_t)sk_X509_num(anchors), sizeof *trust->anchors);
 	if (!trust->anchors)
 		return false;
@@ -110,6 +135,13 @@ static bool includes_anchors(const struct trust *all, const struct trust *some) 
 		if (k == all->n_anchors || all->anchors[k].revoked != some->anchors[i].revoked)
 			return false;
 	}
+	return true;
+}
+
+bool trust_includes_revocations(const struct trust *all, const struct trust *some) {
+	for (size_t i = 0; i < some->n_revoked; i++)
+		if (!is_revoked(all, &some->revoked[i]))
+			return false;
 	return true;
 }
 

@@ -41,17 +41,21 @@ struct trust {
 		bool revoked;
 	} * anchors;
 	size_t n_anchors;
-	struct trust_digest *revoked; /* like trust_link.serial; sorted */
+	struct trust_digest *revoked; /* like trust_link.serial; sorted and distinct */
 	size_t n_revoked;
 };
 
 enum trust_verdict { TRUST_VALID, TRUST_REVOKED, TRUST_UNKNOWN_CA };
 
-/* Both return false if out of memory. Add all CRLs first. `issuers` are all known CA certificates: an anchor is revoked
- * if it or one of its issuers is. */
+/* Returns the CA among `issuers` that has signed the CRL, or NULL. */
+const X509 *trust_find_signer(X509_CRL *crl, const STACK_OF(X509) * issuers);
+/* Both return false if out of memory. Set the anchors after adding CRLs. `issuers` are all known CA certificates: an
+ * anchor is revoked if it or one of its issuers is. */
 bool trust_add_crl(struct trust *trust, X509_CRL *crl, const X509 *signer);
 bool trust_set_anchors(struct trust *trust, const STACK_OF(X509) * anchors, const STACK_OF(X509) * issuers);
 void trust_deinit(struct trust *trust);
+/* Returns true if `all` has every revocation of `some`. */
+bool trust_includes_revocations(const struct trust *all, const struct trust *some);
 bool trust_equals(const struct trust *a, const struct trust *b);
 
 /* Returns 64 bits of a digest, for comparisons between nodes. */

@@ -397,9 +397,9 @@ A write that takes 150 ms or more causes the warning _the disk is slow_, at most
 	The node shuts down gracefully and exits with status 0. A leader transfers leadership first.
 
 *SIGHUP*
-	The node reloads its configuration and certificates. *log-level* and the TLS keys take effect immediately. Other
-	changed keys are logged and take effect after a restart. An invalid configuration is logged and ignored. Changed
-	TLS files are also reloaded without a signal.
+	The node reloads its configuration and certificates. *log-level*, *share-revocations* and the TLS keys take
+	effect immediately. Other changed keys are logged and take effect after a restart. An invalid configuration is
+	logged and ignored. Changed TLS files are also reloaded without a signal.
 
 # DATA DIRECTORY
 
@@ -427,6 +427,9 @@ _damaged-1_, _damaged-2_, ...
 _write-time_
 	The time of the last log write, which lets timers count the downtime of a restart. It is ignored after a reboot
 	and can be deleted safely.
+
+_revocations_
+	The CRLs that the node enforces, in PEM format. Absent if no certificate is revoked. See SECURITY.
 
 _found-damaged_
 	Corruption that the node detected while running. The next start begins a repair.
@@ -581,6 +584,23 @@ Access rules (ACLs) restrict what each client may do; see *rule set* in *lockctl
 certificate or, on the Unix socket (*listen-local*), by its user ID. Clients on plain TCP are anonymous.
 
 The metrics port has no authentication. See *listen-metrics* in *lockd.conf*(5).
+
+## Shared revocations
+
+Nodes that connect to each other with TLS exchange their certificate revocation lists (CRLs), so a revocation that has
+reached one node takes effect on all nodes in contact with it. A node accepts only CRLs that a CA it trusts has signed.
+It enforces all of them, also after a restart or after *tls-crl* has been replaced with an older file, until their CA is
+no longer trusted. A node that was down admits a revoked certificate until it reaches another node, and then closes the
+connection. Nodes of release 0.4.0 and older enforce only their own file.
+
+A node sends at most 1,000 KiB of CRLs, and keeps at most 256 CRLs and 16 MiB. It prefers the latest ones, and logs a
+warning if it leaves one out. Its own *tls-crl* always applies in full.
+
+To undo a revocation:
+
+. Install a CRL without it on every node.
+. Set *share-revocations = no* on every node, including stopped ones, and reload or start them.
+. When all nodes have done so, remove the setting and reload them again.
 
 # EXIT STATUS
 
@@ -842,7 +862,7 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 	among the clients that are connected to this node with TLS. A CA in *tls-ca* counts only under _tls-ca_.
 
 *lockd_tls_missing_revocations* (gauge)
-	Revocations that the node enforces although its *tls-crl* file lacks them.
+	Revocations that the node enforces although its *tls-crl* file lacks them. See SECURITY.
 
 *lockd_store_write_seconds* (histogram)
 	Duration of a log transaction, including fsync. The count is the number of transactions committed.

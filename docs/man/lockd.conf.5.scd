@@ -12,7 +12,7 @@ _;_ at the start of a line or after a space begins a comment. Durations are in m
 Each key except *peer* may appear only once. An unknown key or an out-of-range value is an error, reported with its line
 number. Every key is also a flag of *lockd*(8) and an environment variable; see *ENVIRONMENT*.
 
-SIGHUP reloads *log-level* and the TLS keys. All other keys require a restart.
+SIGHUP reloads *log-level*, *share-revocations* and the TLS keys. All other keys require a restart.
 
 # NODE AND CLUSTER
 
@@ -113,7 +113,14 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 *tls-crl* (default $CREDENTIALS_DIRECTORY/lockd.ca.crl or none)
 	A PEM file with certificate revocation lists (CRLs), each signed by a CA in *tls-ca* or *tls-cert*. Every
 	certificate in a peer's chain is checked. An expired CRL is still enforced. If a CA has no CRL, none of its
-	certificates is considered revoked.
+	certificates is considered revoked. The node also enforces the CRLs of *share-revocations*.
+
+*share-revocations* (default yes)
+	With *yes*, the node enforces every CRL that it has read from *tls-crl* or received from another node, if a CA
+	in its own *tls-ca* or *tls-cert* has signed it. It keeps these CRLs in the data directory and sends them to the
+	other nodes. With *no*, it enforces only *tls-crl*, deletes the stored CRLs, and neither sends nor accepts any.
+	Use *no* if your CA suspends certificates (certificateHold), or removes expired ones from its CRL. See SECURITY
+	in *lockd*(8).
 
 # TIME
 

@@ -435,6 +435,7 @@ static void go_outbound(struct peers *peers, struct link *link, const struct hel
 		link_replace(peers, peer->outbound);
 	link->kind = LINK_OUTBOUND;
 	link->deadline = UINT64_MAX;
+	link->crls.supported = peers->own.revocations && hello->revocations;
 	peer->outbound = link;
 	peer->attempt = NULL;
 	peer->backoff_ms = PEER_BACKOFF_MS_MIN;

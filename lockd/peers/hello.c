@@ -133,6 +133,7 @@ int hello_unpack(const uint8_t *body, size_t n, struct arena *arena, struct hell
 		.copied = hello->copied,
 		.leader = hello->leader,
 		.supersedes = hello->supersedes,
+		.revocations = hello->revocations,
 	};
 	memcpy(ret->store.bytes, hello->store.data, LIMIT_UUID_BYTES);
 	if (!ret->blank)
@@ -213,6 +214,7 @@ size_t hello_pack(const struct hello *hello, uint8_t *out) {
 	packed.leader = hello->leader;
 	packed.leader_address = text_of(hello->leader_address);
 	packed.supersedes = hello->supersedes;
+	packed.revocations = hello->revocations;
 	packed.superseded_at = text_of(hello->superseded_at);
 	packed.n_replaces = hello->blank ? hello->n_replaces : 0;
 	packed.replaces = replaces;

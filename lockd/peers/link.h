@@ -41,6 +41,7 @@ struct link {
 	raft_usec deadline;            /* UINT64_MAX: none */
 	bool announced_first;          /* the dial tried the announced address first */
 	bool found_sent;
+	struct crl_link crls; /* of LINK_OUTBOUND */
 	bool deaf; /* refused: nothing more is taken from it */
 	struct snapshot_send *send;
 	bool header_taken; /* of the snapshot that comes on it */

@@ -64,9 +64,11 @@ void peers_init(struct peers *peers, const struct peers_config *config) {
 				.security = config->security,
 				.node = config->node,
 				.checkpointer = config->checkpointer,
+				.crls = config->crls,
 				.own = {.protocol_min = PROTOCOL_VERSION_MIN,
 					.protocol_max = PROTOCOL_VERSION_MAX,
 					.blank = true,
+					.revocations = config->crls != NULL,
 					.node = config->self,
 					.store = config->store}};
 	node_get_memory(config->node, &peers->own.memory);
@@ -171,6 +173,10 @@ static void on_raft_frame(struct peers *peers, struct link *link, const struct f
 	link->peer->unanswered_at = 0;
 	if (frame->type == FRAME_HELLO) {
 		greeting_on_accusation(peers, link, frame);
+		return;
+	}
+	if (frame->type == FRAME_PEER_REVOCATIONS && peers->crls) {
+		crl_exchange_receive(peers->crls, link, frame);
 		return;
 	}
 	if (frame->type != FRAME_PEER_MESSAGE && frame->type != FRAME_PEER_FOUND) {
@@ -500,6 +506,8 @@ void peers_flush(struct peers *peers) {
 		if (peer->urgent.n > 0 &&
 		    connection_output_bytes(peer->outbound->connection) <= LIMIT_PEER_OUTPUT_BYTES_MAX / 2)
 			urgent_send(&peer->urgent, peer->outbound->connection);
+		if (peer->outbound->crls.supported)
+			crl_exchange_send(peers->crls, peer->outbound);
 		connection_flush(peer->outbound->connection);
 	}
 }

@@ -22,6 +22,7 @@
 #include "lockd/io/network/dialler.h"
 #include "lockd/io/event_loop/events.h"
 #include "lockd/io/logging/throttle.h"
+#include "lockd/peers/crl_exchange.h"
 #include "lockd/peers/peer_table.h"
 #include "lockd/peers/snapshot_send.h"
 
@@ -62,6 +63,7 @@ struct peers {
 	struct security *security;
 	struct node *node;
 	struct checkpointer *checkpointer;
+	struct crl_exchange *crls; /* NULL: CRLs are not exchanged */
 	struct peer_table table;
 	struct hello own; /* identity as of the last tick; what the disk held when this process began */
 	char accusation[160]; /* what a peer says of our data folder, that is an older copy of itself; empty: nothing */
@@ -100,6 +102,7 @@ struct peers_config {
 	struct security *security;
 	struct node *node;
 	struct checkpointer *checkpointer;
+	struct crl_exchange *crls; /* borrowed; may be NULL */
 	uint32_t self;
 	struct node_uuid store;
 	uint64_t boot_count; /* of the data folder, durable */

@@ -86,7 +86,9 @@ static void on_disk_probed(struct loop *loop, struct inbox_item *item) {
 	free(item);
 }
 
+/* The offer is adopted first, so the checks close every connection that it revokes before it is sent. */
 static void on_secured(struct loop *loop, struct inbox_item *item) {
+	crl_exchange_adopt_offer(&loop->revocations.exchange);
 	client_connections_check_all(&loop->clients);
 	passport_check_all(&loop->peers);
 	loop->tls_report.due = 0;

@@ -27,6 +27,11 @@ void loop_start(struct loop *loop);
 /* Takes over the keys tls… of this configuration and reads their files again, from the thread that started the loop. 0, or -1
  * with a sentence, and the node goes on as it was. */
 int loop_secure(struct loop *loop, const struct config *config, struct loop_error *error);
+/* Changes share-revocations, from the same thread. Call loop_update_revocations() afterwards. */
+void loop_share_revocations(struct loop *loop, bool enabled);
+/* From the same thread: enforces, passes on and stores the revocations that have changed. Call it after
+ * CRL_EXCHANGE_SIGNAL, after each reload, and regularly to repeat a failed write. */
+void loop_update_revocations(struct loop *loop);
 /* For any thread. Returns false if TLS is off. */
 bool loop_get_tls_validity(struct loop *loop, struct tls_validity *ret);
 /* Any thread, once: leadership is given up, what is admitted is answered within LOOP_STOP_MS_MAX. */

@@ -18,6 +18,7 @@
 #include "lockd/server/monitoring/tls_report.h"
 #include "lockd/server/monitoring/web.h"
 #include "loop.h"
+#include "shared_revocations.h"
 
 #include <pthread.h>
 
@@ -34,6 +35,7 @@ struct loop {
 	struct node *node;
 	struct inbox inbox;
 	struct security security;
+	struct shared_revocations revocations; /* the event loop uses only its `exchange` */
 	struct listener peer_listener, client_listener;
 	struct listener local_listener; /* a Unix socket; its `listener` is NULL if none is configured */
 	struct peers peers;

@@ -86,12 +86,17 @@ void reload_config(struct reload *reload, int argc, char *const argv[], struct l
 	}
 	change_log_level(running->log_level, config.log_level);
 	running->log_level = config.log_level;
+	/* Sharing starts after the files are loaded, so that a CRL file that is being replaced is not shared. */
+	if (!config.share_revocations)
+		loop_share_revocations(loop, false);
 	if (config.tls != SECURITY_OFF || reload_polls(reload)) {
 		copy_tls(&reload->wanted, &config);
 		load_tls(reload, loop, "signal", false);
 		warn_of_credentials(&config);
 		copy_tls(&config, running); /* a restart is not the remedy for rejected TLS settings */
 	}
+	loop_share_revocations(loop, config.share_revocations);
+	running->share_revocations = config.share_revocations;
 	if (config_list_changes(running, &config, keys, sizeof keys) > 0)
 		log_warning("changes to these keys require a restart: keys=\"%s\"", keys);
 }

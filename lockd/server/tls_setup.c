@@ -85,7 +85,8 @@ static int check_period(const struct config *config, const struct tls_identity *
 	return -1;
 }
 
-int tls_setup_start(const struct config *config, struct security *security, char ret_why[TLS_SETUP_REASON_BYTES_MAX]) {
+int tls_setup_start(const struct config *config, struct security *security, struct shared_revocations *shared,
+		    char ret_why[TLS_SETUP_REASON_BYTES_MAX]) {
 	char fault[TLS_SETUP_REASON_BYTES_MAX];
 	struct tls_identity *identity;
 
@@ -93,13 +94,14 @@ int tls_setup_start(const struct config *config, struct security *security, char
 		return -1;
 	if (identity && (check_hosts(config, identity, NULL, fault) < 0 || check_period(config, identity, fault) < 0))
 		log_warning("peers and clients may refuse this node's certificate: reason=\"%s\"", fault);
+	shared_revocations_apply(shared, identity);
 	security_change(security, config->tls, identity);
 	return 0;
 }
 
 /* Applies the CA file and the CRLs together with the certificate in use. If the CA file is invalid, or does not cover
  * that certificate, only the CRLs are applied. */
-static void reload_trust(const struct config *config, struct security *security) {
+static void reload_trust(const struct config *config, struct security *security, struct shared_revocations *shared) {
 	struct tls_files files = {.ca = config->tls_ca, .crl = *config->tls_crl ? config->tls_crl : NULL};
 	const struct tls_identity *current = security->identity;
 	struct tls_identity *identity = tls_identity_derive(current, &files);
@@ -112,6 +114,7 @@ static void reload_trust(const struct config *config, struct security *security)
 		files.ca = NULL;
 		identity = tls_identity_derive(current, &files);
 	}
+	shared_revocations_apply(shared, identity);
 	if (!identity || tls_identity_has_same_trust(identity, current)) {
 		tls_identity_free(identity);
 		return;
@@ -122,7 +125,8 @@ static void reload_trust(const struct config *config, struct security *security)
 }
 
 /* A fault of the certificate, whether it is in use or new, must not prevent a new CRL from taking effect. */
-int tls_setup_reload(const struct config *config, struct security *security, char ret_why[TLS_SETUP_REASON_BYTES_MAX]) {
+int tls_setup_reload(const struct config *config, struct security *security, struct shared_revocations *shared,
+		     char ret_why[TLS_SETUP_REASON_BYTES_MAX]) {
 	const struct tls_identity *current = security->identity;
 	struct tls_identity *identity;
 	int r = load(config, ret_why, &identity);
@@ -132,12 +136,13 @@ int tls_setup_reload(const struct config *config, struct security *security, cha
 	if (identity && r == 0 && (!current || is_current(current)))
 		r = check_period(config, identity, ret_why);
 	if (r == 0) {
+		shared_revocations_apply(shared, identity);
 		security_change(security, config->tls, identity);
 		return 0;
 	}
 	tls_identity_free(identity);
 	if (current)
-		reload_trust(config, security);
+		reload_trust(config, security, shared);
 	return r;
 }
 

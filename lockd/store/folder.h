@@ -14,6 +14,9 @@ enum {
 #define FOLDER_PREVIOUS_PREFIX "previous-"
 /* The file that names the peer address of the cluster's successor. */
 #define FOLDER_SUPERSEDED "superseded"
+/* The CRLs that the node enforces, and their next version while it is being written. */
+#define FOLDER_REVOCATIONS "revocations"
+#define FOLDER_REVOCATIONS_NEW "revocations.new"
 
 struct folder {
 	char *path;

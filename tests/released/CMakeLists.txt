@@ -23,6 +23,7 @@ foreach(version 0.1.0 0.3.0 0.4.0) # from_history.sh tests the others
   integration_test(programs full WAITS NAME released.programs_${version} ARGS ${version})
 endforeach()
 integration_test(setup full WAITS NAME released.setup_0.4.0 ARGS 0.4.0)
+integration_test(revocations full WAITS ARGS 0.4.0)
 integration_test(spares full WAITS ARGS 0.3.0)
 integration_test(superseded full WAITS ARGS 0.3.0)
 if(NOT LOCKD_SANITIZE) # A program without sanitizers cannot load the library.

@@ -110,6 +110,8 @@ static const struct key keys[] = {
 	 "$CREDENTIALS_DIRECTORY/lockd.node.key or none", "private key of this node"},
 	{"tls-crl", KEY_FILE, offsetof(struct config, tls_crl), 0, 0, 0, "$CREDENTIALS_DIRECTORY/lockd.ca.crl or none",
 	 "certificate revocation lists"},
+	{"share-revocations", KEY_SWITCH, offsetof(struct config, share_revocations), 0, 0, true, "yes",
+	 "whether to exchange and keep revocation lists (yes or no)"},
 	{"log-level", KEY_LEVEL, offsetof(struct config, log_level), 0, 0, LOG_LEVEL_INFO, "info",
 	 "error, warning, info or debug"},
 	{"log-format", KEY_LOG_FORMAT, offsetof(struct config, log_format), 0, 0, LOG_FORMAT_TEXT, "text",
@@ -534,7 +536,8 @@ static void take_credentials(struct config *config, const char *folder) {
 static void set_defaults(struct config *config) {
 	const char *state = getenv("STATE_DIRECTORY"), *runtime = getenv("RUNTIME_DIRECTORY");
 
-	*config = (struct config){.log_level = LOG_LEVEL_INFO, .node.leader_lease = true, .repair = true};
+	*config = (struct config){
+		.log_level = LOG_LEVEL_INFO, .node.leader_lease = true, .repair = true, .share_revocations = true};
 	for (int i = 0; i < N_KEYS; i++) {
 		if (is_number(&keys[i]))
 			put_number(config, &keys[i], keys[i].standard);
@@ -791,6 +794,7 @@ void config_print_help(void) {
 	       "With the --config of lockd.service, they use the service's data directory.\n"
 	       "The old cluster stops serving if it finds the recovered or restored one at a\n"
 	       "member's address. --drill creates a cluster that never has this effect.\n\n"
-	       "SIGTERM and SIGINT stop the node gracefully. SIGHUP reloads log-level and the\n"
-	       "TLS settings. Changed certificate files are reloaded without a signal.\n");
+	       "SIGTERM and SIGINT stop the node gracefully. SIGHUP reloads log-level,\n"
+	       "share-revocations and the TLS settings. Changed certificate files are reloaded\n"
+	       "without a signal.\n");
 }

@@ -200,11 +200,12 @@ int loop_open(const struct config *config, struct loop **ret, struct loop_error 
 	pthread_mutex_init(&loop->state_db, NULL);
 	inbox_init(&loop->inbox, LIMIT_INBOX_BYTES_MAX);
 	security_init(&loop->security);
+	shared_revocations_init(&loop->revocations, loop->config.data, config->share_revocations);
 	client_connections_init(&loop->clients, &loop->inbox, &loop->security, clients_max());
 	founding_init(&loop->founding, config->promise_ms, config->drift_ppm);
 	loop->founding.groups = config->groups;
 
-	if (tls_setup_start(config, &loop->security, why) < 0) {
+	if (tls_setup_start(config, &loop->security, &loop->revocations, why) < 0) {
 		(void)loop_fail(error, "%s", why);
 		goto fail;
 	}
@@ -249,6 +250,7 @@ void loop_start(struct loop *loop) {
 	struct peers_config peers_config = {.inbox = &loop->inbox,
 					    .security = &loop->security,
 					    .node = loop->node,
+					    .crls = &loop->revocations.exchange,
 					    .self = loop->config.node.node,
 					    .addresses = loop->config.node.addresses,
 					    .n_addresses = loop->config.node.n_addresses};
@@ -287,19 +289,33 @@ void loop_start(struct loop *loop) {
 	loop->started = true;
 }
 
+static void post_secured(struct loop *loop) {
+	struct inbox_item *item = fatal_alloc(sizeof *item);
+
+	item->kind = INBOX_SECURED;
+	inbox_post(&loop->inbox, item);
+}
+
 int loop_secure(struct loop *loop, const struct config *config, struct loop_error *error) {
-	struct inbox_item *item;
 	char why[TLS_SETUP_REASON_BYTES_MAX];
 	uintptr_t before = (uintptr_t)loop->security.identity;
-	int r = tls_setup_reload(config, &loop->security, why);
+	int r = tls_setup_reload(config, &loop->security, &loop->revocations, why);
 
 	loop->security.reload_failed = r < 0;
-	if (r == 0 || (uintptr_t)loop->security.identity != before) {
-		item = fatal_alloc(sizeof *item);
-		item->kind = INBOX_SECURED;
-		inbox_post(&loop->inbox, item);
-	}
+	if (r == 0 || (uintptr_t)loop->security.identity != before)
+		post_secured(loop);
 	return r < 0 ? loop_fail(error, "%s", why) : 0;
+}
+
+void loop_share_revocations(struct loop *loop, bool enabled) {
+	shared_revocations_enable(&loop->revocations, &loop->security, enabled);
+}
+
+/* The write comes last, because a slow disk must not delay the enforcement. */
+void loop_update_revocations(struct loop *loop) {
+	if (shared_revocations_update(&loop->revocations, &loop->security))
+		post_secured(loop);
+	shared_revocations_store(&loop->revocations);
 }
 
 bool loop_get_tls_validity(struct loop *loop, struct tls_validity *ret) {
@@ -347,6 +363,7 @@ void loop_close(struct loop *loop) {
 		listener_deinit(&loop->local_listener);
 	nng_fini();                       /* Joins nng's threads, which may still be in inbox_serve(). */
 	security_deinit(&loop->security); /* The TLS threads also call inbox_serve(). */
+	shared_revocations_deinit(&loop->revocations);
 	web_close(loop->web);
 	founding_deinit(&loop->founding);
 	client_connections_deinit(&loop->clients);

@@ -15,6 +15,7 @@
 static const struct certificate *ca;
 static struct config config;
 static struct security security;
+static struct shared_revocations shared; /* switched off */
 static char why[TLS_SETUP_REASON_BYTES_MAX];
 
 static const struct certificate *install(const char *names, long from, long to) {
@@ -49,7 +50,7 @@ static int tear_down(void **state) {
 static void expect_rejected(const char *words) {
 	const struct tls_identity *before = security.identity;
 
-	assert_int_equal(tls_setup_reload(&config, &security, why), -1);
+	assert_int_equal(tls_setup_reload(&config, &security, &shared, why), -1);
 	assert_ptr_equal(security.identity, before);
 	if (!strstr(why, words))
 		fail_msg("\"%s\" does not say \"%s\"", why, words);
@@ -71,25 +72,25 @@ static void test_tls_setup__keeps_a_working_certificate(void **state) {
 	(void)state;
 	install("IP:10.0.0.1,DNS:n1.example", 0, 0);
 	assert_int_equal(tls_setup_check(&config, why), 0);
-	assert_int_equal(tls_setup_start(&config, &security, why), 0);
+	assert_int_equal(tls_setup_start(&config, &security, &shared, why), 0);
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		install(cases[i].names, cases[i].from, cases[i].to);
 		assert_int_equal(tls_setup_check(&config, why), -1);
 		expect_rejected(cases[i].words);
 	}
 	install("DNS:n1.example,DNS:balancer,IP:10.0.0.1", 0, 0);
-	assert_int_equal(tls_setup_reload(&config, &security, why), 0);
+	assert_int_equal(tls_setup_reload(&config, &security, &shared, why), 0);
 }
 
 static void test_tls_setup__compares_hosts_with_the_old_certificate_without_a_peer_list(void **state) {
 	(void)state;
 	config.n_peers = 0;
 	install("DNS:a,IP:::1", 0, 0);
-	assert_int_equal(tls_setup_start(&config, &security, why), 0);
+	assert_int_equal(tls_setup_start(&config, &security, &shared, why), 0);
 	install("DNS:b", 0, 0);
 	expect_rejected("is for b, but this node is reached at a,::1");
 	install("DNS:b,IP:::1", 0, 0);
-	assert_int_equal(tls_setup_reload(&config, &security, why), 0);
+	assert_int_equal(tls_setup_reload(&config, &security, &shared, why), 0);
 }
 
 static void test_tls_setup__applies_a_crl_although_the_certificate_in_use_is_faulty(void **state) {
@@ -97,9 +98,9 @@ static void test_tls_setup__applies_a_crl_although_the_certificate_in_use_is_fau
 	struct tls_validity validity;
 
 	(void)state;
-	assert_int_equal(tls_setup_start(&config, &security, why), 0);
+	assert_int_equal(tls_setup_start(&config, &security, &shared, why), 0);
 	(void)snprintf(config.tls_crl, sizeof config.tls_crl, "%s", certificates_revoke(ca, own, DAY));
-	assert_int_equal(tls_setup_reload(&config, &security, why), 0);
+	assert_int_equal(tls_setup_reload(&config, &security, &shared, why), 0);
 	assert_true(security_get_validity(&security, &validity));
 	assert_true(validity.revoked);
 }
@@ -117,7 +118,7 @@ static void test_tls_setup__applies_a_crl_although_the_new_files_are_rejected(vo
 		config.tls = SECURITY_REQUIRE;
 		config.tls_crl[0] = '\0';
 		(void)snprintf(config.tls_ca, sizeof config.tls_ca, "%s", ca->file);
-		assert_int_equal(tls_setup_start(&config, &security, why), 0);
+		assert_int_equal(tls_setup_start(&config, &security, &shared, why), 0);
 
 		install(fault == WRONG_HOST ? "DNS:other" : names, -DAY, fault == EXPIRED ? -60 : DAY);
 		if (fault == WRONG_KEY)
@@ -127,7 +128,7 @@ static void test_tls_setup__applies_a_crl_although_the_new_files_are_rejected(vo
 				       fault == OTHER_CA ? other_ca->file : certificates_write("truncated"));
 		config.tls = SECURITY_ACCEPT;
 		(void)snprintf(config.tls_crl, sizeof config.tls_crl, "%s", certificates_revoke(ca, own, DAY));
-		assert_int_equal(tls_setup_reload(&config, &security, why), -1);
+		assert_int_equal(tls_setup_reload(&config, &security, &shared, why), -1);
 		assert_true(security_get_validity(&security, &validity));
 		assert_true(validity.revoked); /* true only for the previous certificate with the new CRL */
 		assert_int_equal(security_get_mode(&security), SECURITY_REQUIRE);

@@ -123,18 +123,23 @@ const struct certificate *certificate_make(const struct certificate_spec *spec, 
 }
 
 const char *certificates_revoke(const struct certificate *ca, const struct certificate *revoked, long to) {
+	return certificates_revoke_all(ca, &revoked, revoked ? 1 : 0, -DAY, to);
+}
+
+const char *certificates_revoke_all(const struct certificate *ca, const struct certificate *const *revoked, size_t n,
+				    long from, long to) {
 	X509_CRL *crl = X509_CRL_new();
-	ASN1_TIME *time = X509_gmtime_adj(NULL, -DAY);
+	ASN1_TIME *time = X509_gmtime_adj(NULL, from);
 	const char *path;
 	FILE *file;
 
 	X509_CRL_set_version(crl, X509_CRL_VERSION_2);
 	X509_CRL_set_issuer_name(crl, X509_get_subject_name(ca->x509));
 	X509_CRL_set1_lastUpdate(crl, time);
-	if (revoked) {
+	for (size_t i = 0; i < n; i++) {
 		X509_REVOKED *entry = X509_REVOKED_new();
 
-		X509_REVOKED_set_serialNumber(entry, X509_get_serialNumber(revoked->x509));
+		X509_REVOKED_set_serialNumber(entry, X509_get_serialNumber(revoked[i]->x509));
 		X509_REVOKED_set_revocationDate(entry, time);
 		X509_CRL_add0_revoked(crl, entry);
 	}

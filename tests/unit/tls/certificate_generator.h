@@ -40,6 +40,9 @@ const char *certificates_join(const char *first, const char *second);
 /* Writes the CA's revocation list and returns its path. The list contains `revoked`, or is empty if that is NULL. It
  * expires `to` seconds from now. */
 const char *certificates_revoke(const struct certificate *ca, const struct certificate *revoked, long to);
+/* Likewise for `n` certificates. The list was issued `from` seconds from now. */
+const char *certificates_revoke_all(const struct certificate *ca, const struct certificate *const *revoked, size_t n,
+				    long from, long to);
 
 /* Fails the test if the identity cannot be read. */
 struct tls_identity *identity_of(enum tls_role role, const struct certificate *own, const struct certificate *ca,
