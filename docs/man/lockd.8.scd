@@ -38,6 +38,9 @@ By default, connections are neither authenticated nor encrypted. See *SECURITY*.
 	Validates the file, the environment and the flags, reports errors, and exits. If the data directory is readable,
 	it also checks the timing keys against the cluster's *promise-ms*. The node may be running.
 
+	If *CREDENTIALS_DIRECTORY* is not set, TLS files without a setting are taken from _/etc/credstore_, as
+	_lockd.service_ would take them. Only root can read that directory.
+
 *--version*
 	Prints the release and the commit, such as _0.4.0+g1a2b3c4_. The commit is omitted if the build could not
 	determine it.

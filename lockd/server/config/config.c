@@ -3,6 +3,7 @@
 
 #include "api/duration.h"
 #include "api/settings.h"
+#include "config_credentials.h"
 #include "lockd/io/network/address.h"
 #include "net/ipv6_hint.h"
 
@@ -513,26 +514,6 @@ const struct key *config_find_key(const char *name) {
 /* ---- Defaults and relations ---------------------------------------------------------------------------------------
  */
 
-/* The service reads copies of files that only root can read. LoadCredential= in lockd.service makes them at startup,
- * and ExecReload= puts newer ones into the runtime directory. */
-static void take_credentials(struct config *config, const char *folder) {
-	const struct {
-		char *field;
-		const char *name;
-	} credentials[] = {{config->tls_ca, "lockd.ca.crt"},
-			   {config->tls_cert, "lockd.node.crt"},
-			   {config->tls_key, "lockd.node.key"},
-			   {config->tls_crl, "lockd.ca.crl"}};
-	char path[CONFIG_TEXT_BYTES_MAX];
-
-	for (size_t i = 0; folder && i < sizeof credentials / sizeof *credentials; i++) {
-		int n = snprintf(path, sizeof path, "%s/%s", folder, credentials[i].name);
-
-		if (n < CONFIG_TEXT_BYTES_MAX && access(path, F_OK) == 0)
-			memcpy(credentials[i].field, path, (size_t)n + 1);
-	}
-}
-
 static void set_defaults(struct config *config) {
 	const char *state = getenv("STATE_DIRECTORY"), *runtime = getenv("RUNTIME_DIRECTORY");
 
@@ -547,8 +528,9 @@ static void set_defaults(struct config *config) {
 	config->data_is_default = !state || !*state;
 	if (runtime && *runtime)
 		snprintf(config->listen_local, sizeof config->listen_local, "%s/socket", runtime);
-	take_credentials(config, getenv("CREDENTIALS_DIRECTORY"));
-	take_credentials(config, runtime && *runtime ? runtime : NULL);
+	/* A missing file is reported if TLS needs it. */
+	(void)config_take_credentials(config, runtime && *runtime ? runtime : NULL);
+	(void)config_take_credentials(config, getenv("CREDENTIALS_DIRECTORY"));
 }
 
 /* Shell syntax is allowed here, because systemd puts backslashes into the directories of template units. */
@@ -657,18 +639,24 @@ static int check_peers(struct parse *parse) {
 	return 0;
 }
 
-static int check_tls(struct parse *parse) {
+static int check_tls(struct parse *parse, int outcome) {
 	static const char *const needed[] = {"tls-ca", "tls-cert", "tls-key"};
-	const struct config *config = parse->config;
+	struct config *config = parse->config;
+	bool denied = false;
 
 	/* An offline command opens no connection, and does not have the service's credentials. */
 	if (parse->recovers || parse->resets)
 		return 0;
+	/* An operator's shell does not have them either, so the check looks where the service gets them. */
+	if (outcome == CONFIG_CHECK && config->tls != SECURITY_OFF && !getenv("CREDENTIALS_DIRECTORY"))
+		denied = !config_take_credentials(config, CONFIG_CREDENTIAL_STORE);
 	for (size_t i = 0; config->tls != SECURITY_OFF && i < sizeof needed / sizeof *needed; i++) {
-		if (!*(const char *)field_of(parse->config, config_find_key(needed[i])))
-			return config_fail(parse, "tls = %s: also requires %s = FILE; create the files with lockctl "
-						  "cert",
-					   tls_names[config->tls], needed[i]);
+		if (*(const char *)field_of(config, config_find_key(needed[i])))
+			continue;
+		return config_fail(parse, "tls = %s: also requires %s = FILE; %s", tls_names[config->tls], needed[i],
+				   denied ? "this user cannot read " CONFIG_CREDENTIAL_STORE ", so run the check as root "
+					    "if the file is there, or else create the files with lockctl cert"
+					  : "create the files with lockctl cert");
 	}
 	return 0;
 }
@@ -691,8 +679,9 @@ int config_parse(int argc, char *const argv[], struct config *ret, struct config
 	if (outcome == CONFIG_HELP || outcome == CONFIG_VERSION)
 		return outcome;
 	apply_profile(&parse);
-	if (apply_ordinal(&parse) < 0 || check_timing(&parse) < 0 || check_peers(&parse) < 0 || check_tls(&parse) < 0 ||
-	    check_state_directory(&parse) < 0 || config_check_former_folder(&parse) < 0)
+	if (apply_ordinal(&parse) < 0 || check_timing(&parse) < 0 || check_peers(&parse) < 0 ||
+	    check_tls(&parse, outcome) < 0 || check_state_directory(&parse) < 0 ||
+	    config_check_former_folder(&parse) < 0)
 		return -1;
 	/* Longer than a round trip with its fsync, by the same margin as the heartbeat. */
 	config.node.timing.stagger = config.node.timing.heartbeat / 2;
