@@ -11,12 +11,18 @@ struct ranking {
 	size_t n;
 };
 
+static bool has_same_principal(const struct client *a, const struct client *b) {
+	size_t n = strlen(a->principal);
+
+	return strlen(b->principal) == n && memcmp(a->principal, b->principal, n) == 0;
+}
+
 /* The client takes the place of its principal, a free place or the last one, and then moves up. */
 static void rank(struct ranking *ranking, const struct client *client) {
 	const struct client **clients = ranking->clients;
 	size_t at = 0;
 
-	while (at < ranking->n && strcmp(clients[at]->principal, client->principal) != 0)
+	while (at < ranking->n && !has_same_principal(clients[at], client))
 		at++;
 	if (at == CLIENT_EXPIRY_PRINCIPALS_MAX)
 		at--;
