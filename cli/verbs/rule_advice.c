@@ -167,8 +167,9 @@ static bool is_implicit_administrator(const struct lockd_rules *stored, size_t i
 		    (strcmp(prefix_of(other), prefix) == 0 || (j < i && administers(other, prefix))))
 			return false;
 	}
-	/* To restore the access of every client would defeat the new rule. */
-	return administers(rule, prefix) && !is_anybody(rule);
+	/* To restore the access of every client would defeat the new rule. A host needs none for its backups. */
+	return administers(rule, prefix) && !is_anybody(rule) &&
+	       !starts_with(rule->principal, "host:", strlen("host:"));
 }
 
 static void warn_of_loss(const char *principal, const char *prefix, unsigned before, unsigned lost) {

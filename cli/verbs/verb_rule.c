@@ -6,6 +6,7 @@
 #include "cli/base/report.h"
 #include "cli/output/table.h"
 #include "cli/verbs/rule_advice.h"
+#include "cli/verbs/rule_leftovers.h"
 #include "cli/verbs/rule_rights.h"
 
 #include <lockd/admin.h>
@@ -78,6 +79,8 @@ static int change(const struct arguments *arguments, const struct lockd_rule *ru
 	if (remove) {
 		status = lockd_remove_rule(client, rule->prefix, rule->principal, arguments->timeout_ms);
 		r = status ? refuse(client, arguments, status) : 0;
+		if ((status == LOCKD_OK || status == LOCKD_NOT_FOUND) && !(rule->prefix && *rule->prefix))
+			rule_leftovers_warn(client, rule->principal, arguments->timeout_ms);
 	} else {
 		r = set_rule(client, arguments, rule);
 	}
