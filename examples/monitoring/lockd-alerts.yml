@@ -162,19 +162,26 @@ groups:
           description: Their locks were released. Run lockctl history NAME to see the previous holders of a lock.
 
       - alert: LockdCertificateExpiresSoon
-        expr: lockd_tls_expiry_timestamp_seconds{file!~".*-crl"} - time() < 14 * 86400 > 0
+        expr: lockd_tls_expiry_timestamp_seconds{file!~".*-crl"} - time() < 28 * 86400 > 0
         labels: {severity: warning}
         annotations:
           summary: >-
-            {{ $labels.file }}{{ with $labels.user }} ({{ . }}){{ end }} of {{ $labels.instance }}
-            expires in {{ $value | humanizeDuration }}
-          description: Renew the certificate, or the CA that expires first, and install it.
+            {{ if eq $labels.file "client-cert" }}The certificate of {{ or $labels.user "a client" }}, connected to
+            {{ $labels.instance }},{{ else }}{{ $labels.file }}{{ with $labels.user }} ({{ . }}){{ end }} of
+            {{ $labels.instance }}{{ end }} expires in {{ $value | humanizeDuration }}
+          description: >-
+            Renew the certificate, or the CA that expires first, and install
+            it{{ if eq $labels.file "client-cert" }} on the client. A program with an older liblockd shows the renewal
+            after it reconnects{{ end }}.
 
       - alert: LockdCertificateExpired
         expr: lockd_tls_expiry_timestamp_seconds{file!~".*-crl"} <= time()
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.file }}{{ with $labels.user }} ({{ . }}){{ end }} of {{ $labels.instance }} has expired"
+          summary: >-
+            {{ if eq $labels.file "client-cert" }}The certificate of {{ or $labels.user "a client" }}, connected to
+            {{ $labels.instance }},{{ else }}{{ $labels.file }}{{ with $labels.user }} ({{ . }}){{ end }} of
+            {{ $labels.instance }}{{ end }} has expired
           description: New TLS connections fail. Renew the certificate, or remove the expired CA if it is unused.
 
       - alert: LockdCrlOutdated
@@ -183,6 +190,15 @@ groups:
         annotations:
           summary: "The CRL of {{ $labels.instance }} is outdated"
           description: It may accept certificates that were revoked recently. Copy a current CRL to it.
+
+      # The delay allows for an installation that goes from host to host.
+      - alert: LockdCrlBehind
+        expr: lockd_tls_missing_revocations > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The CRL of {{ $labels.instance }} lacks {{ $value }} of the cluster's revocations"
+          description: The node enforces them anyway, but gateways on its host may not. Install the current files there.
 
       - alert: LockdTlsReloadFailed
         expr: lockd_tls_reload_failed == 1

@@ -165,10 +165,10 @@ tests:
               summary: The disk of a takes 492ms to sync
               description: Every acquire waits for one sync on a majority of the nodes.
 
-  - name: a certificate enters its last 14 days, and a CA and a CRL expire
+  - name: a certificate enters its last 28 days, and a CA and a CRL expire
     interval: 30s
     input_series:
-      - {series: 'lockd_tls_expiry_timestamp_seconds{job="lockd", instance="a", file="tls-cert"}', values: 1210200x60}
+      - {series: 'lockd_tls_expiry_timestamp_seconds{job="lockd", instance="a", file="tls-cert"}', values: 2419800x60}
       - {series: 'lockd_tls_expiry_timestamp_seconds{job="lockd", instance="b", file="tls-crl"}', values: 600x60}
       - {series: 'lockd_tls_expiry_timestamp_seconds{job="lockd", instance="c", file="tls-ca"}', values: 9000000x19 600x40}
       - {series: 'lockd_tls_reload_failed{job="lockd", instance="a"}', values: 0x19 1x40}
@@ -182,7 +182,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockd, instance: a, file: tls-cert}
             exp_annotations:
-              summary: tls-cert of a expires in 13d 23h 50m 0s
+              summary: tls-cert of a expires in 27d 23h 50m 0s
               description: Renew the certificate, or the CA that expires first, and install it.
       - eval_time: 20m
         alertname: LockdCertificateExpired
@@ -205,6 +205,40 @@ tests:
             exp_annotations:
               summary: a rejects its changed TLS files
               description: Renewals and revocations do not take effect. Its log gives the reason.
+
+  - name: a connected client's certificate expires, and a host misses a revocation
+    interval: 1m
+    input_series:
+      - series: 'lockd_tls_expiry_timestamp_seconds{job="lockd", instance="a", file="client-cert", user="user:app"}'
+        values: 600x30
+      - {series: 'lockd_tls_missing_revocations{job="lockd", instance="a"}', values: 2x30}
+      - {series: 'lockd_tls_missing_revocations{job="lockd", instance="b"}', values: 2x5 0x25}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: LockdCrlBehind}
+      - eval_time: 5m
+        alertname: LockdCertificateExpiresSoon
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockd, instance: a, file: client-cert, user: "user:app"}
+            exp_annotations:
+              summary: The certificate of user:app, connected to a, expires in 5m 0s
+              description: >-
+                Renew the certificate, or the CA that expires first, and install it on the client. A program with an
+                older liblockd shows the renewal after it reconnects.
+      - eval_time: 20m
+        alertname: LockdCertificateExpired
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockd, instance: a, file: client-cert, user: "user:app"}
+            exp_annotations:
+              summary: The certificate of user:app, connected to a, has expired
+              description: New TLS connections fail. Renew the certificate, or remove the expired CA if it is unused.
+      - eval_time: 20m
+        alertname: LockdCrlBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockd, instance: a}
+            exp_annotations:
+              summary: The CRL of a lacks 2 of the cluster's revocations
+              description: >-
+                The node enforces them anyway, but gateways on its host may not. Install the current files there.
 
   - name: all nodes fail, and then service discovery drops their targets
     interval: 30s
