@@ -382,6 +382,7 @@ void cluster_summarize(const struct lockd_node_list *list, struct cluster_summar
 	for (size_t i = 0; i < source->n_peers; i++)
 		check_member(list, source, &source->peers[i], ret);
 	check_disk_speed(list, ret);
+	tls_warnings_collect(list, CLIENTS_NAMED, &ret->warnings);
 }
 
 void cluster_summarize_failure(const char *reason, struct cluster_summary *ret) {
@@ -447,10 +448,11 @@ json_t *cluster_summary_document(const struct cluster_summary *summary) {
 						      (json_int_t)group->term, "locks", (json_int_t)group->locks,
 						      "waiting", (json_int_t)group->waiting));
 	}
-	return json_pack("{s:s, s:o, s:i, s:o, s:I, s:I, s:I, s:I, s:I, s:o}", "health",
+	return json_pack("{s:s, s:o, s:i, s:o, s:I, s:I, s:I, s:I, s:I, s:o, s:o}", "health",
 			 cluster_health_name(summary->health), "problems", problems, "failure_tolerance",
 			 summary->tolerance, "excluded", exclusions_document(summary), "voters",
 			 (json_int_t)summary->voters, "voters_up", (json_int_t)summary->voters_up, "sessions",
 			 (json_int_t)summary->sessions, "locks", (json_int_t)summary->locks, "waiting",
-			 (json_int_t)summary->waiting, "groups", groups);
+			 (json_int_t)summary->waiting, "groups", groups, "warnings",
+			 tls_warnings_document(&summary->warnings));
 }

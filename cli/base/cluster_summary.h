@@ -4,6 +4,8 @@
 #ifndef CLI_BASE_CLUSTER_SUMMARY_H
 #define CLI_BASE_CLUSTER_SUMMARY_H
 
+#include "cli/base/tls_warnings.h"
+
 #include <jansson.h>
 #include <lockd/groups.h>
 #include <stdbool.h>
@@ -52,6 +54,7 @@ struct cluster_summary {
 	struct group_summary groups[LOCKD_GROUPS_MAX]; /* starting with group 1 */
 	size_t n_problems;
 	struct cluster_problem problems[CLUSTER_PROBLEMS_MAX]; /* the most serious first */
+	struct tls_warnings warnings;                          /* they do not affect the health */
 };
 
 void cluster_summarize(const struct lockd_node_list *list, struct cluster_summary *ret);
@@ -70,8 +73,8 @@ const char *cluster_health_name(enum cluster_health health);
 /* Writes a phrase such as "1 more node can fail". The tolerance must not be negative. */
 void cluster_describe_tolerance(const struct cluster_summary *summary, char *text, size_t n);
 
-/* Returns an object with health, problems, failure_tolerance, excluded, voters, voters_up, sessions, locks, waiting and
- * groups, or NULL if out of memory. */
+/* Returns an object with health, problems, warnings, failure_tolerance, excluded, voters, voters_up, sessions, locks,
+ * waiting and groups, or NULL if out of memory. */
 json_t *cluster_summary_document(const struct cluster_summary *summary);
 
 #endif

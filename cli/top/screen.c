@@ -139,7 +139,22 @@ static void draw_title(const struct model *model) {
 		put_right(0, COLS - (int)strlen(right), (int)strlen(right), how, right);
 }
 
-/* Shows the most serious problem, and the leaders if there are several groups. Returns the next free line. */
+/* Uses at most an eighth of the screen. Returns the next free line. */
+static int draw_warnings(int y, const struct tls_warnings *warnings) {
+	const size_t n = warnings->n, space = LINES < 8 ? 1 : (size_t)LINES / 8;
+	char text[TLS_WARNING_BYTES_MAX + 64];
+
+	for (size_t i = 0; i < n && i < space; i++) {
+		if (n > space)
+			(void)snprintf(text, sizeof text, "warning %zu of %zu: %s", i + 1, n, warnings->texts[i]);
+		else
+			(void)snprintf(text, sizeof text, "warning: %s", warnings->texts[i]);
+		(void)put(y++, 1, COLS - 1, COLOR_PAIR(WARNING), text);
+	}
+	return y;
+}
+
+/* Shows the most serious problem, the warnings, and the leaders of several groups. Returns the next free line. */
 static int draw_summary(int y, const struct model *model) {
 	const struct cluster_summary *summary = &model->summary;
 	char text[32 + LOCKD_GROUPS_MAX * sizeof "  64:4294967295"] = "GROUP:LEADER";
@@ -149,6 +164,7 @@ static int draw_summary(int y, const struct model *model) {
 	if (summary->n_problems > 0)
 		(void)put(y++, 1, COLS - 1, COLOR_PAIR(summary->health == CLUSTER_DEGRADED ? WARNING : BAD) | A_BOLD,
 			  summary->problems[0].text);
+	y = draw_warnings(y, &summary->warnings);
 	if (summary->n_groups < 2)
 		return y;
 	for (uint32_t i = 0; i < summary->n_groups; i++) {

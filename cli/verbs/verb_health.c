@@ -128,6 +128,8 @@ static void print_summary(const struct cluster_summary *summary) {
 	for (size_t i = 0; i < summary->n_problems; i++)
 		visible_print("%s%s\n", i == 0 && summary->health == CLUSTER_UNAVAILABLE ? ": " : "",
 			      summary->problems[i].text);
+	for (size_t i = 0; i < summary->warnings.n; i++)
+		visible_print("warning: %s\n", summary->warnings.texts[i]);
 }
 
 static void describe_stop(const struct examination *result, uint64_t node, char *text, size_t n) {

@@ -267,6 +267,8 @@ static void report_health(const struct cluster_summary *summary) {
 	for (size_t i = 0; i < summary->n_problems; i++)
 		if (summary->problems[i].kind != PROBLEM_RECOVERY)
 			report("status: %s", summary->problems[i].text);
+	for (size_t i = 0; i < summary->warnings.n; i++)
+		report("status: warning: %s", summary->warnings.texts[i]);
 	/* A script that gets no warning should find nothing on standard error. */
 	if (summary->tolerance < 0 || (summary->n_problems == 0 && !isatty(STDERR_FILENO)))
 		return;

@@ -87,7 +87,7 @@ _/v1/openapi.json_ describes every path, field and response. Reads use GET with 
 [[ *Path*
 :< *Returns*
 |  /v1/nodes
-:  health and totals of the cluster, its Raft groups, and the role, lag and lease of each node
+:  health, warnings and totals of the cluster, its Raft groups, and the role, lag and lease of each node
 |  /v1/terms
 :  Raft leader changes that this instance has observed in group 1, or in the group of lock _name_
 |  /v1/locks
@@ -261,7 +261,7 @@ certificates and keys, and the files that the environment or _lockctl.conf_ name
 |  A certificate has expired, is not valid yet, is revoked by *--tls-crl*, or is not meant for servers (*--https-cert*)
 :  warning
 :  fails
-|  A file expires within 14 days, a CA has expired, or a CRL is outdated
+|  A file expires within 28 days, a CA has expired, or a CRL is outdated
 :  warning
 :  warns
 
@@ -271,6 +271,10 @@ and with its environment, so that it finds the same files.
 *lockd-web* polls the nodes with its own certificate. If it has none, or the nodes reject it, it uses the first user's
 certificate that works, and shows the result only to authenticated users. If polling fails, the reason is logged once a
 minute. If the cause is in the TLS settings, _/v1/nodes_ reports the *health* _unknown_ and the page shows the reason.
+
+The page and _/v1/nodes_ show the warnings of *lockctl health*. They name connected clients only to a caller that has
+the permission *see* for all names. They also warn about the gateway's own certificates and CAs that expire within 28
+days, and about its files that are rejected or revoked. These warnings name no other user of the gateway.
 
 # CHANGES OF FILES AND RULES
 

@@ -123,7 +123,9 @@ _damage_ describes the last case.
 
 Two functions return more about one row. Set the _size_ member of _ret_ before calling them.
 
-- *lockd_node_protection*() returns the node's TLS mode and its unencrypted connections.
+- *lockd_node_protection*() returns the node's TLS mode and its unencrypted connections. It also returns when the
+  node's certificate, its CAs and its clients' certificates expire, and whether its TLS files are revoked, rejected or
+  behind. These members begin with _now_, and are 0 if TLS is off or the node is older.
 - *lockd_node_group*() returns the node's status in a Raft group other than group 1, which the row itself describes.
   Increase _position_ from 0 until the call returns *NOT_FOUND*.
 - *lockd_node_sessions*() returns the number of sessions and leases by name that a group contributes to

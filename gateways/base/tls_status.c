@@ -33,7 +33,7 @@ static const struct {
 	[TLS_FILE_CRL] = {"crl", "install a current CRL"},
 };
 
-static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* orders changes with tls_status_write_metrics() */
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* orders changes with the reads of other threads */
 static struct entry entries[ENTRIES_MAX];
 
 /* The result appears in the log and in metrics, so it is valid text and never a bearer token. */
@@ -128,6 +128,23 @@ bool tls_status_is_valid(void) {
 			return false;
 	}
 	return true;
+}
+
+void tls_status_visit(const char *user, tls_visit_fn *visit, void *arg) {
+	char name[sizeof entries->user];
+
+	format_user(user, name);
+	(void)pthread_mutex_lock(&mutex);
+	for (const struct entry *entry = entries; entry < entries + ENTRIES_MAX; entry++) {
+		struct tls_file_status file = {entry->label, TLS_OWNER_GATEWAY, entry->kind, entry->state,
+					       entry->dates.end};
+
+		if (*entry->user)
+			file.owner = strcmp(entry->user, name) ? TLS_OWNER_OTHER_USER : TLS_OWNER_USER;
+		if (*entry->label)
+			visit(arg, &file);
+	}
+	(void)pthread_mutex_unlock(&mutex);
 }
 
 /* The metrics have the names of the node's, so the same alerts apply. */

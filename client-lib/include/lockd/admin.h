@@ -69,6 +69,12 @@ enum lockd_order_kind {
 	LOCKD_ORDER_SWITCHOVER, /* moves the waiter with `value` to the front of the queue, and recalls the holder */
 };
 
+/* A connected client whose certificate expires within 28 days. Later versions may append members. */
+struct lockd_expiring_client {
+	const char *principal, *address;
+	int64_t end; /* in seconds since the Unix epoch */
+};
+
 /* How a node's connections are protected, as it says itself. Begin with {.size = sizeof(struct lockd_protection)}. */
 struct lockd_protection {
 	size_t size;
@@ -76,6 +82,20 @@ struct lockd_protection {
 	int open;        /* anybody who reaches its ports from other machines may use and change the cluster */
 	uint32_t plain_nodes, plain_clients; /* connected to it without TLS; Unix sockets do not count */
 	const char *plain;                   /* where the first of these clients are, with commas */
+	/* The members below are 0 if TLS is off, or if the node or the library is older. Times are in seconds since the
+	 * Unix epoch. */
+	int64_t now;                   /* the node's clock */
+	int64_t certificate_end;       /* the earliest expiry of the node's certificate and the CAs in its chain */
+	int64_t ca_end;                /* the earliest expiry of a trusted CA */
+	int64_t client_end;            /* the earliest expiry of a connected client's certificate */
+	int revoked;                   /* the node's own certificate is revoked */
+	int reload_failed;             /* the node rejects its changed TLS settings or files */
+	uint32_t missing_revocations;  /* learned from other nodes and enforced, but absent from the node's own CRL */
+	uint32_t expiring_connections; /* client connections whose certificate expires within 28 days */
+	uint64_t issuer;               /* a digest of the key of the CA that has signed the node's certificate */
+	uint64_t trusted_cas;          /* the sum of such digests for the trusted CAs */
+	size_t n_expiring;             /* 0 if the caller may not see the clients */
+	const struct lockd_expiring_client *const *expiring; /* the first few to expire, each principal once */
 };
 
 /* Of a row of lockd_nodes(); the texts live as long as the list. MISUSE: there is no such row. */

@@ -500,12 +500,40 @@ static const char *join(struct lockd__pool *pool, const ProtobufCBinaryData *tex
 	return joined;
 }
 
+static void fill_tls_files(struct lockd__pool *pool, const Client__TlsFiles *files, struct lockd_protection *ret) {
+	struct lockd_expiring_client *clients = lockd__pool_alloc(pool, files->n_expiring * sizeof *clients + 1);
+	const struct lockd_expiring_client **rows = lockd__pool_alloc(pool, files->n_expiring * sizeof *rows + 1);
+
+	ret->now = (int64_t)files->now;
+	ret->certificate_end = (int64_t)files->certificate_end;
+	ret->ca_end = (int64_t)files->ca_end;
+	ret->client_end = (int64_t)files->client_end;
+	ret->revoked = files->revoked;
+	ret->reload_failed = files->reload_failed;
+	ret->missing_revocations = files->missing_revocations;
+	ret->expiring_connections = files->expiring_connections;
+	ret->trusted_cas = files->trusted_cas;
+	ret->issuer = files->issuer;
+	ret->expiring = rows;
+	ret->n_expiring = clients && rows ? files->n_expiring : 0;
+	for (size_t i = 0; i < ret->n_expiring; i++) {
+		clients[i] = (struct lockd_expiring_client){
+			.principal = lockd__pool_text(pool, &files->expiring[i]->principal),
+			.address = lockd__pool_text(pool, &files->expiring[i]->address),
+			.end = (int64_t)files->expiring[i]->end,
+		};
+		rows[i] = &clients[i];
+	}
+}
+
 static void fill_protection(struct lockd__pool *pool, const Client__Cover *cover, struct lockd_protection *ret) {
 	ret->tls = lockd__pool_text(pool, &cover->tls);
 	ret->open = cover->open;
 	ret->plain_nodes = cover->plain_nodes;
 	ret->plain_clients = cover->plain_clients;
 	ret->plain = join(pool, cover->plain_addresses, cover->n_plain_addresses);
+	if (cover->files)
+		fill_tls_files(pool, cover->files, ret);
 }
 
 static void fill_groups(struct lockd__pool *pool, const Client__NodeStatus *status, struct beside *ret) {

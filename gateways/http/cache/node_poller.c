@@ -6,6 +6,7 @@
 #include "gateways/base/users.h"
 #include "gateways/http/base/limits.h"
 #include "gateways/http/base/to_json.h"
+#include "gateways/http/cache/user_warnings.h"
 
 #include <pthread.h>
 #include <stdbool.h>
@@ -35,13 +36,15 @@ struct leader_history {
 
 struct node_poller {
 	pthread_t thread;
+	struct user_warnings *user_warnings;
 
 	pthread_mutex_t mutex; /* protects the members below */
 	pthread_cond_t changed;
 	struct user *user; /* referenced */
 	bool stopping;
-	json_t *nodes;   /* NULL before the first poll */
-	bool is_private; /* `nodes` was obtained with a user's certificate */
+	json_t *nodes;    /* NULL before the first poll */
+	bool is_private;  /* `nodes` was obtained with a user's certificate */
+	bool omits_names; /* `nodes` has a warning about clients */
 	int64_t polled_ms, queried_ms;
 	uint32_t n_groups;                              /* at the last poll; 0 if it failed */
 	struct leader_history groups[LOCKD_GROUPS_MAX]; /* starting with group 1 */
@@ -179,6 +182,9 @@ static void poll_nodes(struct node_poller *poller, const struct user *user) {
 		cluster_summarize_failure(reason, &summary);
 	else
 		cluster_summarize(list, &summary);
+	/* The other users get this result too, and may not have this user's permission to see the clients. */
+	if (!status)
+		tls_warnings_collect(list, CLIENTS_UNNAMED, &summary.warnings);
 	if (status && (user_is_shut_out(user) || cluster_contact_is_tls_mismatch(reason))) {
 		document = unknown_document(status, reason);
 	} else {
@@ -191,6 +197,7 @@ static void poll_nodes(struct node_poller *poller, const struct user *user) {
 	poller->nodes = document;
 	poller->polled_ms = clock_ms();
 	poller->is_private = user->name != NULL;
+	poller->omits_names = summary.warnings.omits_names;
 	poller->n_groups = summary.n_groups;
 	for (size_t i = 0; i < LOCKD_GROUPS_MAX && !user->replaced; i++) {
 		note_leader(&poller->groups[i], &summary.groups[i], poller->polled_ms);
@@ -230,12 +237,14 @@ struct node_poller *node_poller_start(struct user *user) {
 
 	if (poller) {
 		poller->user = user;
+		poller->user_warnings = user_warnings_new();
 		(void)pthread_mutex_init(&poller->mutex, NULL);
 		clock_cond_init(&poller->changed);
 	}
-	if (poller && pthread_create(&poller->thread, NULL, run, poller) == 0)
+	if (poller && poller->user_warnings && pthread_create(&poller->thread, NULL, run, poller) == 0)
 		return poller;
 	user_unref(user);
+	user_warnings_free(poller ? poller->user_warnings : NULL);
 	free(poller);
 	return NULL;
 }
@@ -261,6 +270,7 @@ void node_poller_stop(struct node_poller *poller) {
 	(void)pthread_join(poller->thread, NULL);
 	user_unref(poller->user);
 	json_decref(poller->nodes);
+	user_warnings_free(poller->user_warnings);
 	(void)pthread_cond_destroy(&poller->changed);
 	(void)pthread_mutex_destroy(&poller->mutex);
 	free(poller);
@@ -269,7 +279,8 @@ void node_poller_stop(struct node_poller *poller) {
 /* ---- Queries ----------------------------------------------------------------------------------------------------- */
 
 json_t *node_poller_nodes(struct node_poller *poller, const struct user *reader) {
-	json_t *document;
+	json_t *document, *warnings;
+	bool omits_names;
 
 	(void)pthread_mutex_lock(&poller->mutex);
 	poller->queried_ms = clock_ms();
@@ -283,7 +294,12 @@ json_t *node_poller_nodes(struct node_poller *poller, const struct user *reader)
 		document = json_deep_copy(poller->nodes);
 	if (document)
 		(void)json_object_set_new(document, "age_ms", json_integer(clock_ms() - poller->polled_ms));
+	omits_names = poller->omits_names;
 	(void)pthread_mutex_unlock(&poller->mutex);
+
+	warnings = omits_names ? user_warnings_get(poller->user_warnings, reader) : NULL;
+	if (warnings)
+		(void)json_object_set_new(document, "warnings", warnings);
 	return document;
 }
 

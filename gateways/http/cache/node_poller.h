@@ -20,7 +20,7 @@ void node_poller_stop(struct node_poller *poller);
 
 /* Returns the latest result, waiting for the first poll if necessary. The poller runs four times per second while this
  * is being called, and once per second otherwise. An anonymous `reader` does not get a result that was obtained with a
- * user's certificate. */
+ * user's certificate. While a client's certificate is about to expire, the warnings come from user_warnings.h. */
 json_t *node_poller_nodes(struct node_poller *poller, const struct user *reader);
 /* Returns the observed leader changes of the Raft group that stores lock `name` (NULL: group 1), newest first. */
 json_t *node_poller_terms(struct node_poller *poller, const char *name);

@@ -8,6 +8,7 @@
 #include "gateways/http/base/to_json.h"
 #include "gateways/http/cache/lock_cache.h"
 #include "gateways/http/cache/node_poller.h"
+#include "gateways/http/handlers/file_warnings.h"
 #include "gateways/http/protocol/request.h"
 #include "gateways/http/protocol/user_auth.h"
 
@@ -22,7 +23,10 @@ enum {
 };
 
 void get_nodes(struct request *request) {
-	request_reply(request, node_poller_nodes(request->web->poller, request->user));
+	json_t *document = node_poller_nodes(request->web->poller, request->user);
+
+	file_warnings_append(json_object_get(document, "warnings"), request->user->name);
+	request_reply(request, document);
 }
 
 void get_terms(struct request *request) {

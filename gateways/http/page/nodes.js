@@ -67,6 +67,14 @@ function outage(cluster) {
 	return `${scope} can be granted or renewed, so holders lose their locks when their leases end. The locks below may be out of date. ${remedy}.`;
 }
 
+function showWarnings(warnings) {
+	const list = find("warnings");
+	list.hidden = warnings.length === 0;
+	while (list.children.length > warnings.length) list.lastChild.remove();
+	while (list.children.length < warnings.length) list.append(element("li"));
+	warnings.forEach((warning, i) => write(list.children[i], capitalize(warning)));
+}
+
 function showGroups(groups) {
 	const list = find("groups");
 	list.hidden = groups.length < 2;
@@ -95,6 +103,7 @@ export function showNodes() {
 		find("outage").hidden = performance.now() - availableAt < OUTAGE_MS;
 		document.body.classList.toggle("outage", !find("outage").hidden && cluster.leader === null);
 		if (!available) write(find("outage"), outage(cluster));
+		showWarnings(cluster.warnings);
 		showGroups(cluster.groups);
 		for (const node of cluster.nodes) {
 			if (node.lease_ms !== null) leaseMax = Math.max(leaseMax, node.lease_ms);

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* When an expiry needs a warning, and how the warning words it. Times are in seconds since the Unix epoch. */
+#ifndef CLI_BASE_EXPIRY_H
+#define CLI_BASE_EXPIRY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { EXPIRY_DAY_S = 24 * 60 * 60 };
+
+struct expiry_text {
+	char text[96];
+};
+
+/* True from 28 days before `end`, as in the alert LockdCertificateExpiresSoon. False if either time is 0 (unknown). */
+bool expiry_is_near(int64_t end, int64_t now);
+/* Returns "expires on 2027-01-31 UTC (in 12 days)" or "expired on 2027-01-31 UTC". */
+struct expiry_text expiry_describe(int64_t end, int64_t now);
+
+#endif

@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gateways/http/cache/user_warnings.h"
+#include "cli/base/tls_warnings.h"
+#include "gateways/base/clock.h"
+#include "gateways/base/user_file.h"
+#include "gateways/base/users.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { FRESH_MS = 5000, TIMEOUT_MS = 1000, ENTRIES_MAX = USER_FILE_ENTRIES_MAX + 1 };
+
+struct entry {
+	char *name;       /* empty: the anonymous user; NULL: the entry is unused */
+	json_t *warnings; /* NULL: no node has answered */
+	int64_t until_ms;
+};
+
+struct user_warnings {
+	pthread_mutex_t mutex;
+	struct entry entries[ENTRIES_MAX];
+};
+
+struct user_warnings *user_warnings_new(void) {
+	struct user_warnings *cache = calloc(1, sizeof *cache);
+
+	if (cache)
+		(void)pthread_mutex_init(&cache->mutex, NULL);
+	return cache;
+}
+
+static void entry_deinit(struct entry *entry) {
+	free(entry->name);
+	json_decref(entry->warnings);
+}
+
+void user_warnings_free(struct user_warnings *cache) {
+	if (!cache)
+		return;
+	for (size_t i = 0; i < ENTRIES_MAX; i++)
+		entry_deinit(&cache->entries[i]);
+	(void)pthread_mutex_destroy(&cache->mutex);
+	free(cache);
+}
+
+static bool belongs_to(const struct entry *entry, const char *name) {
+	return entry->name && strcmp(entry->name, name) == 0;
+}
+
+/* Returns the user's entry, or else the oldest one. Requires the mutex. */
+static struct entry *find(struct user_warnings *cache, const char *name) {
+	struct entry *oldest = cache->entries;
+
+	for (struct entry *entry = cache->entries; entry < cache->entries + ENTRIES_MAX; entry++) {
+		if (belongs_to(entry, name))
+			return entry;
+		if (entry->until_ms < oldest->until_ms)
+			oldest = entry;
+	}
+	return oldest;
+}
+
+static json_t *ask_nodes(const struct user *user) {
+	struct lockd_node_list *list;
+	struct tls_warnings warnings;
+
+	if (user_is_shut_out(user) || lockd_nodes(user->client, TIMEOUT_MS, &list) != LOCKD_OK)
+		return NULL;
+	tls_warnings_collect(list, CLIENTS_NAMED, &warnings);
+	lockd_node_list_free(list);
+	return tls_warnings_document(&warnings);
+}
+
+json_t *user_warnings_get(struct user_warnings *cache, const struct user *user) {
+	const char *name = user->name ? user->name : "";
+	struct entry *entry;
+	json_t *warnings;
+
+	(void)pthread_mutex_lock(&cache->mutex);
+	entry = find(cache, name);
+	if (!belongs_to(entry, name) || clock_ms() >= entry->until_ms) {
+		(void)pthread_mutex_unlock(&cache->mutex);
+		warnings = ask_nodes(user);
+		(void)pthread_mutex_lock(&cache->mutex);
+		entry = find(cache, name);
+		entry_deinit(entry);
+		*entry = (struct entry){.name = strdup(name), .warnings = warnings, .until_ms = clock_ms() + FRESH_MS};
+	}
+	warnings = json_deep_copy(entry->warnings);
+	(void)pthread_mutex_unlock(&cache->mutex);
+	return warnings;
+}
