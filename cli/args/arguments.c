@@ -942,6 +942,9 @@ static int take_values(struct parse *parse) {
 	arguments->label = parse->texts[OPTION_LABEL];
 	arguments->dir = parse->texts[OPTION_DIR] ? parse->texts[OPTION_DIR] : "lockd-certs";
 	arguments->also = parse->texts[OPTION_ALSO];
+	arguments->drop = parse->texts[OPTION_DROP];
+	arguments->with = parse->texts[OPTION_WITH];
+	arguments->without = parse->texts[OPTION_WITHOUT];
 	if (arguments->label)
 		return check_text(arguments->verb, "--label", arguments->label, ARGUMENT_LABEL_BYTES_MAX);
 	return 0;

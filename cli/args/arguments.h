@@ -87,6 +87,7 @@ struct arguments {
 	uint64_t count; /* 0: no end */
 	struct lockd_read read;
 	const char *dir, *also;                    /* of certificates; also: NULL: nothing */
+	const char *drop, *with, *without;         /* NULL: not given */
 	uint64_t days;                             /* 0: not given */
 	const char *peer_address, *client_address; /* NULL: none */
 	uint32_t priority;

@@ -219,7 +219,7 @@ static void check_output_format(struct review *review, const struct option_use *
 
 static bool takes_list(enum option_id id) {
 	return id == OPTION_ENDPOINTS || id == OPTION_OUTPUT || id == OPTION_SLOTS || id == OPTION_LIMIT ||
-	       id == OPTION_ALSO;
+	       id == OPTION_ALSO || id == OPTION_DROP || id == OPTION_WITH || id == OPTION_WITHOUT;
 }
 
 static void append_item(struct review *review, int index, const char *item) {

@@ -84,14 +84,17 @@ const struct option_row option_rows[N_OPTIONS] = {
 			 "node to read from\n"
 			 "(default: the leader; any node for session and stale reads)"},
 	[OPTION_PARTIAL] = {"partial", 0, NULL, "with --json, print the list even if a Raft group is unavailable"},
-	[OPTION_FORCE] = {"force", 0, NULL, "overwrite FILE if it exists"},
+	[OPTION_FORCE] = {"force", 0, NULL, "overwrite the existing backup or the host's newer files"},
 	[OPTION_VERIFY] = {"verify", 0, NULL, "check an existing backup FILE offline"},
 	[OPTION_DIR] = {"dir", 0, "DIR", "CA directory (default lockd-certs)"},
 	[OPTION_DAYS] = {"days", 0, "N",
 			 "validity period in days\n"
-			 "(default 365; a renewal keeps the previous period)"},
+			 "(default: the period chosen earlier, or 365)"},
 	[OPTION_ALSO] = {"also", 0, "HOST,HOST",
 			 "additional host names and addresses that clients use for these hosts"},
+	[OPTION_DROP] = {"drop", 0, "HOST,HOST", "additional names to remove from the certificates"},
+	[OPTION_WITH] = {"with", 0, "FEATURES", "comma-separated features to enable"},
+	[OPTION_WITHOUT] = {"without", 0, "FEATURES", "comma-separated features to disable"},
 	[OPTION_OUTPUT] = {"output", 'o', "COLUMNS", "comma-separated columns to print, or 'all'"},
 	[OPTION_JSON] = {"json", 0, NULL, "print JSON; tokens and revisions are strings"},
 	[OPTION_ENDPOINTS] = {"endpoints", 0, "LIST", "nodes to connect to: HOST:PORT,HOST:PORT"},
@@ -111,6 +114,7 @@ const struct option_abbreviation option_abbreviations[N_OPTION_ABBREVIATIONS] = 
 	{"k", OPTION_KILL_AFTER},    {"ki", OPTION_KILL_AFTER},     {"kil", OPTION_KILL_AFTER},
 	{"kill", OPTION_KILL_AFTER}, {"kill-", OPTION_KILL_AFTER},  {"li", OPTION_LIMIT},
 	{"si", OPTION_SINCE},        {"cl", OPTION_CLIENT_ADDRESS}, {"delay", OPTION_DELAY},
+	{"w", OPTION_WAIT},
 };
 
 int option_find(const char *text) {

@@ -58,6 +58,9 @@ enum option_id {
 	OPTION_DIR,
 	OPTION_DAYS,
 	OPTION_ALSO,
+	OPTION_DROP,
+	OPTION_WITH,
+	OPTION_WITHOUT,
 	OPTION_OUTPUT,
 	OPTION_JSON,
 	OPTION_ENDPOINTS,
@@ -100,7 +103,7 @@ struct option_abbreviation {
 	enum option_id id;
 };
 
-enum { N_OPTION_ABBREVIATIONS = 12 };
+enum { N_OPTION_ABBREVIATIONS = 13 };
 
 extern const struct option_abbreviation option_abbreviations[N_OPTION_ABBREVIATIONS];
 

@@ -11,6 +11,8 @@
 #define OPTIONS_CHANGING OPTIONS_COMMON
 /* No cluster is asked. */
 #define OPTIONS_CERT (OPTION_BIT(OPTION_DIR) | OPTION_BIT(OPTION_HELP))
+#define OPTIONS_CERT_HOSTS (OPTIONS_CERT | OPTION_BIT(OPTION_DAYS) | OPTION_BIT(OPTION_ALSO) | OPTION_BIT(OPTION_DROP))
+#define OPTIONS_FEATURES (OPTION_BIT(OPTION_WITH) | OPTION_BIT(OPTION_WITHOUT))
 #define OPTIONS_STOPPING                                                                                               \
 	(OPTION_BIT(OPTION_STOP_TIMEOUT) | OPTION_BIT(OPTION_KILL_AFTER) | OPTION_BIT(OPTION_KILL_MODE) |              \
 	 OPTION_BIT(OPTION_SIGNAL))
@@ -795,44 +797,85 @@ const struct verb verbs[] = {
 		.name = "setup hosts",
 		.operands = {"HOST"},
 		.takes_names = true,
-		.options = OPTIONS_CERT | OPTION_BIT(OPTION_DAYS) | OPTION_BIT(OPTION_ALSO),
+		.options = OPTIONS_CERT_HOSTS | OPTIONS_FEATURES,
 		.summary = "write the files for a cluster with TLS and gateways",
 		.description = "Writes the configuration and the certificates of a node and both gateways to\n"
 			       "DIR/hosts/HOST. The first run also creates a certificate authority (CA) and the\n"
 			       "user 'admin'. A later run adds hosts, and overwrites no key or edited file.\n"
-			       "Without HOST, the command applies to all existing hosts.\n"
+			       "Without HOST, the command applies to all present and future hosts. The form\n"
+			       "ID=HOST chooses the node ID.\n"
+			       "\n"
+			       "Features, which always apply to all present and future hosts:\n"
+			       "  metrics      serve metrics, and write DIR/prometheus.yml\n"
+			       "  root-access  give root on each host the identity host:HOST, and take daily\n"
+			       "               backups there (the default for a new cluster)\n"
 			       "\n"
 			       "Examples:\n"
 			       "  lockctl setup hosts n1.example n2.example n3.example\n"
-			       "  lockctl setup hosts --also locks.example\n",
+			       "  lockctl setup hosts --also locks.example --with metrics\n",
 		.run = verb_companion,
 	},
 	{
 		.name = "setup user",
 		.operands = {"USER"},
 		.operands_min = 1,
-		.options = OPTIONS_CERT | OPTION_BIT(OPTION_DAYS),
+		.options = OPTIONS_CERT | OPTION_BIT(OPTION_DAYS) | OPTIONS_FEATURES,
 		.summary = "add a user with a certificate and a bearer token",
 		.description = "Writes the client directory DIR/users/USER, adds the user to the gateways'\n"
 			       "files, and prints the settings for each kind of client. An existing user keeps\n"
 			       "the certificate and the bearer token.\n"
 			       "\n"
-			       "Example:\n"
-			       "  lockctl setup user app\n",
+			       "Feature:\n"
+			       "  token  a bearer token, for which the gateways hold the user's key (the\n"
+			       "         default, except for 'admin' and for a replaced user that had none)\n"
+			       "\n"
+			       "Examples:\n"
+			       "  lockctl setup user app\n"
+			       "  lockctl setup user alice --without token\n",
 		.run = verb_companion,
 	},
 	{
 		.name = "setup install",
 		.operands = {"DIRECTORY"},
 		.operands_min = 1,
-		.options = OPTION_BIT(OPTION_HELP),
+		.options = OPTION_BIT(OPTION_FORCE) | OPTION_BIT(OPTION_HELP),
 		.summary = "install a host's files and enable its services",
 		.description = "Run it as root on the host. DIRECTORY is a copy of the host's directory from\n"
 			       "'lockctl setup hosts'. Services that already run are reloaded, not restarted.\n"
-			       "A file that was edited on the host is kept.\n"
+			       "A file that was edited on the host is kept. Files that a service would reject\n"
+			       "are not installed. Without --force, neither are those from an older copy of the\n"
+			       "CA directory.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl setup install n1.example\n",
+		.run = verb_companion,
+	},
+	{
+		.name = "setup merge",
+		.operands = {"DIRECTORY"},
+		.operands_min = 1,
+		.takes_names = true,
+		.options = OPTIONS_CERT,
+		.summary = "take over the changes in other copies of the CA directory",
+		.description = "Adds the revocations, users, hosts and renewals of each DIRECTORY to DIR, which\n"
+			       "is created if necessary. DIRECTORY is another copy of the CA directory, or the\n"
+			       "result of 'lockctl setup export'. It is not changed.\n"
+			       "\n"
+			       "Example:\n"
+			       "  lockctl setup merge ../colleague/lockd-certs\n",
+		.run = verb_companion,
+	},
+	{
+		.name = "setup export",
+		.operands = {"DIRECTORY"},
+		.operands_min = 1,
+		.options = OPTION_BIT(OPTION_HELP),
+		.summary = "collect a host's installed files for 'setup merge'",
+		.description = "Run it as root on the host, if the CA directory that was last installed there is\n"
+			       "lost. DIRECTORY must not exist. It receives the keys that the host has.\n"
+			       "\n"
+			       "Example:\n"
+			       "  lockctl setup export n1.export\n",
 		.run = verb_companion,
 	},
 	{
@@ -840,7 +883,7 @@ const struct verb verbs[] = {
 		.name = "cert nodes",
 		.operands = {"FILE"},
 		.operands_min = 1,
-		.options = OPTIONS_CERT | OPTION_BIT(OPTION_DAYS) | OPTION_BIT(OPTION_ALSO),
+		.options = OPTIONS_CERT_HOSTS,
 		.summary = "issue certificates for the nodes in a configuration file",
 		.description = "Creates a directory with a key and a certificate for each 'peer' line in FILE,\n"
 			       "and prints installation instructions. Creates a certificate authority (CA)\n"
@@ -870,7 +913,7 @@ const struct verb verbs[] = {
 		.operands = {"HOST"},
 		.operands_min = 1,
 		.takes_names = true,
-		.options = OPTIONS_CERT | OPTION_BIT(OPTION_DAYS) | OPTION_BIT(OPTION_ALSO),
+		.options = OPTIONS_CERT_HOSTS,
 		.summary = "issue certificates for lockd-web and lockd-redis",
 		.description = "Creates a directory for each HOST, with a key, a server certificate, and a\n"
 			       "client certificate for the principal gateway:HOST. Neither certificate can be\n"
@@ -886,9 +929,9 @@ const struct verb verbs[] = {
 		.takes_names = true,
 		.options = OPTIONS_CERT | OPTION_BIT(OPTION_DAYS),
 		.summary = "renew certificates without changing their keys",
-		.description = "HOLDER is node:ID, gateway:HOST, user:NAME, or 'authority' for the CA. Without\n"
-			       "HOLDER, all node, gateway and user certificates in the last third of their\n"
-			       "validity period are renewed.\n"
+		.description = "HOLDER is node:ID, gateway:HOST, host:HOST, user:NAME, or 'authority' for the\n"
+			       "CA. Without HOLDER, all certificates in the last third of their validity period\n"
+			       "are renewed, except the CA's.\n"
 			       "\n"
 			       "Examples:\n"
 			       "  lockctl cert renew\n"
@@ -902,11 +945,44 @@ const struct verb verbs[] = {
 		.takes_names = true,
 		.options = OPTIONS_CERT,
 		.summary = "revoke certificates",
-		.description = "Revokes every certificate issued to HOLDER, which is node:ID, gateway:HOST or\n"
-			       "user:NAME. The exit status is 1 if HOLDER has no certificate left to revoke.\n"
+		.description = "Revokes every certificate issued to HOLDER, which is node:ID, gateway:HOST,\n"
+			       "host:HOST or user:NAME. The exit status is 1 if HOLDER has no certificate left\n"
+			       "to revoke.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cert revoke user:alice\n",
+		.run = verb_companion,
+	},
+	{
+		.name = "cert reinstate",
+		.operands = {"HOLDER"},
+		.operands_min = 1,
+		.takes_names = true,
+		.options = OPTIONS_CERT,
+		.summary = "undo a mistaken revocation",
+		.description = "Issues a new certificate for the key that HOLDER had, and restores a user's\n"
+			       "bearer token. Do not use it for a key that may have been stolen.\n"
+			       "\n"
+			       "Example:\n"
+			       "  lockctl cert reinstate user:alice\n",
+		.run = verb_companion,
+	},
+	{
+		.name = "cert replace-ca",
+		.operands = {"STEP"},
+		.operands_min = 1,
+		.options = OPTIONS_CERT,
+		.summary = "replace a lost or compromised CA in three steps",
+		.description = "After each STEP, install the files on all hosts and clients. No step needs the\n"
+			       "key of the old CA, which has access until the last step is installed.\n"
+			       "\n"
+			       "  begin   create the new CA, and trust both\n"
+			       "  switch  give every holder a new key and a certificate of the new CA\n"
+			       "  finish  trust only the new CA\n"
+			       "  cancel  undo 'begin'\n"
+			       "\n"
+			       "Example:\n"
+			       "  lockctl cert replace-ca begin\n",
 		.run = verb_companion,
 	},
 	{

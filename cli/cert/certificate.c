@@ -11,12 +11,7 @@
 #include <string.h>
 #include <time.h>
 
-enum {
-	DAY_S = 24 * 60 * 60,
-	/* Certificates are backdated, so that a host whose clock is behind accepts a new one. */
-	EARLIER_S = 60 * 60,
-	SERIAL_BYTES = 16,
-};
+enum { SERIAL_BYTES = 16 };
 
 void certificate_fail(const char *what) {
 	const char *reason = ERR_reason_error_string(ERR_peek_last_error());
@@ -39,9 +34,10 @@ EVP_PKEY *certificate_new_key(void) {
 
 /* ---- Names ------------------------------------------------------------------------------------------------------ */
 
+static const char *const schemes[] = {
+	[HOLDER_NODE] = "node:", [HOLDER_USER] = "user:", [HOLDER_GATEWAY] = "gateway:", [HOLDER_HOST] = "host:"};
+
 enum holder_kind holder_kind_of(const char *who) {
-	static const char *const schemes[] = {
-		[HOLDER_NODE] = "node:", [HOLDER_USER] = "user:", [HOLDER_GATEWAY] = "gateway:"};
 	enum holder_kind kind = HOLDER_NODE;
 
 	while (kind < HOLDER_INVALID && strncmp(who, schemes[kind], strlen(schemes[kind])) != 0)
@@ -51,6 +47,10 @@ enum holder_kind holder_kind_of(const char *who) {
 
 const char *holder_name_of(const char *who) {
 	return strchr(who, ':') + 1;
+}
+
+void holder_format(enum holder_kind kind, const char *name, char ret[WHO_BYTES_MAX]) {
+	(void)snprintf(ret, WHO_BYTES_MAX, "%s%.*s", schemes[kind], HOST_BYTES_MAX - 1, name);
 }
 
 static ASN1_OCTET_STRING *address_of(const char *text) {
@@ -125,13 +125,13 @@ static X509 *begin(EVP_PKEY *key, int days, const X509 *issuer) {
 }
 
 /* EdDSA keys accept no separate digest. */
-static const EVP_MD *digest_for(const EVP_PKEY *key) {
+const EVP_MD *certificate_digest_for(const EVP_PKEY *key) {
 	return EVP_PKEY_is_a(key, "ED25519") || EVP_PKEY_is_a(key, "ED448") ? NULL : EVP_sha256();
 }
 
 static void sign(X509 *cert, const struct signer *by) {
 	must(X509_set_issuer_name(cert, X509_get_subject_name(by->cert ? by->cert : cert)) == 1 &&
-	     X509_sign(cert, by->key, digest_for(by->key)) > 0);
+	     X509_sign(cert, by->key, certificate_digest_for(by->key)) > 0);
 }
 
 X509 *certificate_new_authority(EVP_PKEY *key, int days) {
@@ -155,8 +155,11 @@ X509 *certificate_new(const char *who, const struct hosts *hosts, EVP_PKEY *key,
 	const bool is_gateway = holder_kind_of(who) == HOLDER_GATEWAY;
 	const char *usage = !hosts ? "clientAuth" : is_gateway ? "serverAuth" : "serverAuth,clientAuth";
 
-	/* A gateway's host name can exceed the 64 bytes of a common name. */
-	set_common_name(cert, is_gateway ? "lockd gateway" : hosts ? who : holder_name_of(who));
+	/* A host name can exceed the 64 bytes of a common name. */
+	if (is_gateway || holder_kind_of(who) == HOLDER_HOST)
+		set_common_name(cert, is_gateway ? "lockd gateway" : "lockd host");
+	else
+		set_common_name(cert, hosts ? who : holder_name_of(who));
 	set_names(cert, who, hosts);
 	extend(cert, by->cert, NID_basic_constraints, "critical,CA:FALSE");
 	extend(cert, by->cert, NID_key_usage, "critical,digitalSignature");
@@ -259,50 +262,29 @@ long long certificate_left_s(const X509 *cert) {
 	return (long long)days * DAY_S + seconds;
 }
 
-/* ---- Revoking --------------------------------------------------------------------------------------------------- */
+bool certificate_has_full_period(const X509 *cert) {
+	int days = 0, seconds = 0;
 
-static void take_over(X509_CRL *list, const X509_CRL *old) {
-	STACK_OF(X509_REVOKED) *revoked = X509_CRL_get_REVOKED((X509_CRL *)old);
-
-	for (int i = 0; i < sk_X509_REVOKED_num(revoked); i++)
-		must(X509_CRL_add0_revoked(list, X509_REVOKED_dup(sk_X509_REVOKED_value(revoked, i))) == 1);
+	must(ASN1_TIME_diff(&days, &seconds, X509_get0_notBefore(cert), X509_get0_notAfter(cert)) == 1);
+	return days > 0 && seconds >= EARLIER_S && seconds <= EARLIER_S + 1; /* begin() reads the clock twice */
 }
 
-static void add_revoked(X509_CRL *list, const X509 *cert, const ASN1_TIME *now) {
-	X509_REVOKED *revoked = X509_REVOKED_new();
-
-	must(revoked && X509_REVOKED_set_serialNumber(revoked, (ASN1_INTEGER *)X509_get0_serialNumber(cert)) == 1 &&
-	     X509_REVOKED_set_revocationDate(revoked, (ASN1_TIME *)now) == 1 &&
-	     X509_CRL_add0_revoked(list, revoked) == 1);
+int certificate_compare_age(const X509 *a, const X509 *b) {
+	return ASN1_TIME_compare(X509_get0_notBefore(a), X509_get0_notBefore(b));
 }
 
-/* Increments the CRL number, which distinguishes the latest list from older ones. */
-static void set_number(X509_CRL *list, const X509_CRL *old) {
-	ASN1_INTEGER *number = old ? X509_CRL_get_ext_d2i(old, NID_crl_number, NULL, NULL) : NULL;
-	long last = number ? ASN1_INTEGER_get(number) : 0;
-
-	ASN1_INTEGER_free(number);
-	number = ASN1_INTEGER_new();
-	must(number && ASN1_INTEGER_set(number, last + 1) == 1 &&
-	     X509_CRL_add1_ext_i2d(list, NID_crl_number, number, 0, 0) == 1);
-	ASN1_INTEGER_free(number);
+bool certificate_has_same_key(const X509 *a, const X509 *b) {
+	return EVP_PKEY_eq(X509_get0_pubkey(a), X509_get0_pubkey(b)) == 1;
 }
 
-X509_CRL *certificate_revoke(const X509_CRL *old, X509 *const *certs, size_t n, const struct signer *by) {
-	X509_CRL *list = X509_CRL_new();
-	ASN1_TIME *now = X509_gmtime_adj(NULL, 0), *before = X509_gmtime_adj(NULL, -EARLIER_S);
+bool certificate_is_signed_by(X509 *cert, const X509 *ca) {
+	return X509_NAME_cmp(X509_get_issuer_name(cert), X509_get_subject_name(ca)) == 0 &&
+	       X509_verify(cert, X509_get0_pubkey(ca)) == 1;
+}
 
-	must(list && now && before && X509_CRL_set_version(list, X509_CRL_VERSION_2) == 1 &&
-	     X509_CRL_set_issuer_name(list, X509_get_subject_name(by->cert)) == 1 &&
-	     X509_CRL_set1_lastUpdate(list, before) == 1 &&
-	     X509_CRL_set1_nextUpdate(list, X509_get0_notAfter(by->cert)) == 1);
-	if (old)
-		take_over(list, old);
-	for (size_t i = 0; i < n; i++)
-		add_revoked(list, certs[i], now);
-	set_number(list, old);
-	must(X509_CRL_sort(list) == 1 && X509_CRL_sign(list, by->key, digest_for(by->key)) > 0);
-	ASN1_TIME_free(now);
-	ASN1_TIME_free(before);
-	return list;
+X509 *certificate_find_signer(X509 *cert, const STACK_OF(X509) * cas) {
+	for (int i = 0; i < sk_X509_num(cas); i++)
+		if (certificate_is_signed_by(cert, sk_X509_value(cas, i)))
+			return sk_X509_value(cas, i);
+	return NULL;
 }

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 /* The settings that describe a single-node cluster, used if the file has no `peer` lines. */
 struct alone {
@@ -17,7 +18,7 @@ struct alone {
 
 bool hosts_have(const struct hosts *hosts, const char *name) {
 	for (size_t i = 0; i < hosts->n; i++)
-		if (strcmp(hosts->names[i], name) == 0)
+		if (strcasecmp(hosts->names[i], name) == 0)
 			return true;
 	return false;
 }
@@ -62,13 +63,36 @@ const char *hosts_add(struct hosts *hosts, const char *name, size_t n) {
 	return NULL;
 }
 
-int hosts_add_list(struct hosts *hosts, const char *list) {
+bool hosts_add_all(struct hosts *hosts, const struct hosts *more) {
+	for (size_t i = 0; i < more->n; i++)
+		if (hosts_add(hosts, more->names[i], strlen(more->names[i])))
+			return false;
+	return true;
+}
+
+void hosts_remove_all(struct hosts *hosts, const struct hosts *removed) {
+	size_t n = 0;
+
+	for (size_t i = 0; i < hosts->n; i++)
+		if (!hosts_have(removed, hosts->names[i]))
+			memmove(hosts->names[n++], hosts->names[i], HOST_BYTES_MAX);
+	hosts->n = n;
+}
+
+bool hosts_have_all(const struct hosts *hosts, const struct hosts *wanted) {
+	for (size_t i = 0; i < wanted->n; i++)
+		if (!hosts_have(hosts, wanted->names[i]))
+			return false;
+	return true;
+}
+
+int hosts_add_list(struct hosts *hosts, const char *option, const char *list) {
 	for (const char *text = list;; text++) {
 		size_t n = strcspn(text, ",");
 		const char *fault = hosts_add(hosts, text, n);
 
 		if (fault) {
-			report("--also '%.*s': %s", (int)n, text, fault);
+			report("%s '%.*s': %s", option, (int)n, text, fault);
 			return EXIT_USAGE;
 		}
 		text += n;

@@ -40,8 +40,13 @@ void hosts_join(const struct hosts *hosts, char ret[HOSTS_TEXT_BYTES_MAX]);
 
 bool hosts_have(const struct hosts *hosts, const char *name);
 
-/* Adds a comma-separated list. Returns 0, or prints an error and returns an exit status. */
-int hosts_add_list(struct hosts *hosts, const char *list);
+/* Adds the names of `more`. Returns false if they are too many. */
+bool hosts_add_all(struct hosts *hosts, const struct hosts *more);
+void hosts_remove_all(struct hosts *hosts, const struct hosts *removed);
+bool hosts_have_all(const struct hosts *hosts, const struct hosts *wanted);
+
+/* Adds the comma-separated list of an option. Returns 0, or prints an error and returns an exit status. */
+int hosts_add_list(struct hosts *hosts, const char *option, const char *list);
 
 /* Reads the nodes from the `peer` lines of a lockd configuration file. Without such lines, the result is the file's own
  * node with its listen addresses. Returns 0, or prints an error and returns an exit status. */

@@ -3,15 +3,26 @@
 
 #include "cli/base/escape.h"
 #include "cli/base/report.h"
+#include "cli/cert/crl.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <string.h>
 
-enum { DAYS_DEFAULT = 365, NAME_BYTES_MAX = 64 };
+enum { NAME_BYTES_MAX = 64 };
 
-int issuing_days(const struct arguments *arguments) {
-	return arguments->days ? (int)arguments->days : DAYS_DEFAULT;
+/* ---- Arguments -------------------------------------------------------------------------------------------------- */
+
+int issuing_check_who(const struct arguments *arguments, const char *who, const char *besides) {
+	const char *name = holder_kind_of(who) == HOLDER_INVALID ? "" : holder_name_of(who);
+
+	if (*name && *name != '.' && !strchr(name, '/') && strlen(who) < WHO_BYTES_MAX)
+		return 0;
+	if (besides && strcmp(who, besides) == 0)
+		return 0;
+	report("%s: '%s': expected node:ID, gateway:HOST, host:HOST%s user:NAME%s%s; see 'lockctl cert ls'",
+	       arguments->verb->name, who, besides ? "," : " or", besides ? " or " : "", besides ? besides : "");
+	return EXIT_USAGE;
 }
 
 int issuing_check_user(const struct arguments *arguments, const char *name) {
@@ -53,78 +64,179 @@ int issuing_parse_host(const struct arguments *arguments, const char *text, stru
 	return EXIT_USAGE;
 }
 
-int issuing_open(const char *directory, struct authority *ret) {
-	char end[DATE_BYTES_MAX];
-	bool made;
-	int r = authority_open_or_make(directory, AUTHORITY_DAYS, ret, &made);
+/* A certificate stores an IPv6 address in binary form, so the names are compared in the spelling that it returns. */
+static int parse_list(const char *option, const char *list, struct hosts *ret) {
+	struct hosts given = {0};
+	int r = list ? hosts_add_list(&given, option, list) : 0;
 
-	if (r || !made)
-		return r;
-	certificate_end(ret->signer.cert, end);
-	printf("Created a certificate authority (CA), valid until %s.\n"
-	       "Keep %s/ca.key secret and do not copy it to a node:\n"
-	       "it can be used to impersonate any node or user.\n\n",
-	       end, ret->directory);
-	return 0;
-}
-
-int issuing_hosts_of(const struct authority *authority, const char *who, struct hosts *ret) {
-	X509 *cert;
-	int r;
-
+	for (size_t i = 0; i < given.n; i++)
+		if (strchr(given.names[i], ':'))
+			(void)normalize(given.names[i]);
 	ret->n = 0;
-	if (!authority_has_holder(authority, who))
-		return 0;
-	if ((r = authority_certificate_of(authority, who, &cert)))
+	(void)hosts_add_all(ret, &given);
+	return r;
+}
+
+int issuing_parse_choices(const struct arguments *arguments, struct issuing_choices *ret) {
+	int r;
+
+	ret->days = (int)arguments->days;
+	if ((r = parse_list("--also", arguments->also, &ret->also)) ||
+	    (r = parse_list("--drop", arguments->drop, &ret->drop)))
 		return r;
-	certificate_hosts(cert, ret);
-	X509_free(cert);
+	for (size_t i = 0; i < ret->drop.n; i++) {
+		if (hosts_have(&ret->also, ret->drop.names[i])) {
+			report("%s: '%s' is given to both --also and --drop; choose one", arguments->verb->name,
+			       ret->drop.names[i]);
+			return EXIT_USAGE;
+		}
+	}
 	return 0;
 }
 
-static bool names_all(const X509 *cert, const struct hosts *hosts) {
-	struct hosts named;
+/* Returns why TLS libraries or URL parsers refuse the name, or NULL. */
+static const char *find_name_fault(const char *name) {
+	const char *last_label = strrchr(name, '.');
+	struct in_addr address;
 
-	certificate_hosts(cert, &named);
-	for (size_t i = 0; hosts && i < hosts->n; i++)
-		if (!hosts_have(&named, hosts->names[i]))
-			return false;
-	return true;
+	if (strchr(name, ':') || inet_pton(AF_INET, name, &address) == 1)
+		return NULL;
+	if (strchr(name, '_'))
+		return "contains an underscore";
+	if (strstr(name, "-.") || strstr(name, ".-") || files_name_ends_with(name, "-"))
+		return "has a part that begins or ends with a hyphen";
+	return last_label && isdigit((unsigned char)last_label[1]) ? "is neither an IP address nor a host name" : NULL;
 }
 
-int issuing_ensure(struct authority *authority, const char *who, const struct hosts *hosts, int days,
-		   bool *ret_changed) {
-	X509 *cert, *next;
+void issuing_warn_of_gateway_names(const struct hosts *names) {
+	for (size_t i = 0; i < names->n; i++)
+		if (find_name_fault(names->names[i]))
+			report("cert: warning: '%s' %s, so clients cannot reach a gateway under that name with TLS; add "
+			       "another name or an IP address with --also, and give that one to the gateways' clients",
+			       names->names[i], find_name_fault(names->names[i]));
+}
+
+/* ---- Issuing ---------------------------------------------------------------------------------------------------- */
+
+int issuing_open(const char *directory, struct authority *ret) {
+	const bool is_new = !authority_exists(directory);
+	char end[DATE_BYTES_MAX];
 	int r;
 
-	*ret_changed = true;
-	if (!authority_has_holder(authority, who)) {
-		r = authority_issue(authority, who, hosts, days, &cert);
-		if (r)
-			return r;
-		r = issuing_print(authority, who, cert, "");
-		X509_free(cert);
+	if ((is_new && (r = authority_create(directory, NULL))) || (r = authority_open(directory, ret)))
 		return r;
-	}
-	if ((r = authority_certificate_of(authority, who, &cert)))
+	ca_warn_of_strict_clients(&ret->ca);
+	certificate_end(ret->ca.signer.cert, end);
+	if (is_new)
+		printf("Created a certificate authority (CA), valid until %s.\n"
+		       "Keep %s/ca.key secret and do not copy it to a node:\n"
+		       "it can be used to impersonate any node or user.\n\n",
+		       end, ret->directory);
+	return 0;
+}
+
+int issuing_choose_hosts(const struct authority *authority, const char *who, const struct hosts *required,
+			 const struct issuing_choices *choices, struct hosts *ret) {
+	int r = holder_hosts(authority, who, ret);
+
+	if (r)
 		return r;
-	*ret_changed = !names_all(cert, hosts);
-	if (*ret_changed) {
-		next = certificate_new(who, hosts, X509_get0_pubkey(cert), days, &authority->signer);
-		X509_free(cert);
-		cert = next;
-		r = authority_replace(authority, who, cert);
+	for (size_t i = 0; i < required->n; i++) {
+		if (hosts_have(&choices->drop, required->names[i])) {
+			report("cert: --drop '%s': %s is reached under that name, which must stay in its certificate",
+			       required->names[i], who);
+			return EXIT_USAGE;
+		}
 	}
-	if (r == 0)
-		r = issuing_print(authority, who, cert, *ret_changed ? "  (reissued for new hosts)" : "  (unchanged)");
+	if (!holder_exists(authority, who) && !hosts_have(ret, required->names[0]))
+		ret->n = 0;
+	hosts_remove_all(ret, &choices->drop);
+	if (hosts_add_all(ret, required) && hosts_add_all(ret, &choices->also))
+		return 0;
+	report("cert: %s would have more than %d names; give fewer to --also, or remove some with --drop", who,
+	       HOSTS_MAX);
+	return EXIT_USAGE;
+}
+
+/* A new certificate for the key would undo the revocation. */
+static int refuse_if_revoked(const struct authority *authority, const char *who, X509 *cert) {
+	if (!crl_revokes(authority->ca.list, cert))
+		return 0;
+	report("cert: %s/ca.crl revokes the certificate of %s; complete the revocation with 'lockctl cert revoke %s'",
+	       authority->directory, who, who);
+	return EXIT_OTHER;
+}
+
+/* Frees the certificate. */
+static int print_issued(const struct authority *authority, const char *who, X509 *cert, const char *note) {
+	int r = issuing_print(authority, who, cert, note);
+
+	if (!certificate_has_full_period(cert))
+		issuing_warn_of_ca_expiry(authority);
 	X509_free(cert);
 	return r;
+}
+
+int issuing_ensure(struct authority *authority, const char *who, const struct hosts *hosts, int days, bool *changed) {
+	const char *note = "";
+	struct hosts named;
+	X509 *cert;
+	int r, earlier = 0;
+
+	if (holder_exists(authority, who)) {
+		if ((r = holder_days(authority, who, &earlier)) || (r = holder_certificate(authority, who, &cert)))
+			return r;
+		certificate_hosts(cert, &named);
+		if (hosts && !(hosts_have_all(&named, hosts) && hosts_have_all(hosts, &named)))
+			note = "  (reissued for new hosts)";
+		else if (days && days != earlier)
+			note = "  (reissued for a new period)";
+		r = refuse_if_revoked(authority, who, cert);
+		if (r == 0 && !*note)
+			r = issuing_print(authority, who, cert, "  (unchanged)");
+		X509_free(cert);
+		if (r || !*note)
+			return r;
+	}
+	*changed = true;
+	r = holder_issue(authority, who, hosts, days, &cert);
+	return r ? r : print_issued(authority, who, cert, note);
+}
+
+int issuing_renew(struct authority *authority, const char *who, int days) {
+	X509 *cert;
+	int r = holder_certificate(authority, who, &cert);
+
+	if (r == 0)
+		r = refuse_if_revoked(authority, who, cert);
+	X509_free(cert);
+	if (r == 0)
+		r = holder_renew(authority, who, days, &cert);
+	return r ? r : print_issued(authority, who, cert, "");
+}
+
+bool issuing_is_due(const X509 *cert, int days) {
+	return certificate_left_s(cert) < (long long)days * DAY_S / 3;
+}
+
+void issuing_warn_of_ca_expiry(const struct authority *authority) {
+	static bool warned;
+	char end[DATE_BYTES_MAX];
+
+	certificate_end(authority->ca.signer.cert, end);
+	if (!warned)
+		report("cert: warning: no certificate is valid after the CA's expiry on %s; %s, then run 'lockctl cert "
+		       "renew'",
+		       end,
+		       authority->ca.chain ? "replace ca.crt with a renewed certificate from its issuer"
+					   : "run 'lockctl cert renew authority'");
+	warned = true;
 }
 
 int issuing_print(const struct authority *authority, const char *who, const X509 *cert, const char *note) {
 	char directory[PATH_BYTES_MAX], end[DATE_BYTES_MAX], list[HOSTS_TEXT_BYTES_MAX];
 	struct hosts hosts;
-	int r = authority_directory_of(authority, who, directory);
+	int r = holder_directory(authority, who, directory);
 
 	if (r)
 		return r;

@@ -5,13 +5,20 @@
 #define CLI_CERT_ISSUING_H
 
 #include "cli/args/arguments.h"
-#include "cli/cert/authority.h"
+#include "cli/cert/holder.h"
 
 enum { ISSUING_HOST_BYTES_MAX = LIMIT_DIAL_ADDRESS_BYTES_MAX - (sizeof ":65535" - 1) };
 
-/* Returns the validity period for new certificates. */
-int issuing_days(const struct arguments *arguments);
+/* The options --also, --drop and --days. */
+struct issuing_choices {
+	struct hosts also, drop;
+	int days; /* 0: not given */
+};
 
+int issuing_parse_choices(const struct arguments *arguments, struct issuing_choices *ret);
+
+/* Checks that an argument is the identity of a holder. `besides` names another accepted word, and may be NULL. */
+int issuing_check_who(const struct arguments *arguments, const char *who, const char *besides);
 /* Checks that a user's name is safe as a directory name and as part of a URI. */
 int issuing_check_user(const struct arguments *arguments, const char *name);
 /* Parses a host into a list of one name, which is safe as a directory name and as an unquoted word. */
@@ -19,16 +26,27 @@ bool issuing_is_host(const char *text, struct hosts *ret);
 /* Does the same for an argument, and reports an invalid one. */
 int issuing_parse_host(const struct arguments *arguments, const char *text, struct hosts *ret);
 
+/* Warns of names with which clients cannot reach a gateway. */
+void issuing_warn_of_gateway_names(const struct hosts *names);
+
 /* Opens the CA, and creates it first if it does not exist. */
 int issuing_open(const char *directory, struct authority *ret);
 
-/* Gets the hosts in the holder's certificate. The list is empty if the holder has no certificate. */
-int issuing_hosts_of(const struct authority *authority, const char *who, struct hosts *ret);
+/* Gets the names for a server's next certificate: those that it has or had before a revocation, `required`, and the
+ * choices. A revoked node's names are left out if its ID goes to another host. */
+int issuing_choose_hosts(const struct authority *authority, const char *who, const struct hosts *required,
+			 const struct issuing_choices *choices, struct hosts *ret);
 
-/* Issues the holder's certificate, unless the existing one lists all `hosts`, which is NULL for a user. An existing
- * key is kept. Sets *ret_changed if there are new files to copy. */
-int issuing_ensure(struct authority *authority, const char *who, const struct hosts *hosts, int days,
-		   bool *ret_changed);
+/* Issues the holder's certificate, unless the existing one has exactly these `hosts` (NULL for a client) and `days`
+ * (0: any period). An existing key is kept. Sets *changed if there are new files to copy. */
+int issuing_ensure(struct authority *authority, const char *who, const struct hosts *hosts, int days, bool *changed);
+/* Renews the certificate of a holder that is not revoked. */
+int issuing_renew(struct authority *authority, const char *who, int days);
+
+/* Whether the certificate is in the last third of the period `days`. */
+bool issuing_is_due(const X509 *cert, int days);
+/* Warns, once, that the expiry of the CA limits the certificates. */
+void issuing_warn_of_ca_expiry(const struct authority *authority);
 
 /* Prints a line such as "node:1       lockd-certs/nodes/1    until 2027-12-21    10.0.0.1". */
 int issuing_print(const struct authority *authority, const char *who, const X509 *cert, const char *note);

@@ -15,7 +15,7 @@
 
 enum { MODE_SECRET = 0600, MODE_PUBLIC = 0644 };
 
-static int fail(const char *path) {
+int files_fail(const char *path) {
 	report("cert: %s: %s", path, strerror(errno));
 	return EXIT_OTHER;
 }
@@ -26,11 +26,21 @@ int files_path(char ret[PATH_BYTES_MAX], const char *directory, const char *a, c
 	if (n > 0 && n < PATH_BYTES_MAX)
 		return 0;
 	errno = ENAMETOOLONG;
-	return fail(directory);
+	return files_fail(directory);
 }
 
 bool files_are_there(const char *path) {
 	return access(path, F_OK) == 0;
+}
+
+bool files_are_in(const char *directory, const char *name) {
+	char path[PATH_BYTES_MAX];
+
+	return files_path(path, directory, name, NULL) == 0 && files_are_there(path);
+}
+
+bool files_name_ends_with(const char *name, const char *end) {
+	return strlen(name) >= strlen(end) && strcmp(name + strlen(name) - strlen(end), end) == 0;
 }
 
 /* ---- Writing ---------------------------------------------------------------------------------------------------- */
@@ -50,9 +60,9 @@ static int write_new(const char *path, mode_t mode, BIO *bio) {
 	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode), r = 0;
 
 	if (fd < 0) {
-		r = fail(path);
+		r = files_fail(path);
 	} else if (fchmod(fd, mode) < 0 || write(fd, bytes, (size_t)n) != n || fsync(fd) < 0) {
-		r = fail(path);
+		r = files_fail(path);
 		(void)unlink(path);
 	}
 	if (fd >= 0)
@@ -61,8 +71,8 @@ static int write_new(const char *path, mode_t mode, BIO *bio) {
 	return r;
 }
 
-static int replace(const char *directory, const char *name, BIO *bio) {
-	char path[PATH_BYTES_MAX], next[PATH_BYTES_MAX], other[64];
+static int replace(const char *directory, const char *name, mode_t mode, BIO *bio) {
+	char path[PATH_BYTES_MAX], next[PATH_BYTES_MAX], other[128];
 	int r;
 
 	(void)snprintf(other, sizeof other, ".%s.%d", name, (int)getpid());
@@ -73,9 +83,9 @@ static int replace(const char *directory, const char *name, BIO *bio) {
 		BIO_free(bio);
 		return r;
 	}
-	r = write_new(next, MODE_PUBLIC, bio);
+	r = write_new(next, mode, bio);
 	if (r == 0 && rename(next, path) < 0) {
-		r = fail(path);
+		r = files_fail(path);
 		(void)unlink(next);
 	}
 	return r;
@@ -92,17 +102,19 @@ static BIO *certificate_text(X509 *cert, const STACK_OF(X509) * chain) {
 	return bio;
 }
 
-int files_write_key(const char *directory, const char *name, EVP_PKEY *key) {
-	char path[PATH_BYTES_MAX];
-	BIO *bio;
-	int r = files_path(path, directory, name, NULL);
+static BIO *key_text(EVP_PKEY *key) {
+	BIO *bio = memory();
 
-	if (r)
-		return r;
-	bio = memory();
 	if (PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL) != 1)
 		certificate_fail("cannot encode a key");
-	return write_new(path, MODE_SECRET, bio);
+	return bio;
+}
+
+int files_write_key(const char *directory, const char *name, EVP_PKEY *key) {
+	char path[PATH_BYTES_MAX];
+	int r = files_path(path, directory, name, NULL);
+
+	return r ? r : write_new(path, MODE_SECRET, key_text(key));
 }
 
 int files_write_certificate(const char *directory, const char *name, X509 *cert, const STACK_OF(X509) * chain) {
@@ -113,15 +125,56 @@ int files_write_certificate(const char *directory, const char *name, X509 *cert,
 }
 
 int files_replace_certificate(const char *directory, const char *name, X509 *cert, const STACK_OF(X509) * chain) {
-	return replace(directory, name, certificate_text(cert, chain));
+	return replace(directory, name, MODE_PUBLIC, certificate_text(cert, chain));
 }
 
-int files_replace_list(const char *directory, const char *name, X509_CRL *list) {
+int files_replace_list(const char *directory, const char *name, X509_CRL *list, X509_CRL *second) {
 	BIO *bio = memory();
 
-	if (PEM_write_bio_X509_CRL(bio, list) != 1)
+	if (PEM_write_bio_X509_CRL(bio, list) != 1 || (second && PEM_write_bio_X509_CRL(bio, second) != 1))
 		certificate_fail("cannot encode a revocation list");
-	return replace(directory, name, bio);
+	return replace(directory, name, MODE_PUBLIC, bio);
+}
+
+int files_replace_key(const char *directory, const char *name, EVP_PKEY *key) {
+	return replace(directory, name, MODE_SECRET, key_text(key));
+}
+
+static void append(BIO *bio, const char *text, size_t n) {
+	size_t written;
+
+	if (n > 0 && BIO_write_ex(bio, text, n, &written) != 1)
+		certificate_fail("cannot allocate an output buffer");
+}
+
+int files_replace_text(const char *directory, const char *name, const char *text, size_t n) {
+	BIO *bio = memory();
+
+	append(bio, text, n);
+	return replace(directory, name, MODE_SECRET, bio);
+}
+
+int files_copy(const char *source, const char *directory, const char *name) {
+	FILE *stream = fopen(source, "re");
+	char block[4096];
+	size_t n;
+	BIO *bio;
+	int r;
+
+	if (!stream)
+		return files_fail(source);
+	bio = memory();
+	while ((n = fread(block, 1, sizeof block, stream)) > 0)
+		append(bio, block, n);
+	r = ferror(stream) ? files_fail(source) : 0;
+	(void)fclose(stream);
+	if (r == 0) {
+		const bool is_public = files_name_ends_with(name, ".crt") || files_name_ends_with(name, ".crl");
+
+		return replace(directory, name, is_public ? MODE_PUBLIC : MODE_SECRET, bio);
+	}
+	BIO_free(bio);
+	return r;
 }
 
 /* ---- Reading ---------------------------------------------------------------------------------------------------- */
@@ -136,7 +189,7 @@ static void *read_pem(const char *path, enum what what, bool may_lack) {
 
 	if (!stream) {
 		if (errno != ENOENT || !may_lack)
-			(void)fail(path);
+			(void)files_fail(path);
 		return NULL;
 	}
 	found = what == KEY           ? (void *)PEM_read_PrivateKey(stream, NULL, NULL, NULL)
@@ -164,8 +217,9 @@ int files_read_certificates(const char *path, STACK_OF(X509) * *ret) {
 	X509 *cert;
 
 	if (!stream)
-		return fail(path);
+		return files_fail(path);
 	all = sk_X509_new_null();
+	ERR_clear_error();
 	while ((cert = PEM_read_X509(stream, NULL, NULL, NULL)))
 		if (!all || sk_X509_push(all, cert) == 0)
 			certificate_fail("cannot read the certificates");
@@ -186,4 +240,25 @@ int files_read_certificates(const char *path, STACK_OF(X509) * *ret) {
 int files_read_list(const char *path, X509_CRL **ret) {
 	*ret = read_pem(path, LIST, true);
 	return *ret || access(path, F_OK) < 0 ? 0 : EXIT_OTHER;
+}
+
+int files_read_lists(const char *path, STACK_OF(X509_CRL) * *ret) {
+	FILE *stream = fopen(path, "re");
+	X509_CRL *list;
+
+	*ret = NULL;
+	if (!stream)
+		return errno == ENOENT ? 0 : files_fail(path);
+	*ret = sk_X509_CRL_new_null();
+	ERR_clear_error();
+	while ((list = PEM_read_X509_CRL(stream, NULL, NULL, NULL)))
+		if (!*ret || sk_X509_CRL_push(*ret, list) == 0)
+			certificate_fail("cannot read the revocation lists");
+	(void)fclose(stream);
+	if (sk_X509_CRL_num(*ret) > 0 && ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE)
+		return 0;
+	report("cert: %s: contains no complete revocation list in PEM format; replace the file", path);
+	sk_X509_CRL_pop_free(*ret, X509_CRL_free);
+	*ret = NULL;
+	return EXIT_OTHER;
 }

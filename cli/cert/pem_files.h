@@ -14,6 +14,8 @@ int files_path(char ret[PATH_BYTES_MAX], const char *directory, const char *a, c
 
 /* Whether the path exists. */
 bool files_are_there(const char *path);
+bool files_are_in(const char *directory, const char *name);
+bool files_name_ends_with(const char *name, const char *end);
 
 /* The files_write functions fail if the file exists. A key file is readable only by its owner. */
 int files_write_key(const char *directory, const char *name, EVP_PKEY *key);
@@ -22,7 +24,13 @@ int files_write_certificate(const char *directory, const char *name, X509 *cert,
 
 /* The files_replace functions replace any existing file atomically. */
 int files_replace_certificate(const char *directory, const char *name, X509 *cert, const STACK_OF(X509) * chain);
-int files_replace_list(const char *directory, const char *name, X509_CRL *list);
+/* `second` is appended to the list, and may be NULL. */
+int files_replace_list(const char *directory, const char *name, X509_CRL *list, X509_CRL *second);
+int files_replace_key(const char *directory, const char *name, EVP_PKEY *key);
+/* The file is readable only by its owner. */
+int files_replace_text(const char *directory, const char *name, const char *text, size_t n);
+/* Replaces the file with a copy of `source`. Only a certificate or a CRL becomes readable by others. */
+int files_copy(const char *source, const char *directory, const char *name);
 
 int files_read_key(const char *path, EVP_PKEY **ret);
 int files_read_certificate(const char *path, X509 **ret);
@@ -30,5 +38,10 @@ int files_read_certificate(const char *path, X509 **ret);
 int files_read_certificates(const char *path, STACK_OF(X509) * *ret);
 /* Sets *ret to NULL if the file does not exist. */
 int files_read_list(const char *path, X509_CRL **ret);
+/* Reads all revocation lists of the file. Sets *ret to NULL, the empty stack, if it does not exist. */
+int files_read_lists(const char *path, STACK_OF(X509_CRL) * *ret);
+
+/* Reports errno for the path. */
+int files_fail(const char *path);
 
 #endif

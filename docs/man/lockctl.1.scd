@@ -56,11 +56,15 @@ lockctl - run commands under distributed locks and administer a lockd cluster
 *lockctl* *setup hosts* [_HOST_...] [_OPTION_...]++
 *lockctl* *setup user* _USER_ [_OPTION_...]++
 *lockctl* *setup install* _DIRECTORY_ [_OPTION_...]++
+*lockctl* *setup merge* _DIRECTORY_... [_OPTION_...]++
+*lockctl* *setup export* _DIRECTORY_ [_OPTION_...]++
 *lockctl* *cert nodes* _FILE_ [_OPTION_...]++
 *lockctl* *cert user* _NAME_... [_OPTION_...]++
 *lockctl* *cert gateway* _HOST_... [_OPTION_...]++
 *lockctl* *cert renew* [_HOLDER_...] [_OPTION_...]++
 *lockctl* *cert revoke* _HOLDER_... [_OPTION_...]++
+*lockctl* *cert reinstate* _HOLDER_... [_OPTION_...]++
+*lockctl* *cert replace-ca* _STEP_ [_OPTION_...]++
 *lockctl* *cert ls* [_OPTION_...]++
 *lockctl* *dev* [-- _COMMAND_...]++
 *lockctl* *complete* -- _WORD_...++
@@ -673,29 +677,61 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 
 *setup hosts* [_HOST_...]
 	Writes the configuration and certificates of a node, *lockd-web*(1) and *lockd-redis*(1) to _hosts/HOST_ in the
-	CA directory. _HOST_ is the name or IP address that clients and peers connect to. Node IDs follow the order of
-	the hosts, and are recorded in _setup-hosts.conf_. The first run creates the CA if necessary, and the client
-	directory _users/admin_.
+	CA directory. _HOST_ is the name or IP address that clients and peers connect to. The first run creates the CA
+	if necessary, and the client directory _users/admin_. A warning names a host or a CA that the gateways' clients
+	would reject.
 
-	A later run adds hosts, and updates the files of the others. Without _HOST_, *--also* applies to all hosts. A
-	host is left out once its node certificate is revoked; naming it again gives it new keys and its previous ID.
+	Node IDs are recorded in _setup-hosts.conf_. A host gets the ID of its certificate from *cert nodes*, or else
+	the next unused one. _ID=HOST_ chooses the ID, which must be unused or belong to a revoked node.
 
-	No key or edited file is overwritten. If an edited file needs a change, its new version gets the suffix _.new_,
-	and causes a warning until it is deleted. *cert renew* and *cert revoke* also update the hosts' directories.
+	A later run adds hosts, and updates the files of the others. Without _HOST_, and in the first run, *--also* and
+	*--days* apply to all present and future hosts; the names of a single first host stay its own. A host is left
+	out once its node certificate is revoked. Naming a host gives new keys to its revoked holders, and it keeps its
+	ID. These features for *--with* and *--without* always apply to all present and future hosts:
+
+	- _metrics_: the node and the gateways serve metrics on the ports 7602, 7681 and 7380 after their next restart.
+	  _prometheus.yml_ in the CA directory is the scrape configuration.
+	- _root-access_: root on each host gets the identity _host:HOST_ and daily backups. Access rules apply to it as
+	  to any principal. This is the default only if the CA directory has no node certificates yet.
+
+	No edited file is overwritten. If it needs a change, its new version gets the suffix _.new_, and causes a
+	warning until it is deleted. If it is a certificate, key, CRL or user file, the exit status is also 70. Line
+	ends do not count as an edit. The *cert* subcommands also update the hosts' directories.
 
 *setup user* _USER_
 	Gives the user a certificate and a bearer token, unless they exist, and adds the user to the files of every
 	gateway. Writes the client directory _users/USER_, and prints the settings for each kind of client, without the
 	token. The user gets no permission; see *rule set*.
 
+	The gateways hold the key of each user that has a token. The user _admin_, and a revoked user that had no token,
+	therefore get none without *--with* _token_. *--without* _token_ takes a user off the gateways.
+
 *setup install* _DIRECTORY_
-	Installs a copy of _hosts/HOST_ on this host, where the systemd units expect the files. Then enables each
-	service, and starts it or, if it runs, reloads it. A gateway whose unit is masked or not installed is skipped.
-	Edited files are kept, as for *setup hosts*. It needs root.
+	Installs a copy of _hosts/HOST_ on this host, where the systemd units expect the files. Then starts each service
+	or, if it runs, reloads it. Edited files are kept, as for *setup hosts*. It needs root.
+
+	The gateways and _lockd-backup.timer_ are enabled when they first get a certificate, are not started while they
+	are disabled, and are stopped and disabled when that certificate is revoked. A unit that is masked or not
+	installed is skipped. The keys of revoked users are deleted, also from _DIRECTORY_.
 
 	Nothing is installed, and the exit status is 64, if the host has settings or certificates from another source,
-	the data of an earlier node, or a different key whose certificate is not revoked. The status is 70 if a service
-	does not start.
+	the data of an earlier node, or a different key whose certificate is not revoked. Without *--force*, the same
+	holds if the files lack a change that the host has, or skip a step of *cert replace-ca*.
+
+	The status is 70 if a service does not start, if an edit withholds a certificate, key, CRL or user file, or if
+	a service's own check rejects its files. The rejected files are not installed, but those of the other services
+	are.
+
+*setup merge* _DIRECTORY_...
+	Adds the revocations, holders, renewals, choices and edited settings of other copies of the CA directory, or of
+	exports. A revocation in one copy also covers what the other has issued for the same key. Of two different
+	choices, the later one holds. The CA directory is created if necessary.
+
+	A copy is not merged, and the exit status is 64, if it has another CA, or another valid key for the same holder.
+
+*setup export* _DIRECTORY_
+	Collects the certificates, keys, bearer tokens and settings of this host in the new _DIRECTORY_, for *setup
+	merge*. It needs root.
 
 ## TLS certificates
 
@@ -711,17 +747,32 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 	for a node. They are renewed and revoked together. Creates the CA if necessary.
 
 *cert renew* [_HOLDER_...]
-	Renews certificates without changing their keys. _HOLDER_ is _node:ID_, _gateway:HOST_, _user:NAME_, or
-	"authority" for the certificate authority (CA). Without _HOLDER_, all node, gateway and user certificates in the
-	last third of their validity period are renewed. Nothing is printed if none is due, so this form is
-	suitable for *cron*(8).
+	Renews certificates without changing their keys. _HOLDER_ is _node:ID_, _gateway:HOST_, _host:HOST_, _user:NAME_,
+	or "authority" for the certificate authority (CA). Without _HOLDER_, all certificates in the last third of their
+	validity period are renewed, except the CA's. Nothing is printed if none is due, so this form is suitable for
+	*cron*(8). No certificate is valid for longer than the CA, and a warning says when that shortens one.
 
 *cert revoke* _HOLDER_...
-	Revokes every certificate issued to _HOLDER_, updates the revocation list, _ca.crl_, and deletes the holder's
-	subdirectory with its certificate and key. Exits with status 1 if the holder has no certificate left to revoke.
+	Revokes every certificate issued to _HOLDER_, updates the revocation list, _ca.crl_, and moves the holder's
+	subdirectory to _revoked_. Revoking a node also revokes _host:HOST_ of its host, and names the users whose keys
+	remain there. Exits with status 1 if the holder has no certificate left to revoke.
+
+*cert reinstate* _HOLDER_...
+	Undoes a revocation with a new certificate for the same key, and restores a user's bearer token. The earlier
+	certificates stay revoked. Exits with status 1 if the holder is not revoked.
+
+*cert replace-ca* _STEP_
+	Replaces the CA without using its key. Install the files on all hosts and clients after each _STEP_. A step can
+	be repeated.
+
+	- _begin_ creates the new CA in the subdirectory _next_, unless you have put _ca.crt_ and _ca.key_ there. Both
+	  CAs are trusted, and the old one still issues the certificates. _cancel_ undoes this step.
+	- _switch_ gives each holder a new key and a certificate of the new CA.
+	- _finish_ ends the trust in the old CA, which has full access until then, and moves it to _revoked_.
 
 *cert ls*
-	Lists the certificate holders, with their hosts and expiry dates.
+	Lists the latest certificate of each holder, with its state, hosts and expiry date. A warning reports a CA that
+	expires within four months, or is being replaced.
 
 ## Development and tests
 
@@ -1032,7 +1083,7 @@ JSON output always includes this information, in the field "answer".
 ## Options for backup
 
 *--force*
-	Overwrite _FILE_ if it exists.
+	Overwrite _FILE_ if it exists. With *setup install*, accept the files of an older copy of the CA directory.
 
 *--verify*
 	Check an existing backup instead of creating one.
@@ -1100,12 +1151,20 @@ JSON output always includes this information, in the field "answer".
 	The CA directory. The default is _lockd-certs_.
 
 *--days* _N_
-	The validity period in days. The default is 365; *cert renew* defaults to the period of the previous
-	certificate.
+	The validity period in days. A holder keeps it in renewals and replacements. The default is 365.
 
 *--also* _HOST,HOST_
 	For *cert nodes*, *cert gateway* and *setup hosts*: additional host names and addresses that clients use, such as
-	_127.0.0.1_ or the name of a load balancer.
+	_127.0.0.1_ or the name of a load balancer. A certificate keeps the names of earlier commands.
+
+*--drop* _HOST,HOST_
+	For the same subcommands: names to remove from the certificates.
+
+*--with* _FEATURES_
+	Comma-separated features of *setup hosts* or *setup user* to enable.
+
+*--without* _FEATURES_
+	Features to disable.
 
 # RUNNING A COMMAND
 
@@ -1345,8 +1404,8 @@ lockctl cert user alice backup
 
 The key _lockd-certs/ca.key_ can be used to impersonate any node or user. Keep the directory on a machine that is not a
 node, and back it up. Give each node and user the files from their own directory, such as _lockd-certs/nodes/1_ or
-_lockd-certs/users/alice_. Keep all _.key_ files secret. Existing keys are never overwritten, and certificates are
-replaced only when they are reissued.
+_lockd-certs/users/alice_. Keep all _.key_ files secret. Only *cert replace-ca* overwrites keys, and certificates are
+replaced only when they are reissued. The file _history_ records each change.
 
 To use an existing CA, put its certificate and key in a directory as _ca.crt_ and _ca.key_, and pass that directory to
 *--dir*. If it is an intermediate CA, add the CAs above it to _ca.crt_. Each issued certificate file then contains the

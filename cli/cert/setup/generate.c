@@ -1,42 +1,73 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cert/setup/generate.h"
 
-#include "cli/cert/issuing.h"
+#include "cli/base/report.h"
+#include "cli/cert/directory.h"
 #include "cli/cert/setup/managed_file.h"
 #include "cli/cert/setup/templates.h"
 #include "cli/cert/setup/user_list.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+#define RECORDS ".written"
 
 struct generator {
 	const struct authority *authority;
-	const struct host_list *hosts;
+	struct host_list hosts;
 	struct user_list users;
-	char records[PATH_BYTES_MAX];
 	char directory[PATH_BYTES_MAX]; /* the directory that is being filled */
 	FILE *out;                      /* collects the text of the next file in `text` */
 	struct contents text;
 	bool changed;
+	bool withheld; /* an edited file lacks an update, which has been reported */
 };
 
-static int put(struct generator *generator, const char *name, struct contents contents, mode_t mode) {
-	char path[PATH_BYTES_MAX];
-	/* The key is relative, so that the CA directory can be moved. */
-	const struct managed_file file = {.path = path,
-					  .records = generator->records,
-					  .key = path + strlen(generator->authority->directory),
-					  .contents = contents,
-					  .mode = mode};
-	int r = files_path(path, generator->directory, name, NULL);
+/* A managed file with the strings that it points to. */
+struct place {
+	struct managed_file file;
+	char path[PATH_BYTES_MAX], records[PATH_BYTES_MAX];
+};
 
-	return r ? r : managed_file_write(&file, &generator->changed);
+static int locate(const struct authority *authority, const char *directory, const char *name, struct place *ret) {
+	int r = files_path(ret->records, authority->directory, RECORDS, NULL);
+
+	/* The key is relative, so that the CA directory can be moved. */
+	ret->file = (struct managed_file){.path = ret->path,
+					  .records = ret->records,
+					  .key = ret->path + strlen(authority->directory),
+					  .mode = MODE_PUBLIC_FILE};
+	return r ? r : files_path(ret->path, directory, name, NULL);
+}
+
+/* `source` is the file that has the contents, or NULL. */
+static int put(struct generator *generator, const char *name, struct contents contents, mode_t mode,
+	       const char *source) {
+	struct place place;
+	int r = locate(generator->authority, generator->directory, name, &place);
+
+	place.file.contents = contents;
+	place.file.mode = mode;
+	if (r == 0)
+		r = managed_file_write(&place.file, &generator->changed);
+	if (r == 0 && managed_file_check_withheld(place.path, source) != 0)
+		generator->withheld = true;
+	return r;
+}
+
+static int remove_file(struct generator *generator, const char *name) {
+	struct place place;
+	int r = locate(generator->authority, generator->directory, name, &place);
+
+	return r ? r : managed_file_remove(&place.file);
 }
 
 /* Writes the text that has been printed to generator->out since the previous call. */
 static int put_text(struct generator *generator, const char *name, mode_t mode) {
-	int r = fflush(generator->out) != 0 || ferror(generator->out) ? setup_fail("generate", name)
-								      : put(generator, name, generator->text, mode);
+	int r = fflush(generator->out) != 0 || ferror(generator->out)
+			? setup_fail("generate", name)
+			: put(generator, name, generator->text, mode, NULL);
 
 	rewind(generator->out);
 	return r;
@@ -48,10 +79,10 @@ static int put_copy(struct generator *generator, const char *who, const char *so
 	struct contents contents;
 	int r;
 
-	if ((r = authority_directory_of(generator->authority, who, directory)) ||
+	if ((r = holder_directory(generator->authority, who, directory)) ||
 	    (r = files_path(path, directory, source, NULL)) || (r = contents_read(path, false, &contents)))
 		return r;
-	r = put(generator, name, contents, strstr(source, ".key") ? MODE_PRIVATE_FILE : MODE_PUBLIC_FILE);
+	r = put(generator, name, contents, strstr(source, ".key") ? MODE_PRIVATE_FILE : MODE_PUBLIC_FILE, path);
 	free(contents.bytes);
 	return r;
 }
@@ -64,17 +95,66 @@ static int put_copies(struct generator *generator, const char *who, const char *
 	return r;
 }
 
-/* Creates hosts/HOST/SERVICE, and makes it the directory that is being filled. */
-static int enter(struct generator *generator, const struct setup_host *host, const char *service) {
-	char hosts[PATH_BYTES_MAX], own[PATH_BYTES_MAX];
-	int r;
+/* Makes hosts/HOST/PART the directory that is being filled, or hosts/HOST if `part` is NULL. */
+static int select_directory(struct generator *generator, const struct setup_host *host, const char *part) {
+	char hosts[PATH_BYTES_MAX];
+	int r = files_path(hosts, generator->authority->directory, "hosts", NULL);
 
-	if ((r = files_path(hosts, generator->authority->directory, "hosts", NULL)) ||
-	    (r = directory_make(hosts, 0700)) || (r = files_path(own, hosts, host->name, NULL)) ||
-	    (r = directory_make(own, 0700)) || (r = files_path(generator->directory, own, service, NULL)))
-		return r;
-	return directory_make(generator->directory, 0700);
+	return r ? r : files_path(generator->directory, hosts, host->name, part);
 }
+
+static int enter(struct generator *generator, const struct setup_host *host, const char *part) {
+	int r = select_directory(generator, host, part);
+
+	return r ? r : directory_make(generator->directory, 0700);
+}
+
+/* Whether the file is the certificate or the key of a user without a bearer token. */
+static bool is_of_former_user(const struct generator *generator, const char *name) {
+	const size_t n = strlen(name) - strlen("user-.crt");
+
+	if (strncmp(name, "user-", strlen("user-")) != 0 ||
+	    (!files_name_ends_with(name, ".crt") && !files_name_ends_with(name, ".key")))
+		return false;
+	for (const struct setup_user *user = generator->users.users; user < generator->users.users + generator->users.n;
+	     user++)
+		if (user->token && strlen(user->name) == n && strncmp(user->name, name + strlen("user-"), n) == 0)
+			return false;
+	return true;
+}
+
+enum removal { REMOVE_FORMER_USERS, REMOVE_ALL };
+
+/* Files that the operator has added or edited stay, and with them the directory. */
+static int remove_files(struct generator *generator, enum removal removal) {
+	struct listing listing;
+	int r = directory_list(generator->directory, &listing);
+
+	for (size_t i = 0; r == 0 && i < listing.n; i++) {
+		const char *name = listing.entries[i]->d_name;
+		struct place place;
+		bool edited, recorded = false;
+
+		if (listing.entries[i]->d_type == DT_DIR ||
+		    (removal != REMOVE_ALL && !is_of_former_user(generator, name)))
+			continue;
+		if ((r = locate(generator->authority, generator->directory, name, &place)) == 0 &&
+		    (r = managed_file_is_edited(&place.file, &edited, &recorded)) == 0 && recorded)
+			r = managed_file_remove(&place.file);
+	}
+	listing_free(&listing);
+	if (removal == REMOVE_ALL)
+		(void)rmdir(generator->directory);
+	return r;
+}
+
+static int remove_part(struct generator *generator, const struct setup_host *host, const char *part) {
+	int r = select_directory(generator, host, part);
+
+	return r ? r : remove_files(generator, REMOVE_ALL);
+}
+
+/* ---- Hosts ------------------------------------------------------------------------------------------------------ */
 
 static int generate_node(struct generator *generator, const struct setup_host *host) {
 	static const char *const copies[] = {"ca.crt", "ca.crl", "node.crt", "node.key", NULL};
@@ -84,7 +164,7 @@ static int generate_node(struct generator *generator, const struct setup_host *h
 	setup_host_who(host, HOLDER_NODE, who);
 	if ((r = enter(generator, host, "node")) || (r = put_copies(generator, who, copies)))
 		return r;
-	template_node(generator->out, generator->hosts, host);
+	template_node(generator->out, &generator->hosts, host);
 	return put_text(generator, "lockd.conf", MODE_PUBLIC_FILE);
 }
 
@@ -116,17 +196,70 @@ static int generate_gateway(struct generator *generator, const struct setup_host
 	int r;
 
 	setup_host_who(host, HOLDER_GATEWAY, who);
-	r = issuing_hosts_of(generator->authority, who, &names);
-	if (r || names.n == 0) /* A revoked gateway has no files until `setup hosts` issues new ones. */
-		return r;
-	if ((r = enter(generator, host, service)) || (r = put_copies(generator, who, copies)) ||
-	    (r = generate_user_file(generator)))
+	if (!host->has_gateway)
+		return remove_part(generator, host, service);
+	if ((r = holder_hosts(generator->authority, who, &names)) || (r = enter(generator, host, service)) ||
+	    (r = put_copies(generator, who, copies)) || (r = generate_user_file(generator)) ||
+	    (r = remove_files(generator, REMOVE_FORMER_USERS)))
 		return r;
 	if (strcmp(service, "web") == 0)
-		template_web(generator->out, generator->hosts, &names);
+		template_web(generator->out, &generator->hosts, &names);
 	else
-		template_redis(generator->out, generator->hosts, host);
+		template_redis(generator->out, &generator->hosts, host);
 	return put_text(generator, "options", MODE_PUBLIC_FILE);
+}
+
+static int generate_root_access(struct generator *generator, const struct setup_host *host) {
+	static const char *const copies[] = {"ca.crt", "ca.crl", "host.crt", "host.key", NULL};
+	char who[WHO_BYTES_MAX];
+	int r;
+
+	setup_host_who(host, HOLDER_HOST, who);
+	if (!holder_exists(generator->authority, who))
+		return remove_part(generator, host, "host");
+	if ((r = enter(generator, host, "host")) || (r = put_copies(generator, who, copies)))
+		return r;
+	template_root_lockctl(generator->out, &generator->hosts);
+	return put_text(generator, "lockctl.conf", MODE_PUBLIC_FILE);
+}
+
+/* A change of the history alone needs no installation. */
+static int copy_history(struct generator *generator) {
+	char path[PATH_BYTES_MAX];
+	struct contents contents;
+	const bool changed = generator->changed;
+	int r;
+
+	if ((r = files_path(path, generator->authority->directory, HISTORY_FILE, NULL)) ||
+	    (r = contents_read(path, true, &contents)) || !contents.bytes)
+		return r;
+	r = put(generator, HISTORY_FILE, contents, MODE_PUBLIC_FILE, NULL);
+	generator->changed = changed;
+	free(contents.bytes);
+	return r;
+}
+
+static int generate_host(struct generator *generator, const struct setup_host *host) {
+	static const char *const parts[] = {"node", "web", "redis", "host", NULL /* the directory itself */};
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && !host->active && i < sizeof parts / sizeof *parts; i++)
+		r = remove_part(generator, host, parts[i]);
+	if (r || !host->active || (r = enter(generator, host, NULL)) || (r = copy_history(generator)) ||
+	    (r = generate_node(generator, host)) || (r = generate_gateway(generator, host, "web")) ||
+	    (r = generate_gateway(generator, host, "redis")))
+		return r;
+	return generate_root_access(generator, host);
+}
+
+/* ---- Clients ---------------------------------------------------------------------------------------------------- */
+
+static int generate_prometheus(struct generator *generator) {
+	memcpy(generator->directory, generator->authority->directory, PATH_BYTES_MAX);
+	if (!generator->hosts.has_metrics)
+		return remove_file(generator, "prometheus.yml");
+	template_prometheus(generator->out, &generator->hosts);
+	return put_text(generator, "prometheus.yml", MODE_PUBLIC_FILE);
 }
 
 static int generate_client(struct generator *generator, const struct setup_user *user) {
@@ -134,35 +267,32 @@ static int generate_client(struct generator *generator, const struct setup_user 
 
 	if (r)
 		return r;
-	template_lockctl(generator->out, generator->hosts);
+	template_lockctl(generator->out, &generator->hosts);
 	if ((r = put_text(generator, "lockctl.conf", MODE_PUBLIC_FILE)))
 		return r;
-	template_client_environment(generator->out, generator->hosts, user->token);
+	template_client_environment(generator->out, &generator->hosts, user->token);
 	return put_text(generator, "client.env", MODE_PRIVATE_FILE);
 }
 
 static int generate_all(struct generator *generator, bool *ret_changed) {
 	int r;
 
-	if ((r = files_path(generator->records, generator->authority->directory, ".written", NULL)) ||
-	    (r = user_list_read(generator->authority, &generator->users)))
+	if ((r = host_list_read(generator->authority, &generator->hosts)) ||
+	    (r = user_list_read(generator->authority, &generator->users)) ||
+	    (r = directory_enter(generator->authority->directory, "hosts", generator->directory)))
 		return r;
-	for (size_t i = 0; i < generator->hosts->n; i++) {
-		const struct setup_host *host = &generator->hosts->hosts[i];
-
-		if (host->active &&
-		    ((r = generate_node(generator, host)) || (r = generate_gateway(generator, host, "web")) ||
-		     (r = generate_gateway(generator, host, "redis"))))
-			return r;
-	}
+	for (size_t i = 0; r == 0 && i < generator->hosts.n; i++)
+		r = generate_host(generator, &generator->hosts.hosts[i]);
 	*ret_changed = generator->changed;
 	for (size_t i = 0; r == 0 && i < generator->users.n; i++)
 		r = generate_client(generator, &generator->users.users[i]);
-	return r;
+	if (r == 0)
+		r = generate_prometheus(generator);
+	return r == 0 && generator->withheld ? EXIT_OTHER : r;
 }
 
-int setup_generate(const struct authority *authority, const struct host_list *list, bool *ret_changed) {
-	struct generator generator = {.authority = authority, .hosts = list};
+int setup_generate(const struct authority *authority, bool *ret_changed) {
+	struct generator generator = {.authority = authority};
 	int r;
 
 	generator.out = open_memstream(&generator.text.bytes, &generator.text.n);
@@ -172,5 +302,54 @@ int setup_generate(const struct authority *authority, const struct host_list *li
 	(void)fclose(generator.out);
 	free(generator.text.bytes);
 	user_list_free(&generator.users);
+	return r;
+}
+
+/* ---- Edits in another copy -------------------------------------------------------------------------------------- */
+
+static int locate_settings(const struct authority *authority, const struct setup_host *host, const char *part,
+			   const char *name, char ret_directory[PATH_BYTES_MAX], struct place *ret) {
+	char hosts[PATH_BYTES_MAX];
+	int r;
+
+	if ((r = files_path(hosts, authority->directory, "hosts", NULL)) ||
+	    (r = files_path(ret_directory, hosts, host->name, part)))
+		return r;
+	return locate(authority, ret_directory, name, ret);
+}
+
+/* An export has no records, so its settings may just be older. They are used only where this copy has none. */
+static int adopt_edit(const struct authority *authority, const struct authority *other, const struct setup_host *host,
+		      const char *part, const char *name) {
+	char directory[PATH_BYTES_MAX], hosts[PATH_BYTES_MAX], parent[PATH_BYTES_MAX];
+	bool is_edited, is_recorded, is_own_edited, is_own_recorded;
+	struct place own, theirs;
+	int r;
+
+	if ((r = locate_settings(other, host, part, name, directory, &theirs)) ||
+	    (r = locate_settings(authority, host, part, name, directory, &own)) ||
+	    (r = managed_file_is_edited(&theirs.file, &is_edited, &is_recorded)) ||
+	    (r = managed_file_is_edited(&own.file, &is_own_edited, &is_own_recorded)))
+		return r;
+	if (!is_edited || is_own_edited || (!is_recorded && files_are_there(own.path)))
+		return 0;
+	/* Without a record, the next run offers its own version as NAME.new, in case the edited one is out of date. */
+	if ((r = managed_file_remove(&own.file)) || (r = directory_enter(authority->directory, "hosts", hosts)) ||
+	    (r = directory_enter(hosts, host->name, parent)) || (r = directory_make(directory, 0700)) ||
+	    (r = contents_read(theirs.path, false, &own.file.contents)))
+		return r;
+	r = managed_file_replace(&own.file);
+	free(own.file.contents.bytes);
+	return r;
+}
+
+int setup_generate_adopt_edits(const struct authority *authority, const struct authority *other,
+			       const struct host_list *list) {
+	int r = 0;
+
+	for (const struct setup_host *host = list->hosts; r == 0 && host < list->hosts + list->n; host++)
+		if (host->active && (r = adopt_edit(authority, other, host, "node", "lockd.conf")) == 0 &&
+		    (r = adopt_edit(authority, other, host, "web", "options")) == 0)
+			r = adopt_edit(authority, other, host, "redis", "options");
 	return r;
 }

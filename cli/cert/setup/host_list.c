@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define LIST_FILE "setup-hosts.conf"
 
@@ -15,13 +16,22 @@ void setup_host_who(const struct setup_host *host, enum holder_kind kind, char r
 	if (kind == HOLDER_NODE)
 		(void)snprintf(ret, WHO_BYTES_MAX, "node:%u", host->id);
 	else
-		(void)snprintf(ret, WHO_BYTES_MAX, "gateway:%s", host->name);
+		holder_format(kind, host->name, ret);
+}
+
+const struct setup_host *host_list_find_holder(const struct host_list *list, const char *who) {
+	char own[WHO_BYTES_MAX];
+
+	for (size_t i = 0; holder_kind_of(who) != HOLDER_USER && i < list->n; i++) {
+		setup_host_who(&list->hosts[i], holder_kind_of(who), own);
+		if (strcmp(own, who) == 0)
+			return &list->hosts[i];
+	}
+	return NULL;
 }
 
 bool host_list_exists(const char *directory) {
-	char path[PATH_BYTES_MAX];
-
-	return files_path(path, directory, LIST_FILE, NULL) == 0 && files_are_there(path);
+	return files_are_in(directory, LIST_FILE);
 }
 
 static bool take_host(const struct authority *authority, const struct settings_pair *pair, struct host_list *list) {
@@ -39,7 +49,9 @@ static bool take_host(const struct authority *authority, const struct settings_p
 	host->id = (uint32_t)id;
 	memcpy(host->name, parsed.names[0], sizeof host->name);
 	setup_host_who(host, HOLDER_NODE, who);
-	host->active = authority_has_holder(authority, who);
+	host->active = holder_exists(authority, who);
+	setup_host_who(host, HOLDER_GATEWAY, who);
+	host->has_gateway = holder_exists(authority, who);
 	list->n++;
 	return true;
 }
@@ -52,6 +64,7 @@ int host_list_read(const struct authority *authority, struct host_list *ret) {
 	int r;
 
 	ret->n = 0;
+	ret->has_metrics = history_is(&authority->history, HISTORY_CLUSTER, FEATURE_METRICS, "on");
 	if ((r = files_path(path, authority->directory, LIST_FILE, NULL)) || (r = contents_read(path, true, &text)) ||
 	    !text.bytes)
 		return r;
@@ -78,53 +91,167 @@ int host_list_write(const struct authority *authority, const struct host_list *l
 	return r ? r : managed_file_replace(&file);
 }
 
-/* Skips the IDs for which `lockctl cert nodes` has issued a certificate to another host. */
-static int choose_id(const struct authority *authority, const struct host_list *list, struct setup_host *host) {
-	host->id = 1;
-	for (size_t i = 0; i < list->n; i++)
-		if (list->hosts[i].id >= host->id)
-			host->id = list->hosts[i].id + 1;
-	for (;; host->id++) {
-		char who[WHO_BYTES_MAX];
-		struct hosts named;
-		int r;
+/* ---- Node IDs --------------------------------------------------------------------------------------------------- */
 
-		setup_host_who(host, HOLDER_NODE, who);
-		r = issuing_hosts_of(authority, who, &named);
-		if (r || named.n == 0 || hosts_have(&named, host->name))
-			return r;
-	}
+static const struct setup_host *find(const struct host_list *list, uint32_t id, const char *name) {
+	for (const struct setup_host *host = list->hosts; host < list->hosts + list->n; host++)
+		if (name ? strcmp(host->name, name) == 0 : host->id == id)
+			return host;
+	return NULL;
 }
 
-int host_list_add(const struct authority *authority, struct host_list *list, const char *name) {
-	struct setup_host added = {.active = true}, *known = NULL;
-	size_t others = 0;
+/* Sets *ret_taken if the node has a valid certificate, and *ret_own if that lists the host. */
+static int examine_id(const struct authority *authority, const struct setup_host *host, bool *ret_taken,
+		      bool *ret_own) {
+	char who[WHO_BYTES_MAX];
+	struct hosts named = {0};
 	int r;
 
-	for (struct setup_host *host = list->hosts; host < list->hosts + list->n; host++) {
-		if (strcmp(host->name, name) == 0)
-			known = host;
-		else
-			others += host->active;
+	setup_host_who(host, HOLDER_NODE, who);
+	*ret_taken = holder_exists(authority, who);
+	r = *ret_taken ? holder_hosts(authority, who, &named) : 0;
+	*ret_own = hosts_have(&named, host->name);
+	return r;
+}
+
+/* Finds the node outside the list to which `lockctl cert nodes` has issued a certificate for this host. */
+static int find_certified_id(const struct authority *authority, const struct host_list *list, const char *name,
+			     uint32_t *ret) {
+	struct holder_list holders;
+	int r = holder_list_read(authority, &holders);
+
+	*ret = 0;
+	for (size_t i = 0; r == 0 && *ret == 0 && i < holders.n; i++) {
+		const uint32_t id = (uint32_t)strtoul(holder_name_of(holders.who[i]), NULL, 10);
+		struct hosts named;
+
+		if (holder_kind_of(holders.who[i]) == HOLDER_NODE && !find(list, id, NULL) &&
+		    (r = holder_hosts(authority, holders.who[i], &named)) == 0 && hosts_have(&named, name))
+			*ret = id;
 	}
-	if (others >= ACTIVE_HOSTS_MAX) {
-		report("setup hosts: cannot add %s: a cluster has at most %d nodes; name fewer hosts, or retire one "
-		       "with 'lockctl cert revoke node:ID gateway:HOST'",
-		       name, ACTIVE_HOSTS_MAX);
+	free(holders.who);
+	return r;
+}
+
+/* Skips the IDs for which `lockctl cert nodes` has issued a certificate to another host. */
+static int choose_id(const struct authority *authority, const struct host_list *list, struct setup_host *host) {
+	const struct setup_host *known = find(list, 0, host->name);
+	bool taken, own;
+	int r = known ? 0 : find_certified_id(authority, list, host->name, &host->id);
+
+	if (known)
+		host->id = known->id;
+	if (r || host->id)
+		return r;
+	for (size_t i = 0; i < list->n; i++)
+		host->id = MAX(host->id, list->hosts[i].id);
+	do {
+		host->id++;
+		r = examine_id(authority, host, &taken, &own);
+	} while (r == 0 && taken);
+	return r;
+}
+
+/* Two hosts with one ID, or one host with two, would act as different machines for the same vote. */
+static int check_chosen_id(const struct authority *authority, const struct host_list *list,
+			   const struct setup_host *host) {
+	const struct setup_host *other = find(list, host->id, NULL), *named = find(list, 0, host->name);
+	bool taken, own;
+	int r;
+
+	if (named && named != other && named->active)
+		other = named;
+	if (other && other->active && (other->id != host->id || other != named)) {
+		report("setup hosts: cannot make %s node %u, because %s is node %u; if that is a mistake, run 'lockctl "
+		       "cert revoke node:%u gateway:%s' first",
+		       host->name, host->id, other->name, other->id, other->id, other->name);
 		return EXIT_USAGE;
 	}
-	if (known) {
-		known->active = true;
-		return 0;
-	}
-	(void)snprintf(added.name, sizeof added.name, "%s", name);
-	if ((r = choose_id(authority, list, &added)))
+	if ((r = examine_id(authority, host, &taken, &own)) || !taken || own)
 		return r;
-	if (list->n == HOST_LIST_MAX || added.id > UINT16_MAX) {
-		report("setup hosts: cannot add %s: no node ID is left; delete retired hosts from %s/" LIST_FILE, name,
+	report("setup hosts: cannot make %s node %u, whose certificate is for another host; see 'lockctl cert ls'",
+	       host->name, host->id);
+	return EXIT_USAGE;
+}
+
+static size_t count_active(const struct host_list *list) {
+	size_t n = 0;
+
+	for (size_t i = 0; i < list->n; i++)
+		n += list->hosts[i].active;
+	return n;
+}
+
+/* Replaces the entries that have the host's ID or name. */
+static int put(const struct authority *authority, struct host_list *list, const struct setup_host *host) {
+	size_t n = 0;
+	bool placed = false;
+
+	for (size_t i = 0; i < list->n; i++) {
+		if (list->hosts[i].id != host->id && strcmp(list->hosts[i].name, host->name) != 0) {
+			list->hosts[n++] = list->hosts[i];
+		} else if (!placed) {
+			list->hosts[n++] = *host;
+			placed = true;
+		}
+	}
+	list->n = n;
+	if (!placed && (n == HOST_LIST_MAX || host->id > UINT16_MAX)) {
+		report("setup: cannot add %s: no node ID is left; delete retired hosts from %s/" LIST_FILE, host->name,
 		       authority->directory);
 		return EXIT_USAGE;
 	}
-	list->hosts[list->n++] = added;
+	if (!placed)
+		list->hosts[list->n++] = *host;
 	return 0;
+}
+
+static int refuse_tenth(const char *name) {
+	report("setup: cannot add %s: a cluster has at most %d nodes; name fewer hosts, or retire one with 'lockctl "
+	       "cert revoke node:ID gateway:HOST'",
+	       name, ACTIVE_HOSTS_MAX);
+	return EXIT_USAGE;
+}
+
+int host_list_add(const struct authority *authority, struct host_list *list, const char *name, uint32_t id) {
+	struct setup_host added = {.id = id, .active = true};
+	int r;
+
+	(void)snprintf(added.name, sizeof added.name, "%s", name);
+	if ((r = id ? check_chosen_id(authority, list, &added) : choose_id(authority, list, &added)) ||
+	    (r = put(authority, list, &added)))
+		return r;
+	return count_active(list) > ACTIVE_HOSTS_MAX ? refuse_tenth(name) : 0;
+}
+
+/* Where the lists disagree, the node certificates that have survived the merge decide. */
+int host_list_merge(const struct authority *authority, struct host_list *list, const struct host_list *other) {
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < other->n; i++) {
+		struct setup_host host = other->hosts[i];
+		bool taken;
+
+		r = examine_id(authority, &host, &taken, &host.active);
+		if (r == 0 && (host.active || (!find(list, host.id, NULL) && !find(list, 0, host.name))))
+			r = put(authority, list, &host);
+	}
+	return r;
+}
+
+int host_list_check_return(const struct authority *authority, const struct host_list *list, const char *who) {
+	const struct setup_host *host = host_list_find_holder(list, who);
+	struct hosts named;
+	int r;
+
+	if (!host || host->active || holder_kind_of(who) != HOLDER_NODE)
+		return 0;
+	if (count_active(list) >= ACTIVE_HOSTS_MAX)
+		return refuse_tenth(host->name);
+	if ((r = holder_hosts(authority, who, &named)) || named.n == 0 || hosts_have(&named, host->name))
+		return r;
+	report("cert reinstate: the last key of %s was not for its host %s; issue a new one with 'lockctl setup hosts "
+	       "%s'",
+	       who, host->name, host->name);
+	return EXIT_USAGE;
 }

@@ -2,8 +2,8 @@
 #include "cli/cert/setup/managed_file.h"
 
 #include "cli/base/report.h"
-#include "cli/cert/certificate.h"
-#include "cli/cert/pem_files.h"
+#include "cli/cert/crl.h"
+#include "cli/cert/directory.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,10 +20,15 @@ int setup_fail(const char *operation, const char *path) {
 	return EXIT_OTHER;
 }
 
-int directory_make(const char *path, mode_t mode) {
-	if (mkdir(path, mode) < 0)
-		return errno == EEXIST ? 0 : setup_fail("create", path);
-	return chmod(path, mode) == 0 ? 0 : setup_fail("set the mode of", path);
+/* systemd does not continue a line after a backslash that a carriage return follows. */
+static void convert(struct contents *contents) {
+	size_t from = strncmp(contents->bytes, "\xef\xbb\xbf", 3) == 0 ? 3 : 0, to = 0;
+
+	for (; from < contents->n; from++)
+		if (contents->bytes[from] != '\r' || contents->bytes[from + 1] != '\n')
+			contents->bytes[to++] = contents->bytes[from];
+	contents->converted = to < contents->n;
+	contents->bytes[contents->n = to] = '\0';
 }
 
 int contents_read(const char *path, bool optional, struct contents *ret) {
@@ -40,6 +45,8 @@ int contents_read(const char *path, bool optional, struct contents *ret) {
 		r = setup_fail("read", path);
 		free(ret->bytes);
 		*ret = (struct contents){0};
+	} else {
+		convert(ret);
 	}
 	(void)fclose(stream);
 	return r;
@@ -100,7 +107,8 @@ static int read_versions(const struct managed_file *file, struct versions *ret) 
 	if (r)
 		return r;
 	*ret = (struct versions){0};
-	hash(file->contents.bytes, file->contents.n, ret->wanted);
+	if (file->contents.bytes)
+		hash(file->contents.bytes, file->contents.n, ret->wanted);
 	if (contents.bytes)
 		hash(contents.bytes, contents.n, ret->present);
 	free(contents.bytes);
@@ -114,8 +122,9 @@ static int read_versions(const struct managed_file *file, struct versions *ret) 
 
 static int write_record(const struct managed_file *file, struct versions *versions) {
 	char path[PATH_BYTES_MAX];
-	const struct managed_file record = {
-		.path = path, .contents = {versions->wanted, strlen(versions->wanted)}, .mode = MODE_PRIVATE_FILE};
+	const struct managed_file record = {.path = path,
+					    .contents = {.bytes = versions->wanted, .n = strlen(versions->wanted)},
+					    .mode = MODE_PRIVATE_FILE};
 	int r;
 
 	if ((r = directory_make(file->records, 0700)) || (r = record_path(file, path)))
@@ -142,6 +151,15 @@ int managed_file_state(const struct managed_file *file, enum managed_state *ret)
 	return r;
 }
 
+int managed_file_is_edited(const struct managed_file *file, bool *ret_edited, bool *ret_recorded) {
+	struct versions versions;
+	int r = read_versions(file, &versions);
+
+	*ret_edited = r == 0 && *versions.present && strcmp(versions.present, versions.recorded) != 0;
+	*ret_recorded = r == 0 && *versions.recorded;
+	return r;
+}
+
 /* ---- Writing ---------------------------------------------------------------------------------------------------- */
 
 /* The warning repeats until NAME.new is gone, because the change that it holds can be a revocation. */
@@ -154,6 +172,16 @@ static int keep_edited(const struct managed_file *file, const char *new_path, bo
 	if (r == 0 && files_are_there(new_path))
 		report("setup: warning: %s was edited, so it was not updated; merge %s into it, and delete that file",
 		       file->path, new_path);
+	return r;
+}
+
+static int correct_line_ends(const struct managed_file *file) {
+	struct managed_file corrected = *file;
+	int r = contents_read(file->path, false, &corrected.contents);
+
+	if (r == 0 && corrected.contents.converted)
+		r = managed_file_replace(&corrected);
+	free(corrected.contents.bytes);
 	return r;
 }
 
@@ -177,5 +205,59 @@ int managed_file_write(const struct managed_file *file, bool *changed) {
 	} else if (file->sets_owner && !set_access(file, file->path)) {
 		r = setup_fail("set the owner and mode of", file->path);
 	}
+	if (state != MANAGED_EDITED && state != MANAGED_FOREIGN)
+		(void)unlink(new_path); /* It is obsolete, and rarely exists. */
+	if (r == 0 && file->sets_owner)
+		r = correct_line_ends(file);
 	return r || !has_update ? r : write_record(file, &versions);
+}
+
+int managed_file_remove(const struct managed_file *file) {
+	char record[PATH_BYTES_MAX];
+	bool edited, recorded;
+	int r = managed_file_is_edited(file, &edited, &recorded);
+
+	if (r || (edited && !files_name_ends_with(file->path, ".key")) || (r = record_path(file, record)))
+		return r;
+	if (unlink(file->path) < 0 && errno != ENOENT)
+		return setup_fail("remove", file->path);
+	return !recorded || unlink(record) == 0 ? 0 : setup_fail("remove", record);
+}
+
+/* ---- Withheld updates ------------------------------------------------------------------------------------------- */
+
+static int count_missing_revocations(const char *path, const char *source, size_t *ret) {
+	STACK_OF(X509_CRL) *present = NULL, *wanted = NULL;
+	int r = files_read_lists(path, &present);
+
+	*ret = 0;
+	if (r == 0)
+		r = files_read_lists(source, &wanted);
+	for (int i = 0; i < sk_X509_CRL_num(wanted); i++)
+		*ret += crls_count_missing(present, sk_X509_CRL_value(wanted, i));
+	sk_X509_CRL_pop_free(present, X509_CRL_free);
+	sk_X509_CRL_pop_free(wanted, X509_CRL_free);
+	return r;
+}
+
+/* Deleting NAME.new accepts the edited file, but never without a revocation. */
+int managed_file_check_withheld(const char *path, const char *source) {
+	const bool is_crl = files_name_ends_with(path, ".crl");
+	char new_path[PATH_BYTES_MAX + sizeof MANAGED_NEW_SUFFIX];
+	size_t missing = 0;
+	int r;
+
+	if (!is_crl && !files_name_ends_with(path, ".crt") && !files_name_ends_with(path, ".key") &&
+	    !files_name_ends_with(path, "/users"))
+		return 0;
+	if (is_crl && source && (r = count_missing_revocations(path, source, &missing)))
+		return r;
+	(void)snprintf(new_path, sizeof new_path, "%s" MANAGED_NEW_SUFFIX, path);
+	if (missing == 0 && !files_are_there(new_path))
+		return 0;
+	report("setup: %s was edited and lacks %s, which therefore has no effect; delete that file%s%s, and repeat the "
+	       "command",
+	       path, missing ? "a revocation" : "an update", missing ? "" : ", or merge and delete ",
+	       missing ? "" : new_path);
+	return EXIT_OTHER;
 }

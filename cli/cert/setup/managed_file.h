@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Writes files that an administrator may edit. A directory of records holds the SHA-256 hash of the contents that were
  * last provided for each file. A file with other contents has been edited, and is never replaced: newer contents go to
- * NAME.new. Functions return 0, or print an error and return an exit status. */
+ * NAME.new. All files are text, and their line ends and a byte order mark make no difference.
+ *
+ * Functions return 0, or print an error and return an exit status. */
 #ifndef CLI_CERT_SETUP_MANAGED_FILE_H
 #define CLI_CERT_SETUP_MANAGED_FILE_H
 
@@ -17,6 +19,7 @@ enum { MODE_PUBLIC_FILE = 0644, MODE_PRIVATE_FILE = 0600, MODE_GROUP_FILE = 0640
 struct contents {
 	char *bytes;
 	size_t n;
+	bool converted; /* the file has CRLF line ends or a byte order mark, which `bytes` has not */
 };
 
 struct managed_file {
@@ -45,9 +48,15 @@ int managed_file_replace(const struct managed_file *file);
 int managed_file_state(const struct managed_file *file, enum managed_state *ret);
 /* Brings the file up to date unless it was edited. Sets *changed if it writes the file, and otherwise leaves it. */
 int managed_file_write(const struct managed_file *file, bool *changed);
+/* Removes the file and its record, unless it was edited. A key is removed in any case. Does not use the contents. */
+int managed_file_remove(const struct managed_file *file);
+/* Whether the file exists, and differs from the contents that were last provided. Does not use the contents. */
+int managed_file_is_edited(const struct managed_file *file, bool *ret_edited, bool *ret_recorded);
 
-/* Succeeds if the directory exists. */
-int directory_make(const char *path, mode_t mode);
+/* After managed_file_write(): fails if an edit keeps a certificate, key, CRL or user file from being updated. `source`
+ * has the wanted contents, and may be NULL. */
+int managed_file_check_withheld(const char *path, const char *source);
+
 /* Reports errno for the operation on the path, and returns the exit status. */
 int setup_fail(const char *operation, const char *path);
 

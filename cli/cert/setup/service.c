@@ -18,44 +18,58 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { OUTPUT_BYTES_MAX = 2 * PATH_BYTES_MAX, START_MS_MAX = 60000, POLL_MS = 50, TCP_STATE_LISTEN = 10 };
+enum { OUTPUT_BYTES_MAX = SERVICE_OUTPUT_BYTES_MAX, START_MS_MAX = 60000, POLL_MS = 50, TCP_STATE_LISTEN = 10 };
 enum { DYNAMIC_ID_MIN = 61184, DYNAMIC_ID_MAX = 65519 }; /* see DynamicUser= in systemd.exec(5) */
 
-static int spawn(const char *const *argv, int output, pid_t *ret) {
+static int spawn(char *const *argv, char *const *environment, int output, pid_t *ret) {
 	posix_spawn_file_actions_t actions;
 	int error = posix_spawn_file_actions_init(&actions);
 
 	if (error)
 		return error;
 	error = posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
+	if (!error && environment)
+		error = posix_spawn_file_actions_adddup2(&actions, output, STDERR_FILENO);
 	if (!error)
-		error = posix_spawnp(ret, argv[0], &actions, NULL, (char *const *)argv, environ);
+		error = posix_spawnp(ret, argv[0], &actions, NULL, argv, environment ? environment : environ);
 	(void)posix_spawn_file_actions_destroy(&actions);
 	return error;
 }
 
-/* Runs a program that has at least one argument, and gets the first line of its output. */
-static int run(const char *const *argv, char ret[OUTPUT_BYTES_MAX]) {
-	int ends[2], status = -1;
+int service_run(char *const *argv, char *const *environment, char ret_output[OUTPUT_BYTES_MAX], bool *ret_succeeded) {
+	char surplus[512];
+	int ends[2], status = -1, error;
 	size_t n = 0;
 	ssize_t got;
 	pid_t pid = -1;
-	int error;
 
 	if (pipe2(ends, O_CLOEXEC) < 0)
 		return setup_fail("run", argv[0]);
 	(void)fflush(stdout);
-	error = spawn(argv, ends[1], &pid);
+	error = spawn(argv, environment, ends[1], &pid);
 	(void)close(ends[1]);
-	while ((got = read(ends[0], ret + n, OUTPUT_BYTES_MAX - 1 - n)) > 0)
+	while ((got = read(ends[0], ret_output + n, OUTPUT_BYTES_MAX - 1 - n)) > 0)
 		n += (size_t)got;
+	while (read(ends[0], surplus, sizeof surplus) > 0)
+		continue;
 	(void)close(ends[0]);
-	ret[n] = '\0';
-	ret[strcspn(ret, "\n")] = '\0';
+	ret_output[n] = '\0';
 	errno = error;
 	if (error || waitpid(pid, &status, 0) < 0)
 		return setup_fail("run", argv[0]);
-	if (status == 0)
+	*ret_succeeded = status == 0;
+	return 0;
+}
+
+/* Runs a program that has at least one argument, and gets the first line of its output. */
+static int run(const char *const *argv, char ret[OUTPUT_BYTES_MAX]) {
+	bool succeeded = false;
+	int r = service_run((char *const *)argv, NULL, ret, &succeeded);
+
+	if (r)
+		return r;
+	ret[strcspn(ret, "\n")] = '\0';
+	if (succeeded)
 		return 0;
 	report("setup install: '%s %s%s%s' failed; correct the cause and repeat the command", argv[0], argv[1],
 	       argv[2] ? " " : "", argv[2] ? argv[2] : "");
@@ -80,6 +94,14 @@ int service_load_units(void) {
 	return EXIT_OTHER;
 }
 
+static int is_available(const char *unit, bool *ret) {
+	char state[OUTPUT_BYTES_MAX];
+	int r = show(unit, "LoadState", state);
+
+	*ret = r == 0 && strcmp(state, "not-found") != 0 && strcmp(state, "masked") != 0;
+	return r;
+}
+
 /* ExecStart has the form "{ path=... ; argv[]=/usr/sbin/lockd --config FILE ; ... }", and EnvironmentFiles the form
  * "FILE (ignore_errors=yes)". */
 int service_settings_file(const char *unit, char ret[PATH_BYTES_MAX]) {
@@ -87,10 +109,11 @@ int service_settings_file(const char *unit, char ret[PATH_BYTES_MAX]) {
 	const bool is_node = strcmp(unit, "lockd") == 0;
 	char output[OUTPUT_BYTES_MAX];
 	const char *path = output;
-	int r = show(unit, "LoadState", output);
+	bool available;
+	int r = is_available(unit, &available);
 
 	*ret = '\0';
-	if (r || strcmp(output, "not-found") == 0 || strcmp(output, "masked") == 0)
+	if (!available)
 		return r;
 	if ((r = show(unit, is_node ? "ExecStart" : "EnvironmentFiles", output)))
 		return r;
@@ -104,6 +127,16 @@ int service_settings_file(const char *unit, char ret[PATH_BYTES_MAX]) {
 	}
 	(void)snprintf(ret, PATH_BYTES_MAX, "%.*s", (int)strcspn(path, " "), path);
 	return 0;
+}
+
+int service_program(const char *unit, char ret[PATH_BYTES_MAX]) {
+	char output[OUTPUT_BYTES_MAX];
+	int r = show(unit, "ExecStart", output);
+	const char *path = r == 0 && strstr(output, "path=") ? strstr(output, "path=") + strlen("path=") : "";
+	const char *end = strstr(path, " ; ");
+
+	(void)snprintf(ret, PATH_BYTES_MAX, "%.*s", end ? (int)(end - path) : 0, path);
+	return r;
 }
 
 int service_group(const char *unit, gid_t *ret) {
@@ -178,20 +211,54 @@ static bool await_listening(const char *unit) {
 	return false;
 }
 
-int service_activate(const char *unit, bool *ret_started) {
-	char state[OUTPUT_BYTES_MAX];
+static int start(const char *unit, const char *state, bool is_timer) {
 	int r;
 
-	if ((r = control("enable", unit)) || (r = show(unit, "ActiveState", state)))
-		return r;
-	*ret_started = strcmp(state, "active") != 0 && strcmp(state, "reloading") != 0;
-	if (!*ret_started)
-		return control("reload", unit);
 	/* An earlier failure may have exhausted the unit's start limit. */
 	if (strcmp(state, "failed") == 0 && (r = control("reset-failed", unit)))
 		return r;
-	if (control("start", unit) == 0 && await_listening(unit))
+	if (control("start", unit) == 0 && (is_timer || await_listening(unit)))
 		return 0;
 	report("setup install: %s has not started; see 'journalctl -u %s'", unit, unit);
 	return EXIT_OTHER;
+}
+
+int service_activate(const char *unit, bool enables, enum service_activation *ret) {
+	const bool is_timer = files_name_ends_with(unit, ".timer");
+	char state[OUTPUT_BYTES_MAX], file_state[OUTPUT_BYTES_MAX];
+	bool available, runs, is_disabled;
+	int r = is_available(unit, &available);
+
+	*ret = SERVICE_UNAVAILABLE;
+	if (!available || (enables && (r = control("enable", unit))) || (r = show(unit, "ActiveState", state)) ||
+	    (r = show(unit, "UnitFileState", file_state)))
+		return r;
+	runs = strcmp(state, "active") == 0 || strcmp(state, "reloading") == 0;
+	is_disabled = strcmp(file_state, "disabled") == 0;
+	if (runs && !is_timer) {
+		*ret = is_disabled ? SERVICE_RELOADED_BUT_DISABLED : SERVICE_RELOADED;
+		return control("reload", unit);
+	}
+	*ret = is_disabled ? SERVICE_DISABLED : is_timer ? SERVICE_SCHEDULED : SERVICE_STARTED;
+	return is_disabled || runs ? 0 : start(unit, state, is_timer);
+}
+
+const char *service_activation_text(enum service_activation activation) {
+	static const char *const texts[] = {
+		[SERVICE_STARTED] = "enabled and started",
+		[SERVICE_RELOADED] = "enabled and reloaded",
+		[SERVICE_RELOADED_BUT_DISABLED] = "reloaded; it stays disabled",
+		[SERVICE_SCHEDULED] = "enabled",
+		[SERVICE_DISABLED] = "not started, because it is disabled; its files are up to date",
+		[SERVICE_UNAVAILABLE] = "skipped: its unit is masked or not installed",
+	};
+
+	return texts[activation];
+}
+
+int service_deactivate(const char *unit) {
+	bool available;
+	int r = is_available(unit, &available);
+
+	return !available || (r = control("disable", unit)) ? r : control("stop", unit);
 }

@@ -7,6 +7,8 @@
 
 #include <sys/types.h>
 
+enum { SERVICE_OUTPUT_BYTES_MAX = 2 * PATH_BYTES_MAX };
+
 /* Makes systemd read the units that were installed since it last did. */
 int service_load_units(void);
 
@@ -17,7 +19,27 @@ int service_settings_file(const char *unit, char ret[PATH_BYTES_MAX]);
 /* Gets the group of a gateway, and creates its account if the installation has not. */
 int service_group(const char *unit, gid_t *ret);
 
-/* Enables the unit. Then reloads it if it runs, and otherwise starts it and waits until it listens. */
-int service_activate(const char *unit, bool *ret_started);
+/* Gets the program that the unit runs. */
+int service_program(const char *unit, char ret[PATH_BYTES_MAX]);
+/* Runs a program, and gets its output and whether it has succeeded. If `environment` is NULL, the program inherits the
+ * environment and standard error. */
+int service_run(char *const *argv, char *const *environment, char ret_output[SERVICE_OUTPUT_BYTES_MAX],
+		bool *ret_succeeded);
+
+enum service_activation {
+	SERVICE_STARTED,
+	SERVICE_RELOADED,
+	SERVICE_RELOADED_BUT_DISABLED,
+	SERVICE_SCHEDULED, /* a timer that is enabled */
+	SERVICE_DISABLED,
+	SERVICE_UNAVAILABLE,
+};
+
+/* Enables the unit if `enables` is set. Then reloads it if it runs. Otherwise starts it if it is enabled, and waits
+ * until it listens. */
+int service_activate(const char *unit, bool enables, enum service_activation *ret);
+const char *service_activation_text(enum service_activation activation);
+/* Stops and disables the unit, if it is installed. */
+int service_deactivate(const char *unit);
 
 #endif

@@ -55,6 +55,8 @@ void template_node(FILE *out, const struct host_list *list, const struct setup_h
 		      "tls-crl = ca.crl\n"
 		      "tls-cert = node.crt\n",
 		      any, PORT_PEER, any, PORT_CLIENT);
+	if (list->has_metrics)
+		(void)fprintf(out, "\nlisten-metrics = %s:%d\n", any, PORT_NODE_METRICS);
 }
 
 /* systemd and the shell both join lines that end with a backslash. The gateways of 0.4.0 know --users only as
@@ -74,6 +76,9 @@ static void begin_options(FILE *out, const struct host_list *list, const char *g
 	for (size_t i = 0; i < sizeof files / sizeof *files; i++)
 		(void)fprintf(out, " \\\n  --%s%s " GATEWAYS_DIRECTORY "/%s/%s", files[i].prefix, files[i].option,
 			      gateway, files[i].file);
+	if (list->has_metrics)
+		(void)fprintf(out, " \\\n  --listen-metrics *:%d",
+			      port == PORT_WEB ? PORT_WEB_METRICS : PORT_REDIS_METRICS);
 }
 
 void template_web(FILE *out, const struct host_list *list, const struct hosts *names) {
@@ -88,6 +93,40 @@ void template_redis(FILE *out, const struct host_list *list, const struct setup_
 	/* A client verifies the certificate against the address in Sentinel's answer. */
 	print_address(out, " \\\n  --announce ", host->name, PORT_REDIS);
 	(void)fputs("\"\n", out);
+}
+
+static void print_targets(FILE *out, const struct host_list *list, bool gateways, int port) {
+	for (const struct setup_host *host = list->hosts; host < list->hosts + list->n; host++) {
+		if (!host->active || (gateways && !host->has_gateway))
+			continue;
+		print_address(out, "          - '", host->name, port);
+		(void)fputs("'\n", out);
+	}
+}
+
+void template_prometheus(FILE *out, const struct host_list *list) {
+	(void)fputs(
+		"# Written by `lockctl setup`. List this file under scrape_config_files in Prometheus's configuration.\n"
+		"scrape_configs:\n"
+		"  - job_name: lockd\n"
+		"    static_configs:\n"
+		"      - targets:\n",
+		out);
+	print_targets(out, list, false, PORT_NODE_METRICS);
+	(void)fputs("  - job_name: lockd-gateway\n"
+		    "    static_configs:\n"
+		    "      - targets:\n",
+		    out);
+	print_targets(out, list, true, PORT_WEB_METRICS);
+	print_targets(out, list, true, PORT_REDIS_METRICS);
+}
+
+void template_root_lockctl(FILE *out, const struct host_list *list) {
+	(void)fputs("# Written by `lockctl setup`. Only root can read this identity.\nendpoints = ", out);
+	template_addresses(out, list, "", PORT_CLIENT);
+	(void)fputs(
+		"\ntls-ca = host/ca.crt\ntls-crl = host/ca.crl\ntls-cert = host/host.crt\ntls-key = host/host.key\n",
+		out);
 }
 
 void template_lockctl(FILE *out, const struct host_list *list) {

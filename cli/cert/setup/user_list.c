@@ -4,13 +4,14 @@
 #include "cli/base/report.h"
 #include "cli/cert/setup/managed_file.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <openssl/rand.h>
+#include <openssl/sha.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-enum { TOKEN_RANDOM_BYTES = 16, TOKEN_BYTES_MIN = 16 };
+enum { TOKEN_RANDOM_BYTES = 16, TOKEN_BYTES_MIN = 16, CHOICE_BYTES = sizeof "on 0123abcd" };
 
 static int token_path(const struct authority *authority, const char *name, char ret[PATH_BYTES_MAX]) {
 	char users[PATH_BYTES_MAX];
@@ -41,45 +42,23 @@ static int read_token(const struct authority *authority, struct setup_user *user
 	return 0;
 }
 
-static int take_user(const struct authority *authority, const char *users, const char *name, struct user_list *list) {
-	struct setup_user *user = &list->users[list->n];
-	char certificate[PATH_BYTES_MAX];
-	int r = files_path(certificate, users, name, "user.crt");
-
-	if (r || *name == '.' || !files_are_there(certificate))
-		return r;
-	user->name = strdup(name);
-	if (!user->name)
-		return setup_fail("list", users);
-	list->n++;
-	return read_token(authority, user);
-}
-
-/* Independent of the locale, so that every run writes the same user file. */
-static int compare(const struct dirent **a, const struct dirent **b) {
-	return strcmp((*a)->d_name, (*b)->d_name);
-}
-
 int user_list_read(const struct authority *authority, struct user_list *ret) {
-	char users[PATH_BYTES_MAX];
-	struct dirent **entries;
-	int n, r = files_path(users, authority->directory, "users", NULL);
+	struct holder_list holders;
+	int r = holder_list_read(authority, &holders);
 
-	*ret = (struct user_list){0};
-	if (r)
-		return r;
-	n = scandir(users, &entries, NULL, compare);
-	if (n < 0)
-		return errno == ENOENT ? 0 : setup_fail("list", users);
-	ret->users = calloc((size_t)n + 1, sizeof *ret->users);
-	if (!ret->users)
-		r = setup_fail("list", users);
-	for (int i = 0; i < n; i++) {
-		if (r == 0 && ret->users)
-			r = take_user(authority, users, entries[i]->d_name, ret);
-		free(entries[i]);
+	*ret = (struct user_list){.users = calloc(holders.n + 1, sizeof *ret->users)};
+	if (r == 0 && !ret->users)
+		r = setup_fail("list the users in", authority->directory);
+	for (size_t i = 0; r == 0 && ret->users && i < holders.n; i++) {
+		struct setup_user *user = &ret->users[ret->n];
+
+		if (holder_kind_of(holders.who[i]) != HOLDER_USER)
+			continue;
+		user->name = strdup(holder_name_of(holders.who[i]));
+		ret->n++;
+		r = user->name ? read_token(authority, user) : setup_fail("list the users in", authority->directory);
 	}
-	free(entries);
+	free(holders.who);
 	return r;
 }
 
@@ -92,18 +71,104 @@ void user_list_free(struct user_list *list) {
 	*list = (struct user_list){0};
 }
 
-int user_token_ensure(const struct authority *authority, const char *name) {
-	unsigned char bytes[TOKEN_RANDOM_BYTES];
-	char path[PATH_BYTES_MAX], text[2 * TOKEN_RANDOM_BYTES + 1];
-	const struct managed_file file = {.path = path, .contents = {text, sizeof text}, .mode = MODE_PRIVATE_FILE};
-	int r = token_path(authority, name, path);
+/* ---- Bearer tokens ---------------------------------------------------------------------------------------------- */
 
-	if (r || files_are_there(path))
-		return r;
+int user_token_is_default(const struct authority *authority, const char *who, bool *ret) {
+	const char *chosen = history_get(&authority->history, who, FEATURE_TOKEN);
+	const bool is_administrator = strcmp(who, "user:" SETUP_ADMINISTRATOR) == 0;
+	char directory[PATH_BYTES_MAX];
+	X509 *last;
+	int r = holder_last_certificate(authority, who, directory, &last);
+
+	if (last && files_are_in(directory, "token"))
+		*ret = true;
+	else if (last && !holder_exists(authority, who))
+		*ret = false;
+	else
+		*ret = chosen ? strcmp(chosen, "off") != 0 : !is_administrator;
+	X509_free(last);
+	return r;
+}
+
+/* Describes the user's token for the history, without revealing it. */
+static int describe_token(const struct authority *authority, const char *who, char ret[CHOICE_BYTES]) {
+	struct setup_user user = {.name = (char *)holder_name_of(who)};
+	unsigned char digest[SHA256_DIGEST_LENGTH];
+	int r = read_token(authority, &user);
+
+	if (user.token && SHA256((const unsigned char *)user.token, strlen(user.token), digest))
+		(void)snprintf(ret, CHOICE_BYTES, "on %02x%02x%02x%02x", digest[0], digest[1], digest[2], digest[3]);
+	else
+		(void)snprintf(ret, CHOICE_BYTES, "off");
+	free(user.token);
+	return r;
+}
+
+static int generate_token(const char *path) {
+	unsigned char bytes[TOKEN_RANDOM_BYTES];
+	char text[2 * TOKEN_RANDOM_BYTES + 1];
+	const struct managed_file file = {
+		.path = path, .contents = {.bytes = text, .n = sizeof text}, .mode = MODE_PRIVATE_FILE};
+
 	if (RAND_bytes(bytes, sizeof bytes) != 1)
 		certificate_fail("cannot generate a bearer token");
 	for (size_t i = 0; i < sizeof bytes; i++)
 		(void)snprintf(text + 2 * i, 3, "%02x", bytes[i]);
 	text[sizeof text - 1] = '\n';
 	return managed_file_replace(&file);
+}
+
+static int remove_token(const char *path) {
+	return unlink(path) == 0 || errno == ENOENT ? 0 : setup_fail("remove", path);
+}
+
+int user_token_set(struct authority *authority, const char *who, bool wanted) {
+	char path[PATH_BYTES_MAX], choice[CHOICE_BYTES];
+	int r = token_path(authority, holder_name_of(who), path);
+
+	if (r == 0)
+		r = !wanted ? remove_token(path) : files_are_there(path) ? 0 : generate_token(path);
+	if (r == 0)
+		r = describe_token(authority, who, choice);
+	return r ? r : authority_record(authority, who, FEATURE_TOKEN, choice);
+}
+
+/* A token belongs to one key: the token of a revoked key must not reach the user's next key. */
+static int has_same_key(const struct authority *authority, const struct authority *other, const char *who, bool *ret) {
+	X509 *own = NULL, *theirs = NULL;
+	int r = 0;
+
+	*ret = holder_exists(other, who) && (r = holder_certificate(authority, who, &own)) == 0 &&
+	       (r = holder_certificate(other, who, &theirs)) == 0 && certificate_has_same_key(own, theirs);
+	X509_free(own);
+	X509_free(theirs);
+	return r;
+}
+
+static int merge_token(const struct authority *authority, const struct authority *other, const char *who) {
+	const char *chosen = history_get(&authority->history, who, FEATURE_TOKEN);
+	char directory[PATH_BYTES_MAX], path[PATH_BYTES_MAX], theirs[CHOICE_BYTES];
+	bool is_same_user;
+	int r;
+
+	if ((r = has_same_key(authority, other, who, &is_same_user)) || !is_same_user ||
+	    (r = holder_directory(authority, who, directory)) || (r = describe_token(other, who, theirs)))
+		return r;
+	if (chosen && strcmp(chosen, "off") == 0)
+		return (r = token_path(authority, holder_name_of(who), path)) ? r : remove_token(path);
+	if (chosen ? strcmp(chosen, theirs) != 0 : strcmp(theirs, "off") == 0 || files_are_in(directory, "token"))
+		return 0;
+	r = token_path(other, holder_name_of(who), path);
+	return r ? r : files_copy(path, directory, "token");
+}
+
+int user_tokens_merge(const struct authority *authority, const struct authority *other) {
+	struct holder_list holders;
+	int r = holder_list_read(authority, &holders);
+
+	for (size_t i = 0; r == 0 && i < holders.n; i++)
+		if (holder_kind_of(holders.who[i]) == HOLDER_USER)
+			r = merge_token(authority, other, holders.who[i]);
+	free(holders.who);
+	return r;
 }

@@ -4,7 +4,11 @@
 #ifndef CLI_CERT_SETUP_USER_LIST_H
 #define CLI_CERT_SETUP_USER_LIST_H
 
-#include "cli/cert/authority.h"
+#include "cli/cert/holder.h"
+
+#define SETUP_ADMINISTRATOR "admin"
+/* A user's property in the history. Its value is "off", or "on" and the beginning of a hash of the token. */
+#define FEATURE_TOKEN "token"
 
 enum { GATEWAY_USERS_MAX = 64 /* the lines that a gateway accepts in its user file */ };
 
@@ -23,7 +27,12 @@ struct user_list {
 int user_list_read(const struct authority *authority, struct user_list *ret);
 void user_list_free(struct user_list *list);
 
-/* Generates a bearer token for an existing user, unless the user has one. */
-int user_token_ensure(const struct authority *authority, const char *name);
+/* Decides whether the user gets a bearer token if the command does not say. The administrator and a replaced user get
+ * one only if they had one, because every gateway would get their keys. */
+int user_token_is_default(const struct authority *authority, const char *who, bool *ret);
+/* Gives an existing user a bearer token unless the user has one, or removes it. */
+int user_token_set(struct authority *authority, const char *who, bool wanted);
+/* After merge_authority(), gives each user the token that the history has last recorded. */
+int user_tokens_merge(const struct authority *authority, const struct authority *other);
 
 #endif

@@ -55,7 +55,7 @@ sed -i 's/10\.0\.0\.1/10.0.0.9/' lockd.conf
 expect_exit 0 "$lockctl" cert nodes lockd.conf
 host_matches $one checkip 10.0.0.9 || fail "$one is not for the new address"
 good sslserver $one
-[ "$(sha256sum --quiet -c before 2>/dev/null | sed 's/:.*//')" = $one ] || fail "more than one certificate has changed"
+[ "$(sha256sum --quiet -c before 2>/dev/null | sed '/history/d; s/:.*//')" = $one ] || fail "more than one certificate has changed"
 
 # `cert renew` renews the certificates that expire soon, or the named ones. Alice's 30 days have only just begun.
 serial() { openssl x509 -noout -serial -in "$1"; }
@@ -124,7 +124,7 @@ expect_exit 64 "$lockctl" cert user dave --dir nowhere
 expect_text err "nowhere contains no CA; create one with 'lockctl cert nodes FILE'"
 expect_exit 64 "$lockctl" cert user 'a b' "$(printf 'x%.0s' {1..65})"
 expect_exit 64 "$lockctl" cert renew alice
-expect_text err "'alice': expected node:ID, gateway:HOST, user:NAME or authority"
+expect_text err "'alice': expected node:ID, gateway:HOST, host:HOST, user:NAME or authority"
 echo 'listen-client = 0.0.0.0:7600' >all.conf
 expect_exit 64 "$lockctl" cert nodes all.conf --dir fresh
 expect_text err 'a certificate cannot use a wildcard address'

@@ -154,7 +154,7 @@ section "Refuse what would damage a host"
 before=$(here 1 sh -c 'find /etc/lockd /etc/credstore -type f -exec sha256sum {} +')
 on 5 scp -r lockd-certs/hosts/n2.example root@n1.example:
 exits 64 1 lockctl setup install n2.example
-printed 'lockd.node.key is another key'
+printed 'this host runs node:1, but n2.example is for node:2'
 exits 64 1 lockctl setup install /root
 printed "give a copy of one host's directory"
 exits 77 1 setpriv --reuid 65534 lockctl setup install n1.example
@@ -176,7 +176,7 @@ exits 64 4 lockctl setup install n4.example
 printed '/usr/local/etc/default/lockd-web exists and does not come from'
 on 4 sh -c 'rm /usr/local/etc/default/lockd-web; sed -i s/--listen/--lisp/ n4.example/web/options'
 exits 70 4 lockctl setup install n4.example
-printed "lockd-web has not started; see 'journalctl -u lockd-web'"
+printed 'lockd-web rejects its files, so they were not installed'
 cp "$work/instructions" "$out"
 run_printed_loop
 printed '^lockd-redis +skipped'
