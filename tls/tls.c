@@ -18,6 +18,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 enum {
@@ -497,8 +498,8 @@ bool tls_is_renewed(const struct tls *tls, const struct tls_identity *by) {
 	/* Another principal could not continue the sessions, and an invalid certificate could not connect. */
 	if (strcmp(used->principal, by->principal) != 0 || now < by->validity.begin || by->validity.end <= now)
 		return false;
-	return used->validity.end < now + TLS_WARNING_PERIOD_S &&
-	       (used->validity.end < by->validity.end || used->leaf_end < by->leaf_end);
+	return MIN(used->validity.end, by->validity.end) < now + TLS_WARNING_PERIOD_S &&
+	       (used->validity.end != by->validity.end || used->leaf_end != by->leaf_end);
 }
 
 const char *tls_reason(const struct tls *tls) {

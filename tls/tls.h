@@ -162,8 +162,8 @@ bool tls_peer_is_at(const struct tls *tls, const char *address);
 /* Checks the peer's chain against the CAs and CRLs of an identity that may be newer than the connection. Returns NULL
  * if the peer is still trusted or the handshake is not complete, or else a static reason. Expiry is not checked. */
 const char *tls_find_distrust(const struct tls *tls, const struct tls_identity *by);
-/* For a user's connection. Returns true if its own certificate expires within the warning period or has expired, and
- * `by` has a renewal of it that is valid now. The result is false for a connection that was created from `by`. */
+/* For a user's connection. Returns true if `by` has a valid certificate for the same principal with another expiry, and
+ * the earlier of the two is within the warning period. A new connection then lets the node warn correctly. */
 bool tls_is_renewed(const struct tls *tls, const struct tls_identity *by);
 
 /* Returns why the connection has ended, as text that can follow "refused because" or "closed:". Empty until it ends. */

@@ -360,9 +360,9 @@ static void test_tls__recognizes_a_usable_renewal_of_an_expiring_certificate(voi
 		long from, to;
 		bool renewed;
 	} cases[] = {
-		{27, "alice", -1, 90, true},  {-2, "alice", -1, 5, true},  {29, "alice", -1, 90, false},
-		{27, "bob", -1, 90, false},   {27, "alice", 1, 90, false}, {27, "alice", -1, 20, false},
-		{-2, "alice", -3, -1, false},
+		{27, "alice", -1, 90, true},  {-2, "alice", -1, 5, true},   {29, "alice", -1, 90, false},
+		{27, "bob", -1, 90, false},   {27, "alice", 1, 90, false},  {90, "alice", -1, 20, true},
+		{-2, "alice", -3, -1, false}, {90, "alice", -1, 29, false},
 	};
 
 	(void)state;
