@@ -46,8 +46,13 @@ static int remove_former_users(const struct delivery *delivery, const char *dire
 static int withdraw(const struct part *part) {
 	char path[PATH_BYTES_MAX];
 	struct listing listing = {0};
-	int r = service_deactivate(part->unit);
+	bool was_disabled;
+	int r = service_deactivate(part->unit, &was_disabled);
 
+	/* The certificate's record stays, so that the next certificate does not enable what the operator has disabled. */
+	if (r == 0 && was_disabled && (r = files_path(path, part->directory, part->certificate_name, NULL)) == 0 &&
+	    unlink(path) < 0)
+		r = setup_fail("remove", path);
 	if (r == 0 && *part->settings)
 		r = remove_installed(part->settings);
 	if (r == 0)

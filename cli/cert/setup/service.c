@@ -256,9 +256,13 @@ const char *service_activation_text(enum service_activation activation) {
 	return texts[activation];
 }
 
-int service_deactivate(const char *unit) {
+int service_deactivate(const char *unit, bool *ret_was_disabled) {
+	char state[OUTPUT_BYTES_MAX] = "";
 	bool available;
 	int r = is_available(unit, &available);
 
-	return !available || (r = control("disable", unit)) ? r : control("stop", unit);
+	if (available && (r = show(unit, "UnitFileState", state)) == 0 && (r = control("disable", unit)) == 0)
+		r = control("stop", unit);
+	*ret_was_disabled = strcmp(state, "disabled") == 0;
+	return r;
 }

@@ -40,6 +40,6 @@ enum service_activation {
 int service_activate(const char *unit, bool enables, enum service_activation *ret);
 const char *service_activation_text(enum service_activation activation);
 /* Stops and disables the unit, if it is installed. */
-int service_deactivate(const char *unit);
+int service_deactivate(const char *unit, bool *ret_was_disabled);
 
 #endif

@@ -105,13 +105,12 @@ static void print_targets(FILE *out, const struct host_list *list, bool gateways
 }
 
 void template_prometheus(FILE *out, const struct host_list *list) {
-	(void)fputs(
-		"# Written by `lockctl setup`. List this file under scrape_config_files in Prometheus's configuration.\n"
-		"scrape_configs:\n"
-		"  - job_name: lockd\n"
-		"    static_configs:\n"
-		"      - targets:\n",
-		out);
+	(void)fputs("# Written by `lockctl setup`. Add these jobs to the configuration of Prometheus.\n"
+		    "scrape_configs:\n"
+		    "  - job_name: lockd\n"
+		    "    static_configs:\n"
+		    "      - targets:\n",
+		    out);
 	print_targets(out, list, false, PORT_NODE_METRICS);
 	(void)fputs("  - job_name: lockd-gateway\n"
 		    "    static_configs:\n"

@@ -2,11 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # setup_manual.sh BUILD SOURCE: follows docs/SETUP.md as printed, on hosts that boot systemd and run sshd. Hosts 1 to 3
 # form the cluster, host 4 joins it from an installation in /usr/local, host 5 is the administrator's machine, and
-# host 6 runs the programs.
+# host 6 runs the programs. Two holders keep their locks through every change. lockctl/setup_install.sh tests what the
+# installation refuses.
 # shellcheck source=tests/integration/harness/systemd_hosts.bash
 . "$(dirname "$0")/../harness/systemd_hosts.bash"
 build=$(realpath "$1") source=$(realpath "$2")
-for program in /usr/sbin/sshd /usr/bin/{scp,javac,curl}; do
+for program in /usr/sbin/sshd /usr/bin/{scp,javac,curl,promtool}; do
 	[ -x "$program" ] || { echo "skipped: needs $program"; exit 77; }
 done
 /usr/bin/python3 -c 'import redis' || { echo "skipped: needs python3-redis"; exit 77; }
@@ -41,11 +42,29 @@ run_printed_loop() {
 	on 5 bash -e /shared/loop
 }
 
+# copy_users: repeats the page's commands that give the administrator and the programs their files.
+copy_users() {
+	grep -E '^(install|scp -r lockd-certs/users)' "$blocks/Create the cluster.1" >"$work/shared/copy"
+	[ -e "$certs/users/admin" ] || sed -i /^install/d "$work/shared/copy"
+	on 5 bash -e /shared/copy
+}
+
 # ask HOST TOKEN PATH: requests a path of a status page from the programs' machine.
 ask() { here 6 curl -sSf --max-time 10 --cacert /root/app/ca.crt -H "Authorization: Bearer $2" "https://$1:7680/$3"; }
 answers() { ask "${@:1:3}" | jq -e "$4"; }
 is_refused() { ask "$@" 2>&1 | grep -q 'error: 401'; }
 is_held_by_app() { here 5 lockctl show "$1" --json | jq -e '.. | strings | select(. == "user:app")'; }
+
+has_no_warning() { here 1 lockctl health --json | jq -e '.health == "ok" and .warnings == []'; }
+has_warning() { here 1 lockctl health | grep -E "^warning: .*$1"; }
+is_waiting() { here 5 lockctl cluster members --json | jq -e 'any(.candidates[]; .node == 4)'; }
+
+holders_keep_their_locks() {
+	for name in redis/0/nightly direct; do
+		here 1 lockctl show $name --timeout $patience --json >"$out" 2>&1 || fail "the lock $name is lost"
+	done
+	! has_ended "$direct" || fail "the direct holder has ended: $(cat "$work/direct")"
+}
 
 # has_access HOST 'OWNER:GROUP MODE' PATH...
 has_access() {
@@ -102,6 +121,21 @@ done
 exits 69 5 lockctl --tls-ca off --timeout 1s ls
 printed TLS
 
+section "Work as root on a host"
+has_access 1 'root:root 600' /etc/lockd/{lockctl.conf,setup-history,host/host.key}
+has_access 1 'root:root 700' /etc/lockd/host
+! here 1 grep -rqF -- "$(sed -n 2p "$certs/users/admin/user.key")" /etc/lockd /etc/credstore /root ||
+	fail "the administrator's key is on a host"
+on 1 lockd --check-config --config /etc/lockd/lockd.conf
+on 1 lockctl health --can-stop 1 --wait $patience
+on 1 lockctl lock backup --once-per 20h --quiet -E 0 -- lockctl backup by-hand
+exits 1 1 lockctl rule test me break x
+printed '^host:n1.example may not break'
+exits 64 1 setpriv --reuid 65534 env -u HOME lockctl ls
+on 1 systemctl is-active lockd-backup.timer
+on 1 sh -ec 'echo BACKUP_KEEP=2 >/etc/default/lockd-backup; for i in 1 2 3; do systemctl start lockd-backup; done'
+on 1 sh -ec 'set -- /var/backups/lockd/*; [ $# = 2 ]; lockctl backup --verify $1'
+
 section "Hold a lock"
 cp "$blocks/Hold a lock.1" "$work/6/root/root/app/Main.java"
 cp "$blocks/Hold a lock.2" "$work/6/root/root/app/main.py"
@@ -118,9 +152,12 @@ for name in jobs/report redis/0/nightly; do
 	await is_held_by_app $name
 	[ $name != jobs/report ] || echo >&$keyboard
 done
-on 6 sh -ec 'cd app; set -a; . ./client.env; install -D -m 600 -t ~/.config/lockd ./*; lockctl rule test me lock x'
+on 6 sh -ec 'mkdir .config; ln -s ../app .config/lockd; lockctl rule test me lock x'
 printed '^user:app may lock'
 exits 77 6 lockctl cluster transfer
+here 6 lockctl lock direct --ttl 30s -- sh -c 'until [ -e /shared/done ]; do sleep 0.2; done' >"$work/direct" 2>&1 &
+direct=$!
+await is_held_by_app direct
 
 section "Open the status page"
 ask n1.example '' '' | grep -q '<title>' || fail "no page"
@@ -128,41 +165,65 @@ is_refused n1.example wrong-wrong-wrong-wrong v1/locks || fail "a wrong token is
 await answers n1.example "$token" v1/nodes '.health == "ok" and (.nodes | length) == 3'
 await answers n1.example "$token" v1/sessions '.sessions'
 
-section "Add and remove a user, and keep an edited file"
+section "Add, replace, remove and reinstate a user, and keep an edited file"
 pids=$(main_pids)
 on 1 sh -c 'echo "log-format = plain" >>/etc/lockd/lockd.conf; chmod 644 /etc/lockd/web/gateway.key'
+on 5 sh -c 'mkdir colleague && cp -a lockd-certs colleague'
 on 5 lockctl setup user ci
 run_printed_loop
 on 5 lockctl rule set user:ci see,lock
+on 5 lockctl rule set user:ci lock builds/
 has_access 1 'root:lockd-web 640' /etc/lockd/web/gateway.key
 old_token=$(cat "$certs/users/ci/token")
 await answers n3.example "$old_token" v1/visitor '.name == "ci"'
 on 5 lockctl cert revoke user:ci
 on 5 lockctl setup user ci
-on 5 lockctl cert renew
-on 5 lockctl cert renew node:1 gateway:n1.example
 run_printed_loop
+ci_token=$(cat "$certs/users/ci/token")
 await is_refused n3.example "$old_token" v1/visitor
-await answers n3.example "$(cat "$certs/users/ci/token")" v1/locks '.locks | length == 1'
+await answers n3.example "$ci_token" v1/locks 'any(.locks[]; .name == "direct")'
+on 5 lockctl cert revoke user:ci
+run_printed_loop
+await is_refused n3.example "$ci_token" v1/visitor
+on 1 find /etc/lockd /root -name 'user-ci.*'
+[ ! -s "$out" ] || fail "the files of a revoked user stay on the host"
+on 5 lockctl cert reinstate user:ci
+run_printed_loop
+await answers n3.example "$ci_token" v1/locks 'any(.locks[]; .name == "direct")'
 on 5 lockctl rule remove user:ci
+printed 'builds/'
+
+section "Merge a colleague's older copy"
+on 5 env -C colleague lockctl setup user report
+exits 64 5 sh -c 'scp -r colleague/lockd-certs/hosts/n1.example root@n1.example: &&
+	ssh root@n1.example lockctl setup install n1.example'
+printed "older copy of the CA directory, so nothing was installed; run 'lockctl setup merge"
+on 5 bash -e "/shared/blocks/SETUP/Several copies of lockd-certs.1"
+run_printed_loop
+await answers n2.example "$(cat "$work/5/root/root/colleague/lockd-certs/users/report/token")" v1/visitor '.name == "report"'
+
+section "Renew the certificates and the CA"
+on 5 lockctl cert renew gateway:n1.example --days 1
+run_printed_loop
+await has_warning gateway:n1.example
+on 5 lockctl health
+on 5 lockctl cert renew
+on 5 lockctl cert renew authority
+on 5 lockctl cert renew node:1 gateway:n1.example --days 365
+run_printed_loop
+copy_users
+await has_no_warning
 serves_certificate() {
 	here 6 openssl s_client -connect "n1.example:$1" </dev/null | openssl x509 | cmp - "$certs/gateways/n1.example/gateway.crt"
 }
 for port in 7680 7379; do await serves_certificate $port; done
 
-section "Refuse what would damage a host"
-before=$(here 1 sh -c 'find /etc/lockd /etc/credstore -type f -exec sha256sum {} +')
-on 5 scp -r lockd-certs/hosts/n2.example root@n1.example:
-exits 64 1 lockctl setup install n2.example
-printed 'this host runs node:1, but n2.example is for node:2'
-exits 64 1 lockctl setup install /root
-printed "give a copy of one host's directory"
-exits 77 1 setpriv --reuid 65534 lockctl setup install n1.example
-[ "$before" = "$(here 1 sh -c 'find /etc/lockd /etc/credstore -type f -exec sha256sum {} +')" ] || fail "host 1 has changed"
-
-section "Add a host that has been used before"
-on 5 lockctl setup hosts n4.example
+section "Add a host that has been used before, and correct its name"
+on 5 lockctl setup hosts n4.exmaple
+on 5 lockctl cert revoke node:4 gateway:n4.exmaple
+on 5 lockctl setup hosts 4=n4.example
 printed '^  lockctl cluster add 4$'
+on 5 lockctl setup hosts n4.example
 on 5 lockctl setup hosts --also locks.example
 cp "$out" "$work/instructions"
 on 5 scp -r lockd-certs/hosts/n4.example root@n4.example:
@@ -174,28 +235,81 @@ on 4 bash -e /shared/remedy
 on 4 sh -c 'echo OPTIONS=--act >/tmp/own && install -D /tmp/own /usr/local/etc/default/lockd-web'
 exits 64 4 lockctl setup install n4.example
 printed '/usr/local/etc/default/lockd-web exists and does not come from'
-on 4 sh -c 'rm /usr/local/etc/default/lockd-web; sed -i s/--listen/--lisp/ n4.example/web/options'
-exits 70 4 lockctl setup install n4.example
-printed 'lockd-web rejects its files, so they were not installed'
+on 4 rm /usr/local/etc/default/lockd-web
 cp "$work/instructions" "$out"
 run_printed_loop
 printed '^lockd-redis +skipped'
 printed '/etc/lockd/lockd.conf was edited, so it was not updated; merge /etc/lockd/lockd.conf.new'
 printed '/etc/default/lockd-web has changed'
 on 1 grep -x 'log-format = plain' /etc/lockd/lockd.conf
-is_waiting() { here 5 lockctl cluster members --json | jq -e 'any(.candidates[]; .node == 4)'; }
 await is_waiting
 on 5 lockctl cluster add 4
 await answers n4.example "$token" v1/nodes '.health == "ok" and (.nodes | length) == 4'
+on 4 systemctl start lockd-backup
 
 section "Retire a host"
 on 5 lockctl cluster remove 4
 on 5 lockctl cert revoke node:4 gateway:n4.example
 ! grep 'scp.*n4' "$out" || fail "the retired host is still listed"
+printed 'lockctl cert revoke user:app && lockctl setup user app'
 run_printed_loop
+is_revoked() { here 4 lockctl --timeout 1s --endpoints n1.example ls 2>&1 | grep revoked; }
+await is_revoked
 [ "$pids" = "$(main_pids)" ] || fail "a service has restarted"
 on 2 systemctl restart lockd-web
 await answers locks.example "$token" v1/visitor '.name == "app"'
+on 5 lockctl setup hosts --drop locks.example
+run_printed_loop
+has_lost_name() { ask locks.example "$token" v1/visitor 2>&1 | grep 'subject name'; }
+await has_lost_name
+holders_keep_their_locks
+
+section "Remove and restore root's identity"
+on 5 lockctl setup hosts --without root-access
+run_printed_loop
+printed '^lockd-backup.timer +stopped and disabled'
+exits 1 1 test -e /etc/lockd/host/host.key -o -e /etc/lockd/lockctl.conf
+on 5 lockctl setup hosts --with root-access
+printed "^  lockctl rule set 'host:\*' see,lock,admin$"
+run_printed_loop
+on 1 systemctl is-enabled lockd-backup.timer
+
+section "Serve metrics"
+on 1 mv /etc/lockd/lockd.conf.new /etc/lockd/lockd.conf
+on 5 lockctl setup hosts --with metrics
+grep try-restart "$out" >"$work/shared/restarts"
+run_printed_loop
+on 5 bash -e /shared/restarts
+on 5 promtool check config lockd-certs/prometheus.yml
+mapfile -t targets < <(grep -oP "^ +- '\K[^']+" "$certs/prometheus.yml")
+[ ${#targets[@]} = 9 ] || fail "the targets are ${targets[*]}"
+has_metrics() { here 6 curl -sSf --max-time 10 "http://$1/metrics" | grep ^lockd_tls_expiry_timestamp_seconds; }
+for target in "${targets[@]}"; do await has_metrics "$target"; done
+holders_keep_their_locks
+
+section "Lose lockd-certs, and replace the CA"
+pids=$(main_pids)
+on 5 sh -c 'mv lockd-certs stolen && rm -r colleague'
+on 5 bash -e "/shared/blocks/SETUP/Several copies of lockd-certs.2"
+printed 'lockctl cert replace-ca begin'
+! grep -i warning "$out" || fail "a warning"
+as_thief() { here 5 lockctl --tls-cert /root/stolen/users/admin/user.crt --tls-key /root/stolen/users/admin/user.key "$@"; }
+for step in begin cancel begin switch finish; do
+	on 5 lockctl cert replace-ca $step
+	[ $step != switch ] || on 5 lockctl setup user admin
+	as_thief --timeout $patience ls >/dev/null || fail "the old CA has lost its access before the last step"
+	run_printed_loop
+	copy_users
+	await has_no_warning
+	holders_keep_their_locks
+done
+is_thief_refused() { as_thief --timeout 1s ls 2>&1 | grep 'rejected our certificate'; }
+await is_thief_refused
+on 5 lockctl cluster transfer
+await answers n1.example "$token" v1/nodes '.health == "ok"'
+[ "$pids" = "$(main_pids)" ] || fail "a service has restarted"
+touch "$work/shared/done"
+wait $direct || fail "the direct holder has lost its lock: $(cat "$work/direct")"
 
 # redis-py has held its lock through all changes, and releases it although its gateway has stopped.
 is_held_by_app redis/0/nightly >/dev/null || fail "the lock is lost"
@@ -204,6 +318,7 @@ echo >&$keyboard
 wait $programs || fail "the programs have failed: $(cat "$work/programs")"
 exits 1 5 lockctl show redis/0/nightly
 
-printf 'block SETUP/%s\n' "Create the cluster.1" "Hold a lock."{1,2,3} >>"$work/ran"
+printf 'block SETUP/%s\n' "Create the cluster.1" "Hold a lock."{1,2,3} \
+	"Several copies of lockd-certs."{1,2} >>"$work/ran"
 "$procedures" verify "$work/ran" "$page" || exit 1
 section "Done"
