@@ -109,7 +109,7 @@ static const char *skip(const char *text, const char *word) {
 	return text && strncmp(text, word, n) == 0 && text[n] == ' ' ? text + n + 1 : NULL;
 }
 
-static const char *value_of(const char *line, const char *subject, const char *property) {
+const char *history_value_in(const char *line, const char *subject, const char *property) {
 	return skip(skip(line + TIME_BYTES, subject), property);
 }
 
@@ -117,7 +117,7 @@ const char *history_get(const struct history *history, const char *subject, cons
 	const char *value = NULL;
 
 	for (size_t i = history->n; !value && i > 0; i--)
-		value = value_of(history->lines[i - 1], subject, property);
+		value = history_value_in(history->lines[i - 1], subject, property);
 	return value;
 }
 
@@ -129,7 +129,7 @@ bool history_is(const struct history *history, const char *subject, const char *
 
 bool history_has_had(const struct history *history, const char *subject, const char *property, const char *value) {
 	for (size_t i = 0; i < history->n; i++) {
-		const char *found = value_of(history->lines[i], subject, property);
+		const char *found = history_value_in(history->lines[i], subject, property);
 
 		if (found && strcmp(found, value) == 0)
 			return true;

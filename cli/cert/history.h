@@ -29,6 +29,8 @@ struct history {
 int history_read(const char *path, struct history *ret);
 void history_free(struct history *history);
 
+/* Returns the value in one line, or NULL if the line has another subject or property. */
+const char *history_value_in(const char *line, const char *subject, const char *property);
 /* Returns the latest value, or NULL. It is valid until the history is freed. */
 const char *history_get(const struct history *history, const char *subject, const char *property);
 bool history_is(const struct history *history, const char *subject, const char *property, const char *value);

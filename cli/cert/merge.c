@@ -185,13 +185,44 @@ static bool is_unshared(const struct history *history, const struct history *oth
 	return history_has_had(history, who, "issued", serial) && !history_has_had(other, who, "issued", serial);
 }
 
-/* If both copies have reissued the certificate, the result has the names of both. */
+/* Gets the names in the last certificate that both histories have, or none. */
+static void find_common_hosts(const struct merge *merge, const char *who, struct hosts *ret) {
+	const struct history *history = &merge->own_history;
+	const char *common = NULL;
+	char serial[SERIAL_BYTES_MAX];
+
+	for (size_t i = history->n; !common && i > 0; i--)
+		if (history_has_line(&merge->other->history, history->lines[i - 1]))
+			common = history_value_in(history->lines[i - 1], who, "issued");
+	ret->n = 0;
+	for (int i = 0; common && i < sk_X509_num(merge->issued); i++) {
+		certificate_serial(sk_X509_value(merge->issued, i), serial);
+		if (strcmp(serial, common) == 0)
+			certificate_hosts(sk_X509_value(merge->issued, i), ret);
+	}
+}
+
+/* Issues a certificate with the names that either copy has added, and without those that either has dropped. */
+static int join_hosts(struct merge *merge, const char *who, const struct hosts *own, const struct hosts *theirs) {
+	struct hosts joined = *own, added = *theirs, dropped;
+	X509 *cert = NULL;
+	int r;
+
+	find_common_hosts(merge, who, &dropped);
+	hosts_remove_all(&added, &dropped);
+	hosts_remove_all(&dropped, theirs);
+	hosts_remove_all(&joined, &dropped);
+	(void)hosts_add_all(&joined, &added); /* Beyond the limit, the certificate keeps this copy's names. */
+	r = holder_issue(merge->own, who, &joined, 0, &cert);
+	X509_free(cert);
+	return r;
+}
+
 static int merge_holder(struct merge *merge, const char *who, X509 *own, X509 *theirs) {
 	const char *const names[] = {GATEWAY_CLIENT_FILE, holder_certificate_file(who), NULL};
 	char directory[PATH_BYTES_MAX];
 	struct hosts hosts, more;
 	bool only_own, only_theirs;
-	X509 *joined = NULL;
 	int r;
 
 	if (!own)
@@ -200,12 +231,8 @@ static int merge_holder(struct merge *merge, const char *who, X509 *own, X509 *t
 	only_theirs = is_unshared(&merge->other->history, &merge->own_history, who, theirs);
 	certificate_hosts(own, &hosts);
 	certificate_hosts(theirs, &more);
-	if (only_own && only_theirs && !(hosts_have_all(&hosts, &more) && hosts_have_all(&more, &hosts))) {
-		(void)hosts_add_all(&hosts, &more); /* Beyond the limit, the certificate keeps this copy's names. */
-		r = holder_issue(merge->own, who, &hosts, 0, &joined);
-		X509_free(joined);
-		return r;
-	}
+	if (only_own && only_theirs && !(hosts_have_all(&hosts, &more) && hosts_have_all(&more, &hosts)))
+		return join_hosts(merge, who, &hosts, &more);
 	if (!holder_is_newer(merge->own, who, theirs, own))
 		return 0;
 	r = holder_directory(merge->own, who, directory);

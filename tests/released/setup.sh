@@ -36,5 +36,19 @@ expect_text "$host/node/lockd.conf" '^peer = 4 n4.example:'
 expect_text "$host/web/options" '--host locks.example'
 expect_text lockd-certs/hosts/n4.example/redis/users " app $(<$users/app/token) "
 ! grep -F "$(<revoked-user/token)" lockd-certs/hosts/*/*/users || fail "the revoked user has returned"
+expect_text lockd-certs/hosts/n4.example/web/options '--host locks.example'
+openssl x509 -noout -checkend $((3660 * 86400)) -in lockd-certs/nodes/4/node.crt >out || fail "node 4 has another period"
+[ ! -e "$host/host" ] || fail "root has got an identity without being asked"
 for build in "$bin" "$old"; do expect_admitted "$build" app added; done
+
+# The release's lockctl goes on working in a directory with the new features, and its changes can be merged.
+expect_exit 0 lockctl setup hosts --with root-access
+cp -a lockd-certs colleague
+expect_exit 0 old_lockctl setup user late --dir colleague
+expect_exit 0 old_lockctl cert revoke user:added --dir colleague
+expect_exit 0 lockctl setup merge colleague
+[ ! -e $users/added ] || fail "the release's revocation is lost"
+for step in begin switch; do expect_exit 0 lockctl cert replace-ca $step; done
+cp $users/app/ca.crt revoked-user
+for build in "$bin" "$old"; do expect_admitted "$build" app late; done
 echo ok
