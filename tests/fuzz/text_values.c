@@ -56,7 +56,7 @@ static void check_addresses(const char *text) {
 		REQUIRE(lockd__endpoint_parse(address, strlen(address), again) == 0 && strcmp(address, again) == 0);
 	REQUIRE(lockd__endpoint_parse_list(text, endpoints) < 0 || endpoints[0].address[0]);
 	REQUIRE(!address_is_dialable(text) || (address_is_valid(text) && !address_is_wildcard(text)));
-	if (hosts_add_list(&hosts, text) == 0)
+	if (hosts_add_list(&hosts, "--also", text) == 0)
 		for (size_t i = 0; i < hosts.n; i++)
 			REQUIRE(hosts.names[i][0]);
 }
