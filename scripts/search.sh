@@ -100,6 +100,8 @@ part_clusters() {
 	prepare search all tests
 	step run_test tests/integration/singleton/singleton_failover.sh build/release . 20
 	step run_test env SEEDS="$(share 1..40)" tests/redis/run.sh build/release linearizability
+	step run_test tests/integration/setup/setup_model.sh build/release files "$(share 1..300)"
+	step run_test tests/integration/setup/setup_model.sh build/release hosts "$(share 1..30)"
 	step run_test tests/web/lock_cache.sh build/release 200000
 	step tests/integration/security/tls_connection_storm.sh "$release" 3000
 	step tests/integration/groups/groups_move.sh "$release" 6
