@@ -282,16 +282,28 @@ static int offer_from_cluster(const struct typed *typed, const struct arguments 
 
 static int offer_operands(const struct typed *typed, const struct arguments *arguments) {
 	static const char *const known[] = {"NAME", "PREFIX", "SESSION", "ID", "OLD", "NEW", "CHANGE"};
+	static const char *const steps[] = {"begin", "switch", "finish", "cancel"};
 	const struct verb *verb = typed->verb;
 	size_t i = verb->takes_names || verb->operand_repeats ? 0 : typed->n_operands;
 	const char *operand = i < verb_operands_max(verb) ? verb->operands[i] : "";
 
 	if (!strcmp(operand, "FILE") || !strcmp(operand, "DIRECTORY"))
 		return EXIT_NOTHING; /* the shell completes file names */
+	for (i = 0; !strcmp(operand, "STEP") && i < sizeof steps / sizeof *steps; i++)
+		offer(typed, steps[i], NULL);
 	for (i = 0; i < sizeof known / sizeof *known; i++)
 		if (!strcmp(operand, known[i]))
 			return offer_from_cluster(typed, arguments, operand);
 	return 0;
+}
+
+static void offer_features(const struct typed *typed) {
+	if (!strcmp(typed->verb->name, "setup user")) {
+		offer(typed, "token", NULL);
+		return;
+	}
+	offer(typed, "metrics", NULL);
+	offer(typed, "root-access", NULL);
 }
 
 int verb_complete(const struct arguments *arguments) {
@@ -310,6 +322,8 @@ int verb_complete(const struct arguments *arguments) {
 	} else if (typed.value_of == OPTION_KILL_MODE) {
 		offer(&typed, "group", NULL);
 		offer(&typed, "mixed", NULL);
+	} else if ((typed.value_of == OPTION_WITH || typed.value_of == OPTION_WITHOUT) && typed.verb) {
+		offer_features(&typed);
 	} else if (typed.value_of == OPTION_SIGNAL) {
 		for (const struct stop_signal *row = stop_signals; row->name; row++)
 			offer(&typed, row->name, NULL);
