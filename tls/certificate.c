@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "certificate.h"
 
+#include "api/replaced_ca.h"
 #include "api/text.h"
 
 #include <arpa/inet.h>
 #include <limits.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <time.h>
@@ -134,6 +136,22 @@ static bool take(const void *text, int n, char *ret, size_t max) {
 	memcpy(ret, text, (size_t)n);
 	ret[n] = 0;
 	return true;
+}
+
+uint64_t certificate_replaced_ca(const X509 *certificate) {
+	GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+	uint64_t digest = 0;
+	char uri[64];
+
+	for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
+		const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
+
+		if (name->type == GEN_URI && take(name->d.ia5->data, name->d.ia5->length, uri, sizeof uri) &&
+		    strncmp(uri, REPLACED_CA_URI, strlen(REPLACED_CA_URI)) == 0)
+			digest = strtoull(uri + strlen(REPLACED_CA_URI), NULL, 16);
+	}
+	GENERAL_NAMES_free(names);
+	return digest;
 }
 
 static bool take_common_name(const X509 *certificate, char *ret, size_t max) {

@@ -211,6 +211,7 @@ static int set_validity(const struct reading *reading, const X509_STORE_CTX *ver
 	const STACK_OF(X509) *verified = X509_STORE_CTX_get0_chain(verification);
 	struct tls_validity *validity = &identity->validity;
 	struct trust_chain *chain = &identity->chain;
+	const uint64_t replaced_ca = certificate_replaced_ca(sk_X509_value(verified, 0));
 	int64_t begin, end;
 
 	if (!trust_chain_init(chain, verification))
@@ -218,7 +219,10 @@ static int set_validity(const struct reading *reading, const X509_STORE_CTX *ver
 			    TRUST_CHAIN_MAX);
 	validity->revoked = trust_check(&identity->trust, chain) == TRUST_REVOKED;
 	validity->trusted_cas = trust_digest_anchors(&identity->trust);
-	validity->issuer = trust_digest_prefix(&chain->links[chain->n > 1 ? 1 : 0].key);
+	validity->issuer = trust_digest_issuer(chain);
+	for (size_t i = 0; i < identity->trust.n_anchors; i++)
+		if (trust_digest_prefix(&identity->trust.anchors[i].key) == replaced_ca)
+			validity->replaced_ca = replaced_ca;
 	for (int i = 0; i < sk_X509_num(verified); i++) {
 		get_period(reading, sk_X509_value(verified, i), &begin, &end);
 		validity->begin = MAX(validity->begin, begin);
@@ -242,6 +246,7 @@ static void describe_user(const STACK_OF(X509) * chain, struct tls_identity *ide
 		validity->begin = MAX(validity->begin, certificate_time(X509_get0_notBefore(certificate)));
 		validity->end = MIN(validity->end, certificate_time(X509_get0_notAfter(certificate)));
 	}
+	identity->issuer_name = X509_NAME_hash_ex(X509_get_issuer_name(own), NULL, NULL, NULL);
 	identity->leaf_end = certificate_time(X509_get0_notAfter(own));
 	if (!certificate_principal(own, identity->principal, sizeof identity->principal))
 		identity->principal[0] = 0;

@@ -17,6 +17,7 @@ struct tls_identity {
 	struct trust trust;
 	struct tls_validity validity;
 	int64_t leaf_end;                        /* of a user: the expiry of the certificate without its chain */
+	unsigned long issuer_name;               /* of a user: a hash of the name of the certificate's CA */
 	char principal[TLS_PRINCIPAL_BYTES_MAX]; /* of a user */
 	char hosts[96];
 

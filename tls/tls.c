@@ -40,6 +40,7 @@ struct tls {
 
 	char principal[TLS_PRINCIPAL_BYTES_MAX];
 	int64_t peer_end;
+	uint64_t peer_issuer;
 	char reason[TLS_REASON_BYTES_MAX];
 };
 
@@ -371,9 +372,11 @@ static int shake_hands(struct tls *tls) {
 		return explain(tls, result);
 	certificate = SSL_get0_peer_certificate(tls->ssl);
 	assert(certificate);
-	tls->peer_end = get_chain(SSL_get_session(tls->ssl), &chain)
-				? chain.sent_end
-				: certificate_time(X509_get0_notAfter(certificate));
+	tls->peer_end = certificate_time(X509_get0_notAfter(certificate));
+	if (get_chain(SSL_get_session(tls->ssl), &chain)) {
+		tls->peer_end = chain.sent_end;
+		tls->peer_issuer = trust_digest_issuer(&chain);
+	}
 	if (!certificate_principal(certificate, tls->principal, sizeof tls->principal))
 		tls->principal[0] = 0;
 	tls->ready = true;
@@ -466,6 +469,10 @@ int64_t tls_peer_end(const struct tls *tls) {
 	return tls->peer_end;
 }
 
+uint64_t tls_peer_issuer(const struct tls *tls) {
+	return tls->peer_issuer;
+}
+
 bool tls_peer_is_at(const struct tls *tls, const char *address) {
 	bool is;
 
@@ -498,6 +505,8 @@ bool tls_is_renewed(const struct tls *tls, const struct tls_identity *by) {
 	/* Another principal could not continue the sessions, and an invalid certificate could not connect. */
 	if (strcmp(used->principal, by->principal) != 0 || now < by->validity.begin || by->validity.end <= now)
 		return false;
+	if (used->issuer_name != by->issuer_name)
+		return true;
 	return MIN(used->validity.end, by->validity.end) < now + TLS_WARNING_PERIOD_S &&
 	       (used->validity.end != by->validity.end || used->leaf_end != by->leaf_end);
 }

@@ -79,6 +79,7 @@ struct tls_validity {
 	bool revoked;         /* the CRLs revoke the node's certificate or a CA above it */
 	uint64_t trusted_cas; /* a digest of the keys of the trusted CAs, in any order */
 	uint64_t issuer;      /* a digest of the key of the CA that has signed the certificate */
+	uint64_t replaced_ca; /* such a digest of a trusted CA that is being replaced; 0: none */
 	uint32_t missing_revocations; /* the enforced revocations that the CRL file lacks */
 };
 
@@ -155,6 +156,8 @@ const char *tls_principal(const struct tls *tls);
 /* Returns the earliest expiry in the peer's chain, in seconds since the Unix epoch. CAs from this end's CA file do not
  * count: they can be renewed while the connection is open, and tls_identity_validity() reports them. */
 int64_t tls_peer_end(const struct tls *tls);
+/* Returns a digest of the key of the CA that has signed the peer's certificate, as in struct tls_validity. */
+uint64_t tls_peer_issuer(const struct tls *tls);
 /* Whether the peer's certificate is valid for the host of "host:port". The host must match a DNS name or an IP address
  * among the subject alternative names. Wildcards are not supported. */
 bool tls_peer_is_at(const struct tls *tls, const char *address);
@@ -162,8 +165,8 @@ bool tls_peer_is_at(const struct tls *tls, const char *address);
 /* Checks the peer's chain against the CAs and CRLs of an identity that may be newer than the connection. Returns NULL
  * if the peer is still trusted or the handshake is not complete, or else a static reason. Expiry is not checked. */
 const char *tls_find_distrust(const struct tls *tls, const struct tls_identity *by);
-/* For a user's connection. Returns true if `by` has a valid certificate for the same principal with another expiry, and
- * the earlier of the two is within the warning period. A new connection then lets the node warn correctly. */
+/* For a user's connection. Returns true if `by` has a valid certificate for the same principal from another CA, or with
+ * another expiry, the earlier of which is within the warning period. A new connection lets the node warn correctly. */
 bool tls_is_renewed(const struct tls *tls, const struct tls_identity *by);
 
 /* Returns why the connection has ended, as text that can follow "refused because" or "closed:". Empty until it ends. */

@@ -158,6 +158,10 @@ uint64_t trust_digest_prefix(const struct trust_digest *digest) {
 	return prefix;
 }
 
+uint64_t trust_digest_issuer(const struct trust_chain *chain) {
+	return trust_digest_prefix(&chain->links[chain->n > 1 ? 1 : 0].key);
+}
+
 uint64_t trust_digest_anchors(const struct trust *trust) {
 	uint64_t sum = 0;
 

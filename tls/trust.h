@@ -60,6 +60,8 @@ bool trust_equals(const struct trust *a, const struct trust *b);
 
 /* Returns 64 bits of a digest, for comparisons between nodes. */
 uint64_t trust_digest_prefix(const struct trust_digest *digest);
+/* Returns such a digest of the key that has signed the chain's first certificate. */
+uint64_t trust_digest_issuer(const struct trust_chain *chain);
 /* Returns a digest of the anchors' keys that ignores their order and duplicates. */
 uint64_t trust_digest_anchors(const struct trust *trust);
 

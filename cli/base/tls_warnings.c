@@ -310,6 +310,33 @@ static void warn_of_unnamed_clients(struct tls_warnings *warnings, const struct 
 		       expiry_describe(first->client_end, first->now).text);
 }
 
+/* The last step is advised only when every node has taken the one before. */
+static void warn_of_old_ca(struct tls_warnings *warnings, const struct reports *nodes, enum client_naming naming) {
+	const char *principal = NULL;
+	uint32_t connections = 0;
+	size_t n_switched = 0;
+
+	for (size_t i = 0; i < nodes->n; i++) {
+		const struct lockd_protection *tls = &nodes->all[i]->tls;
+
+		n_switched += tls->trusts_old_ca != 0;
+		connections += tls->old_ca_connections;
+		if (naming == CLIENTS_NAMED && tls->old_ca_connections > 0 && *tls->old_ca_client)
+			principal = tls->old_ca_client;
+	}
+	warnings->omits_names = warnings->omits_names || (connections > 0 && !principal);
+	if (connections > 0)
+		append(begin_warning(warnings),
+		       "%s is connected with a certificate of the old CA, as on %" PRIu32
+		       " connection%s in all; copy the new files to the clients before 'lockctl cert replace-ca finish' (a "
+		       "program with an older liblockd shows them after it reconnects)",
+		       principal ? principal : "a client", connections, connections == 1 ? "" : "s");
+	else if (n_switched > 0 && n_switched == nodes->n)
+		append(begin_warning(warnings),
+		       "the old CA still has full access, although no connected client needs it; "
+		       "run 'lockctl cert replace-ca finish' and install the files");
+}
+
 /* ---- Collecting ------------------------------------------------------------------------------------------------- */
 
 static int compare_reports(const void *a, const void *b) {
@@ -344,6 +371,7 @@ void tls_warnings_collect(const struct lockd_node_list *list, enum client_naming
 	if (naming == CLIENTS_NAMED)
 		warn_of_named_clients(ret, &nodes);
 	warn_of_unnamed_clients(ret, &nodes, naming);
+	warn_of_old_ca(ret, &nodes, naming);
 }
 
 json_t *tls_warnings_document(const struct tls_warnings *warnings) {

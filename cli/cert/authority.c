@@ -53,6 +53,7 @@ int authority_load_cas(struct authority *authority) {
 		r = ca_load(next, &authority->next);
 	if (r == 0 && authority_exists(previous))
 		r = ca_load(previous, &authority->previous);
+	authority->ca.signer.replaced = authority->previous.signer.cert;
 	return r;
 }
 

@@ -104,6 +104,10 @@ bool ca_has_issued(const struct ca *ca, X509 *cert) {
 	return ca->signer.cert && certificate_is_signed_by(cert, ca->signer.cert);
 }
 
+bool ca_limits(const struct ca *ca, const X509 *cert) {
+	return ASN1_TIME_compare(X509_get0_notAfter(cert), X509_get0_notAfter(ca->signer.cert)) >= 0;
+}
+
 int ca_revoke(struct ca *ca, X509_CRL *other, const STACK_OF(X509) * certs) {
 	X509_CRL *list;
 	int r = ca_require_key(ca);

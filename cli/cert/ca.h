@@ -35,6 +35,9 @@ int ca_require_key(const struct ca *ca);
 /* Whether the CA is loaded and has signed the certificate. */
 bool ca_has_issued(const struct ca *ca, X509 *cert);
 
+/* Whether the CA's expiry limits the certificate. */
+bool ca_limits(const struct ca *ca, const X509 *cert);
+
 /* Issues a CRL that also has the entries of `other` and the `certs`. Both may be NULL. */
 int ca_revoke(struct ca *ca, X509_CRL *other, const STACK_OF(X509) * certs);
 /* Replaces the CA's certificate with one for the same name and key, and takes ownership of it. */

@@ -3,8 +3,23 @@
 #include "cli/base/report.h"
 #include "cli/cert/commands.h"
 #include "cli/cert/issuing.h"
+#include "cli/cert/name_choices.h"
 
 #include <string.h>
+
+static int certify_server(struct authority *authority, const char *who, const struct hosts *required,
+			  const struct issuing_choices *choices, bool *changed) {
+	char subject[WHO_BYTES_MAX];
+	struct hosts hosts;
+	int r;
+
+	holder_format(holder_kind_of(who), required->names[0], subject);
+	if ((r = issuing_earlier_hosts(authority, who, required->names[0], &hosts)) ||
+	    (r = issuing_change_hosts(who, required, choices, &hosts)) ||
+	    (r = issuing_ensure(authority, who, &hosts, choices->days, changed)))
+		return r;
+	return name_choices_record(authority, subject, &choices->also, &choices->drop);
+}
 
 /* ---- cert nodes ------------------------------------------------------------------------------------------------- */
 
@@ -47,11 +62,9 @@ int cert_nodes(const struct arguments *arguments) {
 		return r;
 	for (size_t i = 0; r == 0 && i < nodes.n; i++) {
 		char who[WHO_BYTES_MAX];
-		struct hosts hosts;
 
 		(void)snprintf(who, sizeof who, "node:%u", nodes.nodes[i].id);
-		if ((r = issuing_choose_hosts(&authority, who, &nodes.nodes[i].hosts, &choices, &hosts)) == 0)
-			r = issuing_ensure(&authority, who, &hosts, choices.days, &changed[i]);
+		r = certify_server(&authority, who, &nodes.nodes[i].hosts, &choices, &changed[i]);
 		any = any || changed[i];
 	}
 	if (r == 0 && any)
@@ -102,7 +115,7 @@ int cert_user(const struct arguments *arguments) {
 int cert_gateway(const struct arguments *arguments) {
 	struct issuing_choices choices;
 	struct authority authority;
-	struct hosts own, hosts;
+	struct hosts own;
 	bool any = false;
 	int r = issuing_parse_choices(arguments, &choices);
 
@@ -119,8 +132,7 @@ int cert_gateway(const struct arguments *arguments) {
 		(void)issuing_is_host(arguments->names[i], &own); /* checked above */
 		issuing_warn_of_gateway_names(&own);
 		holder_format(HOLDER_GATEWAY, own.names[0], who);
-		if ((r = issuing_choose_hosts(&authority, who, &own, &choices, &hosts)) == 0)
-			r = issuing_ensure(&authority, who, &hosts, choices.days, &any);
+		r = certify_server(&authority, who, &own, &choices, &any);
 	}
 	authority_close(&authority);
 	if (r == 0 && any)

@@ -45,7 +45,7 @@ static int renew_if_due(struct authority *authority, const char *who, int days, 
 		return r;
 	is_due = certificate_who(cert, named) && /* not a certificate from another tool */
 		 issuing_is_due(cert, period);
-	ends_with_ca = ASN1_TIME_compare(X509_get0_notAfter(cert), X509_get0_notAfter(authority->ca.signer.cert)) >= 0;
+	ends_with_ca = ca_limits(&authority->ca, cert);
 	X509_free(cert);
 	if (is_due && ends_with_ca)
 		issuing_warn_of_ca_expiry(authority);

@@ -20,7 +20,7 @@ static const struct {
 	 "The old CA has full access until the step 'finish' is installed."},
 	{"switch", replacement_switch,
 	 "Browsers need the new ca.crt. A client that still has its old certificate loses\n"
-	 "access with the next step. When 'lockctl health' shows no warning about CAs, run:\n"
+	 "access with the next step. When 'lockctl health' advises that step, run:\n"
 	 "  lockctl cert replace-ca finish\n"
 	 "The old CA has full access until that step is installed."},
 	{"finish", replacement_finish,

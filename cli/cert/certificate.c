@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cert/certificate.h"
 
+#include "api/replaced_ca.h"
 #include "cli/base/report.h"
 
 #include <arpa/inet.h>
@@ -75,13 +76,26 @@ static void add_name(GENERAL_NAMES *names, int type, const char *text) {
 	must(sk_GENERAL_NAME_push(names, name) > 0);
 }
 
-static void set_names(X509 *cert, const char *who, const struct hosts *hosts) {
+/* The node can then tell the CA that is being replaced from one that is trusted for good. */
+static void add_replaced_ca(GENERAL_NAMES *names, const X509 *replaced) {
+	unsigned char digest[EVP_MAX_MD_SIZE];
+	char uri[64] = REPLACED_CA_URI;
+
+	must(X509_pubkey_digest(replaced, EVP_sha256(), digest, NULL) == 1);
+	for (size_t i = 0; i < sizeof(uint64_t); i++)
+		(void)snprintf(uri + strlen(uri), 3, "%02x", digest[i]);
+	add_name(names, GEN_URI, uri);
+}
+
+static void set_names(X509 *cert, const char *who, const struct hosts *hosts, const struct signer *by) {
 	GENERAL_NAMES *names = sk_GENERAL_NAME_new_null();
 
 	must(names != NULL);
 	add_name(names, GEN_URI, who);
 	for (size_t i = 0; hosts && i < hosts->n; i++)
 		add_name(names, GEN_DNS, hosts->names[i]);
+	if (by->replaced && holder_kind_of(who) == HOLDER_NODE)
+		add_replaced_ca(names, by->replaced);
 	must(X509_add1_ext_i2d(cert, NID_subject_alt_name, names, 0, 0) == 1);
 	GENERAL_NAMES_free(names);
 }
@@ -160,7 +174,7 @@ X509 *certificate_new(const char *who, const struct hosts *hosts, EVP_PKEY *key,
 		set_common_name(cert, is_gateway ? "lockd gateway" : "lockd host");
 	else
 		set_common_name(cert, hosts ? who : holder_name_of(who));
-	set_names(cert, who, hosts);
+	set_names(cert, who, hosts, by);
 	extend(cert, by->cert, NID_basic_constraints, "critical,CA:FALSE");
 	extend(cert, by->cert, NID_key_usage, "critical,digitalSignature");
 	extend(cert, by->cert, NID_ext_key_usage, usage);

@@ -39,6 +39,7 @@ void holder_format(enum holder_kind kind, const char *name, char ret[WHO_BYTES_M
 struct signer {
 	X509 *cert;
 	EVP_PKEY *key;
+	const X509 *replaced; /* borrowed: the previous CA while it is still trusted, or NULL */
 };
 
 EVP_PKEY *certificate_new_key(void);

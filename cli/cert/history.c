@@ -110,7 +110,9 @@ static const char *skip(const char *text, const char *word) {
 }
 
 const char *history_value_in(const char *line, const char *subject, const char *property) {
-	return skip(skip(line + TIME_BYTES, subject), property);
+	const char *space = strchr(line + TIME_BYTES, ' ');
+
+	return skip(subject ? skip(line + TIME_BYTES, subject) : space ? space + 1 : NULL, property);
 }
 
 const char *history_get(const struct history *history, const char *subject, const char *property) {
@@ -179,7 +181,7 @@ static int store(const struct history *history, const char *directory) {
 	return r;
 }
 
-int history_set(struct history *history, const char *directory, const char *subject, const char *property,
+int history_add(struct history *history, const char *directory, const char *subject, const char *property,
 		const char *value) {
 	char date[SECONDS_BYTES + 1] = "", *line;
 	struct timespec now;
@@ -187,8 +189,6 @@ int history_set(struct history *history, const char *directory, const char *subj
 	struct tm tm;
 	int r;
 
-	if (history_is(history, subject, property, value))
-		return 0;
 	(void)clock_gettime(CLOCK_REALTIME, &now);
 	time_us = (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
 	/* The new line must be the latest even if another machine's clock was ahead. */
@@ -201,6 +201,13 @@ int history_set(struct history *history, const char *directory, const char *subj
 		line = NULL;
 	r = append(history, line);
 	return r ? r : store(history, directory);
+}
+
+int history_set(struct history *history, const char *directory, const char *subject, const char *property,
+		const char *value) {
+	return history_is(history, subject, property, value)
+		       ? 0
+		       : history_add(history, directory, subject, property, value);
 }
 
 int history_merge(struct history *history, const char *directory, const struct history *other) {

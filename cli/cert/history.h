@@ -29,7 +29,7 @@ struct history {
 int history_read(const char *path, struct history *ret);
 void history_free(struct history *history);
 
-/* Returns the value in one line, or NULL if the line has another subject or property. */
+/* Returns the value in one line, or NULL if the line has another property or subject. A NULL subject matches any. */
 const char *history_value_in(const char *line, const char *subject, const char *property);
 /* Returns the latest value, or NULL. It is valid until the history is freed. */
 const char *history_get(const struct history *history, const char *subject, const char *property);
@@ -42,7 +42,9 @@ size_t history_count_missing(const struct history *history, const struct history
 /* Prints the latest of those lines to standard error. */
 void history_print_missing(const struct history *history, const struct history *other);
 
-/* Both also write the file in `directory`. history_set() does nothing if `value` is the latest one. */
+/* These also write the file in `directory`. history_set() does nothing if `value` is the latest one. */
+int history_add(struct history *history, const char *directory, const char *subject, const char *property,
+		const char *value);
 int history_set(struct history *history, const char *directory, const char *subject, const char *property,
 		const char *value);
 int history_merge(struct history *history, const char *directory, const struct history *other);

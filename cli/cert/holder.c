@@ -123,6 +123,21 @@ bool holder_is_newer(const struct authority *authority, const char *who, const X
 	return order ? order > 0 : X509_cmp(a, b) != 0 && history_is(&authority->history, who, "issued", serial);
 }
 
+/* After a merge, the key that was issued last need not be the one that was in use last. The history decides, unless a
+ * certificate is from 0.4.0. */
+static bool was_revoked_later(const struct authority *authority, const char *who, const X509 *a, const X509 *b) {
+	const struct history *history = &authority->history;
+	char serial_a[SERIAL_BYTES_MAX], serial_b[SERIAL_BYTES_MAX];
+
+	certificate_serial(a, serial_a);
+	certificate_serial(b, serial_b);
+	if (history_is(history, who, "revoked", serial_a) && history_has_had(history, who, "issued", serial_b))
+		return true;
+	if (history_is(history, who, "revoked", serial_b) && history_has_had(history, who, "issued", serial_a))
+		return false;
+	return holder_is_newer(authority, who, a, b);
+}
+
 /* The directories of user:alice are revoked/user-alice.SUFFIX. */
 static int find_revoked(const struct authority *authority, const char *who, char ret_directory[PATH_BYTES_MAX],
 			X509 **ret) {
@@ -140,7 +155,7 @@ static int find_revoked(const struct authority *authority, const char *who, char
 		if (strncmp(listing.entries[i]->d_name, prefix, strlen(prefix)) == 0 &&
 		    (r = files_path(directory, revoked, listing.entries[i]->d_name, NULL)) == 0)
 			r = read_own_certificate(directory, who, &cert);
-		if (cert && (!*ret || holder_is_newer(authority, who, cert, *ret))) {
+		if (cert && (!*ret || was_revoked_later(authority, who, cert, *ret))) {
 			X509_free(*ret);
 			*ret = cert;
 			memcpy(ret_directory, directory, PATH_BYTES_MAX);
@@ -281,7 +296,10 @@ static int choose_days(struct authority *authority, const char *who, int *days) 
 	earlier = earlier ? earlier : HOLDER_DAYS_DEFAULT;
 	*days = *days ? *days : earlier;
 	(void)snprintf(text, sizeof text, "%d", *days);
-	return r || *days == earlier ? r : authority_record(authority, who, "days", text);
+	/* A certificate that ends with the CA does not show its period. */
+	if (r || (*days == earlier && certificate_left_s(authority->ca.signer.cert) > (long long)*days * DAY_S))
+		return r;
+	return authority_record(authority, who, "days", text);
 }
 
 int holder_issue(struct authority *authority, const char *who, const struct hosts *hosts, int days, X509 **ret) {

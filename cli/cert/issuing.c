@@ -2,12 +2,14 @@
 #include "cli/cert/issuing.h"
 
 #include "cli/base/escape.h"
+#include "cli/base/expiry.h"
 #include "cli/base/report.h"
 #include "cli/cert/crl.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <string.h>
+#include <time.h>
 
 enum { NAME_BYTES_MAX = 64 };
 
@@ -135,12 +137,18 @@ int issuing_open(const char *directory, struct authority *ret) {
 	return 0;
 }
 
-int issuing_choose_hosts(const struct authority *authority, const char *who, const struct hosts *required,
-			 const struct issuing_choices *choices, struct hosts *ret) {
+int issuing_earlier_hosts(const struct authority *authority, const char *who, const char *host, struct hosts *ret) {
 	int r = holder_hosts(authority, who, ret);
 
-	if (r)
-		return r;
+	if (!holder_exists(authority, who) && !hosts_have(ret, host))
+		ret->n = 0;
+	return r;
+}
+
+int issuing_change_hosts(const char *who, const struct hosts *required, const struct issuing_choices *choices,
+			 struct hosts *names) {
+	struct hosts all = *required;
+
 	for (size_t i = 0; i < required->n; i++) {
 		if (hosts_have(&choices->drop, required->names[i])) {
 			report("cert: --drop '%s': %s is reached under that name, which must stay in its certificate",
@@ -148,11 +156,11 @@ int issuing_choose_hosts(const struct authority *authority, const char *who, con
 			return EXIT_USAGE;
 		}
 	}
-	if (!holder_exists(authority, who) && !hosts_have(ret, required->names[0]))
-		ret->n = 0;
-	hosts_remove_all(ret, &choices->drop);
-	if (hosts_add_all(ret, required) && hosts_add_all(ret, &choices->also))
+	hosts_remove_all(names, &choices->drop);
+	if (hosts_add_all(&all, names) && hosts_add_all(&all, &choices->also)) {
+		*names = all;
 		return 0;
+	}
 	report("cert: %s would have more than %d names; give fewer to --also, or remove some with --drop", who,
 	       HOSTS_MAX);
 	return EXIT_USAGE;
@@ -171,7 +179,7 @@ static int refuse_if_revoked(const struct authority *authority, const char *who,
 static int print_issued(const struct authority *authority, const char *who, X509 *cert, const char *note) {
 	int r = issuing_print(authority, who, cert, note);
 
-	if (!certificate_has_full_period(cert))
+	if (ca_limits(&authority->ca, cert))
 		issuing_warn_of_ca_expiry(authority);
 	X509_free(cert);
 	return r;
@@ -212,6 +220,11 @@ int issuing_renew(struct authority *authority, const char *who, int days) {
 	X509_free(cert);
 	if (r == 0)
 		r = holder_renew(authority, who, days, &cert);
+	if (r == 0 && days == 0 && !ca_limits(&authority->ca, cert) &&
+	    expiry_is_near(time(NULL) + certificate_left_s(cert), time(NULL)))
+		report("cert: warning: %s keeps its period of %d days, which is short enough for 'lockctl health' to warn; "
+		       "to choose a longer one, add --days",
+		       who, certificate_days(cert));
 	return r ? r : print_issued(authority, who, cert, "");
 }
 

@@ -32,10 +32,11 @@ void issuing_warn_of_gateway_names(const struct hosts *names);
 /* Opens the CA, and creates it first if it does not exist. */
 int issuing_open(const char *directory, struct authority *ret);
 
-/* Gets the names for a server's next certificate: those that it has or had before a revocation, `required`, and the
- * choices. A revoked node's names are left out if its ID goes to another host. */
-int issuing_choose_hosts(const struct authority *authority, const char *who, const struct hosts *required,
-			 const struct issuing_choices *choices, struct hosts *ret);
+/* Gets the names that a server has, or had before a revocation, unless its node ID goes to another `host`. */
+int issuing_earlier_hosts(const struct authority *authority, const char *who, const char *host, struct hosts *ret);
+/* Applies the choices to the `names` of a server's next certificate, and adds the `required` ones. */
+int issuing_change_hosts(const char *who, const struct hosts *required, const struct issuing_choices *choices,
+			 struct hosts *names);
 
 /* Issues the holder's certificate, unless the existing one has exactly these `hosts` (NULL for a client) and `days`
  * (0: any period). An existing key is kept. Sets *changed if there are new files to copy. */

@@ -58,13 +58,26 @@ static bool is_revoked(const struct merge *merge, X509 *cert) {
 	return crl_revokes(merge->own->ca.list, cert) || crl_revokes(merge->other->ca.list, cert);
 }
 
+/* A copy that has revoked the certificate itself, and has then reinstated its holder, can still lack a revocation. */
+static bool lacks_revocation(const struct authority *informed, const struct authority *uninformed, X509 *cert) {
+	char who[WHO_BYTES_MAX];
+
+	if (!crl_revokes(informed->ca.list, cert) || !certificate_who(cert, who))
+		return false;
+	for (size_t i = 0; i < informed->history.n; i++)
+		if (history_value_in(informed->history.lines[i], who, "revoked") &&
+		    !history_has_line(&uninformed->history, informed->history.lines[i]))
+			return true;
+	return !crl_revokes(uninformed->ca.list, cert);
+}
+
 /* A revocation must also cover what the uninformed copy has issued for the same key. A reinstatement is not affected,
  * because the copy that has issued it knows the revocation. */
 static void find_renewals(struct merge *merge, const struct authority *informed, const struct authority *uninformed) {
 	for (int i = 0; i < sk_X509_num(merge->issued); i++) {
 		X509 *revoked = sk_X509_value(merge->issued, i);
 
-		if (!crl_revokes(informed->ca.list, revoked) || crl_revokes(uninformed->ca.list, revoked))
+		if (!lacks_revocation(informed, uninformed, revoked))
 			continue;
 		for (int k = 0; k < sk_X509_num(merge->issued); k++) {
 			X509 *cert = sk_X509_value(merge->issued, k);

@@ -61,10 +61,16 @@ static int revoke_under(struct authority *authority, struct ca *ca, const char *
 	return r;
 }
 
+/* The serial number identifies the key that a reinstatement restores. */
 static int record(struct authority *authority, const char *who) {
-	const char *serial = history_get(&authority->history, who, "issued");
+	char serial[SERIAL_BYTES_MAX] = "all";
+	X509 *cert = NULL;
+	int r = holder_exists(authority, who) ? holder_certificate(authority, who, &cert) : 0;
 
-	return authority_record(authority, who, "revoked", serial ? serial : "all");
+	if (cert)
+		certificate_serial(cert, serial);
+	X509_free(cert);
+	return r ? r : history_add(&authority->history, authority->directory, who, "revoked", serial);
 }
 
 int revocation_revoke(struct authority *authority, const char *who, size_t *ret_n) {

@@ -696,7 +696,8 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 
 	No edited file is overwritten. If it needs a change, its new version gets the suffix _.new_, and causes a
 	warning until it is deleted. If it is a certificate, key, CRL or user file, the exit status is also 70. Line
-	ends do not count as an edit. The *cert* subcommands also update the hosts' directories.
+	ends do not count as an edit, and revoked bearer tokens are removed from an edited user file.
+	The *cert* subcommands also update the hosts' directories.
 
 *setup user* _USER_
 	Gives the user a certificate and a bearer token, unless they exist, and adds the user to the files of every
@@ -750,7 +751,8 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 	Renews certificates without changing their keys. _HOLDER_ is _node:ID_, _gateway:HOST_, _host:HOST_, _user:NAME_,
 	or "authority" for the certificate authority (CA). Without _HOLDER_, all certificates in the last third of their
 	validity period are renewed, except the CA's. Nothing is printed if none is due, so this form is suitable for
-	*cron*(8). No certificate is valid for longer than the CA, and a warning says when that shortens one.
+	*cron*(8). No certificate is valid for longer than the CA, and a warning says when that shortens one. Such a
+	certificate is due by its chosen period, once the CA has been renewed.
 
 *cert revoke* _HOLDER_...
 	Revokes every certificate issued to _HOLDER_, updates the revocation list, _ca.crl_, and moves the holder's
@@ -759,7 +761,8 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 
 *cert reinstate* _HOLDER_...
 	Undoes a revocation with a new certificate for the same key, and restores a user's bearer token. The earlier
-	certificates stay revoked. Exits with status 1 if the holder is not revoked.
+	certificates stay revoked. If the CA has been replaced since, the holder gets a new key. Exits with status 1 if
+	the holder is not revoked.
 
 *cert replace-ca* _STEP_
 	Replaces the CA without using its key. Install the files on all hosts and clients after each _STEP_. A step can
@@ -767,12 +770,14 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 
 	- _begin_ creates the new CA in the subdirectory _next_, unless you have put _ca.crt_ and _ca.key_ there. Both
 	  CAs are trusted, and the old one still issues the certificates. _cancel_ undoes this step.
-	- _switch_ gives each holder a new key and a certificate of the new CA.
+	- _switch_ gives each holder a new key and a certificate of the new CA. Without the old key, a revocation does
+	  not cover the holder's old certificate until the last step.
 	- _finish_ ends the trust in the old CA, which has full access until then, and moves it to _revoked_.
 
 *cert ls*
-	Lists the latest certificate of each holder, with its state, hosts and expiry date. A warning reports a CA that
-	expires within four months, or is being replaced.
+	Lists the latest certificate of each holder, with its hosts, expiry date and state: _valid_, _ends soon_ (due
+	for renewal), _expired_ or _revoked_. A warning reports a CA that expires within four months, or is being
+	replaced.
 
 ## Development and tests
 
@@ -1151,7 +1156,8 @@ JSON output always includes this information, in the field "answer".
 	The CA directory. The default is _lockd-certs_.
 
 *--days* _N_
-	The validity period in days. A holder keeps it in renewals and replacements. The default is 365.
+	The validity period in days. A holder or the CA keeps it in renewals and replacements. The default is 365. In
+	the first *setup hosts*, it also applies to _admin_.
 
 *--also* _HOST,HOST_
 	For *cert nodes*, *cert gateway* and *setup hosts*: additional host names and addresses that clients use, such as

@@ -179,6 +179,7 @@ struct node_visitor {
 	bool plain;            /* it comes over a network and without TLS */
 	bool proxied;          /* it comes through another node */
 	int64_t certificate_end; /* seconds since the Unix epoch; 0: it has no TLS connection to this node */
+	uint64_t certificate_issuer; /* like node_tls_files.issuer; 0 in the same case */
 };
 
 enum node_backup_result {
@@ -425,6 +426,7 @@ struct node_tls_files {
 	int64_t warning_end; /* a certificate that expires before this time is reported as expiring */
 	int64_t certificate_end, ca_end;
 	uint64_t trusted_cas, issuer;
+	uint64_t replaced_ca; /* like `issuer`, of a trusted CA that is being replaced; 0: none */
 	uint32_t missing_revocations;
 	bool revoked, reload_failed;
 };

@@ -30,7 +30,7 @@ io='nng|sqlite3|pthread|unistd|fcntl|sys/(socket|stat|file|epoll|time|random)|sy
 check api        'api/|lockd/status\.h'                                       "$io|stdio"
 check net        'net/'                                                         'sqlite3|systemd'
 check raft       'raft/'                                                      "$io|stdio|stdlib|bsd|protobuf-c|xxhash|assert"
-check tls        'api/text\.h|tls/'                                             'nng|sqlite3|protobuf-c|sys/socket'
+check tls        'api/(replaced_ca|text)\.h|tls/'                                          'nng|sqlite3|protobuf-c|sys/socket'
 check lockd/state 'api/|lockd/state/|lockd/status\.h'                         "$io"
 check lockd/node 'api/|raft/|lockd/state/|lockd/node/|lockd/status\.h'        "$io"
 # The floors above the replica: each includes what stands below it.
@@ -40,7 +40,7 @@ check lockd/peers   'api/|net/|tls/tls\.h|raft/raft\.h|lockd/(state|node|store|i
 check lockd/offline 'api/|raft/raft\.h|lockd/(state|node|store|io|peers|offline)/|lockd/status\.h' 'nng'
 check lockd/server  'api/|net/|tls/(tls|expiry_warning)\.h|raft/raft\.h|lockd/(state|node|store|io|peers|server)/|lockd/status\.h'  'sqlite3'
 check client-lib 'api/|net/(address_queue|lookup)\.h|tls/tls\.h|client-lib/|lockd/(lockd|direct|hold|run|watch|admin|fence|groups|lease|status)\.h'  'nng|sqlite3|openssl'
-check cli        'api/(duration|limits|settings)\.h|net/ipv6_hint\.h|cli/|lockd/(lockd|admin|fence|groups|lease|status)\.h'                         'nng|sqlite3|protobuf-c'
+check cli        'api/(duration|limits|replaced_ca|settings)\.h|net/ipv6_hint\.h|cli/|lockd/(lockd|admin|fence|groups|lease|status)\.h'                         'nng|sqlite3|protobuf-c'
 # The gateways share cli/base with lockctl, and the log with lockd.
 gateway='api/(limits|settings|text)\.h|net/ipv6_hint\.h|cli/base/|lockd/io/logging/log\.h|gateways/base/'
 gateway+='|lockd/(lockd|admin|fence|groups|lease|status|watch)\.h'

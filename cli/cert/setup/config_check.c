@@ -2,9 +2,11 @@
 #include "cli/cert/setup/config_check.h"
 
 #include "cli/base/report.h"
+#include "cli/cert/certificate.h"
 #include "cli/cert/directory.h"
 #include "cli/cert/setup/environment_file.h"
 #include "cli/cert/setup/service.h"
+#include "cli/cert/setup/user_file.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -40,14 +42,38 @@ static void words_free(struct words *words) {
 
 /* ---- The temporary directory ------------------------------------------------------------------------------------ */
 
-static int stage_file(const struct part_file *file, const char *stage, const char *name) {
-	struct contents kept = {0};
-	int r = part_file_is_kept(file) ? contents_read(file->path, false, &kept) : 0;
-	const struct contents *contents = kept.bytes ? &kept : &file->file.contents;
+/* A gateway serves its other users, so one expired certificate must not keep their updates from it. */
+static bool has_expired(const void *arg, const char *who, const char *certificate, const char *token) {
+	const struct part *part = arg;
+	const struct part_file *file = part_find(part, certificate);
+	X509 *cert = NULL;
+	bool expired;
 
-	if (r == 0)
-		r = files_replace_text(stage, name, contents->bytes, contents->n);
-	free(kept.bytes);
+	(void)token;
+	expired = file && files_read_certificate(part_file_is_kept(file) ? file->path : file->source, &cert) == 0 &&
+		  certificate_left_s(cert) <= 0;
+	X509_free(cert);
+	if (expired)
+		report("setup install: warning: the certificate of %s has expired, so %s cannot serve that user; run "
+		       "'lockctl cert renew', or revoke the user",
+		       who, part->unit);
+	return expired;
+}
+
+static int stage_file(const struct part *part, const struct part_file *file, const struct history *history,
+		      const char *stage) {
+	const bool is_credential = part->kind == PART_NODE && strcmp(file->name, "node.key") == 0;
+	struct contents text;
+	int r = contents_read(part_file_is_kept(file) ? file->path : file->source, false, &text);
+
+	if (r)
+		return r;
+	if (strcmp(file->name, USER_FILE) == 0) {
+		(void)user_file_drop_revoked(&text, file->file.contents.bytes, history);
+		(void)user_file_drop(&text, has_expired, part);
+	}
+	r = files_replace_text(stage, is_credential ? NODE_KEY_CREDENTIAL : file->name, text.bytes, text.n);
+	free(text.bytes);
 	return r;
 }
 
@@ -69,14 +95,11 @@ static int link_others(const char *directory, const char *prefix, const char *st
 }
 
 /* The directory also serves as the node's directory of credentials. */
-static int stage_part(const struct part *part, const char *stage) {
+static int stage_part(const struct part *part, const struct history *history, const char *stage) {
 	int r = 0;
 
-	for (const struct part_file *file = part->files; r == 0 && file < part->files + part->n_files; file++) {
-		const bool is_credential = part->kind == PART_NODE && strcmp(file->name, "node.key") == 0;
-
-		r = stage_file(file, stage, is_credential ? NODE_KEY_CREDENTIAL : file->name);
-	}
+	for (size_t i = 0; r == 0 && i < part->n_files; i++)
+		r = stage_file(part, &part->files[i], history, stage);
 	if (r == 0 && part->kind == PART_NODE)
 		r = link_others(CREDENTIALS, "lockd.", stage);
 	return r ? r : link_others(part->directory, "", stage);
@@ -176,13 +199,13 @@ static int run_check(const struct part *part, const char *stage) {
 	return r;
 }
 
-int config_check(const struct part *part) {
+int config_check(const struct part *part, const struct history *history) {
 	char stage[PATH_BYTES_MAX];
 	int r = directory_make_temporary("/run", stage);
 
 	if (r)
 		return r;
-	r = stage_part(part, stage);
+	r = stage_part(part, history, stage);
 	if (r == 0)
 		r = run_check(part, stage);
 	directory_remove(stage);

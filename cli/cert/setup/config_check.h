@@ -7,6 +7,6 @@
 #include "cli/cert/setup/parts.h"
 
 /* Returns 0, or prints an error and returns an exit status. */
-int config_check(const struct part *part);
+int config_check(const struct part *part, const struct history *history);
 
 #endif

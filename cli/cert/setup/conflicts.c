@@ -4,6 +4,7 @@
 #include "cli/base/report.h"
 #include "cli/cert/crl.h"
 #include "cli/cert/directory.h"
+#include "cli/cert/setup/user_file.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -63,7 +64,7 @@ static bool names_certificate(const char *users, const char *name) {
 
 /* Prints each user whom the gateway would lose, and adds their number to *n. */
 static int print_dropped_users(const struct delivery *delivery, const struct part *part, size_t *n) {
-	const struct part_file *users = part_find(part, "users");
+	const struct part_file *users = part_find(part, USER_FILE);
 	struct listing listing = {0};
 	struct contents present = {0};
 	int r = 0;
@@ -169,7 +170,7 @@ static int check_file(const struct delivery *delivery, const struct part *part, 
 	/* The host's own lockctl.conf is kept with a warning, because other programs may depend on it. */
 	if (file->state == MANAGED_FOREIGN && !(is_settings && part->kind == PART_ROOT)) {
 		report("setup install: %s exists and does not come from 'lockctl setup', so nothing was installed; "
-		       "move it away, and repeat the command",
+		       "move it away, add any settings that you need from it to the file in the CA directory, and repeat the command",
 		       file->path);
 		return EXIT_USAGE;
 	}

@@ -5,6 +5,7 @@
 #include "cli/cert/directory.h"
 #include "cli/cert/setup/managed_file.h"
 #include "cli/cert/setup/templates.h"
+#include "cli/cert/setup/user_file.h"
 #include "cli/cert/setup/user_list.h"
 
 #include <stdlib.h>
@@ -51,6 +52,8 @@ static int put(struct generator *generator, const char *name, struct contents co
 	place.file.mode = mode;
 	if (r == 0)
 		r = managed_file_write(&place.file, &generator->changed);
+	if (r == 0 && strcmp(name, USER_FILE) == 0)
+		r = user_file_correct(&place.file, &generator->authority->history);
 	if (r == 0 && managed_file_check_withheld(place.path, source) != 0)
 		generator->withheld = true;
 	return r;
@@ -65,10 +68,13 @@ static int remove_file(struct generator *generator, const char *name) {
 
 /* Writes the text that has been printed to generator->out since the previous call. */
 static int put_text(struct generator *generator, const char *name, mode_t mode) {
-	int r = fflush(generator->out) != 0 || ferror(generator->out)
-			? setup_fail("generate", name)
-			: put(generator, name, generator->text, mode, NULL);
+	int r;
 
+	/* A stream that was rewound does not end its buffer with a NUL. */
+	if (fputc('\0', generator->out) == EOF || fflush(generator->out) != 0 || ferror(generator->out))
+		return setup_fail("generate", name);
+	r = put(generator, name, (struct contents){.bytes = generator->text.bytes, .n = generator->text.n - 1}, mode,
+		NULL);
 	rewind(generator->out);
 	return r;
 }
@@ -185,7 +191,7 @@ static int generate_user_file(struct generator *generator) {
 		/* The gateways of 0.4.0 do not know the key `user`. */
 		(void)fprintf(generator->out, "visitor = %s %s %s %s\n", user->name, user->token, cert, key);
 	}
-	return put_text(generator, "users", MODE_PRIVATE_FILE);
+	return put_text(generator, USER_FILE, MODE_PRIVATE_FILE);
 }
 
 static int generate_gateway(struct generator *generator, const struct setup_host *host, const char *service) {

@@ -133,6 +133,14 @@ static int find_certified_id(const struct authority *authority, const struct hos
 	return r;
 }
 
+/* After a recovery from exports, only the history has the retired hosts. */
+static bool was_used(const struct authority *authority, const struct setup_host *host) {
+	char who[WHO_BYTES_MAX];
+
+	setup_host_who(host, HOLDER_NODE, who);
+	return history_get(&authority->history, who, "revoked") != NULL;
+}
+
 /* Skips the IDs for which `lockctl cert nodes` has issued a certificate to another host. */
 static int choose_id(const struct authority *authority, const struct host_list *list, struct setup_host *host) {
 	const struct setup_host *known = find(list, 0, host->name);
@@ -148,7 +156,7 @@ static int choose_id(const struct authority *authority, const struct host_list *
 	do {
 		host->id++;
 		r = examine_id(authority, host, &taken, &own);
-	} while (r == 0 && taken);
+	} while (r == 0 && (taken || was_used(authority, host)));
 	return r;
 }
 

@@ -6,6 +6,7 @@
 #include "cli/cert/setup/config_check.h"
 #include "cli/cert/setup/conflicts.h"
 #include "cli/cert/setup/service.h"
+#include "cli/cert/setup/user_file.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -21,7 +22,7 @@ static int remove_installed(const char *path) {
 	return managed_file_remove(&(struct managed_file){.path = path, .records = INSTALLED_RECORDS, .key = path});
 }
 
-/* The key goes first, because the certificate is needed to recognize it. An edited user file may still name both. */
+/* The key goes first, because the certificate is needed to recognize it. */
 static int remove_former_users(const struct delivery *delivery, const char *directory, bool is_installed) {
 	char path[PATH_BYTES_MAX];
 	struct listing listing;
@@ -84,19 +85,35 @@ static int make_directories(const struct part *part) {
 	return chown(part->directory, 0, part->group) == 0 ? 0 : setup_fail("set the owner of", part->directory);
 }
 
-static int install_file(const struct part_file *file) {
+static int install_file(const struct delivery *delivery, const struct part_file *file) {
 	bool changed;
 	int r = file->state == MANAGED_ABSENT ? managed_file_replace(&file->file) : 0;
 
+	if (r == 0 && part_file_is_kept(file) && strcmp(file->name, USER_FILE) == 0)
+		r = user_file_correct(&file->file, &delivery->history);
 	return r ? r : managed_file_write(&file->file, &changed);
 }
 
-/* An update can be withheld here, or in the CA directory. */
-static int check_withheld(const struct part *part) {
+/* A copy of NAME.new is deleted once it has been reported, because copying the directory again would not remove it. */
+static int check_withheld_at_source(const struct delivery *delivery, const struct part_file *file) {
+	char path[PATH_BYTES_MAX + sizeof MANAGED_NEW_SUFFIX];
+
+	(void)snprintf(path, sizeof path, "%s" MANAGED_NEW_SUFFIX, file->source);
+	if (!managed_file_grants_access(file->source) || !files_are_there(path))
+		return 0;
+	report("setup install: the original of %s was edited in the CA directory, and lacks the update in %s" MANAGED_NEW_SUFFIX
+	       "; merge and delete that file there, and copy the directory again",
+	       file->source, file->name);
+	if (!files_are_in(delivery->directory, "../../ca.crt"))
+		(void)unlink(path); /* The copy can be read-only. */
+	return EXIT_OTHER;
+}
+
+static int check_withheld(const struct delivery *delivery, const struct part *part) {
 	int r = 0;
 
 	for (const struct part_file *file = part->files; file < part->files + part->n_files; file++)
-		if (managed_file_check_withheld(file->source, NULL) != 0 ||
+		if (check_withheld_at_source(delivery, file) != 0 ||
 		    managed_file_check_withheld(file->path, file->source) != 0)
 			r = EXIT_OTHER;
 	return r;
@@ -132,13 +149,13 @@ static int install_part(const struct delivery *delivery, const struct part *part
 							   : "skipped: its unit is masked or not installed");
 		return part->kind == PART_ROOT ? 0 : remove_former_users(delivery, part->directory, true);
 	}
-	if ((part->kind != PART_ROOT && (r = config_check(part))) || (r = make_directories(part)))
+	if ((part->kind != PART_ROOT && (r = config_check(part, &delivery->history))) || (r = make_directories(part)))
 		return r;
 	for (size_t i = 0; r == 0 && i < part->n_files; i++)
-		r = install_file(&part->files[i]);
+		r = install_file(delivery, &part->files[i]);
 	if (r)
 		return r;
-	withheld = check_withheld(part);
+	withheld = check_withheld(delivery, part);
 	r = activate(part);
 	if (part->kind != PART_NODE && remove_former_users(delivery, part->directory, true) != 0)
 		r = EXIT_OTHER;

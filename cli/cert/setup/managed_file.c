@@ -240,6 +240,11 @@ static int count_missing_revocations(const char *path, const char *source, size_
 	return r;
 }
 
+bool managed_file_grants_access(const char *path) {
+	return files_name_ends_with(path, ".crl") || files_name_ends_with(path, ".crt") ||
+	       files_name_ends_with(path, ".key") || files_name_ends_with(path, "/users");
+}
+
 /* Deleting NAME.new accepts the edited file, but never without a revocation. */
 int managed_file_check_withheld(const char *path, const char *source) {
 	const bool is_crl = files_name_ends_with(path, ".crl");
@@ -247,8 +252,7 @@ int managed_file_check_withheld(const char *path, const char *source) {
 	size_t missing = 0;
 	int r;
 
-	if (!is_crl && !files_name_ends_with(path, ".crt") && !files_name_ends_with(path, ".key") &&
-	    !files_name_ends_with(path, "/users"))
+	if (!managed_file_grants_access(path))
 		return 0;
 	if (is_crl && source && (r = count_missing_revocations(path, source, &missing)))
 		return r;

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* setup hosts: adds hosts, and changes the choices for some or all of them. */
 #include "cli/base/report.h"
+#include "cli/cert/name_choices.h"
 #include "cli/cert/revocation.h"
-#include "cli/cert/setup/cluster_choices.h"
 #include "cli/cert/setup/commands.h"
 #include "cli/cert/setup/features.h"
 #include "cli/cert/setup/generate.h"
 #include "cli/cert/setup/instructions.h"
+#include "cli/cert/setup/shared_choices.h"
 #include "cli/cert/setup/user_list.h"
 
 #include <stdlib.h>
@@ -75,7 +76,8 @@ static int parse_request(const struct arguments *arguments, struct request *ret)
 
 struct plan {
 	const struct request *request;
-	struct cluster_choices cluster;
+	struct hosts shared; /* names for all hosts that the history may not have yet */
+	int days;            /* for the holders of a new host */
 	bool has_root_access;
 	bool dry_run; /* only checks the names, so that a refused command changes nothing */
 	bool drops;   /* a certificate has a name of --drop */
@@ -88,20 +90,23 @@ static bool is_selected(const struct plan *plan, const struct setup_host *host) 
 static int choose_names(const struct authority *authority, struct plan *plan, const struct setup_host *host,
 			const char *who, struct hosts *ret) {
 	struct issuing_choices choices = {0};
+	char subject[WHO_BYTES_MAX];
 	struct hosts own = {0}, kept;
-	int r = holder_hosts(authority, who, ret);
+	int r = issuing_earlier_hosts(authority, who, host->name, ret);
 
 	if (r)
 		return r;
 	if (is_selected(plan, host))
 		choices = plan->request->choices;
+	holder_format(holder_kind_of(who), host->name, subject);
+	(void)hosts_add_all(ret, &plan->shared); /* A lower limit is checked below. */
 	kept = *ret;
 	hosts_remove_all(&kept, &choices.drop);
 	plan->drops = plan->drops || kept.n < ret->n;
+	name_choices_apply(&authority->history, subject, ret);
 	(void)hosts_add(&own, host->name, strlen(host->name));
-	if ((r = issuing_choose_hosts(authority, who, &own, &choices, ret)) ||
-	    (hosts_add_all(ret, &plan->cluster.also) &&
-	     (holder_kind_of(who) != HOLDER_GATEWAY || ret->n <= GATEWAY_NAMES_MAX)))
+	if ((r = issuing_change_hosts(who, &own, &choices, ret)) || holder_kind_of(who) != HOLDER_GATEWAY ||
+	    ret->n <= GATEWAY_NAMES_MAX)
 		return r;
 	report("setup hosts: %s would have more than %d names; give fewer to --also, or remove some with --drop",
 	       host->name, GATEWAY_NAMES_MAX);
@@ -140,10 +145,11 @@ static int certify(struct authority *authority, struct plan *plan, const struct 
 		return r;
 	/* The holders that the command neither names nor changes are not printed. */
 	if (!is_selected(plan, host) && holder_exists(authority, who) &&
-	    (kind == HOLDER_HOST || hosts_have_all(&named, &names)))
+	    (kind == HOLDER_HOST || (hosts_have_all(&named, &names) && hosts_have_all(&names, &named))))
 		return 0;
-	if (days == 0 && earlier == 0)
-		days = plan->cluster.days;
+	/* A node ID that goes to another host does not bring its period along. */
+	if (days == 0 && (earlier == 0 || (kind == HOLDER_NODE && !hosts_have(&named, host->name))))
+		days = plan->days;
 	return issuing_ensure(authority, who, kind == HOLDER_HOST ? NULL : &names, days, &changed);
 }
 
@@ -157,13 +163,75 @@ static int certify_all(struct authority *authority, struct plan *plan, const str
 	return r;
 }
 
+static int days_for_new_hosts(const struct authority *authority, int shared) {
+	const char *chosen = history_get(&authority->history, HISTORY_CLUSTER, "days");
+	const int days = chosen ? (int)strtol(chosen, NULL, 10) : shared;
+
+	return days > 0 ? days : HOLDER_DAYS_DEFAULT;
+}
+
 int setup_hosts_apply_choices(struct authority *authority, const struct host_list *list) {
 	const struct request nothing = {0};
-	struct plan plan = {.request = &nothing};
-	int r = cluster_choices_read(authority, list, &plan.cluster);
+	struct plan plan = {.request = &nothing, .days = days_for_new_hosts(authority, 0)};
 
 	plan.has_root_access = history_is(&authority->history, HISTORY_CLUSTER, FEATURE_ROOT_ACCESS, "on");
-	return r ? r : certify_all(authority, &plan, list);
+	return certify_all(authority, &plan, list);
+}
+
+/* ---- The record of the choices ---------------------------------------------------------------------------------- */
+
+/* The period also applies to a revoked holder that returns. */
+static int record_days(struct authority *authority, const struct plan *plan, const struct host_list *before) {
+	static const enum holder_kind kinds[] = {HOLDER_NODE, HOLDER_GATEWAY, HOLDER_HOST};
+	const int given = plan->request->choices.days;
+	const bool is_for_all = given && (plan->request->selects_all || before->n == 0);
+	char text[16], who[WHO_BYTES_MAX];
+	int r = 0;
+
+	(void)snprintf(text, sizeof text, "%d", is_for_all ? given : plan->days);
+	if (is_for_all || plan->days != HOLDER_DAYS_DEFAULT)
+		r = authority_record(authority, HISTORY_CLUSTER, "days", text);
+	(void)snprintf(text, sizeof text, "%d", given);
+	for (const struct setup_host *host = before->hosts; given && host < before->hosts + before->n; host++) {
+		for (size_t i = 0; r == 0 && is_selected(plan, host) && i < sizeof kinds / sizeof *kinds; i++) {
+			setup_host_who(host, kinds[i], who);
+			if (!holder_exists(authority, who))
+				r = authority_record(authority, who, "days", text);
+		}
+	}
+	return r;
+}
+
+/* The other names of a first host on its own may be that host's addresses. */
+static int record_names(struct authority *authority, const struct request *request, bool is_first_run) {
+	const struct issuing_choices *choices = &request->choices;
+	char subject[WHO_BYTES_MAX];
+	int r = 0;
+
+	if (request->selects_all || (is_first_run && request->named.n > 1))
+		return name_choices_record(authority, HISTORY_CLUSTER, &choices->also, &choices->drop);
+	for (size_t i = 0; r == 0 && i < 2 * request->named.n; i++) {
+		holder_format(i % 2 ? HOLDER_NODE : HOLDER_GATEWAY, request->named.names[i / 2], subject);
+		r = name_choices_record(authority, subject, &choices->also, &choices->drop);
+	}
+	return r;
+}
+
+static int record_choices(struct authority *authority, const struct plan *plan, const struct host_list *before) {
+	const struct request *request = plan->request;
+	const enum feature_choice metrics = request->features[METRICS];
+	int r = name_choices_record(authority, HISTORY_CLUSTER, &plan->shared, &(struct hosts){0});
+
+	if (r == 0)
+		r = record_names(authority, request, before->n == 0);
+	if (r == 0)
+		r = record_days(authority, plan, before);
+	if (r == 0 && (request->features[ROOT_ACCESS] || plan->has_root_access))
+		r = authority_record(authority, HISTORY_CLUSTER, FEATURE_ROOT_ACCESS,
+				     plan->has_root_access ? "on" : "off");
+	if (r == 0 && metrics)
+		r = authority_record(authority, HISTORY_CLUSTER, FEATURE_METRICS, metrics == FEATURE_ON ? "on" : "off");
+	return r;
 }
 
 /* ---- The command ------------------------------------------------------------------------------------------------ */
@@ -190,18 +258,13 @@ static int make_plan(struct authority *authority, const struct host_list *before
 		     struct plan *plan) {
 	const struct request *request = plan->request;
 	const enum feature_choice root_access = request->features[ROOT_ACCESS];
-	struct cluster_choices earlier;
-	int r = cluster_choices_read(authority, before, &earlier);
+	struct issuing_choices shared;
+	int r = shared_choices_find(authority, before, &shared);
 
 	if (r)
 		return r;
-	plan->cluster = earlier;
-	hosts_remove_all(&plan->cluster.also, &request->choices.drop);
-	/* The other names of a first host on its own may be that host's addresses. */
-	if (request->selects_all || (before->n == 0 && request->named.n > 1))
-		(void)hosts_add_all(&plan->cluster.also, &request->choices.also); /* choose_names() checks the limit */
-	if ((request->selects_all || before->n == 0) && request->choices.days)
-		plan->cluster.days = request->choices.days;
+	plan->shared = shared.also;
+	plan->days = days_for_new_hosts(authority, shared.days);
 	plan->has_root_access =
 		root_access ? root_access == FEATURE_ON
 			    : is_new_cluster(authority, before) ||
@@ -212,15 +275,8 @@ static int make_plan(struct authority *authority, const struct host_list *before
 	if (request->choices.drop.n > 0 && !plan->drops)
 		report("setup hosts: warning: no certificate has a name of --drop; see 'lockctl cert ls'");
 	plan->dry_run = false;
-	if ((r = ca_require_key(&authority->ca)) || (r = cluster_choices_write(authority, &plan->cluster, &earlier)))
-		return r;
-	if (root_access || plan->has_root_access)
-		r = authority_record(authority, HISTORY_CLUSTER, FEATURE_ROOT_ACCESS,
-				     plan->has_root_access ? "on" : "off");
-	if (r == 0 && request->features[METRICS])
-		r = authority_record(authority, HISTORY_CLUSTER, FEATURE_METRICS,
-				     request->features[METRICS] == FEATURE_ON ? "on" : "off");
-	return r;
+	r = ca_require_key(&authority->ca);
+	return r ? r : record_choices(authority, plan, before);
 }
 
 static void instruct(const struct authority *authority, const struct plan *plan, const struct host_list *before,

@@ -96,6 +96,9 @@ struct lockd_protection {
 	uint64_t trusted_cas;          /* the sum of such digests for the trusted CAs */
 	size_t n_expiring;             /* 0 if the caller may not see the clients */
 	const struct lockd_expiring_client *const *expiring; /* the first few to expire, each principal once */
+	int trusts_old_ca;           /* the node has a certificate of a new CA, and still trusts the CA that it replaces */
+	uint32_t old_ca_connections; /* client connections with a certificate of that old CA */
+	const char *old_ca_client;   /* the principal of one of them; empty if the caller may not see it */
 };
 
 /* Of a row of lockd_nodes(); the texts live as long as the list. MISUSE: there is no such row. */

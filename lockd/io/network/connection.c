@@ -705,6 +705,9 @@ const char *connection_principal(const struct connection *c) {
 int64_t connection_certificate_end(const struct connection *c) {
 	return c->wire == WIRE_TLS ? tls_peer_end(c->tls) : 0;
 }
+uint64_t connection_certificate_issuer(const struct connection *c) {
+	return c->wire == WIRE_TLS ? tls_peer_issuer(c->tls) : 0;
+}
 enum connection_cover connection_cover(const struct connection *c) {
 	return c->wire == WIRE_TLS ? CONNECTION_TLS : c->local ? CONNECTION_LOCAL : CONNECTION_OPEN;
 }

@@ -25,6 +25,19 @@ static void fill_expiring(struct node *node, const struct client_expiry *clients
 	}
 }
 
+static void fill_replacement(const struct node *node, bool names_clients, Client__TlsFiles *ret) {
+	const uint64_t replaced_ca = node->cover.files->replaced_ca;
+
+	ret->trusts_old_ca = replaced_ca != 0;
+	for (const struct client *client = node->clients; replaced_ca && client; client = client->hh.next) {
+		if (client->certificate_issuer != replaced_ca || !client->principal)
+			continue;
+		ret->old_ca_connections++;
+		if (names_clients)
+			ret->old_ca_client = text_of(client->principal);
+	}
+}
+
 static Client__TlsFiles *describe_files(struct node *node, bool names_clients) {
 	const struct node_tls_files *from = node->cover.files;
 	struct client_expiry *clients = turn_alloc(&node->turn, sizeof *clients);
@@ -39,6 +52,7 @@ static Client__TlsFiles *describe_files(struct node *node, bool names_clients) {
 	files->missing_revocations = from->missing_revocations;
 	files->trusted_cas = from->trusted_cas;
 	files->issuer = from->issuer;
+	fill_replacement(node, names_clients, files);
 
 	client_expiry_collect(node, from->warning_end, clients);
 	files->expiring_connections = clients->expiring_connections;

@@ -45,6 +45,7 @@ void tls_report_tick(struct tls_report *report, struct security *security, const
 						.ca_end = validity.ca_end,
 						.trusted_cas = validity.trusted_cas,
 						.issuer = validity.issuer,
+						.replaced_ca = validity.replaced_ca,
 						.missing_revocations = validity.missing_revocations,
 						.revoked = validity.revoked,
 						.reload_failed = security->reload_failed};

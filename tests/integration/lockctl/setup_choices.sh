@@ -54,6 +54,15 @@ ctl setup user app --days 10
 lasts $users/app/user.crt 10
 expect user:app serial "$(openssl x509 -noout -serial -in $users/app/user.crt | cut -d= -f2)"
 expect user:app state valid
+ctl cert renew user:app
+expect_text err 'keeps its period of 10 days.*add --days'
+ctl cert renew node:4 --days 200
+ctl cert revoke node:4 gateway:n4
+sed -i /n4/d lockd-certs/setup-hosts.conf
+ctl setup hosts n5
+expect_text out '^  lockctl cluster add 5$'
+ctl setup hosts 4=n6
+lasts $hosts/n6/node/node.crt 90
 
 echo "The CA's expiry shortens certificates only until it is renewed"
 ctl cert renew authority --days 5

@@ -112,6 +112,28 @@ installs 70
 on rm /etc/lockd/ca.crl
 installs 0
 
+section "An edited user file"
+# status_for TOKEN
+status_for() { here 1 curl -s -o /dev/null -w '%{http_code}' --cacert /etc/lockd/ca.crt -H "Authorization: Bearer $1" \
+	https://10.0.0.1:7680/v1/visitor; }
+is_refused() { [ "$(status_for "$1")" = 401 ]; }
+ctl setup user gone
+installs 0
+token=$(tr -d '\r' <lockd-certs/users/app/token)
+[ "$(status_for "$token")" = 200 ] || fail "the bearer token does not work"
+on sh -c 'echo "# a note" >>/etc/lockd/web/users'
+echo '# another note' >>$own/redis/users
+for user in gone app; do expect_exit 70 "$lockctl" cert revoke user:$user; done
+expect_exit 70 "$lockctl" setup user app
+installs 70
+expect_text "$work/err" '/etc/lockd/web/users was edited, but the lines with revoked bearer tokens were removed'
+expect_text "$work/err" 'the original of .*/redis/users was edited in the CA directory'
+eventually is_refused "$token" || fail "a revoked bearer token has got the user's new key"
+! here 1 grep -r -e "$token" -e user-gone /etc/lockd && here 1 grep -q note /etc/lockd/web/users || fail "the user files"
+mv $own/redis/users{.new,}
+on mv /etc/lockd/web/users{.new,}
+installs 0
+
 section "A disabled gateway, and a revoked one"
 on systemctl disable --now lockd-redis lockd-backup.timer
 on rm /etc/lockd/redis/gateway.crt

@@ -133,7 +133,8 @@ exits 1 1 lockctl rule test me break x
 printed '^host:n1.example may not break'
 exits 64 1 setpriv --reuid 65534 env -u HOME lockctl ls
 on 1 systemctl is-active lockd-backup.timer
-on 1 sh -ec 'echo BACKUP_KEEP=2 >/etc/default/lockd-backup; for i in 1 2 3; do systemctl start lockd-backup; done'
+on 1 sh -ec 'printf "\357\273\277BACKUP_KEEP=\"2\"\r\n" >/etc/default/lockd-backup
+	for i in 1 2 3; do systemctl start lockd-backup; done'
 on 1 sh -ec 'set -- /var/backups/lockd/*; [ $# = 2 ]; lockctl backup --verify $1'
 
 section "Hold a lock"
@@ -299,8 +300,9 @@ for step in begin cancel begin switch finish; do
 	[ $step != switch ] || on 5 lockctl setup user admin
 	as_thief --timeout $patience ls >/dev/null || fail "the old CA has lost its access before the last step"
 	run_printed_loop
+	[ $step != switch ] || await has_warning 'user:app is connected with a certificate of the old CA'
 	copy_users
-	await has_no_warning
+	if [ $step = switch ]; then await has_warning 'no connected client needs it'; else await has_no_warning; fi
 	holders_keep_their_locks
 done
 is_thief_refused() { as_thief --timeout 1s ls 2>&1 | grep 'rejected our certificate'; }

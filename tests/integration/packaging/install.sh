@@ -48,7 +48,7 @@ for gateway in lockd-web lockd-redis; do
 	expect_text "$prefix/lib/systemd/system/$gateway.service" "^User=$gateway\$"
 	expect_text "$prefix/lib/sysusers.d/$gateway.conf" "^u $gateway "
 done
-expect_text "$prefix/lib/systemd/system/lockd-backup.service" "^ExecStart=$prefix/libexec/lockd/lockd-backup $prefix/bin/lockctl\$"
+expect_text "$prefix/lib/systemd/system/lockd-backup.service" "^ExecStart=$prefix/libexec/lockd/lockd-backup $prefix/bin/lockctl $prefix/etc/default/lockd-backup\$"
 expect_text "$prefix/lib/systemd/system/lockd-backup.service" "^EnvironmentFile=-$prefix/etc/default/lockd-backup\$"
 [ -x "$prefix/libexec/lockd/lockd-backup" ] && [ -s "$prefix/lib/systemd/system/lockd-backup.timer" ] || fail "no backup timer"
 echo 'log-level = debug' >>"$prefix/etc/lockd/lockd.conf"

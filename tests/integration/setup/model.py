@@ -100,6 +100,8 @@ class Directory:
         return number
 
     def choose(self, scope, subject, value):
+        if subject == "days" and kind(str(scope)) == "user" and value == self.days(scope):
+            return  # A merge does not take a repeated period for a later choice.
         self.choices[scope, subject] = (self.change(value != (self.choice(scope, subject) or False)), value)
 
     def issue(self, holder, key=None):
@@ -109,6 +111,12 @@ class Directory:
 
     def reissue(self, holder):
         self.issue(holder, self.latest[holder].key)
+
+    def issue_new_key(self, holder):
+        """A new CA leaves the bearer token unchanged."""
+        token = self.choice(self.latest[holder].key, "token")
+        self.issue(holder)
+        self.choices[self.latest[holder].key, "token"] = (fresh(), token)
 
     def withdraw(self, holder):
         """A CA without a key cannot revoke, so its certificates stay valid until the step `finish`."""
@@ -182,7 +190,10 @@ class Directory:
     def reinstate(self, holder):
         if self.is_active(holder):
             return 1
-        self.reissue(holder)
+        if self.latest[holder].ca == self.ca:
+            self.reissue(holder)
+        else:
+            self.issue_new_key(holder)
         return 0
 
     def due(self):
@@ -214,9 +225,7 @@ class Directory:
         elif step == "switch":
             self.ca, self.other_ca = self.other_ca, self.ca
             for holder in self.active():
-                token = self.token(holder)
-                self.issue(holder)
-                self.choices[self.latest[holder].key, "token"] = (fresh(), token)
+                self.issue_new_key(holder)
         else:
             self.other_ca = None
         return 0

@@ -20,20 +20,6 @@ NAMES = ["locks.example", "lb.example", "old.example"]
 FEATURES = ["metrics", "root-access"]
 DAYS = [31, 91, 365, 500]  # No third is a whole number of days.
 
-# The cases in which lockctl differs from the manual. The sequences avoid them; delete each with its fix.
-AVOIDED = {
-    "reinstate after switch",  # The user gets a new key.
-    "drop on one host",  # Future hosts lose the name too.
-    "own choice of every host",  # Future hosts get it too.
-    "choice during retirement",  # A host that returns has its earlier names and period.
-    "drop in one copy",  # A host that the other copy has changed can keep the name after the merge.
-    "own name in one copy",  # The merge loses it if the other copy has replaced the host's keys.
-    "newer losing key",  # After a conflict, `reinstate` and `setup user` go back to the key that has lost.
-    "revocation in both copies",  # A reinstatement in one copy survives the merge.
-    "cap of whole days",  # The shortened period becomes the holder's choice.
-    "expired gateway user",  # The gateways reject all their files.
-} - set(os.environ.get("SETUP_MODEL_TRY", "").split(","))
-
 
 class Sequence:
     """The commands on the administrator's machine. Each method in `WEIGHTS` is a step, and returns False if it does
@@ -122,9 +108,6 @@ class Sequence:
     def revoke_user(self, user=None):
         if not self.directory.can_issue() or not (user := user or self.pick_user(is_active=True)):
             return False
-        if "revocation in both copies" in AVOIDED and self.other and any(
-                key == self.directory.latest[user].key for _, key in self.copies[self.other].revocations):
-            return False
         self.revoke(user)
         return user
 
@@ -133,8 +116,6 @@ class Sequence:
 
     def reinstate_user(self):
         if not self.directory.can_issue() or not (user := self.pick_user(is_active=False)):
-            return False
-        if "reinstate after switch" in AVOIDED and self.directory.latest[user].ca != self.directory.ca:
             return False
         self.command(self.directory.reinstate(user), "cert", "reinstate", user)
 
@@ -149,8 +130,6 @@ class Sequence:
         if not self.directory.can_issue():
             return False
         holders, days = self.random.sample(self.directory.active(), self.random.randint(1, 3)), self.maybe(DAYS)
-        if "own choice of every host" in AVOIDED and days and "node:1" in holders:
-            return False
         self.command(self.directory.renew(holders, days), "cert", "renew", *holders, days=days)
 
     def renew_ca(self):
@@ -158,8 +137,6 @@ class Sequence:
             return False
         days = self.random.choice([None, 60, 200, 3650, 3650])
         self.command(self.directory.renew_ca(days), "cert", "renew", "authority", days=days)
-        if "cap of whole days" in AVOIDED:
-            self.now += 5 / DAY_S
 
     def let_time_pass(self):
         # The fraction keeps the time away from every expiry and from the start of every renewal period.
@@ -177,27 +154,13 @@ class Sequence:
             return False
         option, values = self.random.choice([("also", NAMES), ("drop", NAMES), ("days", DAYS), ("feature", FEATURES)])
         host, value = self.maybe(self.directory.active_hosts()), self.random.choice(values)
-        if "own choice of every host" in AVOIDED and host == "n1":
-            return False
-        if "own name in one copy" in AVOIDED and self.other and host and option == "also":
-            return False
-        if option == "drop" and (
-                "drop in one copy" in AVOIDED and self.other or
-                "drop on one host" in AVOIDED and host and self.directory.choice(model.CLUSTER, ("name", value))):
-            return False
         self.setup_hosts([host] if host else [], enable=self.chance(0.5), **{option: value})
 
     def add_host(self):
         hosts = [host for host in SPARE_HOSTS if host not in self.directory.active_hosts()]
         if not self.directory.can_issue() or not hosts:
             return False
-        last = self.directory.latest.get(model.holders_of(hosts[0])[0])
-        if "choice during retirement" in AVOIDED and last and any(
-                scope == model.CLUSTER and subject not in FEATURES and change > last.number
-                for (scope, subject), (change, _) in self.directory.choices.items()):
-            return False
-        also = None if "own name in one copy" in AVOIDED and self.other else self.maybe(NAMES)
-        self.setup_hosts(hosts[:1], also=also, days=self.maybe(DAYS))
+        self.setup_hosts(hosts[:1], also=self.maybe(NAMES), days=self.maybe(DAYS))
 
     def retire_host(self):
         hosts = [host for host in SPARE_HOSTS if host in self.directory.active_hosts()]
@@ -267,8 +230,6 @@ class Sequence:
             self.revoke(*conflicts)
         self.command(self.directory.merge(theirs), "setup", "merge", self.other)
         self.other = None
-        if "newer losing key" in AVOIDED and (winners := list(filter(self.directory.is_active, conflicts))):
-            self.command(self.directory.renew(winners), "cert", "renew", *winners)
 
     def backups(self):
         return [name for name in self.copies if name not in (self.name, self.other)]
@@ -299,10 +260,6 @@ class InstalledSequence(Sequence):
         self.take_steps(4, {"add_user": 3, "replace_user": 1})
         self.now = 0
         self.log.append("# 250.07 days pass")
-        if "expired gateway user" in AVOIDED:
-            for user in self.directory.gateway_users():
-                if self.directory.state(user) == "expired":
-                    self.command(self.directory.renew([user]), "cert", "renew", user)
         self.install_all()
         self.take_steps(30, self.WEIGHTS)
         self.install_all()

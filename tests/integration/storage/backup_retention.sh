@@ -44,6 +44,10 @@ for directory in '' backups; do
 	BACKUP_DIRECTORY=$directory expect_exit 64 "$script" "$lockctl"
 	expect_text "$folder/err" 'invalid BACKUP_DIRECTORY .*; set it to an absolute path'
 done
+BACKUP_DIRECTORY='/srv/backups # NFS' expect_exit 64 "$script" "$lockctl"
+expect_text "$folder/err" 'put the comment on its own line'
+BACKUP_DIR=/srv expect_exit 64 "$script" "$lockctl"
+expect_text "$folder/err" 'unknown setting BACKUP_DIR;'
 BACKUP_DIRECTORY=$folder/first/below expect_exit 73 "$script" "$lockctl"
 expect_text "$folder/err" 'cannot write to .*; change BACKUP_DIRECTORY'
 expect_unchanged

@@ -64,6 +64,10 @@ int64_t connection_certificate_end(const struct connection *c) {
 	(void)c;
 	return 0;
 }
+uint64_t connection_certificate_issuer(const struct connection *c) {
+	(void)c;
+	return 0;
+}
 
 const char *connection_principal(const struct connection *c) {
 	(void)c;
