@@ -105,7 +105,7 @@ bool ca_has_issued(const struct ca *ca, X509 *cert) {
 }
 
 bool ca_limits(const struct ca *ca, const X509 *cert) {
-	return ASN1_TIME_compare(X509_get0_notAfter(cert), X509_get0_notAfter(ca->signer.cert)) >= 0;
+	return certificate_left_s(ca->signer.cert) - certificate_left_s(cert) < DAY_S / 2;
 }
 
 int ca_revoke(struct ca *ca, X509_CRL *other, const STACK_OF(X509) * certs) {

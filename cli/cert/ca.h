@@ -35,7 +35,7 @@ int ca_require_key(const struct ca *ca);
 /* Whether the CA is loaded and has signed the certificate. */
 bool ca_has_issued(const struct ca *ca, X509 *cert);
 
-/* Whether the CA's expiry limits the certificate. */
+/* Whether the certificate ends with the CA, or so shortly before it that a renewal would be useless. */
 bool ca_limits(const struct ca *ca, const X509 *cert);
 
 /* Issues a CRL that also has the entries of `other` and the `certs`. Both may be NULL. */

@@ -6,6 +6,7 @@
 #include "cli/cert/revocation.h"
 #include "cli/cert/setup/host_list.h"
 #include "cli/cert/setup/instructions.h"
+#include "cli/cert/setup/user_list.h"
 
 static int open_for_holders(const struct arguments *arguments, struct authority *ret, struct host_list *ret_hosts) {
 	int r = 0;
@@ -89,7 +90,7 @@ static int reinstate(struct authority *authority, const char *who) {
 		return r;
 	r = issuing_print(authority, who, cert, "  (reinstated)");
 	X509_free(cert);
-	return r;
+	return r ? r : user_token_record(authority, who);
 }
 
 /* Root's identity returns with its node. */

@@ -203,6 +203,8 @@ int holder_days(const struct authority *authority, const char *who, int *ret) {
 	X509 *last;
 	int r;
 
+	if (!chosen)
+		chosen = history_get(&authority->history, who, "previous-days");
 	*ret = chosen ? (int)strtol(chosen, NULL, 10) : 0;
 	if (*ret > 0)
 		return 0;
@@ -296,10 +298,13 @@ static int choose_days(struct authority *authority, const char *who, int *days) 
 	earlier = earlier ? earlier : HOLDER_DAYS_DEFAULT;
 	*days = *days ? *days : earlier;
 	(void)snprintf(text, sizeof text, "%d", *days);
-	/* A certificate that ends with the CA does not show its period. */
-	if (r || (*days == earlier && certificate_left_s(authority->ca.signer.cert) > (long long)*days * DAY_S))
-		return r;
-	return authority_record(authority, who, "days", text);
+	if (r || *days != earlier)
+		return r ? r : authority_record(authority, who, "days", text);
+	/* A certificate that ends with the CA does not show its period. In a merge, this must not override a choice. */
+	if (certificate_left_s(authority->ca.signer.cert) > (long long)*days * DAY_S ||
+	    history_get(&authority->history, who, "days"))
+		return 0;
+	return authority_record(authority, who, "previous-days", text);
 }
 
 int holder_issue(struct authority *authority, const char *who, const struct hosts *hosts, int days, X509 **ret) {

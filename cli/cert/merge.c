@@ -60,14 +60,17 @@ static bool is_revoked(const struct merge *merge, X509 *cert) {
 
 /* A copy that has revoked the certificate itself, and has then reinstated its holder, can still lack a revocation. */
 static bool lacks_revocation(const struct authority *informed, const struct authority *uninformed, X509 *cert) {
-	char who[WHO_BYTES_MAX];
+	char who[WHO_BYTES_MAX], serial[SERIAL_BYTES_MAX];
 
 	if (!crl_revokes(informed->ca.list, cert) || !certificate_who(cert, who))
 		return false;
-	for (size_t i = 0; i < informed->history.n; i++)
-		if (history_value_in(informed->history.lines[i], who, "revoked") &&
-		    !history_has_line(&uninformed->history, informed->history.lines[i]))
+	certificate_serial(cert, serial);
+	for (size_t i = 0; i < informed->history.n; i++) {
+		const char *line = informed->history.lines[i], *revoked = history_value_in(line, who, "revoked");
+
+		if (revoked && strcmp(revoked, serial) == 0 && !history_has_line(&uninformed->history, line))
 			return true;
+	}
 	return !crl_revokes(uninformed->ca.list, cert);
 }
 
@@ -268,6 +271,42 @@ static int set_revoked_aside(struct merge *merge) {
 	return r;
 }
 
+/* Copies what a reinstatement needs. The directories of replaced CAs stay where they are. */
+static int copy_revoked(const char *source, const char *revoked, const char *name) {
+	char from[PATH_BYTES_MAX], to[PATH_BYTES_MAX], temporary[PATH_BYTES_MAX], path[PATH_BYTES_MAX];
+	struct listing files = {0};
+	int r;
+
+	if ((r = files_path(from, source, name, NULL)) || (r = files_path(to, revoked, name, NULL)) ||
+	    files_are_there(to) || strncmp(name, AUTHORITY, strlen(AUTHORITY)) == 0 || !files_are_in(from, ".") ||
+	    (r = directory_make_temporary(revoked, temporary)))
+		return r;
+	r = directory_list(from, &files);
+	for (size_t i = 0; r == 0 && i < files.n; i++)
+		if (files.entries[i]->d_type != DT_DIR &&
+		    (r = files_path(path, from, files.entries[i]->d_name, NULL)) == 0)
+			r = files_copy(path, temporary, files.entries[i]->d_name);
+	if (r == 0 && rename(temporary, to) < 0)
+		r = files_fail(to);
+	if (r)
+		directory_remove(temporary);
+	listing_free(&files);
+	return r;
+}
+
+static int merge_revoked(const struct merge *merge) {
+	char source[PATH_BYTES_MAX], revoked[PATH_BYTES_MAX];
+	struct listing listing = {0};
+	int r = files_path(source, merge->other->directory, "revoked", NULL);
+
+	if (r == 0 && (r = directory_list(source, &listing)) == 0 && listing.n > 0)
+		r = directory_enter(merge->own->directory, "revoked", revoked);
+	for (size_t i = 0; r == 0 && i < listing.n; i++)
+		r = copy_revoked(source, revoked, listing.entries[i]->d_name);
+	listing_free(&listing);
+	return r;
+}
+
 static int run(struct merge *merge) {
 	struct authority *own = merge->own;
 	X509 *their_ca = merge->other->ca.signer.cert;
@@ -279,14 +318,14 @@ static int run(struct merge *merge) {
 	find_renewals(merge, own, merge->other);
 	find_renewals(merge, merge->other, own);
 	if ((r = visit_holders(merge, check_key)) || (r = merge_cas(merge)) ||
-	    (r = history_merge(&own->history, own->directory, &merge->other->history)) ||
-	    (r = visit_holders(merge, merge_holder)) || (r = set_revoked_aside(merge)))
+	    (r = history_merge(&own->history, own->directory, &merge->other->history)))
 		return r;
 	if (holder_is_newer(own, AUTHORITY, their_ca, own->ca.signer.cert) && X509_up_ref(their_ca) == 1)
 		r = ca_replace_certificate(&own->ca, their_ca);
-	if (r == 0)
-		r = replacement_follow(own, merge->other);
-	return r ? r : holders_update_trust(own);
+	if (r || (r = replacement_follow(own, merge->other)) || (r = visit_holders(merge, merge_holder)) ||
+	    (r = set_revoked_aside(merge)) || (r = merge_revoked(merge)))
+		return r;
+	return holders_update_trust(own);
 }
 
 int merge_authority(struct authority *authority, const struct authority *other) {

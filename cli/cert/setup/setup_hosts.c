@@ -19,6 +19,9 @@ enum { METRICS, ROOT_ACCESS, N_FEATURES };
 static const char *const feature_names[N_FEATURES + 1] = {
 	[METRICS] = FEATURE_METRICS, [ROOT_ACCESS] = FEATURE_ROOT_ACCESS};
 
+enum { N_HOST_KINDS = 3 };
+static const enum holder_kind host_kinds[N_HOST_KINDS] = {HOLDER_GATEWAY, HOLDER_NODE, HOLDER_HOST};
+
 struct request {
 	struct hosts named;
 	bool selects_all;               /* no host is named, so the choices are for all */
@@ -157,9 +160,8 @@ static int certify_all(struct authority *authority, struct plan *plan, const str
 	int r = 0;
 
 	for (const struct setup_host *host = list->hosts; r == 0 && host < list->hosts + list->n; host++)
-		if (host->active && (r = certify(authority, plan, host, HOLDER_GATEWAY)) == 0 &&
-		    (r = certify(authority, plan, host, HOLDER_NODE)) == 0)
-			r = certify(authority, plan, host, HOLDER_HOST);
+		for (size_t i = 0; r == 0 && host->active && i < N_HOST_KINDS; i++)
+			r = certify(authority, plan, host, host_kinds[i]);
 	return r;
 }
 
@@ -170,19 +172,38 @@ static int days_for_new_hosts(const struct authority *authority, int shared) {
 	return days > 0 ? days : HOLDER_DAYS_DEFAULT;
 }
 
+/* A period that one copy has chosen for all hosts also applies to the next certificates of the other copy's hosts. */
+static int apply_later_days(struct authority *authority, const char *who) {
+	const struct history *history = &authority->history;
+	const char *for_all = NULL;
+	int days, r;
+
+	for (size_t i = history->n; !for_all && i > 0 && !history_value_in(history->lines[i - 1], who, "days"); i--)
+		for_all = history_value_in(history->lines[i - 1], HISTORY_CLUSTER, "days");
+	r = for_all ? holder_days(authority, who, &days) : 0;
+	return r || !for_all || days == 0 || days == strtol(for_all, NULL, 10)
+		       ? r
+		       : authority_record(authority, who, "days", for_all);
+}
+
 int setup_hosts_apply_choices(struct authority *authority, const struct host_list *list) {
 	const struct request nothing = {0};
 	struct plan plan = {.request = &nothing, .days = days_for_new_hosts(authority, 0)};
+	char who[WHO_BYTES_MAX];
+	int r = 0;
 
 	plan.has_root_access = history_is(&authority->history, HISTORY_CLUSTER, FEATURE_ROOT_ACCESS, "on");
-	return certify_all(authority, &plan, list);
+	for (size_t i = 0; r == 0 && i < list->n * N_HOST_KINDS; i++) {
+		setup_host_who(&list->hosts[i / N_HOST_KINDS], host_kinds[i % N_HOST_KINDS], who);
+		r = apply_later_days(authority, who);
+	}
+	return r ? r : certify_all(authority, &plan, list);
 }
 
 /* ---- The record of the choices ---------------------------------------------------------------------------------- */
 
 /* The period also applies to a revoked holder that returns. */
 static int record_days(struct authority *authority, const struct plan *plan, const struct host_list *before) {
-	static const enum holder_kind kinds[] = {HOLDER_NODE, HOLDER_GATEWAY, HOLDER_HOST};
 	const int given = plan->request->choices.days;
 	const bool is_for_all = given && (plan->request->selects_all || before->n == 0);
 	char text[16], who[WHO_BYTES_MAX];
@@ -193,8 +214,8 @@ static int record_days(struct authority *authority, const struct plan *plan, con
 		r = authority_record(authority, HISTORY_CLUSTER, "days", text);
 	(void)snprintf(text, sizeof text, "%d", given);
 	for (const struct setup_host *host = before->hosts; given && host < before->hosts + before->n; host++) {
-		for (size_t i = 0; r == 0 && is_selected(plan, host) && i < sizeof kinds / sizeof *kinds; i++) {
-			setup_host_who(host, kinds[i], who);
+		for (size_t i = 0; r == 0 && is_selected(plan, host) && i < N_HOST_KINDS; i++) {
+			setup_host_who(host, host_kinds[i], who);
 			if (!holder_exists(authority, who))
 				r = authority_record(authority, who, "days", text);
 		}

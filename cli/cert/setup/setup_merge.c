@@ -7,6 +7,7 @@
 #include "cli/cert/setup/instructions.h"
 #include "cli/cert/setup/user_list.h"
 
+#include <stdlib.h>
 #include <sys/stat.h>
 
 /* Opening one directory twice would wait for its own lock. */
@@ -26,14 +27,24 @@ static int check_source(const char *source, const char *directory) {
 	return EXIT_USAGE;
 }
 
+static int merge_holders(struct authority *authority, const struct authority *other) {
+	struct holder_list shared;
+	int r = user_list_shared(authority, other, &shared);
+
+	if (r == 0 && (r = merge_authority(authority, other)) == 0)
+		r = user_tokens_merge(authority, other, &shared);
+	free(shared.who);
+	return r;
+}
+
+/* The lists are read first, so that a damaged one changes nothing. */
 static int merge_setup(struct authority *authority, const struct authority *other) {
 	struct host_list list, theirs;
 	int r;
 
 	if ((r = host_list_read(authority, &list)) || (r = host_list_read(other, &theirs)) ||
-	    (r = merge_authority(authority, other)) || (r = user_tokens_merge(authority, other)) || theirs.n == 0 ||
-	    (r = host_list_read(authority, &list)) || (r = host_list_merge(authority, &list, &theirs)) ||
-	    (r = host_list_write(authority, &list)))
+	    (r = merge_holders(authority, other)) || theirs.n == 0 || (r = host_list_read(authority, &list)) ||
+	    (r = host_list_merge(authority, &list, &theirs)) || (r = host_list_write(authority, &list)))
 		return r;
 	return setup_generate_adopt_edits(authority, other, &list);
 }

@@ -133,26 +133,45 @@ int user_token_set(struct authority *authority, const char *who, bool wanted) {
 	return r ? r : authority_record(authority, who, FEATURE_TOKEN, choice);
 }
 
-/* A token belongs to one key: the token of a revoked key must not reach the user's next key. */
-static int has_same_key(const struct authority *authority, const struct authority *other, const char *who, bool *ret) {
-	X509 *own = NULL, *theirs = NULL;
-	int r = 0;
+int user_token_record(struct authority *authority, const char *who) {
+	char choice[CHOICE_BYTES];
+	int r;
 
-	*ret = holder_exists(other, who) && (r = holder_certificate(authority, who, &own)) == 0 &&
-	       (r = holder_certificate(other, who, &theirs)) == 0 && certificate_has_same_key(own, theirs);
-	X509_free(own);
-	X509_free(theirs);
+	if (!history_get(&authority->history, who, FEATURE_TOKEN))
+		return 0;
+	r = describe_token(authority, who, choice);
+	return r ? r : authority_record(authority, who, FEATURE_TOKEN, choice);
+}
+
+/* ---- Merging ---------------------------------------------------------------------------------------------------- */
+
+int user_list_shared(const struct authority *authority, const struct authority *other, struct holder_list *ret) {
+	size_t n = 0;
+	int r = holder_list_read(authority, ret);
+
+	for (size_t i = 0; r == 0 && i < ret->n; i++) {
+		const char *who = ret->who[i];
+		X509 *own = NULL, *theirs = NULL;
+
+		if (holder_kind_of(who) == HOLDER_USER && holder_exists(other, who) &&
+		    (r = holder_certificate(authority, who, &own)) == 0 &&
+		    (r = holder_certificate(other, who, &theirs)) == 0 && certificate_has_same_key(own, theirs))
+			memmove(ret->who[n++], who, WHO_BYTES_MAX);
+		X509_free(own);
+		X509_free(theirs);
+	}
+	ret->n = n;
 	return r;
 }
 
 static int merge_token(const struct authority *authority, const struct authority *other, const char *who) {
 	const char *chosen = history_get(&authority->history, who, FEATURE_TOKEN);
 	char directory[PATH_BYTES_MAX], path[PATH_BYTES_MAX], theirs[CHOICE_BYTES];
-	bool is_same_user;
 	int r;
 
-	if ((r = has_same_key(authority, other, who, &is_same_user)) || !is_same_user ||
-	    (r = holder_directory(authority, who, directory)) || (r = describe_token(other, who, theirs)))
+	if (!holder_exists(authority, who))
+		return 0;
+	if ((r = holder_directory(authority, who, directory)) || (r = describe_token(other, who, theirs)))
 		return r;
 	if (chosen && strcmp(chosen, "off") == 0)
 		return (r = token_path(authority, holder_name_of(who), path)) ? r : remove_token(path);
@@ -162,13 +181,14 @@ static int merge_token(const struct authority *authority, const struct authority
 	return r ? r : files_copy(path, directory, "token");
 }
 
-int user_tokens_merge(const struct authority *authority, const struct authority *other) {
-	struct holder_list holders;
-	int r = holder_list_read(authority, &holders);
+int user_tokens_merge(struct authority *authority, const struct authority *other, const struct holder_list *shared) {
+	struct holder_list all;
+	int r = holder_list_read(authority, &all);
 
-	for (size_t i = 0; r == 0 && i < holders.n; i++)
-		if (holder_kind_of(holders.who[i]) == HOLDER_USER)
-			r = merge_token(authority, other, holders.who[i]);
-	free(holders.who);
+	for (size_t i = 0; r == 0 && i < shared->n; i++)
+		r = merge_token(authority, other, shared->who[i]);
+	for (size_t i = 0; r == 0 && i < all.n; i++)
+		r = user_token_record(authority, all.who[i]);
+	free(all.who);
 	return r;
 }

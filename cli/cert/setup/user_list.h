@@ -32,7 +32,13 @@ void user_list_free(struct user_list *list);
 int user_token_is_default(const struct authority *authority, const char *who, bool *ret);
 /* Gives an existing user a bearer token unless the user has one, or removes it. */
 int user_token_set(struct authority *authority, const char *who, bool wanted);
-/* After merge_authority(), gives each user the token that the history has last recorded. */
-int user_tokens_merge(const struct authority *authority, const struct authority *other);
+/* Corrects the history if its latest line about the holder's token is about another key. */
+int user_token_record(struct authority *authority, const char *who);
+
+/* Before merge_authority(), lists the users that have the same key in both copies. The caller frees ret->who, also after
+ * a failure. */
+int user_list_shared(const struct authority *authority, const struct authority *other, struct holder_list *ret);
+/* Afterwards, gives those users the token that was chosen last. Every other token belongs to one copy's key. */
+int user_tokens_merge(struct authority *authority, const struct authority *other, const struct holder_list *shared);
 
 #endif
