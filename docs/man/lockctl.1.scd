@@ -726,7 +726,8 @@ _SETUP.md_ in _share/doc/lockd_ shows these subcommands in order, and describes 
 *setup merge* _DIRECTORY_...
 	Adds the revocations, holders, renewals, choices and edited settings of other copies of the CA directory, or of
 	exports. A revocation in one copy also covers what the other has issued for the same key. Of two different
-	choices, the later one holds. The CA directory is created if necessary.
+	choices, the later one holds; a command that repeats a copy's choice does not make it later. The CA directory is
+	created if necessary.
 
 	A copy is not merged, and the exit status is 64, if it has another CA, or another valid key for the same holder.
 

@@ -202,10 +202,11 @@ int setup_hosts_apply_choices(struct authority *authority, const struct host_lis
 
 /* ---- The record of the choices ---------------------------------------------------------------------------------- */
 
-/* The period also applies to a revoked holder that returns. */
-static int record_days(struct authority *authority, const struct plan *plan, const struct host_list *before) {
+/* The period also applies to a holder that gets its certificate later: a revoked one, or root without root access. */
+static int record_days(struct authority *authority, const struct plan *plan, const struct host_list *list,
+		       bool is_first_run) {
 	const int given = plan->request->choices.days;
-	const bool is_for_all = given && (plan->request->selects_all || before->n == 0);
+	const bool is_for_all = given && (plan->request->selects_all || is_first_run);
 	char text[16], who[WHO_BYTES_MAX];
 	int r = 0;
 
@@ -213,7 +214,7 @@ static int record_days(struct authority *authority, const struct plan *plan, con
 	if (is_for_all || plan->days != HOLDER_DAYS_DEFAULT)
 		r = authority_record(authority, HISTORY_CLUSTER, "days", text);
 	(void)snprintf(text, sizeof text, "%d", given);
-	for (const struct setup_host *host = before->hosts; given && host < before->hosts + before->n; host++) {
+	for (const struct setup_host *host = list->hosts; given && host < list->hosts + list->n; host++) {
 		for (size_t i = 0; r == 0 && is_selected(plan, host) && i < N_HOST_KINDS; i++) {
 			setup_host_who(host, host_kinds[i], who);
 			if (!holder_exists(authority, who))
@@ -238,15 +239,16 @@ static int record_names(struct authority *authority, const struct request *reque
 	return r;
 }
 
-static int record_choices(struct authority *authority, const struct plan *plan, const struct host_list *before) {
+static int record_choices(struct authority *authority, const struct plan *plan, const struct host_list *list,
+			  bool is_first_run) {
 	const struct request *request = plan->request;
 	const enum feature_choice metrics = request->features[METRICS];
 	int r = name_choices_record(authority, HISTORY_CLUSTER, &plan->shared, &(struct hosts){0});
 
 	if (r == 0)
-		r = record_names(authority, request, before->n == 0);
+		r = record_names(authority, request, is_first_run);
 	if (r == 0)
-		r = record_days(authority, plan, before);
+		r = record_days(authority, plan, list, is_first_run);
 	if (r == 0 && (request->features[ROOT_ACCESS] || plan->has_root_access))
 		r = authority_record(authority, HISTORY_CLUSTER, FEATURE_ROOT_ACCESS,
 				     plan->has_root_access ? "on" : "off");
@@ -297,7 +299,7 @@ static int make_plan(struct authority *authority, const struct host_list *before
 		report("setup hosts: warning: no certificate has a name of --drop; see 'lockctl cert ls'");
 	plan->dry_run = false;
 	r = ca_require_key(&authority->ca);
-	return r ? r : record_choices(authority, plan, before);
+	return r ? r : record_choices(authority, plan, list, before->n == 0);
 }
 
 static void instruct(const struct authority *authority, const struct plan *plan, const struct host_list *before,

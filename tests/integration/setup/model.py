@@ -100,7 +100,8 @@ class Directory:
         return number
 
     def choose(self, scope, subject, value):
-        if subject == "days" and kind(str(scope)) == "user" and value == self.days(scope):
+        is_current = kind(str(scope)) == "user" or self.is_active(scope)
+        if subject == "days" and is_current and value == self.days(scope):
             return  # A merge does not take a repeated period for a later choice.
         self.choices[scope, subject] = (self.change(value != (self.choice(scope, subject) or False)), value)
 
