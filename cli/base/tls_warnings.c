@@ -312,7 +312,7 @@ static void warn_of_unnamed_clients(struct tls_warnings *warnings, const struct 
 
 /* The last step is advised only when every node has taken the one before. */
 static void warn_of_old_ca(struct tls_warnings *warnings, const struct reports *nodes, enum client_naming naming) {
-	const char *principal = NULL;
+	const struct lockd_protection *named = NULL;
 	uint32_t connections = 0;
 	size_t n_switched = 0;
 
@@ -322,15 +322,16 @@ static void warn_of_old_ca(struct tls_warnings *warnings, const struct reports *
 		n_switched += tls->trusts_old_ca != 0;
 		connections += tls->old_ca_connections;
 		if (naming == CLIENTS_NAMED && tls->old_ca_connections > 0 && *tls->old_ca_client)
-			principal = tls->old_ca_client;
+			named = tls;
 	}
-	warnings->omits_names = warnings->omits_names || (connections > 0 && !principal);
+	warnings->omits_names = warnings->omits_names || (connections > 0 && !named);
 	if (connections > 0)
 		append(begin_warning(warnings),
-		       "%s is connected with a certificate of the old CA, as on %" PRIu32
+		       "%s%s%s is connected with a certificate of the old CA, as on %" PRIu32
 		       " connection%s in all; copy the new files to the clients before 'lockctl cert replace-ca finish' (a "
 		       "program with an older liblockd shows them after it reconnects)",
-		       principal ? principal : "a client", connections, connections == 1 ? "" : "s");
+		       named ? named->old_ca_client : "a client", named ? " at " : "", named ? named->old_ca_address : "",
+		       connections, connections == 1 ? "" : "s");
 	else if (n_switched > 0 && n_switched == nodes->n)
 		append(begin_warning(warnings),
 		       "the old CA still has full access, although no connected client needs it; "

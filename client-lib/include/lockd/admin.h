@@ -99,6 +99,7 @@ struct lockd_protection {
 	int trusts_old_ca;           /* the node has a certificate of a new CA, and still trusts the CA that it replaces */
 	uint32_t old_ca_connections; /* client connections with a certificate of that old CA */
 	const char *old_ca_client;   /* the principal of one of them; empty if the caller may not see it */
+	const char *old_ca_address;  /* the address of the same client */
 };
 
 /* Of a row of lockd_nodes(); the texts live as long as the list. MISUSE: there is no such row. */

@@ -517,6 +517,7 @@ static void fill_tls_files(struct lockd__pool *pool, const Client__TlsFiles *fil
 	ret->trusts_old_ca = files->trusts_old_ca;
 	ret->old_ca_connections = files->old_ca_connections;
 	ret->old_ca_client = lockd__pool_text(pool, &files->old_ca_client);
+	ret->old_ca_address = lockd__pool_text(pool, &files->old_ca_address);
 	ret->expiring = rows;
 	ret->n_expiring = clients && rows ? files->n_expiring : 0;
 	for (size_t i = 0; i < ret->n_expiring; i++) {

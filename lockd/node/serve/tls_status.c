@@ -33,8 +33,10 @@ static void fill_replacement(const struct node *node, bool names_clients, Client
 		if (client->certificate_issuer != replaced_ca || !client->principal)
 			continue;
 		ret->old_ca_connections++;
-		if (names_clients)
+		if (names_clients) {
 			ret->old_ca_client = text_of(client->principal);
+			ret->old_ca_address = text_of(client->address);
+		}
 	}
 }
 

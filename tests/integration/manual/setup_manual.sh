@@ -18,6 +18,7 @@ blocks=$work/shared/blocks/SETUP out=$work/out certs=$work/5/root/root/lockd-cer
 fail() {
 	echo "FAILED: $*" >&2
 	tail -n 30 "$out" >&2
+	here 1 lockctl health >&2
 	for i in 1 4; do here $i journalctl --no-pager --output cat -n 15 -u 'lockd*' >&2; done
 	exit 1
 }
@@ -295,12 +296,18 @@ on 5 bash -e "/shared/blocks/SETUP/Several copies of lockd-certs.2"
 printed 'lockctl cert replace-ca begin'
 ! grep -i warning "$out" || fail "a warning"
 as_thief() { here 5 lockctl --tls-cert /root/stolen/users/admin/user.crt --tls-key /root/stolen/users/admin/user.key "$@"; }
+# The gateway of the retired host still runs, and the direct holder does not have its new files yet.
+follow_old_clients() {
+	await has_warning 'is connected with a certificate of the old CA'
+	on 4 systemctl stop lockd-web
+	await has_warning 'user:app at 10.0.0.6:[0-9]+ is connected with a certificate of the old CA'
+}
 for step in begin cancel begin switch finish; do
 	on 5 lockctl cert replace-ca $step
 	[ $step != switch ] || on 5 lockctl setup user admin
 	as_thief --timeout $patience ls >/dev/null || fail "the old CA has lost its access before the last step"
 	run_printed_loop
-	[ $step != switch ] || await has_warning 'user:app is connected with a certificate of the old CA'
+	[ $step != switch ] || follow_old_clients
 	copy_users
 	if [ $step = switch ]; then await has_warning 'no connected client needs it'; else await has_no_warning; fi
 	holders_keep_their_locks
