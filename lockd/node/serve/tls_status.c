@@ -35,7 +35,7 @@ static void fill_replacement(const struct node *node, bool names_clients, Client
 		ret->old_ca_connections++;
 		if (names_clients) {
 			ret->old_ca_client = text_of(client->principal);
-			ret->old_ca_address = text_of(client->address);
+			ret->old_ca_address = text_of(client->address ? client->address : "");
 		}
 	}
 }
@@ -79,7 +79,7 @@ void cover_fill(struct node *node, bool names_clients, Client__NodeStatus *ret) 
 		if (!client->plain || !client->greeted)
 			continue;
 		if (cover->n_plain_addresses < ADDRESSES_MAX)
-			cover->plain_addresses[cover->n_plain_addresses++] = text_of(client->address);
+			cover->plain_addresses[cover->n_plain_addresses++] = text_of(client->address ? client->address : "");
 		cover->plain_clients++;
 	}
 	if (node->cover.files)
