@@ -7,6 +7,15 @@
 
 #include <string.h>
 
+/* A node that moves to another host keeps only the names that --also has chosen. */
+static void drop_previous_host(const struct authority *authority, const char *who, struct hosts *names) {
+	char subject[WHO_BYTES_MAX];
+
+	holder_format(holder_kind_of(who), names->names[0], subject);
+	names->n = 0;
+	name_choices_apply(&authority->history, subject, names);
+}
+
 static int certify_server(struct authority *authority, const char *who, const struct hosts *required,
 			  const struct issuing_choices *choices, bool *changed) {
 	char subject[WHO_BYTES_MAX];
@@ -14,8 +23,11 @@ static int certify_server(struct authority *authority, const char *who, const st
 	int r;
 
 	holder_format(holder_kind_of(who), required->names[0], subject);
-	if ((r = issuing_earlier_hosts(authority, who, required->names[0], &hosts)) ||
-	    (r = issuing_change_hosts(who, required, choices, &hosts)) ||
+	if ((r = issuing_earlier_hosts(authority, who, required->names[0], &hosts)))
+		return r;
+	if (hosts.n > 0 && !hosts_have(&hosts, required->names[0]))
+		drop_previous_host(authority, who, &hosts);
+	if ((r = issuing_change_hosts(who, required, choices, &hosts)) ||
 	    (r = issuing_ensure(authority, who, &hosts, choices->days, changed)))
 		return r;
 	return name_choices_record(authority, subject, &choices->also, &choices->drop);

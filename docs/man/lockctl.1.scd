@@ -1162,7 +1162,7 @@ JSON output always includes this information, in the field "answer".
 
 *--also* _HOST,HOST_
 	For *cert nodes*, *cert gateway* and *setup hosts*: additional host names and addresses that clients use, such as
-	_127.0.0.1_ or the name of a load balancer. A certificate keeps the names of earlier commands.
+	_127.0.0.1_ or the name of a load balancer. A certificate keeps these names in later commands.
 
 *--drop* _HOST,HOST_
 	For the same subcommands: names to remove from the certificates.

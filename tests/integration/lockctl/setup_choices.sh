@@ -169,6 +169,10 @@ expect_text err 'underscore'
 echo 'peer = 9 node_9:7601 node_9:7600' >lockd.conf
 ctl cert nodes lockd.conf
 [ ! -s err ] || fail "a warning about a node's name: $(cat err)"
+ctl cert nodes lockd.conf --also balancer
+echo 'peer = 9 moved:7601 moved:7600' >lockd.conf
+ctl cert nodes lockd.conf
+expect node:9 hosts moved,balancer
 for usage in '' keyUsage=keyCertSign,cRLSign; do
 	rm -rf own && mkdir own
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -keyout own/ca.key -out own/ca.crt \
