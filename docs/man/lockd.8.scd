@@ -599,11 +599,7 @@ connection. Nodes of release 0.4.0 and older enforce only their own file.
 A node sends at most 1,000 KiB of CRLs, and keeps at most 256 CRLs and 16 MiB. It prefers the latest ones, and logs a
 warning if it leaves one out. Its own *tls-crl* always applies in full.
 
-*lockctl cert reinstate* undoes a mistake with a new certificate. To make the revoked certificate itself valid again:
-
-. Install a CRL without it on every node.
-. Set *share-revocations = no* on every node, including stopped ones, and reload or start them.
-. When all nodes have done so, remove the setting and reload them again.
+To undo a revocation, see *share-revocations* in *lockd.conf*(5).
 
 # EXIT STATUS
 

@@ -122,6 +122,13 @@ keeps its mode, certificate and key. It still applies a valid CRL, and a valid C
 	Use *no* if your CA suspends certificates (certificateHold), or removes expired ones from its CRL. See SECURITY
 	in *lockd*(8).
 
+	*lockctl cert reinstate* undoes a mistake with a new certificate. To make the revoked certificate itself valid
+	again:
+
+	. Install a CRL without it on every node.
+	. Set *share-revocations = no* on every node, including stopped ones, and reload or start them.
+	. When all nodes have done so, remove the setting and reload them again.
+
 # TIME
 
 A plain number is milliseconds. A duration with units, such as _1.5s_ or _1m30s_, is also accepted.

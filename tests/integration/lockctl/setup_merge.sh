@@ -22,6 +22,10 @@ converge() {
 	diff -r -x ca.crl a/hosts b/hosts >difference || fail "the copies differ: $(cat difference)"
 	for copy in a b; do openssl crl -noout -text -in $copy/ca.crl | grep Serial | sort >$copy.serials; done
 	cmp a.serials b.serials || fail "the revocations differ"
+	# The second merge can have moved a holder of b to `revoked`, and a gets a copy of that.
+	before=$(sums a | grep -v ' a/revoked/')
+	a setup merge b
+	[ "$(sums a | grep -v ' a/revoked/')" = "$before" ] || fail "a merge of equal copies has an effect"
 	before=$(sums a)
 	a setup merge b
 	[ "$(sums a)" = "$before" ] || fail "a repeated merge has an effect"
