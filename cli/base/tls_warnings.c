@@ -330,8 +330,8 @@ static void warn_of_old_ca(struct tls_warnings *warnings, const struct reports *
 		       "%s%s%s is connected with a certificate of the old CA, as on %" PRIu32
 		       " connection%s in all; copy the new files to the clients before 'lockctl cert replace-ca finish' (a "
 		       "program with an older liblockd shows them after it reconnects)",
-		       named ? named->old_ca_client : "a client", named ? " at " : "", named ? named->old_ca_address : "",
-		       connections, connections == 1 ? "" : "s");
+		       named ? named->old_ca_client : "a client", named ? " at " : "",
+		       named ? named->old_ca_address : "", connections, connections == 1 ? "" : "s");
 	else if (n_switched > 0 && n_switched == nodes->n)
 		append(begin_warning(warnings),
 		       "the old CA still has full access, although no connected client needs it; "

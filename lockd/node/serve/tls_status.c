@@ -79,7 +79,7 @@ void cover_fill(struct node *node, bool names_clients, Client__NodeStatus *ret) 
 		if (!client->plain || !client->greeted)
 			continue;
 		if (cover->n_plain_addresses < ADDRESSES_MAX)
-			cover->plain_addresses[cover->n_plain_addresses++] = text_of(client->address ? client->address : "");
+			cover->plain_addresses[cover->n_plain_addresses++] = text_of(client->address);
 		cover->plain_clients++;
 	}
 	if (node->cover.files)
