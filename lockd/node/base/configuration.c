@@ -37,8 +37,16 @@ void configuration_add(struct configuration *configuration, const struct raft_me
 void configuration_leave(const struct configuration *joint, struct configuration *ret) {
 	*ret = (struct configuration){.follows = joint->follows, .copies = joint->copies};
 	raft_configuration_leave(&joint->core, &ret->core);
-	for (uint16_t i = 0; i < ret->core.n; i++)
-		ret->addresses[i] = joint->addresses[configuration_position(&joint->core, ret->core.members[i].node)];
+	for (uint16_t i = 0; i < ret->core.n; i++) {
+		struct raft_member *member = &ret->core.members[i];
+
+		ret->addresses[i] = joint->addresses[configuration_position(&joint->core, member->node)];
+		/* A substitute that has lost its vote is the operator's spare again, even if it was replaced as dead. */
+		if (member->counterpart > 0 && member->tag != CONFIGURATION_UNMARKED) {
+			member->tag = CONFIGURATION_SPARE;
+			member->counterpart = 0;
+		}
+	}
 }
 
 uint32_t configuration_count(const struct raft_configuration *configuration, uint8_t roles) {
@@ -98,6 +106,7 @@ static int configuration_decode(struct node *node, const void *bytes, size_t n, 
 		member->priority = (uint8_t)from->priority;
 		if ((from->roles & RAFT_ROLE_LEARNER) && from->spare <= CONFIGURATION_REPLACED)
 			member->tag = (uint8_t)from->spare;
+		member->counterpart = from->counterpart;
 		memcpy(member->store.bytes, from->store.data, sizeof member->store.bytes);
 		configuration.n++;
 	}
@@ -187,8 +196,10 @@ static void configuration_pack_member(const struct configuration *configuration,
 	ret->roles = member->roles;
 	ret->priority = member->priority;
 	/* Each node encodes a recovered group's configuration itself, and older releases must get the same bytes. */
-	if (configuration->follows == 0)
+	if (configuration->follows == 0) {
 		ret->spare = member->tag;
+		ret->counterpart = member->counterpart;
+	}
 	ret->store = (ProtobufCBinaryData){.len = sizeof member->store.bytes, .data = (uint8_t *)member->store.bytes};
 	ret->peer_address = configuration_bytes(address->peer_address);
 	ret->client_address = configuration_bytes(address->client_address);

@@ -165,6 +165,7 @@ void health_note_peer_down(struct node *node, uint32_t id) {
 		*peer = (struct health_peer){.node = id,
 					     .reports = peer->reports,
 					     .supports_spares = peer->supports_spares,
+					     .supports_swap_back = peer->supports_swap_back,
 					     .down_at = node->clocks.mono,
 					     .contact_at = peer->contact_at};
 }
@@ -193,6 +194,7 @@ static void take_report(struct node *node, struct health_peer *peer, const Peer_
 	}
 	peer->heard_at = peer->contact_at = now;
 	peer->supports_spares = report->spares;
+	peer->supports_swap_back = report->swap_back;
 	peer->clock = report->clock_us;
 	/* The clocks of both nodes start again after a reboot. */
 	if (peer->disk_clock > peer->clock)
@@ -243,7 +245,7 @@ static void send_report(struct node *node, struct health_peer *to) {
 	report.write_us = disk_speed_write_time(&node->health.speed);
 	report.slow = node->health.speed.slow;
 	report.avoided = node->clocks.mono < node->health.speed.avoided_until;
-	report.spares = true;
+	report.spares = report.swap_back = true;
 	report.hears = hears;
 	for (size_t i = 0; i < RAFT_MEMBERS_MAX; i++)
 		if (health_hears(node, &node->health.peers[i]))

@@ -19,6 +19,7 @@ struct health_peer {
 	uint32_t node;        /* 0: unused */
 	bool reports;         /* its latest message came from a release that sends health reports */
 	bool supports_spares; /* according to its latest report, however old */
+	bool supports_swap_back;
 	raft_usec send_until; /* it is known to run such a release, and gets reports, until then */
 	raft_usec down_at;    /* its connection closed; 0: never */
 	bool report_due;      /* send the next report without delay */

@@ -10,6 +10,7 @@
 #include "lockd/node/replica.h"
 #include "lockd/node/members/recovery_request.h"
 #include "lockd/node/members/spare.h"
+#include "lockd/node/members/swap.h"
 
 #include <assert.h>
 #include <lockd/status.h>
@@ -131,9 +132,11 @@ static void membership_edit(struct replica *replica, const Client__MemberChange 
 		member->roles = RAFT_ROLE_VOTER;
 	if (change->kind == CLIENT__MEMBER_CHANGE__KIND__LEARNER || change->kind == CLIENT__MEMBER_CHANGE__KIND__SPARE)
 		member->roles = RAFT_ROLE_LEARNER;
-	if (change->kind != CLIENT__MEMBER_CHANGE__KIND__SAME)
+	if (change->kind != CLIENT__MEMBER_CHANGE__KIND__SAME) {
 		member->tag =
 			change->kind == CLIENT__MEMBER_CHANGE__KIND__SPARE ? CONFIGURATION_SPARE : CONFIGURATION_UNMARKED;
+		member->counterpart = 0;
+	}
 	if (change->set_priority)
 		member->priority = (uint8_t)change->priority;
 	if (change->peer_address.len == 0 && change->kind != CLIENT__MEMBER_CHANGE__KIND__SAME)
@@ -227,6 +230,7 @@ static bool membership_aim(struct replica *replica, const struct configuration *
 		if (!membership_change(replica, request->change_members->changes[i], to, fault))
 			return false;
 	}
+	swap_adopt_layout(&from->core, &to->core);
 	return membership_check(from, to, fault);
 }
 

@@ -3,7 +3,8 @@
 
 #include "lockd/node/base/configuration.h"
 #include "lockd/node/base/memory.h"
-#include "lockd/node/members/generation.h"
+#include "lockd/node/members/swap.h"
+#include "lockd/node/members/swap_back.h"
 #include "lockd/node/replica.h"
 
 #include <assert.h>
@@ -21,6 +22,7 @@ struct spares {
 	size_t n_timers;
 	bool due;          /* a timer had run out at the last check, and the leader has not acted on that check yet */
 	raft_index logged; /* the last configuration entry that has been searched for a swap */
+	struct swap_back swap_back;
 };
 
 struct spares *spares_new(void) {
@@ -108,18 +110,25 @@ static void time_voters(struct node *node, const struct raft_configuration *memb
 
 static void log_swap(struct node *node, struct node_bytes entry) {
 	struct raft_configuration members;
-	uint32_t replaced = 0, promoted = 0;
+	uint32_t replaced = 0, retired = 0, promoted = 0;
 	int r = configuration_unpack(node, entry.bytes, entry.n, &members);
 
 	assert(r == 0);
 	for (const struct raft_member *member = members.members; member < members.members + members.n; member++) {
 		if (member->tag == CONFIGURATION_REPLACED && (member->roles & RAFT_ROLE_VOTER_OUTGOING))
 			replaced = member->node;
+		if (member->tag == CONFIGURATION_SPARE && member->counterpart > 0)
+			retired = member->node;
 		if (member->roles == RAFT_ROLE_VOTER)
 			promoted = member->node;
 	}
 	/* A new member also receives the entries from before it joined. */
-	if (replaced == 0 || !members_name_us(node, &members))
+	if (!members_name_us(node, &members))
+		return;
+	if (retired > 0)
+		TURN_TRACE(&node->turn, NODE_GROUP_MEMBERS, "event=voter-restored voter=%u spare=%u", promoted,
+			   retired);
+	if (replaced == 0)
 		return;
 	node->tally.voters_replaced++;
 	TURN_TRACE(&node->turn, NODE_GROUP_MEMBERS, "event=voter-replaced voter=%u spare=%u reason=\"%s\"", replaced,
@@ -150,21 +159,19 @@ void spares_watch(struct node *node) {
 	if (node->spares->checked_at == 0)
 		node->spares->logged = node->replicas[0]->status.last;
 	time_voters(node, members);
+	node->spares->due |= swap_back_watch(&node->spares->swap_back, node);
 	log_swaps(node->replicas[0]);
 }
 
 /* ---- On the leader ----------------------------------------------------------------------------------------------- */
-
-static bool is_healthy(const struct replica *replica, uint32_t member) {
-	return assessment_get_verdict(replica, member) == QUORUM_OK && membership_hears(replica, member);
-}
 
 /* A joint configuration cannot be withdrawn, so the present voters must be able to commit it without the dead one. */
 static bool can_commit_without(const struct replica *replica, const struct raft_configuration *members, uint32_t dead) {
 	uint32_t n = 0;
 
 	for (const struct raft_member *member = members->members; member < members->members + members->n; member++)
-		n += (member->roles & RAFT_ROLE_VOTER) && member->node != dead && is_healthy(replica, member->node);
+		n += (member->roles & RAFT_ROLE_VOTER) && member->node != dead &&
+		     swap_is_healthy(replica, member->node);
 	return is_majority(members, n);
 }
 
@@ -173,8 +180,8 @@ static bool is_ready(const struct replica *replica, const struct raft_configurat
 		     uint32_t dead) {
 	struct raft_peer progress;
 
-	return is_healthy(replica, spare) && raft_get_peer(replica->raft, spare, &progress) && progress.caught_up &&
-	       is_majority(members, 1 + count_links(replica->node, spare, dead, LINK_UP));
+	return swap_is_healthy(replica, spare) && raft_get_peer(replica->raft, spare, &progress) &&
+	       progress.caught_up && is_majority(members, 1 + count_links(replica->node, spare, dead, LINK_UP));
 }
 
 /* Returns the ready spare with the highest priority and then the lowest ID, or NULL. */
@@ -194,39 +201,10 @@ static const struct raft_member *choose_spare(const struct replica *replica, con
 
 static void propose_swap(struct replica *replica, struct spare_timer timer, uint32_t spare) {
 	struct node *node = replica->node;
-	struct configuration *joint = turn_alloc(&node->turn, sizeof *joint);
-	int r = configuration_read(node, members_latest(&replica->members), joint);
 
-	assert(r == 0);
-	for (struct raft_member *member = joint->core.members; member < joint->core.members + joint->core.n; member++) {
-		if (member->node == spare) {
-			member->roles = RAFT_ROLE_VOTER;
-			member->tag = CONFIGURATION_UNMARKED;
-		} else if (member->node == timer.voter) {
-			member->roles = RAFT_ROLE_LEARNER | RAFT_ROLE_VOTER_OUTGOING;
-			member->tag = CONFIGURATION_REPLACED;
-		} else if (member->roles & RAFT_ROLE_VOTER) {
-			member->roles |= RAFT_ROLE_VOTER_OUTGOING;
-		}
-	}
-	r = membership_propose(replica, joint);
-	assert(r != RAFT_E_MISFIT);
-	if (r == 0)
+	if (swap_propose(replica, timer.voter, spare, SWAP_DEAD_VOTER))
 		TURN_TRACE(&node->turn, replica->group, "event=replacing-voter voter=%u spare=%u unreachable_ms=%llu",
 			   timer.voter, spare, (unsigned long long)(node->clocks.mono - timer.since) / 1000);
-}
-
-/* Group 1 stays in the joint configuration until all other groups have followed it, for which they need a leader. */
-static bool can_change(const struct replica *replica) {
-	const struct node *node = replica->node;
-
-	if (!members_are_settled(replica) || membership_is_busy(replica) ||
-	    raft_configuration_is_joint(raft_members(replica->raft, NULL)))
-		return false;
-	for (size_t i = 1; i < node->n_replicas; i++)
-		if (generation_is_pending(node, node->replicas[i]->group))
-			return false;
-	return true;
 }
 
 void spares_advance(struct replica *replica) {
@@ -236,7 +214,7 @@ void spares_advance(struct replica *replica) {
 	if (!spares->due || replica->group != NODE_GROUP_MEMBERS || !replica->leading)
 		return;
 	spares->due = false;
-	if (!can_change(replica))
+	if (!swap_can_begin(replica))
 		return;
 	members = raft_members(replica->raft, NULL);
 	for (const struct spare_timer *timer = spares->timers; timer < spares->timers + spares->n_timers; timer++) {
@@ -252,6 +230,7 @@ void spares_advance(struct replica *replica) {
 			return;
 		}
 	}
+	swap_back_advance(&spares->swap_back, replica);
 }
 
 /* ---- Marking ----------------------------------------------------------------------------------------------------- */

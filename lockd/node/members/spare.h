@@ -3,7 +3,8 @@
  *
  * Every member uses the health reports (health.h) to time how long each voter has been out of reach of a majority, so a
  * new leader need not start again. After config.spare_after, the leader of group 1 proposes a joint configuration in
- * which the voter and a spare exchange their roles. From then on, the swap is an ordinary change (membership.h). */
+ * which the voter and a spare exchange their roles (swap.h). From then on, the swap is an ordinary change
+ * (membership.h), and swap_back.h undoes it later. */
 #ifndef LOCKD_NODE_MEMBERS_SPARE_H
 #define LOCKD_NODE_MEMBERS_SPARE_H
 
@@ -18,7 +19,7 @@ struct spares *spares_new(void);
 
 /* Ends a step: times the voters, and logs and counts the swaps that have been committed. */
 void spares_watch(struct node *node);
-/* Begins a swap if this replica leads group 1 and one is due. */
+/* Begins a swap or a swap back if this replica leads group 1 and one is due. */
 void spares_advance(struct replica *replica);
 
 /* Checks whether the leader of group 1 may change the configuration `from` to `to`. Returns LOCKD_OK, or a status and

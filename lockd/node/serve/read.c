@@ -505,6 +505,7 @@ static void read_fill_peer(const struct replica *replica, const struct raft_memb
 	ret->voter = (member->roles & RAFT_ROLE_VOTER) != 0;
 	ret->roles = member->roles | (member->tag != CONFIGURATION_UNMARKED ? READ_ROLE_SPARE : 0) |
 		     (member->tag == CONFIGURATION_REPLACED ? READ_ROLE_REPLACED : 0);
+	ret->counterpart = ret->voter ? member->counterpart : 0;
 	ret->priority = member->priority;
 	ret->store = (ProtobufCBinaryData){.len = sizeof member->store.bytes, .data = (uint8_t *)member->store.bytes};
 	if (address) {

@@ -57,6 +57,7 @@ struct raft_member {
 	uint8_t roles;
 	uint8_t priority; /* whom the others would rather follow: the highest; it ranks quick elections */
 	uint8_t tag;      /* for the embedder; the core only copies it */
+	uint32_t counterpart; /* likewise */
 };
 
 struct raft_configuration {
