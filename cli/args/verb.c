@@ -541,9 +541,12 @@ const struct verb verbs[] = {
 		.timeout_ms = ARGUMENT_TIMEOUT_MS_CHANGING,
 		.summary = "let a learner replace a dead voter automatically",
 		.description = "If no majority has reached a voter for spare-after-ms (5 minutes by default),\n"
-			       "the leader makes a spare a voter, and the unreachable voter a spare. A node that\n"
-			       "is not a member is added as a spare. 'lockctl cluster demote' makes a spare a\n"
-			       "plain learner.\n"
+			       "the leader makes a spare a voter, and the unreachable voter a spare. It swaps\n"
+			       "them back when that voter has been healthy for as long, unless you change any\n"
+			       "role first. To keep the new roles, run this command for the old voter.\n"
+			       "\n"
+			       "A node that is not a member is added as a spare. 'lockctl cluster demote' makes\n"
+			       "a spare a plain learner.\n"
 			       "\n"
 			       "Example:\n"
 			       "  lockctl cluster spare 4\n",

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/base/cluster_summary.h"
+#include "cli/base/swaps.h"
 
 #include <inttypes.h>
 #include <lockd/admin.h>
@@ -334,7 +335,7 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 			    node ? node->reason : "no response");
 	else if (explain_start(list, summary, id, up))
 		return;
-	else if (!up && is_empty && member->voter)
+	else if (!up && is_empty && (member->voter || (member->roles & LOCKD_ROLE_REPLACED)))
 		add_problem(summary, PROBLEM_MEMBER, id,
 			    "node %" PRIu32
 			    " is running but not participating, because its data directory is empty; run "
@@ -352,6 +353,15 @@ static void check_member(const struct lockd_node_list *list, const struct lockd_
 			    "node %" PRIu32 " is %" PRIu64
 			    " log entries behind; if this lasts, check its disk and network",
 			    id, source->commit - member->match);
+}
+
+void cluster_collect_warnings(const struct lockd_node_list *list, enum client_naming naming, struct warnings *ret) {
+	struct group_summary first = {0};
+	const struct lockd_node_info *source = summarize_group(list, 1, &first);
+
+	tls_warnings_collect(list, naming, ret);
+	if (source)
+		swaps_warn(list, source, ret);
 }
 
 void cluster_summarize(const struct lockd_node_list *list, struct cluster_summary *ret) {
@@ -382,7 +392,7 @@ void cluster_summarize(const struct lockd_node_list *list, struct cluster_summar
 	for (size_t i = 0; i < source->n_peers; i++)
 		check_member(list, source, &source->peers[i], ret);
 	check_disk_speed(list, ret);
-	tls_warnings_collect(list, CLIENTS_NAMED, &ret->warnings);
+	cluster_collect_warnings(list, CLIENTS_NAMED, &ret->warnings);
 }
 
 void cluster_summarize_failure(const char *reason, struct cluster_summary *ret) {
@@ -454,5 +464,5 @@ json_t *cluster_summary_document(const struct cluster_summary *summary) {
 			 (json_int_t)summary->voters, "voters_up", (json_int_t)summary->voters_up, "sessions",
 			 (json_int_t)summary->sessions, "locks", (json_int_t)summary->locks, "waiting",
 			 (json_int_t)summary->waiting, "groups", groups, "warnings",
-			 tls_warnings_document(&summary->warnings));
+			 warnings_document(&summary->warnings));
 }

@@ -54,10 +54,13 @@ struct cluster_summary {
 	struct group_summary groups[LOCKD_GROUPS_MAX]; /* starting with group 1 */
 	size_t n_problems;
 	struct cluster_problem problems[CLUSTER_PROBLEMS_MAX]; /* the most serious first */
-	struct tls_warnings warnings;                          /* they do not affect the health */
+	struct warnings warnings;                              /* they do not affect the health */
 };
 
 void cluster_summarize(const struct lockd_node_list *list, struct cluster_summary *ret);
+
+/* Collects only the warnings. A summary has them with CLIENTS_NAMED. */
+void cluster_collect_warnings(const struct lockd_node_list *list, enum client_naming naming, struct warnings *ret);
 
 /* Summarizes a cluster of which no node responds, for the given reason. */
 void cluster_summarize_failure(const char *reason, struct cluster_summary *ret);

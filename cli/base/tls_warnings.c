@@ -5,7 +5,6 @@
 
 #include <inttypes.h>
 #include <lockd/admin.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,40 +31,16 @@ typedef void write_fn(char *text, const struct reports *nodes);
 
 /* ---- Text ------------------------------------------------------------------------------------------------------- */
 
-static void append(char *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
-
-/* `text` is NULL if there is no space for another warning. */
-static void append(char *text, const char *format, ...) {
-	const size_t used = text ? strlen(text) : 0;
-	va_list arguments;
-
-	va_start(arguments, format);
-	if (text)
-		(void)vsnprintf(text + used, TLS_WARNING_BYTES_MAX - used, format, arguments);
-	va_end(arguments);
-}
-
-static char *begin_warning(struct tls_warnings *warnings) {
-	if (warnings->n == TLS_WARNINGS_MAX)
-		return NULL;
-	warnings->texts[warnings->n][0] = '\0';
-	return warnings->texts[warnings->n++];
-}
-
-static const char *separator(size_t i, size_t n) {
-	return i == 0 ? "" : i + 1 < n ? ", " : " and ";
-}
-
 static void append_nodes(char *text, const struct reports *nodes) {
-	append(text, nodes->n == 1 ? "node " : "nodes ");
+	warnings_append(text, nodes->n == 1 ? "node " : "nodes ");
 	for (size_t i = 0; i < nodes->n; i++)
-		append(text, "%s%" PRIu32, separator(i, nodes->n), nodes->all[i]->node->node);
+		warnings_append(text, "%s%" PRIu32, warnings_separator(i, nodes->n), nodes->all[i]->node->node);
 }
 
 static void append_address_without_port(char *text, const char *address) {
 	const char *port = strrchr(address, ':');
 
-	append(text, "%.*s", (int)(port ? (size_t)(port - address) : strlen(address)), address);
+	warnings_append(text, "%.*s", (int)(port ? (size_t)(port - address) : strlen(address)), address);
 }
 
 /* The endpoint may be a load balancer or a Unix socket, so the member's own address is preferred. */
@@ -77,7 +52,7 @@ static void append_hosts(char *text, const struct reports *nodes) {
 		for (size_t j = 0; j < node->n_peers; j++)
 			if (node->peers[j].node == node->node && *node->peers[j].client_address)
 				address = node->peers[j].client_address;
-		append(text, "%s", separator(i, nodes->n));
+		warnings_append(text, "%s", warnings_separator(i, nodes->n));
 		append_address_without_port(text, address);
 	}
 }
@@ -95,13 +70,12 @@ static bool find_group(const struct reports *nodes, size_t i, key_fn *key_of, st
 	return key != 0 && ret->n > 0 && ret->all[0] == nodes->all[i];
 }
 
-static void warn_of_groups(struct tls_warnings *warnings, const struct reports *nodes, key_fn *key_of,
-			   write_fn *write) {
+static void warn_of_groups(struct warnings *warnings, const struct reports *nodes, key_fn *key_of, write_fn *write) {
 	struct reports group;
 
 	for (size_t i = 0; i < nodes->n; i++)
 		if (find_group(nodes, i, key_of, &group))
-			write(begin_warning(warnings), &group);
+			write(warnings_begin(warnings), &group);
 }
 
 static uint64_t revoked_key(const struct lockd_protection *tls) {
@@ -109,9 +83,10 @@ static uint64_t revoked_key(const struct lockd_protection *tls) {
 }
 
 static void write_revoked(char *text, const struct reports *nodes) {
-	append(text, "the certificate of ");
+	warnings_append(text, "the certificate of ");
 	append_nodes(text, nodes);
-	append(text, " is revoked; issue and install a new one, or remove the node with 'lockctl cluster remove'");
+	warnings_append(text,
+			" is revoked; issue and install a new one, or remove the node with 'lockctl cluster remove'");
 }
 
 static uint64_t reload_key(const struct lockd_protection *tls) {
@@ -119,9 +94,9 @@ static uint64_t reload_key(const struct lockd_protection *tls) {
 }
 
 static void write_reload(char *text, const struct reports *nodes) {
-	append(text, "the changed TLS files of ");
+	warnings_append(text, "the changed TLS files of ");
 	append_nodes(text, nodes);
-	append(text, " are rejected, and a restart may fail; see the node's log, and correct the files on ");
+	warnings_append(text, " are rejected, and a restart may fail; see the node's log, and correct the files on ");
 	append_hosts(text, nodes);
 }
 
@@ -132,11 +107,11 @@ static uint64_t revocations_key(const struct lockd_protection *tls) {
 static void write_revocations(char *text, const struct reports *nodes) {
 	const uint32_t n = nodes->all[0]->tls.missing_revocations;
 
-	append(text, "the files of ");
+	warnings_append(text, "the files of ");
 	append_nodes(text, nodes);
-	append(text, " are behind: the CRL lacks %" PRIu32 " revocation%s, which the node%s anyway; ", n,
-	       n == 1 ? "" : "s", nodes->n == 1 ? " enforces" : "s enforce");
-	append(text, "install the current files on ");
+	warnings_append(text, " are behind: the CRL lacks %" PRIu32 " revocation%s, which the node%s anyway; ", n,
+			n == 1 ? "" : "s", nodes->n == 1 ? " enforces" : "s enforce");
+	warnings_append(text, "install the current files on ");
 	append_hosts(text, nodes);
 }
 
@@ -155,10 +130,11 @@ static void write_ca(char *text, const struct reports *nodes) {
 	for (size_t i = 1; i < nodes->n; i++)
 		if (nodes->all[i]->tls.ca_end < first->ca_end)
 			first = &nodes->all[i]->tls;
-	append(text, "a CA trusted by ");
+	warnings_append(text, "a CA trusted by ");
 	append_nodes(text, nodes);
-	append(text, " %s; run 'lockctl cert renew authority' and install the files, or remove the CA if it is unused",
-	       expiry_describe(first->ca_end, first->now).text);
+	warnings_append(
+		text, " %s; run 'lockctl cert renew authority' and install the files, or remove the CA if it is unused",
+		expiry_describe(first->ca_end, first->now).text);
 }
 
 /* The expiry of a node's certificate includes its chain. A CA that expires has its own warning. */
@@ -172,12 +148,12 @@ static void write_certificate(char *text, const struct reports *nodes) {
 	for (size_t i = 1; i < nodes->n; i++)
 		if (nodes->all[i]->tls.certificate_end < first->certificate_end)
 			first = &nodes->all[i]->tls;
-	append(text, "the certificate of ");
+	warnings_append(text, "the certificate of ");
 	append_nodes(text, nodes);
-	append(text, " %s; run 'lockctl cert renew", expiry_describe(first->certificate_end, first->now).text);
+	warnings_append(text, " %s; run 'lockctl cert renew", expiry_describe(first->certificate_end, first->now).text);
 	for (size_t i = 0; i < nodes->n; i++)
-		append(text, " node:%" PRIu32, nodes->all[i]->node->node);
-	append(text, "' and install the files");
+		warnings_append(text, " node:%" PRIu32, nodes->all[i]->node->node);
+	warnings_append(text, "' and install the files");
 }
 
 static uint64_t trust_key(const struct lockd_protection *tls) {
@@ -203,22 +179,23 @@ static bool trusts_the_issuers(const struct reports *nodes) {
 	return false;
 }
 
-static void warn_of_difference(struct tls_warnings *warnings, const struct reports *nodes, key_fn *key_of,
+static void warn_of_difference(struct warnings *warnings, const struct reports *nodes, key_fn *key_of,
 			       const char *difference) {
-	char sides[TLS_WARNING_BYTES_MAX] = "";
+	char sides[WARNING_BYTES_MAX] = "";
 	struct reports group;
 	size_t n = 0;
 
 	for (size_t i = 0; i < nodes->n; i++) {
 		if (!find_group(nodes, i, key_of, &group))
 			continue;
-		append(sides, "%s", n++ ? " versus " : "");
+		warnings_append(sides, "%s", n++ ? " versus " : "");
 		append_nodes(sides, &group);
 	}
 	if (n > 1)
-		append(begin_warning(warnings),
-		       "%s (%s); install the current files on every host before the next step of a CA replacement",
-		       difference, sides);
+		warnings_append(
+			warnings_begin(warnings),
+			"%s (%s); install the current files on every host before the next step of a CA replacement",
+			difference, sides);
 }
 
 /* ---- Clients ---------------------------------------------------------------------------------------------------- */
@@ -266,33 +243,33 @@ static bool is_renewable(const char *principal) {
 static void write_client(char *text, const struct client *client) {
 	const struct lockd_expiring_client *certificate = client->certificate;
 
-	append(text, "the certificate of %s", *certificate->principal ? certificate->principal : "a client");
+	warnings_append(text, "the certificate of %s", *certificate->principal ? certificate->principal : "a client");
 	if (*certificate->address) {
-		append(text, ", connected from ");
+		warnings_append(text, ", connected from ");
 		append_address_without_port(text, certificate->address);
-		append(text, ",");
+		warnings_append(text, ",");
 	}
-	append(text, " %s; ", expiry_describe(certificate->end, client->now).text);
+	warnings_append(text, " %s; ", expiry_describe(certificate->end, client->now).text);
 	if (is_renewable(certificate->principal))
-		append(text, "run 'lockctl cert renew %s'", certificate->principal);
+		warnings_append(text, "run 'lockctl cert renew %s'", certificate->principal);
 	else
-		append(text, "renew it");
-	append(text, " and copy the files (a program with an older liblockd shows the renewal after it reconnects)");
+		warnings_append(text, "renew it");
+	warnings_append(text,
+			" and copy the files (a program with an older liblockd shows the renewal after it reconnects)");
 }
 
-static void warn_of_named_clients(struct tls_warnings *warnings, const struct reports *nodes) {
+static void warn_of_named_clients(struct warnings *warnings, const struct reports *nodes) {
 	struct client clients[CLIENTS_MAX];
 	size_t n = 0;
 
 	while (n < CLIENTS_MAX && find_next_client(nodes, clients, n))
-		write_client(begin_warning(warnings), &clients[n++]);
+		write_client(warnings_begin(warnings), &clients[n++]);
 	if (n == CLIENTS_MAX)
-		append(begin_warning(warnings),
-		       "the certificates of more clients may expire soon; see 'lockctl cert ls'");
+		warnings_append(warnings_begin(warnings),
+				"the certificates of more clients may expire soon; see 'lockctl cert ls'");
 }
 
-static void warn_of_unnamed_clients(struct tls_warnings *warnings, const struct reports *nodes,
-				    enum client_naming naming) {
+static void warn_of_unnamed_clients(struct warnings *warnings, const struct reports *nodes, enum client_naming naming) {
 	const struct lockd_protection *first = NULL;
 
 	for (size_t i = 0; i < nodes->n; i++) {
@@ -304,14 +281,15 @@ static void warn_of_unnamed_clients(struct tls_warnings *warnings, const struct 
 	}
 	warnings->omits_names = first != NULL;
 	if (first)
-		append(begin_warning(warnings),
-		       "the certificate of a connected client or gateway %s; run 'lockctl health' as an administrator "
-		       "for the names, then run 'lockctl cert renew' and copy the files",
-		       expiry_describe(first->client_end, first->now).text);
+		warnings_append(
+			warnings_begin(warnings),
+			"the certificate of a connected client or gateway %s; run 'lockctl health' as an administrator "
+			"for the names, then run 'lockctl cert renew' and copy the files",
+			expiry_describe(first->client_end, first->now).text);
 }
 
 /* The last step is advised only when every node has taken the one before. */
-static void warn_of_old_ca(struct tls_warnings *warnings, const struct reports *nodes, enum client_naming naming) {
+static void warn_of_old_ca(struct warnings *warnings, const struct reports *nodes, enum client_naming naming) {
 	const struct lockd_protection *named = NULL;
 	uint32_t connections = 0;
 	size_t n_switched = 0;
@@ -326,16 +304,17 @@ static void warn_of_old_ca(struct tls_warnings *warnings, const struct reports *
 	}
 	warnings->omits_names = warnings->omits_names || (connections > 0 && !named);
 	if (connections > 0)
-		append(begin_warning(warnings),
-		       "%s%s%s is connected with a certificate of the old CA, as on %" PRIu32
-		       " connection%s in all; copy the new files to the clients before 'lockctl cert replace-ca finish' (a "
-		       "program with an older liblockd shows them after it reconnects)",
-		       named ? named->old_ca_client : "a client", named ? " at " : "",
-		       named ? named->old_ca_address : "", connections, connections == 1 ? "" : "s");
+		warnings_append(
+			warnings_begin(warnings),
+			"%s%s%s is connected with a certificate of the old CA, as on %" PRIu32
+			" connection%s in all; copy the new files to the clients before 'lockctl cert replace-ca finish' (a "
+			"program with an older liblockd shows them after it reconnects)",
+			named ? named->old_ca_client : "a client", named ? " at " : "",
+			named ? named->old_ca_address : "", connections, connections == 1 ? "" : "s");
 	else if (n_switched > 0 && n_switched == nodes->n)
-		append(begin_warning(warnings),
-		       "the old CA still has full access, although no connected client needs it; "
-		       "run 'lockctl cert replace-ca finish' and install the files");
+		warnings_append(warnings_begin(warnings),
+				"the old CA still has full access, although no connected client needs it; "
+				"run 'lockctl cert replace-ca finish' and install the files");
 }
 
 /* ---- Collecting ------------------------------------------------------------------------------------------------- */
@@ -346,7 +325,7 @@ static int compare_reports(const void *a, const void *b) {
 	return (x > y) - (x < y);
 }
 
-void tls_warnings_collect(const struct lockd_node_list *list, enum client_naming naming, struct tls_warnings *ret) {
+void tls_warnings_collect(const struct lockd_node_list *list, enum client_naming naming, struct warnings *ret) {
 	struct report reports[REPORTS_MAX];
 	struct reports nodes = {0};
 
@@ -373,19 +352,4 @@ void tls_warnings_collect(const struct lockd_node_list *list, enum client_naming
 		warn_of_named_clients(ret, &nodes);
 	warn_of_unnamed_clients(ret, &nodes, naming);
 	warn_of_old_ca(ret, &nodes, naming);
-}
-
-json_t *tls_warnings_document(const struct tls_warnings *warnings) {
-	json_t *list = json_array();
-
-	for (size_t i = 0; i < warnings->n; i++) {
-		char escaped[VISIBLE_GROWTH * TLS_WARNING_BYTES_MAX];
-
-		/* A text that was cut off within a character is not valid JSON. */
-		if (json_array_append_new(list, json_string(warnings->texts[i])) == 0)
-			continue;
-		visible_copy(warnings->texts[i], escaped);
-		(void)json_array_append_new(list, json_string(escaped));
-	}
-	return list;
 }

@@ -140,9 +140,9 @@ static void draw_title(const struct model *model) {
 }
 
 /* Uses at most an eighth of the screen. Returns the next free line. */
-static int draw_warnings(int y, const struct tls_warnings *warnings) {
+static int draw_warnings(int y, const struct warnings *warnings) {
 	const size_t n = warnings->n, space = LINES < 8 ? 1 : (size_t)LINES / 8;
-	char text[TLS_WARNING_BYTES_MAX + 64];
+	char text[WARNING_BYTES_MAX + 64];
 
 	for (size_t i = 0; i < n && i < space; i++) {
 		if (n > space)

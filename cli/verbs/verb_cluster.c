@@ -8,6 +8,7 @@
 #include "cli/base/cluster_summary.h"
 #include "cli/base/delayed_report.h"
 #include "cli/base/report.h"
+#include "cli/base/swaps.h"
 #include "cli/output/table.h"
 
 #include <inttypes.h>
@@ -293,18 +294,11 @@ static uint32_t find_dead_voter(const struct lockd_node_list *list, const struct
 }
 
 /* A dead voter still counts when the size of a majority is calculated. */
-static void warn_of_dead_voter(struct lockd_client *client, const struct arguments *arguments, uint32_t added) {
-	enum { TIMEOUT_MS = 2000 };
-	const struct lockd_peer_info *member;
-	const struct lockd_node_info *view;
-	struct lockd_node_list *list;
-	uint32_t dead, voters = 1;
+static void warn_of_dead_voter(const struct lockd_node_list *list, const struct lockd_node_info *view,
+			       const struct arguments *arguments, uint32_t added) {
+	const struct lockd_peer_info *member = find_member(view, added);
+	uint32_t dead = leads(view) && !(member && member->voter) ? find_dead_voter(list, view) : 0, voters = 1;
 
-	if (lockd_nodes(client, arguments->timeout_ms < TIMEOUT_MS ? arguments->timeout_ms : TIMEOUT_MS, &list))
-		return;
-	view = best_view(list);
-	member = view ? find_member(view, added) : NULL;
-	dead = view && leads(view) && !(member && member->voter) ? find_dead_voter(list, view) : 0;
 	for (size_t i = 0; dead && i < view->n_peers; i++)
 		voters += view->peers[i].voter != 0;
 	if (dead)
@@ -312,19 +306,41 @@ static void warn_of_dead_voter(struct lockd_client *client, const struct argumen
 		       "%" PRIu32 " of %" PRIu32 " voters; if it is lost, run 'lockctl cluster replace %" PRIu32
 		       " %" PRIu32 "'",
 		       arguments->verb->name, dead, voters / 2 + 1, voters, dead, added);
-	lockd_node_list_free(list);
+}
+
+/* `before` is the status of the nodes before the change, or NULL if none has responded. */
+static int change_and_warn(struct lockd_client *client, const struct arguments *arguments,
+			   const struct lockd_node_list *before, const struct lockd_member_change *changes, size_t n) {
+	const struct lockd_node_info *view = before ? best_view(before) : NULL;
+	struct warnings warnings = {0};
+	int r;
+
+	if (view && n == 1 && changes->kind == LOCKD_MEMBER_VOTER)
+		warn_of_dead_voter(before, view, arguments, changes->node);
+	r = send_change(client, arguments, changes, n);
+	if (r == 0 && view)
+		swaps_warn_of_change(before, view, changes, n, &warnings);
+	for (size_t i = 0; i < warnings.n; i++)
+		report("%s: warning: %s", arguments->verb->name, warnings.texts[i]);
+	return r;
 }
 
 static int change(const struct arguments *arguments, const struct lockd_member_change *changes, size_t n) {
+	enum { STATUS_TIMEOUT_MS = 2000 };
+	int timeout_ms = arguments->timeout_ms, r;
+	struct lockd_node_list *before = NULL;
 	struct lockd_client *client;
-	int r;
 
 	r = connection_open(arguments, &client);
 	if (r)
 		return r;
-	if (n == 1 && changes->kind == LOCKD_MEMBER_VOTER)
-		warn_of_dead_voter(client, arguments, changes->node);
-	r = send_change(client, arguments, changes, n);
+	if (timeout_ms == LOCKD_FOREVER || timeout_ms > STATUS_TIMEOUT_MS)
+		timeout_ms = STATUS_TIMEOUT_MS;
+	/* The status is only for warnings, so an error does not matter. */
+	if (changes->kind != LOCKD_MEMBER_SAME && lockd_nodes(client, timeout_ms, &before) != LOCKD_OK)
+		before = NULL;
+	r = change_and_warn(client, arguments, before, changes, n);
+	lockd_node_list_free(before);
 	lockd_close(client);
 	return r;
 }
@@ -377,35 +393,36 @@ static void inherit(const struct lockd_node_info *view, uint32_t old_node, struc
 	}
 }
 
-static enum lockd_status try_to_inherit(struct lockd_client *client, const struct arguments *arguments,
-					struct lockd_member_change *change) {
+static enum lockd_status read_members(struct lockd_client *client, const struct arguments *arguments,
+				      struct lockd_node_list **ret) {
 	struct lockd_node_list *list;
 	enum lockd_status status = lockd_nodes(client, arguments->timeout_ms, &list);
 
 	if (status)
 		return status;
-	if (best_view(list))
-		inherit(best_view(list), arguments->numbers[0], change);
-	else
-		status = LOCKD_UNREACHABLE;
-	lockd_node_list_free(list);
-	return status;
+	if (!best_view(list)) {
+		lockd_node_list_free(list);
+		return LOCKD_UNREACHABLE;
+	}
+	*ret = list;
+	return LOCKD_OK;
 }
 
 /* Unlike lockd_nodes(), a read waits for nodes that are still starting. Any answer to it shows that one is up. */
-static enum lockd_status wait_to_inherit(struct lockd_client *client, const struct arguments *arguments,
-					 struct lockd_member_change *change) {
+static enum lockd_status wait_for_members(struct lockd_client *client, const struct arguments *arguments,
+					  struct lockd_node_list **ret) {
 	struct lockd_layout *layout = NULL;
-	enum lockd_status status = try_to_inherit(client, arguments, change);
+	enum lockd_status status = read_members(client, arguments, ret);
 
 	if (status != LOCKD_UNREACHABLE)
 		return status;
 	status = lockd_get_layout(client, arguments->timeout_ms, &layout);
 	lockd_layout_free(layout);
-	return status == LOCKD_UNREACHABLE ? status : try_to_inherit(client, arguments, change);
+	return status == LOCKD_UNREACHABLE ? status : read_members(client, arguments, ret);
 }
 
 int verb_cluster_replace(const struct arguments *arguments) {
+	struct lockd_node_list *before = NULL;
 	struct lockd_client *client;
 	enum lockd_status status;
 	int r;
@@ -422,8 +439,14 @@ int verb_cluster_replace(const struct arguments *arguments) {
 	r = connection_open(arguments, &client);
 	if (r)
 		return r;
-	status = wait_to_inherit(client, arguments, &both[1]);
-	r = status ? report_status(client, arguments->verb->name, status) : send_change(client, arguments, both, 2);
+	status = wait_for_members(client, arguments, &before);
+	if (status) {
+		r = report_status(client, arguments->verb->name, status);
+	} else {
+		inherit(best_view(before), both[0].node, &both[1]);
+		r = change_and_warn(client, arguments, before, both, 2);
+	}
+	lockd_node_list_free(before);
 	lockd_close(client);
 	return r;
 }

@@ -520,6 +520,11 @@ applications and are unrelated to the Raft leadership of the cluster.
 	*lockd.conf*(5)), the leader makes a spare a voter, and that voter a spare. The command is refused for a voter,
 	with a reduced replication factor, and until the leader knows that every member supports spares.
 
+	The leader swaps the two back when the old voter has been healthy for *spare-after-ms*, or longer after repeated
+	swaps. Until then, *health* prints a warning. Any subcommand that changes a role or the set of members cancels
+	all pending swaps back, and prints a warning with the commands that undo them. To keep the present roles, run
+	*cluster spare* for the old voter.
+
 *cluster replace* _OLD_ _NEW_
 	Removes _OLD_ and adds _NEW_ in a single change. _NEW_ is added even if _OLD_ is not a member. _NEW_ gets the
 	priority of _OLD_, unless that is 0.

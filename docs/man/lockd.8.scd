@@ -759,6 +759,7 @@ label describe group 1. A standby replica (see *lockctl cluster copies*) reports
 *lockd_voters_replaced_total* (counter)
 	Replacements of a voter by a spare that this node has seen. Each member counts them, so take the maximum across
 	nodes. A node that catches up from a snapshot can miss one. Each is logged as _event=voter-replaced_.
+	A swap back is not counted, and is logged as _event=voter-restored_.
 
 *lockd_raft_commit_index* (gauge)
 	Highest log index known to be committed.

@@ -177,7 +177,8 @@ check-quorum-ms ≤ election-ms-min < election-ms-max
 
 *spare-after-ms* (1000 to 86400000, default 300000)
 	A spare replaces a voter that no majority has reached for this long; see *cluster spare* in *lockctl*(1). Choose
-	a time that is longer than a reboot. The value of the current leader applies, so set it on every node.
+	a time that is longer than a reboot. The voter gets its place back after it has been healthy for as long, or for
+	up to 64 times as long after repeated swaps. The value of the current leader applies, so set it on every node.
 
 *leader-lease* (default yes)
 	With *yes*, the leader answers reads and keep-alives locally while its leader lease is valid. With *no*, it

@@ -2,7 +2,7 @@ lockd_look(3)
 
 # NAME
 
-lockd_look, lockd_look_async, lockd_look_below, lockd_views_free, lockd_sessions, lockd_session_list_free, lockd_session_principal, lockd_nodes, lockd_node_list_free, lockd_node_protection, lockd_node_group, lockd_node_sessions, lockd_look_below_partial, lockd_sessions_partial, lockd_look_next - read locks, sessions and nodes
+lockd_look, lockd_look_async, lockd_look_below, lockd_views_free, lockd_sessions, lockd_session_list_free, lockd_session_principal, lockd_nodes, lockd_node_list_free, lockd_node_protection, lockd_node_group, lockd_node_sessions, lockd_node_replaced_voter, lockd_look_below_partial, lockd_sessions_partial, lockd_look_next - read locks, sessions and nodes
 
 # SYNOPSIS
 
@@ -48,6 +48,7 @@ enum lockd_status lockd_node_group(const struct lockd_node_list *list, size_t ro
 
 ```
 uint64_t lockd_node_sessions(const struct lockd_node_list *list, size_t row, uint32_t group);
+uint32_t lockd_node_replaced_voter(const struct lockd_node_list *list, size_t row, uint32_t voter);
 enum lockd_status lockd_look_below_partial(struct lockd_client *client, const char *prefix,
                                            const struct lockd_read *read, int wait_ms, int timeout_ms,
                                            struct lockd_views **ret, uint64_t *ret_missing);
@@ -130,6 +131,8 @@ Two functions return more about one row. Set the _size_ member of _ret_ before c
   Increase _position_ from 0 until the call returns *NOT_FOUND*.
 - *lockd_node_sessions*() returns the number of sessions and leases by name that a group contributes to
   *lockd_sessions*(), or 0 if there is no such row or group. Unlike the _sessions_ members, it excludes sub-sessions.
+- *lockd_node_replaced_voter*() returns the node in whose place _voter_ votes since it was promoted from a spare, or 0.
+  If that node has *LOCKD_ROLE_REPLACED*, the leader will swap the two back. Otherwise, an operator has removed it.
 
 # PARTIAL LISTS
 

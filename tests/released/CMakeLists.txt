@@ -25,6 +25,7 @@ endforeach()
 integration_test(setup full WAITS NAME released.setup_0.4.0 ARGS 0.4.0)
 integration_test(revocations full WAITS ARGS 0.4.0)
 integration_test(spares full WAITS ARGS 0.3.0)
+integration_test(swap_back full WAITS ARGS 0.4.0)
 integration_test(superseded full WAITS ARGS 0.3.0)
 if(NOT LOCKD_SANITIZE) # A program without sanitizers cannot load the library.
   integration_test(symbols full ARGS 0.4.0)

@@ -23,6 +23,9 @@ LOCKD_PUBLIC uint32_t lockd_group_of(struct lockd_client *client, const char *na
 /* Returns the number of sessions and leases by name that a group contributes to lockd_sessions(), according to the node
  * in a row of lockd_nodes(). Sub-sessions are not counted. Returns 0 if there is no such row or group. */
 LOCKD_PUBLIC uint64_t lockd_node_sessions(const struct lockd_node_list *list, size_t row, uint32_t group);
+/* Returns the node in whose place `voter` votes since it was promoted from a spare, according to the node in a row of
+ * lockd_nodes(). Returns 0 if there is none, or no such row or voter. */
+LOCKD_PUBLIC uint32_t lockd_node_replaced_voter(const struct lockd_node_list *list, size_t row, uint32_t voter);
 
 /* Whether a member counts towards a quorum. Only a voter that is OK does. Later versions may add values. */
 enum lockd_condition {

@@ -38,6 +38,7 @@ struct beside {
 	struct lockd_recovery *recoveries;
 	size_t n_recoveries;
 	struct lockd__node_health health;
+	uint32_t *replaced_voters; /* one per peer of the row */
 };
 
 struct node_list {
@@ -578,6 +579,12 @@ static void fill_recoveries(struct lockd__pool *pool, const Client__NodeStatus *
 							     .blocked_by = status->recoveries[i]->blocked_by};
 }
 
+static void fill_replaced_voters(struct lockd__pool *pool, const Client__NodeStatus *status, struct beside *ret) {
+	ret->replaced_voters = lockd__pool_alloc(pool, status->n_peers * sizeof *ret->replaced_voters + 1);
+	for (size_t i = 0; ret->replaced_voters && i < status->n_peers; i++)
+		ret->replaced_voters[i] = status->peers[i]->counterpart;
+}
+
 static void take_status(struct lockd__pool *pool, struct lockd__page *page, struct lockd_node_info *info,
 			struct beside *beside) {
 	info->status = lockd__page_decode(page);
@@ -588,6 +595,7 @@ static void take_status(struct lockd__pool *pool, struct lockd__page *page, stru
 	if (info->status == LOCKD_OK && page->reply->node) {
 		fill_groups(pool, page->reply->node, beside);
 		fill_recoveries(pool, page->reply->node, beside);
+		fill_replaced_voters(pool, page->reply->node, beside);
 		lockd__node_health_fill(pool, page->reply->node, &beside->health);
 	}
 	lockd__page_deinit(page);
@@ -785,6 +793,15 @@ uint64_t lockd_node_sessions(const struct lockd_node_list *list, size_t row, uin
 	if (!beside || !beside->root_sessions || group < 1 || group > 1 + beside->n_groups)
 		return 0;
 	return beside->root_sessions[group - 1];
+}
+
+uint32_t lockd_node_replaced_voter(const struct lockd_node_list *list, size_t row, uint32_t voter) {
+	const struct beside *beside = list && row < list->n ? &((const struct node_list *)list)->beside[row] : NULL;
+
+	for (size_t i = 0; beside && beside->replaced_voters && i < list->nodes[row].n_peers; i++)
+		if (list->nodes[row].peers[i].node == voter)
+			return beside->replaced_voters[i];
+	return 0;
 }
 
 const struct lockd__node_health *lockd__node_health_of(const struct lockd_node_list *list, size_t row) {

@@ -184,7 +184,7 @@ static void poll_nodes(struct node_poller *poller, const struct user *user) {
 		cluster_summarize(list, &summary);
 	/* The other users get this result too, and may not have this user's permission to see the clients. */
 	if (!status)
-		tls_warnings_collect(list, CLIENTS_UNNAMED, &summary.warnings);
+		cluster_collect_warnings(list, CLIENTS_UNNAMED, &summary.warnings);
 	if (status && (user_is_shut_out(user) || cluster_contact_is_tls_mismatch(reason))) {
 		document = unknown_document(status, reason);
 	} else {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gateways/http/cache/user_warnings.h"
-#include "cli/base/tls_warnings.h"
+#include "cli/base/cluster_summary.h"
 #include "gateways/base/clock.h"
 #include "gateways/base/user_file.h"
 #include "gateways/base/users.h"
@@ -63,13 +63,13 @@ static struct entry *find(struct user_warnings *cache, const char *name) {
 
 static json_t *ask_nodes(const struct user *user) {
 	struct lockd_node_list *list;
-	struct tls_warnings warnings;
+	struct warnings warnings;
 
 	if (user_is_shut_out(user) || lockd_nodes(user->client, TIMEOUT_MS, &list) != LOCKD_OK)
 		return NULL;
-	tls_warnings_collect(list, CLIENTS_NAMED, &warnings);
+	cluster_collect_warnings(list, CLIENTS_NAMED, &warnings);
 	lockd_node_list_free(list);
-	return tls_warnings_document(&warnings);
+	return warnings_document(&warnings);
 }
 
 json_t *user_warnings_get(struct user_warnings *cache, const struct user *user) {

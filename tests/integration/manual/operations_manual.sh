@@ -195,6 +195,7 @@ block 1 "OPERATIONS/Spares.1"
 await members '.members[] | select(.node == 5) | .spare'
 on 1 lockctl cluster promote 5
 on 1 lockctl cluster demote 2
+on 1 lockctl cluster spare 2
 block 1 "OPERATIONS/Spares.2"
 await members '[.members[] | select(.role == "learner") | [.node, .spare]] == [[5, true]]'
 on 1 lockctl cluster promote 5

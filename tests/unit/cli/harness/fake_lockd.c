@@ -946,6 +946,11 @@ uint64_t lockd_node_sessions(const struct lockd_node_list *list, size_t row, uin
 	return group == 1 ? list->nodes[row].sessions : 0;
 }
 
+uint32_t lockd_node_replaced_voter(const struct lockd_node_list *list, size_t row, uint32_t voter) {
+	assert(row < list->n && voter > 0);
+	return 0;
+}
+
 enum lockd_status lockd_group_quorum(const struct lockd_node_list *list, uint32_t group, struct lockd_quorum *ret) {
 	if (group != 1 || list->nodes[0].leader != list->nodes[0].node)
 		return LOCKD_NOT_FOUND;
