@@ -147,6 +147,10 @@ int hello_unpack(const uint8_t *body, size_t n, struct arena *arena, struct hell
 	take_relayed(hello, ret);
 	take_address(&hello->leader_address, ret->leader_address);
 	take_address(&hello->superseded_at, ret->superseded_at);
+	if (hello->successor.len == LIMIT_UUID_BYTES) {
+		memcpy(ret->successor.bytes, hello->successor.data, LIMIT_UUID_BYTES);
+		ret->successor_round = hello->successor_round;
+	}
 	if (hello->snapshot_digest.len > 0) {
 		memcpy(ret->snapshot.bytes, hello->snapshot_digest.data, SNAPSHOT_DIGEST_BYTES);
 		ret->snapshot_offset = hello->snapshot_offset;
@@ -216,6 +220,8 @@ size_t hello_pack(const struct hello *hello, uint8_t *out) {
 	packed.supersedes = hello->supersedes;
 	packed.revocations = hello->revocations;
 	packed.superseded_at = text_of(hello->superseded_at);
+	packed.successor = binary(hello->successor.bytes, hello->successor_round > 0 ? LIMIT_UUID_BYTES : 0);
+	packed.successor_round = hello->successor_round;
 	packed.n_replaces = hello->blank ? hello->n_replaces : 0;
 	packed.replaces = replaces;
 	for (size_t i = 0; i < packed.n_replaces; i++)

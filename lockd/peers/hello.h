@@ -61,6 +61,8 @@ struct hello {
 	/* In a refusal (succession.h). */
 	bool supersedes;                       /* its cluster has replaced ours */
 	char superseded_at[ADDRESS_BYTES_MAX]; /* where the successor of its own cluster was found; empty: nowhere */
+	struct node_uuid successor;            /* with superseded_at, as in struct successor */
+	uint32_t successor_round;
 	bool revocations;                      /* it understands FRAME_PEER_REVOCATIONS */
 };
 
@@ -70,7 +72,7 @@ bool hello_waits_for_its_cluster(const struct hello *hello);
 /* 0 or -EBADMSG. */
 int hello_unpack(const uint8_t *body, size_t n, struct arena *arena, struct hello *ret);
 /* Bytes written to `out`; enough room is HELLO_BYTES_MAX. */
-enum { HELLO_BYTES_MAX = 4619 };
+enum { HELLO_BYTES_MAX = 4645 };
 size_t hello_pack(const struct hello *hello, uint8_t *out);
 
 /* How sure we are of our own configuration. A node that was away may know of an old one, and must not refuse whoever

@@ -46,8 +46,51 @@ const char *succession_find(const struct hello *own, const struct node_member *m
 	return NULL;
 }
 
+/* The highest round in which the node has stopped for this cluster, or 0. */
+static uint32_t find_round(const struct successors *undone, const struct node_uuid *cluster) {
+	uint32_t round = 0;
+
+	for (size_t i = 0; i < undone->n; i++)
+		if (is_same_uuid(&undone->all[i].cluster, cluster) && undone->all[i].round > round)
+			round = undone->all[i].round;
+	return round;
+}
+
+/* An earlier release reports only the address. */
+static bool is_undone(const struct successors *undone, const struct successor *reported) {
+	if (reported->round > 0)
+		return reported->round <= find_round(undone, &reported->cluster);
+	for (size_t i = 0; i < undone->n; i++)
+		if (strcmp(undone->all[i].address, reported->address) == 0)
+			return true;
+	return false;
+}
+
+bool succession_identify(const struct successors *undone, const struct hello *reply, const char *address,
+			 struct successor *ret) {
+	struct successor found = {.cluster = reply->successor, .round = reply->successor_round};
+
+	(void)snprintf(found.address, sizeof found.address, "%s", address);
+	if (reply->supersedes) {
+		found.cluster = reply->incarnation;
+		found.round = find_round(undone, &found.cluster) + 1;
+	} else if (is_undone(undone, &found)) {
+		return false;
+	}
+	*ret = found;
+	return true;
+}
+
+void succession_announce(struct peers *peers, const struct successor *successor) {
+	peers->superseded = true;
+	(void)snprintf(peers->own.superseded_at, sizeof peers->own.superseded_at, "%s", successor->address);
+	peers->own.successor = successor->cluster;
+	peers->own.successor_round = successor->round;
+}
+
 void succession_on_refusal(struct peers *peers, const struct link *link, const struct hello *reply) {
 	struct node_member members[RAFT_MEMBERS_MAX];
+	struct successor successor;
 	const char *address;
 	size_t n = 0;
 
@@ -57,8 +100,6 @@ void succession_on_refusal(struct peers *peers, const struct link *link, const s
 	while (n < RAFT_MEMBERS_MAX && node_get_member(peers->node, n, &members[n]))
 		n++;
 	address = succession_find(&peers->own, members, n, link->peer->node, link->address, reply);
-	if (!address || peers->superseded)
-		return;
-	peers->superseded = true;
-	(void)snprintf(peers->own.superseded_at, sizeof peers->own.superseded_at, "%s", address);
+	if (address && !peers->superseded && succession_identify(&peers->undone, reply, address, &successor))
+		succession_announce(peers, &successor);
 }

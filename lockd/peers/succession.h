@@ -18,6 +18,15 @@
 const char *succession_find(const struct hello *own, const struct node_member *members, size_t n_members,
 			    uint32_t dialled, const char *address, const struct hello *reply);
 
+/* Identifies the successor that succession_find() has found at `address`. Returns false if `reply` is only a peer's
+ * report of a stop that the operator has undone on this node. A successor that answers itself is always a reason to
+ * stop, because it grants locks. */
+bool succession_identify(const struct successors *undone, const struct hello *reply, const char *address,
+			 struct successor *ret);
+
+/* Makes the node refuse handshakes, and name this successor in its refusals. */
+void succession_announce(struct peers *peers, const struct successor *successor);
+
 /* The peer has refused the handshake on a link that this node has dialled. May set peers->superseded. */
 void succession_on_refusal(struct peers *peers, const struct link *link, const struct hello *reply);
 

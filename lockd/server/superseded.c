@@ -6,9 +6,11 @@
 #include "lockd/peers/succession.h"
 #include "loop_state.h"
 
+#include <stdio.h>
+
 /* The connections close first, so that nothing that the node still does can reach a client or a peer. */
 static void stop_serving(struct loop *loop) {
-	loop->superseded = loop->peers.superseded = true;
+	loop->superseded = true;
 	loop->clients.wrong_cluster = SUCCESSION_REFUSAL;
 	client_connections_close(&loop->clients);
 	peers_close(&loop->peers);
@@ -19,23 +21,44 @@ static void stop_serving(struct loop *loop) {
 		  loop->config.node.node, loop->peers.own.superseded_at);
 }
 
+static void remember(const struct loop *loop, const struct successor *successor) {
+	struct store_error error;
+
+	if (successors_add(loop->config.data, successor, &error) != 0)
+		log_warning("cannot record the successor; to undo the stop, stop all nodes before you start any: "
+			    "reason=\"%s\"",
+			    error.text);
+}
+
 void superseded_begin(struct loop *loop) {
+	const struct hello *own = &loop->peers.own;
+	struct successor successor = {.cluster = own->successor, .round = own->successor_round};
 	struct store_error error;
 
 	stop_serving(loop);
-	if (store_mark_superseded(loop->store, loop->peers.own.superseded_at, &error) != 0)
+	(void)snprintf(successor.address, sizeof successor.address, "%s", own->superseded_at);
+	if (successors_write_marker(loop->config.data, &successor, &error) == 0)
+		remember(loop, &successor);
+	else
 		log_error("cannot mark the data directory as superseded; run lockd reset before you restart the node: "
 			  "reason=\"%s\"",
 			  error.text);
 }
 
 void superseded_resume(struct loop *loop) {
-	struct hello *own = &loop->peers.own;
+	struct successor successor;
 	struct store_error error;
-	int r = store_check_superseded(loop->store, own->superseded_at, sizeof own->superseded_at, &error);
+	int r = store_check_superseded(loop->store, successor.address, sizeof successor.address, &error);
 
-	if (r == STORE_SUPERSEDED)
-		stop_serving(loop);
-	else if (r != 0)
+	if (r == 0) {
+		successors_read(loop->config.data, &loop->peers.undone);
+		return;
+	}
+	if (r != STORE_SUPERSEDED)
 		fatal_stop("reason=\"%s\"", error.text);
+	successors_read_marker(loop->config.data, &successor);
+	succession_announce(&loop->peers, &successor);
+	stop_serving(loop);
+	remember(loop,
+		 &successor); /* An earlier release may have written the marker, or a crash may have followed it. */
 }

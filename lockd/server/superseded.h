@@ -11,7 +11,8 @@ struct loop;
 /* A handshake has revealed the successor. Stops serving, and marks the data directory. Call it before node_step(). */
 void superseded_begin(struct loop *loop);
 
-/* Keeps the node out of service if its data directory is marked. Call it after peers_init(), before the loop runs. */
+/* Keeps the node out of service if its data directory is marked, and otherwise reads the stops that were undone.
+ * Call it after peers_init(), before the loop runs. */
 void superseded_resume(struct loop *loop);
 
 #endif

@@ -14,6 +14,8 @@ enum {
 #define FOLDER_PREVIOUS_PREFIX "previous-"
 /* The file that names the peer address of the cluster's successor. */
 #define FOLDER_SUPERSEDED "superseded"
+/* The successors for which the node has stopped (successors.h). */
+#define FOLDER_SUCCESSORS "successors"
 /* The CRLs that the node enforces, and their next version while it is being written. */
 #define FOLDER_REVOCATIONS "revocations"
 #define FOLDER_REVOCATIONS_NEW "revocations.new"

@@ -191,10 +191,6 @@ int store_condemn(const struct store *store, const char *sentence, struct store_
 	return folder_write_line(&store->folder, old_copy, sentence, error);
 }
 
-int store_mark_superseded(const struct store *store, const char *address, struct store_error *error) {
-	return folder_write_line(&store->folder, superseded, address, error);
-}
-
 int store_check_superseded(const struct store *store, char *ret_address, size_t address_bytes,
 			   struct store_error *error) {
 	bool marked;

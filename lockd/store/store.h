@@ -47,8 +47,6 @@ uint64_t store_get_boot_count(const struct store *store);
  * 0, STORE_FULL or negative errno: it may not be marked. */
 int store_condemn(const struct store *store, const char *sentence, struct store_error *error);
 
-/* Records that a successor of the cluster was found at this peer address. Any thread. Returns as store_condemn(). */
-int store_mark_superseded(const struct store *store, const char *address, struct store_error *error);
 /* Returns 0, a negative errno, or STORE_SUPERSEDED with the remedy in *error and the recorded address in `ret_address`.
  * The address is empty if the disk had no space for it. */
 int store_check_superseded(const struct store *store, char *ret_address, size_t address_bytes,

@@ -371,6 +371,8 @@ static void test_hello__has_room_for_everything(void **state) {
 			break;
 	}
 	memcpy(own.superseded_at, own.leader_address, sizeof own.superseded_at);
+	own.successor.bytes[15] = 9;
+	own.successor_round = UINT32_MAX;
 	memset(own.resolved_address.number, 'a', sizeof own.resolved_address.number);
 	own.resolved_address.number[sizeof own.resolved_address.number - 1] = '\0';
 	for (own.n_relayed = 0; own.n_relayed < LIMIT_NODES_MAX; own.n_relayed++)
@@ -378,6 +380,8 @@ static void test_hello__has_room_for_everything(void **state) {
 	back = there_and_back(&own);
 	assert_string_equal(back.leader_address, own.leader_address);
 	assert_string_equal(back.superseded_at, own.superseded_at);
+	assert_memory_equal(&back.successor, &own.successor, sizeof own.successor);
+	assert_int_equal(back.successor_round, UINT32_MAX);
 	assert_true(back.supersedes);
 	assert_string_equal(back.text, own.text);
 	assert_int_equal(back.n_replaces, LIMIT_PAST_STORES_MAX);

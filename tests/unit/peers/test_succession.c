@@ -96,6 +96,46 @@ static void test_succession__believes_a_peer_only_about_the_address_of_a_member(
 	assert_found("two:1", "three:1");
 }
 
+/* The operator has undone the stop for cluster 8, which was found twice at the address of node 3. */
+static const struct successors undone = {{{"three:1", {{8}}, 1}, {"three:1", {{8}}, 2}}, 2};
+static struct successor found;
+
+static bool stops_on_report(const char *address, uint8_t cluster, uint32_t round) {
+	reply = (struct hello){.incarnation = {{7}}, .successor = {{cluster}}, .successor_round = round};
+	return succession_identify(&undone, &reply, address, &found);
+}
+
+static void test_succession__ignores_the_report_of_a_stop_that_was_undone(void **state) {
+	(void)state;
+	assert_false(stops_on_report("three:1", 8, 1));
+	assert_false(stops_on_report("three:1", 8, 2));
+	assert_false(stops_on_report("two:1", 8, 2));
+}
+
+static void test_succession__believes_the_report_of_another_successor_or_a_later_round(void **state) {
+	(void)state;
+	assert_true(stops_on_report("three:1", 9, 1));
+	assert_int_equal(found.cluster.bytes[0], 9);
+	assert_true(stops_on_report("three:1", 8, 3));
+	assert_int_equal(found.round, 3);
+}
+
+static void test_succession__judges_the_report_of_an_earlier_release_by_its_address(void **state) {
+	(void)state;
+	assert_false(stops_on_report("three:1", 0, 0));
+	assert_true(stops_on_report("two:1", 0, 0));
+}
+
+static void test_succession__begins_a_round_if_the_successor_itself_answers(void **state) {
+	(void)state;
+	assert_true(succession_identify(&undone, &reply, "two:1", &found));
+	assert_int_equal(found.cluster.bytes[0], 8);
+	assert_int_equal(found.round, 3);
+	reply.incarnation.bytes[0] = 9;
+	assert_true(succession_identify(&undone, &reply, "two:1", &found));
+	assert_int_equal(found.round, 1);
+}
+
 #define TEST(name) cmocka_unit_test_setup(test_succession__##name, set_up)
 
 int main(void) {
@@ -108,6 +148,10 @@ int main(void) {
 		TEST(finds_a_restored_node_with_any_id_at_the_address_of_a_member),
 		TEST(finds_a_recovered_member_that_announces_another_address),
 		TEST(believes_a_peer_only_about_the_address_of_a_member),
+		TEST(ignores_the_report_of_a_stop_that_was_undone),
+		TEST(believes_the_report_of_another_successor_or_a_later_round),
+		TEST(judges_the_report_of_an_earlier_release_by_its_address),
+		TEST(begins_a_round_if_the_successor_itself_answers),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
