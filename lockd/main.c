@@ -11,6 +11,7 @@
 #include "lockd/offline/restoration.h"
 #include "lockd/offline/service_data.h"
 #include "lockd/peers/crl_exchange.h"
+#include "lockd/peers/leader_probe.h"
 #include "lockd/server/startup/address_check.h"
 #include "lockd/server/cluster_check.h"
 #include "lockd/server/config/config.h"
@@ -124,8 +125,22 @@ static int reset(const struct config *config) {
 	return reset_command_run(config->data, config->recovery_confirmed, peers, config->n_peers);
 }
 
+/* The time limit allows for an election, and for a leader without a quorum to step down. */
+static struct leader_probe_config configure_probe(const struct config *config) {
+	const raft_usec least = 3000000, elections = 2 * config->node.timing.election_max;
+
+	return (struct leader_probe_config){.mode = config->tls,
+					    .files = {.ca = *config->tls_ca ? config->tls_ca : NULL,
+						      .certificate = *config->tls_cert ? config->tls_cert : NULL,
+						      .key = *config->tls_key ? config->tls_key : NULL,
+						      .crl = *config->tls_crl ? config->tls_crl : NULL},
+					    .time_limit = elections > least ? elections : least};
+}
+
 /* Recover or restore. Under which address the node is reached: its own entry in the list, or what it listens on. */
 static int recover(const struct config *config) {
+	const struct leader_probe_config probe = configure_probe(config);
+	struct node_address peers[LIMIT_NODES_MAX];
 	struct recovery_config recovery_config = {.node = config->node.node,
 						  .data = config->data,
 						  .peer_address = config->listen_peer,
@@ -133,11 +148,16 @@ static int recover(const struct config *config) {
 						  .timing = config->node.timing,
 						  .epoch = config->recovery_epoch,
 						  .drill = config->recovery_drill,
-						  .confirmed = config->recovery_confirmed};
+						  .confirmed = config->recovery_confirmed,
+						  .probe = config->recovery_supersedes ? NULL : &probe,
+						  .peers = peers,
+						  .n_peers = config->n_peers};
 	struct recovery_error error;
 	int r;
 
 	for (uint32_t i = 0; i < config->n_peers; i++) {
+		peers[i] = (struct node_address){.node = config->peers[i].node,
+						 .client_address = config->peers[i].client_address};
 		if (config->peers[i].node != config->node.node)
 			continue;
 		recovery_config.peer_address = config->peers[i].peer_address;

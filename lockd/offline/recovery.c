@@ -2,6 +2,8 @@
 #include "recovery.h"
 
 #include "lockd/offline/check/list_admins.h"
+#include "lockd/offline/dry_run/twin.h"
+#include "lockd/offline/old_cluster.h"
 #include "lockd/io/network/address.h"
 #include "lockd/io/system/clock.h"
 #include "lockd/state/state.h"
@@ -21,6 +23,7 @@ struct recovery {
 	struct store *store;
 	uint32_t spent; /* epoch of a recovery that was interrupted; 0: none was */
 	uint32_t epoch; /* the present one */
+	struct old_cluster old;
 };
 
 int recovery_fail(struct recovery_error *error, int status, const char *format, ...) {
@@ -141,15 +144,10 @@ static void describe_groups(const struct recovery *recovery, const struct node *
 			"  cooldowns are lost. Stop all other nodes before you start this one.\n");
 }
 
-static int inspect(struct recovery *recovery) {
+static int start_node(struct recovery *recovery, struct node *node) {
 	struct raft_clocks clocks = {0};
-	struct node_uuid incarnation;
-	struct raft_status status;
-	struct node *node;
-	int r = recovery_load_node(recovery->config, recovery->store, &node, recovery->error);
+	int r;
 
-	if (r != 0)
-		return r;
 	if (node_start(node, &clocks) < 0)
 		r = recovery_fail(recovery->error, EX_DATAERR, "data directory %s: %s", recovery->config->data,
 				  node_error(node));
@@ -159,6 +157,21 @@ static int inspect(struct recovery *recovery) {
 				  recovery->config->data);
 	else
 		r = check_member(recovery, node);
+	return r;
+}
+
+static int inspect(struct recovery *recovery) {
+	struct node_uuid incarnation, store;
+	struct raft_status status;
+	struct node *node;
+	int r = recovery_load_node(recovery->config, recovery->store, &node, recovery->error);
+
+	if (r != 0)
+		return r;
+	r = start_node(recovery, node);
+	store_get_uuid(recovery->store, &store);
+	if (r == 0 && recovery->old.n == 0)
+		old_cluster_ask(&recovery->old, recovery->config, node, &store);
 	if (r == 0) {
 		raft_get_status(node_raft(node, NODE_GROUP_MEMBERS), &status);
 		node_get_identity(node, &incarnation, &recovery->epoch);
@@ -284,7 +297,10 @@ static int recover(struct recovery *recovery) {
 		recovery_describe_succession(recovery->config, recovery->out);
 		recovery_describe_waiting_period(node_find_waiting_period(node), recovery->out);
 		administrators_describe(node, recovery->out);
+		old_cluster_describe(&recovery->old, recovery->out);
 	}
+	if (r == 0 && recovery->config->confirmed)
+		r = old_cluster_check(&recovery->old, recovery->config, recovery->error);
 	if (r == 0 && recovery->config->confirmed)
 		r = recovery_write(recovery->config, recovery->store, saves, n, recovery->error);
 	node_free(node);
@@ -302,6 +318,37 @@ static int check_not_superseded(struct recovery *recovery) {
 	return r < 0 ? recovery_fail_store(recovery->error, r, &error) : 0;
 }
 
+/* Opening the directory counts as a start, so a refusal is decided on a read-only view of it. If there is no such view,
+ * inspect() reports the cause or asks the members. */
+static int check_old_cluster(struct recovery *recovery) {
+	struct store_error error;
+	struct twin twin = {0};
+	struct node *node = NULL;
+	struct node_uuid store;
+	bool started = false;
+	int r;
+
+	if (twin_open(&twin, recovery->config->data, &error) != 0)
+		return 0;
+	if (store_open(twin.path, &recovery->store, &error) == 0) {
+		(void)store_take_back_identity(recovery->store);
+		store_get_uuid(recovery->store, &store);
+		started = check_not_superseded(recovery) == 0 &&
+			  recovery_load_node(recovery->config, recovery->store, &node, recovery->error) == 0 &&
+			  start_node(recovery, node) == 0;
+		recovery->store = store_close(recovery->store, false);
+	}
+	twin_close(&twin);
+	if (started)
+		old_cluster_ask(&recovery->old, recovery->config, node, &store);
+	if (node)
+		node_free(node);
+	r = old_cluster_check(&recovery->old, recovery->config, recovery->error);
+	if (r != 0)
+		old_cluster_describe(&recovery->old, recovery->out);
+	return r;
+}
+
 int recovery_run(const struct recovery_config *config, FILE *out, struct recovery_error *ret_error) {
 	struct recovery recovery = {.config = config, .out = out, .error = ret_error};
 	struct store_error error;
@@ -309,6 +356,8 @@ int recovery_run(const struct recovery_config *config, FILE *out, struct recover
 
 	if (r == 0)
 		r = check_folder(&recovery);
+	if (r == 0 && config->confirmed && config->probe && !config->drill)
+		r = check_old_cluster(&recovery);
 	if (r != 0)
 		return r;
 	r = store_open(config->data, &recovery.store, &error);
@@ -321,6 +370,8 @@ int recovery_run(const struct recovery_config *config, FILE *out, struct recover
 	if (r == 0)
 		r = recover(&recovery);
 	store_close(recovery.store, r == 0);
+	if (r == 0 && !config->confirmed)
+		r = old_cluster_check(&recovery.old, config, ret_error);
 	if (r != 0)
 		return r;
 	if (!config->confirmed)

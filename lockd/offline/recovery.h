@@ -11,6 +11,8 @@
 
 #include <stdio.h>
 
+struct leader_probe_config;
+
 struct recovery_config {
 	uint32_t node;
 	const char *data;                          /* folder */
@@ -19,6 +21,10 @@ struct recovery_config {
 	uint32_t epoch; /* 0: the next one, at least that of this day */
 	bool drill;     /* the new cluster never stops the old one */
 	bool confirmed; /* otherwise nothing is changed */
+	/* For the question to the old members (old_cluster.h). */
+	const struct leader_probe_config *probe; /* NULL: they are not asked */
+	const struct node_address *peers;        /* the configured ones, at most LIMIT_NODES_MAX */
+	size_t n_peers;
 };
 
 struct recovery_error {
@@ -26,7 +32,7 @@ struct recovery_error {
 };
 
 /* Writes to `out` what the folder holds and what becomes of it. 0, or an exit status of sysexits.h with a sentence that
- * says what failed, why, and what to do: EX_USAGE, EX_DATAERR, EX_IOERR. */
+ * says what failed, why, and what to do: EX_USAGE, EX_DATAERR, EX_UNAVAILABLE, EX_IOERR. */
 int recovery_run(const struct recovery_config *config, FILE *out, struct recovery_error *ret_error);
 
 /* ---- What every way to a new incarnation has in common (restoration.c) ----------------------------------------------

@@ -2,6 +2,7 @@
 #include "restoration.h"
 
 #include "lockd/offline/check/list_admins.h"
+#include "lockd/offline/old_cluster.h"
 #include "lockd/io/system/clock.h"
 #include "lockd/state/state.h"
 
@@ -252,6 +253,7 @@ static int rehearse(struct restoration *restoration) {
 	const struct recovery_config *config = restoration->config;
 	struct node_config node_config = {.node = config->node, .timing = config->timing};
 	struct raft_clocks clocks = {0};
+	struct old_cluster old = {0};
 	struct node *node;
 	int r = 0;
 
@@ -266,6 +268,9 @@ static int rehearse(struct restoration *restoration) {
 		recovery_describe_succession(config, restoration->out);
 		recovery_describe_waiting_period(node_find_restore_waiting_period(node), restoration->out);
 		administrators_describe(node, restoration->out);
+		old_cluster_ask(&old, config, node, NULL);
+		old_cluster_describe(&old, restoration->out);
+		r = old_cluster_check(&old, config, restoration->error);
 	}
 	node_free(node);
 	return r;

@@ -644,7 +644,9 @@ static int check_tls(struct parse *parse, int outcome) {
 	struct config *config = parse->config;
 	bool denied = false;
 
-	/* An offline command opens no connection, and does not have the service's credentials. */
+	/* An offline command does not have the service's credentials, and must work without them. */
+	if (parse->recovers && config->tls != SECURITY_OFF && !getenv("CREDENTIALS_DIRECTORY"))
+		(void)config_take_credentials(config, CONFIG_CREDENTIAL_STORE);
 	if (parse->recovers || parse->resets)
 		return 0;
 	/* An operator's shell does not have them either, so the check looks where the service gets them. */
@@ -745,10 +747,10 @@ void config_print_help(void) {
 	printf("lockd: a lock and lease service, replicated by Raft\n\n"
 	       "usage: lockd [--config FILE] [--KEY VALUE]...\n"
 	       "       lockd --check-config [...] | --version | --help\n"
-	       "       lockd recover [--config FILE] [--KEY VALUE]... [--epoch E] [--drill]\n"
-	       "             --yes\n"
+	       "       lockd recover [--config FILE] [--KEY VALUE]... [--epoch E]\n"
+	       "             [--drill | --supersede] --yes\n"
 	       "       lockd restore BACKUP [--config FILE] [--KEY VALUE]... [--epoch E]\n"
-	       "             [--drill] --yes\n"
+	       "             [--drill | --supersede] --yes\n"
 	       "       lockd reset [--config FILE] [--KEY VALUE]... --yes\n"
 	       "       lockd check [--json] DIR | --config FILE\n\n"
 	       "Without arguments, lockd runs a single-node cluster on the loopback interface.\n"
@@ -782,7 +784,9 @@ void config_print_help(void) {
 	       "  check    verify the data directory of a stopped node without changing it\n"
 	       "With the --config of lockd.service, they use the service's data directory.\n"
 	       "The old cluster stops serving if it finds the recovered or restored one at a\n"
-	       "member's address. --drill creates a cluster that never has this effect.\n\n"
+	       "member's address. Both commands therefore refuse while the old cluster has a\n"
+	       "leader, unless you add --supersede. To practise, use other addresses and\n"
+	       "--drill, which creates a cluster that never stops the old one.\n\n"
 	       "SIGTERM and SIGINT stop the node gracefully. SIGHUP reloads log-level,\n"
 	       "share-revocations and the TLS settings. Changed certificate files are reloaded\n"
 	       "without a signal.\n");

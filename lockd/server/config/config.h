@@ -49,6 +49,7 @@ struct config {
 	uint32_t recovery_epoch; /* 0: not given */
 	bool recovery_confirmed; /* --yes */
 	bool recovery_drill;     /* --drill */
+	bool recovery_supersedes; /* --supersede */
 	const char *backup;      /* restore: the file; points into argv */
 	/* Of the command check alone. */
 	bool examination_json; /* --json */

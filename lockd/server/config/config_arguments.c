@@ -75,8 +75,8 @@ static int check_flag(struct parse *parse, const char *name) {
 }
 
 static bool is_flag(const char *word) {
-	static const char *const others[] = {"config", "check-config", "drill",   "epoch",
-					     "help",   "json",         "version", "yes"};
+	static const char *const others[] = {"config", "check-config", "drill",   "epoch", "help",
+					     "json",   "supersede",    "version", "yes"};
 	char name[64];
 
 	if (strncmp(word, "--", 2) != 0)
@@ -178,6 +178,8 @@ static bool take_word(struct parse *parse, const char *arg, int *outcome) {
 		parse->config->recovery_confirmed = true;
 	else if (parse->recovers && strcmp(arg, "--drill") == 0)
 		parse->config->recovery_drill = true;
+	else if (parse->recovers && strcmp(arg, "--supersede") == 0)
+		parse->config->recovery_supersedes = true;
 	else if (parse->restores && strncmp(arg, "--", 2) != 0)
 		return take_backup(parse, arg);
 	else
@@ -215,6 +217,9 @@ int config_read_arguments(struct parse *parse, int argc, char *const argv[], int
 	}
 	if (*ret_outcome == CONFIG_RESTORE && !parse->config->backup)
 		return config_fail(parse, "restore: usage: lockd restore BACKUP [--config FILE] [--KEY VALUE]...");
+	if (parse->config->recovery_drill && parse->config->recovery_supersedes)
+		return config_fail(parse,
+				   "--supersede: a drill never stops the old cluster; omit --supersede or --drill");
 	return parse->failed ? -1 : 0;
 }
 

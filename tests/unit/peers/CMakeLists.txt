@@ -2,6 +2,7 @@
 foreach(unit announced_address hello snapshot_receive succession)
   unit_test(peers-${unit} test_${unit}.c LIBS peers PkgConfig::XXHASH)
 endforeach()
+unit_test(peers-leader_probe test_leader_probe.c ../net/fake_resolver.c LIBS peers ${CMAKE_DL_LIBS})
 
 # These tests link only the listed files, and provide fake connections.
 set(io ${PROJECT_SOURCE_DIR}/lockd/io)
@@ -24,6 +25,6 @@ unit_test(peers-peer_snapshots test_peer_snapshots.c ${peers}/peer_snapshots.c $
           ${PROJECT_SOURCE_DIR}/lockd/node/base/latency.c
           LIBS raft api PkgConfig::XXHASH)
 
-foreach(unit founding hello peer_snapshots peer_table snapshot_receive succession urgent)
+foreach(unit founding hello leader_probe peer_snapshots peer_table snapshot_receive succession urgent)
   target_compile_definitions(test-peers-${unit} PRIVATE _GNU_SOURCE)
 endforeach()

@@ -371,6 +371,11 @@ static void test_config__takes_the_word_recover_first(void **state) {
 	assert_int_equal(PARSE("recover", "--yes", "--epoch=77"), CONFIG_RECOVER);
 	assert_int_equal(config.recovery_epoch, 77);
 	assert_true(config.recovery_confirmed);
+	assert_false(config.recovery_supersedes);
+	assert_int_equal(PARSE("recover", "--supersede"), CONFIG_RECOVER);
+	assert_true(config.recovery_supersedes);
+	assert_int_equal(PARSE("recover", "--supersede", "--drill"), -1);
+	assert_int_equal(PARSE("reset", "--supersede"), -1);
 }
 
 static void test_config__takes_the_word_check_with_a_folder(void **state) {
