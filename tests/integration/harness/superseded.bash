@@ -18,6 +18,15 @@ drill() {
 	! grep 'lockd reset' "$folder/out" || fail "a drill advises to reset the running cluster"
 }
 
+# These options extend the time limit for the old members' answers, so that a busy machine cannot exceed it.
+patient=(--election-ms-max $((patience * 500)))
+
+# expect_refusal NODE COMMAND ARGUMENT…: the command finds the old cluster's leader.
+expect_refusal() {
+	expect_exit 69 offline "$@" "${patient[@]}"
+	expect_text "$folder/err" 'nothing was changed: the old cluster is still serving .*--drill.*--supersede'
+}
+
 # via "NODE…" ARGUMENT…: runs lockctl with the endpoints of these nodes.
 via() {
 	local i list=''

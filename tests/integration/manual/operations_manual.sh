@@ -273,7 +273,9 @@ is_one_new_cluster
 
 section "Undo a recovery that has stopped a healthy cluster"
 on 3 systemctl stop lockd
-block 3 "lockd/FORCED RECOVERY.2"
+block 3 "lockd/FORCED RECOVERY.2" 69
+printed "the old cluster is still serving"
+on 3 sh -ec "lockd recover --config $conf --supersede --yes; systemctl start lockd"
 for i in 1 2; do await here "$i" test -e "$data/superseded"; done
 on 1 systemctl restart lockd
 exits 69 1 lockctl --endpoints 10.0.0.1,10.0.0.2 health

@@ -130,6 +130,8 @@ has_access 1 'root:root 700' /etc/lockd/host
 on 1 lockd --check-config --config /etc/lockd/lockd.conf
 on 1 lockctl health --can-stop 1 --wait $patience
 on 1 lockctl lock backup --once-per 20h --quiet -E 0 -- lockctl backup by-hand
+exits 69 1 lockd restore by-hand --config /etc/lockd/lockd.conf --data restored --election-ms-max 30000 --yes
+printed "the old cluster is still serving"
 exits 1 1 lockctl rule test me break x
 printed '^host:n1.example may not break'
 exits 64 1 setpriv --reuid 65534 env -u HOME lockctl ls

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # tls_superseded.sh BUILD: a successor stops a cluster with TLS only if it has a certificate from that cluster's CA.
+# `lockd recover` asks such a cluster for its leader with the node's certificate.
 . "$(dirname "$0")/../harness/superseded.bash"
 cluster_begin "$1" 3
 
@@ -34,8 +35,29 @@ expect_no_effect() {
 start_old_nodes
 start_with_tls 3 require ours
 eventually "$lockctl" health || fail "the cluster is not healthy"
-for i in 1 2 3; do node_kill $i; done
-expect_exit 0 offline 3 recover
+expect_exit 0 "$lockctl" rule set user:ann all
+node_kill 3
+files=$folder/ours/nodes/3
+printf '%s\n' "tls = require" "tls-ca = $files/ca.crt" "tls-cert = $files/node.crt" "tls-key = $files/node.key" \
+	>"$folder/tls.conf"
+expect_refusal 3 recover --config "$folder/tls.conf"
+
+echo "A majority that cannot be asked prevents the recovery, and a minority does not."
+node_kill 1
+start_with_tls 1 require ours
+expect_exit 69 offline 3 recover "${patient[@]}"
+expect_text "$folder/out" 'node 2 .*CANNOT BE ASKED: this node requires TLS'
+expect_text "$folder/err" 'could not be asked.*TLS settings'
+CREDENTIALS_DIRECTORY=$folder expect_exit 69 offline 3 recover "${patient[@]}" --tls require
+expect_text "$folder/out" 'asked without TLS: tls-ca, tls-cert or tls-key is not set'
+files=$folder/other/nodes/3
+expect_exit 69 offline 3 recover "${patient[@]}" --tls require --tls-ca "$files/ca.crt" --tls-cert "$files/node.crt" \
+	--tls-key "$files/node.key"
+expect_text "$folder/out" 'node 2 .*CANNOT BE ASKED: .*certificate'
+node_kill 1
+expect_exit 0 offline 3 recover "${patient[@]}"
+expect_text "$folder/out" 'node 2 .*CANNOT BE ASKED'
+node_kill 2
 
 node_start 3
 expect_no_effect 'TLS'

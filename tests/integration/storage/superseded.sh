@@ -43,7 +43,7 @@ echo "A recovery stops the running cluster, and its holder loses the lock."
 node_kill 4
 rm -r "$folder/node4"
 cp -a "$folder/learner" "$folder/node4"
-expect_exit 0 offline 4 recover
+expect_exit 0 offline 4 recover --supersede
 expect_text "$folder/out" "peer = 4 127.0.0.1:${peer_port[4]} 127.0.0.1:${client_port[4]}"
 node_kill 3
 eventually via "1 2" lock granted --try -- true || fail "two voters grant no lock"

@@ -1,0 +1,64 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# recover_live_cluster.sh BUILD: `lockd recover` and `lockd restore` refuse to supersede a cluster that has a leader.
+# Nodes 1 and 2 are voters, and nodes 3 and 4 are learners.
+. "$(dirname "$0")/../harness/superseded.bash"
+cluster_begin "$1" 5
+lockd=$bin/lockd/lockd
+
+peers_are 1 2
+endpoints_are 1 2
+for i in 1 2; do node_start $i --groups 2; done
+for i in 3 4; do
+	peers_are 1 2 $i
+	node_start $i
+	add_node $i --learner
+done
+eventually states_agree 4 || fail "the learners do not catch up"
+expect_exit 0 "$lockctl" backup "$folder/backup"
+node_kill 4 TERM
+forget_logs
+
+echo "A recovery is refused, and changes neither the directory nor the cluster."
+cp -a "$folder/node4" "$folder/learner"
+expect_exit 69 "$lockd" recover --node 4 --data "$folder/node4" --yes "${patient[@]}"
+expect_text "$folder/out" "node [12] .*running, node [12] LEADS group 1"
+expect_text "$folder/err" 'still serving \(node [12] leads Raft group 1\).*lockctl cluster recover.*--supersede'
+diff -r "$folder/learner" "$folder/node4" || fail "the refusal has changed the directory"
+expect_exit 64 "$lockd" recover --node 4 --data "$folder/node4" "${patient[@]}"
+expect_text "$folder/out" 'LEADS group 1'
+expect_text "$folder/err" 'still serving'
+candidates_are "" || fail "the question has left a joining node"
+! grep -E 'refused a node|rolled back|is a copy' "$folder"/node[123].log || fail "the question has disturbed a node"
+
+echo "So is a restore at a member's address. Drills and copies at other addresses do not ask."
+rm -r "$folder/node4"
+expect_refusal 4 restore "$folder/backup"
+[ ! -e "$folder/node4" ] || fail "the refusal has created the directory"
+expect_exit 0 offline 5 restore "$folder/backup"
+! grep 'old members' "$folder/out" || fail "a copy at other addresses has asked"
+drill 4 restore "$folder/backup"
+! grep 'old members' "$folder/out" || fail "a drill has asked"
+
+echo "A cluster that the data's cluster has replaced counts too, because it would stop."
+peers_are 1 2 5
+finds_predecessor() { "$lockd" recover --node 5 --data "$folder/node5" "${peer_flags[@]}" 2>&1 | grep 'still serving'; }
+eventually finds_predecessor || fail "the preview does not report the predecessor's leader"
+
+echo "A later cluster does not count. Nor do frozen voters, or a learner that still names one as its leader."
+peers_are 5
+node_start 5
+eventually via 5 cluster resume --yes || fail "the copy has no leader"
+freeze "${node_pid[1]}" "${node_pid[2]}"
+peers_are 4 5
+recovers() {
+	rm -r "$folder/node4"
+	cp -a "$folder/learner" "$folder/node4"
+	expect_exit 0 offline 4 recover "${peer_flags[@]}"
+	grep -q 'node 3 .*running, does not lead' "$folder/out" && grep -q 'node 5 .*ANOTHER CLUSTER' "$folder/out"
+}
+for _ in {1..10}; do recovers && break; done # On a busy machine, the running nodes may answer too late.
+expect_text "$folder/out" 'node 1 .*no answer: timed out'
+expect_text "$folder/out" 'node 3 .*running, does not lead'
+expect_text "$folder/out" 'node 5 .*ANOTHER CLUSTER'
+echo ok
