@@ -8,8 +8,8 @@ lockd - node of a replicated lock and lease service
 
 *lockd* [*--config* _FILE_] [*--*_KEY_ _VALUE_]...++
 *lockd* *--check-config* [*--config* _FILE_] [*--*_KEY_ _VALUE_]...++
-*lockd* *recover* [*--config* _FILE_] [*--*_KEY_ _VALUE_]... [*--epoch* _E_] [*--drill*] *--yes*++
-*lockd* *restore* _BACKUP_ [*--config* _FILE_] [*--*_KEY_ _VALUE_]... [*--epoch* _E_] [*--drill*] *--yes*++
+*lockd* *recover* [*--config* _FILE_] [*--*_KEY_ _VALUE_]... [*--epoch* _E_] [*--drill* | *--supersede*] *--yes*++
+*lockd* *restore* _BACKUP_ [*--config* _FILE_] [*--*_KEY_ _VALUE_]... [*--epoch* _E_] [*--drill* | *--supersede*] *--yes*++
 *lockd* *reset* [*--config* _FILE_] [*--*_KEY_ _VALUE_]... *--yes*++
 *lockd* *check* [*--json*] _DIR_ | *--config* _FILE_++
 *lockd* *--version*++
@@ -157,7 +157,9 @@ systemctl start lockd
 
 Finally, start the other nodes and add them, as in *JOINING A CLUSTER*.
 
-If group 1 still has a quorum, use *lockctl cluster recover* instead. It leaves the other groups running.
+If group 1 still has a quorum, use *lockctl cluster recover* instead. It leaves the other groups running. *lockd recover*
+refuses while the old cluster has a leader; see *Protection of a running cluster*. To practise, use a copy of a stopped
+node's directory, other addresses and *--drill*.
 
 The recovered node advertises the addresses in its own *peer* line, or else *listen-peer* and *listen-client*.
 
@@ -235,8 +237,8 @@ lockctl cluster add 3
 ```
 
 *Never start an old member with its old data directory.* The old members could form a quorum and grant the same locks
-until they reach the new cluster; see *SUPERSEDED CLUSTER*. To restore a copy for a test while the original keeps
-running, choose other addresses and add *--drill*.
+until they reach the new cluster; see *SUPERSEDED CLUSTER*. The command refuses a member's address while the old cluster
+has a leader. To practise or to restore a copy, always choose other addresses and add *--drill*.
 
 If a restore is interrupted, run the same command again. Until it completes, the directory contains a file named
 _restoring_ and cannot be opened.
@@ -266,9 +268,10 @@ In the following cases the default epoch may be too low. Pass an *--epoch* great
 # SUPERSEDED CLUSTER
 
 A cluster created by *lockd recover* or *lockd restore* is the _successor_ of the old cluster, and of all clusters that
-the old one had replaced. With *--drill*, the new cluster is the successor of none. Use this option for exercises and
-for copies, such as a staging cluster. A drill refuses the client address of a member, because the original's clients
-would use it. In a network that the original cannot reach, you can keep the addresses and omit the option.
+the old one had replaced. With *--drill*, the new cluster is the successor of none. For exercises and for copies, such
+as a staging cluster, *always use other addresses and --drill*. This also applies in a network that is cut off from the
+original: without the option, the original stops when the link returns. A drill refuses the client address of a member,
+because the original's clients would use it.
 
 An old node stops serving when it connects to a member's peer address and finds a node of the successor there. That node
 must announce the address that the old cluster has recorded, or be the recovered member itself. A restored copy at other
@@ -287,23 +290,49 @@ While nodes of both clusters respond to clients, *lockctl health* and *lockctl s
 reset the old nodes in that case. They do not stop by themselves if they cannot reach the successor, if it is a drill,
 or if they run an earlier release. _GUARANTEES.md_ in _share/doc/lockd_ lists what can happen until they stop.
 
+## Protection of a running cluster
+
+Before they change anything, *lockd recover* and *lockd restore* connect to the client addresses of the old members and
+of the *peer* lines, and print each answer. A drill does not ask, and neither does a restore at a peer address that no
+member has. The time limit is 3 seconds, or twice *election-ms-max* if that is longer.
+
+The command changes nothing and exits with status 69 in two cases, which a dry run also reports:
+
+- The leader of any Raft group answers, directly or through another member. It must belong to the old cluster or to one
+  that the old cluster had replaced. A node of any other cluster is only reported, because it will not stop.
+- A majority of the voters is running, but some cannot be asked because TLS files are missing or rejected. With
+  *tls = dial* or *require*, the command uses the node's certificate, so run it as root with the node's *--config*. TLS
+  files without a setting are taken from _/etc/credstore_.
+
+*--supersede* skips the question. The old cluster then stops when it finds the new one, even if it is healthy.
+
+*A missing answer does not prove that the old cluster has stopped.* It may be running beyond a failed link, or a
+firewall may block its client ports. Likewise, a leader needs up to twice *check-quorum-ms* to notice the loss of its
+quorum. If the old cluster's timeouts are longer than the command's, repeat a refused command after that time.
+
 ## Undoing a replacement
 
 If the recovery or restore was a mistake, you can return to the old cluster. It has no record of the successor's grants,
 and *its fencing tokens are lower than the successor's*. If clients have already used the successor, keep the successor.
 
-Stop and reset every node of the successor (see *RESETTING A NODE*). Then run on *every* node of the old cluster:
+Stop and reset every node of the successor (see *RESETTING A NODE*). A successor that runs again grants locks, and so
+stops the old cluster again. Then run on *every* node of the old cluster:
 
 ```
 systemctl stop lockd
 rm -f /var/lib/lockd/superseded
 ```
 
-Start the old nodes only after you have done this on all of them, because one superseded node stops the others again:
+Then start the old nodes:
 
 ```
 systemctl start lockd
 ```
+
+A node that you have forgotten stays superseded until you do the same there. It does not stop the others again, because
+each node lists its earlier stops in the file _successors_. A later recovery or restore still stops them. A node has no
+such record if it was down for the whole stop, or if it runs release 0.4.0. The forgotten node stops such a node, and you
+must repeat the steps on both.
 
 A member whose data directory was recovered or reset must follow *Rejoining with the same ID*. If too few members remain
 for a quorum, follow *FORCED RECOVERY*, which refuses a directory that contains the file _superseded_.
@@ -442,6 +471,9 @@ _old-copy_
 
 _superseded_
 	Present if a recovery or restore has replaced the node's cluster. The node refuses to serve.
+
+_successors_
+	The successors for which the node has stopped. Keep this file when you undo a stop.
 
 _restoring_
 	Present while a restore is incomplete.
@@ -622,6 +654,9 @@ To undo a revocation, see *share-revocations* in *lockd.conf*(5).
 	*check*: there is no readable data directory.++
 *reset*: the directory has never contained a node's data.++
 *restore*: the file cannot be read.
+
+*69*
+	*recover*, *restore*: the old cluster has a leader, or a majority of its voters runs but cannot be asked.
 
 *70*
 	The node could not continue safely because of a failed write, corrupt data or lack of memory. The last log line
