@@ -307,7 +307,7 @@ The command changes nothing and exits with status 69 in two cases, which a dry r
 *--supersede* skips the question. The old cluster then stops when it finds the new one, even if it is healthy.
 
 *A missing answer does not prove that the old cluster has stopped.* It may be running beyond a failed link, or a
-firewall may block its client ports. Likewise, a leader needs up to twice *check-quorum-ms* to notice the loss of its
+firewall may block its client ports. Likewise, a leader needs up to *check-quorum-ms* to notice the loss of its
 quorum. If the old cluster's timeouts are longer than the command's, repeat a refused command after that time.
 
 ## Undoing a replacement

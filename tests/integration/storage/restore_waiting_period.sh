@@ -8,7 +8,7 @@ cluster_begin "$1" 1
 # expect_waiting_period BACKUP SECONDS: restores the backup into the directory BACKUP.data.
 expect_waiting_period() {
 	expect_exit 0 "$lockctl" backup "$1"
-	expect_exit 0 "$bin/lockd/lockd" restore "$1" --data "$1.data" --node 1 "${peer_flags[@]}" --yes
+	expect_exit 0 "$bin/lockd/lockd" restore "$1" --data "$1.data" --node 1 "${peer_flags[@]}" --supersede --yes
 	expect_text "$folder/out" "grants no locks for $2 s"
 }
 
