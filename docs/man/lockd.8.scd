@@ -157,9 +157,9 @@ systemctl start lockd
 
 Finally, start the other nodes and add them, as in *JOINING A CLUSTER*.
 
-If group 1 still has a quorum, use *lockctl cluster recover* instead. It leaves the other groups running. *lockd recover*
-refuses while the old cluster has a leader; see *Protection of a running cluster*. To practise, use a copy of a stopped
-node's directory, other addresses and *--drill*.
+If group 1 still has a quorum, use *lockctl cluster recover* instead. It leaves the other groups running. *lockd
+recover* refuses while the old cluster has a leader; see *Protection of a running cluster*. To practise, use a copy of a
+stopped node's directory, other addresses and *--drill*.
 
 The recovered node advertises the addresses in its own *peer* line, or else *listen-peer* and *listen-client*.
 
@@ -331,8 +331,8 @@ systemctl start lockd
 
 A node that you have forgotten stays superseded until you do the same there. It does not stop the others again, because
 each node lists its earlier stops in the file _successors_. A later recovery or restore still stops them. A node has no
-such record if it was down for the whole stop, or if it runs release 0.4.0. The forgotten node stops such a node, and you
-must repeat the steps on both.
+such record if it was down for the whole stop, or if it runs release 0.4.0. The forgotten node stops such a node, and
+you must repeat the steps on both.
 
 A member whose data directory was recovered or reset must follow *Rejoining with the same ID*. If too few members remain
 for a quorum, follow *FORCED RECOVERY*, which refuses a directory that contains the file _superseded_.

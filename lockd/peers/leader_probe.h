@@ -2,8 +2,8 @@
 /* Asks the nodes of a cluster whether one of them leads, from a process that is not a running node.
  *
  * The question is a client's handshake. Every release answers it with its cluster ID and the leader of each Raft group,
- * whatever the access rules are, and repeats the answer when a leader changes. A handshake between nodes would be judged
- * as that of a member's process.
+ * whatever the access rules are, and repeats the answer when a leader changes. A handshake between nodes would be
+ * judged as that of a member's process.
  *
  * The connections stay open until the time limit, and the last answers count. In that time, a leader without a quorum
  * steps down, and a quorum without a leader elects one. A learner names its last leader indefinitely, so a node that

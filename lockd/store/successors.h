@@ -17,8 +17,8 @@ enum { SUCCESSORS_MAX = 16 };
 struct successor {
 	char address[LIMIT_DIAL_ADDRESS_BYTES_MAX + 1]; /* the member's peer address at which it was found */
 	struct node_uuid cluster;
-	/* 1 at first, and higher whenever it is found again after the stop was undone. 0: an earlier release has reported
-	 * it, so `cluster` is zero. */
+	/* 1 at first, and higher whenever it is found again after the stop was undone. 0: an earlier release has
+	 * reported it, so `cluster` is zero. */
 	uint32_t round;
 };
 
