@@ -150,6 +150,7 @@ static int recover(const struct config *config) {
 						  .drill = config->recovery_drill,
 						  .confirmed = config->recovery_confirmed,
 						  .probe = config->recovery_supersedes ? NULL : &probe,
+						  .address_is_default = config->peer_address_is_default,
 						  .peers = peers,
 						  .n_peers = config->n_peers};
 	struct recovery_error error;
@@ -157,6 +158,7 @@ static int recover(const struct config *config) {
 
 	for (uint32_t i = 0; i < config->n_peers; i++) {
 		peers[i] = (struct node_address){.node = config->peers[i].node,
+						 .peer_address = config->peers[i].peer_address,
 						 .client_address = config->peers[i].client_address};
 		if (config->peers[i].node != config->node.node)
 			continue;

@@ -294,7 +294,8 @@ or if they run an earlier release. _GUARANTEES.md_ in _share/doc/lockd_ lists wh
 
 Before they change anything, *lockd recover* and *lockd restore* connect to the client addresses of the old members and
 of the *peer* lines, and print each answer. A drill does not ask, and neither does a restore at a peer address that no
-member has. The time limit is 3 seconds, or twice *election-ms-max* if that is longer.
+member has. A recovery does not ask if you specify its peer address, and neither its addresses nor any *peer* line
+are those of a member. The time limit is 3 seconds, or twice *election-ms-max* if that is longer.
 
 The command changes nothing and exits with status 69 in two cases, which a dry run also reports:
 

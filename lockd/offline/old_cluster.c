@@ -8,11 +8,33 @@ static bool is_same_uuid(const struct node_uuid *a, const struct node_uuid *b) {
 	return memcmp(a->bytes, b->bytes, sizeof a->bytes) == 0;
 }
 
-/* The conditions under which an old node stops: lockd/peers/succession.c. */
+static bool has_address(const struct node_member *member, const char *peer_address, const char *client_address) {
+	return (member->peer_address && strcmp(member->peer_address, peer_address) == 0) ||
+	       (member->client_address && strcmp(member->client_address, client_address) == 0);
+}
+
+/* Whether the operator has specified addresses, and none of them is a member's. A member that is recorded under another
+ * address, as behind NAT, still has a peer line for some other member. */
+static bool is_elsewhere(const struct recovery_config *config, const struct node *node) {
+	struct node_member member;
+
+	for (size_t i = 0; node_get_member(node, i, &member); i++) {
+		if (has_address(&member, config->peer_address, config->client_address))
+			return false;
+		for (size_t j = 0; j < config->n_peers; j++)
+			if (has_address(&member, config->peers[j].peer_address, config->peers[j].client_address))
+				return false;
+	}
+	return !config->address_is_default;
+}
+
+/* The conditions under which an old node stops: lockd/peers/succession.c. No old node dials a copy elsewhere. */
 static bool takes_place_of_member(const struct recovery_config *config, const struct node *node,
 				  const struct node_uuid *store) {
 	struct node_member member;
 
+	if (is_elsewhere(config, node))
+		return false;
 	for (size_t i = 0; node_get_member(node, i, &member); i++)
 		if ((store && is_same_uuid(store, &member.store)) ||
 		    (member.peer_address && strcmp(member.peer_address, config->peer_address) == 0))

@@ -25,6 +25,7 @@ struct recovery_config {
 	const struct leader_probe_config *probe; /* NULL: they are not asked */
 	const struct node_address *peers;        /* the configured ones, at most LIMIT_NODES_MAX */
 	size_t n_peers;
+	bool address_is_default; /* the operator has not specified peer_address */
 };
 
 struct recovery_error {

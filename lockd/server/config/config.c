@@ -633,6 +633,7 @@ static int check_peers(struct parse *parse) {
 	if (!*config->listen_client)
 		snprintf(config->listen_client, CONFIG_TEXT_BYTES_MAX, "%s",
 			 self ? self->client_address : "127.0.0.1:7600");
+	config->peer_address_is_default = !self && !*config->listen_peer;
 	if (!*config->listen_peer)
 		snprintf(config->listen_peer, CONFIG_TEXT_BYTES_MAX, "%s",
 			 self ? self->peer_address : "127.0.0.1:7601");

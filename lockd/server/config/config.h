@@ -44,6 +44,7 @@ struct config {
 	bool share_revocations;
 	const char *file;                    /* the argument of --config, or NULL; points into argv */
 	bool data_is_default;                /* neither the key nor STATE_DIRECTORY is set */
+	bool peer_address_is_default;        /* neither listen-peer nor a peer line is set */
 	char warning[640];                   /* about an ignored argument; empty: none */
 	/* Of the commands recover, reset and restore alone. */
 	uint32_t recovery_epoch; /* 0: not given */

@@ -35,6 +35,11 @@ echo "So is a restore at a member's address. Drills and copies at other addresse
 rm -r "$folder/node4"
 expect_refusal 4 restore "$folder/backup"
 [ ! -e "$folder/node4" ] || fail "the refusal has created the directory"
+cp -a "$folder/learner" "$folder/copy"
+copy=(recover --node 4 --data "$folder/copy" --peer "4 127.0.0.1:${peer_port[5]} 127.0.0.1:${client_port[5]}" --yes)
+# With a peer line for a member, this may be the original behind NAT.
+expect_exit 69 "$lockd" "${copy[@]}" --peer "1 127.0.0.1:${peer_port[1]} 127.0.0.1:${client_port[1]}" "${patient[@]}"
+expect_exit 0 "$lockd" "${copy[@]}"
 expect_exit 0 offline 5 restore "$folder/backup"
 ! grep 'old members' "$folder/out" || fail "a copy at other addresses has asked"
 drill 4 restore "$folder/backup"
