@@ -20,13 +20,13 @@ x-node: &node
       1 lockd-0:7601 lockd-0:7600
       2 lockd-1:7601 lockd-1:7600
       3 lockd-2:7601 lockd-2:7600
-  # The image has no HTTP client, so bash requests /readyz.
+  # The image has no HTTP client, so bash requests /memberz.
   healthcheck:
     test:
       - CMD
       - bash
       - -c
-      - exec 3<>/dev/tcp/127.0.0.1/7602 && printf 'GET /readyz HTTP/1.0\r\n\r\n' >&3 && grep -q '^HTTP/1.. 200' <&3
+      - exec 3<>/dev/tcp/127.0.0.1/7602 && printf 'GET /memberz HTTP/1.0\r\n\r\n' >&3 && grep -q '^HTTP/1.. 200' <&3
     interval: 2s
     start_period: 30s
 

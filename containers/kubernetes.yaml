@@ -79,8 +79,8 @@ spec:
             - {name: client, containerPort: 7600}
             - {name: peer, containerPort: 7601}
             - {name: metrics, containerPort: 7602}
-          # The probes that restart a pod use /metrics. /readyz fails without a quorum, and /healthz fails on a full
-          # disk and during a repair; a restart helps in none of these cases.
+          # The probes that restart a pod use /metrics. /memberz fails without a quorum, and /healthz fails on a
+          # full disk and during a repair; a restart helps in none of these cases.
           startupProbe:
             httpGet: {path: /metrics, port: metrics}
             periodSeconds: 2
@@ -89,8 +89,9 @@ spec:
             httpGet: {path: /metrics, port: metrics}
             periodSeconds: 10
             timeoutSeconds: 5
+          # Unlike /readyz, /memberz accepts a spare that has caught up, so that it blocks no update or eviction.
           readinessProbe:
-            httpGet: {path: /readyz, port: metrics}
+            httpGet: {path: /memberz, port: metrics}
             periodSeconds: 2
           # Enough for about 100,000 locks. See Memory in docs/OPERATIONS.md.
           resources:
@@ -187,6 +188,7 @@ metadata:
   labels:
     app.kubernetes.io/name: lockd
 spec:
+  # Not minAvailable, which would count a ready spare in place of a voter.
   maxUnavailable: 1
   selector:
     matchLabels:

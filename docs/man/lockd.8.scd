@@ -705,7 +705,13 @@ If *listen-metrics* is set in *lockd.conf*(5), the node serves these HTTP endpoi
 	the node's TLS certificate or a CA in its chain has expired, is not valid yet, or is revoked.
 
 	A new cluster has no leader until all nodes run, so starting a node or publishing its name must not depend on
-	this endpoint. _CONTAINERS.md_ in _share/doc/lockd_ has the settings for Kubernetes.
+	this endpoint or on _/memberz_.
+
+*GET /memberz*
+	On a voter, returns the same as _/readyz_. A spare or another learner returns 200 and _ok_ if it is in contact
+	with the leader of every group, has caught up in each, and meets the other conditions of _/readyz_. Use this
+	endpoint for rolling updates and evictions. A 200 does not mean that the node votes, so allow only one node to
+	be down at a time. _CONTAINERS.md_ in _share/doc/lockd_ has the settings for Kubernetes.
 
 Other paths return 404. Methods other than GET and HEAD return 405. The node keeps at most 64 HTTP connections and
 closes the oldest to accept a new one. It also closes connections that are idle for 5 s. HTTP requests do not block lock

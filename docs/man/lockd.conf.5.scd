@@ -45,9 +45,9 @@ SIGHUP reloads *log-level*, *share-revocations* and the TLS keys. All other keys
 	identity from the kernel. A user without an entry in _/etc/passwd_ is identified by UID.
 
 *listen-metrics* (default: off)
-	The _HOST:PORT_ for the HTTP endpoints */metrics*, */healthz* and */readyz*, or *off*. See *lockd*(8). Port 0
-	selects a free port. The endpoints have no authentication. They expose counts and load, but no names, values or
-	tokens. Use *127.0.0.1:7602*, or an address that only your monitoring system can reach.
+	The _HOST:PORT_ for the HTTP endpoints */metrics*, */healthz*, */readyz* and */memberz*, or *off*. See
+	*lockd*(8). Port 0 selects a free port. The endpoints have no authentication. They expose counts and load, but
+	no names, values or tokens. Use *127.0.0.1:7602*, or an address that only your monitoring system can reach.
 
 *peer* (default: none, for a single-node cluster)
 	_ID PEER_ADDRESS CLIENT_ADDRESS_. Repeat the key for each node, including this one, up to 9 times. Other nodes

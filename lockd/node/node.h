@@ -404,6 +404,8 @@ bool node_get_quorum(const struct node *node, uint32_t group, struct quorum *ret
 enum quorum_condition node_get_condition(const struct node *node);
 /* Returns QUORUM_OK if, in addition, the leaders count this node in every group in which it votes. */
 enum quorum_condition node_get_verdict(const struct node *node);
+/* For a learner of the cluster: returns QUORUM_OK if it also follows the leader of every group and has caught up. */
+enum quorum_condition node_get_learner_verdict(const struct node *node);
 /* With the buckets that suit it. */
 const raft_usec *node_latency_bounds(enum node_latency latency);
 /* An entry of the retained log; false: not there. Borrowed until the next step. */

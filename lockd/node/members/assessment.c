@@ -265,14 +265,9 @@ void assessment_hear_verdict(struct replica *replica, uint32_t from, uint8_t ver
 		replica->assessment.verdict = verdict;
 }
 
-static enum quorum_condition find_own_verdict(const struct replica *replica) {
-	const struct raft_configuration *members = raft_members(replica->raft, NULL);
+static enum quorum_condition find_leaders_verdict(const struct replica *replica) {
 	const struct health_peer *leader = health_find_peer(replica->node, replica->status.leader);
 
-	/* A group that has just been added serves no slot before its first leader has reached the members. */
-	if (!members || !is_voter(configuration_find(members, replica->node->id)) ||
-	    (replica->status.leader == 0 && replica->status.last <= 1))
-		return QUORUM_OK;
 	if (replica->status.installing)
 		return QUORUM_SNAPSHOT;
 	/* A leader of an older release sends no verdict. A follower that needs a snapshot cannot match its log. */
@@ -283,10 +278,47 @@ static enum quorum_condition find_own_verdict(const struct replica *replica) {
 	return (enum quorum_condition)replica->assessment.verdict;
 }
 
+static enum quorum_condition find_own_verdict(const struct replica *replica) {
+	const struct raft_configuration *members = raft_members(replica->raft, NULL);
+
+	/* A group that has just been added serves no slot before its first leader has reached the members. */
+	if (!members || !is_voter(configuration_find(members, replica->node->id)) ||
+	    (replica->status.leader == 0 && replica->status.last <= 1))
+		return QUORUM_OK;
+	return find_leaders_verdict(replica);
+}
+
 enum quorum_condition node_get_verdict(const struct node *node) {
 	enum quorum_condition condition = node_get_condition(node);
 
 	for (size_t i = 0; condition == QUORUM_OK && i < node->n_replicas; i++)
 		condition = find_own_verdict(node->replicas[i]);
+	return condition;
+}
+
+/* `at` is on the boot clock; 0 means never. */
+static bool is_recent(const struct node *node, raft_usec at) {
+	return at > 0 && node->clocks.boot - at <= health_time_limit(node);
+}
+
+static enum quorum_condition find_learner_verdict(const struct replica *replica) {
+	const struct node *node = replica->node;
+
+	if (replica->status.installing)
+		return QUORUM_SNAPSHOT;
+	/* A learner never campaigns, so it keeps the ID and the verdict of a leader that it no longer hears. */
+	if (!is_recent(node, replica->contact) || health_is_cut_off_from(node, replica->status.leader))
+		return QUORUM_DISCONNECTED;
+	if (replica->group == NODE_GROUP_MEMBERS)
+		return find_leaders_verdict(replica);
+	/* The other leaders do not assess learners, but their heartbeats contain their applied index. */
+	return is_recent(node, replica->bystander.current_at) ? QUORUM_OK : QUORUM_CATCHING_UP;
+}
+
+enum quorum_condition node_get_learner_verdict(const struct node *node) {
+	enum quorum_condition condition = node_get_verdict(node);
+
+	for (size_t i = 0; condition == QUORUM_OK && i < node->n_replicas; i++)
+		condition = find_learner_verdict(node->replicas[i]);
 	return condition;
 }

@@ -109,8 +109,9 @@ void bystander_advance(struct replica *replica) {
 	own->is = is;
 	if (applied < own->goal.applied)
 		return;
+	own->current_at = applied >= own->latest.applied ? own->latest.at : own->goal.at;
 	if (is)
-		replica->contact = applied >= own->latest.applied ? own->latest.at : own->goal.at;
+		replica->contact = own->current_at;
 	own->goal = own->latest;
 }
 

@@ -36,6 +36,7 @@ struct bystander {
 		raft_index applied;
 		raft_usec at;
 	} latest, goal;
+	raft_usec current_at; /* time of the latest report that it has reached; kept by every follower */
 };
 
 /* Requires all members, including standbys, to receive the log up to `index`. */

@@ -64,6 +64,8 @@ void survey_take(uint32_t self, const struct node *node, const struct peers *pee
 	raft_get_status(raft, &ret->raft);
 	node_get_tally(node, &ret->tally);
 	take_members(raft, peers, ret);
+	if (ret->learner)
+		ret->learner_verdict = node_get_learner_verdict(node);
 	while (ret->n_groups + 1 < LIMIT_GROUPS_MAX &&
 	       node_get_part(node, (uint32_t)ret->n_groups + 2, &ret->groups[ret->n_groups]))
 		ret->n_groups++;
@@ -106,7 +108,8 @@ static const char *explain_verdict(enum quorum_condition verdict) {
 	}
 }
 
-const char *survey_why_not_ready(const struct survey *survey, raft_usec now) {
+/* The conditions that apply to voters and learners alike. */
+static const char *find_member_fault(const struct survey *survey, raft_usec now) {
 	const struct raft_status *raft = &survey->raft;
 	const char *why = survey_why_not_healthy(survey, now);
 
@@ -126,7 +129,25 @@ const char *survey_why_not_ready(const struct survey *survey, raft_usec now) {
 		return "no leader is known";
 	if (raft->role == RAFT_LEADER && raft->commit < raft->term_start)
 		return "the leader has not yet committed an entry in its term";
+	return NULL;
+}
+
+const char *survey_why_not_ready(const struct survey *survey, raft_usec now) {
+	const char *why = find_member_fault(survey, now);
+
+	if (why)
+		return why;
 	if (survey->learner)
 		return "the node is a learner and does not vote";
 	return explain_verdict(survey->verdict);
+}
+
+const char *survey_why_not_working_member(const struct survey *survey, raft_usec now) {
+	const char *why = find_member_fault(survey, now);
+
+	if (why)
+		return why;
+	if (survey->learner && survey->learner_verdict == QUORUM_DISCONNECTED)
+		return "the node has no contact with the leader of a group";
+	return explain_verdict(survey->learner ? survey->learner_verdict : survey->verdict);
 }

@@ -52,6 +52,7 @@ struct survey {
 	raft_usec full_since; /* 0: the log's disk has room */
 	raft_usec owed_since; /* the disk owes an answer (storage_waits_since()); UINT64_MAX: it owes none */
 	enum quorum_condition condition, verdict; /* node_get_condition(), node_get_verdict() */
+	enum quorum_condition learner_verdict;    /* if learner: node_get_learner_verdict() */
 	uint64_t failovers;
 	struct raft_status raft;
 	raft_index applied;
@@ -74,6 +75,8 @@ void survey_take(uint32_t self, const struct node *node, const struct peers *pee
 
 /* NULL: the node knows a leader and counts towards a quorum. Otherwise why not, in a few words. */
 const char *survey_why_not_ready(const struct survey *survey, raft_usec now);
+/* The same for a voter. For a learner, NULL means that it has caught up in every group. */
+const char *survey_why_not_working_member(const struct survey *survey, raft_usec now);
 /* NULL: the node does what it can. Otherwise what ails it: not that the others are away. */
 const char *survey_why_not_healthy(const struct survey *survey, raft_usec now);
 

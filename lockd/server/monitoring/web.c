@@ -121,6 +121,13 @@ static void answer_readiness(struct web *web, struct answer *answer) {
 	answer_verdict(answer, survey_why_not_ready(&survey, clock_mono()));
 }
 
+static void answer_membership(struct web *web, struct answer *answer) {
+	struct survey survey;
+
+	read_survey(web, &survey);
+	answer_verdict(answer, survey_why_not_working_member(&survey, clock_mono()));
+}
+
 static const struct {
 	const char *path;
 	void (*answer)(struct web *web, struct answer *answer);
@@ -128,6 +135,7 @@ static const struct {
 	{"/metrics", answer_metrics},
 	{"/healthz", answer_health},
 	{"/readyz", answer_readiness},
+	{"/memberz", answer_membership},
 };
 
 static void choose_answer(struct web *web, const char *path, const char *method, struct answer *answer) {
@@ -141,7 +149,7 @@ static void choose_answer(struct web *web, const char *path, const char *method,
 			return;
 		}
 	}
-	answer_text(answer, MHD_HTTP_NOT_FOUND, "not found: use /metrics, /healthz or /readyz");
+	answer_text(answer, MHD_HTTP_NOT_FOUND, "not found: use /metrics, /healthz, /readyz or /memberz");
 }
 
 /* ---- libmicrohttpd ------------------------------------------------------------------------------------------------

@@ -144,7 +144,7 @@ for i in 1 2 3; do known[$i]=$(figure $i lockd_raft_leader_changes_total); done
 # Only GET and HEAD, only three paths.
 ask 1 /metrics HEAD && [ "$status" = 200 ] && [ ! -s "$folder/body" ] || fail "HEAD: $status"
 ask 1 /metrics POST && [ "$status" = 405 ] || fail "POST: $status"
-expect_answer 1 / 404 '/metrics, /healthz or /readyz'
+expect_answer 1 / 404 '/metrics, /healthz, /readyz or /memberz'
 
 # Garbage, a head of a megabyte, a hundred silent connections: the service goes on, and so do the metrics.
 descriptors=$(figure "$leader" process_open_fds)

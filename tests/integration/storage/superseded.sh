@@ -68,9 +68,11 @@ forget_logs
 node_start 1 --listen-metrics "127.0.0.1:${client_port[5]}"
 await_superseded 1 4
 get() { exec 3<>"/dev/tcp/127.0.0.1/${client_port[5]}" && printf 'GET %s HTTP/1.0\r\n\r\n' "$1" >&3 && cat <&3; }
-expect_exit 0 get /readyz
-expect_text "$folder/out" '^HTTP/1.. 503'
-expect_text "$folder/out" 'has replaced its cluster'
+for path in /readyz /memberz; do
+	expect_exit 0 get $path
+	expect_text "$folder/out" '^HTTP/1.. 503'
+	expect_text "$folder/out" 'has replaced its cluster'
+done
 node_start 3
 await_superseded 3 4
 for i in 1 3; do node_kill $i; done

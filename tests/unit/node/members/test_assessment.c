@@ -226,6 +226,92 @@ static void test_assessment__counts_a_transfer_after_a_stall_as_a_failover(void 
 	cluster_deinit(&f.cluster);
 }
 
+enum { LEARNER = 4 };
+
+/* Three voters and a learner, with two groups. */
+static void begin_with_learner(struct fixture *f) {
+	struct node_config config = {.checkpoint_log_entries = 5, .trailing_log_entries = 5, .health_reports = true};
+	struct cluster_change change = {CLIENT__MEMBER_CHANGE__KIND__LEARNER, LEARNER, -1};
+
+	*f = (struct fixture){0};
+	cluster_init_spare(&f->cluster, 3, LEARNER, &config);
+	f->cluster.groups = 2;
+	cluster_found(&f->cluster);
+	cluster_node(&f->cluster, LEARNER)->calling = true;
+	cluster_advance(&f->cluster, 5 * SECOND);
+	f->leader = cluster_leader(&f->cluster);
+	cluster_hello(&f->cluster, f->leader, CONNECTION);
+	cluster_send_change(&f->cluster, f->leader, CONNECTION, 1, &change, 1);
+	cluster_advance(&f->cluster, 5 * SECOND);
+	assert_int_equal(cluster_take_status(&f->cluster, CONNECTION, 1), LOCKD_OK);
+}
+
+static enum quorum_condition learner_verdict(struct fixture *f) {
+	return node_get_learner_verdict(cluster_node(&f->cluster, LEARNER)->node);
+}
+
+static void test_assessment__rejects_a_learner_with_a_broken_link_to_any_leader(void **unused) {
+	struct fixture f;
+
+	(void)unused;
+	begin_with_learner(&f);
+	for (uint32_t group = 1; group <= 2; group++) {
+		for (int inbound = 0; inbound <= 1; inbound++) {
+			struct cluster_node *leader = cluster_node(&f.cluster, cluster_leader_of(&f.cluster, group));
+			struct cluster_node *learner = cluster_node(&f.cluster, LEARNER);
+
+			assert_int_equal(learner_verdict(&f), QUORUM_OK);
+			leader->broken_links = inbound ? 1u << LEARNER : 0;
+			learner->broken_links = inbound ? 0 : 1u << leader->id;
+			cluster_advance(&f.cluster, 5 * SECOND);
+			assert_int_equal(learner_verdict(&f), QUORUM_DISCONNECTED);
+			leader->broken_links = learner->broken_links = 0;
+			cluster_advance(&f.cluster, 2 * SECOND);
+		}
+	}
+	cluster_deinit(&f.cluster);
+}
+
+static void test_assessment__accepts_a_learner_only_after_its_snapshot_of_any_group(void **unused) {
+	struct fixture f;
+	char nonce[32];
+
+	(void)unused;
+	for (uint32_t group = 1; group <= 2; group++) {
+		uint32_t leader;
+
+		begin_with_learner(&f);
+		cluster_stop(&f.cluster, LEARNER);
+		leader = cluster_leader_of(&f.cluster, group);
+		cluster_hello(&f.cluster, leader, CONNECTION + 1);
+		for (int i = 0; i < 30; i++) {
+			Client__Request request = CLIENT__REQUEST__INIT;
+			Client__Open open = CLIENT__OPEN__INIT;
+
+			snprintf(nonce, sizeof nonce, "nonce-%010d", i);
+			open.nonce = cluster_bytes(nonce);
+			open.ttl_ms = 600000;
+			open.owner = cluster_bytes("owner");
+			request.group = group;
+			request.body_case = CLIENT__REQUEST__BODY_OPEN;
+			request.open = &open;
+			cluster_request(&f.cluster, leader, CONNECTION + 1, 1, &request);
+			cluster_advance(&f.cluster, 100 * CLUSTER_MS);
+			assert_int_equal(cluster_take_status(&f.cluster, CONNECTION + 1, 1), LOCKD_OK);
+		}
+		cluster_node(&f.cluster, LEARNER)->refuse_snapshots = true;
+		cluster_restart(&f.cluster, LEARNER);
+		for (int i = 0; i < 100; i++) {
+			assert_int_not_equal(learner_verdict(&f), QUORUM_OK);
+			cluster_advance(&f.cluster, 50 * CLUSTER_MS);
+		}
+		cluster_node(&f.cluster, LEARNER)->refuse_snapshots = false;
+		cluster_advance(&f.cluster, 10 * SECOND);
+		assert_int_equal(learner_verdict(&f), QUORUM_OK);
+		cluster_deinit(&f.cluster);
+	}
+}
+
 int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_assessment__finds_a_disk_that_hangs_in_an_idle_cluster),
@@ -236,6 +322,8 @@ int main(void) {
 		cmocka_unit_test(test_assessment__makes_all_nodes_ready_after_a_full_outage),
 		cmocka_unit_test(test_assessment__counts_a_crash_as_a_failover_but_no_transfer),
 		cmocka_unit_test(test_assessment__counts_a_transfer_after_a_stall_as_a_failover),
+		cmocka_unit_test(test_assessment__rejects_a_learner_with_a_broken_link_to_any_leader),
+		cmocka_unit_test(test_assessment__accepts_a_learner_only_after_its_snapshot_of_any_group),
 	};
 
 	return cmocka_run_group_tests_name("assessment", tests, NULL, NULL);

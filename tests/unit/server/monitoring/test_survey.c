@@ -35,6 +35,24 @@ static void test_survey__finds_a_node_unready_unless_it_counts_towards_a_quorum(
 	assert_string_equal(survey_why_not_healthy(&survey, NOW), "the disk does not complete writes");
 }
 
+static void test_survey__judges_a_member_by_the_verdict_for_its_role(void **state) {
+	struct survey survey = follower();
+
+	(void)state;
+	assert_null(survey_why_not_working_member(&survey, NOW));
+	survey.verdict = QUORUM_DISCONNECTED;
+	assert_string_equal(survey_why_not_working_member(&survey, NOW), survey_why_not_ready(&survey, NOW));
+
+	survey = follower();
+	survey.learner = true;
+	survey.learner_verdict = QUORUM_LAGGING;
+	assert_string_equal(survey_why_not_working_member(&survey, NOW), "the node lags behind the leader");
+	survey.learner_verdict = QUORUM_OK;
+	assert_null(survey_why_not_working_member(&survey, NOW));
+	survey.superseded = true;
+	assert_non_null(survey_why_not_working_member(&survey, NOW));
+}
+
 static void test_survey__finds_a_follower_without_a_leader_unready(void **state) {
 	struct survey survey = follower();
 
@@ -130,6 +148,7 @@ int main(void) {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_survey__finds_a_follower_without_a_leader_unready),
 		cmocka_unit_test(test_survey__finds_a_node_unready_unless_it_counts_towards_a_quorum),
+		cmocka_unit_test(test_survey__judges_a_member_by_the_verdict_for_its_role),
 		cmocka_unit_test(test_survey__finds_a_leader_unready_before_its_first_commit),
 		cmocka_unit_test(test_survey__finds_a_node_without_cluster_unready_and_healthy),
 		cmocka_unit_test(test_survey__finds_a_node_that_stops_unready_and_healthy),

@@ -113,7 +113,7 @@ static void test_web__refuses_other_paths_and_methods(void **state) {
 
 	(void)state;
 	ask(web, "GET / HTTP/1.1\r\nHost: x\r\n\r\n", answer);
-	expect(answer, "HTTP/1.1 404 ", "not found: use /metrics, /healthz or /readyz\n");
+	expect(answer, "HTTP/1.1 404 ", "not found: use /metrics, /healthz, /readyz or /memberz\n");
 	ask(web, "GET /metrics/ HTTP/1.1\r\nHost: x\r\n\r\n", answer);
 	expect(answer, "HTTP/1.1 404 ", "");
 	ask(web, "POST /metrics HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\nabc", answer);
