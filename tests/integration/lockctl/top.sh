@@ -16,7 +16,9 @@ terminal() { tmux -S "$folder/tmux$terminals" -f /dev/null "$@"; }
 trap 'terminal kill-server 2>/dev/null; cluster_end' EXIT
 screen() { terminal capture-pane -p; }
 shows() { screen | grep -qE -- "$1"; }
-lacks() { ! shows "$1"; }
+# shows_without PATTERN ABSENT: both checks use the same capture.
+shows_without() { screen >"$folder/screen" && grep -qE -- "$1" "$folder/screen" && ! grep -qE -- "$2" "$folder/screen"; }
+has_colours() { terminal capture-pane -p -e | grep -q $'\e\[[0-9;]*3[1-6]m'; }
 expect_screen() {
 	eventually shows "$1" || fail "no match for '$1' on the screen:
 $(screen)"
@@ -41,17 +43,19 @@ eventually waits || fail "nobody waits for busy"
 
 begin 80 24
 expect_screen 'node [123] leads in term [0-9]+ +4 grants +6 sessions'
-[ "$(screen | grep -cE '^ ● +[123]  (leader|follower) .* 127\.0\.0\.1:[0-9]+ +ok')" = 3 ] || fail "the nodes: $(screen)"
-screen | grep -A 1 '^ LOCK' | grep -qE "^ busy +$(id -un)@.* [0-9ms.]+ +[━─]+ +[0-9ms.]+ +2$" || fail "the hottest lock does not come first: $(screen)"
+shows_all_nodes() { [ "$(screen | grep -cE '^ ● +[123]  (leader|follower) .* 127\.0\.0\.1:[0-9]+ +ok')" = 3 ]; }
+eventually shows_all_nodes || fail "the nodes: $(screen)"
+shows_busy_first() { screen | grep -A 1 '^ LOCK' | grep -qE "^ busy +$(id -un)@.* [0-9ms.]+ +[━─]+ +[0-9ms.]+ +2$"; }
+eventually shows_busy_first || fail "the hottest lock does not come first: $(screen)"
 expect_screen '^ ünï '
 expect_screen '^ turned\\xe2\\x80\\xaeback ' # the right-to-left override is escaped
-terminal capture-pane -p -e | grep -q $'\e\[[0-9;]*3[1-6]m' || fail "no colours"
+eventually has_colours || fail "no colours"
 
 keys s s s
 expect_screen 'sort: name'
 keys / c a l Enter
 expect_screen 'LOCK \(1 of 4\)'
-lacks '^ busy ' || fail "the search leaves busy: $(screen)"
+eventually shows_without '^ calm ' '^ busy ' || fail "the search leaves busy: $(screen)"
 keys Escape
 expect_screen '^ busy '
 keys Home Enter
@@ -68,7 +72,7 @@ keys / n a m e d Enter
 expect_screen '^ named .*lease\)'
 keys Home Enter
 expect_screen 'ago +granted .*, lease, token'
-lacks 'pid 0' || fail "a lease has a pid: $(screen)"
+eventually shows_without 'ago +granted .*, lease, token' 'pid 0' || fail "a lease has a pid: $(screen)"
 keys Escape
 expect_screen '^ LOCK'
 keys Escape
@@ -77,13 +81,13 @@ expect_exit 0 "$lockctl" lease release named "$token"
 # The display adapts when the terminal is resized.
 terminal resize-window -x 40 -y 9
 expect_screen '^ calm .* 0$'
-lacks LEASE || fail "a lease has no room: $(screen)"
+eventually shows_without '^ LOCK .*QUEUE$' LEASE || fail "a lease has no room: $(screen)"
 terminal resize-window -x 10 -y 3
 expect_screen 'too small'
 terminal resize-window -x 160 -y 50
 expect_screen 'LEASE'
 
-leader=$(cluster_leader)
+leader=$(cluster_wait_leader) || fail "no leader"
 node_kill "$leader"
 began=$(now_ms)
 expect_screen "^ x +$leader  unreachable"
@@ -101,17 +105,18 @@ node_start $other
 expect_screen 'node [123] leads'
 keys q
 expect_screen '^ended 0'
-eventually test -s "$folder/after" && cmp -s "$folder/before" "$folder/after" || fail "the terminal is left in another state"
+eventually test -s "$folder/after" && eventually cmp -s "$folder/before" "$folder/after" ||
+	fail "the terminal is left in another state"
 
 begin 80 24 TERM=vt100 LC_ALL=C
 expect_screen '^ \* +[123]  leader'
 expect_screen '^ \\xc3\\xbcn\\xc3\\xaf '
-! terminal capture-pane -p -e | grep -q $'\e\[[0-9;]*3[1-6]m' || fail "colours on a terminal without"
+! has_colours || fail "colours on a terminal without"
 keys C-c
 expect_screen '^ended 0'
 begin 80 24 NO_COLOR=1
 expect_screen '^ busy '
-! terminal capture-pane -p -e | grep -q $'\e\[[0-9;]*3[1-6]m' || fail "colours in spite of NO_COLOR"
+! has_colours || fail "colours in spite of NO_COLOR"
 begin 80 24 TERM=nothing-like-that
 expect_screen "the terminal 'nothing-like-that' is unknown"
 expect_screen '^ended 64'
