@@ -116,11 +116,12 @@ section "An edited user file"
 # status_for TOKEN
 status_for() { here 1 curl -s -o /dev/null -w '%{http_code}' --cacert /etc/lockd/ca.crt -H "Authorization: Bearer $1" \
 	https://10.0.0.1:7680/v1/visitor; }
+is_accepted() { [ "$(status_for "$1")" = 200 ]; }
 is_refused() { [ "$(status_for "$1")" = 401 ]; }
 ctl setup user gone
 installs 0
 token=$(tr -d '\r' <lockd-certs/users/app/token)
-[ "$(status_for "$token")" = 200 ] || fail "the bearer token does not work"
+eventually is_accepted "$token" || fail "the bearer token does not work"
 on sh -c 'echo "# a note" >>/etc/lockd/web/users'
 echo '# another note' >>$own/redis/users
 for user in gone app; do expect_exit 70 "$lockctl" cert revoke user:$user; done

@@ -119,8 +119,11 @@ for gateway in web redis; do
 	has_access 1 "root:lockd-$gateway 750" /etc/lockd/$gateway
 	has_access 1 "root:lockd-$gateway 640" /etc/lockd/$gateway/{users,gateway.key,user-app.key,ca.crt}
 done
-exits 69 5 lockctl --tls-ca off --timeout 1s ls
-printed TLS
+is_told_to_use_tls() {
+	here 5 env -C /root lockctl --tls-ca off --timeout 1s ls >"$out" 2>&1
+	[ $? -eq 69 ] && grep -q TLS "$out"
+}
+await is_told_to_use_tls
 
 section "Work as root on a host"
 has_access 1 'root:root 600' /etc/lockd/{lockctl.conf,setup-history,host/host.key}
@@ -208,7 +211,7 @@ section "Renew the certificates and the CA"
 on 5 lockctl cert renew gateway:n1.example --days 1
 run_printed_loop
 await has_warning gateway:n1.example
-on 5 lockctl health
+on 5 lockctl health --wait "$patience"
 on 5 lockctl cert renew
 on 5 lockctl cert renew authority
 on 5 lockctl cert renew node:1 gateway:n1.example --days 365

@@ -16,6 +16,7 @@ node_start 1 --tls require --tls-ca $node/ca.crt --tls-cert $node/node.crt --tls
 export LOCKD_TLS_CA=$node/ca.crt LOCKD_TLS_CERT=$users/admin/user.crt LOCKD_TLS_KEY=$users/admin/user.key
 cluster_wait_leader >/dev/null || fail "no leader"
 
+eventually grep -q 'listening metrics=' node1.log || fail "the metrics address is not logged"
 http=http://$(grep -o 'listening metrics=[0-9.:]*' node1.log | cut -d= -f2)
 end_of() { date -d "$(openssl x509 -noout -enddate -in "$users/$1/user.crt" | cut -d= -f2)" +%s; }
 # reports USER [END]: the metric has this expiry for the user, or no series.
@@ -38,6 +39,8 @@ ended() { grep -c 'client connection ended' node1.log; }
 before=$(ended) bobs_end=$(end_of bob)
 expect_exit 0 "$lockctl" cert renew user:ann user:bob --days 100
 eventually reports ann "$(end_of ann)" || fail "ann still uses her old certificate"
+has_ended_more() { [ "$(ended)" -gt "$before" ]; }
+eventually has_ended_more || fail "ann's old connection stays open"
 sleep 5 # The library checks its files every 2 s.
 reports bob "$bobs_end" || fail "bob's connection was replaced"
 [ "$(ended)" -eq $((before + 1)) ] || fail "$(($(ended) - before)) connections have ended"

@@ -37,9 +37,10 @@ metric() {
 }
 misses() { [ "$(metric "$1" lockd_tls_missing_revocations)" = "$2" ]; }
 expect_missing() { eventually misses "$1" "$2" || fail "node $1 does not report $2 missing revocations"; }
-# handshake NODE USER_DIRECTORY: prints the reply to a TLS handshake. The node closes the connection after the garbage.
+# handshake NODE USER_DIRECTORY [INPUT]: prints the reply to a TLS handshake. The node closes the connection after the
+# default input. A write can fail before the client has read an alert, so a check that is not repeated must send nothing.
 handshake() {
-	printf 'not a lockd frame' | timeout "$patience" openssl s_client -quiet -connect "127.0.0.1:${client_port[$1]}" \
+	printf %s "${3-not a lockd frame}" | timeout "$patience" openssl s_client -quiet -connect "127.0.0.1:${client_port[$1]}" \
 		-CAfile admin/ca.crt -cert "$2/user.crt" -key "$2/user.key" 2>&1
 }
 refuses() { handshake "$@" | grep -q 'alert certificate revoked'; }
@@ -79,13 +80,13 @@ for i in 1 2 3; do node_kill $i; done
 expect_exit 0 "$bin/lockd/lockd" check node1
 ! grep revocations out || fail "lockd check does not know the file"
 start 1
-refuses 1 old-users/ann && refuses 1 old-users/bob || fail "a restart has undone a revocation"
+refuses 1 old-users/ann '' && refuses 1 old-users/bob '' || fail "a restart has undone a revocation"
 
 echo "a corrupt file and a failing write stop nothing"
 echo garbage >node2/revocations && mkdir node2/revocations.new
 start 2 3
 expect_refused 2 old-users/ann
-expect_text node2.log 'dropped stored revocation lists'
+eventually grep -q 'dropped stored revocation lists' node2.log || fail "the corrupt file is not logged"
 eventually grep -q 'cannot store the revocation lists' node2.log || fail "the failed write is not logged"
 rmdir node2/revocations.new
 eventually stored 2 2 || fail "the write is not repeated"

@@ -74,6 +74,10 @@ echo "the certificates of nodes"
 cert renew node:1 node:2 --days 27
 cert renew node:3 --days 29
 install_nodes 1 2 3
+serves_its_file() {
+	openssl s_client -connect "127.0.0.1:${client_port[$1]}" </dev/null | openssl x509 | cmp - "host$1/node.crt"
+}
+eventually serves_its_file 3 || fail "node 3 does not load its certificate"
 expiry='expires on [0-9-]{10} UTC \(in [0-9]+ days\)'
 nodes_expire="the certificate of nodes? 1.* $expiry; run 'lockctl cert renew node:1"
 expect_warning "$nodes_expire"
@@ -81,10 +85,11 @@ expect_warning 'the certificate of (nodes 1 and|node) 2 ' # separate lines if mi
 ! grep node:3 health.out || fail "the warning comes too early"
 expect_text health.out '^ok: 3 of 3 voters'
 expect_page_warning guest "$nodes_expire"
-expect_exit 0 "$lockctl" status
-expect_text err "^lockctl: status: warning: $nodes_expire"
-"$lockctl" health --json | jq -e '.warnings[0] | test("node:1")' >/dev/null || fail "health --json has no warning"
-"$lockctl" status --json | jq -e '.cluster.warnings[0] | test("node:1")' >/dev/null || fail "status --json has no warning"
+status_warns() { "$lockctl" status 2>err && grep -qE "^lockctl: status: warning: $1" err; }
+eventually status_warns "$nodes_expire" || fail "status has no warning: $(cat err)"
+json_matches() { "$lockctl" "$1" --json | jq -e "$2"; }
+eventually json_matches health '.warnings[0] | test("node:1")' || fail "health --json has no warning"
+eventually json_matches status '.cluster.warnings[0] | test("node:1")' || fail "status --json has no warning"
 cert renew node:1 node:2 node:3 --days 365
 install_nodes 1 2 3
 expect_no_warning
