@@ -102,7 +102,8 @@ def check_rolling_restart(cluster: Cluster) -> None:
     pods, old = cluster.kubelet.pods, set(cluster.addresses())
 
     def is_done() -> bool:
-        assert sum(pod.ready and not pod.terminating for pod in pods.values()) >= 2, "two pods are down at once"
+        ready = sum(pod.ready and not pod.terminating for pod in pods.values())
+        assert ready >= len(cluster.names) - 1, "two pods are down at once"
         return cluster.is_available() and not old & set(cluster.addresses())
 
     run("kubectl", "rollout", "restart", "statefulset/lockd")
@@ -145,6 +146,15 @@ def check_new_node(cluster: Cluster, manifests: str) -> None:
     cluster.wait("the fourth pod is a member, and the others have restarted",
                  lambda: cluster.is_available() and not old & set(cluster.addresses()))
     cluster.lockctl("health")
+
+
+def check_spare(cluster: Cluster) -> None:
+    """Node 4 is a spare for the duration of this check. It blocks nothing, and allows no second eviction."""
+    cluster.lockctl("cluster", "demote", "4")
+    cluster.lockctl("cluster", "spare", "4")
+    check_rolling_restart(cluster)
+    check_disruption_budget(cluster)
+    cluster.lockctl("cluster", "promote", "4")
 
 
 def check_exchanged_addresses(cluster: Cluster) -> None:
@@ -257,6 +267,7 @@ def check(runtime: Runtime, directory: Path) -> None:
     check_disruption_budget(cluster)
     check_volume_replacement(cluster)
     check_new_node(cluster, (directory / "kubernetes.yaml").read_text())
+    check_spare(cluster)
     procedures = Procedures(runtime, directory, cluster.kubectl_exec, cluster.kubelet.sync)
     check_scale_down(cluster, procedures, client)
     client.verify_and_release(holder)
