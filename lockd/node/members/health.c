@@ -202,6 +202,7 @@ static void take_report(struct node *node, struct health_peer *peer, const Peer_
 	peer->confirmed_at = report->confirmed_us <= now ? report->confirmed_us : 0;
 	peer->condition = report->condition <= UINT8_MAX ? (uint8_t)report->condition : QUORUM_UNKNOWN;
 	peer->write_time = report->write_us;
+	peer->caught_up = report->caught_up;
 	peer->slow = report->slow;
 	peer->avoided = report->avoided;
 	peer->n_hears = 0;
@@ -231,6 +232,12 @@ bool health_recv(struct node *node, uint32_t from, const Peer__Message *in) {
 
 /* ---- Sending ----------------------------------------------------------------------------------------------------- */
 
+static bool is_displaced(const struct node *node) {
+	const struct raft_member *own = configuration_find(raft_members(node->replicas[0]->raft, NULL), node->id);
+
+	return own && own->tag == CONFIGURATION_REPLACED;
+}
+
 static void send_report(struct node *node, struct health_peer *to) {
 	Peer__Message message = PEER__MESSAGE__INIT;
 	Peer__Health report = PEER__HEALTH__INIT;
@@ -246,6 +253,7 @@ static void send_report(struct node *node, struct health_peer *to) {
 	report.slow = node->health.speed.slow;
 	report.avoided = node->clocks.mono < node->health.speed.avoided_until;
 	report.spares = report.swap_back = true;
+	report.caught_up = is_displaced(node) && node_get_learner_verdict(node) == QUORUM_OK;
 	report.hears = hears;
 	for (size_t i = 0; i < RAFT_MEMBERS_MAX; i++)
 		if (health_hears(node, &node->health.peers[i]))

@@ -34,6 +34,7 @@ struct health_peer {
 	raft_usec confirmed_at;
 	raft_usec write_time; /* 0: unknown */
 	bool slow, avoided;   /* as in struct disk_speed */
+	bool caught_up;       /* it is a displaced voter (swap.h), and has caught up in every group */
 	uint8_t condition;
 	uint16_t n_hears;
 	uint32_t hears[RAFT_MEMBERS_MAX];

@@ -73,9 +73,11 @@ static bool runs_older_release(const struct replica *replica, uint32_t member) {
 	return peer && peer->supports_spares && !peer->supports_swap_back;
 }
 
-/* The failure tolerance cannot fall if all future voters are healthy, and the incoming one is connected to them. */
+/* The failure tolerance cannot fall if all future voters are healthy, and the incoming one is connected to them and
+ * has the log of every group. */
 static bool is_safe(const struct replica *replica, const struct raft_member *substitute, uint32_t displaced) {
 	const struct raft_configuration *members = raft_members(replica->raft, NULL);
+	const struct health_peer *peer = health_find_peer(replica->node, displaced);
 
 	for (const struct raft_member *member = members->members; member < members->members + members->n; member++) {
 		bool will_vote =
@@ -84,7 +86,7 @@ static bool is_safe(const struct replica *replica, const struct raft_member *sub
 		if (runs_older_release(replica, member->node) || (will_vote && !swap_is_healthy(replica, member->node)))
 			return false;
 	}
-	return !health_misses_a_voter(replica->node, displaced);
+	return health_hears(replica->node, peer) && peer->caught_up && !health_misses_a_voter(replica->node, displaced);
 }
 
 void swap_back_advance(const struct swap_back *swap_back, struct replica *replica) {

@@ -67,7 +67,7 @@ static const struct key keys[] = {
 	{"listen-local", KEY_SOCKET_OR_OFF, offsetof(struct config, listen_local), 0, 0, 0,
 	 "$RUNTIME_DIRECTORY/socket or off", "Unix socket for local clients, which are identified by user ID; or off"},
 	{"listen-metrics", KEY_ADDRESS_OR_OFF, offsetof(struct config, listen_metrics), 0, 0, 0, "off",
-	 "host:port for /metrics, /healthz and /readyz (unauthenticated); or off"},
+	 "host:port for /metrics and the health checks (unauthenticated); or off"},
 	{"peer", KEY_PEER, 0, 0, 0, 0, "none (a single-node cluster)",
 	 "\"ID PEER_ADDRESS CLIENT_ADDRESS\"; repeat for each node, including this one"},
 	NUMBER("groups", groups, 1, LIMIT_GROUPS_MAX, 1,

@@ -45,12 +45,13 @@ void transfer(struct fixture *f, uint32_t node) {
 	assert_int_equal(await_reply(f, connection), LOCKD_OK);
 }
 
-void begin(struct fixture *f, uint32_t voters, uint32_t n) {
+void begin_groups(struct fixture *f, uint32_t voters, uint32_t n, uint32_t groups) {
 	struct node_config config = {
 		.health_reports = true, .spare_after = DELAY, .checkpoint_log_entries = 4, .trailing_log_entries = 2};
 
 	*f = (struct fixture){0};
 	cluster_init_spare(&f->cluster, voters, n, &config);
+	f->cluster.groups = groups;
 	cluster_found(&f->cluster);
 	transfer(f, 1);
 	for (uint32_t node = voters + 1; node <= n; node++)
@@ -59,6 +60,10 @@ void begin(struct fixture *f, uint32_t voters, uint32_t n) {
 	for (uint32_t node = voters + 1; node <= n; node++)
 		assert_int_equal(change(f, CLIENT__MEMBER_CHANGE__KIND__LEARNER, node, -1), LOCKD_OK);
 	cluster_advance(&f->cluster, 2 * SECOND);
+}
+
+void begin(struct fixture *f, uint32_t voters, uint32_t n) {
+	begin_groups(f, voters, n, 1);
 	assert_int_equal(cluster_leader(&f->cluster), 1);
 }
 

@@ -15,6 +15,8 @@ struct fixture {
 
 /* Node 1 leads, and the nodes after the voters are plain learners. */
 void begin(struct fixture *f, uint32_t voters, uint32_t n);
+/* The same with several groups, whose leaders may be any voters. */
+void begin_groups(struct fixture *f, uint32_t voters, uint32_t n, uint32_t groups);
 
 /* Returns a new connection, and sets f->id for its request. */
 node_connection connect_to_leader(struct fixture *f);

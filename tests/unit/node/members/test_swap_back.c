@@ -2,6 +2,7 @@
 #include "lockd/node/members/swap_back.h"
 #include "tests/unit/node/harness/spare_cluster.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* The time to notice a failure or a return, and to commit a change. */
@@ -141,6 +142,49 @@ static void test_swap_back__waits_while_the_failure_tolerance_could_fall(void **
 	cluster_deinit(&f.cluster);
 }
 
+static void open_session(struct fixture *f, uint32_t group) {
+	uint32_t leader = cluster_leader_of(&f->cluster, group);
+	node_connection connection = 1000 + ++f->id;
+	Client__Request request = CLIENT__REQUEST__INIT;
+	Client__Open open = CLIENT__OPEN__INIT;
+	char nonce[32];
+
+	snprintf(nonce, sizeof nonce, "nonce-%010u", (unsigned)f->id);
+	open.nonce = cluster_bytes(nonce);
+	open.ttl_ms = 600000;
+	open.owner = cluster_bytes("owner");
+	request.group = group;
+	request.body_case = CLIENT__REQUEST__BODY_OPEN;
+	request.open = &open;
+	cluster_hello(&f->cluster, leader, connection);
+	cluster_request(&f->cluster, leader, connection, f->id, &request);
+	assert_int_equal(await_reply(f, connection), LOCKD_OK);
+}
+
+static void test_swap_back__waits_until_the_voter_has_the_log_of_every_group(void **unused) {
+	struct fixture f;
+
+	(void)unused;
+	begin_groups(&f, 3, 4, 2);
+	assert_int_equal(mark(&f, 4), LOCKD_OK);
+	lose(&f, 3, "vvrv");
+	cluster_restart(&f.cluster, 3);
+	cluster_advance(&f.cluster, MARGIN);
+	open_session(&f, 2); /* The leader keeps its log until the recipient of a snapshot has stored a later entry. */
+	cluster_advance(&f.cluster, SECOND);
+	cluster_stop(&f.cluster, 3);
+	for (int i = 0; i < 30; i++) {
+		open_session(&f, 2);
+		cluster_advance(&f.cluster, 100 * CLUSTER_MS);
+	}
+	cluster_node(&f.cluster, 3)->refuse_snapshots = true;
+	bring_back(&f, 3, "vvrv");
+	cluster_node(&f.cluster, 3)->refuse_snapshots = false;
+	cluster_advance(&f.cluster, DELAY);
+	assert_roles(&f, "vvvs");
+	cluster_deinit(&f.cluster);
+}
+
 static void test_swap_back__waits_for_the_upgrade_of_every_member(void **unused) {
 	struct fixture f;
 
@@ -246,6 +290,7 @@ int main(void) {
 		cmocka_unit_test(test_swap_back__keeps_the_timer_and_the_delay_under_a_new_leader),
 		cmocka_unit_test(test_swap_back__survives_a_restart_of_all_nodes),
 		cmocka_unit_test(test_swap_back__waits_while_the_failure_tolerance_could_fall),
+		cmocka_unit_test(test_swap_back__waits_until_the_voter_has_the_log_of_every_group),
 		cmocka_unit_test(test_swap_back__waits_for_the_upgrade_of_every_member),
 		cmocka_unit_test(test_swap_back__follows_the_place_when_the_substitute_dies),
 		cmocka_unit_test(test_swap_back__follows_the_place_when_a_displaced_voter_is_promoted),
